@@ -5,33 +5,95 @@ SHELL := bash
 .DEFAULT_GOAL := build
 
 GO ?= go
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null)
+BIN ?= ./weed
+PREFIX ?= /usr/local
+# make run ARGS='-filer -volume.max=20'
+ARGS ?=
+
+# The program, its tests and the linters are compiled alike, so that each package is compiled once.
+export CGO_ENABLED := 0
+export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath
 
 # make test TESTFLAGS='-count=1 -run=TestName'
 TESTFLAGS ?=
 FUZZTIME ?= 60s
 DATA ?= ./data
+GO_NEEDED := $(shell sed -n 's/^go //p' go.mod)
 CHAOS_MINUTES ?= 10
 SIM_SEEDS ?= 10000
 
 LINT_VERSION := v2.15.0
-LINT_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/golangci-lint-$(LINT_VERSION)-$(shell $(GO) env GOVERSION)
+LINT_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/golangci-lint-$(LINT_VERSION)-$(shell $(GO) env GOVERSION 2>/dev/null)
 LINT := $(LINT_DIR)/golangci-lint
 
+# Go does not ask git itself: it fails in a clone that belongs to somebody else.
 .PHONY: build
-build: ## build ./weed (what "make" alone does)
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X weed/cmd.version=$(VERSION)" -o weed ./cmd/weed
+build: go ## build ./weed (what "make" alone does)
+	$(GO) build -v -buildvcs=false -ldflags "-s -w -X weed/cmd.version=$(VERSION)" -o $(BIN) ./cmd/weed
+
+.PHONY: go
+go:
+	@command -v $(GO) >/dev/null || { echo "Go is missing: install Go $(GO_NEEDED) or later from https://go.dev/dl/" >&2; exit 1; }
+	@$(GO) list -m >/dev/null || { echo "Install Go $(GO_NEEDED) or later from https://go.dev/dl/, or let this one fetch it: unset GOTOOLCHAIN" >&2; exit 1; }
+
+.PHONY: demo
+demo: curl build ## build, start a store, put a file into it, get it back and say what to try next
+	@exec internal/demo/demo.sh $(BIN) $(DATA) $(ARGS)
+
+.PHONY: curl
+curl:
+	@command -v curl >/dev/null || { echo "curl is missing: install it (Debian: apt-get install curl)" >&2; exit 1; }
 
 .PHONY: run
 run: build ## build, then run a store on loopback (master 9333, volumes 8080) that keeps its data under ./data
-	@exec ./weed server -dir=$(DATA) $(ARGS)
+	@exec $(BIN) server -dir=$(DATA) $(ARGS)
+
+# What a server advises when a port is taken.
+run demo: export WEED_MAKE = $@ $(ARGS)
+
+# Below PREFIX, where bash, zsh and fish look for completions.
+BASH := share/bash-completion/completions/weed
+ZSH := share/zsh/site-functions/_weed
+FISH := share/fish/vendor_completions.d/weed.fish
+
+# "sudo make install" takes what was built before: root may have no Go, and a cache of its own.
+.PHONY: install
+install: $(if $(and $(SUDO_USER),$(wildcard $(BIN))),,build) ## put weed and its shell completions below PREFIX (/usr/local), in DESTDIR if that is given
+	@to="$(DESTDIR)$(PREFIX)"; \
+	mkdir -p "$$to/bin" "$$to/$(dir $(BASH))" "$$to/$(dir $(ZSH))" "$$to/$(dir $(FISH))"; \
+	install -m 755 $(BIN) "$$to/bin/weed"; \
+	$(BIN) completion bash > "$$to/$(BASH)"; \
+	$(BIN) completion zsh > "$$to/$(ZSH)"; \
+	$(BIN) completion fish > "$$to/$(FISH)"; \
+	echo "installed $$to/bin/weed and completions for bash, zsh and fish"
+
+.PHONY: uninstall
+uninstall: ## take away what "make install" with the same PREFIX and DESTDIR has put there
+	rm -f $(foreach file,bin/weed $(BASH) $(ZSH) $(FISH),"$(DESTDIR)$(PREFIX)/$(file)")
+
+NFPM_VERSION := v2.48.0
+NFPM := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/nfpm-$(NFPM_VERSION)/nfpm
+
+.PHONY: packages
+packages: $(NFPM) ## build deb, rpm, tar and container image for amd64 and arm64 into ./dist
+	deploy/packages.sh $(NFPM) dist
+
+$(NFPM):
+	GOBIN=$(dir $(NFPM)) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
+
+.PHONY: packages-test
+packages-test: packages ## install the deb in a bare Debian and unpack the image, and store a file with each; needs root and mmdebstrap
+	deploy/test.sh dist
 
 .PHONY: test
-test: ## run all tests
+test: go ## run all tests
 	$(GO) test $(TESTFLAGS) ./...
 
+# The race detector needs C.
 .PHONY: race
-race: ## run all tests with the race detector
+race: export CGO_ENABLED = 1
+race: go ## run all tests with the race detector
 	$(GO) test -race $(TESTFLAGS) ./...
 
 .PHONY: fmt
@@ -57,6 +119,19 @@ check: fmt vet lint race ## everything that a change must pass: format, vet, lin
 bench: build ## measure CPU per request, rates and memory against the goals; prints the table of the README
 	$(GO) run ./cmd/bench $(BENCHFLAGS)
 
+# make scale SCALEFLAGS='-sizes=1000x100 -masters=1'
+.PHONY: scale
+scale: build ## measure masters with up to 10,000 played volume servers; prints the table of docs/performance.md
+	$(GO) run ./cmd/scale -weed $(BIN) $(SCALEFLAGS)
+
+# make bench-compare OLD=../before/weed
+NEW ?= $(BIN)
+
+.PHONY: bench-compare
+bench-compare: $(if $(filter $(BIN),$(NEW)),build) ## measure CPU per PUT and GET with one, two and three copies: the binaries OLD and NEW (what is built) in turns
+	@[[ -n "$(OLD)" ]] || { echo "say which binary to compare with: make bench-compare OLD=/tmp/weed-before" >&2; exit 1; }
+	$(GO) run ./cmd/bench -weed $(NEW) -against $(OLD) -duration=1s -rounds=9 $(BENCHFLAGS)
+
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME (60s) each
 	@targets=$$(grep -rEo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sed -E 's|/[^/]*:func | |' | sort); \
@@ -69,11 +144,56 @@ fuzz: ## run every fuzz target for FUZZTIME (60s) each
 sim: ## run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults
 	$(GO) test -count=1 -run='Sim$$' ./replication -sim.seeds=$(SIM_SEEDS)
 
+.PHONY: faults
+faults: ## fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
+	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/voltest -faults.all -model.seeds=100
+
 .PHONY: chaos
-chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, and replicated volumes, whose bits flip; root adds cuts and full disks
-	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas)' ./internal/testcluster \
+chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, replicated volumes, whose bits flip, and S3 gateways; root adds cuts and full disks
+	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects)' ./internal/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
+
+# Where the tests look for the clients, and what names them and their versions.
+S3_CLIENTS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/s3-clients
+S3_TESTS := internal/testcluster/testdata/s3
+
+.PHONY: s3-tools
+s3-tools: $(S3_CLIENTS)/installed ## install the S3 clients that tests use into a cache, with pip, npm, Maven and Go
+
+$(S3_CLIENTS)/installed: $(addprefix $(S3_TESTS)/,requirements.txt package-lock.json pom.xml go/go.sum)
+	@missing=; for tool in python3 mvn javac restic duplicity; do command -v $$tool >/dev/null || missing+=" $$tool"; done; \
+	[[ -z $$missing ]] || { echo "missing:$$missing. Debian: apt-get install python3-venv maven default-jdk-headless restic duplicity python3-boto3" >&2; exit 1; }
+	python3 -m venv $(S3_CLIENTS)
+	$(S3_CLIENTS)/bin/pip install --quiet --disable-pip-version-check -r $(S3_TESTS)/requirements.txt
+	cp $(S3_TESTS)/package*.json $(S3_CLIENTS)
+	$(S3_CLIENTS)/bin/npm ci --prefix $(S3_CLIENTS) --silent --ignore-scripts
+	mvn -q -B -f $(S3_TESTS)/pom.xml org.apache.maven.plugins:maven-dependency-plugin:2.8:copy-dependencies -DoutputDirectory=$(S3_CLIENTS)/java
+	cd $(S3_TESTS)/go && $(GO) build -o /dev/null ./...
+	touch $@
+
+.PHONY: s3-clients
+s3-clients: s3-tools ## let SDKs, the aws cli, rclone, s5cmd, s3cmd, restic, duplicity, Iceberg and Delta tables work with a server
+	CI=1 $(GO) test -count=1 -v -run='^TestS3Clients$$' ./internal/testcluster
+
+.PHONY: s3-clients-all
+s3-clients-all: s3-tools ## the same, and 10,000 files and one of 5 GB with those that copy trees: takes long, and 40 GB of the disk
+	CI=1 $(GO) test -count=1 -v -timeout=0 -run='^TestS3Clients$$' ./internal/testcluster -s3.all
+
+# A public suite of tests for S3 servers, with a server of its own that nobody starts here.
+S3_SUITE_VERSION := v1.8.0
+S3_SUITE := $(dir $(S3_CLIENTS))versitygw-$(S3_SUITE_VERSION)/versitygw
+
+.PHONY: s3-suite
+s3-suite: $(S3_SUITE) ## run Versity's public S3 suite against a server; the first time this builds it into a cache
+	WEED_S3_SUITE=$(S3_SUITE) $(GO) test -count=1 -v -run='^TestS3Suite$$' ./internal/testcluster
+
+$(S3_SUITE):
+	GOBIN=$(dir $(S3_SUITE)) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(S3_SUITE_VERSION)
+
+.PHONY: clients
+clients: go ## let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store
+	internal/testcluster/compat/run.sh
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sort | sed -E 's/:[^#]*## /\t/' | expand -t 10
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sort | sed -E 's/:[^#]*## /\t/' | expand -t 12

@@ -24,6 +24,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/trust"
 )
 
 // The kinds of failure of Run.
@@ -48,6 +49,8 @@ type Config struct {
 	Collection    string // default "benchmark"
 	Replication   string // default is the masters'
 	JSON          bool   // print the report as JSON, and no progress
+
+	Trust *trust.Trust // of a cluster with a secret: see client.Config
 }
 
 // maxN keeps the fids in memory below 16 GiB.
@@ -95,12 +98,12 @@ func (cfg Config) withDefaults() (Config, error) {
 
 // Run executes the phases that cfg asks for and prints to out. The report is complete up to the moment of an
 // error: ErrInvalid, ErrFailedRequests, the context's error after an interruption, or a failure of ListFile
-// or out.
+// or out. Without a store that answers and has room there is no phase, and the error is the client's.
 func Run(ctx context.Context, cfg Config, out io.Writer) (report Report, err error) {
 	if cfg, err = cfg.withDefaults(); err != nil {
 		return Report{}, err
 	}
-	c, err := client.New(client.Config{Masters: cfg.Masters, MaxConnsPerHost: 2 * cfg.Concurrency})
+	c, err := client.New(client.Config{Masters: cfg.Masters, MaxConnsPerHost: 2 * cfg.Concurrency, Trust: cfg.Trust})
 	if err != nil {
 		return Report{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
@@ -130,12 +133,24 @@ type run struct {
 	items  []item // what there is to read
 }
 
+// ready makes sure that there is a store, so that nobody waits for the failure of every request.
+func (r *run) ready(ctx context.Context) error {
+	if err := r.c.FindMaster(ctx); err != nil || !r.cfg.Write {
+		return err
+	}
+	_, err := r.c.Assign(ctx, r.assign())
+	return err
+}
+
 func (r *run) phases(ctx context.Context) error {
 	if r.cfg.Write {
 		if r.cfg.ListFile != "" { // before the long work
 			if err := writeList(r.cfg.ListFile, nil, r.deleted); err != nil {
 				return fmt.Errorf("writing the list of fids: %w", err)
 			}
+		}
+		if err := r.ready(ctx); err != nil {
+			return err
 		}
 		if err := r.write(ctx); err != nil {
 			return err
@@ -156,6 +171,9 @@ func (r *run) phases(ctx context.Context) error {
 			return fmt.Errorf("reading the list of fids: %w", err)
 		}
 		r.items = items
+		if err := r.ready(ctx); err != nil {
+			return err
+		}
 	}
 	if r.cfg.Read && ctx.Err() == nil && len(r.items) > 0 {
 		return r.read(ctx)

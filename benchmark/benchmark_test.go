@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"weed/client"
 	"weed/client/clienttest"
 )
 
@@ -224,6 +225,18 @@ func TestInterruption(t *testing.T) {
 	}
 	if !strings.Contains(out.String(), fmt.Sprintf("Complete requests:      %d\n", p.Completed)) {
 		t.Errorf("what was done is not printed:\n%s", &out)
+	}
+}
+
+// TestWithoutStore: nothing is measured where there is nothing.
+func TestWithoutStore(t *testing.T) {
+	s := clienttest.NewStore()
+	s.Close()
+	var out bytes.Buffer
+	report, err := Run(context.Background(), configFor(s), &out)
+	var none *client.NoMasterError
+	if !errors.As(err, &none) || none.Masters[0] != s.Addr || out.Len() != 0 || len(report.Phases) != 0 {
+		t.Errorf("Run = %+v, %v\n%s", report, err, &out)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"weed/internal/plaintext"
 )
 
 // writeList writes the fids that can be read again, one per line.
@@ -36,7 +38,7 @@ func readList(name string) ([]item, error) {
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
 	var items []item
-	lines := bufio.NewScanner(f)
+	lines := bufio.NewScanner(plaintext.NewReader(f))
 	for n := 1; lines.Scan(); n++ {
 		if lines.Text() == "" {
 			continue

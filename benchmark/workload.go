@@ -122,9 +122,14 @@ func (r *run) phase(ctx context.Context, name string, n int, do func(ctx context
 	return p.writeText(r.out)
 }
 
+// assign says where files are written to.
+func (r *run) assign() client.AssignOptions {
+	return client.AssignOptions{Collection: r.cfg.Collection, Replication: r.cfg.Replication}
+}
+
 func (r *run) write(ctx context.Context) error {
 	items := make([]item, r.cfg.N)
-	opts := client.AssignOptions{Collection: r.cfg.Collection, Replication: r.cfg.Replication}
+	opts := r.assign()
 	err := r.phase(ctx, "Writing", r.cfg.N, func(ctx context.Context, w *worker, i int) (int, error) {
 		a, err := r.c.Assign(ctx, opts)
 		if err != nil {

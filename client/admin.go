@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"net/url"
 	"slices"
 
@@ -20,7 +21,9 @@ type Volume struct {
 	TTL         string       `json:"ttl"`
 	Writable    bool         `json:"writable"`
 	Primary     string       `json:"primary"` // url of the server that takes the writes, "" while there is none
-	Copies      []VolumeCopy `json:"copies"`  // the primary's first, then by server
+	Copies      []VolumeCopy `json:"copies"`  // the primary's first, then by server; none while all its servers are away
+	// Reason says why the volume is not served as it should, and what helps; "" if it is.
+	Reason string `json:"reason,omitempty"`
 }
 
 // VolumeCopy is one copy of a volume as its server last reported it.
@@ -37,6 +40,8 @@ type VolumeCopy struct {
 	ModifiedAtSecond int64  `json:"modifiedAtSecond"` // unix seconds of the last change, 0 for never
 	// Stray says that the copy contradicts the volume: it is of another collection, placement or ttl.
 	Stray bool `json:"stray,omitempty"`
+	// Reason says why it is a stray, and what helps.
+	Reason string `json:"reason,omitempty"`
 }
 
 // Size returns the size of the largest copy in bytes, strays aside.
@@ -55,18 +60,54 @@ type reportedCopy struct {
 	Primary string
 	Members []string
 	State   string
+	Reason  string
+	Warns   bool // despite Reason the volume takes blobs
 }
 
-// VolumeList asks the masters for all volumes, in order of their ids. The answer must not exceed 64 MiB, which
-// is the copies of some 150,000 volumes.
-func (c *Client) VolumeList(ctx context.Context) ([]Volume, error) {
+// volumePage is how many volumes are asked for at a time.
+const volumePage = 5000
+
+// VolumeList asks the masters for all volumes, in order of their ids.
+func (c *Client) VolumeList(ctx context.Context) (all []Volume, err error) {
+	all = []Volume{}
+	for volumes, err := range c.VolumePages(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, volumes...)
+	}
+	return all, nil
+}
+
+// VolumePages is VolumeList in parts, for clusters with more volumes than there is memory for. It ends with the first error.
+func (c *Client) VolumePages(ctx context.Context) iter.Seq2[[]Volume, error] {
+	return func(yield func([]Volume, error) bool) {
+		for from, more := uint32(0), true; more; {
+			volumes, next, err := c.volumesFrom(ctx, from)
+			if err != nil {
+				yield(nil, fmt.Errorf("list volumes: %w", err))
+				return
+			}
+			if !yield(volumes, nil) {
+				return
+			}
+			from, more = next, next > from
+		}
+	}
+}
+
+// volumesFrom returns a page of the volumes and the id from which to ask for the next one, 0 after the last. A master of an
+// older version returns all.
+func (c *Client) volumesFrom(ctx context.Context, from uint32) (volumes []Volume, next uint32, err error) {
 	var answer struct {
 		Volumes struct {
 			DataCenters map[string]map[string]map[string][]reportedCopy
+			Away        []reportedCopy
+			Next        uint32
 		}
 	}
-	if err := c.askMaster(ctx, "/vol/status", &answer); err != nil {
-		return nil, fmt.Errorf("list volumes: %w", err)
+	if err := c.askMaster(ctx, fmt.Sprintf("/vol/status?from=%d&limit=%d", from, volumePage), &answer); err != nil {
+		return nil, 0, err
 	}
 	byID := map[uint32]*Volume{}
 	for dataCenter, racks := range answer.Volumes.DataCenters {
@@ -78,7 +119,16 @@ func (c *Client) VolumeList(ctx context.Context) ([]Volume, error) {
 			}
 		}
 	}
-	volumes := make([]Volume, 0, len(byID))
+	for i := range answer.Volumes.Away {
+		away := &answer.Volumes.Away[i]
+		v := byID[away.ID] // of strays, which say nothing of the volume
+		if v == nil {
+			v = &Volume{ID: away.ID, Copies: []VolumeCopy{}}
+			byID[away.ID] = v
+		}
+		v.describe(away)
+	}
+	volumes = make([]Volume, 0, len(byID))
 	for _, v := range byID {
 		slices.SortFunc(v.Copies, func(a, b VolumeCopy) int {
 			if first := boolCompare(b.Server == v.Primary, a.Server == v.Primary); first != 0 {
@@ -89,7 +139,7 @@ func (c *Client) VolumeList(ctx context.Context) ([]Volume, error) {
 		volumes = append(volumes, *v)
 	}
 	slices.SortFunc(volumes, func(a, b Volume) int { return cmp.Compare(a.ID, b.ID) })
-	return volumes, nil
+	return volumes, answer.Volumes.Next, nil
 }
 
 // addCopy adds a copy, of which at says where it is, to its volume. What the volume is, is for its members to
@@ -105,12 +155,24 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 	at.ReadOnly, at.ReadOnlyReason = r.ReadOnly, r.ReadOnlyReason
 	at.ModifiedAtSecond = r.ModifiedAtSecond
 	at.Stray = !slices.Contains(r.Members, at.Server)
+	if at.Stray {
+		at.Reason = r.Reason
+	}
 	if !at.Stray || len(v.Copies) == 0 {
-		p := r.ReplicaPlacement
-		v.Collection, v.TTL, v.Writable, v.Primary = r.Collection, r.TTL, r.State == "writable", r.Primary
-		v.Replication = fmt.Sprintf("%d%d%d", p.DiffDataCenterCount, p.DiffRackCount, p.SameRackCount)
+		v.describe(r)
 	}
 	v.Copies = append(v.Copies, at)
+}
+
+// describe takes over what a report says of the volume as a whole.
+func (v *Volume) describe(r *reportedCopy) {
+	p := r.ReplicaPlacement
+	v.Collection, v.TTL, v.Primary = r.Collection, r.TTL, r.Primary
+	v.Replication = fmt.Sprintf("%d%d%d", p.DiffDataCenterCount, p.DiffRackCount, p.SameRackCount)
+	v.Writable = r.State == "writable" && (r.Reason == "" || r.Warns)
+	if v.Reason = r.Reason; r.State == "stray" {
+		v.Reason = "" // which is the copy's
+	}
 }
 
 // boolCompare orders false before true.
@@ -133,11 +195,31 @@ type Server struct {
 	Volumes    int    `json:"volumes"` // copies that it holds
 	Free       int    `json:"free"`    // slots for more
 	Max        int    `json:"max"`     // slots in all
+	// Down says that the server does not answer, since DownSinceSecond (unix seconds), or for longer if DownEarlier. Volumes
+	// counts what it holds that has not been made elsewhere.
+	Down            bool  `json:"down,omitempty"`
+	DownSinceSecond int64 `json:"downSinceSecond,omitempty"`
+	DownEarlier     bool  `json:"downEarlier,omitempty"`
+	// Awaited says that masters without records wait for the server, which others remember.
+	Awaited bool `json:"awaited,omitempty"`
 }
 
 // ServerList asks the masters for all volume servers that they hear of, ordered by data center, rack and url.
 func (c *Client) ServerList(ctx context.Context) ([]Server, error) {
+	up, _, err := c.servers(ctx, "/dir/status")
+	return up, err
+}
+
+// AllServers is ServerList, followed by the servers that are down and hold copies of volumes which have not been made
+// elsewhere.
+func (c *Client) AllServers(ctx context.Context) ([]Server, error) {
+	up, down, err := c.servers(ctx, "/dir/status?down=true")
+	return append(up, down...), err
+}
+
+func (c *Client) servers(ctx context.Context, path string) (up, down []Server, err error) {
 	var answer struct {
+		Down     []Server
 		Topology struct {
 			DataCenters []struct {
 				ID    string `json:"Id"`
@@ -148,19 +230,19 @@ func (c *Client) ServerList(ctx context.Context) ([]Server, error) {
 			}
 		}
 	}
-	if err := c.askMaster(ctx, "/dir/status", &answer); err != nil {
-		return nil, fmt.Errorf("list servers: %w", err)
+	if err := c.askMaster(ctx, path, &answer); err != nil {
+		return nil, nil, fmt.Errorf("list servers: %w", err)
 	}
-	servers := []Server{}
+	up = []Server{}
 	for _, dataCenter := range answer.Topology.DataCenters {
 		for _, rack := range dataCenter.Racks {
 			for _, s := range rack.DataNodes {
 				s.DataCenter, s.Rack = dataCenter.ID, rack.ID
-				servers = append(servers, s)
+				up = append(up, s)
 			}
 		}
 	}
-	return servers, nil
+	return up, answer.Down, nil
 }
 
 // Grow has the masters make n volumes of the kind and at the place that opts says; opts.Count is not used. It

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
@@ -68,8 +69,24 @@ const volumeStatus = `200 {"Version":"test","Volumes":{"Max":14,"Free":9,"DataCe
 		{"Id":3,"Size":650,"Collection":"pic","ReplicaPlacement":{"SameRackCount":0,"DiffRackCount":1,"DiffDataCenterCount":0},"Ttl":"3d",
 		 "Primary":"b:8082","Members":["b:8082","a:8081"],"State":"readonly"}]}}}}}`
 
+// Volumes of a large cluster come in pages.
+func TestVolumePages(t *testing.T) {
+	const page = `200 {"Volumes":{"DataCenters":{"dc1":{"r1":{"a:1":[{"Id":%d,"Members":["a:1"],"Primary":"a:1"}]}}},"Next":%d}}`
+	c, _, _ := newAdmin(t, map[string][]string{
+		"GET /vol/status?from=0&limit=5000": {fmt.Sprintf(page, 7, 8)}, "GET /vol/status?from=8&limit=5000": {fmt.Sprintf(page, 9, 0)},
+	})
+	got, err := c.VolumeList(bg)
+	if err != nil || len(got) != 2 || got[0].ID != 7 || got[1].ID != 9 {
+		t.Errorf("%+v, %v", got, err)
+	}
+	c, _, _ = newAdmin(t, map[string][]string{"GET /vol/status?from=0&limit=5000": {fmt.Sprintf(page, 7, 8)}})
+	if got, err := c.VolumeList(bg); err == nil {
+		t.Errorf("the second page is missing, and the list is %+v", got)
+	}
+}
+
 func TestVolumeList(t *testing.T) {
-	c, _, _ := newAdmin(t, map[string][]string{"GET /vol/status": {volumeStatus}})
+	c, _, _ := newAdmin(t, map[string][]string{"GET /vol/status?from=0&limit=5000": {volumeStatus}})
 	got, err := c.VolumeList(bg)
 	want := []Volume{
 		{ID: 3, Collection: "pic", Replication: "010", TTL: "3d", Primary: "b:8082", Copies: []VolumeCopy{
@@ -87,6 +104,26 @@ func TestVolumeList(t *testing.T) {
 	}
 	if got[0].Size() != 700 {
 		t.Errorf("size %d, want that of the largest copy that is no stray", got[0].Size())
+	}
+}
+
+// A volume that no server here has is listed with the reason, and so is one that is left as a stray.
+func TestVolumesThatAreAway(t *testing.T) {
+	c, _, _ := newAdmin(t, map[string][]string{"GET /vol/status?from=0&limit=5000": {`200 {"Volumes":{"DataCenters":{"dc1":{"r1":{"b:8082":[
+		{"Id":4,"Size":80,"ReplicaPlacement":{},"Members":["a:8081"],"Primary":"a:8081","State":"stray","Reason":"older"},
+		{"Id":5,"Size":80,"ReplicaPlacement":{"SameRackCount":1},"Members":["b:8082"],"Primary":"b:8082","State":"writable","Reason":"one is gone"}]}}},"Away":[
+		{"Id":4,"Collection":"c","ReplicaPlacement":{},"Members":["a:8081"],"Primary":"a:8081","State":"writable","Reason":"start a:8081"},
+		{"Id":3,"Collection":"c","ReplicaPlacement":{},"Members":["a:8081"],"Primary":"a:8081","State":"readonly","Reason":"start a:8081"}]}}`}})
+	got, err := c.VolumeList(bg)
+	want := []Volume{
+		{ID: 3, Collection: "c", Replication: "000", Primary: "a:8081", Reason: "start a:8081", Copies: []VolumeCopy{}},
+		{ID: 4, Collection: "c", Replication: "000", Primary: "a:8081", Reason: "start a:8081", Copies: []VolumeCopy{
+			{Server: "b:8082", DataCenter: "dc1", Rack: "r1", SizeBytes: 80, Stray: true, Reason: "older"}}},
+		{ID: 5, Replication: "001", Primary: "b:8082", Reason: "one is gone", Copies: []VolumeCopy{
+			{Server: "b:8082", DataCenter: "dc1", Rack: "r1", SizeBytes: 80}}},
+	}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Fatalf("%+v, %v\nwant %+v", got, err, want)
 	}
 }
 
@@ -130,7 +167,7 @@ func TestOrders(t *testing.T) {
 		t.Errorf("TransferLeadership to nobody = %v", err)
 	}
 	status, err := c.ClusterStatus(bg)
-	if want := []Member{{"h:9333", true, true}}; err != nil || !slices.Equal(status.Members, want) {
+	if want := []Member{{Address: "h:9333", Voter: true, Leader: true}}; err != nil || !slices.Equal(status.Members, want) {
 		t.Errorf("ClusterStatus = %+v, %v", status, err)
 	}
 	asked := o.log()

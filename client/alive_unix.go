@@ -3,12 +3,16 @@
 package client
 
 import (
+	"crypto/tls"
 	"net"
 	"syscall"
 )
 
 // open reports whether the peer has neither closed nor said anything on an idle connection.
 func open(nc net.Conn) bool {
+	if secured, ok := nc.(*tls.Conn); ok { // on which nothing comes between two answers either
+		nc = secured.NetConn()
+	}
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
 		return true

@@ -3,11 +3,14 @@ package client
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weed/internal/trust"
 )
 
 // Config tells how a Client works. The zero value of every field but Masters means its default.
@@ -34,6 +37,17 @@ type Config struct {
 	LookupEntries int
 	// MaxGetBytes bounds what Get puts into memory. Default 256 MiB.
 	MaxGetBytes int64
+	// Trust lets the client into a cluster with a secret: see ReadSecret. With it masters are asked over TLS, and blobs are
+	// written with tokens that the client makes by itself. Default nil: there is no secret.
+	Trust *trust.Trust
+	// Local is a volume server of the same cluster in this process, nil for none. UploadTo, and Download with BytesOnly, go
+	// to it without a connection where it takes them.
+	Local Local
+}
+
+// ReadSecret reads the file with the secret of a cluster, for Config.Trust. It is read again when it changes.
+func ReadSecret(path string) (*trust.Trust, error) {
+	return trust.Open(path, trust.Required, slog.New(slog.DiscardHandler))
 }
 
 // maxJSONBytes bounds an answer that is decoded in memory; the largest is the topology of a big cluster.
@@ -102,6 +116,8 @@ type Client struct {
 
 	master  atomic.Int32  // index of the master that answered last
 	replica atomic.Uint32 // rotates reads over the replicas
+	// signsReads says that a server has asked for the token of a read.
+	signsReads atomic.Bool
 
 	root      context.Context // ends with Close; the shared lookups run under it
 	cancel    context.CancelFunc

@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 const (
@@ -36,6 +39,10 @@ type outgoing struct {
 	// idempotent allows to send the request once more over another connection.
 	idempotent  bool
 	answerField func(name, value []byte) // see Request
+	// fid is that of a request for a blob, which goes without TLS, and token lets it in: see Config.Trust. Both are empty
+	// where there is no secret.
+	fid   *blob.FileID
+	token string
 }
 
 // conn is one kept-alive connection. Between pool.get and finish it belongs to one goroutine.
@@ -123,12 +130,15 @@ func (cn *conn) appendHead(o *outgoing) []byte {
 	b = append(b, o.path...)
 	b = append(b, " HTTP/1.1\r\nHost: "...)
 	b = append(b, o.host...)
-	b = append(b, "\r\nUser-Agent: weed\r\n"...)
+	b = append(b, "\r\nUser-Agent: "+wire.UserAgent+"\r\n"...)
 	if o.mime != "" {
 		b = appendField(b, "Content-Type", o.mime)
 	}
 	for _, f := range o.header {
 		b = appendField(b, f.Name, f.Value)
+	}
+	if o.token != "" {
+		b = appendField(b, fasthttp.HeaderAuthorization, "Bearer "+o.token)
 	}
 	size := int64(len(o.body))
 	if o.stream != nil {

@@ -77,6 +77,21 @@ func (c *Client) DrainServer(ctx context.Context, server string, undo bool) (ans
 	return answer, nil
 }
 
+// GivenUp is the answer to GiveUpServer.
+type GivenUp struct {
+	Server  string   `json:"server"`
+	Awaited []string `json:"awaited"` // servers that are still waited for
+}
+
+// GiveUpServer says that a volume server is gone for good for which masters wait that have lost their records. Errors:
+// ErrNotFound when there is no such server, ErrUnavailable, a *StatusError when nobody waits for it.
+func (c *Client) GiveUpServer(ctx context.Context, server string) (answer GivenUp, err error) {
+	if err := c.tellMaster(ctx, "/server/giveup?"+url.Values{"server": {server}}.Encode(), &answer); err != nil {
+		return GivenUp{}, fmt.Errorf("give up server %s: %w", server, err)
+	}
+	return answer, nil
+}
+
 // Move is a copy that would better be on another server.
 type Move struct {
 	VolumeID uint32 `json:"volumeId"`

@@ -31,7 +31,7 @@ func (c *Client) delete(ctx context.Context, fid string) (int64, error) {
 		Size int64 `json:"size"`
 	}
 	err := c.onReplicas(ctx, fid, false, func(host string) error {
-		o := outgoing{method: fasthttp.MethodDelete, host: host, path: "/" + fid, idempotent: true}
+		o := outgoing{method: fasthttp.MethodDelete, host: host, path: "/" + fid, idempotent: true, fid: c.blobOf(fid)}
 		return c.callJSON(ctx, &o, &answer)
 	})
 	return answer.Size, err

@@ -23,7 +23,7 @@
 // body is touched after a call has returned. A context whose Done is nil costs nothing; one of the standard
 // library costs well under a microsecond; a foreign Context implementation costs a goroutine per call. The
 // one thing that cannot be interrupted is a Read of a Blob.Reader that the caller supplied: cancellation is
-// noticed when it returns.
+// noticed when it returns. An upload that a volume server in this process carries out (Config.Local) ends when it is done.
 //
 // A server that moves no byte for Config.IOTimeout is given up, whatever the context says.
 //

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,6 +43,9 @@ type DownloadOptions struct {
 	AcceptGzip bool
 	// RawManifest lets a chunk manifest come as it is, as JSON, instead of the file that it describes.
 	RawManifest bool
+	// BytesOnly says that of what is told about a blob only Size, Total, Offset and NotModified are wanted. The rest of
+	// Meta, and Header, stay empty.
+	BytesOnly bool
 }
 
 // Download is an answer that is being read. It holds a connection until it is closed.
@@ -59,6 +63,8 @@ type Download struct {
 	left int64     // of a body with a length
 	r    io.Reader // of one in chunks, else nil
 	err  error     // what Read returns from now on
+
+	local io.ReadCloser // instead of cn, if the server is in this process
 }
 
 // Download opens a blob for reading. ctx covers the reading too. A failure before the first byte moves on to
@@ -68,7 +74,10 @@ func (c *Client) Download(ctx context.Context, fid string, opts DownloadOptions)
 	if strings.Contains(opts.Range, ",") {
 		return nil, fmt.Errorf("download %s: %w", fid, invalid("more than one range: %.100q", opts.Range))
 	}
-	var d *Download
+	d := c.openLocal(ctx, fid, &opts)
+	if d != nil {
+		return d, nil
+	}
 	header, query := opts.header(), ""
 	if opts.RawManifest {
 		query = "?cm=false"
@@ -76,7 +85,7 @@ func (c *Client) Download(ctx context.Context, fid string, opts DownloadOptions)
 	err := c.onReplicas(ctx, fid, true, func(host string) error {
 		cn, o, err := c.get(ctx, host, fid, query, header)
 		if err == nil {
-			d, err = c.newDownload(ctx, cn, o, fid)
+			d, err = c.newDownload(ctx, cn, o, fid, opts.BytesOnly)
 		}
 		return err
 	})
@@ -90,22 +99,46 @@ func (c *Client) Download(ctx context.Context, fid string, opts DownloadOptions)
 // It is the fast way for small blobs. Errors are those of Download.
 func (c *Client) Get(ctx context.Context, fid string, buf []byte) ([]byte, Meta, error) {
 	var m Meta
+	body, err := c.getInto(ctx, fid, buf, &m)
+	m.Size = int64(len(body))
+	m.Total = m.Size
+	return body, m, err
+}
+
+// GetBytes is Get for a caller that only wants the bytes.
+func (c *Client) GetBytes(ctx context.Context, fid string, buf []byte) ([]byte, error) {
+	if d := c.openLocal(ctx, fid, &DownloadOptions{BytesOnly: true}); d != nil {
+		defer d.Close() //nolint:errcheck // it returns nil
+		if d.Size <= c.cfg.MaxGetBytes {
+			body := slices.Grow(buf[:0], int(d.Size))[:d.Size]
+			_, err := io.ReadFull(d, body)
+			return body, err
+		}
+	}
+	return c.getInto(ctx, fid, buf, nil)
+}
+
+// getInto is Get; m is nil if nobody wants it.
+func (c *Client) getInto(ctx context.Context, fid string, buf []byte, m *Meta) ([]byte, error) {
 	body := buf[:0]
 	err := c.onReplicas(ctx, fid, true, func(host string) error {
 		cn, o, err := c.get(ctx, host, fid, "", nil)
 		if err != nil {
 			return err
 		}
-		m = metaOf(cn)
+		if m != nil {
+			*m = metaOf(cn)
+		}
 		body, err = c.finishBody(ctx, cn, o, buf[:0], c.cfg.MaxGetBytes)
 		return err
 	})
 	if err != nil {
-		return buf[:0], Meta{}, fmt.Errorf("get %s: %w", fid, err)
+		if m != nil {
+			*m = Meta{}
+		}
+		return buf[:0], fmt.Errorf("get %s: %w", fid, err)
 	}
-	m.Size = int64(len(body))
-	m.Total = m.Size
-	return body, m, nil
+	return body, nil
 }
 
 func (o *DownloadOptions) header() []Field {
@@ -128,7 +161,7 @@ func (c *Client) get(ctx context.Context, host, fid, query string, header []Fiel
 	if strings.ContainsAny(fid, "?#% ") {
 		return nil, nil, invalid("fid %.100q", fid)
 	}
-	o := &outgoing{method: fasthttp.MethodGet, host: host, path: "/" + fid + query, header: header, idempotent: true}
+	o := &outgoing{method: fasthttp.MethodGet, host: host, path: "/" + fid + query, header: header, idempotent: true, fid: c.blobOf(fid)}
 	for range maxRedirects + 1 {
 		cn, err := c.start(ctx, o)
 		if err != nil {
@@ -165,8 +198,8 @@ func target(o *outgoing, location string) (host, path string, err error) {
 	return host, u.RequestURI(), nil
 }
 
-func (c *Client) newDownload(ctx context.Context, cn *conn, o *outgoing, fid string) (*Download, error) {
-	d := &Download{Meta: metaOf(cn), ctx: ctx, c: c, cn: cn, host: o.host, fid: fid}
+func (c *Client) newDownload(ctx context.Context, cn *conn, o *outgoing, fid string, bytesOnly bool) (*Download, error) {
+	d := &Download{Meta: extentOf(cn), ctx: ctx, c: c, cn: cn, host: o.host, fid: fid}
 	n, err := cn.length(o.method)
 	if err == nil && len(cn.head.Peek(fasthttp.HeaderContentRange)) == 0 &&
 		cn.head.StatusCode() == http.StatusPartialContent {
@@ -176,9 +209,12 @@ func (c *Client) newDownload(ctx context.Context, cn *conn, o *outgoing, fid str
 		cn.finish(false)
 		return nil, c.cause(ctx, o.host, err)
 	}
-	d.Header = make(map[string]string)
-	for name, value := range cn.head.All() {
-		d.Header[string(name)] = string(value)
+	if !bytesOnly {
+		d.describe(cn)
+		d.Header = make(map[string]string)
+		for name, value := range cn.head.All() {
+			d.Header[string(name)] = string(value)
+		}
 	}
 	d.left = n
 	switch {
@@ -194,6 +230,9 @@ func (c *Client) newDownload(ctx context.Context, cn *conn, o *outgoing, fid str
 func (d *Download) Read(p []byte) (int, error) {
 	if d.err != nil || len(p) == 0 {
 		return 0, d.err
+	}
+	if d.local != nil {
+		return d.readLocal(p)
 	}
 	var n int
 	var err error
@@ -225,13 +264,17 @@ func (d *Download) end(err error, complete bool) {
 		d.cn.finish(complete)
 		d.cn, d.r = nil, nil
 	}
+	if d.local != nil {
+		_ = d.local.Close() // of what was read
+		d.local = nil
+	}
 	d.err = err
 }
 
 // Close ends the download; what was not read is given up. It returns nil. Read and Close belong to one
 // goroutine; to interrupt a Read, cancel the context.
 func (d *Download) Close() error {
-	if d.cn != nil {
+	if d.cn != nil || d.local != nil {
 		d.end(errDownloadClosed, false)
 	}
 	return nil
@@ -241,14 +284,15 @@ var errDownloadClosed = errors.New("download is closed")
 
 // metaOf reads the header of an answer.
 func metaOf(cn *conn) Meta {
+	m := extentOf(cn)
+	m.describe(cn)
+	return m
+}
+
+// extentOf reads which bytes an answer has.
+func extentOf(cn *conn) Meta {
 	h := &cn.head
-	m := Meta{
-		Size:        int64(h.ContentLength()),
-		Mime:        string(h.ContentType()),
-		ETag:        string(h.Peek(fasthttp.HeaderETag)),
-		Gzipped:     strings.EqualFold(string(h.ContentEncoding()), "gzip"),
-		NotModified: h.StatusCode() == http.StatusNotModified,
-	}
+	m := Meta{Size: int64(h.ContentLength()), NotModified: h.StatusCode() == http.StatusNotModified}
 	if m.NotModified {
 		m.Size = 0
 	}
@@ -260,6 +304,14 @@ func metaOf(cn *conn) Meta {
 			m.Total = -1
 		}
 	}
+	return m
+}
+
+// describe reads what else an answer tells about its blob.
+func (m *Meta) describe(cn *conn) {
+	h := &cn.head
+	m.Mime, m.ETag = string(h.ContentType()), string(h.Peek(fasthttp.HeaderETag))
+	m.Gzipped = strings.EqualFold(string(h.ContentEncoding()), "gzip")
 	if v := h.Peek(fasthttp.HeaderLastModified); len(v) > 0 {
 		m.LastModified, _ = fasthttp.ParseHTTPDate(v) // a date that is none stays zero
 	}
@@ -268,5 +320,4 @@ func metaOf(cn *conn) Meta {
 			m.Name = params["filename"]
 		}
 	}
-	return m
 }

@@ -36,12 +36,16 @@ var (
 type StatusError struct {
 	Status     int           // HTTP status
 	Message    string        // the server's `error` text, or the status text
+	Detail     string        // the server's `detail`: the cause, and what to do; mostly ""
 	URL        string        // host and path that answered, without a scheme
 	RetryAfter time.Duration // from the Retry-After header, 0 when absent
 }
 
 // Error tells the status, the message and who answered.
 func (e *StatusError) Error() string {
+	if e.Detail != "" {
+		return fmt.Sprintf("%s: %d %s %s", e.URL, e.Status, e.Message, e.Detail)
+	}
 	return fmt.Sprintf("%s: %d %s", e.URL, e.Status, e.Message)
 }
 

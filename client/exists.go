@@ -43,7 +43,7 @@ func (c *Client) existsOn(ctx context.Context, fid string, locs []Location) (fou
 	for _, l := range locs {
 		p := c.patience()
 		for {
-			o := outgoing{method: fasthttp.MethodHead, host: l.URL, path: "/" + fid + "?cm=false", idempotent: true}
+			o := outgoing{method: fasthttp.MethodHead, host: l.URL, path: "/" + fid + "?cm=false", idempotent: true, fid: c.blobOf(fid)}
 			one := c.callJSON(ctx, &o, nil)
 			if one == nil {
 				return true, nil

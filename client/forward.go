@@ -12,6 +12,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/blob"
+	"weed/internal/trust"
 	"weed/internal/wire"
 )
 
@@ -150,7 +152,7 @@ func (c *Client) finishError(ctx context.Context, cn *conn, o *outgoing) error {
 	}
 	var msg wire.Error
 	if err == nil && bytes.HasPrefix(body, []byte("{")) && json.Unmarshal(body, &msg) == nil {
-		e.Message = msg.Error
+		e.Message, e.Detail = msg.Error, msg.Detail
 	}
 	if e.Message == "" {
 		e.Message = fasthttp.StatusMessage(e.Status)
@@ -178,7 +180,8 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 		return nil, err
 	}
 	for fresh := false; ; fresh = true {
-		cn, err := c.pool.get(ctx, o.host, fresh, !o.idempotent)
+		c.authorize(o)
+		cn, err := c.pool.get(ctx, hostKey{o.host, o.fid != nil}, fresh, !o.idempotent)
 		if errors.Is(err, ErrUnavailable) {
 			return nil, fmt.Errorf("%w: %w", ErrNotReached, err)
 		}
@@ -186,6 +189,11 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 			return nil, err
 		}
 		err = cn.exchange(ctx, o)
+		if err == nil && c.wantsReadToken(cn, o) {
+			_, err = cn.appendBody(nil, o.method, 64<<10)
+			cn.finish(err == nil)
+			continue
+		}
 		if err == nil {
 			return cn, nil
 		}
@@ -199,6 +207,42 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 		}
 		host.dropIdle()
 	}
+}
+
+// blobOf returns the fid of a request for outgoing.fid.
+func (c *Client) blobOf(fid string) *blob.FileID {
+	if c.cfg.Trust == nil {
+		return nil
+	}
+	id, err := blob.ParseFileID(fid)
+	if err != nil { // the server says so, too
+		return nil
+	}
+	return &id
+}
+
+// authorize gives a request for a blob its token, if it needs one and the client can make it.
+func (c *Client) authorize(o *outgoing) {
+	switch {
+	case o.fid == nil:
+	case !o.reads():
+		o.token = c.cfg.Trust.Sign(trust.Write, *o.fid, 1, trust.Life)
+	case c.signsReads.Load():
+		o.token = c.cfg.Trust.Sign(trust.Read, *o.fid, 1, trust.Life)
+	}
+}
+
+func (o *outgoing) reads() bool {
+	return o.method == fasthttp.MethodGet || o.method == fasthttp.MethodHead
+}
+
+// wantsReadToken reports whether a server asks for the token of a read that had none. From then on all reads have one.
+func (c *Client) wantsReadToken(cn *conn, o *outgoing) bool {
+	if o.fid == nil || !o.reads() || o.token != "" || cn.head.StatusCode() != fasthttp.StatusUnauthorized {
+		return false
+	}
+	c.signsReads.Store(true)
+	return true
 }
 
 // cause turns a failed exchange into what the caller branches on.

@@ -39,14 +39,14 @@ type FsckProblem struct {
 	Reason string `json:"reason"`
 }
 
-// Good reports whether there is nothing to complain about.
+// Good reports whether there is nothing to complain about. A volume without a copy that could be read is not good.
 func (f *VolumeFsck) Good() bool {
 	for i := range f.Copies {
 		if f.Copies[i].Error != "" {
 			return false
 		}
 	}
-	return f.Count == 0
+	return f.Count == 0 && len(f.Copies) > 0
 }
 
 // fsck is one FsckVolume.

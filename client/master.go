@@ -84,6 +84,7 @@ type ClusterStatus struct {
 	Leader   string   `json:"Leader"`   // "" while there is none
 	Peers    []string `json:"Peers"`    // the other masters
 	Members  []Member `json:"Members"`  // all masters, in the order in which they joined
+	Advice   []string `json:"Advice"`   // what to do about masters that are missing
 }
 
 // Member is one master of the cluster.
@@ -91,6 +92,8 @@ type Member struct {
 	Address string `json:"Address"` // host:port
 	Voter   bool   `json:"Voter"`   // whether it counts for a majority and may lead
 	Leader  bool   `json:"Leader"`
+	// MissingSeconds is for how long the master that answered has missed this one, 0 if it is there.
+	MissingSeconds int64 `json:"MissingSeconds"`
 }
 
 // ClusterStatus asks one of the masters who they are and who leads.
@@ -112,16 +115,23 @@ func (c *Client) MasterStatus(ctx context.Context, address string) (ClusterStatu
 // askMaster gets path from the masters in turn, beginning with the one that answered last, and decodes the
 // answer. While they have no leader it waits as they ask.
 func (c *Client) askMaster(ctx context.Context, path string, out any) error {
+	return c.callMaster(ctx, outgoing{method: fasthttp.MethodGet, path: path, idempotent: true}, out)
+}
+
+// callMaster is askMaster for any request that may be sent again.
+func (c *Client) callMaster(ctx context.Context, request outgoing, out any) error {
 	n := len(c.cfg.Masters)
 	if n == 0 {
 		return invalid("the client was given no masters")
 	}
 	for p := c.patience(); ; {
 		var waitFor, last error
+		reached := false
 		first := int(c.master.Load())
 		for i := range n {
 			k := (first + i) % n
-			o := outgoing{method: fasthttp.MethodGet, host: c.cfg.Masters[k], path: path, idempotent: true}
+			o := request
+			o.host = c.cfg.Masters[k]
 			err := c.callJSON(ctx, &o, out)
 			if err == nil || !tryNextMaster(err) {
 				c.master.Store(int32(k))
@@ -130,6 +140,10 @@ func (c *Client) askMaster(ctx context.Context, path string, out any) error {
 			if last = err; retryAfter(err) > 0 {
 				waitFor = err
 			}
+			reached = reached || !errors.Is(err, ErrNotReached)
+		}
+		if !reached && ctx.Err() == nil {
+			return &NoMasterError{Masters: c.cfg.Masters, Err: last}
 		}
 		if waitFor == nil {
 			return last

@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"weed/internal/trust"
 )
 
 // pool keeps the connections to every server, most recently used first.
@@ -14,7 +16,13 @@ type pool struct {
 
 	mu     sync.Mutex
 	closed bool
-	hosts  map[string]*host
+	hosts  map[hostKey]*host
+}
+
+// hostKey names a server, and how it is spoken to: blobs go without TLS, with a token.
+type hostKey struct {
+	addr string
+	blob bool
 }
 
 // host is one server's share of the pool.
@@ -32,14 +40,14 @@ func newPool(cfg Config) *pool {
 	return &pool{
 		cfg:    cfg,
 		dialer: net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: 15 * time.Second},
-		hosts:  make(map[string]*host),
+		hosts:  make(map[hostKey]*host),
 	}
 }
 
-// get returns a connection to addr: an idle one unless fresh, else a new one. probe asks for a look whether
+// get returns a connection to a server: an idle one unless fresh, else a new one. probe asks for a look whether
 // the server has closed an idle connection meanwhile. The caller ends with conn.finish.
-func (p *pool) get(ctx context.Context, addr string, fresh, probe bool) (*conn, error) {
-	h, err := p.use(addr)
+func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, error) {
+	h, err := p.use(to)
 	if err != nil {
 		return nil, err
 	}
@@ -64,31 +72,35 @@ func (p *pool) get(ctx context.Context, addr string, fresh, probe bool) (*conn, 
 		}
 		cn.nc.Close()
 	}
-	nc, err := p.dialer.DialContext(ctx, "tcp", addr)
+	var secret *trust.Trust
+	if !to.blob {
+		secret = p.cfg.Trust
+	}
+	nc, err := secret.Dial(ctx, &p.dialer, to.addr, trust.HTTP)
 	if err != nil {
 		<-h.slots
 		h.unuse()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		return nil, unavailable(addr, err)
+		return nil, unavailable(to.addr, err)
 	}
 	return newConn(h, nc, p.cfg.IOTimeout), nil
 }
 
-func (p *pool) use(addr string) (*host, error) {
+func (p *pool) use(to hostKey) (*host, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil, ErrClosed
 	}
-	h := p.hosts[addr]
+	h := p.hosts[to]
 	if h == nil {
-		if _, _, err := net.SplitHostPort(addr); err != nil {
-			return nil, invalid("server address %.100q is not host:port", addr)
+		if _, _, err := net.SplitHostPort(to.addr); err != nil {
+			return nil, invalid("server address %.100q is not host:port", to.addr)
 		}
-		h = &host{addr: addr, slots: make(chan struct{}, p.cfg.MaxConnsPerHost)}
-		p.hosts[addr] = h
+		h = &host{addr: to.addr, slots: make(chan struct{}, p.cfg.MaxConnsPerHost)}
+		p.hosts[to] = h
 	}
 	h.mu.Lock()
 	h.users++
@@ -178,10 +190,10 @@ func (p *pool) reap(ctx context.Context) {
 func (p *pool) expire(t time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for addr, h := range p.hosts {
+	for key, h := range p.hosts {
 		// use counts a user under p.mu, so an unused host cannot come back to life here.
 		if h.expire(t) {
-			delete(p.hosts, addr)
+			delete(p.hosts, key)
 		}
 	}
 }

@@ -28,6 +28,9 @@ func (d *Download) Relay(to *net.TCPConn, n int64) (int64, error) {
 	if d.err != nil || n <= 0 {
 		return 0, d.err
 	}
+	if d.local != nil {
+		return d.relayLocal(to, n)
+	}
 	from, ok := d.cn.nc.(*net.TCPConn)
 	if buffered := d.cn.br.Buffered(); !ok || d.r != nil || buffered > 0 {
 		if ok && d.r == nil {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"time"
 )
 
 // tcpPair returns the two ends of a connection.
@@ -117,4 +118,37 @@ func TestRelayToOneWhoIsGone(t *testing.T) {
 		}
 	}
 	t.Error("the receiver is never told to be gone")
+}
+
+// A receiver may pause for longer than a server may be silent. What was told as sent has arrived, so that the caller can
+// open the rest anew.
+func TestRelayToPausedReceiver(t *testing.T) {
+	body := make([]byte, 32<<20)
+	m := &fakeMaster{}
+	m.place("3", serveOnce(t, fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)))
+	const silence = 100 * time.Millisecond
+	c, _ := newTestClient(t, Config{Masters: []string{m.serve(t)}, IOTimeout: silence})
+	d, err := c.Download(bg, fid1, DownloadOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	to, client := tcpPair(t)
+	arrived := make(chan int64, 1)
+	go func() {
+		<-time.After(3 * silence)
+		n, _ := io.Copy(io.Discard, client)
+		arrived <- n
+	}()
+	var sent int64
+	for err == nil {
+		var n int64
+		n, err = d.Relay(to, int64(len(body)))
+		sent += n
+	}
+	to.Close()
+	var receiver *ReceiverError
+	if got := <-arrived; got != sent || errors.As(err, &receiver) {
+		t.Errorf("%d bytes were sent, %d have arrived, %v", sent, got, err)
+	}
 }

@@ -177,7 +177,7 @@ func TestCancellation(t *testing.T) {
 				if err := <-done; !errors.Is(err, want) {
 					t.Errorf("error %v, want %v", err, want)
 				}
-				if n := len(c.pool.hosts[addr].idle); n != 0 {
+				if n := len(c.pool.hosts[hostKey{addr: addr}].idle); n != 0 {
 					t.Errorf("%d broken connections are kept", n)
 				}
 			})

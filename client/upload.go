@@ -48,11 +48,13 @@ type UploadResult struct {
 // ErrTooLarge, ErrForbidden (the key is taken by another cookie), ErrNotFound (the volume is not there),
 // ErrNoSpace, ErrUnavailable (then the outcome is unknown), ErrInvalid.
 func (c *Client) UploadTo(ctx context.Context, host, fid string, b *Blob) (UploadResult, error) {
-	var res UploadResult
-	o, err := uploadRequest(fid, b)
-	if err == nil {
-		o.host = host
-		res, err = c.upload(ctx, o)
+	res, taken, err := c.putLocal(ctx, fid, b)
+	if !taken {
+		var o *outgoing
+		if o, err = c.uploadRequest(fid, b); err == nil {
+			o.host = host
+			res, err = c.upload(ctx, o)
+		}
 	}
 	if err != nil {
 		return UploadResult{}, fmt.Errorf("upload %s: %w", fid, err)
@@ -64,7 +66,7 @@ func (c *Client) UploadTo(ctx context.Context, host, fid string, b *Blob) (Uploa
 // those of UploadTo and Lookup.
 func (c *Client) Upload(ctx context.Context, fid string, b *Blob) (UploadResult, error) {
 	var res UploadResult
-	o, err := uploadRequest(fid, b)
+	o, err := c.uploadRequest(fid, b)
 	if err == nil {
 		err = c.onReplicas(ctx, fid, false, func(host string) (err error) {
 			o.host = host
@@ -100,7 +102,7 @@ func (c *Client) send(ctx context.Context, o *outgoing, res *UploadResult) error
 	return decodeUpload(body, res)
 }
 
-func uploadRequest(fid string, b *Blob) (*outgoing, error) {
+func (c *Client) uploadRequest(fid string, b *Blob) (*outgoing, error) {
 	if _, err := blob.ParseFileID(fid); err != nil || strings.ContainsAny(fid, "?#% ") {
 		return nil, invalid("fid %.100q", fid)
 	}
@@ -109,7 +111,7 @@ func uploadRequest(fid string, b *Blob) (*outgoing, error) {
 		return nil, invalid("type %.100q of a blob", b.Mime)
 	}
 	o := &outgoing{method: fasthttp.MethodPut, path: "/" + fid + b.query(), mime: b.Mime, body: b.Data,
-		idempotent: true}
+		idempotent: true, fid: c.blobOf(fid)}
 	if b.Reader != nil {
 		o.body, o.stream = nil, newSource(b.Reader, b.Size)
 	}
@@ -201,7 +203,7 @@ func (c *Client) Submit(ctx context.Context, opts AssignOptions, b *Blob) (Submi
 			}
 			return Submitted{}, fmt.Errorf("submit: %w", err)
 		}
-		o, err := uploadRequest(a.FID, &send)
+		o, err := c.uploadRequest(a.FID, &send)
 		if err != nil {
 			return Submitted{}, fmt.Errorf("submit: %w", err)
 		}

@@ -107,7 +107,11 @@ func unknownFlag(command *cobra.Command, name string) error {
 	case len(owners) > 0 && !command.HasParent():
 		return usageErrorf("%s; flags of a command stand behind its name (%s)", text, strings.Join(owners, ", "))
 	case len(owners) > 0:
-		return usageErrorf("%s; %s has it", text, strings.Join(owners, ", "))
+		verb := "has"
+		if len(owners) > 1 {
+			verb = "have"
+		}
+		return usageErrorf("%s; %s %s it", text, strings.Join(owners, ", "), verb)
 	}
 	return usageErrorf("%s", text)
 }
@@ -140,12 +144,23 @@ func flagNames(command *cobra.Command) []string {
 }
 
 // noArgs refuses positional arguments. The usual cause is a boolean written as two words.
-func noArgs(_ *cobra.Command, args []string) error {
+func noArgs(command *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
 	if args[0] == "true" || args[0] == "false" {
 		return usageErrorf("unexpected argument %q; the value of a switch is written -name=%s", args[0], args[0])
+	}
+	for _, flags := range flagSets(command) {
+		var cut string
+		flags.Visit(func(f *pflag.Flag) {
+			if strings.HasSuffix(f.Value.String(), ",") {
+				cut = f.Name
+			}
+		})
+		if cut != "" {
+			return usageErrorf("unexpected argument %q; write the list of -%s without blanks", args[0], cut)
+		}
 	}
 	return usageErrorf("unexpected argument %q", args[0])
 }

@@ -19,7 +19,7 @@ const backupTries = 3
 func newBackup() *cobra.Command {
 	var (
 		at      offlineFlags
-		masters string
+		masters clusterFlags
 	)
 	command := &cobra.Command{
 		Use:   "backup [flags]",
@@ -36,11 +36,11 @@ func newBackup() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return withClient(masters, func(c *client.Client) error { return backup(cmd, c, &at, id) })
+			return withClient(&masters, func(c *client.Client) error { return backup(cmd, c, &at, id) })
 		},
 	}
 	flags := command.Flags()
-	registerServer(flags, &masters)
+	masters.register(flags)
 	at.register(flags, "The `directory` that the copy is in; it is created. No server may have it open.")
 	return command
 }

@@ -50,6 +50,9 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 	root := newRoot()
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	if len(args) > 0 && args[0] == cobra.ShellCompRequestCmd {
+		return report(ctx, stderr, root, complete(stdout, root, args[1:]))
+	}
 	var helpErr error // of -h, for which cobra knows no failure
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = writeHelp(cmd.OutOrStdout(), cmd) })
 	command, args, err := normalise(root, args)
@@ -82,14 +85,17 @@ func newRoot() *cobra.Command {
 	addLogFlags(root.PersistentFlags())
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
 	root.SetHelpCommand(newHelp())
-	root.AddCommand(newMaster(), newVolume(), newFiler(), newServer(), newBenchmark(),
-		newUpload(), newDownload(), newDelete(), newBackup(), newCompact(), newExport(), newFix(), newShell(), newFilerCopy(), newVersion())
+	root.AddCommand(newMaster(), newMasterRecover(), newVolume(), newFiler(), newS3(), newServer(), newBenchmark(),
+		newUpload(), newDownload(), newDelete(), newBackup(), newCompact(), newExport(), newFix(), newShell(), newFilerCopy(), newSecret(), newVersion(), newCompletion())
 	root.InitDefaultHelpCmd()
 	return root
 }
 
 // usageError is a command line that the command does not take, as opposed to a command that failed.
-type usageError struct{ text string }
+type usageError struct {
+	text string
+	help string // the command line that helps, "" for weed help and the command
+}
 
 func (e *usageError) Error() string { return e.text }
 
@@ -137,6 +143,9 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err e
 	help := "weed help"
 	if command.HasParent() && command.Name() != "help" {
 		help += " " + command.Name()
+	}
+	if usage.help != "" {
+		help = usage.help
 	}
 	fmt.Fprintf(stderr, "%q shows what it takes.\n", help)
 	return exitUsage

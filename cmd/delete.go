@@ -8,7 +8,7 @@ import (
 )
 
 func newDelete() *cobra.Command {
-	var masters string
+	var masters clusterFlags
 	command := &cobra.Command{
 		Use:   "delete [flags] fid...",
 		Short: "Delete files.",
@@ -18,12 +18,12 @@ func newDelete() *cobra.Command {
 		Example: "weed delete 3,01637037d6",
 		Args:    needFIDs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withClient(masters, func(c *client.Client) error {
+			return withClient(&masters, func(c *client.Client) error {
 				results, err := files.Delete(cmd.Context(), c, args)
 				return printResults(cmd.OutOrStdout(), results, err)
 			})
 		},
 	}
-	registerServer(command.Flags(), &masters)
+	masters.register(command.Flags())
 	return command
 }

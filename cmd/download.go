@@ -10,7 +10,7 @@ import (
 func newDownload() *cobra.Command {
 	var (
 		cfg     files.DownloadConfig
-		masters string
+		masters clusterFlags
 	)
 	command := &cobra.Command{
 		Use:   "download [flags] fid...",
@@ -23,14 +23,14 @@ func newDownload() *cobra.Command {
 		Args:    needFIDs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg.FIDs = args
-			return withClient(masters, func(c *client.Client) error {
+			return withClient(&masters, func(c *client.Client) error {
 				results, err := files.Download(cmd.Context(), c, cfg)
 				return printResults(cmd.OutOrStdout(), results, err)
 			})
 		},
 	}
 	flags := command.Flags()
-	registerServer(flags, &masters)
+	masters.register(flags)
 	flags.StringVar(&cfg.Dir, "dir", ".", "The `directory` that the files go to; it is created.")
 	return command
 }

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"weed/filer"
 	filerstore "weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/consul"
 )
 
 // filerFlags are the flags of a filer without those of nodeFlags. Their names begin with prefix: nothing, or "filer."
@@ -32,15 +35,21 @@ type filerFlags struct {
 func (f *filerFlags) register(flags *pflag.FlagSet, prefix string) {
 	f.prefix = prefix
 	flags.IntVar(&f.port, prefix+"port", 8888, "The `port` to listen on.")
+	f.registerCore(flags, prefix)
+	flags.BoolVar(&f.redirectOnRead, prefix+"redirectOnRead", false, "Send readers of files of one chunk to the volume "+
+		"server that has it.")
+	flags.BoolVar(&f.disableDirListing, prefix+"disableDirListing", false, "Refuse to list directories.")
+	flags.IntVar(&f.dirListLimit, prefix+"dirListLimit", filerstore.MaxListLimit, "The most `entries` on one page of a listing.")
+}
+
+// registerCore makes the flags that also count where a filer has no port.
+func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
+	f.prefix = prefix
 	flags.StringVar(&f.collection, prefix+"collection", "", "The `name` of the collection of files for which neither the "+
 		"request nor a rule names one.")
 	flags.StringVar(&f.defaultReplication, prefix+"defaultReplicaPlacement", "", "The copies of files for which neither the "+
 		"request nor a rule says how many, as three `digits` xyz; by default the masters' default.")
 	flags.IntVar(&f.maxMB, prefix+"maxMB", 4, "Cut files into chunks of so many `MB`.")
-	flags.BoolVar(&f.redirectOnRead, prefix+"redirectOnRead", false, "Send readers of files of one chunk to the volume "+
-		"server that has it.")
-	flags.BoolVar(&f.disableDirListing, prefix+"disableDirListing", false, "Refuse to list directories.")
-	flags.IntVar(&f.dirListLimit, prefix+"dirListLimit", filerstore.MaxListLimit, "The most `entries` on one page of a listing.")
 	flags.DurationVar(&f.claimTime, prefix+"claimTime", 15*time.Minute, "What a filer that has died or stands still was uploading "+
 		"is deleted by the others on its store after this `time`.")
 }
@@ -50,7 +59,7 @@ func (f *filerFlags) config(n node, masters []string) (filer.Config, error) {
 	cfg := filer.Config{
 		Bind: n.listen(f.port), Masters: masters, Collection: f.collection, Replication: f.defaultReplication,
 		RedirectOnRead: f.redirectOnRead, DisableDirListing: f.disableDirListing, DirListLimit: f.dirListLimit,
-		IdleTimeout: n.idle, Guard: n.guard, Version: Version(),
+		IdleTimeout: n.idle, Guard: n.guard, SeaweedAnswers: n.seaweed, Version: Version(),
 	}
 	errs := []error{checkPort(f.prefix+"port", f.port)}
 	check := func(name string, err error) {
@@ -85,6 +94,7 @@ func newFiler() *cobra.Command {
 	var (
 		common  nodeFlags
 		own     filerFlags
+		s3      s3Flags
 		stores  storeFlags
 		masters string
 	)
@@ -102,16 +112,24 @@ func newFiler() *cobra.Command {
 			n, nodeErr := common.parse()
 			list, mastersErr := parseMasters("master", masters)
 			cfg, err := own.config(n, list)
-			if err := errors.Join(nodeErr, mastersErr, err, stores.check()); err != nil {
+			g, s3Err := s3.parse(n)
+			if err := errors.Join(nodeErr, mastersErr, err, s3Err, stores.check()); err != nil {
 				return err
 			}
-			return serve(cmd, &common.profiles, func(ctx context.Context, logger *slog.Logger) error {
-				return runFiler(ctx, cfg, &stores, logger)
-			})
+			g.dir = stores.dir
+			listed := []consul.Service{filerService(n, own.port)}
+			if s3.on {
+				listed = append(listed, s3.service(n))
+			}
+			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+				return runFiler(ctx, cfg, &stores, g, cmd.OutOrStdout(), logger)
+			}, listed...))
 		},
 	}
 	common.register(command.Flags())
+	common.registerHTTP(command.Flags())
 	own.register(command.Flags(), "")
+	s3.register(command.Flags(), "s3.")
 	stores.register(command.Flags(), "", "./filer", "The `directory` that holds the tree, if no "+
 		"server is to keep it; it is created.")
 	command.Flags().StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port; "+
@@ -119,16 +137,28 @@ func newFiler() *cobra.Command {
 	return command
 }
 
-// runFiler opens the store and runs a filer on it until ctx ends.
-func runFiler(ctx context.Context, cfg filer.Config, stores *storeFlags, logger *slog.Logger) error {
+// runFiler opens the store and runs a filer on it until ctx ends, with an S3 gateway if g serves one.
+func runFiler(ctx context.Context, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
 	s, alone, err := stores.open(ctx, logger)
 	if err != nil {
 		return err
 	}
-	cfg.Alone = alone
-	server, err := filer.New(cfg, filer.Deps{Store: s, Logger: logger})
+	if g.serves {
+		cfg.UploadTime = g.uploadTime
+	}
+	cfg.Alone, g.masters = alone, cfg.Masters
+	keys, err := g.openKeys(!alone, out, logger)
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}
-	return errors.Join(server.Run(ctx), s.Close())
+	registry := prometheus.NewRegistry()
+	server, err := filer.New(cfg, filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights()})
+	switch {
+	case err != nil:
+	case g.serves:
+		err = g.run(ctx, server, keys, registry, logger)
+	default:
+		err = keys.serve(ctx, server.Run)
+	}
+	return errors.Join(err, s.Close())
 }

@@ -84,11 +84,14 @@ func parseFilerURL(text string) (address, path string, err error) {
 
 // runFilerCopy copies, and tells how that goes: the share that is done on a terminal, what failed, a line at the end.
 func runFilerCopy(cmd *cobra.Command, address string, cfg filer.CopyConfig) (err error) {
-	c, err := filer.New(filer.Config{Address: address, MaxConns: cfg.AtOnce + 1})
+	c, err := filer.New(filer.Config{Address: address, MaxConns: cfg.AtOnce + 1, Login: keyOfEnvironment})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
+	if err := findFiler(cmd.Context(), c); err != nil {
+		return err
+	}
 	complaints := cmd.ErrOrStderr()
 	shown := newProgress(complaints, "copying")
 	cfg.Progress = func(now filer.Copied) { shown.at(now.Bytes, max(now.Bytes, now.TotalBytes)) }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -165,6 +167,29 @@ func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.S
 		}
 		return r, false, nil
 	}
+	if err = checkForeignTree(f.dir); err != nil {
+		return nil, false, err
+	}
 	s, err = bolt.Open(f.dir, opts)
 	return s, true, err
+}
+
+// checkForeignTree refuses to begin an empty tree where a filer of SeaweedFS has one: its users would miss all their files.
+// Its LevelDB lies in the directory that it was given, or in that of `weed server`, which is the one above ours.
+func checkForeignTree(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, "filer.db")); err == nil {
+		return nil // there is a tree of ours already
+	}
+	for _, place := range []string{dir, filepath.Dir(filepath.Clean(dir))} {
+		for _, name := range []string{"filerldb2", "filerldb3", "filerldb"} {
+			found := filepath.Join(place, name)
+			if info, err := os.Stat(found); err == nil && info.IsDir() {
+				return fmt.Errorf("%s holds the tree of a SeaweedFS filer. To take it over:\n"+
+					"  1. In the shell of SeaweedFS, while it runs: fs.meta.save -o tree.meta /\n"+
+					"  2. Stop SeaweedFS, move %[1]s elsewhere, and start this filer again\n"+
+					"  3. weed shell -c 'fs.meta.load tree.meta'", found)
+			}
+		}
+	}
+	return nil
 }

@@ -153,11 +153,30 @@ func TestFilesUsage(t *testing.T) {
 		{"upload -maxMB=-1 f", exitFailure, "weed upload: -maxMB: -1 is not a size in MB from 0 to 2047\n"},
 		{"upload -server= f", exitFailure, "weed upload: -server: at least one master is needed\n"},
 		{"upload -dir=/does/not/exist", exitFailure, "weed upload: "},
-		{"download -server=x 3,01637037d6", exitFailure, "weed download: -server: \"x\" is not a host:port\n"},
+		{"download -server=x 3,01637037d6", exitFailure, "weed download: -server: \"x\" is not a host:port: the port is missing\n"},
 	} {
 		code, stdout, stderr := execute(t, c.line)
 		if code != c.code || stdout != "" || !strings.HasPrefix(stderr, c.want) || strings.Count(stderr, "\n") != c.code {
 			t.Errorf("weed %s: exit code %d, %q, %q; want %d, %q", c.line, code, stdout, stderr, c.code, c.want)
 		}
+	}
+}
+
+// TestForeignTree starts a filer beside the tree of one of SeaweedFS, whose users would find an empty one.
+func TestForeignTree(t *testing.T) {
+	dir := t.TempDir()
+	theirs, ours := filepath.Join(dir, "filerldb2"), filepath.Join(dir, "filer")
+	if err := os.MkdirAll(theirs, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, place := range []string{dir, ours, ours + "/"} {
+		err := checkForeignTree(place)
+		if err == nil || !strings.HasPrefix(err.Error(), theirs+" holds the tree of a SeaweedFS filer.") {
+			t.Errorf("%s: got %v", place, err)
+		}
+	}
+	testfiles.Write(t, filepath.Join(ours, "filer.db"), nil)
+	if err := checkForeignTree(ours); err != nil {
+		t.Errorf("beside a tree of ours: %v", err)
 	}
 }

@@ -45,7 +45,7 @@ func writeHelp(w io.Writer, cmd *cobra.Command) error {
 	if cmd.HasSubCommands() {
 		page.WriteString("\nCommands:\n")
 		for _, name := range commandNames(cmd) {
-			fmt.Fprintf(&page, "  %-10s %s\n", name, subcommand(cmd, name).Short)
+			fmt.Fprintf(&page, "  %-14s %s\n", name, subcommand(cmd, name).Short)
 		}
 	}
 	if cmd.Example != "" {

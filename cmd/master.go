@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/internal/blob"
+	"weed/internal/trust"
 	"weed/master"
 )
 
@@ -24,6 +25,7 @@ type masterFlags struct {
 	defaultReplication string
 	repairDelay        time.Duration
 	garbageThreshold   float64
+	tokenLife          time.Duration
 }
 
 // maxVolumeSizeMB leaves room for the uploads that are under way when a volume reaches its limit: its format
@@ -42,15 +44,17 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 		"another server after this `time`, such as 90s, 10m or 2h.")
 	flags.Float64Var(&f.garbageThreshold, prefix+"garbageThreshold", 0.3, "Free the room of deleted files in a volume of "+
 		"which they take this `share`, above 0 and up to 1.")
+	flags.DurationVar(&f.tokenLife, prefix+"tokenLife", trust.Life, "In a cluster with a secret: how much `time` a client may take from asking for "+
+		"a file id to the begin of its upload.")
 }
 
 // config checks the flags and turns them into a master.Config.
 func (f *masterFlags) config(n node) (master.Config, error) {
 	cfg := master.Config{
 		Address: n.advertise(f.port), Bind: n.listen(f.port), MetaDir: f.mdir,
-		Pulse: n.pulse, IdleTimeout: n.idle, Guard: n.guard, Version: Version(),
+		Pulse: n.pulse, IdleTimeout: n.idle, Guard: n.guard, SeaweedAnswers: n.seaweed, Version: Version(),
 	}
-	var errs [6]error
+	var errs [7]error
 	errs[0] = checkPort(f.prefix+"port", f.port)
 	if f.mdir == "" {
 		errs[1] = fmt.Errorf("-%smdir: a directory is needed", f.prefix)
@@ -65,6 +69,9 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 	}
 	if cfg.GarbageThreshold = f.garbageThreshold; !(f.garbageThreshold > 0 && f.garbageThreshold <= 1) {
 		errs[5] = fmt.Errorf("-%sgarbageThreshold: %v is not a share above 0 and up to 1", f.prefix, f.garbageThreshold)
+	}
+	if cfg.TokenLife = f.tokenLife; f.tokenLife < time.Second {
+		errs[6] = fmt.Errorf("-%stokenLife: %v is not a time from 1s on", f.prefix, f.tokenLife)
 	}
 	return cfg, errors.Join(errs[:]...)
 }
@@ -91,7 +98,8 @@ func newMaster() *cobra.Command {
 			if err := errors.Join(nodeErr, err, peersErr); err != nil {
 				return err
 			}
-			return serve(cmd, &common.profiles, func(ctx context.Context, logger *slog.Logger) error {
+			listed := masterService(&cfg)
+			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 				if conf != "" {
 					logger.Warn("-conf is ignored: data centers and racks come from the volume servers", "conf", conf)
 				}
@@ -100,10 +108,11 @@ func newMaster() *cobra.Command {
 					return err
 				}
 				return server.Run(ctx)
-			})
+			}, listed))
 		},
 	}
 	common.register(command.Flags())
+	common.registerHTTP(command.Flags())
 	own.register(command.Flags(), "", "./data/master", "The `directory` of the master's own data, its Raft log and "+
 		"snapshots; it is created.")
 	command.Flags().StringVar(&peers, "peers", "", "A comma `list` of all masters of the cluster, this one too, each as "+

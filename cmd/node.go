@@ -3,9 +3,13 @@ package cmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strconv"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,20 +22,35 @@ import (
 type nodeFlags struct {
 	ip, bind     string
 	whiteList    string
+	origins      string
+	seaweed      bool
+	readTokens   bool
 	pulseSeconds int
 	idleSeconds  int
 	profiles     profileFlags
+	consul       consulFlag
+	secret       secretFlag
 }
 
 func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.ip, "ip", "127.0.0.1", "The `address` of this machine that others are told to connect to.")
 	flags.StringVar(&f.bind, "ip.bind", "", "The `address` to listen on, by default that of -ip; 0.0.0.0 listens on "+
 		"all interfaces.")
+	flags.IntVar(&f.pulseSeconds, "pulseSeconds", 5, "The `seconds` between two heartbeats; the same on all servers.")
+	flags.IntVar(&f.idleSeconds, "idleTimeout", 30, "Close a connection after so many `seconds` in which its client sends nothing. Slow readers are served to the end.")
+	f.consul.register(flags)
+	f.profiles.register(flags)
+	f.secret.register(flags)
+}
+
+// registerHTTP makes the flags of servers that speak this family's HTTP API: S3 has keys and answers of its own.
+func (f *nodeFlags) registerHTTP(flags *pflag.FlagSet) {
 	flags.StringVar(&f.whiteList, "whiteList", "", "A comma `list` of IP addresses and ranges (10.0.0.0/8) that may "+
 		"write and administrate, which the other masters and volume servers must; everybody may by default.")
-	flags.IntVar(&f.pulseSeconds, "pulseSeconds", 5, "The `seconds` between two heartbeats; the same on all servers.")
-	flags.IntVar(&f.idleSeconds, "idleTimeout", 30, "Close a connection after so many `seconds` without progress.")
-	f.profiles.register(flags)
+	flags.StringVar(&f.origins, "allowedOrigins", "", "A comma `list` of sites (https://app.example.com) whose pages may use this "+
+		"server from a browser; * for all. Without it no page of another site may change anything.")
+	flags.BoolVar(&f.readTokens, "readTokens", false, "In a cluster with a secret: ask for a token also where a blob is read. The same on all servers.")
+	flags.BoolVar(&f.seaweed, "seaweedAnswers", false, "Answer as SeaweedFS 4 does where that differs, for programs that insist on it.")
 }
 
 // node is what nodeFlags mean.
@@ -39,21 +58,59 @@ type node struct {
 	ip, bind    string
 	guard       *httpx.Guard
 	pulse, idle time.Duration
+	seaweed     bool
+	secret      *secretFlag
 }
 
 func (f *nodeFlags) parse() (node, error) {
-	n := node{ip: f.ip, bind: f.bind}
-	var errs [5]error
+	n := node{ip: plainHost(f.ip), bind: plainHost(f.bind), seaweed: f.seaweed, secret: &f.secret}
+	var errs [7]error
 	errs[0] = checkHost("ip", n.ip, false)
-	if n.bind == "" {
-		n.bind = n.ip
-	} else {
-		errs[1] = checkHost("ip.bind", n.bind, true)
+	if n.bind != "" {
+		if errs[1] = checkHost("ip.bind", n.bind, true); errs[1] == nil {
+			errs[1] = checkOwn("ip.bind", n.bind)
+		}
+	} else if n.bind = n.ip; errs[0] == nil {
+		errs[0] = checkOwn("ip", n.ip)
 	}
-	n.guard, errs[2] = httpx.ParseGuard(f.whiteList)
+	if n.guard, errs[2] = httpx.ParseGuard(f.whiteList); n.guard == nil {
+		n.guard = &httpx.Guard{}
+	}
+	n.guard.Origins, errs[5] = httpx.ParseOrigins(f.origins)
+	n.guard.ReadTokens = f.readTokens
+	n.guard.Trust, errs[6] = f.secret.trust()
 	n.pulse, errs[3] = seconds("pulseSeconds", f.pulseSeconds)
 	n.idle, errs[4] = seconds("idleTimeout", f.idleSeconds)
 	return n, errors.Join(errs[:]...)
+}
+
+// checkOwn refuses an address that this machine can't listen on, before anything is started. Only trying tells: a
+// machine can have addresses that no interface lists, such as all of 127.0.0.0/8.
+func checkOwn(name, host string) error {
+	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
+		return nil
+	}
+	ln, err := httpx.Listen(net.JoinHostPort(host, "0"))
+	switch {
+	case err == nil:
+		return ln.Close()
+	case name == "ip" && errors.Is(err, syscall.EADDRNOTAVAIL): // such as one that a router forwards
+		return fmt.Errorf("-ip: %w; if others reach it by that one, add -ip.bind=0.0.0.0", err)
+	}
+	return fmt.Errorf("-%s: %w", name, err)
+}
+
+// listSelf adds this machine to a -whiteList, for servers of one process that talk to each other over -ip. Those with a
+// secret know each other by that.
+func (f *nodeFlags) listSelf() {
+	if s, _ := f.secret.given(); f.whiteList == "" || s != nil {
+		return
+	}
+	own := []string{plainHost(f.ip)}
+	if _, err := netip.ParseAddr(own[0]); err != nil {
+		own, _ = net.LookupHost(own[0]) // parse refuses a name that nobody knows
+	}
+	f.whiteList += "," + strings.Join(own, ",")
 }
 
 // advertise returns the host:port that others are told.
@@ -64,17 +121,68 @@ func (n node) listen(port int) string { return net.JoinHostPort(n.bind, strconv.
 
 // serve runs a server with what belongs to the whole process around it: the limit of open files and the
 // profiles. run must return once its context has ended and requests have been answered.
-func serve(cmd *cobra.Command, profiles *profileFlags, run func(context.Context, *slog.Logger) error) error {
+func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slog.Logger) error) error {
+	if err := errors.Join(checkDirs(cmd.Flags()), checkPorts(cmd.Flags())); err != nil {
+		return err
+	}
 	logger := newLogger()
 	raiseFileLimit(logger, enoughFiles)
-	return profiles.during(func() error {
+	if cmd.Name() != "filer" { // nobody is told where a filer is
+		ip, _ := cmd.Flags().GetString("ip") // every server has both
+		bind, _ := cmd.Flags().GetString("ip.bind")
+		warnUnreachable(logger, plainHost(ip), plainHost(bind), httpx.OwnAddresses())
+	}
+	withFiler, _ := cmd.Flags().GetBool("filer") // of `weed server`
+	common.warnOpen(withFiler || cmd.Name() == "filer", logger)
+	return common.profiles.during(func() error {
 		logger.Info("weed "+cmd.Name()+" starts", "version", Version())
 		if err := run(cmd.Context(), logger); err != nil {
-			return err
+			return withDirFlag(cmd.Flags(), err)
 		}
 		logger.Info("weed " + cmd.Name() + " has ended")
 		return nil
 	})
+}
+
+// warnOpen warns of a server that other machines can reach, and that lets everybody do everything.
+func (f *nodeFlags) warnOpen(filer bool, logger *slog.Logger) {
+	at := plainHost(f.bind)
+	if at == "" {
+		at = plainHost(f.ip)
+	}
+	s, err := f.secret.given()
+	switch {
+	case isLoopback(at) || f.whiteList != "" || err != nil:
+	case s == nil:
+		logger.Warn("whoever reaches this server may read, write, delete and administrate: \"weed secret\" makes a secret that closes the cluster", "address", at)
+	case filer:
+		logger.Warn("whoever reaches this filer may read, write and delete its files: the secret does not protect them, -whiteList does", "address", at)
+	case f.secret.optional:
+		logger.Warn("whoever reaches this server may read, write, delete and administrate, until it is started without -secretOptional", "address", at)
+	}
+}
+
+// warnUnreachable warns of a server that listens for other machines, but tells them an address that leads each to
+// itself. One that listens on loopback only is meant to be alone.
+func warnUnreachable(logger *slog.Logger, ip, bind string, own []netip.Addr) {
+	if bind == "" || !isLoopback(ip) || isLoopback(bind) {
+		return
+	}
+	var others []string
+	for _, a := range own {
+		if !a.IsLoopback() {
+			others = append(others, a.String())
+		}
+	}
+	if len(others) > 0 {
+		logger.Warn("other machines can't reach this server by the address that they are told: give -ip one that they can",
+			"told", ip, "addresses", strings.Join(others, ","))
+	}
+}
+
+func isLoopback(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }
 
 // enoughFiles is the number of open files below which a busy server may run out: connections plus a few

@@ -17,6 +17,7 @@ import (
 	"weed/internal/freeport"
 	"weed/internal/testfiles"
 	"weed/internal/vfs"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -29,10 +30,11 @@ func writeVolume(t *testing.T) (dir string, large []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v, err := store.Create(5, "pics", blob.Placement{}, blob.TTL{})
+	stored, err := store.Create(5, "pics", blob.Placement{}, blob.TTL{})
 	if err != nil {
 		t.Fatal(err)
 	}
+	v := replica.Serve(stored)
 	for i, n := range []storage.Needle{
 		{Name: []byte("../a.txt"), Mime: []byte("text/plain"), Data: []byte("first"), LastModified: 1700000000},
 		{Name: []byte("gone"), Data: []byte("second")},

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"weed/internal/plaintext"
 )
 
 // maxPasswordBytes is far more than any password: a file that is longer is another one.
@@ -49,7 +51,7 @@ func (p *password) read() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("-%sFile: %w", p.name, err)
 	}
-	value := strings.TrimRight(string(text), "\r\n")
+	value := strings.TrimRight(string(plaintext.Decode(text)), "\n")
 	if value == "" {
 		return "", fmt.Errorf("-%sFile: %s is empty", p.name, p.file)
 	}

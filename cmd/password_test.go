@@ -25,6 +25,8 @@ func TestPassword(t *testing.T) {
 		{"", "from environment", "from environment", ""},
 		{"--p=flag", "from environment", "flag", ""},
 		{"--pFile=" + file, "from environment", "from file ", ""},
+		{"--pFile=" + write("notepad", "\xEF\xBB\xBFp\u00E4ss\r\n"), "", "p\u00E4ss", ""},
+		{"--pFile=" + write("powershell", "\xFF\xFEp\x00\xE4\x00\r\x00\n\x00"), "", "p\u00E4", ""},
 		{"--p=flag --pFile=" + file, "", "", "give one of -p and -pFile"},
 		{"--pFile=" + write("empty", "\n"), "from environment", "", "is empty"},
 		{"--pFile=" + write("long", strings.Repeat("x", maxPasswordBytes+1)), "", "", "is too long"},

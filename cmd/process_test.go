@@ -37,7 +37,9 @@ func build(t *testing.T) string {
 	t.Helper()
 	binary.once.Do(func() {
 		binary.path = filepath.Join(scratch, "weed")
-		out, err := exec.Command("go", "build", "-ldflags", "-X weed/cmd.version=v9.8.7-test", "-o", binary.path, "weed/cmd/weed").CombinedOutput()
+		command := exec.Command("go", "build", "-ldflags", "-X weed/cmd.version=v9.8.7-test", "-o", binary.path, "weed/cmd/weed")
+		command.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released, also below a race detector
+		out, err := command.CombinedOutput()
 		if err != nil {
 			binary.err = fmt.Errorf("%w: %s", err, out)
 		}
@@ -250,6 +252,9 @@ func TestServerStops(t *testing.T) {
 	if code := p.exit(t); code != exitOK {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
+	if strings.Contains(p.log(), "was not told that this server stops") {
+		t.Error("the volume server complains of the master, which ended first, as it should")
+	}
 	for _, name := range []string{profile, memory} {
 		if b, err := os.ReadFile(name); err != nil || !bytes.HasPrefix(b, []byte{0x1f, 0x8b}) {
 			t.Errorf("%s: %d bytes that are no profile, error %v", name, len(b), err)
@@ -402,10 +407,10 @@ func TestFailures(t *testing.T) {
 		args string
 		want string // part of the line
 	}{
-		{fmt.Sprint("master -port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another -port\n", port)},
-		{fmt.Sprint("volume -port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another -port\n", port)},
-		{fmt.Sprint("server -volume.port=", free, " -master.port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another -master.port\n", port)},
-		{fmt.Sprint("server -master.port=", free, " -volume.port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another -volume.port\n", port)},
+		{fmt.Sprint("master -port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another port: -port=", port)},
+		{fmt.Sprint("volume -port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another port: -port=", port)},
+		{fmt.Sprint("server -volume.port=", free, " -master.port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another port: -master.port=", port)},
+		{fmt.Sprint("server -master.port=", free, " -volume.port=", port), fmt.Sprintf("port %d is in use: stop the other process or choose another port: -volume.port=", port)},
 		{"master -port=" + free + " -mdir=" + file + "/m", file},
 		{"volume -port=" + free + " -dir=" + file + "/v", file},
 		{"volume -port=" + free + " -dir=" + file, file},
@@ -418,6 +423,27 @@ func TestFailures(t *testing.T) {
 		lines := p.complaints()
 		if code != exitFailure || len(lines) != 1 || !strings.HasPrefix(lines[0], "weed ") || !strings.Contains(lines[0], c.want) {
 			t.Errorf("weed %s: exit code %d, %q; want %d and one line with %q", c.args, code, lines, exitFailure, c.want)
+		}
+	}
+}
+
+// TestDirectoryInUse starts second servers on the directories of first ones.
+func TestDirectoryInUse(t *testing.T) {
+	dir := t.TempDir()
+	for _, c := range []struct{ command, flag, listens string }{
+		{"master", "-mdir", "master listens"},
+		{"volume", "-dir", "volume server listens"},
+		{"filer", "-dir", "filer listens"},
+	} {
+		line := func() []string {
+			return []string{c.command, fmt.Sprint("-port=", freeport.Port(t)), c.flag + "=" + filepath.Join(dir, c.command)}
+		}
+		start(t, line()...).waitFor(t, c.listens)
+		p := start(t, line()...)
+		code, lines := p.exit(t), p.complaints()
+		if code != exitFailure || len(lines) != 1 || !strings.HasPrefix(lines[0], "weed "+c.command+": "+c.flag+": ") ||
+			!strings.Contains(lines[0], "or choose another directory") {
+			t.Errorf("a second %s: exit code %d, %q", c.command, code, lines)
 		}
 	}
 }

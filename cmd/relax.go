@@ -16,7 +16,7 @@ func isServer(args []string) bool {
 		switch {
 		case strings.HasPrefix(arg, "-"):
 		default:
-			return arg == "master" || arg == "volume" || arg == "filer" || arg == "server"
+			return arg == "master" || arg == "volume" || arg == "filer" || arg == "s3" || arg == "server"
 		}
 	}
 	return false

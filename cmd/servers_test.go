@@ -1,12 +1,16 @@
 package cmd
 
 import (
+	"log/slog"
+	"net/netip"
 	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
 
+	"weed/internal/httpx"
+	"weed/internal/testfiles"
 	"weed/storage"
 	"weed/volume"
 )
@@ -49,11 +53,15 @@ func TestCommandLines(t *testing.T) {
 // TestBadValues runs servers with values that they must refuse before they touch anything.
 func TestBadValues(t *testing.T) {
 	t.Chdir(t.TempDir()) // where a server that starts nevertheless would put its data
+	testfiles.Write(t, "file", nil)
 	for _, c := range []struct{ line, want string }{
 		{"master -port=0", "weed master: -port: 0 is not a port: give 1 to 65535"},
 		{"master -port=x", "weed master: -port: \"x\" is not a whole number"},
 		{"master -port=99999999999999999999", "weed master: -port: \"99999999999999999999\" is not a whole number"},
 		{"master -ip=0.0.0.0", "weed master: -ip: 0.0.0.0 is an address to listen on"},
+		{"master -ip=198.51.100.1", "weed master: -ip: 198.51.100.1 is not an address of this machine, which has "},
+		{"filer -ip=127.0.0.1 -ip.bind=198.51.100.1", "weed filer: -ip.bind: 198.51.100.1 is not an address of this machine, which has "},
+		{"server -filer -ip=198.51.100.1", "weed server: -ip: 198.51.100.1 is not an address of this machine, which has "},
 		{"master -ip.bind=localhost:1", "weed master: -ip.bind: \"localhost:1\" is neither"},
 		{"master -mdir=", "weed master: -mdir: a directory is needed"},
 		{"master -volumeSizeLimitMB=30GB", "weed master: -volumeSizeLimitMB: \"30GB\" is not a whole number"},
@@ -70,9 +78,18 @@ func TestBadValues(t *testing.T) {
 		{"master -whiteList=10.0.0.0/99", "weed master: -whiteList: \"10.0.0.0/99\" is neither"},
 		{"volume -port 70000", "weed volume: -port: 70000 is not a port"},
 		{"volume -dir=", "weed volume: -dir: a directory is needed"},
+		{"volume -dir=a,file", "weed volume: -dir: file is a file, not a directory\n"},
+		{"volume -dir=file/a", "weed volume: -dir: file/a can't be made: file is a file, not a directory\n"},
+		{"master -mdir=file", "weed master: -mdir: file is a file, not a directory\n"},
+		{"filer -dir=file", "weed filer: -dir: file is a file, not a directory\n"},
+		{"server -dir=file", "weed server: -dir: file is a file, not a directory\n"},
+		{"server -filer -master.mdir=file -filer.dir=file/b", "weed server: -filer.dir: file/b can't be made: file is a file, not a directory; -master.mdir: file is"},
+		{"server -dir=", "weed server: -dir: a directory is needed\n"},
 		{"volume -dir=a,b,./a", "weed volume: -dir: \"./a\" stands twice in the list"},
 		{"volume -dir=a,b,c -max=7,3", "weed volume: -max: \"7,3\" has 2 numbers for 3 directories"},
 		{"volume -dir=a -max=7,3", "weed volume: -max: \"7,3\" has 2 numbers for 1 directories"},
+		{"volume -max=", "weed volume: -max: a number of volumes is needed: 0 goes by the room on the disk\n"},
+		{"server -volume.max=,", "weed server: -volume.max: a number of volumes is needed"},
 		{"volume -max=-1", "weed volume: -max: \"-1\" is not a number of volumes"},
 		{"volume -max=lots", "weed volume: -max: \"lots\" is not a number of volumes"},
 		{"volume -mserver=", "weed volume: -mserver: at least one master is needed"},
@@ -135,10 +152,11 @@ func TestServerUsage(t *testing.T) {
 		{"volume -volumeSizeLimitMB=1", "weed volume: unknown flag -volumeSizeLimitMB; did you mean -fileSizeLimitMB?"},
 		{"volume -peers=x", "weed volume: unknown flag -peers; master has it"},
 		{"master -prot=1", "weed master: unknown flag -prot; did you mean -port?"},
-		{"server -port=1", "weed server: unknown flag -port; did you mean -filer.port?"},
+		{"server -port=1", "weed server: unknown flag -port; did you mean -s3.port?"},
 		{"master extra", "weed master: unexpected argument \"extra\""},
 		{"volume -read.redirect false", "weed volume: unexpected argument \"false\"; the value of a switch is written"},
 		{"volume -dir", "weed volume: -dir needs a value"},
+		{"master -peers=a:1, b:2", "weed master: unexpected argument \"b:2\"; write the list of -peers without blanks"},
 	} {
 		code, _, stderr := execute(t, c.line)
 		if code != exitUsage || !strings.HasPrefix(stderr, c.want) {
@@ -155,10 +173,11 @@ func TestVolumeConfig(t *testing.T) {
 	)
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	common.register(flags)
+	common.registerHTTP(flags)
 	own.register(flags, "")
 	if err := flags.Parse(strings.Fields("--ip=10.0.0.1 --ip.bind=0.0.0.0 --port=8081 --publicUrl=files.example.org:80 --max=7,0" +
 		" --dataCenter=dc1 --rack=r1 --fsync=interval --fileSizeLimitMB=16 --concurrentUploadLimitMB=32 --minFreeSpacePercent=2.5" +
-		" --read.redirect=false --scrubMBps=5 --compactionMBps=3 --pulseSeconds=2 --idleTimeout=7 --whiteList=10.0.0.0/8")); err != nil {
+		" --read.redirect=false --scrubMBps=5 --compactionMBps=3 --pulseSeconds=2 --idleTimeout=7 --whiteList=10.0.0.0/8 --allowedOrigins=https://a.example")); err != nil {
 		t.Fatal(err)
 	}
 	n, err := common.parse()
@@ -169,8 +188,8 @@ func TestVolumeConfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Guard == nil {
-		t.Error("-whiteList is lost")
+	if got.Guard.Listed(netip.MustParseAddr("192.0.2.1")) || got.Guard.Origins.Share("https://a.example") == nil {
+		t.Error("-whiteList or -allowedOrigins is lost")
 	}
 	got.Guard = nil
 	want := volume.Config{
@@ -194,8 +213,9 @@ func TestMasterConfig(t *testing.T) {
 	)
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	common.register(flags)
+	common.registerHTTP(flags)
 	own.register(flags, "", "default", "")
-	if err := flags.Parse(strings.Fields("--ip=::1 --port=9334 --mdir=m --volumeSizeLimitMB=100 --defaultReplication=110 --idleTimeout=7 --repairDelay=90s --garbageThreshold=0.4")); err != nil {
+	if err := flags.Parse(strings.Fields("--ip=[::1] --ip.bind=127.0.0.1 --port=9334 --mdir=m --volumeSizeLimitMB=100 --defaultReplication=110 --idleTimeout=7 --repairDelay=90s --garbageThreshold=0.4")); err != nil {
 		t.Fatal(err)
 	}
 	n, err := common.parse()
@@ -206,8 +226,8 @@ func TestMasterConfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Address != "[::1]:9334" || got.Bind != "[::1]:9334" || got.MetaDir != "m" || got.VolumeSizeLimitBytes != 100<<20 ||
-		got.DefaultReplication.String() != "110" || got.Pulse != 5e9 || got.IdleTimeout != 7e9 || got.RepairDelay != 90e9 || got.GarbageThreshold != 0.4 || got.Guard != nil || got.Version != Version() {
+	if got.Address != "[::1]:9334" || got.Bind != "127.0.0.1:9334" || got.MetaDir != "m" || got.VolumeSizeLimitBytes != 100<<20 ||
+		got.DefaultReplication.String() != "110" || got.Pulse != 5e9 || got.IdleTimeout != 7e9 || got.RepairDelay != 90e9 || got.GarbageThreshold != 0.4 || got.Guard.Origins == nil || got.Version != Version() {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -219,5 +239,46 @@ func TestSetWithPrefix(t *testing.T) {
 	}
 	if names := setWithPrefix(flags, "filer."); strings.Join(names, " ") != "filer.maxMB filer.port" {
 		t.Errorf("%q", names)
+	}
+}
+
+// TestWhiteListOfServer: the halves of a `weed server` may always talk to each other, whatever -ip looks like.
+func TestWhiteListOfServer(t *testing.T) {
+	for ip, want := range map[string]string{"[::1]": "::1", "127.0.0.1": "127.0.0.1", "localhost": "127.0.0.1"} {
+		f := nodeFlags{ip: ip, whiteList: "10.0.0.0/8"}
+		f.listSelf()
+		guard, err := httpx.ParseGuard(f.whiteList)
+		if err != nil || !guard.Listed(netip.MustParseAddr(want)) || guard.Listed(netip.MustParseAddr("198.51.100.1")) {
+			t.Errorf("-ip=%s: %q, %v", ip, f.whiteList, err)
+		}
+	}
+	var f nodeFlags
+	if f.listSelf(); f.whiteList != "" {
+		t.Errorf("everybody may, and %q is listed", f.whiteList)
+	}
+}
+
+func TestWarnUnreachable(t *testing.T) {
+	own := []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("198.51.100.7"), netip.MustParseAddr("2001:db8::7")}
+	for _, c := range []struct {
+		ip, bind string
+		own      []netip.Addr
+		want     string
+	}{
+		{"127.0.0.1", "0.0.0.0", own, "give -ip one that they can told=127.0.0.1 addresses=198.51.100.7,2001:db8::7"},
+		{"localhost", "::", own, "told=localhost"},
+		{"::1", "198.51.100.7", own, "told=::1"},
+		{"127.0.0.1", "", own, ""},
+		{"127.0.0.1", "127.0.0.2", own, ""},
+		{"198.51.100.7", "0.0.0.0", own, ""},
+		{"store-1", "0.0.0.0", own, ""},
+		{"127.0.0.1", "0.0.0.0", own[:1], ""}, // nobody else can reach this machine at all
+	} {
+		var log strings.Builder
+		warnUnreachable(slog.New(slog.NewTextHandler(&log, nil)), c.ip, c.bind, c.own)
+		got := strings.ReplaceAll(log.String(), `"`, "")
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("-ip=%s -ip.bind=%s: %q, want %q", c.ip, c.bind, got, c.want)
+		}
 	}
 }

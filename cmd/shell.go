@@ -13,14 +13,15 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/shell"
+	"weed/shell"
 )
 
 // orderPatience is how long a master may work on one order: that many volumes may have to be made or deleted.
 const orderPatience = 10 * time.Minute
 
 func newShell() *cobra.Command {
-	var masters, filerAddress, script string
+	var masters, filerAddress, gateway, script string
+	var ofCluster secretFlag
 	command := &cobra.Command{
 		Use:   "shell [flags]",
 		Short: "Look at a cluster and change it, by commands that are typed, piped in or given with -c.",
@@ -39,7 +40,11 @@ func newShell() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			c, err := client.New(client.Config{Masters: addresses, IOTimeout: orderPatience})
+			known, err := ofCluster.ofTool()
+			if err != nil {
+				return err
+			}
+			c, err := client.New(client.Config{Masters: addresses, IOTimeout: orderPatience, Trust: known})
 			if err != nil {
 				return err
 			}
@@ -47,12 +52,21 @@ func newShell() *cobra.Command {
 			if err := checkHostPort("filer", filerAddress); err != nil {
 				return err
 			}
-			fs, err := filer.New(filer.Config{Address: filerAddress})
+			login := shell.Login(c, ofCluster.find)
+			fs, err := filer.New(filer.Config{Address: filerAddress, Login: func(ctx context.Context) (string, string, error) {
+				key, secret, err := login(ctx)
+				if err != nil { // the filer may know other keys than the masters
+					if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
+						return own, secret, nil
+					}
+				}
+				return key, secret, err
+			}})
 			if err != nil {
 				return err
 			}
 			defer func() { err = errors.Join(err, fs.Close()) }()
-			cfg := shell.Config{Client: c, Filer: fs, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), Nearest: nearest}
+			cfg := shell.Config{Client: c, Filer: fs, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), Nearest: nearest, Gateway: gateway, Secret: ofCluster.find}
 			if cmd.Flags().Changed("c") {
 				err = runScript(cmd.Context(), cfg, script)
 			} else if shell.IsTerminal() {
@@ -61,7 +75,7 @@ func newShell() *cobra.Command {
 				err = shell.New(cfg).RunLines(cmd.Context(), cmd.InOrStdin())
 			}
 			if errors.Is(err, shell.ErrUsage) {
-				return &usageError{text: err.Error()}
+				return &usageError{text: err.Error(), help: "weed shell -c '" + shell.HelpFor(err) + "'"}
 			}
 			return err
 		},
@@ -69,6 +83,8 @@ func newShell() *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")
 	flags.StringVar(&filerAddress, "filer", "localhost:8888", "The `host:port` of the filer whose tree the fs commands are about.")
+	flags.StringVar(&gateway, "s3", "localhost:8333", "The `address` of the S3 gateway for the s3.bucket commands, as host:port or https://host:port.")
+	ofCluster.register(flags)
 	flags.StringVar(&script, "c", "", "Run these `commands`, separated by semicolons, instead of reading any.")
 	return command
 }

@@ -20,7 +20,7 @@ const maxChunkMB = 2047
 func newUpload() *cobra.Command {
 	var (
 		cfg     files.UploadConfig
-		masters string
+		masters clusterFlags
 	)
 	command := &cobra.Command{
 		Use:   "upload [flags] [file...]",
@@ -36,14 +36,14 @@ func newUpload() *cobra.Command {
 			if err := checkUpload(cfg); err != nil {
 				return err
 			}
-			return withClient(masters, func(c *client.Client) error {
+			return withClient(&masters, func(c *client.Client) error {
 				results, err := files.Upload(cmd.Context(), c, cfg)
 				return printResults(cmd.OutOrStdout(), results, err)
 			})
 		},
 	}
 	flags := command.Flags()
-	registerServer(flags, &masters)
+	masters.register(flags)
 	flags.StringVar(&cfg.Dir, "dir", "", "Store the regular files of this `directory` and of those below it.")
 	flags.StringVar(&cfg.Include, "include", "", "Store only the files of -dir whose names match this `pattern`, such as "+
 		"*.jpg; quote it for the shell.")
@@ -77,22 +77,32 @@ func checkUpload(cfg files.UploadConfig) error {
 	return nil
 }
 
-// registerServer adds -server.
-func registerServer(flags *pflag.FlagSet, list *string) {
-	flags.StringVar(list, "server", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")
+// clusterFlags are how a tool gets into a cluster.
+type clusterFlags struct {
+	masters string
+	secret  secretFlag
 }
 
-// withClient calls do with a client of the masters that -server lists.
-func withClient(masters string, do func(*client.Client) error) error {
-	addresses, err := parseMasters("server", masters)
+func (f *clusterFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.masters, "server", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")
+	f.secret.register(flags)
+}
+
+// withClient calls do with a client of the cluster.
+func withClient(of *clusterFlags, do func(*client.Client) error) error {
+	addresses, err := parseMasters("server", of.masters)
 	if err != nil {
 		return err
 	}
-	c, err := client.New(client.Config{Masters: addresses})
+	known, err := of.secret.ofTool()
 	if err != nil {
 		return err
 	}
-	return errors.Join(do(c), c.Close())
+	c, err := client.New(client.Config{Masters: addresses, Trust: known})
+	if err != nil {
+		return err
+	}
+	return errors.Join(nameServer(do(c)), c.Close())
 }
 
 // printResults prints what became of each file, also when err says that some have failed. Without results

@@ -20,6 +20,18 @@ func checkPort(name string, port int) error {
 	return nil
 }
 
+// plainHost returns a host without the brackets that an IPv6 address has in front of a port, and an IP address in its
+// usual form, since servers are told apart by their addresses.
+func plainHost(host string) string {
+	if inner, ok := strings.CutPrefix(host, "["); ok && strings.HasSuffix(inner, "]") && strings.Contains(inner, ":") {
+		host = strings.TrimSuffix(inner, "]")
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.String()
+	}
+	return host
+}
+
 // checkHost refuses what is neither an IP address nor looks like a host name. With wildcard false, an
 // address that means "all interfaces" is refused too, because nobody can connect to it.
 func checkHost(name, host string, wildcard bool) error {
@@ -45,9 +57,30 @@ func checkHostPort(name, address string) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("-%s: %q is not a host:port", name, address)
+		return fmt.Errorf("-%s: %q is not a host:port%s", name, address, hostPortHint(address))
 	}
 	return checkHost(name, host, false)
+}
+
+// hostPortHint says what is wrong with an address that is no host:port, if it is a usual mistake.
+func hostPortHint(address string) string {
+	_, rest, isURL := strings.Cut(address, "://")
+	ip, err := netip.ParseAddr(strings.Trim(address, "[]"))
+	switch {
+	case strings.ContainsAny(address, " \t"):
+		return ": put commas between addresses"
+	case isURL:
+		host, _, _ := strings.Cut(rest, "/")
+		return ": give " + host
+	case err == nil && ip.Is6():
+		if i := strings.LastIndexByte(address, ':'); strings.Contains(address[:i], "::") && len(address)-i > 4 {
+			return fmt.Sprintf(": give [%s]%s", address[:i], address[i:])
+		}
+		return fmt.Sprintf(": give [%s]:port", ip)
+	case !strings.Contains(address, ":"):
+		return ": the port is missing"
+	}
+	return ""
 }
 
 // splitList cuts a comma list, drops spaces around its items, and drops empty items.

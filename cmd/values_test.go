@@ -35,7 +35,12 @@ func TestValues(t *testing.T) {
 		{checkHostPort("mserver", "localhost:http"), "is not a host:port"},
 		{checkHostPort("mserver", "localhost:0"), "is not a host:port"},
 		{checkHostPort("mserver", ":9333"), "-mserver: \"\" is neither"},
-		{checkHostPort("mserver", "http://localhost:9333"), "is not a host:port"},
+		{checkHostPort("mserver", "http://localhost:9333/"), "is not a host:port: give localhost:9333"},
+		{checkHostPort("mserver", "localhost"), "is not a host:port: the port is missing"},
+		{checkHostPort("mserver", "a:1 b:2"), "is not a host:port: put commas between"},
+		{checkHostPort("mserver", "::1"), "is not a host:port: give [::1]:port"},
+		{checkHostPort("mserver", "[::1]"), "is not a host:port: give [::1]:port"},
+		{checkHostPort("mserver", "::1:9333"), "is not a host:port: give [::1]:9333"},
 
 		{checkLabel("rack", "r-1.a"), ""},
 		{checkLabel("rack", ""), "-rack: \"\" is not a name"},
@@ -61,6 +66,17 @@ func TestValues(t *testing.T) {
 }
 
 func second[T any](_ T, err error) error { return err }
+
+func TestPlainHost(t *testing.T) {
+	for host, want := range map[string]string{
+		"[::1]": "::1", "::1": "::1", "0:0:0:0:0:0:0:1": "::1", "[FE80::A]": "fe80::a", "127.0.0.1": "127.0.0.1",
+		"store-1": "store-1", "[store]": "[store]", "[::1": "[::1", "": "",
+	} {
+		if got := plainHost(host); got != want {
+			t.Errorf("plainHost(%q) = %q, want %q", host, got, want)
+		}
+	}
+}
 
 func TestSplitList(t *testing.T) {
 	for text, want := range map[string][]string{

@@ -40,8 +40,8 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	flags.IntVar(&f.port, prefix+"port", 8080, "The `port` to listen on.")
 	flags.StringVar(&f.publicURL, prefix+"publicUrl", "", "The `host:port` that clients are sent to, by default -ip and "+
 		"the port; for servers behind a forwarded port or a public name.")
-	flags.StringVar(&f.max, prefix+"max", "7", "A comma `list`: how many volumes each directory of -dir may hold. One "+
-		"number goes for all directories; 0 goes by the room on the disk.")
+	flags.StringVar(&f.max, prefix+"max", "0", "A comma `list`: how many volumes each directory of -dir may hold. One "+
+		"number goes for all directories; 0 goes by the room on the disk, one for every 256 MB and 7 at least.")
 	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "DefaultDataCenter", "The `name` of the data center that this "+
 		"server stands in; copies are placed by it.")
 	flags.StringVar(&f.rack, prefix+"rack", "DefaultRack", "The `name` of the rack within the data center.")
@@ -53,7 +53,7 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	flags.IntVar(&f.concurrentUploadLimitMB, prefix+"concurrentUploadLimitMB", 256, "The memory, in `MB`, for uploads "+
 		"in flight; more uploads wait, then are refused.")
 	flags.Float64Var(&f.minFreePercent, prefix+"minFreeSpacePercent", 1, "Take no new files on a disk with less than "+
-		"so many `percent` free; 0 fills the disk.")
+		"so many `percent` free: that room is for freeing what deleted files take. 0 fills the disk.")
 	flags.BoolVar(&f.readRedirect, prefix+"read.redirect", true, "Send a client that reads a volume which is not here "+
 		"to a server that has it, instead of answering 404.")
 	flags.BoolVar(&f.fixOrientation, prefix+"images.fix.orientation", false, "Turn JPEG pictures upright as they are "+
@@ -69,7 +69,7 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 	cfg := volume.Config{
 		Bind: n.listen(f.port), URL: n.advertise(f.port), PublicURL: f.publicURL,
 		Masters: masters, DataCenter: f.dataCenter, Rack: f.rack,
-		ReadRedirect: f.readRedirect, FixOrientation: f.fixOrientation, Pulse: n.pulse, IdleTimeout: n.idle, Guard: n.guard, Version: Version(),
+		ReadRedirect: f.readRedirect, FixOrientation: f.fixOrientation, Pulse: n.pulse, IdleTimeout: n.idle, Guard: n.guard, SeaweedAnswers: n.seaweed, Version: Version(),
 	}
 	errs := []error{
 		checkPort(f.prefix+"port", f.port),
@@ -116,6 +116,8 @@ func parseDirs(dirs, maxName, maxText string) ([]storage.Directory, error) {
 	switch {
 	case len(paths) == 0:
 		return nil, errors.New("-dir: a directory is needed")
+	case len(numbers) == 0:
+		return nil, fmt.Errorf("-%s: a number of volumes is needed: 0 goes by the room on the disk", maxName)
 	case len(numbers) != 1 && len(numbers) != len(paths):
 		return nil, fmt.Errorf("-%s: %q has %d numbers for %d directories: give one, or one for each",
 			maxName, maxText, len(numbers), len(paths))
@@ -158,17 +160,18 @@ func newVolume() *cobra.Command {
 			if err := errors.Join(nodeErr, mastersErr, err); err != nil {
 				return err
 			}
-			return serve(cmd, &common.profiles, func(ctx context.Context, logger *slog.Logger) error {
+			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 				cfg.Logger = logger
 				server, err := volume.New(cfg)
 				if err != nil {
 					return err
 				}
 				return server.Run(ctx)
-			})
+			}, volumeService(&cfg)))
 		},
 	}
 	common.register(command.Flags())
+	common.registerHTTP(command.Flags())
 	own.register(command.Flags(), "")
 	command.Flags().StringVar(&dirs, "dir", "./data", dirUsage)
 	command.Flags().StringVar(&mserver, "mserver", "localhost:9333", "A comma `list` of the masters, each as host:port; "+

@@ -2,16 +2,13 @@ package filer
 
 import (
 	"bytes"
-	"context"
 	"crypto/md5" //nolint:gosec // Content-MD5 (RFC 1864)
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"hash"
 	"io"
-	"mime"
 	"mime/multipart"
-	"net/http"
 	"strings"
 
 	"github.com/klauspost/compress/gzip"
@@ -21,9 +18,7 @@ import (
 
 const (
 	smallBodyBytes = 64 << 10 // forms up to this size are read as a whole
-	maxParts       = 1000
 	maxFieldBytes  = 64 << 10 // a form's field that is not the file
-	maxPartHead    = 64 << 10 // the head of a part, and what stands before the first one
 )
 
 // content is what a request's body holds: a file that is being read.
@@ -45,40 +40,27 @@ type heldBody struct {
 	data []byte
 }
 
-// formReader reads a form part by part, with bounded memory: mime/multipart keeps ten megabytes of a part's head.
-type formReader struct {
-	parts *multipart.Reader
-	body  io.Reader
-	left  int // bytes that may be read before the next part's content, -1 for any number
-}
+// formReader finds the files of a form that is read as it comes.
+type formReader struct{ *upload.FormReader }
 
-func newFormReader(body io.Reader, boundary string) *formReader {
-	f := &formReader{body: body}
-	f.parts = multipart.NewReader(f, boundary)
-	return f
-}
-
-// Read reads the form's bytes.
-func (f *formReader) Read(p []byte) (int, error) {
-	if f.left == 0 {
-		return 0, fmt.Errorf("the head of a part is longer than %d bytes", maxPartHead)
+// nextFile returns the next part with a file name, nil if there is none. Fields before it are passed over.
+func (f *formReader) nextFile() (*content, error) {
+	for {
+		p, err := f.Next()
+		if err == io.EOF {
+			return nil, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		c, err := partContent(p, f)
+		if err != nil || c.name != "" || p.FileName() != "" { // one that can't be kept is an error, not a field
+			return c, err
+		}
+		if _, err := io.Copy(io.Discard, p); err != nil {
+			return nil, upload.FormError(err)
+		}
 	}
-	if f.left > 0 && len(p) > f.left {
-		p = p[:f.left]
-	}
-	n, err := f.body.Read(p)
-	if f.left > 0 {
-		f.left -= n
-	}
-	return n, err
-}
-
-// next returns the next part. The one before has been read to its end.
-func (f *formReader) next() (*multipart.Part, error) {
-	f.left = maxPartHead
-	p, err := f.parts.NextRawPart()
-	f.left = -1
-	return p, err
 }
 
 // digest is a Content-MD5 that the content must have, and the bytes that it may be of: the content, or its coded form.
@@ -88,50 +70,54 @@ type digest struct {
 }
 
 // open finds the file in a request's body. The caller closes it.
-func (f *Filer) open(ctx context.Context, w http.ResponseWriter, r *http.Request) (*content, error) {
-	body := io.Reader(f.newBodyReader(w, r))
-	kind := r.Header.Get("Content-Type")
-	if r.Header.Get("Content-Range") != "" {
+func (f *Filer) open(r *call) (*content, error) {
+	body := r.body()
+	kind := r.header("Content-Type")
+	if r.header("Content-Range") != "" {
 		return nil, fmt.Errorf("%w: Content-Range: a file is stored as a whole", errParameter) // RFC 9110 section 14.5
 	}
 	if !strings.HasPrefix(strings.ToLower(kind), "multipart/form-data") {
-		part, err := upload.Parse([]byte(kind), []byte(r.Header.Get("Content-Disposition")), nil)
+		part, err := upload.Parse([]byte(kind), []byte(r.header("Content-Disposition")), nil)
 		if err != nil {
 			return nil, err
 		}
-		c := &content{name: string(part.Name), cut: part.Cut, mime: string(part.Mime), r: body, size: r.ContentLength, close: func() {}}
-		return c, c.decode(r.Header.Get("Content-Encoding"), r.Header.Get("Content-Md5"))
+		c := &content{name: string(part.Name), cut: part.Cut, mime: string(part.Mime), r: body, size: r.length(), close: func() {}}
+		return c, c.decode(r.header("Content-Encoding"), r.header("Content-Md5"))
 	}
 	var c *content
 	var err error
-	if r.ContentLength >= 0 && r.ContentLength <= smallBodyBytes {
-		c, err = f.openSmallForm(ctx, r, body)
+	if r.length() >= 0 && r.length() <= smallBodyBytes {
+		c, err = f.openSmallForm(r, body)
 	} else {
 		c, err = openForm(body, kind)
 	}
 	if err == nil {
-		err = c.decode("", r.Header.Get("Content-Md5"))
+		err = c.decode("", r.header("Content-Md5"))
 	}
 	return c, err
 }
 
 // openSmallForm reads a whole form into memory.
-func (f *Filer) openSmallForm(ctx context.Context, r *http.Request, body io.Reader) (*content, error) {
-	buf, err := f.buffers.get(ctx, classOf(r.ContentLength))
+func (f *Filer) openSmallForm(r *call, body io.Reader) (*content, error) {
+	buf, err := f.buffers.get(r.ctx, classOf(r.length()))
 	if err != nil {
 		return nil, err
 	}
 	release := func() { f.buffers.put(buf) }
-	n, err := io.ReadFull(body, buf[:r.ContentLength])
+	n, err := io.ReadFull(body, buf[:r.length()])
 	if err != nil {
 		release()
 		return nil, fmt.Errorf("%w: %w", errSource, err)
 	}
-	_, _ = body.Read(make([]byte, 1)) // the end, which clears the deadline
-	part, err := upload.Parse([]byte(r.Header.Get("Content-Type")), nil, buf[:n])
+	part, err := upload.Parse([]byte(r.header("Content-Type")), nil, buf[:n])
 	if err != nil {
 		release()
 		return nil, err
+	}
+	if part.More {
+		whole := bytes.NewReader(bytes.Clone(buf[:n]))
+		release()
+		return openForm(whole, r.header("Content-Type"))
 	}
 	coding := ""
 	if part.Gzipped || int64(len(part.Data)) > f.cfg.ChunkBytes { // it takes other buffers: this one must not wait for them
@@ -154,23 +140,21 @@ func (f *Filer) openSmallForm(ctx context.Context, r *http.Request, body io.Read
 
 // openForm finds the first part with a file name in a form that is read as it comes, or else takes the first part.
 func openForm(body io.Reader, kind string) (*content, error) {
-	_, params, err := mime.ParseMediaType(kind)
-	if err != nil || params["boundary"] == "" {
-		return nil, upload.ErrMalformed
+	r, err := upload.NewFormReader(body, kind)
+	if err != nil {
+		return nil, err
 	}
-	forms := newFormReader(body, params["boundary"])
+	forms := &formReader{r}
 	var spare *content // the first part, if it is short
 	for parts := 0; ; parts++ {
-		p, err := forms.next()
+		p, err := forms.Next()
 		switch {
 		case err == io.EOF && spare != nil:
 			return spare, nil
 		case err == io.EOF:
 			return nil, upload.ErrNoPart
 		case err != nil:
-			return nil, formError(err)
-		case parts == maxParts:
-			return nil, fmt.Errorf("%w: more than %d parts", upload.ErrMalformed, maxParts)
+			return nil, err
 		}
 		c, err := partContent(p, forms)
 		if err != nil || c.name != "" {
@@ -179,7 +163,7 @@ func openForm(body io.Reader, kind string) (*content, error) {
 		head, err := io.ReadAll(io.LimitReader(p, maxFieldBytes+1))
 		switch {
 		case err != nil:
-			return nil, formError(err)
+			return nil, upload.FormError(err)
 		case len(head) > maxFieldBytes && parts == 0: // too long for a field: it is the file
 			c.r = io.MultiReader(bytes.NewReader(head), c.r)
 			return c, nil
@@ -213,6 +197,9 @@ func (c *content) decode(coding, want string) error {
 			c.r = io.TeeReader(c.r, d.coded)
 		}
 		z, err := gzip.NewReader(c.r)
+		if errors.Is(err, errAsked) {
+			return err
+		}
 		if err != nil {
 			return fmt.Errorf("%w: not a gzip stream", errBody)
 		}
@@ -237,37 +224,28 @@ func (g gunzipper) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// finish checks, once all of the content was read, that the body is whole and what its digests say.
+// finish checks, once all of the content was read, that the body is whole, what its digests say, and that there is no
+// other file in it.
 func (c *content) finish(sum [md5.Size]byte) error {
+	other, err := c.next(sum)
+	if err == nil && other != nil {
+		err = errManyFiles
+	}
+	return err
+}
+
+// next does the same, and returns the next file of the form, nil if there is none.
+func (c *content) next(sum [md5.Size]byte) (other *content, err error) {
 	if c.forms != nil {
-		for parts := 0; ; parts++ {
-			p, err := c.forms.next()
-			if err == io.EOF {
-				break
-			}
-			if err == nil && parts == maxParts {
-				return fmt.Errorf("%w: more than %d parts", upload.ErrMalformed, maxParts)
-			}
-			if err == nil {
-				_, err = io.Copy(io.Discard, p)
-			}
-			if err != nil {
-				return formError(err)
-			}
+		if other, err = c.forms.nextFile(); err != nil {
+			return nil, err
 		}
 	}
 	for _, d := range c.digest {
 		if d.want != base64.StdEncoding.EncodeToString(sum[:]) &&
 			(d.coded == nil || d.want != base64.StdEncoding.EncodeToString(d.coded.Sum(nil))) {
-			return errDigest
+			return nil, errDigest
 		}
 	}
-	return nil
-}
-
-func formError(err error) error {
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		return upload.ErrTruncated
-	}
-	return fmt.Errorf("%w: %w", upload.ErrMalformed, err)
+	return other, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/outage"
 )
 
 // maxChores bounds what waits for the store. Beyond it abandoned fids are left to the release of their claim, and
@@ -67,6 +68,7 @@ func (c *chores) run(ctx context.Context) {
 	wait := time.Duration(0)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+	stuck := outage.New(c.log, 0, "the store does not take what is to be cleaned up: trying again", "the store takes what is to be cleaned up")
 	for {
 		if wait > 0 {
 			timer.Reset(wait)
@@ -82,11 +84,18 @@ func (c *chores) run(ctx context.Context) {
 			case <-c.wake:
 			}
 		}
-		if err := c.work(ctx); err == nil || errors.Is(err, store.ErrClosed) {
+		err := c.work(ctx)
+		switch {
+		case errors.Is(err, store.ErrClosed):
 			wait = 0
-		} else {
+			continue
+		case err == nil:
+			wait = 0
+		default:
 			wait = min(max(2*wait, 100*time.Millisecond), 10*time.Second)
-			c.log.Warn("the store does not take what is to be cleaned up: trying again", "error", err)
+		}
+		if ctx.Err() == nil {
+			stuck.Note(err)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/outage"
 )
 
 const (
@@ -23,8 +24,10 @@ const (
 
 // place is what decides where a chunk may go. The zero value leaves all to the masters.
 type place struct {
-	collection, replication, ttl, dataCenter string
-	large                                    bool
+	collection, replication, ttl, dataCenter, rack, dataNode string
+
+	large  bool
+	bucket bool // of objects in S3 buckets
 }
 
 // slot is a fid to upload to. Every slot must be settled, used or not.
@@ -159,7 +162,7 @@ func (c *claims) make(ctx context.Context, at place, avoid blob.VolumeID) (*clai
 		count = largeClaim
 	}
 	opts := client.AssignOptions{Count: count, Collection: at.collection, Replication: at.replication, TTL: at.ttl,
-		DataCenter: at.dataCenter}
+		DataCenter: at.dataCenter, Rack: at.rack, DataNode: at.dataNode}
 	var a client.Assignment
 	var first blob.FileID
 	for range 4 {
@@ -256,6 +259,7 @@ func (c *claims) renew(ctx context.Context) {
 	tick := time.NewTicker(c.life / 5)
 	defer tick.Stop()
 	renewed := c.now()
+	stuck := outage.New(c.chores.log, 0, "claims were not renewed: trying again", "claims are renewed")
 	for {
 		select {
 		case <-ctx.Done():
@@ -266,8 +270,9 @@ func (c *claims) renew(ctx context.Context) {
 		err := c.store.RenewClaims(ctx, c.owner, now.Add(c.life))
 		if err == nil {
 			renewed = now
-		} else if ctx.Err() == nil {
-			c.chores.log.Warn("claims were not renewed", "error", err)
+		}
+		if ctx.Err() == nil {
+			stuck.Note(err)
 		}
 		if c.now().Sub(renewed) > c.life/5*4 { // others may have released them
 			c.giveUpAll(c.now())

@@ -29,8 +29,22 @@ func TestCodecGolden(t *testing.T) {
 	}
 }
 
+// piecesEntry is a file with a gap and a part of a blob.
+func piecesEntry() *Entry {
+	return &Entry{Mtime: time.Unix(0, 0), Crtime: time.Unix(0, 0), Chunks: []Chunk{{Size: 300},
+		{FID: blob.FileID{Volume: 3, Key: 1, Cookie: 0x637037d6}, Size: 2, Mtime: 9, ETag: "5b9a4a9c", Skip: 4, Blob: 10}}}
+}
+
+// TestPiecesGolden pins the bytes of layout 2.
+func TestPiecesGolden(t *testing.T) {
+	const golden = "02" + "00000000000000000000000000" + "02" + "00ac02" + "0301637037d6" + "0212" + "083562396134613963" + "040a"
+	if text := hex.EncodeToString(piecesEntry().encode()); text != golden {
+		t.Errorf("a value is\n%s, want\n%s", text, golden)
+	}
+}
+
 func TestCodec(t *testing.T) {
-	for _, e := range []*Entry{sampleEntry(), {Mtime: time.Unix(0, 0), Crtime: time.Unix(0, 0), Mode: fs.ModeDir | 0o755}} {
+	for _, e := range []*Entry{sampleEntry(), piecesEntry(), {Mtime: time.Unix(0, 0), Crtime: time.Unix(0, 0), Mode: fs.ModeDir | 0o755}} {
 		value := e.encode()
 		back, err := decodeEntry(value)
 		if err != nil || !reflect.DeepEqual(e, back) {
@@ -75,6 +89,7 @@ func TestEntryJSON(t *testing.T) {
 // FuzzEntry feeds the decoder anything: it refuses, or encoding what it read yields an entry that reads the same.
 func FuzzEntry(f *testing.F) {
 	f.Add(sampleEntry().encode())
+	f.Add(piecesEntry().encode())
 	f.Add([]byte{codecVersion})
 	f.Fuzz(func(t *testing.T, value []byte) {
 		e, err := decodeEntry(value)

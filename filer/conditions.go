@@ -1,31 +1,48 @@
 package filer
 
 import (
-	"net/http"
-	"strings"
+	"bytes"
 
 	"weed/filer/store"
 	"weed/internal/httprange"
 )
 
-func writeConditions(h http.Header) httprange.Conditions {
+// Names of conditional fields, as fasthttp finds them without another look at their letters.
+var (
+	ifMatch           = []byte("If-Match")
+	ifNoneMatch       = []byte("If-None-Match")
+	ifModifiedSince   = []byte("If-Modified-Since")
+	ifUnmodifiedSince = []byte("If-Unmodified-Since")
+	ifRange           = []byte("If-Range")
+	rangeField        = []byte("Range")
+)
+
+func writeConditions(r *call) httprange.Conditions {
 	return httprange.Conditions{
-		IfMatch:           listField(h, "If-Match"),
-		IfNoneMatch:       listField(h, "If-None-Match"),
-		IfUnmodifiedSince: listField(h, "If-Unmodified-Since"),
+		IfMatch:           r.listField(ifMatch),
+		IfNoneMatch:       r.listField(ifNoneMatch),
+		IfUnmodifiedSince: r.listField(ifUnmodifiedSince),
 	}
 }
 
-// listField joins the lines of a field (RFC 9110 section 5.3).
-func listField(h http.Header, name string) []byte {
-	switch lines := h[name]; len(lines) {
-	case 0:
+// readConditions gathers the conditional fields and Range; some is false when there are none, the common case.
+func readConditions(r *call) (c httprange.Conditions, some bool) {
+	c = writeConditions(r)
+	c.IfModifiedSince, c.Range, c.IfRange = r.listField(ifModifiedSince), r.listField(rangeField), r.listField(ifRange)
+	return c, len(c.IfMatch)+len(c.IfNoneMatch)+len(c.IfModifiedSince)+len(c.IfUnmodifiedSince)+len(c.Range) > 0
+}
+
+// listField joins the lines of a field (RFC 9110 section 5.3). It is good as long as the call.
+func (r *call) listField(name []byte) []byte {
+	h := &r.http.Request.Header
+	first := h.PeekCanonical(name)
+	if len(first) == 0 {
 		return nil
-	case 1:
-		return []byte(lines[0])
-	default:
-		return []byte(strings.Join(lines, ", "))
 	}
+	if lines := h.PeekAll(string(name)); len(lines) > 1 {
+		return bytes.Join(lines, []byte(", "))
+	}
+	return first
 }
 
 // checkTarget refuses a write to what is at its path: old, and what find said about it.

@@ -12,6 +12,8 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/plaintext"
 )
 
 const (
@@ -100,31 +102,31 @@ func (f *Filer) followRules(ctx context.Context) {
 }
 
 // serveConf answers /.weed/conf: it tells the rules, or replaces those of the version that the body names.
-func (f *Filer) serveConf(w http.ResponseWriter, r *http.Request) {
+func (f *Filer) serveConf(r *call) {
 	err := error(nil)
-	if r.Method == http.MethodPost {
-		err = f.setRules(w, r)
+	if r.method == http.MethodPost {
+		err = f.setRules(r)
 	} else {
-		err = f.readRules(r.Context())
+		err = f.readRules(r.ctx)
 	}
 	if err != nil {
-		f.fail(w, r, err)
+		f.fail(r, err)
 		return
 	}
 	now := *f.rules.Load()
 	if now.Rules == nil {
 		now.Rules = []rule{}
 	}
-	answerValue(w, r, http.StatusOK, &now)
+	httpx.JSON(r.http, http.StatusOK, &now)
 }
 
-func (f *Filer) setRules(w http.ResponseWriter, r *http.Request) error {
-	text, err := io.ReadAll(io.LimitReader(f.newBodyReader(w, r), maxConfBytes+1))
+func (f *Filer) setRules(r *call) error {
+	text, err := io.ReadAll(io.LimitReader(r.body(), maxConfBytes+1))
 	if err != nil {
 		return fmt.Errorf("%w: %w", errSource, err)
 	}
 	var wanted rules
-	if err := json.Unmarshal(text, &wanted); err != nil || len(text) > maxConfBytes {
+	if err := json.Unmarshal(plaintext.Decode(text), &wanted); err != nil || len(text) > maxConfBytes {
 		return fmt.Errorf(`%w: send {"version":n,"rules":[{"prefix":"/a/","collection":"","replication":"","ttl":""}]}`, errBody)
 	}
 	if err := wanted.check(); err != nil {
@@ -137,7 +139,7 @@ func (f *Filer) setRules(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	version, err := f.store.SetSetting(r.Context(), settingConf, wanted.Version, value)
+	version, err := f.store.SetSetting(r.ctx, settingConf, wanted.Version, value)
 	if errors.Is(err, store.ErrConflict) {
 		return errChanged
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/httpx"
@@ -27,10 +28,14 @@ type Config struct {
 	RedirectOnRead    bool  // send readers of files of one chunk to the volume server
 	DisableDirListing bool
 	DirListLimit      int           // entries in one page of a listing at most; 10,000
-	IdleTimeout       time.Duration // how long a client may move nothing; 30 s
+	IdleTimeout       time.Duration // how long a client may send nothing; 30 s
 	FillTime          time.Duration // after which a chunk is stored as far as it has come; 30 s
 	DrainTimeout      time.Duration // how long requests may go on after the end; 10 s
+	SeaweedAnswers    bool          // answer as SeaweedFS 4 does where that differs, but for this project's own programs
 	MaxConns          int           // open connections; what the limit of open files allows by default
+
+	// Headless filers have no port: only Buckets works, for a gateway in the same process.
+	Headless bool
 
 	// Alone says that nobody else uses the store: claims of earlier lives are released at once.
 	Alone bool
@@ -44,8 +49,16 @@ type Config struct {
 	// across; 1 h. A walk takes a twentieth of the store's time.
 	ExpireEvery time.Duration
 
+	// MastersReplication is what "" as a replication means to the masters; "" if that is not known.
+	MastersReplication string
+
+	// UploadTime is after how long an S3 upload in parts is aborted to which none has come; 0 leaves them to filers with a
+	// gateway, which know.
+	UploadTime time.Duration
+
 	Version string       // of the program, for /.weed/status
 	Guard   *httpx.Guard // who may change things; nil for everyone
+	Local   client.Local // a volume server in this process, which needs no connection; nil for none
 }
 
 // Deps are what a filer works with.
@@ -55,6 +68,7 @@ type Deps struct {
 	Registry *prometheus.Registry // of /metrics; nil: one of its own
 	Now      func() time.Time     // the clock of entries; nil: time.Now
 	Listener net.Listener         // nil: one on Config.Bind; Run closes it
+	Keys     Keys                 // of S3 clients; nil: nobody gets at buckets
 }
 
 const (

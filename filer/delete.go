@@ -8,30 +8,36 @@ import (
 	"strings"
 
 	"weed/filer/store"
+	"weed/internal/unserved"
 )
 
 // delete answers DELETE: of a file, a directory, or with ?tagging of tags.
-func (f *Filer) delete(w http.ResponseWriter, r *http.Request, path store.Path) {
-	q := r.URL.Query()
-	var err error
-	if q.Has("tagging") {
-		err = f.changeTags(r.Context(), path, func(e *Entry) {
+func (f *Filer) delete(r *call, path store.Path) {
+	q := r.query
+	err := serves(unserved.FilerDelete, q)
+	switch {
+	case err != nil:
+	case q.Has("tagging"):
+		err = f.changeTags(r.ctx, path, func(e *Entry) {
 			tags := make(map[string]string)
 			for k, v := range e.Extended {
-				if !isNamed(q.Get("tagging"), k) {
+				if !isTag(k) || !isNamed(q.Get("tagging"), k) {
 					tags[k] = v
 				}
 			}
 			e.Extended = tags
 		})
-	} else {
+	default:
 		err = f.remove(r, path, isTrue(q.Get("recursive")))
 	}
-	if err != nil {
-		f.fail(w, r, err)
-		return
+	switch {
+	case err != nil:
+		f.fail(r, err)
+	case q.Has("tagging"):
+		answerJSON(r, http.StatusAccepted, []byte(`{"error":""}`))
+	default:
+		f.answerRemoved(r)
 	}
-	answerJSON(w, r, http.StatusAccepted, []byte(`{"error":""}`))
 }
 
 // isNamed reports whether a tag is one of a comma list of names, given with or without their prefix; "" means all.
@@ -49,17 +55,17 @@ func isNamed(list, tag string) bool {
 }
 
 // remove deletes what is at a path, if that fits the request's conditions. What is not there is no error.
-func (f *Filer) remove(r *http.Request, path store.Path, recursive bool) error {
+func (f *Filer) remove(r *call, path store.Path, recursive bool) error {
 	if path == "/" {
 		return errRoot
 	}
 	if isReserved(path) {
 		return errReserved
 	}
-	ctx, q := r.Context(), request{path: path, conditions: writeConditions(r.Header)}
+	ctx, q := r.ctx, request{path: path, conditions: writeConditions(r)}
 	for tries := 0; ; tries++ {
 		e, version, err := f.find(ctx, path)
-		if (err == nil || isNotFound(err)) && !conditionsHold(&q, r.Method, e, err == nil) {
+		if (err == nil || isNotFound(err)) && !conditionsHold(&q, r.method, e, err == nil) {
 			return errPrecondition
 		}
 		switch {
@@ -152,19 +158,19 @@ func (f *Filer) purgeExpired(ctx context.Context) {
 }
 
 // tag adds tags to a file or directory.
-func (f *Filer) tag(w http.ResponseWriter, r *http.Request, path store.Path) {
-	tags, err := tagsOf(r.Header)
+func (f *Filer) tag(r *call, path store.Path) {
+	tags, err := tagsOf(r)
 	if err == nil && len(tags) == 0 {
 		err = fmt.Errorf("%w: give tags as header fields, %sName: value", errParameter, tagPrefix)
 	}
 	if err == nil {
-		err = f.changeTags(r.Context(), path, func(e *Entry) { e.Extended = merge(e.Extended, tags) })
+		err = f.changeTags(r.ctx, path, func(e *Entry) { e.Extended = merge(e.Extended, tags) })
 	}
 	if err != nil {
-		f.fail(w, r, err)
+		f.fail(r, err)
 		return
 	}
-	answerJSON(w, r, http.StatusAccepted, []byte(`{"error":""}`))
+	answerJSON(r, http.StatusAccepted, []byte(`{"error":""}`))
 }
 
 // changeTags changes an entry's tags, whatever else happens to it meanwhile.

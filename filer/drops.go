@@ -10,6 +10,7 @@ import (
 	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/outage"
 )
 
 const (
@@ -65,6 +66,7 @@ func (d *dropper) run(ctx context.Context) {
 	wait := time.Duration(0)
 	timer := time.NewTimer(0) // what an earlier life has left
 	defer timer.Stop()
+	stuck := outage.New(d.f.log, 0, "chunks that nobody needs were not deleted: trying again", "chunks that nobody needs are deleted")
 	for {
 		select {
 		case <-ctx.Done():
@@ -77,11 +79,12 @@ func (d *dropper) run(ctx context.Context) {
 		case <-timer.C:
 		}
 		left, err := d.pass(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		stuck.Note(err)
 		switch {
-		case err != nil && ctx.Err() == nil:
-			d.f.log.Warn("chunks that nobody needs were not deleted: trying again", "error", err)
-			fallthrough
-		case left > 0:
+		case err != nil || left > 0:
 			wait = min(max(2*wait, time.Second), dropMaxDelay)
 			timer.Reset(wait)
 		default:
@@ -225,6 +228,7 @@ func (f *Filer) sweepAll(ctx context.Context) {
 	wait := time.Duration(0)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	stuck := outage.New(f.log, 0, "removed directories were not swept: trying again", "removed directories are swept")
 	for {
 		select {
 		case <-ctx.Done():
@@ -238,9 +242,12 @@ func (f *Filer) sweepAll(ctx context.Context) {
 		if swept.Records > 0 {
 			d.poke()
 		}
+		if ctx.Err() != nil {
+			return
+		}
+		stuck.Note(err)
 		switch {
-		case err != nil && ctx.Err() == nil:
-			f.log.Warn("removed directories were not swept: trying again", "error", err)
+		case err != nil:
 			wait = min(max(2*wait, time.Second), dropMaxDelay)
 			timer.Reset(wait)
 		case swept.More:

@@ -5,67 +5,83 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"sync"
 
+	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/httpx"
+	"weed/internal/plaintext"
 )
 
 const maxEntryLine = 64 << 20 // bytes of one entry as JSON
 
 // serveEntries answers /.weed/entries: all entries below a path as lines of JSON, or takes such lines in.
-func (f *Filer) serveEntries(w http.ResponseWriter, r *http.Request) {
-	if r.Method == http.MethodPost {
-		f.load(w, r)
+func (f *Filer) serveEntries(r *call) {
+	if r.method == http.MethodPost {
+		f.load(r)
 		return
 	}
-	text := r.URL.Query().Get("path")
+	text := r.query.Get("path")
 	if text == "" {
 		text = "/"
 	}
 	path, _, err := parsePath(text)
 	if err == nil {
-		err = f.dump(w, r, path)
+		err = f.dump(r, path)
 	}
 	if err != nil {
-		f.fail(w, r, err)
+		f.fail(r, err)
 	}
 }
 
 // dump sends the entry of a file, or all that is below a directory: each directory before what it holds, names in
-// byte order.
-func (f *Filer) dump(w http.ResponseWriter, r *http.Request, path store.Path) error {
-	e, _, err := f.find(r.Context(), path)
+// byte order. After the tree come the S3 buckets that are below the directory, with all that they hold.
+func (f *Filer) dump(r *call, path store.Path) error {
+	in, key, err := f.bucketAt(r.ctx, path)
+	withBuckets, only := in != nil || path == "/" || path == bucketsDir, ""
+	if err == nil && withBuckets {
+		if err = f.wantsAdmin(r, in); err == nil && in == nil {
+			err = f.noneConverts(r.ctx) // its files would be told twice
+		}
+	}
+	e := &Entry{Mode: fs.ModeDir}
+	if in == nil && err == nil {
+		e, _, err = f.find(r.ctx, path)
+	} else if in != nil {
+		only = in.Name
+	}
+	if err == nil && key != "" {
+		err = fmt.Errorf("%w: the entries of a bucket are told together: ask for %s/%s", errNoMeaning, bucketsDir, only)
+	}
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	if r.Method == http.MethodHead {
+	r.set("Content-Type", mimeLines)
+	if r.method == http.MethodHead {
 		return nil
 	}
-	late := &lateWriter{w: w}
-	out := bufio.NewWriterSize(late, 64<<10)
-	var line []byte
-	emit := func(path store.Path, e *Entry) error {
-		line = append(e.appendJSON(line[:0], path), '\n')
-		_, err := out.Write(line)
+	return f.produce(r, path, func(out *bufio.Writer) error {
+		var line []byte
+		emit := func(path store.Path, e *Entry) error {
+			line = append(e.appendJSON(line[:0], path), '\n')
+			_, err := out.Write(line)
+			return err
+		}
+		var err error
+		switch {
+		case in != nil:
+		case e.IsDir():
+			err = f.visitTree(r.ctx, path, emit)
+		default:
+			err = emit(path, e)
+		}
+		if withBuckets && err == nil {
+			err = f.dumpBuckets(r.ctx, only, out)
+		}
 		return err
-	}
-	if e.IsDir() {
-		err = f.visitTree(r.Context(), path, emit)
-	} else {
-		err = emit(path, e)
-	}
-	if err == nil {
-		err = out.Flush()
-	}
-	if err != nil && late.begun {
-		late.breakOff(f, path, err)
-	}
-	if err != nil {
-		w.Header().Del("Content-Type")
-	}
-	return err
+	})
 }
 
 // visitTree calls visit for all entries below a directory that have not expired.
@@ -75,7 +91,7 @@ func (f *Filer) visitTree(ctx context.Context, dir store.Path, visit func(store.
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		if e.expired(f.now()) {
+		if e.expired(f.now()) || isReserved(path) {
 			return nil
 		}
 		return visit(path, e)
@@ -131,6 +147,7 @@ const loadersAtOnce = 32
 // loader writes the entries of one request.
 type loader struct {
 	f     *Filer
+	admin func() error // refuses buckets of who may not do everything
 	group sync.WaitGroup
 	room  chan struct{} // loadersAtOnce
 
@@ -152,6 +169,7 @@ func (l *loader) add(ctx context.Context, path store.Path, e *Entry, err error) 
 	})
 }
 
+// count notes the outcome of a line; e may be nil if that is an error.
 func (l *loader) count(e *Entry, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,6 +187,13 @@ func (l *loader) count(e *Entry, err error) {
 	}
 }
 
+// end has no more lines taken.
+func (l *loader) end(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.fatal = err
+}
+
 func (l *loader) failure() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -177,27 +202,29 @@ func (l *loader) failure() error {
 
 // load takes entries in, line by line: they replace what is at their paths, with the chunks that they name. A line
 // that does not fit is counted, and the others go on; a store that is away ends it.
-func (f *Filer) load(w http.ResponseWriter, r *http.Request) {
-	lines := bufio.NewScanner(f.newBodyReader(w, r))
+func (f *Filer) load(r *call) {
+	lines := bufio.NewScanner(plaintext.NewReader(r.body()))
 	lines.Buffer(make([]byte, 64<<10), maxEntryLine)
-	l := loader{f: f, room: make(chan struct{}, loadersAtOnce)}
+	l := loader{f: f, room: make(chan struct{}, loadersAtOnce), admin: sync.OnceValue(func() error { return f.wantsAdmin(r, &objects.Bucket{Name: "*"}) })}
 	for l.failure() == nil && lines.Scan() {
-		if len(lines.Bytes()) > 0 {
+		if isBucketLine(lines.Bytes()) {
+			l.addBucketLine(r.ctx, lines.Bytes())
+		} else if len(lines.Bytes()) > 0 {
 			path, e, err := parseEntry(lines.Bytes())
-			l.add(r.Context(), path, e, err)
+			l.add(r.ctx, path, e, err)
 		}
 	}
 	l.group.Wait()
 	f.drops.poke()
 	switch err := lines.Err(); {
 	case l.fatal != nil:
-		f.fail(w, r, l.fatal)
+		f.fail(r, l.fatal)
 	case errors.Is(err, bufio.ErrTooLong):
-		f.fail(w, r, fmt.Errorf("%w: a line is longer than %d bytes", errBody, maxEntryLine))
+		f.fail(r, fmt.Errorf("%w: a line is longer than %d bytes", errBody, maxEntryLine))
 	case err != nil:
-		f.fail(w, r, fmt.Errorf("%w: %w", errSource, err))
+		f.fail(r, fmt.Errorf("%w: %w", errSource, err))
 	default:
-		answerValue(w, r, http.StatusOK, &l.result)
+		httpx.JSON(r.http, http.StatusOK, &l.result)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"weed/filer/codec"
+	"weed/filer/objects"
 	"weed/internal/blob"
 )
 
@@ -25,27 +27,20 @@ type Entry struct {
 	MD5           []byte
 	Extended      map[string]string // "Seaweed-…" tags
 	Chunks        []Chunk           // one after the other, without gaps
+	ObjectBytes   int64             // of an S3 object, which is shown without its chunks; never kept
 }
 
 // Chunk is a run of a file's bytes that is one blob.
-type Chunk struct {
-	FID   blob.FileID
-	Size  int64
-	Mtime int64  // unix nanoseconds
-	ETag  string // of the blob, without quotes
-}
+type Chunk = codec.Chunk
 
 // IsDir tells directories from files.
 func (e *Entry) IsDir() bool { return e.Mode.IsDir() }
 
 // Size returns the bytes of a file.
-func (e *Entry) Size() int64 {
-	var n int64
-	for i := range e.Chunks {
-		n += e.Chunks[i].Size
-	}
-	return n
-}
+func (e *Entry) Size() int64 { return e.ObjectBytes + sizeOf(e.Chunks) }
+
+// isOneBlob reports whether the content is that of a blob.
+func (e *Entry) isOneBlob() bool { return len(e.Chunks) == 1 && e.Chunks[0].IsBlob() }
 
 // expired reports whether the entry is not to be seen any more.
 func (e *Entry) expired(now time.Time) bool { return e.Expires != 0 && now.Unix() >= e.Expires }
@@ -67,24 +62,27 @@ func (e *Entry) etag() string {
 		binary.BigEndian.PutUint32(b[12:], uint32(c.FID.Cookie))
 		binary.BigEndian.PutUint64(b[16:], uint64(c.Size))
 		_, _ = sum.Write(b[:])
+		if !c.IsBlob() {
+			binary.BigEndian.PutUint64(b[16:], uint64(c.Skip))
+			_, _ = sum.Write(b[16:])
+		}
 	}
 	return fmt.Sprintf(`"%x-%d"`, sum.Sum(nil), len(e.Chunks))
 }
 
-// fids returns the chunks of an entry, as the store is to drop them.
+// fids returns the blobs of an entry, each once, as the store is to drop them.
 func (e *Entry) fids() []string {
 	if e == nil || len(e.Chunks) == 0 {
 		return nil
 	}
-	list := make([]string, len(e.Chunks))
-	for i := range e.Chunks {
-		list[i] = e.Chunks[i].FID.String()
-	}
-	return list
+	return codec.FIDs(e.Chunks)
 }
 
-// FIDs returns the chunks that a record's value refers to: what store.Options asks for.
+// FIDs returns the chunks that a value refers to, of the tree or of a bucket: what store.Options asks for.
 func FIDs(value []byte) ([]string, error) {
+	if objects.IsRow(value) {
+		return objects.FIDs(value)
+	}
 	e, err := decodeEntry(value)
 	if err != nil {
 		return nil, err

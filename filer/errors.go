@@ -3,16 +3,21 @@ package filer
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
-	"strconv"
-	"time"
+	"syscall"
 
 	"weed/client"
+	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
+	"weed/internal/imaging"
+	"weed/internal/outage"
+	"weed/internal/unserved"
 	"weed/internal/upload"
+	"weed/internal/wire"
 )
 
 var (
@@ -21,6 +26,8 @@ var (
 	errCoding       = errors.New("Content-Encoding is not known: send the content plain or with gzip")
 	errPrecondition = errors.New("the file is not as If-Match, If-None-Match or If-Unmodified-Since of the request wants it")
 	errNoName       = errors.New("the path ends in a slash and the body names no file: name it in the path or the form")
+	errManyFiles    = errors.New("the form has several files: post it to a directory, whose path ends in a slash")
+	errExists       = errors.New("something is there already: delete it before, or choose another name")
 	errRoot         = errors.New("the root directory stays where it is")
 	errChunk        = errors.New("a part of the file is not what was stored")
 	errTooManyParts = errors.New("the file has too many chunks: write it anew with larger ones (maxMB)")
@@ -29,94 +36,139 @@ var (
 	errChanged      = errors.New("the rules have changed meanwhile: read them again")
 	errLifetime     = errors.New("the file was replaced by one with another time to live meanwhile: try again")
 	errNothing      = errors.New("nothing is here")
+	errNoMaster     = errors.New("this is a filer, not a master: name the masters instead")
 )
 
-// errorRow says how failures of one kind are answered.
-type errorRow struct {
-	kind       error
-	status     int
-	text       string // "" shows the error's own
-	retryAfter int    // seconds, 0 sends no header
-	logged     bool
-}
-
 // errorTable maps errors to answers; the first row that fits counts.
-var errorTable = []errorRow{
-	{kind: errPrecondition, status: http.StatusPreconditionFailed},
-	{kind: errSource, status: http.StatusBadRequest, text: errSource.Error()},
-	{kind: errPath, status: http.StatusBadRequest},
-	{kind: errReserved, status: http.StatusBadRequest},
-	{kind: errParameter, status: http.StatusBadRequest},
-	{kind: errDigest, status: http.StatusBadRequest},
-	{kind: errBody, status: http.StatusBadRequest},
-	{kind: errNoName, status: http.StatusBadRequest},
-	{kind: errRoot, status: http.StatusConflict},
-	{kind: errChanged, status: http.StatusConflict},
-	{kind: errLifetime, status: http.StatusConflict},
-	{kind: errVerifying, status: http.StatusConflict},
-	{kind: errCoding, status: http.StatusUnsupportedMediaType},
-	{kind: errListing, status: http.StatusForbidden},
-	{kind: errTooManyParts, status: http.StatusRequestEntityTooLarge},
-	{kind: errBusy, status: http.StatusServiceUnavailable, retryAfter: 1},
-	{kind: errNothing, status: http.StatusNotFound},
-	{kind: blob.ErrMalformed, status: http.StatusBadRequest},
-	{kind: upload.ErrMalformed, status: http.StatusBadRequest},
-	{kind: upload.ErrTruncated, status: http.StatusBadRequest},
-	{kind: upload.ErrNoPart, status: http.StatusBadRequest},
-	{kind: httprange.ErrUnsatisfiable, status: http.StatusRequestedRangeNotSatisfiable},
-	{kind: errChunk, status: http.StatusInternalServerError, text: "a part of the file is missing or damaged: the server's log names it", logged: true},
-	{kind: errValue, status: http.StatusInternalServerError, text: "the entry is damaged: the server's log says more", logged: true},
-	{kind: store.ErrNotFound, status: http.StatusNotFound, text: "not found"},
-	{kind: store.ErrNoParent, status: http.StatusNotFound, text: "a directory above does not exist any more: try again"},
-	{kind: store.ErrNotDirectory, status: http.StatusConflict, text: "something on the way to this path is a file, which can hold nothing"},
-	{kind: store.ErrIsDirectory, status: http.StatusConflict, text: "a directory and a file can't take each other's place"},
-	{kind: store.ErrNotEmpty, status: http.StatusConflict, text: "the directory is not empty: empty it, or add ?recursive=true"},
-	{kind: store.ErrConflict, status: http.StatusConflict, text: "others change this path all the time: try again"},
-	{kind: store.ErrIntoItself, status: http.StatusConflict},
-	{kind: store.ErrClaimLost, status: http.StatusServiceUnavailable, text: "the upload took too long: try again", retryAfter: 1},
-	{kind: store.ErrUnavailable, status: http.StatusServiceUnavailable, text: "the filer's store does not answer: try again", retryAfter: 2},
-	{kind: store.ErrClosed, status: http.StatusServiceUnavailable, text: "the filer ends: try again", retryAfter: 2},
-	{kind: client.ErrNoFreeVolumes, status: http.StatusInsufficientStorage, text: "no volume takes the file: add volume servers or slots"},
-	{kind: client.ErrNoSpace, status: http.StatusInsufficientStorage, text: "the disks of the volume servers are full"},
-	{kind: client.ErrTooLarge, status: http.StatusRequestEntityTooLarge, text: "the volume servers take no chunk of this size: choose a smaller maxMB"},
-	{kind: client.ErrInvalid, status: http.StatusBadRequest, text: "the masters do not know such a collection, replication, ttl or dataCenter"},
-	{kind: client.ErrUnavailable, status: http.StatusServiceUnavailable, text: "the masters or volume servers that this needs do not answer: try again", retryAfter: 2},
-	{kind: context.Canceled, status: http.StatusServiceUnavailable, text: "the request was cut off", retryAfter: 1},
-	{kind: context.DeadlineExceeded, status: http.StatusServiceUnavailable, text: "this took too long: try again", retryAfter: 2},
+var errorTable = httpx.ErrorTable{
+	{Kind: errPrecondition, Status: http.StatusPreconditionFailed},
+	{Kind: errSource, Status: http.StatusBadRequest, Text: errSource.Error()},
+	{Kind: errPath, Status: http.StatusBadRequest},
+	{Kind: errReserved, Status: http.StatusBadRequest},
+	{Kind: errParameter, Status: http.StatusBadRequest},
+	{Kind: unserved.ErrParameter, Status: http.StatusBadRequest},
+	{Kind: errDigest, Status: http.StatusBadRequest},
+	{Kind: errBody, Status: http.StatusBadRequest},
+	{Kind: errNoName, Status: http.StatusBadRequest},
+	{Kind: errManyFiles, Status: http.StatusBadRequest},
+	{Kind: errTusVersion, Status: http.StatusPreconditionFailed},
+	{Kind: errTusType, Status: http.StatusUnsupportedMediaType},
+	{Kind: errTusOffset, Status: http.StatusConflict},
+	{Kind: errTusLength, Status: http.StatusRequestEntityTooLarge},
+	{Kind: errTusMissing, Status: http.StatusNotFound},
+	{Kind: errChecksum, Status: statusChecksumMismatch},
+	{Kind: errExists, Status: http.StatusConflict},
+	{Kind: errRoot, Status: http.StatusConflict},
+	{Kind: errChanged, Status: http.StatusConflict},
+	{Kind: errLifetime, Status: http.StatusConflict},
+	{Kind: errVerifying, Status: http.StatusConflict},
+	{Kind: errNoMaster, Status: http.StatusConflict}, // by which volume servers know that they are refused
+	{Kind: errKeyNeeded, Status: http.StatusUnauthorized},
+	{Kind: errKey, Status: http.StatusUnauthorized},
+	{Kind: errDenied, Status: http.StatusForbidden},
+	{Kind: errForeign, Status: http.StatusForbidden},
+	{Kind: errNoKeys, Status: http.StatusForbidden},
+	{Kind: errMove, Status: http.StatusConflict},
+	{Kind: errHasBuckets, Status: http.StatusConflict},
+	{Kind: errNoMeaning, Status: http.StatusBadRequest},
+	{Kind: objects.ErrKey, Status: http.StatusBadRequest},
+	{Kind: objects.ErrTooLarge, Status: http.StatusRequestEntityTooLarge},
+	{Kind: objects.ErrNoKey, Status: http.StatusNotFound, Text: "not found"},
+	{Kind: objects.ErrNoBucket, Status: http.StatusNotFound, Text: "the bucket does not exist any more"},
+	{Kind: objects.ErrConverting, Status: http.StatusServiceUnavailable, Text: "the directory is becoming an S3 bucket: try again when s3.bucket.convert is done", RetryAfterSeconds: 5},
+	{Kind: errNoDirectory, Status: http.StatusNotFound},
+	{Kind: errBucketName, Status: http.StatusBadRequest},
+	{Kind: errIsBucket, Status: http.StatusConflict},
+	{Kind: store.ErrInBucket, Status: http.StatusConflict, Text: "an S3 bucket is at this path: try again, with a key of S3 clients"},
+	{Kind: objects.ErrBucketNotEmpty, Status: http.StatusConflict, Text: "the bucket is not empty: empty it, or add ?recursive=true"},
+	{Kind: objects.ErrGone, Status: http.StatusInternalServerError, Text: "a part of the object is missing: the server's log names it", Logged: true},
+	{Kind: imaging.ErrRequest, Status: http.StatusBadRequest},
+	{Kind: imaging.ErrLarge, Status: http.StatusUnprocessableEntity},
+	{Kind: imaging.ErrSlow, Status: http.StatusUnprocessableEntity},
+	{Kind: imaging.ErrBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: errCoding, Status: http.StatusUnsupportedMediaType},
+	{Kind: errListing, Status: http.StatusForbidden},
+	{Kind: errTooManyParts, Status: http.StatusRequestEntityTooLarge},
+	{Kind: errBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: errNothing, Status: http.StatusNotFound},
+	{Kind: blob.ErrMalformed, Status: http.StatusBadRequest},
+	{Kind: upload.ErrMalformed, Status: http.StatusBadRequest},
+	{Kind: upload.ErrTruncated, Status: http.StatusBadRequest},
+	{Kind: upload.ErrNoPart, Status: http.StatusBadRequest},
+	{Kind: httprange.ErrUnsatisfiable, Status: http.StatusRequestedRangeNotSatisfiable},
+	{Kind: errChunk, Status: http.StatusInternalServerError, Text: "a part of the file is missing or damaged: the server's log names it", Logged: true},
+	{Kind: errValue, Status: http.StatusInternalServerError, Text: "the entry is damaged: the server's log says more", Logged: true},
+	{Kind: store.ErrNotFound, Status: http.StatusNotFound, Text: "not found"},
+	{Kind: store.ErrNoParent, Status: http.StatusNotFound, Text: "a directory above does not exist any more: try again"},
+	{Kind: store.ErrNotDirectory, Status: http.StatusConflict, Text: "something on the way to this path is a file, which can hold nothing"},
+	{Kind: store.ErrIsDirectory, Status: http.StatusConflict, Text: "a directory and a file can't take each other's place"},
+	{Kind: store.ErrNotEmpty, Status: http.StatusConflict, Text: "the directory is not empty: empty it, or add ?recursive=true"},
+	{Kind: store.ErrConflict, Status: http.StatusConflict, Text: "others change this path all the time: try again"},
+	{Kind: store.ErrIntoItself, Status: http.StatusConflict},
+	{Kind: store.ErrClaimLost, Status: http.StatusServiceUnavailable, Text: "the upload took too long: try again", RetryAfterSeconds: 1},
+	{Kind: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Text: "the disk with the filer's directory tree (-dir) is full: free some room there, and it goes on by itself"},
+	{Kind: store.ErrFull, Status: http.StatusInsufficientStorage, Text: "the memory of the filer's store is full: delete something, or give Redis more (maxmemory)"},
+	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not answer: try again", RetryAfterSeconds: 2},
+	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer ends: try again", RetryAfterSeconds: 2},
+	{Kind: client.ErrNoFreeVolumes, Status: http.StatusInsufficientStorage, Text: "no volume takes the file: volume servers are down, or their disks or slots are full (weed shell -c volume.list says more)"},
+	{Kind: client.ErrNoSpace, Status: http.StatusInsufficientStorage, Text: "the disks of the volume servers are full"},
+	{Kind: client.ErrTooLarge, Status: http.StatusRequestEntityTooLarge, Text: "the volume servers take no chunk of this size: choose a smaller maxMB"},
+	{Kind: client.ErrInvalid, Status: http.StatusBadRequest, Text: "the masters do not know such a collection, replication, ttl or dataCenter"},
+	{Kind: client.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the masters or volume servers that this needs do not answer: try again", RetryAfterSeconds: 2},
+	{Kind: context.Canceled, Status: http.StatusServiceUnavailable, Text: "the request was cut off", RetryAfterSeconds: 1},
+	{Kind: context.DeadlineExceeded, Status: http.StatusServiceUnavailable, Text: "this took too long: try again", RetryAfterSeconds: 2},
 }
 
-var unknownError = errorRow{status: http.StatusInternalServerError, text: "the server failed on this request: its log says why", logged: true}
+var requestFailed = outage.Kind{Began: "request failed", Level: slog.LevelError}
+
+// failure tells apart those that deserve a line each: whoever reads a damaged file reads it again.
+type failure struct {
+	method, path string
+	row          *httpx.ErrorRow
+}
 
 // fail answers a request that failed with err by the row that fits.
-func (f *Filer) fail(w http.ResponseWriter, r *http.Request, err error) {
-	row := &unknownError
-	for i := range errorTable {
-		if errors.Is(err, errorTable[i].kind) {
-			row = &errorTable[i]
-			break
-		}
+func (f *Filer) fail(r *call, err error) {
+	if errors.Is(err, errAsked) {
+		r.wanted = true
+		r.http.Response.Reset()
+		r.http.Response.Header.SetNoDefaultContentType(true)
+		return
 	}
-	if row.logged {
-		f.log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
-	} else if now := time.Now().Unix(); errors.Is(err, store.ErrUnavailable) && f.warned.Swap(now) != now {
-		f.log.Warn("the store fails: this is said once a second", "method", r.Method, "path", r.URL.Path, "error", err)
-	} else if row.status >= 500 {
-		f.log.Debug("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	row := errorTable.Find(err)
+	if row.Logged {
+		f.troubles.Note(&requestFailed, failure{r.method, r.path, row}, err, "method", r.method, "path", r.path)
+	} else if errors.Is(err, store.ErrUnavailable) {
+		f.storeless.Note(err, "method", r.method, "path", r.path)
+	} else if row.Status >= 500 {
+		f.log.Debug("request failed", "method", r.method, "path", r.path, "error", err)
 	}
-	if row.retryAfter > 0 {
-		w.Header().Set("Retry-After", strconv.Itoa(row.retryAfter))
+	if row.Status == http.StatusUnauthorized {
+		r.set("WWW-Authenticate", `Basic realm="S3 buckets", charset="UTF-8"`)
 	}
-	text := row.text
-	if text == "" {
-		text = err.Error()
+	row.Answer(r.http, err)
+	var partly *partlyStored
+	switch {
+	case errors.As(err, &partly):
+		answerJSON(r, row.Status, partly.json(errorTable.Explain(err).Text))
+	case row.Status == http.StatusNotFound && isRead(r.method) && f.likeSeaweed(r):
+		r.http.Response.ResetBody()
+		r.http.Response.Header.SetContentType("")
 	}
-	answerError(w, r, row.status, text)
 }
 
-// answerError answers with {"error":"text"}.
-func answerError(w http.ResponseWriter, r *http.Request, status int, text string) {
-	b := append([]byte(`{"error":`), httpx.AppendString(nil, text)...)
-	answerJSON(w, r, status, append(b, '}'))
+// likeSeaweed reports whether the answer is to be that of SeaweedFS where it differs.
+func (f *Filer) likeSeaweed(r *call) bool {
+	return f.cfg.SeaweedAnswers && r.header("User-Agent") != wire.UserAgent
+}
+
+// answerRemoved answers a DELETE that has left nothing.
+func (f *Filer) answerRemoved(r *call) {
+	if f.likeSeaweed(r) {
+		r.status(http.StatusNoContent)
+		return
+	}
+	answerJSON(r, http.StatusAccepted, []byte(`{"error":""}`))
 }
 
 func isConflict(err error) bool { return errors.Is(err, store.ErrConflict) }

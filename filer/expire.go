@@ -39,6 +39,7 @@ func (f *Filer) expireAll(ctx context.Context) {
 		case x.gone > 0:
 			f.log.Info("entries that had expired were removed", "removed", x.gone)
 		}
+		f.abortIdleUploads(ctx)
 	}
 }
 

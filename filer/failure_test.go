@@ -1,12 +1,14 @@
 package filer
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -145,29 +147,34 @@ func TestDeletesAreRepeated(t *testing.T) {
 	x.settled(0)
 }
 
-// TestReadersKeepChunks: a file that is replaced while it is read is read to its end.
+// TestReadersKeepChunks: a file that is replaced while it is read is read to its end, as a whole or in several ranges.
 func TestReadersKeepChunks(t *testing.T) {
-	x := start(t)
 	content := random(24 << 20)
-	x.want(201, "PUT", "/f", content)
-	resp, err := http.Get(x.url + "/f")
-	if err != nil {
-		t.Fatal(err)
+	for _, ranges := range []string{"", "bytes=0-12000000,12000001-"} {
+		x := start(t)
+		x.want(201, "PUT", "/f", content)
+		request, _ := http.NewRequest("GET", x.url+"/f", nil)
+		request.Header.Set("Range", ranges)
+		resp, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		head := make([]byte, 1000)
+		if _, err := io.ReadFull(resp.Body, head); err != nil {
+			t.Fatal(err)
+		}
+		x.want(201, "PUT", "/f", "new")
+		x.want(201, "PUT", "/g", "other")
+		x.want(202, "DELETE", "/g", "")
+		waitFor(t, "what nobody reads is deleted", wantBlobs(x.cluster, 25))
+		rest, err := io.ReadAll(resp.Body)
+		all := string(head) + string(rest)
+		if err != nil || ranges == "" && all != content || !strings.Contains(all, content[:12000001]) || !strings.Contains(all, content[12000001:]) {
+			t.Fatalf("a file that was replaced in the middle of a read of %q: %d bytes, %v", ranges, len(all), err)
+		}
+		x.settled(1)
 	}
-	defer resp.Body.Close()
-	head := make([]byte, 1000)
-	if _, err := io.ReadFull(resp.Body, head); err != nil {
-		t.Fatal(err)
-	}
-	x.want(201, "PUT", "/f", "new")
-	x.want(201, "PUT", "/g", "other")
-	x.want(202, "DELETE", "/g", "")
-	waitFor(t, "what nobody reads is deleted", wantBlobs(x.cluster, 25))
-	rest, err := io.ReadAll(resp.Body)
-	if err != nil || string(head)+string(rest) != content {
-		t.Fatalf("a file that was replaced in the middle of a read: %d bytes, %v", len(rest), err)
-	}
-	x.settled(1)
 }
 
 // TestRaces lets two filers on one store change the same paths: no acknowledged state is odd, no chunk is left.
@@ -248,6 +255,71 @@ func TestRawHTTP(t *testing.T) {
 	x.settled(0)
 }
 
+// TestFramedTwice: what says in two ways where its body ends is refused, and nothing behind it is taken for a request.
+func TestFramedTwice(t *testing.T) {
+	x := start(t)
+	const (
+		length  = "Content-Length: 5\r\n"
+		chunked = "Transfer-Encoding: chunked\r\n"
+		inBody  = "POST /d HTTP/1.1\r\n\r\nContent-Length: 5\r\n"
+	)
+	put := func(path, fields, body string) string {
+		return "PUT " + path + " HTTP/1.1\r\nHost: a\r\n" + fields + "\r\n" + body
+	}
+	chunks := func(text string) string { return fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(text), text) }
+	for name, test := range map[string]struct {
+		sent string
+		want []int
+	}{
+		"length first":             {put("/a", length+chunked, chunks("hello")) + put("/smuggled", length, "hello"), []int{400}},
+		"coding first":             {put("/a", chunked+"X: y\r\ncontent-LENGTH:5\r\n", chunks("hello")), []int{400}},
+		"behind others":            {put("/b", length, "hello") + put("/c", chunked, chunks("x")) + put("/a", chunked+length, chunks("hello")), []int{201, 201, 400}},
+		"behind a large body":      {put("/b", chunked, chunks(strings.Repeat("x", 100_000))) + put("/a", length+chunked, chunks("")), []int{201, 400}},
+		"a long head":              {put("/a", length+"X: "+strings.Repeat("y", 50_000)+"\r\n"+chunked, chunks("")), []int{400}},
+		"one way each, and a text": {put("/d", chunked, chunks(length+inBody)) + put("/d", length, "hello") + put("/d", chunked+"Connection: close\r\n", chunks("x")), []int{201, 201, 201}},
+	} {
+		c, err := net.Dial("tcp", strings.TrimPrefix(x.url, "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+		go func() { _, _ = io.WriteString(c, test.sent) }()
+		var got []int
+		for br := bufio.NewReader(c); ; {
+			a, err := http.ReadResponse(br, nil)
+			if err != nil {
+				break
+			}
+			_, _ = io.Copy(io.Discard, a.Body)
+			got = append(got, a.StatusCode)
+		}
+		_ = c.Close()
+		if !slices.Equal(got, test.want) {
+			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+	x.want(404, "GET", "/a", "")
+	x.want(404, "GET", "/smuggled", "")
+}
+
+// TestPausedReader: who reads nothing for a while gets everything, copied or relayed.
+func TestPausedReader(t *testing.T) {
+	const idle = 300 * time.Millisecond
+	x := start(t, func(c *Config) { c.IdleTimeout = idle })
+	content := random(24 << 20)
+	x.want(201, "PUT", "/film", content)
+	c, err := net.Dial("tcp", strings.TrimPrefix(x.url, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, _ = io.WriteString(c, "GET /film HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+	<-time.After(3 * idle)
+	if got, err := io.ReadAll(c); err != nil || !strings.HasSuffix(string(got), content) {
+		t.Errorf("%d bytes, %v", len(got), err)
+	}
+}
+
 func TestGuard(t *testing.T) {
 	guard, err := httpx.ParseGuard("10.0.0.0/8")
 	if err != nil {
@@ -258,7 +330,27 @@ func TestGuard(t *testing.T) {
 	x.want(403, "DELETE", "/a", "")
 	x.want(403, "POST", "/.weed/conf", "{}")
 	x.want(404, "GET", "/a", "")
+	x.want(404, "GET", "/admin/a", "") // a name like any other
 	x.want(200, "GET", "/", "")
+}
+
+// TestOrigins: pages of other sites change nothing, and those of allowed sites may read.
+func TestOrigins(t *testing.T) {
+	origins, err := httpx.ParseOrigins("https://app.example.com")
+	if err != nil {
+		t.Fatal(err)
+	}
+	x := start(t, func(c *Config) { c.Guard = &httpx.Guard{Origins: origins} })
+	x.want(403, "POST", "/a", "x", "Origin", "https://evil.example")
+	x.want(403, "DELETE", "/", "", "Sec-Fetch-Site", "cross-site")
+	x.want(404, "GET", "/a", "", "Sec-Fetch-Site", "cross-site")
+	x.want(201, "PUT", "/a", "x", "Origin", "https://app.example.com")
+	asked := x.want(204, "OPTIONS", "/a", "", "Origin", "https://app.example.com", "Access-Control-Request-Method", "DELETE")
+	got := x.want(200, "GET", "/", "", "Origin", "https://app.example.com")
+	if asked.header.Get("Access-Control-Allow-Methods") != "DELETE" || got.header.Get("Access-Control-Allow-Origin") != "https://app.example.com" ||
+		strings.Join(got.header.Values("Vary"), ",") != "Accept,Origin" {
+		t.Errorf("%v, %v", asked.header, got.header)
+	}
 }
 
 // TestMemory: many uploads share the budget, those that find little room make smaller chunks.

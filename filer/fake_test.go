@@ -172,11 +172,12 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		v.list(w, r)
 		return
 	}
-	fid, err := blob.ParseFileID(strings.TrimPrefix(r.URL.Path, "/"))
+	at, err := blob.ParsePath(r.URL.Path)
 	if err != nil {
 		answer(w, 400, map[string]any{"error": err.Error()})
 		return
 	}
+	fid := at.FileID
 	switch r.Method {
 	case http.MethodPut:
 		v.put(w, r, fid)

@@ -24,7 +24,8 @@ import (
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),
-		goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"))
+		goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"),
+		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1")) // for the life of the process
 }
 
 // fixture is a filer that serves, with what stands behind it.
@@ -61,6 +62,7 @@ type faulty struct {
 	store.Store
 	mu     sync.Mutex
 	fail   error
+	roomy  bool                                         // takes contents
 	onList func(dir store.Path, opts store.ListOptions) // is called before each list, if there is one
 }
 
@@ -77,6 +79,9 @@ func newStore(t *testing.T) *faulty {
 	})
 	return &faulty{Store: s}
 }
+
+// TakesContents implements store.ContentStore.
+func (s *faulty) TakesContents() bool { return s.roomy }
 
 // Fail makes the calls below fail with err from now on, nil lets them work again.
 func (s *faulty) Fail(err error) {
@@ -145,6 +150,11 @@ func start(t *testing.T, change ...func(*Config)) *fixture {
 
 func startOn(t *testing.T, c *cluster, s *faulty, change ...func(*Config)) *fixture {
 	t.Helper()
+	return startWith(t, c, s, func(d *Deps) { d.Keys = testKeys{} }, change...)
+}
+
+func startWith(t *testing.T, c *cluster, s *faulty, with func(*Deps), change ...func(*Config)) *fixture {
+	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +164,9 @@ func startOn(t *testing.T, c *cluster, s *faulty, change ...func(*Config)) *fixt
 		do(&cfg)
 	}
 	x := &fixture{t: t, cluster: c, store: s, clock: &clock{}, url: "http://" + ln.Addr().String()}
-	x.filer, err = New(cfg, Deps{Store: s, Listener: ln, Now: x.clock.now})
+	deps := Deps{Store: s, Listener: ln, Now: x.clock.now}
+	with(&deps)
+	x.filer, err = New(cfg, deps)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,12 +5,15 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"weed/internal/upload"
 )
 
 // A directory has no entity tag: whoever names one means something else than what is there.
@@ -49,8 +52,8 @@ func TestPartHeads(t *testing.T) {
 	part := func(head, data string) string {
 		return "--XX\r\nContent-Disposition: form-data; name=f; filename=a\r\nX: " + head + "\r\n\r\n" + data + "\r\n"
 	}
-	long := strings.Repeat("y", 2*maxPartHead)
-	x.want(201, "POST", "/f", part("y", long)+part("y", long)+"--XX--\r\n", "Content-Type", kind)
+	long := strings.Repeat("y", 2*upload.MaxPartHead)
+	x.want(201, "POST", "/f", part("y", long)+strings.Replace(part("y", long), "; filename=a", "", 1)+"--XX--\r\n", "Content-Type", kind)
 	x.want(400, "POST", "/g", part(long, "x")+"--XX--\r\n", "Content-Type", kind)
 	x.want(400, "POST", "/g", part("y", long)+part(long, "x")+"--XX--\r\n", "Content-Type", kind)
 	x.want(404, "GET", "/g", "")
@@ -113,14 +116,14 @@ func TestSlowUpload(t *testing.T) {
 		}
 		return nil
 	})
-	taken := x.filer.buffers.room.TryAcquire(x.filer.buffers.total - 64<<10)
-	if !taken {
-		t.Error("a slow upload holds more than a little")
-	}
+	waitFor(t, "a slow upload holds little", func() error { // once the chunk's answer has come
+		if !x.filer.buffers.room.TryAcquire(x.filer.buffers.total - 64<<10) {
+			return errors.New("it holds more")
+		}
+		return nil
+	})
 	x.want(200, "GET", "/small", "")
-	if taken {
-		x.filer.buffers.room.Release(x.filer.buffers.total - 64<<10)
-	}
+	x.filer.buffers.room.Release(x.filer.buffers.total - 64<<10)
 	_ = w.Close()
 	if got := <-done; got.status != 201 {
 		t.Fatalf("%d %s %v", got.status, got.body, got.err)

@@ -13,6 +13,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 func TestFiles(t *testing.T) {
@@ -127,6 +128,20 @@ func TestLargeFiles(t *testing.T) {
 	x.want(500, "GET", "/big", "")
 }
 
+// What is meant for a master is refused, and is not a file afterwards. Files of that name are as good as others.
+func TestFilerIsNoMaster(t *testing.T) {
+	x := start(t)
+	for _, path := range []string{wire.PathHeartbeat, wire.PathS3KeyPut} {
+		got := x.want(409, "POST", path, "{}", "Content-Type", "application/json")
+		if !strings.Contains(got.body, "this is a filer, not a master") {
+			t.Error(got.body)
+		}
+		x.want(404, "GET", path, "")
+	}
+	x.want(201, "PUT", wire.PathHeartbeat, "{}", "Content-Type", "application/json")
+	x.want(201, "POST", "/internal/other", "{}", "Content-Type", "application/json")
+}
+
 func TestBodiesThatAreNotKept(t *testing.T) {
 	x := start(t)
 	content := random(3 << 20)
@@ -156,7 +171,7 @@ func TestBodiesThatAreNotKept(t *testing.T) {
 func TestHostilePaths(t *testing.T) {
 	x := start(t)
 	x.want(201, "PUT", "/f", "x")
-	for _, path := range []string{"/a//b", "/a/../b", "/a/./b", "/a/%2e%2e/b", "/%2e%2e", "/a%00b", "/%ff", "/a%2f%2e%2e%2fb", "/a//",
+	for _, path := range []string{"/a/../b", "/a/./../b", "/a/%2e%2e/b", "/%2e%2e", "/a%00b", "/%ff", "/a%2f%2e%2e%2fb", "//..//",
 		"/" + strings.Repeat("x", 256), strings.Repeat("/x", 257)} {
 		for _, method := range []string{"GET", "PUT", "DELETE", "POST"} {
 			x.want(400, method, path, "")
@@ -166,6 +181,14 @@ func TestHostilePaths(t *testing.T) {
 		if got := x.do("PUT", path, strings.NewReader("x")); got.status != 400 && got.status != 405 {
 			t.Errorf("PUT %s: %d", path, got.status)
 		}
+	}
+	for _, path := range []string{"//f", "/./f", "/.//./f"} {
+		if got := x.want(200, "GET", path, ""); got.body != "x" {
+			t.Errorf("%s: %q", path, got.body)
+		}
+	}
+	for _, path := range []string{"//healthz", "/./.weed/x", "//.weed"} {
+		x.want(400, "PUT", path, "x")
 	}
 	x.want(400, "DELETE", "/.weed?recursive=true", "")
 	x.want(400, "POST", "/.weed/y?mv.from=/f", "")
@@ -250,8 +273,40 @@ func TestDirectories(t *testing.T) {
 	if !strings.Contains(html, "lastFileName=n03") || !strings.Contains(html, `href="/d/n00"`) {
 		t.Errorf("the page lacks its links: %s", html)
 	}
+	for name, header := range map[string]string{"Accept": "text/html,*/*", "User-Agent": "rclone/v1.75.2"} {
+		if links := strings.Count(x.want(200, "GET", "/d/", "", name, header).body, `<td><a href="/d/`); links != 27 {
+			t.Errorf("%s: %s: %d links", name, header, links)
+		}
+	}
+	if got := x.want(404, "GET", "/e/", "", "Accept", "text/html"); strings.Contains(got.body, "<") {
+		t.Errorf("a missing directory: %s", got.body)
+	}
 	x.want(200, "GET", "/", "")
 	x.want(200, "HEAD", "/d", "")
+}
+
+// TestSeaweedAnswers: with the flag answers are those of SeaweedFS, but not for this project's own programs.
+func TestSeaweedAnswers(t *testing.T) {
+	x := start(t, func(c *Config) { c.SeaweedAnswers = true })
+	x.want(201, "PUT", "/d/f", "x")
+	if got := x.want(200, "GET", "/d/", ""); !strings.HasPrefix(got.body, `{"Path":"/d",`) {
+		t.Errorf("%s", got.body)
+	}
+	if got := x.want(200, "GET", "/d/", "", "User-Agent", "weed"); !strings.HasPrefix(got.body, `{"Path":"/d/",`) {
+		t.Errorf("%s", got.body)
+	}
+	if got := x.do("GET", "/e/", nil); got.status != 404 || got.body != "" {
+		t.Errorf("a missing directory: %d %q", got.status, got.body)
+	}
+	x.want(404, "GET", "/e/", "", "User-Agent", "weed")
+	x.want(204, "DELETE", "/d/f", "")
+	if got := x.want(200, "GET", "/d/", ""); !strings.HasPrefix(got.body, `{"Path":"/d","Entries":null,"Limit":`) {
+		t.Errorf("an empty directory: %s", got.body)
+	}
+	if got := x.want(200, "GET", "/d/", "", "User-Agent", "weed"); !strings.HasPrefix(got.body, `{"Path":"/d/","Entries":[],"Limit":`) {
+		t.Errorf("an empty directory, for this project's own programs: %s", got.body)
+	}
+	x.want(202, "DELETE", "/d", "", "User-Agent", "weed")
 }
 
 func TestMethods(t *testing.T) {
@@ -274,6 +329,11 @@ func TestMethods(t *testing.T) {
 	x.want(400, "PUT", "/x?mode=9", "y")
 	for _, ts := range []string{"x", "-1", "1.", "1.x", "1.-5", "1.0000000001", "9223372036", "99999999999999999999"} {
 		x.want(400, "PUT", "/x?ts="+ts, "y")
+	}
+	for _, ts := range []string{"9223372036", "99999999999.5", "99999999999999999999"} {
+		if got := x.want(400, "PUT", "/x?ts="+ts, "y"); !strings.Contains(got.body, "9223372035 is the last second that is kept, in the year 2262") {
+			t.Errorf("ts=%s: %s", ts, got.body)
+		}
 	}
 	x.want(400, "PUT", "/x?replication=x", "y")
 	x.want(400, "PUT", "/x?collection=..", "y")
@@ -430,7 +490,7 @@ func TestAppendTTL(t *testing.T) {
 // TestAppendToAnother is an append during which the file is replaced by one that lives longer.
 func TestAppendToAnother(t *testing.T) {
 	x := start(t)
-	q := request{append: true, ttl: blob.TTL{Count: 3, Unit: blob.TTLMinute}}
+	q := request{kind: appends, ttl: blob.TTL{Count: 3, Unit: blob.TTLMinute}}
 	if _, _, err := x.filer.compose(&q, "", &ingested{}, &Entry{}); !errors.Is(err, errLifetime) {
 		t.Error(err)
 	}
@@ -446,6 +506,7 @@ func TestConf(t *testing.T) {
 	}
 	x.want(200, "POST", "/.weed/conf", `{"version":0,"rules":[{"prefix":"/p/","collection":"pics","ttl":"5d"},{"prefix":"/p/q/","collection":"deep"}]}`)
 	x.want(409, "POST", "/.weed/conf", `{"version":0,"rules":[]}`)
+	x.want(409, "POST", "/.weed/conf", "\uFEFF{\"version\":0,\r\n\"rules\":[]}\r\n") // as editors save it
 	for _, bad := range []string{"", "[", `{"rules":[{"prefix":"p"}]}`, `{"rules":[{"prefix":"/p","ttl":"x"}]}`,
 		`{"rules":[{"prefix":"/p","collection":"/"}]}`, `{"rules":[{"prefix":"/p"},{"prefix":"/p"}]}`} {
 		x.want(400, "POST", "/.weed/conf", bad)
@@ -503,8 +564,11 @@ func TestEntriesStream(t *testing.T) {
 func TestOptions(t *testing.T) {
 	x := start(t, func(c *Config) { c.DisableDirListing, c.RedirectOnRead = true, true })
 	x.want(403, "GET", "/", "")
-	x.want(201, "PUT", "/f", "content")
-	got := x.want(302, "GET", "/f", "")
+	x.want(201, "PUT", "/f%3F%20%C3%A9.txt", "content")
+	got := x.want(302, "GET", "/f%3F%20%C3%A9.txt?dl=1", "")
+	if to := got.header.Get("Location"); !strings.HasSuffix(to, "/f%3F%20%C3%A9.txt?dl=1") {
+		t.Errorf("the name is not in %s", to)
+	}
 	resp, err := http.Get(got.header.Get("Location"))
 	if err != nil {
 		t.Fatal(err)
@@ -512,5 +576,9 @@ func TestOptions(t *testing.T) {
 	resp.Body.Close()
 	if resp.StatusCode != 200 || resp.ContentLength != 7 {
 		t.Errorf("behind %s: %d, %d bytes", got.header.Get("Location"), resp.StatusCode, resp.ContentLength)
+	}
+	x.want(201, "PUT", "/kept", "content", "Cache-Control", "max-age=60")
+	if got := x.want(200, "GET", "/kept", ""); got.header.Get("Cache-Control") != "max-age=60" {
+		t.Errorf("a field of the file is not told: %v", got.header)
 	}
 }

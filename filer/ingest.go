@@ -12,6 +12,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/outage"
 	"weed/internal/upload"
 )
 
@@ -130,6 +131,11 @@ func bufferFor(n, chunkBytes int64) int {
 func (f *Filer) ingestOne(ctx context.Context, data []byte, at place, mime string) (ingested, error) {
 	in := ingested{size: int64(len(data)), md5: md5.Sum(data)} //nolint:gosec // see the import
 	if len(data) == 0 {
+		return in, nil
+	}
+	if f.keepsInRecord(len(data), &at) {
+		f.metrics.putBytes.Add(uint64(len(data)))
+		in.chunks = []Chunk{{Size: in.size, Data: string(data)}}
 		return in, nil
 	}
 	at.large = len(data) >= largeFromBytes
@@ -263,11 +269,17 @@ func used(slots []slot) []slot {
 	return list
 }
 
+var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks go to others", Over: "a volume server takes chunks again"}
+
 // uploadChunk makes data a blob. When a volume does not take it, its claim is given up, and another volume is tried.
 func (f *Filer) uploadChunk(ctx context.Context, data []byte, at place, mime string) (Chunk, slot, error) {
-	pairs, err := f.pairs(ctx)
+	m, err := f.marksOf(ctx)
 	if err != nil {
 		return Chunk{}, slot{}, err
+	}
+	pairs := m.file
+	if at.bucket {
+		pairs = m.object
 	}
 	b := client.Blob{Data: data, Mime: mime, TTL: at.ttl, Pairs: pairs}
 	var avoid blob.VolumeID
@@ -286,6 +298,9 @@ func (f *Filer) uploadChunk(ctx context.Context, data []byte, at place, mime str
 		}
 		if err == nil {
 			f.metrics.putBytes.Add(uint64(len(data)))
+			if f.troubles.Any() {
+				f.troubles.Note(&serverSilent, s.claim.host, nil, "server", s.claim.host)
+			}
 			return Chunk{FID: s.fid, Size: int64(len(data)), Mtime: f.now().UnixNano(), ETag: unquote(done.ETag)}, s, nil
 		}
 		f.claims.abandon(s)
@@ -295,7 +310,11 @@ func (f *Filer) uploadChunk(ctx context.Context, data []byte, at place, mime str
 		if !refused(err) {
 			return Chunk{}, slot{}, err
 		}
-		f.log.Info("a volume does not take a chunk: trying another one", "fid", s.fid.String(), "error", err)
+		if errors.Is(err, client.ErrNotReached) {
+			f.troubles.Note(&serverSilent, s.claim.host, err, "server", s.claim.host, "fid", s.fid.String())
+		} else { // once for each volume: no more is put there
+			f.log.Info("a volume does not take a chunk: trying another one", "fid", s.fid.String(), "error", err)
+		}
 		f.claims.giveUp(s.claim)
 		avoid, last = s.fid.Volume, err
 	}
@@ -316,16 +335,29 @@ func unquote(etag string) string {
 	return etag
 }
 
-// pairs returns what every chunk carries: whose it is.
-func (f *Filer) pairs(ctx context.Context) (map[string]string, error) {
-	if p := f.marks.Load(); p != nil {
-		return *p, nil
+// marks are the pairs that chunks carry: whose they are.
+type marks struct {
+	namespace    string
+	file, object map[string]string
+}
+
+// objectMark makes a namespace of its own for the chunks of S3 objects. Filers that know nothing of buckets may share the
+// store: to them such a chunk is none of theirs, and not leaked.
+const objectMark = "-s3"
+
+// marksOf returns the pairs of this filer's chunks.
+func (f *Filer) marksOf(ctx context.Context) (*marks, error) {
+	if m := f.marks.Load(); m != nil {
+		return m, nil
 	}
 	if err := f.loadNamespace(ctx); err != nil {
 		return nil, err
 	}
-	return *f.marks.Load(), nil
+	return f.marks.Load(), nil
 }
+
+// owns reports whether a chunk that carries a pair is one of this namespace.
+func (m *marks) owns(pair string) bool { return pair == m.namespace || pair == m.namespace+objectMark }
 
 // loadNamespace reads the namespace's id from the store, and makes one if there is none.
 func (f *Filer) loadNamespace(ctx context.Context) error {
@@ -340,6 +372,7 @@ func (f *Filer) loadNamespace(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the namespace's id: %w", err)
 	}
-	f.marks.Store(&map[string]string{"Filer": string(id)})
+	f.marks.Store(&marks{namespace: string(id), file: map[string]string{"Filer": string(id)},
+		object: map[string]string{"Filer": string(id) + objectMark}})
 	return nil
 }

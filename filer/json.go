@@ -71,7 +71,9 @@ func (e *Entry) appendJSON(b []byte, path store.Path) []byte {
 			b = append(b, ',')
 		}
 		b = append(b, `{"file_id":"`...)
-		b = c.FID.AppendText(b)
+		if !c.IsGap() {
+			b = c.FID.AppendText(b)
+		}
 		b = append(b, `","offset":`...)
 		b = strconv.AppendInt(b, offset, 10)
 		b = append(b, `,"size":`...)
@@ -79,7 +81,12 @@ func (e *Entry) appendJSON(b []byte, path store.Path) []byte {
 		b = append(b, `,"mtime":`...)
 		b = strconv.AppendInt(b, c.Mtime, 10)
 		b = append(b, `,"e_tag":`...)
-		b = append(httpx.AppendString(b, c.ETag), '}')
+		b = httpx.AppendString(b, c.ETag)
+		if c.Blob != 0 {
+			b = strconv.AppendInt(append(b, `,"blob_offset":`...), c.Skip, 10)
+			b = strconv.AppendInt(append(b, `,"blob_size":`...), c.Blob, 10)
+		}
+		b = append(b, '}')
 		offset += c.Size
 	}
 	return append(b, "]}"...)
@@ -116,6 +123,8 @@ type entryJSON struct {
 		Size   int64  `json:"size"`
 		Mtime  int64  `json:"mtime"`
 		ETag   string `json:"e_tag"`
+		Skip   int64  `json:"blob_offset"`
+		Blob   int64  `json:"blob_size"`
 	} `json:"chunks"`
 }
 
@@ -159,15 +168,20 @@ func parseEntry(text []byte) (store.Path, *Entry, error) {
 	}
 	var offset int64
 	for _, c := range j.Chunks {
-		fid, err := blob.ParseFileID(c.FID)
-		if err != nil {
-			return "", nil, err
+		var fid blob.FileID // none of a gap
+		if c.FID != "" {
+			if fid, err = blob.ParseFileID(c.FID); err != nil {
+				return "", nil, err
+			}
+		}
+		if c.Skip < 0 || c.Blob < 0 || c.Skip > 0 && c.Blob == 0 || c.Blob > 0 && (c.FID == "" || c.Size > c.Blob-c.Skip) {
+			return "", nil, fmt.Errorf("%w: %s: chunk %s is no part of its blob", errBody, path, c.FID)
 		}
 		if c.Offset != offset || c.Size <= 0 || c.Size > math.MaxInt64-offset {
 			return "", nil, fmt.Errorf("%w: %s: chunk %s does not begin where the one before ends", errBody, path, c.FID)
 		}
 		offset += c.Size
-		e.Chunks = append(e.Chunks, Chunk{FID: fid, Size: c.Size, Mtime: c.Mtime, ETag: c.ETag})
+		e.Chunks = append(e.Chunks, Chunk{FID: fid, Size: c.Size, Mtime: c.Mtime, ETag: c.ETag, Skip: c.Skip, Blob: c.Blob})
 	}
 	if offset != j.FileSize {
 		return "", nil, fmt.Errorf("%w: %s: FileSize is %d, its chunks have %d bytes", errBody, path, j.FileSize, offset)

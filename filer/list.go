@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
+	"math"
 	pathpkg "path"
 	"strconv"
 	"strings"
@@ -24,6 +22,9 @@ const (
 
 	// listedAtOnce is how many entries all listings that go on may be asked for.
 	listedAtOnce = 1_000_000
+
+	// noLimit stands for all entries.
+	noLimit = math.MaxInt / 2
 )
 
 // nextBatch returns how many records to ask for behind a batch.
@@ -41,10 +42,15 @@ type listing struct {
 	limit   int
 	after   string
 	pattern string
+	seaweed bool // Path is as SeaweedFS writes it
+	walk    walker
 }
 
-// walk calls visit for up to limit entries of a directory that are there, and reports whether there are more.
-func (f *Filer) walk(ctx context.Context, l listing, visit func(name string, e *Entry) error) (more bool, err error) {
+// walker calls visit for up to limit entries of a directory that are there. last is what the next page comes after.
+type walker func(ctx context.Context, l listing, visit func(name string, e *Entry) error) (last string, more bool, err error)
+
+// walkTree is the walker of a directory of the tree.
+func (f *Filer) walkTree(ctx context.Context, l listing, visit func(name string, e *Entry) error) (last string, more bool, err error) {
 	opts := store.ListOptions{Prefix: literalPrefix(l.pattern), After: l.after}
 	batch := firstBatch
 	for left := l.limit; ; {
@@ -54,11 +60,14 @@ func (f *Filer) walk(ctx context.Context, l listing, visit func(name string, e *
 		}
 		list, err := f.store.List(ctx, l.dir, opts)
 		if err != nil {
-			return false, err
+			return last, false, err
 		}
 		now := f.now()
 		for _, rec := range list {
 			opts.After = rec.Name
+			if l.dir == "/" && isReserved(join(l.dir, rec.Name)) {
+				continue
+			}
 			if l.pattern != "" {
 				if ok, _ := pathpkg.Match(l.pattern, rec.Name); !ok { // checked before
 					continue
@@ -66,22 +75,23 @@ func (f *Filer) walk(ctx context.Context, l listing, visit func(name string, e *
 			}
 			e, err := decodeEntry(rec.Value)
 			if err != nil {
-				return false, fmt.Errorf("%s: %w", join(l.dir, rec.Name), err)
+				return last, false, fmt.Errorf("%s: %w", join(l.dir, rec.Name), err)
 			}
 			if e.expired(now) {
 				f.purgeLater(join(l.dir, rec.Name), rec.Version, e)
 				continue
 			}
 			if left == 0 {
-				return true, nil
+				return last, true, nil
 			}
 			left--
+			last = rec.Name
 			if err := visit(rec.Name, e); err != nil {
-				return false, err
+				return last, false, err
 			}
 		}
 		if len(list) < opts.Limit {
-			return false, nil
+			return last, false, nil
 		}
 		batch = nextBatch(list)
 	}
@@ -96,11 +106,16 @@ func literalPrefix(pattern string) string {
 }
 
 // list answers GET of a directory: a page for browsers, else JSON.
-func (f *Filer) list(w http.ResponseWriter, r *http.Request, dir store.Path, query url.Values) error {
+func (f *Filer) list(r *call, dir store.Path, walk walker) error {
+	query := r.query
 	if f.cfg.DisableDirListing {
 		return errListing
 	}
-	l := listing{dir: dir, limit: min(defaultListLimit, f.cfg.DirListLimit), after: query.Get("lastFileName"), pattern: query.Get("namePattern")}
+	l := listing{dir: dir, limit: min(defaultListLimit, f.cfg.DirListLimit), after: query.Get("lastFileName"), pattern: query.Get("namePattern"), walk: walk, seaweed: f.likeSeaweed(r)}
+	asPage := wantsPage(r)
+	if asPage {
+		l.limit = noLimit // programs that follow links take what they see for all
+	}
 	if text := query.Get("limit"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 31)
 		if err != nil || n == 0 {
@@ -112,29 +127,35 @@ func (f *Filer) list(w http.ResponseWriter, r *http.Request, dir store.Path, que
 		return fmt.Errorf("%w namePattern %.100q: * stands for any letters, ? for one, [a-z] for one of these, and what follows a \\ "+
 			"for itself", errParameter, l.pattern)
 	}
-	leave, err := f.enterListing(r.Context(), l.limit)
+	held := l.limit
+	if asPage {
+		held = min(held, maxBatch)
+	}
+	leave, err := f.enterListing(r.ctx, held)
 	if err != nil {
 		return err
 	}
-	defer leave()
-	if wantsPage(r, query) {
-		return f.listPage(w, r, l)
+	write := l.writePage
+	if !asPage {
+		write = l.writeJSON
+		if httpx.Pretty(r.http) {
+			write = func(ctx context.Context, out *bufio.Writer) error { return writeListing(ctx, &indenter{out: out}, l) }
+		}
+		r.set("Content-Type", mimeJSON)
+	} else {
+		r.set("Content-Type", "text/html; charset=utf-8")
+		r.set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
 	}
-	w.Header()["Content-Type"] = jsonType
-	w.Header()["Vary"] = []string{"Accept"}
-	out := &lateWriter{w: w}
-	buffered := bufio.NewWriterSize(out, 64<<10)
-	var into io.Writer = buffered
-	if isPretty(r) {
-		into = &indenter{out: buffered}
-	}
-	if err = f.writeListing(r.Context(), into, l); err == nil {
-		err = buffered.Flush()
-	}
-	if err != nil && out.begun {
-		out.breakOff(f, dir, err)
-	}
-	return err
+	r.http.Response.Header.Add("Vary", "Accept")
+	return f.produce(r, dir, func(out *bufio.Writer) error {
+		defer leave()
+		return write(r.ctx, out)
+	})
+}
+
+// produce answers with what write writes, while it is written. On an error nothing is answered yet.
+func (f *Filer) produce(r *call, path store.Path, write func(*bufio.Writer) error) error {
+	return httpx.Produce(r.http, write, func(err error) { f.troubles.Note(&brokenOff, path, err, "path", string(path)) })
 }
 
 // enterListing waits for its turn among the listings that go on: each keeps something of its entries until the client
@@ -151,44 +172,29 @@ func (f *Filer) enterListing(ctx context.Context, entries int) (leave func(), er
 	return func() { f.listings.Release(int64(entries)) }, nil
 }
 
-// lateWriter notes whether anything was written: until then an error can be answered.
-type lateWriter struct {
-	w     http.ResponseWriter
-	begun bool
-	gone  bool // the client takes no more
-}
-
-func (l *lateWriter) Write(b []byte) (int, error) {
-	l.begun = true
-	n, err := l.w.Write(b)
-	l.gone = l.gone || err != nil
-	return n, err
-}
-
-// breakOff ends an answer that has begun. A client that is gone is nobody's fault.
-func (l *lateWriter) breakOff(f *Filer, path store.Path, err error) {
-	if l.gone {
-		panic(http.ErrAbortHandler)
-	}
-	f.breakOff(path, err)
+func (l listing) writeJSON(ctx context.Context, out *bufio.Writer) error {
+	return writeListing(ctx, out, l)
 }
 
 // writeListing writes a page as JSON. What does not depend on the size of entries is gathered meanwhile.
-func (f *Filer) writeListing(ctx context.Context, out interface{ Write([]byte) (int, error) }, l listing) error {
+func writeListing(ctx context.Context, out interface{ Write([]byte) (int, error) }, l listing) error {
 	slashed := string(l.dir)
 	if slashed != "/" {
 		slashed += "/"
 	}
+	shown := slashed
+	if l.seaweed {
+		shown = strings.TrimSuffix(slashed, "/")
+	}
 	b := append(make([]byte, 0, 1024), `{"Path":`...)
-	b = httpx.AppendString(b, slashed)
+	b = httpx.AppendString(b, shown)
 	b = append(b, `,"Entries":[`...)
 	var files, dirs []byte
-	count, last := 0, ""
-	more, err := f.walk(ctx, l, func(name string, e *Entry) error {
+	count := 0
+	last, more, err := l.walk(ctx, l, func(name string, e *Entry) error {
 		if count++; count > 1 {
 			b = append(b, ',')
 		}
-		last = name
 		b = e.appendJSON(b, join(l.dir, name))
 		if e.IsDir() {
 			dirs = append(httpx.AppendString(dirs, name), ',')
@@ -196,7 +202,7 @@ func (f *Filer) writeListing(ctx context.Context, out interface{ Write([]byte) (
 			files = append(files, `{"name":`...)
 			files = httpx.AppendString(files, name)
 			files = append(files, `,"fid":"`...)
-			if len(e.Chunks) > 0 {
+			if len(e.Chunks) > 0 && !e.Chunks[0].IsGap() {
 				files = e.Chunks[0].FID.AppendText(files)
 			}
 			files = append(files, `"},`...)
@@ -208,7 +214,12 @@ func (f *Filer) writeListing(ctx context.Context, out interface{ Write([]byte) (
 	if err != nil {
 		return err
 	}
-	b = append(b, `],"Limit":`...)
+	if count == 0 && l.seaweed {
+		b = append(b[:len(b)-1], "null"...) // in place of the bracket
+	} else {
+		b = append(b, ']')
+	}
+	b = append(b, `,"Limit":`...)
 	b = strconv.AppendInt(b, int64(l.limit), 10)
 	b = append(b, `,"LastFileName":`...)
 	b = httpx.AppendString(b, last)

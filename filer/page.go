@@ -1,11 +1,13 @@
 package filer
 
 import (
-	"bytes"
+	"bufio"
+	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"html/template"
-	"net/http"
+	"iter"
 	"net/url"
 	"strings"
 	"time"
@@ -21,77 +23,102 @@ var listingPage = template.Must(template.New("listing").Parse(listingHTML))
 // pageRow is a line of the page for browsers.
 type pageRow struct {
 	Name, Link, Size, Time string
-	Dir                    bool
 }
 
 type pageLink struct{ Name, Link string }
 
-// wantsPage reports whether a browser asks: it names HTML, and asks for no form of JSON.
-func wantsPage(r *http.Request, query url.Values) bool {
-	accept := r.Header.Get("Accept")
-	return strings.Contains(accept, "text/html") && !strings.Contains(accept, mimeJSON) && query.Get("pretty") != "y"
+// wantsPage reports whether HTML is asked for, and no form of JSON. rclone reads pages only, and does not say so.
+func wantsPage(r *call) bool {
+	accept := r.header("Accept")
+	page := strings.Contains(accept, "text/html") || accept == "" && strings.HasPrefix(r.header("User-Agent"), "rclone/")
+	return page && !strings.Contains(accept, mimeJSON) && r.query.Get("pretty") != "y"
 }
 
-// listPage answers with a directory as a page.
-func (f *Filer) listPage(w http.ResponseWriter, r *http.Request, l listing) error {
-	var page struct {
-		Path  string
-		Above []pageLink
-		Rows  []pageRow
-		More  string // link to the next page, "" for none
-		First string // link to the first page, "" if this is it
-	}
-	page.Path = string(l.dir)
-	page.Above = []pageLink{{"/", "/"}}
-	if l.dir != "/" {
+// dirPage is a directory for browsers, and for programs that follow links. Its rows are read from the store while they are
+// written, so that it holds all entries of any directory, unless a limit is given.
+type dirPage struct {
+	ctx   context.Context
+	asked listing
+	last  string // what the next page comes after
+	more  bool
+	err   error
+}
+
+// Path returns the directory.
+func (p *dirPage) Path() store.Path { return p.asked.dir }
+
+// Above returns links to the directory and those that it is in.
+func (p *dirPage) Above() []pageLink {
+	links := []pageLink{{"/", "/"}}
+	if p.asked.dir != "/" {
 		var at store.Path = "/"
-		for name := range strings.SplitSeq(string(l.dir[1:]), "/") {
+		for name := range strings.SplitSeq(string(p.asked.dir[1:]), "/") {
 			at = join(at, name)
-			page.Above = append(page.Above, pageLink{name + "/", linkTo(at, true)})
+			links = append(links, pageLink{name + "/", linkTo(at, true)})
 		}
 	}
-	last := ""
-	more, err := f.walk(r.Context(), l, func(name string, e *Entry) error {
-		row := pageRow{Name: name, Link: linkTo(join(l.dir, name), e.IsDir()), Dir: e.IsDir(),
-			Time: e.Mtime.UTC().Format(time.DateTime)}
-		if e.IsDir() {
-			row.Name += "/"
-		} else {
-			row.Size = sizeText(e.Size())
-		}
-		last = name
-		page.Rows = append(page.Rows, row)
-		return nil
-	})
-	if err != nil {
-		return err
+	return links
+}
+
+// errPageEnds says that the page takes no more rows: the client is gone.
+var errPageEnds = errors.New("the page takes no more rows")
+
+// Rows returns the entries, which are read meanwhile.
+func (p *dirPage) Rows() iter.Seq[pageRow] {
+	return func(yield func(pageRow) bool) {
+		p.last, p.more, p.err = p.asked.walk(p.ctx, p.asked, func(name string, e *Entry) error {
+			row := pageRow{Name: name, Link: linkTo(join(p.asked.dir, name), e.IsDir()), Time: e.Mtime.UTC().Format(time.DateTime)}
+			if e.IsDir() {
+				row.Name += "/"
+			} else {
+				row.Size = sizeText(e.Size())
+			}
+			if !yield(row) {
+				return errPageEnds
+			}
+			return nil
+		})
 	}
-	link := func(after string) string {
-		q := url.Values{"limit": {fmt.Sprint(l.limit)}}
-		if after != "" {
-			q.Set("lastFileName", after)
-		}
-		if l.pattern != "" {
-			q.Set("namePattern", l.pattern)
-		}
-		return linkTo(l.dir, true) + "?" + q.Encode()
+}
+
+// More returns a link to the next page, "" for none. It is known after the rows.
+func (p *dirPage) More() string {
+	if !p.more {
+		return ""
 	}
-	if more {
-		page.More = link(last)
+	return p.link(p.last)
+}
+
+// First returns a link to the first page, "" if this is it.
+func (p *dirPage) First() string {
+	if p.asked.after == "" {
+		return ""
 	}
-	if l.after != "" {
-		page.First = link("")
+	return p.link("")
+}
+
+func (p *dirPage) link(after string) string {
+	q := url.Values{}
+	if p.asked.limit != noLimit {
+		q.Set("limit", fmt.Sprint(p.asked.limit))
 	}
-	var out bytes.Buffer
-	if err := listingPage.Execute(&out, page); err != nil {
-		return fmt.Errorf("make the page of %s: %w", l.dir, err)
+	if after != "" {
+		q.Set("lastFileName", after)
 	}
-	h := w.Header()
-	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
-	h.Set("Vary", "Accept")
-	_, _ = w.Write(out.Bytes()) // a client that is gone sees nothing
-	return nil
+	if p.asked.pattern != "" {
+		q.Set("namePattern", p.asked.pattern)
+	}
+	return linkTo(p.asked.dir, true) + "?" + q.Encode()
+}
+
+// writePage writes a directory as a page.
+func (l listing) writePage(ctx context.Context, out *bufio.Writer) error {
+	p := dirPage{ctx: ctx, asked: l}
+	err := listingPage.Execute(out, &p)
+	if p.err != nil {
+		err = p.err
+	}
+	return err
 }
 
 // linkTo returns a path with all that is special in URLs escaped.

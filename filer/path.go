@@ -45,6 +45,26 @@ func parsePath(text string) (path store.Path, dir bool, err error) {
 	}
 }
 
+// cleanPath takes empty segments and "." out of a path, as file systems do. ".." stays, and is refused: a proxy may have
+// looked at the path before it is resolved here.
+func cleanPath(text string) string {
+	if !strings.Contains(text, "//") && !strings.Contains(text, "/.") {
+		return text
+	}
+	clean := make([]byte, 0, len(text))
+	for rest, more := strings.TrimLeft(text, "/"), true; more; {
+		var name string
+		name, rest, more = strings.Cut(rest, "/")
+		if name != "" && name != "." {
+			clean = append(append(clean, '/'), name...)
+		}
+		if !more && (name == "" || name == ".") {
+			clean = append(clean, '/')
+		}
+	}
+	return string(clean)
+}
+
 // checkName refuses what is no name of a file or directory.
 func checkName(name string) error {
 	switch {

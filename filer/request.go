@@ -1,9 +1,9 @@
 package filer
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -19,7 +19,8 @@ import (
 type request struct {
 	path       store.Path
 	conditions httprange.Conditions
-	append     bool
+	kind       writeKind
+	offset     int64 // of what overlays
 	mode       fs.FileMode
 	hasMode    bool
 	mtime      time.Time // zero: when it is written
@@ -29,7 +30,8 @@ type request struct {
 	tags       map[string]string
 	started    time.Time // the time to live counts from here, as that of the first chunk does
 
-	kept *Entry // what was written
+	kept    *Entry // what is there after the write
+	written entryWritten
 }
 
 // nameIn makes the path of a content that is put into a directory.
@@ -49,23 +51,39 @@ func (q *request) nameIn(dir store.Path, c *content) error {
 }
 
 // parse reads the parameters and header fields of a write. Where a file goes is left to place.
-func (f *Filer) parse(q *request, r *http.Request) error {
-	q.chunkBytes, q.mode = f.cfg.ChunkBytes, defaultFileMode
-	q.conditions = writeConditions(r.Header)
+func (f *Filer) parse(q *request, r *call) error {
+	q.conditions = writeConditions(r)
 	var err error
-	if q.tags, err = tagsOf(r.Header); err != nil || r.URL.RawQuery == "" {
+	if q.tags, err = keptOf(r); err != nil {
 		return err
 	}
-	v, err := url.ParseQuery(r.URL.RawQuery)
+	return f.parseQuery(q, r.rawQuery)
+}
+
+// parseQuery reads the parameters alone.
+func (f *Filer) parseQuery(q *request, query string) error {
+	if q.chunkBytes, q.mode = f.cfg.ChunkBytes, defaultFileMode; query == "" {
+		return nil
+	}
+	v, err := url.ParseQuery(query)
 	if err != nil {
 		return errParameter // route has looked
 	}
 	switch op := v.Get("op"); op {
 	case "":
 	case "append":
-		q.append = true
+		q.kind = appends
 	default:
 		return fmt.Errorf("%w op %.40q: append is the only one", errParameter, op)
+	}
+	if text := v.Get("offset"); text != "" {
+		if q.kind == appends {
+			return fmt.Errorf("%w offset: an append has none", errParameter)
+		}
+		q.kind = overlays
+		if q.offset, err = parseOffset(text); err != nil {
+			return err
+		}
 	}
 	if text := v.Get("maxMB"); text != "" {
 		most := max(f.cfg.ChunkBytes, f.cfg.BufferBytes/3) >> 20
@@ -90,7 +108,8 @@ func (f *Filer) parse(q *request, r *http.Request) error {
 	if q.ttl, err = blob.ParseTTL(v.Get("ttl")); err != nil {
 		return err
 	}
-	q.place.collection, q.place.replication, q.place.dataCenter = v.Get("collection"), v.Get("replication"), v.Get("dataCenter")
+	q.place = place{collection: v.Get("collection"), replication: v.Get("replication"), dataCenter: v.Get("dataCenter"), rack: v.Get("rack"),
+		dataNode: v.Get("dataNode")}
 	if _, err = blob.ParsePlacement(q.place.replication); err != nil {
 		return err
 	}
@@ -105,13 +124,17 @@ func parseTime(text string) (time.Time, error) {
 	if err == nil && decimal && len(part) <= 9 {
 		nanoseconds, err = strconv.ParseUint((part + "000000000")[:9], 10, 63)
 	}
-	if err != nil || seconds > maxUnixSeconds || decimal && (part == "" || len(part) > 9) {
+	if errors.Is(err, strconv.ErrRange) || err == nil && seconds > maxUnixSeconds {
+		return time.Time{}, fmt.Errorf("%w ts %.40q: %d is the last second that is kept, in the year %d", errParameter, text,
+			int64(maxUnixSeconds), time.Unix(maxUnixSeconds, 0).UTC().Year())
+	}
+	if err != nil || decimal && (part == "" || len(part) > 9) {
 		return time.Time{}, fmt.Errorf("%w ts %.40q: give unix seconds, such as 1700000000 or 1700000000.25", errParameter, text)
 	}
 	return time.Unix(int64(seconds), int64(nanoseconds)), nil
 }
 
-// place fills in what the request leaves open: the rule of the longest prefix, then the filer's defaults. What is appended
+// place fills in what the request leaves open: the rule of the longest prefix, then the filer's defaults. What is added
 // to old lives as long as that: a file never outlives a part of it.
 func (f *Filer) place(q *request, old *Entry) {
 	rule := f.rules.Load().of(q.path)
@@ -132,7 +155,7 @@ func (f *Filer) place(q *request, old *Entry) {
 	if q.ttl.IsZero() {
 		q.ttl, _ = blob.ParseTTL(rule.TTL) // checked when it was set
 	}
-	if q.append && old != nil && !old.expired(f.now()) {
+	if old != nil && !old.expired(f.now()) && q.keeps(old) {
 		q.ttl = old.TTL
 	}
 	q.place.ttl = q.ttl.String()

@@ -1,186 +1,163 @@
 package filer
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
-	"io"
-	"log"
-	"log/slog"
+	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
-	"strconv"
-	"strings"
-	"time"
 
+	"github.com/valyala/fasthttp"
+
+	"weed/filer/store"
 	"weed/internal/httpx"
+	"weed/internal/unserved"
+	"weed/internal/wire"
 )
 
-const (
-	// maxHeadBytes bounds a request's head; the longest path takes most of it.
-	maxHeadBytes = 256 << 10
-	mimeJSON     = "application/json"
-)
+// maxHeadBytes bounds a request's head; the longest path takes most of it.
+const maxHeadBytes = 256 << 10
 
 // serve runs the HTTP server until ctx ends and running requests have been answered, or DrainTimeout is over.
 func (f *Filer) serve(ctx context.Context, ln net.Listener) error {
-	most := f.cfg.MaxConns
-	if most <= 0 {
-		most = httpx.DefaultMaxConns()
-	}
-	server := &http.Server{
-		Handler:           f,
-		ReadHeaderTimeout: f.cfg.IdleTimeout,
-		IdleTimeout:       f.cfg.IdleTimeout,
-		MaxHeaderBytes:    maxHeadBytes,
-
-		DisableGeneralOptionsHandler: true,
-		ErrorLog:                     log.New(logWriter{f.log}, "", 0),
-		ConnState:                    trackState,
-		ConnContext:                  func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
-	}
-	done := make(chan error, 1)
-	go func() {
-		done <- server.Serve(&listener{Listener: ln, idle: f.cfg.IdleTimeout, room: make(chan struct{}, most)})
-	}()
-	select {
-	case err := <-done:
-		return errors.Join(err, server.Close())
-	case <-ctx.Done():
-	}
-	f.stopServing()
-	drain, cancel := context.WithTimeout(context.Background(), f.cfg.DrainTimeout)
-	defer cancel()
-	if err := server.Shutdown(drain); err != nil {
-		f.log.Warn("cutting off requests that did not end in time")
-		_ = server.Close()
-	}
-	if err := <-done; !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
+	defer context.AfterFunc(ctx, f.stopServing)()
+	return httpx.New(httpx.Config{
+		Name: "filer", Handler: f.handle, Expect: f.expect, IdleTimeout: f.cfg.IdleTimeout, DrainTimeout: f.cfg.DrainTimeout,
+		MaxConns: f.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: f.cfg.Guard, NamesAreFree: true, Access: httpx.ForAll, Logger: f.log,
+	}).Serve(ctx, ln)
 }
 
-// logWriter gives net/http's own remarks to slog.
-type logWriter struct{ log *slog.Logger }
-
-func (l logWriter) Write(b []byte) (int, error) {
-	text := string(bytes.TrimSpace(b))
-	if strings.Contains(text, "panic") {
-		l.log.Error("http: " + text)
-	} else {
-		l.log.Debug("http: " + text)
-	}
-	return len(b), nil
+// handle answers one request.
+func (f *Filer) handle(ctx *fasthttp.RequestCtx) {
+	r := newCall(f.life, ctx)
+	f.route(r)
+	f.metrics.count(r.method, ctx.Response.StatusCode())
 }
 
-// permits reports whether the peer may change things, and otherwise answers 403.
-func (f *Filer) permits(w http.ResponseWriter, r *http.Request) bool {
-	if f.cfg.Guard == nil {
-		return true
+// expect answers a request that is refused before its body is sent, and returns true for others.
+func (f *Filer) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
+	r := newCall(f.life, ctx)
+	r.asks = true
+	f.route(r)
+	if !r.wanted {
+		f.metrics.count(r.method, ctx.Response.StatusCode())
 	}
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // a peer without address is not listed
-	if f.cfg.Guard.Listed(peer.Addr()) {
-		return true
+	return r.wanted
+}
+
+func (f *Filer) route(r *call) {
+	if r.malformed != nil && (r.path == "" || !isRead(r.method)) {
+		f.fail(r, r.malformed)
+		return
 	}
-	answerError(w, r, http.StatusForbidden, "address "+peer.Addr().String()+" may not do this: add it to the server's -whiteList")
-	return false
+	if page, ok := pages[r.path]; ok {
+		if httpx.AllowOnly(r.http, page.methods...) {
+			page.serve(f, r)
+		}
+		return
+	}
+	if r.method == http.MethodOptions && r.path == "*" {
+		httpx.AllowOnly(r.http, treeMethods...)
+		return
+	}
+	if isForMaster(r) {
+		f.fail(r, errNoMaster)
+		return
+	}
+	if f.serveTus(r) {
+		return
+	}
+	path, dir, err := parsePath(cleanPath(r.path))
+	if err == nil && isReserved(path) {
+		if err = errNothing; !isRead(r.method) {
+			err = errReserved
+		}
+	}
+	if err != nil {
+		f.fail(r, err)
+		return
+	}
+	if f.serveBucket(r, path, dir) {
+		return
+	}
+	switch r.method {
+	case http.MethodGet, http.MethodHead:
+		f.get(r, path, dir)
+	case http.MethodPut, http.MethodPost:
+		f.write(r, path, dir)
+	case http.MethodDelete:
+		f.delete(r, path)
+	default:
+		httpx.AllowOnly(r.http, treeMethods...)
+	}
 }
 
 func isRead(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }
 
-// allow reports whether the request's method is one of methods. Otherwise it answers: OPTIONS with 204, anything else
-// with 405, both with the Allow header.
-func allow(w http.ResponseWriter, r *http.Request, methods ...string) bool {
-	for _, m := range methods {
-		if r.Method == m {
-			return true
-		}
-	}
-	allowed := strings.Join(methods, ", ") + ", " + http.MethodOptions
-	w.Header().Set("Allow", allowed)
-	if r.Method == http.MethodOptions {
-		w.WriteHeader(http.StatusNoContent)
+// isForMaster reports whether a server or a tool takes this filer for a master. What it says would become a file, a secret
+// of an S3 client for one.
+func isForMaster(r *call) bool {
+	if r.method != http.MethodPost || r.header("Content-Type") != mimeJSON {
 		return false
 	}
-	answerError(w, r, http.StatusMethodNotAllowed, "this method is not allowed here: use "+allowed)
+	switch r.path {
+	case wire.PathHeartbeat, wire.PathConfigure, wire.PathS3KeyPut, wire.PathS3KeyRemove:
+		return true
+	}
 	return false
 }
 
-// answerJSON answers with JSON that was made by hand, indented when the query says pretty=y.
-func answerJSON(w http.ResponseWriter, r *http.Request, status int, text []byte) {
-	if isPretty(r) {
-		var out bytes.Buffer
-		if json.Indent(&out, text, "", "  ") == nil {
-			text = out.Bytes()
-		}
-	}
-	h := w.Header()
-	h["Content-Type"] = jsonType
-	h["Content-Length"] = []string{strconv.Itoa(len(text))}
-	w.WriteHeader(status)
-	_, _ = w.Write(text) // a client that is gone hears nothing
+var treeMethods = []string{http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete}
+
+// page is a handler under a fixed path.
+type page struct {
+	methods []string
+	serve   func(*Filer, *call)
 }
 
-var jsonType = []string{mimeJSON}
+var (
+	readOnly  = []string{http.MethodGet, http.MethodHead}
+	readWrite = []string{http.MethodGet, http.MethodHead, http.MethodPost}
+	pages     = map[string]page{
+		"/healthz":       {readOnly, (*Filer).serveHealth},
+		"/readyz":        {readOnly, (*Filer).serveReady},
+		"/metrics":       {readOnly, func(f *Filer, r *call) { f.scrape(r.http) }},
+		"/.weed/status":  {readOnly, (*Filer).serveStatus},
+		"/.weed/conf":    {readWrite, (*Filer).serveConf},
+		"/.weed/entries": {readWrite, (*Filer).serveEntries},
+		"/.weed/verify":  {[]string{http.MethodPost}, (*Filer).serveVerify},
+		"/.weed/convert": {[]string{http.MethodPost}, (*Filer).serveConvert},
+	}
+)
 
-func answerValue(w http.ResponseWriter, r *http.Request, status int, v any) {
-	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		answerError(w, r, http.StatusInternalServerError, "the answer can't be encoded: see the server's log")
+// write tells the kinds of PUT and POST apart.
+func (f *Filer) write(r *call, path store.Path, dir bool) {
+	var err error
+	switch q := r.query; {
+	case q == nil:
+		f.put(r, path, dir)
+		return
+	case serves(unserved.FilerWrite, q) != nil:
+		err = serves(unserved.FilerWrite, q)
+	case q.Has("mv.from") && r.method == http.MethodPost:
+		f.move(r, path, dir, q.Get("mv.from"))
+		return
+	case q.Has("mv.from"):
+		err = fmt.Errorf("%w: mv.from goes with POST", errParameter)
+	case q.Has("cp.from") && r.method == http.MethodPost:
+		f.copyTo(r, path, dir, q.Get("cp.from"))
+		return
+	case q.Has("cp.from"):
+		err = fmt.Errorf("%w: cp.from goes with POST", errParameter)
+	case q.Has("tagging") && r.method == http.MethodPut:
+		f.tag(r, path)
+		return
+	case q.Has("tagging"):
+		err = fmt.Errorf("%w: tagging goes with PUT and DELETE", errParameter)
+	default:
+		f.put(r, path, dir)
 		return
 	}
-	answerJSON(w, r, status, bytes.TrimSuffix(out.Bytes(), []byte("\n")))
-}
-
-func isPretty(r *http.Request) bool {
-	return r.URL.RawQuery != "" && r.URL.Query().Get("pretty") == "y"
-}
-
-// recorder remembers the status of an answer.
-type recorder struct {
-	http.ResponseWriter
-	status int
-}
-
-func (r *recorder) WriteHeader(status int) {
-	r.status = status
-	r.ResponseWriter.WriteHeader(status)
-}
-
-// Unwrap lets http.ResponseController through.
-func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
-
-// bodyReader reads a request's body while it makes progress: minProgress bytes in every idle time.
-type bodyReader struct {
-	body  interface{ Read([]byte) (int, error) }
-	conn  *http.ResponseController
-	idle  time.Duration
-	by    time.Time // end of the window, zero before the first read
-	moved int       // bytes in the window
-}
-
-const minProgress = 4 << 10
-
-func (f *Filer) newBodyReader(w http.ResponseWriter, r *http.Request) *bodyReader {
-	return &bodyReader{body: r.Body, conn: http.NewResponseController(w), idle: f.cfg.IdleTimeout}
-}
-
-func (b *bodyReader) Read(p []byte) (int, error) {
-	if now := time.Now(); b.by.IsZero() || b.moved >= minProgress && b.by.Sub(now) < b.idle*7/8 {
-		b.by, b.moved = now.Add(b.idle), 0
-		_ = b.conn.SetReadDeadline(b.by) // a transport without deadlines has no slow clients
-	}
-	n, err := b.body.Read(p)
-	b.moved += n
-	if err == io.EOF {
-		_ = b.conn.SetReadDeadline(time.Time{})
-	}
-	return n, err
+	f.fail(r, err)
 }

@@ -8,29 +8,31 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weed/internal/httpx"
 )
 
 // serveHealth says that the process is up.
-func (f *Filer) serveHealth(w http.ResponseWriter, r *http.Request) {
-	answerJSON(w, r, http.StatusOK, []byte(`{}`))
+func (f *Filer) serveHealth(r *call) {
+	answerJSON(r, http.StatusOK, []byte(`{}`))
 }
 
 // serveReady says whether the store and a master answer.
-func (f *Filer) serveReady(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
+func (f *Filer) serveReady(r *call) {
+	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
 	defer cancel()
 	text := ""
 	if err := f.store.Ping(ctx); err != nil {
 		text = "the filer's store does not answer"
-	} else if s, err := f.client.ClusterStatus(ctx); err != nil || s.Leader == "" {
+	} else if err := f.findLeader(ctx); err != nil {
 		text = "no master answers, or none leads"
 	}
 	if text != "" {
-		w.Header().Set("Retry-After", "2")
-		answerError(w, r, http.StatusServiceUnavailable, text)
+		r.set("Retry-After", "2")
+		httpx.Error(r.http, http.StatusServiceUnavailable, text)
 		return
 	}
-	answerJSON(w, r, http.StatusOK, []byte(`{}`))
+	answerJSON(r, http.StatusOK, []byte(`{}`))
 }
 
 // status is the answer of /.weed/status.
@@ -52,15 +54,15 @@ type status struct {
 	}
 }
 
-func (f *Filer) serveStatus(w http.ResponseWriter, r *http.Request) {
+func (f *Filer) serveStatus(r *call) {
 	var s status
 	s.Version = f.cfg.Version
-	p, err := f.pairs(r.Context())
+	m, err := f.marksOf(r.ctx)
 	if err != nil {
-		f.fail(w, r, err)
+		f.fail(r, err)
 		return
 	}
-	s.Namespace = p["Filer"]
+	s.Namespace = m.namespace
 	d := f.drops
 	s.Drops.Deleted, s.Drops.Failed, s.Drops.Waiting = d.deleted.Load(), d.failed.Load(), d.waiting.Load()
 	s.Sweep.Running, s.Sweep.Records = d.sweeping.Load(), d.swept.Load()
@@ -70,7 +72,7 @@ func (f *Filer) serveStatus(w http.ResponseWriter, r *http.Request) {
 		s.Claims.Pending += c.pending
 	}
 	f.claims.mu.Unlock()
-	answerValue(w, r, http.StatusOK, &s)
+	httpx.JSON(r.http, http.StatusOK, &s)
 }
 
 // metrics are the figures of /metrics.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,7 +59,7 @@ func (c *copyBuffers) get(n int64) (b []byte, release func()) {
 // piece is the part of a chunk that a read needs.
 type piece struct {
 	chunk  *Chunk
-	offset int64 // within the chunk
+	offset int64 // within the blob
 	length int64
 }
 
@@ -67,13 +69,19 @@ type contentReader struct {
 	cancel context.CancelFunc
 	f      *Filer
 	pieces []piece // that are left, the first is being read
-	now    *client.Download
+	now    source
 	next   chan opened // of pieces[1], nil if it was not asked for
 }
 
 type opened struct {
-	d   *client.Download
+	d   source
 	err error
+}
+
+// source yields the bytes of a piece: a *client.Download, or zeros.
+type source interface {
+	io.ReadCloser
+	Relay(to *net.TCPConn, n int64) (int64, error)
 }
 
 // openContent opens the bytes from start on. On success the first of them are on their way.
@@ -84,7 +92,7 @@ func (f *Filer) openContent(ctx context.Context, chunks []Chunk, start, length i
 	for i := range chunks {
 		c := &chunks[i]
 		if from := max(start, at); from < at+c.Size && from < start+length {
-			r.pieces = append(r.pieces, piece{chunk: c, offset: from - at, length: min(at+c.Size, start+length) - from})
+			r.pieces = append(r.pieces, piece{chunk: c, offset: c.Skip + from - at, length: min(at+c.Size, start+length) - from})
 		}
 		at += c.Size
 	}
@@ -100,9 +108,15 @@ func (f *Filer) openContent(ctx context.Context, chunks []Chunk, start, length i
 }
 
 // openPiece asks for the bytes of a piece.
-func (f *Filer) openPiece(ctx context.Context, p piece) (*client.Download, error) {
-	var opts client.DownloadOptions
-	part := p.offset > 0 || p.length < p.chunk.Size
+func (f *Filer) openPiece(ctx context.Context, p piece) (source, error) {
+	if data := p.chunk.Data; data != "" {
+		return recorded{strings.NewReader(data[p.offset : p.offset+p.length])}, nil
+	}
+	if p.chunk.IsGap() {
+		return zeros{}, nil
+	}
+	opts := client.DownloadOptions{BytesOnly: true}
+	part := p.offset > 0 || p.length < p.chunk.BlobSize()
 	if part {
 		opts.Range = "bytes=" + strconv.FormatInt(p.offset, 10) + "-" + strconv.FormatInt(p.offset+p.length-1, 10)
 	}
@@ -110,16 +124,16 @@ func (f *Filer) openPiece(ctx context.Context, p piece) (*client.Download, error
 	if err != nil {
 		return nil, err
 	}
-	if d.Total >= 0 && d.Total != p.chunk.Size || d.Size >= 0 && d.Size != p.length || part && d.Offset != p.offset {
+	if d.Total >= 0 && d.Total != p.chunk.BlobSize() || d.Size >= 0 && d.Size != p.length || part && d.Offset != p.offset {
 		_ = d.Close()
-		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", errChunk, p.chunk.FID, d.Total, p.chunk.Size)
+		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", errChunk, p.chunk.FID, d.Total, p.chunk.BlobSize())
 	}
 	return d, nil
 }
 
 // Read reads the next bytes.
 func (r *contentReader) Read(b []byte) (int, error) {
-	n, err := r.move(func(d *client.Download, most int64) (int64, error) {
+	n, err := r.move(func(d source, most int64) (int64, error) {
 		n, err := d.Read(b[:min(int64(len(b)), most)])
 		return int64(n), err
 	})
@@ -128,7 +142,7 @@ func (r *contentReader) Read(b []byte) (int, error) {
 
 // move has take take bytes out of a download, most at most, and returns how many it took. A connection that breaks is
 // replaced, to another replica if there is one.
-func (r *contentReader) move(take func(d *client.Download, most int64) (int64, error)) (int64, error) {
+func (r *contentReader) move(take func(d source, most int64) (int64, error)) (int64, error) {
 	for failures := 0; ; {
 		if len(r.pieces) == 0 {
 			return 0, io.EOF

@@ -3,8 +3,6 @@ package filer
 import (
 	"fmt"
 	"maps"
-	"net/http"
-	"strings"
 )
 
 const (
@@ -12,20 +10,27 @@ const (
 	maxTagBytes = 32 << 10   // of all tags of an entry
 )
 
+func isTag(name string) bool { return len(name) > len(tagPrefix) && name[:len(tagPrefix)] == tagPrefix }
+
 // tagsOf gathers the Seaweed-* fields of a request's head.
-func tagsOf(h http.Header) (map[string]string, error) {
+func tagsOf(r *call) (map[string]string, error) { return r.pickFields(isTag) }
+
+func (r *call) pickFields(wanted func(name string) bool) (map[string]string, error) {
 	var tags map[string]string
 	size := 0
-	for name, values := range h {
-		if len(name) <= len(tagPrefix) || !strings.HasPrefix(name, tagPrefix) {
+	for name, value := range r.http.Request.Header.All() {
+		if !wanted(string(name)) {
 			continue
 		}
 		if tags == nil {
 			tags = make(map[string]string)
 		}
-		tags[name] = values[0]
-		if size += len(name) + len(values[0]); size > maxTagBytes {
-			return nil, fmt.Errorf("%w: more than %d bytes of %s* fields", errParameter, maxTagBytes, tagPrefix)
+		if _, there := tags[string(name)]; there { // the first line counts
+			continue
+		}
+		tags[string(name)] = string(value)
+		if size += len(name) + len(value); size > maxTagBytes {
+			return nil, fmt.Errorf("%w: more than %d bytes of fields that are kept with the file", errParameter, maxTagBytes)
 		}
 	}
 	return tags, nil

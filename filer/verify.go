@@ -2,10 +2,8 @@ package filer
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"sync"
@@ -36,8 +34,8 @@ var errVerifying = errors.New("the filer is being verified already: wait for the
 //
 // Leaks: what is left of the listed blobs that carry the filer's namespace, are older than the grace time, and that no
 // record, claim or drop refers to. For those confirm reads all of that again, in the order in which a chunk goes through
-// it: claims, the tree, removed trees, drops, and then the volumes. Whatever happens to a chunk meanwhile, it is met in
-// one of these, or it is gone. Records may change their place while the tree is read; see moves.
+// it: claims, the tree and S3 buckets, what was removed of them, drops, and then the volumes. Whatever happens to a chunk
+// meanwhile, it is met in one of these, or it is gone. Records may change their place while the tree is read; see moves.
 type verifier struct {
 	f      *Filer
 	grace  time.Duration
@@ -46,6 +44,7 @@ type verifier struct {
 	began  time.Time
 	emit   func(*wire.VerifyEvent)
 	result wire.VerifyResult // for the goroutine of run
+	marks  *marks
 
 	volumes    map[blob.VolumeID]*volumeState
 	candidates map[blob.VolumeID][]needle // that may have leaked, maxCandidates in all
@@ -68,45 +67,32 @@ type volumeState struct {
 }
 
 // serveVerify answers POST /.weed/verify: see wire.PathFilerVerify.
-func (f *Filer) serveVerify(w http.ResponseWriter, r *http.Request) {
-	v, err := f.newVerifier(r.URL.Query())
+func (f *Filer) serveVerify(r *call) {
+	v, err := f.newVerifier(r.query)
+	if err == nil {
+		err = f.wantsAdmin(r, nil) // it names objects, and deletes chunks
+	}
 	if err == nil && !f.verifying.TryLock() {
 		err = errVerifying
 	}
 	if err != nil {
-		f.fail(w, r, err)
+		f.fail(r, err)
 		return
 	}
-	defer f.verifying.Unlock()
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(f.serving, cancel)()
-
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	var mu sync.Mutex // around writes
-	out, flush := json.NewEncoder(w), http.NewResponseController(w)
-	out.SetEscapeHTML(false)
-	v.emit = func(e *wire.VerifyEvent) {
-		mu.Lock()
-		defer mu.Unlock()
-		err := out.Encode(e)
-		if e.Progress != nil || e.Result != nil {
-			err = errors.Join(err, flush.Flush())
+	f.answerLines(r, func(ctx context.Context, tell teller) {
+		defer f.verifying.Unlock()
+		v.emit = func(e *wire.VerifyEvent) { tell(e, e.Progress != nil || e.Result != nil) }
+		var beside sync.WaitGroup
+		telling, stop := context.WithCancel(ctx)
+		beside.Go(func() { v.tell(telling) })
+		v.run(ctx)
+		stop()
+		beside.Wait()
+		if f.serving.Err() != nil {
+			v.fail("the filer ends")
 		}
-		if err != nil {
-			cancel() // nobody listens
-		}
-	}
-	var beside sync.WaitGroup
-	telling, stop := context.WithCancel(ctx)
-	beside.Go(func() { v.tell(telling) })
-	v.run(ctx)
-	stop()
-	beside.Wait()
-	if f.serving.Err() != nil {
-		v.fail("the filer ends")
-	}
-	v.emit(&wire.VerifyEvent{Result: &v.result})
+		v.emit(&wire.VerifyEvent{Result: &v.result})
+	})
 }
 
 func (f *Filer) newVerifier(q url.Values) (*verifier, error) {
@@ -160,11 +146,11 @@ func (v *verifier) run(ctx context.Context) {
 
 // look lists all volumes, group by group, and reads the tree once for each group.
 func (v *verifier) look(ctx context.Context) error {
-	pairs, err := v.f.pairs(ctx)
-	if err != nil {
+	var err error
+	if v.marks, err = v.f.marksOf(ctx); err != nil {
 		return err
 	}
-	v.result.Namespace = pairs["Filer"]
+	v.result.Namespace = v.marks.namespace
 	volumes, err := v.f.client.VolumeList(ctx)
 	if err != nil {
 		return err
@@ -193,6 +179,9 @@ func (v *verifier) lookAtGroup(ctx context.Context, g group) error {
 	v.phase.Store("tree")
 	v.looked.Store(0)
 	err := v.readTree(ctx, "/", v.visit)
+	if err == nil {
+		err = v.readBuckets(ctx, v.visitRow)
+	}
 	if err == nil {
 		err = v.flush(ctx)
 	}

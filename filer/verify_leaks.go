@@ -35,6 +35,9 @@ func (v *verifier) confirm(ctx context.Context) error {
 		err = v.markTree(ctx, &set)
 	}
 	if err == nil {
+		err = v.readBuckets(ctx, func(_ context.Context, _ bucketRow, e *Entry) error { set.markAll(e); return nil })
+	}
+	if err == nil {
 		err = v.sweep(ctx)
 	}
 	if err == nil {
@@ -135,9 +138,7 @@ func (v *verifier) sweep(ctx context.Context) error {
 // markTree marks what records refer to, wherever they are moved meanwhile.
 func (v *verifier) markTree(ctx context.Context, set *needleSet) error {
 	mark := func(_ context.Context, _ store.Path, e *Entry) error {
-		for i := range e.Chunks {
-			set.mark(e.Chunks[i].FID, referred)
-		}
+		set.markAll(e)
 		return nil
 	}
 	for range treeTries {

@@ -57,6 +57,13 @@ func (s *needleSet) mark(fid blob.FileID, state uint8) {
 	}
 }
 
+// markAll notes that an entry refers to its chunks.
+func (s *needleSet) markAll(e *Entry) {
+	for i := range e.Chunks {
+		s.mark(e.Chunks[i].FID, referred)
+	}
+}
+
 func sortNeedles(list []needle) {
 	byKey := func(a, b needle) int { return cmp.Compare(a.key, b.key) }
 	if !slices.IsSortedFunc(list, byKey) {
@@ -121,7 +128,7 @@ func (v *verifier) listVolume(ctx context.Context, volume *client.Volume) error 
 			return // of one that is damaged nothing is sure
 		}
 		one := needle{key: uint64(fid.Key), cookie: uint32(fid.Cookie)}
-		if n.Pair == v.result.Namespace {
+		if v.marks.owns(n.Pair) {
 			one.state = ours
 			if n.AppendedAt != 0 && v.began.Sub(time.Unix(0, n.AppendedAt)) >= v.grace {
 				one.state |= old

@@ -24,7 +24,7 @@ import (
 // verify verifies and returns what was told.
 func (x *fixture) verify(query string) (r wire.VerifyResult, events []wire.VerifyEvent) {
 	x.t.Helper()
-	got := x.do(http.MethodPost, wire.PathFilerVerify+"?"+query, nil)
+	got := x.do(http.MethodPost, wire.PathFilerVerify+"?"+query, nil, key("admin")...)
 	if got.err != nil || got.status != 200 {
 		x.t.Fatalf("verify: status %d, %.200q, %v", got.status, got.body, got.err)
 	}
@@ -45,7 +45,7 @@ func (x *fixture) verify(query string) (r wire.VerifyResult, events []wire.Verif
 // plant puts a blob of the filer's namespace where nothing refers to it.
 func (x *fixture) plant(fid string, at time.Time) blob.FileID {
 	x.t.Helper()
-	pairs, err := x.filer.pairs(context.Background())
+	m, err := x.filer.marksOf(context.Background())
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func (x *fixture) plant(fid string, at time.Time) blob.FileID {
 	for _, v := range x.cluster.servers {
 		if slices.Contains(v.volumes, id.Volume) {
 			v.mu.Lock()
-			v.blobs[id] = stored{[]byte("leak"), http.Header{"Seaweed-Filer": {pairs["Filer"]}}, at, ""}
+			v.blobs[id] = stored{[]byte("leak"), http.Header{"Seaweed-Filer": {m.namespace}}, at, ""}
 			v.mu.Unlock()
 		}
 	}

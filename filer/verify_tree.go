@@ -59,6 +59,7 @@ func (v *verifier) read(ctx context.Context, path store.Path, rec *store.Record,
 // suspect is a file with chunks that were not listed.
 type suspect struct {
 	path   store.Path
+	row    *bucketRow // of a bucket; nil for a file
 	chunks int
 	fids   []blob.FileID
 }
@@ -70,10 +71,17 @@ func (v *verifier) visit(ctx context.Context, path store.Path, e *Entry) error {
 	} else if v.first {
 		v.result.Files++
 	}
-	s := suspect{path: path, chunks: len(e.Chunks)}
+	return v.match(ctx, suspect{path: path}, e)
+}
+
+// match compares the chunks of an entry with those that were listed.
+func (v *verifier) match(ctx context.Context, s suspect, e *Entry) error {
+	s.chunks = len(e.Chunks)
 	for i := range e.Chunks {
 		fid := e.Chunks[i].FID
 		switch {
+		case e.Chunks[i].IsGap():
+			continue
 		case v.set.holds(fid.Volume, fid.Key):
 			if n := v.set.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) {
 				n.state |= referred
@@ -171,11 +179,18 @@ type danglingFile struct {
 	told  wire.DanglingFile
 	fid   blob.FileID
 	aside bool
+	row   bool // of a bucket: it stays where it is
 }
 
 // complain tells that a file misses chunks, if it still refers to them.
 func (v *verifier) complain(ctx context.Context, s suspect) error {
-	refers, err := v.refers(ctx, s.path, s.fids[0])
+	var refers bool
+	var err error
+	if s.row != nil {
+		refers, err = v.rowRefers(ctx, s.row, s.fids[0])
+	} else {
+		refers, err = v.refers(ctx, s.path, s.fids[0])
+	}
 	if err != nil || !refers {
 		return err
 	}
@@ -183,7 +198,7 @@ func (v *verifier) complain(ctx context.Context, s suspect) error {
 		return nil // by another group
 	}
 	fid := s.fids[0]
-	d := danglingFile{fid: fid, aside: isAside(s.path)}
+	d := danglingFile{fid: fid, aside: isAside(s.path), row: s.row != nil}
 	d.told = wire.DanglingFile{Path: string(s.path), Missing: len(s.fids), Chunks: s.chunks, FID: fid.String(), Aside: d.aside,
 		Reason: "no server has the chunk"}
 	if v.volumes[fid.Volume].gone {
@@ -222,7 +237,7 @@ func isAside(path store.Path) bool { return strings.HasPrefix(string(path), stri
 // moveAside moves the files that miss chunks.
 func (v *verifier) moveAside(ctx context.Context) error {
 	for path, d := range v.dangling {
-		if d.aside {
+		if d.aside || d.row {
 			continue
 		}
 		to, err := v.moveOne(ctx, path, d.fid)
@@ -265,7 +280,7 @@ func (v *verifier) moveOne(ctx context.Context, path store.Path, fid blob.FileID
 		if _, _, err := parsePath(string(to)); err != nil {
 			return "", err
 		}
-		if err = v.f.renameTo(ctx, path, version, to, 0, store.Effects{}); !isConflict(err) {
+		if err = v.f.renameTo(ctx, path, version, to, 0, nil, store.Effects{}); !isConflict(err) {
 			return to, err
 		}
 		n++ // something is there, or the file has changed

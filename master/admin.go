@@ -53,7 +53,7 @@ func (t *term) serveGrow(ctx *fasthttp.RequestCtx) {
 	}
 	made, err := t.grow(w.key, w.pref, int(w.count))
 	if err != nil {
-		t.fail(ctx, err)
+		t.fail(ctx, t.explain(err, w.key.Placement, w.pref))
 		return
 	}
 	t.log.Info("made volumes as asked", "layout", w.key.String(), "volumes", made, "asked", w.count)
@@ -146,7 +146,7 @@ func (t *term) deleteBlob(text string) deleted {
 		}
 		return d
 	}
-	request := client.Request{Method: fasthttp.MethodDelete, Host: string(at[0].ID), Path: "/" + fid.String(), Idempotent: true}
+	request := client.Request{Method: fasthttp.MethodDelete, Host: t.addressOf(at[0].ID), Path: "/" + fid.String(), Idempotent: true}
 	status, body, err := t.client.Forward(t.calls, &request, nil)
 	if err != nil {
 		d.Status, d.Error = fasthttp.StatusServiceUnavailable, "the volume server can't be reached: try again"

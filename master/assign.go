@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/trust"
 	"weed/topology"
 )
 
@@ -34,6 +35,9 @@ func (a *assignment) fid() blob.FileID {
 // assignTo takes keys for blobs in a volume that was picked before: whatever keys the volume holds, those
 // taken after it became known are higher.
 func (t *term) assignTo(target *topology.Target, count uint64) (assignment, error) {
+	if err := t.stayClear(); err != nil {
+		return assignment{}, err
+	}
 	first, err := t.keys.take(count)
 	if err != nil {
 		return assignment{}, err
@@ -63,6 +67,7 @@ func (t *term) serveAssign(ctx *fasthttp.RequestCtx) {
 		t.fail(ctx, err)
 		return
 	}
+	t.grant(ctx, trust.Write, a.fid(), a.count)
 	if httpx.Pretty(ctx) {
 		at := a.target.Locations[0]
 		httpx.JSON(ctx, fasthttp.StatusOK, struct {

@@ -14,7 +14,7 @@ import (
 
 func TestAssignOnAFreshCluster(t *testing.T) {
 	f := start(t, nil)
-	f.get("/dir/assign").want(t, 404, `{"error":"No free volumes left!"}`)
+	f.get("/dir/assign").want(t, 404, `{"error":"No free volumes left!","detail":"No volume server has reported: start one with -mserver=host:port of a master."}`)
 	v := f.joined("dc1", "r1", 28)
 	a := f.assign("")
 	fid, err := blob.ParseFileID(a.FID)
@@ -55,6 +55,7 @@ func TestAssignParameters(t *testing.T) {
 		{"count=1000001", 406, "count"},
 		{"count=99999999999999999999999", 406, "count"},
 		{"replication=000", 200, `"fid"`},
+		{"disk=ssd", 400, "disk"},
 		{"replication=abc", 406, "replication"},
 		{"replication=0000", 406, "replication"},
 		{"replication=999", 406, "replication"},

@@ -71,6 +71,24 @@ func BenchmarkAssign(b *testing.B) {
 	}
 }
 
+// BenchmarkLookup is a lookup, and a redirect to the server that it names.
+func BenchmarkLookup(b *testing.B) {
+	m := twoVolumes(b)
+	for _, uri := range []string{"/dir/lookup?volumeId=3", "/3,01637037d6"} {
+		b.Run(uri, func(b *testing.B) {
+			ctx := request("GET", uri)
+			b.ReportAllocs()
+			for b.Loop() {
+				reset(ctx, uri)
+				m.route(ctx)
+			}
+			if status := ctx.Response.StatusCode(); status != 200 && status != 301 {
+				b.Fatal(string(ctx.Response.Body()))
+			}
+		})
+	}
+}
+
 func BenchmarkHeartbeatDecode(b *testing.B) {
 	for _, volumes := range []int{0, 100} {
 		b.Run(fmt.Sprint(volumes), func(b *testing.B) {

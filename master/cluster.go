@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/address"
 	"weed/internal/httpx"
 	"weed/raftstore"
 )
@@ -22,15 +23,56 @@ type memberReport struct {
 	Address string
 	Voter   bool
 	Leader  bool // as far as the master knows that answers
+	// MissingSeconds is for how long the master that answers has missed this one, 0 if it is there; Reason says what is
+	// wrong with it.
+	MissingSeconds int64  `json:",omitempty"`
+	Reason         string `json:",omitempty"`
 }
 
 // members lists the masters in the order in which they joined; it is empty before there is a cluster.
-func (m *Master) members() []memberReport {
+func (m *Master) members() []memberReport { return reportMembers(m.store) }
+
+func reportMembers(store *raftstore.Store) []memberReport {
 	reports := []memberReport{}
-	for _, member := range m.store.Members() {
-		reports = append(reports, memberReport{Address: member.ID, Voter: member.Voter, Leader: member.Leader})
+	for _, member := range store.Members() {
+		r := memberReport{Address: member.ID, Voter: member.Voter, Leader: member.Leader, Reason: member.Reason}
+		if !member.MissingSince.IsZero() {
+			r.MissingSeconds = max(1, int64(time.Since(member.MissingSince).Seconds()))
+		}
+		reports = append(reports, r)
 	}
 	return reports
+}
+
+// advise says what to do about masters that are missing, nothing while all is well.
+func advise(members []memberReport, led bool) (advice []string) {
+	voters, missing, orElse := 0, 0, ""
+	if led {
+		orElse = ", or take it out with cluster.remove if it is gone for good"
+	}
+	for _, m := range members {
+		if m.Voter {
+			voters++
+		}
+		if m.MissingSeconds == 0 {
+			continue
+		}
+		what := m.Address + " " + m.Reason + " for " + (time.Duration(m.MissingSeconds) * time.Second).String() + ": "
+		if m.Reason == raftstore.ReasonStranger {
+			what += "stop it, empty its -mdir, and start it with the -peers of the others"
+		} else {
+			what += "start it again" + orElse
+		}
+		advice = append(advice, what)
+		if m.Voter {
+			missing++
+		}
+	}
+	if !led && voters-missing <= voters/2 {
+		advice = append(advice, fmt.Sprintf("%d of the %d masters that vote must be up: if too many are lost for good, "+
+			"weed master.recover makes a new cluster of one that is left", voters/2+1, voters))
+	}
+	return advice
 }
 
 // serveCluster answers /cluster/status, on every master and without a leader too.
@@ -40,6 +82,10 @@ func (m *Master) serveCluster(ctx *fasthttp.RequestCtx) {
 	}
 	leader, _ := m.store.Leader()
 	members, peers := m.members(), []string{}
+	advice := advise(members, leader != "")
+	if err := m.objected(); err != nil {
+		advice = []string{err.Error()}
+	}
 	for _, member := range members {
 		if member.Address != m.cfg.Address {
 			peers = append(peers, member.Address)
@@ -50,7 +96,8 @@ func (m *Master) serveCluster(ctx *fasthttp.RequestCtx) {
 		Leader   string
 		Peers    []string // the other members
 		Members  []memberReport
-	}{m.leading() != nil, leader, peers, members})
+		Advice   []string `json:",omitempty"`
+	}{m.leading() != nil, leader, peers, members, advice})
 }
 
 // serveRemove answers POST /cluster/remove: it takes a master out of the cluster.
@@ -101,7 +148,7 @@ func (t *term) serveTransfer(ctx *fasthttp.RequestCtx) {
 	leader, err := t.handOver(within, param(ctx, "peer"))
 	switch {
 	case errors.Is(err, raftstore.ErrConfig):
-		httpx.Error(ctx, fasthttp.StatusConflict, "there is no other master that could lead: only voters can")
+		httpx.Error(ctx, fasthttp.StatusConflict, "there is no other master that could lead")
 	case err != nil:
 		t.fail(ctx, err)
 	default:
@@ -145,16 +192,16 @@ func (t *term) handOver(ctx context.Context, to string) (leader string, err erro
 // when nobody answers, and to when nobody is eligible, which Raft has the words for.
 func (m *Master) heir(ctx context.Context, to string) (string, error) {
 	eligible := false
-	for _, member := range m.members() {
-		if member.Address == m.cfg.Address || !member.Voter || to != "" && member.Address != to {
+	for _, address := range m.store.Heirs() {
+		if to != "" && address != to {
 			continue
 		}
 		eligible = true
 		ctx, cancel := context.WithTimeout(ctx, m.store.Lease())
-		err := m.client.GetJSON(ctx, member.Address, "/cluster/status", nil)
+		err := m.client.GetJSON(ctx, address, "/cluster/status", nil)
 		cancel()
 		if err == nil {
-			return member.Address, nil
+			return address, nil
 		}
 	}
 	if eligible {
@@ -169,10 +216,10 @@ func (m *Master) awaitOther(ctx context.Context) (leader string, err error) {
 	defer look.Stop()
 	for {
 		changes := m.store.LeaderChanges()
-		if leader, ok := m.otherLeader(); ok {
+		if to, ok := m.otherLeader(); ok {
 			var status struct{ IsLeader bool }
-			if err := m.client.GetJSON(ctx, leader, "/cluster/status", &status); err == nil && status.IsLeader {
-				return leader, nil
+			if err := m.client.GetJSON(ctx, to.leader, "/cluster/status", &status); err == nil && status.IsLeader {
+				return to.leader, nil
 			}
 		}
 		select {
@@ -184,21 +231,16 @@ func (m *Master) awaitOther(ctx context.Context) (leader string, err error) {
 	}
 }
 
-// findMember returns the master of an address, in which the host may be a name. The error is errNotFound.
-func (m *Master) findMember(ctx context.Context, address string) (memberReport, error) {
+// findMember returns the master that an address leads to. The error is errNotFound.
+func (m *Master) findMember(ctx context.Context, typed string) (memberReport, error) {
 	members := m.members()
-	find := func(address string) int {
-		return slices.IndexFunc(members, func(r memberReport) bool { return r.Address == address })
+	var known []string
+	for _, r := range members {
+		known = append(known, r.Address)
 	}
-	i := find(address)
-	if host, port, err := net.SplitHostPort(address); i < 0 && err == nil && net.ParseIP(host) == nil {
-		ips, _ := net.DefaultResolver.LookupHost(ctx, host) // a name that is unknown is no member
-		for _, ip := range ips {
-			i = max(i, find(net.JoinHostPort(ip, port)))
-		}
+	meant, ok := address.Find(ctx, net.DefaultResolver.LookupHost, typed, known)
+	if !ok {
+		return memberReport{}, fmt.Errorf("master %s %w: /cluster/status lists the masters", typed, errNotFound)
 	}
-	if i < 0 {
-		return memberReport{}, fmt.Errorf("master %s %w: /cluster/status lists the masters", address, errNotFound)
-	}
-	return members[i], nil
+	return members[slices.Index(known, meant)], nil
 }

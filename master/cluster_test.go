@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/client"
 	"weed/internal/freeport"
 	"weed/internal/httpx"
 	"weed/internal/wire"
@@ -26,6 +27,8 @@ func TestNoLeader(t *testing.T) {
 	f.post("/submit").want(t, 503, "leader")
 	f.post("/delete?fid=3,01637037d6").want(t, 503, "leader")
 	f.do("POST", wire.PathHeartbeat, "application/json", `{"url":"a:1"}`).want(t, 503, "leader")
+	f.do("OPTIONS", "/", "", "").want(t, 204, "") // what HAProxy asks
+	f.get("/cluster/healthz").want(t, 200, "test")
 	f.get("/healthz").want(t, 200, "test")
 	f.get("/cluster/status").want(t, 200, `"IsLeader":false,"Leader":""`)
 }
@@ -84,6 +87,10 @@ func TestRedirect(t *testing.T) {
 		if targets["http://"+v.url+"/3,01637037d6.jpg?dl=1&x=a%20b"] != 3 {
 			t.Fatal("reads must take turns over the replicas:", targets)
 		}
+	}
+	r := f.get(`/3,01637037d6?a&b"><script>`).want(t, 301, `/3,01637037d6?a&amp;b&#34;&gt;&lt;script&gt;">http://`)
+	if kept := r.header.Get("Cache-Control"); kept != "no-store" || strings.Contains(r.body, "<script>") {
+		t.Fatalf("a redirect that takes turns: Cache-Control %q, %s", kept, r.body)
 	}
 	for _, path := range []string{"/3/01637037d6", "/3/01637037d6/a%20b.jpg", "/3,01637037d6_2"} {
 		if to := f.do("HEAD", path, "", "").want(t, 301, "").header.Get("Location"); !strings.HasSuffix(to, path) {
@@ -225,7 +232,7 @@ func TestCollectionDelete(t *testing.T) {
 	f.get("/col/delete?collection=y").want(t, 400, `{"error":"collection y does not exist"}`)
 	f.do("HEAD", "/col/delete?collection=x", "", "").want(t, 405, "")
 	b.answers(wire.PathVolumeDelete, 500)
-	f.post("/col/delete?collection=x").want(t, 200, `{"left":6}`)
+	f.do("DELETE", "/col/delete?collection=x", "", "").want(t, 200, `{"left":6}`)
 	f.post("/col/delete?collection=x").want(t, 400, "collection x does not exist")
 	f.get("/dir/lookup?volumeId=1&collection=x").want(t, 404, "not found")
 	b.answers(wire.PathVolumeDelete, 0)
@@ -235,6 +242,22 @@ func TestCollectionDelete(t *testing.T) {
 	f.post("/col/delete?collection=x").want(t, 200, `{}`)
 	if a.holds()+b.holds() != others {
 		t.Fatalf("%d volumes are left, want the %d of the other collection", a.holds()+b.holds(), others)
+	}
+}
+
+// TestSeaweedAnswers: a time to live is told in SeaweedFS's form, but not to this project's own programs.
+func TestSeaweedAnswers(t *testing.T) {
+	f := start(t, func(c *Config) { c.SeaweedAnswers = true })
+	f.joined("dc1", "r1", 7)
+	f.get("/dir/assign?ttl=3h").want(t, 200, "fid")
+	f.get("/vol/status").want(t, 200, `"Ttl":{"Count":3,"Unit":2}`)
+	own, err := client.New(client.Config{Masters: []string{f.cfg.Address}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer own.Close()
+	if list, err := own.VolumeList(t.Context()); err != nil || len(list) == 0 {
+		t.Errorf("the shell reads %v, %v", list, err)
 	}
 }
 
@@ -260,5 +283,28 @@ func TestConfig(t *testing.T) {
 	m, err := New(Config{}, Deps{})
 	if err != nil || m.cfg.Bind != "127.0.0.1:9333" || m.cfg.Pulse != 5*time.Second || m.Addr() != "" {
 		t.Fatalf("%+v, %v", m, err)
+	}
+}
+
+// The only master is replaced: a second one follows without a vote, takes over, and the first one is taken out.
+func TestOnlyMasterIsReplaced(t *testing.T) {
+	address := freeport.Addr(t)
+	first := start(t, func(c *Config) { c.Address, c.Peers = address, []string{address} })
+	first.eventually("the first to lead", func() bool { return first.get("/readyz").status == 200 })
+	v := first.joined("dc1", "r1", 28)
+	a := first.assign("")
+	second := start(t, func(c *Config) { c.Peers = []string{address} })
+	second.eventually("the second to follow", func() bool { return second.get("/readyz").status == 200 })
+	first.get("/cluster/status").want(t, 200, `{"Address":"`+second.cfg.Address+`","Voter":false,"Leader":false}`)
+	second.get("/dir/lookup?volumeId="+a.FID).want(t, 200, v.url)
+	second.get("/"+a.FID).want(t, 301, "")
+
+	second.post("/cluster/transfer?peer="+second.cfg.Address).want(t, 200, second.cfg.Address)
+	second.eventually("the first to be taken out", func() bool { return second.post("/cluster/remove?peer="+address).status == 200 })
+	first.stop()
+	v.f = second
+	v.beat(true)
+	if b := second.assign(""); b.URL != v.url || b.FID == a.FID {
+		t.Errorf("%+v after %+v", b, a)
 	}
 }

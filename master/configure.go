@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/outage"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -72,10 +73,11 @@ func (t *term) carryOutSwaps() {
 		if some := t.swaps.take(); len(some) > 0 {
 			t.proposeSwaps(some)
 			kick(t.settlingDue)
-			kick(t.copies.due)
 		}
 	}
 }
+
+var notSwapped = outage.Kind{Began: "could not change who holds volumes", Over: "who holds volumes can be changed again"}
 
 // proposeSwaps puts changes through Raft as one entry.
 func (t *term) proposeSwaps(some []*swap) {
@@ -97,6 +99,7 @@ func (t *term) proposeSwaps(some []*swap) {
 	}
 	outcomes, err := propose(t.ctx, t.store, state.Reconfigure(changes))
 	t.sync(ids...)
+	t.copies.touch(slices.Values(ids))
 	won := 0
 	for i, s := range sent {
 		if s.err = err; err == nil {
@@ -108,8 +111,8 @@ func (t *term) proposeSwaps(some []*swap) {
 		}
 		close(s.done)
 	}
+	t.troubles.Note(&notSwapped, nil, err, "volumes", len(sent))
 	if err != nil {
-		t.log.Warn("could not change who holds volumes", "volumes", len(sent), "err", err)
 		return
 	}
 	t.log.Info("volume servers have changed who holds volumes", "asked", len(sent), "done", won)
@@ -147,7 +150,7 @@ func (m *Master) serveConfigure(ctx *fasthttp.RequestCtx) {
 	}
 	t := m.leading()
 	if t == nil {
-		m.passOn(ctx)
+		m.passOn(ctx, &asIs)
 		return
 	}
 	body, err := httpx.ReadBody(ctx, m.beats, formLimit)
@@ -173,13 +176,12 @@ func (m *Master) serveConfigure(ctx *fasthttp.RequestCtx) {
 // configure replaces a volume's configuration by the one that is asked for, if that is the next, and returns the
 // record in force. Only a change that can succeed goes through Raft.
 func (t *term) configure(order *wire.VolumeConfig) (*state.Volume, error) {
-	change := state.GroupChange{ID: blob.VolumeID(order.ID), Epoch: order.Epoch - 1,
-		Group: state.Group{Primary: state.ServerID(order.Primary)}}
-	for _, member := range order.Members {
-		change.Members = append(change.Members, state.ServerID(member))
-	}
+	change := changeOf(order)
 	if err := change.Check(); err != nil {
 		return nil, err
+	}
+	if t.catchingUp() {
+		return nil, errCatchingUp
 	}
 	v, ok := t.machine.Volume(change.ID)
 	switch {
@@ -187,8 +189,19 @@ func (t *term) configure(order *wire.VolumeConfig) (*state.Volume, error) {
 		return nil, fmt.Errorf("volume %d %w", change.ID, errNotFound)
 	case v.Epoch != change.Epoch: // it has been done, or another has
 		return v, nil
+	case order.By != "" && !slices.Contains(v.Members, state.ServerID(order.By)):
+		return nil, fmt.Errorf("volume %d: %w: server %s is none of its members", v.ID, errRefused, t.addressOf(state.ServerID(order.By)))
 	}
 	return t.swap(change)
+}
+
+// changeOf is the change that results in a configuration.
+func changeOf(c *wire.VolumeConfig) state.GroupChange {
+	change := state.GroupChange{ID: blob.VolumeID(c.ID), Epoch: c.Epoch - 1, Group: state.Group{Primary: state.ServerID(c.Primary)}}
+	for _, member := range c.Members {
+		change.Members = append(change.Members, state.ServerID(member))
+	}
+	return change
 }
 
 // configOf is a record as volume servers are told it.
@@ -207,7 +220,7 @@ const maxConfigs = 4096
 // configsFor returns the configurations of volumes of which a server has reported an older epoch.
 func (t *term) configsFor(server string) (configs []wire.VolumeConfig) {
 	for _, id := range t.tree.Outdated(server, maxConfigs) {
-		if v, ok := t.machine.Volume(id); ok {
+		if v, ok := t.machine.Volume(id); ok && (v.Copies() == 1 || !t.catchingUp()) {
 			configs = append(configs, *configOf(v))
 		}
 	}

@@ -10,16 +10,13 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/outage"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
 )
 
-// Bounds of what is copied at a time for repair and for servers that are drained. What an operator orders, and
-// copies that come back and need little, are not held up by them.
 const (
-	maxCopyings       = 4 // in the cluster
-	maxServerCopyings = 2 // that read from a server, or write to it
 	// stallTimeout is how long a copy may make no progress before it is tried elsewhere.
 	stallTimeout = 2 * time.Minute
 	// avoidTime is how long a server gets no copy of a volume again with which it has failed.
@@ -38,8 +35,8 @@ const (
 	forReplica purpose = "replica" // an operator does not want to wait for the repair
 )
 
-// limited reports whether a copy counts within the bounds.
-func (p purpose) limited() bool { return p == forRepair || p == forDrain }
+// limited reports whether a copy waits for room in the load. What an operator orders does not, but it counts.
+func (p purpose) limited() bool { return p == forRepair || p == forDrain || p == forReturn }
 
 // needless reports whether there is no reason for a copy any more, because the volume has enough members.
 func (p purpose) needless(v *state.Volume) bool {
@@ -54,7 +51,10 @@ type copying struct {
 	from state.ServerID // is left out then, and its copy is deleted; "" for none
 	why  purpose
 
-	began time.Time
+	reads     state.ServerID // the primary when it began
+	units     int            // of the load
+	began     time.Time
+	addressOf func(state.ServerID) string // for people
 
 	mu        sync.Mutex            // guards what follows
 	plan      *topology.Reservation // the slot for the copy until it is made; nil where there is one already
@@ -68,24 +68,29 @@ type copying struct {
 
 // progress is a copying as reports show it.
 type progress struct {
-	VolumeID blob.VolumeID  `json:"volumeId"`
-	From     state.ServerID `json:"from,omitempty"`
-	To       state.ServerID `json:"to,omitempty"`
-	Why      purpose        `json:"why,omitempty"`
-	Doing    string         `json:"doing,omitempty"`
-	Bytes    int64          `json:"bytes"` // of the log that have arrived
-	Of       int64          `json:"of"`
-	Done     bool           `json:"done"`
+	VolumeID blob.VolumeID `json:"volumeId"`
+	From     string        `json:"from,omitempty"` // host:port, as is To
+	To       string        `json:"to,omitempty"`
+	Why      purpose       `json:"why,omitempty"`
+	Doing    string        `json:"doing,omitempty"`
+	Bytes    int64         `json:"bytes"` // of the log that have arrived
+	Of       int64         `json:"of"`
+	Done     bool          `json:"done"`
 }
 
 func (c *copying) progress() progress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return progress{VolumeID: c.id, From: c.from, To: c.to, Why: c.why, Doing: c.doing, Bytes: c.bytes, Of: c.of}
+	return progress{VolumeID: c.id, From: c.addressOf(c.from), To: c.addressOf(c.to), Why: c.why, Doing: c.doing, Bytes: c.bytes, Of: c.of}
 }
 
-// does says what the copying waits for.
+// does says what the copying waits for. It names servers by their addresses.
 func (c *copying) does(format string, args ...any) {
+	for i, arg := range args {
+		if server, is := arg.(state.ServerID); is {
+			args[i] = c.addressOf(server)
+		}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.doing = fmt.Sprintf(format, args...)
@@ -97,7 +102,7 @@ func (c *copying) isMade() bool {
 	return c.made
 }
 
-// give gives the copying up, unless it has made its member already.
+// give is for copyings.give.
 func (c *copying) give() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,7 +117,7 @@ func (c *copying) came(bytes, of int64, now time.Time) {
 		c.moved = now
 	}
 	c.bytes, c.of, c.tried = bytes, of, true
-	c.doing = fmt.Sprintf("%s: %s has %d of %d bytes", c.why, c.to, bytes, of)
+	c.doing = fmt.Sprintf("%s: %s has %d of %d bytes", c.why, c.addressOf(c.to), bytes, of)
 }
 
 func (c *copying) stalled(now time.Time) bool {
@@ -124,11 +129,17 @@ func (c *copying) stalled(now time.Time) bool {
 // startCopying begins a copying. If the volume has one already, its plan is released, and nothing else happens.
 func (t *term) startCopying(c *copying) {
 	now := t.deps.Now()
+	c.addressOf = t.addressOf
+	if v, ok := t.machine.Volume(c.id); ok {
+		c.reads, c.units = v.Primary, t.unitsOf(v, c.to)
+	}
 	c.began, c.moved, c.doing = now, now, string(c.why)+": begins"
 	t.copies.mu.Lock()
 	_, busy := t.copies.open[c.id]
 	if !busy {
 		t.copies.open[c.id] = c
+		t.copies.touched[c.id] = struct{}{}
+		t.copies.load.add(c, 1)
 		delete(t.copies.failed, c.id)
 		delete(t.copies.refused, c.id)
 	}
@@ -139,16 +150,17 @@ func (t *term) startCopying(c *copying) {
 		}
 		return
 	}
-	t.log.Info("a copy of a volume is being made", "volume", uint32(c.id), "why", string(c.why), "to", string(c.to), "from", string(c.from))
+	t.log.Info("a copy of a volume is being made", "volume", uint32(c.id), "why", string(c.why), "to", t.addressOf(c.to), "from", t.addressOf(c.from))
 	kick(t.copies.due)
 }
 
-// goOnCopying starts what is due and takes the next step of every copying.
-func (t *term) goOnCopying() {
+// goOnCopying starts what is due and takes the next step of each copying about which something is new, and once in a pulse of
+// all.
+func (t *term) goOnCopying(pulse bool) {
 	t.startDrains()
 	t.startRepairs()
 	t.dropSurplus()
-	for _, c := range t.copies.all() {
+	for _, c := range t.copies.next(pulse) {
 		t.copies.steps.start(c.id, func() error {
 			over, err := t.advance(c)
 			if over || err != nil {
@@ -158,6 +170,8 @@ func (t *term) goOnCopying() {
 		})
 	}
 }
+
+var notCopied = outage.Kind{Began: "a copy of a volume could not be made"}
 
 // endCopying closes a copying, which has failed if err is not nil.
 func (t *term) endCopying(c *copying, err error) {
@@ -170,6 +184,7 @@ func (t *term) endCopying(c *copying, err error) {
 	}
 	t.copies.mu.Lock()
 	delete(t.copies.open, c.id)
+	t.copies.load.add(c, -1)
 	if err != nil {
 		t.copies.failed[c.id] = failedCopying{c.from, c.to, err}
 		if tried {
@@ -177,11 +192,10 @@ func (t *term) endCopying(c *copying, err error) {
 		}
 	}
 	t.copies.mu.Unlock()
-	if err != nil {
-		t.log.Warn("a copy of a volume could not be made", "volume", uint32(c.id), "why", string(c.why), "to", string(c.to), "err", err)
-	} else {
-		t.log.Info("the copies of a volume are as they should be", "volume", uint32(c.id), "why", string(c.why), "to", string(c.to),
-			"from", string(c.from), "seconds", int(t.deps.Now().Sub(c.began).Seconds()))
+	t.troubles.Note(&notCopied, copyPlace{c.id, c.to}, err, "volume", uint32(c.id), "why", string(c.why), "to", t.addressOf(c.to))
+	if err == nil {
+		t.log.Info("the copies of a volume are as they should be", "volume", uint32(c.id), "why", string(c.why), "to", t.addressOf(c.to),
+			"from", t.addressOf(c.from), "seconds", int(t.deps.Now().Sub(c.began).Seconds()))
 	}
 	kick(t.copies.due)
 	kick(t.settlingDue)
@@ -230,17 +244,25 @@ func (t *term) advance(c *copying) (over bool, err error) {
 }
 
 // isGone reports whether the copy that a copying is about is not there any more, as when a heartbeat from before its
-// deletion was late: it is not made anew, since another server may be the better one then.
+// deletion was late: it is not made anew, since another server may be the better one then. A copy that was about to come
+// back is gone with its server, too, or no other would be made while it is waited for. When the server is back, the copy is
+// taken up again.
 func (t *term) isGone(c *copying) bool {
-	return (c.why == forReturn || c.why == forAdopt) && t.tree.Serves(string(c.to)) && !t.hasCopy(c.id, string(c.to))
+	switch {
+	case c.why != forReturn && c.why != forAdopt:
+		return false
+	case !t.tree.Serves(string(c.to)):
+		return c.why == forReturn
+	}
+	return !t.hasCopy(c.id, string(c.to))
 }
 
 // bring has the primary bring a server to its log, after an empty copy has been made there. What fails for now is
 // tried again until the copying stalls.
 func (t *term) bring(c *copying, v *state.Volume) error {
 	to, primary := string(c.to), string(v.Primary)
-	for _, server := range []string{primary, to} {
-		if !t.tree.Serves(server) {
+	for _, server := range []state.ServerID{v.Primary, c.to} {
+		if !t.tree.Serves(string(server)) {
 			c.does("%s: %s does not answer", c.why, server)
 			return nil
 		}
@@ -252,7 +274,7 @@ func (t *term) bring(c *copying, v *state.Volume) error {
 	}
 	var status wire.ReplicationStatus
 	if err := t.order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Add: to}, &status); err != nil {
-		c.does("%s: the primary %s does not copy yet: %s", c.why, primary, reasonOf(err))
+		c.does("%s: the primary %s does not copy yet: %s", c.why, v.Primary, reasonOf(err))
 		return nil
 	}
 	if slices.Contains(status.Members, to) {
@@ -266,13 +288,14 @@ func (t *term) bring(c *copying, v *state.Volume) error {
 // hasCopy reports whether a server has told of a copy of a volume, be it a member or not.
 func (t *term) hasCopy(id blob.VolumeID, server string) bool {
 	return t.tree.Presence(id, server).Holds ||
-		slices.ContainsFunc(t.tree.Strays(id), func(s topology.Stray) bool { return s.At.URL == server })
+		slices.ContainsFunc(t.tree.Strays(id), func(s topology.Stray) bool { return s.At.Name == server })
 }
 
 // makeCopy orders the empty copy that is to be filled. It is there when the server has made it; a copy that the server
 // has already, and has yet to tell of, is waited for: it was not made for this, and may be a good one.
 func (t *term) makeCopy(c *copying, v *state.Volume) (there bool, err error) {
-	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String()}
+	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
+		Bytes: t.tree.Presence(v.ID, string(v.Primary)).SizeBytes}
 	var info wire.VolumeInfo
 	err = t.order(string(c.to), wire.PathVolumeCreate, order, &info)
 	var refused *client.StatusError
@@ -282,7 +305,7 @@ func (t *term) makeCopy(c *copying, v *state.Volume) (there bool, err error) {
 	}
 	if refused != nil {
 		c.came(0, 0, t.deps.Now())
-		return false, fmt.Errorf("%s makes no copy: %s", c.to, refused.Message)
+		return false, fmt.Errorf("%s makes no copy: %s", t.addressOf(c.to), refused.Message)
 	}
 	if err != nil {
 		c.does("%s: %s does not answer", c.why, c.to)
@@ -316,10 +339,10 @@ func (t *term) takeOut(c *copying, v *state.Volume) {
 
 // notInSync returns a member that has not said, in the present epoch, that it has all that is committed; "" when
 // all have. One of them does not count.
-func (t *term) notInSync(v *state.Volume, but state.ServerID) string {
+func (t *term) notInSync(v *state.Volume, but state.ServerID) state.ServerID {
 	for _, member := range v.Members {
 		if p := t.tree.Presence(v.ID, string(member)); member != but && (!p.Heard || !p.InSync) {
-			return string(member)
+			return member
 		}
 	}
 	return ""
@@ -336,7 +359,7 @@ func (t *term) removeLeft(c *copying, v *state.Volume) (over bool) {
 		return false
 	}
 	if err := t.deleteCopy(from, v.ID, v.Collection); err != nil {
-		c.does("%s: %s does not delete its copy: %s", c.why, from, reasonOf(err))
+		c.does("%s: %s does not delete its copy: %s", c.why, c.from, reasonOf(err))
 		return false
 	}
 	t.tree.Forget(v.ID, from)
@@ -361,7 +384,7 @@ func (t *term) abandon(c *copying) {
 	}
 	primary, to := string(v.Primary), string(c.to)
 	if err := t.order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Forget: to}, nil); err != nil {
-		t.log.Warn("a primary goes on copying in vain", "volume", uint32(v.ID), "primary", primary, "to", to, "err", err)
+		t.log.Warn("a primary goes on copying in vain", "volume", uint32(v.ID), "primary", t.addressOf(v.Primary), "to", t.addressOf(c.to), "err", err)
 		return
 	}
 	c.mu.Lock()
@@ -371,7 +394,7 @@ func (t *term) abandon(c *copying) {
 		return
 	}
 	if err := t.deleteCopy(to, v.ID, v.Collection); err != nil {
-		t.log.Warn("a copy that was begun is left as a stray", "volume", uint32(v.ID), "server", to, "err", err)
+		t.log.Warn("a copy that was begun is left as a stray", "volume", uint32(v.ID), "server", t.addressOf(c.to), "err", err)
 		return
 	}
 	t.tree.Forget(v.ID, to)

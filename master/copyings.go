@@ -2,12 +2,12 @@ package master
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"sync"
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/wire"
 	"weed/master/state"
 )
 
@@ -18,6 +18,8 @@ type copyings struct {
 
 	mu        sync.Mutex
 	open      map[blob.VolumeID]*copying
+	touched   map[blob.VolumeID]struct{}      // those about which something is new
+	load      load                            // of the open ones
 	failed    map[blob.VolumeID]failedCopying // the last one of each volume, until somebody asks
 	avoid     map[placeOfCopy]time.Time
 	abandoned map[blob.VolumeID]state.ServerID // members that no configuration may add just now
@@ -35,7 +37,8 @@ type placeOfCopy struct {
 }
 
 func newCopyings() copyings {
-	return copyings{due: make(chan struct{}, 1), open: map[blob.VolumeID]*copying{}, failed: map[blob.VolumeID]failedCopying{},
+	return copyings{due: make(chan struct{}, 1), open: map[blob.VolumeID]*copying{}, touched: map[blob.VolumeID]struct{}{},
+		load: load{of: map[state.ServerID]int{}}, failed: map[blob.VolumeID]failedCopying{},
 		avoid: map[placeOfCopy]time.Time{}, abandoned: map[blob.VolumeID]state.ServerID{}, refused: map[blob.VolumeID]string{}}
 }
 
@@ -44,6 +47,13 @@ func (c *copyings) of(id blob.VolumeID) *copying {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.open[id]
+}
+
+// count returns how many copyings there are.
+func (c *copyings) count() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.open)
 }
 
 // all returns the copyings in the order in which they began.
@@ -58,13 +68,42 @@ func (c *copyings) all() []*copying {
 	return all
 }
 
-// concerns reports whether a heartbeat tells of a volume that is being copied.
-func (c *copyings) concerns(hb *wire.Heartbeat) bool {
+// next returns the copyings whose turn it is: those about which something is new, or all.
+func (c *copyings) next(all bool) (due []*copying) {
+	c.mu.Lock()
+	touched := c.touched
+	c.touched = map[blob.VolumeID]struct{}{}
+	for id := range touched {
+		if one := c.open[id]; one != nil {
+			due = append(due, one)
+		}
+	}
+	c.mu.Unlock()
+	if all {
+		return c.all()
+	}
+	return due
+}
+
+// touch has those among some volumes that are being copied go on at once.
+func (c *copyings) touch(ids iter.Seq[blob.VolumeID]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.open) > 0 && slices.ContainsFunc(hb.Volumes, func(info wire.VolumeInfo) bool {
-		return c.open[blob.VolumeID(info.ID)] != nil
-	})
+	if len(c.open) == 0 {
+		return
+	}
+	for id := range ids {
+		if c.open[id] != nil {
+			c.touched[id] = struct{}{}
+			kick(c.due)
+		}
+	}
+}
+
+// give gives a copying up, unless it has made its member already.
+func (c *copyings) give(one *copying) {
+	one.give()
+	c.touch(slices.Values([]blob.VolumeID{one.id}))
 }
 
 // avoids reports whether a server has failed with a copy of a volume lately.

@@ -64,17 +64,16 @@ func (d *drains) stuck(server state.ServerID, id blob.VolumeID) string {
 func (t *term) startDrains() {
 	for _, server := range t.drains.all() {
 		for v := range t.machine.View().VolumesOn(server) {
-			load := t.copyingLoad()
-			if load.total >= maxCopyings {
+			if !t.room(copyUnits) {
 				return
 			}
-			if !served(v) || t.copies.of(v.ID) != nil || !load.mayRead(v.Primary) {
+			if !served(v) || t.copies.of(v.ID) != nil || t.copies.busy(v.Primary, copyUnits) {
 				continue
 			}
 			plan, err := t.reserveMove(v, server, true)
 			t.drains.note(server, v.ID, err)
 			if err == nil {
-				t.startCopying(&copying{id: v.ID, to: state.ServerID(plan.Servers[0].URL), from: server, why: forDrain, plan: plan})
+				t.startCopying(&copying{id: v.ID, to: state.ServerID(plan.Servers[0].Name), from: server, why: forDrain, plan: plan})
 			}
 		}
 	}
@@ -83,15 +82,15 @@ func (t *term) startDrains() {
 // reserveMove is reserveCopy for a volume that is to leave a server. Best is one that holds a copy which is no member's,
 // such as one that the leader before has begun.
 func (t *term) reserveMove(v *state.Volume, from state.ServerID, bounded bool) (*topology.Reservation, error) {
-	load, now := t.copyingLoad(), t.deps.Now()
+	now := t.deps.Now()
 	copies := slices.DeleteFunc(fitting(v.Layout, t.tree.Strays(v.ID)), func(s topology.Stray) bool {
-		server := state.ServerID(s.At.URL)
-		return s.Info.CopyEpoch > v.Epoch || slices.Contains(v.Members, server) || t.copies.avoids(v.ID, server, now) ||
-			bounded && load.of[server] >= maxServerCopyings
+		server := state.ServerID(s.At.Name)
+		return newer(&s.Info, v) || slices.Contains(v.Members, server) || t.copies.avoids(v.ID, server, now) ||
+			bounded && t.copies.busy(server, copyUnits)
 	})
 	if len(copies) > 0 {
-		plan, err := t.tree.ReserveCopy(groupOf(v).Key, t.placesOf(v, from), func(url string) bool {
-			return !slices.ContainsFunc(copies, func(s topology.Stray) bool { return s.At.URL == url })
+		plan, err := t.tree.ReserveCopy(groupOf(v).Key, t.placesOf(v, from), 0, func(server string) bool {
+			return !slices.ContainsFunc(copies, func(s topology.Stray) bool { return s.At.Name == server })
 		})
 		if err == nil {
 			return plan, nil
@@ -130,7 +129,7 @@ func (t *term) endDrain(server state.ServerID) error {
 
 func (t *term) recordDrain(server state.ServerID, on bool) error {
 	if _, err := propose(t.ctx, t.store, state.SetDraining(server, on)); err != nil {
-		return fmt.Errorf("record whether server %s is to be emptied: %w", server, err)
+		return fmt.Errorf("record whether server %s is to be emptied: %w", t.addressOf(server), err)
 	}
 	return nil
 }
@@ -150,7 +149,7 @@ func (t *term) followDrains() {
 		if _, is := slices.BinarySearch(known, server); !is {
 			t.tree.Drain(string(server), true)
 			t.drains.set(server, true)
-			t.log.Info("a server is being emptied", "server", string(server), "volumes", view.VolumeCountOn(server))
+			t.log.Info("a server is being emptied", "server", t.addressOf(server), "volumes", view.VolumeCountOn(server))
 			kick(t.copies.due)
 		}
 	}
@@ -162,10 +161,10 @@ func (t *term) followDrains() {
 		t.tree.Drain(string(server), false)
 		for _, c := range t.copies.all() {
 			if c.why == forDrain && c.from == server {
-				c.give()
+				t.copies.give(c)
 			}
 		}
-		t.log.Info("a server is no longer being emptied", "server", string(server))
+		t.log.Info("a server is no longer being emptied", "server", t.addressOf(server))
 	}
 }
 
@@ -197,7 +196,7 @@ func (t *term) checkRoom(server state.ServerID) error {
 		return nil
 	}
 	return fmt.Errorf("%w for %d of the %d volumes on %s, such as volume %d of replication %s: add servers or slots", errNoRoom,
-		n, all, server, homeless.ID, homeless.Placement)
+		n, all, t.addressOf(server), homeless.ID, homeless.Placement)
 }
 
 // drainReport is how far the emptying of a server is.
@@ -220,7 +219,7 @@ const maxStuck = 20
 
 func (t *term) drainReport(server state.ServerID) drainReport {
 	view := t.machine.View()
-	r := drainReport{Server: string(server), Draining: t.tree.Draining(string(server)), Left: view.VolumeCountOn(server),
+	r := drainReport{Server: t.addressOf(server), Draining: t.tree.Draining(string(server)), Left: view.VolumeCountOn(server),
 		Moving: []progress{}, Stuck: []stuckVolume{}}
 	moving := map[blob.VolumeID]bool{}
 	for _, c := range t.copies.all() {
@@ -235,7 +234,7 @@ func (t *term) drainReport(server state.ServerID) drainReport {
 		}
 	}
 	for _, s := range t.tree.Strays(0) {
-		if s.At.URL == string(server) {
+		if s.At.Name == string(server) {
 			r.Strays++
 		}
 	}

@@ -9,6 +9,9 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/unserved"
+	"weed/internal/upload"
+	"weed/internal/vfs"
 	"weed/master/state"
 	"weed/raftstore"
 	"weed/topology"
@@ -25,6 +28,7 @@ var (
 	errRefused     = errors.New("that can't be done")
 	errBusy        = errors.New("is being copied")
 	errNoPrimary   = errors.New("its primary does not answer")
+	errCatchingUp  = errors.New("the masters were recovered, and wait for the volume servers to report who holds what: try again")
 	errTwoServers  = errors.New("another volume server reports as")
 	errUnreachable = errors.New("is on servers that do not answer at the moment: try again")
 )
@@ -32,12 +36,16 @@ var (
 // errorTable maps failures to answers.
 var errorTable = httpx.ErrorTable{
 	{Kind: blob.ErrMalformed, Status: fasthttp.StatusNotAcceptable},
+	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
 	{Kind: errMalformed, Status: fasthttp.StatusNotAcceptable},
 	{Kind: errNotFound, Status: fasthttp.StatusNotFound},
 	{Kind: errNoRoom, Status: fasthttp.StatusConflict},
 	{Kind: errRefused, Status: fasthttp.StatusConflict},
 	{Kind: errBusy, Status: fasthttp.StatusConflict},
 	{Kind: errTwoServers, Status: fasthttp.StatusConflict},
+	{Kind: errCatchingUp, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: errClaimed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: errSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: errNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: state.ErrConflict, Status: fasthttp.StatusServiceUnavailable, Text: "who holds the volume has just changed: try again", RetryAfterSeconds: 1},
 	{Kind: errUnreachable, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
@@ -50,8 +58,17 @@ var errorTable = httpx.ErrorTable{
 	{Kind: errOrder, Status: fasthttp.StatusInternalServerError, Text: "Cannot grow volume group! The volume servers did not carry out the order: see the master's log"},
 	{Kind: topology.ErrNoWritable, Status: fasthttp.StatusServiceUnavailable, Text: "no volume is writable for longer than a moment: try again", RetryAfterSeconds: 1},
 	{Kind: state.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: state.ErrS3KeysChanged, Status: fasthttp.StatusPreconditionFailed},
 	{Kind: state.ErrNoServer, Status: fasthttp.StatusBadRequest},
 	{Kind: state.ErrExhausted, Status: fasthttp.StatusInternalServerError, Text: "the cluster has run out of keys or of volume ids"},
+	{Kind: upload.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrTruncated, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrNoPart, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrManyFiles, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrDigest, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrNotGzip, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrCoding, Status: fasthttp.StatusUnsupportedMediaType},
+	{Kind: errOutlived, Status: fasthttp.StatusBadRequest},
 	{Kind: errDiskFull, Status: fasthttp.StatusInsufficientStorage},
 	{Kind: errNotWritten, Status: fasthttp.StatusServiceUnavailable, Text: "no volume server took the blob: try again in a moment", RetryAfterSeconds: 1},
 	{Kind: client.ErrUnavailable, Status: fasthttp.StatusServiceUnavailable, Text: "a volume server can't be reached: try again in a moment", RetryAfterSeconds: 1},
@@ -68,4 +85,36 @@ const noLeaderText = "the masters have no leader at the moment: try again"
 // isConflict reports whether a command found that somebody else was faster.
 func isConflict(err error) bool { return errors.Is(err, state.ErrConflict) }
 
-func (m *Master) fail(ctx *fasthttp.RequestCtx, err error) { errorTable.Fail(ctx, m.log, err) }
+func (m *Master) fail(ctx *fasthttp.RequestCtx, err error) {
+	if why := m.objected(); why != nil && errors.Is(err, errNoLeader) {
+		err = why
+	}
+	if withoutLeader(err) {
+		if full := fullDisk(vfs.OS, m.cfg.MetaDir); full != "" {
+			err = &shortageError{err, full}
+		}
+	}
+	errorTable.Fail(ctx, m.log, err)
+}
+
+// withoutLeader reports whether an error is answered by noLeaderText.
+func withoutLeader(err error) bool {
+	for i := range errorTable {
+		if errors.Is(err, errorTable[i].Kind) {
+			return errorTable[i].Text == noLeaderText
+		}
+	}
+	return false
+}
+
+// fewestFreeBytes is the room below which a master's state may not take another record.
+const fewestFreeBytes = 256 << 10
+
+// fullDisk says what to do about the disk of a master's state if it is full, which looks like a cluster without a leader.
+func fullDisk(fsys vfs.FS, dir string) string {
+	usage, err := fsys.Usage(dir)
+	if err != nil || usage.TotalBytes == 0 || usage.FreeBytes >= fewestFreeBytes {
+		return ""
+	}
+	return "The disk with this master's -mdir is full, so it can't lead: free some room there, and it goes on by itself."
+}

@@ -6,10 +6,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/outage"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
 )
+
+var notExpired = outage.Kind{Began: "could not delete a volume whose time is over"}
 
 // expireVolumes deletes the volumes of a ttl in which every blob has expired, and takes those that are near that out of
 // the ones that blobs are assigned to.
@@ -19,9 +22,7 @@ func (t *term) expireVolumes() {
 		return
 	}
 	each(len(over), func(i int) {
-		if err := t.expireVolume(over[i]); err != nil {
-			t.log.Warn("could not delete a volume whose time is over", "volume", uint32(over[i].ID), "err", err)
-		}
+		t.troubles.Note(&notExpired, over[i].ID, t.expireVolume(over[i]), "volume", uint32(over[i].ID))
 	})
 }
 

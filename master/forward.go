@@ -10,17 +10,15 @@ import (
 
 	"weed/client"
 	"weed/internal/httpx"
+	"weed/internal/outage"
 	"weed/internal/wire"
 )
 
-// forwardedHeader marks a request that another master has passed on. It is not passed on again: two masters
-// that take each other for the leader would never end.
-const forwardedHeader = "Weed-Forwarded"
-
-// otherLeader returns the leader if it is another master.
-func (m *Master) otherLeader() (address string, ok bool) {
-	leader, known := m.store.Leader()
-	return leader, known && leader != m.cfg.Address
+// otherLeader returns the allegiance to the leader if that is another master. Readiness and the passing on of requests
+// both go by it, so that a master which says that it is ready can pass the next request on.
+func (m *Master) otherLeader() (to *allegiance, ok bool) {
+	to = m.allegiance.Load()
+	return to, to != nil && to.leader != "" && to.leader != m.cfg.Address
 }
 
 // allegiance is to a leader, "" for none, for as long as it leads.
@@ -67,54 +65,73 @@ func (m *Master) followLeader(ctx context.Context) {
 }
 
 // passOn answers for the leader by asking it.
-func (m *Master) passOn(ctx *fasthttp.RequestCtx) {
-	to := m.allegiance.Load()
-	if to == nil || to.leader == "" || to.leader == m.cfg.Address || len(ctx.Request.Header.Peek(forwardedHeader)) > 0 {
+func (m *Master) passOn(ctx *fasthttp.RequestCtx, how *passing) {
+	to, ok := m.otherLeader()
+	if !ok || len(ctx.Request.Header.Peek(wire.HeaderForwarded)) > 0 {
 		m.fail(ctx, errNoLeader)
 		return
 	}
-	limit, budget, grace := int64(formLimit), m.beats, time.Duration(0)
-	changes := true
-	switch string(ctx.Path()) {
-	case "/dir/lookup", "/vol/lookup", "/dir/status", "/vol/status", "/vol/balance", wire.PathConfigure: // which no client asks for
-		changes = false
-	case "/submit":
-		limit, budget = submitLimit, m.submits
-	case "/cluster/remove", "/cluster/transfer":
-		grace = raftTimeout
-	case "/dir/assign", "/vol/grow", "/vol/vacuum", "/vol/mark", "/col/delete", "/delete",
-		"/vol/move", "/vol/replicate", "/vol/adopt", "/server/drain":
-	default:
-		m.redirectByLeader(ctx, to)
+	if how.by != nil {
+		how.by(m, ctx, to)
 		return
 	}
-	// The leader sees this master's address, so the client's is judged here.
-	if changes && !m.cfg.Guard.Permit(ctx) {
+	if !how.open && !m.cfg.Guard.Permit(ctx) {
 		return
 	}
-	body, err := httpx.ReadBody(ctx, budget, limit)
+	body, err := httpx.ReadBody(ctx, m.beats, formLimit)
 	if err != nil {
 		m.fail(ctx, err)
 		return
 	}
 	defer body.Release()
-	call, cancel := to.forThis(grace)
+	call, cancel := to.forThis(how.grace)
 	defer cancel()
-	var room [8]client.Field
-	m.askLeader(call, ctx, &client.Request{
-		Method: view(ctx.Method()), Host: to.leader, Path: view(ctx.URI().RequestURI()),
-		ContentType: view(ctx.Request.Header.ContentType()), Body: body.Bytes, Header: putHeaders(ctx, room[:0]),
-	})
+	m.askLeader(call, ctx, to.request(ctx, body.Bytes))
 }
+
+// passSubmitOn has the leader store a blob. A larger file is cut here, so that the leader gets chunks.
+func (m *Master) passSubmitOn(ctx *fasthttp.RequestCtx, to *allegiance) {
+	if !m.cfg.Guard.Permit(ctx) {
+		return
+	}
+	body, large, err := httpx.ReadOrStream(ctx, m.submits, m.cfg.cut.blobBytes)
+	switch {
+	case err != nil:
+		m.fail(ctx, err)
+	case large != nil:
+		m.submitLarge(ctx, large)
+	default:
+		defer body.Release()
+		m.askLeader(to.ctx, ctx, to.request(ctx, body.Bytes))
+	}
+}
+
+// request returns the request that ctx is about, with its body, as it goes to the leader.
+func (a *allegiance) request(ctx *fasthttp.RequestCtx, body []byte) *client.Request {
+	return &client.Request{
+		Method: view(ctx.Method()), Host: a.leader, Path: view(ctx.URI().RequestURI()),
+		ContentType: view(ctx.Request.Header.ContentType()), Body: body, Header: putHeaders(ctx, nil),
+	}
+}
+
+var leaderSilent = outage.Kind{Began: "the leader did not answer", Over: "the leader answers again"}
 
 // askLeader answers a request by what the leader, which is the request's Host, says to it.
 func (m *Master) askLeader(within context.Context, ctx *fasthttp.RequestCtx, request *client.Request) {
-	request.Header = append(request.Header, client.Field{Name: forwardedHeader, Value: "1"})
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderForwarded, Value: "1"})
+	m.takeGrant(ctx, request)
 	status, answer, err := m.client.Forward(within, request, nil)
+	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volumes of a large cluster: the leader can send them itself
+		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte("http://"+request.Host+request.Path))
+		return
+	}
 	if err != nil {
-		m.log.Warn("the leader did not answer", "leader", request.Host, "path", string(ctx.Path()), "err", err)
+		m.troubles.Note(&leaderSilent, request.Host, err, "leader", request.Host, "path", string(ctx.Path()))
 		m.fail(ctx, errNoLeader)
 		return
+	}
+	if m.troubles.Any() {
+		m.troubles.Note(&leaderSilent, request.Host, nil, "leader", request.Host)
 	}
 	if status == fasthttp.StatusServiceUnavailable {
 		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
@@ -134,7 +151,10 @@ func (m *Master) redirectByLeader(ctx *fasthttp.RequestCtx, to *allegiance) {
 	case errors.Is(err, client.ErrNotFound):
 		err = fmt.Errorf("volume %d %w", id, errNotFound)
 	case err != nil || len(answer.Locations) == 0:
-		m.log.Warn("the leader did not answer a lookup", "leader", to.leader, "volume", uint32(id), "err", err)
+		if err == nil {
+			err = errors.New("it names no server of the volume")
+		}
+		m.troubles.Note(&leaderSilent, to.leader, err, "leader", to.leader, "path", string(ctx.Path()))
 		err = errNoLeader
 	}
 	if err != nil {

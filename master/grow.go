@@ -5,12 +5,14 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/outage"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/raftstore"
@@ -62,7 +64,7 @@ func (t *term) growIfNeeded(w wish) error {
 		}
 		warming := t.warming()
 		if _, err := t.growOnce(w); err == nil || !warming || !lacksServers(err) {
-			return err
+			return t.explain(err, w.key.Placement, w.pref)
 		}
 		select {
 		case <-heard:
@@ -80,13 +82,19 @@ func lacksServers(err error) bool {
 		errors.Is(err, topology.ErrUnknownNode)
 }
 
+var (
+	noGrowth   = outage.Kind{Began: "volumes are nearly full and no more can be made"}
+	halfGrowth = outage.Kind{Began: "could not make all volumes", Over: "all volumes can be made again", Level: slog.LevelError}
+)
+
 // growAhead makes volumes of a layout in the background, because those that it has are nearly full.
 func (t *term) growAhead(key topology.LayoutKey) {
 	t.growths.start(growthKey{layout: key}, func() error {
 		made, err := t.grow(key, topology.Preference{}, 0)
-		if err != nil && t.ctx.Err() == nil {
-			t.log.Warn("volumes are nearly full and no more can be made", "layout", key.String(), "err", err)
-		} else if err == nil {
+		if t.ctx.Err() == nil {
+			t.troubles.Note(&noGrowth, key, err, "layout", key.String())
+		}
+		if err == nil {
 			t.log.Info("made volumes ahead of need", "layout", key.String(), "volumes", made)
 		}
 		return err
@@ -111,7 +119,7 @@ func (t *term) grow(key topology.LayoutKey, pref topology.Preference, count int)
 		if err != nil && len(ids) == 0 {
 			return 0, fmt.Errorf("create %d volumes: %w", len(some), err)
 		} else if err != nil {
-			t.log.Error("could not make all volumes", "layout", key.String(), "planned", len(plans), "err", err)
+			t.troubles.Note(&halfGrowth, key, err, "layout", key.String(), "planned", len(plans))
 			break
 		}
 		for i := range r.Len() {
@@ -126,11 +134,12 @@ func (t *term) grow(key topology.LayoutKey, pref topology.Preference, count int)
 		}
 	}
 	t.metrics.grown.Add(float64(made))
-	if failed := errors.Join(errs...); failed != nil {
-		t.log.Error("could not make all volumes", "layout", key.String(), "made", made, "planned", len(plans), "err", failed)
-		if made == 0 {
-			return 0, fmt.Errorf("%w: %w", errOrder, failed)
-		}
+	failed := errors.Join(errs...)
+	if failed != nil || made == len(plans) {
+		t.troubles.Note(&halfGrowth, key, failed, "layout", key.String(), "made", made, "planned", len(plans))
+	}
+	if failed != nil && made == 0 {
+		return 0, fmt.Errorf("%w: %w", errOrder, failed)
 	}
 	return made, nil
 }
@@ -154,19 +163,22 @@ func each(n int, do func(i int)) {
 
 // createRecords makes the records of planned volumes, in state creating, and claims them.
 func (t *term) createRecords(key topology.LayoutKey, pref topology.Preference, plans []*topology.Reservation) (ids state.VolumeIDRange, err error) {
+	if err := t.stayClear(); err != nil {
+		return ids, err
+	}
 	groups := make([]state.Group, len(plans))
 	leads := t.countPrimaries(plans)
 	for i, plan := range plans {
 		primary := plan.Servers[0]
 		for _, at := range plan.Servers[1:] {
-			if pref.IsZero() && leads[at.URL] < leads[primary.URL] {
+			if pref.IsZero() && leads[at.Name] < leads[primary.Name] {
 				primary = at
 			}
 		}
-		leads[primary.URL]++
-		groups[i].Primary = state.ServerID(primary.URL)
+		leads[primary.Name]++
+		groups[i].Primary = state.ServerID(primary.Name)
 		for _, at := range plan.Servers {
-			groups[i].Members = append(groups[i].Members, state.ServerID(at.URL))
+			groups[i].Members = append(groups[i].Members, state.ServerID(at.Name))
 		}
 	}
 	var token state.Token
@@ -197,8 +209,8 @@ func (t *term) countPrimaries(plans []*topology.Reservation) map[string]int {
 	view := t.machine.View()
 	for _, plan := range plans {
 		for _, at := range plan.Servers {
-			if _, counted := leads[at.URL]; !counted && len(plan.Servers) > 1 {
-				leads[at.URL] = t.primariesOn(view, state.ServerID(at.URL))
+			if _, counted := leads[at.Name]; !counted && len(plan.Servers) > 1 {
+				leads[at.Name] = t.primariesOn(view, state.ServerID(at.Name))
 			}
 		}
 	}
@@ -250,15 +262,15 @@ func (t *term) orderCopies(plan *topology.Reservation, id blob.VolumeID) error {
 	infos := make([]wire.VolumeInfo, len(plan.Servers))
 	errs := make([]error, len(plan.Servers))
 	each(len(plan.Servers), func(i int) {
-		url := plan.Servers[i].URL
-		errs[i] = t.order(url, wire.PathVolumeCreate, order, &infos[i])
+		server := plan.Servers[i]
+		errs[i] = t.order(server.Name, wire.PathVolumeCreate, order, &infos[i])
 		if errs[i] == nil && infos[i].ID != uint32(id) {
-			errs[i] = fmt.Errorf("%s made volume %d instead of %d", url, infos[i].ID, id)
+			errs[i] = fmt.Errorf("%s made volume %d instead of %d", server.URL, infos[i].ID, id)
 		}
 		var refused *client.StatusError
 		if errors.As(errs[i], &refused) {
-			t.gone.add(id, state.ServerID(url)) // what it may hold under this id is not ours
-		} else if errs[i] != nil && t.tree.Presence(id, url).Holds {
+			t.gone.add(id, state.ServerID(server.Name)) // what it may hold under this id is not ours
+		} else if errs[i] != nil && t.tree.Presence(id, server.Name).Holds {
 			errs[i], infos[i] = nil, emptyCopy(plan, id) // as the report may say no more in a moment
 		}
 	})
@@ -278,11 +290,11 @@ func emptyCopy(plan *topology.Reservation, id blob.VolumeID) wire.VolumeInfo {
 		}}
 }
 
-// order sends an order to a volume server and waits for its answer.
+// order sends an order to a volume server, which is given by its name, and waits for its answer.
 func (t *term) order(server, path string, order, answer any) error {
 	ctx, cancel := context.WithTimeout(t.ctx, orderTimeout)
 	defer cancel()
-	return t.client.PostJSON(ctx, server, path, order, answer)
+	return t.tell(ctx, server, path, order, answer)
 }
 
 // deleteCopy orders one copy of a volume away; one that is not there is as good.

@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -23,14 +24,7 @@ import (
 	"weed/internal/freeport"
 	"weed/internal/httpx"
 	"weed/internal/wire"
-	"weed/raftstore"
 )
-
-// quickRaft lets a single master lead within a moment.
-var quickRaft = raftstore.Timeouts{Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Lease: 50 * time.Millisecond}
-
-// calmRaft is what is shipped: several masters do not lose each other on a busy machine.
-var calmRaft raftstore.Timeouts
 
 // fakeClock is the clock by which servers expire.
 type fakeClock struct {
@@ -84,11 +78,7 @@ func (f *fixture) run() {
 	if err != nil {
 		f.Fatal(err)
 	}
-	timeouts := quickRaft
-	if len(f.cfg.Peers) > 0 {
-		timeouts = calmRaft
-	}
-	f.m, err = New(f.cfg, Deps{Listener: ln, Now: f.clock.Now, RaftTimeouts: timeouts, Logger: f.log})
+	f.m, err = New(f.cfg, Deps{Listener: ln, Now: f.clock.Now, Logger: f.log})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -223,6 +213,7 @@ type volumeServer struct {
 	creates int
 	fail    map[string]int // status by path
 	gate    chan struct{}  // if set, creates wait for it
+	still   chan struct{}  // if set, all requests wait for it, and are carried out for nobody then
 	lost    func()         // if set, called after a create, whose answer is then lost
 	orders  []wire.ChangeCopies
 	stuck   bool // nobody is added: learners have got the first so many bytes
@@ -303,7 +294,7 @@ func (v *volumeServer) locked(access func()) {
 	access()
 }
 
-// answers makes the server answer requests for a path, or for "blobs", with a status; 0 lets it do its work again.
+// answers makes the server answer requests for a path, or for "blobs", or only "puts" of them, with a status; 0 lets it do its work again.
 func (v *volumeServer) answers(path string, status int) {
 	v.locked(func() { v.fail[path] = status })
 }
@@ -328,8 +319,11 @@ func (v *volumeServer) holds() int {
 func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	v.mu.Lock()
-	gate := v.gate
+	gate, still := v.gate, v.still
 	v.mu.Unlock()
+	if still != nil {
+		<-still
+	}
 	if gate != nil && r.URL.Path == wire.PathVolumeCreate {
 		<-gate
 	}
@@ -381,6 +375,15 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		delete(v.volumes, order.ID)
 		delete(v.configs, order.ID)
 		answer(200, struct{}{})
+	case wire.PathIdentity:
+		if v.hb.Identity == "" { // an older version
+			answer(404, wire.Error{Error: "nothing is here"})
+			return
+		}
+		answer(200, wire.ServerIdentity{Name: v.hb.URL, Identity: v.hb.Identity, Incarnation: v.hb.Incarnation})
+	case wire.PathReplicationStatus:
+		id, _ := strconv.Atoi(r.URL.Query().Get("volumeId"))
+		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)]})
 	case wire.PathVolumeCopies:
 		v.changeCopies(body, answer)
 	default:
@@ -389,7 +392,11 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (v *volumeServer) blob(r *http.Request, body string, answer func(int, any)) {
-	if status := v.fail["blobs"]; status != 0 {
+	status := v.fail["blobs"]
+	if r.Method == "POST" {
+		status = max(status, v.fail["puts"])
+	}
+	if status != 0 {
 		answer(status, wire.Error{Error: "told to fail"})
 		return
 	}

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -19,8 +20,8 @@ const maxFormer = 4
 // earlier process is heard of no more, except for what was under way. Of two processes each goes on: the one that
 // was taken for an earlier life answers when it is asked to send everything.
 type identities struct {
-	mu        sync.Mutex
-	byAddress map[string]*identity
+	mu     sync.Mutex
+	byName map[string]*identity
 }
 
 // identity is who reports as an address.
@@ -36,6 +37,7 @@ type identity struct {
 // life is one process that reports as an address.
 type life struct {
 	incarnation uint64
+	identity    string // of its directories
 	holds       int    // copies that the records name, in its last full heartbeat
 	asked       uint64 // the heartbeat on which a former life was asked for everything; 0 for none
 }
@@ -54,14 +56,14 @@ const (
 func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patience time.Duration) (v verdict, found bool) {
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
-	if ids.byAddress == nil {
-		ids.byAddress = map[string]*identity{}
+	if ids.byName == nil {
+		ids.byName = map[string]*identity{}
 	}
-	id := ids.byAddress[hb.URL]
+	id := ids.byName[hb.URL]
 	switch {
 	case hb.Leaving:
 		if id != nil && id.incarnation == hb.Incarnation {
-			delete(ids.byAddress, hb.URL)
+			delete(ids.byName, hb.URL)
 		}
 		return believed, false // a goodbye of another process does nothing
 	case id != nil && id.incarnation == hb.Incarnation:
@@ -71,7 +73,7 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 		}
 		return believed, false
 	case id == nil || now.Sub(id.seen) >= patience:
-		ids.byAddress[hb.URL] = &identity{life: life{incarnation: hb.Incarnation, holds: holds}, seen: now}
+		ids.byName[hb.URL] = &identity{life: lifeOf(hb, holds), seen: now}
 		return believed, false
 	case now.Before(id.disputedUntil):
 		id.disputedUntil = now.Add(patience)
@@ -79,7 +81,7 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 	}
 	i := slices.IndexFunc(id.former, func(l life) bool { return l.incarnation == hb.Incarnation })
 	if i < 0 {
-		id.follow(life{incarnation: hb.Incarnation, holds: holds}, now)
+		id.follow(lifeOf(hb, holds), now)
 		return believed, false
 	}
 	if earlier := &id.former[i]; earlier.asked == 0 || hb.Sequence <= earlier.asked || !hb.Full {
@@ -92,13 +94,25 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 	if id.holds > holds { // the address came to the wrong one first, as it may after a change of leaders
 		return refused, true
 	}
-	id.former, id.life, id.seen = nil, life{incarnation: hb.Incarnation, holds: holds}, now
+	id.former, id.life, id.seen = nil, lifeOf(hb, holds), now
 	return believed, true
+}
+
+func lifeOf(hb *wire.Heartbeat, holds int) life {
+	return life{incarnation: hb.Incarnation, identity: hb.Identity, holds: holds}
+}
+
+// hasRival reports whether a server with other directories was heard of lately under the name of a heartbeat.
+func (ids *identities) hasRival(hb *wire.Heartbeat, now time.Time, patience time.Duration) bool {
+	ids.mu.Lock()
+	defer ids.mu.Unlock()
+	id := ids.byName[hb.URL]
+	return id != nil && id.identity != hb.Identity && now.Sub(id.seen) < patience
 }
 
 // follow makes another process the present one.
 func (id *identity) follow(next life, now time.Time) {
-	id.former = append(id.former, life{incarnation: id.incarnation, holds: id.holds})
+	id.former = append(id.former, life{incarnation: id.incarnation, identity: id.identity, holds: id.holds})
 	if len(id.former) > maxFormer {
 		id.former = id.former[1:]
 	}
@@ -110,12 +124,12 @@ func (t *term) identify(hb *wire.Heartbeat) (v verdict, err error) {
 	patience := silentPulses * t.cfg.Pulse
 	v, found := t.identities.judge(hb, t.holdsOnRecord(hb), t.deps.Now(), patience)
 	if found {
-		t.log.Error("two volume servers report as one address: one of them is refused", "server", hb.URL,
+		t.log.Error("two volume servers report as one address: one of them is refused", "server", cmp.Or(hb.Address, hb.URL),
 			"do", "give each its own -ip and -port")
 	}
 	if v == refused {
 		return v, fmt.Errorf("%w %s: give each volume server its own -ip and -port. If the other one has just been stopped, "+
-			"this one is taken in %s after that", errTwoServers, hb.URL, patience)
+			"this one is taken in %s after that", errTwoServers, cmp.Or(hb.Address, hb.URL), patience)
 	}
 	return v, nil
 }
@@ -136,13 +150,8 @@ func (t *term) holdsOnRecord(hb *wire.Heartbeat) (n int) {
 
 // warnOfSharing tells the log when clients are sent to one address for two servers.
 func (t *term) warnOfSharing(at *topology.Location) {
-	for s := range t.machine.View().Servers() {
-		other := string(s.ID)
-		if other != at.URL && t.tree.Serves(other) &&
-			(s.PublicURL == at.PublicURL || other == at.PublicURL || s.PublicURL == at.URL) {
-			t.log.Warn("two volume servers have one public address: clients find only one of them", "server", at.URL,
-				"publicUrl", at.PublicURL, "other", other, "otherPublicUrl", s.PublicURL, "do", "give each its own -publicUrl")
-			return
-		}
+	if other := t.tree.Sharing(at); other != nil {
+		t.log.Warn("two volume servers have one public address: clients find only one of them", "server", at.URL,
+			"publicUrl", at.PublicURL, "other", other.URL, "otherPublicUrl", other.PublicURL, "do", "give each its own -publicUrl")
 	}
 }

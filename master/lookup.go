@@ -31,18 +31,25 @@ type found struct {
 const maxLookups = 10_000
 
 // holders appends the servers of a volume to dst, the primary first, whether they are up or not: all masters
-// say the same. It takes no lock. The error is errNotFound, also for a volume that is being made or deleted.
+// say the same. It takes no lock. Errors: errNotFound, also for a volume that is being made or deleted; errUnreachable.
 func (m *Master) holders(id blob.VolumeID, collection string, dst []*state.Server) ([]*state.Server, error) {
 	v, ok := m.machine.Volume(id)
-	if ok && served(v) && (collection == "" || collection == v.Collection) {
-		for _, member := range v.Members {
-			if s, ok := m.machine.Server(member); ok {
-				dst = append(dst, s)
-			}
+	if t := m.term.Load(); !ok && t != nil {
+		if err := t.withholds(id); err != nil {
+			return nil, err
 		}
 	}
-	if len(dst) == 0 {
+	if !ok || !served(v) || collection != "" && collection != v.Collection {
 		return nil, fmt.Errorf("volume %d %w", id, errNotFound)
+	}
+	places := m.machine.Places()
+	for _, member := range v.Members {
+		if s, ok := m.machine.Server(member); ok && places.AddressOf(member) != state.Nowhere {
+			dst = append(dst, s)
+		}
+	}
+	if len(dst) == 0 { // others have got the addresses of its servers
+		return nil, fmt.Errorf("volume %d %w", id, errUnreachable)
 	}
 	return dst, nil
 }
@@ -52,9 +59,8 @@ func (t *term) locate(id blob.VolumeID, collection string, dst []*topology.Locat
 	var room [8]*state.Server
 	servers, err := t.holders(id, collection, room[:0])
 	for _, s := range servers {
-		dst = append(dst, &topology.Location{
-			URL: string(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack,
-		})
+		at := t.locationOf(s)
+		dst = append(dst, &at)
 	}
 	return dst, err
 }
@@ -75,18 +81,18 @@ func (m *Master) lookUp(asked, collection string) (found, error) {
 		return answer, err
 	}
 	for _, s := range at {
-		answer.Locations = append(answer.Locations, location{string(s.ID), s.PublicURL, s.DataCenter})
+		answer.Locations = append(answer.Locations, location{m.addressOf(s.ID), s.PublicURL, s.DataCenter})
 	}
 	return answer, nil
 }
 
 // misses reports whether what was not found here may be found by the leader, and has it answer then: this
 // master may be behind by a moment. Without a leader nobody can say that something does not exist.
-func (m *Master) misses(ctx *fasthttp.RequestCtx, err error) bool {
+func (m *Master) misses(ctx *fasthttp.RequestCtx, err error, how *passing) bool {
 	if !errors.Is(err, errNotFound) || m.leading() != nil {
 		return false
 	}
-	m.passOn(ctx)
+	m.passOn(ctx, how)
 	return true
 }
 
@@ -116,10 +122,30 @@ func (m *Master) serveLookup(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	answer, err := m.lookUp(asked, param(ctx, "collection"))
-	if m.misses(ctx, err) {
+	if m.misses(ctx, err, &asIs) {
 		return
 	}
+	if err == nil {
+		m.grantAgain(ctx)
+	}
+	if t := m.term.Load(); t != nil && err == nil && !t.tree.AllReadable() {
+		t.giveReason(ctx, answer.VolumeID)
+	}
 	httpx.JSON(ctx, lookupStatus(err), &answer)
+}
+
+// reasonHeader says in the answer to a lookup why nothing of the volume can be read now. It is a header because only the
+// leader knows, and all masters answer the same.
+const reasonHeader = "Weed-Reason"
+
+func (t *term) giveReason(ctx *fasthttp.RequestCtx, volume string) {
+	id, err := blob.ParseVolumeID(volume)
+	if err != nil || !t.tree.Unreadable(id) {
+		return
+	}
+	if v, ok := t.machine.Volume(id); ok {
+		ctx.Response.Header.Set(reasonHeader, t.reasonOf(v))
+	}
 }
 
 // lookupStatus returns the status for the outcome of a lookup.
@@ -129,6 +155,8 @@ func lookupStatus(err error) int {
 		return fasthttp.StatusOK
 	case errors.Is(err, blob.ErrMalformed):
 		return fasthttp.StatusBadRequest
+	case errors.Is(err, errUnreachable):
+		return fasthttp.StatusServiceUnavailable
 	}
 	return fasthttp.StatusNotFound
 }
@@ -148,7 +176,7 @@ func (m *Master) serveVolumeLookup(ctx *fasthttp.RequestCtx) {
 	answers := make(map[string]found, len(asked))
 	for _, id := range asked {
 		answer, err := m.lookUp(id, collection)
-		if m.misses(ctx, err) {
+		if m.misses(ctx, err, &asIs) {
 			return
 		}
 		answers[id] = answer // which tells the error
@@ -164,17 +192,27 @@ func (m *Master) serveRedirect(ctx *fasthttp.RequestCtx) {
 	}
 	var room [8]*state.Server
 	at, err := m.holders(id, "", room[:0])
-	if m.misses(ctx, err) {
+	if m.misses(ctx, err, &passing{by: (*Master).redirectByLeader}) {
 		return
 	}
 	if err == nil {
 		at, err = m.reachable(id, at)
 	}
 	if err != nil {
-		m.fail(ctx, err)
+		m.fail(ctx, m.explain(id, err))
 		return
 	}
 	m.redirect(ctx, len(at), func(i int) string { return at[i].PublicURL })
+}
+
+// explain adds to an errUnreachable why nothing of a volume can be read, if this master leads and so knows.
+func (m *Master) explain(id blob.VolumeID, err error) error {
+	t := m.term.Load()
+	v, known := m.machine.Volume(id)
+	if t == nil || !known || !errors.Is(err, errUnreachable) || !t.tree.Unreadable(id) {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, t.reasonOf(v))
 }
 
 // reachable keeps those of a volume's servers that are known to be up: the leader knows, others leave it to
@@ -217,9 +255,12 @@ func (m *Master) redirect(ctx *fasthttp.RequestCtx, n int, publicURL func(i int)
 	b := append(make([]byte, 0, 128), "http://"...)
 	b = append(b, publicURL(to)...)
 	b = append(b, uri.PathOriginal()...)
+	sep := byte('?')
 	if query := uri.QueryString(); len(query) > 0 {
-		b = append(append(b, '?'), query...)
+		b, sep = append(append(b, '?'), query...), '&'
 	}
-	ctx.Response.SetStatusCode(status)
-	ctx.Response.Header.SetBytesV(fasthttp.HeaderLocation, b)
+	if token := m.readToken(ctx); token != "" {
+		b = append(append(append(b, sep), "jwt="...), token...)
+	}
+	httpx.Redirect(ctx, status, b)
 }

@@ -71,7 +71,7 @@ func readMark(ctx *fasthttp.RequestCtx) (wire.MarkVolume, error) {
 // mark has every server mark its copy, and returns those that did not, each with the reason.
 func (t *term) mark(at []*topology.Location, order wire.MarkVolume) (failed []string) {
 	errs := make([]error, len(at))
-	each(len(at), func(i int) { errs[i] = t.order(at[i].URL, wire.PathVolumeMark, order, nil) })
+	each(len(at), func(i int) { errs[i] = t.order(at[i].Name, wire.PathVolumeMark, order, nil) })
 	for i, err := range errs {
 		if err == nil {
 			continue

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,8 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/outage"
+	"weed/internal/trust"
 	"weed/master/state"
 	"weed/raftstore"
 )
@@ -26,7 +27,8 @@ var ErrConfig = errors.New("invalid configuration")
 // Bounds that no one needs to set.
 const (
 	maxCount        = 1_000_000 // fids in one assign
-	submitLimit     = 256 << 20 // bytes of one /submit body, and of all in flight
+	submitBudget    = 256 << 20 // bytes of the bodies of /submit in flight, but for those that are cut into chunks
+	chunkBudget     = 128 << 20 // bytes of such chunks
 	heartbeatLimit  = 64 << 20  // bytes of one heartbeat: more than 100,000 volumes
 	heartbeatBudget = 128 << 20 // bytes of heartbeats in flight
 	formLimit       = 1 << 20   // bytes of a form
@@ -55,14 +57,22 @@ type Config struct {
 	RepairDelay time.Duration
 	// GarbageThreshold is the share of a volume's bytes, 0 to 1, that must be deleted for a vacuum (0.3).
 	GarbageThreshold float64
-	// IdleTimeout is how long a connection may make no progress (30 s).
+	// IdleTimeout is how long a client may send nothing (30 s).
 	IdleTimeout time.Duration
+	// SeaweedAnswers makes answers those of SeaweedFS 4 where they differ, but for this project's own programs.
+	SeaweedAnswers bool
 	// MaxConns bounds open connections (what the limit of open files allows).
 	MaxConns int
-	// Guard lists who may write (nil: everybody).
+	// Guard says who may write, and has the secret of the cluster (nil: everybody may, and there is none).
 	Guard *httpx.Guard
+	// TokenLife is how long a client may take from the assign of a blob to the begin of its put (trust.Life).
+	TokenLife time.Duration
 	// Version is what /dir/status and others show.
 	Version string
+	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
+	OnLead func(leads bool)
+
+	cut cut // of large files
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -87,8 +97,17 @@ func (c Config) withDefaults() (Config, error) {
 	if c.GarbageThreshold == 0 {
 		c.GarbageThreshold = 0.3
 	}
+	if c.OnLead == nil {
+		c.OnLead = func(bool) {}
+	}
+	if c.TokenLife == 0 {
+		c.TokenLife = trust.Life
+	}
 	if c.IdleTimeout == 0 {
 		c.IdleTimeout = 30 * time.Second
+	}
+	if c.cut == (cut{}) {
+		c.cut = cut{blobBytes: 64 << 20, chunkBytes: 8 << 20}
 	}
 	for _, address := range []string{c.Address, c.Bind} {
 		if _, _, err := net.SplitHostPort(address); err != nil {
@@ -110,8 +129,6 @@ type Deps struct {
 	Registry *prometheus.Registry // of /metrics; nil: one of its own
 	Now      func() time.Time     // the clock by which servers expire; nil: time.Now
 	Listener net.Listener         // nil: one on Config.Bind; Run closes it
-	// RaftTimeouts are those of the Raft protocol, for tests that cannot wait.
-	RaftTimeouts raftstore.Timeouts
 }
 
 // Master is one master server.
@@ -122,14 +139,24 @@ type Master struct {
 	metrics *metrics
 	machine *state.Machine
 	submits *httpx.Budget
+	chunks  *httpx.Budget
 	beats   *httpx.Budget
-	client  *client.Client
-	store   *raftstore.Store // from Run on
-	calls   context.Context  // of calls to volume servers; ends when Run has drained
+	// decoding has room for those that decode a long heartbeat.
+	decoding chan struct{}
+	// troubles are those that requests and pulses meet again and again.
+	troubles *outage.Set
+	client   *client.Client
+	// leftovers are what puts have left that were given up.
+	leftovers leftovers
+	// knowledge is which commands the other masters know.
+	knowledge knowledge
+	store     *raftstore.Store // from Run on
+	calls     context.Context  // of calls to volume servers; ends when Run has drained
 
 	cookies    cookies
 	turn       atomic.Uint32              // rotates redirects over the replicas
 	allegiance atomic.Pointer[allegiance] // nil before Run
+	objection  atomic.Pointer[objection]  // to this master's deciding anything
 	term       atomic.Pointer[term]       // nil while this master does not lead or has not caught up
 	addr       atomic.Pointer[string]
 }
@@ -151,7 +178,8 @@ func New(cfg Config, deps Deps) (*Master, error) {
 	}
 	m := &Master{
 		cfg: cfg, deps: deps, log: deps.Logger, machine: state.New(),
-		submits: httpx.NewBudget(submitLimit, 0), beats: httpx.NewBudget(heartbeatBudget, 0),
+		submits: httpx.NewBudget(submitBudget, 0), chunks: httpx.NewBudget(chunkBudget, 0), beats: httpx.NewBudget(heartbeatBudget, 0),
+		troubles: outage.NewSet(deps.Logger), decoding: make(chan struct{}, 2),
 	}
 	m.metrics, err = newMetrics(deps.Registry, m)
 	if err != nil {
@@ -185,19 +213,23 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	calls, endCalls := context.WithCancel(context.Background())
 	defer endCalls()
 	m.calls = calls
-	if m.client, err = client.New(client.Config{MaxConnsPerHost: 1024}); err != nil {
+	if m.client, err = client.New(client.Config{MaxConnsPerHost: 1024, Trust: m.cfg.Guard.Peers()}); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.client.Close()) }()
 
 	m.store, err = raftstore.Open(raftstore.Config{
-		Dir: filepath.Join(m.cfg.MetaDir, "raft"), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(),
-		Timeouts: m.deps.RaftTimeouts, Logger: m.log,
+		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,
+		Logger:  m.log,
+		Cluster: func() string { return m.clusterID().String() }, Meet: m.meet, Claimed: m.claimed, Admit: m.admit,
 	}, m.machine)
 	if err != nil {
 		return fmt.Errorf("open the master's state in %s: %w", m.cfg.MetaDir, err)
 	}
 	defer func() { err = errors.Join(err, m.store.Close()) }()
+	if err := m.deps.Registry.Register(attendance{m.store}); err != nil {
+		return fmt.Errorf("register metrics: %w", err)
+	}
 
 	leading, stopLeading := context.WithCancel(context.Background())
 	followed := make(chan struct{})
@@ -205,6 +237,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 		defer close(followed)
 		var watch sync.WaitGroup
 		watch.Go(func() { m.followLeader(leading) })
+		watch.Go(func() { m.deleteLeftovers(leading) })
 		m.followLeadership(leading)
 		watch.Wait()
 	}()
@@ -217,6 +250,12 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	m.log.Info("master listens", "address", addr, "advertised", m.cfg.Address, "metaDir", m.cfg.MetaDir)
 	server := httpx.New(httpx.Config{
 		Name: "master", Handler: m.route, IdleTimeout: m.cfg.IdleTimeout, MaxConns: m.cfg.MaxConns, Guard: m.cfg.Guard, Logger: m.log,
+		Raft: mux.Offer, Access: accessOf,
 	})
 	return server.Serve(ctx, mux.HTTP())
+}
+
+// dialRaft connects to another master's Raft.
+func (m *Master) dialRaft(address string, timeout time.Duration) (net.Conn, error) {
+	return m.cfg.Guard.Peers().Dial(context.Background(), &net.Dialer{Timeout: timeout}, address, trust.Raft)
 }

@@ -17,7 +17,7 @@ import (
 
 // serveMove answers POST /vol/move: a copy of a volume is to be on another server.
 func (t *term) serveMove(ctx *fasthttp.RequestCtx) {
-	from, to := param(ctx, "from"), param(ctx, "to")
+	from, to := t.serverParam(ctx, "from"), t.serverParam(ctx, "to")
 	v, ok := t.namedVolume(ctx)
 	if !ok {
 		return
@@ -26,9 +26,7 @@ func (t *term) serveMove(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters from and to are needed: the host:port of two servers")
 		return
 	}
-	t.answerCopying(ctx, v.ID, state.ServerID(from), state.ServerID(to), func() (bool, error) {
-		return t.move(v, state.ServerID(from), state.ServerID(to))
-	})
+	t.answerCopying(ctx, v.ID, from, to, func() (bool, error) { return t.move(v, from, to) })
 }
 
 // serveReplicate answers POST /vol/replicate: a missing copy of a volume is to be made now.
@@ -37,13 +35,13 @@ func (t *term) serveReplicate(ctx *fasthttp.RequestCtx) {
 	if !ok {
 		return
 	}
-	to := param(ctx, "to")
-	t.answerCopying(ctx, v.ID, "", state.ServerID(to), func() (bool, error) {
+	to := t.serverParam(ctx, "to")
+	t.answerCopying(ctx, v.ID, "", to, func() (bool, error) {
 		if len(v.Members) >= v.Copies() {
 			return true, nil
 		}
 		t.awaitServers()
-		return false, t.repair(v, forReplica, to)
+		return false, t.repair(v, forReplica, string(to))
 	})
 }
 
@@ -53,12 +51,12 @@ func (t *term) serveAdopt(ctx *fasthttp.RequestCtx) {
 	if !ok {
 		return
 	}
-	server := param(ctx, "server")
+	server := t.serverParam(ctx, "server")
 	if server == "" {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter server is missing: give the host:port of the server with the copy")
 		return
 	}
-	t.answerCopying(ctx, v.ID, "", state.ServerID(server), func() (bool, error) { return t.adoptStray(v, server) })
+	t.answerCopying(ctx, v.ID, "", server, func() (bool, error) { return t.adoptStray(v, string(server)) })
 }
 
 // namedVolume returns the volume that a request names; it is false when the request is answered.
@@ -100,11 +98,11 @@ func (t *term) answerCopying(ctx *fasthttp.RequestCtx, id blob.VolumeID, from, t
 			return
 		}
 		if open = t.copies.of(id); open == nil {
-			httpx.JSON(ctx, fasthttp.StatusOK, progress{VolumeID: id, From: from, To: to, Done: done})
+			httpx.JSON(ctx, fasthttp.StatusOK, progress{VolumeID: id, From: t.addressOf(from), To: t.addressOf(to), Done: done})
 			return
 		}
 	case !asked(open.from, open.to):
-		t.fail(ctx, fmt.Errorf("volume %d %w to %s: try again later", id, errBusy, open.to))
+		t.fail(ctx, fmt.Errorf("volume %d %w to %s: try again later", id, errBusy, t.addressOf(open.to)))
 		return
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, open.progress())
@@ -122,7 +120,7 @@ func (t *term) move(v *state.Volume, from, to state.ServerID) (done bool, err er
 	case isTo && isFrom && len(v.Members) <= v.Copies():
 		return false, fmt.Errorf("%w: both servers have a copy that it needs", errRefused)
 	case !isTo && !isFrom:
-		return false, fmt.Errorf("%w: %s has no copy of it", errRefused, from)
+		return false, fmt.Errorf("%w: %s has no copy of it", errRefused, t.addressOf(from))
 	case !isTo:
 		t.awaitServers()
 		if err := t.mayTake(v, from, string(to)); err != nil {
@@ -145,23 +143,24 @@ func (t *term) mayTake(v *state.Volume, from state.ServerID, to string) error {
 	case err != nil:
 		return err
 	case !fitting:
-		return fmt.Errorf("%w: its replication %s does not allow a copy on %s", errRefused, v.Placement, to)
+		return fmt.Errorf("%w: its replication %s does not allow a copy on %s", errRefused, v.Placement, t.addressOf(state.ServerID(to)))
 	case t.tree.Draining(to):
-		return fmt.Errorf("%w: %s is being emptied", errRefused, to)
+		return fmt.Errorf("%w: %s is being emptied", errRefused, t.addressOf(state.ServerID(to)))
 	case !free && !t.hasCopy(v.ID, to):
-		return fmt.Errorf("%w on %s", errNoRoom, to)
+		return fmt.Errorf("%w on %s", errNoRoom, t.addressOf(state.ServerID(to)))
 	}
 	return nil
 }
 
 // adoptStray makes a server with a copy member of the volume: the only one, if no member is left holding it.
 func (t *term) adoptStray(v *state.Volume, server string) (done bool, err error) {
-	strays := slices.DeleteFunc(fitting(v.Layout, t.tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.URL != server })
+	strays := slices.DeleteFunc(fitting(v.Layout, t.tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
 	switch {
 	case slices.Contains(v.Members, state.ServerID(server)):
+		t.tree.MakeDo(v.ID)
 		return true, nil
 	case len(strays) == 0:
-		return false, fmt.Errorf("%w: %s has reported no copy of it of the same collection, replication and ttl", errRefused, server)
+		return false, fmt.Errorf("%w: %s has reported no copy of it of the same collection, replication and ttl", errRefused, t.addressOf(state.ServerID(server)))
 	case t.deserted(v):
 		t.straying.Lock()
 		defer t.straying.Unlock()
@@ -169,7 +168,7 @@ func (t *term) adoptStray(v *state.Volume, server string) (done bool, err error)
 		_, err := state.Only(proposeBatch(t, []state.GroupChange{change}, state.Reconfigure))
 		t.sync(v.ID)
 		if err == nil {
-			t.log.Info("an operator has given a volume to a server", "volume", uint32(v.ID), "server", server)
+			t.log.Info("an operator has given a volume to a server", "volume", uint32(v.ID), "server", t.addressOf(state.ServerID(server)))
 		}
 		return err == nil, err
 	case len(v.Members) >= v.Copies():
@@ -181,9 +180,9 @@ func (t *term) adoptStray(v *state.Volume, server string) (done bool, err error)
 
 // serveDrain answers POST /server/drain: a server is to be emptied, or no longer with undo=true.
 func (t *term) serveDrain(ctx *fasthttp.RequestCtx) {
-	server := state.ServerID(param(ctx, "server"))
+	server := t.serverParam(ctx, "server")
 	if _, known := t.machine.Server(server); !known {
-		t.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", server, errNotFound))
+		t.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", t.addressOf(server), errNotFound))
 		return
 	}
 	switch undo := param(ctx, "undo"); undo {

@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/unserved"
 	"weed/topology"
 )
 
@@ -50,6 +51,9 @@ func (m *Master) readWish(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (wish, erro
 			return w, err
 		}
 	}
+	if w.pref.DataNode != "" {
+		w.pref.DataNode = m.meantAddress(w.pref.DataNode)
+	}
 	return w, nil
 }
 
@@ -62,6 +66,9 @@ func (m *Master) readForm(ctx *fasthttp.RequestCtx) error {
 func (w *wish) read(args *fasthttp.Args) (err error) {
 	if args.Len() == 0 {
 		return nil
+	}
+	if err = unserved.Check(unserved.Assign, func(name string) (string, bool) { return view(args.Peek(name)), args.Has(name) }); err != nil {
+		return err
 	}
 	if v := args.Peek("count"); len(v) > 0 {
 		if w.count, err = parseCount(view(v)); err != nil {

@@ -13,13 +13,16 @@ import (
 )
 
 // trio starts three masters and returns the leader first.
-func trio(t *testing.T) []*fixture {
+func trio(t *testing.T, changes ...func(*Config)) []*fixture {
 	t.Helper()
 	addresses := []string{freeport.Addr(t), freeport.Addr(t), freeport.Addr(t)}
 	var masters []*fixture
 	for _, address := range addresses {
 		masters = append(masters, start(t, func(c *Config) {
 			c.Address, c.Peers, c.Pulse = address, addresses, 300*time.Millisecond
+			for _, change := range changes {
+				change(c)
+			}
 		}))
 	}
 	return leaderFirst(masters)
@@ -88,6 +91,19 @@ func TestFollowersPassOn(t *testing.T) {
 	follower.get("/readyz").want(t, 200, "")
 	follower.get("/nonsense").want(t, 404, "error")
 	follower.get("/cluster/status").want(t, 200, fmt.Sprintf(`"IsLeader":false,"Leader":"%s"`, leader.cfg.Address))
+}
+
+// A master that says that it is ready answers the next request, so it must not go by word of a leader to whom it does not
+// pass requests on yet.
+func TestReadyWhenRequestsArePassedOn(t *testing.T) {
+	follower := trio(t)[1]
+	follower.eventually("the follower to be ready", func() bool { return follower.get("/readyz").status == 200 })
+	to := follower.m.allegiance.Swap(&allegiance{end: func() {}})
+	ready, lookup := follower.get("/readyz"), follower.get("/dir/lookup?volumeId=1")
+	follower.m.allegiance.Store(to)
+	ready.want(t, 503, "no leader")
+	lookup.want(t, 503, "no leader")
+	follower.get("/readyz").want(t, 200, "")
 }
 
 func TestLeaderChangeUnderLoad(t *testing.T) {

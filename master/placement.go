@@ -35,5 +35,5 @@ func (t *term) warnOfPlacement(v *state.Volume) {
 		return
 	}
 	t.log.Warn("the copies of a volume break its placement: its files were moved", "volume", uint32(v.ID),
-		"replication", v.Placement.String(), "dataCenters", at.dataCenters, "racks", at.racks, "members", v.Members)
+		"replication", v.Placement.String(), "dataCenters", at.dataCenters, "racks", at.racks, "members", t.addressesOf(v.Members))
 }

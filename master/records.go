@@ -76,9 +76,20 @@ func groupOf(v *state.Volume) topology.Group {
 func (t *term) fill(view *state.View) {
 	now := t.deps.Now()
 	for s := range view.Servers() {
-		at := topology.Location{URL: string(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack}
-		t.tree.Assume(now, at, int(s.Slots))
+		if !hasReported(s) {
+			t.awaited.note(s)
+			if view.VolumeCountOn(s.ID) == 0 {
+				continue
+			}
+		}
+		seen := now
+		at := t.locationOf(s)
+		if at.URL == "" {
+			seen = now.Add(-silentPulses * t.cfg.Pulse)
+		}
+		t.tree.Assume(seen, at, int(s.Slots))
 	}
+	t.tree.Expire(now) // those that are nowhere
 	for v := range view.Volumes() {
 		t.sync(v.ID)
 	}
@@ -148,7 +159,7 @@ func proposeBatch[E any](t *term, all []E, command func([]E) state.Command[[]sta
 // slots may go up and down with the space on its disks: only a change by more than an eighth counts.
 func (t *term) putServer(hb *wire.Heartbeat) error {
 	at := topology.LocationOf(hb)
-	s := state.Server{ID: state.ServerID(at.URL), PublicURL: at.PublicURL, DataCenter: at.DataCenter, Rack: at.Rack,
+	s := state.Server{ID: state.ServerID(at.Name), PublicURL: at.PublicURL, DataCenter: at.DataCenter, Rack: at.Rack,
 		Slots: uint32(min(hb.Max, topology.MaxSlots))}
 	if known, ok := t.machine.Server(s.ID); ok {
 		same := s

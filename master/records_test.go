@@ -69,7 +69,8 @@ func TestHeartbeatsThatChangeNothingAreNotRecorded(t *testing.T) {
 	}
 }
 
-// What servers report of volumes that no master knows is taken in: those of one id are replicas.
+// What servers report of volumes that no master knows is taken in: those of one id are replicas, and go on as they did. Which
+// log of two counts their servers settle.
 func TestWipedMasterTakesVolumesIn(t *testing.T) {
 	f := start(t, nil)
 	a, b := f.joined("dc1", "r1", 40), f.joined("dc1", "r1", 40)
@@ -84,6 +85,7 @@ func TestWipedMasterTakesVolumesIn(t *testing.T) {
 		}
 		b.set(info)
 	}
+	before := f.record(3)
 	f.stop()
 	if err := os.RemoveAll(f.cfg.MetaDir); err != nil {
 		t.Fatal(err)
@@ -104,8 +106,8 @@ func TestWipedMasterTakesVolumesIn(t *testing.T) {
 			t.Fatalf("volume %d is held by %v, want %v", id, got, urls)
 		}
 	}
-	if len(primaries) != 2 || f.record(3).Primary != state.ServerID(a.url) {
-		t.Fatalf("primaries %v; of the volume that is longer on %s: %s", primaries, a.url, f.record(3).Primary)
+	if now := f.record(3); len(primaries) != 2 || now.Primary != before.Primary || now.Epoch != before.Epoch {
+		t.Fatalf("primaries %v; %+v was %+v", primaries, now, before)
 	}
 	if next, _ := blob.ParseFileID(f.assign("?replication=001").FID); next.Key < last.Key+500 {
 		t.Fatalf("key %d was assigned before", next.Key)

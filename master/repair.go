@@ -2,11 +2,13 @@ package master
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/outage"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
@@ -40,18 +42,18 @@ func (t *term) lacks(before time.Time) []lack {
 // startRepairs begins to make the copies again that have been missing for too long, as many at a time as bounds
 // allow.
 func (t *term) startRepairs() {
-	if t.copyingLoad().total >= maxCopyings || t.warming() {
+	if !t.room(copyUnits) || t.warming() {
 		return
 	}
 	for _, l := range t.lacks(t.deps.Now().Add(-t.cfg.RepairDelay)) {
-		if t.copyingLoad().total >= maxCopyings {
+		if !t.room(copyUnits) {
 			return
 		}
 		if t.copies.of(l.v.ID) != nil {
 			continue
 		}
 		t.settleStrays(l.v.ID) // a copy that is there already comes before one that has to be made
-		if t.copies.of(l.v.ID) == nil && t.copyingLoad().mayRead(l.v.Primary) {
+		if t.copies.of(l.v.ID) == nil && !t.copies.busy(l.v.Primary, copyUnits) {
 			t.refuseRepair(l.v, t.repair(l.v, forRepair, ""))
 		}
 	}
@@ -67,7 +69,7 @@ func (t *term) refuseRepair(v *state.Volume, err error) {
 	}
 	reason := err.Error()
 	if t.copies.refused[v.ID] != reason {
-		t.log.Warn("a missing copy of a volume can't be made again", "volume", uint32(v.ID), "members", v.Members, "err", err)
+		t.log.Warn("a missing copy of a volume can't be made again", "volume", uint32(v.ID), "members", t.addressesOf(v.Members), "err", err)
 	}
 	t.copies.refused[v.ID] = reason
 }
@@ -82,7 +84,7 @@ func (t *term) repair(v *state.Volume, why purpose, on string) error {
 	if err != nil {
 		return err
 	}
-	t.startCopying(&copying{id: v.ID, to: state.ServerID(plan.Servers[0].URL), why: why, plan: plan})
+	t.startCopying(&copying{id: v.ID, to: state.ServerID(plan.Servers[0].Name), why: why, plan: plan})
 	return nil
 }
 
@@ -90,47 +92,29 @@ func (t *term) repair(v *state.Volume, why purpose, on string) error {
 // slot there. It passes over servers that hold a copy of that id already, have failed with it lately, or, for what
 // is bounded, have enough to do.
 func (t *term) reserveCopy(v *state.Volume, without state.ServerID, bounded bool, on string) (*topology.Reservation, error) {
-	load, now := t.copyingLoad(), t.deps.Now()
+	now := t.deps.Now()
 	strays := t.tree.Strays(v.ID)
-	return t.tree.ReserveCopy(groupOf(v).Key, t.placesOf(v, without), func(url string) bool {
-		server := state.ServerID(url)
-		return on != "" && url != on || slices.Contains(v.Members, server) || on == "" && t.copies.avoids(v.ID, server, now) ||
-			bounded && load.of[server] >= maxServerCopyings ||
-			slices.ContainsFunc(strays, func(s topology.Stray) bool { return s.At.URL == url })
+	size := t.tree.Presence(v.ID, string(v.Primary)).SizeBytes
+	plan, err := t.tree.ReserveCopy(groupOf(v).Key, t.placesOf(v, without), size, func(name string) bool {
+		server := state.ServerID(name)
+		return on != "" && name != on || slices.Contains(v.Members, server) || on == "" && t.copies.avoids(v.ID, server, now) ||
+			bounded && t.copies.busy(server, copyUnits) ||
+			slices.ContainsFunc(strays, func(s topology.Stray) bool { return s.At.Name == name })
 	})
+	if errors.Is(err, topology.ErrNoRoom) {
+		return nil, t.noRoomForCopy(size, on)
+	}
+	return plan, err
 }
 
 // placesOf returns where the members of a volume are but one, as the records say.
 func (m *Master) placesOf(v *state.Volume, without state.ServerID) (places []topology.Location) {
 	for _, member := range v.Members {
 		if s, ok := m.machine.Server(member); ok && member != without {
-			places = append(places, topology.Location{URL: string(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack})
+			places = append(places, m.locationOf(s))
 		}
 	}
 	return places
-}
-
-// copyingLoad counts the copyings that are bounded.
-type copyingLoad struct {
-	total int
-	of    map[state.ServerID]int // that read from a server, or write to it
-}
-
-func (l copyingLoad) mayRead(server state.ServerID) bool { return l.of[server] < maxServerCopyings }
-
-func (t *term) copyingLoad() copyingLoad {
-	load := copyingLoad{of: map[state.ServerID]int{}}
-	for _, c := range t.copies.all() {
-		if !c.why.limited() {
-			continue
-		}
-		load.total++
-		load.of[c.to]++
-		if v, ok := t.machine.Volume(c.id); ok {
-			load.of[v.Primary]++
-		}
-	}
-	return load
 }
 
 // outlook says what is being done about the members of a volume, "" if there is nothing to do.
@@ -154,6 +138,8 @@ func (t *term) outlook(id blob.VolumeID) string {
 	return "repair: begins in " + max(wait, 0).String()
 }
 
+var surplusKept = outage.Kind{Began: "a volume keeps more members than copies"}
+
 // dropSurplus has members left out of volumes that have more of them than copies: a copy was made again while the old
 // one came back, or a move was not finished before the leader changed.
 func (t *term) dropSurplus() {
@@ -167,9 +153,7 @@ func (t *term) dropSurplus() {
 		}
 		drop := t.surplusOf(v)
 		err := t.order(string(v.Primary), wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(id), Drop: string(drop)}, nil)
-		if err != nil {
-			t.log.Warn("a volume keeps more members than copies", "volume", uint32(id), "members", v.Members, "err", err)
-		}
+		t.troubles.Note(&surplusKept, id, err, "volume", uint32(id), "members", t.addressesOf(v.Members))
 	}
 }
 

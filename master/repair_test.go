@@ -107,9 +107,7 @@ func TestRepair(t *testing.T) {
 	if info := c.copies()[1]; info.SizeBytes != 800 {
 		t.Fatalf("%+v", info)
 	}
-	if strings.Contains(f.get("/vol/status").body, `"Doing"`) {
-		t.Fatal("nothing is left to do:", f.get("/vol/status").body)
-	}
+	f.eventually("nothing to be left to do", func() bool { return !strings.Contains(f.get("/vol/status").body, `"Doing"`) })
 
 	// The one that was away comes back: its copy is not needed, and stays.
 	b.comeBack()
@@ -247,6 +245,46 @@ func TestStalledRepairGoesElsewhere(t *testing.T) {
 	})
 }
 
+// The others leave a server out that has died long before the master takes it for silent. Nobody brings it its own copies
+// meanwhile: the repair begins when it is due.
+func TestDeadServerGetsNoCopies(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = 20 * time.Second })
+	a, b, others := paired(f, 1)
+	a.drop(1, b.url)
+	a.beat(false)
+	term := f.m.term.Load()
+	term.settleStrays()
+	if c := term.copies.of(1); c != nil {
+		t.Fatalf("a copying has begun: %+v", c.progress())
+	}
+	f.pass(21*time.Second, a, others[0])
+	f.eventually("the repair", func() bool {
+		f.pass(time.Millisecond, a, others[0])
+		return slices.Equal(f.membersOf(1), urlsOf(a, others[0]))
+	})
+}
+
+// A server that falls silent after its copy was about to come back is not waited for longer than any other.
+func TestRepairWhileACopyWasToComeBack(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = 20 * time.Second })
+	a, b, others := paired(f, 1)
+	a.locked(func() { a.stuck = true })
+	a.drop(1, b.url)
+	a.beat(false)
+	b.beat(false)
+	f.eventually("the copy to be taken back", func() bool {
+		c := f.m.term.Load().copies.of(1)
+		return c != nil && c.why == forReturn && c.to == state.ServerID(b.url)
+	})
+	f.pass(stallTimeout/2, a, others[0])
+	f.eventually("it to be given up", func() bool {
+		c := f.m.term.Load().copies.of(1)
+		return c == nil || c.why == forRepair
+	})
+	a.locked(func() { a.stuck = false })
+	f.awaits(1, []*volumeServer{a, others[0]})
+}
+
 // Bounded repairs begin with the volumes that have the fewest copies left, and no server gets many at a time.
 func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	f := start(t, func(c *Config) { c.RepairDelay = time.Minute })
@@ -286,16 +324,16 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	}
 	f.pass(2*time.Minute, up...)
 	term := f.m.term.Load()
-	f.eventually("the repairs to begin", func() bool { return term.copyingLoad().total == maxCopyings })
+	f.eventually("the repairs to begin", func() bool { return term.copies.count() == fewestUnits/copyUnits })
 	f.pass(time.Minute, up...)
-	load, open := term.copyingLoad(), term.copies.all()
-	for server, n := range load.of {
-		if n > maxServerCopyings {
-			t.Errorf("%s has %d", server, n)
+	open := term.copies.all()
+	for _, v := range up {
+		if server := state.ServerID(v.url); term.copies.busy(server, 0) {
+			t.Errorf("%s has more to do than it should", v.url)
 		}
 	}
-	if load.total != maxCopyings || !slices.ContainsFunc(open, func(c *copying) bool { return c.id == 11 }) {
-		t.Fatalf("%d copyings, the most endangered volume not among them: %v", load.total, open)
+	if len(open) != fewestUnits/copyUnits || !slices.ContainsFunc(open, func(c *copying) bool { return c.id == 11 }) {
+		t.Fatalf("%d copyings, the most endangered volume not among them: %v", len(open), open)
 	}
 	for _, v := range up {
 		v.locked(func() { v.stuck = false })

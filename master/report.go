@@ -1,6 +1,7 @@
 package master
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -94,12 +95,23 @@ func idRanges(volumes []wire.VolumeInfo) string {
 	return string(b)
 }
 
-// serveDirStatus answers /dir/status.
+// serveDirStatus answers /dir/status. Whom it names is up, and scripts look for that in its text: so the servers that are
+// down are there only for those who ask for them.
 func (t *term) serveDirStatus(ctx *fasthttp.RequestCtx) {
-	httpx.JSON(ctx, fasthttp.StatusOK, struct {
+	answer := struct {
 		Version  string
 		Topology treeReport
-	}{t.cfg.Version, t.report()})
+		Down     []downServer `json:",omitempty"`
+	}{Version: t.cfg.Version, Topology: t.report()}
+	switch down := param(ctx, "down"); down {
+	case "true":
+		answer.Down = t.down()
+	case "", "false":
+	default:
+		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("down: %.32q is neither true nor false", down))
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &answer)
 }
 
 // copyReport is one copy of a volume, and what the masters have on record of the volume. A copy that is none
@@ -107,57 +119,51 @@ func (t *term) serveDirStatus(ctx *fasthttp.RequestCtx) {
 type copyReport struct {
 	wire.VolumeInfo
 	Epoch   uint64
-	Primary state.ServerID
-	Members []state.ServerID // the primary first
-	State   string           // "creating", "writable", "readonly", "deleting"; "stray"
-	Copies  int              // that there should be
-	Doing   string           `json:",omitempty"` // what is being done about its members
+	Primary string
+	Members []string // the primary first
+	State   string   // "creating", "writable", "readonly", "deleting"; "stray"
+	Copies  int      // that there should be
+	Doing   string   `json:",omitempty"` // what is being done about its members
+	Reason  string   `json:",omitempty"` // why the volume, or a stray, is not served as it should, and what helps
+	Warns   bool     `json:",omitempty"` // Reason is a warning: the volume takes blobs all the same
 }
 
-// serveVolumeStatus answers /vol/status: every copy by data center, rack and server.
-func (t *term) serveVolumeStatus(ctx *fasthttp.RequestCtx) {
-	var volumes struct {
-		Max, Free   int
-		DataCenters map[string]map[string]map[string][]copyReport
-	}
-	volumes.DataCenters = map[string]map[string]map[string][]copyReport{}
-	t.tree.Walk(func(s topology.ServerStatus) {
-		volumes.Max += s.Max
-		volumes.Free += s.Free
-		center := child(volumes.DataCenters, s.DataCenter)
-		copies := make([]copyReport, 0, len(s.Volumes))
-		for _, info := range s.Volumes {
-			copies = append(copies, t.reportCopy(s.URL, info))
-		}
-		child(center, s.Rack)[s.URL] = copies
-	})
-	httpx.JSON(ctx, fasthttp.StatusOK, struct {
-		Version string
-		Volumes any
-	}{t.cfg.Version, volumes})
-}
-
-// child returns the map under a name, made on demand.
-func child[V any](parent map[string]map[string]V, name string) map[string]V {
-	if parent[name] == nil {
-		parent[name] = map[string]V{}
-	}
-	return parent[name]
+// seaweedCopy is a copyReport for programs that expect what SeaweedFS answers.
+type seaweedCopy struct {
+	copyReport
+	TTL blob.TTL `json:"Ttl"` // as an object: Count, and Unit as in a volume's superblock
 }
 
 func (t *term) reportCopy(server string, info wire.VolumeInfo) copyReport {
-	r := copyReport{VolumeInfo: info, Members: []state.ServerID{}, State: "stray"}
+	r := copyReport{VolumeInfo: info, Members: []string{}, State: "stray"}
 	v, ok := t.machine.Volume(blob.VolumeID(info.ID))
 	if !ok {
+		r.Reason = t.whyStray(nil, &info, t.addressOf(state.ServerID(server)))
 		return r
 	}
-	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, v.Primary, v.Members, v.Copies()
+	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, t.addressOf(v.Primary), t.addressesOf(v.Members), v.Copies()
 	r.Doing = t.outlook(v.ID)
 	if slices.Contains(v.Members, state.ServerID(server)) && t.tree.Presence(v.ID, server).Holds {
-		r.State = v.State.String()
+		r.State, r.Reason = v.State.String(), t.reasonOf(v)
+		r.Warns = r.Reason != "" && t.tree.TroubleOf(v.ID) == topology.Older && !t.tree.Blocked(v.ID)
 		t.noteMissing(&r, v)
+	} else {
+		r.Reason = t.whyStray(v, &info, t.addressOf(state.ServerID(server)))
 	}
 	return r
+}
+
+// reportAway is the report of a volume that no server here has a copy of.
+func (t *term) reportAway(v *state.Volume) copyReport {
+	p := v.Placement
+	return copyReport{
+		VolumeInfo: wire.VolumeInfo{ID: uint32(v.ID), Collection: v.Collection, TTL: v.TTL.String(), Version: int(v.DiskVersion),
+			ReplicaPlacement: wire.ReplicaPlacement{
+				DiffDataCenterCount: int(p.DataCenters), DiffRackCount: int(p.Racks), SameRackCount: int(p.Servers),
+			}},
+		Epoch: v.Epoch, Primary: t.addressOf(v.Primary), Members: t.addressesOf(v.Members), State: v.State.String(), Copies: v.Copies(),
+		Doing: t.outlook(v.ID), Reason: t.reasonOf(v),
+	}
 }
 
 // noteMissing adds what a server can't know of the copy that it has: that others are missing, so that nobody
@@ -183,14 +189,26 @@ func (m *Master) serveHealth(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// serveReady answers /readyz: this master leads and has caught up, or knows who leads.
+// serveReady answers /readyz: this master leads and has caught up, or can pass requests on to the leader.
 func (m *Master) serveReady(ctx *fasthttp.RequestCtx) {
 	if !httpx.Allow(ctx, fasthttp.MethodGet) {
 		return
 	}
-	if _, ok := m.otherLeader(); !ok && m.leading() == nil {
+	t := m.leading()
+	if _, ok := m.otherLeader(); !ok && t == nil {
 		m.fail(ctx, errNoLeader)
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, versionReport{m.cfg.Version})
+	answer := struct {
+		versionReport
+		Troubles []complaint `json:",omitempty"` // of volumes, as the leader sees them
+		Awaits   string      `json:",omitempty"` // volume servers that the leader waits for to know all volumes again
+	}{versionReport: versionReport{m.cfg.Version}}
+	if t != nil {
+		answer.Awaits = t.whatIsAwaited()
+		if all := t.complaints.now.Load(); all != nil {
+			answer.Troubles = *all
+		}
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, answer)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/outage"
 	"weed/master/state"
 )
 
@@ -80,16 +81,35 @@ func (g *gone) forget(id blob.VolumeID) {
 
 // everyPulse does work at each pulse and when it is asked for, until the term ends.
 func (t *term) everyPulse(ask <-chan struct{}, work func()) {
-	tick := time.NewTicker(max(t.cfg.Pulse, time.Millisecond))
+	t.everyPulseOr(ask, func(bool) { work() })
+}
+
+// quickly is how long work may take that is done again as soon as it is asked for.
+const quickly = 5 * time.Millisecond
+
+// everyPulseOr is everyPulse for work that is told whether a pulse has passed. In a large cluster there is always somebody who
+// asks: what takes long is done in a fifth of the time at most, or once in a pulse.
+func (t *term) everyPulseOr(ask <-chan struct{}, work func(pulse bool)) {
+	every := max(t.cfg.Pulse, time.Millisecond)
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
+		pulse := false
 		select {
 		case <-t.ctx.Done():
 			return
 		case <-tick.C:
+			pulse = true
 		case <-ask:
 		}
-		work()
+		began := time.Now()
+		work(pulse)
+		if took := time.Since(began); took > quickly {
+			select {
+			case <-time.After(min(4*took, every)):
+			case <-t.ctx.Done():
+			}
+		}
 	}
 }
 
@@ -110,6 +130,14 @@ func (t *term) finishDeletions() {
 		}
 	}
 	each(len(ids), func(i int) { _ = t.deleteVolume(ids[i]) }) // the next pulse tries again
+}
+
+// copyLeft is of a volume on a server.
+var copyLeft = outage.Kind{Began: "a copy of a deleted volume is left", Over: "a copy of a deleted volume that was left is gone"}
+
+type copyPlace struct {
+	volume blob.VolumeID
+	server state.ServerID
 }
 
 // errLeft says that some copies of a volume in deletion are left.
@@ -140,8 +168,11 @@ func (t *term) tryDelete(id blob.VolumeID) error {
 			left++
 			continue
 		}
-		if err := t.deleteCopy(server, id, v.Collection); err != nil {
-			t.log.Warn("a copy of a deleted volume is left", "server", server, "volume", uint32(id), "err", err)
+		err := t.deleteCopy(server, id, v.Collection)
+		if t.ctx.Err() == nil {
+			t.troubles.Note(&copyLeft, copyPlace{id, member}, err, "server", t.addressOf(member), "volume", uint32(id))
+		}
+		if err != nil {
 			left++
 			continue
 		}
@@ -159,6 +190,8 @@ func (t *term) tryDelete(id blob.VolumeID) error {
 	t.sync(id)
 	return nil
 }
+
+var unsettled = outage.Kind{Began: "could not settle a volume that was being made"}
 
 // settleOrphans decides what becomes of volumes whose making an earlier leader left unfinished, or this one
 // without learning of it: those of which every member reports a copy come about, the others are undone once
@@ -181,8 +214,9 @@ func (t *term) settleOrphans() {
 		} else if open || t.warming() {
 			continue
 		}
-		if err := t.setState(v, to); err != nil {
-			t.log.Warn("could not settle a volume that was being made", "volume", uint32(id), "err", err)
+		err := t.setState(v, to)
+		t.troubles.Note(&unsettled, id, err, "volume", uint32(id))
+		if err != nil {
 			continue
 		}
 		t.log.Info("settled a volume that was being made when the leader changed", "volume", uint32(id), "state", to.String())

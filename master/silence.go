@@ -9,7 +9,6 @@ import (
 	"weed/client"
 	"weed/internal/wire"
 	"weed/master/state"
-	"weed/topology"
 )
 
 // silentPulses is the number of pulses after which topology takes a silent server out.
@@ -36,9 +35,10 @@ func (t *term) expireServers() {
 		if last = now; now.Before(patienceUntil) {
 			continue
 		}
-		for _, at := range t.tree.Expire(t.deps.Now()) {
+		for _, at := range t.tree.Expire(t.deps.Now().Add(-t.lag.allowance(t.cfg.Pulse))) {
 			t.log.Warn("volume server is silent: its volumes are not assigned to", "server", at.URL,
 				"dataCenter", at.DataCenter, "rack", at.Rack)
+			t.loseSight(at.Name)
 		}
 	}
 }
@@ -72,7 +72,7 @@ func (t *term) askUnheard() {
 // unheard reports whether a server is only assumed to be there.
 func (t *term) unheard(server string) bool {
 	p := t.tree.Presence(0, server)
-	return p.Here && !p.Heard
+	return p.Here && !p.Hailed
 }
 
 // mayBeUp asks a server whether it is up. One that answers is, whatever it says. One whose port nobody listens
@@ -81,7 +81,7 @@ func (t *term) unheard(server string) bool {
 func (t *term) mayBeUp(server string) bool {
 	ctx, cancel := context.WithTimeout(t.ctx, max(t.cfg.Pulse/2, 100*time.Millisecond))
 	defer cancel()
-	err := t.client.GetJSON(ctx, server, "/healthz", nil)
+	err := t.client.GetJSON(ctx, t.addressOf(state.ServerID(server)), "/healthz", nil)
 	var answered *client.StatusError
 	switch {
 	case err == nil, errors.As(err, &answered), t.ctx.Err() != nil:
@@ -104,7 +104,8 @@ func (t *term) giveUp(server string) {
 	if err != nil || !out.Left {
 		return
 	}
-	at := topology.Location{URL: server, PublicURL: known.PublicURL, DataCenter: known.DataCenter, Rack: known.Rack}
+	at := t.locationOf(known)
 	t.tree.Assume(t.deps.Now().Add(-silentPulses*t.cfg.Pulse), at, 0)
-	t.log.Info("volume server has not reported to this leader and does not answer", "server", server)
+	t.log.Info("volume server has not reported to this leader and does not answer", "server", at.URL)
+	t.loseSight(server)
 }

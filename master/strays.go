@@ -3,11 +3,13 @@ package master
 import (
 	"cmp"
 	"errors"
-	"maps"
+	"log/slog"
 	"slices"
-	"time"
+	"sync"
 
 	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/remains"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
@@ -18,7 +20,8 @@ import (
 const silencePulses = 6
 
 // adopt takes in volumes of one copy that are reported by a server and of which no record exists: files from
-// elsewhere, or from before the masters lost their data. Those of several copies wait as strays: see takeIn.
+// elsewhere, or from before the masters lost their data. Those of several copies wait as strays, and so do those that have
+// been moved once, since others may have them: see firstRecord.
 func (t *term) adopt(hb *wire.Heartbeat) error {
 	var found []state.Volume
 	var view *state.View
@@ -32,7 +35,8 @@ func (t *term) adopt(hb *wire.Heartbeat) error {
 			view = t.machine.View()
 		}
 		layout, ok := recordLayout(info)
-		if !ok || layout.Copies() > 1 || view.Removed(id) {
+		moved := info.WholeIn > 0 || info.CopyEpoch > 0 && !info.InSync // it has a group
+		if !ok || layout.Copies() > 1 || moved || view.Removed(id) {
 			continue
 		}
 		found = append(found, t.adoption(info, layout, hb.URL))
@@ -47,6 +51,13 @@ func (t *term) adoption(info *wire.VolumeInfo, layout state.Layout, server strin
 	return state.Volume{ID: blob.VolumeID(info.ID), Layout: layout, State: t.stateOf(info), Epoch: info.CopyEpoch + 1,
 		Group: state.Group{Primary: id, Members: []state.ServerID{id}}}
 }
+
+var (
+	notAdopted  = outage.Kind{Began: "a volume can't be taken in", Level: slog.LevelError}
+	notTakenIn  = outage.Kind{Began: "could not take in volumes that no master knows"}
+	notFollowed = outage.Kind{Began: "could not make servers members of the volumes that they hold"}
+	notMember   = outage.Kind{Began: "could not make a server member of a volume that it holds"}
+)
 
 // takeIn records volumes that had no record.
 func (t *term) takeIn(found []state.Volume) error {
@@ -63,7 +74,7 @@ func (t *term) takeIn(found []state.Volume) error {
 		case o.Err == nil:
 			adopted++
 		case !errors.Is(o.Err, state.ErrConflict): // another server's heartbeat was faster
-			t.log.Error("a volume can't be taken in", "server", string(found[i].Primary), "volume", uint32(found[i].ID), "err", o.Err)
+			t.troubles.Note(&notAdopted, found[i].ID, o.Err, "server", t.addressOf(found[i].Primary), "volume", uint32(found[i].ID))
 		}
 		t.sync(found[i].ID)
 	}
@@ -122,16 +133,20 @@ func (t *term) noteStates(hb *wire.Heartbeat) error {
 // settleStrays decides what becomes of copies on servers that are no members of their volume: of all of
 // them for no ids.
 func (t *term) settleStrays(ids ...blob.VolumeID) {
+	if t.catchingUp() {
+		return
+	}
 	t.straying.Lock()
 	defer t.straying.Unlock()
 	var strays []topology.Stray
 	if len(ids) == 0 {
 		strays = t.tree.Strays(0)
-		maps.DeleteFunc(t.unknown, func(id blob.VolumeID, _ time.Time) bool { return len(t.tree.Strays(id)) == 0 })
+		t.unknown.sweep(func(id blob.VolumeID) bool { return len(t.tree.Strays(id)) == 0 })
 	}
 	for _, id := range ids {
 		strays = append(strays, t.tree.Strays(id)...)
 	}
+	missing := sync.OnceValue(t.whoIsMissing)
 	var changes []state.GroupChange
 	var found []state.Volume
 	for len(strays) > 0 {
@@ -144,7 +159,7 @@ func (t *term) settleStrays(ids ...blob.VolumeID) {
 		switch {
 		case known && served(v) && t.deserted(v):
 			if s, ok := t.successor(v, strays[:n]); ok {
-				changes = append(changes, soleMember(v, s.At.URL))
+				changes = append(changes, soleMember(v, s.At.Name))
 			}
 		case known && served(v):
 			t.takeBack(v, strays[:n])
@@ -152,15 +167,13 @@ func (t *term) settleStrays(ids ...blob.VolumeID) {
 		case t.machine.View().Removed(id):
 			t.deleteRemains(id, strays[:n])
 		default:
-			if v, ok := t.firstCopy(strays[:n]); ok {
+			if v, ok := t.firstRecord(strays[:n], missing()); ok {
 				found = append(found, v)
 			}
 		}
 		strays = strays[n:]
 	}
-	if err := t.takeIn(found); err != nil {
-		t.log.Warn("could not take in volumes that no master knows", "volumes", len(found), "err", err)
-	}
+	t.troubles.Note(&notTakenIn, nil, t.takeIn(found), "volumes", len(found))
 	t.succeed(changes)
 }
 
@@ -176,28 +189,26 @@ func (t *term) succeed(changes []state.GroupChange) {
 		return
 	}
 	outcomes, err := proposeBatch(t, changes, state.Reconfigure)
-	if err != nil {
-		t.log.Warn("could not make servers members of the volumes that they hold", "volumes", len(changes), "err", err)
-	}
+	t.troubles.Note(&notFollowed, nil, err, "volumes", len(changes))
 	for _, c := range changes {
 		t.sync(c.ID)
 	}
 	for i, o := range outcomes {
+		t.troubles.Note(&notMember, changes[i].ID, o.Err, "volume", uint32(changes[i].ID))
 		if o.Err != nil {
-			t.log.Warn("could not make a server member of a volume that it holds", "volume", uint32(changes[i].ID), "err", o.Err)
 			continue
 		}
-		t.log.Info("volume has been found elsewhere", "volume", uint32(o.Volume.ID), "epoch", o.Volume.Epoch, "members", changes[i].Members)
+		t.log.Info("volume has been found elsewhere", "volume", uint32(o.Volume.ID), "epoch", o.Volume.Epoch, "members", t.addressesOf(changes[i].Members))
 		t.warnOfPlacement(o.Volume)
 	}
 	kick(t.settlingDue) // other copies of them may be needed now
 }
 
-// betterCopy orders copies: that of the later epoch first, then the one that was whole in a later one, then the one
+// betterCopy orders copies: the one that was whole in a later epoch first, then that of the later epoch, then the one
 // whose log goes further.
 // The last tie is broken by a turn among servers, so that all masters choose the same and spread what they choose.
 func betterCopy(a, b *wire.VolumeInfo) int {
-	return -cmp.Or(cmp.Compare(a.CopyEpoch, b.CopyEpoch), cmp.Compare(a.WholeIn, b.WholeIn),
+	return -cmp.Or(cmp.Compare(a.WholeIn, b.WholeIn), cmp.Compare(a.CopyEpoch, b.CopyEpoch),
 		topology.ExtentOf(a).Compare(topology.ExtentOf(b)))
 }
 
@@ -232,7 +243,7 @@ func (t *term) successor(v *state.Volume, strays []topology.Stray) (topology.Str
 	copies := slices.DeleteFunc(fitting(v.Layout, strays), func(s topology.Stray) bool {
 		unfinished := t.copies.of(v.ID)
 		return v.Copies() > 1 && s.Info.WholeIn < v.Epoch || topology.ExtentOf(&s.Info).Compare(last) < 0 ||
-			unfinished != nil && unfinished.to == state.ServerID(s.At.URL) && unfinished.isMade()
+			unfinished != nil && unfinished.to == state.ServerID(s.At.Name) && unfinished.isMade()
 	})
 	if len(copies) == 0 {
 		return topology.Stray{}, false
@@ -240,8 +251,15 @@ func (t *term) successor(v *state.Volume, strays []topology.Stray) (topology.Str
 	return best(copies), true
 }
 
+// newer reports whether a copy is of a configuration to which the record has not come. After the volume has begun anew, that is
+// what the copy was whole in, since it is told of the new epoch.
+func newer(info *wire.VolumeInfo, v *state.Volume) bool {
+	return remains.Later(info.CopyEpoch, v.Epoch) || remains.Later(info.WholeIn, v.Epoch)
+}
+
 // takeBack has the primary of a volume that lacks a member bring a server to its log that holds a copy. One that is
-// being made elsewhere is given up for it. A copy of an epoch that the record has not come to yet stays a stray: it
+// being made elsewhere is given up for it. One whose server was not heard of since it was left out has died, for all that is
+// known: others would wait for it. A copy of an epoch that the record has not come to yet stays a stray: it
 // knows more than the masters, which have lost their records.
 func (t *term) takeBack(v *state.Volume, strays []topology.Stray) {
 	if len(v.Members) >= v.Copies() {
@@ -250,46 +268,20 @@ func (t *term) takeBack(v *state.Volume, strays []topology.Stray) {
 	now := t.deps.Now()
 	open := t.copies.of(v.ID)
 	copies := slices.DeleteFunc(fitting(v.Layout, strays), func(s topology.Stray) bool {
-		server := state.ServerID(s.At.URL)
-		return s.Info.CopyEpoch > v.Epoch || open != nil && open.to == server || t.copies.avoids(v.ID, server, now) ||
-			t.tree.Draining(s.At.URL)
+		server := state.ServerID(s.At.Name)
+		return s.Silent || newer(&s.Info, v) || open != nil && open.to == server || t.copies.avoids(v.ID, server, now) ||
+			t.tree.Draining(s.At.Name)
 	})
 	switch {
 	case len(copies) == 0:
 	case open == nil:
-		t.startCopying(&copying{id: v.ID, to: state.ServerID(best(copies).At.URL), why: forReturn})
+		to := state.ServerID(best(copies).At.Name)
+		if units := t.unitsOf(v, to); t.room(units) && !t.copies.busy(v.Primary, units) && !t.copies.busy(to, units) {
+			t.startCopying(&copying{id: v.ID, to: to, why: forReturn})
+		}
 	case open.isMade():
-		open.give()
-		kick(t.copies.due)
+		t.copies.give(open)
 	}
-}
-
-// unknownPulses is the number of pulses for which the copies of a volume without a record are waited for.
-const unknownPulses = 2
-
-// firstCopy returns the record for a volume that has none: as its only member the server with the best copy, once
-// as many have been reported as there should be, or have had the time to. The others are made equal to it then.
-func (t *term) firstCopy(strays []topology.Stray) (state.Volume, bool) {
-	id := blob.VolumeID(strays[0].Info.ID)
-	for len(strays) > 0 {
-		one := best(strays)
-		layout, ok := recordLayout(&one.Info)
-		if !ok || id > state.MaxAdopted {
-			strays = slices.DeleteFunc(slices.Clone(strays), func(s topology.Stray) bool { return s.At == one.At })
-			continue
-		}
-		now := t.deps.Now()
-		since, waiting := t.unknown[id]
-		if !waiting {
-			t.unknown[id], since = now, now
-		}
-		if len(fitting(layout, strays)) < layout.Copies() && now.Sub(since) < unknownPulses*t.cfg.Pulse {
-			return state.Volume{}, false
-		}
-		delete(t.unknown, id)
-		return t.adoption(&one.Info, layout, one.At.URL), true
-	}
-	return state.Volume{}, false
 }
 
 // deserted reports whether no member has a volume any more, nor is about to come back with it.
@@ -314,11 +306,11 @@ func (t *term) deleteRemains(id blob.VolumeID, strays []topology.Stray) {
 			if s.Info.FileCount+s.Info.DeleteCount > 0 {
 				continue
 			}
-			if err := t.deleteCopy(s.At.URL, id, s.Info.Collection); err != nil {
+			if err := t.deleteCopy(s.At.Name, id, s.Info.Collection); err != nil {
 				return err // the next pulse tries again
 			}
 			t.log.Info("deleted an empty copy of a volume that was deleted", "server", s.At.URL, "volume", uint32(id))
-			t.tree.Forget(id, s.At.URL)
+			t.tree.Forget(id, s.At.Name)
 		}
 		return nil
 	})

@@ -4,15 +4,19 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/outage"
 	"weed/topology"
 )
 
@@ -30,32 +34,43 @@ var passedHeaders = [...][]byte{[]byte("Content-Encoding"), []byte("Content-Disp
 
 var pairPrefix = []byte("Seaweed-")
 
-// serveSubmit answers POST /submit: it assigns a fid and passes the body on, as it is, to a volume server.
+// serveSubmit answers POST /submit: it assigns a fid and passes the body on, as it is, to a volume server. What is too
+// large for that is stored in chunks.
 func (t *term) serveSubmit(ctx *fasthttp.RequestCtx) {
 	w, err := t.readWish(ctx, true)
 	if err != nil {
 		t.fail(ctx, err)
 		return
 	}
-	body, err := httpx.ReadBody(ctx, t.submits, submitLimit)
+	body, large, err := httpx.ReadOrStream(ctx, t.submits, t.cfg.cut.blobBytes)
 	if err != nil {
 		t.fail(ctx, err)
 		return
 	}
-	defer body.Release()
-	if err := t.submit(ctx, w, body.Bytes); err != nil {
-		t.fail(ctx, err)
+	if large != nil {
+		t.submitLarge(ctx, large)
+		return
 	}
-}
-
-// submit stores the body under a new fid and answers the request, unless it returns an error. A volume that
-// can't take the blob is followed by another one; the fid that it had is told to nobody.
-func (t *term) submit(ctx *fasthttp.RequestCtx, w wish, body []byte) error {
+	defer body.Release()
 	var room [8]client.Field
 	request := client.Request{
-		ContentType: view(ctx.Request.Header.ContentType()), Header: putHeaders(ctx, room[:0]), Body: body,
-		Idempotent: true, // the same bytes under the same new fid
+		ContentType: view(ctx.Request.Header.ContentType()), Header: putHeaders(ctx, room[:0]), Body: body.Bytes,
 	}
+	var args *fasthttp.Args
+	if len(ctx.URI().QueryString()) > 0 {
+		args = ctx.QueryArgs()
+	}
+	s, err := t.putBlob(w, &request, args)
+	t.answerSubmit(ctx, &s, err)
+}
+
+var blobRefused = outage.Kind{Began: "a volume server did not take a submitted blob", Over: "a volume server takes submitted blobs again"}
+
+// putBlob puts a blob under a new fid. The request says what it is; putBlob fills in where it goes. A volume that can't take
+// the blob is followed by another one; the fid that it had is told to nobody.
+func (t *term) putBlob(w wish, request *client.Request, args *fasthttp.Args) (submission, error) {
+	request.Idempotent = true // the same bytes under the same new fid
+	request.Header = append(request.Header, client.Field{Name: httpx.WhileConnected, Value: "1"})
 	var pathRoom [256]byte
 	var answer []byte
 	var failed error
@@ -64,24 +79,28 @@ func (t *term) submit(ctx *fasthttp.RequestCtx, w wish, body []byte) error {
 	for range submitTries {
 		target, err := t.pickAgain(w, &tried)
 		if err != nil {
-			return err
+			return submission{}, err
 		}
 		a, err := t.assignTo(target, 1)
 		if err != nil {
-			return err
+			return submission{}, err
 		}
 		request.Host = target.Locations[0].URL
-		path := appendPutPath(pathRoom[:0], ctx, &a)
+		path := appendPutPath(pathRoom[:0], args, &a)
 		request.Path = view(path)
 		var status int
-		status, answer, err = t.client.Forward(t.calls, &request, answer)
+		status, answer, err = t.attempt(w, target, request, answer)
+		if err != nil && !errors.Is(err, client.ErrNotReached) || status == fasthttp.StatusGatewayTimeout {
+			t.leftovers.add(leftover{fid: a.fid()}) // it may be stored all the same
+		}
 		switch {
 		case err == nil && status == fasthttp.StatusCreated:
-			t.metrics.submitted.Inc()
-			return answerSubmit(ctx, &a, answer)
+			if t.troubles.Any() {
+				t.troubles.Note(&blobRefused, request.Host, nil, "server", request.Host)
+			}
+			return submissionOf(&a, answer)
 		case err == nil && !mayElsewhere(status):
-			httpx.RawJSON(ctx, status, answer)
-			return nil
+			return submission{}, &otherAnswer{status, answer}
 		case err == nil:
 			if status == fasthttp.StatusInsufficientStorage {
 				full++
@@ -89,16 +108,70 @@ func (t *term) submit(ctx *fasthttp.RequestCtx, w wish, body []byte) error {
 			}
 			err = fmt.Errorf("%s answered %d: %.200s", request.Host, status, answer)
 		case t.calls.Err() != nil:
-			return context.Canceled
+			return submission{}, context.Canceled
 		}
-		t.log.Warn("a volume did not take a submitted blob", "volume", uint32(target.ID), "server", request.Host, "err", err)
+		t.troubles.Note(&blobRefused, request.Host, err, "server", request.Host, "volume", uint32(target.ID))
 		tried.volumes = append(tried.volumes, target.ID)
 		failed = err
 	}
 	if full == submitTries {
-		return errDiskFull
+		return submission{}, errDiskFull
 	}
-	return fmt.Errorf("%w: %w", errNotWritten, failed)
+	return submission{}, fmt.Errorf("%w: %w", errNotWritten, failed)
+}
+
+// A volume has elsewhereAfter to store a new blob, and a second for each elsewhereBytes of it, before its servers are asked whether
+// they are there. So the client is answered within a second if there is another place.
+const (
+	elsewhereAfter = 300 * time.Millisecond
+	elsewhereBytes = 8 << 20
+)
+
+// attempt puts a blob into a volume. It is given up when that takes long, a member of the volume is mute, and there is a volume
+// without one. Where all are slow it goes on.
+func (t *term) attempt(w wish, target *topology.Target, request *client.Request, answer []byte) (int, []byte, error) {
+	ctx, cancel := context.WithCancel(t.calls)
+	defer cancel()
+	var looking sync.Mutex // guards over, and the wish, which is a view of the request
+	over := false
+	late := time.AfterFunc(elsewhereAfter+time.Duration(len(request.Body))*time.Second/elsewhereBytes, func() {
+		looking.Lock()
+		if over {
+			looking.Unlock()
+			return
+		}
+		w := w.clone()
+		looking.Unlock()
+		if t.listen(target.Locations); t.hasBetter(w, target) {
+			cancel()
+		}
+	})
+	status, answer, err := t.client.Forward(ctx, request, answer)
+	if !late.Stop() {
+		looking.Lock()
+		over = true
+		looking.Unlock()
+	}
+	switch {
+	case errors.Is(err, client.ErrNotReached):
+		t.avoid(target.Locations[0])
+		t.hasBetter(w.clone(), target)
+	case err != nil && ctx.Err() != nil && t.calls.Err() == nil:
+		err = errSlow
+	}
+	return status, answer, err
+}
+
+var errSlow = errors.New("it has not stored the blob in time")
+
+// otherAnswer is another server's answer about a request, which is the client's to know.
+type otherAnswer struct {
+	status int
+	answer []byte
+}
+
+func (r *otherAnswer) Error() string {
+	return fmt.Sprintf("refused with %d: %.200s", r.status, r.answer)
 }
 
 // attempts are what did not take a blob.
@@ -119,16 +192,21 @@ func (a *attempts) regret(target *topology.Target) int {
 	return 0
 }
 
+// regret is that of the attempts, and of equals the less the fewer members of the volume are mute.
+func (t *term) regret(tried *attempts, target *topology.Target) int {
+	return tried.regret(target)<<20 + t.mute.among(target.Locations)
+}
+
 // pickAgain picks a volume that has not been tried, and on another server than those that are full, as far as there
 // is one. Volumes take turns, so that several picks show what there is.
 func (t *term) pickAgain(w wish, tried *attempts) (*topology.Target, error) {
 	best, err := t.pick(w, true)
-	for i := 0; i < maxPicks && err == nil && tried.regret(best) > 0; i++ {
+	for i := 0; i < maxPicks && err == nil && t.regret(tried, best) > 0; i++ {
 		next, err := t.tree.Pick(w.key, w.pref)
 		if err != nil {
 			break // all have turned read-only meanwhile
 		}
-		if tried.regret(next) < tried.regret(best) {
+		if t.regret(tried, next) < t.regret(tried, best) {
 			best = next
 		}
 	}
@@ -144,14 +222,15 @@ func mayElsewhere(status int) bool {
 	return status >= 500
 }
 
-func appendPutPath(b []byte, ctx *fasthttp.RequestCtx, a *assignment) []byte {
+// appendPutPath appends the path of a put, with those of the args, which may be nil, that concern it.
+func appendPutPath(b []byte, args *fasthttp.Args, a *assignment) []byte {
 	b = a.fid().AppendText(append(b, '/'))
-	if len(ctx.URI().QueryString()) == 0 {
+	if args == nil {
 		return b
 	}
 	sep := byte('?')
 	for _, name := range passedParams {
-		if v := ctx.QueryArgs().Peek(name); len(v) > 0 {
+		if v := args.Peek(name); len(v) > 0 {
 			b = append(append(append(b, sep), name...), '=')
 			b = fasthttp.AppendQuotedArg(b, v)
 			sep = '&'
@@ -174,40 +253,55 @@ func putHeaders(ctx *fasthttp.RequestCtx, dst []client.Field) []client.Field {
 	return dst
 }
 
-// answerSubmit makes the answer to the client from that of the volume server.
-func answerSubmit(ctx *fasthttp.RequestCtx, a *assignment, put []byte) error {
+// submission is a file that was stored, as clients are told.
+type submission struct {
+	FID      string `json:"fid"`
+	FileName string `json:"fileName"`
+	FileURL  string `json:"fileUrl"`
+	Size     int64  `json:"size"`
+	ETag     string `json:"eTag"`
+}
+
+// submissionOf makes a submission of a volume server's answer to the put.
+func submissionOf(a *assignment, put []byte) (submission, error) {
 	var stored struct {
 		Name string `json:"name"`
 		Size int64  `json:"size"`
 		ETag string `json:"eTag"`
 	}
+	at := a.target.Locations[0]
 	if err := json.Unmarshal(put, &stored); err != nil {
-		return fmt.Errorf("%w: decode the answer of %s: %w", errNotWritten, a.target.Locations[0].URL, err)
+		return submission{}, fmt.Errorf("%w: decode the answer of %s: %w", errNotWritten, at.URL, err)
 	}
-	fileURL := publicPath(a.target, a)
-	if httpx.Pretty(ctx) {
-		httpx.JSON(ctx, fasthttp.StatusCreated, struct {
-			FID      string `json:"fid"`
-			FileName string `json:"fileName"`
-			FileURL  string `json:"fileUrl"`
-			Size     int64  `json:"size"`
-			ETag     string `json:"eTag"`
-		}{a.fid().String(), stored.Name, fileURL, stored.Size, stored.ETag})
-		return nil
-	}
-	var room [512]byte
-	b := append(room[:0], `{"fid":"`...)
-	b = a.fid().AppendText(b)
-	b = httpx.AppendString(append(b, `","fileName":`...), stored.Name)
-	b = httpx.AppendString(append(b, `,"fileUrl":`...), fileURL)
-	b = strconv.AppendInt(append(b, `,"size":`...), stored.Size, 10)
-	b = httpx.AppendString(append(b, `,"eTag":`...), stored.ETag)
-	httpx.RawJSON(ctx, fasthttp.StatusCreated, append(b, '}'))
-	return nil
+	b := append(append(make([]byte, 0, 64), at.PublicURL...), '/')
+	fileURL := view(a.fid().AppendText(b))
+	return submission{FID: fileURL[len(b):], FileName: stored.Name, FileURL: fileURL, Size: stored.Size, ETag: stored.ETag}, nil
 }
 
-// publicPath returns host:port/fid for clients.
-func publicPath(target *topology.Target, a *assignment) string {
-	b := append(make([]byte, 0, 64), target.Locations[0].PublicURL...)
-	return view(a.fid().AppendText(append(b, '/')))
+// answerSubmit tells the client what was stored, or why it was not.
+func (m *Master) answerSubmit(ctx *fasthttp.RequestCtx, s *submission, err error) {
+	var refused *otherAnswer
+	switch {
+	case errors.As(err, &refused):
+		if refused.status == fasthttp.StatusServiceUnavailable {
+			ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
+		}
+		httpx.RawJSON(ctx, refused.status, refused.answer)
+		return
+	case err != nil:
+		m.fail(ctx, err)
+		return
+	}
+	m.metrics.submitted.Inc()
+	if httpx.Pretty(ctx) {
+		httpx.JSON(ctx, fasthttp.StatusCreated, s)
+		return
+	}
+	var room [512]byte
+	b := append(append(room[:0], `{"fid":"`...), s.FID...)
+	b = httpx.AppendString(append(b, `","fileName":`...), s.FileName)
+	b = httpx.AppendString(append(b, `,"fileUrl":`...), s.FileURL)
+	b = strconv.AppendInt(append(b, `,"size":`...), s.Size, 10)
+	b = httpx.AppendString(append(b, `,"eTag":`...), s.ETag)
+	httpx.RawJSON(ctx, fasthttp.StatusCreated, append(b, '}'))
 }

@@ -149,3 +149,29 @@ func TestRegret(t *testing.T) {
 		}
 	}
 }
+
+// A server that stands still holds up one put for a moment: the blob goes elsewhere, as do those that follow. What it stores when
+// it goes on is deleted.
+func TestSubmitGoesElsewhere(t *testing.T) {
+	f := start(t, nil)
+	still, well := f.joined("dc1", "r1", 28), f.joined("dc1", "r1", 28)
+	for range 20 { // both have volumes that take turns
+		f.post("/submit").want(t, 201, "fid")
+	}
+	if still.holds() == 0 || well.holds() == 0 {
+		t.Fatalf("%d and %d volumes", still.holds(), well.holds())
+	}
+	before := 0
+	goOn := make(chan struct{})
+	still.locked(func() { still.still, before = goOn, len(still.blobs) })
+	for range 20 {
+		f.post("/submit").want(t, 201, well.url)
+	}
+	close(goOn)
+	stored := false
+	f.eventually("what the server stores too late to be deleted", func() bool {
+		n := 0
+		still.locked(func() { n, stored = len(still.blobs), stored || len(still.puts) > before })
+		return stored && n == before
+	})
+}

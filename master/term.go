@@ -22,6 +22,13 @@ type term struct {
 	idleGrowths idleGrowths
 	news        news
 	identities  identities
+	turns       turns
+	lag         lag
+	places      places
+	complaints  complaints
+	mute        muteServers
+	awaited     awaited
+	fellows     fellows
 
 	records   records
 	claims    claims
@@ -30,15 +37,16 @@ type term struct {
 	drains    drains
 	gone      gone
 	deletions flights[blob.VolumeID]
-	straying  sync.Mutex                  // held while it is decided what becomes of strays
-	unknown   map[blob.VolumeID]time.Time // since when copies of volumes without a record are here; for who holds straying
-	noting    sync.Mutex                  // held while what servers report goes into the states of records
+	straying  sync.Mutex // held while it is decided what becomes of strays
+	unknown   unknown
+	noting    sync.Mutex // held while what servers report goes into the states of records
 	// A send asks for finishDeletions, and for settleOrphans and settleStrays, at once.
 	deletionsDue, settlingDue chan struct{}
 
 	number   uint64      // of Raft's term
 	yielding atomic.Bool // leadership is being handed over: nothing is decided any more
 	began    time.Time
+	start    time.Time // the same by the clock by which servers expire
 	renewals flights[struct{}]
 	leaseEnd atomic.Int64 // nanoseconds after began until which no other master can lead
 	// warmUpEnd is when the volume servers have all had the time to report.
@@ -55,14 +63,14 @@ const freshWarmUp = 3 * time.Second
 
 func (m *Master) newTerm(parent context.Context, number uint64) *term {
 	t := &term{
-		Master: m, number: number, began: time.Now(),
+		Master: m, number: number, began: time.Now(), start: m.deps.Now(),
 		tree: topology.New(topology.Config{
 			SizeLimitBytes: m.cfg.VolumeSizeLimitBytes, Pulse: m.cfg.Pulse, Seed: uint64(m.cookies.next()),
 			Render: renderTarget, BoundOnly: true,
 		}),
 		records: records{unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{},
 			surplus: map[blob.VolumeID]struct{}{}},
-		unknown:      map[blob.VolumeID]time.Time{},
+		unknown:      newUnknown(),
 		swaps:        swaps{due: make(chan struct{}, 1)},
 		deletionsDue: make(chan struct{}, 1), settlingDue: make(chan struct{}, 1),
 	}
@@ -78,16 +86,20 @@ func (m *Master) newTerm(parent context.Context, number uint64) *term {
 	t.copies = newCopyings()
 	t.copies.steps.jobs = &t.jobs
 	t.syncDrains()
-	t.growths.jobs, t.deletions.jobs, t.renewals.jobs = &t.jobs, &t.jobs, &t.jobs
+	t.growths.jobs, t.deletions.jobs, t.renewals.jobs, t.awaited.clears.jobs = &t.jobs, &t.jobs, &t.jobs, &t.jobs
 	t.jobs.start(t.keepLease)
 	t.jobs.start(t.expireServers)
 	t.jobs.start(t.askUnheard)
 	t.jobs.start(t.carryOutSwaps)
-	t.jobs.start(func() { t.everyPulse(t.copies.due, t.goOnCopying) })
+	t.jobs.start(func() { t.everyPulseOr(t.copies.due, t.goOnCopying) })
 	t.jobs.start(func() { t.followRecords(view) })
 	t.jobs.start(t.vacuumByItself)
 	t.jobs.start(func() { t.everyPulse(t.deletionsDue, t.finishDeletions) })
 	t.jobs.start(func() { t.everyPulse(nil, t.expireVolumes) })
+	t.jobs.start(func() { t.everyPulse(nil, t.catchUp) })
+	t.jobs.start(func() { t.everyPulse(t.unknown.due, t.learnConfigurations) })
+	t.jobs.start(func() { t.everyPulse(nil, t.noteTroubles) })
+	t.jobs.start(func() { t.everyPulse(nil, t.forgetServers) })
 	t.jobs.start(func() {
 		t.everyPulse(t.settlingDue, func() {
 			t.settleOrphans()
@@ -113,6 +125,7 @@ func (m *Master) followLeadership(ctx context.Context) {
 			current.close()
 			current = nil
 			m.log.Info("this master leads no more")
+			m.cfg.OnLead(false)
 		}
 	}
 	defer stop()
@@ -125,11 +138,16 @@ func (m *Master) followLeadership(ctx context.Context) {
 		}
 		if current == nil && m.store.IsLeader() {
 			number := m.store.Term()
-			if err := m.store.Ready(ctx); err == nil {
+			err := m.store.Ready(ctx)
+			if err == nil {
+				err = m.nameCluster(ctx)
+			}
+			if err == nil {
 				current = m.newTerm(ctx, number)
 				m.term.Store(current)
 				m.log.Info("this master leads", "lastKey", uint64(m.machine.LastKey()),
 					"lastVolume", uint32(m.machine.LastVolumeID()))
+				m.cfg.OnLead(true)
 				continue // leadership may have changed meanwhile
 			}
 			retry.Reset(100 * time.Millisecond)
@@ -146,7 +164,7 @@ func (m *Master) followLeadership(ctx context.Context) {
 // leading returns the term if this master may decide, else nil.
 func (m *Master) leading() *term {
 	t := m.term.Load()
-	if t == nil || !t.lasts() || t.yielding.Load() || !t.holdsLease() {
+	if t == nil || m.objected() != nil || !t.lasts() || t.yielding.Load() || !t.holdsLease() {
 		return nil
 	}
 	return t
@@ -158,7 +176,7 @@ func (t *term) lasts() bool { return t.store.IsLeader() && t.store.Term() == t.n
 
 // holdsLease reports whether no other master can lead now. Raft's own word is not enough: a process that was
 // stopped for a while and goes on takes a moment to learn that it was deposed. The lease counts, on the
-// monotonic clock, from the moment a majority was asked for it, so it ends before theirs.
+// monotonic clock, from the moment at which the requests were sent that a majority has answered, so it ends before theirs.
 func (t *term) holdsLease() bool {
 	if t.leaseRuns() {
 		return true
@@ -181,11 +199,11 @@ func (t *term) leaseRuns() bool { return time.Since(t.began) < time.Duration(t.l
 // renewLease asks a majority whether this master leads. One call at a time is enough, and all that Raft's main
 // loop should have to take: the calls that wait while it waits for the disk are in the way of its heartbeats.
 func (t *term) renewLease() error {
-	asked := time.Since(t.began)
-	if err := t.store.VerifyLeader(t.ctx); err != nil {
+	since, err := t.store.VerifyLeader(t.ctx)
+	if err != nil {
 		return err
 	}
-	t.leaseEnd.Store(int64(asked + t.store.Lease()))
+	t.leaseEnd.Store(int64(since.Sub(t.began) + t.store.Lease()))
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/httpx"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
@@ -23,13 +25,17 @@ const (
 	// vacuumRetry is when a volume that could not be vacuumed is tried again without being asked.
 	vacuumRetry = 10 * time.Minute
 	// followRetry is that for one of which some copies are compacted and others are not.
+	// That is also when one that had no room is tried again: somebody may have made some.
 	followRetry = 10 * time.Second
+	// indexEntryBytes is what a volume's index file takes for each blob.
+	indexEntryBytes = 16
 	// reportTimeout bounds how long a vacuum that is asked for waits for reports.
 	reportTimeout = 3 * time.Second
 )
 
 // serveVacuum answers /vol/vacuum: it has the volumes compacted whose share of deleted bytes has reached the
-// threshold, or that one of them which is named, and then answers as /dir/status; or, of one that is named, why not.
+// threshold, or that one of them which is named, and then answers as /dir/status, with those that were passed over and why;
+// or, of one that is named, why not.
 func (t *term) serveVacuum(ctx *fasthttp.RequestCtx) {
 	threshold, id, err := t.readVacuum(ctx)
 	if err != nil {
@@ -39,8 +45,16 @@ func (t *term) serveVacuum(ctx *fasthttp.RequestCtx) {
 	t.awaitServers()
 	t.askForReports(id)
 	var refused error // of the volume that is named
+	var mu sync.Mutex // guards skipped
+	skipped := []skippedVolume{}
 	t.vacuum(threshold, func(at garbage) bool { return id == 0 || at.id == id }, func(at garbage, err error) {
-		t.log.Warn("a volume was not vacuumed", "volume", uint32(at.id), "server", at.server, "err", err)
+		mu.Lock()
+		defer mu.Unlock()
+		skipped = append(skipped, skippedOf(at, err))
+		if little := new(littleGarbageError); errors.As(err, &little) {
+			return
+		}
+		t.log.Warn("a volume was not vacuumed", "volume", uint32(at.id), "server", t.addressOf(state.ServerID(at.server)), "err", err)
 		if id != 0 {
 			refused = fmt.Errorf("%w: volume %d is not vacuumed: %w", errRefused, id, err)
 		}
@@ -49,7 +63,29 @@ func (t *term) serveVacuum(ctx *fasthttp.RequestCtx) {
 		t.fail(ctx, refused)
 		return
 	}
-	t.serveDirStatus(ctx)
+	slices.SortFunc(skipped, func(a, b skippedVolume) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
+	httpx.JSON(ctx, fasthttp.StatusOK, struct {
+		Version  string
+		Topology treeReport
+		Skipped  []skippedVolume
+	}{t.cfg.Version, t.report(), skipped})
+}
+
+// skippedVolume is one with garbage that a vacuum has passed over.
+type skippedVolume struct {
+	VolumeID blob.VolumeID
+	Reason   string
+	// Where there is no room for the copy: how much it takes, and where.
+	NeedBytes, RoomBytes uint64 `json:",omitempty"`
+	Server, Directory    string `json:",omitempty"`
+}
+
+func skippedOf(at garbage, err error) skippedVolume {
+	s := skippedVolume{VolumeID: at.id, Reason: err.Error()}
+	if room := new(noRoomError); errors.As(err, &room) {
+		s.NeedBytes, s.RoomBytes, s.Server, s.Directory = room.needBytes, room.disk.CopyBytes, room.server, room.disk.Dir
+	}
+	return s
 }
 
 // askForReports has the servers that hold a volume, all of them for id 0, tell what they hold now: what was deleted a
@@ -58,14 +94,14 @@ func (t *term) askForReports(id blob.VolumeID) {
 	var servers []string
 	t.tree.Walk(func(s topology.ServerStatus) {
 		if id == 0 || slices.ContainsFunc(s.Volumes, func(v wire.VolumeInfo) bool { return v.ID == uint32(id) }) {
-			servers = append(servers, s.URL)
+			servers = append(servers, s.Name)
 		}
 	})
 	ctx, cancel := context.WithTimeout(t.ctx, reportTimeout)
 	defer cancel()
 	each(len(servers), func(i int) {
-		if err := t.client.PostJSON(ctx, servers[i], wire.PathVolumeReport, struct{}{}, nil); err != nil {
-			t.log.Info("a volume server does not report", "server", servers[i], "err", err)
+		if err := t.tell(ctx, servers[i], wire.PathVolumeReport, struct{}{}, nil); err != nil {
+			t.log.Info("a volume server does not report", "server", t.addressOf(state.ServerID(servers[i])), "err", err)
 		}
 	})
 }
@@ -90,68 +126,103 @@ func (t *term) readVacuum(ctx *fasthttp.RequestCtx) (threshold float64, id blob.
 	return threshold, id, nil
 }
 
-// garbage is a volume of which much was deleted, or whose copies are not compacted alike.
+// garbage is a volume of which something was deleted, or whose copies are not compacted alike.
 type garbage struct {
-	id     blob.VolumeID
-	server string          // by whose copy the others go
-	extent topology.Extent // of that copy
-	lags   bool            // that copy is compacted already, and others are to follow
-	others []string        // who hold the other copies
+	id       blob.VolumeID
+	primary  string
+	server   string          // by whose copy the others go
+	extent   topology.Extent // of that copy
+	lags     bool            // that copy is compacted already, and others are to follow
+	others   []string        // who hold the other copies
+	complete bool            // all copies are there and have everything
+
+	sizeBytes, deletedBytes uint64
+	copyBytes               uint64 // what the new log and its index take beside the old ones
+}
+
+// share returns how much of the volume is garbage.
+func (g *garbage) share() float64 { return float64(g.deletedBytes) / float64(max(g.sizeBytes, 1)) }
+
+func (g *garbage) servers() []string { return append([]string{g.server}, g.others...) }
+
+// littleGarbageError says that a volume was left alone because little of it is garbage.
+type littleGarbageError struct{ share, threshold float64 }
+
+func (e *littleGarbageError) Error() string {
+	return fmt.Sprintf("%.3g%% of it is garbage, less than the threshold of %.3g%%", 100*e.share, 100*e.threshold)
 }
 
 // errAway is why a volume is passed over: a server that comes back would have to be brought all of a compacted log.
 var errAway = errors.New("a copy of the volume is missing, or does not have everything yet: it is vacuumed when all are there")
 
-// vacuum has all volumes compacted of which so large a share is deleted, and that wanted accepts: those that one server
-// leads one after the other, servers at the same time. Where the copies are not compacted alike, as after a server was
-// away in the middle of it, those that lag behind follow. It returns when that is done. failed is called, concurrently,
-// for those that are not.
-func (t *term) vacuum(threshold float64, wanted func(garbage) bool, failed func(garbage, error)) {
+// vacuum has all volumes compacted of which so large a share is deleted, and those that give a full disk room again, if
+// wanted accepts them: those that one server leads one after the other, servers at the same time. The smallest copies come
+// first, as each gives room for the next. Where the copies are not compacted alike, as after a server was away in the
+// middle of it, those that lag behind follow. It returns when that is done. passed is called, concurrently, for volumes
+// with garbage that are passed over.
+func (t *term) vacuum(threshold float64, wanted func(garbage) bool, passed func(garbage, error)) {
+	all := t.garbage(wanted)
+	urgent := t.urgent(all)
 	var servers [][]garbage
-	t.tree.Walk(func(s topology.ServerStatus) {
-		var here []garbage
-		for i := range s.Volumes {
-			info := &s.Volumes[i]
-			v, ok := t.machine.Volume(blob.VolumeID(info.ID))
-			if !ok || !served(v) || string(v.Primary) != s.URL {
-				continue
-			}
-			at, complete := t.garbageOf(v, info)
-			deleted := info.DeletedByteCount > 0 && float64(info.DeletedByteCount) >= threshold*float64(info.SizeBytes)
-			switch {
-			case !deleted && !at.lags || !wanted(at):
-			case !complete || len(v.Members) < v.Copies():
-				failed(at, errAway)
-			case t.copies.of(at.id) != nil:
-				failed(at, fmt.Errorf("volume %d %w", at.id, errBusy))
-			default:
-				here = append(here, at)
-			}
+	for i, at := range all {
+		if i == 0 || all[i-1].primary != at.primary {
+			servers = append(servers, nil)
 		}
-		if len(here) > 0 {
-			servers = append(servers, here)
+		here := &servers[len(servers)-1]
+		switch {
+		case !at.lags && at.share() < threshold && !urgent[at.id]:
+			passed(at, &littleGarbageError{at.share(), threshold})
+		case !at.complete:
+			passed(at, errAway)
+		case t.copies.of(at.id) != nil:
+			passed(at, fmt.Errorf("volume %d %w", at.id, errBusy))
+		default:
+			*here = append(*here, at)
 		}
-	})
+	}
 	each(len(servers), func(i int) {
+		slices.SortStableFunc(servers[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
 		for _, at := range servers[i] {
-			if err := t.vacuumVolume(at); err != nil {
-				failed(at, err)
+			err := t.roomFor(at)
+			if err == nil {
+				err = t.vacuumVolume(at)
+			}
+			if err != nil {
+				passed(at, err)
 			}
 		}
 	})
 }
 
-// garbageOf looks at the copies of a volume; info is the primary's report. complete says that all members are there and
-// have everything.
-func (t *term) garbageOf(v *state.Volume, info *wire.VolumeInfo) (at garbage, complete bool) {
-	at = garbage{id: v.ID, server: string(v.Primary), extent: topology.ExtentOf(info)}
-	complete = true
+// garbage returns the volumes that wanted accepts and that a vacuum would make smaller, or that have copies which lag,
+// ordered by the servers that lead them.
+func (t *term) garbage(wanted func(garbage) bool) (all []garbage) {
+	t.tree.Walk(func(s topology.ServerStatus) {
+		for i := range s.Volumes {
+			info := &s.Volumes[i]
+			v, ok := t.machine.Volume(blob.VolumeID(info.ID))
+			if !ok || !served(v) || string(v.Primary) != s.Name {
+				continue
+			}
+			if at := t.garbageOf(v, info); (at.deletedBytes > 0 || at.lags) && wanted(at) {
+				all = append(all, at)
+			}
+		}
+	})
+	return all
+}
+
+// garbageOf looks at the copies of a volume; info is the primary's report.
+func (t *term) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage {
+	at := garbage{id: v.ID, primary: string(v.Primary), server: string(v.Primary), extent: topology.ExtentOf(info),
+		complete: len(v.Members) >= v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
+	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
 	for _, m := range v.Members {
 		if m == v.Primary {
 			continue
 		}
 		p := t.tree.Presence(v.ID, string(m))
-		complete = complete && p.Holds && p.InSync
+		at.complete = at.complete && p.Holds && p.InSync
 		if at.lags = at.lags || p.Holds && !p.Extent.SameFile(at.extent); p.Holds && compactedLater(p.Extent, at.extent) {
 			at.server, at.extent = string(m), p.Extent
 		}
@@ -161,7 +232,7 @@ func (t *term) garbageOf(v *state.Volume, info *wire.VolumeInfo) (at garbage, co
 			at.others = append(at.others, string(m))
 		}
 	}
-	return at, complete
+	return at
 }
 
 // compactedLater reports whether a copy was compacted after another one: what is committed only grows.
@@ -177,7 +248,7 @@ func (t *term) vacuumVolume(at garbage) error {
 	switch {
 	case at.lags:
 		var first wire.VacuumStatus
-		if err := t.client.GetJSON(t.ctx, at.server, fmt.Sprintf("%s?volumeId=%d", wire.PathVolumeVacuum, at.id), &first); err != nil {
+		if err := t.client.GetJSON(t.ctx, t.addressOf(state.ServerID(at.server)), fmt.Sprintf("%s?volumeId=%d", wire.PathVolumeVacuum, at.id), &first); err != nil {
 			return err
 		}
 		done = first.Origin
@@ -213,7 +284,7 @@ func (t *term) vacuumVolume(at garbage) error {
 		return err
 	}
 	t.awaitReports(at, topology.Extent{Floor: done.Floor, Revision: done.Revision})
-	t.log.Info("volume vacuumed", "volume", uint32(at.id), "server", at.server, "others", at.others, "revision", done.Revision)
+	t.log.Info("volume vacuumed", "volume", uint32(at.id), "server", t.addressOf(state.ServerID(at.server)), "others", at.others, "revision", done.Revision)
 	return nil
 }
 
@@ -278,16 +349,22 @@ func (t *term) vacuumByItself() {
 		var mu sync.Mutex // guards refusals
 		refusals := map[blob.VolumeID]refusal{}
 		t.vacuum(t.cfg.GarbageThreshold, waiting, func(at garbage, err error) {
-			mu.Lock()
-			defer mu.Unlock()
-			if refused[at.id].reason != err.Error() && t.ctx.Err() == nil {
-				t.log.Warn("a volume can't be vacuumed", "volume", uint32(at.id), "server", at.server, "err", err)
-			}
-			retry := vacuumRetry
-			if at.lags {
+			reason, retry := err.Error(), vacuumRetry
+			little, noRoom := new(littleGarbageError), new(noRoomError)
+			switch {
+			case errors.As(err, &little):
+				return // it is looked at again at the next pulse
+			case errors.As(err, &noRoom):
+				reason, retry = noRoom.place(), followRetry // the figures change all the time
+			case at.lags:
 				retry = followRetry
 			}
-			refusals[at.id] = refusal{err.Error(), now.Add(retry), at.lags}
+			mu.Lock()
+			defer mu.Unlock()
+			if refused[at.id].reason != reason && t.ctx.Err() == nil {
+				t.log.Warn("a volume can't be vacuumed", "volume", uint32(at.id), "server", t.addressOf(state.ServerID(at.server)), "err", err)
+			}
+			refusals[at.id] = refusal{reason, now.Add(retry), at.lags}
 		})
 		maps.Copy(refused, refusals)
 	})

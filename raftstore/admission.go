@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,12 +18,22 @@ import (
 const (
 	opHello  = "hello"  // who are you, and what do you know?
 	opForget = "forget" // to the leader: I lost my state, take me out of the members
-	opJoin   = "join"   // to the leader: add me as a voter
+	opJoin   = "join"   // to the leader: add me as a member
 )
+
+// Version is that of what servers know of each other; those of the first release say none, which is 0.
+const Version = 1
 
 type admitRequest struct {
 	Op   string `json:"op"`
 	From string `json:"from"` // id of the server that asks
+	// Was is another id that the same directory had before.
+	Was     string `json:"was,omitempty"`
+	Version int    `json:"version,omitempty"`
+	// Member says that the sender counts the receiver among the members of its own cluster, of that Origin and Cluster.
+	Member  bool   `json:"member,omitempty"`
+	Origin  string `json:"origin,omitempty"`
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // Stages of a server's own state.
@@ -39,11 +50,14 @@ type admitReply struct {
 	// bootstrap with.
 	Members []string `json:"members"`
 	Leader  string   `json:"leader,omitempty"`
-	Origin  string   `json:"origin,omitempty"` // in hex; "" from a server that is part of no cluster
+	Cluster string   `json:"cluster,omitempty"` // of Config
+	Origin  string   `json:"origin,omitempty"`  // in hex; "" from a server that is part of no cluster
 	// Incarnation tells this server's directory from one that it had before. Founders are the incarnations
 	// that it saw empty before it bootstrapped.
 	Incarnation string   `json:"incarnation"`
 	Founders    []string `json:"founders,omitempty"`
+	LastIndex   uint64   `json:"lastIndex,omitempty"` // of its log
+	Version     int      `json:"version,omitempty"`
 	Error       string   `json:"error,omitempty"`
 }
 
@@ -51,7 +65,8 @@ const maxAdmitBytes = 64 << 10
 
 // about describes this server.
 func (s *Store) about() admitReply {
-	reply := admitReply{ID: s.cfg.ID, Stage: stageRunning, Incarnation: s.incarnation}
+	reply := admitReply{ID: s.cfg.ID, Stage: stageRunning, Incarnation: s.incarnation, LastIndex: s.raft.LastIndex(),
+		Cluster: s.cfg.Cluster(), Version: Version}
 	for _, server := range s.configuration() {
 		reply.Members = append(reply.Members, string(server.ID))
 	}
@@ -82,10 +97,17 @@ func (s *Store) serveAdmission(conn net.Conn) {
 	defer cancel()
 	switch request.Op {
 	case opHello:
+		if own := s.about(); request.Member && own.Origin != "" && own.Origin != request.Origin {
+			s.cfg.Claimed(request.From, request.Cluster)
+		}
 	case opForget:
-		err = s.RemoveServer(ctx, request.From)
+		if err = s.cfg.Admit(request.Version); err == nil {
+			err = s.RemoveServer(ctx, request.From)
+		}
 	case opJoin:
-		err = s.AddVoter(ctx, request.From)
+		if err = s.cfg.Admit(request.Version); err == nil {
+			err = s.admit(ctx, &request)
+		}
 	default:
 		err = fmt.Errorf("unknown request %q", request.Op)
 	}
@@ -99,8 +121,39 @@ func (s *Store) serveAdmission(conn net.Conn) {
 	_ = json.NewEncoder(conn).Encode(reply)
 }
 
+// admit makes a server a member. It takes the place of one that is the same server under another address.
+func (s *Store) admit(ctx context.Context, request *admitRequest) error {
+	if err := checkAddress(request.From); err != nil {
+		return err
+	}
+	for _, m := range s.Members() {
+		if m.ID == request.From || m.ID == s.cfg.ID {
+			continue
+		}
+		moved := false
+		if m.ID == request.Was { // unless somebody is still there, say because the directory was copied
+			_, err := s.ask(ctx, m.ID, opHello)
+			moved = err != nil
+		}
+		if !moved && !s.resolver.same(ctx, m.ID, request.From) {
+			continue
+		}
+		s.logger.Info("raft: a master has a new address", "old", m.ID, "new", request.From)
+		if err := s.RemoveServer(ctx, m.ID); err != nil {
+			return err
+		}
+	}
+	return s.AddServer(ctx, request.From)
+}
+
 // ask sends a request to another server.
 func (s *Store) ask(ctx context.Context, address, op string) (admitReply, error) {
+	return s.send(ctx, address, admitRequest{Op: op})
+}
+
+func (s *Store) send(ctx context.Context, address string, request admitRequest) (admitReply, error) {
+	request.From, request.Was, request.Version = s.cfg.ID, s.was, Version
+	op := request.Op
 	var reply admitReply
 	conn, err := s.stream.dialChannel(address, channelAdmit, min(s.cfg.Timeouts.Request, 2*s.cfg.Timeouts.Heartbeat))
 	if err != nil {
@@ -109,7 +162,7 @@ func (s *Store) ask(ctx context.Context, address, op string) (admitReply, error)
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	_ = conn.SetDeadline(time.Now().Add(s.cfg.Timeouts.Request))
-	if err := json.NewEncoder(conn).Encode(admitRequest{Op: op, From: s.cfg.ID}); err != nil {
+	if err := json.NewEncoder(conn).Encode(request); err != nil {
 		return reply, fmt.Errorf("%s to %s: %w", op, address, err)
 	}
 	if err := json.NewDecoder(io.LimitReader(conn, maxAdmitBytes)).Decode(&reply); err != nil {
@@ -121,16 +174,33 @@ func (s *Store) ask(ctx context.Context, address, op string) (admitReply, error)
 	return reply, nil
 }
 
+// startTogether is how long the masters of a cluster may take to start one after the other. Until then a waitingError is
+// no trouble.
+const startTogether = 10 * time.Second
+
+// waitingError says that other masters are needed first.
+type waitingError string
+
+func (e waitingError) Error() string { return string(e) }
+
 // seekAdmission asks around until this server is a member of a cluster with a leader.
 func (s *Store) seekAdmission(ctx context.Context) {
 	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat / 2)
 	defer tick.Stop()
+	began := time.Now()
 	for complaint := ""; ; {
 		changed := s.LeaderChanges()
 		added, err := s.admission(ctx)
 		// After a request to join that failed, being listed proves nothing: the entry may be taken back.
 		if added || err == nil && s.settled() {
+			if err := s.ownDirectory(); err != nil {
+				s.logger.Warn("raft: the next start may not know this server's last address", "error", err)
+			}
 			return
+		}
+		var early waitingError
+		if errors.As(err, &early) && time.Since(began) < startTogether {
+			err = nil
 		}
 		if err != nil && err.Error() != complaint && ctx.Err() == nil {
 			complaint = err.Error()
@@ -157,17 +227,19 @@ func (s *Store) settled() bool {
 func (s *Store) admission(ctx context.Context) (added bool, err error) {
 	own := s.about()
 	replies, odd := s.survey(ctx, own)
+	peers := s.founding(ctx, replies)
 	var running []admitReply // of one cluster; this server's, if it is part of one
 	leader, member := "", false
 	founders := []string{s.incarnation} // servers that would form a cluster of just these peers
 	for _, r := range replies {
 		switch {
 		case r.Stage != stageRunning && own.Stage != stageEmpty:
-		case r.Stage != stageRunning && !slices.Equal(r.Members, s.peers):
+		case r.Stage != stageRunning && !slices.Equal(r.Members, peers) && (r.Stage == stageFormed || slices.Equal(peers, s.peers)):
 			odd = fmt.Errorf("%s has peers %v, this master has %v", r.ID, r.Members, s.peers)
 		case r.Stage == stageFormed && !slices.Contains(r.Founders, s.incarnation):
-			// It may have been bypassed by a cluster that this server was part of, and has forgotten.
-			odd = fmt.Errorf("%s has founded the cluster without this master, which waits for a leader", r.ID)
+			// It may have been bypassed by a cluster that this server was part of, and has forgotten. Mostly this server
+			// has only been started last, and the others elect a leader within a moment.
+			odd = waitingError(r.ID + " has founded the cluster without this master, which waits for a leader")
 		case r.Stage != stageRunning:
 			founders = append(founders, r.Incarnation)
 		case own.Stage != stageEmpty && r.Origin != own.Origin:
@@ -185,30 +257,58 @@ func (s *Store) admission(ctx context.Context) (added bool, err error) {
 	switch {
 	case own.Stage != stageEmpty && leader != "" && !member:
 		return s.join(ctx, leader)
+	case own.Stage != stageEmpty && s.was != "":
+		return false, fmt.Errorf("this master was %s and advertises %s now, and the cluster has no leader that could take in the "+
+			"new address: start this master with the old one, or enough of the others of %v", s.was, s.cfg.ID, own.Members)
 	case own.Stage != stageEmpty:
 		return false, nil
 	case leader != "":
 		return s.comeBack(ctx, leader)
 	case len(running) > 0:
-		return false, fmt.Errorf("the cluster of %v has no leader; this master has no state and waits", running[0].Members)
+		return false, waitingError(fmt.Sprintf("the cluster of %v has no leader; this master has no state and waits", running[0].Members))
 	case len(founders) <= len(s.peers)/2 && odd != nil:
 		return false, odd
 	case len(founders) <= len(s.peers)/2:
-		return false, fmt.Errorf("%d of %d masters of %v are up", len(founders), len(s.peers), s.peers)
+		return false, waitingError(fmt.Sprintf("%d of %d masters of %v are up", len(founders), len(s.peers), s.peers))
 	}
-	return false, s.form(founders)
+	return false, s.form(peers, founders)
 }
 
-// form bootstraps the cluster of the peers list. The other founders do the same.
-func (s *Store) form(founders []string) error {
-	if err := errors.Join(s.disk.setOrigin(newOrigin(s.peers)), s.disk.setFounders(founders)); err != nil {
+// founding returns the ids with which this server would bootstrap: its own list, unless masters that advertise names
+// and addresses in a mixture make different lists of the same peers, so that no majority has one in common. Then it is
+// what they advertise, which all know once all are up. Lists don't change while a server runs, so all decide alike.
+func (s *Store) founding(ctx context.Context, replies []admitReply) []string {
+	ids := []string{s.cfg.ID}
+	for _, r := range replies {
+		ids = append(ids, r.ID)
+	}
+	if slices.Sort(ids); len(ids) != len(s.peers) {
+		return s.peers
+	}
+	alike := map[string]int{strings.Join(s.peers, ","): 1}
+	for _, r := range replies {
+		if r.Stage == stageFormed && slices.Equal(r.Members, ids) {
+			continue
+		}
+		list := strings.Join(r.Members, ",")
+		alike[list]++
+		if r.Stage != stageEmpty || alike[list] > len(ids)/2 || !s.resolver.sameList(ctx, r.Members, s.peers) {
+			return s.peers
+		}
+	}
+	return ids
+}
+
+// form bootstraps the cluster of peers. The other founders do the same.
+func (s *Store) form(peers, founders []string) error {
+	if err := errors.Join(s.disk.setOrigin(newOrigin(peers)), s.disk.setFounders(founders)); err != nil {
 		return fmt.Errorf("prepare bootstrap in %s: %w", s.cfg.Dir, err)
 	}
-	if err := s.raft.BootstrapCluster(configurationOf(s.peers)).Error(); err != nil {
+	if err := s.raft.BootstrapCluster(configurationOf(peers)).Error(); err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
-	s.logger.Info("raft: cluster formed", "members", s.peers)
-	return s.enter(newOrigin(s.peers))
+	s.logger.Info("raft: cluster formed", "members", peers)
+	return s.enter(newOrigin(peers))
 }
 
 // comeBack makes a server without state a member, be it a new one or one that lost its directory.
@@ -233,8 +333,9 @@ func (s *Store) join(ctx context.Context, leader string) (added bool, err error)
 	return err == nil, err
 }
 
-// survey says hello to all peers at once, and to the members that this server knows of. The error tells of
-// a peer that calls itself something else than its entry in the list, which is left out of the replies.
+// survey says hello to all peers at once, and to the members that this server knows of. A peer may be listed under
+// another name than it advertises, if both are the same place. The error tells of one where they are not, which is left
+// out of the replies.
 func (s *Store) survey(ctx context.Context, own admitReply) (replies []admitReply, odd error) {
 	addresses := slices.Concat(s.peers, own.Members)
 	slices.Sort(addresses)
@@ -258,9 +359,10 @@ func (s *Store) survey(ctx context.Context, own admitReply) (replies []admitRepl
 	}
 	for range asked {
 		a := <-answers
+		known := func(r admitReply) bool { return r.ID == a.reply.ID }
 		switch {
-		case a.err != nil:
-		case a.reply.ID != a.address:
+		case a.err != nil, a.reply.Incarnation == own.Incarnation, slices.ContainsFunc(replies, known):
+		case a.reply.ID == s.cfg.ID || !s.resolver.same(ctx, a.reply.ID, a.address):
 			odd = fmt.Errorf("the master at %s advertises %s: list masters by the addresses that they advertise",
 				a.address, a.reply.ID)
 		default:

@@ -3,6 +3,7 @@ package raftstore
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,58 +12,84 @@ import (
 )
 
 // prepare settles what Raft will find in the directory, before it starts: a server on its own is
-// bootstrapped, a lone voter that changed its address is moved to the new one. It returns the ids of the
-// configuration, none if there is no configuration yet.
-func (s *Store) prepare(rc raft.Config, transport raft.Transport, machine StateMachine) ([]string, error) {
+// bootstrapped, a lone voter that changed its address is moved to the new one. It returns the configuration, an
+// empty one if there is none yet.
+func (s *Store) prepare(rc raft.Config, transport raft.Transport, machine StateMachine) (raft.Configuration, error) {
+	none := raft.Configuration{}
 	owner, err := s.disk.ownID()
 	if err != nil {
-		return nil, fmt.Errorf("read own id in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("read own id in %s: %w", s.cfg.Dir, err)
+	}
+	next, err := s.disk.text(keyNextID)
+	if err != nil {
+		return none, fmt.Errorf("read next id in %s: %w", s.cfg.Dir, err)
 	}
 	hasState, err := raft.HasExistingState(s.disk.logs, s.disk.bolt, s.disk.snapshots)
 	if err != nil {
-		return nil, fmt.Errorf("look for raft state in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("look for raft state in %s: %w", s.cfg.Dir, err)
 	}
-	var members []string
+	stored := none
 	if hasState {
-		if members, err = s.storedMembers(rc, transport); err != nil {
-			return nil, err
+		if stored, err = storedConfiguration(s.cfg.Dir, s.disk, rc, transport); err != nil {
+			return none, err
 		}
 	}
-	self := []string{s.cfg.ID}
+	member := slices.ContainsFunc(stored.Servers, func(m raft.Server) bool { return string(m.ID) == s.cfg.ID })
+	voters := votersOf(stored)
 	switch {
-	case len(members) == 0 && len(s.peers) == 1:
-		err = s.disk.setOrigin(newOrigin(self))
+	case len(stored.Servers) == 0 && len(s.peers) == 1:
+		stored = configurationOf([]string{s.cfg.ID})
+		// The id comes first: without it a process that ends here could not come back under another address.
+		err = errors.Join(s.disk.setOrigin(newOrigin([]string{s.cfg.ID})), s.disk.setOwnID(s.cfg.ID))
 		if err == nil {
-			err = raft.BootstrapCluster(&rc, s.disk.logs, s.disk.bolt, s.disk.snapshots, transport, configurationOf(self))
+			err = raft.BootstrapCluster(&rc, s.disk.logs, s.disk.bolt, s.disk.snapshots, transport, stored)
 		}
-		members = self
-	case len(members) == 0, slices.Contains(members, s.cfg.ID):
-	case len(members) == 1 && members[0] == owner:
-		s.logger.Warn("raft: this only master has a new address, its cluster moves along", "old", owner, "new", s.cfg.ID)
-		// The machine is left with all that was ever logged; Raft replaces that by the snapshot which
-		// RecoverCluster writes.
-		err = raft.RecoverCluster(&rc, machineAdapter{machine}, s.disk.logs, s.disk.bolt, s.disk.snapshots,
-			transport, configurationOf(self))
-		members = self
+	case len(voters) == 1 && voters[0] != s.cfg.ID && (voters[0] == owner || voters[0] == next):
+		s.logger.Warn("raft: the only master that votes has a new address, its cluster moves along", "old", voters[0], "new", s.cfg.ID)
+		stored = renamed(stored, voters[0], s.cfg.ID)
+		if err = s.disk.bolt.Set(keyNextID, []byte(s.cfg.ID)); err == nil {
+			// The machine is left with all that was ever logged; Raft replaces that by the snapshot which
+			// RecoverCluster writes.
+			err = raft.RecoverCluster(&rc, machineAdapter{machine}, s.disk.logs, s.disk.bolt, s.disk.snapshots, transport, stored)
+		}
+	case len(stored.Servers) == 0, member:
 	case len(s.peers) == 1:
-		return nil, &AddressChangedError{Dir: s.cfg.Dir, Old: owner, New: s.cfg.ID, Members: members}
+		return none, &AddressChangedError{Dir: s.cfg.Dir, Old: owner, New: s.cfg.ID, Members: idsOf(stored)}
+	case owner != s.cfg.ID:
+		s.was = owner // until the others have taken in the new address
+		return stored, s.takeOrigin()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("prepare raft state in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("prepare raft state in %s: %w", s.cfg.Dir, err)
 	}
-	if len(members) > 0 {
-		o, err := s.disk.origin()
-		if err != nil {
-			return nil, fmt.Errorf("read origin in %s: %w", s.cfg.Dir, err)
-		}
-		s.stream.origin.Store(&o)
-	}
-	if owner != s.cfg.ID {
-		if err := s.disk.setOwnID(s.cfg.ID); err != nil {
-			return nil, fmt.Errorf("record own id in %s: %w", s.cfg.Dir, err)
+	if len(stored.Servers) > 0 {
+		if err := s.takeOrigin(); err != nil {
+			return none, err
 		}
 	}
-	return members, nil
+	return stored, s.ownDirectory()
+}
+
+// ownDirectory records the present address as the one under which the directory was last used.
+func (s *Store) ownDirectory() error {
+	owner, err := s.disk.ownID()
+	if err == nil && owner != s.cfg.ID {
+		err = s.disk.setOwnID(s.cfg.ID)
+	}
+	if err != nil {
+		return fmt.Errorf("record own id in %s: %w", s.cfg.Dir, err)
+	}
+	return nil
+}
+
+// takeOrigin opens Raft's channel to the servers of the origin that the directory has.
+func (s *Store) takeOrigin() error {
+	o, err := s.disk.origin()
+	if err != nil {
+		return fmt.Errorf("read origin in %s: %w", s.cfg.Dir, err)
+	}
+	s.stream.origin.Store(&o)
+	return nil
 }
 
 // newOrigin returns the origin of a cluster that begins with members. All of them must come to the same one
@@ -86,17 +113,13 @@ func (s *Store) enter(o origin) error {
 	return nil
 }
 
-// storedMembers reads the latest configuration in the directory.
-func (s *Store) storedMembers(rc raft.Config, transport raft.Transport) ([]string, error) {
-	stored, err := raft.GetConfiguration(&rc, blindMachine{}, s.disk.logs, s.disk.bolt, s.disk.snapshots, transport)
+// storedConfiguration reads the latest configuration in the directory.
+func storedConfiguration(dir string, d *disk, rc raft.Config, transport raft.Transport) (raft.Configuration, error) {
+	stored, err := raft.GetConfiguration(&rc, blindMachine{}, d.logs, d.bolt, d.snapshots, transport)
 	if err != nil {
-		return nil, fmt.Errorf("read raft configuration in %s: %w", s.cfg.Dir, err)
+		return stored, fmt.Errorf("read raft configuration in %s: %w", dir, err)
 	}
-	var members []string
-	for _, server := range stored.Servers {
-		members = append(members, string(server.ID))
-	}
-	return members, nil
+	return stored, nil
 }
 
 // configurationOf makes every id a voter.
@@ -106,4 +129,36 @@ func configurationOf(ids []string) raft.Configuration {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
 	}
 	return c
+}
+
+// renamed returns a configuration in which a server has a new id. Another one that had that id is gone: nobody else
+// can be reached there.
+func renamed(c raft.Configuration, from, to string) raft.Configuration {
+	var r raft.Configuration
+	for _, server := range c.Servers {
+		switch string(server.ID) {
+		case from:
+			server.ID, server.Address = raft.ServerID(to), raft.ServerAddress(to)
+		case to:
+			continue
+		}
+		r.Servers = append(r.Servers, server)
+	}
+	return r
+}
+
+func votersOf(c raft.Configuration) (ids []string) {
+	for _, server := range c.Servers {
+		if server.Suffrage == raft.Voter {
+			ids = append(ids, string(server.ID))
+		}
+	}
+	return ids
+}
+
+func idsOf(c raft.Configuration) (ids []string) {
+	for _, server := range c.Servers {
+		ids = append(ids, string(server.ID))
+	}
+	return ids
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -240,7 +241,11 @@ func TestWipedFounderDoesNotFoundAgain(t *testing.T) {
 	wiped.wipe()
 	wiped.start()
 	idle.start()
-	await(t, "the wiped server to know why it waits", func() bool { return wiped.log.count("without this master") > 0 })
+	await(t, "the wiped server to know why it waits, which is no trouble yet", func() bool {
+		var early waitingError
+		_, err := wiped.admission(t.Context())
+		return errors.As(err, &early) && strings.Contains(err.Error(), "without this master")
+	})
 	await(t, "a lost election", func() bool { return idle.log.count("entering candidate state") > 1 })
 	if len(wiped.Members()) > 0 || idle.IsLeader() {
 		t.Fatal("two servers that have forgotten everything founded the cluster again")
@@ -387,6 +392,48 @@ func TestAcknowledgedCommandsSurviveTheirLeader(t *testing.T) {
 
 func TestChangedAddress(t *testing.T) {
 	t.Parallel()
+	t.Run("of two of three", func(t *testing.T) {
+		ns := newNodes(t, 3)
+		ns.start()
+		ns.leader(t)
+		ns.propose(t, "a")
+		ns.agree(t, []string{"a"})
+		for _, n := range ns[:2] {
+			n.stop()
+		}
+		was := ns[0].id
+		for _, n := range ns[:2] {
+			n.id = freeport.Addr(t)
+			n.start()
+		}
+		await(t, "word of what to do", func() bool { return ns[0].log.count("start this master with the old one") == 1 })
+		ns[0].stop()
+		ns[0].id = was // as it says
+		ns[0].start()
+		ns.agree(t, []string{"a"})
+		ns.voters(t, ns.ids())
+	})
+	t.Run("of a single server that was killed as it moved", func(t *testing.T) {
+		n := newNodes(t, 1)[0].start()
+		nodes{n}.propose(t, "a")
+		first := n.id
+		n.stop()
+		n.id = freeport.Addr(t)
+		n.start()
+		n.stop()
+		// The configuration has the new address, the owner is still the old one.
+		disk, err := openDisk(n.dir, &logBridge{to: slog.New(n.log)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(disk.setOwnID(first), disk.close()); err != nil {
+			t.Fatal(err)
+		}
+		n.id = first
+		n.start()
+		nodes{n}.agree(t, []string{"a"})
+		nodes{n}.members(t, []string{first})
+	})
 	t.Run("of a single server", func(t *testing.T) {
 		n := newNodes(t, 1)[0].start()
 		want := numbered("c", 5)
@@ -420,7 +467,8 @@ func TestChangedAddress(t *testing.T) {
 		moved.peers = peers // as the message says
 		moved.start()
 		ns.agree(t, []string{"a"})
-		ns.members(t, append(slices.Clone(peers), moved.id))
+		ns.members(t, ns.ids()) // the old address is none any more
+		ns.voters(t, ns.ids())
 	})
 	t.Run("a directory that is a copy", func(t *testing.T) {
 		ns := newNodes(t, 2)

@@ -33,6 +33,15 @@ type Config struct {
 	// SnapshotEvery is the number of commands after which a snapshot replaces the log (default 8192). As
 	// many are kept, so that a server that was away for a moment needs no snapshot.
 	SnapshotEvery uint64
+	// LongAbsence is how long a voter may be missing before the log names it (default 10 min).
+	LongAbsence time.Duration
+	// Cluster returns a text that tells the cluster from others, "" while it has none; Meet hears that of another cluster
+	// to which a former member belongs now, and Claimed that of one which counts this server among its members. Admit refuses servers that the leader is to add, by the Version of what they
+	// know. Each may be nil.
+	Cluster func() string
+	Meet    func(address, cluster string)
+	Claimed func(by, cluster string)
+	Admit   func(version int) error
 	// Logger takes what Raft says. Nil discards it.
 	Logger *slog.Logger
 }
@@ -45,7 +54,7 @@ type Timeouts struct {
 	Heartbeat time.Duration
 	// Election is how long a candidate waits for votes, at least Heartbeat (default 1 s).
 	Election time.Duration
-	// Lease is how long after the beginning of a successful VerifyLeader the leader can rely on it that
+	// Lease is how long after the time that VerifyLeader returns the leader can rely on it that
 	// nobody else leads, at most Heartbeat (default 800 ms).
 	Lease time.Duration
 	// Request bounds the exchange of a request and its reply between servers (default 5 s).
@@ -76,11 +85,24 @@ func (c Config) withDefaults() (Config, error) {
 	set(&c.Timeouts.Election, c.Timeouts.Heartbeat)
 	set(&c.Timeouts.Lease, c.Timeouts.Heartbeat*4/5)
 	set(&c.Timeouts.Request, 5*time.Second)
+	set(&c.LongAbsence, 10*time.Minute)
 	if c.SnapshotEvery == 0 {
 		c.SnapshotEvery = 8192
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Cluster == nil {
+		c.Cluster = func() string { return "" }
+	}
+	if c.Meet == nil {
+		c.Meet = func(string, string) {}
+	}
+	if c.Claimed == nil {
+		c.Claimed = func(string, string) {}
+	}
+	if c.Admit == nil {
+		c.Admit = func(int) error { return nil }
 	}
 	if c.Dial == nil {
 		c.Dial = func(address string, timeout time.Duration) (net.Conn, error) {

@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	// lockWait is how long the log's lock is waited for: a predecessor that is shutting down needs a moment.
-	lockWait        = 2 * time.Second
+	logName = "raft.db"
+	// lockWait is how long the log's lock is waited for: a predecessor gives its port back a moment before.
+	lockWait        = 200 * time.Millisecond
 	logCacheEntries = 512
 	keepSnapshots   = 2
 )
@@ -27,7 +28,9 @@ const (
 // Keys of the stable store beside Raft's own.
 var (
 	keyOwnID       = []byte("OwnID")       // id under which the directory was last used
+	keyNextID      = []byte("NextID")      // id that a lone voter was about to move to
 	keyOrigin      = []byte("Origin")      // origin of the cluster that the state belongs to
+	keyRecovered   = []byte("Recovered")   // not empty from Recover until CaughtUp
 	keyIncarnation = []byte("Incarnation") // drawn when the directory was created
 	keyFounders    = []byte("Founders")    // incarnations that were seen empty before the bootstrap
 )
@@ -45,7 +48,7 @@ func openDisk(dir string, logger hclog.Logger) (*disk, error) {
 		return nil, fmt.Errorf("create raft directory: %w", err)
 	}
 	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(dir, "raft.db"),
+		Path: filepath.Join(dir, logName),
 		BoltOptions: &bbolt.Options{
 			Timeout:        lockWait,
 			NoFreelistSync: true,
@@ -74,12 +77,15 @@ func openDisk(dir string, logger hclog.Logger) (*disk, error) {
 func (d *disk) close() error { return d.bolt.Close() }
 
 // ownID returns the id under which the directory was last used, "" if it never was.
-func (d *disk) ownID() (string, error) {
-	id, err := d.bolt.Get(keyOwnID)
+func (d *disk) ownID() (string, error) { return d.text(keyOwnID) }
+
+// text returns what is stored under a key, "" if nothing is.
+func (d *disk) text(key []byte) (string, error) {
+	stored, err := d.bolt.Get(key)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return "", nil
 	}
-	return string(id), err
+	return string(stored), err
 }
 
 func (d *disk) setOwnID(id string) error { return d.bolt.Set(keyOwnID, []byte(id)) }
@@ -96,11 +102,8 @@ func (d *disk) incarnation() (string, error) {
 
 // founders returns the incarnations that took part in the bootstrap, as far as this server saw.
 func (d *disk) founders() ([]string, error) {
-	stored, err := d.bolt.Get(keyFounders)
-	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		return nil, nil
-	}
-	return strings.Fields(string(stored)), err
+	stored, err := d.text(keyFounders)
+	return strings.Fields(stored), err
 }
 
 func (d *disk) setFounders(incarnations []string) error {

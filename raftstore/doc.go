@@ -16,9 +16,8 @@
 //
 // # Identity
 //
-// A server's id is the host:port that it advertises, so the leader's id is where a client is sent. All
-// servers of one cluster must be listed by those addresses; "localhost" and other names are resolved when
-// ids are IP addresses.
+// A server's id is the host:port that it advertises, so the leader's id is where a client is sent. Servers may be
+// listed under other names of the same place.
 //
 // # How a cluster comes to be
 //
@@ -33,8 +32,11 @@
 //	            server counted, lists the same and is
 //	            without state, or bootstrapped after it
 //	            had seen this server without state
+//	none        none exists; all are up, and no majority     bootstrap with what they advertise
+//	            spells the list in the same way
 //	none        anything else                                wait
-//	some        a leader exists, and this is no member       ask to be added
+//	some        a leader exists, and this is no member       ask to be added, in place of the address that the
+//	                                                         directory had before, if nobody is there any more
 //	some        they belong to another cluster               say so, and ask again
 //	some        anything else                                nothing: Raft goes on where it stopped
 //
@@ -44,11 +46,16 @@
 //
 // What this cannot tell apart is a majority that is new from a majority of which every member is either new
 // or has lost its directory, while all that remember are down. Do not empty directories while others are
-// down. A cluster of two cannot replace a lost directory, for want of a majority.
+// down.
 //
 // A server that finds itself the only voter, under the address that it had before, rewrites the
 // configuration to its new address. Any other change of address without peers is refused with a
 // *AddressChangedError that says what to do.
+//
+// # Who votes
+//
+// The number of voters is odd: see balance.go. The leader gives votes to members and takes them away so that as many as
+// possible of those vote that answer. It never takes a server out of the members by itself.
 //
 // # Invariants
 //
@@ -68,12 +75,13 @@
 //	00  origin, 16 bytes, then Raft's own RPC (hashicorp/raft's NetworkTransport)
 //	01  one request and one reply between servers, JSON lines (admission.go)
 //
-// The origin is drawn when a cluster is bootstrapped and kept by all who join it. Servers of different
+// The origin is drawn when a cluster is bootstrapped, or made anew of a survivor by Recover, and kept by all who join it. Servers of different
 // origins refuse each other's Raft traffic: two clusters that were formed apart, say because a lone master
 // was down when its new peers were started, would otherwise overwrite each other's log.
 //
 // # Goroutines
 //
 // One accepts connections, one per accepted connection serves it, one follows leadership changes, one
-// waits for word of the leader, one asks for admission until this server is a member; the rest are hashicorp/raft's. Close ends and awaits all.
+// waits for word of the leader, one asks after the other members, one asks for admission until this server is a member;
+// the rest are hashicorp/raft's. Close ends and awaits all.
 package raftstore

@@ -16,7 +16,7 @@ var (
 	// ErrClosed is returned by every method after Close.
 	ErrClosed = errors.New("raft store is closed")
 	// ErrInUse says that another process has the directory open.
-	ErrInUse = errors.New("directory is in use by another process")
+	ErrInUse = errors.New("directory is in use by another process: stop it or choose another directory")
 	// ErrAddressChanged is the kind of *AddressChangedError.
 	ErrAddressChanged = errors.New("advertised address has changed")
 	// ErrConfig is the kind of every complaint about a Config.
@@ -44,8 +44,8 @@ type AddressChangedError struct {
 
 func (e *AddressChangedError) Error() string {
 	return fmt.Sprintf("%s belongs to %s of the cluster [%s], but %s is advertised now: "+
-		"advertise the old address again, or list the other masters as peers to be added under the new one "+
-		"and then remove the old address from the cluster",
+		"advertise the old address again, or list the other masters as peers, so that they put the new address in the "+
+		"place of the old one",
 		e.Dir, orUnknown(e.Old), strings.Join(e.Members, " "), e.New)
 }
 

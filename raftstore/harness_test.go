@@ -333,6 +333,19 @@ func (ns nodes) members(t *testing.T, want []string) {
 	}
 }
 
+// voters waits until every node knows exactly these voters.
+func (ns nodes) voters(t *testing.T, want []string) {
+	t.Helper()
+	want = slices.Sorted(slices.Values(want))
+	for _, n := range ns {
+		await(t, fmt.Sprintf("%s to know voters %v", n.id, want), func() bool {
+			got, _ := n.Store.voters()
+			slices.Sort(got)
+			return slices.Equal(got, want)
+		})
+	}
+}
+
 const patience = 30 * time.Second
 
 // await polls a condition.
@@ -365,6 +378,7 @@ type logCount struct {
 
 	mu   sync.Mutex
 	seen []string
+	loud int // warnings and errors, which operators read
 }
 
 func newLogCount(t *testing.T, name string) *logCount {
@@ -390,6 +404,9 @@ func (l *logCount) Handle(_ context.Context, r slog.Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.seen = append(l.seen, line.String())
+	if r.Level >= slog.LevelWarn {
+		l.loud++
+	}
 	return nil
 }
 
@@ -403,4 +420,11 @@ func (l *logCount) count(part string) int {
 		}
 	}
 	return n
+}
+
+// warnings counts what operators read.
+func (l *logCount) warnings() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.loud
 }

@@ -7,6 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -36,16 +37,24 @@ func slogLevel(level hclog.Level) slog.Level {
 	}
 }
 
-// perAttempt are complaints about single attempts to reach a server that is away, several a second. Raft
-// also warns once when it gives a server or its leadership up.
+// perAttempt are complaints about single attempts: to reach a server that is away, several a second, and to elect a
+// leader, one after the other while too many are away. Attendance says once who is missing.
 var perAttempt = []string{
 	"failed to appendEntries to", "failed to heartbeat to", "failed to make requestVote RPC",
-	"failed to decode incoming command", "failed to flush response",
+	"appendEntries rejected, sending older logs", "failed to get previous log", // of a master that starts after the others
+	"failed to decode incoming command", "failed to flush response", "failed to contact",
+	"heartbeat timeout reached, starting election", "Election timeout reached, restarting election",
+	"heartbeat timeout reached, not part of a stable configuration or a non-voter, not triggering a leader election",
+	"no known peers, aborting election", "not part of stable configuration, aborting election", "duplicate requestVote from",
 }
+
+// refusals are how Raft's lines about votes that it does not give begin.
+var refusals = []string{"rejecting vote request", "rejecting pre-vote request"}
 
 func (l *logBridge) Log(level hclog.Level, msg string, args ...any) {
 	to := slogLevel(level)
-	if to > slog.LevelDebug && slices.Contains(perAttempt, msg) {
+	if to > slog.LevelDebug && (slices.Contains(perAttempt, msg) ||
+		slices.ContainsFunc(refusals, func(begin string) bool { return strings.HasPrefix(msg, begin) })) {
 		to = slog.LevelDebug
 	}
 	if !l.to.Enabled(context.Background(), to) {

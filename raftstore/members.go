@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,6 +14,9 @@ type Member struct {
 	ID     string // advertised host:port
 	Voter  bool
 	Leader bool // as far as this server knows
+	// MissingSince is when this server began to miss it, zero while it answers; Reason says what is wrong.
+	MissingSince time.Time
+	Reason       string
 }
 
 // Members lists the cluster's latest configuration as this server knows it, in the order of joining; it is
@@ -22,27 +26,17 @@ func (s *Store) Members() []Member {
 	var members []Member
 	for _, server := range s.configuration() {
 		id := string(server.ID)
-		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader})
+		gone := s.attendance.of(id)
+		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader,
+			MissingSince: gone.since, Reason: gone.reason})
 	}
 	return members
-}
-
-// AddVoter makes the server that advertises id a member. It is nothing new for one that is a member. Errors
-// are those of Propose and ErrConfig for a malformed id.
-//
-// Growing from one member to two needs the second one up: the change is only complete when both have it.
-func (s *Store) AddVoter(ctx context.Context, id string) error {
-	if err := checkAddress(id); err != nil {
-		return err
-	}
-	return s.await(ctx, func() error {
-		return s.explain(s.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, 0).Error())
-	})
 }
 
 // RemoveServer takes a server out of the cluster; one that is no member is nothing new. A leader that takes
 // itself out stops leading. Errors are those of Propose, and ErrConfig for the last voter.
 func (s *Store) RemoveServer(ctx context.Context, id string) error {
+	defer s.callAgain()
 	return s.await(ctx, func() error {
 		voters, known := s.voters()
 		switch {
@@ -55,17 +49,36 @@ func (s *Store) RemoveServer(ctx context.Context, id string) error {
 		case len(voters) == 1 && voters[0] == id:
 			return fmt.Errorf("%w: %s is the last voter of the cluster", ErrConfig, id)
 		}
-		return s.explain(s.raft.RemoveServer(raft.ServerID(id), 0, 0).Error())
+		return s.change(func() raft.IndexFuture { return s.raft.RemoveServer(raft.ServerID(id), 0, 0) })
 	})
+}
+
+// change alters who the members are, if a majority answers. Raft goes by a change as soon as it is in the log of the leader,
+// so one that can't be committed may leave out just those with which there would be a majority again.
+func (s *Store) change(alter func() raft.IndexFuture) error {
+	if err := s.raft.VerifyLeader().Error(); err != nil {
+		return s.explain(err)
+	}
+	return s.explain(alter().Error())
 }
 
 // TransferLeadership hands leadership to the member to, or to the most advanced one when to is "". It
 // returns once the other server has been told to take over, within about Timeouts.Election. Errors are
-// those of Propose, and ErrConfig when to is no other voter.
+// those of Propose, and ErrConfig when to is no Heir.
 func (s *Store) TransferLeadership(ctx context.Context, to string) error {
+	defer s.confirmed.renounce() // if it comes to nothing, others may have been asked for their votes all the same
+	others := s.Heirs()
+	if s.IsLeader() && len(others) > 0 && (to == "" || slices.Contains(others, to)) {
+		if voters, _ := s.voters(); len(voters) == 1 { // the heir has no vote yet
+			if to == "" {
+				to = others[0]
+			}
+			if !s.promote(ctx, to) {
+				return ErrNoLeader
+			}
+		}
+	}
 	return s.await(ctx, func() error {
-		voters, _ := s.voters()
-		others := slices.DeleteFunc(voters, func(id string) bool { return id == s.cfg.ID })
 		switch {
 		case !s.IsLeader():
 			return s.explain(raft.ErrNotLeader)
@@ -78,6 +91,19 @@ func (s *Store) TransferLeadership(ctx context.Context, to string) error {
 		}
 		return s.explain(s.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error())
 	})
+}
+
+// Heirs lists the members to which this server could hand leadership: the other voters, or where there are none those
+// that could become one.
+func (s *Store) Heirs() (heirs []string) {
+	members := s.Members()
+	voters, _ := s.voters()
+	for _, m := range members {
+		if m.ID != s.cfg.ID && (m.Voter || len(voters) == 1) {
+			heirs = append(heirs, m.ID)
+		}
+	}
+	return heirs
 }
 
 // voters lists the ids of the voters, and of all members.

@@ -71,10 +71,10 @@ func (s *Store) look() {
 // keepQuiet keeps this server, if it comes back to others, from hearing of Raft for as long as a lease runs. Before
 // it was stopped it may have confirmed a leader that relies on it that nobody else is elected; what it remembers
 // would not keep it from a vote for another one.
-func (s *Store) keepQuiet(ctx context.Context, members []string) {
+func (s *Store) keepQuiet(ctx context.Context, members int) {
 	over := make(chan struct{})
 	s.stream.quiet = over
-	if len(members) < 2 {
+	if members < 2 {
 		close(over)
 		return
 	}

@@ -22,7 +22,7 @@ func TestFollowersWaitLongEnoughAndNoLonger(t *testing.T) {
 		leader := ns.leader(t)
 		term := leader.Term()
 		asked := time.Now()
-		if err := leader.VerifyLeader(t.Context()); err != nil {
+		if _, err := leader.VerifyLeader(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		leader.network.isolate(leader.id, true)
@@ -88,7 +88,7 @@ func TestLookingChangesNothing(t *testing.T) {
 		for _, n := range ns {
 			n.look()
 		}
-		if err := leader.VerifyLeader(t.Context()); err != nil {
+		if _, err := leader.VerifyLeader(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

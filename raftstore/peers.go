@@ -13,6 +13,27 @@ const resolveTimeout = 2 * time.Second
 // lookupFunc is net.Resolver.LookupHost.
 type lookupFunc func(ctx context.Context, host string) ([]string, error)
 
+// resolver compares places that may be spelled as names or as addresses.
+type resolver struct{ lookup lookupFunc }
+
+// same reports whether two host:port are the same place.
+func (r resolver) same(ctx context.Context, a, b string) bool {
+	if a == b {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	others := endpoint(ctx, b, r.lookup)
+	return slices.ContainsFunc(endpoint(ctx, a, r.lookup), func(place string) bool { return slices.Contains(others, place) })
+}
+
+// sameList reports whether two lists name the same places.
+func (r resolver) sameList(ctx context.Context, a, b []string) bool {
+	return len(a) == len(b) && (slices.Equal(a, b) || !slices.ContainsFunc(a, func(one string) bool {
+		return !slices.ContainsFunc(b, func(other string) bool { return r.same(ctx, one, other) })
+	}))
+}
+
 // memberList turns a peers flag into the ids of the cluster's members, sorted, this server's own among
 // them. All servers must come to the same list from the same flag, so an entry that means this server
 // becomes its id, and names become addresses when ids are addresses. A name that cannot be resolved

@@ -61,13 +61,19 @@ func (s *Store) Ready(ctx context.Context) error {
 	return nil
 }
 
-// VerifyLeader asks a majority whether this server still leads. Errors are those of Propose.
-func (s *Store) VerifyLeader(ctx context.Context) error {
-	return s.await(ctx, func() error { return s.explain(s.raft.VerifyLeader().Error()) })
+// VerifyLeader asks a majority whether this server still leads, and returns when the lease began that its replies give: it
+// may be a moment before the call. Errors are those of Propose.
+func (s *Store) VerifyLeader(ctx context.Context) (since time.Time, err error) {
+	asked, term := time.Now(), s.raft.CurrentTerm()
+	if err := s.await(ctx, func() error { return s.explain(s.raft.VerifyLeader().Error()) }); err != nil {
+		return since, err
+	}
+	voters, _ := s.voters()
+	return s.confirmed.since(term, voters, s.cfg.ID, asked), nil
 }
 
-// Lease is how long after the beginning of a successful VerifyLeader no other server can lead, unless this one
-// hands leadership over.
+// Lease is how long after the time that VerifyLeader has returned no other server can lead, unless this one hands
+// leadership over.
 func (s *Store) Lease() time.Duration { return s.cfg.Timeouts.Lease }
 
 // await runs a call into Raft, which knows no contexts, and returns early when ctx ends. What the call

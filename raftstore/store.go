@@ -19,11 +19,17 @@ type Store struct {
 	logger *slog.Logger
 	peers  []string // ids of the cluster to be, this one's among them
 	disk   *disk
+	// resolver tells whether two spellings mean the same server.
+	resolver resolver
 	// incarnation is that of the directory.
 	incarnation string
+	was         string // the address under which the directory was last used, if it is another one and still a member
+	recovered   atomic.Bool
+	attendance  *attendance
 	stream      *stream
 	raft        *raft.Raft
 	transport   *raft.NetworkTransport
+	confirmed   confirmed
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
 	readyTerm atomic.Uint64
@@ -57,8 +63,8 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Store{
 		cfg: cfg, logger: cfg.Logger,
-		peers:     memberList(ctx, cfg.ID, cfg.Peers, net.DefaultResolver.LookupHost),
-		stream:    newStream(cfg),
+		peers:  memberList(ctx, cfg.ID, cfg.Peers, net.DefaultResolver.LookupHost),
+		stream: newStream(cfg), attendance: newAttendance(), resolver: resolver{net.DefaultResolver.LookupHost},
 		readySlot: make(chan struct{}, 1),
 		cancel:    cancel,
 		changed:   make(chan struct{}),
@@ -86,18 +92,23 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 	if s.incarnation, err = s.disk.incarnation(); err != nil {
 		return nil, fmt.Errorf("read incarnation in %s: %w", cfg.Dir, err)
 	}
+	recovered, err := s.disk.text(keyRecovered)
+	if err != nil {
+		return nil, fmt.Errorf("read mark of recovery in %s: %w", cfg.Dir, err)
+	}
+	s.recovered.Store(recovered != "")
 	rc := s.raftConfig(bridge)
-	members, err := s.prepare(*rc, s.transport, machine)
+	stored, err := s.prepare(*rc, s.transport, machine)
 	if err != nil {
 		return nil, err
 	}
 	sick := func() bool { return s.disk.watched.sickAt(time.Now(), sickTime*cfg.Timeouts.Heartbeat) }
 	s.raft, err = raft.NewRaft(rc, machineAdapter{machine}, s.disk.logs, s.disk.bolt, s.disk.snapshots,
-		voting{NetworkTransport: s.transport, sick: sick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done()})
+		voting{NetworkTransport: s.transport, sick: sick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed})
 	if err != nil {
 		return nil, fmt.Errorf("start raft in %s: %w", cfg.Dir, err)
 	}
-	s.run(ctx, members)
+	s.run(ctx, stored)
 	return s, nil
 }
 
@@ -123,7 +134,7 @@ func (s *Store) raftConfig(bridge *logBridge) *raft.Config {
 }
 
 // run starts what goes on in the background.
-func (s *Store) run(ctx context.Context, members []string) {
+func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	observations := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(observations, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -138,12 +149,13 @@ func (s *Store) run(ctx context.Context, members []string) {
 		s.followLeadership(ctx, observations)
 	})
 	s.background.Go(func() { s.watchLeader(ctx) })
-	s.keepQuiet(ctx, members)
+	s.background.Go(func() { s.attend(ctx) })
+	s.keepQuiet(ctx, len(stored.Servers))
 	s.stream.start()
 	if len(s.peers) > 1 {
 		s.background.Go(func() { s.seekAdmission(ctx) })
 	}
-	if len(members) == 1 && members[0] == s.cfg.ID {
+	if voters := votersOf(stored); len(voters) == 1 && voters[0] == s.cfg.ID {
 		s.look() // nobody else can lead, so there is nobody to wait for
 	}
 }
@@ -222,7 +234,7 @@ func (s *Store) close() error {
 	s.background.Wait()
 	if voters, _ := s.voters(); s.IsLeader() && len(voters) > 1 {
 		if err := s.raft.LeadershipTransfer().Error(); err != nil {
-			s.logger.Warn("raft: leadership not handed over", "error", err)
+			s.logger.Info("raft: leadership not handed over: the others elect a leader by themselves", "error", err)
 		}
 	}
 	s.mu.Lock()

@@ -33,7 +33,7 @@ func TestSingleServerKeepsItsStateOverARestart(t *testing.T) {
 	if err != nil || result != len(want)+1 {
 		t.Errorf("propose gave %v, %v", result, err)
 	}
-	if err := n.VerifyLeader(t.Context()); err != nil {
+	if _, err := n.VerifyLeader(t.Context()); err != nil {
 		t.Errorf("verify: %v", err)
 	}
 	if m := n.Members(); len(m) != 1 || m[0] != (Member{ID: n.id, Voter: true, Leader: true}) {
@@ -81,10 +81,11 @@ func TestCloseIsFinal(t *testing.T) {
 	n.stop()
 	<-changes
 	ctx := t.Context()
+	_, verified := n.VerifyLeader(ctx)
 	for name, err := range map[string]error{
 		"Ready":        n.Ready(ctx),
-		"VerifyLeader": n.VerifyLeader(ctx),
-		"AddVoter":     n.AddVoter(ctx, "127.0.0.1:1"),
+		"VerifyLeader": verified,
+		"AddServer":    n.AddServer(ctx, "127.0.0.1:1"),
 		"RemoveServer": n.RemoveServer(ctx, "127.0.0.1:1"),
 		"Transfer":     n.TransferLeadership(ctx, ""),
 	} {

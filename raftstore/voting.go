@@ -16,6 +16,8 @@ type voting struct {
 	// again is the time after which all followers of the same leader have lost patience, and whoever could win has won.
 	again   time.Duration
 	closing <-chan struct{}
+	// confirmed hears of what others reply to the leader.
+	confirmed *confirmed
 }
 
 func (v voting) RequestVote(id raft.ServerID, to raft.ServerAddress, ask *raft.RequestVoteRequest, answer *raft.RequestVoteResponse) error {

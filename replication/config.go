@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Server names a server of the cluster by the host:port that it advertises.
+// Server names a server of the cluster for good: by the host:port that it had first, wherever it is now.
 type Server string
 
 // Instant is a time on the monotonic clock of one server. Instants of different servers are not comparable.

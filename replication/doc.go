@@ -24,7 +24,8 @@
 //   - A member serves a read only while each other member has promised to ask for no configuration without it.
 //     Who asks for one has therefore waited until its own promises to those left out have run out, and has noted
 //     what it asks for, so that it promises them nothing after a restart either. Who has just joined or restarted
-//     waits for a lease: for the promises of the members before it, and of its own life before.
+//     leaves nobody out for a lease, because of the promises of the members before it, and of its own life before.
+//     A configuration that keeps all members breaks no promise: a put in its epoch needs all of them.
 //   - A follower is in sync once the primary has said that the epoch has begun: before, another member may have
 //     a longer log, and lead the next epoch with that.
 //   - A compaction leaves out what was deleted below an offset at which all members agree, and changes no other

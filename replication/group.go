@@ -33,6 +33,7 @@ type Group struct {
 	committed int64
 	cuts      int
 	since     Instant // when the configuration was adopted
+	pause     Instant // until when the masters are not asked again, after they have not answered
 	// Until mayAsk this server asks for no configuration that leaves somebody out: promises of a life before to
 	// that one may hold, or, if this server has joined, those of the members before. These are in the epoch by
 	// the time that the log here is complete, and promise nothing of the one before any more.
@@ -69,9 +70,19 @@ type member struct {
 	server    Server
 	pair      *pair
 	after     Instant // only grants that were asked for after this cover the volume
-	uncovered Instant // since when there is no cover; -1 while there is
+	apart     Instant // since when the two are not in touch; -1 while they are
 	resigned  uint64  // the life that has said that it can't go on
-	unclaimed bool    // this server asks for a configuration without it: its grants cover the volume no more
+	unclaimed bool    // this server asks for a configuration without it: what it grants from now on does not cover the volume
+	last      Instant // while unclaimed: when the newest ask was made that covers it
+}
+
+// covers reports whether the member's promise holds for the volume.
+func (m *member) covers(now Instant, times Times) bool {
+	if m.unclaimed && !m.pair.bugs.coverLeftOut {
+		granted := m.pair.granted.Load() // 0 if it serves nothing any more, and so has promised nothing
+		return granted > 0 && m.last > m.after && now < m.last+times.Lease-times.margin()
+	}
+	return m.pair.covers(m.after, now, times)
 }
 
 // out reports whether the member has said that it can't go on, and has not restarted since.
@@ -191,7 +202,7 @@ func (g *Group) enter(now Instant, claim bool) {
 			if a := g.durable.Asked; claim && (a == nil || a.Epoch != c.Epoch+1 || a.Has(s)) {
 				g.leases.claim(g.volume, c.Epoch, s)
 			}
-			g.members = append(g.members, member{server: s, pair: g.leases.with(s), after: now, uncovered: now})
+			g.members = append(g.members, member{server: s, pair: g.leases.with(s), after: now, apart: now})
 		}
 	}
 	if c.Primary == g.self && g.complete() {
@@ -284,6 +295,7 @@ func (g *Group) receive(from Server, m *Message, now Instant) {
 			g.heard(from, m, now)
 		} else if g.returning && m.Kind == MsgReport {
 			g.reported(from, m)
+			g.watch(now)
 		} else if m.Kind == MsgReport && from == g.durable.Config.Primary && m.Complete != epoch {
 			g.takeOver(now)
 		}

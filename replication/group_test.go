@@ -49,3 +49,30 @@ func TestCommittedRecordsAreWhole(t *testing.T) {
 		}
 	}
 }
+
+// A server that has kept, as an outsider, that the volume is held by a server of its own name alone asks for an epoch of
+// its own and leads it. One that knows that it lacks a part of the log does not.
+func TestSoleMemberThatWasOutside(t *testing.T) {
+	sole := Config{Epoch: 4, Primary: "a", Members: []Server{"a"}, Copies: 1}
+	for name, row := range map[string]struct {
+		history History
+		leads   bool
+	}{
+		"never in a group": {nil, true},
+		"lacks the end":    {History{{Epoch: 4, Start: 2000}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewGroup(7, "a", NewLeases(1<<20, Times{Lease: simLease}, 0), Durable{Config: sole, History: row.history}, Origin{}, 1000, false, 0)
+			for now := Instant(0); now < 3*simLease; now += simLease / 10 {
+				for _, e := range append([]Effect(nil), g.Tick(now)...) {
+					if e.Kind == EffectConfigure {
+						g.Configured(e.Config, now)
+					}
+				}
+			}
+			if s := g.Status(); s.InSync != row.leads || row.leads && (s.Config.Epoch != 5 || s.Role != Primary || s.Length != 1000) {
+				t.Fatalf("%+v", s)
+			}
+		})
+	}
+}

@@ -18,6 +18,9 @@ type Times struct {
 
 func (t Times) margin() Instant { return t.Lease / 16 }
 
+// touch is for how long after an ask that was granted two servers are in touch: one ask may be lost or late.
+func (t Times) touch() Instant { return t.Lease / 2 }
+
 // LeaseKind tells what a LeaseMessage is.
 type LeaseKind uint8
 
@@ -74,6 +77,7 @@ type pair struct {
 	granted atomic.Int64  // when the newest ask that was granted was made, 0 if none was
 	life    atomic.Uint64 // the latest of the other that was heard of
 	gone    atomic.Bool   // the other has said that it serves nothing any more
+	bugs    bugs
 
 	claims   map[blob.VolumeID]uint64
 	hash     uint64
@@ -100,7 +104,7 @@ func NewLeases(life uint64, times Times, now Instant) *Leases {
 func (l *Leases) pair(s Server) *pair {
 	p := l.peers[s]
 	if p == nil {
-		p = &pair{claims: map[blob.VolumeID]uint64{}, seq: l.life}
+		p = &pair{claims: map[blob.VolumeID]uint64{}, seq: l.life, bugs: l.bugs}
 		l.peers[s] = p
 	}
 	return p
@@ -116,8 +120,9 @@ func hashClaim(v blob.VolumeID, epoch uint64) uint64 {
 	return x ^ x>>31
 }
 
-// claim notes that this server and another take part in an epoch of a volume; epoch 0 takes it back.
-func (l *Leases) claim(v blob.VolumeID, epoch uint64, with Server) {
+// claim notes that this server and another take part in an epoch of a volume; epoch 0 takes it back. It returns when the
+// newest ask was made that the other has granted so far: later ones do not cover what was taken back.
+func (l *Leases) claim(v blob.VolumeID, epoch uint64, with Server) (granted Instant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.pair(with)
@@ -131,6 +136,7 @@ func (l *Leases) claim(v blob.VolumeID, epoch uint64, with Server) {
 		p.hash ^= hashClaim(v, epoch)
 		p.due = p.due || old != epoch
 	}
+	return Instant(p.granted.Load())
 }
 
 // alive notes that another server was heard of in a life: one that has said that it stops has started again.
@@ -157,6 +163,12 @@ func (p *pair) covers(after, now Instant, times Times) bool {
 	return granted > after && now < granted+times.Lease-times.margin()
 }
 
+// inTouch reports whether the other server has promised something lately.
+func (p *pair) inTouch(after, now Instant, times Times) bool {
+	granted := Instant(p.granted.Load())
+	return granted > after && now < granted+times.touch()
+}
+
 // promisedUntil returns until when promises to a server hold, those of an earlier life of this one included.
 func (l *Leases) promisedUntil(s Server) Instant {
 	l.mu.Lock()
@@ -173,12 +185,25 @@ func (l *Leases) Tick(now Instant) (letters []Letter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for s, p := range l.peers {
-		if len(p.claims) > 0 && (p.due || p.lastAsk == 0 || now-p.lastAsk >= l.times.Lease/3) {
+		if len(p.claims) > 0 && (p.due || p.lastAsk == 0 || now-p.lastAsk >= l.renewal(p)) {
 			letters = append(letters, Letter{s, p.ask(l.life, now)})
 		}
 	}
 	inOrder(letters)
 	return letters
+}
+
+// follows reports whether this server asks the other for a promise whenever it is asked for one. Promises that begin together
+// end together: when one of the two dies, reads at the other wait for little more than the margin. The one that started later
+// follows.
+func (l *Leases) follows(p *pair) bool { return l.life > p.life.Load() }
+
+// renewal returns how often the other server is asked.
+func (l *Leases) renewal(p *pair) Instant {
+	if l.follows(p) {
+		return l.times.Lease / 3 // unless that one asks before
+	}
+	return l.times.Lease / 4
 }
 
 // inOrder sorts letters, so that the same events give the same ones.
@@ -215,7 +240,11 @@ func (l *Leases) Receive(from Server, m LeaseMessage, now Instant, uncovered fun
 	case LeaseAsk:
 		if m.Life > p.released {
 			p.gone.Store(false)
-			return []Letter{{from, l.answer(p, m, now)}}
+			reply = []Letter{{from, l.answer(p, m, now)}}
+			if len(p.claims) > 0 && l.follows(p) {
+				reply = append(reply, Letter{from, p.ask(l.life, now)})
+			}
+			return reply
 		}
 	case LeaseRelease:
 		if m.Life > p.released {

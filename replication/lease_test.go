@@ -63,6 +63,28 @@ func TestLeaseRunsFromTheAsk(t *testing.T) {
 	}
 }
 
+// Of two servers the one that started later asks when it is asked, and the other one does not ask again then.
+func TestLeasesEndTogether(t *testing.T) {
+	p := newLeasePair(t)
+	p.b = NewLeases(2<<20, p.a.times, time.Hour)
+	p.now = time.Second
+	p.a.claim(7, 1, "b")
+	p.b.claim(7, 1, "a")
+	answers := p.b.Receive("a", p.a.Tick(p.now)[0].Message, p.now+time.Hour, nil)
+	if len(answers) != 2 || answers[0].Message.Kind != LeaseAnswer || answers[1].Message.Kind != LeaseAsk {
+		t.Fatalf("the one that was asked says %+v, want an answer and an ask", answers)
+	}
+	p.a.Receive("b", answers[0].Message, p.now, nil)
+	back := p.a.Receive("b", answers[1].Message, p.now, nil)
+	if len(back) != 1 || back[0].Message.Kind != LeaseAnswer {
+		t.Fatalf("the one that has asked first says %+v, want an answer", back)
+	}
+	p.b.Receive("a", back[0].Message, p.now+time.Hour, nil)
+	if !p.covered(0) || !p.b.with("a").covers(0, p.now+time.Hour, p.b.times) {
+		t.Error("not both are covered")
+	}
+}
+
 func TestLeaseExceptsWhereEpochsDiffer(t *testing.T) {
 	p := newLeasePair(t)
 	p.now = time.Second

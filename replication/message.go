@@ -61,4 +61,11 @@ type bugs struct {
 	putBelowCopies  bool // take puts with a copy missing
 	keepOld         bool // do not begin a log anew that lacks what was compacted away
 	ackUnwritten    bool // acknowledge what the disk did not take
+	takeFirst       bool // masters that have forgotten a volume take the first copies for it
+	awaitNobody     bool // they do not wait for servers that others remember
+	epochsRestart   bool // they go on with the next epoch that they hear of
+	refusedIsDead   bool // take a refused connection for the other's end, so that nothing is owed to it
+	leaveOutAtOnce  bool // do not wait for what those were promised who are left out
+	coverLeftOut    bool // count what a member grants after this server has asked for a configuration without it
+	noPause         bool // ask masters that do not answer again at once
 }

@@ -22,11 +22,31 @@ func (g *Group) Quiet() bool {
 		}
 	}
 	for i := range g.members {
-		if m := &g.members[i]; m.uncovered >= 0 || m.out() {
+		if m := &g.members[i]; m.apart >= 0 || m.out() {
 			return false
 		}
 	}
 	return g.asking == nil && !g.failed
+}
+
+// InTouch reports whether a group that is quiet may go on resting: all members have promised something lately. It may be
+// called concurrently with all other methods.
+func (g *Group) InTouch(now Instant) bool {
+	r := g.reading.Load()
+	for i := range r.members {
+		if m := &r.members[i]; !m.pair.inTouch(m.after, now, g.times) {
+			return false
+		}
+	}
+	return true
+}
+
+// Due returns when the group is to be called even if that is before the next tick; 0 for never.
+func (g *Group) Due() Instant {
+	if a := g.asking; a != nil && !a.sent {
+		return a.after
+	}
+	return 0
 }
 
 // Stands reports whether a snapshot still tells the group's standing: all but its lengths and learners.

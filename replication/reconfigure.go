@@ -67,6 +67,9 @@ func (g *Group) HandOver(to Server, now Instant) ([]Effect, error) {
 func (g *Group) ConfigureFailed(now Instant) []Effect {
 	if g.asking != nil && len(g.asking.left) == 0 {
 		g.asking = nil // it may still happen, and does no harm then
+		if !g.bugs.noPause {
+			g.pause = now + g.times.Lease/10
+		}
 	}
 	g.tick(now)
 	return g.flush()
@@ -76,10 +79,10 @@ func (g *Group) ConfigureFailed(now Instant) []Effect {
 func (g *Group) watch(now Instant) {
 	for i := range g.members {
 		m := &g.members[i]
-		if m.pair.covers(m.after, now, g.times) {
-			m.uncovered = -1
-		} else if m.uncovered < 0 {
-			m.uncovered = now
+		if m.pair.inTouch(m.after, now, g.times) {
+			m.apart = -1
+		} else if m.apart < 0 {
+			m.apart = now
 		}
 	}
 	if g.asking != nil {
@@ -87,8 +90,11 @@ func (g *Group) watch(now Instant) {
 		return
 	}
 	if !g.complete() {
-		if g.failed && g.role == Follower { // the epoch waits for its log
+		switch {
+		case g.failed && g.role == Follower: // the epoch waits for its log
 			g.resign(now)
+		case g.isSole():
+			g.ask(g.without(nil), nil, now)
 		}
 		return
 	}
@@ -109,32 +115,32 @@ func (g *Group) watch(now Instant) {
 	}
 }
 
+// isSole reports whether the group is this server alone, which has never had a part in one: the configuration was kept
+// while it stood for another server, as when directories came under the address of the volume's former holder. What is
+// here is all that is left. The masters have to agree, by another epoch.
+func (g *Group) isSole() bool {
+	return g.role == Follower && len(g.members) == 0 && len(g.durable.History) == 0 && !g.failed
+}
+
 // lost returns the members that this one takes to be gone, once it is its turn to say so.
 func (g *Group) lost(now Instant) (left []Server) {
 	c := &g.durable.Config
 	if now-g.since < g.times.Lease {
 		return g.resigned()
 	}
-	rank, primaryLost := 0, false
+	primaryLost := false
 	for _, m := range g.members {
-		if m.out() || m.pair.gone.Load() || m.uncovered >= 0 && now-m.uncovered >= g.times.Lease/4 {
+		if m.out() || m.pair.gone.Load() || m.apart >= 0 && now-m.apart >= g.times.Lease/4 {
 			left = append(left, m.server)
 			primaryLost = primaryLost || m.server == c.Primary
-		} else if m.server < g.self {
-			rank++
 		}
 	}
-	if g.role == Primary || len(left) == 0 {
+	if g.role == Primary || primaryLost || len(left) == 0 {
 		return left
 	}
-	// The primary comes first, then one after the other, so that they do not all ask at once.
-	patience := g.times.Lease * Instant(2+rank) / 4
-	if !primaryLost {
-		patience = 2 * g.times.Lease
-	}
 	for _, s := range left {
-		if m := g.member(s); !m.out() && !m.pair.gone.Load() && now-m.uncovered < patience {
-			return nil
+		if m := g.member(s); !m.out() && !m.pair.gone.Load() && now-m.apart < 2*g.times.Lease {
+			return nil // the primary comes first
 		}
 	}
 	return left
@@ -170,14 +176,33 @@ func (g *Group) without(left []Server) Config {
 }
 
 func (g *Group) ask(c Config, left []Server, now Instant) {
-	g.asking = &asking{config: c, left: left, after: g.mayAsk}
+	g.asking = &asking{config: c, left: left, after: max(g.pause, now)}
 	for _, s := range left {
-		g.leases.claim(g.volume, 0, s)
-		g.member(s).unclaimed = true
+		g.unclaim(g.member(s))
+		if g.bugs.leaveOutAtOnce {
+			continue
+		}
 		// Of who can't go on, too: it may have begun anew since it said so, and have been promised something.
-		g.asking.after = max(g.asking.after, g.leases.promisedUntil(s))
+		g.asking.after = max(g.asking.after, g.mayAsk, g.leases.promisedUntil(s)+g.turn(left))
 	}
 	g.pursue(now)
+}
+
+// turn is how long this server lets others be the first to leave members out, so that not all ask at once.
+func (g *Group) turn(left []Server) Instant {
+	before := 0
+	for i := range g.members {
+		if s := g.members[i].server; s < g.self && !slices.Contains(left, s) && g.role != Primary {
+			before++
+		}
+	}
+	return Instant(before) * g.times.Lease / 12
+}
+
+// unclaim takes part in nothing any more with a member that is to be left out. What that has promised before holds.
+func (g *Group) unclaim(m *member) {
+	m.last = g.leases.claim(g.volume, 0, m.server)
+	m.unclaimed = true
 }
 
 // askAgain goes on after a restart with what was asked for: it may yet come about, so that those whom it leaves out
@@ -187,8 +212,7 @@ func (g *Group) askAgain(c Config) {
 	for i := range g.members {
 		if m := &g.members[i]; !c.Has(m.server) {
 			a.left = append(a.left, m.server)
-			m.unclaimed = true
-			g.leases.claim(g.volume, 0, m.server)
+			g.unclaim(m)
 		}
 	}
 	g.asking = a
@@ -218,7 +242,7 @@ func (g *Group) pursue(now Instant) {
 // allBack reports whether those who seemed gone are there again.
 func (g *Group) allBack(left []Server) bool {
 	for _, s := range left {
-		if m := g.member(s); m.out() || m.uncovered >= 0 || g.wishes.drop == s {
+		if m := g.member(s); m.out() || m.apart >= 0 || g.wishes.drop == s {
 			return false
 		}
 	}
@@ -239,7 +263,7 @@ func (g *Group) resign(now Instant) {
 	}
 	for _, m := range g.members {
 		p := g.progress[m.server]
-		if p == nil || m.uncovered >= 0 || m.out() {
+		if p == nil || m.apart >= 0 || m.out() {
 			continue
 		}
 		if p.phase == shipping && p.acked >= max(g.durable.History.Last().Start, g.origin.Floor) || g.returning && p.acked >= 0 {

@@ -85,12 +85,15 @@ func (o *simOp) settle(s *sim, state opState) {
 type simVolume struct {
 	index  int
 	id     volumeID
-	config Config // as the masters have it
-	origin Origin // that of the last compaction of which they know
+	config Config // as the masters have it, or had it before they have forgotten it
+	// forgotten says that the masters have lost the record.
+	forgotten bool
+	origin    Origin // that of the last compaction of which they know
 
 	ops        []*simOp          // by number - 1
 	truth      []byte            // what was committed by anybody; it is for ever
 	floor      [simKeys]int      // offset of the newest record of a key that a client knows of
+	puts       int               // that were acknowledged
 	primary    map[uint64]string // by the epochs that have begun
 	begunEpoch uint64            // the latest of them
 	suspect    bool              // a server has become primary that had lost something and had not got it back
@@ -151,9 +154,10 @@ func (v *simVolume) acknowledge(s *sim, c *simCopy, o *simOp) {
 	if !o.put {
 		return
 	}
+	v.puts++
 	copies := 0
 	for _, x := range s.servers {
-		if other := x.copies[v.index]; other != nil && (other.holds(o) || other.lost) {
+		if other := x.copies[v.index]; other != nil && (other.holds(o) || other.lost || other.gaveUp) {
 			copies++
 		}
 	}
@@ -332,6 +336,9 @@ func (s *sim) unsettled() string {
 		return fmt.Sprintf("%d operations of clients are open", s.open)
 	}
 	for _, v := range s.volumes {
+		if v.forgotten {
+			return fmt.Sprintf("v%d: no master knows it", v.id)
+		}
 		p := s.byID(v.config.Primary).copies[v.index]
 		if p == nil || p.group.durable.Config.Epoch != v.config.Epoch {
 			return fmt.Sprintf("v%d: its primary %s does not know of %+v", v.id, v.config.Primary, v.config)

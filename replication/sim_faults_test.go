@@ -17,6 +17,7 @@ const (
 	faultDisk
 	faultMasters // they are away
 	faultAll     // all servers end at once
+	faultForget  // the masters lose all that they know
 	faultKinds
 )
 
@@ -102,6 +103,11 @@ func (s *sim) inflict(kind int, x *simServer) {
 	case faultMasters:
 		s.logf("the masters are away for %v", long)
 		s.masters = max(s.masters, s.now+long)
+		s.refuse = s.rng.IntN(2) == 0
+	case faultForget:
+		if s.rng.IntN(4) == 0 {
+			s.forget()
+		}
 	}
 }
 
@@ -159,12 +165,21 @@ func (s *sim) heal() {
 	}
 }
 
+// mostAsks is how often a copy may turn to the masters within a lease.
+const mostAsks = 50
+
 // configure brings the wish of a group to the masters, and their answer back; it may be lost, late, or done
 // twice.
 func (s *sim) configure(c *simCopy, wish Config) {
 	x, v := c.server, c.volume
 	s.logf("%s v%d: asks for %+v", x.id, v.id, wish)
-	life, answered := x.life, false
+	life, answered, masters := x.life, false, s.memory.life
+	if s.now-c.askedSince > simLease {
+		c.askedSince, c.asked = s.now, 0
+	}
+	if c.asked++; c.asked > mostAsks {
+		s.fail("%s v%d: asks the masters %d times within a lease", x.id, v.id, c.asked)
+	}
 	answer := func(known bool) {
 		if answered {
 			return
@@ -177,6 +192,9 @@ func (s *sim) configure(c *simCopy, wish Config) {
 		}
 		s.transmit(x.index, -1, func() {
 			s.happen(event{server: x, life: life, do: func() {
+				if s.memory.life != masters {
+					return // the answer is lost with who gave it
+				}
 				s.logf("%s v%d: is told of %+v", x.id, v.id, config)
 				c.do(c.group.Configured(config, x.clock()))
 				if x.up {
@@ -187,10 +205,21 @@ func (s *sim) configure(c *simCopy, wish Config) {
 	}
 	s.transmit(x.index, -1, func() {
 		if s.masters > s.now {
+			if s.refuse {
+				answer(false)
+				return
+			}
 			if s.rng.IntN(2) == 0 {
 				return
 			}
-			s.after(s.masters-s.now+s.upTo(simLease), func() { s.swap(v, wish) }) // the leader has it in its log
+			s.after(s.masters-s.now+s.upTo(simLease), func() { // the leader has it in its log
+				if s.memory.life == masters {
+					s.swap(v, wish)
+				}
+			})
+			return
+		}
+		if v.forgotten || s.memory.life != masters || !v.config.Has(x.id) {
 			return
 		}
 		s.swap(v, wish)
@@ -218,16 +247,21 @@ func (x *simServer) heartbeat() {
 		}
 		epoch := c.group.durable.Config.Epoch
 		s.transmit(x.index, -1, func() {
-			if s.masters > s.now || c.volume.config.Epoch <= epoch {
+			if s.masters > s.now || c.volume.forgotten || c.volume.config.Epoch <= epoch {
 				return
 			}
-			config, life := c.volume.config, x.life
+			config, life, masters := c.volume.config, x.life, s.memory.life
 			s.transmit(-1, x.index, func() {
 				s.happen(event{server: x, life: life, do: func() {
-					c.do(c.group.Configured(config, x.clock()))
+					if s.memory.life == masters {
+						c.do(c.group.Configured(config, x.clock()))
+					}
 				}})
 			})
 		})
+	}
+	if x.up && s.memory.life > 0 {
+		x.reportTo()
 	}
 	if x.up {
 		s.on(x, simLease/4+s.upTo(simLease/8), x.heartbeat)
@@ -243,7 +277,7 @@ func (s *sim) order() {
 		p := s.byID(v.config.Primary)
 		x := s.servers[s.rng.IntN(len(s.servers))]
 		c := p.copies[v.index]
-		if s.masters > s.now {
+		if s.masters > s.now || v.forgotten {
 			return
 		}
 		for _, y := range s.servers {
@@ -252,10 +286,15 @@ func (s *sim) order() {
 			}
 		}
 		if old := x.copies[v.index]; old != nil && x.up && !s.calm && x.paused <= s.now && s.plan.vacuum && s.rng.IntN(4) == 0 {
-			old.do(old.group.Renew())
+			effects := old.group.Renew()
+			old.gaveUp = old.gaveUp || len(effects) > 0
+			old.do(effects)
 		}
 		if !p.up || p.paused > s.now || c == nil {
 			return
+		}
+		if !s.calm && s.rng.IntN(4) == 0 {
+			s.remove(v, x)
 		}
 		switch n := s.rng.IntN(8); {
 		case len(v.config.Members) < v.config.Copies:

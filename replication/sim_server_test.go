@@ -32,19 +32,22 @@ type simCopy struct {
 	synced int // offset
 	kept   Durable
 	saved  bool // the copy is there after a crash
+	gaveUp bool // a server that was left out has given up a log with what it had acknowledged, and has not got it back
 	lost   bool // a crash has taken what was reported as durable, as it may without sync, and it is not back
 
 	// In memory.
-	group   *Group
-	applied int // offset up to which records are in kv
-	kv      [simKeys]uint32
-	syncing bool
-	pumping bool
-	resting bool // the group needs no tick
-	resets  int  // of the log
-	queue   []*simOp
-	tail    []*simOp // proposed, and not settled
-	reads   []*simRead
+	group      *Group
+	applied    int // offset up to which records are in kv
+	kv         [simKeys]uint32
+	syncing    bool
+	pumping    bool
+	resting    bool // the group needs no tick
+	resets     int  // of the log
+	asked      int  // times that the masters were asked for a configuration, since askedSince
+	askedSince time.Duration
+	queue      []*simOp
+	tail       []*simOp // proposed, and not settled
+	reads      []*simRead
 }
 
 func (x *simServer) clock() Instant {
@@ -55,7 +58,7 @@ func (x *simServer) clock() Instant {
 func (x *simServer) start(fresh bool) {
 	s := x.sim
 	x.up, x.paused, x.broken = true, 0, 0
-	x.life += 1 << 20
+	x.life += 1<<20 + uint64(x.sim.rng.IntN(1000))
 	x.rate = 1 + s.plan.drift*(2*s.rng.Float64()-1)
 	x.base = time.Second + time.Duration(s.rng.Int64N(int64(time.Hour)))
 	x.leases = NewLeases(x.life, Times{Lease: simLease}, x.clock())
@@ -118,12 +121,15 @@ func (x *simServer) tick() {
 		x.letter(l)
 	}
 	for _, c := range x.copies {
-		if c == nil || !x.up || c.resting && (c.group.role == Outside || c.group.Readable(x.clock())) {
+		if c == nil || !x.up || c.resting && (c.group.role == Outside || c.group.InTouch(x.clock())) {
 			continue
 		}
 		c.recover()
 		c.do(c.group.Tick(x.clock()))
 		c.resting = s.plan.rest && c.group.Quiet()
+		if wait := c.group.Due() - x.clock(); x.up && wait > 0 && wait < simLease/6 {
+			s.on(x, time.Duration(float64(wait)/x.rate)+1, func() { c.do(c.group.Tick(x.clock())) })
+		}
 	}
 	if x.up {
 		s.on(x, simLease/12+time.Duration(s.rng.Int64N(int64(simLease/20))), x.tick)
@@ -375,7 +381,7 @@ func (c *simCopy) apply(to int) {
 // became of its proposals.
 func (c *simCopy) notice() {
 	if c.group.role == Follower && c.group.inSync() {
-		c.lost = false
+		c.lost, c.gaveUp = false, false
 	}
 	if len(c.tail) == 0 || c.group.role != Follower || !c.server.up || !c.group.inSync() {
 		return

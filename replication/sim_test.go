@@ -61,6 +61,7 @@ func (t *simStats) add(o *simStats) {
 	t.excused += o.excused
 	t.vacuumed += o.vacuumed
 	t.resets += o.resets
+	t.forgot += o.forgot
 }
 
 func TestSim(t *testing.T) {
@@ -92,6 +93,13 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		"puts with fewer members than copies": {putBelowCopies: true},
 		"no new log where one was compacted":  {keepOld: true},
 		"acks of what the disk did not take":  {ackUnwritten: true},
+		"the first copy becomes the volume":   {takeFirst: true},
+		"epochs that restart":                 {epochsRestart: true},
+		"nobody is waited for":                {awaitNobody: true},
+		"a refused connection ends a promise": {refusedIsDead: true},
+		"members left out under a promise":    {leaveOutAtOnce: true},
+		"grants of who is being left out":     {coverLeftOut: true},
+		"masters that are asked without end":  {noPause: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			seed, failure, ran, _ := simAll(1, 1000, planted)

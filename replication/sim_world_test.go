@@ -48,6 +48,8 @@ type sim struct {
 	slow    [][]time.Duration // [from][to]: until when everything takes long
 	pipe    [][]time.Duration // [from][to]: when the latest of what keeps its order arrives
 	masters time.Duration     // until when they are away
+	memory  simMemory         // of masters that have forgotten something
+	refuse  bool              // connections to them are refused meanwhile, so that all who ask know at once
 	calm    bool
 	open    int       // operations of clients that are not settled
 	trace   io.Writer // nil: none
@@ -55,7 +57,7 @@ type sim struct {
 }
 
 type simStats struct {
-	events, commits, acked, refused, unknown, reads, timeouts, epochs, crashes, excused, vacuumed, resets, recoveries int
+	events, commits, acked, refused, unknown, reads, timeouts, epochs, crashes, excused, vacuumed, resets, recoveries, forgot int
 }
 
 // simFailure is what a check panics with.
@@ -193,6 +195,9 @@ func (s *sim) transmit(from, to int, deliver func()) {
 					d += time.Duration(s.rng.Int64N(int64(simLease)))
 				}
 				if s.blocked[from][to] > s.now {
+					if s.bugs.refusedIsDead {
+						s.servers[from].leases.with(s.servers[to].id).gone.Store(true)
+					}
 					if s.chance(0.8) {
 						continue
 					}
@@ -271,6 +276,9 @@ func (s *sim) build() {
 	}
 	for i := range p.weights {
 		p.weights[i] = max(0, r.IntN(8)-3)
+	}
+	if s.bugs.epochsRestart { // only servers that were given up and come back show it
+		p.weights[faultForget] = 20
 	}
 	if p.weights[faultPause] > 0 {
 		p.nap = 0.02

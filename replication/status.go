@@ -63,7 +63,7 @@ func (g *Group) Readable(now Instant) bool {
 		return false
 	}
 	for i := range r.members {
-		if m := &r.members[i]; m.unclaimed || !m.pair.covers(m.after, now, g.times) {
+		if m := &r.members[i]; !m.covers(now, g.times) {
 			return false
 		}
 	}
@@ -75,7 +75,7 @@ func (g *Group) publish() {
 	serve := g.inSync()
 	old := g.reading.Load()
 	if old != nil && old.serve == serve && slices.EqualFunc(old.members, g.members, func(a, b member) bool {
-		return a.pair == b.pair && a.after == b.after && a.unclaimed == b.unclaimed
+		return a.pair == b.pair && a.after == b.after && a.unclaimed == b.unclaimed && a.last == b.last
 	}) {
 		return
 	}

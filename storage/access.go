@@ -1,57 +1,11 @@
 package storage
 
 import (
-	"encoding/binary"
-	"fmt"
 	"time"
 
 	"weed/internal/blob"
+	"weed/storage/record"
 )
-
-// Put appends a needle and waits until it is durable as the policy says. It sets n.Checksum and, in volumes
-// of version 3, n.AppendAtNs; n and what it points to must not change until Put returns. There is no
-// context: an append that has begun can't be called back.
-//
-// Errors: ErrCookie, ErrReadOnly (with the cause), ErrFull, ErrNoSpace, ErrTooLarge, ErrClosed, or the
-// disk's. After any error the needle is not readable, neither now nor after a restart, and a needle that
-// it would have replaced still is.
-func (v *Volume) Put(n *Needle) error { return v.put(n, false) }
-
-// PutDurable is Put with a sync, whatever the policy.
-func (v *Volume) PutDurable(n *Needle) error { return v.put(n, true) }
-
-func (v *Volume) put(n *Needle, sync bool) error {
-	if err := v.denies(false); err != nil {
-		return err
-	}
-	n.Checksum = Checksum(n.Data)
-	op := operations.Get().(*operation)
-	defer op.release()
-	if err := op.rec.encodePut(v.superblock.Version, n); err != nil {
-		return fmt.Errorf("put into volume %d: %w", v.id, err)
-	}
-	op.needle, op.sync = n, sync
-	err := v.committer.do(op)
-	v.readOnly.noteFilled(v.cfg.Now)
-	return err
-}
-
-// Delete appends a tombstone and waits until it is durable as the policy says. It returns the length in
-// bytes of the blob's content, uncompressed.
-//
-// Errors: ErrNotFound (also for a wrong cookie), ErrReadOnly, ErrClosed, or the disk's. After any error the
-// needle is still readable.
-func (v *Volume) Delete(key blob.Key, cookie blob.Cookie) (size int64, err error) {
-	if _, ok := v.index().Get(key); !ok && !v.committer.replica.on.Load() {
-		return 0, ErrNotFound
-	}
-	op := operations.Get().(*operation)
-	defer op.release()
-	op.needle, op.delete = &Needle{Key: key, Cookie: cookie}, true
-	op.rec.length = recordLength(v.superblock.Version, 0)
-	err = v.committer.do(op)
-	return op.size, err
-}
 
 // Get reads a needle and verifies its checksum. The needle's slices lie in the returned buffer, which is
 // scratch if that is large enough; hand it in again to save an allocation.
@@ -63,24 +17,24 @@ func (v *Volume) Get(key blob.Key, cookie blob.Cookie, scratch []byte) (n Needle
 	if !ok {
 		return n, scratch, ErrNotFound
 	}
-	offset := int64(loc.Offset) * needleAlignment
-	length := needleHeaderSize + int64(loc.Size) + trailerLength(v.superblock.Version)
+	offset := int64(loc.Offset) * record.Alignment
+	length := record.HeaderSize + int64(loc.Size) + record.TrailerLength(v.superblock.Version)
 	buf = scratch[:cap(scratch)]
 	if int64(len(buf)) < length {
 		buf = make([]byte, length)
 	}
 	b := buf[:length]
-	if err := readFull(c.dat, b, offset); err != nil {
+	if err := record.ReadFull(c.dat, b, offset); err != nil {
 		return n, buf, v.closedError(err)
 	}
-	switch h := parseHeader(b); {
-	case h.key != key || h.size != Size(loc.Size):
-		return n, buf, &CorruptError{c.dat.Name(), offset, errOther.Error()}
-	case h.cookie != cookie: // before the checksum, so that damage tells a stranger nothing
+	switch h := record.ParseHeader(b); {
+	case h.Key != key || h.Size != Size(loc.Size):
+		return n, buf, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: record.ErrOther.Error()}
+	case h.Cookie != cookie: // before the checksum, so that damage tells a stranger nothing
 		return n, buf, ErrNotFound
 	}
-	if err := decodeNeedle(&n, v.superblock.Version, b); err != nil {
-		return n, buf, &CorruptError{c.dat.Name(), offset, err.Error()}
+	if err := record.Decode(&n, v.superblock.Version, b); err != nil {
+		return n, buf, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: err.Error()}
 	}
 	if v.expired(&n) {
 		return Needle{}, buf, ErrNotFound
@@ -114,15 +68,3 @@ func (v *Volume) expiredAt(n *Needle, now time.Time) bool {
 	}
 	return now.Sub(born) >= ttl.Duration()
 }
-
-// ContentSize returns the length in bytes of a blob's content as its owner knows it: of compressed data,
-// what the last four bytes of the gzip stream say (RFC 1952, ISIZE).
-func ContentSize(data []byte, gzipped bool) int64 {
-	if !gzipped || len(data) < minGzipBytes {
-		return int64(len(data))
-	}
-	return int64(binary.LittleEndian.Uint32(data[len(data)-4:]))
-}
-
-// minGzipBytes is the length of the shortest gzip stream: a header of ten bytes and a trailer of eight.
-const minGzipBytes = 18

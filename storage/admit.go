@@ -2,103 +2,74 @@ package storage
 
 import (
 	"fmt"
+	"weed/storage/record"
 )
 
-// accept checks each operation of the batch against the state that the ones before it leave, and gives the
-// good ones their place and time. It returns where the log will end.
-func (c *committer) accept(batch []*operation) (end int64) {
-	end = c.end
-	ns := max(uint64(c.v.cfg.Now().UnixNano())&^batchMask, c.lastNs&^batchMask+batchMask+1)
-	clear(c.inBatch)
-	for _, op := range batch {
-		if op.err = c.admit(op, end); op.err != nil {
-			continue
-		}
-		at := ns + batchNumber(len(c.accepted))
-		op.rec.stamp(at)
-		if c.v.superblock.Version == Version3 {
-			op.needle.AppendAtNs = at
-		}
-		op.entry = idxEntry{key: op.needle.Key, offset: uint32(end / needleAlignment), size: int32(op.rec.size),
-			rest: op.rec.restSum()}
-		if op.delete {
-			op.entry.size = tombstoneSize
-		}
-		end += op.rec.length
-		c.lastNs = at
-		c.accepted = append(c.accepted, op)
-		if len(batch) > 1 {
-			c.inBatch[op.needle.Key] = op
-		}
-	}
-	return end
-}
-
-// admit says whether an operation may be appended at offset end. For a delete it lays out the tombstone.
-func (c *committer) admit(op *operation, end int64) error {
-	op.byMate = false
-	if err := c.v.denies(op.delete); err != nil {
+// admit says whether a change may be appended at offset end of the file. For a delete it lays out the tombstone.
+func (l *Log) admit(c *Change, end int64, noPuts error) error {
+	c.Mate = false
+	if err := l.v.denies(c.Delete); err != nil {
 		return err
 	}
-	if c.replica.noPuts != nil && !op.delete {
-		return c.replica.noPuts
+	if noPuts != nil && !c.Delete {
+		return noPuts
 	}
-	if before := c.inBatch[op.needle.Key]; before != nil {
+	if before := l.inBatch[c.Needle.Key]; before != nil {
 		switch {
-		case op.delete && (before.delete || before.needle.Cookie != op.needle.Cookie):
-			op.byMate = true
+		case c.Delete && (before.Delete || before.Needle.Cookie != c.Needle.Cookie):
+			c.Mate = true
 			return ErrNotFound
-		case !before.delete && before.needle.Cookie != op.needle.Cookie:
-			op.byMate = true
+		case !before.Delete && before.Needle.Cookie != c.Needle.Cookie:
+			c.Mate = true
 			return ErrCookie
-		case op.delete:
-			op.size = before.contentSize()
-			op.rec.encodeDelete(c.v.superblock.Version, op.needle, before.needle.Checksum)
+		case c.Delete:
+			c.Size = before.contentSize()
+			c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, before.Needle.Checksum)
 		}
-	} else if err := c.admitAgainstDisk(op); err != nil {
+	} else if err := l.admitAgainstDisk(c); err != nil {
 		return err
 	}
-	if end+op.rec.length > MaxVolumeSizeBytes {
-		return fmt.Errorf("volume %d: %w", c.v.id, ErrFull)
+	if end+c.rec.Length > MaxVolumeSizeBytes {
+		return fmt.Errorf("volume %d: %w", l.v.id, ErrFull)
 	}
 	return nil
 }
 
-// admitAgainstDisk compares the operation with the needle that the index knows under its key.
-func (c *committer) admitAgainstDisk(op *operation) error {
-	loc, ok := c.v.index().Get(op.needle.Key)
+// admitAgainstDisk compares a change with the needle that the index knows under its key.
+func (l *Log) admitAgainstDisk(c *Change) error {
+	loc, ok := l.v.index().Get(c.Needle.Key)
 	if !ok {
-		if op.delete {
+		if c.Delete {
 			return ErrNotFound
 		}
 		return nil
 	}
-	offset := int64(loc.Offset) * needleAlignment
-	var b [needleHeaderSize]byte
-	if err := readFull(c.v.dat(), b[:], offset); err != nil {
+	offset := int64(loc.Offset) * record.Alignment
+	var b [record.HeaderSize]byte
+	if err := record.ReadFull(l.v.dat(), b[:], offset); err != nil {
 		return err
 	}
-	h := parseHeader(b[:])
+	h := record.ParseHeader(b[:])
 	switch {
-	case h.key != op.needle.Key || h.size != Size(loc.Size):
-		return &CorruptError{c.v.dat().Name(), offset, errOther.Error()}
-	case h.cookie != op.needle.Cookie && op.delete:
+	case h.Key != c.Needle.Key || h.Size != Size(loc.Size):
+		return &CorruptError{Path: l.v.dat().Name(), Offset: offset, Reason: record.ErrOther.Error()}
+	case h.Cookie != c.Needle.Cookie && c.Delete:
 		return ErrNotFound
-	case h.cookie != op.needle.Cookie:
+	case h.Cookie != c.Needle.Cookie:
 		return ErrCookie
-	case !op.delete:
+	case !c.Delete:
 		return nil
 	}
-	old, err := readLayout(c.v.dat(), c.v.superblock.Version, offset, h)
+	old, err := record.ReadLayout(l.v.dat(), l.v.superblock.Version, offset, h)
 	if err != nil {
 		return err
 	}
-	if c.v.expired(&old.Needle) {
+	if l.v.expired(&old.Needle) {
 		return ErrNotFound
 	}
-	if op.size, err = old.contentSize(c.v.dat()); err != nil {
+	if c.Size, err = old.ContentSize(l.v.dat()); err != nil {
 		return err
 	}
-	op.rec.encodeDelete(c.v.superblock.Version, op.needle, old.Checksum)
+	c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, old.Checksum)
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // openCount is the size of the volume of BenchmarkOpen. It stays small unless asked for.
@@ -166,7 +167,7 @@ func writeManyNeedles(b *testing.B, base string, count int) {
 	b.Helper()
 	dat := Superblock{Version: Version3}.AppendBinary(nil)
 	var idx []byte
-	var r record
+	var r record.Encoded
 	n := Needle{Cookie: testCookie, Data: make([]byte, 8)}
 	for i := range count {
 		n.Key = blob.Key(i + i/1000*6000)
@@ -175,12 +176,12 @@ func writeManyNeedles(b *testing.B, base string, count int) {
 		}
 		binary.LittleEndian.PutUint64(n.Data, uint64(i))
 		n.Checksum = Checksum(n.Data)
-		if err := r.encodePut(Version3, &n); err != nil {
+		if err := r.EncodePut(Version3, &n); err != nil {
 			b.Fatal(err)
 		}
-		r.stamp(exampleNs&^batchMask + uint64(i)<<12 + batchNumber(0))
-		idx = idxEntry{key: n.Key, offset: uint32(len(dat) / 8), size: int32(r.size)}.appendTo(idx)
-		dat = r.appendTo(dat)
+		r.Stamp(exampleNs&^record.BatchMask + uint64(i)<<12 + record.BatchNumber(0))
+		idx = idxEntry{key: n.Key, offset: uint32(len(dat) / 8), size: int32(r.Size)}.appendTo(idx)
+		dat = r.AppendTo(dat)
 	}
 	m := meta{Clean: &cleanMark{DatBytes: int64(len(dat)), IdxBytes: int64(len(idx))}}
 	for ext, content := range map[string][]byte{".dat": dat, ".idx": idx} {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/storage/record"
 )
 
 var (
@@ -27,9 +28,6 @@ type CompactOptions struct {
 	// Follow does the compaction that another copy has done, whose result is of this Origin; AsOf is ignored then. nil
 	// does a new one, of all that is committed.
 	Follow *Origin
-
-	// offline compacts a volume of several copies, too, with no server in touch with the others.
-	offline bool
 }
 
 // Compacted tells what a compaction has done. Lengths are in bytes, of the log's file.
@@ -58,17 +56,18 @@ func (s *Store) Compact(id blob.VolumeID, o CompactOptions) (Compacted, error) {
 // lets the copy take its place. What comes out depends on the committed log at the begin alone, so that other copies
 // can Follow: see Origin. Reads go on, those that have begun in the old log; writes wait for the cut-over
 // alone. A crash leaves the old log or the new one. After an error the volume is what it was, unless the disk
-// failed in the cut-over: then it is read-only until it is opened again.
+// failed in the cut-over: then it is read-only until it is opened again. The copy may take the room that is kept free on
+// the disk, but not the last of it: it gives way when that is needed.
 //
 // Errors: ErrCompacting, ErrSeveralCopies, ErrReadOnly (damaged, or the files can't be written), ErrNoSpace,
-// *CorruptError for damage that is met, ErrClosed, that of Pace or of Replicator.Compactable, or the disk's; with
+// *CorruptError for damage that is met, ErrClosed, that of Pace or of Owner.MayCompact, or the disk's; with
 // Follow also ErrNotThere, ErrCompactedFurther, ErrCopiesDiffer. To follow the Origin that the log has is no error.
 func (v *Volume) Compact(o CompactOptions) (done Compacted, err error) {
 	if !v.compacting.CompareAndSwap(false, true) {
 		return done, fmt.Errorf("volume %d: %w", v.id, ErrCompacting)
 	}
 	defer v.compacting.Store(false)
-	if err = v.compactable(o.offline); err == nil {
+	if err = v.compactable(); err == nil {
 		err = v.roomToCompact()
 	}
 	if err != nil {
@@ -89,7 +88,7 @@ func (v *Volume) Compact(o CompactOptions) (done Compacted, err error) {
 }
 
 // compactable returns why the volume can't be compacted.
-func (v *Volume) compactable(offline bool) error {
+func (v *Volume) compactable() error {
 	v.metaMu.Lock()
 	defer v.metaMu.Unlock()
 	cause := v.readOnly.load() & (CauseDamaged | CauseFiles)
@@ -98,25 +97,6 @@ func (v *Volume) compactable(offline bool) error {
 		return ErrClosed
 	case cause != 0:
 		return fmt.Errorf("%w: %s", ErrReadOnly, cause)
-	case !offline && !v.committer.replica.on.Load() && (v.superblock.Placement.Copies() > 1 || v.meta.Replication != nil):
-		return ErrSeveralCopies
-	case v.meta.Compacted != nil:
-		return fmt.Errorf("%w: the last one can only be finished by a restart", ErrCompacting)
-	}
-	return nil
-}
-
-// roomToCompact returns an error if the disk can't take what is live and keep its reserve.
-func (v *Volume) roomToCompact() error {
-	usage, err := v.fs.Usage(path.Dir(v.base))
-	if err != nil {
-		return fmt.Errorf("free room can't be told: %w", err)
-	}
-	need := max(v.stats.length.Load()-int64(v.stats.deletedBytes.Load()), 0) + int64(v.index().Len())*idxEntrySize
-	reserve := v.cfg.MinFreePercent / 100 * float64(usage.TotalBytes)
-	if usage.TotalBytes > 0 && float64(usage.FreeBytes) < float64(need)+reserve {
-		return fmt.Errorf("%w: the copy may take %d bytes, %d are free, of which %.0f are kept", ErrNoSpace, need,
-			usage.FreeBytes, reserve)
 	}
 	return nil
 }
@@ -145,7 +125,7 @@ func (v *Volume) finishCompaction() error {
 	case err != nil:
 		return err
 	case copied != *m.Compacted:
-		return &CorruptError{v.base + ".cpd", 0, fmt.Sprintf("it is of revision %d instead of %d", copied, *m.Compacted)}
+		return &CorruptError{Path: v.base + ".cpd", Offset: 0, Reason: fmt.Sprintf("it is of revision %d instead of %d", copied, *m.Compacted)}
 	default:
 		if err := v.fs.Rename(v.base+".cpd", v.base+".dat"); err != nil {
 			return err
@@ -174,6 +154,6 @@ func (v *Volume) revisionOf(ext string) (uint16, error) {
 	if err != nil {
 		return 0, err
 	}
-	super, err := readSuperblock(f)
+	super, err := record.ReadSuperblock(f)
 	return super.Revision, errors.Join(err, f.Close())
 }

@@ -134,6 +134,7 @@ func TestCompactRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	copied.writer()
 	if _, err := s.Compact(8, CompactOptions{}); !errors.Is(err, ErrSeveralCopies) {
 		t.Errorf("volume %d of two copies: %v", copied.ID(), err)
 	}
@@ -309,6 +310,7 @@ func TestCompactForeign(t *testing.T) {
 			disk := g.load(t)
 			s, v := openTestVolume(t, disk, goldenConfig())
 			if v.Placement().Copies() > 1 {
+				v.writer()
 				if _, err := s.Compact(7, CompactOptions{}); !errors.Is(err, ErrSeveralCopies) {
 					t.Error(err)
 				}

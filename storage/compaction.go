@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 const (
@@ -36,7 +37,7 @@ type compaction struct {
 
 // run compacts; already says that the log is of the Origin to be followed.
 func (x *compaction) run() (already bool, err error) {
-	if err := x.onCommitter(func() (err error) { already, err = x.begin(); return err }); err != nil || already {
+	if err := x.v.exclusively(func() (err error) { already, err = x.begin(); return err }); err != nil || already {
 		return already, err
 	}
 	defer func() {
@@ -54,24 +55,20 @@ func (x *compaction) run() (already bool, err error) {
 	if err := x.v.fs.SyncDir(path.Dir(x.v.base)); err != nil {
 		return false, err
 	}
-	if err := x.onCommitter(x.cutOver); err != nil {
+	if err := x.v.exclusively(x.cutOver); err != nil {
 		return false, err
 	}
 	x.forgetDecision()
 	return false, nil
 }
 
-func (x *compaction) onCommitter(do func() error) error {
-	result := make(chan error, 1)
-	if !x.v.committer.post(func() { result <- do() }) {
-		return ErrClosed
-	}
-	return <-result
-}
-
-// begin decides what is compacted, and has the index file tell all of it. The committer runs it.
+// begin decides what is compacted, and has the index file tell all of it. It runs while nothing else is written.
 func (x *compaction) begin() (already bool, err error) {
-	v, c := x.v, x.v.committer
+	v, l := x.v, x.v.log
+	// The mark of the last one may be there still, because the disk was full when its log was in place.
+	if err := v.forgetFormerDecision(); err != nil {
+		return false, err
+	}
 	x.from = v.content.Load()
 	published, old := v.stats.length.Load(), x.from.origin
 	x.done.Before, x.done.After, x.done.Live = published, published, x.from.index.Len()
@@ -79,15 +76,13 @@ func (x *compaction) begin() (already bool, err error) {
 		return err == nil, err
 	}
 	x.limit = x.origin.Floor - old.Skipped
-	if r := c.replica.r; r != nil {
-		if err := r.Compactable(x.origin.Floor); err != nil {
-			return false, err
-		}
-	}
-	if _, err := c.mendIdx(); err != nil {
+	if err := (*v.owner.Load()).MayCompact(x.origin.Floor); err != nil {
 		return false, err
 	}
-	x.entries = io.NewSectionReader(c.idx.f, 0, c.idx.at)
+	if _, err := l.mendIdx(); err != nil {
+		return false, err
+	}
+	x.entries = io.NewSectionReader(l.idx.f, 0, l.idx.at)
 	if !v.foreign {
 		x.rests.sums = v.sums.Load()
 	}
@@ -174,6 +169,9 @@ func (x *compaction) flush() error {
 	if len(x.buf) == 0 {
 		return nil
 	}
+	if err := x.v.roomToCopy(int64(len(x.buf))); err != nil {
+		return err
+	}
 	_, err := x.dat.WriteAt(x.buf, x.end-int64(len(x.buf)))
 	x.buf = x.buf[:0]
 	return err
@@ -197,18 +195,18 @@ func (x *compaction) liveAtLimit() (*index.Map, error) {
 	end := int64(0) // of the record that ends last
 	records, run := 0, make([]idxEntry, 0, sumRecords)
 	err := readIdx(x.entries, func(e idxEntry) {
-		at := int64(e.offset) * needleAlignment
+		at := int64(e.offset) * record.Alignment
 		if at >= x.limit {
 			return
 		}
 		e.loadInto(loader)
-		end = max(end, at+recordLength(x.v.superblock.Version, e.bodySize()))
+		end = max(end, at+record.LengthOf(x.v.superblock.Version, e.bodySize()))
 		if records, run = records+1, append(run, e); len(run) == sumRecords {
 			run = run[:0]
 		}
 	})
 	if x.rests.sums != nil && err == nil {
-		x.rests.begin(newLogScanner(x.from.dat, x.v.superblock.Version, x.limit), records/sumRecords, run)
+		x.rests.begin(record.NewScanner(x.from.dat, x.v.superblock.Version, x.limit), records/sumRecords, run)
 	}
 	if err == nil && end > x.limit && x.options.Follow != nil {
 		err = fmt.Errorf("%w: no record ends at byte %d of the log here", ErrCopiesDiffer, x.origin.Floor)
@@ -221,8 +219,8 @@ func (x *compaction) liveAtLimit() (*index.Map, error) {
 func (x *compaction) copyLive(live *index.Map) error {
 	loader := index.NewLoader()
 	sum := uint32(0)
-	err := x.eachLive(live, func(scanner *logScanner, r logRecord) error {
-		e := idxEntry{key: r.key, offset: uint32(x.end / needleAlignment), size: int32(r.size), rest: scanner.rest(r.offset, r.length)}
+	err := x.eachLive(live, func(scanner *record.Scanner, r record.Record) error {
+		e := idxEntry{key: r.Key, offset: uint32(x.end / record.Alignment), size: int32(r.Size), rest: scanner.Rest(r.Offset, r.Length)}
 		if err := x.copyRecord(scanner, r, &sum); err != nil {
 			return err
 		}
@@ -243,16 +241,16 @@ func (x *compaction) copyLive(live *index.Map) error {
 }
 
 // eachLive hands those records of an index, in order, to do that have not expired.
-func (x *compaction) eachLive(live *index.Map, do func(*logScanner, logRecord) error) error {
-	scanner := newLogScanner(x.from.dat, x.v.superblock.Version, x.limit)
-	for key, live := range live.ByOffset(0, uint64(x.limit/needleAlignment)) {
-		at := int64(live.Offset) * needleAlignment
-		r, verdict, err := scanner.check(at)
+func (x *compaction) eachLive(live *index.Map, do func(*record.Scanner, record.Record) error) error {
+	scanner := record.NewScanner(x.from.dat, x.v.superblock.Version, x.limit)
+	for key, live := range live.ByOffset(0, uint64(x.limit/record.Alignment)) {
+		at := int64(live.Offset) * record.Alignment
+		r, verdict, err := scanner.Check(at)
 		if err != nil {
 			return err
 		}
-		if verdict != recordGood || r.key != key || r.size != Size(live.Size) {
-			return &CorruptError{x.from.dat.Name(), at, "the needle is not what the index says"}
+		if verdict != record.Good || r.Key != key || r.Size != Size(live.Size) {
+			return &CorruptError{Path: x.from.dat.Name(), Offset: at, Reason: "the needle is not what the index says"}
 		}
 		expired, err := x.expired(scanner, r)
 		if err == nil && !expired {
@@ -279,7 +277,7 @@ func (x *compaction) compare() error {
 }
 
 // expired reports whether a record is to be left out for its age.
-func (x *compaction) expired(scanner *logScanner, r logRecord) (bool, error) {
+func (x *compaction) expired(scanner *record.Scanner, r record.Record) (bool, error) {
 	if x.origin.AsOf == 0 {
 		return false, nil
 	}
@@ -287,26 +285,26 @@ func (x *compaction) expired(scanner *logScanner, r logRecord) (bool, error) {
 }
 
 // recordExpired reports whether the time of a record in a scanner's window is over.
-func (v *Volume) recordExpired(scanner *logScanner, r logRecord, now time.Time) (bool, error) {
-	if r.size == 0 {
+func (v *Volume) recordExpired(scanner *record.Scanner, r record.Record, now time.Time) (bool, error) {
+	if r.Size == 0 {
 		return false, nil
 	}
-	l, err := readLayout(&windowFile{scanner: scanner}, scanner.version, r.offset, r.header)
+	l, err := record.ReadLayout(&windowFile{scanner: scanner}, scanner.Version, r.Offset, r.Header)
 	return err == nil && v.expiredAt(&l.Needle, now), err
 }
 
 // copyRecord appends a record to the copy, and to a sum.
-func (x *compaction) copyRecord(scanner *logScanner, r logRecord, sum *uint32) error {
+func (x *compaction) copyRecord(scanner *record.Scanner, r record.Record, sum *uint32) error {
 	return x.readRecord(scanner, r, func(b []byte) error {
-		*sum = updateChecksum(*sum, b)
+		*sum = record.UpdateChecksum(*sum, b)
 		return x.write(b)
 	})
 }
 
 // readRecord hands the bytes of a record to do, at the pace that is asked for.
-func (x *compaction) readRecord(scanner *logScanner, r logRecord, do func([]byte) error) error {
-	for offset, end := r.offset, r.offset+r.length; offset < end; {
-		b, err := scanner.bytes(offset, int(min(end-offset, int64(len(scanner.buf)))))
+func (x *compaction) readRecord(scanner *record.Scanner, r record.Record, do func([]byte) error) error {
+	for offset, end := r.Offset, r.Offset+r.Length; offset < end; {
+		b, err := scanner.Bytes(offset, int(min(end-offset, int64(len(scanner.Window)))))
 		if err == nil && x.options.Pace != nil {
 			err = x.options.Pace(len(b))
 		}
@@ -323,24 +321,24 @@ func (x *compaction) readRecord(scanner *logScanner, r logRecord, do func([]byte
 
 // copyRest copies all records from where the copying has come to up to an offset, tombstones too.
 func (x *compaction) copyRest(end int64) error {
-	scanner := newLogScanner(x.from.dat, x.v.superblock.Version, end)
+	scanner := record.NewScanner(x.from.dat, x.v.superblock.Version, end)
 	sum := uint32(0) // of what changes no more; nobody asks for it
 	for x.read < end {
-		r, verdict, err := scanner.check(x.read)
+		r, verdict, err := scanner.Check(x.read)
 		if err != nil {
 			return err
 		}
-		if verdict != recordGood {
-			return &CorruptError{x.from.dat.Name(), x.read, "what was written just now is no needle"}
+		if verdict != record.Good {
+			return &CorruptError{Path: x.from.dat.Name(), Offset: x.read, Reason: "what was written just now is no needle"}
 		}
-		e := entryOf(r.header, x.end)
-		e.rest = scanner.rest(r.offset, r.length)
+		e := entryOf(r.Header, x.end)
+		e.rest = scanner.Rest(r.Offset, r.Length)
 		if err := x.copyRecord(scanner, r, &sum); err != nil {
 			return err
 		}
 		x.passRest(e)
 		x.apply(e)
-		x.read += r.length
+		x.read += r.Length
 	}
 	return nil
 }
@@ -363,14 +361,14 @@ func (x *compaction) apply(e idxEntry) {
 // windowFile reads through the window of a scanner.
 type windowFile struct {
 	vfs.File // none
-	scanner  *logScanner
+	scanner  *record.Scanner
 }
 
-func (f *windowFile) Name() string { return f.scanner.f.Name() }
+func (f *windowFile) Name() string { return f.scanner.File.Name() }
 
 // ReadAt is short only where the scanner's part of the log ends.
 
 func (f *windowFile) ReadAt(p []byte, at int64) (int, error) {
-	b, err := f.scanner.bytes(at, len(p))
+	b, err := f.scanner.Bytes(at, len(p))
 	return copy(p, b), err
 }

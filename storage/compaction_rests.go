@@ -1,5 +1,7 @@
 package storage
 
+import "weed/storage/record"
+
 // restsCopied compares the runs of records that a compaction copies with what is known of them: in the copy they have
 // other neighbours and get new sums, so that what has flipped would count as written from then on.
 type restsCopied struct {
@@ -9,20 +11,20 @@ type restsCopied struct {
 }
 
 // begin takes in the records of the run that is under way where the copying of all records begins.
-func (k *restsCopied) begin(scanner *logScanner, number int, run []idxEntry) {
+func (k *restsCopied) begin(scanner *record.Scanner, number int, run []idxEntry) {
 	k.run.Number = number
 	for _, e := range run {
-		at := int64(e.offset) * needleAlignment
-		k.pass(scanner.rest(at, recordLength(scanner.version, e.bodySize())))
+		at := int64(e.offset) * record.Alignment
+		k.pass(scanner.Rest(at, record.LengthOf(scanner.Version, e.bodySize())))
 	}
 }
 
 // pass takes in the rest of the next record, and reports whether the run is over with it.
 func (k *restsCopied) pass(rest uint32) (over bool) {
 	if k.run.Records == 0 {
-		k.run.Here = firstRest
+		k.run.Here = record.FirstRest
 	}
-	k.run.Records, k.run.Here = k.run.Records+1, foldRest(k.run.Here, rest)
+	k.run.Records, k.run.Here = k.run.Records+1, record.FoldRest(k.run.Here, rest)
 	return k.run.Records == sumRecords
 }
 

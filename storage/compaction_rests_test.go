@@ -120,14 +120,11 @@ func TestSumsOfARunThatWentOn(t *testing.T) {
 	for _, more := range []blob.Key{3, 63} { // the run goes on, or was over
 		disk := vfs.NewMem()
 		s, v := createTestVolume(t, disk, Config{})
-		var log *Log
-		if err := v.Replicate(func(l *Log) Replicator { log = l; return &solo{log: l, committed: l.Length()} }); err != nil {
-			t.Fatal(err)
-		}
+		replicateAlone(t, v)
 		flush := func(sums bool) {
 			done := make(chan struct{})
 			v.Post(func() {
-				if log.Flush(); !sums {
+				if v.log.Flush(true); !sums {
 					_ = disk.Remove(testBase + ".sum")
 				}
 				close(done)

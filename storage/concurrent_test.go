@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // TestConcurrentUse has writers, readers, Status, SetReadOnly and, in the middle, Close at work on one volume.
@@ -213,8 +214,8 @@ func TestOneCommit(t *testing.T) {
 	for _, disk := range []*vfs.Mem{disk, killed} {
 		records := logRecords(Version3, readTestFile(t, disk, testBase+".dat"))
 		for i, r := range records[2:] {
-			if r.appendAtNs&batchMask != batchNumber(i) || r.appendAtNs&^batchMask != records[2].appendAtNs&^batchMask {
-				t.Errorf("record %d was written at %x", i, r.appendAtNs)
+			if r.AppendAtNs&record.BatchMask != record.BatchNumber(i) || r.AppendAtNs&^record.BatchMask != records[2].AppendAtNs&^record.BatchMask {
+				t.Errorf("record %d was written at %x", i, r.AppendAtNs)
 			}
 		}
 		if len(records) != 2+6 {

@@ -41,7 +41,7 @@ type Config struct {
 	Now          func() time.Time // time.Now by default
 	Logger       *slog.Logger     // discards by default
 	// MinFreePercent is the free share of a disk, 0 to below 100, under which a Store makes no volume there, and
-	// CheckSpace lets those that are there take no puts.
+	// CheckSpace lets those that are there take no puts. What is kept so is room for compactions.
 	MinFreePercent float64
 }
 
@@ -57,3 +57,6 @@ func (c Config) withDefaults() Config {
 	}
 	return c
 }
+
+// SyncPolicy returns when what is appended is to be durable.
+func (v *Volume) SyncPolicy() SyncPolicy { return v.cfg.Sync }

@@ -2,24 +2,23 @@ package storage
 
 import (
 	"fmt"
+	"weed/storage/record"
 )
 
-// cutOver lets the copy take the place of the log. The committer runs it, so nothing is written meanwhile.
+// cutOver lets the copy take the place of the log. It runs while nothing else is written.
 func (x *compaction) cutOver() error {
-	v, c := x.v, x.v.committer
-	if err := v.compactable(x.options.offline); err != nil {
+	v, l := x.v, x.v.log
+	owner := *v.owner.Load()
+	if err := v.compactable(); err != nil {
 		return err
 	}
 	if err := x.unmoved(); err != nil {
 		return err
 	}
-	r := c.replica.r
-	if r != nil {
-		if err := r.Compactable(x.origin.Floor); err != nil {
-			return err
-		}
+	if err := owner.MayCompact(x.origin.Floor); err != nil {
+		return err
 	}
-	if err := c.cut(); err != nil {
+	if err := l.cut(); err != nil {
 		return err
 	}
 	x.options.Pace = nil
@@ -28,23 +27,21 @@ func (x *compaction) cutOver() error {
 	}
 	x.judgeRests()
 	x.length = x.end
-	if err := x.copyTail(c.end); err != nil {
+	if err := x.copyTail(l.end); err != nil {
 		return err
 	}
 	if err := x.sync(); err != nil {
 		return err
 	}
-	by := x.end - c.end
+	by := x.end - l.end
 	err := x.takeOver()
 	if x.installed {
-		c.replica.shift(by)
+		l.whole += by
+		l.pending.shift(by)
 		x.done.After, x.done.Live = x.length, x.index.Len()
-		if r != nil {
-			r.Compacted(x.origin)
-		}
 	}
-	if err != nil && x.decided && r != nil {
-		r.Failed(err)
+	if x.installed || x.decided {
+		owner.Compacted(v.Origin(), err)
 	}
 	return err
 }
@@ -65,7 +62,7 @@ func (x *compaction) copyTail(end int64) error {
 	buf := make([]byte, min(copyBytes, max(end-x.read, 0)))
 	for x.read < end {
 		b := buf[:min(int64(len(buf)), end-x.read)]
-		if err := readFull(x.from.dat, b, x.read); err != nil {
+		if err := record.ReadFull(x.from.dat, b, x.read); err != nil {
 			return err
 		}
 		if err := x.write(b); err != nil {
@@ -74,20 +71,4 @@ func (x *compaction) copyTail(end int64) error {
 		x.read += int64(len(b))
 	}
 	return nil
-}
-
-// shift moves what is known of the uncommitted part of a log to where that is after a compaction.
-func (p *replica) shift(by int64) {
-	moved := func(offset uint32) uint32 { return uint32(int64(offset) + by/needleAlignment) }
-	p.parsed += by
-	for i := range p.entries {
-		p.entries[i].offset = moved(p.entries[i].offset)
-		p.entries[i].end += by
-	}
-	if f := p.flight; f != nil {
-		f.end += by
-		for _, op := range f.ops {
-			op.entry.offset = moved(op.entry.offset)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // volumeFiles are the bytes of a volume's files; nil is a file that is not there.
@@ -150,7 +151,7 @@ func standardVolume(t testing.TB) (killed, clean volumeFiles, live map[blob.Key]
 // waitIdle waits until the committer has written the index file.
 func waitIdle(v *Volume) {
 	b := make([]byte, v.stats.length.Load())
-	if err := readFull(v.dat(), b, 0); err != nil {
+	if err := record.ReadFull(v.dat(), b, 0); err != nil {
 		return
 	}
 	want := int64(len(logRecords(v.superblock.Version, b))) * idxEntrySize
@@ -165,19 +166,19 @@ func waitIdle(v *Volume) {
 // places of a record of version 3 with a name and a modification time, at which a bit is flipped.
 var places = []struct {
 	name string
-	at   func(r logRecord) int64
+	at   func(r record.Record) int64
 	bit  byte
 }{
-	{"cookie", func(r logRecord) int64 { return r.offset }, 0x80},
-	{"key", func(r logRecord) int64 { return r.offset + 4 }, 0x80},
-	{"size", func(r logRecord) int64 { return r.offset + 12 }, 0x40},
-	{"data size", func(r logRecord) int64 { return r.offset + 16 }, 0x40},
-	{"data", func(r logRecord) int64 { return r.offset + 20 + 50 }, 0x01},
-	{"flags", func(r logRecord) int64 { return r.offset + 16 + int64(r.size) - 11 }, 0x20},
-	{"name", func(r logRecord) int64 { return r.offset + 16 + int64(r.size) - 8 }, 0x02},
-	{"checksum", func(r logRecord) int64 { return r.offset + 16 + int64(r.size) }, 0x01},
-	{"timestamp", func(r logRecord) int64 { return r.offset + 16 + int64(r.size) + 4 }, 0x01},
-	{"padding", func(r logRecord) int64 { return r.offset + r.length - 1 }, 0xff},
+	{"cookie", func(r record.Record) int64 { return r.Offset }, 0x80},
+	{"key", func(r record.Record) int64 { return r.Offset + 4 }, 0x80},
+	{"size", func(r record.Record) int64 { return r.Offset + 12 }, 0x40},
+	{"data size", func(r record.Record) int64 { return r.Offset + 16 }, 0x40},
+	{"data", func(r record.Record) int64 { return r.Offset + 20 + 50 }, 0x01},
+	{"flags", func(r record.Record) int64 { return r.Offset + 16 + int64(r.Size) - 11 }, 0x20},
+	{"name", func(r record.Record) int64 { return r.Offset + 16 + int64(r.Size) - 8 }, 0x02},
+	{"checksum", func(r record.Record) int64 { return r.Offset + 16 + int64(r.Size) }, 0x01},
+	{"timestamp", func(r record.Record) int64 { return r.Offset + 16 + int64(r.Size) + 4 }, 0x01},
+	{"padding", func(r record.Record) int64 { return r.Offset + r.Length - 1 }, 0xff},
 }
 
 // TestFlippedBit flips a bit of the first, a middle and the last record, of a volume that was closed or
@@ -197,7 +198,7 @@ func TestFlippedBit(t *testing.T) {
 	} {
 		for _, target := range []int{1, 2, len(records) - 1} {
 			for _, place := range places {
-				t.Run(fmt.Sprintf("%s/key %d/%s", state.name, records[target].key, place.name), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s/key %d/%s", state.name, records[target].Key, place.name), func(t *testing.T) {
 					r, last := records[target], target == len(records)-1
 					f := state.files.clone()
 					f.dat[place.at(r)] ^= place.bit
@@ -205,24 +206,24 @@ func TestFlippedBit(t *testing.T) {
 					switch place.name {
 					case "name", "timestamp", "padding": // no checksum covers them
 					case "cookie":
-						want.keys[r.key] = gone // to whom has the right one
+						want.keys[r.Key] = gone // to whom has the right one
 					case "key":
 						want.indexed = state.hasIdx
 						want.damaged = last && state.hasIdx
-						if want.keys[r.key] = corrupt; !state.hasIdx {
-							want.keys[r.key], want.forged[r.key|1<<63] = gone, true
+						if want.keys[r.Key] = corrupt; !state.hasIdx {
+							want.keys[r.Key], want.forged[r.Key|1<<63] = gone, true
 						}
 					default:
-						want.keys[r.key] = corrupt
+						want.keys[r.Key] = corrupt
 						want.damaged = last || !state.hasIdx
 						want.indexed = state.hasIdx
 						lengthLost := place.name == "size" || place.name == "data size" || place.name == "flags"
 						switch {
 						case state.hasIdx:
 						case last && !state.mark: // looks like a write that was torn
-							want.keys[r.key], want.damaged, want.length = gone, false, r.offset
+							want.keys[r.Key], want.damaged, want.length = gone, false, r.Offset
 						case lengthLost:
-							want.keys[r.key] = gone
+							want.keys[r.Key] = gone
 							if target == 2 {
 								// The tombstone behind it can't be told from content, as it has no data: the deleted
 								// blob shows, in a volume that is read-only and asks to be replaced.
@@ -248,11 +249,11 @@ func TestTruncated(t *testing.T) {
 			f.dat = f.dat[:length]
 			want := outcome{refused: length < SuperblockSize, length: SuperblockSize, keys: map[blob.Key]fate{}, forged: map[blob.Key]bool{}}
 			for _, r := range records {
-				if r.offset+r.length <= length {
-					want.length = r.offset + r.length
-					want.forged[2] = want.forged[2] && r.size > 0 || r.key == 2 && r.size > 0
-				} else if r.size > 0 && live[r.key] != nil {
-					want.keys[r.key] = gone
+				if r.Offset+r.Length <= length {
+					want.length = r.Offset + r.Length
+					want.forged[2] = want.forged[2] && r.Size > 0 || r.Key == 2 && r.Size > 0
+				} else if r.Size > 0 && live[r.Key] != nil {
+					want.keys[r.Key] = gone
 				}
 			}
 			if bytes.Equal(state.meta, clean.meta) || state.idx != nil {
@@ -269,12 +270,12 @@ func TestTruncated(t *testing.T) {
 // TestTails puts something behind the log.
 func TestTails(t *testing.T) {
 	killed, clean, live := standardVolume(t)
-	var whole record
+	var whole record.Encoded
 	n := &Needle{Key: 99, Cookie: testCookie, Data: []byte("from elsewhere"), Checksum: Checksum([]byte("from elsewhere"))}
-	if err := whole.encodePut(Version3, n); err != nil {
+	if err := whole.EncodePut(Version3, n); err != nil {
 		t.Fatal(err)
 	}
-	whole.stamp(1 << 12)
+	whole.Stamp(1 << 12)
 	for _, row := range []struct {
 		name    string
 		tail    []byte
@@ -288,7 +289,7 @@ func TestTails(t *testing.T) {
 		{"5000 bytes of garbage", payload(2, 5000), false},
 		{"zeros, then garbage", append(make([]byte, 600), payload(3, 600)...), false},
 		// Behind the garbage comes what looks like a commit of its own: nobody knows what was in between.
-		{"garbage, then a needle", whole.appendTo(payload(4, 800)), true},
+		{"garbage, then a needle", whole.AppendTo(payload(4, 800)), true},
 	} {
 		for name, f := range map[string]volumeFiles{"killed": killed.clone(), "closed": clean.clone()} {
 			t.Run(row.name+"/"+name, func(t *testing.T) {
@@ -327,9 +328,7 @@ func together(t *testing.T, disk *vfs.Mem, v *Volume, ops ...func()) {
 	for i, op := range ops {
 		start(op)
 		for waiting := 0; waiting <= i; runtime.Gosched() {
-			v.committer.mu.Lock()
-			waiting = len(v.committer.waiting)
-			v.committer.mu.Unlock()
+			waiting = v.writer().Queued()
 		}
 	}
 	close(hold)
@@ -419,7 +418,7 @@ func TestIndexFile(t *testing.T) {
 func TestLostEnd(t *testing.T) {
 	killed, _, live := standardVolume(t)
 	records := logRecords(Version3, killed.dat)
-	from := records[3].offset
+	from := records[3].Offset
 	for _, synced := range []bool{true, false} {
 		f := killed.clone()
 		clear(f.dat[from:])
@@ -431,8 +430,8 @@ func TestLostEnd(t *testing.T) {
 			want.forged[2] = true // its tombstone went too
 		}
 		for _, r := range records[3:] {
-			if live[r.key] != nil {
-				want.keys[r.key] = lost
+			if live[r.Key] != nil {
+				want.keys[r.Key] = lost
 			}
 		}
 		wantOutcome(t, f, live, want)
@@ -493,15 +492,15 @@ func TestBlobHoldsNeedles(t *testing.T) {
 			continue
 		}
 		f := volumeFiles{dat: bytes.Clone(killed.dat), meta: killed.meta}
-		f.dat[r.offset+20] ^= 1
-		want := outcome{damaged: true, length: int64(len(f.dat)), keys: map[blob.Key]fate{r.key: corrupt}}
+		f.dat[r.Offset+20] ^= 1
+		want := outcome{damaged: true, length: int64(len(f.dat)), keys: map[blob.Key]fate{r.Key: corrupt}}
 		if i == len(keys)-1 {
-			want = outcome{length: r.offset, keys: map[blob.Key]fate{r.key: gone}}
+			want = outcome{length: r.Offset, keys: map[blob.Key]fate{r.Key: gone}}
 		}
 		wantOutcome(t, f, live, want)
 
-		f.dat = bytes.Clone(killed.dat[:r.offset+r.length*3/4])
-		want = outcome{length: r.offset, keys: map[blob.Key]fate{}}
+		f.dat = bytes.Clone(killed.dat[:r.Offset+r.Length*3/4])
+		want = outcome{length: r.Offset, keys: map[blob.Key]fate{}}
 		for _, key := range keys[i:] {
 			want.keys[key] = gone
 		}

@@ -1,21 +1,18 @@
 // Package storage keeps blobs ("needles") on the disks of one server.
 //
 // It owns the bytes: superblock, needles, `.dat`, `.idx` and `.meta` files (FORMAT.md draws them), the
-// index in memory, group commit, and recovery after a crash. It refuses to know anything of HTTP, of the
+// index in memory, compaction, repair, and recovery after a crash. It refuses to know anything of HTTP, of the
 // cluster, or of who may read what beyond the cookie.
 //
-// A Volume is an append-only log. A put and a delete are both an append, made by the volume's only writer,
-// the committer, which takes every operation that waits, writes them with one write, makes them durable
-// with one sync, and only then publishes them in the index and answers. A Store is the set of volumes in a
-// server's directories.
-//
-// A volume with several copies has a Replicator, which decides when the committer may append and from when on
-// what was appended is committed; the copies' bytes come and go through its Log (replica.go and its kin).
+// It is passive: it starts no goroutine that outlives a call, and decides nothing about when to write. A Volume is an append-only
+// log with its index, for any number of readers. A put and a delete are both an append, by the volume's only writer: see Log, which
+// is what that one calls, and Owner, by which compactions and repairs get the log for themselves. The writers are in package
+// replica. A Store is the set of volumes in a server's directories.
 //
 // Invariants:
-//   - An operation that was answered with success is durable as far as the SyncPolicy says, and is found
-//     after any crash. One that failed is not readable, neither then nor after a restart.
-//   - Bytes past the committed length are never visible to a reader.
+//   - What was synced and published is found after any crash. An append that failed is not readable, neither then nor after a
+//     restart.
+//   - Bytes that are not published are never visible to a reader.
 //   - `.dat` is the truth. `.idx` is derived, written behind, and checked against `.dat` when a volume opens.
 //   - Only a torn tail that nobody was told of is ever cut off. Damage anywhere else makes the volume
 //     read-only and is reported with its place.
@@ -26,8 +23,12 @@
 //
 //	store, err := storage.OpenStore(vfs.OS, []storage.Directory{{Path: "./data", MaxVolumes: 7}}, storage.Config{})
 //	volume, err := store.Create(3, "pictures", blob.Placement{}, blob.TTL{})
-//	_, err = volume.Put(&storage.Needle{Key: 1, Cookie: 0x637037d6, Data: []byte("hello")})
+//	log := volume.Own(writer)
+//	var change storage.Change
+//	err = volume.PreparePut(&change, &storage.Needle{Key: 1, Cookie: 0x637037d6, Data: []byte("hello")})
+//	err = log.Append([]*storage.Change{&change}, nil)
+//	err = log.Sync()
+//	log.Publish(change.End())
 //	needle, _, err := volume.Get(1, 0x637037d6, nil)
-//	_, err = volume.Delete(1, 0x637037d6)
 //	err = store.Close()
 package storage

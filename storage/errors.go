@@ -1,9 +1,6 @@
 package storage
 
-import (
-	"errors"
-	"fmt"
-)
+import "errors"
 
 // The kinds of failure that callers branch on.
 var (
@@ -18,11 +15,7 @@ var (
 	ErrFull = errors.New("volume is full")
 	// ErrNoSpace: the disk has no room left.
 	ErrNoSpace = errors.New("no space left on the disk")
-	// ErrTooLarge: a part of the needle does not fit its length field.
-	ErrTooLarge = errors.New("too large for a needle")
-	// ErrCorrupt: bytes on disk are not what was written. Errors of this kind are *CorruptError.
-	ErrCorrupt = errors.New("corrupt")
-	// ErrWait: a Replicator takes nothing now, but will soon.
+	// ErrWait: nothing is taken now, but will be soon.
 	ErrWait = errors.New("wait")
 	// ErrUnsettled: a replicated volume took nothing for too long. The operation changed nothing.
 	ErrUnsettled = errors.New("the copies of the volume are not in touch: nothing was changed, try again in a moment")
@@ -40,17 +33,3 @@ var (
 	// ErrNoSlot: every directory holds as many volumes as it may.
 	ErrNoSlot = errors.New("no free volume slot")
 )
-
-// CorruptError says where bytes are not what they should be.
-type CorruptError struct {
-	Path   string
-	Offset int64 // in bytes from the file's beginning
-	Reason string
-}
-
-func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%s is damaged at byte %d: %s", e.Path, e.Offset, e.Reason)
-}
-
-// Is makes errors.Is(err, ErrCorrupt) hold.
-func (e *CorruptError) Is(target error) bool { return target == ErrCorrupt }

@@ -20,13 +20,11 @@ func (v *Volume) Expire(lastAppend time.Time) error {
 	if err := v.SetReadOnly(CauseExpired, true); err != nil {
 		return err
 	}
-	// What was let in before the mark has been appended once the committer gets to this.
-	reached := make(chan struct{})
-	if !v.Post(func() { close(reached) }) {
-		return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
+	// What was let in before the mark has been appended once the owner gets to this.
+	if err := v.exclusively(func() error { return nil }); err != nil {
+		return err
 	}
-	<-reached
-	uncommitted := v.committer.replica.keys.n.Load() // before the other: a commit changes that first
+	uncommitted := v.log.pending.n.Load() // before the other: Publish changes that first
 	if uncommitted == 0 && v.stats.modifiedAtUnix.Load() <= lastAppend.Unix() {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"path"
 
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // Fixed is what Offline.Fix has found in a log.
@@ -35,7 +36,7 @@ func (o *Offline) Fix(reached func(offset, length int64) error) (fixed Fixed, er
 		return fixed, err
 	}
 	defer func() { err = errors.Join(err, dat.Close()) }()
-	super, err := readSuperblock(dat)
+	super, err := record.ReadSuperblock(dat)
 	if err != nil {
 		return fixed, err
 	}
@@ -56,19 +57,19 @@ func (o *Offline) Fix(reached func(offset, length int64) error) (fixed Fixed, er
 	}
 	w := &idxWriter{f: f, dirty: true}
 	live := index.NewLoader()
-	walk := walker{
-		scanner: newLogScanner(dat, super.Version, fixed.LogBytes),
-		record:  func(r logRecord, good bool) error { return fixed.note(w, live, empty, r, good) },
-		lost: func(d Damage) error {
+	walk := record.Walker{
+		Scanner: record.NewScanner(dat, super.Version, fixed.LogBytes),
+		Each:    func(r record.Record, good bool) error { return fixed.note(w, live, empty, r, good) },
+		Lost: func(d Damage) error {
 			if fixed.LostCount++; len(fixed.Lost) < maxLostListed {
 				fixed.Lost = append(fixed.Lost, d)
 			}
 			fixed.LostBytes += d.Length
 			return nil
 		},
-		reached: func(offset int64) error { return reached(offset, fixed.LogBytes) },
+		Reached: func(offset int64) error { return reached(offset, fixed.LogBytes) },
 	}
-	err = walk.walk(super.Length())
+	err = walk.Walk(super.Length())
 	if _, closeErr := w.close(); err == nil {
 		err = closeErr
 	}
@@ -88,19 +89,19 @@ func (o *Offline) Fix(reached func(offset, length int64) error) (fixed Fixed, er
 
 // note takes a record into the new index file. A damaged one stays out: the gap tells every program that opens the
 // volume to look again.
-func (f *Fixed) note(w *idxWriter, live *index.Loader, empty map[idxEntry]struct{}, r logRecord, good bool) error {
+func (f *Fixed) note(w *idxWriter, live *index.Loader, empty map[idxEntry]struct{}, r record.Record, good bool) error {
 	if !good {
-		live.Delete(r.key)
+		live.Delete(r.Key)
 		return nil
 	}
-	e := idxEntry{key: r.key, offset: uint32(r.offset / needleAlignment), size: int32(r.size)}
-	if _, isBlob := empty[e]; r.size == 0 && !isBlob {
+	e := idxEntry{key: r.Key, offset: uint32(r.Offset / record.Alignment), size: int32(r.Size)}
+	if _, isBlob := empty[e]; r.Size == 0 && !isBlob {
 		e.size = tombstoneSize
 		f.Deletes++
-		live.Delete(r.key)
+		live.Delete(r.Key)
 	} else {
 		f.Puts++
-		live.Put(r.key, index.Location{Offset: e.offset, Size: uint32(e.size)})
+		live.Put(r.Key, index.Location{Offset: e.offset, Size: uint32(e.size)})
 	}
 	w.add(e)
 	return w.err
@@ -119,7 +120,7 @@ func (o *Offline) emptyBlobs() (map[idxEntry]struct{}, error) {
 	buf := make([]byte, idxFlushBytes)
 	for at := int64(0); err == nil && at+idxEntrySize <= size; at += int64(len(buf)) {
 		buf = buf[:min(int64(cap(buf)), (size-at)/idxEntrySize*idxEntrySize)]
-		if err = readFull(f, buf, at); err != nil {
+		if err = record.ReadFull(f, buf, at); err != nil {
 			break
 		}
 		for i := 0; i < len(buf); i += idxEntrySize {
@@ -137,7 +138,7 @@ func (o *Offline) forgetOrder() error {
 	name := o.base() + ".meta"
 	m, err := readMeta(o.fs, name)
 	if err != nil || m == nil || !m.Foreign || m.Clean == nil {
-		return ignoreCorrupt(err)
+		return record.IgnoreCorrupt(err)
 	}
 	m.Clean = &cleanMark{DatBytes: m.Clean.DatBytes}
 	return m.write(o.fs, name)

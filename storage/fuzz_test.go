@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // seeds adds the golden files with the given extension.
@@ -88,43 +89,43 @@ func FuzzNeedle(f *testing.F) {
 	for _, g := range goldenVolumes {
 		dat := g.files()["7.dat"]
 		for _, r := range logRecords(Version(dat[0]), dat) {
-			f.Add(dat[0], dat[r.offset:r.offset+r.length])
+			f.Add(dat[0], dat[r.Offset:r.Offset+r.Length])
 		}
 	}
 	f.Fuzz(func(t *testing.T, version byte, b []byte) {
 		v := Version(version%3 + 1)
 		var n Needle
-		if err := decodeNeedle(&n, v, b); err != nil {
+		if err := record.Decode(&n, v, b); err != nil {
 			return
 		}
-		h := parseHeader(b)
-		if h.size == 0 {
+		h := record.ParseHeader(b)
+		if h.Size == 0 {
 			return
 		}
-		var r record
-		if err := r.encodePut(v, &n); err != nil {
+		var r record.Encoded
+		if err := r.EncodePut(v, &n); err != nil {
 			if bytes.IndexByte(n.Pairs, 0) < 0 {
 				t.Fatal(err)
 			}
 			return
 		}
-		r.stamp(n.AppendAtNs)
+		r.Stamp(n.AppendAtNs)
 		var again Needle
-		encoded := r.appendTo(nil)
-		if int64(len(encoded)) != r.length || len(encoded)%8 != 0 {
-			t.Fatalf("%d bytes, said %d", len(encoded), r.length)
+		encoded := r.AppendTo(nil)
+		if int64(len(encoded)) != r.Length || len(encoded)%8 != 0 {
+			t.Fatalf("%d bytes, said %d", len(encoded), r.Length)
 		}
-		if err := decodeNeedle(&again, v, encoded); err != nil && len(n.Data)+int(r.size) > 0 {
+		if err := record.Decode(&again, v, encoded); err != nil && len(n.Data)+int(r.Size) > 0 {
 			t.Fatalf("%x became %x: %v", b, encoded, err)
 		}
 		if !sameNeedle(&n, &again) || n.Checksum != again.Checksum || n.AppendAtNs != again.AppendAtNs || n.TTL != again.TTL ||
 			n.Gzipped != again.Gzipped || n.Manifest != again.Manifest || !bytes.Equal(n.Mime, again.Mime) {
 			t.Fatalf("%+v became %+v", n, again)
 		}
-		end := needleHeaderSize + int64(h.size)
+		end := record.HeaderSize + int64(h.Size)
 		if v != Version1 {
 			dataSize := int64(binary.BigEndian.Uint32(b[16:]))
-			length, whole := attributesLength(b[20+dataSize : end])
+			length, whole := record.AttributesLength(b[20+dataSize : end])
 			if !whole || length != end-20-dataSize {
 				t.Fatalf("attributes of %d bytes are said to be %d, %v", end-20-dataSize, length, whole)
 			}
@@ -141,32 +142,32 @@ func FuzzLog(f *testing.F) {
 			return
 		}
 		for _, durable := range []int64{0, int64(len(b))} {
-			s := newLogScanner(fuzzFile(t, b), super.Version, int64(len(b)))
-			s.batched = true
+			s := record.NewScanner(fuzzFile(t, b), super.Version, int64(len(b)))
+			s.Batched = true
 			live := map[blob.Key]blob.Cookie{}
-			s.cookieOf = func(key blob.Key) (blob.Cookie, bool, error) {
+			s.CookieOf = func(key blob.Key) (blob.Cookie, bool, error) {
 				cookie, ok := live[key]
 				return cookie, ok, nil
 			}
 			at := super.Length()
-			got, err := s.scanTail(at, durable, func(r logRecord, good bool) {
-				if r.offset < at || r.offset+r.length > int64(len(b)) {
+			got, err := s.ScanTail(at, durable, func(r record.Record, good bool) {
+				if r.Offset < at || r.Offset+r.Length > int64(len(b)) {
 					t.Fatalf("%+v is out of order or of bounds", r)
 				}
-				at = r.offset + r.length
-				live[r.key] = r.cookie
+				at = r.Offset + r.Length
+				live[r.Key] = r.Cookie
 			})
 			if err != nil && super.Length() <= int64(len(b)) {
 				t.Fatal(err)
 			}
-			if s.work > s.workLimit()+2*int64(len(b)) {
-				t.Fatalf("%d bytes of work on %d", s.work, len(b))
+			if s.Work > s.WorkLimit()+2*int64(len(b)) {
+				t.Fatalf("%d bytes of work on %d", s.Work, len(b))
 			}
-			if got.end+got.cut != int64(len(b)) || got.cut > 0 && got.end < max(durable, super.Length()) {
+			if got.End+got.Cut != int64(len(b)) || got.Cut > 0 && got.End < max(durable, super.Length()) {
 				t.Fatalf("%+v of %d bytes, %d durable", got, len(b), durable)
 			}
-			if got.cut > 0 && got.damage != nil {
-				t.Fatalf("cut although %v", got.damage)
+			if got.Cut > 0 && got.Damage != nil {
+				t.Fatalf("cut although %v", got.Damage)
 			}
 		}
 	})

@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 var update = flag.Bool("update", false, "write the golden volumes of testdata anew")
@@ -88,7 +89,9 @@ func drawExample(dat, idx *drawing) string {
 }
 
 // goldenNs is the time of the i-th commit in the volume v3, each of one needle: one per second.
-func goldenNs(i int64) uint64 { return uint64((1700000000+i)*1e9)&^batchMask | batchNumber(0) }
+func goldenNs(i int64) uint64 {
+	return uint64((1700000000+i)*1e9)&^record.BatchMask | record.BatchNumber(0)
+}
 
 func drawV3(dat, idx *drawing) string {
 	dat.superblock(3, 12, "\x03\x03", 0, nil)
@@ -295,18 +298,18 @@ d4598eed 0000000000000023 00000000 2c775665 18ea64383d07b2c8 00000000`), ""))
 		LastModified: 1700000000, TTL: blob.TTL{Count: 5, Unit: blob.TTLDay}, Pairs: []byte(`{"K":"v"}`)}
 	n.Checksum = Checksum(n.Data)
 	got := Superblock{Version: 3}.AppendBinary(nil)
-	var put, tombstone record
-	if err := put.encodePut(Version3, &n); err != nil {
+	var put, tombstone record.Encoded
+	if err := put.EncodePut(Version3, &n); err != nil {
 		t.Fatal(err)
 	}
-	put.stamp(exampleNs)
-	tombstone.encodeDelete(Version3, &n, n.Checksum)
-	tombstone.stamp(0x18ea64383d07b2c8)
+	put.Stamp(exampleNs)
+	tombstone.EncodeDelete(Version3, &n, n.Checksum)
+	tombstone.Stamp(0x18ea64383d07b2c8)
 	at := len(got)
-	got = put.appendTo(got)
-	idx := idxEntry{key: n.Key, offset: uint32(at / 8), size: int32(put.size)}.appendTo(nil)
+	got = put.AppendTo(got)
+	idx := idxEntry{key: n.Key, offset: uint32(at / 8), size: int32(put.Size)}.appendTo(nil)
 	at = len(got)
-	got = tombstone.appendTo(got)
+	got = tombstone.AppendTo(got)
 	idx = idxEntry{key: n.Key, offset: uint32(at / 8), size: tombstoneSize}.appendTo(idx)
 	if !bytes.Equal(got, want) {
 		t.Errorf("encoded\n%x, want\n%x", got, want)

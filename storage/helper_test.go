@@ -15,6 +15,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // testDir is the directory of the volumes in tests, testBase the path of volume 7 in it.
@@ -156,22 +157,22 @@ func removeTestFile(t testing.TB, disk vfs.FS, name string) {
 }
 
 // logRecords walks a log without the engine's scanner, up to the first record that does not fit.
-func logRecords(version Version, dat []byte) (records []logRecord) {
+func logRecords(version Version, dat []byte) (records []record.Record) {
 	at := int64(SuperblockSize) + int64(binary.BigEndian.Uint16(dat[6:]))
-	for at+needleHeaderSize <= int64(len(dat)) {
-		r := logRecord{header: parseHeader(dat[at:]), offset: at}
-		n := 16 + int64(r.size) + 4
+	for at+record.HeaderSize <= int64(len(dat)) {
+		r := record.Record{Header: record.ParseHeader(dat[at:]), Offset: at}
+		n := 16 + int64(r.Size) + 4
 		if version == Version3 {
 			n += 8
 		}
-		if r.length = n + 8 - n%8; at+r.length > int64(len(dat)) {
+		if r.Length = n + 8 - n%8; at+r.Length > int64(len(dat)) {
 			break
 		}
 		if version == Version3 {
-			r.appendAtNs = binary.BigEndian.Uint64(dat[at+20+int64(r.size):])
+			r.AppendAtNs = binary.BigEndian.Uint64(dat[at+20+int64(r.Size):])
 		}
 		records = append(records, r)
-		at += r.length
+		at += r.Length
 	}
 	return records
 }
@@ -182,11 +183,11 @@ func wantIdxAgrees(t testing.TB, disk vfs.FS, base string) {
 	dat, idx := readTestFile(t, disk, base+".dat"), readTestFile(t, disk, base+".idx")
 	var want []byte
 	for _, r := range logRecords(Version(dat[0]), dat) {
-		size := int32(r.size)
+		size := int32(r.Size)
 		if size == 0 {
 			size = -1
 		}
-		want = idxEntry{key: r.key, offset: uint32(r.offset / 8), size: size}.appendTo(want)
+		want = idxEntry{key: r.Key, offset: uint32(r.Offset / 8), size: size}.appendTo(want)
 	}
 	if !bytes.Equal(idx, want) {
 		t.Errorf("%s.idx has %d bytes, %d records want %d; equal up to %d", base, len(idx), len(want)/16, len(want), commonPrefix(idx, want))

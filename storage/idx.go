@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // idxEntrySize is the length in bytes of an `.idx` entry: key (8), offset in units of 8 (4), size (4).
@@ -20,16 +21,16 @@ const tombstoneSize = -1
 // idxEntry is one line of the index file: where the latest append of a key is.
 type idxEntry struct {
 	key    blob.Key
-	offset uint32 // in units of needleAlignment
+	offset uint32 // in units of record.Alignment
 	size   int32  // the needle's size field, or tombstoneSize
-	rest   uint32 // checksum of the record but for its data, see restSum; 0: not known. It is not in the file
+	rest   uint32 // checksum of the record but for its data, see record.RestSum; 0: not known. It is not in the file
 	doubt  bool   // rest is of what another copy had on its disk, where it may have changed. It is not in the file either
 }
 
 // entryOf returns the index entry of the record with a header at an offset.
-func entryOf(h header, offset int64) idxEntry {
-	e := idxEntry{key: h.key, offset: uint32(offset / needleAlignment), size: int32(h.size)}
-	if h.size == 0 {
+func entryOf(h record.Header, offset int64) idxEntry {
+	e := idxEntry{key: h.Key, offset: uint32(offset / record.Alignment), size: int32(h.Size)}
+	if h.Size == 0 {
 		e.size = tombstoneSize
 	}
 	return e
@@ -142,8 +143,8 @@ func (l *idxLoad) accept(e idxEntry, check *idxCheck) bool {
 			return false
 		}
 	} else {
-		begin := int64(e.offset) * needleAlignment
-		end := begin + recordLength(check.version, e.bodySize())
+		begin := int64(e.offset) * record.Alignment
+		end := begin + record.LengthOf(check.version, e.bodySize())
 		if begin < check.firstNeedle || end > check.datLength || !loose && begin != l.logEnd {
 			l.beyond = !loose && begin == l.logEnd
 			return false
@@ -235,7 +236,7 @@ func (w *idxWriter) truncate(to int64) error {
 	}
 	rest := make([]byte, to%sumBlockBytes)
 	if len(rest) > 0 {
-		if err := readFull(w.f, rest, to-int64(len(rest))); err != nil {
+		if err := record.ReadFull(w.f, rest, to-int64(len(rest))); err != nil {
 			w.err = fmt.Errorf("read %s: %w", w.f.Name(), err)
 			return w.err
 		}

@@ -10,31 +10,32 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // Blob is an open needle whose data stays in the file, for blobs too large to be copied through memory.
 // Its Data is nil.
 type Blob struct {
-	layout
+	record.Layout
 	v       *Volume
 	content *content // that the offsets belong to
 }
 
 // DataSize returns the length in bytes of the data as stored.
-func (b *Blob) DataSize() int64 { return b.dataSize }
+func (b *Blob) DataSize() int64 { return b.DataLength }
 
 // ContentSize returns the length in bytes of the content, uncompressed.
 func (b *Blob) ContentSize() (int64, error) {
-	n, err := b.contentSize(b.content.dat)
+	n, err := b.Layout.ContentSize(b.content.dat)
 	return n, b.v.closedError(err)
 }
 
 // ReadAt reads the data as stored; offset 0 is its first byte.
 func (b *Blob) ReadAt(p []byte, offset int64) (int, error) {
-	if offset < 0 || offset > b.dataSize-int64(len(p)) {
-		return 0, fmt.Errorf("read %d bytes at %d of a blob of %d: %w", len(p), offset, b.dataSize, fs.ErrInvalid)
+	if offset < 0 || offset > b.DataLength-int64(len(p)) {
+		return 0, fmt.Errorf("read %d bytes at %d of a blob of %d: %w", len(p), offset, b.DataLength, fs.ErrInvalid)
 	}
-	if err := readFull(b.content.dat, p, b.dataOffset+offset); err != nil {
+	if err := record.ReadFull(b.content.dat, p, b.DataOffset+offset); err != nil {
 		return 0, b.v.closedError(err)
 	}
 	return len(p), nil
@@ -50,7 +51,7 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 	if f, err = d.Reopen(); err != nil {
 		return nil, true, b.v.closedError(err)
 	}
-	if _, err = f.Seek(b.dataOffset+offset, 0); err != nil {
+	if _, err = f.Seek(b.DataOffset+offset, 0); err != nil {
 		return nil, true, errors.Join(err, f.Close())
 	}
 	return f, true, nil
@@ -79,33 +80,33 @@ func (v *Volume) Stat(key blob.Key, cookie blob.Cookie) (*Blob, error) {
 	return b, err
 }
 
-// stat also returns the record's place in the log, in units of needleAlignment.
+// stat also returns the record's place in the log, in units of record.Alignment.
 func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, err error) {
 	c := v.content.Load()
 	loc, ok := c.index.Get(key)
 	if !ok {
 		return nil, 0, ErrNotFound
 	}
-	offset := int64(loc.Offset) * needleAlignment
-	var head [needleHeaderSize]byte
-	if err := readFull(c.dat, head[:], offset); err != nil {
+	offset := int64(loc.Offset) * record.Alignment
+	var head [record.HeaderSize]byte
+	if err := record.ReadFull(c.dat, head[:], offset); err != nil {
 		return nil, 0, v.closedError(err)
 	}
-	h := parseHeader(head[:])
-	if h.key != key || h.size != Size(loc.Size) {
-		return nil, 0, &CorruptError{c.dat.Name(), offset, errOther.Error()}
+	h := record.ParseHeader(head[:])
+	if h.Key != key || h.Size != Size(loc.Size) {
+		return nil, 0, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: record.ErrOther.Error()}
 	}
-	if h.cookie != cookie {
+	if h.Cookie != cookie {
 		return nil, 0, ErrNotFound
 	}
-	l, err := readLayout(c.dat, v.superblock.Version, offset, h)
+	l, err := record.ReadLayout(c.dat, v.superblock.Version, offset, h)
 	if err != nil {
 		return nil, 0, v.closedError(err)
 	}
 	if v.expired(&l.Needle) {
 		return nil, 0, ErrNotFound
 	}
-	return &Blob{layout: l, v: v, content: c}, loc.Offset, nil
+	return &Blob{Layout: l, v: v, content: c}, loc.Offset, nil
 }
 
 // verify checks the data's checksum unless that was done lately, and leaves the plain form in b.
@@ -116,18 +117,18 @@ func (v *Volume) verify(b *Blob, place uint32) error {
 		return fmt.Errorf("look at volume %d: %w", v.id, err)
 	}
 	written := info.ModTime()
-	if crc, ok := b.content.verified.lookup(place, written, now); ok && checksumMatches(b.Checksum, crc) {
+	if crc, ok := b.content.verified.lookup(place, written, now); ok && record.ChecksumMatches(b.Checksum, crc) {
 		b.Checksum = crc
 		return nil
 	}
-	scratch := checksumScratch.Get().(*[]byte)
-	defer checksumScratch.Put(scratch)
-	crc, err := checksumRange(b.content.dat, b.dataOffset, b.dataSize, *scratch)
+	scratch := record.Scratch.Get().(*[]byte)
+	defer record.Scratch.Put(scratch)
+	crc, err := record.ChecksumRange(b.content.dat, b.DataOffset, b.DataLength, *scratch)
 	if err != nil {
 		return v.closedError(err)
 	}
-	if !checksumMatches(b.Checksum, crc) {
-		return &CorruptError{b.content.dat.Name(), int64(place) * needleAlignment, errChecksum.Error()}
+	if !record.ChecksumMatches(b.Checksum, crc) {
+		return &CorruptError{Path: b.content.dat.Name(), Offset: int64(place) * record.Alignment, Reason: record.ErrChecksum.Error()}
 	}
 	b.Checksum = crc
 	b.content.verified.add(place, verifiedEntry{crc, written, now})

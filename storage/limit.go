@@ -52,7 +52,7 @@ func (s *Store) loadSizeLimit() {
 		name := path.Join(d.Path, limitName)
 		ok, err := readJSON(s.fs, name, &f)
 		if err == nil && ok && (f.Version != limitVersion || f.SizeLimitBytes < 0) {
-			err = &CorruptError{name, 0, "no size limit of this version"}
+			err = &CorruptError{Path: name, Offset: 0, Reason: "no size limit of this version"}
 		}
 		if err != nil {
 			s.cfg.Logger.Warn("size limit of volumes is not known until a master says it", "error", err)

@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // TestFull fills a volume up to the last byte that offsets can address.
@@ -19,22 +20,22 @@ func TestFull(t *testing.T) {
 	const room = 4096
 	disk := vfs.NewMem()
 	last := &Needle{Key: 1, Cookie: testCookie, Data: []byte("near the end"), Checksum: Checksum([]byte("near the end"))}
-	var r record
-	if err := r.encodePut(Version3, last); err != nil {
+	var r record.Encoded
+	if err := r.EncodePut(Version3, last); err != nil {
 		t.Fatal(err)
 	}
-	r.stamp(exampleNs)
-	offset := MaxVolumeSizeBytes - room - r.length
+	r.Stamp(exampleNs)
+	offset := MaxVolumeSizeBytes - room - r.Length
 	writeTestFile(t, disk, testBase+".dat", Superblock{Version: Version3}.AppendBinary(nil))
 	dat, err := disk.OpenFile(testBase+".dat", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := dat.WriteAt(r.appendTo(nil), offset); err != nil {
+	if _, err := dat.WriteAt(r.AppendTo(nil), offset); err != nil {
 		t.Fatal(err)
 	}
-	writeTestFile(t, disk, testBase+".idx", idxEntry{key: 1, offset: uint32(offset / 8), size: int32(r.size)}.appendTo(nil))
-	m := meta{Foreign: true, Clean: &cleanMark{DatBytes: offset + r.length, IdxBytes: 16}}
+	writeTestFile(t, disk, testBase+".idx", idxEntry{key: 1, offset: uint32(offset / 8), size: int32(r.Size)}.appendTo(nil))
+	m := meta{Foreign: true, Clean: &cleanMark{DatBytes: offset + r.Length, IdxBytes: 16}}
 	if err := m.write(disk, testBase+".meta"); err != nil {
 		t.Fatal(err)
 	}
@@ -89,10 +90,10 @@ func TestFull(t *testing.T) {
 
 // TestSizeFieldFits: the largest needle's size is an int32, as `.idx` wants it.
 func TestSizeFieldFits(t *testing.T) {
-	if largest := int64(4 + MaxDataSizeBytes + maxAttributesLength); largest > math.MaxInt32 {
+	if largest := int64(4 + MaxDataSizeBytes + record.MaxAttributesLength); largest > math.MaxInt32 {
 		t.Errorf("a needle of %d bytes", largest)
 	}
-	if batchNumber(maxBatchOps-1) > batchMask {
+	if record.BatchNumber(MaxBatch-1) > record.BatchMask {
 		t.Error("a commit of more needles than its timestamps can count")
 	}
 }
@@ -141,7 +142,7 @@ func TestFieldLimits(t *testing.T) {
 // in one commit.
 func TestWriteSizes(t *testing.T) {
 	var sizes []int
-	for _, limit := range []int{copyLimit, bufferLimit, scanWindowSize, 128 << 10} {
+	for _, limit := range []int{copyLimit, bufferLimit, record.WindowSize, 128 << 10} {
 		for d := -45; d <= 5; d += 5 {
 			sizes = append(sizes, limit+d)
 		}
@@ -184,9 +185,9 @@ func TestWriteSizes(t *testing.T) {
 }
 
 // commits counts the commits of a log from the timestamps.
-func commits(records []logRecord) (lengths []int) {
+func commits(records []record.Record) (lengths []int) {
 	for i, r := range records {
-		if i == 0 || r.appendAtNs&^batchMask != records[i-1].appendAtNs&^batchMask {
+		if i == 0 || r.AppendAtNs&^record.BatchMask != records[i-1].AppendAtNs&^record.BatchMask {
 			lengths = append(lengths, 0)
 		}
 		lengths[len(lengths)-1]++
@@ -203,7 +204,7 @@ func TestCommitLimits(t *testing.T) {
 		want  []int
 		large []int // ordinals that have 9 MiB
 	}{
-		{"number", maxBatchOps + 10, 10, []int{1, maxBatchOps, 10}, nil},
+		{"number", MaxBatch + 10, 10, []int{1, MaxBatch, 10}, nil},
 		{"bytes", 5, 3 << 20, []int{1, 2, 2, 1}, nil},
 		{"one too large for a commit", 4, 100, []int{1, 1, 1, 2}, []int{1}},
 	} {
@@ -252,8 +253,8 @@ func TestClockGoesBack(t *testing.T) {
 		t.Errorf("commits of %v", lengths)
 	}
 	for i := range records[1:] {
-		if records[i].appendAtNs >= records[i+1].appendAtNs {
-			t.Errorf("record %d at %x, the next at %x", i, records[i].appendAtNs, records[i+1].appendAtNs)
+		if records[i].AppendAtNs >= records[i+1].AppendAtNs {
+			t.Errorf("record %d at %x, the next at %x", i, records[i].AppendAtNs, records[i+1].AppendAtNs)
 		}
 	}
 }
@@ -271,15 +272,15 @@ func TestResyncIsBounded(t *testing.T) {
 		b = append(b, byte(rest>>24), byte(rest>>16), byte(rest>>8), byte(rest), 1, 1, 1, 1)
 	}
 	b[length-85] = 1 // where all of them have their flags
-	s := newLogScanner(fuzzFile(t, b), Version3, int64(len(b)))
-	got, err := s.scanTail(SuperblockSize, 0, func(logRecord, bool) {})
+	s := record.NewScanner(fuzzFile(t, b), Version3, int64(len(b)))
+	got, err := s.ScanTail(SuperblockSize, 0, func(record.Record, bool) {})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.work > s.workLimit()+2*length {
-		t.Errorf("%d bytes of work on %d", s.work, len(b))
+	if s.Work > s.WorkLimit()+2*length {
+		t.Errorf("%d bytes of work on %d", s.Work, len(b))
 	}
-	if got.damage == nil || got.damage.Reason != errTooMuch.Error() || got.cut != 0 {
+	if got.Damage == nil || got.Damage.Reason != record.ErrTooMuch.Error() || got.Cut != 0 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // LiveNeedle is a needle that can be read, or should be.
@@ -29,9 +30,9 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 	if verify {
 		file = cold
 	}
-	scratch := checksumScratch.Get().(*[]byte)
-	defer checksumScratch.Put(scratch)
-	for key, loc := range c.index.ByOffset(uint64(from/needleAlignment), uint64(end/needleAlignment)) {
+	scratch := record.Scratch.Get().(*[]byte)
+	defer record.Scratch.Put(scratch)
+	for key, loc := range c.index.ByOffset(uint64(from/record.Alignment), uint64(end/record.Alignment)) {
 		n, err := v.lookLive(file, key, loc, verify, *scratch)
 		switch {
 		case cold.stopped != nil:
@@ -51,49 +52,49 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 }
 
 func (v *Volume) lookLive(file vfs.File, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {
-	n := LiveNeedle{Needle: Needle{Key: key}, Offset: int64(loc.Offset) * needleAlignment}
-	length := needleHeaderSize + int64(loc.Size) + trailerLength(v.superblock.Version)
+	n := LiveNeedle{Needle: Needle{Key: key}, Offset: int64(loc.Offset) * record.Alignment}
+	length := record.HeaderSize + int64(loc.Size) + record.TrailerLength(v.superblock.Version)
 	if verify && length <= int64(len(scratch)) {
 		err := v.verifyLive(file, &n, loc, scratch[:length])
 		return n, err
 	}
-	var head [needleHeaderSize]byte
-	if err := readFull(file, head[:], n.Offset); err != nil {
+	var head [record.HeaderSize]byte
+	if err := record.ReadFull(file, head[:], n.Offset); err != nil {
 		return n, err
 	}
-	h := parseHeader(head[:])
-	if h.key != key || h.size != Size(loc.Size) {
-		return n, &CorruptError{file.Name(), n.Offset, errOther.Error()}
+	h := record.ParseHeader(head[:])
+	if h.Key != key || h.Size != Size(loc.Size) {
+		return n, &CorruptError{Path: file.Name(), Offset: n.Offset, Reason: record.ErrOther.Error()}
 	}
-	n.Cookie = h.cookie
-	l, err := readLayout(file, v.superblock.Version, n.Offset, h)
+	n.Cookie = h.Cookie
+	l, err := record.ReadLayout(file, v.superblock.Version, n.Offset, h)
 	if err != nil {
 		return n, err
 	}
-	n.Needle, n.DataSize = l.Needle, l.dataSize
+	n.Needle, n.DataSize = l.Needle, l.DataLength
 	if !verify {
 		return n, nil
 	}
-	crc, err := checksumRange(file, l.dataOffset, l.dataSize, scratch)
-	if err == nil && !checksumMatches(l.Checksum, crc) && h.size > 0 {
-		err = &CorruptError{file.Name(), n.Offset, errChecksum.Error()}
+	crc, err := record.ChecksumRange(file, l.DataOffset, l.DataLength, scratch)
+	if err == nil && !record.ChecksumMatches(l.Checksum, crc) && h.Size > 0 {
+		err = &CorruptError{Path: file.Name(), Offset: n.Offset, Reason: record.ErrChecksum.Error()}
 	}
 	return n, err
 }
 
 // verifyLive reads a record at once into b, which is as long.
 func (v *Volume) verifyLive(file vfs.File, n *LiveNeedle, loc index.Location, b []byte) error {
-	if err := readFull(file, b, n.Offset); err != nil {
+	if err := record.ReadFull(file, b, n.Offset); err != nil {
 		return err
 	}
-	h := parseHeader(b)
-	if h.key != n.Key || h.size != Size(loc.Size) {
-		return &CorruptError{file.Name(), n.Offset, errOther.Error()}
+	h := record.ParseHeader(b)
+	if h.Key != n.Key || h.Size != Size(loc.Size) {
+		return &CorruptError{Path: file.Name(), Offset: n.Offset, Reason: record.ErrOther.Error()}
 	}
-	n.Cookie = h.cookie
+	n.Cookie = h.Cookie
 	var whole Needle
-	if err := decodeNeedle(&whole, v.superblock.Version, b); err != nil {
-		return &CorruptError{file.Name(), n.Offset, err.Error()}
+	if err := record.Decode(&whole, v.superblock.Version, b); err != nil {
+		return &CorruptError{Path: file.Name(), Offset: n.Offset, Reason: err.Error()}
 	}
 	n.DataSize, whole.Data = int64(len(whole.Data)), nil
 	whole.Name, whole.Mime, whole.Pairs = bytes.Clone(whole.Name), bytes.Clone(whole.Mime), bytes.Clone(whole.Pairs)

@@ -7,10 +7,11 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // writtenAlone puts needles one by one and returns the files after a kill, without the index file.
-func writtenAlone(t *testing.T, needles ...*Needle) (volumeFiles, []logRecord) {
+func writtenAlone(t *testing.T, needles ...*Needle) (volumeFiles, []record.Record) {
 	t.Helper()
 	disk := vfs.NewMem()
 	s, v := createTestVolume(t, disk, Config{})
@@ -32,15 +33,15 @@ func TestLostHalfHeader(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		old := payload(1, 460)
 		f, records := writtenAlone(t, &Needle{Key: 1, Data: old}, &Needle{Key: 1, Data: payload(2, 300)})
-		at := records[1].offset
-		if at%sectorSize != sectorSize-8 {
+		at := records[1].Offset
+		if at%record.SectorSize != record.SectorSize-8 {
 			t.Fatalf("the second record is at %d", at)
 		}
 		if deleted {
-			var r record
-			r.encodeDelete(Version3, &Needle{Key: 1, Cookie: testCookie}, Checksum(old))
-			r.stamp(records[1].appendAtNs)
-			f.dat = r.appendTo(f.dat[:at:at])
+			var r record.Encoded
+			r.EncodeDelete(Version3, &Needle{Key: 1, Cookie: testCookie}, Checksum(old))
+			r.Stamp(records[1].AppendAtNs)
+			f.dat = r.AppendTo(f.dat[:at:at])
 		}
 		clear(f.dat[at : at+8])
 		wantOutcome(t, f, map[blob.Key][]byte{1: old}, outcome{length: at})
@@ -52,7 +53,7 @@ func TestLostAttributes(t *testing.T) {
 	f, records := writtenAlone(t, &Needle{Key: 1, Data: []byte("old")},
 		&Needle{Key: 1, Data: []byte("new"), Pairs: fmt.Appendf(nil, `{"K":"%02000d"}`, 7)})
 	clear(f.dat[1024:1536])
-	wantOutcome(t, f, map[blob.Key][]byte{1: []byte("old")}, outcome{length: records[1].offset})
+	wantOutcome(t, f, map[blob.Key][]byte{1: []byte("old")}, outcome{length: records[1].Offset})
 }
 
 // TestLostSectorOfAnswered loses a sector of a commit whose successor is there: it was durable once.
@@ -67,8 +68,8 @@ func TestLostSectorOfAnswered(t *testing.T) {
 func TestNothingIsCutBehindDamage(t *testing.T) {
 	live := map[blob.Key][]byte{1: payload(1, 300), 2: payload(2, 300), 3: payload(3, 300)}
 	f, records := writtenAlone(t, &Needle{Key: 1, Data: live[1]}, &Needle{Key: 2, Data: live[2]}, &Needle{Key: 3, Data: live[3]})
-	f.dat[records[0].offset+50] ^= 1
-	f.dat[records[2].offset+50] ^= 1
+	f.dat[records[0].Offset+50] ^= 1
+	f.dat[records[2].Offset+50] ^= 1
 	wantOutcome(t, f, live, outcome{damaged: true, length: int64(len(f.dat)), keys: map[blob.Key]fate{1: corrupt, 3: corrupt}})
 }
 

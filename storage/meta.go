@@ -39,7 +39,7 @@ type meta struct {
 	// foreign volume. It stays true for ever: whatever the files gain later, their first bytes were complete
 	// and durable up to these lengths.
 	Clean *cleanMark `json:"clean,omitempty"`
-	// Replication is what a Replicator keeps.
+	// Replication is what Log.Save has kept.
 	Replication json.RawMessage `json:"replication,omitempty"`
 	// Elsewhere says that other servers hold all that was acknowledged, too: what a power cut has taken comes from
 	// them.
@@ -114,25 +114,27 @@ func readJSON(fsys vfs.FS, name string, into any) (ok bool, err error) {
 		return false, fmt.Errorf("read %s: %w", name, err)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return false, &CorruptError{name, 0, err.Error()}
+		return false, &CorruptError{Path: name, Offset: 0, Reason: err.Error()}
 	}
 	return true, nil
 }
 
 // writeFileAtomic puts content under name so that after a crash the file is the old one or the new one:
-// write a temporary file, sync it, rename it, sync the directory.
+// write a temporary file, sync it, rename it, sync the directory. An error is an *unchangedError if the old one is
+// certainly there, as on a full disk.
 func writeFileAtomic(fsys vfs.FS, name string, content []byte) error {
 	temp := name + ".tmp"
 	f, err := fsys.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
-		return fmt.Errorf("create %s: %w", temp, err)
+		return &unchangedError{fmt.Errorf("create %s: %w", temp, err)}
 	}
 	_, err = f.WriteAt(content, 0)
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", temp, err)
+		_ = fsys.Remove(temp) // for its room; the next one replaces it
+		return &unchangedError{fmt.Errorf("write %s: %w", temp, err)}
 	}
 	if err := fsys.Rename(temp, name); err != nil {
 		return fmt.Errorf("rename %s: %w", temp, err)
@@ -142,3 +144,8 @@ func writeFileAtomic(fsys vfs.FS, name string, content []byte) error {
 	}
 	return nil
 }
+
+// unchangedError says that a file that was to be replaced is the old one, also after a crash.
+type unchangedError struct{ error }
+
+func (e *unchangedError) Unwrap() error { return e.error }

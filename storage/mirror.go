@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // Mirror is a copy of one volume in a directory of its own making, which follows the log of a server. At any moment,
@@ -90,6 +91,9 @@ func (m *Mirror) Update(remote *RemoteLog, reached func(offset int64)) (Mirrored
 	if l != nil {
 		same, err := l.isPrefixOf(remote, head)
 		if err == nil && same {
+			if err := roomIn(m.fs, m.dir, remote.Length-l.length); err != nil {
+				return Mirrored{}, errors.Join(err, l.close())
+			}
 			done, err := m.follow(l, remote, reached)
 			return done, errors.Join(err, dropStaged(m.fs, m.base(), partialSuffix))
 		}
@@ -101,6 +105,13 @@ func (m *Mirror) Update(remote *RemoteLog, reached func(offset int64)) (Mirrored
 		}
 	} else if _, err := m.fs.Stat(m.base() + ".dat"); err == nil {
 		reason = "the copy was damaged"
+	}
+	arrived := int64(0) // by an earlier call
+	if info, err := m.fs.Stat(m.base() + ".dat" + partialSuffix); err == nil {
+		arrived = info.Size()
+	}
+	if err := roomIn(m.fs, m.dir, remote.Length-arrived); err != nil {
+		return Mirrored{}, err
 	}
 	if l, err = m.partial(remote, head); err != nil {
 		return Mirrored{}, err
@@ -127,7 +138,7 @@ func (m *Mirror) checkOurs() error {
 		return ignoreMissing(err)
 	}
 	known, err := readMeta(m.fs, m.base()+".meta")
-	if err = ignoreCorrupt(err); err == nil && (known == nil || !known.Backup) {
+	if err = record.IgnoreCorrupt(err); err == nil && (known == nil || !known.Backup) {
 		err = fmt.Errorf("%s.dat: %w", m.base(), ErrNoBackup)
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // mirrorLog is a volume's files on their way to become equal to a remote log, of which they hold a prefix. While that
@@ -20,7 +21,7 @@ type mirrorLog struct {
 	super   Superblock
 	dat     vfs.File
 	idx     *idxWriter
-	scanner *logScanner
+	scanner *record.Scanner
 	length  int64 // of the file
 	checked int64 // up to here there are whole records, which are in the index file
 	begun   bool  // .meta says that the files are incomplete
@@ -57,8 +58,8 @@ func (v *Volume) mirror() (*mirrorLog, error) {
 		return nil, errors.Join(err, l.dat.Close())
 	}
 	l.idx = &idxWriter{f: idx, at: v.meta.Clean.IdxBytes}
-	l.scanner = newLogScanner(l.dat, l.super.Version, MaxVolumeSizeBytes)
-	l.scanner.end = l.length
+	l.scanner = record.NewScanner(l.dat, l.super.Version, MaxVolumeSizeBytes)
+	l.scanner.End = l.length
 	return l, nil
 }
 
@@ -117,7 +118,7 @@ func (l *mirrorLog) equals(remote *RemoteLog, from, to int64) (bool, error) {
 	if len(here) == 0 {
 		return true, nil
 	}
-	if err := readFull(l.dat, here, from); err != nil {
+	if err := record.ReadFull(l.dat, here, from); err != nil {
 		return false, err
 	}
 	if err := remote.Read(there, from); err != nil {
@@ -136,7 +137,7 @@ func (l *mirrorLog) begin() error {
 		return err
 	}
 	if m == nil {
-		return &CorruptError{l.base + ".meta", 0, "it has vanished"}
+		return &CorruptError{Path: l.base + ".meta", Offset: 0, Reason: "it has vanished"}
 	}
 	m.Elsewhere, m.Synced = true, false
 	l.begun = true
@@ -153,19 +154,19 @@ func (l *mirrorLog) append(b []byte) error {
 		return diskError(err)
 	}
 	l.length += int64(len(b))
-	l.scanner.end, l.scanner.n = l.length, 0
+	l.scanner.End, l.scanner.Valid = l.length, 0
 	for l.checked < l.length {
-		r, v, err := l.scanner.check(l.checked)
+		r, v, err := l.scanner.Check(l.checked)
 		switch {
 		case err != nil:
 			return err
-		case v == recordIncomplete:
+		case v == record.Incomplete:
 			return nil
-		case v == recordBad:
-			return &CorruptError{l.dat.Name(), l.checked, "the server sends no valid needle for here"}
+		case v == record.Bad:
+			return &CorruptError{Path: l.dat.Name(), Offset: l.checked, Reason: "the server sends no valid needle for here"}
 		}
-		l.idx.add(entryOf(r.header, r.offset))
-		l.checked += r.length
+		l.idx.add(entryOf(r.Header, r.Offset))
+		l.checked += r.Length
 	}
 	return l.idx.err
 }
@@ -179,7 +180,7 @@ func (l *mirrorLog) rewind() error {
 // finish makes everything durable, says so in .meta, and closes the files.
 func (l *mirrorLog) finish() error {
 	if l.checked != l.length {
-		return errors.Join(&CorruptError{l.dat.Name(), l.checked, "the log ends inside a needle"}, l.close())
+		return errors.Join(&CorruptError{Path: l.dat.Name(), Offset: l.checked, Reason: "the log ends inside a needle"}, l.close())
 	}
 	if !l.begun {
 		return l.close()

@@ -138,7 +138,7 @@ func TestMirrorReplaces(t *testing.T) {
 				t.Fatal(err)
 			}
 			records := logRecords(Version3, b)
-			end := records[len(records)-1].offset
+			end := records[len(records)-1].Offset
 			next.v.stats.length.Store(end)
 			if _, err := next.v.dat().WriteAt(b[:end], 0); err != nil {
 				t.Fatal(err)

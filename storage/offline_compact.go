@@ -11,7 +11,7 @@ func (o *Offline) Compact(reached func(copied, most int64) error) (done Compacte
 	}
 	defer func() { err = errors.Join(err, v.Close()) }()
 	copied, most := int64(0), v.SizeBytes()
-	return v.Compact(CompactOptions{AsOf: o.cfg.Now(), offline: true, Pace: func(n int) error {
+	return v.Compact(CompactOptions{AsOf: o.cfg.Now(), Pace: func(n int) error {
 		copied += int64(n)
 		return reached(min(copied, most), most)
 	}})

@@ -226,7 +226,7 @@ func TestFixDamaged(t *testing.T) {
 	closeStore(t, s)
 	whole := readVolumeFiles(t, disk)
 	records := logRecords(Version3, whole.dat)
-	at := func(i int) int64 { return records[i].offset }
+	at := func(i int) int64 { return records[i].Offset }
 	for _, c := range []struct {
 		name   string
 		damage func(dat []byte) []byte
@@ -234,13 +234,13 @@ func TestFixDamaged(t *testing.T) {
 		lost   []Damage // offset and length
 	}{
 		{"nothing", func(dat []byte) []byte { return dat }, 8, nil},
-		{"data", func(dat []byte) []byte { dat[at(3)+100] ^= 1; return dat }, 7, []Damage{{Offset: at(3), Length: records[3].length}}},
-		{"size", func(dat []byte) []byte { dat[at(4)+13] ^= 1; return dat }, 7, []Damage{{Offset: at(4), Length: records[4].length}}},
+		{"data", func(dat []byte) []byte { dat[at(3)+100] ^= 1; return dat }, 7, []Damage{{Offset: at(3), Length: records[3].Length}}},
+		{"size", func(dat []byte) []byte { dat[at(4)+13] ^= 1; return dat }, 7, []Damage{{Offset: at(4), Length: records[4].Length}}},
 		{"two in a row, and another", func(dat []byte) []byte {
 			clear(dat[at(1)+20 : at(3)-40])
 			dat[at(5)+80] ^= 4
 			return dat
-		}, 5, []Damage{{Offset: at(1), Length: at(3) - at(1)}, {Offset: at(5), Length: records[5].length}}},
+		}, 5, []Damage{{Offset: at(1), Length: at(3) - at(1)}, {Offset: at(5), Length: records[5].Length}}},
 		{"end", func(dat []byte) []byte { return dat[:at(8)+200] }, 8, []Damage{{Offset: at(8), Length: 200}}},
 	} {
 		f := whole.clone()

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // openVolume opens a volume's files and recovers what a crash has left: it loads `.idx` as far as that can
@@ -43,7 +44,9 @@ func openVolume(fsys vfs.FS, dir string, id blob.VolumeID, collection string, cf
 		return nil, err
 	}
 	v.damagedAtOpen = v.readOnly.load()&CauseDamaged != 0
-	v.committer = newCommitter(v, r.idxWriter, r.end, r.lastNs)
+	v.log = newLog(v, r.idxWriter, r.end, r.lastNs)
+	var alone Owner = new(nobody)
+	v.owner.Store(&alone)
 	return v, nil
 }
 
@@ -80,7 +83,7 @@ type recovery struct {
 
 func (r *recovery) run() (err error) {
 	v := r.v
-	if v.superblock, err = readSuperblock(v.dat()); err != nil {
+	if v.superblock, err = record.ReadSuperblock(v.dat()); err != nil {
 		return err
 	}
 	if v.superblock.Version == Version1 {
@@ -159,8 +162,8 @@ func (r *recovery) readMeta(datLength int64) error {
 	}
 	r.durable = m.Clean.DatBytes
 	if datLength < r.durable {
-		r.damaged(&CorruptError{v.dat().Name(), datLength,
-			fmt.Sprintf("the file was %d bytes long at the last clean shutdown", r.durable)})
+		r.damaged(&CorruptError{Path: v.dat().Name(), Offset: datLength,
+			Reason: fmt.Sprintf("the file was %d bytes long at the last clean shutdown", r.durable)})
 	}
 	return nil
 }
@@ -176,7 +179,7 @@ func (r *recovery) origin() Origin {
 		err = fmt.Errorf("it is of revision %d, and the log of %d", kept.Revision, super.Revision)
 	}
 	if err != nil {
-		r.damaged(&CorruptError{r.v.base + ".meta", 0, "the origin is not that of the log: " + err.Error()})
+		r.damaged(&CorruptError{Path: r.v.base + ".meta", Offset: 0, Reason: "the origin is not that of the log: " + err.Error()})
 		return Origin{Revision: super.Revision}
 	}
 	return *kept
@@ -188,28 +191,28 @@ func (r *recovery) adopted() bool { return !r.v.foreign || r.v.meta.Clean != nil
 // scan finds what the index file does not know, and the end of the log.
 func (r *recovery) scan(load idxLoad, datLength int64) error {
 	v := r.v
-	scanner := newLogScanner(v.dat(), v.superblock.Version, datLength)
-	scanner.batched = r.adopted()
-	scanner.cookieOf = v.cookieOf
-	scanner.elsewhere, scanner.unsynced = v.meta.Elsewhere, !v.meta.Synced
+	scanner := record.NewScanner(v.dat(), v.superblock.Version, datLength)
+	scanner.Batched = r.adopted()
+	scanner.CookieOf = v.cookieOf
+	scanner.Elsewhere, scanner.Unsynced = v.meta.Elsewhere, !v.meta.Synced
 	if load.last != (idxEntry{}) {
-		offset := int64(load.last.offset) * needleAlignment
-		last, verdict, err := scanner.check(offset)
+		offset := int64(load.last.offset) * record.Alignment
+		last, verdict, err := scanner.Check(offset)
 		if err != nil {
 			return err
 		}
-		if verdict == recordGood && last.key == load.last.key && last.size == load.last.bodySize() {
-			r.lastNs = last.appendAtNs
+		if verdict == record.Good && last.Key == load.last.key && last.Size == load.last.bodySize() {
+			r.lastNs = last.AppendAtNs
 		} else {
-			r.damaged(&CorruptError{v.dat().Name(), offset, "the last needle that the index file knows is bad"})
+			r.damaged(&CorruptError{Path: v.dat().Name(), Offset: offset, Reason: "the last needle that the index file knows is bad"})
 		}
 	}
-	t, err := scanner.scanTail(load.logEnd, r.durable, func(rec logRecord, good bool) {
-		e := entryOf(rec.header, rec.offset)
+	t, err := scanner.ScanTail(load.logEnd, r.durable, func(rec record.Record, good bool) {
+		e := entryOf(rec.Header, rec.Offset)
 		v.apply(e)
 		if good { // the gap that others leave makes the next start look again
 			if s := r.idxWriter.sums; s != nil && !v.foreign {
-				e.rest = scanner.rest(rec.offset, rec.length)
+				e.rest = scanner.Rest(rec.Offset, rec.Length)
 				s.doubt()
 			}
 			r.idxWriter.add(e)
@@ -221,21 +224,21 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	if err != nil {
 		return err
 	}
-	r.lastNs = max(r.lastNs, t.lastNs)
-	if t.damage != nil {
-		r.damaged(t.damage)
+	r.lastNs = max(r.lastNs, t.LastNs)
+	if t.Damage != nil {
+		r.damaged(t.Damage)
 	}
-	r.end = t.end
+	r.end = t.End
 	if r.lost || v.readOnly.load()&CauseFiles != 0 {
 		return nil
 	}
-	if t.cut > 0 {
-		v.cfg.Logger.Warn("cut a torn tail that was never acknowledged", "volume", v.id, "offset", t.end, "bytes", t.cut)
-		if err := v.dat().Truncate(t.end); err != nil {
+	if t.Cut > 0 {
+		v.cfg.Logger.Warn("cut a torn tail that was never acknowledged", "volume", v.id, "offset", t.End, "bytes", t.Cut)
+		if err := v.dat().Truncate(t.End); err != nil {
 			return fmt.Errorf("cut the torn tail: %w", err)
 		}
 	}
-	if t.cut == 0 && r.end <= max(r.durable, v.superblock.Length()) {
+	if t.Cut == 0 && r.end <= max(r.durable, v.superblock.Length()) {
 		return nil
 	}
 	// A killed process may have left bytes that no sync covers, and readers are about to see them.
@@ -251,9 +254,9 @@ func (v *Volume) cookieOf(key blob.Key) (cookie blob.Cookie, ok bool, err error)
 	if !ok {
 		return 0, false, nil
 	}
-	var b [needleHeaderSize]byte
-	err = readFull(v.dat(), b[:], int64(loc.Offset)*needleAlignment)
-	return parseHeader(b[:]).cookie, true, err
+	var b [record.HeaderSize]byte
+	err = record.ReadFull(v.dat(), b[:], int64(loc.Offset)*record.Alignment)
+	return record.ParseHeader(b[:]).Cookie, true, err
 }
 
 // damagedIfCorrupt lets a volume open although a small file beside it is damaged.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // loadIdx fills the index from `.idx`. An index file that belongs to another log is forgotten as a whole; so
@@ -40,12 +41,12 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 	}
 	if !bad && load.last != (idxEntry{}) && v.meta.Elsewhere && !v.meta.Synced {
 		// What the index file knows was not synced either, and comes from the other copies if it is gone.
-		last := newLogScanner(v.dat(), v.superblock.Version, datLength)
-		_, verdict, err := last.check(int64(load.last.offset) * needleAlignment)
+		last := record.NewScanner(v.dat(), v.superblock.Version, datLength)
+		_, verdict, err := last.Check(int64(load.last.offset) * record.Alignment)
 		if err != nil {
 			return load, err
 		}
-		bad = verdict != recordGood
+		bad = verdict != record.Good
 	}
 	if v.meta.Synced && (load.beyond || bad) {
 		// Entries follow a sync of what they point at, so the log has lost its end since.
@@ -57,7 +58,7 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		}
 		if r.lost {
 			bad = false
-			r.damaged(&CorruptError{v.dat().Name(), min(load.logEnd, datLength), "needles are missing from here on that the index file lists"})
+			r.damaged(&CorruptError{Path: v.dat().Name(), Offset: min(load.logEnd, datLength), Reason: "needles are missing from here on that the index file lists"})
 		}
 	}
 	if !bad {
@@ -92,10 +93,10 @@ func (v *Volume) publishIndex(loader *index.Loader) {
 }
 
 func (v *Volume) pointsToItsNeedle(e idxEntry) (bool, error) {
-	var b [needleHeaderSize]byte
-	err := readFull(v.dat(), b[:], int64(e.offset)*needleAlignment)
-	h := parseHeader(b[:])
-	return h.key == e.key && h.size == e.bodySize(), err
+	var b [record.HeaderSize]byte
+	err := record.ReadFull(v.dat(), b[:], int64(e.offset)*record.Alignment)
+	h := record.ParseHeader(b[:])
+	return h.Key == e.key && h.Size == e.bodySize(), err
 }
 
 // openIdxWriter cuts what can't be believed off the index file and goes on from there.

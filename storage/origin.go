@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"weed/storage/record"
 )
 
 // Origin says which compaction has made a log. The copies of a log speak of it in log offsets, which no compaction
@@ -29,7 +30,7 @@ var (
 
 // check returns an error if there can be no log of this Origin with a superblock of so many bytes.
 func (o Origin) check(superblock int64) error {
-	if o.Floor < 0 || o.Skipped < 0 || o.Skipped%needleAlignment != 0 || o.Floor == 0 && o.Skipped > 0 ||
+	if o.Floor < 0 || o.Skipped < 0 || o.Skipped%record.Alignment != 0 || o.Floor == 0 && o.Skipped > 0 ||
 		o.Floor > 0 && o.Floor-o.Skipped < superblock {
 		return fmt.Errorf("no log is of origin %+v", o)
 	}
@@ -55,7 +56,7 @@ func (v *Volume) LogLength() int64 { return v.stats.logLength.Load() }
 
 // setLength takes down the committed length of a log, in bytes of its file.
 func (v *Volume) setLength(bytes int64) {
-	v.stats.length.Store(bytes)
+	v.readOnly.grown(bytes - v.stats.length.Swap(bytes))
 	v.stats.logLength.Store(bytes + v.Origin().Skipped)
 }
 
@@ -79,7 +80,7 @@ func (v *Volume) ReadFile(offset int64, p []byte) (int, error) {
 }
 
 func (v *Volume) readFrom(c *content, at int64, p []byte) (int, error) {
-	if err := readFull(c.dat, p, at); err != nil {
+	if err := record.ReadFull(c.dat, p, at); err != nil {
 		return 0, v.closedError(err)
 	}
 	return len(p), nil

@@ -61,7 +61,7 @@ func (kind change) begin(t testing.TB) *changing {
 	c.s, v = openTestVolume(t, c.disk, Config{})
 	c.p = newPuppet(t, v)
 	length := v.LogLength()
-	c.p.do(func(l *Log) {
+	c.p.do(func(l *driven) {
 		if err := l.Save(json.RawMessage(`{"n":1}`), true); err != nil {
 			t.Error(err)
 		}
@@ -79,7 +79,7 @@ func (kind change) begin(t testing.TB) *changing {
 		c.put = laterPut(v, 1, payload(100, 500))
 		c.p.awaitAppend(t, length)
 	}
-	c.p.do(func(l *Log) { length = l.Length() })
+	c.p.do(func(l *driven) { length = l.Length() })
 	c.log = make([]byte, length)
 	if _, err := v.ReadFile(0, c.log); err != nil {
 		t.Fatal(err)
@@ -124,7 +124,7 @@ func (c *changing) run(t testing.TB) bool {
 	c.expect(old, next)
 	var err error
 	if c.reset {
-		c.p.do(func(l *Log) { err = l.Reset(o) })
+		c.p.do(func(l *driven) { err = l.Reset(o) })
 	} else {
 		_, err = v.Compact(CompactOptions{})
 	}
@@ -152,7 +152,7 @@ func (c *changing) goOn(t testing.TB, anew bool) bool {
 	t.Helper()
 	v, o := c.p.v, c.p.v.Origin()
 	var err error
-	c.p.do(func(l *Log) {
+	c.p.do(func(l *driven) {
 		if anew {
 			if l.Length() != SuperblockSize+o.Skipped || l.Waiting() {
 				t.Errorf("%d bytes in a log of %+v", l.Length(), o)
@@ -222,7 +222,7 @@ func checkGenerations(t *testing.T, disk *vfs.Mem, log []byte, found []generatio
 	}
 	whole := int64(SuperblockSize)
 	for _, r := range logRecords(Version3, file[:max(durable-v.Origin().Skipped, SuperblockSize)]) {
-		whole = r.offset + r.length
+		whole = r.Offset + r.Length
 	}
 	if int64(len(got)) < whole {
 		t.Fatalf("%s: %d bytes of %+v, %d were durable", what, len(got), v.Origin(), whole)
@@ -230,7 +230,7 @@ func checkGenerations(t *testing.T, disk *vfs.Mem, log []byte, found []generatio
 	wantNoLeftovers(t, disk)
 	p := newPuppet(t, v)
 	after := shipPut(77, payload(77, 100), 1<<62)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(l.Length(), after.raw); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}

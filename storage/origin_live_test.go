@@ -45,14 +45,14 @@ func TestCompactMovesFlight(t *testing.T) {
 	third := laterPut(p.v, 12, payload(12, 100))
 	p.awaitQueued(3)
 	length := p.v.LogLength()
-	p.do(func(*Log) { p.change(func() { p.accepts = nil }) })
+	p.do(func(*driven) { p.change(func() { p.accepts = nil }) })
 	p.awaitAppend(t, length)
 	var ends []int64
 	var before, after int64
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		before = l.Length()
-		for _, op := range p.v.committer.replica.flight.ops {
-			ends = append(ends, op.end())
+		for _, e := range p.v.log.pending.entries {
+			ends = append(ends, e.end)
 		}
 	})
 	if len(ends) != 3 {
@@ -66,7 +66,7 @@ func TestCompactMovesFlight(t *testing.T) {
 	if err := p.v.Settled(12, 0); !errors.Is(err, ErrWait) {
 		t.Errorf("settled: %v", err)
 	}
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		after = l.Length()
 		p.change(func() { p.accepts = errNotHere })
 		if err := l.Cut(ends[1]); err != nil {
@@ -100,7 +100,7 @@ func TestCompactLargeTail(t *testing.T) {
 	front := joined([]shipped{shipPut(1, payload(1, 5000), 1<<60), shipPut(1, payload(2, 100), 1<<60+4096)})
 	tail := shipPut(2, payload(3, 3<<20), 1<<60+8192)
 	piece := len(tail.raw) - 5
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		err := l.Write(SuperblockSize, front)
 		l.Commit(l.Length())
 		if err = errors.Join(err, l.Write(l.Length(), tail.raw[:piece])); err != nil {
@@ -111,7 +111,7 @@ func TestCompactLargeTail(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := p.v.Origin()
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if l.Length() != o.Floor+int64(piece) || l.Whole() != o.Floor {
 			t.Errorf("%d bytes, %d whole; floor %d", l.Length(), l.Whole(), o.Floor)
 		}
@@ -131,7 +131,7 @@ func TestCompactLargeTail(t *testing.T) {
 func TestCompactRefusedByReplicator(t *testing.T) {
 	disk, _, p := newFollower(t, Config{})
 	there := shipPut(1, payload(1, 3000), 1<<60)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(SuperblockSize, there.raw); err != nil {
 			t.Error(err)
 		}
@@ -164,7 +164,7 @@ func TestResetMeetsCompaction(t *testing.T) {
 	}
 	o := Origin{Revision: 8, Floor: 4000, Skipped: 2000, AsOf: 5, Sum: 6}
 	err = within(v, func() {
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			if err := l.Reset(o); err != nil {
 				t.Error(err)
 			}
@@ -192,13 +192,13 @@ func TestResetMeetsCompaction(t *testing.T) {
 		t.Errorf("%+v, %d bytes", v.Status(), v.LogLength())
 	}
 	for _, bad := range []Origin{{Floor: 100, Skipped: 99}, {Skipped: 8}, {Floor: 16, Skipped: 16}, {Floor: -8}, {Floor: 800, Skipped: -8}} {
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			if err := l.Reset(bad); err == nil || l.Origin() != o {
 				t.Errorf("%+v: %v", bad, err)
 			}
 		})
 	}
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Reset(Origin{}); err != nil || l.Length() != SuperblockSize {
 			t.Errorf("%d bytes: %v", l.Length(), err)
 		}
@@ -225,7 +225,7 @@ func TestResetFailsInCompaction(t *testing.T) {
 				}
 				return nil
 			})
-			p.do(func(l *Log) {
+			p.do(func(l *driven) {
 				if err := l.Reset(Origin{Revision: 9}); !errors.Is(err, syscall.EIO) || l.Origin() != (Origin{}) {
 					t.Errorf("reset: %v", err)
 				}
@@ -251,7 +251,7 @@ func TestResetFailsInCompaction(t *testing.T) {
 func TestResetWhileSettling(t *testing.T) {
 	_, _, p := newFollower(t, Config{})
 	records := []shipped{shipPut(1, payload(1, 100), 1<<60), shipPut(1, payload(2, 100), 1<<60+4096)}
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(SuperblockSize, joined(records)); err != nil {
 			t.Error(err)
 		}
@@ -260,13 +260,13 @@ func TestResetWhileSettling(t *testing.T) {
 	settled := make(chan error, 1)
 	go func() { settled <- p.v.Settled(1, time.Minute) }()
 	for waiting := false; !waiting; {
-		keys := &p.v.committer.replica.keys
-		keys.mu.Lock()
-		waiting = keys.changed != nil
-		keys.mu.Unlock()
+		pending := &p.v.log.pending
+		pending.mu.Lock()
+		waiting = pending.changed != nil
+		pending.mu.Unlock()
 	}
 	resets := p.v.Resets()
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Reset(Origin{}); err != nil {
 			t.Error(err)
 		}
@@ -284,7 +284,7 @@ func TestReplacedWhileScrubbed(t *testing.T) {
 	for what, replace := range map[string]func(p *puppet) error{
 		"compacted": func(p *puppet) error { _, err := p.v.Compact(CompactOptions{}); return err },
 		"reset": func(p *puppet) (err error) {
-			p.do(func(l *Log) { err = l.Reset(Origin{}) })
+			p.do(func(l *driven) { err = l.Reset(Origin{}) })
 			return err
 		},
 	} {
@@ -307,7 +307,7 @@ func TestReplacedWhileScrubbed(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 		size := v.SizeBytes()
-		if _, err := v.Mend(last.offset, end, func([]byte, int64) error { t.Error("another copy is asked"); return nil }); !errors.Is(err, ErrUnfit) {
+		if _, err := v.Mend(last.Offset, end, func([]byte, int64) error { t.Error("another copy is asked"); return nil }); !errors.Is(err, ErrUnfit) {
 			t.Errorf("%s: mend: %v", what, err)
 		}
 		if got := int64(len(readTestFile(t, disk, testBase+".dat"))); got != size {
@@ -321,7 +321,7 @@ func TestReplacedWhileMended(t *testing.T) {
 	disk, _, p := newFollower(t, Config{})
 	records := []shipped{shipPut(1, payload(1, 500), 1<<60), shipPut(1, payload(2, 500), 1<<60+4096), shipPut(3, payload(3, 500), 1<<60+8192)}
 	raw := joined(records)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(SuperblockSize, raw); err != nil {
 			t.Error(err)
 		}
@@ -357,7 +357,7 @@ func TestCompactOfflineReplicated(t *testing.T) {
 	}
 	want := fillForCompaction(t, v)
 	p := newPuppet(t, v)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Save(json.RawMessage(`{"n":1}`), true); err != nil {
 			t.Error(err)
 		}
@@ -372,6 +372,7 @@ func TestCompactOfflineReplicated(t *testing.T) {
 	s, v = openTestVolume(t, disk, Config{})
 	defer closeStore(t, s)
 	wantAll(t, v, want)
+	v.writer()
 	if _, err := s.Compact(7, CompactOptions{}); !errors.Is(err, ErrSeveralCopies) {
 		t.Errorf("with nobody in touch with the other copies: %v", err)
 	}
@@ -380,7 +381,7 @@ func TestCompactOfflineReplicated(t *testing.T) {
 		t.Errorf("kept %s, %d bytes of %d, %+v", v.Kept(), v.LogLength(), length, v.Origin())
 	}
 	more := shipPut(70, payload(70, 100), 1<<62)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(length, more.raw); err != nil {
 			t.Error(err)
 		}
@@ -392,7 +393,7 @@ func TestCompactOfflineReplicated(t *testing.T) {
 	s2, v2 := openTestVolume(t, other, Config{})
 	defer closeStore(t, s2)
 	p2 := newPuppet(t, v2)
-	p2.do(func(l *Log) {
+	p2.do(func(l *driven) {
 		if err := l.Write(length, more.raw); err != nil {
 			t.Error(err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // fatalist is a test, of either package.
@@ -32,17 +33,17 @@ func reference(t fatalist, log []byte, o Origin) ([]byte, Origin) {
 	records := logRecords(Version3, log[:o.Floor])
 	last := map[blob.Key]int{}
 	for i, r := range records {
-		last[r.key] = i
+		last[r.Key] = i
 	}
 	for i, r := range records {
-		raw := log[r.offset : r.offset+r.length]
+		raw := log[r.Offset : r.Offset+r.Length]
 		var n Needle
-		if err := decodeNeedle(&n, Version3, raw); err != nil {
+		if err := record.Decode(&n, Version3, raw); err != nil {
 			t.Fatal(err)
 		}
 		born := time.Unix(0, int64(n.AppendAtNs))
 		expired := o.AsOf != 0 && !n.TTL.IsZero() && time.Unix(0, o.AsOf).Sub(born) >= n.TTL.Duration()
-		if last[r.key] == i && r.size > 0 && !expired {
+		if last[r.Key] == i && r.Size > 0 && !expired {
 			file = append(file, raw...)
 		}
 	}
@@ -62,7 +63,7 @@ func (c *copyOfLog) length() (n int64) {
 	if c.p == nil {
 		return c.v.LogLength()
 	}
-	c.p.do(func(l *Log) { n = l.Length() })
+	c.p.do(func(l *driven) { n = l.Length() })
 	return n
 }
 
@@ -171,7 +172,7 @@ func (m *generationMachine) ship(t *rapid.T) {
 	}
 	at := rapid.Int64Range(c.v.LogLength(), to).Draw(t, "commit")
 	var err error
-	c.p.do(func(l *Log) {
+	c.p.do(func(l *driven) {
 		err = l.Write(begin, file[begin-o.Skipped:to-o.Skipped])
 		if err == nil && (l.Length() != to || l.Whole() > to || l.Origin() != o) {
 			err = fmt.Errorf("%d bytes, whole records up to %d, want %d; origin %+v", l.Length(), l.Whole(), to, l.Origin())
@@ -183,7 +184,7 @@ func (m *generationMachine) ship(t *rapid.T) {
 	}
 	want := int64(SuperblockSize)
 	for _, r := range logRecords(Version3, file[:at-o.Skipped]) {
-		want = r.offset + r.length
+		want = r.Offset + r.Length
 	}
 	if c.v.LogLength() != want+o.Skipped || c.v.SizeBytes() != want {
 		t.Fatalf("%d bytes of the log are committed, %d of the file, not %d and %d", c.v.LogLength(), c.v.SizeBytes(), want+o.Skipped, want)
@@ -198,7 +199,7 @@ func (m *generationMachine) cut(t *rapid.T) {
 		to = max(length-500, to)
 	}
 	var err error
-	c.p.do(func(l *Log) { err = l.Cut(to) })
+	c.p.do(func(l *driven) { err = l.Cut(to) })
 	if possible := to >= SuperblockSize+o.Skipped; possible != (err == nil) {
 		t.Fatalf("cut a log of %d bytes and floor %d to %d: %v", length, o.Floor, to, err)
 	}
@@ -249,7 +250,7 @@ func (m *generationMachine) reset(t *rapid.T) {
 	c := m.copied(t)
 	o := rapid.SampledFrom(append([]Origin{{}}, m.known...)).Draw(t, "origin")
 	var err error
-	c.p.do(func(l *Log) {
+	c.p.do(func(l *driven) {
 		err = l.Reset(o)
 		if begin := SuperblockSize + o.Skipped; err == nil && (l.Origin() != o || l.Length() != begin || l.Whole() != begin || l.Waiting()) {
 			err = fmt.Errorf("%+v, %d bytes, %d whole", l.Origin(), l.Length(), l.Whole())
@@ -314,18 +315,18 @@ func (m *generationMachine) check(t *rapid.T) {
 }
 
 func (m *generationMachine) checkIndex(t *rapid.T, c *copyOfLog, file []byte) {
-	live := map[blob.Key]logRecord{}
+	live := map[blob.Key]record.Record{}
 	for _, r := range logRecords(Version3, file) {
-		if live[r.key] = r; r.size == 0 {
-			delete(live, r.key)
+		if live[r.Key] = r; r.Size == 0 {
+			delete(live, r.Key)
 		}
 	}
 	if n := c.v.index().Len(); n != len(live) {
 		t.Fatalf("%d needles are live, want %d", n, len(live))
 	}
 	for key, r := range live {
-		if offset, ok := c.v.OffsetOf(key); !ok || offset != r.offset {
-			t.Fatalf("key %d is at %d, want %d", key, offset, r.offset)
+		if offset, ok := c.v.OffsetOf(key); !ok || offset != r.Offset {
+			t.Fatalf("key %d is at %d, want %d", key, offset, r.Offset)
 		}
 		if _, _, err := c.v.Get(key, testCookie, nil); err != nil && !errors.Is(err, ErrNotFound) {
 			t.Fatalf("key %d: %v", key, err)
@@ -373,13 +374,13 @@ func TestCopiesThatDiffer(t *testing.T) {
 	for what, change := range map[string]func(log []byte) Origin{
 		"another blob": func(log []byte) Origin {
 			first := logRecords(Version3, log)[0]
-			other := shipPut(first.key, payload(99, 200), first.appendAtNs)
-			copy(log[first.offset:], other.raw)
+			other := shipPut(first.Key, payload(99, 200), first.AppendAtNs)
+			copy(log[first.Offset:], other.raw)
 			return o
 		},
 		"a deletion more": func(log []byte) Origin {
 			records := logRecords(Version3, log)
-			binary.BigEndian.PutUint64(log[records[2].offset+4:], 1) // that of key 2
+			binary.BigEndian.PutUint64(log[records[2].Offset+4:], 1) // that of key 2
 			return o
 		},
 		"another sum":     func([]byte) Origin { p := o; p.Sum++; return p },
@@ -389,7 +390,7 @@ func TestCopiesThatDiffer(t *testing.T) {
 		log := bytes.Clone(m.log)
 		follow := change(log)
 		disk, _, p := newFollower(t, Config{})
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			if err := l.Write(SuperblockSize, log[SuperblockSize:]); err != nil {
 				t.Error(err)
 			}

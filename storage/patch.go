@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // ErrUnfit: what another copy holds can't be the record that belongs into this log, or is damaged itself.
@@ -38,7 +39,7 @@ const (
 // disk does not keep what was written, or the disk's.
 func (v *Volume) Mend(offset, end int64, from Source) (Mended, error) {
 	m := mending{v: v, content: v.content.Load(), offset: offset, end: end}
-	if offset < v.superblock.Length() || offset%needleAlignment != 0 || offset+needleHeaderSize > end || end > v.stats.length.Load() {
+	if offset < v.superblock.Length() || offset%record.Alignment != 0 || offset+record.HeaderSize > end || end > v.stats.length.Load() {
 		return Mended{}, fmt.Errorf("volume %d: no record begins at byte %d: %w", v.id, offset, ErrUnfit)
 	}
 	err := m.verify(from)
@@ -61,7 +62,7 @@ type mending struct {
 	v           *Volume
 	content     *content // that the offset is meant for
 	offset, end int64
-	header      header // that the other copy has
+	header      record.Header // that the other copy has
 	length      int64
 	other       *pieces
 	changed     int64
@@ -71,24 +72,24 @@ type mending struct {
 // verify finds out whether the other copy's record is to be believed.
 func (m *mending) verify(from Source) error {
 	v := m.v
-	var head [needleHeaderSize]byte
+	var head [record.HeaderSize]byte
 	if err := from(head[:], m.offset); err != nil {
 		return err
 	}
-	h := parseHeader(head[:])
+	h := record.ParseHeader(head[:])
 	m.header = h
-	m.length = recordLength(v.superblock.Version, h.size)
-	if h == (header{}) || h.size > math.MaxInt32 || m.length > m.end-m.offset {
+	m.length = record.LengthOf(v.superblock.Version, h.Size)
+	if h == (record.Header{}) || h.Size > math.MaxInt32 || m.length > m.end-m.offset {
 		return ErrUnfit
 	}
 	m.other = newPieces(m.content.dat.Name(), from, m.offset, m.length)
-	scanner := &logScanner{f: m.other, version: v.superblock.Version, end: m.offset + m.length,
-		buf: make([]byte, min(m.length, scanWindowSize))}
-	r, verdict, err := scanner.check(m.offset)
+	scanner := &record.Scanner{File: m.other, Version: v.superblock.Version, End: m.offset + m.length,
+		Window: make([]byte, min(m.length, record.WindowSize))}
+	r, verdict, err := scanner.Check(m.offset)
 	if err != nil {
 		return err
 	}
-	if verdict != recordGood || r.header != h {
+	if verdict != record.Good || r.Header != h {
 		return ErrUnfit
 	}
 	if m.wrongIndex = !m.fitsIndex(h); m.wrongIndex {
@@ -100,10 +101,10 @@ func (m *mending) verify(from Source) error {
 }
 
 // fitsIndex reports whether the index agrees that there is this record, if it knows of a live one.
-func (m *mending) fitsIndex(h header) bool {
-	first := uint64(m.offset / needleAlignment)
-	for key, live := range m.content.index.ByOffset(first, first+uint64(m.length/needleAlignment)) {
-		if uint64(live.Offset) != first || key != h.key || Size(live.Size) != h.size {
+func (m *mending) fitsIndex(h record.Header) bool {
+	first := uint64(m.offset / record.Alignment)
+	for key, live := range m.content.index.ByOffset(first, first+uint64(m.length/record.Alignment)) {
+		if uint64(live.Offset) != first || key != h.Key || Size(live.Size) != h.Size {
 			return false
 		}
 	}
@@ -116,11 +117,11 @@ func (m *mending) fitsNext(from Source) error {
 	if at == m.end {
 		return nil
 	}
-	if at+needleHeaderSize+4 > m.end {
+	if at+record.HeaderSize+4 > m.end {
 		return ErrUnfit
 	}
-	var b [needleHeaderSize + 4]byte
-	if err := readFull(m.content.dat, b[:], at); err == nil && m.beginsRecord(b[:], at) {
+	var b [record.HeaderSize + 4]byte
+	if err := record.ReadFull(m.content.dat, b[:], at); err == nil && m.beginsRecord(b[:], at) {
 		return nil
 	}
 	if err := from(b[:], at); err != nil {
@@ -134,14 +135,14 @@ func (m *mending) fitsNext(from Source) error {
 
 // beginsRecord reports whether b may be the beginning of the record at an offset.
 func (m *mending) beginsRecord(b []byte, at int64) bool {
-	h := parseHeader(b)
-	if h == (header{}) || h.size > math.MaxInt32 || recordLength(m.v.superblock.Version, h.size) > m.end-at {
+	h := record.ParseHeader(b)
+	if h == (record.Header{}) || h.Size > math.MaxInt32 || record.LengthOf(m.v.superblock.Version, h.Size) > m.end-at {
 		return false
 	}
-	if h.size == 0 || m.v.superblock.Version == Version1 {
+	if h.Size == 0 || m.v.superblock.Version == Version1 {
 		return true
 	}
-	_, err := splitBody(b[needleHeaderSize:], int64(h.size))
+	_, err := record.SplitBody(b[record.HeaderSize:], int64(h.Size))
 	return err == nil
 }
 
@@ -155,7 +156,7 @@ func (m *mending) replace() error {
 		}
 		at := m.offset + int64(i)*pieceSize
 		b := here[:len(there)]
-		known := readFull(m.content.dat, b, at) == nil
+		known := record.ReadFull(m.content.dat, b, at) == nil
 		for from := 0; from < len(there); {
 			to := min(from+patchBlock-int((at+int64(from))%patchBlock), len(there))
 			if !known || !bytes.Equal(b[from:to], there[from:to]) {
@@ -169,39 +170,35 @@ func (m *mending) replace() error {
 	if m.changed == 0 {
 		return nil
 	}
-	if err := m.v.committer.sync(); err != nil {
+	if err := m.v.log.Sync(); err != nil {
 		return err
 	}
-	scanner := newLogScanner(m.content.dat, m.v.superblock.Version, m.offset+m.length)
-	if _, verdict, err := scanner.check(m.offset); err != nil {
+	scanner := record.NewScanner(m.content.dat, m.v.superblock.Version, m.offset+m.length)
+	if _, verdict, err := scanner.Check(m.offset); err != nil {
 		return err
-	} else if verdict != recordGood {
-		return &CorruptError{m.content.dat.Name(), m.offset, "the disk does not keep what is written"}
+	} else if verdict != record.Good {
+		return &CorruptError{Path: m.content.dat.Name(), Offset: m.offset, Reason: "the disk does not keep what is written"}
 	}
 	return nil
 }
 
-// write has the committer write, so that it can't happen to a log that was replaced or cut meanwhile.
+// write changes bytes of the log that the offset is meant for, not of one that was replaced or cut meanwhile.
 func (m *mending) write(b []byte, at int64) error {
-	c := m.v.committer
-	result := make(chan error, 1)
-	taken := c.post(func() {
+	err := m.v.exclusively(func() error {
 		if m.v.content.Load() != m.content {
-			result <- ErrCompacted
-			return
+			return ErrCompacted
 		}
 		_, err := m.content.dat.WriteAt(b, at)
-		c.dirty.Store(true)
-		result <- err
+		m.v.log.dirty.Store(true)
+		return err
 	})
-	if !taken {
-		return fmt.Errorf("volume %d: %w", m.v.id, ErrClosed)
+	if err == nil {
+		m.changed += int64(len(b))
 	}
-	m.changed += int64(len(b))
-	return <-result
+	return err
 }
 
-// pieces is a record of another copy, fetched piece by piece, as the file that a logScanner reads. A piece that is
+// pieces is a record of another copy, fetched piece by piece, as the file that a record.Scanner reads. A piece that is
 // fetched again must be what it was: what is written then is what was verified.
 type pieces struct {
 	vfs.File // none

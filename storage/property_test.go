@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // entry is what the property test knows of a key.
@@ -175,7 +176,7 @@ func volumeIsAMap(t *testing.T, solo func(*Volume)) {
 		dat := readTestFileR(t, m.disk, testBase+".dat")
 		if records := logRecords(Version3, dat); len(records) > 0 {
 			last := records[len(records)-1]
-			if last.offset+last.length != int64(len(dat)) {
+			if last.Offset+last.Length != int64(len(dat)) {
 				t.Fatal("the log does not end with a record")
 			}
 		}
@@ -193,7 +194,7 @@ func readTestFileR(t *rapid.T, disk vfs.FS, name string) []byte {
 		t.Fatal(err)
 	}
 	b := make([]byte, size)
-	if err := readFull(f, b, 0); err != nil {
+	if err := record.ReadFull(f, b, 0); err != nil {
 		t.Fatal(err)
 	}
 	return b

@@ -54,9 +54,13 @@ func (c ReadOnlyCause) String() string {
 type causes struct {
 	bits atomic.Uint32
 	// CauseFull is no bit: it is worked out whenever it is asked for, so that no growth is missed, and a higher
-	// limit or a shorter log clears it. Both are nil until a Store takes the volume in.
+	// limit or a shorter log clears it. All three are nil until a Store takes the volume in.
 	sizeBytes  *atomic.Int64 // of the log
 	limitBytes *atomic.Int64 // 0 for none
+	// spareBytes is what blobs may still take of the disk: as much as there was when somebody looked, less what was
+	// written to the directory since. Below zero it is CauseNoSpace, at once, so that a burst does not use up what is kept
+	// free before anybody looks again.
+	spareBytes *atomic.Int64
 	// filledAtNs is when a put brought the log to the limit, in unix nanoseconds; 0 if none did in this process,
 	// or the limit is not reached.
 	filledAtNs atomic.Int64
@@ -66,9 +70,16 @@ type causes struct {
 // out before they could know. Without it every volume that fills up under load would fail some clients.
 const fullGrace = 2 * time.Second
 
-// bound sets what CauseFull follows from. It comes before anyone else knows the volume.
-func (c *causes) bound(sizeBytes, limitBytes *atomic.Int64) {
-	c.sizeBytes, c.limitBytes = sizeBytes, limitBytes
+// bound sets what CauseFull and a part of CauseNoSpace follow from. It comes before anyone else knows the volume.
+func (c *causes) bound(sizeBytes, limitBytes, spareBytes *atomic.Int64) {
+	c.sizeBytes, c.limitBytes, c.spareBytes = sizeBytes, limitBytes, spareBytes
+}
+
+// grown takes note of bytes that were added to the log.
+func (c *causes) grown(bytes int64) {
+	if c.spareBytes != nil {
+		c.spareBytes.Add(-bytes)
+	}
 }
 
 func (c *causes) load() ReadOnlyCause {
@@ -78,6 +89,9 @@ func (c *causes) load() ReadOnlyCause {
 	}
 	if limit := c.limitBytes.Load(); limit > 0 && c.sizeBytes.Load() >= limit {
 		set |= CauseFull
+	}
+	if c.spareBytes.Load() < 0 {
+		set |= CauseNoSpace
 	}
 	return set
 }

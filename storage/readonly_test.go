@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // TestSizeLimit: a volume at the limit refuses puts, overwrites too, and takes deletes; also right after a
@@ -166,7 +167,7 @@ func (f *causeFixture) breakLog(lose bool) {
 		}
 		if lose {
 			f.cut = make([]byte, 64)
-			if err = readFull(dat, f.cut, size-64); err == nil {
+			if err = record.ReadFull(dat, f.cut, size-64); err == nil {
 				err = dat.Truncate(size - 64)
 			}
 		} else {

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"sort"
@@ -10,6 +9,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // The index is made of headers, which no checksum covers. One that had flipped when recovery read it, before it was in
@@ -18,24 +18,18 @@ import (
 // correctIndex has the index tell of the record at an offset what its header says, which is known to be right. It does
 // nothing if it does so. Errors: ErrUnfit for an index of another program, ErrCompacting if there is something to correct
 // meanwhile, ErrCompacted when the log is replaced or cut, ErrClosed, or the disk's.
-func (v *Volume) correctIndex(of *content, offset int64, h header) error {
-	result := make(chan error, 1)
-	taken := v.committer.post(func() {
+func (v *Volume) correctIndex(of *content, offset int64, h record.Header) error {
+	return v.exclusively(func() error {
 		if v.content.Load() != of {
-			result <- ErrCompacted
-			return
+			return ErrCompacted
 		}
-		result <- v.committer.correctIndex(entryOf(h, offset))
+		return v.log.correctIndex(entryOf(h, offset))
 	})
-	if !taken {
-		return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
-	}
-	return <-result
 }
 
-func (c *committer) correctIndex(right idxEntry) error {
-	w := c.idx
-	if c.v.foreign || w.off {
+func (l *Log) correctIndex(right idxEntry) error {
+	w := l.idx
+	if l.v.foreign || w.off {
 		return ErrUnfit
 	}
 	flushed := w.flush()
@@ -46,34 +40,34 @@ func (c *committer) correctIndex(right idxEntry) error {
 	if err := errors.Join(flushed, err); err != nil {
 		return err
 	}
-	if !c.v.compacting.CompareAndSwap(false, true) { // it goes by the index
+	if !l.v.compacting.CompareAndSwap(false, true) { // it goes by the index
 		return ErrCompacting
 	}
-	defer c.v.compacting.Store(false)
+	defer l.v.compacting.Store(false)
 	w.dirty = true
 	if _, err := w.f.WriteAt(right.appendTo(nil), number*idxEntrySize); err != nil {
 		return diskError(err)
 	}
-	if err := c.correctSums(number); err != nil {
+	if err := l.correctSums(number); err != nil {
 		return err
 	}
 	if err := w.sync(); err != nil {
 		return err
 	}
-	c.v.cfg.Logger.Warn("an entry of the index was made of a damaged header, and is corrected", "volume", c.v.id,
-		"offset", int64(right.offset)*needleAlignment, "key", right.key, "was", wrong.key)
-	return c.indexAnew(wrong.key, right.key)
+	l.v.cfg.Logger.Warn("an entry of the index was made of a damaged header, and is corrected", "volume", l.v.id,
+		"offset", int64(right.offset)*record.Alignment, "key", right.key, "was", wrong.key)
+	return l.indexAnew(wrong.key, right.key)
 }
 
 // correctSums makes the sums of the block that has an entry those of what the file has now.
-func (c *committer) correctSums(entry int64) error {
-	w := c.idx
+func (l *Log) correctSums(entry int64) error {
+	w := l.idx
 	if w.sums == nil {
 		return nil
 	}
 	block := entry / sumRecords
 	entries := make([]byte, min(sumBlockBytes, w.at-block*sumBlockBytes))
-	if err := readFull(w.f, entries, block*sumBlockBytes); err != nil {
+	if err := record.ReadFull(w.f, entries, block*sumBlockBytes); err != nil {
 		return err
 	}
 	w.sums.replaced(int(block), entries)
@@ -81,15 +75,15 @@ func (c *committer) correctSums(entry int64) error {
 }
 
 // indexAnew finds the last entry of each of two keys in the index file, and makes it what the index says.
-func (c *committer) indexAnew(keys ...blob.Key) error {
+func (l *Log) indexAnew(keys ...blob.Key) error {
 	last := make(map[blob.Key]idxEntry, len(keys))
 	for _, key := range keys {
 		last[key] = idxEntry{key: key, size: tombstoneSize}
 	}
 	buf := make([]byte, idxFlushBytes)
-	for at := int64(0); at < c.idx.at; at += int64(len(buf)) {
-		buf = buf[:min(int64(len(buf)), c.idx.at-at)]
-		if err := readFull(c.idx.f, buf, at); err != nil {
+	for at := int64(0); at < l.idx.at; at += int64(len(buf)) {
+		buf = buf[:min(int64(len(buf)), l.idx.at-at)]
+		if err := record.ReadFull(l.idx.f, buf, at); err != nil {
 			return err
 		}
 		for i := 0; i+idxEntrySize <= len(buf); i += idxEntrySize {
@@ -101,22 +95,22 @@ func (c *committer) indexAnew(keys ...blob.Key) error {
 	}
 	for key, e := range last {
 		if e.deleted() {
-			c.v.index().Delete(key)
+			l.v.index().Delete(key)
 		} else {
-			c.v.index().Put(key, index.Location{Offset: e.offset, Size: uint32(e.size)})
+			l.v.index().Put(key, index.Location{Offset: e.offset, Size: uint32(e.size)})
 		}
 	}
-	c.v.reindexed.Add(1)
+	l.v.reindexed.Add(1)
 	return nil
 }
 
-// findEntry finds the entry of the record at an offset, in units of needleAlignment, among the first bytes of an index
+// findEntry finds the entry of the record at an offset, in units of record.Alignment, among the first bytes of an index
 // file whose entries are in the order of the log. ErrUnfit: there is none.
 func findEntry(f vfs.File, idxBytes int64, offset uint32) (number int64, e idxEntry, err error) {
 	read := func(i int64) idxEntry {
 		var b [idxEntrySize]byte
 		if err == nil {
-			err = readFull(f, b[:], i*idxEntrySize)
+			err = record.ReadFull(f, b[:], i*idxEntrySize)
 		}
 		return parseIdxEntry(b[:])
 	}
@@ -138,11 +132,11 @@ var ErrUnvouched = errors.New("the index and the log differ, and nothing tells w
 // vouched returns nil if the header of a record is what was written, as far as the sum of its run of records tells, though
 // the index has learnt something else. Errors: ErrUnfit if the header is another one here, ErrUnvouched, or the disk's.
 func (m *mending) vouched() error {
-	var b [needleHeaderSize]byte
-	if err := readFull(m.content.dat, b[:], m.offset); err != nil {
+	var b [record.HeaderSize]byte
+	if err := record.ReadFull(m.content.dat, b[:], m.offset); err != nil {
 		return err
 	}
-	if parseHeader(b[:]) != m.header {
+	if record.ParseHeader(b[:]) != m.header {
 		return ErrUnfit
 	}
 	run, err := m.v.RestBlockOf(m.offset)
@@ -163,7 +157,7 @@ func (v *Volume) RestBlockOf(offset int64) (b RestBlock, err error) {
 	if err != nil {
 		return b, err
 	}
-	entry, _, err := findEntry(f, size, uint32(offset/needleAlignment))
+	entry, _, err := findEntry(f, size, uint32(offset/record.Alignment))
 	if err != nil {
 		return b, err
 	}

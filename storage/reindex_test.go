@@ -24,6 +24,7 @@ func killedWithFlippedKeys(t *testing.T, tombstone bool) (disk *vfs.Mem, good *V
 	mustDelete(t, v, 1005)              // and this one 1004
 	mustPut(t, v, 1006, payload(8, 80)) // was another key for a while, and nobody's
 	mustPut(t, v, 1001, payload(9, 90))
+	waitIdle(v)
 	disk = copyOf(t, first) // as a kill would leave it
 	at := records(t, v)
 	closeStore(t, s)

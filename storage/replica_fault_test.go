@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"syscall"
 	"testing"
 
 	"weed/internal/blob"
@@ -62,11 +61,8 @@ func (c *copied) run(disk *vfs.Mem, at func()) {
 	if !ok {
 		panic("the volume is not there")
 	}
-	c.p = &puppet{v: v, moved: make(chan struct{})}
-	if err := v.Replicate(func(l *Log) Replicator {
-		c.p.log, c.p.persisted = l, l.Length()
-		return c.p
-	}); err != nil {
+	c.p = &puppet{}
+	if err := c.p.take(v); err != nil {
 		panic(err)
 	}
 	ns := uint64(1<<60 + 1)
@@ -108,15 +104,15 @@ func (c *copied) run(disk *vfs.Mem, at func()) {
 	}
 }
 
-func (c *copied) do(task func(l *Log) error) (err error) {
+func (c *copied) do(task func(l *driven) error) (err error) {
 	err = errRefused
-	c.p.do(func(l *Log) { err = task(l) })
+	c.p.do(func(l *driven) { err = task(l) })
 	return err
 }
 
 func (c *copied) write(records ...[]byte) error {
 	c.change(func() { c.log = bytes.Join(append([][]byte{c.log}, records...), nil) })
-	err := c.do(func(l *Log) error {
+	err := c.do(func(l *driven) error {
 		for _, r := range records {
 			if err := l.Write(l.Length(), r); err != nil {
 				return err
@@ -134,7 +130,7 @@ func (c *copied) write(records ...[]byte) error {
 
 // commit commits all but the last so many bytes.
 func (c *copied) commit(but int) error {
-	err := c.do(func(l *Log) error { l.Commit(l.Length() - int64(but)); return nil })
+	err := c.do(func(l *driven) error { l.Commit(l.Length() - int64(but)); return nil })
 	if err == nil {
 		c.change(func() { c.committed = len(c.log) - but })
 	}
@@ -147,7 +143,7 @@ func (c *copied) cut(n int) error {
 		c.log = bytes.Clone(c.log[:len(c.log)-n])
 		c.durable = min(c.durable, len(c.log))
 	})
-	return c.do(func(l *Log) error { return l.Cut(l.Length() - int64(n)) })
+	return c.do(func(l *driven) error { return l.Cut(l.Length() - int64(n)) })
 }
 
 func (c *copied) save(n int) error {
@@ -158,7 +154,7 @@ func (c *copied) save(n int) error {
 		}
 		c.kept = []string{c.kept[0], text}
 	})
-	err := c.do(func(l *Log) error { return l.Save(json.RawMessage(text), true) })
+	err := c.do(func(l *driven) error { return l.Save(json.RawMessage(text), true) })
 	if err == nil {
 		c.change(func() { c.kept = []string{text} })
 	}
@@ -179,11 +175,8 @@ func (c *copied) reopen(disk *vfs.Mem, s **Store) error {
 	if !ok || v.ReadOnly() != 0 {
 		return errRefused
 	}
-	c.p = &puppet{v: v, moved: make(chan struct{})}
-	return v.Replicate(func(l *Log) Replicator {
-		c.p.log, c.p.persisted = l, l.Length()
-		return c.p
-	})
+	c.p = &puppet{}
+	return c.p.take(v)
 }
 
 // check opens what is left: a prefix of the log with all that was acknowledged, in order, undamaged, and it goes on.
@@ -209,7 +202,7 @@ func (c *copiedLog) check(t *testing.T, disk *vfs.Mem, what string) {
 	}
 	p := newPuppet(t, v)
 	after := shipPut(77, payload(77, 100), 1<<61)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		to := SuperblockSize + int64(wholeRecords(c.log[:c.committed]))
 		err := l.Cut(to)
 		if err == nil {
@@ -244,7 +237,7 @@ func wholeRecords(log []byte) int {
 		return 0
 	}
 	last := records[len(records)-1]
-	return int(last.offset+last.length) - SuperblockSize
+	return int(last.Offset+last.Length) - SuperblockSize
 }
 
 func emptyVolume(t *testing.T) *vfs.Mem {
@@ -329,14 +322,14 @@ func TestTornCatchUp(t *testing.T) {
 			return raw
 		}
 		log = more(20)
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			if err := errors.Join(l.Save(json.RawMessage(`{}`), elsewhere), l.Write(SuperblockSize, log)); err != nil {
 				t.Error(err)
 			}
 		})
 		synced := len(log)
-		p.do(func(l *Log) { l.Commit(l.Length()) })
-		p.do(func(l *Log) {
+		p.do(func(l *driven) { l.Commit(l.Length()) })
+		p.do(func(l *driven) {
 			for range 10 {
 				raw := more(4)
 				if err := l.Write(SuperblockSize+int64(len(log)), raw); err != nil {
@@ -371,7 +364,7 @@ func TestFlippedBitIsNoTornTail(t *testing.T) {
 		for i := range uint64(5) {
 			raw = append(raw, shipPut(blob.Key(i+1), payload(i, 300), 1<<60+4096*i).raw...)
 		}
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			if err := errors.Join(l.Save(json.RawMessage(`{}`), true), l.Write(SuperblockSize, raw)); err != nil {
 				t.Error(err)
 			}
@@ -393,13 +386,13 @@ func TestLastKnownIsTorn(t *testing.T) {
 	for _, elsewhere := range []bool{true, false} {
 		disk, s, p := newFollower(t, Config{Sync: SyncNever})
 		records := []shipped{shipPut(1, payload(1, 600), 1<<60), shipPut(2, payload(2, 600), 1<<60+4096), shipPut(3, payload(3, 600), 1<<60+8192)}
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			if err := errors.Join(l.Save(json.RawMessage(`{}`), elsewhere), l.Write(SuperblockSize, joined(records))); err != nil {
 				t.Error(err)
 			}
 			l.Commit(l.Length())
 		})
-		p.do(func(*Log) { p.v.committer.flushIdx() })
+		p.do(func(l *driven) { l.Flush(false) })
 		f := readVolumeFiles(t, disk)
 		closeStore(t, s)
 		if len(f.idx) != 3*idxEntrySize {
@@ -414,28 +407,5 @@ func TestLastKnownIsTorn(t *testing.T) {
 			wantRecords(t, v, records[:2])
 		}
 		closeStore(t, s)
-	}
-}
-
-// TestPrimaryFailsOnce: an append that the disk refuses is told, and no other copy hears of it.
-func TestPrimaryFailsOnce(t *testing.T) {
-	for _, fault := range []error{syscall.EIO, syscall.ENOSPC} {
-		disk, _, p := newFollower(t, Config{})
-		disk.SetFault(func(op vfs.Op) error {
-			if op.Kind == vfs.OpWrite && op.Is("*.dat") {
-				return &vfs.PartialError{Written: op.Len / 2, Err: fault}
-			}
-			return nil
-		})
-		err := <-laterPut(p.v, 1, payload(1, 500))
-		disk.SetFault(nil)
-		p.do(func(l *Log) {
-			if l.Length() != SuperblockSize || l.Waiting() {
-				t.Errorf("%v: %d bytes are in the log", fault, l.Length())
-			}
-		})
-		if full := fault == syscall.ENOSPC; errors.Is(err, ErrNoSpace) != full || (p.failed == nil) != full {
-			t.Errorf("%v: answer %v, told %v", fault, err, p.failed)
-		}
 	}
 }

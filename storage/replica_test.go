@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,160 +14,8 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
-
-// solo is a Replicator without other copies: what is durable is committed. After a failure it takes what is not
-// committed back, and takes no more.
-type solo struct {
-	log       *Log
-	committed int64
-	err       error
-}
-
-func (s *solo) Accepts(bool) error   { return s.err }
-func (s *solo) Appended(int64, bool) {}
-func (s *solo) Current() bool        { return true }
-func (s *solo) Idle()                {}
-
-// Compactable lets compact what is committed; after a failure nothing.
-func (s *solo) Compactable(floor int64) error {
-	if s.err == nil && floor > s.committed {
-		return errors.New("not all of it is committed")
-	}
-	return s.err
-}
-
-func (s *solo) Compacted(Origin) {}
-
-func (s *solo) Persisted() {
-	s.committed = s.log.Length()
-	s.log.Commit(s.committed)
-}
-
-func (s *solo) Failed(err error) {
-	if s.err == nil {
-		s.err = err
-		_ = s.log.Cut(s.committed) // the disk has failed once; what is left then, the model knows
-	}
-}
-
-// replicateAlone gives a volume a solo.
-func replicateAlone(t testing.TB, v *Volume) {
-	t.Helper()
-	if err := v.Replicate(func(l *Log) Replicator { return &solo{log: l, committed: l.Length()} }); err != nil {
-		t.Error(err)
-	}
-}
-
-// puppet is a Replicator that does what a test says.
-type puppet struct {
-	v     *Volume
-	log   *Log
-	calls int          // of do
-	keys  atomic.Int64 // that putAll has used
-
-	mu        sync.Mutex // guards the rest
-	accepts   error
-	puts      error
-	stale     bool
-	persisted int64 // up to where all is durable
-	failed    error
-	idle      int
-	rooted    error         // why it can't be compacted
-	compacted []Origin      // that were told
-	moved     chan struct{} // closed at the next change
-}
-
-func newPuppet(t testing.TB, v *Volume) *puppet {
-	t.Helper()
-	p := &puppet{v: v, moved: make(chan struct{})}
-	err := v.Replicate(func(l *Log) Replicator {
-		p.log, p.persisted = l, l.Length()
-		l.c.gather.limit = 0 // what is queued is in flight after the next turn
-		return p
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
-}
-
-func (p *puppet) change(f func()) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	f()
-	close(p.moved)
-	p.moved = make(chan struct{})
-}
-
-func (p *puppet) Accepts(puts bool) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if puts && p.puts != nil {
-		return p.puts
-	}
-	return p.accepts
-}
-
-func (p *puppet) Appended(int64, bool) { p.change(func() {}) }
-func (p *puppet) Persisted()           { p.change(func() { p.persisted = p.log.Length() }) }
-func (p *puppet) Failed(err error)     { p.change(func() { p.failed = err }) }
-func (p *puppet) Idle()                { p.change(func() { p.idle++ }) }
-func (p *puppet) Compacted(o Origin)   { p.change(func() { p.compacted = append(p.compacted, o) }) }
-
-func (p *puppet) Compactable(int64) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.rooted
-}
-
-func (p *puppet) Current() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return !p.stale
-}
-
-// do runs a task on the committer, or every other time as its helper, and what the committer does after it.
-func (p *puppet) do(task func(l *Log)) {
-	run := p.v.Post
-	if p.calls++; p.calls%2 == 0 {
-		run = p.v.Help
-	}
-	none := func(*Log) {} // a helper leaves a sync to the committer, which comes to it behind the tasks that it finds
-	for _, f := range []func(l *Log){task, none, none} {
-		done := make(chan struct{})
-		if !run(func() { f(p.log); close(done) }) {
-			return
-		}
-		<-done
-		run = p.v.Post
-	}
-}
-
-// await waits until a condition of p holds.
-func (p *puppet) await(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	late := time.After(20 * time.Second)
-	for {
-		p.mu.Lock()
-		moved, ok := p.moved, holds()
-		p.mu.Unlock()
-		if ok {
-			return
-		}
-		select {
-		case <-moved:
-		case <-late:
-			t.Fatalf("%s did not come about", what)
-		}
-	}
-}
-
-// awaitAppend waits until the log is longer than length, and durable.
-func (p *puppet) awaitAppend(t testing.TB, length int64) {
-	t.Helper()
-	p.await(t, "an append", func() bool { return p.persisted > length })
-}
 
 // shipped is a record as another copy sends it.
 type shipped struct {
@@ -180,19 +26,19 @@ type shipped struct {
 
 func shipPut(key blob.Key, data []byte, ns uint64) shipped {
 	n := &Needle{Key: key, Cookie: testCookie, Data: data, Checksum: Checksum(data)}
-	var r record
-	if err := r.encodePut(Version3, n); err != nil {
+	var r record.Encoded
+	if err := r.EncodePut(Version3, n); err != nil {
 		panic(err)
 	}
-	r.stamp(ns)
-	return shipped{key, data, r.appendTo(nil)}
+	r.Stamp(ns)
+	return shipped{key, data, r.AppendTo(nil)}
 }
 
 func shipDelete(key blob.Key, ns uint64) shipped {
-	var r record
-	r.encodeDelete(Version3, &Needle{Key: key, Cookie: testCookie}, 7)
-	r.stamp(ns)
-	return shipped{key, nil, r.appendTo(nil)}
+	var r record.Encoded
+	r.EncodeDelete(Version3, &Needle{Key: key, Cookie: testCookie}, 7)
+	r.Stamp(ns)
+	return shipped{key, nil, r.AppendTo(nil)}
 }
 
 func joined(records []shipped) (raw []byte) {
@@ -209,11 +55,11 @@ func wantRecords(t testing.TB, v *Volume, records []shipped) {
 	loader := index.NewLoader()
 	at := int64(SuperblockSize)
 	for _, r := range records {
-		size := int32(parseHeader(r.raw).size)
+		size := int32(record.ParseHeader(r.raw).Size)
 		if r.data == nil {
 			size = tombstoneSize
 		}
-		idxEntry{key: r.key, offset: uint32(at / needleAlignment), size: size}.loadInto(loader)
+		idxEntry{key: r.key, offset: uint32(at / record.Alignment), size: size}.loadInto(loader)
 		at += int64(len(r.raw))
 		if live[r.key] = r.data; r.data == nil {
 			delete(live, r.key)
@@ -245,7 +91,7 @@ func TestReplicaWritesPieces(t *testing.T) {
 	raw := joined(records)
 	_, _, p := newFollower(t, Config{Sync: SyncNever})
 	write := func(pieces ...[]byte) {
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			at := int64(SuperblockSize)
 			for _, piece := range pieces {
 				if err := l.Write(at, piece); err != nil {
@@ -291,7 +137,7 @@ func TestReplicaWritesLargePieces(t *testing.T) {
 	raw := joined(records)
 	disk, s, p := newFollower(t, Config{})
 	for size := 1 << 20; size > 300<<10; size -= 111_111 {
-		p.do(func(l *Log) {
+		p.do(func(l *driven) {
 			for at := 0; at < len(raw); at += size {
 				if err := l.Write(int64(SuperblockSize+at), raw[at:min(at+size, len(raw))]); err != nil {
 					t.Fatal(err)
@@ -335,7 +181,7 @@ func TestReplicaRefusesDamage(t *testing.T) {
 	}
 	for what, b := range damaged {
 		for _, split := range []int{len(b), len(first.raw) + 20, len(first.raw) + 3} {
-			p.do(func(l *Log) {
+			p.do(func(l *driven) {
 				err := l.Write(SuperblockSize, b[:split])
 				if err == nil && split < len(b) {
 					if l.Commit(l.Whole()); l.Whole() != SuperblockSize+int64(len(first.raw)) {
@@ -371,7 +217,7 @@ func TestReplicaRefusesDamage(t *testing.T) {
 			}
 		}
 	}
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(SuperblockSize+8, raw); err == nil || l.Length() != SuperblockSize {
 			t.Errorf("a write with a gap: %v", err)
 		}
@@ -429,7 +275,7 @@ func (m *followerMachine) write(t *rapid.T) {
 	}
 	at := SuperblockSize + int64(len(joined(m.records)))
 	m.records = append(m.records, batch...)
-	m.p.do(func(l *Log) {
+	m.p.do(func(l *driven) {
 		if err := l.Write(at, raw[:n]); err != nil {
 			t.Fatal(err)
 		}
@@ -442,7 +288,7 @@ func (m *followerMachine) commit(t *rapid.T) {
 	if m.published < len(m.records) {
 		to += rapid.Int64Range(0, int64(len(m.records[m.published].raw))-1).Draw(t, "more")
 	}
-	m.p.do(func(l *Log) { l.Commit(to) })
+	m.p.do(func(l *driven) { l.Commit(to) })
 }
 
 func (m *followerMachine) cut(t *rapid.T) {
@@ -450,7 +296,7 @@ func (m *followerMachine) cut(t *rapid.T) {
 }
 
 func (m *followerMachine) cutTo(t *rapid.T, to int64) {
-	m.p.do(func(l *Log) {
+	m.p.do(func(l *driven) {
 		if err := l.Cut(to); err != nil {
 			t.Fatal(err)
 		}
@@ -465,7 +311,7 @@ func (m *followerMachine) cutTo(t *rapid.T, to int64) {
 }
 
 func (m *followerMachine) check(t *rapid.T) {
-	m.p.do(func(l *Log) {
+	m.p.do(func(l *driven) {
 		if whole := SuperblockSize + int64(len(joined(m.records))); l.Length() != m.length() || l.Whole() != whole {
 			t.Fatalf("%d bytes, whole records up to %d; want %d, %d", l.Length(), l.Whole(), m.length(), whole)
 		}
@@ -530,7 +376,7 @@ func TestFollowerIsAList(t *testing.T) {
 // What is kept survives, and says whether torn tails may be cut.
 func TestReplicaSaves(t *testing.T) {
 	disk, s, p := newFollower(t, Config{})
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Save(json.RawMessage(`{"a":1}`), true); err != nil {
 			t.Error(err)
 		}
@@ -539,8 +385,8 @@ func TestReplicaSaves(t *testing.T) {
 		t.Error(err)
 	}
 	closeStore(t, s)
-	p.do(func(*Log) { t.Error("a task of a closed volume ran") })
-	if err := p.v.Replicate(func(*Log) Replicator { return p }); !errors.Is(err, ErrClosed) {
+	p.do(func(*driven) { t.Error("a task of a closed volume ran") })
+	if err := p.take(p.v); !errors.Is(err, ErrClosed) {
 		t.Errorf("replicate a closed volume: %v", err)
 	}
 	s, v := openTestVolume(t, disk, Config{})
@@ -554,7 +400,7 @@ func TestReplicaSaves(t *testing.T) {
 func TestSettledWaits(t *testing.T) {
 	_, _, p := newFollower(t, Config{})
 	a, b := shipPut(1, payload(1, 10), 1<<60), shipPut(2, payload(2, 10), 1<<60+1)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Write(SuperblockSize, joined([]shipped{a, b})); err != nil {
 			t.Error(err)
 		}
@@ -569,13 +415,13 @@ func TestSettledWaits(t *testing.T) {
 	for _, key := range []blob.Key{1, 2} {
 		go func() { settled <- p.v.Settled(key, time.Minute) }()
 	}
-	p.do(func(l *Log) { l.Commit(SuperblockSize + int64(len(a.raw))) })
+	p.do(func(l *driven) { l.Commit(SuperblockSize + int64(len(a.raw))) })
 	if err := <-settled; err != nil {
 		t.Error(err)
 	}
 	wantData(t, p.v, 1, a.data)
 	wantData(t, p.v, 2, nil)
-	p.do(func(l *Log) {
+	p.do(func(l *driven) {
 		if err := l.Cut(SuperblockSize + int64(len(a.raw))); err != nil {
 			t.Error(err)
 		}

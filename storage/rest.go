@@ -4,78 +4,8 @@ import (
 	"fmt"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/storage/record"
 )
-
-// The rest of a record is all of it but its data, which has a checksum of its own: header, data size, flags, fields,
-// the checksum, the time and the padding. Of a tombstone it is all.
-
-// restEnds returns where in a record the data begins and ends, of which b are the first needleHeaderSize + 4 bytes, or
-// all. It is false if the sizes contradict each other.
-func restEnds(version Version, b []byte) (from, to int64, ok bool) {
-	size := int64(parseHeader(b).size)
-	if size == 0 {
-		return needleHeaderSize, needleHeaderSize, true
-	}
-	if version == Version1 {
-		return needleHeaderSize, needleHeaderSize + size, true
-	}
-	dataSize, err := splitBody(b[needleHeaderSize:], size)
-	return needleHeaderSize + 4, needleHeaderSize + 4 + dataSize, err == nil
-}
-
-// restSum returns the checksum of the rest of a record, all of which is b, 0 if that can't be told.
-func restSum(version Version, b []byte) uint32 {
-	from, to, ok := restEnds(version, b)
-	if !ok || to > int64(len(b)) {
-		return 0
-	}
-	return known(updateChecksum(Checksum(b[:from]), b[to:]))
-}
-
-// restSum returns the checksum of the rest of a record that is laid out and stamped.
-func (r *record) restSum() uint32 {
-	return known(updateChecksum(Checksum(r.prefix[:r.prefixN]), r.suffix))
-}
-
-// rest returns the checksum of the rest of a good record, 0 if it can't be read.
-func (s *logScanner) rest(at, length int64) uint32 {
-	if length <= int64(len(s.buf)) {
-		b, err := s.bytes(at, int(length))
-		if err != nil {
-			return 0
-		}
-		return restSum(s.version, b)
-	}
-	rest, _, err := readRest(s.f, s.version, at, nil)
-	if err != nil {
-		return 0
-	}
-	return known(Checksum(rest))
-}
-
-// readRest appends the rest of the record at an offset to dst.
-func readRest(f vfs.File, version Version, at int64, dst []byte) (rest []byte, length int64, err error) {
-	var head [needleHeaderSize + 4]byte
-	if err := readFull(f, head[:], at); err != nil {
-		return dst, 0, err
-	}
-	from, to, ok := restEnds(version, head[:])
-	if !ok {
-		return dst, 0, &CorruptError{f.Name(), at, errBody.Error()}
-	}
-	length = recordLength(version, parseHeader(head[:]).size)
-	if length-to > maxRestBytes {
-		return dst, 0, &CorruptError{f.Name(), at, errBody.Error()}
-	}
-	begin := len(dst)
-	dst = append(dst, head[:from]...)
-	dst = append(dst, make([]byte, length-to)...)
-	return dst, length, readFull(f, dst[begin+int(from):], at+to)
-}
-
-// maxRestBytes bounds what follows the data of a record.
-const maxRestBytes = maxAttributesLength + checksumSize + timestampSize + needleAlignment
 
 // RestBlock is a run of records in a log, with the checksum of what is no data in them.
 type RestBlock struct {
@@ -93,15 +23,15 @@ type RestBlock struct {
 // the offset on.
 func (v *Volume) RestSum(b *RestBlock) error {
 	v.lookUpRest(b)
-	b.Here = firstRest
+	b.Here = record.FirstRest
 	var rest []byte
 	for at, i := b.Offset, 0; i < b.Records; i++ {
 		var length int64
 		var err error
-		if rest, length, err = readRest(v.dat(), v.superblock.Version, at, rest[:0]); err != nil {
+		if rest, length, err = record.ReadRest(v.dat(), v.superblock.Version, at, rest[:0]); err != nil {
 			return v.closedError(err)
 		}
-		b.Here = foldRest(b.Here, known(Checksum(rest)))
+		b.Here = record.FoldRest(b.Here, record.Known(Checksum(rest)))
 		at += length
 	}
 	return nil
@@ -135,38 +65,38 @@ func (v *Volume) MendRest(b RestBlock, from Source) (changed int, err error) {
 		at    int64
 		bytes []byte
 	}
-	type record struct {
+	type found struct {
 		at     int64
-		header header
+		header record.Header
 	}
 	var parts []part
-	var headers []record // that change
-	sum, at := uint32(firstRest), b.Offset
+	var headers []found // that change
+	sum, at := uint32(record.FirstRest), b.Offset
 	var here, there []byte
 	for range b.Records {
 		var length, same int64
-		if here, length, err = readRest(dat, v.superblock.Version, at, here[:0]); err != nil {
+		if here, length, err = record.ReadRest(dat, v.superblock.Version, at, here[:0]); err != nil {
 			return 0, v.closedError(err)
 		}
 		if at+length > m.end {
 			return 0, ErrUnfit
 		}
-		if there, same, err = readRest(other, v.superblock.Version, at, nil); err != nil {
+		if there, same, err = record.ReadRest(other, v.superblock.Version, at, nil); err != nil {
 			return 0, err
 		}
 		if same != length || len(here) != len(there) {
 			return 0, ErrUnfit
 		}
 		if string(here) != string(there) {
-			head, _, _ := restEnds(v.superblock.Version, there[:min(len(there), needleHeaderSize+4)])
+			head, _, _ := record.RestEnds(v.superblock.Version, there[:min(len(there), record.HeaderSize+4)])
 			tail := int64(len(there)) - head
 			parts = append(parts, part{at, there[:head]}, part{at + length - tail, there[head:]})
-			if h := parseHeader(there); h != parseHeader(here) {
-				headers = append(headers, record{at, h})
+			if h := record.ParseHeader(there); h != record.ParseHeader(here) {
+				headers = append(headers, found{at, h})
 			}
 			changed++
 		}
-		sum = foldRest(sum, known(Checksum(there)))
+		sum = record.FoldRest(sum, record.Known(Checksum(there)))
 		at += length
 	}
 	if sum != b.Sum {
@@ -186,7 +116,7 @@ func (v *Volume) MendRest(b RestBlock, from Source) (changed int, err error) {
 	if changed == 0 {
 		return 0, nil
 	}
-	return changed, v.committer.sync()
+	return changed, v.log.Sync()
 }
 
 // CookieDiffers reports whether there is a needle under key, with another cookie, and where in the log's file.
@@ -196,21 +126,21 @@ func (v *Volume) CookieDiffers(key blob.Key, cookie blob.Cookie) (offset int64, 
 	if !ok {
 		return 0, false
 	}
-	offset = int64(loc.Offset) * needleAlignment
-	var b [needleHeaderSize]byte
-	if err := readFull(c.dat, b[:], offset); err != nil {
+	offset = int64(loc.Offset) * record.Alignment
+	var b [record.HeaderSize]byte
+	if err := record.ReadFull(c.dat, b[:], offset); err != nil {
 		return 0, false
 	}
-	h := parseHeader(b[:])
-	return offset, h.key == key && h.cookie != cookie
+	h := record.ParseHeader(b[:])
+	return offset, h.Key == key && h.Cookie != cookie
 }
 
 // HasCookie reports whether another copy has a needle of a key and a cookie at an offset of its file.
 func HasCookie(from Source, offset int64, key blob.Key, cookie blob.Cookie) (bool, error) {
-	var b [needleHeaderSize]byte
+	var b [record.HeaderSize]byte
 	if err := from(b[:], offset); err != nil {
 		return false, err
 	}
-	h := parseHeader(b[:])
-	return h.key == key && h.cookie == cookie, nil
+	h := record.ParseHeader(b[:])
+	return h.Key == key && h.Cookie == cookie, nil
 }

@@ -10,16 +10,8 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
-
-// Damage is a part of a log in which bytes are not what was written: a record, or where the end of that can't be
-// told, all up to the next needle that is live.
-type Damage struct {
-	Offset, Length int64 // in bytes
-	Reason         string
-	// InVain says that it has been mended just now, and the disk did not take it.
-	InVain bool
-}
 
 // Pace holds a reader of a log back: it is called before n bytes are read, and ends the reading by an error.
 type Pace func(n int) error
@@ -44,7 +36,7 @@ func (v *Volume) Scrub(end int64, pace Pace, found func(Damage) (mended bool), r
 			return fmt.Errorf("volume %d: %w", v.id, ErrCompacted)
 		}
 		if err == nil && damage != nil && found(*damage) {
-			s.scanner.n = 0 // the window is from before
+			s.scanner.Valid = 0 // the window is from before
 			s.follow(at)
 			if next, damage, err = s.look(at); damage != nil {
 				damage.InVain = true
@@ -59,7 +51,7 @@ func (v *Volume) Scrub(end int64, pace Pace, found func(Damage) (mended bool), r
 				return fmt.Errorf("volume %d: %w", v.id, ErrCompacted)
 			}
 			rests(b)
-			s.scanner.n = 0
+			s.scanner.Valid = 0
 			s.follow(next)
 		}
 		at = next
@@ -89,12 +81,12 @@ func (run *restRun) pass(s *scrub, at, next int64, good bool) (b RestBlock, over
 		return b, false
 	}
 	if run.Records == 0 {
-		run.Offset, run.Here, run.broken = at, firstRest, false
+		run.Offset, run.Here, run.broken = at, record.FirstRest, false
 	}
 	run.Records++
 	run.broken = run.broken || !good
 	if good {
-		run.Here = foldRest(run.Here, s.scanner.rest(at, next-at))
+		run.Here = record.FoldRest(run.Here, s.scanner.Rest(at, next-at))
 	}
 	if run.Records < sumRecords && next < s.end {
 		return b, false
@@ -112,11 +104,11 @@ type scrub struct {
 	end     int64
 	file    *coldFile
 	index   *index.Map
-	scanner *logScanner
+	scanner *record.Scanner
 	now     time.Time
 	expired uint64 // bytes of live needles whose time is over
 	run     restRun
-	// lengthKnown says of a damage that it is of one record.
+	// record.LengthKnown says of a damage that it is of one record.
 	lengthKnown bool
 
 	// The live needles in the order of the log, and the first one that was not passed yet.
@@ -131,7 +123,7 @@ type scrub struct {
 func newScrub(v *Volume, end int64, pace Pace) *scrub {
 	c := v.content.Load()
 	s := &scrub{v: v, end: end, now: v.cfg.Now(), index: c.index, file: &coldFile{File: c.dat, pace: pace}}
-	s.scanner = newLogScanner(s.file, v.superblock.Version, end)
+	s.scanner = record.NewScanner(s.file, v.superblock.Version, end)
 	s.run.off = v.foreign || v.sums.Load() == nil
 	s.pull(0)
 	return s
@@ -140,7 +132,7 @@ func newScrub(v *Volume, end int64, pace Pace) *scrub {
 // pull begins to pass over the needles that are live from an offset on.
 func (s *scrub) pull(from int64) {
 	s.reindexed = s.v.reindexed.Load()
-	s.next, s.stop = iter.Pull2(s.index.ByOffset(uint64(from/needleAlignment), uint64(s.end/needleAlignment)))
+	s.next, s.stop = iter.Pull2(s.index.ByOffset(uint64(from/record.Alignment), uint64(s.end/record.Alignment)))
 	s.key, s.live, s.more = s.next()
 }
 
@@ -155,7 +147,7 @@ func (s *scrub) follow(from int64) {
 // liveAt passes over the needles that are live below an offset, and returns where the next one begins, or the end.
 func (s *scrub) liveAt(offset int64) int64 {
 	for s.more {
-		if at := int64(s.live.Offset) * needleAlignment; at >= offset {
+		if at := int64(s.live.Offset) * record.Alignment; at >= offset {
 			return at
 		}
 		s.key, s.live, s.more = s.next()
@@ -165,7 +157,7 @@ func (s *scrub) liveAt(offset int64) int64 {
 
 // look judges the record at an offset, and returns where to go on.
 func (s *scrub) look(at int64) (next int64, damage *Damage, err error) {
-	r, verdict, err := s.scanner.check(at)
+	r, verdict, err := s.scanner.Check(at)
 	if s.file.stopped != nil {
 		return at, nil, s.file.stopped
 	}
@@ -177,36 +169,36 @@ func (s *scrub) look(at int64) (next int64, damage *Damage, err error) {
 	switch {
 	case err != nil:
 		return s.damagedUntilLive(at, err.Error())
-	case verdict == recordIncomplete:
-		return s.damagedUntilLive(at, errShortRecord.Error())
-	case verdict == recordBad:
-		r.offset = at
-		known, err := s.scanner.lengthKnown(r)
+	case verdict == record.Incomplete:
+		return s.damagedUntilLive(at, record.ErrShortRecord.Error())
+	case verdict == record.Bad:
+		r.Offset = at
+		known, err := s.scanner.LengthKnown(r)
 		switch {
 		case s.file.stopped != nil:
 			return at, nil, s.file.stopped
-		case err != nil || !known || r.length > s.end-at:
+		case err != nil || !known || r.Length > s.end-at:
 			return s.damagedUntilLive(at, "no valid needle here")
 		}
 		s.lengthKnown = true
-		return at + r.length, &Damage{Offset: at, Length: r.length, Reason: "no valid needle here"}, nil
-	case live == at && s.more && (r.key != s.key || r.size != Size(s.live.Size)):
-		return s.damagedUntilLive(at, errOther.Error())
+		return at + r.Length, &Damage{Offset: at, Length: r.Length, Reason: "no valid needle here"}, nil
+	case live == at && s.more && (r.Key != s.key || r.Size != Size(s.live.Size)):
+		return s.damagedUntilLive(at, record.ErrOther.Error())
 	}
-	if inside := s.liveAt(at + needleAlignment); inside < at+r.length {
+	if inside := s.liveAt(at + record.Alignment); inside < at+r.Length {
 		return inside, &Damage{Offset: at, Length: inside - at, Reason: "the needle would reach into the next one"}, nil
 	}
 	if live == at {
 		if over, err := s.v.recordExpired(s.scanner, r, s.now); err == nil && over {
-			s.expired += uint64(r.size)
+			s.expired += uint64(r.Size)
 		}
 	}
-	return at + r.length, nil, nil
+	return at + r.Length, nil, nil
 }
 
 // damagedUntilLive is the verdict on a record of which not even the length can be believed.
 func (s *scrub) damagedUntilLive(at int64, reason string) (int64, *Damage, error) {
-	next := s.liveAt(at + needleAlignment)
+	next := s.liveAt(at + record.Alignment)
 	return next, &Damage{Offset: at, Length: next - at, Reason: reason}, nil
 }
 
@@ -238,17 +230,17 @@ func (f *coldFile) ReadAt(p []byte, offset int64) (int, error) {
 // to before pace ended it, which is no error. ErrCompacted: the log was replaced meanwhile.
 func (v *Volume) ChecksumLog(offset, length int64, crc uint32, pace Pace) (sum uint32, n int64, err error) {
 	file := &coldFile{File: v.dat(), pace: pace}
-	scratch := checksumScratch.Get().(*[]byte)
-	defer checksumScratch.Put(scratch)
+	scratch := record.Scratch.Get().(*[]byte)
+	defer record.Scratch.Put(scratch)
 	for sum = crc; n < length; {
 		b := (*scratch)[:min(int64(len(*scratch)), length-n)]
-		if err := readFull(file, b, offset+n); err != nil {
+		if err := record.ReadFull(file, b, offset+n); err != nil {
 			if file.stopped == nil {
 				return sum, n, v.closedError(err)
 			}
 			break
 		}
-		sum = updateChecksum(sum, b)
+		sum = record.UpdateChecksum(sum, b)
 		n += int64(len(b))
 	}
 	if v.dat() != file.File {
@@ -260,5 +252,5 @@ func (v *Volume) ChecksumLog(offset, length int64, crc uint32, pace Pace) (sum u
 // OffsetOf returns where in the log the live needle under key begins, in bytes.
 func (v *Volume) OffsetOf(key blob.Key) (int64, bool) {
 	loc, ok := v.index().Get(key)
-	return int64(loc.Offset) * needleAlignment, ok
+	return int64(loc.Offset) * record.Alignment, ok
 }

@@ -14,6 +14,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // scrubbed is what a scrub has found.
@@ -74,14 +75,14 @@ func mixed(t *testing.T) func(*Volume) {
 // records returns where each record of a log begins, and where the last one ends.
 func records(t *testing.T, v *Volume) (at []int64) {
 	t.Helper()
-	s := newLogScanner(v.dat(), v.superblock.Version, v.SizeBytes())
+	s := record.NewScanner(v.dat(), v.superblock.Version, v.SizeBytes())
 	for offset := v.superblock.Length(); offset < v.SizeBytes(); {
 		at = append(at, offset)
-		r, verdict, err := s.check(offset)
-		if err != nil || verdict != recordGood {
+		r, verdict, err := s.Check(offset)
+		if err != nil || verdict != record.Good {
 			t.Fatalf("record at byte %d: %v, %v", offset, verdict, err)
 		}
-		offset += r.length
+		offset += r.Length
 	}
 	return append(at, v.SizeBytes())
 }
@@ -426,7 +427,7 @@ func TestScrubKeepsPace(t *testing.T) {
 func TestChecksumLog(t *testing.T) {
 	disks, v := twins(t, mixed(t))
 	log := readTestFile(t, disks[0], testBase+".dat")
-	want := crc32.Checksum(log[16:], castagnoli)
+	want := crc32.Checksum(log[16:], crc32.MakeTable(crc32.Castagnoli))
 	crc, at, calls := uint32(0), int64(16), 0
 	for at < int64(len(log)) {
 		bytes := 0

@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/vfs"
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // successor is a log with its index that is to take the place of a volume's. It is made under the names `.cpd` and
@@ -52,7 +53,7 @@ func (s *successor) create() error {
 // head returns the superblock, with its extra part, of the volume's log but for the revision.
 func (s *successor) head(from vfs.File) ([]byte, error) {
 	head := make([]byte, s.v.superblock.Length())
-	if err := readFull(from, head, 0); err != nil {
+	if err := record.ReadFull(from, head, 0); err != nil {
 		return nil, err
 	}
 	super := s.v.superblock
@@ -60,8 +61,8 @@ func (s *successor) head(from vfs.File) ([]byte, error) {
 	return append(super.AppendBinary(nil), head[SuperblockSize:]...), nil
 }
 
-// takeOver makes it the volume's log, whose files are durable under their names. The committer runs it, so nothing is
-// written meanwhile. After an error it may be the log nevertheless, as decided says: then the volume is read-only, or
+// takeOver makes it the volume's log, whose files are durable under their names. It runs while nothing else
+// is written. After an error it may be the log nevertheless, as decided says: then the volume is read-only, or
 // the next open gives the files their names.
 func (s *successor) takeOver() error {
 	if err := s.decide(); err != nil {
@@ -95,6 +96,9 @@ func (s *successor) decide() error {
 		v.meta, s.decided = m, true
 		return nil
 	}
+	if unchanged := new(unchangedError); errors.As(err, &unchanged) {
+		return err // the disk is full, or fails: the old log stays
+	}
 	before := v.meta
 	if e := before.write(v.fs, v.base+".meta"); e != nil {
 		s.decided = true // perhaps: the files are left for the next open
@@ -118,20 +122,20 @@ func (s *successor) rename() error {
 
 // install has the volume use it.
 func (s *successor) install() {
-	v, c := s.v, s.v.committer
-	old := c.idx
+	v, l := s.v, s.v.log
+	old := l.idx
 	v.content.Store(newContent(s.dat, s.index, s.origin))
 	v.setLength(s.length)
 	v.stats.deletedCount.Store(s.deletedCount)
 	v.stats.deletedBytes.Store(s.deletedBytes)
 	v.stats.expiredBytes.Store(0)
 	v.readOnly.noteFilled(v.cfg.Now)
-	c.syncMu.Lock()
-	c.dirty.Store(false)
-	c.syncMu.Unlock()
+	l.syncMu.Lock()
+	l.dirty.Store(false)
+	l.syncMu.Unlock()
 	s.idx.sums.keepAs(v.base + ".sum")
 	v.sums.Store(s.idx.sums)
-	c.idx, c.end, c.uncut, s.installed = s.idx, s.end, false, true
+	l.idx, l.end, l.uncut, s.installed = s.idx, s.end, false, true
 	// The old log is closed when the last reader has let go of it, by the collector.
 	_ = old.f.Close() // nobody needs what is in it
 }

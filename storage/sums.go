@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 // blockSum is what is known of sumRecords records that follow each other in the log. 0 is not known.
 type blockSum struct {
 	entries uint32 // CRC-32C of their entries in `.idx`
-	rests   uint32 // of the checksums of what is no data in them, see restSum
+	rests   uint32 // of the checksums of what is no data in them, see record.RestSum
 	// doubted says that rests was made of what was found: after a crash, by a compaction that no other copy vouches for, or
 	// on the disk of another copy.
 	doubted bool
@@ -54,31 +55,10 @@ type openBlock struct {
 	written int // records that the file knows of
 }
 
-// firstRest is the sum of no rests.
-const firstRest = 1
-
 func newSums(fsys vfs.FS, name string) *sums {
 	s := &sums{fs: fsys, name: name}
-	s.last.rests[0] = firstRest
+	s.last.rests[0] = record.FirstRest
 	return s
-}
-
-// doubtBit says in the file that a sum of rests is doubted.
-const doubtBit = 1 << 31
-
-// known is a checksum that is never 0, without the bit that is kept for doubts.
-func known(sum uint32) uint32 { return max(sum&^doubtBit, 1) }
-
-// foldRest goes on with a sum of rests by one more.
-func foldRest(sum, rest uint32) uint32 {
-	if sum == 0 || rest == 0 {
-		return 0
-	}
-	sum = ^sum // by hand, since four bytes are not worth a slice on the heap
-	for shift := 24; shift >= 0; shift -= 8 {
-		sum = castagnoli[byte(sum)^byte(rest>>shift)] ^ sum>>8
-	}
-	return known(^sum)
 }
 
 // add takes in what is appended to `.idx`.
@@ -86,11 +66,11 @@ func (s *sums) add(e idxEntry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &s.last
-	l.entries = updateChecksum(l.entries, e.appendTo(s.entry[:0]))
-	l.rests[l.n+1] = foldRest(l.rests[l.n], e.rest)
+	l.entries = record.UpdateChecksum(l.entries, e.appendTo(s.entry[:0]))
+	l.rests[l.n+1] = record.FoldRest(l.rests[l.n], e.rest)
 	l.doubted = l.doubted || e.doubt
 	if l.n++; l.n == sumRecords {
-		s.append(blockSum{known(l.entries), l.rests[sumRecords], l.doubted})
+		s.append(blockSum{record.Known(l.entries), l.rests[sumRecords], l.doubted})
 	}
 }
 
@@ -98,7 +78,7 @@ func (s *sums) add(e idxEntry) {
 func (s *sums) append(b blockSum) {
 	s.blocks = append(s.blocks, b)
 	s.last = openBlock{}
-	s.last.rests[0] = firstRest
+	s.last.rests[0] = record.FirstRest
 }
 
 // doubt says that the records that follow in the last block, or are in it, are what was found: see blockSum.doubted.
@@ -169,7 +149,7 @@ func (s *sums) replaced(block int, entries []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if block < len(s.blocks) {
-		s.blocks[block].entries = known(Checksum(entries))
+		s.blocks[block].entries = record.Known(Checksum(entries))
 		s.written = min(s.written, block)
 	} else {
 		s.last.entries = Checksum(entries)
@@ -190,7 +170,7 @@ func (s *sums) cut(records int64, entries []byte) {
 	s.blocks = s.blocks[:min(full, len(s.blocks))]
 	s.last = openBlock{n: n, entries: Checksum(entries), doubted: doubted}
 	copy(s.last.rests[:n+1], rests[:])
-	s.last.rests[0] = firstRest
+	s.last.rests[0] = record.FirstRest
 	s.written = min(s.written, full)
 	s.write(func(f vfs.File) error { return f.Truncate(int64(len(sumHead) + s.written*sumSize)) })
 }
@@ -208,7 +188,7 @@ func (s *sums) flush(part bool) {
 		b = one.appendTo(b)
 	}
 	if part {
-		b = blockSum{known(s.last.entries), s.last.rests[s.last.n], s.last.doubted}.appendTo(b)
+		b = blockSum{record.Known(s.last.entries), s.last.rests[s.last.n], s.last.doubted}.appendTo(b)
 	}
 	at := int64(len(sumHead) + s.written*sumSize)
 	if s.written == 0 {
@@ -268,7 +248,7 @@ func (s *sums) dropStale(blocks int) {
 
 func (b blockSum) appendTo(dst []byte) []byte {
 	if b.doubted && b.rests != 0 {
-		b.rests |= doubtBit
+		b.rests |= record.DoubtBit
 	}
 	dst = binary.BigEndian.AppendUint32(dst, b.entries)
 	return binary.BigEndian.AppendUint32(dst, b.rests)
@@ -294,7 +274,7 @@ func readSums(fsys vfs.FS, name string) []blockSum {
 	stored := make([]blockSum, 0, len(b)/sumSize)
 	for ; len(b) >= sumSize; b = b[sumSize:] {
 		rests := binary.BigEndian.Uint32(b[4:])
-		stored = append(stored, blockSum{binary.BigEndian.Uint32(b), rests &^ doubtBit, rests&doubtBit != 0})
+		stored = append(stored, blockSum{binary.BigEndian.Uint32(b), rests &^ record.DoubtBit, rests&record.DoubtBit != 0})
 	}
 	return stored
 }

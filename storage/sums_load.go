@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // maxStale is the number of blocks whose entries are good in spite of their sums after which the sums are taken for
@@ -35,7 +36,7 @@ func (c *sumCheck) check(entries []byte, at int64, check *idxCheck, logEnd int64
 	if c == nil || number >= len(c.stored) || c.stored[number].entries == 0 {
 		return
 	}
-	if known(Checksum(entries)) == c.stored[number].entries || c.stored[number].matches(entries) > 0 {
+	if record.Known(Checksum(entries)) == c.stored[number].entries || c.stored[number].matches(entries) > 0 {
 		return
 	}
 	if at >= check.looseBytes {
@@ -55,7 +56,7 @@ func (c *sumCheck) check(entries []byte, at int64, check *idxCheck, logEnd int64
 func (b blockSum) matches(entries []byte) (n int) {
 	sum := uint32(0)
 	for i := 0; i+idxEntrySize <= len(entries); i += idxEntrySize {
-		if sum = updateChecksum(sum, entries[i:i+idxEntrySize]); known(sum) == b.entries {
+		if sum = record.UpdateChecksum(sum, entries[i:i+idxEntrySize]); record.Known(sum) == b.entries {
 			n = i + idxEntrySize
 		}
 	}
@@ -65,7 +66,7 @@ func (b blockSum) matches(entries []byte) (n int) {
 // prefix returns of how many of the entries the sum of rests is known, and that.
 func (b blockSum) prefix(entries []byte) (n int, rests uint32) {
 	if n = b.matches(entries); n == 0 || b.rests == 0 {
-		return 0, firstRest
+		return 0, record.FirstRest
 	}
 	return n, b.rests
 }
@@ -74,13 +75,13 @@ func (b blockSum) prefix(entries []byte) (n int, rests uint32) {
 // the sum was made of.
 func (c *sumCheck) fromLog(want blockSum, entries []byte, check *idxCheck, at int64) (n int, good []byte) {
 	for range len(entries) / idxEntrySize {
-		var b [needleHeaderSize]byte
-		if err := readFull(c.dat, b[:], at); err != nil {
+		var b [record.HeaderSize]byte
+		if err := record.ReadFull(c.dat, b[:], at); err != nil {
 			break
 		}
-		h := parseHeader(b[:])
-		length := recordLength(check.version, h.size)
-		if h == (header{}) || h.size > math.MaxInt32 || length > check.datLength-at {
+		h := record.ParseHeader(b[:])
+		length := record.LengthOf(check.version, h.Size)
+		if h == (record.Header{}) || h.Size > math.MaxInt32 || length > check.datLength-at {
 			break
 		}
 		good = entryOf(h, at).appendTo(good)
@@ -99,7 +100,7 @@ func (c *sumCheck) loaded(entries []byte, at int64) {
 		was = c.stored[number]
 	}
 	if len(entries) == sumBlockBytes {
-		now := blockSum{entries: known(Checksum(entries))}
+		now := blockSum{entries: record.Known(Checksum(entries))}
 		if now.entries == was.entries {
 			now = was
 		} else if n, sum := was.prefix(entries); n > 0 {
@@ -117,7 +118,7 @@ func (c *sumCheck) loaded(entries []byte, at int64) {
 		c.sums.add(parseIdxEntry(entries[i:]))
 	}
 	l := &c.sums.last
-	if l.n > 0 && known(l.entries) == was.entries {
+	if l.n > 0 && record.Known(l.entries) == was.entries {
 		l.rests[l.n], l.doubted, l.written = was.rests, was.doubted, l.n
 	}
 	if first > 0 || l.n == 0 || l.rests[l.n] != 0 || at < c.looseBytes {
@@ -131,14 +132,14 @@ func (c *sumCheck) loaded(entries []byte, at int64) {
 // records on, which was written before: of the others what is there now is better than nothing. What has flipped since
 // in the first ones makes the sum another one than that of what is there.
 func (c *sumCheck) guess(entries []byte, n int, sum uint32) (rests [sumRecords + 1]uint32) {
-	rests[0], rests[n] = firstRest, sum
+	rests[0], rests[n] = record.FirstRest, sum
 	for i := n; i < len(entries)/idxEntrySize; i++ {
 		e := parseIdxEntry(entries[i*idxEntrySize:])
-		rest, _, err := readRest(c.dat, c.version, int64(e.offset)*needleAlignment, nil)
+		rest, _, err := record.ReadRest(c.dat, c.version, int64(e.offset)*record.Alignment, nil)
 		if err != nil {
 			return rests
 		}
-		rests[i+1] = foldRest(rests[i], known(Checksum(rest)))
+		rests[i+1] = record.FoldRest(rests[i], record.Known(Checksum(rest)))
 	}
 	return rests
 }

@@ -2,11 +2,11 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // MendIndexFile compares the index file with the sums of what was written to it, and mends it. What is in memory does
@@ -26,27 +26,22 @@ func (v *Volume) MendIndexFile() (mended int, err error) {
 	if err = errors.Join(err, f.Close()); bad == 0 {
 		return 0, err
 	}
-	result := make(chan error, 1)
-	taken := v.committer.post(func() {
-		var err error
-		mended, err = v.committer.mendIdx()
-		result <- err
+	err = v.exclusively(func() (err error) {
+		mended, err = v.log.mendIdx()
+		return err
 	})
-	if !taken {
-		return 0, fmt.Errorf("volume %d: %w", v.id, ErrClosed)
-	}
-	return mended, <-result
+	return mended, err
 }
 
 // mendIdx flushes the index file and mends it, before it is read again.
-func (c *committer) mendIdx() (mended int, err error) {
-	w := c.idx
-	if err := w.flush(); err != nil || w.sums == nil || w.off || c.v.foreign {
+func (l *Log) mendIdx() (mended int, err error) {
+	w := l.idx
+	if err := w.flush(); err != nil || w.sums == nil || w.off || l.v.foreign {
 		return 0, err
 	}
 	stored, _ := w.sums.known()
-	return c.v.compareIdx(w.f, stored, w.at, func(m mendedEntries) error {
-		c.v.cfg.Logger.Warn("entries of the index file were damaged, and are mended", "volume", c.v.id, "offset", m.at)
+	return l.v.compareIdx(w.f, stored, w.at, func(m mendedEntries) error {
+		l.v.cfg.Logger.Warn("entries of the index file were damaged, and are mended", "volume", l.v.id, "offset", m.at)
 		w.dirty = true
 		_, err := w.f.WriteAt(m.entries, m.at)
 		return err
@@ -59,7 +54,7 @@ func (s *sums) known() (stored []blockSum, idxBytes int64) {
 	defer s.mu.Unlock()
 	stored = append(stored, s.blocks...)
 	if s.last.n > 0 {
-		stored = append(stored, blockSum{entries: known(s.last.entries)})
+		stored = append(stored, blockSum{entries: record.Known(s.last.entries)})
 	}
 	return stored, int64(len(s.blocks))*sumBlockBytes + int64(s.last.n)*idxEntrySize
 }
@@ -76,7 +71,7 @@ func (v *Volume) compareIdx(f vfs.File, stored []blockSum, idxBytes int64, mend 
 		if size, err := f.Size(); err != nil || size < at+int64(len(b)) {
 			return bad, err // the rest is in memory
 		}
-		if err := readFull(f, b, at); err != nil {
+		if err := record.ReadFull(f, b, at); err != nil {
 			return bad, err
 		}
 		for ; len(b) > 0; b = b[min(sumBlockBytes, len(b)):] {
@@ -92,7 +87,7 @@ func (v *Volume) compareIdx(f vfs.File, stored []blockSum, idxBytes int64, mend 
 			}
 			c.mended = nil
 			last := parseIdxEntry(block[len(block)-idxEntrySize:])
-			logEnd = int64(last.offset)*needleAlignment + recordLength(check.version, last.bodySize())
+			logEnd = int64(last.offset)*record.Alignment + record.LengthOf(check.version, last.bodySize())
 			at += int64(len(block))
 		}
 	}
@@ -137,10 +132,10 @@ func (v *Volume) restBlock(idx *io.SectionReader, number int) (b RestBlock, err 
 	}
 	b = RestBlock{Number: number, Records: len(entries) / idxEntrySize}
 	first, last := parseIdxEntry(entries), parseIdxEntry(entries[(b.Records-1)*idxEntrySize:])
-	b.Offset = int64(first.offset) * needleAlignment
-	b.Length = int64(last.offset)*needleAlignment + recordLength(v.superblock.Version, last.bodySize()) - b.Offset
+	b.Offset = int64(first.offset) * record.Alignment
+	b.Length = int64(last.offset)*record.Alignment + record.LengthOf(v.superblock.Version, last.bodySize()) - b.Offset
 	if b.Length <= 0 || b.Offset+b.Length > v.stats.length.Load() {
-		return b, &CorruptError{v.base + ".idx", at, "these entries are not of records that follow each other"}
+		return b, &CorruptError{Path: v.base + ".idx", Offset: at, Reason: "these entries are not of records that follow each other"}
 	}
 	return b, v.RestSum(&b)
 }

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // filled puts and deletes so much that there are several runs of records.
@@ -76,14 +77,7 @@ func TestFlippedIndexFileOfAnOpenVolume(t *testing.T) {
 	disk := vfs.NewMem()
 	s, v := createTestVolume(t, disk, Config{})
 	filled(t, v)
-	var log *Log
-	err := v.Replicate(func(l *Log) Replicator {
-		log = l
-		return &solo{log: l, committed: l.Length()}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	replicateAlone(t, v)
 	onCommitter := func(do func()) {
 		t.Helper()
 		done := make(chan struct{})
@@ -92,7 +86,7 @@ func TestFlippedIndexFileOfAnOpenVolume(t *testing.T) {
 		}
 		<-done
 	}
-	onCommitter(log.Flush)
+	onCommitter(func() { v.log.Flush(true) })
 	want := readTestFile(t, disk, testBase+".idx")
 	if n, err := v.MendIndexFile(); n != 0 || err != nil {
 		t.Fatal(n, err)
@@ -113,7 +107,7 @@ func TestFlippedIndexFileOfAnOpenVolume(t *testing.T) {
 	}
 	at := records(t, v)
 	onCommitter(func() {
-		if err := log.Cut(at[len(at)-3]); err != nil { // the delete of 197 is among those that go
+		if err := v.log.Truncate(at[len(at)-3]); err != nil { // the delete of 197 is among those that go
 			t.Error(err)
 		}
 	})
@@ -122,7 +116,7 @@ func TestFlippedIndexFileOfAnOpenVolume(t *testing.T) {
 			t.Fatalf("key %d: %v", key, err)
 		}
 	}
-	onCommitter(log.Flush)
+	onCommitter(func() { v.log.Flush(true) })
 	closeStore(t, s)
 	_, v = openTestVolume(t, disk, Config{})
 	if n := scrubbedRests(t, v, nil); n != 0 {
@@ -157,10 +151,10 @@ func TestFlippedRests(t *testing.T) {
 	var at []int64
 	begins := records(t, other)
 	for _, offset := range begins[:len(begins)-1] {
-		h := parseHeader(want[offset:])
-		end := offset + needleHeaderSize + int64(h.size)
-		at = append(at, offset+1, end+checksumSize+3, offset+recordLength(Version3, h.size)-1) // cookie, time, padding
-		if h.size > 0 {
+		h := record.ParseHeader(want[offset:])
+		end := offset + record.HeaderSize + int64(h.Size)
+		at = append(at, offset+1, end+record.ChecksumSize+3, offset+record.LengthOf(Version3, h.Size)-1) // cookie, time, padding
+		if h.Size > 0 {
 			at = append(at, end-2) // an attribute
 		} else {
 			at = append(at, offset+5, end+1) // the key, the checksum
@@ -245,6 +239,7 @@ func TestSumsAfterAKill(t *testing.T) {
 	first := vfs.NewMem()
 	s, v := createTestVolume(t, first, Config{})
 	filled(t, v)
+	waitIdle(v)
 	disk := copyOf(t, first) // as a kill would leave it
 	closeStore(t, s)
 	idx := readTestFile(t, disk, testBase+".idx")
@@ -278,10 +273,9 @@ func TestSumsAfterAKill(t *testing.T) {
 func TestSumsOfWhatWasCaughtUpWith(t *testing.T) {
 	for _, late := range []bool{true, false} {
 		_, s, p := newFollower(t, Config{})
-		p.do(func(l *Log) {
-			l.CatchUp(late)
+		p.do(func(l *driven) {
 			for key := range blob.Key(100) {
-				if err := l.Write(l.Length(), shipPut(key+1, payload(uint64(key), 50), 1<<60+uint64(key)<<12+1).raw); err != nil {
+				if err := l.Log.Write(l.Length(), shipPut(key+1, payload(uint64(key), 50), 1<<60+uint64(key)<<12+1).raw, late); err != nil {
 					t.Error(err)
 				}
 			}
@@ -300,14 +294,14 @@ func TestSumsOfWhatWasCaughtUpWith(t *testing.T) {
 }
 
 func TestFoldRest(t *testing.T) {
-	sum := uint32(firstRest)
+	sum := uint32(record.FirstRest)
 	for _, rest := range []uint32{1, 0x01020304, 0x7fffffff, 0x40000001} {
-		want := known(updateChecksum(sum, []byte{byte(rest >> 24), byte(rest >> 16), byte(rest >> 8), byte(rest)}))
-		if sum = foldRest(sum, rest); sum != want {
+		want := record.Known(record.UpdateChecksum(sum, []byte{byte(rest >> 24), byte(rest >> 16), byte(rest >> 8), byte(rest)}))
+		if sum = record.FoldRest(sum, rest); sum != want {
 			t.Fatalf("%x, want %x", sum, want)
 		}
 	}
-	if foldRest(0, 5) != 0 || foldRest(5, 0) != 0 {
+	if record.FoldRest(0, 5) != 0 || record.FoldRest(5, 0) != 0 {
 		t.Error("what is not known is not passed on")
 	}
 }
@@ -349,19 +343,12 @@ func TestRecordThatWouldNeverEnd(t *testing.T) {
 	begins := records(t, v)
 	closeStore(t, s)
 	log := readTestFile(t, first, testBase+".dat")
-	for name, at := range map[string]int64{"size": begins[1] + 12, "data size": begins[1] + needleHeaderSize} {
+	for name, at := range map[string]int64{"size": begins[1] + 12, "data size": begins[1] + record.HeaderSize} {
 		b := bytes.Clone(log)
 		b[at] ^= 0x32
 		_, v := createTestVolume(t, vfs.NewMem(), Config{})
-		done := make(chan error, 1)
-		err := v.Replicate(func(l *Log) Replicator {
-			done <- l.Write(l.Length(), b[l.Length():])
-			return &solo{log: l, committed: l.Length()}
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := <-done; !errors.Is(err, ErrCorrupt) {
+		err := v.log.Write(v.log.End(), b[v.log.End():], false)
+		if !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
 		_ = v.Close()

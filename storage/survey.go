@@ -1,6 +1,10 @@
 package storage
 
-import "fmt"
+import (
+	"fmt"
+
+	"weed/storage/record"
+)
 
 // Survey reads what a new compaction would copy now, and returns the Origin that its result would have: other copies
 // may Follow that before this one does. So each has those to be mended from that are of its generation still. Nothing is
@@ -11,7 +15,7 @@ func (v *Volume) Survey(o CompactOptions) (Origin, error) {
 	}
 	defer v.compacting.Store(false)
 	x := &compaction{successor: successor{v: v}, options: o}
-	err := v.compactable(false)
+	err := v.compactable()
 	if err == nil {
 		err = v.roomToCompact()
 	}
@@ -25,7 +29,7 @@ func (v *Volume) Survey(o CompactOptions) (Origin, error) {
 }
 
 func (x *compaction) survey() error {
-	if err := x.onCommitter(func() error { _, err := x.begin(); return err }); err != nil {
+	if err := x.v.exclusively(func() error { _, err := x.begin(); return err }); err != nil {
 		return err
 	}
 	live, err := x.liveAtLimit()
@@ -33,10 +37,10 @@ func (x *compaction) survey() error {
 		return err
 	}
 	length := x.v.superblock.Length()
-	err = x.eachLive(live, func(scanner *logScanner, r logRecord) error {
-		length += r.length
+	err = x.eachLive(live, func(scanner *record.Scanner, r record.Record) error {
+		length += r.Length
 		return x.readRecord(scanner, r, func(b []byte) error {
-			x.origin.Sum = updateChecksum(x.origin.Sum, b)
+			x.origin.Sum = record.UpdateChecksum(x.origin.Sum, b)
 			return nil
 		})
 	})

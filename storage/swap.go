@@ -93,7 +93,7 @@ func readSwap(fsys vfs.FS, name string) (suffix string, err error) {
 	}
 	suffix, ended := strings.CutSuffix(string(text), "\n")
 	if !ended || suffix != partialSuffix {
-		return "", &CorruptError{name, 0, "it does not say which files are to take the volume's place"}
+		return "", &CorruptError{Path: name, Offset: 0, Reason: "it does not say which files are to take the volume's place"}
 	}
 	return suffix, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // TestTornCommit loses sectors of the last commit, of several needles, or of one before it.
@@ -27,50 +28,50 @@ func TestTornCommit(t *testing.T) {
 	twoCommits := readVolumeFiles(t, disk)
 	closeStore(t, s)
 	records := logRecords(Version3, twoCommits.dat)
-	place := map[blob.Key]logRecord{}
+	place := map[blob.Key]record.Record{}
 	for _, r := range records {
-		if r.size > 0 {
-			place[r.key] = r
+		if r.Size > 0 {
+			place[r.Key] = r
 		}
 	}
-	if place[2].appendAtNs+2 != place[3].appendAtNs || place[1000].appendAtNs&^batchMask == place[2].appendAtNs&^batchMask {
+	if place[2].AppendAtNs+2 != place[3].AppendAtNs || place[1000].AppendAtNs&^record.BatchMask == place[2].AppendAtNs&^record.BatchMask {
 		t.Fatal("the needles do not share a commit")
 	}
 	zero := func(f volumeFiles, from, to int64) volumeFiles {
 		f = f.clone()
 		f.idx = nil
-		for at := (from + sectorSize - 1) &^ (sectorSize - 1); at < to; at++ {
+		for at := (from + record.SectorSize - 1) &^ (record.SectorSize - 1); at < to; at++ {
 			f.dat[at] = 0
 		}
 		return f
 	}
 	t.Run("its first sectors", func(t *testing.T) {
-		f := zero(oneCommit, place[2].offset, place[2].offset+1200)
+		f := zero(oneCommit, place[2].Offset, place[2].Offset+1200)
 		live := maps.Clone(live)
 		delete(live, 6)
 		live[1] = payload(1, 1500) // the delete was not answered
-		wantOutcome(t, f, live, outcome{length: place[2].offset, keys: map[blob.Key]fate{2: gone, 3: gone, 4: gone, 5: gone}})
+		wantOutcome(t, f, live, outcome{length: place[2].Offset, keys: map[blob.Key]fate{2: gone, 3: gone, 4: gone, 5: gone}})
 	})
 	t.Run("its middle", func(t *testing.T) {
-		f := zero(oneCommit, place[3].offset, place[4].offset)
+		f := zero(oneCommit, place[3].Offset, place[4].Offset)
 		live := maps.Clone(live)
 		delete(live, 6)
 		live[1] = payload(1, 1500)
-		wantOutcome(t, f, live, outcome{length: place[3].offset, keys: map[blob.Key]fate{3: gone, 4: gone, 5: gone}})
+		wantOutcome(t, f, live, outcome{length: place[3].Offset, keys: map[blob.Key]fate{3: gone, 4: gone, 5: gone}})
 	})
 	t.Run("all of it", func(t *testing.T) {
-		f := zero(oneCommit, place[2].offset, int64(len(oneCommit.dat)))
+		f := zero(oneCommit, place[2].Offset, int64(len(oneCommit.dat)))
 		live := maps.Clone(live)
 		delete(live, 6)
 		live[1] = payload(1, 1500)
-		want := outcome{length: place[2].offset, keys: map[blob.Key]fate{2: gone, 3: gone, 4: gone, 5: gone}}
-		if place[2].offset%sectorSize > sectorSize-needleHeaderSize { // then its header is in the sector before
+		want := outcome{length: place[2].Offset, keys: map[blob.Key]fate{2: gone, 3: gone, 4: gone, 5: gone}}
+		if place[2].Offset%record.SectorSize > record.SectorSize-record.HeaderSize { // then its header is in the sector before
 			t.Fatal("the table is wrong")
 		}
 		wantOutcome(t, f, live, want)
 	})
 	t.Run("a commit before the last", func(t *testing.T) {
-		f := zero(twoCommits, place[3].offset, place[3].offset+1200)
+		f := zero(twoCommits, place[3].Offset, place[3].Offset+1200)
 		wantOutcome(t, f, live, outcome{damaged: true, length: int64(len(twoCommits.dat)), keys: map[blob.Key]fate{3: corrupt}})
 	})
 	t.Run("version 2", func(t *testing.T) {
@@ -90,15 +91,17 @@ func TestTornCommit(t *testing.T) {
 // TestTornTimestamp loses a sector of a commit, and the one in which the timestamp of its last needle ends, for each
 // number of bytes of it that may lie there.
 func TestTornTimestamp(t *testing.T) {
-	for behind := range timestampSize - 1 {
+	for behind := range record.TimestampSize - 1 {
 		behind := int64(behind + 1)
 		disk := vfs.NewMem()
 		s, v := createTestVolume(t, disk, Config{})
 		live := map[blob.Key][]byte{1000: payload(1000, 50), 1: payload(1, 300)}
 		mustPut(t, v, 1, live[1])
-		size, at := 2000, v.SizeBytes()+recordLength(Version3, 4+50+1)+recordLength(Version3, 4+1500+1)
-		trailer := func() int64 { return at + needleHeaderSize + 4 + int64(size) + 1 + checksumSize + timestampSize }
-		for trailer()%sectorSize != behind {
+		size, at := 2000, v.SizeBytes()+record.LengthOf(Version3, 4+50+1)+record.LengthOf(Version3, 4+1500+1)
+		trailer := func() int64 {
+			return at + record.HeaderSize + 4 + int64(size) + 1 + record.ChecksumSize + record.TimestampSize
+		}
+		for trailer()%record.SectorSize != behind {
 			size++
 		}
 		together(t, disk, v, func() { mustPut(t, v, 2, payload(2, 1500)) }, func() { mustPut(t, v, 3, payload(3, size)) })
@@ -107,13 +110,13 @@ func TestTornTimestamp(t *testing.T) {
 		closeStore(t, s)
 		records := logRecords(Version3, f.dat)
 		first, last := records[2], records[3]
-		if end := last.offset + needleHeaderSize + int64(last.size) + checksumSize + timestampSize; end != trailer() {
+		if end := last.Offset + record.HeaderSize + int64(last.Size) + record.ChecksumSize + record.TimestampSize; end != trailer() {
 			t.Fatalf("the needle's time ends at %d, not at %d", end, trailer())
 		}
 		f.idx = nil
-		hole := (first.offset + sectorSize) &^ (sectorSize - 1)
-		clear(f.dat[hole : hole+sectorSize])
+		hole := (first.Offset + record.SectorSize) &^ (record.SectorSize - 1)
+		clear(f.dat[hole : hole+record.SectorSize])
 		clear(f.dat[trailer()-behind:])
-		wantOutcome(t, f, live, outcome{length: first.offset, keys: map[blob.Key]fate{2: gone, 3: gone}})
+		wantOutcome(t, f, live, outcome{length: first.Offset, keys: map[blob.Key]fate{2: gone, 3: gone}})
 	}
 }

@@ -25,10 +25,11 @@ type Volume struct {
 	superblock Superblock              // as it was at the open: the revision is that of Origin
 	content    atomic.Pointer[content] // replaced when the log is cut below what was published, compacted, or reset
 	compacting atomic.Bool
-	reindexed  atomic.Uint64 // how often the index was corrected
-	resets     atomic.Uint64 // calls of Log.Reset that may have taken blobs away
-	committer  *committer
-	sums       atomic.Pointer[sums] // of the log and its index file
+	reindexed  atomic.Uint64         // how often the index was corrected
+	resets     atomic.Uint64         // calls of Log.Reset that may have taken blobs away
+	log        *Log                  // for the owner alone, Sync apart
+	owner      atomic.Pointer[Owner] // never nil
+	sums       atomic.Pointer[sums]  // of the log and its index file
 	readOnly   causes
 	foreign    bool                      // made by another program
 	noRoom     atomic.Pointer[vfs.Usage] // of the disk when it had no room for an append, which Store.CheckSpace has not seen yet
@@ -57,7 +58,7 @@ type Volume struct {
 }
 
 // content is a log with the index whose offsets are its own: a reader takes both from one content, and may go on with
-// that when the volume has another one. Only the committer and recovery replace it.
+// that when the volume has another one. Only recovery and the owner of the log replace it.
 type content struct {
 	dat      vfs.File
 	index    *index.Map
@@ -162,18 +163,24 @@ func (v *Volume) turnReadOnly(cause ReadOnlyCause, err error) {
 }
 
 // Sync makes everything that was committed durable. Only the policies other than SyncAlways need it.
-func (v *Volume) Sync() error { return v.committer.sync() }
+func (v *Volume) Sync() error { return v.log.Sync() }
 
-// Close waits for operations in flight, makes all durable, marks the shutdown as clean, and closes the
+// Close has the owner stop, makes all durable, marks the shutdown as clean, and closes the
 // files. Later calls return the first one's result.
 func (v *Volume) Close() error {
 	v.closeOnce.Do(func() {
-		idxBytes, err := v.committer.stop()
+		(*v.owner.Load()).Stop()
+		idxBytes, err := v.log.close()
 		v.metaMu.Lock()
 		defer v.metaMu.Unlock()
 		v.metaClosed = true
 		if err == nil && v.readOnly.load()&(CauseDamaged|CauseFiles) == 0 {
 			err = v.markClean(v.stats.length.Load(), idxBytes)
+		}
+		if errors.Is(diskError(err), ErrNoSpace) && v.log.Sync() == nil {
+			// The log is whole. The end of the index and the mark of the shutdown are missing, and the next open makes them.
+			v.cfg.Logger.Info("the index of a volume is completed at the next start, as the disk is full", "volume", v.id)
+			err = nil
 		}
 		v.closeErr = errors.Join(err, v.dat().Close())
 	})

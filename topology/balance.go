@@ -16,7 +16,9 @@ type Move struct {
 // load is a server as a plan changes it.
 type load struct {
 	n    *node
-	used int
+	used int             // slots
+	free int             // those that have room
+	room uint64          // in bytes
 	ids  []blob.VolumeID // of the volumes that may be moved away, in order
 }
 
@@ -32,7 +34,7 @@ func (t *Tree) Balance(limit int) []Move {
 		if !n.heard || n.draining || n.max == 0 {
 			continue
 		}
-		l := &load{n: n, used: n.max - n.free()}
+		l := &load{n: n, used: len(n.volumes) + len(n.strays) + n.reserved, free: n.free(), room: n.spare()}
 		for id, r := range n.volumes {
 			if v := r.volume; v.open && len(v.members) > 0 && len(v.copies) == len(v.members) {
 				l.ids = append(l.ids, id)
@@ -61,18 +63,20 @@ func (t *Tree) nextMove(loads []*load, moved map[blob.VolumeID]bool) (Move, bool
 	for i := len(loads) - 1; i > 0; i-- {
 		from := loads[i]
 		for _, to := range loads[:i] {
-			if (to.used+1)*from.n.max > (from.used-1)*to.n.max || to.used >= to.n.max {
-				continue // it would be the fuller one then
+			if (to.used+1)*from.n.max > (from.used-1)*to.n.max || to.free == 0 {
+				continue // it would be the fuller one then, or has no room
 			}
-			k := slices.IndexFunc(from.ids, func(id blob.VolumeID) bool { return !moved[id] && t.mayMove(t.volumes[id], from.n, to.n) })
+			k := slices.IndexFunc(from.ids, func(id blob.VolumeID) bool {
+				return !moved[id] && from.n.volumes[id].sizeBytes <= to.room && t.mayMove(t.volumes[id], from.n, to.n)
+			})
 			if k < 0 {
 				continue
 			}
 			id := from.ids[k]
 			from.ids = slices.Delete(from.ids, k, k+1)
 			moved[id] = true
-			from.used--
-			to.used++
+			from.used, from.free = from.used-1, from.free+1
+			to.used, to.free, to.room = to.used+1, to.free-1, to.room-from.n.volumes[id].sizeBytes
 			return Move{ID: id, From: from.n.at.URL, To: to.n.at.URL}, true
 		}
 	}
@@ -100,10 +104,10 @@ func (t *Tree) mayMove(v *volume, from, to *node) bool {
 
 // Suits reports whether a copy of a volume may be on a server beside others, as far as placement goes, and whether
 // there is a free slot. An unknown server is ErrUnknownNode.
-func (t *Tree) Suits(p blob.Placement, others []Location, url string) (fitting, free bool, err error) {
+func (t *Tree) Suits(p blob.Placement, others []Location, server string) (fitting, free bool, err error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	n := t.nodes[url]
+	n := t.nodes[server]
 	if n == nil {
 		return false, false, ErrUnknownNode
 	}

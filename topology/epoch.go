@@ -32,11 +32,14 @@ func (n *node) noteOutdated(v *volume, epoch uint64) {
 // Outdated returns the volumes of which a server has reported copies that know an older epoch than that of the
 // volume's Group, in order and at most limit; asked again it returns the same ones until the server reports them
 // otherwise. Copies that contradict the volume are left out.
-func (t *Tree) Outdated(url string, limit int) []blob.VolumeID {
+func (t *Tree) Outdated(server string, limit int) []blob.VolumeID {
+	if !t.hasOutdated(server) {
+		return nil
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n := t.nodes[url]
-	if n == nil || len(n.outdated) == 0 {
+	n := t.nodes[server]
+	if n == nil {
 		return nil
 	}
 	var ids []blob.VolumeID
@@ -49,6 +52,14 @@ func (t *Tree) Outdated(url string, limit int) []blob.VolumeID {
 	}
 	slices.Sort(ids)
 	return ids[:min(len(ids), limit)]
+}
+
+// hasOutdated is asked with each heartbeat, and nearly always false.
+func (t *Tree) hasOutdated(server string) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	n := t.nodes[server]
+	return n != nil && len(n.outdated) > 0
 }
 
 func (t *Tree) isOutdated(n *node, id blob.VolumeID) bool {
@@ -72,9 +83,12 @@ func (t *Tree) isOutdated(n *node, id blob.VolumeID) bool {
 func (t *Tree) Syncing(key LayoutKey, pref Preference) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, v := range t.volumes {
-		if v.layout.key == key && v.syncing(t.cfg.SizeLimitBytes) &&
-			slices.ContainsFunc(v.copies, func(r *replica) bool { return pref.admits(r.node.at) }) {
+	l := t.layouts[key]
+	if l == nil {
+		return false
+	}
+	for v := range l.syncing {
+		if slices.ContainsFunc(v.copies, func(r *replica) bool { return pref.admits(r.node.at) }) {
 			return true
 		}
 	}
@@ -92,15 +106,15 @@ func (v *volume) syncing(limitBytes uint64) bool {
 
 // Drain says whether a server is to be emptied: no volume is placed on it, and none that has a copy there is
 // picked. It holds whether the server is here, comes back, or is not known at all.
-func (t *Tree) Drain(url string, draining bool) {
+func (t *Tree) Drain(server string, draining bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if draining {
-		t.draining[url] = true
+		t.draining[server] = true
 	} else {
-		delete(t.draining, url)
+		delete(t.draining, server)
 	}
-	n := t.nodes[url]
+	n := t.nodes[server]
 	if n == nil || n.draining == draining {
 		return
 	}
@@ -112,8 +126,8 @@ func (t *Tree) Drain(url string, draining bool) {
 }
 
 // Draining reports whether a server is being emptied.
-func (t *Tree) Draining(url string) bool {
+func (t *Tree) Draining(server string) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.draining[url]
+	return t.draining[server]
 }

@@ -10,15 +10,25 @@ import (
 // there until Settle or Release. Together with others the server is part of what the placement asks for, and where
 // more copies are missing, these can follow. Where the others break the placement, because files were moved, the
 // copy goes where it mends most of that. Among the servers that fit it is the one with the most free slots.
-// Servers of which avoid, unless it is nil, is true are left out. ErrNoFreeSlots or ErrCannotPlace when there is
-// none.
-func (t *Tree) ReserveCopy(key LayoutKey, others []Location, avoid func(url string) bool) (*Reservation, error) {
+// Servers of whose names avoid, unless it is nil, is true are left out. ErrNoFreeSlots or ErrCannotPlace when there is
+// none, ErrNoRoom when the disks of those that fit can't take a copy of so many bytes.
+func (t *Tree) ReserveCopy(key LayoutKey, others []Location, bytes uint64, avoid func(server string) bool) (*Reservation, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.free == 0 {
 		return nil, ErrNoFreeSlots
 	}
-	n := t.chooseCopy(key.Placement, others, avoid)
+	small := false
+	n := t.chooseCopy(key.Placement, others, func(n *node) bool {
+		if avoid != nil && avoid(n.at.Name) {
+			return true
+		}
+		small = small || n.spare() < bytes
+		return n.spare() < bytes
+	})
+	if n == nil && small {
+		return nil, ErrNoRoom
+	}
 	if n == nil {
 		return nil, ErrCannotPlace
 	}
@@ -27,32 +37,36 @@ func (t *Tree) ReserveCopy(key LayoutKey, others []Location, avoid func(url stri
 	return &Reservation{Key: key, Servers: []*Location{n.at}, nodes: []*node{n}}, nil
 }
 
-func (t *Tree) chooseCopy(p blob.Placement, others []Location, avoid func(string) bool) (chosen *node) {
-	shop := shopping{placement: p, room: map[rackName][]*node{}}
-	for _, n := range t.nodes {
-		taken := slices.ContainsFunc(others, func(l Location) bool { return l.URL == n.at.URL })
-		if n.free() > 0 && !taken && (avoid == nil || !avoid(n.at.URL)) {
-			r := rackName{n.at.DataCenter, n.at.Rack}
-			shop.room[r] = append(shop.room[r], n)
+func (t *Tree) chooseCopy(p blob.Placement, others []Location, avoid func(*node) bool) (chosen *node) {
+	shop := shopping{placement: p, room: map[rackName]int{}}
+	firsts := map[rackName]*node{}
+	for _, c := range t.dataCenters {
+		for _, r := range c.racks {
+			suits := func(n *node) bool {
+				return !slices.ContainsFunc(others, func(l Location) bool { return l.URL == n.at.URL }) && !avoid(n)
+			}
+			if n := t.firstOpen(r, suits); n != nil {
+				name := rackName{c.name, r.name}
+				firsts[name], shop.room[name] = n, r.openNodes
+			}
 		}
 	}
 	at := make([]rackName, 0, len(others)+1)
 	for i := range others {
-		at = append(at, rackName{others[i].DataCenter, others[i].Rack})
+		name := rackName{others[i].DataCenter, others[i].Rack}
+		at = append(at, name)
+		if n := t.addresses[others[i].URL]; n != nil && n.free() > 0 && shop.room[name] > 0 {
+			shop.room[name]--
+		}
 	}
-	draw := placer{salt: t.rng.Uint64()}
 	worst := 0
-	for r, nodes := range shop.room {
+	for r, n := range firsts {
 		badness := shop.badness(at, r)
 		if badness < 0 || chosen != nil && badness > worst {
 			continue
 		}
-		for _, n := range nodes {
-			better := chosen == nil || badness < worst || n.free() > chosen.free() ||
-				n.free() == chosen.free() && draw.lot(n.at.URL) > draw.lot(chosen.at.URL)
-			if better {
-				chosen, worst = n, badness
-			}
+		if chosen == nil || badness < worst || compareRanks(n.rank, chosen.rank) < 0 {
+			chosen, worst = n, badness
 		}
 	}
 	return chosen
@@ -64,8 +78,8 @@ type rackName struct{ dataCenter, rack string }
 // shopping looks for servers that complete a volume.
 type shopping struct {
 	placement blob.Placement
-	room      map[rackName][]*node // servers that may get a copy
-	chosen    int                  // of the places looked at, the last ones are of servers in room
+	room      map[rackName]int // servers that may get a copy
+	chosen    int              // of the places looked at, the last ones are of servers in room
 }
 
 // badness says how well a rack completes copies that are elsewhere: 0 if the placement can be met then, 1 if that
@@ -93,14 +107,14 @@ func (s *shopping) completable(at []rackName, missing int) bool {
 	if missing <= 0 {
 		return true
 	}
-	for r, nodes := range s.room {
+	for r, servers := range s.room {
 		chosen := 0
 		for _, other := range at[len(at)-s.chosen:] {
 			if other == r {
 				chosen++
 			}
 		}
-		if chosen == len(nodes) {
+		if chosen == servers {
 			continue
 		}
 		s.chosen++

@@ -44,7 +44,7 @@ func TestLostCopiesArePlacedAgain(t *testing.T) {
 		}
 		f.Release(plans[0])
 		for len(left) < key.Placement.Copies() {
-			plan, err := f.ReserveCopy(key, left, nil)
+			plan, err := f.ReserveCopy(key, left, 0, nil)
 			if err != nil {
 				rt.Fatalf("%s beside %v: %v", key.Placement, left, err)
 			}
@@ -94,7 +94,7 @@ func TestOneMoreCopyIsHonouredOrRefused(t *testing.T) {
 				may[s.hb.URL] = true
 			}
 		}
-		plan, err := f.ReserveCopy(key, left, func(url string) bool { return url == avoided })
+		plan, err := f.ReserveCopy(key, left, 0, func(url string) bool { return url == avoided })
 		switch {
 		case !room && !errors.Is(err, ErrNoFreeSlots), room && err != nil && !errors.Is(err, ErrCannotPlace):
 			rt.Fatal(err)
@@ -156,7 +156,7 @@ func TestBrokenPlacementIsMended(t *testing.T) {
 		f.beat(newServer(fmt.Sprintf("s%d:1", i), place[:1], place[1:], 9).full())
 	}
 	at := func(url string) Location { return *f.nodes[url].at }
-	plan, err := f.ReserveCopy(layoutKey("", "200"), []Location{at("s0:1"), at("s1:1")}, nil)
+	plan, err := f.ReserveCopy(layoutKey("", "200"), []Location{at("s0:1"), at("s1:1")}, 0, nil)
 	if err != nil || plan.Servers[0].URL != "s3:1" {
 		t.Fatal(plan, err)
 	}

@@ -13,7 +13,7 @@ import (
 type Group struct {
 	Key      LayoutKey
 	Epoch    uint64   // of the configuration; copies that know another one count for nothing. 0: none do
-	Members  []string // URLs of the servers that hold it, the primary first
+	Members  []string // names of the servers that hold it, the primary first
 	Open     bool     // it may take blobs when all members hold it and none is in the way
 	ReadOnly bool     // copies that are only assumed take none
 }
@@ -30,6 +30,7 @@ func (t *Tree) Bind(id blob.VolumeID, g Group) {
 		return
 	}
 	t.withdraw(v)
+	decided := v.epoch != 0 && g.Epoch != v.epoch
 	v.members, v.open, v.epoch = g.Members, g.Open, g.Epoch
 	for _, r := range slices.Clone(v.copies) {
 		if v.layout.key != g.Key || !v.admits(r.node) {
@@ -38,6 +39,9 @@ func (t *Tree) Bind(id blob.VolumeID, g Group) {
 	}
 	if v.layout.key != g.Key {
 		t.relayout(v, g.Key)
+	}
+	if decided { // what the new members have counts from now on
+		v.older, v.last = false, Extent{}
 	}
 	for _, s := range slices.Clone(t.strays[id]) {
 		if v.admits(s.node) {
@@ -73,7 +77,7 @@ func (t *Tree) Unbind(id blob.VolumeID) {
 
 // admits reports whether a copy on a server is one of the volume's.
 func (v *volume) admits(n *node) bool {
-	return v.members == nil || slices.Contains(v.members, n.at.URL)
+	return v.members == nil || slices.Contains(v.members, n.at.Name)
 }
 
 // expel makes a stray of a copy.
@@ -82,14 +86,15 @@ func (t *Tree) expel(r *replica) {
 	t.dropReplica(r)
 	if n.heard {
 		t.keepAside(n, info, round)
+		n.strays[blob.VolumeID(info.ID)].expelled = n.sequence
 	}
 	t.recount(n)
 }
 
 // assumeCopies gives the members that are only assumed to be there a copy each.
 func (t *Tree) assumeCopies(v *volume, readOnly bool) {
-	for _, url := range v.members {
-		n := t.nodes[url]
+	for _, name := range v.members {
+		n := t.nodes[name]
 		if n == nil || n.heard || n.volumes[v.id] != nil {
 			continue
 		}
@@ -104,10 +109,13 @@ func (t *Tree) assumeCopies(v *volume, readOnly bool) {
 func (t *Tree) Assume(now time.Time, at Location, slots int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.nodes[at.URL] != nil {
+	if at.Name == "" {
+		at.Name = at.URL
+	}
+	if t.nodes[at.Name] != nil {
 		return
 	}
-	n := t.attach(&at)
+	n := t.attach(now, &at)
 	n.seen, n.max = now, min(slots, MaxSlots)
 	t.recount(n)
 }
@@ -126,8 +134,8 @@ func (t *Tree) Unheard() int {
 }
 
 // Serves reports whether a server is in the tree. It takes no lock.
-func (t *Tree) Serves(url string) bool {
-	_, ok := t.present.Load(url)
+func (t *Tree) Serves(server string) bool {
+	_, ok := t.present.Load(server)
 	return ok
 }
 
@@ -135,28 +143,34 @@ func (t *Tree) Serves(url string) bool {
 type Presence struct {
 	Here      bool   // the server is in the tree
 	Heard     bool   // and has reported
+	Hailed    bool   // it has said that it is there, be it without a report
 	Holds     bool   // and has the copy, as far as is known
 	SizeBytes uint64 // of the copy, when it has been reported, as is Extent
 	Extent    Extent
 	Epoch     uint64 // that the copy knows
 	InSync    bool   // it has all that is committed in the epoch on record
+	// Disk is where the copy lies; nil if the server does not tell.
+	Disk *wire.Disk
 	// LastSeen is when a server was heard of last that is not here: zero for one that said goodbye, and for
 	// one that was never here.
 	LastSeen time.Time
 }
 
 // Presence returns what is known of a server and its copy of a volume; a stray is not one.
-func (t *Tree) Presence(id blob.VolumeID, url string) Presence {
+func (t *Tree) Presence(id blob.VolumeID, server string) Presence {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	n := t.nodes[url]
+	n := t.nodes[server]
 	if n == nil {
-		return Presence{LastSeen: t.silent[url]}
+		return Presence{LastSeen: t.absent[server].seen}
 	}
-	p := Presence{Here: true, Heard: n.heard}
+	p := Presence{Here: true, Heard: n.heard, Hailed: n.heard || n.hailed}
 	if r := n.volumes[id]; r != nil {
 		p.Holds, p.SizeBytes, p.Extent = true, r.sizeBytes, r.extent()
 		p.Epoch, p.InSync = r.epoch, n.heard && r.epoch == r.volume.epoch && r.inSync
+		if int(r.disk) < len(n.disks) {
+			p.Disk = &n.disks[r.disk]
+		}
 	}
 	return p
 }
@@ -187,6 +201,8 @@ func (t *Tree) LastExtent(id blob.VolumeID) Extent {
 type Stray struct {
 	At   *Location
 	Info wire.VolumeInfo
+	// Silent says that its server was not heard of since the copy was left out of its volume, as when it has died.
+	Silent bool
 }
 
 // Strays returns the strays of a volume, or all of them for id 0, ordered by volume and server.
@@ -196,7 +212,7 @@ func (t *Tree) Strays(id blob.VolumeID) []Stray {
 	var all []Stray
 	add := func(strays []*stray) {
 		for _, s := range strays {
-			all = append(all, Stray{s.node.at, s.info})
+			all = append(all, Stray{s.node.at, s.info, s.expelled != 0 && s.expelled == s.node.sequence})
 		}
 	}
 	if id != 0 {
@@ -207,7 +223,7 @@ func (t *Tree) Strays(id blob.VolumeID) []Stray {
 		}
 	}
 	slices.SortFunc(all, func(a, b Stray) int {
-		return cmp.Or(cmp.Compare(a.Info.ID, b.Info.ID), cmp.Compare(a.At.URL, b.At.URL))
+		return cmp.Or(cmp.Compare(a.Info.ID, b.Info.ID), cmp.Compare(a.At.Name, b.At.Name))
 	})
 	return all
 }

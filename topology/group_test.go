@@ -123,10 +123,12 @@ func TestLastExtent(t *testing.T) {
 	if f.Blocked(1) {
 		t.Fatal("a small volume is blocked")
 	}
-	bye := a.delta(nil)
+	v.SizeBytes = 99 // was written since, and is told with the goodbye
+	a.vols[1] = v
+	bye := a.delta(nil, v)
 	bye.Leaving = true
 	f.beat(bye)
-	if last := f.LastExtent(1); last != (Extent{Length: 77, Revision: 3}) {
+	if last := f.LastExtent(1); last != (Extent{Length: 99, Revision: 3}) {
 		t.Fatal(last)
 	}
 	if p := f.Presence(1, "a:1"); p.Here || !p.LastSeen.IsZero() {

@@ -29,7 +29,8 @@ type Outcome struct {
 // Conflict is a copy that was refused.
 type Conflict struct {
 	ID     blob.VolumeID
-	URL    string // of the server
+	Server string // its name
+	URL    string // its address
 	Reason string
 }
 
@@ -39,7 +40,10 @@ func (c Conflict) String() string {
 
 // LocationOf returns where a heartbeat says that its server is, with the defaults filled in.
 func LocationOf(hb *wire.Heartbeat) Location {
-	at := Location{URL: hb.URL, PublicURL: hb.PublicURL, DataCenter: hb.DataCenter, Rack: hb.Rack}
+	at := Location{Name: hb.URL, URL: hb.Address, PublicURL: hb.PublicURL, DataCenter: hb.DataCenter, Rack: hb.Rack}
+	if at.URL == "" {
+		at.URL = at.Name
+	}
 	if at.PublicURL == "" {
 		at.PublicURL = at.URL
 	}
@@ -68,13 +72,20 @@ func (t *Tree) Heartbeat(now time.Time, hb *wire.Heartbeat) (Outcome, error) {
 		if n == nil || n.heard && !same {
 			return Outcome{}, nil // an earlier life of the server, or one that is gone already
 		}
-		t.detach(n)
+		if same && n.follows(hb) {
+			// What was written since the last heartbeat counts for LastExtent: no older copy may take the place of this one.
+			t.takeVolumes(now, n, hb, &Outcome{})
+		}
+		t.lose(now, n, true)
 		return Outcome{Left: true, At: n.at}, nil
 	case same && hb.Sequence <= n.sequence:
 		return Outcome{At: n.at}, nil
 	case !hb.Full && !same:
+		if n != nil && !n.heard && *n.at == at { // it is there, as was assumed
+			n.seen, n.hailed = now, true
+		}
 		return Outcome{Resend: true}, nil
-	case !hb.Full && (hb.Sequence != n.sequence+1 || *n.at != at):
+	case !hb.Full && (!n.follows(hb) || *n.at != at):
 		n.seen = now
 		return Outcome{Resend: true, At: n.at}, nil
 	}
@@ -83,14 +94,19 @@ func (t *Tree) Heartbeat(now time.Time, hb *wire.Heartbeat) (Outcome, error) {
 		n, same = nil, false
 	}
 	if n == nil {
-		n = t.attach(&at)
+		n = t.attach(now, &at)
 	}
 	n.incarnation, n.sequence, n.seen, n.max = hb.Incarnation, hb.Sequence, now, min(hb.Max, MaxSlots)
-	n.heard = true
+	n.heard, n.reborn, n.blocked, n.disks = true, !same, max(hb.Blocked, 0), hb.Disks
 	out := Outcome{Joined: !same, At: n.at}
 	t.takeVolumes(now, n, hb, &out)
 	t.recount(n)
 	return out, nil
+}
+
+// follows reports whether what a heartbeat tells of changes is right for what is known of its server.
+func (n *node) follows(hb *wire.Heartbeat) bool {
+	return hb.Sequence == n.sequence+1 || hb.Since != 0 && hb.Since <= n.sequence
 }
 
 // takeVolumes takes in the copies of a heartbeat.
@@ -153,10 +169,10 @@ func (t *Tree) forget(n *node, id blob.VolumeID) {
 }
 
 // Forget drops the copy that a server has of a volume, because it was told to delete it.
-func (t *Tree) Forget(id blob.VolumeID, url string) {
+func (t *Tree) Forget(id blob.VolumeID, server string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if n := t.nodes[url]; n != nil {
+	if n := t.nodes[server]; n != nil {
 		t.forget(n, id)
 		t.recount(n)
 	}

@@ -34,6 +34,12 @@ func (t *Tree) broken() error {
 					return fmt.Errorf("server %s: counted %+v, is %+v", url, n.counted, a)
 				}
 				below = below.plus(a)
+				if at := slices.Index(r.open, n); (at >= 0) != (a.free > 0) || n.rank.free != a.free {
+					return fmt.Errorf("server %s with %d free slots is at %d of those of rack %s", url, a.free, at, r.name)
+				}
+			}
+			if len(r.open) != r.openNodes || !slices.IsSortedFunc(r.open, func(a, b *node) int { return compareRanks(a.rank, b.rank) }) {
+				return fmt.Errorf("rack %s has %d servers with free slots, lists %d, or not in order", r.name, r.openNodes, len(r.open))
 			}
 			if below != r.area {
 				return fmt.Errorf("rack %s: %+v, is %+v", r.name, r.area, below)
@@ -48,8 +54,40 @@ func (t *Tree) broken() error {
 		}
 		all = all.plus(sum)
 	}
+	for _, n := range t.nodes {
+		if n.at.URL != "" && t.addresses[n.at.URL] != n {
+			return fmt.Errorf("server %s is not found at %s", n.at.Name, n.at.URL)
+		}
+	}
+	for _, v := range t.volumes {
+		if _, is := v.layout.syncing[v]; is != v.syncing(t.cfg.SizeLimitBytes) {
+			return fmt.Errorf("volume %d waits to be in sync: %v, noted: %v", v.id, !is, is)
+		}
+	}
+	publics := 0
+	for _, nodes := range t.publics {
+		publics += len(nodes)
+	}
+	if publics != len(t.nodes) {
+		return fmt.Errorf("%d public addresses of %d servers", publics, len(t.nodes))
+	}
+	if len(t.addresses) > len(t.nodes) {
+		return fmt.Errorf("%d addresses of %d servers", len(t.addresses), len(t.nodes))
+	}
 	if all != t.area {
 		return fmt.Errorf("tree: %+v, is %+v", t.area, all)
+	}
+	unreadable := int64(0)
+	for id, trouble := range t.troubled {
+		if t.volumes[id] == nil {
+			return fmt.Errorf("volume %d is in trouble and not there", id)
+		}
+		if trouble.unreadable() {
+			unreadable++
+		}
+	}
+	if got := t.unreadable.Load(); got != unreadable {
+		return fmt.Errorf("%d volumes can't be read, counted %d", unreadable, got)
 	}
 	return t.brokenLayouts()
 }
@@ -71,7 +109,7 @@ func (t *Tree) brokenLayouts() error {
 			return fmt.Errorf("volume %d: %d copies, layout %v", id, len(v.copies), v.layout.key)
 		}
 		for _, r := range v.copies {
-			if t.nodes[r.node.at.URL] != r.node || r.node.volumes[id] != r {
+			if t.nodes[r.node.at.Name] != r.node || r.node.volumes[id] != r {
 				return fmt.Errorf("volume %d has a copy on %s, which does not know it", id, r.node.at.URL)
 			}
 		}
@@ -88,6 +126,9 @@ func (t *Tree) brokenLayouts() error {
 		writable, crowded := v.health(t.cfg.SizeLimitBytes)
 		if writable != v.writable || crowded != v.crowded || v.target != nil && !writable {
 			return fmt.Errorf("volume %d: writable %v crowded %v, is %v %v", id, v.writable, v.crowded, writable, crowded)
+		}
+		if got := t.troubled[id]; got != v.findTrouble() || writable && got != Healthy && got != Older {
+			return fmt.Errorf("volume %d: trouble %d, is %d, writable %v", id, got, v.findTrouble(), writable)
 		}
 		s.volumes++
 		if !writable {

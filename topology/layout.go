@@ -17,6 +17,7 @@ type layout struct {
 	writables int
 	crowded   int // writable volumes near the size limit
 	slots     map[slotKey]*slot
+	syncing   map[*volume]struct{} // see Tree.Syncing
 
 	mu    sync.Mutex
 	rings map[place]*ring // the active volumes; place{} has them all
@@ -84,7 +85,7 @@ func KeyOf(info *wire.VolumeInfo) (LayoutKey, error) {
 func (t *Tree) layoutOf(key LayoutKey) *layout {
 	l := t.layouts[key] // written under t.mu too, so reading under t.mu is enough
 	if l == nil {
-		l = &layout{key: key, slots: map[slotKey]*slot{}, rings: map[place]*ring{}}
+		l = &layout{key: key, slots: map[slotKey]*slot{}, syncing: map[*volume]struct{}{}, rings: map[place]*ring{}}
 		t.layoutsMu.Lock()
 		t.layouts[key] = l
 		t.layoutsMu.Unlock()

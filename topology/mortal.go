@@ -16,7 +16,7 @@ func Grace(ttl time.Duration) time.Duration { return min(ttl/10, maxGrace) }
 // Aged is a volume in which every blob has expired.
 type Aged struct {
 	ID         blob.VolumeID
-	Primary    string // URL of the server that leads
+	Primary    string // name of the server that leads
 	ModifiedAt int64  // unix seconds of the last append
 }
 
@@ -38,9 +38,9 @@ func (t *Tree) Age(now time.Time) (over []Aged) {
 			continue
 		}
 		first := v.copies[v.primaryIndex()]
-		led := v.members == nil || first.node.at.URL == v.members[0]
+		led := v.members == nil || first.node.at.Name == v.members[0]
 		if led && first.node.heard && first.counts() {
-			over = append(over, Aged{ID: id, Primary: first.node.at.URL, ModifiedAt: first.modifiedAt})
+			over = append(over, Aged{ID: id, Primary: first.node.at.Name, ModifiedAt: first.modifiedAt})
 		}
 	}
 	return over

@@ -1,9 +1,12 @@
 package topology
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // area holds the sums over the servers of a rack, of a data center, of everything.
@@ -24,7 +27,8 @@ type rack struct {
 	area
 	name   string
 	center *dataCenter
-	nodes  map[string]*node // by URL
+	nodes  map[string]*node // by name
+	open   []*node          // those with free slots, in the order of their ranks
 }
 
 // node is one volume server in one incarnation.
@@ -36,11 +40,15 @@ type node struct {
 	sequence    uint64 // of the last heartbeat taken in
 	seen        time.Time
 	heard       bool // false while it is only assumed to be there
+	hailed      bool // it has said that it is there, and has yet to report
+	reborn      bool // the last heartbeat was the first of its life
 
 	round    uint32 // counts the full heartbeats
 	max      int    // slots
+	blocked  int    // slots without a volume that can't get one, as there is no room on the disk
 	reserved int    // slots promised to volumes that are being created
 	counted  area   // what the sums above hold of this server
+	rank     rank   // in rack.open
 	volumes  map[blob.VolumeID]*replica
 	strays   map[blob.VolumeID]*stray // they take slots too; nil while there are none
 	// settled holds the copies made by our own orders and not yet seen in a heartbeat: a full heartbeat
@@ -49,14 +57,28 @@ type node struct {
 	// outdated holds at least the copies that know another epoch than their volume is in.
 	outdated map[blob.VolumeID]struct{}
 	draining bool // nothing new is put here
+	shunned  bool // no volume is made here for now
+	disks    []wire.Disk
 }
 
 // free returns the slots that a new volume may take; it is placed on nothing that is only assumed.
 func (n *node) free() int {
-	if !n.heard || n.draining {
+	if !n.heard || n.draining || n.shunned {
 		return 0
 	}
-	return max(0, n.max-len(n.volumes)-len(n.strays)-n.reserved)
+	return max(0, n.max-len(n.volumes)-len(n.strays)-n.blocked-n.reserved)
+}
+
+// spare returns how large a copy may be that the server takes, on one of its disks. What it does not tell is no bound.
+func (n *node) spare() uint64 {
+	if len(n.disks) == 0 {
+		return math.MaxUint64
+	}
+	most := uint64(0)
+	for i := range n.disks {
+		most = max(most, n.disks[i].SpareBytes)
+	}
+	return most
 }
 
 // recount brings the sums above a server up to date.
@@ -85,6 +107,7 @@ func (t *Tree) shift(n *node, now area) {
 		sum.openNodes += now.openNodes - n.counted.openNodes
 	}
 	n.counted = now
+	t.rankNode(n, now.free)
 	if isOpen := r.openNodes > 0; isOpen && !wasOpen {
 		r.center.openRacks++
 	} else if wasOpen && !isOpen {
@@ -92,8 +115,11 @@ func (t *Tree) shift(n *node, now area) {
 	}
 }
 
-// attach puts a new server into the tree.
-func (t *Tree) attach(at *Location) *node {
+// attach puts a new server into the tree. One that was at its address before is away.
+func (t *Tree) attach(now time.Time, at *Location) *node {
+	if before := t.addresses[at.URL]; before != nil {
+		t.lose(now, before, false)
+	}
 	center := t.dataCenters[at.DataCenter]
 	if center == nil {
 		center = &dataCenter{name: at.DataCenter, racks: map[string]*rack{}}
@@ -104,11 +130,15 @@ func (t *Tree) attach(at *Location) *node {
 		r = &rack{name: at.Rack, center: center, nodes: map[string]*node{}}
 		center.racks[at.Rack] = r
 	}
-	n := &node{at: at, rack: r, volumes: map[blob.VolumeID]*replica{}, draining: t.draining[at.URL]}
-	r.nodes[at.URL] = n
-	t.nodes[at.URL] = n
-	t.present.Store(at.URL, at)
-	delete(t.silent, at.URL)
+	n := &node{at: at, rack: r, volumes: map[blob.VolumeID]*replica{}, draining: t.draining[at.Name]}
+	r.nodes[at.Name] = n
+	t.nodes[at.Name] = n
+	if at.URL != "" {
+		t.addresses[at.URL] = n
+	}
+	t.publics[at.PublicURL] = append(t.publics[at.PublicURL], n)
+	t.present.Store(at.Name, at)
+	delete(t.absent, at.Name)
 	return n
 }
 
@@ -123,16 +153,33 @@ func (t *Tree) detach(n *node) {
 	}
 	t.shift(n, area{})
 	r := n.rack
-	delete(r.nodes, n.at.URL)
+	delete(r.nodes, n.at.Name)
 	if len(r.nodes) == 0 {
 		delete(r.center.racks, r.name)
 	}
 	if len(r.center.racks) == 0 {
 		delete(t.dataCenters, r.center.name)
 	}
-	delete(t.nodes, n.at.URL)
-	t.present.Delete(n.at.URL)
+	delete(t.nodes, n.at.Name)
+	delete(t.addresses, n.at.URL)
+	rest := slices.DeleteFunc(t.publics[n.at.PublicURL], func(other *node) bool { return other == n })
+	if t.publics[n.at.PublicURL] = rest; len(rest) == 0 {
+		delete(t.publics, n.at.PublicURL)
+	}
+	t.present.Delete(n.at.Name)
 	n.rack = nil
+}
+
+// Sharing returns another server to which clients are sent by an address of the one at a location, nil if there is none.
+func (t *Tree) Sharing(at *Location) *Location {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, n := range slices.Concat(t.publics[at.PublicURL], t.publics[at.URL], []*node{t.addresses[at.PublicURL]}) {
+		if n != nil && n.at.URL != at.URL {
+			return n.at
+		}
+	}
+	return nil
 }
 
 // Expire takes out the servers that have been silent for three pulses and returns where they were.
@@ -143,8 +190,7 @@ func (t *Tree) Expire(now time.Time) []*Location {
 	for _, n := range t.nodes {
 		if now.Sub(n.seen) >= expiryPulses*t.cfg.Pulse {
 			gone = append(gone, n.at)
-			t.detach(n)
-			t.silent[n.at.URL] = n.seen
+			t.lose(now, n, false)
 		}
 	}
 	return gone
@@ -159,7 +205,7 @@ func (t *Tree) checkPreference(p Preference) error {
 		return ErrUnknownRack
 	}
 	if p.DataNode != "" {
-		n := t.nodes[p.DataNode]
+		n := t.addresses[p.DataNode]
 		if n == nil || !p.admits(n.at) {
 			return ErrUnknownNode
 		}

@@ -21,6 +21,18 @@ func GrowthCount(copies int) int {
 	return 1
 }
 
+// growth returns how many volumes are made at once, of so many copies, while so many servers have free slots: GrowthCount
+// where that is a quarter of the slots at most. Where there are fewer, many small collections are to find room too, and more
+// than one volume on each server would only be spares: then it is an eighth, or one for each server, so that all disks take
+// part in the writes.
+func growth(copies, free, open int) int {
+	count := GrowthCount(copies)
+	if count*copies <= free/4 {
+		return count
+	}
+	return max(1, min(count, max(free/8, min(open, free/4))/copies))
+}
+
 // Reservation is a place for one new volume: a slot on each of Servers is kept for it until Settle or
 // Release.
 type Reservation struct {
@@ -32,8 +44,8 @@ type Reservation struct {
 // Reserve chooses places for new volumes of a layout and keeps the slots. The first copy goes to the
 // preferred place; among the servers that fit, those with more free slots get more.
 //
-// With count 0 it plans as growth does: GrowthCount volumes, but not over a quarter of the free slots, at
-// least one volume. It returns at least one reservation, maybe fewer than count, or one of ErrNoFreeSlots,
+// With count 0 it plans as growth does: GrowthCount volumes, but only as many as leave slots for other layouts; see
+// growth. It returns at least one reservation, maybe fewer than count, or one of ErrNoFreeSlots,
 // ErrCannotPlace, ErrUnknown….
 func (t *Tree) Reserve(key LayoutKey, pref Preference, count int) ([]*Reservation, error) {
 	t.mu.Lock()
@@ -41,13 +53,12 @@ func (t *Tree) Reserve(key LayoutKey, pref Preference, count int) ([]*Reservatio
 	if err := t.checkPreference(pref); err != nil {
 		return nil, err
 	}
-	free := t.freeAt(pref)
+	free, open := t.freeAt(pref)
 	if free == 0 {
 		return nil, ErrNoFreeSlots
 	}
-	copies := key.Placement.Copies()
 	if count <= 0 {
-		count = max(1, min(GrowthCount(copies), free/4/copies))
+		count = growth(key.Placement.Copies(), free, open)
 	}
 	p := placer{tree: t, pref: pref, placement: key.Placement, given: map[any]int{}}
 	var plans []*Reservation
@@ -78,20 +89,30 @@ func (t *Tree) Free(pref Preference) (int, error) {
 	if err := t.checkPreference(pref); err != nil {
 		return 0, err
 	}
-	return t.freeAt(pref), nil
+	free, _ := t.freeAt(pref)
+	return free, nil
 }
 
-func (t *Tree) freeAt(pref Preference) int {
+// freeAt returns the free slots at a place, and how many servers have some.
+func (t *Tree) freeAt(pref Preference) (slots, servers int) {
 	if pref.IsZero() {
-		return t.free
+		return t.free, t.openNodes
 	}
-	sum := 0
-	for _, n := range t.nodes {
-		if pref.admits(n.at) {
-			sum += n.counted.free
+	if pref.DataNode != "" {
+		if n := t.addresses[pref.DataNode]; n != nil && pref.admits(n.at) {
+			return n.counted.free, n.counted.openNodes
+		}
+		return 0, 0
+	}
+	for _, c := range t.dataCenters {
+		for _, r := range c.racks {
+			if (pref.DataCenter == "" || pref.DataCenter == c.name) && (pref.Rack == "" || pref.Rack == r.name) {
+				slots += r.area.free
+				servers += r.openNodes
+			}
 		}
 	}
-	return sum
+	return slots, servers
 }
 
 // Release gives the slots of a reservation back.
@@ -140,7 +161,8 @@ type placer struct {
 	// given counts what each data center, rack and server got already, so that the volumes of one go spread
 	// in proportion to the free slots.
 	given map[any]int
-	salt  uint64 // decides between equals
+	nodes []*node // those among them
+	salt  uint64  // decides between equals
 }
 
 // place returns the servers for one volume, the main one first, or nil when the placement can't be met:
@@ -162,9 +184,12 @@ func (p *placer) place() []*node {
 			return nil
 		}
 		taken[c] = true
-		nodes = append(nodes, p.anyServer(best(p, c.racks, isOpen, nil)))
+		nodes = append(nodes, p.anyServer(best(p, c.racks, isOpen, nil), nil))
 	}
 	for _, n := range nodes {
+		if p.given[n] == 0 {
+			p.nodes = append(p.nodes, n)
+		}
 		p.given[n]++
 		p.given[n.rack]++
 		p.given[n.rack.center]++
@@ -175,13 +200,14 @@ func (p *placer) place() []*node {
 // placeInCenter chooses the servers of the main data center, which is known to have them.
 func (p *placer) placeInCenter(c *dataCenter) []*node {
 	main := best(p, c.racks, p.isMainRack, nil)
-	first := best(p, main.nodes, func(n *node) bool {
-		return n.free() > 0 && (p.pref.DataNode == "" || p.pref.DataNode == n.at.URL)
-	}, nil)
+	first := p.tree.addresses[p.pref.DataNode]
+	if p.pref.DataNode == "" {
+		first = p.anyServer(main, nil)
+	}
 	nodes := []*node{first}
 	taken := map[*node]bool{first: true}
 	for range int(p.placement.Servers) {
-		n := best(p, main.nodes, func(n *node) bool { return n.free() > 0 }, taken)
+		n := p.anyServer(main, taken)
 		taken[n] = true
 		nodes = append(nodes, n)
 	}
@@ -189,14 +215,33 @@ func (p *placer) placeInCenter(c *dataCenter) []*node {
 	for range int(p.placement.Racks) {
 		r := best(p, c.racks, isOpen, racks)
 		racks[r] = true
-		nodes = append(nodes, p.anyServer(r))
+		nodes = append(nodes, p.anyServer(r, nil))
 	}
 	return nodes
 }
 
-func (p *placer) anyServer(r *rack) *node {
-	return best(p, r.nodes, func(n *node) bool { return n.free() > 0 }, nil)
+// anyServer is best for the servers of a rack, of which there may be thousands: one that this go gave nothing yet is the first
+// in their order, and the others are few.
+func (p *placer) anyServer(r *rack, taken map[*node]bool) *node {
+	chosen := p.tree.firstOpen(r, func(n *node) bool { return !taken[n] && p.given[n] == 0 })
+	bestScore := 0.0
+	if chosen != nil {
+		bestScore = float64(chosen.free())
+	}
+	for _, n := range p.nodes {
+		if n.rack != r || taken[n] || n.free() == 0 {
+			continue
+		}
+		if score := p.score(n.free(), p.given[n]); chosen == nil || score > bestScore {
+			chosen, bestScore = n, score
+		}
+	}
+	return chosen
 }
+
+// score says how much a place deserves the next copy that has free slots and got some: D'Hondt's method, so shares follow the
+// free slots.
+func (p *placer) score(free, given int) float64 { return float64(free+given) / float64(given+1) }
 
 func isOpen(r *rack) bool { return r.openNodes > 0 }
 
@@ -208,8 +253,8 @@ func (p *placer) isMainRack(r *rack) bool {
 	if p.pref.DataNode == "" {
 		return true
 	}
-	n := r.nodes[p.pref.DataNode]
-	return n != nil && n.free() > 0
+	n := p.tree.addresses[p.pref.DataNode]
+	return n != nil && n.rack == r && n.free() > 0
 }
 
 func (p *placer) hasMainRack(c *dataCenter) bool {
@@ -230,14 +275,11 @@ type candidate interface {
 
 func (c *dataCenter) freeSlots() int { return c.free }
 func (r *rack) freeSlots() int       { return r.area.free }
-func (n *node) freeSlots() int       { return n.free() }
 func (c *dataCenter) label() string  { return c.name }
 func (r *rack) label() string        { return r.name }
-func (n *node) label() string        { return n.at.URL }
 
 // best returns the candidate that fits, is not taken, and has the most free slots for what this go gave it
-// already (D'Hondt's method, so shares follow the free slots); the salt decides between equals, whatever
-// the order of the map. nil if none.
+// already; the salt decides between equals, whatever the order of the map. nil if none.
 func best[T candidate](p *placer, all map[string]T, fits func(T) bool, taken map[T]bool) (chosen T) {
 	var none T
 	bestScore := 0.0
@@ -245,8 +287,7 @@ func best[T candidate](p *placer, all map[string]T, fits func(T) bool, taken map
 		if taken[c] || !fits(c) {
 			continue
 		}
-		given := p.given[c]
-		score := float64(c.freeSlots()+given) / float64(given+1)
+		score := p.score(c.freeSlots(), p.given[c])
 		if chosen == none || score > bestScore ||
 			score == bestScore && p.lot(c.label()) > p.lot(chosen.label()) {
 			chosen, bestScore = c, score

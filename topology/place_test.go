@@ -23,8 +23,11 @@ func TestReserve(t *testing.T) {
 		want    int
 		err     error
 	}{
-		{"one server, a quarter of its slots", "a1:7", "000", Preference{}, 0, 1, nil},
+		{"one server, few slots", "a1:15", "000", Preference{}, 0, 1, nil},
+		{"one server, an eighth of its slots", "a1:24", "000", Preference{}, 0, 3, nil},
 		{"one server, seven", "a1:28", "000", Preference{}, 0, 7, nil},
+		{"one on each server", "a1:7 a1:7 a1:7", "000", Preference{}, 0, 3, nil},
+		{"a quarter of the slots on more servers", "a1:2 a1:2 a1:2 a1:2", "000", Preference{}, 0, 2, nil},
 		{"six of two copies", "a1:100 a1:100", "001", Preference{}, 0, 6, nil},
 		{"three of three copies", "a1:100 a1:100 a1:100", "002", Preference{}, 0, 3, nil},
 		{"one of four copies", "a1:100 a1:100 a1:100 a1:100", "003", Preference{}, 0, 1, nil},

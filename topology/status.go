@@ -2,6 +2,7 @@ package topology
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"weed/internal/blob"
@@ -12,6 +13,7 @@ import (
 type ServerStatus struct {
 	*Location
 	Max, Free int               // slots
+	Disks     []wire.Disk       // none if the server does not tell
 	Volumes   []wire.VolumeInfo // by id, refused copies included; valid until Walk's function returns
 }
 
@@ -24,10 +26,7 @@ func (t *Tree) Walk(f func(ServerStatus)) {
 		nodes = append(nodes, n)
 	}
 	t.mu.RUnlock()
-	slices.SortFunc(nodes, func(a, b *node) int {
-		return cmp.Or(cmp.Compare(a.at.DataCenter, b.at.DataCenter), cmp.Compare(a.at.Rack, b.at.Rack),
-			cmp.Compare(a.at.URL, b.at.URL))
-	})
+	slices.SortFunc(nodes, func(a, b *node) int { return comparePlaces(a.at, b.at) })
 	var infos []wire.VolumeInfo
 	for _, n := range nodes {
 		t.mu.RLock()
@@ -42,12 +41,60 @@ func (t *Tree) Walk(f func(ServerStatus)) {
 		for _, s := range n.strays {
 			infos = append(infos, s.info)
 		}
-		status := ServerStatus{Location: n.at, Max: n.max, Free: n.free()}
+		status := ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Disks: n.disks}
 		t.mu.RUnlock()
 		slices.SortFunc(infos, func(a, b wire.VolumeInfo) int { return cmp.Compare(a.ID, b.ID) })
 		status.Volumes = infos
 		f(status)
 	}
+}
+
+// comparePlaces orders servers as reports do.
+func comparePlaces(a, b *Location) int {
+	return cmp.Or(cmp.Compare(a.DataCenter, b.DataCenter), cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.URL, b.URL))
+}
+
+// WalkSome is Walk for the copies of some volumes, in order of their ids, and for the servers that have any.
+func (t *Tree) WalkSome(ids []blob.VolumeID, f func(ServerStatus)) {
+	held := map[*node]*ServerStatus{}
+	note := func(n *node, info wire.VolumeInfo) {
+		s := held[n]
+		if s == nil {
+			s = &ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Disks: n.disks}
+			held[n] = s
+		}
+		s.Volumes = append(s.Volumes, info)
+	}
+	for some := range slices.Chunk(ids, 256) { // others wait for the lock no longer than for one server of Walk
+		t.mu.RLock()
+		for _, id := range some {
+			if v := t.volumes[id]; v != nil {
+				for _, r := range v.copies {
+					note(r.node, r.info())
+				}
+			}
+			for _, s := range t.strays[id] {
+				note(s.node, s.info)
+			}
+		}
+		t.mu.RUnlock()
+	}
+	for _, s := range slices.SortedFunc(maps.Values(held), func(a, b *ServerStatus) int { return comparePlaces(a.Location, b.Location) }) {
+		f(*s)
+	}
+}
+
+// StrayIDs returns the volumes from one id to another, both included, of which there are strays, in order.
+func (t *Tree) StrayIDs(from, to blob.VolumeID) (ids []blob.VolumeID) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for id := range t.strays {
+		if id >= from && id <= to {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // LayoutStatus is one layout as reports show it.

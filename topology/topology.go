@@ -37,6 +37,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/internal/blob"
@@ -50,6 +51,8 @@ var (
 	ErrNoFreeSlots = errors.New("no free volumes left")
 	// ErrCannotPlace says that there are free slots, but not where the placement code wants them.
 	ErrCannotPlace = errors.New("not enough servers for the placement")
+	// ErrNoRoom says that there are slots for a copy, but that it is larger than what their disks can take.
+	ErrNoRoom = errors.New("no room for the copy on the disks")
 	// ErrUnknownDataCenter, ErrUnknownRack and ErrUnknownNode say that a preference names none that is here.
 	ErrUnknownDataCenter = errors.New("unknown data center")
 	ErrUnknownRack       = errors.New("unknown rack")
@@ -111,7 +114,8 @@ func (p Preference) IsZero() bool { return p == Preference{} }
 
 // Location says where a server is. It never changes; a server that moves gets a new one.
 type Location struct {
-	URL        string // host:port, the server's name in the cluster
+	Name       string // that the server keeps wherever it goes: what records and other servers call it
+	URL        string // host:port; no two servers have one. "" while it is not known
 	PublicURL  string // host:port that clients use
 	DataCenter string
 	Rack       string
@@ -132,15 +136,21 @@ type Tree struct {
 	mu          sync.RWMutex // guards everything below; taken before layoutsMu and layout.mu
 	rng         *rand.Rand
 	dataCenters map[string]*dataCenter
-	nodes       map[string]*node // by URL
+	nodes       map[string]*node   // by name
+	addresses   map[string]*node   // by URL
+	publics     map[string][]*node // by PublicURL
+	looks       int                // at servers, to find places: see TestWorkOfPlaces
 	volumes     map[blob.VolumeID]*volume
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
 	strays      map[blob.VolumeID][]*stray // copies that are none of the volume of their id
-	silent      map[string]time.Time       // when a server that expired was heard of last, by URL
-	draining    map[string]bool            // URLs of servers that get nothing new, here or not
+	troubled    map[blob.VolumeID]Trouble  // volumes that are not served as they should
+	absent      map[string]Absence         // servers that were here, by name
+	draining    map[string]bool            // names of servers that get nothing new, here or not
 	area                                   // sums over all data centers
 
-	present sync.Map // URL -> *Location of all nodes
+	unreadable atomic.Int64 // how many of troubled can't be read
+
+	present sync.Map // name -> *Location of all nodes
 
 	layoutsMu sync.RWMutex // so that Pick need not wait for a heartbeat
 	layouts   map[LayoutKey]*layout
@@ -154,10 +164,13 @@ func New(cfg Config) *Tree {
 		rng:         rand.New(rand.NewPCG(cfg.Seed, 0x9e3779b97f4a7c15)),
 		dataCenters: map[string]*dataCenter{},
 		nodes:       map[string]*node{},
+		addresses:   map[string]*node{},
+		publics:     map[string][]*node{},
 		volumes:     map[blob.VolumeID]*volume{},
 		mortal:      map[blob.VolumeID]*volume{},
 		strays:      map[blob.VolumeID][]*stray{},
-		silent:      map[string]time.Time{},
+		troubled:    map[blob.VolumeID]Trouble{},
+		absent:      map[string]Absence{},
 		draining:    map[string]bool{},
 		layouts:     map[LayoutKey]*layout{},
 	}

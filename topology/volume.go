@@ -16,13 +16,14 @@ type volume struct {
 	crowded  bool // writable, and a copy is near the size limit
 	open     bool // may take blobs, as far as its copies can
 	ending   bool // its ttl is nearly over: see Age
+	older    bool // its only copy is older than last
 	layout   *layout
 	epoch    uint64     // of the configuration; 0 while none is known
-	members  []string   // URLs of the servers that hold it, the primary first; nil while it is not bound
-	copies   []*replica // ordered by URL
+	members  []string   // names of the servers that hold it, the primary first; nil while it is not bound
+	copies   []*replica // ordered by the names of servers
 	target   *Target    // while active
 
-	last Extent // of the copy that went away last
+	last Extent // of the copy that went away last; of an only copy the furthest one
 }
 
 // replica is one copy of a volume as its server last reported it.
@@ -49,6 +50,8 @@ type stray struct {
 	node  *node
 	info  wire.VolumeInfo
 	round uint32
+	// expelled is the server's last heartbeat before the copy was left out of its volume; 0 for one that was reported since.
+	expelled uint64
 }
 
 // primaryIndex returns which of the copies is the primary: all masters come to the same one, and the
@@ -57,7 +60,7 @@ func (v *volume) primaryIndex() int {
 	if v.members == nil {
 		return int(v.id) % len(v.copies)
 	}
-	return max(0, slices.IndexFunc(v.copies, func(r *replica) bool { return r.node.at.URL == v.members[0] }))
+	return max(0, slices.IndexFunc(v.copies, func(r *replica) bool { return r.node.at.Name == v.members[0] }))
 }
 
 func (v *volume) appendLocations(dst []*Location) []*Location {
@@ -109,6 +112,12 @@ func (t *Tree) settleState(v *volume) {
 			v.layout.crowded--
 		}
 	}
+	if v.syncing(t.cfg.SizeLimitBytes) {
+		v.layout.syncing[v] = struct{}{}
+	} else {
+		delete(v.layout.syncing, v)
+	}
+	t.noteTrouble(v, v.findTrouble())
 }
 
 // withdraw makes a volume unwritable for the time of a change to its copies; settleState ends it.
@@ -130,6 +139,8 @@ func (t *Tree) newVolume(id blob.VolumeID, key LayoutKey) *volume {
 func (t *Tree) dropVolume(v *volume) {
 	delete(t.volumes, v.id)
 	delete(t.mortal, v.id)
+	delete(v.layout.syncing, v)
+	t.noteTrouble(v, Healthy)
 	t.releaseLayout(v.layout)
 	if waiting := t.strays[v.id]; len(waiting) > 0 {
 		s := waiting[0]
@@ -146,6 +157,7 @@ func (t *Tree) relayout(v *volume, key LayoutKey) {
 		v.layout.crowded--
 	}
 	old := v.layout
+	delete(old.syncing, v)
 	v.layout = t.layoutOf(key)
 	v.layout.volumes++
 	t.noteMortal(v)
@@ -156,9 +168,7 @@ func (t *Tree) relayout(v *volume, key LayoutKey) {
 // left to the caller.
 func (t *Tree) dropReplica(r *replica) {
 	v := r.volume
-	if r.sizeBytes > 0 { // not one that was only assumed
-		v.last = r.extent()
-	}
+	v.noteLast(r)
 	t.withdraw(v)
 	v.copies = slices.DeleteFunc(v.copies, func(c *replica) bool { return c == r })
 	delete(r.node.volumes, v.id)
@@ -183,7 +193,7 @@ func (t *Tree) dropStray(n *node, id blob.VolumeID) {
 func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 	key, err := KeyOf(info)
 	if err != nil {
-		return &Conflict{ID: blob.VolumeID(info.ID), URL: n.at.URL, Reason: err.Error()}
+		return &Conflict{ID: blob.VolumeID(info.ID), Server: n.at.Name, URL: n.at.URL, Reason: err.Error()}
 	}
 	id := blob.VolumeID(info.ID)
 	known := n.strays[id] != nil
@@ -204,8 +214,12 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 	default:
 		return t.refuse(n, info, round, known, "the volume is known as "+v.layout.key.String()+", this copy is "+key.String())
 	}
-	if r == nil {
+	isNew := r == nil
+	if isNew {
 		r = t.addReplica(n, v)
+	}
+	if isNew || n.reborn {
+		v.noteOlder(r, ExtentOf(info))
 	}
 	if disk := uint16(info.Disk); r.disk != disk {
 		t.withdraw(v)
@@ -220,8 +234,8 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 func (t *Tree) addReplica(n *node, v *volume) *replica {
 	t.withdraw(v)
 	r := &replica{volume: v, node: n}
-	at, _ := slices.BinarySearchFunc(v.copies, n.at.URL, func(c *replica, url string) int {
-		return strings.Compare(c.node.at.URL, url)
+	at, _ := slices.BinarySearchFunc(v.copies, n.at.Name, func(c *replica, name string) int {
+		return strings.Compare(c.node.at.Name, name)
 	})
 	grown := make([]*replica, 0, max(len(v.copies)+1, v.layout.key.Placement.Copies()))
 	grown = append(grown, v.copies[:at]...)
@@ -244,7 +258,7 @@ func (t *Tree) refuse(n *node, info *wire.VolumeInfo, round uint32, known bool, 
 	if known {
 		return nil
 	}
-	return &Conflict{ID: id, URL: n.at.URL, Reason: reason}
+	return &Conflict{ID: id, Server: n.at.Name, URL: n.at.URL, Reason: reason}
 }
 
 // keepAside makes a copy known as a stray.

@@ -17,7 +17,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/storage"
+	"weed/replica"
 )
 
 const (
@@ -110,7 +110,7 @@ func (r *chunksReader) Close() error {
 	return err
 }
 
-func openLocalChunk(v *storage.Volume, c *manifestChunk, start, length int64) (io.ReadCloser, error) {
+func openLocalChunk(v *replica.Volume, c *manifestChunk, start, length int64) (io.ReadCloser, error) {
 	b, err := v.Open(c.id.Key, c.id.Cookie)
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 // Config of a volume server. Zero values mean the defaults named.
 type Config struct {
 	Bind       string // host:port to listen on
-	URL        string // host:port that names the server to others; Bind by default
+	URL        string // host:port at which others reach the server; Bind by default
 	PublicURL  string // host:port that clients are sent to; URL by default
 	Dirs       []storage.Directory
 	Masters    []string // host:port of each master
@@ -36,11 +36,12 @@ type Config struct {
 	Pulse                 time.Duration
 	Lease                 time.Duration // that servers which share volumes give each other; 3 s
 	IdleTimeout           time.Duration
-	MaxConns              int // open connections; what the limit of open files allows by default
+	SeaweedAnswers        bool // answer as SeaweedFS 4 does where that differs, but for this project's own programs
+	MaxConns              int  // open connections; what the limit of open files allows by default
 
 	Version  string               // of the program, for /status
 	Now      func() time.Time     // by which blobs expire; time.Now by default
-	Guard    *httpx.Guard         // who may write; nil for everyone
+	Guard    *httpx.Guard         // who may write, and the secret of the cluster; nil for everyone and none
 	Logger   *slog.Logger         // discards by default
 	Registry *prometheus.Registry // a new one by default
 	FS       vfs.FS               // the operating system's by default

@@ -21,7 +21,7 @@ func (s *Server) delete(ctx *fasthttp.RequestCtx, path []byte) {
 		return
 	}
 	var b *storage.Blob
-	err := s.current(s.node.Replica(p.Volume), v, p.Key)
+	err := s.current(s.store.Member(p.Volume), v, p.Key)
 	if err == nil {
 		err = s.doHealed(v, &p, func() (err error) {
 			b, err = v.Stat(p.Key, p.Cookie)
@@ -37,7 +37,7 @@ func (s *Server) delete(ctx *fasthttp.RequestCtx, path []byte) {
 	if followed {
 		m, err := readManifest(b)
 		if err == nil {
-			err = checkConditions(ctx, v, &p)
+			err = wantedBy(ctx).check(v, &p)
 		}
 		if err == nil {
 			total, err = m.Size, s.deleteChunks(m)
@@ -48,7 +48,7 @@ func (s *Server) delete(ctx *fasthttp.RequestCtx, path []byte) {
 		}
 	}
 	var size int64
-	err = s.write(ctx, v, &p, func() (err error) {
+	err = s.write(wantedBy(ctx), v, &p, func() (err error) {
 		size, err = v.Delete(p.Key, p.Cookie)
 		return err
 	})

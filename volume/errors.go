@@ -7,6 +7,8 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
+	"weed/internal/imaging"
+	"weed/internal/unserved"
 	"weed/internal/upload"
 	"weed/replication"
 	"weed/storage"
@@ -15,8 +17,10 @@ import (
 // errorTable maps kinds of errors to answers.
 var errorTable = httpx.ErrorTable{
 	{Kind: blob.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
 	{Kind: errParameter, Status: fasthttp.StatusBadRequest},
 	{Kind: errKey, Status: fasthttp.StatusBadRequest},
+	{Kind: errAbandoned, Status: fasthttp.StatusRequestTimeout},
 	{Kind: errDigest, Status: fasthttp.StatusBadRequest},
 	{Kind: errGzip, Status: fasthttp.StatusBadRequest},
 	{Kind: errCoding, Status: fasthttp.StatusUnsupportedMediaType},
@@ -24,9 +28,10 @@ var errorTable = httpx.ErrorTable{
 	{Kind: storage.ErrCorrupt, Status: fasthttp.StatusInternalServerError, Text: "this copy of the blob is damaged and is not served", Logged: true},
 	{Kind: errPrecondition, Status: fasthttp.StatusPreconditionFailed},
 	{Kind: errManifest, Status: fasthttp.StatusBadRequest},
-	{Kind: errImageLarge, Status: fasthttp.StatusUnprocessableEntity},
-	{Kind: errImageTime, Status: fasthttp.StatusUnprocessableEntity},
-	{Kind: errImageBusy, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: imaging.ErrRequest, Status: fasthttp.StatusBadRequest},
+	{Kind: imaging.ErrLarge, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: imaging.ErrSlow, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: imaging.ErrBusy, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: errTooLarge, Status: fasthttp.StatusRequestEntityTooLarge},
 	{Kind: upload.ErrMalformed, Status: fasthttp.StatusBadRequest},
 	{Kind: upload.ErrTruncated, Status: fasthttp.StatusBadRequest},
@@ -46,6 +51,10 @@ var errorTable = httpx.ErrorTable{
 	{Kind: storage.ErrWait, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1, Text: unsureText},
 	{Kind: storage.ErrReadOnly, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: storage.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Text: "the volume is being closed: try again", RetryAfterSeconds: 1},
+	{Kind: errIdle, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: errLeftOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: errMisdirected, Status: fasthttp.StatusMisdirectedRequest},
+	{Kind: errOtherMasters, Status: fasthttp.StatusConflict},
 	{Kind: errGeneration, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrCompacted, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrAlive, Status: fasthttp.StatusConflict},

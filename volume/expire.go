@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -32,14 +33,14 @@ func (s *Server) expire(order wire.ExpireVolume) error {
 	if !ok || v.Collection() != order.Collection {
 		return fmt.Errorf("volume %d of collection %q: %w", order.ID, order.Collection, storage.ErrNoVolume)
 	}
-	if r := s.node.Replica(id); r != nil && (!s.leads(id) || !r.Look().InSync) {
+	if r := s.store.Member(id); r != nil && (!s.leads(id) || !r.Look().InSync) {
 		return fmt.Errorf("volume %d: %w: this server does not lead it", order.ID, storage.ErrAlive)
 	}
 	return v.Expire(time.Unix(order.ModifiedAtSecond, 0))
 }
 
 // checkTTL refuses a blob that would have to outlive its volume, which is deleted as a whole.
-func checkTTL(v *storage.Volume, ttl blob.TTL) error {
+func checkTTL(v *replica.Volume, ttl blob.TTL) error {
 	if most := v.TTL(); !most.IsZero() && ttl.Duration() > most.Duration() {
 		return fmt.Errorf("%w ttl %s: what is in this volume lives for %s; ask the master for a fid with ttl=%s", errParameter, ttl, most, ttl)
 	}

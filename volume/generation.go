@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/replication"
 	"weed/storage"
 )
@@ -28,7 +29,7 @@ func committedIn(s replication.Status) int64 { return s.Committed - s.Origin.Ski
 
 // extentOf returns the committed length of a log's file, and its generation. A compaction in between does not matter:
 // it changes no log offset.
-func extentOf(v *storage.Volume) (length int64, of string) {
+func extentOf(v *replica.Volume) (length int64, of string) {
 	o := v.Origin()
 	return v.LogLength() - o.Skipped, generation(o)
 }

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"errors"
 	"sync"
 
@@ -8,7 +9,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/replication/live"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -21,12 +22,14 @@ type reader struct {
 	needle storage.Needle
 	buf    []byte
 	text   []byte
+	lent   bytes.Reader // what a client in this process reads
 }
 
 var readers = sync.Pool{New: func() any { return new(reader) }}
 
 func (r *reader) release() {
 	r.needle = storage.Needle{}
+	r.lent.Reset(nil)
 	if cap(r.buf) > 2*copyLimitBytes { // the blob was replaced by a large one in the middle
 		r.buf = nil
 	}
@@ -47,7 +50,7 @@ func (s *Server) get(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	r := readers.Get().(*reader)
 	defer r.release()
-	copied := s.node.Replica(p.Volume)
+	copied := s.store.Member(p.Volume)
 	c, ok, err := s.lookUp(r, copied, v, &p)
 	if ok && copied != nil && err != nil {
 		if s.healAfter(v, &p, err) {
@@ -76,7 +79,7 @@ func (s *Server) get(ctx *fasthttp.RequestCtx, path []byte) {
 }
 
 // lookUp finds a blob for a read. It returns false if this copy can't tell whether that is the last word.
-func (s *Server) lookUp(r *reader, copied *live.Replica, v *storage.Volume, p *blob.Path) (c content, ok bool, err error) {
+func (s *Server) lookUp(r *reader, copied *replica.Member, v *replica.Volume, p *blob.Path) (c content, ok bool, err error) {
 	resets := v.Resets()
 	if err := s.current(copied, v, p.Key); err != nil {
 		return c, false, err
@@ -86,7 +89,7 @@ func (s *Server) lookUp(r *reader, copied *live.Replica, v *storage.Volume, p *b
 }
 
 // find looks a blob up in a volume.
-func (r *reader) find(v *storage.Volume, p *blob.Path) (c content, err error) {
+func (r *reader) find(v *replica.Volume, p *blob.Path) (c content, err error) {
 	size, ok := v.SizeOf(p.Key)
 	if !ok {
 		return c, storage.ErrNotFound

@@ -185,16 +185,71 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// The ETag is that of the stored bytes, for both forms of the content. Whoever has the beginning of the
-// compressed form must not be given the rest of the plain one.
-func TestIfRangeDoesNotMixTwoForms(t *testing.T) {
+// gzipTag is the entity tag of the compressed form of a blob.
+func gzipTag(stored string) string { return strings.TrimSuffix(etagOf(stored), `"`) + `-gzip"` }
+
+// Each form of a blob has its tag. Whoever has the beginning of one must not be given the rest of the other.
+func TestTwoForms(t *testing.T) {
 	n := start(t, nil)
 	text := strings.Repeat("text ", 1000)
 	packed := deflate(text)
-	n.do("PUT", fid, packed, "Content-Encoding", "gzip").want(201)
-	resume := []string{"Range", "bytes=10-", "If-Range", etagOf(packed)}
-	n.get(fid, append(resume, "Accept-Encoding", "gzip")...).want(200).is(packed).has("Content-Encoding", "gzip", "Content-Range", "")
-	n.get(fid, resume...).want(206).is(text[10:]).has("Content-Encoding", "")
+	n.do("PUT", fid, packed, "Content-Encoding", "gzip").want(201).has("ETag", etagOf(packed))
+	plain, coded := etagOf(packed), gzipTag(packed)
+	const accept = "Accept-Encoding"
+	for _, coding := range []string{"gzip", ""} {
+		tag := map[string]string{"gzip": coded, "": plain}[coding]
+		n.get(fid, accept, coding).want(200).has("Content-Encoding", coding, "ETag", tag)
+		for _, known := range []string{plain, coded, `"x", ` + coded} {
+			n.get(fid, accept, coding, "If-None-Match", known).want(304).has("ETag", tag)
+			n.get(fid, accept, coding, "If-Match", known).want(200).has("ETag", tag)
+		}
+		n.get(fid, accept, coding, "Range", "bytes=10-", "If-Range", plain).want(206).is(text[10:]).has("Content-Encoding", "", "ETag", plain)
+		n.get(fid, accept, coding, "Range", "bytes=10-", "If-Range", coded).want(200).has("Content-Encoding", coding, "ETag", tag)
+	}
+	date := n.get(fid).Header.Get("Last-Modified") // of both forms
+	n.get(fid, accept, "gzip", "Range", "bytes=10-", "If-Range", date).want(200).is(packed)
+	n.do("PUT", fid, "new", "If-None-Match", coded).want(412)
+	n.do("PUT", fid, "new", "If-Match", coded).want(201)
+}
+
+// A gzip stream of several members is taken, and served whole to clients that read the first one only.
+func TestSeveralMembers(t *testing.T) {
+	n := start(t, nil)
+	for name, parts := range map[string][]string{
+		"short":       {"one, ", "two"},
+		"long":        {strings.Repeat("one, ", 500_000), "two"},
+		"much stored": {noise(100<<10, 1), noise(200<<10, 2), strings.Repeat("x", 3<<20)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whole, packed := strings.Join(parts, ""), ""
+			for _, p := range parts {
+				packed += deflate(p)
+			}
+			n.do("PUT", fid, packed, "Content-Encoding", "gzip").want(201)
+			for _, coding := range []string{"", "gzip"} {
+				n.get(fid, "Accept-Encoding", coding).want(200).is(whole).has("Content-Encoding", "", "ETag", etagOf(packed),
+					"Content-Length", fmt.Sprint(len(whole)))
+				n.do("HEAD", fid, "", "Accept-Encoding", coding).want(200).has("Content-Length", fmt.Sprint(len(whole)))
+			}
+			n.get(fid, "Range", "bytes=-5").want(206).is(whole[len(whole)-5:])
+		})
+	}
+}
+
+// A head is found wherever it lies, also across the pieces that are read.
+func TestFindMembers(t *testing.T) {
+	head := "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03"
+	for at := range 25 {
+		text := head + strings.Repeat("\x1f\x8b\x08", 10)[:at] + head
+		if !hasMemberHead([]byte(text[memberHeadBytes:])) {
+			t.Errorf("not found at %d", at)
+		}
+	}
+	for _, none := range []string{"", head[:9], "\x1f\x8b\x08\x20\x00\x00\x00\x00\x00\x03", "\x1f\x8b\x08\x00\x00\x00\x00\x00\x01\x03"} {
+		if hasMemberHead([]byte(none)) {
+			t.Errorf("found in %q", none)
+		}
+	}
 }
 
 func TestTypes(t *testing.T) {
@@ -249,7 +304,10 @@ func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s.store, err = storage.OpenStore(s.cfg.FS, []storage.Directory{{Path: tb.TempDir(), MaxVolumes: 3}}, storage.Config{Sync: storage.SyncNever, Now: now})
+	store, err := storage.OpenStore(s.cfg.FS, []storage.Directory{{Path: tb.TempDir(), MaxVolumes: 3}}, storage.Config{Sync: storage.SyncNever, Now: now})
+	if err == nil {
+		err = s.serveVolumes(store)
+	}
 	if err == nil {
 		_, err = s.store.Create(3, "", blob.Placement{}, blob.TTL{})
 	}
@@ -257,6 +315,7 @@ func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() {
+		_ = s.links.Close()
 		if err := s.store.Close(); err != nil {
 			tb.Error(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"syscall"
 	"time"
@@ -12,8 +13,9 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/outage"
 	"weed/internal/wire"
-	"weed/replication/live"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -40,7 +42,7 @@ func (s *Server) scrubVolumes() (ids []blob.VolumeID) {
 }
 
 // scrubExtent implements scrubTarget.
-func (s *Server) scrubExtent(id blob.VolumeID) (*storage.Volume, string, int64, error) {
+func (s *Server) scrubExtent(id blob.VolumeID) (*replica.Volume, string, int64, error) {
 	v, ok := s.store.Volume(id)
 	if !ok {
 		return nil, "", 0, storage.ErrNoVolume
@@ -55,8 +57,8 @@ func (s *Server) scrubExtent(id blob.VolumeID) (*storage.Volume, string, int64, 
 // A copy that was damaged when it was opened takes no part in its group, and is not told what is committed. All of its
 // log may be compared with the others' nevertheless: what they have committed at an offset belongs there here,
 // too, and what is here and was never committed is cut before the copy serves again.
-func (s *Server) settledEnd(v *storage.Volume) (int64, error) {
-	r := s.node.Replica(v.ID())
+func (s *Server) settledEnd(v *replica.Volume) (int64, error) {
+	r := s.store.Member(v.ID())
 	if r == nil {
 		length, _ := extentOf(v)
 		return length, nil
@@ -71,7 +73,7 @@ func (s *Server) settledEnd(v *storage.Volume) (int64, error) {
 }
 
 // mend implements scrubTarget.
-func (s *Server) mend(v *storage.Volume, offset, end int64) error {
+func (s *Server) mend(v *replica.Volume, offset, end int64) error {
 	others := s.othersOf(v.ID())
 	if len(others) == 0 {
 		return errNoOtherCopy
@@ -98,13 +100,13 @@ func (s *Server) mend(v *storage.Volume, offset, end int64) error {
 
 // othersOf returns the other servers that hold a replicated volume, in any order.
 func (s *Server) othersOf(id blob.VolumeID) (others []string) {
-	r := s.node.Replica(id)
+	r := s.store.Member(id)
 	if r == nil {
 		return nil
 	}
 	for _, m := range r.Status().Config.Members {
-		if string(m) != s.cfg.URL {
-			others = append(others, string(m))
+		if string(m) != s.self.Name {
+			others = append(others, s.addressOf(m))
 		}
 	}
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
@@ -112,7 +114,7 @@ func (s *Server) othersOf(id blob.VolumeID) (others []string) {
 }
 
 // logOf reads another server's copy of a volume's log.
-func (s *Server) logOf(other string, v *storage.Volume) storage.Source {
+func (s *Server) logOf(other string, v *replica.Volume) storage.Source {
 	return func(p []byte, offset int64) error {
 		ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 		defer cancel()
@@ -137,16 +139,12 @@ func (s *Server) logOf(other string, v *storage.Volume) storage.Source {
 
 // healed implements scrubTarget: a volume that was opened damaged, and is whole now, is opened again, and with that
 // its copy can take part in its group.
-func (s *Server) healed(v *storage.Volume, end int64) {
+func (s *Server) healed(v *replica.Volume, end int64) {
 	if end != v.SizeBytes() || !v.DamagedWhenOpened() {
 		return
 	}
 	id := v.ID()
 	again, err := s.store.Reopen(id)
-	// Until here reads still meet the replica that has failed, or retired, which answers none.
-	if err == nil && s.node.Replica(id) != nil {
-		_, err = s.node.Open(again, nil)
-	}
 	if err != nil {
 		s.cfg.Logger.Error("a volume that was mended can't be opened again", "volume", id, "error", err)
 		return
@@ -156,9 +154,9 @@ func (s *Server) healed(v *storage.Volume, end int64) {
 }
 
 // heal mends a blob that a read found damaged. It reports whether the blob is to be read again.
-func (s *Server) heal(v *storage.Volume, key blob.Key) bool {
+func (s *Server) heal(v *replica.Volume, key blob.Key) bool {
 	offset, ok := v.OffsetOf(key)
-	if !ok || s.node.Replica(v.ID()) == nil {
+	if !ok || s.store.Member(v.ID()) == nil {
 		return false
 	}
 	lock := &s.healing[(uint64(v.ID())<<32+uint64(offset)/8)%uint64(len(s.healing))]
@@ -175,11 +173,21 @@ func (s *Server) heal(v *storage.Volume, key blob.Key) bool {
 	if err == nil {
 		err = s.mend(v, offset, end)
 	}
-	if err != nil {
-		s.cfg.Logger.Error("a blob is damaged, and is not mended", "volume", v.ID(), "offset", offset, "error", err)
-	}
+	s.troubles.Note(&notHealed, damagedPlace{v.ID(), offset}, err, "volume", v.ID(), "offset", offset)
 	return err == nil
 }
+
+// copyPlace is a copy of a volume on a server, damagedPlace a record of a volume that is here.
+type (
+	copyPlace struct {
+		volume blob.VolumeID
+		server string
+	}
+	damagedPlace struct {
+		volume blob.VolumeID
+		offset int64
+	}
+)
 
 // notAnswered are the fields of another server's answer that are not this one's: those of the connection.
 var notAnswered = map[string]bool{
@@ -187,10 +195,15 @@ var notAnswered = map[string]bool{
 	fasthttp.HeaderContentLength: true, "Keep-Alive": true,
 }
 
+var (
+	otherSilent = outage.Kind{Began: "another copy does not answer a read either"}
+	notHealed   = outage.Kind{Began: "a blob is damaged, and is not mended", Level: slog.LevelError}
+)
+
 // answerFromOther has another copy answer a read of a blob that is damaged here and can't be mended. It returns false,
 // and has answered nothing, if none does.
-func (s *Server) answerFromOther(ctx *fasthttp.RequestCtx, r *live.Replica) bool {
-	if len(ctx.Request.Header.Peek(passedOnHeader)) > 0 {
+func (s *Server) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) bool {
+	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		return false
 	}
 	request := passedOn(ctx)
@@ -211,7 +224,10 @@ func (s *Server) answerFromOther(ctx *fasthttp.RequestCtx, r *live.Replica) bool
 		status, body, err := s.client.Forward(within, &request, nil)
 		cancel()
 		if err != nil || !settlesRead(status) {
-			s.cfg.Logger.Warn("another copy does not answer a read either", "volume", r.Volume(), "server", other, "status", status, "error", err)
+			if err == nil {
+				err = fmt.Errorf("it answered %d", status)
+			}
+			s.troubles.Note(&otherSilent, copyPlace{r.Volume(), other}, err, "volume", r.Volume(), "server", other)
 			continue
 		}
 		ctx.SetStatusCode(status)

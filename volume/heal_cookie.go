@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -37,9 +38,9 @@ func (a *allowance) take(perSecond int) bool {
 
 // healAfter mends what an operation on a blob has failed for, if that was damage, be it one that looks like another
 // cookie than the blob's. It reports whether the operation is to be tried again.
-func (s *Server) healAfter(v *storage.Volume, p *blob.Path, err error) bool {
+func (s *Server) healAfter(v *replica.Volume, p *blob.Path, err error) bool {
 	switch {
-	case err == nil || s.node.Replica(p.Volume) == nil:
+	case err == nil || s.store.Member(p.Volume) == nil:
 		return false
 	case isDamage(err):
 		return s.heal(v, p.Key)
@@ -51,7 +52,7 @@ func (s *Server) healAfter(v *storage.Volume, p *blob.Path, err error) bool {
 
 // healCookie mends the record of a blob that has another cookie here than a client says, if it is the client's in
 // another copy: no checksum covers the cookie, and nobody guesses one that differs by a bit.
-func (s *Server) healCookie(v *storage.Volume, p *blob.Path) bool {
+func (s *Server) healCookie(v *replica.Volume, p *blob.Path) bool {
 	offset, differs := v.CookieDiffers(p.Key, p.Cookie)
 	if !differs || !s.cookiePace.take(cookieChecks) {
 		return false

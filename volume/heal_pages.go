@@ -12,6 +12,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -26,7 +27,7 @@ const checksumTime = 5 * time.Second
 
 // logRange is the part of a volume's log that a request names.
 type logRange struct {
-	v              *storage.Volume
+	v              *replica.Volume
 	offset, length int64
 }
 
@@ -62,12 +63,12 @@ func (s *Server) readLogRange(args *fasthttp.Args) (r logRange, err error) {
 
 // awaitSettled is settledEnd, after it has waited, not for long, for bytes that are here and about to be committed:
 // a member learns a little later than the primary that they are.
-func (s *Server) awaitSettled(v *storage.Volume, offset int64) (int64, error) {
+func (s *Server) awaitSettled(v *replica.Volume, offset int64) (int64, error) {
 	look := time.NewTicker(settleStep)
 	defer look.Stop()
 	for deadline := time.Now().Add(readPatience); ; <-look.C {
 		end, err := s.settledEnd(v)
-		r := s.node.Replica(v.ID())
+		r := s.store.Member(v.ID())
 		if err != nil || end >= offset || r == nil || lengthIn(r.Look()) < offset || time.Now().After(deadline) {
 			return end, err
 		}
@@ -103,7 +104,7 @@ func (s *Server) getLog(ctx *fasthttp.RequestCtx) {
 	if err == nil && wanted != generation(r.v.Origin()) {
 		err = errGeneration // compacted just now
 	}
-	if copied := s.node.Replica(r.v.ID()); err == nil && copied != nil && !copied.Readable() {
+	if copied := s.store.Member(r.v.ID()); err == nil && copied != nil && !copied.Readable() {
 		err = storage.ErrWait
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -24,7 +25,7 @@ var (
 )
 
 // restsOf asks another server what it knows of a run of records.
-func (s *Server) restsOf(other string, v *storage.Volume, b storage.RestBlock) (r wire.RestSums, err error) {
+func (s *Server) restsOf(other string, v *replica.Volume, b storage.RestBlock) (r wire.RestSums, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 	defer cancel()
 	url := fmt.Sprintf("%s?volumeId=%d&generation=%s&offset=%d&length=%d&number=%d&records=%d", wire.PathVolumeRests, v.ID(), generation(v.Origin()),
@@ -33,7 +34,7 @@ func (s *Server) restsOf(other string, v *storage.Volume, b storage.RestBlock) (
 }
 
 // mendRest implements scrubTarget.
-func (s *Server) mendRest(v *storage.Volume, b storage.RestBlock) (mended int, err error) {
+func (s *Server) mendRest(v *replica.Volume, b storage.RestBlock) (mended int, err error) {
 	others := s.othersOf(v.ID())
 	answers := make(map[string]wire.RestSums, len(others))
 	for _, other := range others {
@@ -74,7 +75,7 @@ func (s *Server) mendRest(v *storage.Volume, b storage.RestBlock) (mended int, e
 }
 
 // settleRest finds out what the run of records should be that has the one at an offset, and mends it.
-func (s *Server) settleRest(v *storage.Volume, offset int64) error {
+func (s *Server) settleRest(v *replica.Volume, offset int64) error {
 	b, err := v.RestBlockOf(offset)
 	if err == nil {
 		_, err = s.mendRest(v, b)
@@ -152,7 +153,7 @@ func (s *Server) getRests(ctx *fasthttp.RequestCtx) {
 	if err == nil && of != generation(r.v.Origin()) {
 		err = errGeneration // compacted just now
 	}
-	if copied := s.node.Replica(blob.VolumeID(r.id())); err == nil && copied != nil && !copied.Readable() {
+	if copied := s.store.Member(blob.VolumeID(r.id())); err == nil && copied != nil && !copied.Readable() {
 		err = storage.ErrWait
 	}
 	if err != nil {

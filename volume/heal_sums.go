@@ -10,11 +10,12 @@ import (
 
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
 // sumsOf asks another server what it knows of runs of records. What it does not tell is not known.
-func (s *Server) sumsOf(other string, v *storage.Volume, from, n int) []uint32 {
+func (s *Server) sumsOf(other string, v *replica.Volume, from, n int) []uint32 {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 	defer cancel()
 	var sums wire.RunSums
@@ -28,7 +29,7 @@ func (s *Server) sumsOf(other string, v *storage.Volume, from, n int) []uint32 {
 
 // compareSums implements scrubTarget: it finds what was damaged when it came here, and so has a sum that fits. Most of
 // the copies are right; where there is no majority, nobody knows.
-func (s *Server) compareSums(v *storage.Volume, differs func(storage.RestBlock)) (mended int) {
+func (s *Server) compareSums(v *replica.Volume, differs func(storage.RestBlock)) (mended int) {
 	others := s.othersOf(v.ID())
 	for from := 0; len(others) > 0; from += wire.MaxRunSums {
 		mine := v.RestSums(from, wire.MaxRunSums)
@@ -86,7 +87,7 @@ func majority(mine []uint32, theirs [][]uint32, i int) (sum uint32, ok bool) {
 }
 
 // sameRests reports whether all copies that answer have the same in a run of records.
-func (s *Server) sameRests(v *storage.Volume, b storage.RestBlock, others []string) bool {
+func (s *Server) sameRests(v *replica.Volume, b storage.RestBlock, others []string) bool {
 	for _, other := range others {
 		if r, err := s.restsOf(other, v, b); err == nil && r.Here != b.Here {
 			return false
@@ -96,7 +97,7 @@ func (s *Server) sameRests(v *storage.Volume, b storage.RestBlock, others []stri
 }
 
 // takeRest mends a run by what another copy has that has its sum.
-func (s *Server) takeRest(v *storage.Volume, b storage.RestBlock, others []string) bool {
+func (s *Server) takeRest(v *replica.Volume, b storage.RestBlock, others []string) bool {
 	for _, other := range others {
 		n, err := v.MendRest(b, s.logOf(other, v))
 		if err != nil {
@@ -124,7 +125,7 @@ func (s *Server) getSums(ctx *fasthttp.RequestCtx) {
 	}
 	of := string(args.Peek("generation"))
 	sums := wire.RunSums{Sums: v.RestSums(int(from), int(runs))}
-	if r := s.node.Replica(v.ID()); r != nil && !r.Readable() {
+	if r := s.store.Member(v.ID()); r != nil && !r.Readable() {
 		s.fail(ctx, storage.ErrWait)
 		return
 	}

@@ -26,7 +26,9 @@ type decider struct {
 	mu      sync.Mutex
 	inForce wire.VolumeConfig
 	asleep  bool // it decides nothing
-	keeps   bool // it leaves nobody out, so that a machine that is too busy for leases does no harm
+	// keeps has it leave nobody out, so that a machine that is too busy for leases does no harm. A server that asks for
+	// that gets the epoch that it wants, with all members: it can't go on in the old one, as it might have been granted.
+	keeps bool
 }
 
 func (d *decider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -41,12 +43,15 @@ func (d *decider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.asleep || d.keeps && len(asked.Members) < len(d.inForce.Members) {
+	if d.asleep {
 		http.Error(w, "asleep", http.StatusServiceUnavailable)
 		return
 	}
 	if asked.Epoch == d.inForce.Epoch+1 {
 		asked.Copies = d.inForce.Copies
+		if d.keeps {
+			asked.Members = d.inForce.Members
+		}
 		d.inForce = asked
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -119,10 +124,18 @@ func (p *twins) restart(change func()) {
 	for i := range p.nodes {
 		p.nodes[i] = run(p.t, p.cfg[i])
 	}
+	p.by.keep(true)
 	p.by.sleep(false)
+	p.takePart()
+	p.by.keep(false)
+}
+
+// takePart waits until both copies are in sync, and served.
+func (p *twins) takePart() {
+	p.t.Helper()
 	eventually(p.t, "both copies take part", func() bool {
 		for _, n := range p.nodes {
-			if r := n.node.Replica(3); r == nil || !r.Status().InSync || !r.Readable() {
+			if r := n.store.Member(3); r == nil || !r.Status().InSync || !r.Readable() {
 				return false
 			}
 		}
@@ -282,7 +295,7 @@ func TestDamageThatCantBeMendedIsAnsweredByAnother(t *testing.T) {
 			a.has(name, same.Header.Get(name))
 		}
 	}
-	p.nodes[1].get(fid, passedOnHeader, "1").want(500).says("damaged")
+	p.nodes[1].get(fid, wire.HeaderPassedOn, "1").want(500).says("damaged")
 	p.nodes[1].get("/3,0163703700").want(404)
 }
 
@@ -366,7 +379,7 @@ func TestCopyThatOpensDamagedIsMended(t *testing.T) {
 	})
 	p.same()
 	eventually(t, "the copy takes part", func() bool { // it is opened first, then its replica
-		r := p.nodes[1].node.Replica(3)
+		r := p.nodes[1].store.Member(3)
 		if r == nil {
 			t.Fatal("who reads it can't know that it is one of several copies")
 		}

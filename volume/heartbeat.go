@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -16,16 +16,12 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/outage"
 	"weed/internal/wire"
+	"weed/volume/report"
 )
 
 const (
-	// retryDelay is how soon a heartbeat that no master answered is tried again.
-	retryDelay = 500 * time.Millisecond
-	// minBeatTimeout and maxBeatTimeout bound one heartbeat. It gets one pulse, so that a leader that hangs is left
-	// before its successor takes this server for silent, and twice as long after each that was in vain, so that
-	// a leader that is only slow gets to answer.
-	minBeatTimeout, maxBeatTimeout = time.Second, 10 * time.Second
 	// leaveTimeout bounds the last one, so that a dead master does not hold up the shutdown.
 	leaveTimeout = 2 * time.Second
 	// knownTimeout bounds how long a put that is refused waits for the master to hear why.
@@ -34,49 +30,52 @@ const (
 	maxSpaceInterval = time.Second
 )
 
-// heartbeat tells the leading master what is here: everything at first, then what has changed. It owns the
-// goroutine that run is called on.
+// heartbeat tells the leading master what is here, as package report decides. It owns the goroutine that run is called on.
 type heartbeat struct {
 	s    *Server
 	wake chan struct{} // capacity 1: something changed that the master should hear of at once
 
-	registered atomic.Bool
-	current    atomic.Pointer[string]                     // the master to turn to
-	known      atomic.Pointer[map[uint32]wire.VolumeInfo] // told, once the leader has taken it in; never changed
-	lastKey    atomic.Uint64                              // the highest key that masters give out, 0 if none has said so
+	away        *outage.Outage // of all masters
+	incarnation uint64
+	registered  atomic.Bool
+	current     atomic.Pointer[string]            // the master to turn to
+	known       atomic.Pointer[[]wire.VolumeInfo] // what the leader has taken in, in order of ids; never changed
+	refusal     atomic.Pointer[string]            // why no master takes this server in, nil if none says so
+	cluster     membership                        // of masters, that this server belongs to
+	lastKey     atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
 
 	mu      sync.Mutex    // guards learned
 	learned chan struct{} // closed and replaced when known is
 
 	// Owned by run.
-	masters     []string // in the order to try, the last that answered first
-	incarnation uint64
-	sequence    uint64
-	full        bool                       // the next one says everything
-	told        map[uint32]wire.VolumeInfo // what the master knows
-	pulse       time.Duration              // until the next one: what the master asks for, the configured one at most
-	timeout     time.Duration              // of the next one
+	report   *report.Reporter
+	refusals []string        // that the log has since a leader took this server in
+	upgraded map[string]bool // masters that take in a server at another address than its name
+
+	// judged is closed when a master has taken this server in, or none can say anything: before that it speaks to no other
+	// volume server, for whom a copy of one that runs would be that one's next life.
+	judged  chan struct{}
+	judging sync.Once
+
+	end       context.CancelFunc // of the server, until it begins anew with otherName
+	otherName string             // that the masters have for this server; "" for none
+	copyOf    string             // where the server runs whose directories these are a copy of; "" for nowhere
 }
 
 func newHeartbeat(s *Server) *heartbeat {
 	h := &heartbeat{
-		s:           s,
-		wake:        make(chan struct{}, 1),
-		masters:     append([]string(nil), s.cfg.Masters...),
-		incarnation: rand.Uint64(),
-		full:        true,
-		told:        map[uint32]wire.VolumeInfo{},
-		pulse:       s.cfg.Pulse,
-		timeout:     beatTimeout(s.cfg.Pulse),
-		learned:     make(chan struct{}),
+		s:        s,
+		away:     outage.New(s.cfg.Logger, outage.Grace, "no master takes this server in", "a master takes this server in"),
+		wake:     make(chan struct{}, 1),
+		report:   report.New(s.cfg.Masters, s.cfg.Pulse),
+		upgraded: map[string]bool{},
+		learned:  make(chan struct{}),
+		judged:   make(chan struct{}),
 	}
-	h.known.Store(&map[uint32]wire.VolumeInfo{})
-	h.current.Store(&h.masters[0])
+	h.incarnation = h.report.Incarnation()
+	h.known.Store(&[]wire.VolumeInfo{})
+	h.current.Store(&s.cfg.Masters[0])
 	return h
-}
-
-func beatTimeout(wish time.Duration) time.Duration {
-	return min(max(wish, minBeatTimeout), maxBeatTimeout)
 }
 
 // kick asks for a heartbeat at once.
@@ -91,102 +90,147 @@ func (h *heartbeat) kick() {
 func (h *heartbeat) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	hurried := false // the last one was sent because a master wanted more
+	refused := false // by a master, since all were tried
 	for {
+		wake := h.wake
+		if h.report.Lost() {
+			wake = nil // there is nobody to hear what is new
+		}
 		select {
 		case <-ctx.Done():
 			h.leave()
 			return
 		case <-timer.C:
-		case <-h.wake:
+		case <-wake:
 		}
-		answered := h.beat(ctx)
-		wait := h.pulse
-		switch {
-		case answered && !h.full:
-			hurried = false
-		case answered && !hurried: // the master asks for everything, or names another one
-			wait, hurried = 0, true
-		default: // nobody answers, or masters that never have enough
-			wait = min(wait, retryDelay)
+		master := h.report.Master()
+		err := h.beat(ctx, master)
+		if err != nil && ctx.Err() == nil {
+			refused = h.missed(master, err) || refused
+			if h.report.Missed(errors.Is(err, context.DeadlineExceeded)) {
+				if !refused {
+					h.judging.Do(func() { close(h.judged) }) // without masters what is stored is served all the same
+				}
+				refused = false
+			}
 		}
-		timer.Reset(wait)
+		next := h.report.Master()
+		h.current.Store(&next)
+		timer.Reset(h.report.Wait())
 	}
 }
 
-// beat sends one heartbeat to the first master that takes it.
-func (h *heartbeat) beat(ctx context.Context) (answered bool) {
-	message, now := h.compose()
-	for range len(h.masters) {
-		master := h.masters[0]
-		var reply wire.HeartbeatReply
-		call, cancel := context.WithTimeout(ctx, h.timeout)
-		err := h.s.client.PostJSON(call, master, wire.PathHeartbeat, message, &reply)
-		cancel()
-		if err == nil {
-			h.answered(master, now, &reply)
-			return true
-		}
-		if ctx.Err() != nil {
-			return false
-		}
-		if errors.Is(err, context.DeadlineExceeded) {
-			h.timeout = beatTimeout(2 * h.timeout)
-		}
-		if h.registered.Swap(false) || h.sequence == 1 {
-			h.logFailure(master, err)
-		}
-		h.masters = append(h.masters[1:], master)
-		h.current.Store(&h.masters[0])
-		h.full = true // another master, or the same one in a new life, knows nothing of this server
-		message, now = h.compose()
+// beat sends one heartbeat to a master.
+func (h *heartbeat) beat(ctx context.Context, master string) error {
+	message := h.compose()
+	ctx, cancel := context.WithTimeout(ctx, h.report.Timeout())
+	defer cancel()
+	if err := h.checkMaster(ctx, master, message); err != nil {
+		return err
 	}
-	return false
+	var reply wire.HeartbeatReply
+	if err := h.s.client.PostJSON(ctx, master, h.report.Path(), message, &reply); err != nil {
+		return err
+	}
+	if err := checkReply(&reply); err != nil {
+		return err
+	}
+	if err := h.cluster.follow(h.s, master, &reply); err != nil {
+		return err
+	}
+	h.answered(master, &reply)
+	return nil
 }
 
-// logFailure says why a master did not take a heartbeat. Only for a refusal there is something to do here.
-func (h *heartbeat) logFailure(master string, err error) {
+// missed notes that a master did not take a heartbeat; it is true for one that has refused this server.
+func (h *heartbeat) missed(master string, err error) (refused bool) {
+	h.missMaster(master, err)
+	refused = h.noteRefusal(master, err)
+	if h.registered.Swap(false) && !refused {
+		h.s.cfg.Logger.Debug("master does not answer", "master", master, "error", err) // see missMaster
+	}
+	return refused
+}
+
+// noteRefusal reports whether a master has refused this server. It keeps the reason, and logs each once: only here there is
+// something to do about it.
+func (h *heartbeat) noteRefusal(master string, err error) bool {
 	var refused *client.StatusError
-	if errors.As(err, &refused) && refused.Status == http.StatusConflict {
-		h.s.cfg.Logger.Error("master refuses this server", "master", master, "reason", refused.Message)
-		return
+	if !errors.As(err, &refused) || refused.Status != http.StatusConflict {
+		return false
 	}
-	h.s.cfg.Logger.Warn("master does not answer", "master", master, "error", err)
+	h.refusal.Store(&refused.Message)
+	if !slices.Contains(h.refusals, refused.Message) {
+		h.refusals = append(h.refusals, refused.Message)
+		h.s.cfg.Logger.Error("master refuses this server", "master", master, "reason", refused.Message)
+	}
+	return true
 }
 
-// compose makes the next heartbeat, and the state that the master knows once it has answered.
-func (h *heartbeat) compose() (*wire.Heartbeat, map[uint32]wire.VolumeInfo) {
+// checkMaster refuses to report to a master of a version that would send everybody to the address which is the name of
+// this server, if it is at another one.
+func (h *heartbeat) checkMaster(ctx context.Context, master string, message *wire.Heartbeat) error {
+	if message.Address == "" || h.upgraded[master] {
+		return nil
+	}
+	err := h.s.client.GetJSON(ctx, master, wire.PathCommands, nil)
+	if errors.Is(err, client.ErrNotFound) {
+		return &client.StatusError{Status: http.StatusConflict, Message: "this server was at " + message.URL + " before, and a master of this " +
+			"version does not take in one that has moved: upgrade the masters, " + master + " first, or start this server at its former address"}
+	}
+	h.upgraded[master] = err == nil
+	return err
+}
+
+// compose makes the next heartbeat.
+func (h *heartbeat) compose() *wire.Heartbeat {
 	s := h.s
-	h.sequence++
 	message := &wire.Heartbeat{
-		URL: s.cfg.URL, PublicURL: s.cfg.PublicURL, DataCenter: s.cfg.DataCenter, Rack: s.cfg.Rack,
-		Incarnation: h.incarnation, Sequence: h.sequence, Full: h.full,
+		URL: s.self.Name, Identity: s.self.ID, PublicURL: s.cfg.PublicURL, DataCenter: s.cfg.DataCenter, Rack: s.cfg.Rack,
+		Places: s.places.Load().Hash, Cluster: h.cluster.cluster(s).String(),
+	}
+	if s.cfg.URL != s.self.Name {
+		message.Address = s.cfg.URL
 	}
 	for _, d := range s.store.Directories() {
 		message.Max += d.MaxVolumes
+		message.Blocked += max(d.MaxVolumes-d.Volumes, 0) - d.FreeSlots
+		message.Disks = append(message.Disks, wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes})
 	}
-	now := map[uint32]wire.VolumeInfo{}
-	for _, v := range s.store.Volumes() {
-		info := s.volumeInfo(v)
-		now[info.ID] = info
-		if before, known := h.told[info.ID]; h.full || !known || before != info {
-			message.Volumes = append(message.Volumes, info)
-		}
+	volumes := s.store.Volumes()
+	now := make([]wire.VolumeInfo, len(volumes))
+	for i, v := range volumes {
+		now[i] = s.volumeInfo(v)
 	}
-	if !h.full {
-		for id := range h.told {
-			if _, here := now[id]; !here {
-				message.Gone = append(message.Gone, id)
-			}
-		}
+	h.report.Compose(message, now)
+	memory, fellows := h.cluster.recall(s, h.lastKey.Load())
+	if message.Fellows = fellows; message.Full {
+		message.Memory = memory
 	}
-	return message, now
+	return message
 }
 
 // answered takes in what a master replied.
-func (h *heartbeat) answered(master string, now map[uint32]wire.VolumeInfo, reply *wire.HeartbeatReply) {
-	h.told = now
-	h.full = reply.Resend
+func (h *heartbeat) answered(master string, reply *wire.HeartbeatReply) {
+	if reply.Name != "" {
+		h.s.cfg.Logger.Warn("the address of this server is the name of another one: it takes a name of its own", "address", h.s.cfg.URL,
+			"name", reply.Name)
+		h.otherName = reply.Name
+		h.end()
+		return
+	}
+	if reply.Leader == "" || reply.Leader == master { // others take everybody in, and send them on
+		h.refusal.Store(nil)
+		h.refusals = nil
+	}
+	if reply.CopyOf != "" {
+		h.copyOf = reply.CopyOf
+		h.end()
+		return
+	}
+	if reply.Places != nil {
+		h.s.places.Store(h.s.places.Load().After(reply.Places))
+	}
 	if limit := reply.VolumeSizeLimitBytes; limit > 0 {
 		if err := h.s.store.SetSizeLimit(int64(min(limit, math.MaxInt64))); err != nil {
 			h.s.cfg.Logger.Error("size limit of volumes will not outlive a restart", "error", err)
@@ -195,26 +239,22 @@ func (h *heartbeat) answered(master string, now map[uint32]wire.VolumeInfo, repl
 	if reply.LastKey > h.lastKey.Load() { // only answered stores it
 		h.lastKey.Store(reply.LastKey)
 	}
+	if reply.Fellows != nil {
+		h.cluster.remember(h.s, reply.Fellows, reply.LastKey)
+	}
 	for _, c := range reply.Configs {
 		h.s.configured(c)
 	}
-	h.pulse = h.s.cfg.Pulse
-	if reply.PulseMillis > 0 {
-		h.pulse = min(h.pulse, time.Duration(reply.PulseMillis)*time.Millisecond)
-	}
-	h.learn(reply.Masters)
-	if reply.Leader != "" && reply.Leader != master {
-		h.follow(reply.Leader)
+	if !h.report.Answered(reply) {
 		return
 	}
-	h.timeout = beatTimeout(h.pulse)
-	if reply.Resend {
-		return
-	}
+	h.away.Note(nil)
+	h.judging.Do(func() { close(h.judged) })
+	taken := h.report.Taken()
 	if !h.registered.Swap(true) {
-		h.s.cfg.Logger.Info("registered", "master", master, "volumes", len(now))
+		h.s.cfg.Logger.Info("registered", "master", master, "volumes", len(taken))
 	}
-	h.known.Store(&now)
+	h.known.Store(&taken)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	close(h.learned)
@@ -223,15 +263,21 @@ func (h *heartbeat) answered(master string, now map[uint32]wire.VolumeInfo, repl
 
 // tell asks for a heartbeat unless the master knows already that a volume takes no puts.
 func (h *heartbeat) tell(id blob.VolumeID) {
-	if !(*h.known.Load())[uint32(id)].ReadOnly {
+	if !h.knownReadOnly(id) {
 		h.kick()
 	}
+}
+
+// knownReadOnly reports whether the leader knows that a volume takes no puts.
+func (h *heartbeat) knownReadOnly(id blob.VolumeID) bool {
+	info, ok := report.Find(*h.known.Load(), uint32(id))
+	return ok && info.ReadOnly
 }
 
 // awaitKnown waits until the master knows that a volume takes no puts, so that whoever is refused one and asks
 // for another fid gets it elsewhere.
 func (h *heartbeat) awaitKnown(id blob.VolumeID) {
-	h.await(func() bool { return (*h.known.Load())[uint32(id)].ReadOnly })
+	h.await(func() bool { return h.knownReadOnly(id) })
 }
 
 // await waits until the master has learned something, or all that is here now. It does not wait for a master that is
@@ -280,44 +326,18 @@ func (s *Server) watchSpace(ctx context.Context) {
 // leader returns the master that answered last.
 func (h *heartbeat) leader() string { return *h.current.Load() }
 
-// learn makes the masters to try, after the one that answered, those that it names, then those configured: the
-// same master may be among these under another name.
-func (h *heartbeat) learn(masters []string) {
-	if len(masters) == 0 {
-		return
-	}
-	known := h.masters[:1:1]
-	for _, m := range slices.Concat(masters, h.s.cfg.Masters) {
-		if !slices.Contains(known, m) {
-			known = append(known, m)
-		}
-	}
-	h.masters = known
-}
-
-// follow makes the leader the first to try.
-func (h *heartbeat) follow(leader string) {
-	masters := []string{leader}
-	for _, m := range h.masters {
-		if m != leader {
-			masters = append(masters, m)
-		}
-	}
-	h.masters = masters
-	h.current.Store(&masters[0])
-	h.full = true
-}
-
 // leave tells the master that this server stops, so that nobody is sent here any more.
 func (h *heartbeat) leave() {
 	if !h.registered.Swap(false) {
 		return
 	}
-	message, _ := h.compose()
+	message := h.compose()
 	message.Leaving = true
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
-	if err := h.s.client.PostJSON(ctx, h.masters[0], wire.PathHeartbeat, message, nil); err != nil {
-		h.s.cfg.Logger.Info("master was not told that this server stops", "master", h.masters[0], "error", err)
+	switch err := h.s.client.PostJSON(ctx, h.report.Master(), h.report.Path(), message, nil); {
+	case errors.Is(err, syscall.ECONNREFUSED): // it has ended, as one of the same process does first: nobody is to be told
+	case err != nil:
+		h.s.cfg.Logger.Info("master was not told that this server stops", "master", h.report.Master(), "error", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/internal/wire"
+	"weed/volume/report"
 )
 
 // anyBeat accepts every heartbeat.
@@ -27,17 +28,20 @@ func TestHeartbeatsTellEverythingThenWhatChanges(t *testing.T) {
 	n := run(t, func(c *Config) {
 		c.URL, c.PublicURL, c.DataCenter, c.Rack, c.Pulse = "a:1", "b:2", "dc1", "r1", time.Hour
 	})
-	first, at := n.master.await(t, 0, anyBeat)
-	if !first.Full || first.Sequence != 1 || len(first.Volumes) != 0 || first.Max != 7 || first.URL != "a:1" || first.PublicURL != "b:2" ||
+	if hello, _ := n.master.await(t, 0, anyBeat); hello.Full || hello.Sequence != 1 || hello.URL != "a:1" {
+		t.Fatalf("the first heartbeat is %+v", hello)
+	}
+	first, at := n.master.await(t, 1, anyBeat)
+	if !first.Full || first.Sequence != 2 || len(first.Volumes) != 0 || first.Max != 7 || first.URL != "a:1" || first.PublicURL != "b:2" ||
 		first.DataCenter != "dc1" || first.Rack != "r1" || first.Incarnation == 0 {
-		t.Fatalf("the first heartbeat is %+v", first)
+		t.Fatalf("the heartbeat that the master asked for is %+v", first)
 	}
 	eventually(t, "the server is ready", func() bool { return n.get("/readyz").StatusCode == 200 })
 
 	// The pulse is an hour: what comes now comes because of the volume.
 	n.create(3, "pics")
 	second, at := n.master.await(t, at+1, anyBeat)
-	if v := volumesOf(second)[3]; second.Full || second.Sequence != 2 || v.Collection != "pics" || v.ReadOnly || second.Incarnation != first.Incarnation {
+	if v := volumesOf(second)[3]; second.Full || second.Sequence != 3 || v.Collection != "pics" || v.ReadOnly || second.Incarnation != first.Incarnation {
 		t.Fatalf("the heartbeat after a create is %+v", second)
 	}
 	n.create(4, "")
@@ -100,26 +104,30 @@ func TestHeartbeatsAreResentInFull(t *testing.T) {
 	n := start(t, func(c *Config) { c.Masters, c.Pulse = []string{master.addr()}, 5*time.Millisecond })
 	_, at := master.await(t, 0, func(b wire.Heartbeat) bool { return !b.Full && len(b.Volumes) == 0 && b.Sequence > 1 })
 	// A master that was restarted knows nothing.
-	known := false
-	master.answer(func(b wire.Heartbeat) (wire.HeartbeatReply, int) {
-		known = known || b.Full
-		return wire.HeartbeatReply{Resend: !known}, 200
-	})
+	master.answer(nil)
 	full, at := master.await(t, at+1, func(b wire.Heartbeat) bool { return b.Full })
 	if len(full.Volumes) != 1 {
 		t.Fatalf("the full heartbeat is %+v", full)
 	}
-	// One that fails may have taken the heartbeat in or not, so it hears everything again.
-	fail := true
-	master.answer(func(wire.Heartbeat) (wire.HeartbeatReply, int) {
-		if fail {
-			fail = false
+	// After one that failed, and may have been taken in or not, the same leader hears what has changed, not everything.
+	_, at = master.await(t, at+1, func(b wire.Heartbeat) bool { return b.Since > 0 })
+	n.put(fid, "0123456789")
+	failed := uint64(0)
+	master.mu.Lock()
+	master.reply = func(b wire.Heartbeat) (wire.HeartbeatReply, int) {
+		if failed == 0 && len(b.Volumes) > 0 {
+			failed = b.Sequence
 			return wire.HeartbeatReply{}, 500
 		}
 		return wire.HeartbeatReply{}, 200
-	})
-	_, at = master.await(t, at+1, func(b wire.Heartbeat) bool { return b.Full })
-	master.await(t, at+1, func(b wire.Heartbeat) bool { return !b.Full })
+	}
+	master.mu.Unlock()
+	_, at = master.await(t, at+1, func(b wire.Heartbeat) bool { return volumesOf(b)[3].FileCount == 1 })
+	next, at := master.await(t, at+1, anyBeat)
+	again, _ := master.await(t, at+1, anyBeat)
+	if next.Full || len(next.Volumes) > 0 || again.Full || volumesOf(again)[3].FileCount != 1 || again.Since >= failed {
+		t.Errorf("heartbeat %d failed, then came %+v and %+v", failed, next, again)
+	}
 	eventually(t, "the server is ready again", func() bool { return n.get("/readyz").StatusCode == 200 })
 }
 
@@ -164,7 +172,7 @@ func TestHeartbeatsLeaveAMasterThatHangs(t *testing.T) {
 	began := time.Now()
 	n := run(t, func(c *Config) { c.Masters, c.Pulse = []string{hung.Addr().String(), next.addr()}, 5*time.Millisecond })
 	next.await(t, 0, func(b wire.Heartbeat) bool { return b.Full })
-	if took := time.Since(began); took > maxBeatTimeout/2 {
+	if took := time.Since(began); took > report.MaxTimeout/2 {
 		t.Errorf("left after %v", took)
 	}
 	eventually(t, "the server is ready", func() bool { return n.get("/readyz").StatusCode == 200 })
@@ -190,7 +198,7 @@ func TestHeartbeatsDoNotRace(t *testing.T) {
 	began := time.Now()
 	n := run(t, func(c *Config) { c.Masters, c.Pulse = []string{a.addr(), b.addr()}, time.Hour })
 	a.await(t, 0, func(b wire.Heartbeat) bool { return b.Sequence >= 3 })
-	if took := time.Since(began); took < retryDelay {
+	if took := time.Since(began); took < report.RetryDelay {
 		t.Errorf("three heartbeats within %v", took)
 	}
 	n.get("/readyz").want(503)
@@ -232,7 +240,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 		line := <-log
 		if strings.Contains(line, "master refuses this server") && strings.Contains(line, "level=ERROR") {
 			refusals++
-		} else if strings.Contains(line, "does not answer") {
+		} else if strings.Contains(line, "no master takes this server in") {
 			t.Error(line)
 		}
 	}

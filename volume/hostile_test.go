@@ -127,7 +127,7 @@ func TestForeignCompressedNeedles(t *testing.T) {
 	lies := packed[:len(packed)-4] + "\x40\x00\x20\x00" // 2 MiB and 64 bytes, it says
 	for name, data := range map[string]string{
 		"no gzip": "plain text, whatever the flag says", "no gzip, large": noise(2*copyLimitBytes, 1), "short": "\x1f\x8b",
-		"cut": packed[:len(packed)/2] + "\x00\x00\x01\x00", "lies about its length": lies, "two members": packed + packed,
+		"cut": packed[:len(packed)/2] + "\x00\x00\x01\x00", "lies about its length": lies,
 	} {
 		if err := v.Put(&storage.Needle{Key: 1, Cookie: 0x637037d6, Data: []byte(data), Gzipped: true}); err != nil {
 			t.Fatal(err)

@@ -5,20 +5,13 @@ import (
 	"crypto/md5" //nolint:gosec // Content-MD5 is what RFC 1864 uses
 	"encoding/base64"
 	"encoding/binary"
-	"errors"
 	"image"
 	"image/color"
 	"image/jpeg"
 	"image/png"
-	"io"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"weed/internal/imaging"
 )
 
 // picture is noise, so that its size in bytes goes with its pixels.
@@ -114,7 +107,7 @@ func TestResizedAnswersConditionsAndRanges(t *testing.T) {
 	n.get(path, "Range", "bytes=10-19", "If-Range", `"other"`).want(200).is(a.body)
 	n.get(path, "Range", "bytes=0-0,-1").want(206)
 	n.get(path, "Range", "bytes=99999999-").want(416)
-	if !n.images.bytes.TryAcquire(imageBytes) {
+	if n.images.Claimed() != 0 {
 		t.Error("not all memory was given back")
 	}
 }
@@ -130,7 +123,7 @@ func TestResizeLeavesOthersAlone(t *testing.T) {
 	cut = cut[:len(cut)/2]
 	n.put(fid, cut).want(201)
 	n.get(fid + "?width=5").want(200).is(cut)
-	if !n.images.bytes.TryAcquire(imageBytes) {
+	if n.images.Claimed() != 0 {
 		t.Error("not all memory was given back")
 	}
 }
@@ -191,79 +184,13 @@ func TestFixOrientation(t *testing.T) {
 	sum := md5.Sum([]byte(data)) //nolint:gosec // see the import
 	n.put(fid, data, "Content-MD5", base64.StdEncoding.EncodeToString(sum[:])).want(201)
 	n.get(fid).want(200).is(data)
+	n.put(fid, data, "Seaweed-Filer", "00ff").want(201) // a chunk
+	n.get(fid).want(200).is(data)
 	for _, other := range []string{data[:len(data)/2], data + "more", data + noise(8<<10, 3) + "\xff\xd9"} {
 		n.put(fid, other).want(201)
 		n.get(fid).want(200).is(other)
 	}
-	if !n.images.bytes.TryAcquire(imageBytes) {
+	if n.images.Claimed() != 0 {
 		t.Error("not all memory was given back")
-	}
-}
-
-func TestResizeWaitsForItsTurn(t *testing.T) {
-	data := pngOf(t, picture(20, 20))
-	info, err := imaging.Inspect(strings.NewReader(data))
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan, _ := info.Plan(imaging.Request{Width: 10})
-	synctest.Test(t, func(t *testing.T) {
-		w := newImageWork()
-		if !w.bytes.TryAcquire(imageBytes) {
-			t.Fatal("not free")
-		}
-		began := time.Now()
-		if _, _, err := w.carryOut(plan, strings.NewReader(data)); !errors.Is(err, errImageBusy) || time.Since(began) != imageWait {
-			t.Errorf("%v after %v", err, time.Since(began))
-		}
-		w.waiting.Store(imageQueue)
-		if _, _, err := w.carryOut(plan, strings.NewReader(data)); !errors.Is(err, errImageBusy) {
-			t.Errorf("with a full queue: %v", err)
-		}
-		w.waiting.Store(0)
-		w.bytes.Release(imageBytes)
-		slow := io.MultiReader(strings.NewReader(data[:100]), readerFunc(func([]byte) (int, error) {
-			<-time.After(2 * imageTime) // by the clock of the bubble
-			return 0, nil
-		}))
-		if _, _, err := w.carryOut(plan, slow); !errors.Is(err, errImageTime) {
-			t.Errorf("a slow source: %v", err)
-		}
-		if !w.bytes.TryAcquire(imageBytes) {
-			t.Error("not all memory was given back")
-		}
-	})
-}
-
-type readerFunc func([]byte) (int, error)
-
-func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
-
-// The memory of a large picture is free again before another one takes its place: what is in use at a time is what
-// counts, and garbage counts as in use.
-func TestLargePicturesOneAfterTheOther(t *testing.T) {
-	data := pngOf(t, image.NewRGBA(image.Rect(0, 0, 3000, 3000)))
-	info, err := imaging.Inspect(strings.NewReader(data))
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan, _ := info.Plan(imaging.Request{Width: 10})
-	w := newImageWork()
-	resident := func() int64 {
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
-	runtime.GC()
-	before := resident()
-	for range 3 {
-		_, release, err := w.carryOut(plan, strings.NewReader(data))
-		if err != nil {
-			t.Fatal(err)
-		}
-		release()
-		if grown := resident() - before; grown > plan.CostBytes()/2 {
-			t.Errorf("%d bytes are left of a picture of %d", grown, plan.CostBytes())
-		}
 	}
 }

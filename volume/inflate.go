@@ -16,7 +16,7 @@ import (
 // maxMemoryInflateBytes is the length of content up to which it is inflated in memory before it is sent.
 const maxMemoryInflateBytes = int64(1 << 20)
 
-var errGzip = errors.New("Content-Encoding is gzip but the content is not one valid gzip stream")
+var errGzip = errors.New("Content-Encoding is gzip but the content is not a valid gzip stream")
 
 // gzipReaders keeps the windows and tables of decoders.
 var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
@@ -48,7 +48,25 @@ func (c *content) inflate() error {
 	return nil
 }
 
+// inflatedSize returns the length of the uncompressed content: what the end of the gzip stream says, unless that is
+// the length of its last member only.
 func (c *content) inflatedSize() (int64, error) {
+	if err := c.findMembers(); err != nil {
+		return 0, err
+	}
+	if c.several {
+		z := gzipReaders.Get().(*gzip.Reader)
+		defer gzipReaders.Put(z)
+		err := z.Reset(c.stored())
+		var size int64
+		if err == nil {
+			size, err = io.Copy(io.Discard, z)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("inflate: %w: %w", storage.ErrCorrupt, err)
+		}
+		return size, nil
+	}
 	if c.blob != nil {
 		return c.blob.ContentSize()
 	}
@@ -132,25 +150,26 @@ func (r *inflater) Close() error {
 	return err
 }
 
-// inflateTo writes the content of data to w. Anything but one intact gzip stream is errGzip, more content
-// than limit bytes is errTooLarge.
+// inflateTo writes the content of data, which may have several members, to w. Anything but an intact gzip stream is errGzip,
+// more content than limit bytes is errTooLarge.
 func inflateTo(w io.Writer, data []byte, limit int64) error {
 	z := gzipReaders.Get().(*gzip.Reader)
 	defer gzipReaders.Put(z)
-	source := bytes.NewReader(data)
-	if err := z.Reset(source); err != nil {
-		return fmt.Errorf("%w: %w", errGzip, err)
-	}
-	z.Multistream(false)
-	size, err := io.Copy(w, io.LimitReader(z, limit+1))
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w: %w", errGzip, err)
-	case size > limit:
-		return fmt.Errorf("%w: more than %d bytes when inflated", errTooLarge, limit)
-	case source.Len() > 0:
-		// The length at the end of data must be that of the whole content.
-		return fmt.Errorf("%w: something follows it; compress the content as a whole", errGzip)
+	source, size := bytes.NewReader(data), int64(0)
+	for first := true; first || source.Len() > 0; first = false {
+		// One by one: the reader takes a stream that ends in the head of a further member for complete.
+		if err := z.Reset(source); err != nil {
+			return fmt.Errorf("%w: %w", errGzip, err)
+		}
+		z.Multistream(false)
+		n, err := io.Copy(w, io.LimitReader(z, limit-size+1))
+		size += n
+		switch {
+		case err != nil:
+			return fmt.Errorf("%w: %w", errGzip, err)
+		case size > limit:
+			return fmt.Errorf("%w: more than %d bytes when inflated", errTooLarge, limit)
+		}
 	}
 	return nil
 }

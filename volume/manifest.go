@@ -14,13 +14,14 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/upload"
+	"weed/internal/wire"
 	"weed/storage"
 )
 
 // Bounds of a manifest.
 const (
 	maxManifestBytes  = 16 << 20
-	maxManifestChunks = 100_000
+	maxManifestChunks = wire.MaxChunks
 )
 
 var errManifest = errors.New("malformed chunk manifest")
@@ -157,7 +158,11 @@ func (s *Server) getManifest(ctx *fasthttp.RequestCtx, p *blob.Path, c *content,
 		needle: &n,
 		size:   m.Size,
 		open: func(start, length int64) (io.ReadCloser, error) {
-			return s.openChunks(m.Chunks, start, length)
+			r, err := s.openChunks(m.Chunks, start, length)
+			if isNotFound(err) && !n.TTL.IsZero() {
+				err = storage.ErrNotFound // the chunks are older than the manifest, so their time is over first
+			}
+			return r, err
 		},
 	}, r)
 }

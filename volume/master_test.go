@@ -22,10 +22,13 @@ type fakeMaster struct {
 	reply     func(wire.Heartbeat) (wire.HeartbeatReply, int)
 	locations map[string][]string // volume id -> holders
 	lookups   int
+	older     bool // it does not know of servers that move
+	// knows are the incarnations that have told it everything since answer was called: it asks the others for that.
+	knows map[uint64]bool
 }
 
 func newFakeMaster(t *testing.T) *fakeMaster {
-	m := &fakeMaster{grown: make(chan struct{}), locations: map[string][]string{}}
+	m := &fakeMaster{grown: make(chan struct{}), locations: map[string][]string{}, knows: map[uint64]bool{}}
 	m.Server = httptest.NewServer(m)
 	t.Cleanup(m.Close)
 	return m
@@ -50,6 +53,10 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if m.reply != nil {
 			reply, status = m.reply(beat)
 		}
+		if leads := reply.Leader == "" || reply.Leader == m.addr(); leads && status == http.StatusOK && !beat.Leaving {
+			m.knows[beat.Incarnation] = m.knows[beat.Incarnation] || beat.Full
+			reply.Resend = reply.Resend || !m.knows[beat.Incarnation]
+		}
 		m.mu.Unlock()
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(reply)
@@ -71,6 +78,15 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		answer["locations"] = list
 		_ = json.NewEncoder(w).Encode(answer)
+	case wire.PathCommands:
+		m.mu.Lock()
+		older := m.older
+		m.mu.Unlock()
+		if older {
+			http.NotFound(w, r)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(wire.KnownCommands{Kinds: 14})
 	default:
 		http.NotFound(w, r)
 	}
@@ -83,11 +99,12 @@ func (m *fakeMaster) hold(id string, holders ...string) {
 	m.locations[id] = holders
 }
 
-// answer sets how heartbeats are answered.
+// answer sets how heartbeats are answered, as by a leader of a new term.
 func (m *fakeMaster) answer(reply func(wire.Heartbeat) (wire.HeartbeatReply, int)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.reply = reply
+	clear(m.knows)
 }
 
 // await returns the first heartbeat from the from-th on that is accepted, and its ordinal.

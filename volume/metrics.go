@@ -19,8 +19,10 @@ type metrics struct {
 // requestCounter counts answers by the first digit of their status.
 type requestCounter struct{ byClass [6]atomic.Uint64 }
 
-func (c *requestCounter) count(ctx *fasthttp.RequestCtx) {
-	if class := ctx.Response.StatusCode() / 100; class < len(c.byClass) {
+func (c *requestCounter) count(ctx *fasthttp.RequestCtx) { c.countStatus(ctx.Response.StatusCode()) }
+
+func (c *requestCounter) countStatus(status int) {
+	if class := status / 100; class < len(c.byClass) {
 		c.byClass[class].Add(1)
 	}
 }

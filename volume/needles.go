@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -55,7 +56,7 @@ func (s *Server) needles(args *fasthttp.Args) (*wire.NeedlePage, error) {
 
 // fillPage adds needles from an offset on, at least one if there is any, and where to go on. pair names what they tell of
 // their pairs, "" for nothing.
-func (s *Server) fillPage(page *wire.NeedlePage, v *storage.Volume, from int64, verify bool, pair string) error {
+func (s *Server) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64, verify bool, pair string) error {
 	within, cancel := context.WithTimeout(context.Background(), checksumTime)
 	defer cancel()
 	pace := func(n int) error {

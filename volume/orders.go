@@ -2,6 +2,7 @@ package volume
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 
@@ -10,14 +11,24 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
+
+// errMisdirected is for orders to a server that was at this address before, or is to come.
+var errMisdirected = errors.New("another volume server answers at this address")
 
 // maxOrderBytes bounds the body of an order.
 const maxOrderBytes = 64 << 10
 
 // readOrder decodes a master's or an operator's order.
 func (s *Server) readOrder(ctx *fasthttp.RequestCtx, order any) error {
+	if to := ctx.QueryArgs().Peek(wire.ServerParam); len(to) > 0 && string(to) != s.self.Name {
+		return fmt.Errorf("%w: it is for %.300s", errMisdirected, to)
+	}
+	if err := s.beat.cluster.checkOrder(s, ctx); err != nil {
+		return err
+	}
 	body, err := httpx.ReadBody(ctx, s.budget, maxOrderBytes)
 	if err != nil {
 		return err
@@ -30,7 +41,7 @@ func (s *Server) readOrder(ctx *fasthttp.RequestCtx, order any) error {
 }
 
 // volume returns a volume; the error is storage.ErrNoVolume.
-func (s *Server) volume(id blob.VolumeID) (*storage.Volume, error) {
+func (s *Server) volume(id blob.VolumeID) (*replica.Volume, error) {
 	if v, ok := s.store.Volume(id); ok {
 		return v, nil
 	}
@@ -38,7 +49,7 @@ func (s *Server) volume(id blob.VolumeID) (*storage.Volume, error) {
 }
 
 // queriedVolume returns the volume of ?volumeId=.
-func (s *Server) queriedVolume(args *fasthttp.Args) (*storage.Volume, error) {
+func (s *Server) queriedVolume(args *fasthttp.Args) (*replica.Volume, error) {
 	id, err := unsigned(args, "volumeId", math.MaxUint32)
 	if err != nil {
 		return nil, err
@@ -73,7 +84,7 @@ func (s *Server) create(order wire.CreateVolume) error {
 	if order.ID == 0 {
 		return fmt.Errorf("%w: a volume's id is at least 1", errParameter)
 	}
-	v, err := s.store.CreateCopy(blob.VolumeID(order.ID), order.Collection, placement, ttl, order.Revision)
+	v, err := s.store.CreateCopy(blob.VolumeID(order.ID), order.Collection, placement, ttl, order.Revision, order.Bytes)
 	if err == nil {
 		err = s.group(v, order.Config)
 	}
@@ -85,20 +96,20 @@ func (s *Server) create(order wire.CreateVolume) error {
 }
 
 // group makes a new volume one of a group: of the first configuration that is given, or of one that it is to join.
-func (s *Server) group(v *storage.Volume, first *wire.VolumeConfig) error {
+func (s *Server) group(v *replica.Volume, first *wire.VolumeConfig) error {
 	if first == nil {
 		if v.Placement().Copies() == 1 {
 			return nil
 		}
-		_, err := s.node.Open(v, nil)
+		_, err := s.store.Join(v, nil)
 		return err
 	}
 	c := configOf(*first)
 	if c.Copies <= 1 && len(c.Members) == 1 {
-		s.plain.Store(v.ID(), c)
+		v.SetRecord(c)
 		return nil
 	}
-	_, err := s.node.Open(v, &c)
+	_, err := s.store.Join(v, &c)
 	return err
 }
 
@@ -107,7 +118,7 @@ func (s *Server) postDelete(ctx *fasthttp.RequestCtx) {
 	var order wire.DeleteVolume
 	err := s.readOrder(ctx, &order)
 	if err == nil {
-		err = s.remove(blob.VolumeID(order.ID), order.Collection)
+		err = s.store.Delete(blob.VolumeID(order.ID), order.Collection)
 	}
 	if err != nil {
 		s.fail(ctx, err)
@@ -116,14 +127,6 @@ func (s *Server) postDelete(ctx *fasthttp.RequestCtx) {
 	s.cfg.Logger.Info("volume deleted", "volume", order.ID, "collection", order.Collection)
 	s.beat.kick()
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
-}
-
-func (s *Server) remove(id blob.VolumeID, collection string) error {
-	if v, ok := s.store.Volume(id); ok && v.Collection() == collection {
-		s.node.Close(id)
-		s.plain.Delete(id)
-	}
-	return s.store.Delete(id, collection)
 }
 
 // postMark sets or clears the operator's read-only mark.

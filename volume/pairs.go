@@ -12,6 +12,9 @@ import (
 // normalises names.
 const pairPrefix = "Seaweed-"
 
+// filerPair is what filers mark their chunks with.
+const filerPair = "Filer"
+
 // pairsOf gathers the Seaweed-* headers as a JSON object, without the prefix; nil if there are none. Of a
 // repeated header the first counts.
 func pairsOf(h *fasthttp.RequestHeader) ([]byte, error) {
@@ -30,7 +33,12 @@ func pairsOf(h *fasthttp.RequestHeader) ([]byte, error) {
 			pairs[string(name[len(pairPrefix):])] = string(value)
 		}
 	}
-	if pairs == nil {
+	return encodePairs(pairs)
+}
+
+// encodePairs returns the JSON of pairs, nil if there are none.
+func encodePairs(pairs map[string]string) ([]byte, error) {
+	if len(pairs) == 0 {
 		return nil, nil
 	}
 	text, err := json.Marshal(pairs)
@@ -51,17 +59,23 @@ func onePair(h *fasthttp.RequestHeader) (text []byte, ok bool) {
 		if text != nil || !isWord(name) || !isWord(value) {
 			return nil, false
 		}
-		text = make([]byte, 0, len(name)+len(value)+len(`{"":""}`))
-		text = append(append(text, `{"`...), name...)
-		text = append(append(text, `":"`...), value...)
-		text = append(text, `"}`...)
+		text = encodePair(name, value)
 	}
 	return text, true
 }
 
-// isWord reports whether JSON spells b as it is.
-func isWord(b []byte) bool {
-	for _, c := range b {
+// encodePair returns the JSON of one pair of words.
+func encodePair[T ~string | ~[]byte](name, value T) []byte {
+	text := make([]byte, 0, len(name)+len(value)+len(`{"":""}`))
+	text = append(append(text, `{"`...), name...)
+	text = append(append(text, `":"`...), value...)
+	return append(text, `"}`...)
+}
+
+// isWord reports whether JSON spells text as it is.
+func isWord[T ~string | ~[]byte](text T) bool {
+	for i := range len(text) {
+		c := text[i]
 		if !('a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.') {
 			return false
 		}

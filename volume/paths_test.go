@@ -39,7 +39,7 @@ func TestMalformedAndUnknownPaths(t *testing.T) {
 		n.do("HEAD", path, "").want(400).is("")
 	}
 	for _, path := range []string{"/", "/x", "/favicon.ico", "/status/", "/statusx", "/,01637037d6", "/-3,01637037d6", "/internal/volume/none"} {
-		for _, method := range []string{"GET", "PUT", "POST", "DELETE", "OPTIONS"} {
+		for _, method := range []string{"GET", "PUT", "POST", "DELETE", "PATCH"} {
 			n.do(method, path, "").want(404)
 		}
 	}
@@ -70,6 +70,7 @@ func TestMethods(t *testing.T) {
 	n := start(t, nil)
 	n.put(fid, "kept")
 	const blobMethods = "GET, HEAD, PUT, POST, DELETE, OPTIONS"
+	n.do("OPTIONS", "/", "").want(204).has("Allow", blobMethods) // HAProxy asks so whether a server is there
 	for path, allow := range map[string]string{
 		fid: blobMethods, "/3/01637037d6/name": blobMethods,
 		"/status": "GET, HEAD, OPTIONS", "/healthz": "GET, HEAD, OPTIONS", "/readyz": "GET, HEAD, OPTIONS",

@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/httprange"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -23,20 +24,20 @@ func (l *keyLocks) of(id blob.VolumeID, key blob.Key) *sync.RWMutex {
 	return &l[(uint64(key)+uint64(id)<<32)*golden>>56]
 }
 
-// write carries out a put or delete of a key if the request's conditions hold, and is errPrecondition if not. do
-// must not wait for another write to this server.
-func (s *Server) write(ctx *fasthttp.RequestCtx, v *storage.Volume, p *blob.Path, do func() error) error {
+// write carries out a put or delete of a key if its conditions hold, and is errPrecondition if not; wanted is nil where
+// there are none. do must not wait for another write to this server.
+func (s *Server) write(wanted *wanted, v *replica.Volume, p *blob.Path, do func() error) error {
 	lock := s.keys.of(p.Volume, p.Key)
-	if _, any := writeConditionsOf(&ctx.Request.Header); !any {
+	if wanted == nil {
 		lock.RLock()
 		defer lock.RUnlock()
 		return s.doHealed(v, p, do)
 	}
 	lock.Lock()
 	defer lock.Unlock()
-	err := s.current(s.node.Replica(p.Volume), v, p.Key)
+	err := s.current(s.store.Member(p.Volume), v, p.Key)
 	if err == nil {
-		err = checkConditions(ctx, v, p)
+		err = wanted.check(v, p)
 	}
 	if err != nil {
 		return err
@@ -45,7 +46,7 @@ func (s *Server) write(ctx *fasthttp.RequestCtx, v *storage.Volume, p *blob.Path
 }
 
 // doHealed does something with a blob, once more if it has failed for damage that was mended then.
-func (s *Server) doHealed(v *storage.Volume, p *blob.Path, do func() error) error {
+func (s *Server) doHealed(v *replica.Volume, p *blob.Path, do func() error) error {
 	err := do()
 	if s.healAfter(v, p, err) {
 		err = do()
@@ -53,21 +54,30 @@ func (s *Server) doHealed(v *storage.Volume, p *blob.Path, do func() error) erro
 	return err
 }
 
-// writeConditionsOf gathers the conditional fields that count for a write; any is false when there are none.
-func writeConditionsOf(h *fasthttp.RequestHeader) (c httprange.Conditions, any bool) {
-	c = httprange.Conditions{
-		IfMatch:           peekList(h, headerIfMatch),
-		IfNoneMatch:       peekList(h, headerIfNoneMatch),
-		IfUnmodifiedSince: h.PeekCanonical(headerIfUnmodifiedSince),
-	}
-	return c, len(c.IfMatch)+len(c.IfNoneMatch)+len(c.IfUnmodifiedSince) > 0
+// wanted is what a write wants the blob that is there to be like.
+type wanted struct {
+	method     string
+	conditions httprange.Conditions
 }
 
-// checkConditions compares the conditions of a write, if there are any, with the blob that is there now. A blob
-// with another cookie is none, to this client.
-func checkConditions(ctx *fasthttp.RequestCtx, v *storage.Volume, p *blob.Path) error {
-	c, any := writeConditionsOf(&ctx.Request.Header)
-	if !any {
+// wantedBy gathers the conditional fields that count for a write; nil when there are none, the common case.
+func wantedBy(ctx *fasthttp.RequestCtx) *wanted {
+	h := &ctx.Request.Header
+	c := httprange.Conditions{
+		IfMatch:           peekTags(h, headerIfMatch),
+		IfNoneMatch:       peekTags(h, headerIfNoneMatch),
+		IfUnmodifiedSince: h.PeekCanonical(headerIfUnmodifiedSince),
+	}
+	if len(c.IfMatch)+len(c.IfNoneMatch)+len(c.IfUnmodifiedSince) == 0 {
+		return nil
+	}
+	return &wanted{method: string(ctx.Method()), conditions: c}
+}
+
+// check compares the conditions, if there are any, with the blob that is there now. A blob with another cookie is none,
+// to this client.
+func (w *wanted) check(v *replica.Volume, p *blob.Path) error {
+	if w == nil {
 		return nil
 	}
 	etag, modified := "", int64(0)
@@ -77,7 +87,7 @@ func checkConditions(ctx *fasthttp.RequestCtx, v *storage.Volume, p *blob.Path) 
 	case !errors.Is(err, storage.ErrNotFound):
 		return err
 	}
-	if httprange.Evaluate(string(ctx.Method()), c, etag, modified) == httprange.PreconditionFailed {
+	if httprange.Evaluate(w.method, w.conditions, etag, modified) == httprange.PreconditionFailed {
 		return errPrecondition
 	}
 	return nil

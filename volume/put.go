@@ -17,6 +17,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/upload"
+	"weed/replica"
 	"weed/replication"
 	"weed/storage"
 )
@@ -29,6 +30,7 @@ var (
 	errDigest    = errors.New("Content-MD5 does not match the content: send it again")
 	errCoding    = errors.New("Content-Encoding is not known: send the content plain or with gzip")
 	errTooLarge  = errors.New("the file is larger than this server takes")
+	errAbandoned = errors.New("the client has closed the connection")
 	errKey       = errors.New("no master has given out this key: ask one for a fid with /dir/assign")
 )
 
@@ -38,10 +40,14 @@ const keySlack = 1 << 40
 
 // writer is the scratch memory of one PUT.
 type writer struct {
-	needle storage.Needle
-	gzip   []byte // the content's compressed form
-	text   []byte
-	claim  int64 // held of the server's deflating
+	needle  storage.Needle
+	hashed  bool    // the client has a digest of the content, which must not change then
+	durable bool    // it is synced, whatever the policy
+	wanted  *wanted // nil without conditions
+
+	gzip  []byte // the content's compressed form
+	text  []byte
+	claim int64 // held of the server's deflating
 	// upright gives back the memory of a picture that was turned, if one was.
 	upright func()
 }
@@ -50,7 +56,7 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 
 // release gives back what w holds.
 func (s *Server) release(w *writer) {
-	w.needle = storage.Needle{}
+	w.needle, w.hashed, w.durable, w.wanted = storage.Needle{}, false, false, nil
 	s.dropGzip(w)
 	if w.upright != nil {
 		w.upright()
@@ -65,14 +71,8 @@ func (s *Server) put(ctx *fasthttp.RequestCtx, path []byte) {
 	if !ok {
 		return
 	}
-	if last := s.beat.lastKey.Load(); last > 0 && uint64(p.Key) > last+keySlack {
-		if _, there := v.SizeOf(p.Key); !there {
-			s.fail(ctx, errKey)
-			return
-		}
-	}
-	if err := v.CheckPut(); err != nil && s.leads(p.Volume) { // before the body comes over the network for nothing
-		s.failPut(ctx, v, err)
+	if err := s.admit(v, &p); err != nil { // before the body comes over the network for nothing
+		s.fail(ctx, err)
 		return
 	}
 	body, err := httpx.ReadBody(ctx, s.budget, s.cfg.FileSizeLimitBytes+formOverheadBytes)
@@ -81,39 +81,74 @@ func (s *Server) put(ctx *fasthttp.RequestCtx, path []byte) {
 		return
 	}
 	defer body.Release()
+	if httpx.Abandoned(ctx) { // the blob has gone elsewhere, or a newer one was put meanwhile
+		s.fail(ctx, errAbandoned)
+		return
+	}
 	if s.passOn(ctx, p.Volume, body.Bytes) {
 		return
 	}
 	w := writers.Get().(*writer)
 	defer s.release(w)
-	size, err := s.fill(ctx, w, &p, body.Bytes)
-	if err == nil {
-		err = checkTTL(v, w.needle.TTL)
-	}
-	if err == nil {
-		err = s.write(ctx, v, &p, func() error {
-			if isTrue(ctx.QueryArgs().Peek("fsync")) {
-				return v.PutDurable(&w.needle)
-			}
-			return v.Put(&w.needle)
-		})
+	var size int64
+	if err = s.fill(ctx, w, &p, body.Bytes); err == nil {
+		size, err = s.keep(v, &p, w)
 	}
 	if errors.Is(err, replication.ErrNotPrimary) && s.passOn(ctx, p.Volume, body.Bytes) {
 		return
 	}
 	if err != nil {
-		s.failPut(ctx, v, err)
+		s.fail(ctx, err)
 		return
+	}
+	w.answer(ctx, size)
+}
+
+// admit refuses a put that this volume can't take, whatever its content.
+func (s *Server) admit(v *replica.Volume, p *blob.Path) error {
+	if last := s.beat.lastKey.Load(); last > 0 && uint64(p.Key) > last+keySlack {
+		if _, there := v.SizeOf(p.Key); !there {
+			return errKey
+		}
+	}
+	if err := v.CheckPut(); err != nil && s.leads(p.Volume) {
+		s.noteRefusal(v, err)
+		return err
+	}
+	return nil
+}
+
+// keep stores a blob, whose content is in w as the client sent it, and returns the length of that in bytes.
+func (s *Server) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, err error) {
+	size = int64(len(w.needle.Data))
+	if err = s.shape(w); err != nil {
+		return 0, err
+	}
+	if err = checkTTL(v, w.needle.TTL); err != nil {
+		return 0, err
+	}
+	err = s.write(w.wanted, v, p, func() error {
+		if w.durable {
+			return v.PutDurable(&w.needle)
+		}
+		return v.Put(&w.needle)
+	})
+	switch {
+	case errors.Is(err, replication.ErrNotPrimary): // another server may take it
+		return 0, err
+	case err != nil:
+		s.noteRefusal(v, err)
+		return 0, err
 	}
 	if v.ReadOnly() != 0 { // it has just grown to the size limit
 		s.beat.tell(v.ID())
 	}
 	s.metrics.putBytes.Add(uint64(size))
-	w.answer(ctx, size)
+	return size, nil
 }
 
 // find returns the blob that a path names, and its volume; ok is false when the request is answered.
-func (s *Server) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *storage.Volume, ok bool) {
+func (s *Server) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *replica.Volume, ok bool) {
 	p, err := blob.ParsePath(path)
 	if err != nil {
 		s.fail(ctx, err)
@@ -125,40 +160,40 @@ func (s *Server) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *st
 	return p, v, ok
 }
 
-// failPut answers a put that failed. If the volume takes none any more, nor others on a disk that is full, the
-// master hears of it first.
-func (s *Server) failPut(ctx *fasthttp.RequestCtx, v *storage.Volume, err error) {
+// noteRefusal is called before a put is told to have failed. If the volume takes none any more, nor others on a disk
+// that is full, the master hears of it first.
+func (s *Server) noteRefusal(v *replica.Volume, err error) {
 	if errors.Is(err, storage.ErrNoSpace) {
 		s.store.CheckSpace()
 	}
 	if v.ReadOnly() != 0 {
 		s.beat.awaitKnown(v.ID())
 	}
-	s.fail(ctx, err)
 }
 
-// fill makes w.needle of a request and returns the length in bytes of the content as the client sent it.
-func (s *Server) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body []byte) (size int64, err error) {
-	h, limit := &ctx.Request.Header, s.cfg.FileSizeLimitBytes
+// fill makes w of a request.
+func (s *Server) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body []byte) error {
+	h := &ctx.Request.Header
 	if len(h.PeekCanonical(headerContentRange)) > 0 {
-		return 0, fmt.Errorf("%w: Content-Range: a blob is stored as a whole", errParameter) // RFC 9110 section 14.5
+		return fmt.Errorf("%w: Content-Range: a blob is stored as a whole", errParameter) // RFC 9110 section 14.5
 	}
 	part, err := upload.Parse(h.ContentType(), h.PeekCanonical(headerDisposition), body)
-	if err != nil {
-		return 0, err
+	if err == nil && part.More {
+		err = fmt.Errorf("%w: the form has several files, and a blob takes one: send each to a fid of its own", errParameter)
 	}
-	if int64(len(part.Data)) > limit {
-		return 0, fmt.Errorf("%w: %d bytes, at most %d", errTooLarge, len(part.Data), limit)
+	if err != nil {
+		return err
 	}
 	gzipped := part.Gzipped
 	if coding := h.ContentEncoding(); len(coding) > 0 && len(part.Data) == len(body) { // no form, so it is the content's
 		if gzipped, err = isGzipCoding(coding); err != nil {
 			ctx.Response.Header.Set(fasthttp.HeaderAcceptEncoding, "gzip")
-			return 0, err
+			return err
 		}
 	}
-	if err := checkDigests(h.PeekCanonical(headerContentMD5), part.MD5, part.Data, gzipped, limit); err != nil {
-		return 0, err
+	digest := h.PeekCanonical(headerContentMD5)
+	if err := checkDigests(digest, part.MD5, part.Data, gzipped, s.cfg.FileSizeLimitBytes); err != nil {
+		return err
 	}
 	n := &w.needle
 	*n = storage.Needle{Key: p.Key, Cookie: p.Cookie, Name: part.Name, Mime: part.Mime, Data: part.Data, Gzipped: gzipped}
@@ -167,24 +202,31 @@ func (s *Server) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body []
 	}
 	n.LastModified = httpx.Date()
 	if err := setParameters(n, ctx.QueryArgs()); err != nil {
-		return 0, err
+		return err
 	}
-	if n.Pairs, err = pairsOf(h); err != nil {
-		return 0, err
+	w.hashed, w.durable, w.wanted = len(digest)+len(part.MD5) > 0, isTrue(ctx.QueryArgs().Peek("fsync")), wantedBy(ctx)
+	n.Pairs, err = pairsOf(h)
+	return err
+}
+
+// shape checks the content of a blob and gives it the form in which it is stored.
+func (s *Server) shape(w *writer) (err error) {
+	n, limit := &w.needle, s.cfg.FileSizeLimitBytes
+	if int64(len(n.Data)) > limit {
+		return fmt.Errorf("%w: %d bytes, at most %d", errTooLarge, len(n.Data), limit)
 	}
-	size = int64(len(n.Data))
 	switch {
 	case n.Manifest:
 		_, err = manifestOf(n)
-	case gzipped:
+	case n.Gzipped:
 		err = inflateTo(io.Discard, n.Data, limit) // what can't be read back is not kept
-	case s.cfg.FixOrientation && len(h.PeekCanonical(headerContentMD5)) == 0 && len(part.MD5) == 0:
+	case s.cfg.FixOrientation && !w.hashed:
 		err = s.fixOrientation(w)
 		fallthrough
 	default:
 		s.compress(w)
 	}
-	return size, err
+	return err
 }
 
 // isGzipCoding reads a Content-Encoding; one that this server can't undo is errCoding.
@@ -206,7 +248,7 @@ func setParameters(n *storage.Needle, args *fasthttp.Args) error {
 	if ts := args.Peek("ts"); len(ts) > 0 {
 		seconds, err := strconv.ParseInt(string(ts), 10, 64)
 		if err != nil || seconds < 0 || seconds >= 1<<40 {
-			return fmt.Errorf("%w ts %q: give unix seconds", errParameter, ts)
+			return fmt.Errorf("%w ts %.40q: give unix seconds from 0 to %d", errParameter, ts, int64(1)<<40-1)
 		}
 		n.LastModified = seconds
 	}

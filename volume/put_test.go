@@ -168,7 +168,7 @@ func TestContentThatComesCompressed(t *testing.T) {
 		check := func() {
 			t.Helper()
 			n.get(fid, "Accept-Encoding", "gzip").want(200).is(packed).has("Content-Encoding", "gzip", "Vary", "Accept-Encoding",
-				"ETag", etagOf(packed), "Content-Length", fmt.Sprint(len(packed)))
+				"ETag", gzipTag(packed), "Content-Length", fmt.Sprint(len(packed)))
 			n.get(fid).want(200).is(text).has("Content-Encoding", "", "Vary", "Accept-Encoding", "Content-Length", fmt.Sprint(len(text)))
 			n.do("HEAD", fid, "").want(200).has("Content-Length", fmt.Sprint(len(text)), "Content-Encoding", "")
 			n.do("HEAD", fid, "", "Accept-Encoding", "gzip").want(200).has("Content-Length", fmt.Sprint(len(packed)), "Content-Encoding", "gzip")
@@ -183,7 +183,7 @@ func TestContentThatComesCompressed(t *testing.T) {
 	good := deflate("content")
 	for name, damaged := range map[string]string{
 		"plain": "content", "empty": "", "cut": good[:len(good)-1], "flipped": good[:len(good)-11] + "\xff" + good[len(good)-10:],
-		"followed": good + "x", "two members": good + good, "checksum": good[:len(good)-8] + "xxxx" + good[len(good)-4:],
+		"followed": good + "x", "the next member is cut": good + good[:5], "checksum": good[:len(good)-8] + "xxxx" + good[len(good)-4:],
 	} {
 		if a := n.do("PUT", fid, damaged, "Content-Encoding", "gzip"); a.StatusCode != 400 {
 			t.Errorf("%s: %d", name, a.StatusCode)
@@ -318,10 +318,18 @@ func TestParameters(t *testing.T) {
 	if at, err := http.ParseTime(a.Header.Get("Last-Modified")); err != nil || time.Since(at).Abs() > patience {
 		t.Errorf("Last-Modified is %v, %v", at, err)
 	}
-	for _, query := range []string{"ts=x", "ts=-1", "ts=1099511627776", "ttl=3x", "ttl=300d", "ttl=-1", "cm=true"} {
+	for _, query := range []string{"ts=x", "ts=-1", "ts=1099511627776", "ttl=3x", "ttl=300y", "ttl=-1", "cm=true"} {
 		n.do("PUT", fid+"?"+query, "x").want(400)
 	}
+	if a := n.do("PUT", fid+"?type=replicate", "x").want(400); !strings.Contains(a.body, "type") {
+		t.Errorf("the answer does not name the parameter: %s", a.body)
+	}
+	n.do("DELETE", fid+"?type=replicate&ts=5", "").want(400)
+	const several = "--X\r\nContent-Disposition: form-data; name=a; filename=1\r\n\r\none\r\n--X\r\nContent-Disposition: form-data; name=b%s\r\n\r\ntwo\r\n--X--\r\n"
+	n.do("POST", fid, fmt.Sprintf(several, "; filename=2"), "Content-Type", "multipart/form-data; boundary=X").want(400)
 	n.get(fid).is("durable")
+	n.do("POST", fid, fmt.Sprintf(several, ""), "Content-Type", "multipart/form-data; boundary=X").want(201)
+	n.get(fid).is("one")
 }
 
 func TestOverwrite(t *testing.T) {

@@ -4,10 +4,13 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
+
+	"weed/internal/wire"
 )
 
 // talk sends raw bytes over a connection of its own and returns what comes back until the server closes.
@@ -28,12 +31,20 @@ func (n *node) talk(text string) string {
 	return string(all)
 }
 
+// A copy that the masters have on record here, and that has no part in the volume, is not "not found".
+func TestReadOfAnIdleCopy(t *testing.T) {
+	n := start(t, func(c *Config) { c.URL = "self:1" })
+	n.do("POST", wire.PathVolumeCreate, `{"id":9,"replication":"001"}`).want(200) // to be brought to the log of others
+	n.master.hold("9", "self:1")
+	n.get("/9,01637037d6").want(503).says("volume.list")
+}
+
 func TestReadsGoToAHolder(t *testing.T) {
 	n := start(t, func(c *Config) { c.URL = "self:1" })
 	n.master.hold("9", "self:1", "other:2")
 	for _, path := range []string{"/9,01637037d6", "/9,01637037d6.jpg?dl=1&x=%20y", "/9/01637037d6/a%20b%c3%bc.jpg"} {
 		for _, method := range []string{"GET", "HEAD"} {
-			n.do(method, path, "").want(301).has("Location", "http://other:2"+path).is("")
+			n.do(method, path, "").want(301).has("Location", "http://other:2"+path, "Cache-Control", "no-store")
 		}
 	}
 	// Writes are not redirected.
@@ -52,8 +63,8 @@ func TestReadsGoToAHolder(t *testing.T) {
 			t.Errorf("redirected to %s", to)
 		}
 	}
-	n.master.hold("11", "self:1") // the master is behind
-	n.get("/11,01637037d6").want(404)
+	n.master.hold("11", "self:1") // a directory was left out
+	n.get("/11,01637037d6").want(503).says("-dir")
 	n.get("/12,01637037d6").want(404)
 	got := n.talk("GET 9,01637037d6 HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
 	if resp, err := http.ReadResponse(bufio.NewReader(strings.NewReader(got)), nil); err == nil && resp.StatusCode == 301 {
@@ -78,12 +89,26 @@ func TestNoMasterSaysWhereAVolumeIs(t *testing.T) {
 	master := newFakeMaster(t)
 	addr := master.addr()
 	master.Close()
-	n := start(t, func(c *Config) { c.Masters = []string{addr} })
+	log := make(lines, 100)
+	n := start(t, func(c *Config) {
+		c.Masters = []string{addr}
+		c.Logger = slog.New(slog.NewTextHandler(log, nil))
+	})
 	a := n.get("/9,01637037d6").want(503)
 	if a.Header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
 	n.do("HEAD", "/9,01637037d6", "").want(503)
+	n.get("/8,01637037d6").want(503)
+	said := 0
+	for len(log) > 0 {
+		if strings.Contains(<-log, "no master tells where a volume is") {
+			said++
+		}
+	}
+	if said != 1 {
+		t.Errorf("it is logged %d times, want once for all requests", said)
+	}
 }
 
 // What is not there, was deleted, has another cookie or lies in an unknown volume looks the same.

@@ -12,35 +12,42 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
+	"weed/internal/outage"
+	"weed/internal/trust"
 	"weed/internal/wire"
+	"weed/replica"
+	"weed/replica/link"
 	"weed/replication"
-	"weed/replication/link"
-	"weed/replication/live"
 	"weed/storage"
 )
 
-// makeReplication prepares the server's part in the groups of its replicated volumes.
-func (s *Server) makeReplication() {
-	s.links = link.New(link.Config{Self: replication.Server(s.cfg.URL), Source: logSource{s}, Handler: frames{s}, Logger: s.cfg.Logger})
-	s.node = live.New(live.Config{
-		Self: replication.Server(s.cfg.URL), Links: s.links, Masters: configurator{s}, Logger: s.cfg.Logger,
+// serveVolumes gives the volumes of a store their writers, and takes up the server's part in the groups of those that have other
+// copies.
+func (s *Server) serveVolumes(store *storage.Store) error {
+	self := replication.Server(s.self.Name)
+	s.links = link.New(link.Config{Self: self, Source: logSource{s}, Handler: frames{s}, Dial: s.dial, Logger: s.cfg.Logger})
+	s.store = replica.NewSet(store, replica.Config{
+		Self: self, Life: s.nextLife(store), Links: s.links, Masters: configurator{s}, Logger: s.cfg.Logger,
 		Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.kick() },
 	})
+	return s.store.Rejoin()
 }
 
-// openReplicas takes up the server's part in the groups of the volumes that it has. One that is to have several
-// copies and kept nothing, because its .meta was lost or left behind, is outside its group until it is told better.
-func (s *Server) openReplicas() error {
-	for _, status := range s.store.Volumes() {
-		v, ok := s.store.Volume(status.ID)
-		if !ok || v.Kept() == nil && v.Placement().Copies() == 1 {
-			continue
-		}
-		if _, err := s.node.Open(v, nil); err != nil {
-			return err
-		}
+// addressOf returns the host:port of another server, which configurations call by its name.
+func (s *Server) addressOf(server replication.Server) string {
+	if address, moved := s.places.Load().Addresses[string(server)]; moved {
+		return address
 	}
-	return nil
+	return string(server)
+}
+
+func (s *Server) dial(ctx context.Context, server string) (net.Conn, error) {
+	select {
+	case <-s.beat.judged:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	return s.cfg.Guard.Peers().Dial(ctx, &net.Dialer{}, s.addressOf(replication.Server(server)), trust.HTTP)
 }
 
 // logSource reads the bytes that are shipped.
@@ -51,20 +58,20 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 	if !ok {
 		return 0, storage.ErrNoVolume
 	}
-	return live.ReadLog(v, offset, p, of)
+	return v.ReadLogOf(offset, p, of)
 }
 
 // frames takes what other servers send.
 type frames struct{ s *Server }
 
 func (f frames) Receive(from replication.Server, frame link.Frame) {
-	if frame.Lease == nil && frame.Message.Kind == replication.MsgSync && f.s.node.Replica(frame.Volume) == nil {
+	if frame.Lease == nil && frame.Message.Kind == replication.MsgSync && f.s.store.Member(frame.Volume) == nil {
 		f.s.joinGroup(frame.Volume)
 	}
-	f.s.node.Receive(from, frame)
+	f.s.store.Receive(from, frame)
 }
 
-func (f frames) Flush(from replication.Server) { f.s.node.Flush(from) }
+func (f frames) Flush(from replication.Server) { f.s.store.Flush(from) }
 
 // joinGroup makes a volume a replicated one, because its primary wants to bring it to its log.
 func (s *Server) joinGroup(id blob.VolumeID) {
@@ -72,7 +79,7 @@ func (s *Server) joinGroup(id blob.VolumeID) {
 	if !ok {
 		return
 	}
-	if _, err := s.node.Open(v, nil); err != nil {
+	if _, err := s.store.Join(v, nil); err != nil {
 		s.cfg.Logger.Error("volume can't be replicated", "volume", id, "err", err)
 	}
 }
@@ -80,9 +87,16 @@ func (s *Server) joinGroup(id blob.VolumeID) {
 // configurator asks the masters.
 type configurator struct{ s *Server }
 
+var notConfigured = outage.Kind{Began: "masters did not change who holds a volume: it is tried again", Over: "masters change who holds volumes again"}
+
 func (c configurator) Configure(ctx context.Context, id blob.VolumeID, config replication.Config) (replication.Config, error) {
 	var inForce wire.VolumeConfig
-	err := c.s.client.PostJSON(ctx, c.s.beat.leader(), wire.PathConfigure, wireConfig(id, config), &inForce)
+	wish := wireConfig(id, config)
+	wish.By = c.s.self.Name
+	err := c.s.client.PostJSON(ctx, c.s.beat.leader(), wire.PathConfigure, wish, &inForce)
+	if !errors.Is(err, context.Canceled) {
+		c.s.troubles.Note(&notConfigured, nil, err, "volume", id, "epoch", config.Epoch)
+	}
 	return configOf(inForce), err
 }
 
@@ -106,18 +120,17 @@ func configOf(w wire.VolumeConfig) replication.Config {
 // group.
 func (s *Server) configured(w wire.VolumeConfig) {
 	id, c := blob.VolumeID(w.ID), configOf(w)
-	self := replication.Server(s.cfg.URL)
-	r := s.node.Replica(id)
+	self := replication.Server(s.self.Name)
+	r := s.store.Member(id)
 	if r == nil {
 		if c.Copies <= 1 && len(c.Members) == 1 && c.Primary == self {
-			before, known := s.plain.Swap(id, c)
-			if !known || before.(replication.Config).Epoch != c.Epoch {
+			if v, ok := s.store.Volume(id); ok && v.SetRecord(c) {
 				s.beat.kick() // until the master hears of it, nothing is assigned to the volume
 			}
 			return
 		}
 		s.joinGroup(id)
-		if r = s.node.Replica(id); r == nil {
+		if r = s.store.Member(id); r == nil {
 			return
 		}
 	}
@@ -126,12 +139,12 @@ func (s *Server) configured(w wire.VolumeConfig) {
 
 // epochOf returns what the masters are told of a copy's standing.
 func (s *Server) epochOf(id blob.VolumeID) (epoch, wholeIn uint64, inSync bool) {
-	if r := s.node.Replica(id); r != nil {
+	if r := s.store.Member(id); r != nil {
 		status := r.Status()
 		return status.Config.Epoch, status.WholeIn, status.InSync
 	}
-	if c, ok := s.plain.Load(id); ok {
-		epoch = c.(replication.Config).Epoch
+	if v, ok := s.store.Volume(id); ok {
+		epoch = v.Record().Epoch
 	}
 	return epoch, 0, true
 }
@@ -164,10 +177,9 @@ func (s *Server) postCopies(ctx *fasthttp.RequestCtx) {
 		s.fail(ctx, err)
 		return
 	}
-	r := s.node.Replica(id)
-	if c, known := s.plain.Load(id); r == nil && known {
-		config := c.(replication.Config)
-		if r, err = s.node.Open(v, &config); err != nil {
+	r := s.store.Member(id)
+	if config := v.Record(); r == nil && config.Epoch > 0 {
+		if r, err = s.store.Join(v, &config); err != nil {
 			s.fail(ctx, err)
 			return
 		}
@@ -205,7 +217,7 @@ func (s *Server) answerReplication(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 	length, of := extentOf(v)
 	answer := wire.ReplicationStatus{VolumeConfig: wire.VolumeConfig{ID: uint32(id)}, Role: roleNames[replication.Primary], InSync: true,
 		Length: length, Committed: length, Generation: of}
-	if r := s.node.Replica(id); r != nil {
+	if r := s.store.Member(id); r != nil {
 		status := r.Look()
 		answer.VolumeConfig = wireConfig(id, status.Config)
 		answer.Role, answer.InSync = roleNames[status.Role], status.InSync
@@ -217,8 +229,8 @@ func (s *Server) answerReplication(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 			}
 			answer.Learners[string(l.Server)] = max(l.Length-status.Origin.Skipped, 0)
 		}
-	} else if c, known := s.plain.Load(id); known {
-		answer.VolumeConfig = wireConfig(id, c.(replication.Config))
+	} else if c := v.Record(); c.Epoch > 0 {
+		answer.VolumeConfig = wireConfig(id, c)
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, &answer)
 }
@@ -227,8 +239,6 @@ const (
 	// readPatience bounds how long a read waits for a copy to be sure of itself: a lease and what it takes to
 	// leave a dead server out.
 	readPatience = 5 * time.Second
-	// passedOnHeader marks a write that another server has passed on to the primary.
-	passedOnHeader = "Weed-Passed-On"
 	// passTimeout bounds a write that is passed on, which the primary answers before.
 	passTimeout = 15 * time.Second
 )
@@ -243,7 +253,7 @@ var notPassedOn = map[string]bool{
 // passedOn returns a request as it goes on to another server, without body.
 func passedOn(ctx *fasthttp.RequestCtx) client.Request {
 	r := client.Request{
-		Method: string(ctx.Method()), Path: string(ctx.RequestURI()), Header: []client.Field{{Name: passedOnHeader, Value: "1"}},
+		Method: string(ctx.Method()), Path: string(ctx.RequestURI()), Header: []client.Field{{Name: wire.HeaderPassedOn, Value: "1"}},
 	}
 	for name, value := range ctx.Request.Header.All() {
 		if !notPassedOn[string(name)] {
@@ -253,13 +263,15 @@ func passedOn(ctx *fasthttp.RequestCtx) client.Request {
 	return r
 }
 
+var primarySilent = outage.Kind{Began: "the primary of a volume did not answer", Over: "the primary of a volume answers again"}
+
 // passOn has the primary of a volume answer a write. It returns false if that is this server.
 func (s *Server) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte) bool {
-	r := s.node.Replica(id)
+	r := s.store.Member(id)
 	if r == nil || s.leads(id) {
 		return false
 	}
-	if r.Status().Config.Primary == "" || len(ctx.Request.Header.Peek(passedOnHeader)) > 0 {
+	if r.Status().Config.Primary == "" || len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		s.fail(ctx, replication.ErrNotPrimary)
 		return true
 	}
@@ -275,13 +287,16 @@ func (s *Server) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte)
 	defer cancel()
 	for {
 		status := r.Status()
-		request.Host = string(status.Config.Primary)
+		request.Host = s.addressOf(status.Config.Primary)
 		code, answer, err := s.client.Forward(within, &request, nil)
 		if err == nil {
+			if s.troubles.Any() {
+				s.troubles.Note(&primarySilent, request.Host, nil, "primary", request.Host)
+			}
 			answerJSON(ctx, code, answer)
 			return true
 		}
-		s.cfg.Logger.Warn("the primary of a volume did not answer", "volume", id, "primary", request.Host, "err", err)
+		s.troubles.Note(&primarySilent, request.Host, err, "primary", request.Host, "volume", id)
 		switch reached := !errors.Is(err, client.ErrNotReached); {
 		case reached:
 			s.fail(ctx, storage.ErrOutcomeUnknown)
@@ -298,7 +313,7 @@ func (s *Server) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte)
 // current waits until a look at a key that follows finds all that was acknowledged before: the copy is in touch with
 // the others, and what it does not know to be committed is settled. The order of the two matters. The error is
 // storage.ErrWait.
-func (s *Server) current(r *live.Replica, v *storage.Volume, key blob.Key) error {
+func (s *Server) current(r *replica.Member, v *replica.Volume, key blob.Key) error {
 	switch {
 	case r == nil:
 		return nil
@@ -309,9 +324,9 @@ func (s *Server) current(r *live.Replica, v *storage.Volume, key blob.Key) error
 }
 
 // sureOf returns the volume of a blob if it is here and may be read at once.
-func (s *Server) sureOf(id blob.FileID) (*storage.Volume, bool) {
+func (s *Server) sureOf(id blob.FileID) (*replica.Volume, bool) {
 	v, ok := s.store.Volume(id.Volume)
-	if r := s.node.Replica(id.Volume); ok && r != nil {
+	if r := s.store.Member(id.Volume); ok && r != nil {
 		ok = r.Readable() && v.Settled(id.Key, 0) == nil
 	}
 	return v, ok
@@ -319,19 +334,19 @@ func (s *Server) sureOf(id blob.FileID) (*storage.Volume, bool) {
 
 // leads reports whether this server takes the writes of a volume that is here.
 func (s *Server) leads(id blob.VolumeID) bool {
-	r := s.node.Replica(id)
+	r := s.store.Member(id)
 	if r == nil {
 		return true
 	}
 	status := r.Status()
-	return status.Role == replication.Primary || string(status.Config.Primary) == s.cfg.URL
+	return status.Role == replication.Primary || string(status.Config.Primary) == s.self.Name
 }
 
 // unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
 const unsureText = "this copy of the volume is not in touch with the others, or catches up with them: try again or ask a master for another one"
 
 // redirectUnsure answers a read of a copy that can't be served.
-func (s *Server) redirectUnsure(ctx *fasthttp.RequestCtx, r *live.Replica) {
+func (s *Server) redirectUnsure(ctx *fasthttp.RequestCtx, r *replica.Member) {
 	if r.Status().Role == replication.Outside {
 		s.redirect(ctx, r.Volume())
 		return

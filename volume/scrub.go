@@ -15,6 +15,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -34,16 +35,16 @@ type scrubTarget interface {
 	scrubVolumes() []blob.VolumeID
 	// scrubExtent returns a volume and up to where its log is known to be what the other copies have. of is the
 	// generation of its file before that was found out.
-	scrubExtent(id blob.VolumeID) (v *storage.Volume, of string, end int64, err error)
+	scrubExtent(id blob.VolumeID) (v *replica.Volume, of string, end int64, err error)
 	// mend replaces the record at an offset by that of another copy.
-	mend(v *storage.Volume, offset, end int64) error
+	mend(v *replica.Volume, offset, end int64) error
 	// mendRest mends a run of records of which the sum of what is no data is not known, or is not that of what is there.
-	mendRest(v *storage.Volume, b storage.RestBlock) (mended int, err error)
+	mendRest(v *replica.Volume, b storage.RestBlock) (mended int, err error)
 	// compareSums compares the sums of runs of records with those of the other copies, and mends what most of these have
 	// otherwise. differs is called for what is not mended.
-	compareSums(v *storage.Volume, differs func(storage.RestBlock)) (mended int)
+	compareSums(v *replica.Volume, differs func(storage.RestBlock)) (mended int)
 	// healed is told that all of a volume is as it should be, after something of it was mended.
-	healed(v *storage.Volume, end int64)
+	healed(v *replica.Volume, end int64)
 }
 
 // scrubber re-reads the volumes of a server, one after the other, each once in a while. It finds what the disk has lost
@@ -214,7 +215,7 @@ func (s *scrubber) pass(ctx context.Context, id blob.VolumeID) {
 }
 
 // mendIndex mends a volume's index file, for which no other copy is needed.
-func (s *scrubber) mendIndex(v *storage.Volume) error {
+func (s *scrubber) mendIndex(v *replica.Volume) error {
 	n, err := v.MendIndexFile()
 	if err != nil {
 		return fmt.Errorf("index file: %w", err)
@@ -232,7 +233,7 @@ func (s *scrubber) reached(offset int64) {
 }
 
 // damage deals with what a pass has found.
-func (s *scrubber) damage(v *storage.Volume, end int64, d storage.Damage) (mended bool) {
+func (s *scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (mended bool) {
 	var err error
 	if !d.InVain {
 		s.found.Add(1)

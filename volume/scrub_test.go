@@ -13,12 +13,13 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/replica"
 	"weed/storage"
 )
 
 // shelf is a scrubTarget without other copies.
 type shelf struct {
-	*storage.Store
+	*replica.Set
 	mu   sync.Mutex // guards what follows
 	seen []string   // volume and time of each pass
 	from time.Time
@@ -32,7 +33,7 @@ func (s *shelf) scrubVolumes() (ids []blob.VolumeID) {
 	return ids
 }
 
-func (s *shelf) scrubExtent(id blob.VolumeID) (*storage.Volume, string, int64, error) {
+func (s *shelf) scrubExtent(id blob.VolumeID) (*replica.Volume, string, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seen = append(s.seen, fmt.Sprintf("%d after %s", id, time.Since(s.from)))
@@ -49,21 +50,27 @@ func (s *shelf) passes() []string {
 	return slices.Clone(s.seen)
 }
 
-func (s *shelf) mend(*storage.Volume, int64, int64) error { return errNoOtherCopy }
-func (s *shelf) mendRest(*storage.Volume, storage.RestBlock) (int, error) {
+func (s *shelf) mend(*replica.Volume, int64, int64) error { return errNoOtherCopy }
+func (s *shelf) mendRest(*replica.Volume, storage.RestBlock) (int, error) {
 	return 0, nil
 }
-func (s *shelf) compareSums(*storage.Volume, func(storage.RestBlock)) int { return 0 }
-func (s *shelf) healed(*storage.Volume, int64)                            {}
+func (s *shelf) compareSums(*replica.Volume, func(storage.RestBlock)) int { return 0 }
+func (s *shelf) healed(*replica.Volume, int64)                            {}
+
+func openSet(t *testing.T, disk *vfs.Mem) *replica.Set {
+	t.Helper()
+	store, err := storage.OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 9}}, storage.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return replica.NewSet(store, replica.Config{})
+}
 
 // threeVolumes is a disk with volumes 1 to 3 of about a MB.
 func threeVolumes(t *testing.T) *vfs.Mem {
 	t.Helper()
 	disk := vfs.NewMem()
-	store, err := storage.OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 9}}, storage.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	store := openSet(t, disk)
 	for id := range blob.VolumeID(3) {
 		v, err := store.Create(id+1, "", blob.Placement{}, blob.TTL{})
 		if err != nil {
@@ -84,11 +91,8 @@ func threeVolumes(t *testing.T) *vfs.Mem {
 // onShelf starts a scrubber of a disk's volumes, which stop ends. It is called where the clock only moves when all wait.
 func onShelf(t *testing.T, disk *vfs.Mem, rate int64) (s *shelf, scrub *scrubber, stop func()) {
 	t.Helper()
-	store, err := storage.OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 9}}, storage.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s = &shelf{Store: store, from: time.Now(), away: map[blob.VolumeID]bool{}}
+	store := openSet(t, disk)
+	s = &shelf{Set: store, from: time.Now(), away: map[blob.VolumeID]bool{}}
 	scrub = newScrubber(s, rate, 24*time.Hour, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -24,6 +24,8 @@ type content struct {
 	size    int64     // length in bytes as it is sent when no range is asked for
 	variant string    // what tells the entity tag from that of the blob, if the content was made of it
 	held    *heldData // the claim on needle.Data, if it has one
+	// several says that the needle holds a gzip stream of more than one member.
+	several bool
 }
 
 // Header names in the spelling that fasthttp looks for, so that it need not normalise them.
@@ -49,6 +51,11 @@ var (
 // are set when nothing can fail any more, so that an error answer never carries them.
 func (s *Server) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *reader) {
 	n, h := c.needle, &ctx.Response.Header
+	coded, err := c.goesCoded(&ctx.Request.Header)
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
 	r.text = c.appendTag(r.text[:0])
 	etagBytes := len(r.text)
 	modified := shownTime(n.LastModified)
@@ -62,7 +69,15 @@ func (s *Server) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *rea
 		return
 	}
 	if outcome != httprange.NotModified {
-		if err := s.sendBody(ctx, p, c, outcome == httprange.Partial, &conditions); err != nil {
+		if coded && outcome == httprange.Partial {
+			// Ranges count bytes of the plain form. If-Range has its tag, or a time, which is that of both forms.
+			if len(conditions.IfRange) > 0 && conditions.IfRange[0] != '"' {
+				outcome = httprange.Full
+			} else {
+				coded = false
+			}
+		}
+		if err := s.sendBody(ctx, p, c, coded, outcome == httprange.Partial, &conditions); err != nil {
 			s.fail(ctx, err)
 			return
 		}
@@ -74,6 +89,10 @@ func (s *Server) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *rea
 		ctx.SetStatusCode(fasthttp.StatusNotModified)
 	}
 	setPairs(h, n.Pairs)
+	if coded {
+		r.text = append(r.text[:etagBytes-1], gzipTagEnd...)
+		etagBytes = len(r.text)
+	}
 	h.SetCanonical(headerETag, r.text[:etagBytes])
 	if modified > 0 {
 		r.text = httprange.AppendDate(r.text[:etagBytes], modified)
@@ -85,7 +104,20 @@ func (s *Server) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *rea
 	}
 }
 
-// appendTag appends the content's entity tag.
+// gzipTagEnd ends the entity tag of the compressed form of a blob. Up to there it is that of the plain form.
+const gzipTagEnd = `-gzip"`
+
+// goesCoded reports whether the client gets the content compressed, as it is stored, unless it asks for a range. Many
+// clients read the first member of a gzip stream only, so one of several is sent plain.
+func (c *content) goesCoded(h *fasthttp.RequestHeader) (bool, error) {
+	if !c.needle.Gzipped || !acceptsGzip(h.PeekCanonical(headerAcceptEncoding)) {
+		return false, nil
+	}
+	err := c.findMembers()
+	return !c.several, err
+}
+
+// appendTag appends the entity tag of the content's plain form.
 func (c *content) appendTag(dst []byte) []byte {
 	dst = appendETag(dst, c.needle.Checksum)
 	if c.variant != "" {
@@ -97,8 +129,8 @@ func (c *content) appendTag(dst []byte) []byte {
 // conditionsOf gathers the conditional fields and Range; any is false when there are none, the common case.
 func conditionsOf(h *fasthttp.RequestHeader) (c httprange.Conditions, any bool) {
 	c = httprange.Conditions{
-		IfMatch:           peekList(h, headerIfMatch),
-		IfNoneMatch:       peekList(h, headerIfNoneMatch),
+		IfMatch:           peekTags(h, headerIfMatch),
+		IfNoneMatch:       peekTags(h, headerIfNoneMatch),
 		IfModifiedSince:   h.PeekCanonical(headerIfModifiedSince),
 		IfUnmodifiedSince: h.PeekCanonical(headerIfUnmodifiedSince),
 		Range:             h.PeekCanonical(headerRange),
@@ -110,34 +142,31 @@ func conditionsOf(h *fasthttp.RequestHeader) (c httprange.Conditions, any bool) 
 	return c, true
 }
 
-// peekList returns a field whose lines make one list together (RFC 9110 section 5.3).
-func peekList(h *fasthttp.RequestHeader, name []byte) []byte {
-	first := h.PeekCanonical(name)
-	if len(first) == 0 {
+// peekTags returns a list of entity tags, whose lines make one list together (RFC 9110 section 5.3). Both forms of a blob
+// count as the same: a tag of the compressed one becomes that of the plain one.
+func peekTags(h *fasthttp.RequestHeader, name []byte) []byte {
+	tags := h.PeekCanonical(name)
+	if len(tags) == 0 {
 		return nil
 	}
 	if lines := h.PeekAll(string(name)); len(lines) > 1 {
-		return bytes.Join(lines, []byte(", "))
+		tags = bytes.Join(lines, []byte(", "))
 	}
-	return first
+	if bytes.Contains(tags, []byte(gzipTagEnd)) {
+		tags = bytes.ReplaceAll(tags, []byte(gzipTagEnd), []byte{'"'})
+	}
+	return tags
 }
 
-// sendBody decides on coding and ranges, and makes the body. On an error it leaves nothing of it behind but
+// sendBody decides on ranges, and makes the body, compressed if coded. On an error it leaves nothing of it behind but
 // the Content-Range of a 416.
-func (s *Server) sendBody(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, partial bool, conditions *httprange.Conditions) error {
+func (s *Server) sendBody(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, coded, partial bool, conditions *httprange.Conditions) error {
 	h := &ctx.Response.Header
-	coded := c.needle.Gzipped && acceptsGzip(ctx.Request.Header.PeekCanonical(headerAcceptEncoding))
-	if coded && partial && len(conditions.IfRange) > 0 {
-		// The tag is that of both forms of the content, and ranges count bytes of the plain one. What the
-		// client has may be the beginning of the other.
-		partial = false
-	}
 	c.setType(h, p)
-	if c.needle.Gzipped && (partial || !coded) {
+	if c.needle.Gzipped && !coded {
 		if err := c.inflate(); err != nil {
 			return err
 		}
-		coded = false
 	}
 	var ranges []httprange.Range
 	if partial {

@@ -6,40 +6,49 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/semaphore"
 
 	"weed/client"
 	"weed/internal/httpx"
-	"weed/replication/link"
-	"weed/replication/live"
+	"weed/internal/imaging"
+	"weed/internal/outage"
+	"weed/internal/unserved"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/replica/link"
 	"weed/storage"
 )
 
 // Server is one volume server.
 type Server struct {
 	cfg     Config
-	store   *storage.Store
+	store   *replica.Set
 	client  *client.Client
 	budget  *httpx.Budget
 	metrics *metrics
 	beat    *heartbeat
+	self    storage.Identity
+	places  atomic.Pointer[wire.Places] // of other servers, as the masters say
 	scrub   *scrubber
 	vacuum  *vacuumer
 	healing [64]sync.Mutex // of damaged blobs, by their place: readers of one wait for each other
 	links   *link.Links
 	// cookiePace bounds healCookie.
 	cookiePace allowance
-	node       *live.Node
-	plain      sync.Map // blob.VolumeID -> replication.Config of volumes of one copy, as the masters have them
 	pages      map[string]page
 	keys       keyLocks
 
 	deflating *semaphore.Weighted // bytes of content whose compressed form is in memory
 
-	images *imageWork
+	images *imaging.Workers
 
+	// troubles are those that requests meet again and again.
+	troubles *outage.Set
+
+	open  sync.RWMutex  // for clients in this process: held for writing while the store is not open
 	ready chan struct{} // closed when addr is known
 	once  sync.Once
 	addr  net.Addr
@@ -47,6 +56,7 @@ type Server struct {
 
 // page is a handler under a fixed path.
 type page struct {
+	access  httpx.Access // in a cluster with a secret
 	serve   fasthttp.RequestHandler
 	methods []string
 }
@@ -57,37 +67,65 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, ready: make(chan struct{})}
+	s := &Server{cfg: cfg, ready: make(chan struct{}), troubles: outage.NewSet(cfg.Logger)}
 	s.budget = httpx.NewBudget(max(cfg.UploadBudgetBytes, cfg.FileSizeLimitBytes+formOverheadBytes), 0)
 	s.deflating = semaphore.NewWeighted(deflatingBytes)
-	s.images = newImageWork()
+	s.images = imaging.NewWorkers()
 	s.metrics = newMetrics(s)
-	if s.client, err = client.New(client.Config{Masters: cfg.Masters}); err != nil {
+	if s.client, err = client.New(client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers()}); err != nil {
 		return nil, err
 	}
 	s.beat = newHeartbeat(s)
 	s.scrub = newScrubber(s, cfg.ScrubBytesPerSecond, cfg.ScrubEvery, cfg.Logger)
 	s.scrub.register(cfg.Registry)
 	s.vacuum = newVacuumer(cfg.CompactBytesPerSecond)
-	s.makeReplication()
+	s.places.Store(&wire.Places{})
 	s.pages = s.makePages()
+	s.open.Lock()
 	return s, nil
 }
 
 // Run opens the store, listens, serves and sends heartbeats until ctx ends. Then it tells the master that it
-// leaves, answers what is in flight, and closes the store.
-func (s *Server) Run(ctx context.Context) (err error) {
+// leaves, answers what is in flight, and closes the store. When the masters want the server to take another name, it begins
+// anew with that.
+func (s *Server) Run(ctx context.Context) error {
+	for name := s.cfg.URL; ; s.beat = newHeartbeat(s) {
+		err := s.runAs(ctx, name)
+		if of := s.beat.copyOf; of != "" {
+			// It must not stay: to the other servers it has the name of the original, whose connections it would replace, and
+			// when the original is restarted it would take its place with what is old.
+			err = errors.Join(copyError(of), err)
+		}
+		if name = s.beat.otherName; name == "" || err != nil || ctx.Err() != nil {
+			return errors.Join(err, s.client.Close())
+		}
+	}
+}
+
+func copyError(of string) error {
+	return fmt.Errorf("the directories are a copy of those of the volume server at %s, which is running. To make this a server of "+
+		"its own, delete the file .weed.id in each of them; to move that server here, stop it first and copy them again", of)
+}
+
+// runAs is Run for as long as the server keeps its name: that of its directories, unless the masters have given it one.
+func (s *Server) runAs(ctx context.Context, name string) error {
 	ln, err := httpx.Listen(s.cfg.Bind)
 	if err != nil {
-		return errors.Join(err, s.client.Close())
+		return err
 	}
-	s.store, err = storage.OpenStore(s.cfg.FS, s.cfg.Dirs,
+	store, err := storage.OpenStore(s.cfg.FS, s.cfg.Dirs,
 		storage.Config{Sync: s.cfg.Fsync, Logger: s.cfg.Logger, MinFreePercent: s.cfg.MinFreePercent, Now: s.cfg.Now})
 	if err != nil {
-		return errors.Join(err, ln.Close(), s.client.Close())
+		return errors.Join(err, ln.Close())
 	}
-	if err := s.openReplicas(); err != nil {
-		return errors.Join(err, ln.Close(), s.store.Close(), s.client.Close())
+	if s.self, err = store.Identify(s.cfg.URL); err != nil {
+		return errors.Join(err, ln.Close(), store.Close())
+	}
+	if name != s.cfg.URL {
+		s.self = store.Rename(s.self, name)
+	}
+	if err = s.serveVolumes(store); err != nil {
+		return errors.Join(err, ln.Close(), s.links.Close(), s.store.Close())
 	}
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
 	s.cfg.Logger.Info("volume server listens", "address", ln.Addr().String(), "volumes", len(s.store.Volumes()))
@@ -95,8 +133,10 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	server := httpx.New(httpx.Config{
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
 		MaxBodyBytes: s.cfg.FileSizeLimitBytes + formOverheadBytes,
-		Guard:        s.cfg.Guard, Logger: s.cfg.Logger,
+		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access,
 	})
+	ctx, s.beat.end = context.WithCancel(ctx)
+	defer s.beat.end()
 	beside, stop := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	group.Go(func() { s.beat.run(beside) })
@@ -104,9 +144,11 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	group.Go(func() { s.scrub.run(beside) })
 	group.Go(func() { s.runVacuum(beside) })
 	live, halt := context.WithCancel(context.Background()) // longer than ctx: what is in flight is settled first
-	group.Go(func() { s.node.Run(live) })
+	group.Go(func() { s.store.Run(live) })
+	s.open.Unlock()
 	err = server.Serve(ctx, ln)
-	s.node.Release()
+	s.open.Lock()
+	s.store.Release()
 	stop()
 	halt()
 	group.Wait()
@@ -114,7 +156,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if e := s.store.Close(); e != nil {
 		err = errors.Join(err, fmt.Errorf("close the store: %w", e))
 	}
-	return errors.Join(err, s.client.Close())
+	return err
 }
 
 // Addr returns the address that the server listens on. It waits until Run listens, or ctx ends.
@@ -127,16 +169,19 @@ func (s *Server) Addr(ctx context.Context) (net.Addr, error) {
 	}
 }
 
-// handle routes a request: paths that begin with a digit are blobs.
+// isBlob reports whether a path is that of a blob: it begins with a digit.
+func isBlob(path []byte) bool { return len(path) > 1 && path[1] >= '0' && path[1] <= '9' }
+
+// handle routes a request.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	path := ctx.Path()
-	if len(path) > 1 && path[1] >= '0' && path[1] <= '9' {
+	if isBlob(path) {
 		s.handleBlob(ctx, path)
 		return
 	}
 	p, ok := s.pages[string(path)]
 	switch {
-	case !ok && ctx.IsOptions() && string(ctx.RequestURI()) == "*": // the server as a whole
+	case !ok && ctx.IsOptions() && (string(ctx.RequestURI()) == "*" || string(path) == "/"): // the server as a whole
 		allowBlob(ctx)
 		return
 	case !ok:
@@ -154,14 +199,31 @@ func (s *Server) handleBlob(ctx *fasthttp.RequestCtx, path []byte) {
 		s.get(ctx, path)
 		s.metrics.get.count(ctx)
 	case fasthttp.MethodPost, fasthttp.MethodPut:
-		s.put(ctx, path)
+		if s.serves(ctx, unserved.BlobPut) {
+			s.put(ctx, path)
+		}
 		s.metrics.put.count(ctx)
 	case fasthttp.MethodDelete:
-		s.delete(ctx, path)
+		if s.serves(ctx, unserved.BlobDelete) {
+			s.delete(ctx, path)
+		}
 		s.metrics.delete.count(ctx)
 	default:
 		allowBlob(ctx)
 	}
+}
+
+// serves refuses parameters that have a meaning elsewhere and none here.
+func (s *Server) serves(ctx *fasthttp.RequestCtx, what unserved.Request) bool {
+	if len(ctx.URI().QueryString()) == 0 {
+		return true
+	}
+	args := ctx.QueryArgs()
+	err := unserved.Check(what, func(name string) (string, bool) { return string(args.Peek(name)), args.Has(name) })
+	if err != nil {
+		s.fail(ctx, err)
+	}
+	return err == nil
 }
 
 // allowBlob tells the methods of blobs, to those who ask and to those who use another one.

@@ -16,28 +16,30 @@ import (
 func (s *Server) makePages() map[string]page {
 	get, post := []string{fasthttp.MethodGet}, []string{fasthttp.MethodPost}
 	return map[string]page{
-		"/status":  {s.getStatus, get},
-		"/healthz": {func(ctx *fasthttp.RequestCtx) { httpx.JSON(ctx, fasthttp.StatusOK, struct{}{}) }, get},
-		"/readyz":  {s.getReady, get},
-		"/metrics": {httpx.Std(promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{})), get},
+		"/status":  {httpx.AccessListed, s.getStatus, get},
+		"/healthz": {httpx.AccessOpen, func(ctx *fasthttp.RequestCtx) { httpx.JSON(ctx, fasthttp.StatusOK, struct{}{}) }, get},
+		"/readyz":  {httpx.AccessOpen, s.getReady, get},
+		"/metrics": {httpx.AccessListed, httpx.Std(promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{})), get},
 
-		wire.PathVolumeCreate: {s.postCreate, post},
-		wire.PathVolumeDelete: {s.postDelete, post},
-		wire.PathVolumeMark:   {s.postMark, post},
-		wire.PathVolumeReport: {s.postReport, post},
-		wire.PathVolumeExpire: {s.postExpire, post},
-		wire.PathVolumeVacuum: {s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+		wire.PathIdentity: {httpx.AccessSecret, s.getIdentity, get},
 
-		wire.PathVolumeLog:      {s.getLog, get},
-		wire.PathVolumeNeedles:  {s.getNeedles, get},
-		wire.PathVolumeChecksum: {s.getChecksum, get},
-		wire.PathVolumeRests:    {s.getRests, get},
-		wire.PathVolumeSums:     {s.getSums, get},
-		wire.PathVolumeScrub:    {s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+		wire.PathVolumeCreate: {httpx.AccessSecret, s.postCreate, post},
+		wire.PathVolumeDelete: {httpx.AccessSecret, s.postDelete, post},
+		wire.PathVolumeMark:   {httpx.AccessSecret, s.postMark, post},
+		wire.PathVolumeReport: {httpx.AccessSecret, s.postReport, post},
+		wire.PathVolumeExpire: {httpx.AccessSecret, s.postExpire, post},
+		wire.PathVolumeVacuum: {httpx.AccessSecret, s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 
-		wire.PathVolumeCopies:      {s.postCopies, post},
-		wire.PathReplicationStatus: {s.getReplication, get},
-		wire.PathReplicate:         {s.getReplicate, get},
+		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
+		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},
+		wire.PathVolumeChecksum: {httpx.AccessSecret, s.getChecksum, get},
+		wire.PathVolumeRests:    {httpx.AccessSecret, s.getRests, get},
+		wire.PathVolumeSums:     {httpx.AccessSecret, s.getSums, get},
+		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+
+		wire.PathVolumeCopies:      {httpx.AccessSecret, s.postCopies, post},
+		wire.PathReplicationStatus: {httpx.AccessSecret, s.getReplication, get},
+		wire.PathReplicate:         {httpx.AccessSecret, s.getReplicate, get},
 	}
 }
 
@@ -53,11 +55,11 @@ type diskStatus struct {
 
 func (s *Server) getStatus(ctx *fasthttp.RequestCtx) {
 	answer := struct {
-		Version      string            `json:"Version"`
-		DiskStatuses []diskStatus      `json:"DiskStatuses"`
-		Volumes      []wire.VolumeInfo `json:"Volumes"`
-		Scrub        wire.ScrubStatus  `json:"Scrub"`
-	}{Version: s.cfg.Version, Volumes: []wire.VolumeInfo{}, Scrub: s.scrub.status(0)}
+		Version      string           `json:"Version"`
+		DiskStatuses []diskStatus     `json:"DiskStatuses"`
+		Volumes      []any            `json:"Volumes"`
+		Scrub        wire.ScrubStatus `json:"Scrub"`
+	}{Version: s.cfg.Version, Volumes: []any{}, Scrub: s.scrub.status(0)}
 	for _, d := range s.store.Directories() {
 		u := d.Usage
 		disk := diskStatus{Dir: d.Path, All: u.TotalBytes, Used: u.TotalBytes - u.FreeBytes, Free: u.FreeBytes}
@@ -68,13 +70,30 @@ func (s *Server) getStatus(ctx *fasthttp.RequestCtx) {
 		answer.DiskStatuses = append(answer.DiskStatuses, disk)
 	}
 	for _, v := range s.store.Volumes() {
-		answer.Volumes = append(answer.Volumes, s.volumeInfo(v))
+		info := s.volumeInfo(v)
+		if s.cfg.SeaweedAnswers && string(ctx.UserAgent()) != wire.UserAgent {
+			answer.Volumes = append(answer.Volumes, struct {
+				wire.VolumeInfo
+				TTL blob.TTL `json:"Ttl"`
+			}{info, v.TTL})
+			continue
+		}
+		answer.Volumes = append(answer.Volumes, info)
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, answer)
 }
 
+// getIdentity tells which server this is.
+func (s *Server) getIdentity(ctx *fasthttp.RequestCtx) {
+	httpx.JSON(ctx, fasthttp.StatusOK, wire.ServerIdentity{Name: s.self.Name, Identity: s.self.ID, Incarnation: s.beat.incarnation})
+}
+
 // getReady tells whether a master knows this server.
 func (s *Server) getReady(ctx *fasthttp.RequestCtx) {
+	if reason := s.beat.refusal.Load(); reason != nil {
+		httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "the masters refuse this server: "+*reason)
+		return
+	}
 	if !s.beat.registered.Load() {
 		httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "no master has taken this server in yet: check that one runs at the addresses of -mserver")
 		return

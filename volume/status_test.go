@@ -155,6 +155,12 @@ func TestWhiteList(t *testing.T) {
 	n.get(fid).want(404)
 }
 
+func TestSeaweedAnswers(t *testing.T) {
+	n := start(t, func(c *Config) { c.SeaweedAnswers = true })
+	n.get("/status").want(200).says(`"Ttl":{"Count":0,"Unit":0}`)
+	n.get("/status", "User-Agent", "weed").want(200).says(`"Ttl":""`)
+}
+
 func TestConfigIsChecked(t *testing.T) {
 	for name, change := range map[string]func(*Config){
 		"address":                  func(c *Config) { c.Bind = "" },

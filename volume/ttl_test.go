@@ -92,3 +92,15 @@ func TestTTLOfCopies(t *testing.T) {
 	p.nodes[0].do("PUT", "/3,03637037d6", "x").want(503)
 	p.nodes[1].do("PUT", "/3,03637037d6", "x").want(503)
 }
+
+// The chunks of a file are older than its manifest. The file is gone when they are.
+func TestTTLOfChunks(t *testing.T) {
+	var passed atomic.Int64 // nanoseconds
+	n := start(t, func(c *Config) { c.Now = func() time.Time { return time.Unix(1_700_000_000, passed.Load()) } })
+	n.put("/3,02637037d6?ttl=3m", "chunk")
+	passed.Store(int64(time.Minute))
+	n.put(fid+"?cm=true&ttl=3m", `{"size":5,"chunks":[{"fid":"3,02637037d6","offset":0,"size":5}]}`)
+	n.get(fid).want(200).is("chunk")
+	passed.Store(int64(3*time.Minute + time.Second))
+	n.get(fid).want(404)
+}

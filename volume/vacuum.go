@@ -12,11 +12,15 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
 // vacuumWait is how long an order to compact a volume waits for the end before it says that it goes on.
 const vacuumWait = 5 * time.Second
+
+// oldLogWait bounds how long a vacuum waits for the room of the old log.
+const oldLogWait = 500 * time.Millisecond
 
 // vacuumer compacts the volumes that are ordered, one after the other.
 type vacuumer struct {
@@ -34,6 +38,7 @@ type vacuum struct {
 	follow  *storage.Origin // what another copy has become, nil for a compaction of this server's choice
 	survey  bool            // nothing is to be written
 	planned storage.Origin  // once done is closed, of a survey
+	freed   int64           // bytes that the new log is shorter
 	err     error           // once done is closed
 	done    chan struct{}   // closed at the end
 }
@@ -107,12 +112,39 @@ func (s *Server) runVacuum(ctx context.Context) {
 			if job.err != nil {
 				s.cfg.Logger.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
 			} else if !job.survey {
-				runtime.GC() // which closes the old log when nobody reads it any more, and so gives its room back
+				s.giveRoomBack(ctx, job.freed)
 			}
 			close(job.done)
 			s.beat.kick()
 		}
 	}
+}
+
+// giveRoomBack has the collector close the old log, and waits until the disk has so many bytes more, though not for long:
+// somebody may be reading it still, and others write. So the next compaction finds that room, and the master hears of it with the
+// end of this one.
+func (s *Server) giveRoomBack(ctx context.Context, bytes int64) {
+	free := func() (sum uint64) {
+		for _, d := range s.store.Directories() {
+			sum += d.Usage.FreeBytes
+		}
+		return sum
+	}
+	before := free()
+	runtime.GC()
+	tick := time.NewTicker(oldLogWait / 100)
+	defer tick.Stop()
+	for range 100 {
+		if free() >= before+uint64(bytes) {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+	s.store.CheckSpace()
 }
 
 // maxMendsOfVacuum bounds how often a compaction begins anew after damage was mended.
@@ -129,7 +161,9 @@ func (s *Server) compact(job *vacuum, pace storage.Pace) (err error) {
 		case job.survey:
 			job.planned, err = v.Survey(options)
 		default:
-			_, err = s.store.Compact(job.id, options)
+			var done storage.Compacted
+			done, err = s.store.Compact(job.id, options)
+			job.freed = max(done.Before-done.After, 0)
 		}
 		var damage *storage.CorruptError
 		switch {
@@ -156,8 +190,8 @@ func (s *Server) compact(job *vacuum, pace storage.Pace) (err error) {
 
 // renew gives up a copy that can't be compacted as all others are, of which none can mend it: it is fetched anew. What the
 // others have was the same in two of them before the first one was compacted.
-func (s *Server) renew(v *storage.Volume, why error) {
-	r := s.node.Replica(v.ID())
+func (s *Server) renew(v *replica.Volume, why error) {
+	r := s.store.Member(v.ID())
 	others := s.othersOf(v.ID())
 	if r == nil || len(others) == 0 {
 		return

@@ -238,7 +238,7 @@ func TestVacuumRenews(t *testing.T) {
 	})
 	a.do("POST", wire.PathVolumeCopies, fmt.Sprintf(`{"id":3,"add":%q}`, b.cfg.URL)).want(200)
 	eventually(t, "it is a member again", func() bool {
-		r := b.node.Replica(3)
+		r := b.store.Member(3)
 		return r.Status().InSync && r.Readable()
 	})
 	p.same()

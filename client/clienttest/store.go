@@ -94,6 +94,8 @@ func (s *Store) handle(w http.ResponseWriter, r *http.Request) {
 		key := fmt.Sprintf("%x", s.next)
 		key = strings.Repeat("0", len(key)%2) + key
 		answer(w, 200, `{"fid":"%d,%s%08x","url":%q,"publicUrl":%q,"count":1}`, 1+s.next%7, key, s.next*2654435761%(1<<32), s.Addr, s.Addr)
+	case r.URL.Path == "/cluster/status":
+		answer(w, 200, `{"IsLeader":true,"Leader":%q}`, s.Addr)
 	case r.URL.Path == "/dir/lookup":
 		answer(w, 200, `{"locations":[{"url":%q,"publicUrl":%q}]}`, s.Addr, s.Addr)
 	case r.Method == http.MethodPut || r.Method == http.MethodPost:

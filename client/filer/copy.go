@@ -263,7 +263,11 @@ func (k *copying) copyFile(ctx context.Context, j job) {
 	defer file.Close() //nolint:errcheck // it was only read
 	var counted int64
 	for try := 1; ; try++ {
+		keyless := k.c.key.Load() == nil
 		err = k.put(ctx, j, file, &counted)
+		if keyless && needsKey(err) && k.c.key.Load() != nil { // which is there now
+			continue
+		}
 		if !errors.Is(err, client.ErrUnavailable) || try == copyTries || !pause(ctx, err) {
 			break
 		}

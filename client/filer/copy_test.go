@@ -1,6 +1,7 @@
 package filer_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -96,5 +97,45 @@ func TestErrors(t *testing.T) {
 		if _, err := filer.New(filer.Config{Address: address}); !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("address %q: %v", address, err)
 		}
+	}
+}
+
+// TestLogin sends a key only to a filer that asks for one, and the content again that was refused without it.
+func TestLogin(t *testing.T) {
+	var keyless atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user, secret, given := r.BasicAuth()
+		if !given {
+			keyless.Add(1)
+			if strings.HasPrefix(r.URL.Path, "/buckets/") {
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
+		} else if user != "KEY" || secret != "s" {
+			t.Errorf("%s: key %s, %s", r.URL.Path, user, secret)
+		}
+		content, _ := io.ReadAll(r.Body)
+		fmt.Fprintf(w, `{"FullPath":"/x","name":"x","size":%d}`, len(content))
+	}))
+	defer server.Close()
+	asked := 0
+	c, err := filer.New(filer.Config{Address: strings.TrimPrefix(server.URL, "http://"), Login: func(context.Context) (string, string, error) {
+		asked++
+		return "KEY", "s", nil
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Stat(t.Context(), "/x"); err != nil || asked != 0 {
+		t.Errorf("%v, asked for the key %d times", err, asked)
+	}
+	name := filepath.Join(t.TempDir(), "a.txt")
+	if err := os.WriteFile(name, []byte("hello"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	copied, err := c.Copy(t.Context(), filer.CopyConfig{Sources: []string{name}, To: "/buckets/b/x"})
+	if err != nil || copied.Files != 1 || asked != 1 || keyless.Load() != 2 {
+		t.Errorf("%+v, %v, asked for the key %d times, %d requests without one", copied, err, asked, keyless.Load())
 	}
 }

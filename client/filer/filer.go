@@ -27,6 +27,9 @@ type Config struct {
 	// AnswerTimeout is how long a filer may take to begin its answer once it has the request. Default 10 min: a
 	// large directory takes a while to be loaded.
 	AnswerTimeout time.Duration
+	// Login finds an access key of S3 clients and its secret, for a filer that asks for one: it does so below buckets. They
+	// are sent as they are. An error ends the call that needs them. nil has none.
+	Login func(ctx context.Context) (accessKey, secret string, err error)
 }
 
 // Client talks to one filer. All methods may be called concurrently.
@@ -35,6 +38,8 @@ type Client struct {
 	http    http.Client
 	conns   *http.Transport
 	closed  atomic.Bool
+	login   func(ctx context.Context) (accessKey, secret string, err error)
+	key     atomic.Pointer[url.Userinfo] // once a filer has asked for it
 }
 
 const (
@@ -63,7 +68,7 @@ func New(cfg Config) (*Client, error) {
 		ExpectContinueTimeout: 5 * time.Second,
 		DisableCompression:    true,
 	}
-	c := &Client{address: cfg.Address, conns: conns}
+	c := &Client{address: cfg.Address, conns: conns, login: cfg.Login}
 	c.http.Transport = conns
 	return c, nil
 }
@@ -89,8 +94,42 @@ type request struct {
 	size   int64 // of body, -1 when it is not known
 }
 
-// send returns an answer that is a success, whose body the caller closes.
+// send returns an answer that is a success, whose body the caller closes. A filer that asks for a key gets it; where a body
+// is sent the caller has to try again then, and is told by needsKey.
 func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
+	had := c.key.Load()
+	answer, err := c.exchange(ctx, q)
+	if had != nil || c.login == nil || !needsKey(err) {
+		return answer, err
+	}
+	if bad := c.logIn(ctx); bad != nil {
+		return nil, bad
+	}
+	if q.body != nil {
+		return nil, err
+	}
+	return c.exchange(ctx, q)
+}
+
+// needsKey reports whether a filer has refused a request because of its key.
+func needsKey(err error) bool {
+	var refused *client.StatusError
+	return errors.As(err, &refused) && refused.Status == http.StatusUnauthorized
+}
+
+// logIn has all later requests carry a key.
+func (c *Client) logIn(ctx context.Context) error {
+	if c.login == nil || c.key.Load() != nil {
+		return nil
+	}
+	accessKey, secret, err := c.login(ctx)
+	if err == nil {
+		c.key.Store(url.UserPassword(accessKey, secret))
+	}
+	return err
+}
+
+func (c *Client) exchange(ctx context.Context, q request) (*http.Response, error) {
 	if c.closed.Load() {
 		return nil, client.ErrClosed
 	}
@@ -114,11 +153,19 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 	if body != nil {
 		r.ContentLength = q.size
 	}
+	if key := c.key.Load(); key != nil {
+		secret, _ := key.Password()
+		r.SetBasicAuth(key.Username(), secret)
+	} else if c.login != nil && body != nil {
+		r.Header.Set("Expect", "100-continue") // the filer may ask for a key before it takes the body
+	}
 	answer, err := c.http.Do(r)
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
+	case isDial(err):
+		return nil, &NoFilerError{c.address, cause(err)}
 	default:
 		return nil, fmt.Errorf("%w: %s: %w", client.ErrUnavailable, c.address, cause(err))
 	}
@@ -127,6 +174,29 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 	}
 	defer answer.Body.Close()
 	return nil, refusal(answer, c.address+where.Path)
+}
+
+func isDial(err error) bool {
+	var failed *net.OpError
+	return errors.As(err, &failed) && failed.Op == "dial"
+}
+
+// NoFilerError says that there is no connection to the filer, or that it is none. It is client.ErrUnavailable and
+// client.ErrNotReached.
+type NoFilerError struct {
+	Address string // host:port
+	Err     error  // why
+}
+
+// Error names the filer, and the reason in the words of the system.
+func (e *NoFilerError) Error() string {
+	text := e.Err.Error()
+	return "no filer answers at " + e.Address + text[strings.LastIndex(text, ": "):] // it begins with what was dialed
+}
+
+// Unwrap returns the kinds of failure, and the reason.
+func (e *NoFilerError) Unwrap() []error {
+	return []error{client.ErrNotReached, client.ErrUnavailable, e.Err}
 }
 
 // cause takes the method and the address off an error of net/http.

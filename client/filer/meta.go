@@ -66,8 +66,10 @@ type Loaded struct {
 	FirstError  string `json:"firstError,omitempty"`
 }
 
-// Load makes or replaces entries with the chunks that they name, from lines as Entries yields them.
+// Load makes or replaces entries with the chunks that they name, from lines as Entries yields them. They may hold buckets,
+// which take a key: it is sent if there is one.
 func (c *Client) Load(ctx context.Context, lines io.Reader) (Loaded, error) {
+	_ = c.logIn(ctx) // the filer complains if it needs one
 	var l Loaded
 	h := http.Header{"Content-Type": {"application/x-ndjson"}}
 	_, err := c.call(ctx, request{http.MethodPost, entriesPath, nil, h, lines, -1}, &l)

@@ -2,6 +2,7 @@ package filer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -170,6 +171,9 @@ func (c *Client) Get(ctx context.Context, path string, opts GetOptions) (*Downlo
 func (c *Client) Stat(ctx context.Context, path string) (Entry, error) {
 	var e Entry
 	_, err := c.call(ctx, request{method: http.MethodGet, path: path, query: url.Values{"metadata": {"true"}}}, &e)
+	if err == nil && e.FullPath == "" {
+		return e, &NoFilerError{c.address, errors.New("asked for an entry: another kind of server does")}
+	}
 	return e, err
 }
 

@@ -36,11 +36,17 @@ type Downloaded struct {
 // that name from before is replaced, at once and only by a complete one. A directory that cannot be made is an
 // error without results.
 func Download(ctx context.Context, c *client.Client, cfg DownloadConfig) ([]Downloaded, error) {
+	results := make([]Downloaded, len(cfg.FIDs))
+	if err := c.FindMaster(ctx); err != nil {
+		for i, fid := range cfg.FIDs {
+			results[i] = Downloaded{FID: fid, Error: err.Error()}
+		}
+		return results, err
+	}
 	d := downloads{c: c, dir: cmp.Or(cfg.Dir, "."), taken: make(map[string]bool)}
 	if err := os.MkdirAll(d.dir, 0o777); err != nil {
 		return nil, err
 	}
-	results := make([]Downloaded, len(cfg.FIDs))
 	var mu sync.Mutex
 	failed := 0
 	each(len(cfg.FIDs), func(i int) {

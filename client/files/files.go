@@ -12,7 +12,8 @@
 //	err = files.Print(os.Stdout, gone)
 //
 // Each function goes on when one file fails: the results, in the order of the request, tell what became of
-// each, and the error is ErrFailed.
+// each, and the error is ErrFailed. When no master answers nothing is tried: each result says so, and the error is a
+// *client.NoMasterError.
 package files
 
 import (
@@ -44,6 +45,12 @@ type Deleted struct {
 // Delete deletes blobs. One that is not there has failed, with status 404.
 func Delete(ctx context.Context, c *client.Client, fids []string) ([]Deleted, error) {
 	results := make([]Deleted, len(fids))
+	if err := c.FindMaster(ctx); err != nil {
+		for i, fid := range fids {
+			results[i] = Deleted{FID: fid, Status: http.StatusServiceUnavailable, Error: err.Error()}
+		}
+		return results, err
+	}
 	failed := 0
 	for i, r := range c.DeleteMany(ctx, fids) {
 		results[i] = Deleted{FID: r.FID, Size: r.Size, Status: http.StatusAccepted}

@@ -18,6 +18,7 @@ import (
 	"weed/client"
 	"weed/client/clienttest"
 	"weed/internal/testfiles"
+	"weed/internal/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -94,6 +95,20 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
+// A type is what servers take the extension for, whatever the table of this machine says of it.
+func TestTypesOfUploads(t *testing.T) {
+	s, c := newStore(t)
+	for name, want := range map[string]string{"film.ts": "video/mp2t", "page.HTML": "text/html; charset=utf-8", "of.unknown": ""} {
+		up, err := Upload(bg, c, UploadConfig{Files: []string{testfiles.Write(t, filepath.Join(t.TempDir(), name), []byte("x"))}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Blobs()[up[0].FID].Header.Get("Content-Type"); got != want {
+			t.Errorf("%s is sent as %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestBigFilesAreCut(t *testing.T) {
 	s, c := newStore(t)
 	content := testfiles.Noise(2<<20 + 12345)
@@ -104,7 +119,7 @@ func TestBigFilesAreCut(t *testing.T) {
 	}
 	blobs := s.Blobs()
 	top := blobs[up[0].FID]
-	var m manifest
+	var m wire.Manifest
 	if err := json.Unmarshal(top.Content, &m); err != nil {
 		t.Fatal(err)
 	}

@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"mime"
 	"os"
 	"path/filepath"
 	"sync"
 
 	"weed/client"
+	"weed/internal/upload"
+	"weed/internal/wire"
 )
 
 // UploadConfig says what to upload and how.
@@ -49,6 +50,12 @@ func Upload(ctx context.Context, c *client.Client, cfg UploadConfig) ([]Uploaded
 		return nil, err
 	}
 	results := make([]Uploaded, len(names))
+	if err := c.FindMaster(ctx); err != nil {
+		for i, name := range names {
+			results[i] = Uploaded{FileName: filepath.Base(name), Error: err.Error()}
+		}
+		return results, err
+	}
 	var mu sync.Mutex
 	failed := 0
 	each(len(names), func(i int) {
@@ -104,7 +111,7 @@ func uploadFile(ctx context.Context, c *client.Client, cfg *UploadConfig, path s
 		return err
 	}
 	r.Size = info.Size()
-	b := client.Blob{Name: r.FileName, Mime: mime.TypeByExtension(filepath.Ext(path)), ModTime: info.ModTime()}
+	b := client.Blob{Name: r.FileName, Mime: upload.TypeByName(path), ModTime: info.ModTime()}
 	var s client.Submitted
 	if chunkBytes := int64(cfg.MaxMB) << 20; chunkBytes > 0 && r.Size > chunkBytes {
 		s, err = uploadChunks(ctx, c, cfg, f, r.Size, chunkBytes, b)
@@ -119,24 +126,10 @@ func uploadFile(ctx context.Context, c *client.Client, cfg *UploadConfig, path s
 	return nil
 }
 
-// manifest is the body of a blob that stands for its chunks.
-type manifest struct {
-	Name   string  `json:"name,omitempty"`
-	Mime   string  `json:"mime,omitempty"`
-	Size   int64   `json:"size"`
-	Chunks []chunk `json:"chunks"`
-}
-
-type chunk struct {
-	FID    string `json:"fid"`
-	Offset int64  `json:"offset"`
-	Size   int64  `json:"size"`
-}
-
 // uploadChunks stores r in pieces and then the manifest, described by b, that holds them together. When it
 // fails it deletes the pieces again, as far as it can.
 func uploadChunks(ctx context.Context, c *client.Client, cfg *UploadConfig, r io.ReaderAt, size, chunkBytes int64, b client.Blob) (client.Submitted, error) {
-	m := manifest{Name: b.Name, Mime: b.Mime, Size: size, Chunks: make([]chunk, (size+chunkBytes-1)/chunkBytes)}
+	m := wire.Manifest{Name: b.Name, Mime: b.Mime, Size: size, Chunks: make([]wire.Chunk, (size+chunkBytes-1)/chunkBytes)}
 	rest, giveUp := context.WithCancelCause(ctx) // of the chunks that have not begun
 	defer giveUp(nil)
 	each(len(m.Chunks), func(i int) {
@@ -155,7 +148,7 @@ func uploadChunks(ctx context.Context, c *client.Client, cfg *UploadConfig, r io
 			giveUp(fmt.Errorf("chunk %d: %w", i+1, err))
 			return
 		}
-		m.Chunks[i] = chunk{FID: s.FID, Offset: offset, Size: n}
+		m.Chunks[i] = wire.Chunk{FID: s.FID, Offset: offset, Size: n}
 	})
 	err := context.Cause(rest)
 	var s client.Submitted
@@ -172,7 +165,7 @@ func uploadChunks(ctx context.Context, c *client.Client, cfg *UploadConfig, r io
 }
 
 // dropChunks deletes what a failed upload has left.
-func dropChunks(ctx context.Context, c *client.Client, chunks []chunk) error {
+func dropChunks(ctx context.Context, c *client.Client, chunks []wire.Chunk) error {
 	var fids []string
 	for _, ch := range chunks {
 		if ch.FID != "" {

@@ -90,6 +90,25 @@ func (b *bench) runFiler(f *filerStore) error {
 	return b.wait(func() error { return getJSON(f.url("/readyz"), nil) })
 }
 
+// startFilerInOne runs a filer with its master and volume server in one process.
+func (b *bench) startFilerInOne() (*process, error) {
+	var addrs [3]string
+	for i := range addrs {
+		var err error
+		if addrs[i], err = freeAddr(); err != nil {
+			return nil, err
+		}
+	}
+	p, err := b.start(addrs[0], b.weed, "server", "-dir="+filepath.Join(b.dir, "one"), "-filer", "-volume.max=100",
+		"-filer.port="+port(addrs[0]), "-master.port="+port(addrs[1]), "-volume.port="+port(addrs[2]))
+	if err != nil {
+		return nil, err
+	}
+	return p, b.wait(func() error {
+		return errors.Join(getJSON("http://"+p.addr+"/readyz", nil), getJSON("http://"+addrs[2]+"/readyz", nil))
+	})
+}
+
 // startPlainFiler runs the yardstick on the same cluster.
 func (b *bench) startPlainFiler(f *filerStore) (*process, error) {
 	self, err := os.Executable()
@@ -130,20 +149,18 @@ func (b *bench) smallFiles() error {
 	if err != nil {
 		return err
 	}
-	var next atomic.Int64
-	body := bytes.Repeat([]byte{1, 2, 3, 4}, 256)
-	err = parallel(16, func(c *http.Client) (bool, error) {
-		i := int(next.Add(1)) - 1
-		if i >= filerFiles {
-			return false, nil
-		}
-		return true, send(c, f.url(fmt.Sprintf("/read/%d", i)), bytes.NewReader(body), int64(len(body)))
-	})
+	if err := fillFiles(f.filer.addr); err != nil {
+		return err
+	}
+	one, err := b.startFilerInOne()
 	if err != nil {
 		return err
 	}
+	if err := fillFiles(one.addr); err != nil {
+		return err
+	}
 	get := randomScript(filerFiles, `string.format("/read/%d", i)`)
-	var puts, gets, gains []float64
+	var puts, gets, gains, onePuts, oneGets []float64
 	for round := range b.rounds {
 		cost, rate, err := b.costAndRate(f.filer.addr, filePutScript(fmt.Sprint("put", round)), 16, f.all()...)
 		if err != nil {
@@ -158,11 +175,36 @@ func (b *bench) smallFiles() error {
 			return err
 		}
 		gets = append(gets, sum(cost))
+		if cost, err = b.cost(one.addr, filePutScript(fmt.Sprint("put", round)), 16, one); err != nil {
+			return err
+		}
+		onePuts = append(onePuts, sum(cost))
+		if cost, err = b.cost(one.addr, get, 16, one); err != nil {
+			return err
+		}
+		oneGets = append(oneGets, sum(cost))
 	}
 	b.atMost("CPU of filer, volume and master per durable 1 KiB PUT, 16 connections", median(puts), 200, "µs")
 	b.atMost("CPU of filer, volume and master per 1 KiB GET, 16 connections", median(gets), 90, "µs")
+	b.note("CPU per durable 1 KiB PUT where they are one process", median(onePuts), "µs")
+	b.note("CPU per 1 KiB GET where they are one process", median(oneGets), "µs")
+	b.ratio("CPU of PUTs to three processes against one", median(puts)/median(onePuts), 1.4)
+	b.ratio("CPU of GETs from three processes against one", median(gets)/median(oneGets), 1.6)
 	b.ratio("durable PUTs, 16 connections, against one store transaction per PUT", median(gains), 3)
 	return nil
+}
+
+// fillFiles makes the files of the random read.
+func fillFiles(addr string) error {
+	var next atomic.Int64
+	body := bytes.Repeat([]byte{1, 2, 3, 4}, 256)
+	return parallel(16, func(c *http.Client) (bool, error) {
+		i := int(next.Add(1)) - 1
+		if i >= filerFiles {
+			return false, nil
+		}
+		return true, send(c, fmt.Sprintf("http://%s/read/%d", addr, i), bytes.NewReader(body), int64(len(body)))
+	})
 }
 
 // send puts a body to a URL.

@@ -19,6 +19,13 @@ type load struct {
 	p99      float64 // milliseconds
 }
 
+// requestsFailed is the error of a load of which some did.
+type requestsFailed load
+
+func (l requestsFailed) Error() string {
+	return fmt.Sprintf("%.0f of %.0f requests failed", l.failed, l.requests)
+}
+
 // wrk drives addr for the bench's duration with the given Lua script; "" asks for / again and again.
 func (b *bench) wrk(addr, script string, connections int) (load, error) {
 	args := []string{fmt.Sprintf("-t%d", min(2, connections)), fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", int(b.duration.Seconds())), "--timeout=10s", "--latency"}
@@ -79,7 +86,7 @@ func (b *bench) costAndRate(addr, script string, connections int, processes ...*
 	}
 	l, err := b.wrk(addr, script, connections)
 	if err == nil && l.failed > 0 {
-		err = fmt.Errorf("%.0f of %.0f requests failed", l.failed, l.requests)
+		err = requestsFailed(l)
 	}
 	if err != nil {
 		return nil, 0, err

@@ -7,8 +7,10 @@
 //
 //	go run ./cmd/bench -weed ./weed                 everything, about fifteen minutes
 //	go run ./cmd/bench -weed ./weed -only put,get   parts
+//	go run ./cmd/bench -weed ./weed -against ./old  what requests cost with two binaries
 //
-// It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages.
+// It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. S3 is compared with
+// Versity's gateway over plain files, if that is installed.
 package main
 
 import (
@@ -35,8 +37,12 @@ type bench struct {
 	blobs    int // of the random read
 	needles  int // of the large vacuum
 	children []*process
-	entries  int // of the large directory
+	entries  int // of the large directory, and of the large bucket
 	failed   int
+
+	versitygw string // another gateway's binary
+	against   string // another binary of weed
+	fsync     string // of volume servers in a comparison with that
 }
 
 // A part measures one promise or a few that share a set-up.
@@ -56,6 +62,7 @@ var parts = []part{
 	{"files", (*bench).smallFiles},
 	{"directory", (*bench).largeDirectory},
 	{"largefile", (*bench).largeFile},
+	{"s3", (*bench).s3Gateway},
 }
 
 func main() {
@@ -84,8 +91,14 @@ func run() (err error) {
 	flag.IntVar(&b.rounds, "rounds", 3, "rounds of a comparison; medians are printed")
 	flag.IntVar(&b.blobs, "blobs", 200_000, "blobs of the random read")
 	flag.IntVar(&b.needles, "needles", 2_000_000, "blobs of the large vacuum")
-	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory")
+	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory, and objects of the large bucket")
+	flag.StringVar(&b.versitygw, "versitygw", "versitygw", "the binary of the gateway that S3 is compared with")
+	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")
+	flag.StringVar(&b.fsync, "fsync", "never", "the sync policy of volume servers with -against")
 	flag.Parse()
+	if b.against != "" {
+		parts = []part{{"against", (*bench).compare}}
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	b.ctx = ctx

@@ -13,6 +13,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/upload"
 	"weed/internal/vfs"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -23,7 +24,7 @@ const naiveServerEnv = "WEED_BENCH_NAIVE_SERVER"
 // naive is a store of one volume: it appends each put with the project's engine, and forwards it to the replica as
 // an HTTP request of its own, beside that.
 type naive struct {
-	volume  *storage.Volume
+	volume  *replica.Volume
 	replica *fasthttp.HostClient // nil at the replica
 }
 
@@ -39,9 +40,11 @@ func serveNaive(setting string) (err error) {
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
 	n := &naive{}
-	if n.volume, err = store.Create(1, "", blob.Placement{}, blob.TTL{}); err != nil {
+	v, err := store.Create(1, "", blob.Placement{}, blob.TTL{})
+	if err != nil {
 		return err
 	}
+	n.volume = replica.Serve(v)
 	if len(args) > 2 {
 		n.replica = &fasthttp.HostClient{Addr: args[2], MaxConns: 1024}
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // process is a server under measurement.
@@ -94,15 +95,10 @@ func (b *bench) wait(try func() error) error {
 
 // cpu returns the user and system time that a process, all its threads together, has used.
 func (p *process) cpu() (time.Duration, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-	user, err1 := strconv.ParseInt(fields[11], 10, 64)
-	system, err2 := strconv.ParseInt(fields[12], 10, 64)
-	const tick = time.Second / 100 // USER_HZ is 100 on every Linux architecture that Go runs on
-	return time.Duration(user+system) * tick, errors.Join(err1, err2)
+	var t unix.Timespec
+	// The clock of another process, as clock_getcpuclockid(3) makes it. /proc/PID/stat counts in steps of 10 ms.
+	err := unix.ClockGettime(int32(^p.cmd.Process.Pid<<3|2), &t)
+	return time.Duration(t.Nano()), err
 }
 
 // peakMemory returns the highest resident set of a process in bytes.

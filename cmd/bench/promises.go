@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -166,10 +167,11 @@ func (b *bench) engineAlone() (perSec float64, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	v, err := store.Create(1, "", blob.Placement{}, blob.TTL{})
+	stored, err := store.Create(1, "", blob.Placement{}, blob.TTL{})
 	if err != nil {
 		return 0, err
 	}
+	v := replica.Serve(stored)
 	data := make([]byte, 1024)
 	n, begin := 0, time.Now()
 	for time.Since(begin) < b.duration {

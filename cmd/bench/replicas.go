@@ -12,8 +12,8 @@ type replicated struct {
 	volumes []*process
 }
 
-// startReplicated runs an empty store with so many volume servers.
-func (b *bench) startReplicated(servers int, fsync string) (*replicated, error) {
+// startReplicated runs an empty store of a binary, with so many volume servers.
+func (b *bench) startReplicated(weed string, servers int, fsync string) (*replicated, error) {
 	dir, err := os.MkdirTemp(b.dir, "replicas-")
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func (b *bench) startReplicated(servers int, fsync string) (*replicated, error) 
 	}
 	r := &replicated{}
 	// The loads overwrite; no vacuum by itself, which would meet now one volume and now another.
-	if r.master, err = b.start(addr, b.weed, "master", "-port="+port(addr), "-mdir="+filepath.Join(dir, "m"), "-pulseSeconds=1",
+	if r.master, err = b.start(addr, weed, "master", "-port="+port(addr), "-mdir="+filepath.Join(dir, "m"), "-pulseSeconds=1",
 		"-garbageThreshold=1"); err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (b *bench) startReplicated(servers int, fsync string) (*replicated, error) 
 		if err != nil {
 			return nil, err
 		}
-		p, err := b.start(at, b.weed, "volume", "-port="+port(at), "-dir="+filepath.Join(dir, fmt.Sprint("v", i)),
+		p, err := b.start(at, weed, "volume", "-port="+port(at), "-dir="+filepath.Join(dir, fmt.Sprint("v", i)),
 			"-mserver="+addr, "-fsync="+fsync, "-max=100", "-pulseSeconds=1")
 		if err != nil {
 			return nil, err
@@ -57,12 +57,12 @@ type copies struct {
 	primary string
 }
 
-// assign asks for fids in a volume of n copies.
-func (r *replicated) assign(b *bench, n int) (c copies, err error) {
+// assign asks for so many fids in a volume of n copies.
+func (r *replicated) assign(b *bench, n, count int) (c copies, err error) {
 	c.n = n
 	err = b.wait(func() error { // the master has to have heard of all servers
 		s := store{master: r.master}
-		c.fids, err = s.assignWith(fmt.Sprintf("count=200000&replication=00%d", n-1))
+		c.fids, err = s.assignWith(fmt.Sprintf("count=%d&replication=00%d", count, n-1))
 		return err
 	})
 	if err != nil {
@@ -82,7 +82,7 @@ func (r *replicated) assign(b *bench, n int) (c copies, err error) {
 
 // replicas measures what further copies cost, and how that compares with the simplest way to keep them.
 func (b *bench) replicas() error {
-	r, err := b.startReplicated(3, "never")
+	r, err := b.startReplicated(b.weed, 3, "never")
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (b *bench) replicas() error {
 	}
 	var all []copies
 	for n := 1; n <= 3; n++ {
-		c, err := r.assign(b, n)
+		c, err := r.assign(b, n, 200_000)
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -24,11 +25,11 @@ func (b *bench) vacuum() error {
 
 // vacuumUnderLoad overwrites a few blobs of two copies, without and with vacuums of the volume one after the other.
 func (b *bench) vacuumUnderLoad() error {
-	r, err := b.startReplicated(2, "always")
+	r, err := b.startReplicated(b.weed, 2, "always")
 	if err != nil {
 		return err
 	}
-	c, err := r.assign(b, 2)
+	c, err := r.assign(b, 2, 200_000)
 	if err != nil {
 		return err
 	}
@@ -137,10 +138,11 @@ func fillVolume(dir string, n int) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	v, err := store.Create(1, "", blob.Placement{}, blob.TTL{})
+	stored, err := store.Create(1, "", blob.Placement{}, blob.TTL{})
 	if err != nil {
 		return err
 	}
+	v := replica.Serve(stored)
 	const writers = 64
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)

@@ -24,6 +24,11 @@
 // change marks the fids that it refers to as used, atomically. What is still unused when the claim is released
 // becomes a drop, and from then on no change can use it (ErrClaimLost): a filer that was only slow can't bring a
 // record to life whose chunks are being deleted.
+//
+// # S3 buckets
+//
+// Keys of S3 are flat and in byte order, which a tree is not. So buckets lie beside the tree, as sets of rows with raw
+// names: see Buckets.
 package store
 
 import (
@@ -52,6 +57,8 @@ var (
 	ErrClaimLost = errors.New("claim was released")
 	// ErrUnavailable says that the store did not answer: whether a change has come about is unknown.
 	ErrUnavailable = errors.New("store is unavailable")
+	// ErrFull says that the store has no room left. Nothing has changed; removals still work.
+	ErrFull = errors.New("store is full")
 	// ErrClosed says that the store was closed here.
 	ErrClosed = errors.New("store is closed")
 )
@@ -123,8 +130,16 @@ type Swept struct {
 
 // Options are what every store is opened with.
 type Options struct {
-	// FIDs returns the chunks that a value refers to. It may be called from several goroutines.
+	// FIDs returns the chunks that a value of the tree refers to, or the head or the body of a row of a bucket. It may be
+	// called from several goroutines.
 	FIDs func(value []byte) ([]string, error)
+}
+
+// ContentStore is a store that may keep small contents in its records: they lie on a disk, once, as blobs of one copy do.
+type ContentStore interface {
+	Store
+	// TakesContents reports whether there is room for contents. Records need the last of it.
+	TakesContents() bool
 }
 
 // Store keeps one tree. All methods may be called from several goroutines and, but for an embedded store, by several
@@ -142,7 +157,7 @@ type Store interface {
 	// Put writes a record at a path whose parent exists, if what is there has version was (0: nothing may be
 	// there), and returns its new version. record.Name and record.Version are not looked at. What is a directory
 	// stays one, and so does what is a file. Errors: ErrConflict, ErrNoParent, ErrNotDirectory, ErrIsDirectory (was
-	// is right, but the record is of the other kind), ErrClaimLost, ErrUnavailable.
+	// is right, but the record is of the other kind), ErrInBucket, ErrClaimLost, ErrUnavailable.
 	Put(ctx context.Context, path Path, was Version, record Record, effects Effects) (Version, error)
 
 	// Remove deletes a file or an empty directory that has version was. Errors: ErrNotFound, ErrConflict,
@@ -157,16 +172,16 @@ type Store interface {
 	// Rename moves the record of version was from one path to another, with all below it, in place of the file of
 	// version target that is there (0: nothing). Its value becomes value, unless that is nil. The effects are
 	// those of the file that is replaced. Errors: ErrNotFound (from), ErrConflict, ErrNoParent, ErrNotDirectory
-	// (of to), ErrIsDirectory (target is one, or from is and target is not 0), ErrIntoItself, ErrUnavailable.
+	// (of to), ErrIsDirectory (target is one, or from is and target is not 0), ErrIntoItself, ErrInBucket (to), ErrUnavailable.
 	Rename(ctx context.Context, from Path, was Version, to Path, target Version, value []byte, effects Effects) (Version, error)
 
 	// Moves returns a number that every Rename increases, as it takes effect: if two calls return the same, no record
 	// has changed its place between them.
 	Moves(ctx context.Context) (uint64, error)
 
-	// Sweep takes up to limit records (at least one) of removed trees away and turns their chunks into drops. It is
-	// to be called until nothing is left; several callers may sweep at once. An error that is not ErrUnavailable names
-	// records that could not be read: they are gone, and their chunks stay.
+	// Sweep takes up to limit records (at least one) away that belonged to removed trees and buckets, or were detached,
+	// and turns their chunks into drops. It is to be called until nothing is left; several callers may sweep at once. An
+	// error that is not ErrUnavailable names records that could not be read: they are gone, and their chunks stay.
 	Sweep(ctx context.Context, limit int) (Swept, error)
 
 	// Drops returns up to limit drops behind the one with ID after ("" for the first), in order of their IDs.
@@ -193,6 +208,9 @@ type Store interface {
 	Setting(ctx context.Context, name string) ([]byte, Version, error)
 	// SetSetting replaces a value of version was. Errors: ErrConflict, ErrUnavailable.
 	SetSetting(ctx context.Context, name string, was Version, value []byte) (Version, error)
+
+	// Buckets returns the S3 buckets of the store, or ErrNoBuckets.
+	Buckets() (Buckets, error)
 
 	// Ping returns nil when the store answers.
 	Ping(ctx context.Context) error

@@ -15,34 +15,40 @@ import (
 // A floor says what the packages that match its pattern may import of this project. "a/..." is a and
 // everything under it, "..." is everything. The first floor that matches a package is the package's; a
 // package without a floor is a mistake, a floor without packages is not.
+//
+// Tests may import what is in tests, too: the writer of a volume, for one, which all tests of storage put through.
 type floor struct {
 	packages string
 	may      []string
+	tests    []string
 }
 
 // Imports point down; neighbours never meet; servers meet over client and wire structs.
 var floors = []floor{
-	{"internal/blob", nil},
-	{"internal/vfs", nil},
-	{"internal/wire", nil},
-	{"internal/arch", nil},
-	{"internal/testcluster", []string{"..."}},
-	{"internal/shell", []string{"client/...", "internal/..."}},
-	{"internal/...", []string{"internal/..."}},
+	{packages: "internal/blob"},
+	{packages: "internal/vfs"},
+	{packages: "internal/wire"},
+	{packages: "internal/arch"},
+	{packages: "internal/testcluster", may: []string{"..."}},
+	{packages: "internal/voltest", may: []string{"..."}},
+	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature"}},
+	{packages: "internal/...", may: []string{"internal/..."}},
 
-	{"storage/...", []string{"storage/...", "internal/blob", "internal/vfs"}},
-	{"topology/...", []string{"topology/...", "internal/blob", "internal/wire"}},
-	{"raftstore/...", []string{"raftstore/..."}},
-	{"replication/...", []string{"replication/...", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},
+	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/vfs"}, tests: []string{"replica", "replication"}},
+	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
+	{packages: "raftstore/...", may: []string{"raftstore/..."}},
+	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
+	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},
 
-	{"client/...", []string{"client/...", "internal/..."}},
-	{"benchmark/...", []string{"benchmark/...", "client/...", "internal/..."}},
+	{packages: "client/...", may: []string{"client/...", "internal/..."}},
+	{packages: "benchmark/...", may: []string{"benchmark/...", "client/...", "internal/..."}},
 
-	{"master/...", []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
-	{"volume/...", []string{"volume/...", "storage/...", "replication/...", "client/...", "internal/..."}},
-	{"filer/...", []string{"filer/...", "client/...", "internal/..."}},
-
-	{"cmd/...", []string{"..."}},
+	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
+	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
+	{packages: "filer/...", may: []string{"filer/...", "client/...", "internal/..."}},
+	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
+	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
+	{packages: "cmd/...", may: []string{"..."}},
 }
 
 // A reserve keeps imports to the packages that match one of the patterns in only, or away from those that
@@ -61,12 +67,12 @@ var reserves = []reserve{
 	},
 	{
 		imports: []string{"net", "net/http/...", "github.com/valyala/fasthttp/..."},
-		never:   []string{"internal/blob", "internal/vfs", "internal/wire", "storage/...", "topology/..."},
+		never:   []string{"internal/blob", "internal/vfs", "internal/wire", "storage/...", "replication/...", "topology/..."},
 		why:     "pure code can be simulated",
 	},
 	{
 		imports: []string{"net/http/...", "github.com/valyala/fasthttp/..."},
-		never:   []string{"replication/...", "raftstore/..."},
+		never:   []string{"replica/...", "replication/...", "raftstore/..."},
 		why:     "the transport of the servers is the servers' choice",
 	},
 	{
@@ -105,7 +111,7 @@ func checkFloors(tr *tree) (broken []string) {
 		}
 		may := floors[i].may
 		if f.test { // and the package itself, and the cluster that stands for all servers
-			may = append([]string{f.pkg, "internal/..."}, may...)
+			may = slices.Concat([]string{f.pkg, "internal/..."}, floors[i].tests, may)
 		}
 		for _, imported := range f.imports() {
 			inside, ours := strings.CutPrefix(imported, tr.module+"/")
@@ -158,8 +164,13 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"internal/testcluster/a.go", "weed/master", ""},
 		{"topology/a.go", "weed/storage", "may not import"},
 		{"raftstore/a.go", "weed/internal/blob", "may not import"},
-		{"replication/a.go", "weed/storage", ""},
-		{"replication/a.go", "net/http", "transport"},
+		{"storage/a.go", "weed/replica", "may not import"},
+		{"storage/a_test.go", "weed/replica", ""},
+		{"replication/a.go", "weed/storage", "may not import"},
+		{"replication/a.go", "net", "pure code"},
+		{"replica/a.go", "weed/storage", ""},
+		{"replica/a.go", "weed/volume", "may not import"},
+		{"replica/a.go", "net/http", "transport"},
 		{"master/a.go", "weed/raftstore", ""},
 		{"master/a.go", "weed/volume", "may not import"},
 		{"master/a.go", "weed/internal/testcluster", "it starts every server"},

@@ -44,8 +44,8 @@ func (f *file) imports() []string {
 	return list
 }
 
-// loadTree reads and parses all Go files under root, whatever their build tags, but for testdata and
-// hidden directories.
+// loadTree reads and parses all Go files under root, whatever their build tags, but for testdata, hidden
+// directories and other modules.
 func loadTree(root string) (*tree, error) {
 	mod, err := os.ReadFile(filepath.Join(root, "go.mod"))
 	if err != nil {
@@ -66,6 +66,9 @@ func loadTree(root string) (*tree, error) {
 		}
 		name := entry.Name()
 		if entry.IsDir() && full != root && (name == "testdata" || strings.HasPrefix(name, ".")) {
+			return fs.SkipDir
+		}
+		if _, err := os.Stat(filepath.Join(full, "go.mod")); entry.IsDir() && full != root && err == nil {
 			return fs.SkipDir
 		}
 		if entry.IsDir() || !strings.HasSuffix(name, ".go") {

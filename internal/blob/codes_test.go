@@ -61,6 +61,17 @@ func TestTTL(t *testing.T) {
 		"8y":   {TTL{8, TTLYear}, 8 * 365 * day, "8y"},
 		"255y": {TTL{255, TTLYear}, 255 * 365 * day, "255y"},
 		"007d": {TTL{7, TTLDay}, 7 * day, "7d"},
+
+		// What does not fit becomes the next longer one that does.
+		"256":        {TTL{5, TTLHour}, 5 * time.Hour, "5h"},
+		"300m":       {TTL{5, TTLHour}, 5 * time.Hour, "5h"},
+		"301m":       {TTL{6, TTLHour}, 6 * time.Hour, "6h"},
+		"1440":       {TTL{1, TTLDay}, day, "1d"},
+		"365d":       {TTL{1, TTLYear}, 365 * day, "1y"},
+		"366d":       {TTL{53, TTLWeek}, 371 * day, "53w"},
+		"300d":       {TTL{10, TTLMonth}, 300 * day, "10M"},
+		"100000h":    {TTL{139, TTLMonth}, 4170 * day, "139M"},
+		"134028000m": {TTL{255, TTLYear}, 255 * 365 * day, "255y"},
 	} {
 		got, err := ParseTTL(text)
 		if err != nil || got != want.ttl || got.Duration() != want.length || got.String() != want.text {
@@ -71,7 +82,7 @@ func TestTTL(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"m", "256", "256m", "-1d", "+1d", "1 d", " 1d", "1d ", "1D", "1H", "1Y", "1s", "1dd", "1.5h", "d1", "1\xff", "1µ",
+		"m", "256y", "134028001m", "93076d", "-1d", "+1d", "1 d", " 1d", "1d ", "1D", "1H", "1Y", "1s", "1dd", "1.5h", "d1", "1\xff", "1µ",
 		"18446744073709551617m",
 	} {
 		if ttl, err := ParseTTL(text); !errors.Is(err, ErrMalformed) {

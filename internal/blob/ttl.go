@@ -25,10 +25,14 @@ const (
 	TTLYear  // 365 days
 )
 
-var ttlUnits = [...]struct {
+type ttlUnit struct {
 	letter   byte
 	duration time.Duration
-}{
+}
+
+func (u ttlUnit) minutes() uint64 { return uint64(u.duration / time.Minute) }
+
+var ttlUnits = [...]ttlUnit{
 	TTLMinute: {'m', time.Minute},
 	TTLHour:   {'h', time.Hour},
 	TTLDay:    {'d', 24 * time.Hour},
@@ -38,7 +42,7 @@ var ttlUnits = [...]struct {
 }
 
 // ParseTTL reads `3m 4h 5d 6w 7M 8y`; a bare number counts minutes; the empty text and 0 mean none.
-// The count goes up to 255.
+// There is room for a count up to 255: of more, the next longer TTL that fits is taken, `5h` for 300m, `10M` for 300d.
 func ParseTTL(s string) (TTL, error) {
 	if s == "" {
 		return TTL{}, nil
@@ -53,14 +57,31 @@ func ParseTTL(s string) (TTL, error) {
 		}
 	}
 	count, ok := parseDecimal(digits)
-	if !ok || unit == TTLNone || count > 255 {
-		return TTL{}, malformed("ttl (a count up to 255 and one of m h d w M y)", s)
+	if !ok || unit == TTLNone || count > maxTTLMinutes {
+		return TTL{}, malformed("ttl (a count and one of m h d w M y, up to 255y)", s)
 	}
 	if count == 0 {
 		return TTL{}, nil
 	}
-	return TTL{Count: uint8(count), Unit: unit}, nil
+	if count <= 255 {
+		return TTL{Count: uint8(count), Unit: unit}, nil
+	}
+	var best TTL
+	for u := unit + 1; u <= TTLYear; u++ {
+		each := ttlUnits[u].minutes()
+		n := (count*ttlUnits[unit].minutes() + each - 1) / each
+		if t := (TTL{Count: uint8(n), Unit: u}); n <= 255 && (best.IsZero() || t.Duration() <= best.Duration()) {
+			best = t
+		}
+	}
+	if best.IsZero() {
+		return TTL{}, malformed("ttl (a count and one of m h d w M y, up to 255y)", s)
+	}
+	return best, nil
 }
+
+// maxTTLMinutes is the longest TTL.
+const maxTTLMinutes = 255 * 365 * 24 * 60
 
 // TTLFromBytes decodes the two bytes of superblocks and needles; an unknown unit or a zero count is none.
 func TTLFromBytes(count, unit byte) TTL {

@@ -12,8 +12,11 @@
 package freeport
 
 import (
+	"errors"
 	"net"
+	"net/netip"
 	"strconv"
+	"syscall"
 	"testing"
 )
 
@@ -24,10 +27,25 @@ func Addr(t testing.TB) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(Port(t)))
 }
 
+// Addr6 is Addr on ::1. It skips the test on a machine that has no such address.
+func Addr6(t testing.TB) string {
+	t.Helper()
+	port, release, err := reserve(netip.IPv6Loopback())
+	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
+		t.Skipf("no IPv6: %v", err)
+	}
+	return net.JoinHostPort("::1", strconv.Itoa(keep(t, port, release, err)))
+}
+
 // Port returns the port of an Addr.
 func Port(t testing.TB) int {
 	t.Helper()
-	port, release, err := reserve()
+	port, release, err := reserve(loopback)
+	return keep(t, port, release, err)
+}
+
+func keep(t testing.TB, port int, release func(), err error) int {
+	t.Helper()
 	if err != nil {
 		t.Fatalf("reserve a port: %v", err)
 	}
@@ -35,5 +53,7 @@ func Port(t testing.TB) int {
 	return port
 }
 
+var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
 // Reserve is Port for who outlives a test: the port is kept until release is called.
-func Reserve() (port int, release func(), err error) { return reserve() }
+func Reserve() (port int, release func(), err error) { return reserve(loopback) }

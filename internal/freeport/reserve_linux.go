@@ -3,14 +3,21 @@ package freeport
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"golang.org/x/sys/unix"
 )
 
 // reserve binds a socket that never listens. Linux gives a port that is bound to nobody who leaves the choice to
 // it, but lets a socket with SO_REUSEADDR, which Go's listeners have, listen on it by name.
-func reserve() (port int, release func(), err error) {
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+func reserve(ip netip.Addr) (port int, release func(), err error) {
+	family, at := unix.AF_INET, unix.Sockaddr(nil)
+	if ip.Is4() {
+		at = &unix.SockaddrInet4{Addr: ip.As4()}
+	} else {
+		family, at = unix.AF_INET6, &unix.SockaddrInet6{Addr: ip.As16()}
+	}
+	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -22,16 +29,20 @@ func reserve() (port int, release func(), err error) {
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return 0, nil, err
 	}
-	if err := unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
+	if err := unix.Bind(fd, at); err != nil {
 		return 0, nil, err
 	}
 	name, err := unix.Getsockname(fd)
 	if err != nil {
 		return 0, nil, err
 	}
-	bound, ok := name.(*unix.SockaddrInet4)
-	if !ok {
+	switch bound := name.(type) {
+	case *unix.SockaddrInet4:
+		port = bound.Port
+	case *unix.SockaddrInet6:
+		port = bound.Port
+	default:
 		return 0, nil, fmt.Errorf("bound to %T", name)
 	}
-	return bound.Port, func() { _ = unix.Close(fd) }, nil
+	return port, func() { _ = unix.Close(fd) }, nil
 }

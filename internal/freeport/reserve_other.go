@@ -2,10 +2,13 @@
 
 package freeport
 
-import "net"
+import (
+	"net"
+	"net/netip"
+)
 
-func reserve() (port int, release func(), err error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+func reserve(ip netip.Addr) (port int, release func(), err error) {
+	ln, err := net.Listen("tcp", netip.AddrPortFrom(ip, 0).String())
 	if err != nil {
 		return 0, nil, err
 	}

@@ -63,27 +63,36 @@ func (b *Body) Release() {
 // release, and Fail answers it.
 func ReadBody(ctx *fasthttp.RequestCtx, budget *Budget, limitBytes int64) (*Body, error) {
 	limit := int(min(limitBytes, budget.total))
+	b, more, err := readUpTo(ctx, budget, limit)
+	if !more {
+		return b, err
+	}
+	length := ctx.Request.Header.ContentLength()
+	if b != nil {
+		length = len(b.Bytes)
+		b.Release()
+	}
+	return nil, tooLarge(int64(length), limit)
+}
+
+// readUpTo reads a body of at most limit bytes. Of a longer one, for which more is true, it returns what it had to read
+// to learn that, nil if the client has told the length.
+func readUpTo(ctx *fasthttp.RequestCtx, budget *Budget, limit int) (b *Body, more bool, err error) {
 	length := ctx.Request.Header.ContentLength()
 	r := ctx.RequestBodyStream()
 	if r == nil { // there is none, or ReadForm has read it
-		body := ctx.Request.Body()
-		if len(body) > limit {
-			return nil, tooLarge(int64(len(body)), limit)
-		}
-		b := &Body{Bytes: body, budget: budget}
+		b = &Body{Bytes: ctx.Request.Body(), budget: budget}
 		b.inUse.Store(true)
-		return b, nil
+		return b, len(b.Bytes) > limit, nil
 	}
 	if length > limit {
-		return nil, tooLarge(int64(length), limit)
+		return nil, true, nil
 	}
-	c, _ := ctx.Conn().(*conn)
+	c, _ := connOf(ctx.Conn())
 	src := source{conn: c, r: r}
-	var b *Body
-	var err error
 	switch {
 	case length < 0:
-		b, err = readChunked(src, budget, limit)
+		b, more, err = readChunked(src, budget, limit)
 	case length <= maxHeapBytes:
 		b, err = readSmall(src, budget, length)
 	default:
@@ -93,12 +102,12 @@ func ReadBody(ctx *fasthttp.RequestCtx, budget *Budget, limitBytes int64) (*Body
 		if errors.Is(err, ErrBodyTimeout) || errors.Is(err, ErrBodyBroken) {
 			ctx.SetConnectionClose()
 		}
-		return nil, err
+		return nil, false, err
 	}
-	if c != nil {
+	if c != nil && !more {
 		c.unread = false
 	}
-	return b, nil
+	return b, more, nil
 }
 
 // ReadForm reads a form (application/x-www-form-urlencoded) of limitBytes at most, after which PostArgs and
@@ -215,14 +224,14 @@ func (b *Body) fill(src source, n, want int) (_ int, end bool, err error) {
 }
 
 // readChunked reads a body of unknown length: into Go memory while it is small, then into kernel memory with
-// room for limit. That room is address space, not memory, and it goes back at once.
-func readChunked(src source, budget *Budget, limit int) (*Body, error) {
+// room for limit. That room is address space, not memory, and it goes back at once. A body that is longer than limit
+// is read a little beyond it.
+func readChunked(src source, budget *Budget, limit int) (_ *Body, more bool, err error) {
 	b := heapBody(budget, maxHeapBytes)
 	b.claim.age = budget.ages.Add(1)
-	err := b.extend(src, min(maxHeapBytes, int(budget.total)))
-	if err != nil {
+	if err = b.extend(src, min(maxHeapBytes, int(budget.total))); err != nil {
 		b.Release()
-		return nil, err
+		return nil, false, err
 	}
 	n, end, err := src.into(b.heap[:min(maxHeapBytes, limit+1)])
 	if err == nil && !end && n <= limit {
@@ -230,7 +239,7 @@ func readChunked(src source, budget *Budget, limit int) (*Body, error) {
 		big.inUse.Store(true)
 		if big.kmem, err = newMapping(limit + 1); err != nil {
 			b.Release()
-			return nil, fmt.Errorf("%w: %v", ErrBusy, err)
+			return nil, false, fmt.Errorf("%w: %v", ErrBusy, err)
 		}
 		big.claim, b.claim = b.claim, claim{}
 		copy(big.kmem.mem, b.heap[:n])
@@ -238,18 +247,14 @@ func readChunked(src source, budget *Budget, limit int) (*Body, error) {
 		b = big
 		n, end, err = b.fill(src, n, limit+1)
 	}
-	switch {
-	case err != nil:
-	case n > limit || !end:
-		err = tooLarge(int64(n), limit)
-	default:
-		b.Bytes = b.heap
-		if b.Bytes == nil {
-			b.Bytes = b.kmem.mem
-		}
-		b.Bytes = b.Bytes[:n:n]
-		return b, nil
+	if err != nil {
+		b.Release()
+		return nil, false, err
 	}
-	b.Release()
-	return nil, err
+	b.Bytes = b.heap
+	if b.Bytes == nil {
+		b.Bytes = b.kmem.mem
+	}
+	b.Bytes = b.Bytes[:n:n]
+	return b, n > limit || !end, nil
 }

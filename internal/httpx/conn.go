@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/tcpwatch"
 )
 
 // phase is what a read on a connection waits for.
@@ -28,8 +30,6 @@ const (
 	minProgressBytes = 4 << 10
 	// maxParkDelay of silence makes a connection give back its buffers.
 	maxParkDelay = 2 * time.Second
-	// sendPieceBytes is the longest write or sendfile under one deadline.
-	sendPieceBytes = 1 << 20
 
 	// A client that is still sending when it has been refused is read for lingerTime at most, or
 	// lingerBytes, or until it is quiet for lingerQuiet: closing on top of unread input resets the
@@ -39,30 +39,44 @@ const (
 	lingerBytes = 512 << 20
 )
 
-// A conn holds one client to its progress deadlines. Except for idle and what drain closes, it belongs to
-// the goroutine that serves it, in which fasthttp calls it too.
+// A conn holds one client to its deadlines. What it is sent has none: package tcpwatch decides how long a write may take.
+// Except for idle and what drain closes, it belongs to the goroutine that serves it, in which fasthttp calls it too.
 type conn struct {
 	*net.TCPConn
 	srv  *Server
 	raw  syscall.RawConn
+	out  *tcpwatch.Conn
 	idle atomic.Bool // between requests; read by drain
 
 	phase  phase
 	parked bool // fasthttp was told EOF, but the connection lives
 	unread bool // a request body, or the rest of a broken request, may still be on its way
 	taken  bool // it belongs to whom Hijack gave it to
+	isTLS  bool // tlsConn stands between fasthttp and this one
+	first  byte // of what it waits with, as awaitRequest saw it
+	// trusted says that the other end has proved that it has the secret of the cluster.
+	trusted bool
+
+	tail io.ReadCloser // of the last answer, see Unsized
+
+	// Of heads that are longer than the usual buffer, see noteLongHead.
+	buffer    []byte // that fasthttp reads heads into
+	longHead  []byte // what was read of one
+	again     []byte // is read before what comes from the client
+	rereading bool
+	isWide    bool // the server with the large buffer has it
 
 	// Times on the server's clock.
-	readBy, writeBy int64 // the deadlines that are set
-	idleSince       int64
-	headBy          int64 // end of the request head, 0 before its second read
-	windowBy        int64 // end of the body's window, 0 = no window is open
-	windowBytes     int
+	readBy      int64 // the deadline that is set
+	idleSince   int64
+	headBy      int64 // end of the request head, 0 before its second read
+	windowBy    int64 // end of the body's window, 0 = no window is open
+	windowBytes int
 }
 
 // connState follows fasthttp: the first byte of a request has been read, or its answer has been written.
 func connState(nc net.Conn, state fasthttp.ConnState) {
-	c, ok := nc.(*conn)
+	c, ok := connOf(nc)
 	if !ok {
 		return
 	}
@@ -70,6 +84,7 @@ func connState(nc net.Conn, state fasthttp.ConnState) {
 	case fasthttp.StateActive:
 		c.phase, c.unread, c.headBy, c.windowBy = phaseHead, false, 0, 0
 		c.idle.Store(false)
+		c.out.Hurry(false)
 	case fasthttp.StateIdle:
 		c.phase, c.idleSince = phaseIdle, c.srv.clock.now()
 		c.idle.Store(true)
@@ -80,12 +95,16 @@ func connState(nc net.Conn, state fasthttp.ConnState) {
 func (c *conn) awaitRequest() bool {
 	c.phase = phaseIdle
 	c.idle.Store(true)
-	if c.srv.draining.Load() && !c.readable() {
-		return false
+	if c.srv.draining.Load() {
+		if !c.readable() {
+			return false
+		}
+		c.readBy = 0 // drain has changed it
 	}
 	for {
 		c.armRead(c.idleSince + int64(c.srv.cfg.IdleTimeout))
-		_, err := peekByte(c.raw)
+		var err error
+		c.first, err = peekByte(c.raw)
 		if isTimeout(err) && c.srv.clock.late() {
 			c.idleSince = c.srv.clock.now()
 			continue
@@ -95,9 +114,17 @@ func (c *conn) awaitRequest() bool {
 }
 
 // readable reports whether input waits in the kernel.
-func (c *conn) readable() bool { return pendingBytes(c.raw) > 0 }
+func (c *conn) readable() bool { return readable(c.raw) }
 
 func (c *conn) Read(p []byte) (int, error) {
+	if c.taken { // TLS goes on above it
+		return c.TCPConn.Read(p)
+	}
+	if len(c.again) > 0 {
+		n := copy(p, c.again)
+		c.again = c.again[n:]
+		return n, nil
+	}
 	switch c.phase {
 	case phaseIdle:
 		return c.readIdle(p)
@@ -111,32 +138,63 @@ func (c *conn) Read(p []byte) (int, error) {
 // readIdle reads the beginning of a request. A silent client is parked: fasthttp sees the end of the
 // connection, and its Close does nothing.
 func (c *conn) readIdle(p []byte) (int, error) {
-	if c.srv.draining.Load() && !c.readable() {
-		return 0, io.EOF
+	if c.srv.draining.Load() {
+		if !c.readable() {
+			return 0, io.EOF
+		}
+		c.readBy = 0 // drain has changed it
 	}
 	c.armRead(c.srv.clock.now() + int64(min(maxParkDelay, c.srv.cfg.IdleTimeout/2)))
 	n, err := c.TCPConn.Read(p)
 	if n == 0 && isTimeout(err) {
 		c.parked = true
+		if c.isTLS {
+			return 0, err // TLS would take io.EOF for the end of everything: tlsConn makes that of it
+		}
 		return 0, io.EOF
+	}
+	if !c.isTLS {
+		n = mendLineEnds(p, n)
+	}
+	if c.buffer = p; n == len(p) {
+		c.noteLongHead()
 	}
 	return n, err
 }
 
-// readHead reads the rest of a head that did not come in one piece.
+// readHead reads the rest of a head that did not come in one piece. A server that ends waits for none.
 func (c *conn) readHead(p []byte) (int, error) {
 	for {
+		if c.srv.draining.Load() && !c.readable() {
+			return 0, os.ErrDeadlineExceeded
+		}
 		if c.headBy == 0 {
 			c.headBy = c.srv.clock.now() + int64(c.srv.cfg.IdleTimeout)
 		}
 		c.armRead(c.headBy)
 		n, err := c.TCPConn.Read(p)
-		if isTimeout(err) && c.srv.clock.late() {
-			c.headBy = 0
-			continue
+		if n == len(p) {
+			c.noteLongHead()
 		}
-		return n, err
+		switch {
+		case !isTimeout(err):
+			return n, err
+		case c.isEarly():
+		case c.srv.clock.late():
+			c.headBy = 0
+		default:
+			return n, err
+		}
 	}
+}
+
+// isEarly reports whether a read was ended before its time: drain does that to have it look whether the server ends.
+func (c *conn) isEarly() bool {
+	if int64(time.Since(c.srv.clock.start)) >= c.readBy {
+		return false
+	}
+	c.readBy = 0
+	return true
 }
 
 // readBody reads within a window that ends after IdleTimeout unless minProgressBytes have arrived. The
@@ -153,6 +211,8 @@ func (c *conn) readBody(p []byte) (int, error) {
 			c.windowBy = 0
 		}
 		switch {
+		case isTimeout(err) && c.isEarly():
+			continue
 		case isTimeout(err) && c.srv.clock.late():
 			c.windowBy = 0
 			continue
@@ -178,60 +238,62 @@ func (c *conn) armRead(by int64) {
 	}
 }
 
-// armWrite gives a write half of IdleTimeout; see stall.
-func (c *conn) armWrite() {
-	grain := int64(c.srv.clock.grain)
-	by := c.srv.clock.now() + int64(c.srv.cfg.IdleTimeout)/2
-	if d := c.writeBy - by; d < 0 || d > 2*grain {
-		c.writeBy = by + grain
-		_ = c.TCPConn.SetWriteDeadline(c.srv.clock.start.Add(time.Duration(c.writeBy)))
-	}
-}
-
-// Write sends all of p as long as the client takes it.
+// Write sends all of p, as long as the client is there.
 func (c *conn) Write(p []byte) (n int, err error) {
-	c.armWrite()
+	if c.taken {
+		return c.TCPConn.Write(p)
+	}
+	if c.rereading {
+		return len(p), nil
+	}
+	c.out.Begin()
 	n, err = c.TCPConn.Write(p)
-	if err == nil || !isTimeout(err) {
-		return n, err
-	}
-	var st stall
-	for m := n; isTimeout(err) && st.alive(c, m); {
-		c.armWrite()
-		m, err = c.TCPConn.Write(p[n:])
-		n += m
-	}
+	c.out.End()
 	return n, err
 }
 
-// ReadFrom lets files go out by sendfile, in pieces, each of which must make progress.
-func (c *conn) ReadFrom(r io.Reader) (sent int64, err error) {
+// ReadFrom lets files go out by sendfile.
+func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	lr, ok := r.(*io.LimitedReader)
 	if !ok {
 		lr = &io.LimitedReader{R: r, N: 1<<63 - 1}
 	}
+	if body, ok := lr.R.(Relay); ok {
+		return c.relay(body, lr)
+	}
 	if _, ok := lr.R.(*os.File); !ok {
 		return c.copyFrom(lr)
 	}
-	var st stall
-	for lr.N > 0 {
-		before := min(lr.N, sendPieceBytes)
-		piece := io.LimitedReader{R: lr.R, N: before}
-		c.armWrite()
-		n, err := c.TCPConn.ReadFrom(&piece)
+	c.out.Begin()
+	defer c.out.End()
+	return c.TCPConn.ReadFrom(lr)
+}
+
+// A Relay is a body that sends itself, past the memory of this process as far as the system can.
+type Relay interface {
+	io.Reader
+	// RelayTo sends some of the next bytes, n at most, and returns how many have gone. io.EOF comes only after the last
+	// one.
+	RelayTo(to *net.TCPConn, n int64) (int64, error)
+}
+
+// relayPieceBytes is how much a Relay is asked to send at a time.
+const relayPieceBytes = 1 << 20
+
+// relay lets a body send as much of itself as lr has left.
+func (c *conn) relay(body Relay, lr *io.LimitedReader) (sent int64, err error) {
+	for lr.N > 0 && err == nil {
+		var n int64
+		c.out.Begin()
+		n, err = body.RelayTo(c.TCPConn, min(lr.N, relayPieceBytes))
+		c.out.End()
 		sent += n
 		lr.N -= n
-		// Only where the file stands at what was sent can a piece be resumed; TCPConn may have fallen back
-		// to copying and have read ahead.
-		if isTimeout(err) && piece.N == before-n && st.alive(c, int(n)) {
-			continue
-		}
-		if err != nil || n == 0 {
-			return sent, err
-		}
-		st = stall{}
 	}
-	return sent, nil
+	if err == io.EOF {
+		err = nil
+	}
+	return sent, err
 }
 
 var copyBuffers = sync.Pool{New: func() any { b := make([]byte, 32<<10); return &b }}
@@ -244,13 +306,19 @@ func (c *conn) copyFrom(r io.Reader) (int64, error) {
 
 // Close is called by fasthttp when it is done with the connection.
 func (c *conn) Close() error {
-	if c.parked {
+	if c.taken {
+		return c.TCPConn.Close()
+	}
+	if c.parked || c.rereading {
 		return nil
+	}
+	if c.tail != nil {
+		c.sendTail(c)
 	}
 	if c.unread {
 		c.linger()
 	}
-	return c.TCPConn.Close()
+	return c.out.Close()
 }
 
 // linger reads away what the client still sends, so that it can read its answer.
@@ -261,6 +329,9 @@ func (c *conn) linger() {
 	buf := copyBuffers.Get().(*[]byte)
 	defer copyBuffers.Put(buf)
 	quiet := min(lingerQuiet, c.srv.cfg.IdleTimeout)
+	if c.srv.draining.Load() {
+		quiet /= 10
+	}
 	end := time.Now().Add(min(lingerTime, c.srv.cfg.IdleTimeout))
 	for left := lingerBytes; left > 0; {
 		now := time.Now()
@@ -273,36 +344,6 @@ func (c *conn) linger() {
 		}
 		left -= n
 	}
-}
-
-// A stall judges a write that did not end in half of IdleTimeout. Bytes accepted by the kernel are a poor
-// measure: a large send buffer wakes the writer only when a third of it is free, which takes minutes on a
-// slow link. So progress is what the peer has acknowledged.
-type stall struct {
-	queued int // bytes in the kernel's send queue at the last look
-	known  bool
-	quiet  int // looks in a row without progress
-}
-
-// alive takes a look, after accepted more bytes were taken by the kernel, and reports whether to go on.
-// The first look has nothing to compare the queue with, so a dead peer is given up at the second, after
-// IdleTimeout in all.
-func (st *stall) alive(c *conn, accepted int) bool {
-	if c.srv.clock.late() {
-		return true
-	}
-	queued := queuedBytes(c.raw)
-	moved := accepted
-	if st.known {
-		moved += st.queued - queued
-	}
-	st.queued, st.known = queued, true
-	if moved >= minProgressBytes/2 {
-		st.quiet = 0
-		return true
-	}
-	st.quiet++
-	return st.quiet < 2
 }
 
 func isTimeout(err error) bool { return err != nil && errors.Is(err, os.ErrDeadlineExceeded) }

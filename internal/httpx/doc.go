@@ -2,12 +2,13 @@
 //
 // It owns the listening socket, the connections (their number, their progress deadlines, their end), the
 // memory of request bodies in flight, and the form of JSON and error answers. It knows no blob, volume
-// or path beyond the prefixes that Guard protects, and it keeps no connection that makes no progress.
+// or path beyond the prefixes that Guard protects.
 //
 // Invariants:
-//   - A connection lives only while it moves. Silence between requests ends it after IdleTimeout, a request
-//     head must be complete within IdleTimeout of its first byte, and a body, in either direction, must move
-//     at least 4 KiB in every IdleTimeout. How long a transfer takes in all does not matter.
+//   - A client that sends has to move. Silence between requests ends its connection after IdleTimeout, a request
+//     head must be complete within IdleTimeout of its first byte, and of a body at least 4 KiB must arrive in every
+//     IdleTimeout. How long a transfer takes in all does not matter.
+//   - A client that reads may be as slow as it likes and pause as long as it likes: see package tcpwatch.
 //   - Every answer is JSON, also those to a malformed request line. A refused client sees its answer: the
 //     server reads on, bounded, before it closes on top of unread input.
 //   - Bodies in flight never hold more than the Budget, and cannot block each other for ever.
@@ -22,7 +23,9 @@
 // Request bodies are streams: take them with ReadBody or ReadForm. PostBody, PostArgs and FormValue of
 // fasthttp would read a body of any size into memory, unless ReadForm was called first. A handler runs as soon
 // as the first byte of the body is there, so it can refuse before the rest; a response that is larger than the
-// write buffer (16 KiB with its head) takes two system calls, a file given to SetBodyStream goes out by sendfile.
+// write buffer (16 KiB with its head) takes two system calls, a file given to SetBodyStream goes out by sendfile, and a Relay by
+// its own ways.
+// An answer whose length is not known before goes through Unsized or Produce, which know HTTP/1.0, too.
 // The package needs Linux.
 //
 //	ln, err := httpx.Listen(":8080")

@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/wire"
 )
 
 // ErrorRow says how failures of one kind are answered.
@@ -15,6 +17,13 @@ type ErrorRow struct {
 	Text              string // for the client: what to do; "" shows the error's own
 	RetryAfterSeconds int    // 0 sends no header
 	Logged            bool   // the operator hears of it, with the error's own text
+}
+
+// Detailed is an error that tells the client more than the text of its row, which clients may compare as a whole: the
+// answer has it in a field of its own.
+type Detailed interface {
+	error
+	Detail() string
 }
 
 // ErrorTable maps the errors of a server to answers; the first row that fits counts. The errors of this
@@ -35,14 +44,15 @@ var unknownError = ErrorRow{Status: fasthttp.StatusInternalServerError, Text: "t
 // Fail answers a request that failed with err, wrapped or not, by the row that fits. Without one it answers 500,
 // and only log hears what has happened. Headers that the handler has set stay.
 func (t ErrorTable) Fail(ctx *fasthttp.RequestCtx, log *slog.Logger, err error) {
-	row := t.find(err)
+	row := t.Find(err)
 	if row.Logged {
 		log.Error("request failed", "method", string(ctx.Method()), "path", string(ctx.Path()), "error", err)
 	}
-	row.answer(ctx, err)
+	row.Answer(ctx, err)
 }
 
-func (t ErrorTable) find(err error) *ErrorRow {
+// Find returns the row that fits, or one that answers 500.
+func (t ErrorTable) Find(err error) *ErrorRow {
 	for _, table := range [...]ErrorTable{bodyErrors, t} {
 		for i := range table {
 			if errors.Is(err, table[i].Kind) {
@@ -53,13 +63,29 @@ func (t ErrorTable) find(err error) *ErrorRow {
 	return &unknownError
 }
 
-func (r *ErrorRow) answer(ctx *fasthttp.RequestCtx, err error) {
-	text := r.Text
-	if text == "" {
-		text = err.Error()
+// Explain returns what Fail answers, for a caller that has no connection: the row that fits, with the text for the client.
+func (t ErrorTable) Explain(err error) ErrorRow {
+	row := *t.Find(err)
+	row.Text = row.text(err)
+	return row
+}
+
+func (r *ErrorRow) text(err error) string {
+	if r.Text == "" {
+		return err.Error()
 	}
+	return r.Text
+}
+
+// Answer answers a request that failed with err by this row.
+func (r *ErrorRow) Answer(ctx *fasthttp.RequestCtx, err error) {
+	text := r.text(err)
 	if r.RetryAfterSeconds > 0 {
 		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.Itoa(r.RetryAfterSeconds))
+	}
+	if more := Detailed(nil); errors.As(err, &more) {
+		JSON(ctx, r.Status, wire.Error{Error: text, Detail: more.Detail()})
+		return
 	}
 	Error(ctx, r.Status, text)
 }

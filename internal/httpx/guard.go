@@ -8,22 +8,31 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/plaintext"
+	"weed/internal/trust"
 )
 
-// A Guard lets only listed addresses change things. A nil *Guard lets everyone. It judges the address of the
-// TCP peer, never a header, which anybody may write.
+// A Guard lets only listed addresses change things, and no pages of other sites. With the secret of a cluster it also asks
+// for what an Access says. A nil *Guard lets everyone. It judges the address of the TCP peer, never a header, which anybody
+// may write. Who has proved to have the secret may do everything.
 type Guard struct {
-	prefixes []netip.Prefix
+	prefixes []netip.Prefix // none = every address is listed
+	Origins  *Origins       // nil = pages of all sites may change things, but read nothing
+	Trust    *trust.Trust   // nil = there is no secret
+	// ReadTokens says that with a secret blobs are read with tokens, too.
+	ReadTokens bool
 }
 
 // guardedPaths need a listed address with any method.
 var guardedPaths = [][]byte{[]byte("/admin"), []byte("/internal"), []byte("/debug")}
 
-// ParseGuard reads a -whiteList: IP addresses and CIDR ranges with commas between them. An empty list
-// is a nil Guard.
+// ParseGuard reads a -whiteList: IP addresses and CIDR ranges with commas or line ends between them, as
+// -whiteList="$(cat FILE)" gives them. An empty list is a nil Guard.
 func ParseGuard(text string) (*Guard, error) {
 	var g Guard
-	for item := range strings.SplitSeq(text, ",") {
+	lines := string(plaintext.Decode([]byte(text)))
+	for item := range strings.FieldsFuncSeq(lines, func(r rune) bool { return r == ',' || r == '\n' }) {
 		item = strings.TrimSpace(item)
 		if item == "" {
 			continue
@@ -50,7 +59,7 @@ func ParseGuard(text string) (*Guard, error) {
 
 // Listed reports whether addr may change things.
 func (g *Guard) Listed(addr netip.Addr) bool {
-	if g == nil {
+	if g == nil || len(g.prefixes) == 0 {
 		return true
 	}
 	addr = addr.Unmap().WithZone("")
@@ -62,17 +71,21 @@ func (g *Guard) Listed(addr netip.Addr) bool {
 	return false
 }
 
-// Permit reports whether the peer is listed, and otherwise answers 403. Server asks it for every request
+// Permit reports whether the request may change things, and otherwise answers 403. Server asks it for every request
 // with a method other than GET, HEAD and OPTIONS and for paths under /admin, /internal and /debug; a
 // handler that changes something on GET asks it by itself.
 func (g *Guard) Permit(ctx *fasthttp.RequestCtx) bool {
-	if g == nil {
+	if g == nil || Trusted(ctx) {
 		return true
 	}
-	var addr netip.Addr
-	if tcp, ok := ctx.RemoteAddr().(*net.TCPAddr); ok {
-		addr = tcp.AddrPort().Addr().Unmap()
+	if h := &ctx.Request.Header; g.Origins != nil {
+		site, origin := h.Peek("Sec-Fetch-Site"), h.Peek(fasthttp.HeaderOrigin)
+		if len(site)+len(origin) > 0 && g.Origins.Check(string(h.Host()), string(site), string(origin)) != nil {
+			Error(ctx, fasthttp.StatusForbidden, ErrForeign.Error())
+			return false
+		}
 	}
+	addr := peerOf(ctx)
 	if g.Listed(addr) {
 		return true
 	}
@@ -80,10 +93,21 @@ func (g *Guard) Permit(ctx *fasthttp.RequestCtx) bool {
 	return false
 }
 
+// peerOf returns the address of the TCP peer.
+func peerOf(ctx *fasthttp.RequestCtx) netip.Addr {
+	if tcp, ok := ctx.RemoteAddr().(*net.TCPAddr); ok {
+		return tcp.AddrPort().Addr().Unmap()
+	}
+	return netip.Addr{}
+}
+
 // guards reports whether the request needs a listed address.
-func (g *Guard) guards(ctx *fasthttp.RequestCtx) bool {
+func (g *Guard) guards(ctx *fasthttp.RequestCtx, namesAreFree bool) bool {
 	switch string(ctx.Method()) {
 	case fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodOptions:
+		if namesAreFree {
+			return false
+		}
 	default:
 		return true
 	}

@@ -27,6 +27,9 @@ func TestParseGuard(t *testing.T) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
+	if g, err := ParseGuard("\uFEFF10.0.0.0/8\r\n192.168.1.7\r\n"); err != nil || !g.Listed(netip.MustParseAddr("192.168.1.7")) {
+		t.Errorf("a file with a byte-order mark: %v, %v", g, err)
+	}
 	if g, err := ParseGuard(" , "); g != nil || err != nil {
 		t.Errorf("an empty list is %v, %v", g, err)
 	}
@@ -87,4 +90,15 @@ func TestGuard(t *testing.T) {
 	home, _ := ParseGuard("127.0.0.0/8")
 	s = start(t, Config{Handler: echoSize(NewBudget(0, 0), 1<<20), Guard: home})
 	dial(t, s.addr).send(put(5)+"hello").read("PUT").want(t, 201)
+}
+
+// TestNamesAreFree: where all paths are users' names, none needs a listed address for reading.
+func TestNamesAreFree(t *testing.T) {
+	guard, err := ParseGuard("10.0.0.0/8")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := start(t, Config{Handler: hello, Guard: guard, NamesAreFree: true})
+	dial(t, s.addr).send("GET /admin HTTP/1.1\r\nHost: a\r\n\r\n").read("GET").want(t, 200)
+	dial(t, s.addr).send("DELETE /x HTTP/1.1\r\nHost: a\r\n\r\n").read("DELETE").want(t, 403)
 }

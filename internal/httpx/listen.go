@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -24,7 +26,11 @@ func (e *ListenError) Error() string {
 	case errors.Is(e.Cause, syscall.EACCES):
 		return fmt.Sprintf("port %s needs privileges: choose a -%s above 1023", e.Port, e.PortFlag)
 	case errors.Is(e.Cause, syscall.EADDRNOTAVAIL):
-		return fmt.Sprintf("%s is no address of this machine: correct -ip.bind", e.Host)
+		return fmt.Sprintf("%s is not an address of this machine, which has %s", e.Host, ownAddresses())
+	}
+	var unknown *net.DNSError
+	if errors.As(e.Cause, &unknown) {
+		return fmt.Sprintf("no address is known for the name %s: %s", e.Host, unknown.Err)
 	}
 	return fmt.Sprintf("can't listen on %s: %v", net.JoinHostPort(e.Host, e.Port), cause(e.Cause))
 }
@@ -47,6 +53,37 @@ func Listen(addr string) (net.Listener, error) {
 		return nil, fmt.Errorf("%q is no address to listen on: give host:port", addr)
 	}
 	return nil, &ListenError{Host: host, Port: port, PortFlag: "port", Cause: err}
+}
+
+// OwnAddresses returns the addresses that this machine has, loopback among them, without those that mean something on
+// one link only.
+func OwnAddresses() []netip.Addr {
+	found, _ := net.InterfaceAddrs() // a system that does not tell has none to suggest
+	var own []netip.Addr
+	for _, a := range found {
+		if n, ok := a.(*net.IPNet); ok {
+			if ip, ok := netip.AddrFromSlice(n.IP); ok && !ip.Unmap().IsLinkLocalUnicast() {
+				own = append(own, ip.Unmap())
+			}
+		}
+	}
+	return own
+}
+
+// maxShown bounds the addresses in one line: a machine with containers has hundreds.
+const maxShown = 8
+
+// ownAddresses lists OwnAddresses for a person.
+func ownAddresses() string {
+	own := OwnAddresses()
+	var names []string
+	for _, ip := range own[:min(len(own), maxShown)] {
+		names = append(names, ip.String())
+	}
+	if more := len(own) - maxShown; more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(names, ", ")
 }
 
 // cause strips the operation and the addresses that a *net.OpError repeats.

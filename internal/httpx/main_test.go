@@ -34,16 +34,17 @@ type testServer struct {
 	stop func() error // ends the server and returns what Serve returned
 }
 
-func start(t *testing.T, cfg Config) *testServer {
+// start runs a server that changes may have altered.
+func start(t *testing.T, cfg Config, changes ...func(*Server)) *testServer {
 	t.Helper()
 	ln, err := Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return startOn(t, cfg, ln)
+	return startOn(t, cfg, ln, changes...)
 }
 
-func startOn(t *testing.T, cfg Config, ln net.Listener) *testServer {
+func startOn(t *testing.T, cfg Config, ln net.Listener, changes ...func(*Server)) *testServer {
 	t.Helper()
 	logs := new(syncBuffer)
 	t.Cleanup(func() {
@@ -53,6 +54,9 @@ func startOn(t *testing.T, cfg Config, ln net.Listener) *testServer {
 	})
 	cfg.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	s := New(cfg)
+	for _, change := range changes {
+		change(s)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	result := make(chan error, 1)
 	go func() { result <- s.Serve(ctx, ln) }()

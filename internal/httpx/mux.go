@@ -15,7 +15,8 @@ const RaftByte = 0x01
 const maxPendingConns = 4096
 
 // A Mux shares one port between HTTP and Raft, told apart by a connection's first byte. It only peeks: both
-// sides accept plain *net.TCPConn, with every fast path of theirs.
+// sides accept plain *net.TCPConn, with every fast path of theirs. TLS goes to HTTP, whose server shakes hands and gives
+// back what is for Raft: see Offer.
 type Mux struct {
 	ln    net.Listener
 	idle  time.Duration
@@ -50,10 +51,10 @@ func SplitRaft(ln net.Listener, idleTimeout time.Duration, guard *Guard, log *sl
 	return m
 }
 
-// HTTP returns the listener of connections that begin with anything but a Raft byte.
+// HTTP returns the listener of connections that begin with anything but a Raft byte, TLS among them.
 func (m *Mux) HTTP() net.Listener { return &m.http }
 
-// Raft returns the listener of connections that began with a byte below 0x20; that byte is taken off.
+// Raft returns the listener of connections that began with a byte below 0x20, but for that of TLS; the byte is taken off.
 func (m *Mux) Raft() net.Listener { return &m.raft }
 
 // Close ends both listeners and the one below, closes what is undecided, and waits.
@@ -119,8 +120,12 @@ func (m *Mux) sort(c *net.TCPConn) {
 	switch {
 	case err != nil || first == 0:
 		_ = c.Close()
+	case first == tlsByte:
+		m.http.offer(c)
+	case first < 0x20 && m.guard.Closed():
+		m.refuse(c, "a connection of Raft without the secret of the cluster was refused: start all masters with the same -secretFile")
 	case first < 0x20 && !m.guard.Listed(c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()):
-		m.refuse(c)
+		m.refuse(c, "a connection of Raft was refused: add the address to the server's -whiteList if it is a master's")
 	case first < 0x20:
 		m.raft.offer(c)
 	default:
@@ -131,15 +136,31 @@ func (m *Mux) sort(c *net.TCPConn) {
 // refusals is how often at most it is logged that a connection was refused.
 const refusals = 10 * time.Second
 
-// refuse closes a connection of Raft from an address that may change nothing.
-func (m *Mux) refuse(c *net.TCPConn) {
+// Offer gives Raft a connection that was made for it under TLS. It begins like any other one of Raft.
+func (m *Mux) Offer(c net.Conn) {
+	var b [1]byte
+	err := c.SetReadDeadline(time.Now().Add(m.idle))
+	if err == nil {
+		_, err = c.Read(b[:])
+	}
+	if err == nil {
+		err = c.SetReadDeadline(time.Time{})
+	}
+	if err != nil || b[0] != RaftByte {
+		_ = c.Close()
+		return
+	}
+	m.raft.offer(c)
+}
+
+// refuse closes a connection of Raft, and tells why.
+func (m *Mux) refuse(c *net.TCPConn, why string) {
 	_ = c.Close()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := time.Now(); now.Sub(m.refused) >= refusals {
 		m.refused = now
-		m.log.Warn("a connection of Raft was refused: add the address to the server's -whiteList if it is a master's",
-			"from", c.RemoteAddr().String())
+		m.log.Warn(why, "from", c.RemoteAddr().String())
 	}
 }
 
@@ -155,7 +176,7 @@ func (m *Mux) classify(c *net.TCPConn) (first byte, err error) {
 	if first, err = peekByte(raw); err != nil {
 		return 0, err
 	}
-	if first < 0x20 {
+	if first < 0x20 && first != tlsByte {
 		var b [1]byte
 		if _, err := c.Read(b[:]); err != nil {
 			return 0, err

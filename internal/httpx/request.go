@@ -12,20 +12,24 @@ import (
 
 // handle wraps the handler: guard, declared size, panics, the last answer of a drain.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
-	if c, ok := ctx.Conn().(*conn); ok {
+	if c, ok := connOf(ctx.Conn()); ok {
 		c.phase = phaseBody
 		c.unread = ctx.Request.IsBodyStream()
 	}
-	defer func() {
-		if r := recover(); r != nil {
-			s.panicked(ctx, r)
-		}
-		if s.draining.Load() {
-			ctx.SetConnectionClose()
-		}
-	}()
-	if s.refuse(ctx) == 0 {
+	defer s.recovered(ctx)
+	if s.refuse(ctx) == 0 && !s.cfg.Guard.preflight(ctx) {
 		s.cfg.Handler(ctx)
+	}
+	s.cfg.Guard.share(ctx)
+}
+
+// recovered ends a handler. It is to be deferred.
+func (s *Server) recovered(ctx *fasthttp.RequestCtx) {
+	if r := recover(); r != nil {
+		s.panicked(ctx, r)
+	}
+	if s.draining.Load() {
+		ctx.SetConnectionClose()
 	}
 }
 
@@ -34,20 +38,24 @@ func (s *Server) refuse(ctx *fasthttp.RequestCtx) int {
 	h := &ctx.Request.Header
 	if !bytes.HasPrefix(h.Protocol(), httpOne) {
 		ctx.SetConnectionClose()
-		Error(ctx, fasthttp.StatusHTTPVersionNotSupported, "this server speaks HTTP/1.1 and HTTP/1.0")
+		s.cfg.Refuse(ctx, fasthttp.StatusHTTPVersionNotSupported, "this server speaks HTTP/1.1 and HTTP/1.0")
 		return fasthttp.StatusHTTPVersionNotSupported
 	}
-	if h.ConnectionClose() && framedTwice(h.RawHeaders()) { // fasthttp closes the connection after such a request
+	if h.ConnectionClose() && FramedTwice(h.RawHeaders()) { // fasthttp closes the connection after such a request
 		ctx.SetConnectionClose()
-		Error(ctx, fasthttp.StatusBadRequest, "Transfer-Encoding and Content-Length in one request: send one of them")
+		s.cfg.Refuse(ctx, fasthttp.StatusBadRequest, FramedTwiceText)
 		return fasthttp.StatusBadRequest
 	}
-	if g := s.cfg.Guard; g != nil && g.guards(ctx) && !g.Permit(ctx) {
+	if g := s.cfg.Guard; g != nil && g.guards(ctx, s.cfg.NamesAreFree) && !g.Permit(ctx) {
 		return fasthttp.StatusForbidden
 	}
+	if status := s.admits(ctx); status != 0 {
+		return status
+	}
 	if limit := s.cfg.MaxBodyBytes; limit > 0 && int64(ctx.Request.Header.ContentLength()) > limit {
-		bodyErrors.find(ErrTooLarge).answer(ctx, ErrTooLarge)
-		return fasthttp.StatusRequestEntityTooLarge
+		row := bodyErrors.Find(ErrTooLarge)
+		s.cfg.Refuse(ctx, row.Status, row.Text)
+		return row.Status
 	}
 	return 0
 }
@@ -55,10 +63,13 @@ func (s *Server) refuse(ctx *fasthttp.RequestCtx) int {
 // httpOne begins every version that is served: a later minor one is answered as what is known (RFC 9110 section 2.5).
 var httpOne = []byte("HTTP/1.")
 
-// framedTwice reports whether a request head has both a Transfer-Encoding and a Content-Length. Whoever stands between
+// FramedTwiceText is what a client is told whose request is framed twice.
+const FramedTwiceText = "Transfer-Encoding and Content-Length in one request: send one of them"
+
+// FramedTwice reports whether a request head has both a Transfer-Encoding and a Content-Length. Whoever stands between
 // the client and this server may have taken the one for the body's end where fasthttp takes the other (RFC 9112
 // section 6.3).
-func framedTwice(head []byte) bool {
+func FramedTwice(head []byte) bool {
 	coded, sized := false, false
 	for line := range bytes.SplitSeq(head, []byte{'\n'}) {
 		name, _, _ := bytes.Cut(line, []byte{':'})
@@ -70,18 +81,27 @@ func framedTwice(head []byte) bool {
 
 // expect decides on "Expect: 100-continue". A refusal carries its answer, and the connection closes.
 func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
-	c, ok := ctx.Conn().(*conn)
+	c, ok := connOf(ctx.Conn())
 	if ok {
 		c.phase = phaseBody
 	}
-	status := s.refuse(ctx)
-	if status == 0 {
+	if s.mayContinue(ctx) {
 		return fasthttp.StatusContinue
 	}
 	if ok {
 		c.unread = true // the client may send the body all the same
 	}
-	return status
+	return ctx.Response.StatusCode()
+}
+
+// mayContinue answers the request, or returns true.
+func (s *Server) mayContinue(ctx *fasthttp.RequestCtx) (may bool) {
+	defer s.recovered(ctx)
+	if s.refuse(ctx) == 0 && (s.cfg.Expect == nil || s.cfg.Expect(ctx)) {
+		return true
+	}
+	s.cfg.Guard.share(ctx)
+	return false
 }
 
 func (s *Server) panicked(ctx *fasthttp.RequestCtx, r any) {
@@ -89,13 +109,20 @@ func (s *Server) panicked(ctx *fasthttp.RequestCtx, r any) {
 		"panic", fmt.Sprint(r), "stack", string(debug.Stack()))
 	ctx.Response.Reset()
 	ctx.Response.Header.SetNoDefaultContentType(true)
+	if c, ok := connOf(ctx.Conn()); ok && c.tail != nil {
+		_ = c.tail.Close()
+		c.tail = nil
+	}
 	ctx.SetConnectionClose()
-	Error(ctx, fasthttp.StatusInternalServerError, "the server failed on this request: see its log")
+	s.cfg.Refuse(ctx, fasthttp.StatusInternalServerError, "the server failed on this request: see its log")
 }
 
 // malformed answers what fasthttp can't parse or receive; the connection closes after it.
 func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
-	if c, ok := ctx.Conn().(*conn); ok {
+	if c, ok := connOf(ctx.Conn()); ok {
+		if c.rereads(err) {
+			return
+		}
 		c.unread = true
 	}
 	var small *fasthttp.ErrSmallBuffer
@@ -104,15 +131,30 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 	switch {
 	case errors.As(err, &small):
 		status, text = fasthttp.StatusRequestHeaderFieldsTooLarge,
-			fmt.Sprintf("the request head is larger than %d bytes: shorten the URL or the headers", readBufferBytes)
+			fmt.Sprintf("the request head is larger than %d bytes: shorten the URL or the headers", s.cfg.MaxHeadBytes)
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		row := bodyErrors.find(ErrTooLarge)
+		row := bodyErrors.Find(ErrTooLarge)
 		status, text = row.Status, row.Text
+	case errors.Is(err, os.ErrDeadlineExceeded) && s.draining.Load():
+		status, text = fasthttp.StatusServiceUnavailable, "the server ends: try again"
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		status, text = fasthttp.StatusRequestTimeout, "the request did not arrive in time: send it faster"
 	default:
 		status, text = fasthttp.StatusBadRequest, "malformed HTTP request: check the request line and the headers"
 	}
 	ctx.Response.SkipBody = ctx.IsHead()
-	Error(ctx, status, text)
+	s.cfg.Refuse(ctx, status, text)
+}
+
+// WhileConnected is a header field of a client that goes elsewhere when an answer takes too long: once it has closed the
+// connection, nothing is to be done for it any more. A server may come to read such a request long after, when it has stood still.
+const WhileConnected = "Weed-While-Connected"
+
+// Abandoned reports whether the client of a request with WhileConnected has gone.
+func Abandoned(ctx *fasthttp.RequestCtx) bool {
+	if len(ctx.Request.Header.Peek(WhileConnected)) == 0 {
+		return false
+	}
+	c, ok := connOf(ctx.Conn())
+	return ok && ended(c.raw)
 }

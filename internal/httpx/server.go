@@ -2,6 +2,7 @@ package httpx
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,14 +13,15 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/tcpwatch"
 )
 
 const (
 	defaultIdleTimeout  = 30 * time.Second
 	defaultDrainTimeout = 10 * time.Second
 
-	// readBufferBytes bounds a request head (431 beyond it).
-	readBufferBytes = 8 << 10
+	defaultMaxHeadBytes = 8 << 10
 	// writeBufferBytes lets a head and a body of up to 16 KiB leave in one system call.
 	writeBufferBytes = 16 << 10
 	// prefetchBytes is how much of a body fasthttp reads before it calls the handler. More would be
@@ -32,7 +34,8 @@ type Config struct {
 	Name    string                  // "volume", for logs
 	Handler fasthttp.RequestHandler // required
 	// IdleTimeout is how long a connection may be silent between requests, how long a request head may take
-	// in all, and the window in which a body in either direction must move at least 4 KiB. Default 30 s.
+	// in all, the window in which at least 4 KiB of a request's body must arrive, and how long a client that is
+	// sent something may be out of reach. Default 30 s.
 	IdleTimeout time.Duration
 	// MaxConns bounds open connections; one more is answered 503 and closed. Default: the limit of open
 	// files, raised as far as it goes, less a quarter kept for files, and 32768 at most.
@@ -42,8 +45,24 @@ type Config struct {
 	MaxBodyBytes int64
 	// DrainTimeout is how long running requests may go on after the end of the context. Default 10 s.
 	DrainTimeout time.Duration
-	Guard        *Guard       // nil = everyone may write
-	Logger       *slog.Logger // nil = discard
+	// MaxHeadBytes bounds a request head (431 beyond it). Default 8 KiB.
+	MaxHeadBytes int
+	// Expect is asked about a request whose client waits for leave to send the body. It returns true if the body may come:
+	// then Handler answers. Otherwise it has answered, and the connection closes. Default: every body may.
+	Expect func(ctx *fasthttp.RequestCtx) (wanted bool)
+	// NamesAreFree says that no path needs a listed address for reading: all of them are names that users chose.
+	NamesAreFree bool
+	// TLS makes every connection one of TLS; nil = only those of servers and tools with the secret of Guard are. It needs a
+	// certificate.
+	TLS *tls.Config
+	// Raft takes connections under TLS that are for it; nil = none are.
+	Raft func(net.Conn)
+	// Access says who may send a request if there is a secret; nil = AccessSecret for all. An error refuses it, and says why.
+	Access func(ctx *fasthttp.RequestCtx) (Access, error)
+	// Refuse answers what this package refuses by itself, such as a malformed request line. Default: Error, which is JSON.
+	Refuse func(ctx *fasthttp.RequestCtx, status int, text string)
+	Guard  *Guard       // nil = everyone may write
+	Logger *slog.Logger // nil = discard
 }
 
 // Server serves HTTP/1.0 and 1.1 over TCP.
@@ -51,7 +70,9 @@ type Server struct {
 	cfg      Config
 	log      *slog.Logger
 	fast     *fasthttp.Server
+	wide     *fasthttp.Server // of connections with a head that is longer than fast reads; nil if none may be
 	clock    clock
+	watch    *tcpwatch.Watch
 	draining atomic.Bool
 	rejects  chan struct{} // slots of connections being told 503
 
@@ -68,6 +89,12 @@ func New(cfg Config) *Server {
 	if cfg.DrainTimeout <= 0 {
 		cfg.DrainTimeout = defaultDrainTimeout
 	}
+	if cfg.MaxHeadBytes <= 0 {
+		cfg.MaxHeadBytes = defaultMaxHeadBytes
+	}
+	if cfg.Refuse == nil {
+		cfg.Refuse = Error
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -76,9 +103,20 @@ func New(cfg Config) *Server {
 		log:     cfg.Logger.With("server", cfg.Name),
 		conns:   make(map[*conn]struct{}),
 		rejects: make(chan struct{}, maxRejects),
+		watch:   tcpwatch.New(cfg.IdleTimeout),
 	}
 	s.clock.init(cfg.IdleTimeout)
-	s.fast = &fasthttp.Server{
+	buffer := cfg.MaxHeadBytes
+	if buffer > usualHeadBytes && cfg.TLS == nil { // TLS stands between the connection and the buffer
+		s.wide = s.newFast(buffer)
+		buffer = usualHeadBytes
+	}
+	s.fast = s.newFast(buffer)
+	return s
+}
+
+func (s *Server) newFast(headBytes int) *fasthttp.Server {
+	return &fasthttp.Server{
 		Handler:                      s.handle,
 		ErrorHandler:                 s.malformed,
 		ExpectHandler:                s.expect,
@@ -86,7 +124,7 @@ func New(cfg Config) *Server {
 		StreamRequestBody:            true,
 		MaxRequestBodySize:           prefetchBytes,
 		DisablePreParseMultipartForm: true,
-		ReadBufferSize:               readBufferBytes,
+		ReadBufferSize:               headBytes,
 		WriteBufferSize:              writeBufferBytes,
 		LazyRequestTime:              true,
 		NoDefaultServerHeader:        true,
@@ -94,7 +132,6 @@ func New(cfg Config) *Server {
 		SecureErrorLogMessage:        true,
 		Logger:                       printfLogger{s.log},
 	}
-	return s
 }
 
 // Serve accepts connections from ln, which must be TCP, until ctx ends; then it closes ln and idle
@@ -105,20 +142,22 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		s.cfg.MaxConns = DefaultMaxConns()
 	}
 	s.fast.Concurrency = s.cfg.MaxConns + 1
-	clockDone := make(chan struct{})
-	go func() {
-		defer close(clockDone)
-		s.clock.run()
-	}()
+	if s.wide != nil {
+		s.wide.Concurrency = s.cfg.MaxConns + 1
+	}
+	var beside sync.WaitGroup
+	beside.Go(s.clock.run)
+	beside.Go(s.watch.Run)
 	defer func() {
 		s.clock.stop()
-		<-clockDone
+		beside.Wait()
 	}()
 	unhook := context.AfterFunc(ctx, func() { _ = ln.Close() })
 	defer unhook()
 
 	err := s.accept(ctx, ln)
 	_ = ln.Close()
+	s.watch.Stop()
 	s.drain()
 	if ctx.Err() != nil {
 		return nil
@@ -138,6 +177,7 @@ func (s *Server) accept(ctx context.Context, ln net.Listener) error {
 		if ctx.Err() != nil || !isPassing(err) {
 			return fmt.Errorf("accept connections on %s: %w", ln.Addr(), err)
 		}
+		s.watch.Crowded()
 		if time.Since(lastLog) > time.Minute {
 			lastLog = time.Now()
 			s.log.Warn("can't accept connections for the moment", "err", err)
@@ -181,7 +221,7 @@ func (s *Server) welcome(nc net.Conn) {
 		_ = tcp.Close()
 		return
 	}
-	c := &conn{TCPConn: tcp, srv: s, raw: raw, idleSince: s.clock.now()}
+	c := &conn{TCPConn: tcp, srv: s, raw: raw, out: s.watch.Add(tcp, raw), idleSince: s.clock.now()}
 	s.mu.Lock()
 	full := len(s.conns) >= s.cfg.MaxConns
 	if !full {
@@ -189,6 +229,8 @@ func (s *Server) welcome(nc net.Conn) {
 	}
 	s.mu.Unlock()
 	if full {
+		c.out.Leave()
+		s.watch.Crowded()
 		s.reject(c)
 		return
 	}
@@ -199,15 +241,32 @@ func (s *Server) welcome(nc net.Conn) {
 // has been quiet for a while. Then the goroutine waits on an almost empty stack, without buffers.
 func (s *Server) serveConn(c *conn) {
 	defer func() {
-		if !c.taken {
-			_ = c.TCPConn.Close()
+		if c.taken {
+			c.out.Leave()
+		} else {
+			_ = c.out.Close()
 		}
 		s.mu.Lock()
 		delete(s.conns, c)
 		s.mu.Unlock()
 	}()
+	var client net.Conn = c
 	for c.awaitRequest() {
-		err := s.fast.ServeConn(c)
+		if client == c && (s.cfg.TLS != nil || c.first == tlsByte) {
+			secured, err := c.shakeHands(s.tlsConfig())
+			if err != nil {
+				s.log.Debug("no TLS with a client", "peer", c.RemoteAddr(), "err", err)
+				return
+			}
+			if s.handOver(secured) {
+				return
+			}
+			client = secured
+		}
+		err := s.fast.ServeConn(client)
+		if c.rereading {
+			err = c.serveWide()
+		}
 		if !c.parked {
 			if err != nil {
 				s.log.Debug("connection ended", "peer", c.RemoteAddr(), "err", err)
@@ -224,7 +283,9 @@ func (s *Server) drain() {
 	s.mu.Lock()
 	for c := range s.conns {
 		// A request that has already arrived is still answered.
-		if c.idle.Load() && !c.readable() {
+		if !c.idle.Load() { // if it waits for the rest of a head, that is over: see isEarly
+			_ = c.TCPConn.SetReadDeadline(time.Unix(1, 0))
+		} else if !c.readable() {
 			_ = c.TCPConn.Close()
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -197,7 +199,7 @@ func TestListen(t *testing.T) {
 	_, port, _ := net.SplitHostPort(ln.Addr().String())
 	for addr, want := range map[string]string{
 		ln.Addr().String(): "port " + port + " is in use: stop the other process or choose another -port",
-		"192.0.2.1:0":      "192.0.2.1 is no address of this machine: correct -ip.bind",
+		"198.51.100.1:0":   "198.51.100.1 is not an address of this machine, which has " + ownAddresses(),
 		"here":             `"here" is no address to listen on: give host:port`,
 	} {
 		_, err := Listen(addr)
@@ -207,6 +209,22 @@ func TestListen(t *testing.T) {
 	}
 	if _, err := Listen(ln.Addr().String()); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("the cause is lost: %v", err)
+	}
+}
+
+func TestOwnAddresses(t *testing.T) {
+	if !slices.Contains(OwnAddresses(), netip.AddrFrom4([4]byte{127, 0, 0, 1})) {
+		t.Errorf("no loopback among %v", OwnAddresses())
+	}
+	if text := ownAddresses(); !strings.Contains(text, "127.0.0.1") {
+		t.Errorf("%q", text)
+	}
+}
+
+func TestNameWithoutAddress(t *testing.T) {
+	err := &ListenError{Host: "store", Port: "0", Cause: &net.OpError{Op: "listen", Err: &net.DNSError{Err: "no such host", Name: "store", Server: "127.0.0.1:53"}}}
+	if want := "no address is known for the name store: no such host"; err.Error() != want {
+		t.Errorf("%q, want %q", err, want)
 	}
 }
 
@@ -237,5 +255,71 @@ func TestStd(t *testing.T) {
 	}))})
 	if r := dial(t, s.addr).send(get).read("GET").want(t, 200); r.body != "std /x" {
 		t.Errorf("body %q", r.body)
+	}
+}
+
+// TestStopWaitsForNoHead: a server that ends answers what has come, and waits for nothing else.
+func TestStopWaitsForNoHead(t *testing.T) {
+	entered := make(chan struct{})
+	s := start(t, Config{Handler: func(ctx *fasthttp.RequestCtx) {
+		if ctx.IsPut() {
+			close(entered)
+		}
+		echoSize(NewBudget(0, 0), 1<<20)(ctx)
+	}, DrainTimeout: deadline})
+	half, second := dial(t, s.addr).send("GET / HTTP/1.1\r\nHo"), dial(t, s.addr).send(get)
+	second.read("GET").want(t, 200)
+	second.send("GET / HT")
+	busy := dial(t, s.addr).send(put(4) + "bo")
+	<-entered
+	eventually(t, "the heads have begun to arrive", func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		n := 0
+		for c := range s.conns {
+			if !c.idle.Load() {
+				n++
+			}
+		}
+		return n == 3
+	})
+	done := make(chan error, 1)
+	go func() { done <- s.stop() }()
+	for _, c := range []*client{half, second} {
+		c.read("GET").want(t, 503)
+	}
+	busy.send("dy").read("PUT").want(t, 201)
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	if strings.Contains(s.logs.String(), "cutting off") {
+		t.Error("requests were cut off")
+	}
+}
+
+// TestExpect: a handler of its own refuses a body before it comes.
+func TestExpect(t *testing.T) {
+	s := start(t, Config{Handler: echoSize(NewBudget(0, 0), 1<<20), Expect: func(ctx *fasthttp.RequestCtx) bool {
+		if string(ctx.Path()) == "/panic" {
+			panic("expected")
+		}
+		if string(ctx.Path()) == "/no" {
+			Error(ctx, 412, "not this one")
+			return false
+		}
+		return true
+	}})
+	const head = " HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 4\r\n\r\n"
+	c := dial(t, s.addr)
+	c.send("PUT /yes" + head)
+	if line, err := c.br.ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 100") {
+		t.Fatalf("%q, %v", line, err)
+	}
+	_, _ = c.br.ReadString('\n')
+	c.send("body").read("PUT").want(t, 201)
+	for path, status := range map[string]int{"/no": 412, "/panic": 500} {
+		c = dial(t, s.addr)
+		c.send("PUT "+path+head).read("PUT").want(t, status)
+		c.wantClosed()
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/tcpwatch"
 )
 
 const shortIdle = 200 * time.Millisecond
@@ -104,7 +106,22 @@ func bigFile(t *testing.T) string {
 
 const bigBytes = 48 << 20
 
-// largeHandler answers /file by sendfile, /memory from memory and /stream from a reader.
+// fileRelay is a file that sends itself.
+type fileRelay struct{ *os.File }
+
+func (f fileRelay) WriteTo(w io.Writer) (int64, error) {
+	return w.(io.ReaderFrom).ReadFrom(struct{ Relay }{f})
+}
+
+func (f fileRelay) RelayTo(to *net.TCPConn, n int64) (int64, error) {
+	sent, err := to.ReadFrom(&io.LimitedReader{R: f.File, N: n})
+	if sent == 0 && err == nil {
+		err = io.EOF
+	}
+	return sent, err
+}
+
+// largeHandler answers /file by sendfile, /relay by a body that does so itself, /memory from memory and /stream from a reader.
 func largeHandler(t *testing.T, name string) fasthttp.RequestHandler {
 	return func(ctx *fasthttp.RequestCtx) {
 		f, err := os.Open(name)
@@ -115,6 +132,8 @@ func largeHandler(t *testing.T, name string) fasthttp.RequestHandler {
 		switch string(ctx.Path()) {
 		case "/file":
 			ctx.SetBodyStream(f, bigBytes)
+		case "/relay":
+			ctx.SetBodyStream(fileRelay{f}, bigBytes)
 		case "/stream":
 			ctx.SetBodyStream(struct{ io.ReadCloser }{f}, bigBytes)
 		default:
@@ -128,90 +147,36 @@ func largeHandler(t *testing.T, name string) fasthttp.RequestHandler {
 	}
 }
 
-var largePaths = []string{"/file", "/memory", "/stream"}
+var largePaths = []string{"/file", "/relay", "/memory", "/stream"}
 
-func TestStalledReader(t *testing.T) {
-	s := start(t, Config{Handler: largeHandler(t, bigFile(t)), IdleTimeout: shortIdle})
+// A client that reads nothing keeps its connection, until another one needs the place.
+func TestPausedReaderMakesRoom(t *testing.T) {
+	s := start(t, Config{Handler: largeHandler(t, bigFile(t)), IdleTimeout: shortIdle, MaxConns: len(largePaths)})
 	for _, path := range largePaths {
 		dial(t, s.addr).send("GET " + path + " HTTP/1.1\r\nHost: h\r\n\r\n") // and never reads
 	}
 	eventually(t, "they were accepted", func() bool { return s.open() == len(largePaths) })
-	eventually(t, "they are given up", func() bool { return s.open() == 0 })
-}
-
-// A write makes progress when the peer acknowledges, also while the kernel takes nothing new.
-func TestStallSeesAcknowledgedBytes(t *testing.T) {
-	ln, err := Listen("127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	peer := dial(t, ln.Addr().String())
-	nc, err := ln.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
-	raw, err := nc.(*net.TCPConn).SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &conn{TCPConn: nc.(*net.TCPConn), srv: New(Config{IdleTimeout: time.Hour}), raw: raw}
-	for err == nil { // until the queues are full
-		_ = nc.SetWriteDeadline(time.Now().Add(50 * time.Millisecond))
-		_, err = nc.Write(make([]byte, 1<<20))
-	}
-	var st stall
-	if !st.alive(c, 0) {
-		t.Error("given up at the first look")
-	}
-	before := queuedBytes(raw)
-	if _, err := io.CopyN(io.Discard, peer.TCPConn, 1<<20); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the peer acknowledges", func() bool {
-		if queuedBytes(raw) > before-minProgressBytes {
-			_, _ = io.CopyN(io.Discard, peer.TCPConn, 64<<10)
-			return false
-		}
-		return true
+	dial(t, s.addr).send(get).read("GET").want(t, 503)
+	eventually(t, "they are given up", func() bool {
+		s.watch.Crowded() // clients that are refused come again
+		return s.open() == 0
 	})
-	if !st.alive(c, 0) || st.quiet != 0 {
-		t.Error("acknowledged bytes are no progress")
-	}
-	if !st.alive(c, 0) || st.alive(c, 0) {
-		t.Error("want it to be given up at the second look without progress")
-	}
 }
 
-// A client that reads slowly, for much longer than IdleTimeout, gets everything.
-func TestSlowButLivingReader(t *testing.T) {
-	t.Parallel()
-	s := start(t, Config{Handler: largeHandler(t, bigFile(t)), IdleTimeout: time.Second})
+// A client that pauses for many idle times gets everything.
+func TestPausedReader(t *testing.T) {
+	const pause = 300 * time.Millisecond
+	s := start(t, Config{Handler: largeHandler(t, bigFile(t))}, func(s *Server) { s.watch = tcpwatch.New(pause / 30) })
+	waiting := make(map[string]*client)
 	for _, path := range largePaths {
-		t.Run(path[1:], func(t *testing.T) {
-			t.Parallel()
-			c := dial(t, s.addr).send("GET " + path + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
-			tick := time.NewTicker(100 * time.Millisecond)
-			defer tick.Stop()
-			var got int64
-			for range 24 { // more than two windows
-				<-tick.C
-				n, err := io.CopyN(io.Discard, c.TCPConn, 1<<20)
-				got += n
-				if err != nil {
-					t.Fatalf("cut off after %d bytes: %v", got, err)
-				}
-			}
-			rest, err := io.ReadAll(c.TCPConn)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got += int64(len(rest))
-			if got < bigBytes || string(rest[len(rest)-4:]) != "end!" {
-				t.Fatalf("%d bytes, want %d and a head", got, bigBytes)
-			}
-		})
+		waiting[path] = dial(t, s.addr).send("GET " + path + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+	}
+	<-time.After(pause)
+	for path, c := range waiting {
+		got, err := io.ReadAll(c.TCPConn)
+		if err != nil || len(got) < bigBytes || string(got[len(got)-4:]) != "end!" {
+			t.Errorf("%s: %d bytes of %d and a head, %v", path, len(got), bigBytes, err)
+		}
 	}
 }
 
@@ -227,9 +192,9 @@ func TestFilesAreSentByTheKernel(t *testing.T) {
 		}
 		return writeCalls(t) - before
 	}
-	sent, copied := count("/file"), count("/stream")
-	if sent > copied/2 {
-		t.Errorf("%d calls to send a file, %d to copy a stream", sent, copied)
+	sent, relayed, copied := count("/file"), count("/relay"), count("/stream")
+	if max(sent, relayed) > copied/2 {
+		t.Errorf("%d calls to send a file, %d for one that sends itself, %d to copy a stream", sent, relayed, copied)
 	}
 }
 

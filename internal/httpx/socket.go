@@ -30,19 +30,18 @@ func peekByte(raw syscall.RawConn) (first byte, err error) {
 	return b[0], err
 }
 
-// ioctl returns the integer that request yields for the socket, 0 on errors.
-func ioctl(raw syscall.RawConn, request uint) int {
-	value := 0
-	_ = raw.Control(func(fd uintptr) {
-		if n, err := unix.IoctlGetInt(int(fd), request); err == nil {
-			value = n
-		}
-	})
-	return value
+// readable reports whether input, or its end, waits in the kernel.
+func readable(raw syscall.RawConn) bool {
+	var b [1]byte
+	n, err := 0, error(unix.EAGAIN)
+	_ = raw.Control(func(fd uintptr) { n, _, err = unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT) })
+	return err == nil && n > 0
 }
 
-// pendingBytes is the length of the receive queue.
-func pendingBytes(raw syscall.RawConn) int { return ioctl(raw, unix.TIOCINQ) }
-
-// queuedBytes is the length of the send queue: what the peer has not acknowledged.
-func queuedBytes(raw syscall.RawConn) int { return ioctl(raw, unix.TIOCOUTQ) }
+// ended reports whether the end of the input waits in the kernel: the client has closed the connection, or its half.
+func ended(raw syscall.RawConn) bool {
+	var b [1]byte
+	n, err := 0, error(unix.EAGAIN)
+	_ = raw.Control(func(fd uintptr) { n, _, err = unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT) })
+	return err == nil && n == 0 || err == unix.ECONNRESET
+}

@@ -1,4 +1,5 @@
-// Package imaging makes smaller and upright versions of JPEG, PNG and GIF pictures.
+// Package imaging makes smaller and upright versions of JPEG, PNG, GIF and WebP pictures. What was WebP becomes JPEG,
+// or PNG if it may be transparent.
 //
 // Inspect reads no more than the header of a picture. From that a Plan says what the result will measure and
 // how much memory the work takes, before any pixel is decoded; the caller decides whether it can afford that.
@@ -13,11 +14,12 @@ var ErrNotPicture = errors.New("not a picture that can be decoded")
 // Format is a picture's file format.
 type Format uint8
 
-// The formats that are read and written.
+// The formats that are read. All but WebP are written.
 const (
 	JPEG Format = iota + 1
 	PNG
 	GIF
+	WebP
 )
 
 // Mime is the format's media type.
@@ -29,6 +31,8 @@ func (f Format) Mime() string {
 		return "image/png"
 	case GIF:
 		return "image/gif"
+	case WebP:
+		return "image/webp"
 	}
 	return "application/octet-stream"
 }
@@ -39,5 +43,6 @@ type Info struct {
 	Width, Height int   // pixels as they are stored; of a GIF those of the whole screen
 	Orientation   uint8 // 1 to 8 as in EXIF; 1 is upright
 
+	alpha        bool  // of WebP: it may be transparent
 	decodedBytes int64 // memory for the decoded picture
 }

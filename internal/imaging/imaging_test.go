@@ -10,6 +10,8 @@ import (
 	"image/gif"
 	"image/jpeg"
 	"image/png"
+	"os"
+	"strings"
 	"testing"
 )
 
@@ -117,6 +119,34 @@ func TestFormats(t *testing.T) {
 			t.Errorf("%s: %s %v", format.Mime(), name, m.Bounds())
 		}
 		wantCorners(t, m, quarters)
+	}
+}
+
+// TestWebP: what may be transparent becomes PNG, the rest JPEG.
+func TestWebP(t *testing.T) {
+	for name, format := range map[string]string{"lossy": "jpeg", "lossless": "png", "alpha": "png", "alpha-lossless": "png"} {
+		data, err := os.ReadFile("testdata/" + name + ".webp")
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, got := resize(t, data, Request{Width: 40})
+		if got != format || m.Bounds() != image.Rect(0, 0, 40, 20) {
+			t.Errorf("%s: %s %v", name, got, m.Bounds())
+		}
+		wantCorners(t, m, quarters)
+		if _, _, _, a := m.At(20, 0).RGBA(); (a == 0) != strings.HasPrefix(name, "alpha") {
+			t.Errorf("%s: the upper edge has alpha %d", name, a)
+		}
+	}
+	data, err := os.ReadFile("testdata/animated.webp")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info, err := Inspect(bytes.NewReader(data)); err == nil {
+		plan, _ := info.Plan(Request{Width: 40})
+		if _, err = plan.Make(bytes.NewReader(data)); !errors.Is(err, ErrNotPicture) {
+			t.Errorf("an animation: %v", err)
+		}
 	}
 }
 
@@ -299,6 +329,13 @@ func FuzzResize(f *testing.F) {
 	for _, format := range []Format{JPEG, PNG, GIF} {
 		f.Add(encode(f, format, corners(16, 8)), uint16(7), uint16(3), true)
 	}
+	for _, name := range []string{"lossy", "alpha-lossless"} {
+		data, err := os.ReadFile("testdata/" + name + ".webp")
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(data, uint16(7), uint16(3), true)
+	}
 	f.Add(withOrientation(encode(f, JPEG, corners(16, 8)), binary.BigEndian, 6), uint16(5), uint16(0), false)
 	f.Fuzz(func(t *testing.T, data []byte, width, height uint16, fill bool) {
 		info, err := Inspect(bytes.NewReader(data))
@@ -315,7 +352,7 @@ func FuzzResize(f *testing.F) {
 		}
 		w, h := plan.Size()
 		again, err := Inspect(bytes.NewReader(out))
-		if err != nil || again.Width != w || again.Height != h || again.Format != info.Format {
+		if err != nil || again.Width != w || again.Height != h || again.Format != plan.Format() {
 			t.Errorf("%+v, %v instead of %d x %d", again, err, w, h)
 		}
 	})

@@ -30,6 +30,8 @@ func Inspect(r io.Reader) (Info, error) {
 	case len(head) >= gifHeader && (string(head[:6]) == "GIF87a" || string(head[:6]) == "GIF89a"):
 		info = Info{Format: GIF, Width: int(binary.LittleEndian.Uint16(head[6:])), Height: int(binary.LittleEndian.Uint16(head[8:]))}
 		info.decodedBytes = 5 * info.pixels() // the frame, and the screen that it is put on
+	case len(head) >= webpHeader && string(head[:4]) == "RIFF" && string(head[8:webpHeader]) == "WEBP":
+		info, err = inspectWebP(b, int64(binary.LittleEndian.Uint32(head[4:])))
 	default:
 		return Info{}, ErrNotPicture
 	}

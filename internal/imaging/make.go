@@ -27,7 +27,7 @@ func (p Plan) Make(r io.Reader) ([]byte, error) {
 	}
 	out := turn(shrink(src, p.crop, p.size), p.info.Orientation)
 	var b bytes.Buffer
-	switch p.info.Format {
+	switch p.Format() {
 	case JPEG:
 		err = jpeg.Encode(&b, out, &jpeg.Options{Quality: jpegQuality})
 	case PNG:
@@ -36,7 +36,7 @@ func (p Plan) Make(r io.Reader) ([]byte, error) {
 		err = gif.Encode(&b, paletted(out, palette), nil)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("encode %s: %w", p.info.Format.Mime(), err)
+		return nil, fmt.Errorf("encode %s: %w", p.Format().Mime(), err)
 	}
 	return b.Bytes(), nil
 }
@@ -48,6 +48,9 @@ func (p Plan) decode(r io.Reader) (image.Image, color.Palette, error) {
 		return src, nil, err
 	case PNG:
 		src, err := png.Decode(r)
+		return src, nil, err
+	case WebP:
+		src, err := decodeWebP(r)
 		return src, nil, err
 	}
 	src, err := gif.Decode(r)

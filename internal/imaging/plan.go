@@ -81,8 +81,16 @@ func (p Plan) Size() (width, height int) {
 	return p.size.X, p.size.Y
 }
 
-// Format is that of the result, and of the picture.
-func (p Plan) Format() Format { return p.info.Format }
+// Format is that of the result.
+func (p Plan) Format() Format {
+	switch {
+	case p.info.Format != WebP:
+		return p.info.Format
+	case p.info.alpha:
+		return PNG
+	}
+	return JPEG
+}
 
 // CostBytes is the memory that Make takes, all in all and at most.
 func (p Plan) CostBytes() int64 {

@@ -1,6 +1,6 @@
 // Package redistest runs a real redis-server for a test, on loopback and on data of its own.
 //
-// It owns the process. The server syncs before it answers, so that what it has acknowledged survives Kill. It refuses to
+// It owns the process. The program is the first redis-server in PATH, so that other versions can be tried. The server syncs before it answers, so that what it has acknowledged survives Kill. It refuses to
 // know what is in it.
 //
 //	server := redistest.Start(t)

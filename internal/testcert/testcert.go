@@ -1,6 +1,6 @@
 // Package testcert makes certificates for the servers of tests.
 //
-// It owns the files. They are for loopback, sign themselves, and are good for an hour. It refuses to be used outside of
+// It owns the files. They are for loopback and good for an hour. It refuses to be used outside of
 // tests.
 //
 //	cert, err := testcert.Write(t.TempDir())
@@ -31,17 +31,18 @@ type Certificate struct {
 }
 
 // Write makes a certificate for 127.0.0.1 to 127.0.0.9 and puts it into a directory. Errors are those of the disk.
+//
+// An authority signs it, whose certificate is in the same file: some clients take no certificate that signs itself from a server.
 func Write(dir string) (*Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	authority, authorityKey, err := sign(&x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true}, nil, nil)
 	if err != nil {
 		return nil, err
 	}
-	text := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, NotBefore: time.Now().Add(-time.Hour),
-		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
+	server := &x509.Certificate{Subject: pkix.Name{CommonName: "test"}}
 	for i := range byte(9) {
-		text.IPAddresses = append(text.IPAddresses, net.IPv4(127, 0, 0, i+1))
+		server.IPAddresses = append(server.IPAddresses, net.IPv4(127, 0, 0, i+1))
 	}
-	signed, err := x509.CreateCertificate(rand.Reader, text, text, key.Public(), key)
+	server, key, err := sign(server, authority, authorityKey)
 	if err != nil {
 		return nil, err
 	}
@@ -49,11 +50,31 @@ func Write(dir string) (*Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	public := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})
+	public := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Raw}),
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.Raw})...)
 	private := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})
 	c := &Certificate{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem"), Both: filepath.Join(dir, "both.pem"),
 		Trust: x509.NewCertPool()}
 	c.Trust.AppendCertsFromPEM(public)
 	return c, errors.Join(os.WriteFile(c.CertFile, public, 0o600), os.WriteFile(c.KeyFile, private, 0o600),
 		os.WriteFile(c.Both, bytes.Join([][]byte{private, public}, nil), 0o600))
+}
+
+// sign makes a certificate with a new key. One without an issuer signs itself.
+func sign(text, issuer *x509.Certificate, issuerKey *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	if issuer == nil {
+		issuer, issuerKey = text, key
+	}
+	text.SerialNumber, text.BasicConstraintsValid = big.NewInt(time.Now().UnixNano()), true
+	text.NotBefore, text.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	signed, err := x509.CreateCertificate(rand.Reader, text, issuer, key.Public(), issuerKey)
+	if err != nil {
+		return nil, nil, err
+	}
+	certificate, err := x509.ParseCertificate(signed)
+	return certificate, key, err
 }

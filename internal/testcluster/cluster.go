@@ -36,6 +36,17 @@ func (s *Server) Restart(flags ...string) {
 	s.waitUp()
 }
 
+// RestartAt is Restart at another address.
+func (s *Server) RestartAt(addr string, flags ...string) {
+	s.t.Helper()
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.Addr = addr
+	s.Restart(append([]string{"-ip=" + host, "-port=" + port}, flags...)...)
+}
+
 // waitUp waits until the server answers. One that has ended fails the test at once.
 func (s *Server) waitUp() {
 	s.t.Helper()
@@ -98,11 +109,17 @@ func (c *Cluster) StartVolumeAt(at Place, flags ...string) *Server {
 // StartFiler starts a filer for the masters that are there, with an empty -dir.
 func (c *Cluster) StartFiler(flags ...string) *Server {
 	c.t.Helper()
+	return c.StartFilerAt(FreePlace(c.t), flags...)
+}
+
+// StartFilerAt is StartFiler at a place.
+func (c *Cluster) StartFilerAt(at Place, flags ...string) *Server {
+	c.t.Helper()
 	var masters []string
 	for _, m := range c.Masters {
 		masters = append(masters, m.Addr)
 	}
-	return c.start(FreePlace(c.t), "filer", "-dir", append([]string{"-master=" + strings.Join(masters, ",")}, flags...))
+	return c.start(at, "filer", "-dir", append([]string{"-master=" + strings.Join(masters, ",")}, flags...))
 }
 
 func (c *Cluster) start(at Place, command, dirFlag string, flags []string) *Server {

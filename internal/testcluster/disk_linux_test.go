@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"syscall"
+	"strings"
 	"testing"
 
 	"weed/internal/testcluster"
@@ -19,16 +19,7 @@ func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	for _, minFree := range []string{"0", "10"} {
 		t.Run("minFreeSpacePercent="+minFree, func(t *testing.T) {
-			disk := t.TempDir()
-			if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=24m"); err != nil {
-				t.Skipf("a small disk can't be mounted here (root is needed): %v", err)
-			}
-			t.Cleanup(func() { // after the server has ended
-				if err := syscall.Unmount(disk, 0); err != nil {
-					t.Errorf("unmount: %v", err)
-				}
-			})
-			fullDisk(t, disk, "-minFreeSpacePercent="+minFree)
+			fullDisk(t, smallDisk(t, "size=24m"), "-minFreeSpacePercent="+minFree)
 		})
 	}
 }
@@ -86,7 +77,7 @@ func fullDisk(t *testing.T, disk, flag string) {
 	if refusals[http.StatusInsufficientStorage] == "" {
 		t.Errorf("no put on a full disk got 507: %v", refusals)
 	}
-	if a := testcluster.Do(http.MethodPost, m.URL("/submit"), "small"); a.Status < 500 {
+	if a := testcluster.Do(http.MethodPost, m.URL("/submit"), "small"); a.Status < 400 || !strings.Contains(string(a.Body), "disk") {
 		t.Errorf("a submit on a full disk: %v", a.Err())
 	}
 	readAll := func(when string) {

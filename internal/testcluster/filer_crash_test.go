@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -58,27 +59,7 @@ func TestFilerKilled(t *testing.T) {
 	f.Kill() // whatever is under way
 	f.Restart()
 
-	for i, want := range w.want {
-		if want == "" {
-			continue
-		}
-		if got := testcluster.Do(http.MethodGet, f.URL(fmt.Sprintf("/w%d/kept", i)), ""); string(got.Body) != want {
-			t.Errorf("writer %d: %d bytes, want those acknowledged, %d: %v", i, len(got.Body), len(want), got.Err())
-		}
-	}
-	testcluster.WaitFor(t, "fs.verify is clean", func() error {
-		if r, code := verify(t, m, f, "-grace=0s"); code != 0 {
-			return fmt.Errorf("exit code %d, %+v", code, r)
-		}
-		return nil
-	})
-	chunks := readAll(t, f)
-	testcluster.WaitFor(t, "the volumes hold the chunks of the files and nothing else", func() error {
-		if n := fileCount(t, v); n != chunks {
-			return fmt.Errorf("%d blobs, want %d", n, chunks)
-		}
-		return nil
-	})
+	w.check(t, m, v, f)
 	if code := f.Term(); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
@@ -128,6 +109,61 @@ func (w *filerWork) run(ctx context.Context, i int) {
 		do(http.MethodPost, fmt.Sprintf("/moved%d?mv.from=%s/d/%d/1", k%2, home, k%3), "", http.StatusNoContent)
 		do(http.MethodDelete, fmt.Sprintf("/d/%d?recursive=true", (k+1)%3), "", http.StatusAccepted)
 	}
+}
+
+// check wants what TestFilerKilled says of the files, when nobody writes any more.
+func (w *filerWork) check(t *testing.T, m, v, f *testcluster.Server) {
+	t.Helper()
+	for i, want := range w.want {
+		if want == "" {
+			continue
+		}
+		if got := testcluster.Do(http.MethodGet, f.URL(fmt.Sprintf("/w%d/kept", i)), ""); string(got.Body) != want {
+			t.Errorf("writer %d: %d bytes, want those acknowledged, %d: %v", i, len(got.Body), len(want), got.Err())
+		}
+	}
+	testcluster.WaitFor(t, "fs.verify is clean", func() error {
+		if r, code := verify(t, m, f, "-grace=0s"); code != 0 {
+			return fmt.Errorf("exit code %d, %+v", code, r)
+		}
+		return nil
+	})
+	chunks := readAll(t, f)
+	testcluster.WaitFor(t, "the volumes hold the chunks of the files and nothing else", func() error {
+		if n := fileCount(t, v); n != chunks {
+			return fmt.Errorf("%d blobs, want %d", n, chunks)
+		}
+		return nil
+	})
+}
+
+// TestServerWithFilerKilled does the same to a filer that has its volume server in the process, and reaches it without a
+// connection.
+func TestServerWithFilerKilled(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	f := &testcluster.Server{Addr: testcluster.FreeAddr(t)}
+	_, port, _ := net.SplitHostPort(f.Addr)
+	m, v := c.StartServer("-volume.max=20", "-filer", "-filer.port="+port, "-filer.maxMB=1")
+	c.WaitWritable()
+	w := filerWork{url: f.URL(""), want: make([]string, filerWriters)}
+	ctx, stop := context.WithCancel(t.Context())
+	var group sync.WaitGroup
+	for i := range filerWriters {
+		group.Go(func() { w.run(ctx, i) })
+	}
+	for range 3 {
+		goal := w.done.Load() + 150
+		testcluster.WaitFor(t, "writes go on", func() error { return atLeast(w.done.Load(), goal) })
+		v.Kill()
+		v.Restart()
+	}
+	stop()
+	group.Wait()
+	testcluster.WaitFor(t, "the filer is ready", func() error {
+		return testcluster.Do(http.MethodGet, f.URL("/readyz"), "").Want(http.StatusOK)
+	})
+	w.check(t, m, v, f)
 }
 
 // readAll reads every file of a filer and returns the number of their chunks.

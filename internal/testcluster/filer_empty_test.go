@@ -9,18 +9,21 @@ import (
 	"time"
 
 	"github.com/apache/cassandra-gocql-driver/v2"
-	"github.com/redis/go-redis/v9"
+	"github.com/gomodule/redigo/redis"
 
 	"weed/internal/testcluster"
 )
 
 // redisLeft counts the keys that a tree without files and directories does not have.
 func redisLeft(t *testing.T, addr, password string) (map[string]int, error) {
-	client := redis.NewClient(&redis.Options{Addr: addr, Password: password, DisableIdentity: true})
-	defer client.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testcluster.Patience)
 	defer cancel()
-	keys, err := client.Keys(ctx, "*").Result()
+	conn, err := redis.DialContext(ctx, "tcp", addr, redis.DialPassword(password))
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	keys, err := redis.Strings(redis.DoContext(conn, ctx, "KEYS", "*"))
 	if err != nil {
 		return nil, err
 	}

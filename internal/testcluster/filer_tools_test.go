@@ -21,7 +21,9 @@ import (
 // weed runs a tool and returns what it printed, to both outputs, and its exit code.
 func weed(t *testing.T, args ...string) (printed string, code int) {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), testcluster.Binary(t), args...).CombinedOutput()
+	tool := exec.CommandContext(t.Context(), testcluster.Binary(t), args...)
+	tool.Env = append(os.Environ(), "AWS_ACCESS_KEY_ID="+s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3Key.Secret) // for filers that ask
+	out, err := tool.CombinedOutput()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
@@ -149,9 +151,12 @@ func TestFilerCopyAndShell(t *testing.T) {
 		}
 		wantText(t, step.script, out, step.want)
 	}
-	for _, script := range []string{"fs.cat /nowhere", "fs.cat /moved", "fs.rm -r /moved", "fs.rm /moved", "fs.ls /nowhere", "fs.mv /nowhere /x"} {
-		if out, code := shell(script); code != 1 {
-			t.Errorf("%s: exit code %d\n%s", script, code, out)
+	for script, want := range map[string]string{
+		"fs.cat /nowhere": "/nowhere is not there\n", "fs.ls /nowhere": "/nowhere is not there\n", "fs.mv /nowhere /x": "/nowhere is not there\n",
+		"fs.cat /moved": "is a directory", "fs.rm /moved": "not empty", "fs.rm -r /moved": "add -yes",
+	} {
+		if out, code := shell(script); code != 1 || !strings.Contains(out, want) {
+			t.Errorf("%s: exit code %d\n%s, want %q", script, code, out, want)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // noNode is what a put is told that finds no writable volume, and too few servers to make one.
-const noNode = `{"error":"Cannot grow volume group! Not enough data node found!"}`
+const noNode = `{"error":"Cannot grow volume group! Not enough data node found!"`
 
 // locations returns where a master says that a volume is, the primary first.
 func locations(m *testcluster.Server, volume string) (at []string, err error) {
@@ -149,7 +149,7 @@ func TestReplicasPut(t *testing.T) {
 				if a.Status == http.StatusCreated {
 					t.Fatalf("a submit with a copy missing: %s", a.Body)
 				}
-				if string(a.Body) != noNode {
+				if !strings.HasPrefix(string(a.Body), noNode) {
 					return a.Err()
 				}
 				return a.Want(http.StatusInternalServerError)

@@ -69,7 +69,9 @@ func Binary(t testing.TB) string {
 	}
 	binary.once.Do(func() {
 		binary.path = filepath.Join(binary.dir, "weed")
-		if out, err := exec.Command("go", "build", "-o", binary.path, "weed/cmd/weed").CombinedOutput(); err != nil {
+		command := exec.Command("go", "build", "-o", binary.path, "weed/cmd/weed")
+		command.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released, also below a race detector
+		if out, err := command.CombinedOutput(); err != nil {
 			binary.err = fmt.Errorf("build weed: %w\n%s", err, out)
 		}
 	})

@@ -17,7 +17,7 @@ func parseAny(boundary, body []byte) (Part, error) {
 	stream := io.MultiReader(bytes.NewReader(body), endOfBody{})
 	forms := multipart.NewReader(stream, string(boundary))
 	var chosen Part
-	named := false
+	named, more := false, false
 	space := make([]byte, 0, len(body)) // enough for all parts: decoding never makes data longer
 	for parts := 0; ; parts++ {
 		p, err := forms.NextRawPart()
@@ -25,6 +25,7 @@ func parseAny(boundary, body []byte) (Part, error) {
 			if parts == 0 {
 				return Part{}, ErrNoPart
 			}
+			chosen.More = more
 			return chosen, nil
 		}
 		if err != nil {
@@ -35,6 +36,7 @@ func parseAny(boundary, body []byte) (Part, error) {
 		}
 		h := headerOf(p)
 		if parts > 0 && (named || len(h.fileName) == 0) {
+			more = more || len(h.fileName) > 0
 			// NextRawPart would skip it too, but hide that its end is missing.
 			if _, err := io.Copy(io.Discard, p); err != nil {
 				return Part{}, kindOf(err)

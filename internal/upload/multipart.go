@@ -59,6 +59,7 @@ func parseCommon(boundary, body []byte) (p Part, ok bool) {
 
 	var chosen partHeader
 	var chosenData []byte
+	more := false
 	rest := body[len(first):]
 	for parts := 0; parts < maxParts; parts++ {
 		// rest begins right behind a delimiter.
@@ -76,11 +77,15 @@ func parseCommon(boundary, body []byte) (p Part, ok bool) {
 		}
 		if parts == 0 || len(chosen.fileName) == 0 && len(header.fileName) > 0 {
 			chosen, chosenData = header, data[:end]
+		} else if len(header.fileName) > 0 {
+			more = true
 		}
 		rest = data[end+len(delimiter):]
 		if isDashes(rest) {
 			rest = rest[2:]
-			return chosen.part(chosenData), len(rest) == 0 || hasCRLF(rest)
+			p = chosen.part(chosenData)
+			p.More = more
+			return p, len(rest) == 0 || hasCRLF(rest)
 		}
 	}
 	return Part{}, false

@@ -54,6 +54,7 @@ type Part struct {
 	Data    []byte // the blob, aliasing the body except after the mime/multipart fallback
 	MD5     []byte // the part's own Content-MD5, base64 as sent; empty for a raw body
 	Cut     bool   // Name was longer than 255 bytes as sent
+	More    bool   // there is another file in the form, which is not this one
 	Gzipped bool   // the part itself says Content-Encoding: gzip; false for a raw body
 }
 

@@ -3,9 +3,15 @@
 // means what its absence meant before.
 package wire
 
+import "maps"
+
 // Internal paths between servers. They are not for clients.
 const (
-	PathHeartbeat    = "/internal/heartbeat"     // volume server -> master, POST Heartbeat -> HeartbeatReply
+	PathHeartbeat = "/internal/heartbeat" // volume server -> master, POST Heartbeat -> HeartbeatReply
+	// PathHeartbeatPacked is for heartbeats that list their copies in Packed, see PackVolumes. A master that does not know it
+	// refuses them, instead of taking them for those of a server that holds nothing.
+	PathHeartbeatPacked = "/internal/heartbeat/packed"
+
 	PathVolumeCreate = "/internal/volume/create" // master -> volume server, POST CreateVolume -> VolumeInfo
 	PathVolumeDelete = "/internal/volume/delete" // master -> volume server, POST DeleteVolume -> {}
 	PathVolumeMark   = "/internal/volume/mark"   // operator or master -> volume server, POST MarkVolume -> VolumeInfo
@@ -13,6 +19,16 @@ const (
 	// PathVolumeReport has a volume server send a heartbeat now: master -> volume server, POST {} -> {}, once the leader
 	// has heard it, or after a second.
 	PathVolumeReport = "/internal/volume/report"
+
+	// PathIdentity tells which volume server answers: GET -> ServerIdentity.
+	PathIdentity = "/internal/identity"
+	// PathCommands tells what a master knows: GET -> KnownCommands. One that does not answer knows 13 kinds.
+	PathCommands = "/internal/commands"
+	// ServerParam is the parameter of an order that says for which server it is, by its name: another one that has got
+	// its address refuses it.
+	ServerParam = "server"
+	// ClusterParam is the parameter of an order that says which cluster's masters it is from: see Heartbeat.Cluster.
+	ClusterParam = "cluster"
 
 	// PathVolumeExpire asks the primary of a volume whether all blobs in it have expired, so that it may be deleted:
 	// master -> volume server, POST ExpireVolume -> VolumeInfo. From then on the volume takes nothing. 409 if it was
@@ -37,6 +53,18 @@ const (
 	// GET with Upgrade: weed-replication/1, and the sender's address in From.
 	PathReplicate = "/internal/replicate"
 )
+
+// Header fields that servers set in requests to each other. Servers of a cluster with a secret refuse them from clients.
+const (
+	// HeaderForwarded marks a request that another master has passed on. It is not passed on again: two masters that take
+	// each other for the leader would never end.
+	HeaderForwarded = "Weed-Forwarded"
+	// HeaderPassedOn marks a write that another volume server has passed on to the primary.
+	HeaderPassedOn = "Weed-Passed-On"
+)
+
+// ServerHeaders are all of them.
+var ServerHeaders = [...]string{HeaderForwarded, HeaderPassedOn}
 
 // ReplicaPlacement is a placement code as the public API spells it.
 type ReplicaPlacement struct {
@@ -79,9 +107,11 @@ type VolumeInfo struct {
 type VolumeConfig struct {
 	ID      uint32   `json:"id"`
 	Epoch   uint64   `json:"epoch"`
-	Primary string   `json:"primary"` // host:port
+	Primary string   `json:"primary"` // its name
 	Members []string `json:"members"` // the primary among them
 	Copies  int      `json:"copies"`  // wanted; a request to PathConfigure need not say it
+	// By is the server that asks, in a request to PathConfigure: only members may. Older ones don't say it.
+	By string `json:"by,omitempty"`
 }
 
 // ChangeCopies orders the primary to change who holds the volume.
@@ -109,11 +139,19 @@ type ReplicationStatus struct {
 
 // Heartbeat is what a volume server tells its master every pulse.
 type Heartbeat struct {
-	URL        string `json:"url"` // host:port that names the server in the cluster
+	// URL is the name of the server in the cluster: the host:port that it had first. Address is where it is now, "" for
+	// there. Identity is that of its directories; "" of a server that keeps none.
+	URL        string `json:"url"`
+	Address    string `json:"address,omitempty"`
+	Identity   string `json:"identity,omitempty"`
 	PublicURL  string `json:"publicUrl"`
 	DataCenter string `json:"dataCenter"`
 	Rack       string `json:"rack"`
 	Max        int    `json:"max"` // volume slots in all directories
+	// Blocked counts those slots without a volume that can't get one, as their disk has no room.
+	Blocked int `json:"blocked,omitempty"`
+	// Disks tells of the room in each directory, in the order of VolumeInfo.Disk.
+	Disks []Disk `json:"disks,omitempty"`
 	// Incarnation is drawn at random when the process starts; Sequence counts its heartbeats from 1.
 	Incarnation uint64 `json:"incarnation"`
 	Sequence    uint64 `json:"sequence"`
@@ -122,23 +160,96 @@ type Heartbeat struct {
 	Full    bool         `json:"full,omitempty"`
 	Volumes []VolumeInfo `json:"volumes,omitempty"`
 	Gone    []uint32     `json:"gone,omitempty"`
+	// Packed is Volumes in another form: see PathHeartbeatPacked.
+	Packed []byte `json:"packed,omitempty"`
+	// Since is the Sequence of the last heartbeat of which the server knows that a leader took it in. Volumes and Gone are right
+	// for a leader that has taken in this one or any later one. 0: only for one that has taken in the one before.
+	Since uint64 `json:"since,omitempty"`
+	// Held is how many copies the server holds.
+	Held int `json:"held,omitempty"`
+	// Places is Places.Hash as the server has heard it last, 0 for never.
+	Places uint64 `json:"places,omitempty"`
+	// Cluster is the id of the cluster of masters that the server belongs to, "" while it knows none: see clusterid.
+	Cluster string `json:"cluster,omitempty"`
+	// Fellows is Fellows.Hash as the server has heard it last, 0 for never. Memory comes with a full heartbeat.
+	Fellows uint64  `json:"fellows,omitempty"`
+	Memory  *Memory `json:"memory,omitempty"`
 	// Leaving says that the server is shutting down: it takes no more requests after this.
 	Leaving bool `json:"leaving,omitempty"`
+}
+
+// Disk is the room in a directory of a volume server.
+type Disk struct {
+	Dir string `json:"dir"`
+	// ShortBytes is what must become free before the volumes there take puts; 0 while they do.
+	ShortBytes uint64 `json:"shortBytes,omitempty"`
+	// CopyBytes is what a compaction may take now.
+	CopyBytes uint64 `json:"copyBytes"`
+	// SpareBytes is what blobs may take.
+	SpareBytes uint64 `json:"spareBytes"`
 }
 
 // HeartbeatReply is the master's answer.
 type HeartbeatReply struct {
 	Leader string `json:"leader"` // host:port to send heartbeats to from now on
 	// Masters are all masters, host:port each: those to turn to when the leader does not answer.
-	Masters              []string `json:"masters,omitempty"`
-	VolumeSizeLimitBytes uint64   `json:"volumeSizeLimitBytes"`
-	PulseMillis          int64    `json:"pulseMillis"`
+	Masters []string `json:"masters,omitempty"`
+	// Cluster is the id of the masters' cluster; masters of the first release don't tell it.
+	Cluster              string `json:"cluster,omitempty"`
+	VolumeSizeLimitBytes uint64 `json:"volumeSizeLimitBytes"`
+	PulseMillis          int64  `json:"pulseMillis"`
 	// LastKey is the highest needle key that a master has to give out, 0 if that is not told.
 	LastKey uint64 `json:"lastKey,omitempty"`
 	// Configs are those of volumes that the server holds, of which it reported another epoch.
 	Configs []VolumeConfig `json:"configs,omitempty"`
+	// Places is where servers are that are not at the address which is their name, if that is not what the sender has
+	// heard.
+	Places *Places `json:"places,omitempty"`
+	// Fellows is what the sender is to remember, if that is not what it has heard.
+	Fellows *Fellows `json:"fellows,omitempty"`
+	// Name, if it is there, is the one that the server is to take: its own belongs to another one. Nothing was taken in.
+	Name string `json:"name,omitempty"`
+	// CopyOf, if it is there, is the address of a running server whose directories the sender has a copy of: the sender is to
+	// end. Nothing was taken in.
+	CopyOf string `json:"copyOf,omitempty"`
 	// Resend asks for a full heartbeat at once: the master does not know this incarnation, or missed one.
 	Resend bool `json:"resend,omitempty"`
+	// Later says that others come first: the server asks again with its next heartbeat, which tells nothing of volumes.
+	Later bool `json:"later,omitempty"`
+	// Packed says that the master knows PathHeartbeatPacked.
+	Packed bool `json:"packed,omitempty"`
+}
+
+// Places tells where servers are that are not at the address which is their name.
+type Places struct {
+	Hash uint64 `json:"hash"`
+	// Since is the hash of the places that the sender has heard of, if Addresses are only those that have changed.
+	Since     uint64            `json:"since,omitempty"`
+	Addresses map[string]string `json:"addresses"` // host:port by name; "" for one that came back to that
+}
+
+// After returns the places as they are when they were p before and this is told.
+func (p *Places) After(told *Places) *Places {
+	next := &Places{Hash: told.Hash, Addresses: map[string]string{}}
+	if told.Since != 0 {
+		maps.Copy(next.Addresses, p.Addresses)
+	}
+	maps.Copy(next.Addresses, told.Addresses)
+	maps.DeleteFunc(next.Addresses, func(_, address string) bool { return address == "" })
+	return next
+}
+
+// ServerIdentity says which volume server answers at an address.
+type ServerIdentity struct {
+	Name     string `json:"name"`
+	Identity string `json:"identity"` // of its directories
+	// Incarnation is that of its heartbeats.
+	Incarnation uint64 `json:"incarnation"`
+}
+
+// KnownCommands says up to which kind a master knows the commands of the masters' log.
+type KnownCommands struct {
+	Kinds int `json:"kinds"`
 }
 
 // CreateVolume orders a new, empty volume.
@@ -152,6 +263,8 @@ type CreateVolume struct {
 	Config *VolumeConfig `json:"config,omitempty"`
 	// Revision is how often the log was compacted that such a copy is to have.
 	Revision uint16 `json:"revision,omitempty"`
+	// Bytes is how long such a copy is to become: the server puts it where there is room, or refuses.
+	Bytes uint64 `json:"bytes,omitempty"`
 }
 
 // VacuumVolume orders a compaction of a log, unless its revision is another one already. With Follow it orders the one
@@ -205,4 +318,6 @@ type ExpireVolume struct {
 // Error is the body of every failed request.
 type Error struct {
 	Error string `json:"error"`
+	// Detail is the cause and what to do, where Error is a text that clients compare as a whole.
+	Detail string `json:"detail,omitempty"`
 }

@@ -21,7 +21,9 @@
 //   - the volume ids: 1 to 2^32-1, each given out at most once; that of a removed volume never comes back;
 //   - the cluster's id: set once, it lets a volume server tell this cluster from another;
 //   - the volumes: layout, state, and the group of servers that holds each, numbered by an epoch;
-//   - the volume servers: where they are, how many volumes they may hold, and whether they are to be emptied.
+//   - the volume servers: where they are, how many volumes they may hold, and whether they are to be emptied. A server
+//     has a name that it keeps: the address that it had first. Where it is now is on record if that is elsewhere;
+//   - the access keys of S3 clients, whose secrets are sealed with a secret that the masters don't have.
 //
 // It refuses to know what changes by itself: who is alive, sizes, free slots are soft state of the leader.
 //
@@ -65,6 +67,9 @@
 //	      data center text, rack text, slots u32
 //	0c    address text                                  RemoveServer        bool, whether it was there
 //	0d    address text, on u8 (0 or 1)                  SetDraining         bool, on
+//	0e    name text, address text, identity text        SetPlace            Place
+//	0f    revision u64, S3 key                          PutS3Key            revision u64 afterwards
+//	10    revision u64, access key text                 RemoveS3Key         revision u64 afterwards
 //
 //	text    length u16 (up to MaxTextBytes), bytes (UTF-8, no control characters)
 //	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a name each volume at most once
@@ -72,12 +77,14 @@
 //	        ttl count u8, ttl unit u8, disk version u8
 //	group   primary text, count u8 (1 to MaxMembers), members text each, in any order
 //	state   1 creating, 2 writable, 3 readonly, 4 deleting
+//	S3 key  access key text, identity text, created i64 (unix seconds), disabled u8 (0 or 1), sealed secret
+//	        (length u16, bytes), count of actions u16, action text each; up to MaxS3KeyBytes
 //
 // A command that cannot be obeyed changes nothing and results in an error: ErrMalformed, ErrUnknown,
-// ErrExhausted, ErrNoServer, ErrServerInUse. Kinds 07 to 0a are for many volumes at once, each of which succeeds
+// ErrExhausted, ErrNoServer, ErrServerInUse, ErrS3KeysChanged. Kinds 07 to 0a are for many volumes at once, each of which succeeds
 // or not by itself, once the command as a whole is sound: see Outcome. New records come as new kinds; a kind's
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
-// since one that does not would let the state of the others go on without its own.
+// since one that does not would let the state of the others go on without its own: KnownKinds is what a master tells.
 //
 // The outcome of a proposal may be unknown, so every command may be given again: a block that was leased
 // to nobody is a gap in the sequence, nothing else; CreateVolumes knows its token; the other commands do
@@ -104,8 +111,12 @@
 //	07    removed volume: id u32                                                id
 //	08    CreateVolumes: token 16 bytes, first id u32, last id u32              age, the oldest first
 //	09    server to be emptied: address text                                    address
+//	0a    server that is not at the address which is its name: name text,       name
+//	      address text ("-" for nowhere), identity text
+//	0b    revision of the S3 keys u64, once; absent as long as there never was one
+//	0c    S3 key                                                                access key
 //
-// Kinds occur in ascending order, each at most once; 04 to 09 are absent while there are no records, and
+// Kinds occur in ascending order, each at most once; 04 to 0c are absent while there are no records, and
 // occur again for each further 1024 records. Masters that know only some refuse the others. The end is the
 // end of the stream. A reader refuses a kind that it does not know: to leave it out would be to lose state. A
 // state has exactly one encoding.

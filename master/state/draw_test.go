@@ -35,6 +35,7 @@ func aboutRecords() *rapid.Generator[[]byte] {
 		rapid.Custom(func(t *rapid.T) []byte {
 			return SetDraining(drawnServer().Draw(t, "server"), rapid.Bool().Draw(t, "draining")).Bytes()
 		}),
+		rapid.Custom(drawSetPlace), rapid.Custom(drawS3Key), rapid.Custom(drawS3Key),
 	)
 }
 
@@ -131,6 +132,12 @@ func drawPutServer(t *rapid.T) []byte {
 		ID: drawnServer().Draw(t, "server"), PublicURL: "example.org:80",
 		DataCenter: rapid.SampledFrom([]string{"dc1", "dc2"}).Draw(t, "dc"), Rack: "r", Slots: 7,
 	}).Bytes()
+}
+
+func drawSetPlace(t *rapid.T) []byte {
+	address := rapid.OneOf(rapid.Map(drawnServer(), func(id ServerID) string { return string(id) }), rapid.SampledFrom([]string{"new:1", Nowhere, ""}))
+	return SetPlace(drawnServer().Draw(t, "server"),
+		Place{Address: address.Draw(t, "address"), Identity: rapid.SampledFrom([]string{"", "one", "two"}).Draw(t, "identity")}).Bytes()
 }
 
 // text makes results comparable: by what they say.

@@ -126,6 +126,13 @@ func SetDraining(id ServerID, on bool) Command[bool] {
 	return Command[bool]{append(b, 0)}
 }
 
+// SetPlace says at which address a server is now, and which identity its directories have. Whoever was known to be at
+// that address is Nowhere from then on. Result: the place; ErrNoServer.
+func SetPlace(id ServerID, at Place) Command[Place] {
+	b := appendText(head(kindSetPlace, 128), string(id))
+	return Command[Place]{appendText(appendText(b, at.Address), at.Identity)}
+}
+
 // head begins a command that will have about so many bytes.
 func head(k kind, size int) []byte { return append(make([]byte, 0, 2+size), commandVersion, byte(k)) }
 

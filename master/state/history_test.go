@@ -225,6 +225,7 @@ func populated(t interface {
 	apply(t, m, RemoveVolumes([]blob.VolumeID{3}))
 	apply(t, m, SetDraining("c:3", true))
 	apply(t, m, SetDraining("b:2", true))
+	apply(t, m, SetPlace("b:2", Place{"c:3", "idb"}))
 	return m
 }
 
@@ -239,6 +240,7 @@ func FuzzApply(f *testing.F) {
 		RemoveVolumes([]blob.VolumeID{3, 4}).Bytes(),
 		PutServer(Server{ID: "d:4", DataCenter: "x"}).Bytes(), RemoveServer("a:1").Bytes(), {1, 99, 0},
 		SetDraining("a:1", true).Bytes(), SetDraining("c:3", false).Bytes(),
+		SetPlace("a:1", Place{"c:3", "x"}).Bytes(), SetPlace("b:2", Place{"b:2", ""}).Bytes(),
 	} {
 		f.Add(seed)
 	}

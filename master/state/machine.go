@@ -13,6 +13,8 @@ import (
 type Machine struct {
 	volumes  atomic.Pointer[table]    // of live, for Volume
 	servers  atomic.Pointer[sync.Map] // of live, for Server
+	places   atomic.Pointer[Places]   // of live
+	s3keys   atomic.Pointer[S3Keys]   // of live
 	view     atomic.Pointer[View]     // of this revision, nil while nobody has asked for it
 	revision atomic.Uint64
 
@@ -52,6 +54,8 @@ type records struct {
 	collections index[string]           // volumes by collection
 	held        index[uint32]           // volumes by the number of a member
 	servers     tree[ServerID, *member] // every member of a volume is here
+	places      *Places                 // of servers that are elsewhere; replaced, never changed
+	s3keys      *S3Keys                 // replaced, never changed
 	draining    []ServerID              // servers to be emptied, in order; replaced, never changed
 	removed     idSet                   // volumes removed
 	growths     []growth                // the last MaxTokens CreateVolumes, oldest first; only ever appended to
@@ -67,11 +71,13 @@ type growth struct {
 func New() *Machine {
 	m := &Machine{live: newLive()}
 	m.servers.Store(m.live.public)
+	m.places.Store(m.live.places)
+	m.s3keys.Store(m.live.s3keys)
 	return m
 }
 
 func newLive() *live {
-	return &live{tokens: map[Token]growth{}, known: map[ServerID]*member{}, public: &sync.Map{}}
+	return &live{records: records{places: noPlaces, s3keys: noS3Keys}, tokens: map[Token]growth{}, known: map[ServerID]*member{}, public: &sync.Map{}}
 }
 
 // LastKey returns the highest needle key ever leased, 0 if none was.
@@ -146,6 +152,8 @@ func (m *Machine) Apply(command []byte) any {
 func (m *Machine) announce() {
 	m.volumes.Store(m.live.volumes)
 	m.servers.Store(m.live.public)
+	m.places.Store(m.live.places)
+	m.s3keys.Store(m.live.s3keys)
 	m.view.Store(nil)
 	m.revision.Add(1)
 	if m.changed != nil {

@@ -20,11 +20,13 @@ type model struct {
 	removed map[blob.VolumeID]bool
 	tokens  map[Token]VolumeIDRange
 	empty   map[ServerID]bool // servers to be emptied
+	places  map[ServerID]Place
+	s3keys  modelS3Keys
 }
 
 func newModel() *model {
 	return &model{volumes: map[blob.VolumeID]Volume{}, servers: map[ServerID]Server{},
-		removed: map[blob.VolumeID]bool{}, tokens: map[Token]VolumeIDRange{}, empty: map[ServerID]bool{}}
+		removed: map[blob.VolumeID]bool{}, tokens: map[Token]VolumeIDRange{}, empty: map[ServerID]bool{}, places: map[ServerID]Place{}}
 }
 
 func (m *model) missing(id blob.VolumeID) error {
@@ -137,7 +139,25 @@ func (m *model) removeServer(id ServerID) (bool, error) {
 	_, there := m.servers[id]
 	delete(m.servers, id)
 	delete(m.empty, id)
+	delete(m.places, id)
 	return there, nil
+}
+
+// goTo puts a server to an address. Who was there is nowhere.
+func (m *model) goTo(id ServerID, at Place) {
+	for other := range m.servers {
+		place, moved := m.places[other]
+		if !moved {
+			place.Address = string(other)
+		}
+		if other != id && place.Address == at.Address && at.Address != Nowhere {
+			place.Address = Nowhere
+			m.places[other] = place
+		}
+	}
+	if delete(m.places, id); at.Address != string(id) {
+		m.places[id] = at
+	}
 }
 
 func (m *model) setDraining(id ServerID, on bool) error {
@@ -185,11 +205,26 @@ func (m *model) apply(op operation, result any) string {
 	case removeVolumes:
 		return each(len(op.ids), func(i int) (blob.VolumeID, error) { return op.ids[i], m.remove(op.ids[i]) })
 	case putServer:
+		if _, known := m.servers[op.server.ID]; !known {
+			m.goTo(op.server.ID, Place{Address: string(op.server.ID)})
+		}
 		m.servers[op.server.ID] = op.server
 	case removeServer:
 		if there, err := m.removeServer(op.id); !errors.Is(refused, err) || err == nil && result != there {
 			return fmt.Sprintf("result %v, want %v %v", result, there, err)
 		}
+	case setPlace:
+		if _, known := m.servers[op.id]; !known {
+			if !errors.Is(refused, ErrNoServer) {
+				return fmt.Sprintf("result %v for an unknown server", result)
+			}
+			return ""
+		}
+		if m.goTo(op.id, op.at); result != op.at {
+			return fmt.Sprintf("result %v, want %v", result, op.at)
+		}
+	case putS3Key, removeS3Key:
+		return m.s3keys.apply(op, result)
 	case setDraining:
 		if err := m.setDraining(op.id, op.on); !errors.Is(refused, err) || err == nil && result != op.on {
 			return fmt.Sprintf("result %v, want %v %v", result, op.on, err)
@@ -200,7 +235,7 @@ func (m *model) apply(op operation, result any) string {
 
 // copy returns a model that does not change with this one.
 func (m *model) copy() *model {
-	return &model{m.last, maps.Clone(m.volumes), maps.Clone(m.servers), maps.Clone(m.removed), maps.Clone(m.tokens), maps.Clone(m.empty)}
+	return &model{m.last, maps.Clone(m.volumes), maps.Clone(m.servers), maps.Clone(m.removed), maps.Clone(m.tokens), maps.Clone(m.empty), maps.Clone(m.places), m.s3keys.copy()}
 }
 
 // differs says where a view and the model differ.
@@ -210,6 +245,12 @@ func (m *model) differs(v *View) string {
 	}
 	if want := slices.Sorted(maps.Keys(m.empty)); !slices.Equal(v.Draining(), want) {
 		return fmt.Sprintf("draining are %v, want %v", v.Draining(), want)
+	}
+	if !maps.Equal(v.records.places.Of, m.places) {
+		return fmt.Sprintf("places are %v, want %v", v.records.places.Of, m.places)
+	}
+	if complaint := m.s3keys.differs(v.records.s3keys); complaint != "" {
+		return complaint
 	}
 	for id := blob.VolumeID(0); id < 20; id++ {
 		if v.Removed(id) != m.removed[id] {

@@ -36,6 +36,10 @@ type (
 		id ServerID
 		on bool
 	}
+	setPlace struct {
+		id ServerID
+		at Place
+	}
 )
 
 // parse reads a command and checks all that can be checked without the state. Errors: ErrMalformed, ErrUnknown.
@@ -77,6 +81,12 @@ func parse(command []byte) (operation, error) {
 		op = removeServer{id}
 	case kindSetDraining:
 		op = f.setDraining()
+	case kindSetPlace:
+		op = f.setPlace()
+	case kindPutS3Key:
+		op = f.putS3Key()
+	case kindRemoveS3Key:
+		op = f.removeS3Key()
 	default:
 		return nil, fmt.Errorf("%w: kind %d", ErrUnknown, k)
 	}
@@ -255,6 +265,13 @@ func (f *fields) putServer() putServer {
 	s := Server{ID: ServerID(f.text()), PublicURL: f.text(), DataCenter: f.text(), Rack: f.text(), Slots: f.u32()}
 	f.check(s.check)
 	return putServer{s}
+}
+
+func (f *fields) setPlace() setPlace {
+	op := setPlace{ServerID(f.text()), Place{Address: f.text(), Identity: f.text()}}
+	f.check(op.id.check)
+	f.check(op.at.check)
+	return op
 }
 
 func (f *fields) setDraining() setDraining {

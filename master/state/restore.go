@@ -42,6 +42,9 @@ var maxContent = map[section]uint32{
 	sectionRemoved:     blockRecords * 4,
 	sectionTokens:      blockRecords * (16 + 8),
 	sectionDraining:    blockRecords * (2 + MaxTextBytes),
+	sectionPlaces:      blockRecords * 3 * (2 + MaxTextBytes),
+	sectionS3Revision:  8,
+	sectionS3Keys:      blockRecords * MaxS3KeyBytes,
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -56,7 +59,7 @@ func decode(from io.Reader) (*live, error) {
 	if version := head[len(snapshotMagic)]; version != snapshotVersion {
 		return nil, fmt.Errorf("%w: version %d is not known", ErrCorrupt, version)
 	}
-	restored := restoration{live: newLive()}
+	restored := restoration{live: newLive(), places: map[ServerID]Place{}, taken: map[string]bool{}}
 	last, full := sectionEnd, false // the section before, and whether another of its kind may follow
 	for {
 		sum := r.sum.Sum32()
@@ -139,6 +142,9 @@ type restoration struct {
 	collections []string
 	servers     []ServerID
 	lastID      blob.VolumeID // of the last volume
+	places      map[ServerID]Place
+	lastPlace   ServerID
+	taken       map[string]bool // addresses of places
 }
 
 // take takes in a section. full says that it has as many records as a section can have.
@@ -167,6 +173,12 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		full = f.each(r.growth)
 	case sectionDraining:
 		full = f.each(r.draining)
+	case sectionPlaces:
+		full = f.each(r.place)
+	case sectionS3Revision:
+		full = f.each(r.s3Revision)
+	case sectionS3Keys:
+		full = f.each(r.s3Key)
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)
@@ -281,8 +293,25 @@ func (r *restoration) draining(f *fields) {
 	r.live.draining = append(r.live.draining, known.ID)
 }
 
+func (r *restoration) place(f *fields) {
+	op := f.setPlace()
+	if r.live.known[op.id] == nil || op.id <= r.lastPlace || op.at.Address == string(op.id) {
+		f.fail("place of server %q is out of order, or needless, or it has no record", op.id)
+	}
+	if op.at.Address != Nowhere && r.taken[op.at.Address] {
+		f.fail("two servers at %s", op.at.Address)
+	}
+	r.places[op.id], r.lastPlace, r.taken[op.at.Address] = op.at, op.id, true
+}
+
 // finish checks what only the whole shows.
 func (r *restoration) finish() error {
+	r.live.places = placesOf(r.places)
+	for id := range r.places {
+		if at := ServerID(r.places[id].Address); r.live.known[at] != nil && r.places[at] == (Place{}) {
+			return fmt.Errorf("%w: two servers at %s", ErrCorrupt, at)
+		}
+	}
 	if used := r.live.collections.shelves.len; used != len(r.collections) {
 		return fmt.Errorf("%w: %d collections for volumes of %d", ErrCorrupt, len(r.collections), used)
 	}

@@ -15,6 +15,9 @@ func (op putServer) apply(m *Machine) any {
 		return fmt.Errorf("%w: %d servers", ErrExhausted, l.servers.len)
 	}
 	m.touched = true
+	if known == nil && len(l.places.Of) > 0 { // it comes to its own address
+		l.settle(op.server.ID, Place{Address: string(op.server.ID)})
+	}
 	return l.putServer(known, op.server)
 }
 
@@ -52,6 +55,9 @@ func (op removeServer) apply(m *Machine) any {
 	l.public.Delete(op.id)
 	l.free = append(l.free, known.number)
 	l.setDraining(op.id, false)
+	if _, moved := l.places.Of[op.id]; moved {
+		l.settle(op.id, Place{Address: string(op.id)})
+	}
 	m.touched = true
 	return true
 }

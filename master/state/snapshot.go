@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"io"
+	"maps"
+	"slices"
 
 	"weed/internal/blob"
 )
@@ -30,6 +32,9 @@ const (
 	sectionRemoved     section = 7
 	sectionTokens      section = 8
 	sectionDraining    section = 9
+	sectionPlaces      section = 10
+	sectionS3Revision  section = 11
+	sectionS3Keys      section = 12
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -73,6 +78,16 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	}
 	for _, id := range r.draining {
 		w.record(appendText(w.block(sectionDraining), string(id)))
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.places.Of)) {
+		at := r.places.Of[id]
+		w.record(appendText(appendText(appendText(w.block(sectionPlaces), string(id)), at.Address), at.Identity))
+	}
+	if r.s3keys.Revision > 0 {
+		w.record(binary.BigEndian.AppendUint64(w.block(sectionS3Revision), r.s3keys.Revision))
+	}
+	for _, key := range r.s3keys.Keys {
+		w.record(appendS3Key(w.block(sectionS3Keys), key))
 	}
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))

@@ -160,6 +160,9 @@ func TestCommandBytes(t *testing.T) {
 			"010b" + "0003613a31" + "0003703a31" + "000164" + "000172" + "00000102"},
 		{"RemoveServer", RemoveServer("a:1").Bytes(), "010c" + "0003613a31"},
 		{"SetDraining", SetDraining("a:1", true).Bytes(), "010d" + "0003613a31" + "01"},
+		{"SetPlace", SetPlace("a:1", Place{"b:2", "id"}).Bytes(), "010e" + "0003613a31" + "0003623a32" + "00026964"},
+		{"PutS3Key", PutS3Key(7, pinnedS3Key).Bytes(), "010f" + "0000000000000007" + pinnedS3KeyBytes},
+		{"RemoveS3Key", RemoveS3Key(8, "AK").Bytes(), "0110" + "0000000000000008" + "0002414b"},
 	} {
 		if got := hex.EncodeToString(row.got); got != row.want {
 			t.Errorf("%s is %s, want %s", row.name, got, row.want)

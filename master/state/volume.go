@@ -24,7 +24,7 @@ const (
 	MaxTokens = 4096
 )
 
-// ServerID names a volume server: the host:port that it advertises.
+// ServerID names a volume server for good: the host:port that it had first. See Places for where it is now.
 type ServerID string
 
 // Server is the record of a volume server. It is never changed; a change makes a new one.

@@ -2,7 +2,7 @@
 // bytes a needle where a Go map takes 30.
 //
 // It owns the mapping alone. It refuses to know files: who opens a volume feeds a Loader from the .idx, and
-// the volume's committer calls Put and Delete for what it has made durable. One goroutine writes at a
+// the volume's writer calls Put and Delete for what is committed. One goroutine writes at a
 // time; any number of them read, without locks and without waiting.
 //
 //	l := index.NewLoader() // at volume open
@@ -11,7 +11,7 @@
 //	}
 //	m, replaced := l.Map()
 //
-//	old, overwritten := m.Put(key, loc) // the committer
+//	old, overwritten := m.Put(key, loc) // the writer
 //	loc, ok := m.Get(key)               // everybody
 //	for key, loc := range m.ByOffset(8, end) { … } // vacuum: the order of the .dat file
 //

@@ -26,6 +26,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -35,12 +36,17 @@ import (
 	"weed/internal/vfs"
 )
 
+// ErrInUse says that another process has the store open.
+var ErrInUse = errors.New("another filer uses it: stop that or choose another directory")
+
 const (
 	fileName    = "filer.db"
 	rootID      = 1
-	lockWait    = 2 * time.Second
-	maxKeyBytes = 1024 // of claims' IDs and settings' names
-	format      = 2    // the same as 1, with a log
+	lockWait    = 2 * time.Second // a filer that ends gives its port back first, and then writes down what it has
+	maxKeyBytes = 1024            // of claims' IDs and settings' names
+	mappedBytes = 256 << 20       // addresses for the file to grow into: mapping it anew copies what a transaction has in hand
+	format      = 2               // the same as 1, with a log
+	formatS3    = 4               // the same as 2, with S3 buckets. In 3 the bodies of their rows are under the rows' names
 )
 
 var (
@@ -53,6 +59,7 @@ var (
 // Store is a store.Store on one bbolt file and its logs.
 type Store struct {
 	cfg     config
+	dir     string
 	db      *bbolt.DB
 	opts    store.Options
 	changes chan *change
@@ -61,6 +68,12 @@ type Store struct {
 	once    sync.Once
 	group   sync.WaitGroup
 	closing error
+
+	raising sync.Mutex
+	raised  bool // the file is marked with formatS3
+
+	roomy    atomic.Bool // see TakesContents
+	unlisted atomic.Bool // the file's last transaction has left out the list of free pages
 
 	// Changed by the committer alone, which holds mu meanwhile.
 	mu     sync.RWMutex
@@ -73,12 +86,13 @@ type Store struct {
 	flushing bool // frozen is being written; its outcome comes by flushed
 }
 
-var _ store.Store = (*Store)(nil)
+var _ store.ContentStore = (*Store)(nil)
 
 // config is what tests and yardsticks change.
 type config struct {
 	disk     vfs.FS // of the logs
 	logBytes int64
+	listed   int                     // free pages of the file, up to which every transaction writes the list of them
 	plain    bool                    // without logs: each change is a transaction of the file
 	noSync   bool                    // the file's transactions need not survive a crash of the machine
 	fault    func(*generation) error // called before a generation is written into the file
@@ -87,13 +101,13 @@ type config struct {
 // Open opens the store in a directory, which is made if it is not there. One that another process uses is an error, and
 // so are logs that have lost something that was durable.
 func Open(dir string, opts store.Options) (*Store, error) {
-	return openWith(dir, opts, config{disk: vfs.OS, logBytes: logBytes})
+	return openWith(dir, opts, config{disk: vfs.OS, logBytes: logBytes, listed: listedPages})
 }
 
 // OpenPlain opens a store that makes each change one transaction of the file, without its logs. It is a yardstick: as
 // safe as the other, and slower.
 func OpenPlain(dir string, opts store.Options) (*Store, error) {
-	return openWith(dir, opts, config{disk: vfs.OS, logBytes: logBytes, plain: true})
+	return openWith(dir, opts, config{disk: vfs.OS, logBytes: logBytes, listed: listedPages, plain: true})
 }
 
 func openWith(dir string, opts store.Options, cfg config) (*Store, error) {
@@ -102,14 +116,14 @@ func openWith(dir string, opts store.Options, cfg config) (*Store, error) {
 	}
 	path := filepath.Join(dir, fileName)
 	db, err := bbolt.Open(path, 0o644, &bbolt.Options{Timeout: lockWait, NoSync: cfg.noSync,
-		NoFreelistSync: true, FreelistType: bbolt.FreelistMapType})
+		FreelistType: bbolt.FreelistMapType, InitialMmapSize: mappedBytes})
 	if errors.Is(err, boltErrors.ErrTimeout) {
-		return nil, fmt.Errorf("open %s: another filer uses it", path)
+		return nil, fmt.Errorf("open %s: %w", path, ErrInUse)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	s := &Store{cfg: cfg, db: db, opts: opts, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
+	s := &Store{cfg: cfg, dir: dir, db: db, opts: opts, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
 		quit: make(chan struct{})}
 	var done, salt uint64
 	if err = db.Update(func(tx *bbolt.Tx) (err error) { done, salt, err = prepare(tx); return err }); err != nil {
@@ -120,6 +134,7 @@ func openWith(dir string, opts store.Options, cfg config) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
+	s.lookForRoom()
 	s.group.Go(s.commit)
 	return s, nil
 }
@@ -211,10 +226,12 @@ func checkFormat(tx *bbolt.Tx) error {
 	case b == nil:
 	case len(b) != 8:
 		return fmt.Errorf("its format is marked with %x, which is no number", b)
-	case binary.BigEndian.Uint64(b) == format:
+	case binary.BigEndian.Uint64(b) == format, binary.BigEndian.Uint64(b) == formatS3:
 		return nil
+	case binary.BigEndian.Uint64(b) == 3:
+		return meta.Put(formatKey, key64(formatS3))
 	case binary.BigEndian.Uint64(b) != 1:
-		return fmt.Errorf("its format is %d, this version of weed knows 1 to %d only", binary.BigEndian.Uint64(b), format)
+		return fmt.Errorf("its format is %d, this version of weed knows 1 to %d only", binary.BigEndian.Uint64(b), formatS3)
 	}
 	return meta.Put(formatKey, key64(format))
 }
@@ -271,7 +288,7 @@ func (s *Store) Close() error {
 	s.once.Do(func() {
 		close(s.quit)
 		s.group.Wait()
-		s.closing = errors.Join(s.closing, s.journal.close(), s.db.Close())
+		s.closing = errors.Join(s.closing, s.listPages(), s.journal.close(), s.db.Close())
 	})
 	return s.closing
 }

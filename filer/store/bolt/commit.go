@@ -199,6 +199,7 @@ func (s *Store) makeRoom(n int) error {
 	s.mu.Unlock()
 	s.journal.turn()
 	s.beginFlush()
+	s.lookForRoom()
 	return nil
 }
 
@@ -245,8 +246,13 @@ func (s *Store) flush(g *generation) error {
 		}
 	}
 	err := s.db.Update(func(tx *bbolt.Tx) error {
+		s.choosePages(s.cfg.listed)
 		for i := range g.tables {
-			if err := flushTable(tx.Bucket(bucketNames[i]), &g.tables[i]); err != nil {
+			b := tx.Bucket(bucketNames[i])
+			if bucket(i) == s3Bodies {
+				b.FillPercent = 1 // they are added at the end, and never grow
+			}
+			if err := flushTable(b, &g.tables[i]); err != nil {
 				return err
 			}
 		}

@@ -25,9 +25,10 @@ const (
 	crashLog     = 300 // bytes of a log: it turns every few changes
 )
 
-// history is what writers know: of each writer's file the number of its last step that was answered with success.
-// Step k puts "vk" there, every third one removes the file, all add a drop, and those that put use a fid of a claim.
+// history is what writers know: of each writer's record the number of its last step that was answered with success.
+// Step k puts "vk" there, every third one removes the record, all add a drop, and those that put use a fid of a claim.
 type history struct {
+	at    place
 	mu    sync.Mutex
 	acked [crashWriters]int
 	made  [crashWriters]bool // the claim
@@ -36,12 +37,84 @@ type history struct {
 func (h *history) copy() *history {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return &history{acked: h.acked, made: h.made}
+	return &history{at: h.at, acked: h.acked, made: h.made}
 }
 
-func crashPath(w int) store.Path { return store.Path(fmt.Sprintf("/w%d", w)) }
-func crashClaim(w int) string    { return fmt.Sprintf("c%d", w) }
-func removes(step int) bool      { return step%3 == 0 }
+func crashClaim(w int) string { return fmt.Sprintf("c%d", w) }
+func removes(step int) bool   { return step%3 == 0 }
+
+// place is where the writers have their records.
+type place interface {
+	find(s *Store, w int) (store.Version, string, error)
+	put(s *Store, w int, was store.Version, value string, e store.Effects) error
+	remove(s *Store, w int, was store.Version, e store.Effects) error
+}
+
+// places are those that every test of crashes is about.
+var places = map[string]place{"tree": inTree{}, "bucket": inBucket{}}
+
+// inTree is files.
+type inTree struct{}
+
+func (inTree) path(w int) store.Path { return store.Path(fmt.Sprintf("/w%d", w)) }
+
+func (p inTree) find(s *Store, w int) (store.Version, string, error) {
+	rec, err := s.Find(context.Background(), p.path(w))
+	return rec.Version, string(rec.Value), err
+}
+
+func (p inTree) put(s *Store, w int, was store.Version, value string, e store.Effects) error {
+	_, err := s.Put(context.Background(), p.path(w), was, store.Record{Value: []byte(value)}, e)
+	return err
+}
+
+func (p inTree) remove(s *Store, w int, was store.Version, e store.Effects) error {
+	return s.Remove(context.Background(), p.path(w), was, e)
+}
+
+// inBucket is objects. Each has a row beside it that changes along, and is never removed.
+type inBucket struct{}
+
+var errHalf = errors.New("half of a change is there")
+
+func (inBucket) find(s *Store, w int) (store.Version, string, error) {
+	ctx, b, name := context.Background(), s3{s}, store.Name{Key: fmt.Sprint(w)}
+	beside, err := b.Row(ctx, "b", store.History, name)
+	if errors.Is(err, store.ErrNoBucket) || errors.Is(err, store.ErrNotFound) {
+		return 0, "", store.ErrNotFound
+	}
+	if err != nil {
+		return 0, "", err
+	}
+	row, err := b.Row(ctx, "b", store.Objects, name)
+	if string(beside.Head) != string(row.Body) && (err == nil || errors.Is(err, store.ErrNotFound)) {
+		err = errHalf
+	}
+	return row.Version, string(row.Body), err
+}
+
+func (inBucket) change(s *Store, w int, beside string, edit store.Edit, e store.Effects) error {
+	ctx, b, name := context.Background(), s3{s}, store.Name{Key: fmt.Sprint(w)}
+	if _, err := b.PutBucket(ctx, "b", 0, nil); err != nil && !errors.Is(err, store.ErrConflict) {
+		return err
+	}
+	now, err := b.Row(ctx, "b", store.History, name)
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return err
+	}
+	edit.Set, edit.Name = store.Objects, name
+	_, err = b.Change(ctx, "b", store.Change{Effects: e, Edits: []store.Edit{edit,
+		{Set: store.History, Name: name, Was: now.Version, Head: []byte(beside)}}})
+	return err
+}
+
+func (p inBucket) put(s *Store, w int, was store.Version, value string, e store.Effects) error {
+	return p.change(s, w, value, store.Edit{Was: was, Body: []byte(value)}, e)
+}
+
+func (p inBucket) remove(s *Store, w int, was store.Version, e store.Effects) error {
+	return p.change(s, w, "", store.Edit{Was: was, Do: store.Remove}, e)
+}
 
 // write is a writer's life: each step is tried until it succeeds, at most so many times.
 func (h *history) write(s *Store, w, tries int) {
@@ -67,17 +140,16 @@ func (h *history) write(s *Store, w, tries int) {
 	h.mu.Unlock()
 	for k := 1; k <= crashSteps; k++ {
 		done := attempt(tries, func() error {
-			found, err := s.Find(ctx, crashPath(w))
+			was, _, err := h.at.find(s, w)
 			if err != nil && !errors.Is(err, store.ErrNotFound) {
 				return err
 			}
 			e := store.Effects{Drops: []string{fmt.Sprintf("d%d.%d", w, k)}}
 			if removes(k) {
-				return s.Remove(ctx, crashPath(w), found.Version, e)
+				return h.at.remove(s, w, was, e)
 			}
 			e.Uses = []store.Use{{Claim: claim.ID, Index: k}}
-			_, err = s.Put(ctx, crashPath(w), found.Version, store.Record{Value: fmt.Appendf(nil, "v%d", k)}, e)
-			return err
+			return h.at.put(s, w, was, fmt.Sprintf("v%d", k), e)
 		})
 		if !done {
 			return
@@ -148,10 +220,10 @@ func (h *history) check(t *testing.T, dir string, disk vfs.FS, what string) {
 
 // stepOf returns the step that a writer's file is at, -1 if that is none that may be.
 func (h *history) stepOf(s *Store, w int) int {
-	found, err := s.Find(context.Background(), crashPath(w))
+	_, value, err := h.at.find(s, w)
 	for k := h.acked[w]; k <= h.acked[w]+1; k++ {
 		gone := k == 0 || removes(k)
-		if gone && errors.Is(err, store.ErrNotFound) || !gone && err == nil && string(found.Value) == fmt.Sprintf("v%d", k) {
+		if gone && errors.Is(err, store.ErrNotFound) || !gone && err == nil && value == fmt.Sprintf("v%d", k) {
 			return k
 		}
 	}
@@ -187,12 +259,18 @@ func copyFile(t *testing.T, s *Store, disk *vfs.Mem, dir string) string {
 // TestCrashAtEveryOperation pulls the plug before each operation on the logs. What was answered with success is there,
 // and what was in flight is there whole, with its drops and claims, or not at all.
 func TestCrashAtEveryOperation(t *testing.T) {
+	for name, at := range places {
+		t.Run(name, func(t *testing.T) { crashAtEveryOperation(t, at) })
+	}
+}
+
+func crashAtEveryOperation(t *testing.T, at place) {
 	type moment struct {
 		what, dir string
 		known     *history
 		disk      *vfs.Mem
 	}
-	dir, disk, h := t.TempDir(), vfs.NewMem(), &history{}
+	dir, disk, h := t.TempDir(), vfs.NewMem(), &history{at: at}
 	var s *Store
 	var moments []moment
 	hook := func(op vfs.Op) error {
@@ -254,18 +332,20 @@ func TestFailEveryOperation(t *testing.T) {
 			return nil
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			for n, more := 1, true; more; n++ {
-				more = failOperation(t, n, func(op vfs.Op) error { return fault(n, op) })
-			}
-		})
+		for where, at := range places {
+			t.Run(name+" "+where, func(t *testing.T) {
+				t.Parallel()
+				for n, more := 1, true; more; n++ {
+					more = failOperation(t, at, n, func(op vfs.Op) error { return fault(n, op) })
+				}
+			})
+		}
 	}
 }
 
 // failOperation lives through a fault of operation n, and reports whether there was one.
-func failOperation(t *testing.T, n int, fault func(vfs.Op) error) bool {
-	dir, disk, h := t.TempDir(), vfs.NewMem(), &history{}
+func failOperation(t *testing.T, at place, n int, fault func(vfs.Op) error) bool {
+	dir, disk, h := t.TempDir(), vfs.NewMem(), &history{at: at}
 	disk.SetFault(fault)
 	s, err := openWith(dir, storetest.Options(), config{disk: disk, logBytes: crashLog, noSync: true})
 	if err == nil {

@@ -70,11 +70,11 @@ func TestDamageStaysAlone(t *testing.T) {
 func TestLaterFormat(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	err := s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Put(formatKey, key64(format+1)) })
+	err := s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Put(formatKey, key64(formatS3+1)) })
 	if err := errors.Join(err, s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(dir, store.Options{}); err == nil || !strings.Contains(err.Error(), "format is 3") {
+	if _, err := Open(dir, store.Options{}); err == nil || !strings.Contains(err.Error(), "format is 5") {
 		t.Errorf("a file of a later format: %v", err)
 	}
 }

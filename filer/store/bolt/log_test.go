@@ -2,9 +2,11 @@ package bolt
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -306,6 +308,46 @@ func TestFileFails(t *testing.T) {
 	check()
 }
 
+// TestFreePages: a file with few free pages has the list of them after every flush, so that it opens at once after a crash, too. One
+// with many has it when it was closed.
+func TestFreePages(t *testing.T) {
+	isListed := func(dir string) bool {
+		b, err := os.ReadFile(filepath.Join(dir, fileName))
+		if err != nil {
+			t.Fatal(err)
+		}
+		last := b[:os.Getpagesize()] // the newer of the first two pages says where the list is
+		if other := b[os.Getpagesize():]; binary.NativeEndian.Uint64(other[64:]) > binary.NativeEndian.Uint64(last[64:]) {
+			last = other
+		}
+		return binary.NativeEndian.Uint64(last[48:]) != math.MaxUint64
+	}
+	for listed, want := range map[int]bool{listedPages: true, 0: false} {
+		dir := t.TempDir()
+		s := small(t, dir, config{listed: listed})
+		for i := range 200 {
+			if err := s.AddDrops(t.Context(), []string{fmt.Sprintf("%0200d", i)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_ = s.db.Update(func(*bbolt.Tx) error { // while no flush goes on
+			if got := isListed(dir); got != want {
+				t.Errorf("up to %d pages: the list is there: %v", listed, got)
+			}
+			return errors.New("nothing to write")
+		})
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if !isListed(dir) {
+			t.Errorf("up to %d pages: there is no list after the end", listed)
+		}
+		if drops := storetest.Dropped(t, open(t, dir)); len(drops) != 200 {
+			t.Errorf("%d drops", len(drops))
+		}
+	}
+}
+
 // TestReadersSeeOneMoment moves a file to and fro among others while directories are listed: it is there once.
 func TestReadersSeeOneMoment(t *testing.T) {
 	ctx := context.Background()
@@ -447,20 +489,30 @@ func TestSweepGoesOn(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
+	left := entries(t, dir)
+	for _, b := range []bucket{treeBucket, removedBucket, dropsBucket} {
+		if left[b] != 0 {
+			t.Errorf("bucket %s has %d entries", bucketNames[b], left[b])
+		}
+	}
+}
+
+// entries counts those of each bucket in the file of a store that is closed.
+func entries(t *testing.T, dir string) (n [buckets]int) {
+	t.Helper()
 	db, err := bbolt.Open(filepath.Join(dir, fileName), 0o644, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
 	err = db.View(func(tx *bbolt.Tx) error {
-		for _, b := range []bucket{treeBucket, removedBucket, dropsBucket} {
-			if n := tx.Bucket(bucketNames[b]).Stats().KeyN; n != 0 {
-				t.Errorf("bucket %s has %d entries", bucketNames[b], n)
-			}
+		for b := range n {
+			n[b] = tx.Bucket(bucketNames[b]).Stats().KeyN
 		}
 		return nil
 	})
 	if err != nil {
-		t.Error(err)
+		t.Fatal(err)
 	}
+	return n
 }

@@ -22,11 +22,16 @@ const (
 	claimsBucket
 	usedBucket
 	settingsBucket
+	s3Buckets // from here on: of S3 buckets
+	s3Rows
+	s3Bodies
+	s3Removed
 	buckets = iota
 )
 
 // bucketNames are those in the file.
-var bucketNames = [buckets][]byte{[]byte("tree"), []byte("removed"), []byte("drops"), []byte("claims"), []byte("used"), []byte("settings")}
+var bucketNames = [buckets][]byte{[]byte("tree"), []byte("removed"), []byte("drops"), []byte("claims"), []byte("used"), []byte("settings"),
+	[]byte("s3.buckets"), []byte("s3.rows"), []byte("s3.bodies"), []byte("s3.removed")}
 
 // unlimited is the limit of a page that takes all.
 const unlimited = math.MaxInt
@@ -171,7 +176,7 @@ func (c *cursor) next() (key string, value []byte, ok bool) {
 	for {
 		n := c.merge.peek()
 		if c.k != nil && (n == nil || string(c.k) < n.key) {
-			if !strings.HasPrefix(string(c.k), c.prefix) {
+			if len(c.k) < len(c.prefix) || string(c.k[:len(c.prefix)]) != c.prefix {
 				return "", nil, false
 			}
 			key, value = string(c.k), c.v

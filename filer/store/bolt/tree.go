@@ -93,6 +93,14 @@ func (r *reader) parentOf(path store.Path) (dir uint64, name string, err error) 
 	}
 }
 
+// placeOf is parentOf for what is written: the places of S3 buckets are taken.
+func (r *reader) placeOf(path store.Path) (dir uint64, name string, err error) {
+	if bucket := store.BucketPlace(path); bucket != "" && r.get(s3Buckets, []byte(bucket)) != nil {
+		return 0, "", pathError{path, store.ErrInBucket}
+	}
+	return r.parentOf(path)
+}
+
 // look returns the record at a path, with its key; ok is false if there is none.
 func (r *reader) look(path store.Path) (found row, key string, ok bool) {
 	dir, name, err := r.parentOf(path)
@@ -166,7 +174,7 @@ func (s *Store) Put(ctx context.Context, path store.Path, was store.Version, rec
 	var version store.Version
 	record.Value, effects = bytes.Clone(record.Value), own(effects)
 	err := s.change(ctx, len(record.Value)+len(path)+32*len(effects.Drops), func(t *txn) error {
-		dir, name, err := t.parentOf(path)
+		dir, name, err := t.placeOf(path)
 		if err != nil {
 			return err
 		}
@@ -248,7 +256,7 @@ func (s *Store) Rename(ctx context.Context, from store.Path, was store.Version, 
 		case r.dir && (to == from || strings.HasPrefix(string(to), string(from)+"/")):
 			return fmt.Errorf("%s to %s: %w", from, to, store.ErrIntoItself)
 		}
-		dir, name, err := t.parentOf(to)
+		dir, name, err := t.placeOf(to)
 		if err != nil {
 			return err
 		}
@@ -300,7 +308,7 @@ func (s *Store) Sweep(ctx context.Context, limit int) (store.Swept, error) {
 		for done.Records < limit {
 			id, ok := t.first(removedBucket)
 			if !ok {
-				return nil
+				break
 			}
 			n, bad := s.sweepDir(t, id, limit-done.Records)
 			unread = errors.Join(unread, bad)
@@ -308,7 +316,12 @@ func (s *Store) Sweep(ctx context.Context, limit int) (store.Swept, error) {
 				t.delete(removedBucket, id)
 			}
 		}
-		_, done.More = t.first(removedBucket)
+		n, bad := s.sweepRows(t, limit-done.Records)
+		unread = errors.Join(unread, bad)
+		done.Records += n
+		_, trees := t.first(removedBucket)
+		_, rows := t.first(s3Removed)
+		done.More = trees || rows
 		return nil
 	})
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/apache/cassandra-gocql-driver/v2"
+
 	"weed/filer/store"
 )
 
@@ -141,7 +143,7 @@ func (a *attempt) drop(ctx context.Context, c *cas, fids []string) error {
 func (c *cas) put(name string, was, next store.Version, child string, value []byte) {
 	cond, args := is("version", int64(was))
 	c.row("UPDATE PARTS SET version = ?, child = ?, value = ? WHERE IF "+cond+" AND ltoken = null",
-		[]any{int64(next), blob(child), value}, kindEntry, name, args...)
+		[]any{int64(next), column([]byte(child), false), column(value, was != 0)}, kindEntry, name, args...)
 	c.again = c.again || was != 0
 }
 
@@ -151,10 +153,15 @@ func (c *cas) remove(name string, was store.Version) {
 	c.again = true
 }
 
-// blob is nil, which is null, for "".
-func blob(s string) []byte {
-	if s == "" {
-		return nil
+// column returns what to bind for a column. An empty one is left unset, as null would write a tombstone, which every
+// listing reads. replaces says that the row may have another value; a record's child never changes.
+func column(value []byte, replaces bool) any {
+	switch {
+	case len(value) > 0:
+		return value
+	case replaces:
+		return []byte{}
+	default:
+		return gocql.UnsetValue
 	}
-	return []byte(s)
 }

@@ -10,8 +10,15 @@ import (
 	"weed/filer/store"
 )
 
-// sweepRows bounds how many records one transaction sweeps.
-const sweepRows = 64
+const (
+	// sweepRows and sweepBytes bound the records, and about the bytes of drops, that one transaction sweeps: Cassandra
+	// refuses one that is larger than its max_mutation_size (16 MiB). What one record refers to always fits.
+	sweepRows, sweepBytes = 64, 2 << 20
+	// firstRows is how many records a sweep reads first, when it does not know how large they are.
+	firstRows = 4
+	// dropBytes is about what a drop takes beside its fid.
+	dropBytes = 24
+)
 
 // toTrash lets Sweep find a directory that is removed when the lock's token says committed, or that is removed
 // already if the lock is none.
@@ -120,8 +127,9 @@ func (s *Store) removed(ctx context.Context, part string, l lock) (bool, error) 
 // sweepDir turns up to limit records of a dead directory into drops, and the directories in it into trash. The
 // directory itself goes when it is empty, as far as it has no drops.
 func (s *Store) sweepDir(ctx context.Context, part string, limit int, unread *error) (n int, empty bool, err error) {
+	count := firstRows
 	for try := 0; n < limit; try++ {
-		rows, err := s.rows(ctx, s.serial, part, "", true, min(limit-n, sweepRows))
+		rows, err := s.rows(ctx, s.serial, part, "", true, min(limit-n, count))
 		if err != nil {
 			return n, false, err
 		}
@@ -132,9 +140,10 @@ func (s *Store) sweepDir(ctx context.Context, part string, limit int, unread *er
 		if err != nil {
 			return n, false, err
 		}
-		if done {
+		if done > 0 {
 			*unread = errors.Join(*unread, bad)
-			n, try = n+len(rows), 0
+			n, try = n+done, 0
+			count = nextRows(rows)
 		} else if err := pause(ctx, try); err != nil {
 			return n, false, err
 		}
@@ -142,42 +151,60 @@ func (s *Store) sweepDir(ctx context.Context, part string, limit int, unread *er
 	return n, false, nil
 }
 
-// sweepRecords sweeps what was read of a dead directory; unread names records whose chunks are unknown, and stay.
-// False means: read again.
-func (s *Store) sweepRecords(ctx context.Context, part string, rows []entry) (done bool, unread, err error) {
+// nextRows returns how many records to read after some, so that values of their size are about sweepBytes.
+func nextRows(rows []entry) int {
+	size := 1
+	for _, e := range rows {
+		size += len(e.value)
+	}
+	return max(1, min(4*len(rows), len(rows)*sweepBytes/size, sweepRows))
+}
+
+// sweepRecords sweeps the first of the records that were read of a dead directory, as many as fit into one transaction.
+// unread names those whose chunks are unknown, and stay. If none is done, read again.
+func (s *Store) sweepRecords(ctx context.Context, part string, rows []entry) (done int, unread, err error) {
 	a := s.attempt(part)
 	c := newCAS(part).when("state = ?", stateDead)
 	var drops []string
-	locked := false
+	locked, size, count := false, 0, 0
 	for _, e := range rows {
 		if e.lock.held() {
 			locked = true
 			if err := s.clearEntry(ctx, part, e.name, 0); err != nil {
-				return false, nil, err
+				return 0, nil, err
 			}
 			continue
 		}
 		if e.dir() {
 			if err := s.toTrash(ctx, e.child, lock{}); err != nil {
-				return false, nil, err
+				return 0, nil, err
 			}
 		} else {
 			fids, err := s.opts.FIDs(e.value)
 			if err != nil {
 				unread = errors.Join(unread, fmt.Errorf("removed record %q: its chunks stay where they are: %w", e.name, err))
 			}
+			for _, fid := range fids {
+				size += len(fid) + dropBytes
+			}
+			if size > sweepBytes && count > 0 {
+				break // the next transaction sweeps it
+			}
 			drops = append(drops, fids...)
 		}
 		c.remove(e.name, e.version)
+		count++
 	}
 	if locked {
-		return false, nil, nil
+		return 0, nil, nil
 	}
 	if err := a.drop(ctx, c, drops); err != nil {
-		return false, nil, err
+		return 0, nil, err
 	}
-	done, err = a.decide(ctx, c)
-	return done, unread, err
+	if ok, err := a.decide(ctx, c); !ok || err != nil {
+		return 0, nil, err
+	}
+	return count, unread, nil
 }
 
 // swept ends a dead directory that has no records: the tokens that are left in it are finished, as nobody could read

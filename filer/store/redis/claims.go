@@ -9,18 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
 )
 
 // Drops implements store.Store.
 func (s *Store) Drops(ctx context.Context, after string, limit int) ([]store.Drop, error) {
-	end, err := s.begin(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer end()
 	from := "-inf"
 	if after != "" {
 		n, err := strconv.ParseUint(after, 16, 64)
@@ -29,10 +24,9 @@ func (s *Store) Drops(ctx context.Context, after string, limit int) ([]store.Dro
 		}
 		from = "(" + number(n)
 	}
-	members, err := s.client.ZRangeArgs(ctx, redis.ZRangeArgs{Key: s.prefix + "drops", Start: from, Stop: "+inf", ByScore: true,
-		Count: int64(limit)}).Result()
+	members, err := redis.Strings(s.do(ctx, "ZRANGEBYSCORE", s.prefix+"drops", from, "+inf", "LIMIT", 0, limit))
 	if err != nil {
-		return nil, unavailable(ctx, err)
+		return nil, err
 	}
 	var list []store.Drop
 	for _, m := range members {
@@ -89,18 +83,13 @@ func (s *Store) RenewClaims(ctx context.Context, owner string, until time.Time) 
 
 // Claims implements store.Store.
 func (s *Store) Claims(ctx context.Context) ([]store.Claim, error) {
-	end, err := s.begin(ctx)
+	texts, err := redis.ByteSlices(s.do(ctx, "HVALS", s.prefix+"claims"))
 	if err != nil {
 		return nil, err
 	}
-	defer end()
-	texts, err := s.client.HVals(ctx, s.prefix+"claims").Result()
-	if err != nil {
-		return nil, unavailable(ctx, err)
-	}
 	list := make([]store.Claim, len(texts))
 	for i, text := range texts {
-		if err := json.Unmarshal([]byte(text), &list[i]); err != nil {
+		if err := json.Unmarshal(text, &list[i]); err != nil {
 			return nil, fmt.Errorf("claim %q: %w", text, err)
 		}
 	}

@@ -1,66 +1,12 @@
--- Every operation of the store, each atomic. ARGV: prefix, operation, its arguments. Nothing is written before all
--- that can fail has been checked: Redis does not roll a script back.
-local P, op, at = ARGV[1], ARGV[2], 3
-local function arg() at = at + 1; return ARGV[at - 1] end
-local function call(...) return redis.call(...) end
-local function nextver() return string.format('%.0f', call('INCR', P .. 'seq') + 1) end
-local function get(dir, name)
-	local raw = call('HGET', P .. 'h:' .. dir, name)
-	if not raw then return nil end
-	local kind, version, id, value = string.match(raw, '^([df])(%d+):(%d*):()')
-	return {dir = kind == 'd', version = version, id = id, value = string.sub(raw, value), raw = raw}
-end
-local function above(path)
-	local dir, rest = '1', string.sub(path, 2)
-	while true do
-		local i = string.find(rest, '/', 1, true)
-		if not i then return dir, rest end
-		local r = get(dir, string.sub(rest, 1, i - 1))
-		if not r then return nil, 'noparent' end
-		if not r.dir then return nil, 'notdir' end
-		dir, rest = r.id, string.sub(rest, i + 1)
-	end
-end
-local function look(path)
-	local dir, name = above(path)
-	if not dir then return nil end
-	return get(dir, name), dir, name
-end
+-- Every operation on the tree, on claims, drops and settings. It follows common.lua.
 local function put(dir, name, r)
 	call('HSET', P .. 'h:' .. dir, name, (r.dir and 'd' or 'f') .. r.version .. ':' .. r.id .. ':' .. r.value)
 	call('ZADD', P .. 'n:' .. dir, 0, name)
 end
-local function del(dir, name)
-	call('ZREM', P .. 'n:' .. dir, name)
-	return call('HDEL', P .. 'h:' .. dir, name)
-end
-local function drop(fid)
-	local n = call('INCR', P .. 'dropseq')
-	call('ZADD', P .. 'drops', n, string.format('%.0f', n) .. ':' .. fid)
-end
-local function free(id, i)
-	local text = call('HGET', P .. 'claims', id)
-	if not text then return nil end
-	local c = cjson.decode(text)
-	if i < 0 or i >= c.Count or call('GETBIT', P .. 'used:' .. id, i) == 1 then return nil end
-	return c
-end
-local function fid(c, i) return i == 0 and c.FID or (c.FID .. '_' .. string.format('%.0f', i)) end
--- effects reads the effects and returns what applies them, nil if a claim is lost.
-local function effects()
-	local drops, uses, seen = {}, {}, {}
-	for i = 1, tonumber(arg()) do drops[i] = arg() end
-	for n = 1, tonumber(arg()) do
-		local id, i = arg(), tonumber(arg())
-		local key = i .. ':' .. id
-		if seen[key] or not free(id, i) then return nil end
-		seen[key] = true
-		uses[n] = {id, i}
-	end
-	return function()
-		for _, u in ipairs(uses) do call('SETBIT', P .. 'used:' .. u[1], u[2], 1) end
-		for _, f in ipairs(drops) do drop(f) end
-	end
+-- taken reports whether a path lies where an S3 bucket is.
+local function taken(path)
+	local name = string.match(path, '^/buckets/([^/]+)')
+	return name and call('HEXISTS', P .. 's3:buckets', name) == 1
 end
 
 if op == 'find' then
@@ -78,12 +24,15 @@ elseif op == 'list' then
 	end
 	local out = {''}
 	for _, name in ipairs(call('ZRANGEBYLEX', P .. 'n:' .. id, min, max, 'LIMIT', 0, limit)) do
+		local raw = call('HGET', P .. 'h:' .. id, name)
+		if not raw then return {'evicted'} end
 		out[#out + 1] = name
-		out[#out + 1] = call('HGET', P .. 'h:' .. id, name)
+		out[#out + 1] = raw
 	end
 	return out
 elseif op == 'put' then
 	local path, was, isdir, value = arg(), arg(), arg() == '1', arg()
+	if taken(path) then return {'inbucket'} end
 	local dir, name = above(path)
 	if not dir then return {name} end
 	local old = get(dir, name)
@@ -104,6 +53,7 @@ elseif op == 'remove' or op == 'tree' then
 	if op == 'remove' and r.dir and call('HLEN', P .. 'h:' .. r.id) > 0 then return {'notempty'} end
 	local apply = effects()
 	if not apply then return {'lost'} end
+	shrinks()
 	apply()
 	del(dir, name)
 	if op == 'tree' then call('SADD', P .. 'removed', r.id) end
@@ -114,6 +64,7 @@ elseif op == 'rename' then
 	if not r then return {'notfound'} end
 	if r.version ~= was then return {'conflict'} end
 	if r.dir and inside == '1' then return {'itself'} end
+	if taken(to) then return {'inbucket'} end
 	local dir, name = above(to)
 	if not dir then return {name} end
 	local old = get(dir, name)
@@ -134,11 +85,12 @@ elseif op == 'peek' then
 	local out = {'', id}
 	for _, name in ipairs(call('ZRANGE', P .. 'n:' .. id, 0, tonumber(arg()) - 1)) do
 		out[#out + 1] = name
-		out[#out + 1] = call('HGET', P .. 'h:' .. id, name)
+		out[#out + 1] = call('HGET', P .. 'h:' .. id, name) or '' -- which is no record, where Redis has evicted it
 	end
 	return out
 elseif op == 'sweep' then
 	local id, gone = arg(), 0
+	shrinks()
 	while at <= #ARGV do
 		local name, n, fids = arg(), tonumber(arg()), {}
 		for i = 1, n do fids[i] = arg() end
@@ -173,9 +125,11 @@ elseif op == 'renew' then
 			new[all[i]] = cjson.encode(c)
 		end
 	end
+	shrinks()
 	for id, text in pairs(new) do call('HSET', P .. 'claims', id, text) end
 	return {''}
 elseif op == 'abandon' then
+	shrinks()
 	while at <= #ARGV do
 		local id, i = arg(), tonumber(arg())
 		local c = free(id, i)
@@ -190,6 +144,7 @@ elseif op == 'release' then
 	local text = call('HGET', P .. 'claims', id)
 	if not text then return {''} end
 	local c = cjson.decode(text)
+	shrinks()
 	for i = 0, math.min(first, c.Count) - 1 do
 		if call('GETBIT', P .. 'used:' .. id, i) == 0 then drop(fid(c, i)) end
 	end

@@ -1,12 +1,12 @@
 // Package redis keeps the filer's tree in a Redis server, which several filers may share.
 //
 // It owns the keys below one prefix. Each operation is one script, which Redis runs alone from the root of the tree to
-// the record. Nothing is sent twice: what was under way when the connection broke is store.ErrUnavailable. A change is
+// the record. Nothing is sent twice: what was in flight when the connection broke is store.ErrUnavailable. A change is
 // as durable as the server makes it; with appendonly yes and appendfsync always, it is when it is answered.
 //
 // # Layout
 //
-//	format     the version of this layout, 1. Other ones are refused
+//	format     the version of this layout: 1, or 2 once files have become objects of S3 buckets. Other ones are refused
 //	seq        the last version or directory id
 //	moves      number of renames
 //	h:ID       a directory's records: name, "d" or "f", version ":" id (of directories) ":" value
@@ -16,7 +16,13 @@
 //	claims     ID and JSON; used:ID has a bit for each fid
 //	settings   name, version ":" value
 //
-// The root's id is 1.
+// The root's id is 1. S3 buckets have keys of their own, which programs that know nothing of them leave alone:
+//
+//	s3:buckets    name, version ":" id ":" value; s3:names has the names in order
+//	s3:h:ID:SET   the rows of a set: name (store.Name.Text), version ":" head
+//	s3:b:ID:SET   the bodies of those that have one
+//	s3:n:ID:SET   their names in order
+//	s3:removed    runs of rows that are still to be swept (MessagePack: bucket's id, set, from, to)
 //
 //	s, err := redis.Open(ctx, redis.Config{Addr: "localhost:6379"}, store.Options{FIDs: filer.FIDs})
 package redis
@@ -30,27 +36,36 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
+	"sync/atomic"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/logging"
+	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
 )
 
+// layout is that of a new tree, layoutS3 that of one in which chunks of files have become those of objects.
 const (
-	dialTimeout = 2 * time.Second
-	callTimeout = 5 * time.Second
-
-	layout = "1"
+	layout   = "1"
+	layoutS3 = "2"
 )
 
 // DefaultPrefix is that of a Config without one.
 const DefaultPrefix = "weed:"
 
+//go:embed common.lua
+var common string
+
 //go:embed ops.lua
-var source string
-var script = redis.NewScript(source)
+var operations string
+
+//go:embed buckets.lua
+var bucketOperations string
+
+// The scripts make the names of their keys.
+var (
+	script       = redis.NewScript(0, common+operations)
+	bucketScript = redis.NewScript(0, common+bucketOperations)
+)
 
 // Config says where the tree is.
 type Config struct {
@@ -64,9 +79,10 @@ type Config struct {
 
 // Store is a store.Store on a Redis server.
 type Store struct {
-	client *redis.Client
 	prefix string
 	opts   store.Options
+	pool   redis.Pool
+	broke  atomic.Int64 // when a connection last broke, in Unix nanoseconds
 	mu     sync.RWMutex // held for reading by calls, for writing by Close
 	closed bool
 }
@@ -78,11 +94,8 @@ func Open(ctx context.Context, cfg Config, opts store.Options) (*Store, error) {
 	if cfg.Prefix == "" {
 		cfg.Prefix = DefaultPrefix
 	}
-	logging.Disable() // what fails is told to callers
-	s := &Store{prefix: cfg.Prefix, opts: opts, client: redis.NewClient(&redis.Options{
-		Addr: cfg.Addr, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS, DB: cfg.Database, MaxRetries: -1, DialTimeout: dialTimeout, DialerRetries: 1,
-		ReadTimeout: callTimeout, WriteTimeout: callTimeout, PoolTimeout: callTimeout, ContextTimeoutEnabled: true, DisableIdentity: true,
-	})}
+	s := &Store{prefix: cfg.Prefix, opts: opts}
+	s.connect(cfg)
 	if err := s.checkLayout(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("redis at %s: %w", cfg.Addr, err), s.Close())
 	}
@@ -92,50 +105,46 @@ func Open(ctx context.Context, cfg Config, opts store.Options) (*Store, error) {
 // checkLayout writes the version of the layout where there is none yet, and compares it.
 func (s *Store) checkLayout(ctx context.Context) error {
 	key := s.prefix + "format"
-	got, err := s.client.Get(ctx, key).Result()
-	if errors.Is(err, redis.Nil) {
-		if err = s.client.SetNX(ctx, key, layout, 0).Err(); err == nil {
-			got, err = s.client.Get(ctx, key).Result()
+	got, err := redis.String(s.do(ctx, "GET", key))
+	if errors.Is(err, redis.ErrNil) {
+		if _, err = s.do(ctx, "SETNX", key, layout); err == nil {
+			got, err = redis.String(s.do(ctx, "GET", key))
 		}
 	}
 	switch {
 	case err != nil:
-		return unavailable(ctx, err)
-	case got != layout:
-		return fmt.Errorf("the tree at %q has layout %.20q, and this program knows %s: take the program that wrote it", s.prefix, got, layout)
+		return err
+	case got != layout && got != layoutS3:
+		return fmt.Errorf("the tree at %q has layout %.20q, and this program knows %s and %s: take the program that wrote it", s.prefix, got, layout, layoutS3)
 	}
 	return nil
-}
-
-// begin starts a call.
-func (s *Store) begin(ctx context.Context) (end func(), err error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	s.mu.RLock()
-	if s.closed {
-		s.mu.RUnlock()
-		return nil, store.ErrClosed
-	}
-	return s.mu.RUnlock, nil
 }
 
 var kinds = map[string]error{
 	"notfound": store.ErrNotFound, "noparent": store.ErrNoParent, "notdir": store.ErrNotDirectory, "isdir": store.ErrIsDirectory,
 	"notempty": store.ErrNotEmpty, "conflict": store.ErrConflict, "itself": store.ErrIntoItself, "lost": store.ErrClaimLost,
-	"exists": errors.New("a claim of this ID is there already"),
+	"nobucket": store.ErrNoBucket, "bucketnotempty": store.ErrBucketNotEmpty, "inbucket": store.ErrInBucket, "intree": store.ErrInTree,
+	"exists":  errors.New("a claim of this ID is there already"),
+	"evicted": errors.New("the Redis server has evicted records: set its maxmemory-policy to noeviction, and put a backup back"),
 }
 
-// run carries out one operation of the script and returns what it answers.
+// run carries out one operation on the tree and returns what it answers.
 func (s *Store) run(ctx context.Context, op, subject string, args ...any) ([]any, error) {
-	end, err := s.begin(ctx)
+	return s.runScript(ctx, script, op, subject, args...)
+}
+
+func (s *Store) runScript(ctx context.Context, script *redis.Script, op, subject string, args ...any) ([]any, error) {
+	answer, err := redis.Values(s.call(ctx, func(ctx context.Context, conn redis.Conn) (any, error) {
+		// A server that doesn't know the script yet says so, and only then gets its text.
+		return script.DoContext(ctx, conn, append([]any{s.prefix, op}, args...)...)
+	}))
 	if err != nil {
 		return nil, err
 	}
-	defer end()
-	answer, err := script.Run(ctx, s.client, nil, append([]any{s.prefix, op}, args...)...).Slice()
-	if err != nil {
-		return nil, unavailable(ctx, err)
+	for i, part := range answer {
+		if text, ok := part.([]byte); ok {
+			answer[i] = string(text)
+		}
 	}
 	if len(answer) == 0 {
 		return nil, fmt.Errorf("%w: empty answer", store.ErrUnavailable)
@@ -146,21 +155,10 @@ func (s *Store) run(ctx context.Context, op, subject string, args ...any) ([]any
 	return answer[1:], nil
 }
 
-func unavailable(ctx context.Context, err error) error {
-	return errors.Join(fmt.Errorf("%w: %w", store.ErrUnavailable, err), ctx.Err())
-}
-
 // Ping implements store.Store.
 func (s *Store) Ping(ctx context.Context) error {
-	end, err := s.begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer end()
-	if err := s.client.Ping(ctx).Err(); err != nil {
-		return unavailable(ctx, err)
-	}
-	return nil
+	_, err := s.do(ctx, "PING")
+	return err
 }
 
 // Close implements store.Store.
@@ -171,7 +169,7 @@ func (s *Store) Close() error {
 		return nil
 	}
 	s.closed = true
-	return s.client.Close()
+	return s.pool.Close()
 }
 
 func number(n uint64) string { return strconv.FormatUint(n, 10) }

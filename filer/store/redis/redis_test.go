@@ -58,3 +58,8 @@ func TestServerIsKilled(t *testing.T) {
 		t.Errorf("drops %v", drops)
 	}
 }
+
+func TestBuckets(t *testing.T) {
+	s := redistest.Start(t)
+	storetest.RunBuckets(t, func(t *testing.T) store.Store { return open(t, s, t.Name()+":") })
+}

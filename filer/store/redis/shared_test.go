@@ -2,9 +2,12 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
@@ -25,7 +28,7 @@ func TestShared(t *testing.T) {
 // noKeys checks that a tree from which all was removed has left nothing.
 func noKeys(t *testing.T, s *Store) {
 	t.Helper()
-	keys, err := s.client.Keys(context.Background(), s.prefix+"*").Result()
+	keys, err := redis.Strings(s.do(context.Background(), "KEYS", s.prefix+"*"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,11 +50,21 @@ func TestLayout(t *testing.T) {
 	if _, err := two.Find(ctx, "/f"); err == nil {
 		t.Error("a file of another tree is found")
 	}
-	if err := one.client.Set(ctx, "one:format", "2", 0).Err(); err != nil {
+	if got := formatOf(t, one); got != "1" {
+		t.Errorf("a new tree has layout %s", got)
+	}
+	b, _ := two.Buckets()
+	file, err1 := two.Put(ctx, "/f", 0, store.Record{}, store.Effects{})
+	_, err2 := b.PutBucket(ctx, "b", 0, nil)
+	_, err3 := b.Change(ctx, "b", store.Change{Takes: []store.TreeFile{{Path: "/f", Was: file}}})
+	if err := errors.Join(err1, err2, err3); err != nil || formatOf(t, two) != "2" {
+		t.Errorf("a tree whose files became objects has layout %s, %v", formatOf(t, two), err)
+	}
+	if _, err := one.do(ctx, "SET", "one:format", "3"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(ctx, Config{Addr: s.Addr(), Prefix: "one:"}, storetest.Options()); err == nil || !strings.Contains(err.Error(), `has layout "2"`) {
-		t.Errorf("a tree of layout 2: %v", err)
+	if _, err := Open(ctx, Config{Addr: s.Addr(), Prefix: "one:"}, storetest.Options()); err == nil || !strings.Contains(err.Error(), `has layout "3"`) {
+		t.Errorf("a tree of layout 3: %v", err)
 	}
 	open(t, s, "two:")
 }
@@ -65,6 +78,7 @@ func TestWarnings(t *testing.T) {
 		{nil, nil},
 		{[]string{"--appendfsync", "everysec"}, []string{"Set appendfsync to always"}},
 		{[]string{"--appendonly", "no", "--appendfsync", "everysec"}, []string{"Set appendonly to yes"}},
+		{[]string{"--no-appendfsync-on-rewrite", "yes"}, []string{"Set no-appendfsync-on-rewrite to no"}},
 		{[]string{"--maxmemory-policy", "allkeys-lru"}, []string{"Set maxmemory-policy to noeviction"}},
 		{[]string{"--rename-command", "CONFIG", ""}, []string{"Redis does not tell"}},
 	} {
@@ -73,4 +87,33 @@ func TestWarnings(t *testing.T) {
 			t.Errorf("%q: %q, want %q", c.flags, got, c.want)
 		}
 	}
+}
+
+// TestSharedBuckets lets two handles change the same objects and uploads. When all is removed, their keys are gone.
+func TestSharedBuckets(t *testing.T) {
+	s := redistest.Start(t)
+	storetest.RunSharedBuckets(t, 1000, func(t *testing.T) (a, b store.Store) {
+		first := open(t, s, "")
+		t.Cleanup(func() { noKeys(t, open(t, s, "")) })
+		return first, open(t, s, "")
+	})
+}
+
+func BenchmarkRows(b *testing.B) {
+	s := redistest.Start(b, "--appendfsync", "no")
+	var st *Store
+	for st == nil {
+		st, _ = Open(b.Context(), Config{Addr: s.Addr()}, storetest.Options())
+	}
+	defer st.Close()
+	storetest.BenchmarkRows(b, st)
+}
+
+func formatOf(t *testing.T, s *Store) string {
+	t.Helper()
+	text, err := redis.String(s.do(t.Context(), "GET", s.prefix+"format"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
 )
@@ -25,23 +25,7 @@ func (s *Store) Find(ctx context.Context, path store.Path) (store.Record, error)
 
 // List implements store.Store.
 func (s *Store) List(ctx context.Context, dir store.Path, opts store.ListOptions) ([]store.Record, error) {
-	from, to := "-", "+"
-	if opts.Prefix != "" {
-		from = "[" + opts.Prefix
-		end := opts.Prefix
-		for end != "" && end[len(end)-1] == 0xff {
-			end = end[:len(end)-1]
-		}
-		if end != "" {
-			to = "(" + end[:len(end)-1] + string([]byte{end[len(end)-1] + 1})
-		}
-	}
-	if opts.After != "" && opts.After >= opts.Prefix {
-		from = "(" + opts.After
-		if opts.Inclusive {
-			from = "[" + opts.After
-		}
-	}
+	from, to := bounds(opts)
 	answer, err := s.run(ctx, "list", string(dir), string(dir), from, to, opts.Limit)
 	if err != nil {
 		return nil, err
@@ -55,6 +39,24 @@ func (s *Store) List(ctx context.Context, dir store.Path, opts store.ListOptions
 		list = append(list, rec)
 	}
 	return list, nil
+}
+
+// bounds returns those of the names of a page, for ZRANGEBYLEX.
+func bounds(opts store.ListOptions) (from, to string) {
+	from, to = "-", "+"
+	if opts.Prefix != "" {
+		from = "[" + opts.Prefix
+		if behind := store.Behind(opts.Prefix); behind != "" {
+			to = "(" + behind
+		}
+	}
+	if opts.After != "" && opts.After >= opts.Prefix {
+		from = "(" + opts.After
+		if opts.Inclusive {
+			from = "[" + opts.After
+		}
+	}
+	return from, to
 }
 
 // Put implements store.Store.
@@ -84,20 +86,30 @@ func (s *Store) Rename(ctx context.Context, from store.Path, was store.Version, 
 
 // Moves implements store.Store.
 func (s *Store) Moves(ctx context.Context) (uint64, error) {
-	end, err := s.begin(ctx)
-	if err != nil {
+	n, err := redis.Uint64(s.do(ctx, "GET", s.prefix+"moves"))
+	if err != nil && !errors.Is(err, redis.ErrNil) {
 		return 0, err
-	}
-	defer end()
-	n, err := s.client.Get(ctx, s.prefix+"moves").Uint64()
-	if err != nil && !errors.Is(err, redis.Nil) {
-		return 0, unavailable(ctx, err)
 	}
 	return n, nil
 }
 
 // Sweep implements store.Store.
 func (s *Store) Sweep(ctx context.Context, limit int) (done store.Swept, err error) {
+	trees, err := s.sweepTrees(ctx, limit)
+	if unavailable(err) || trees.Records >= limit {
+		trees.More = true
+		return trees, err
+	}
+	rows, err2 := s.sweepRows(ctx, limit-trees.Records)
+	return store.Swept{Records: trees.Records + rows.Records, More: trees.More || rows.More}, errors.Join(err, err2)
+}
+
+func unavailable(err error) bool {
+	return errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrClosed) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// sweepTrees takes up to limit records of removed directories away.
+func (s *Store) sweepTrees(ctx context.Context, limit int) (done store.Swept, err error) {
 	var unread error
 	for {
 		answer, err := s.run(ctx, "peek", "sweep", min(sweepBatch, limit-done.Records))

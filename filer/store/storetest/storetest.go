@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/filer/store/memory"
+	"weed/filer/store/storetest/memory"
 )
 
 // Options are those that the store under test is opened with: a value is words, each the fid of a chunk.
@@ -146,21 +146,26 @@ func kindOf(err error) error {
 // Dropped returns all drops by fid, and forgets them.
 func Dropped(t *testing.T, s store.Store) map[string]int {
 	t.Helper()
+	all, err := takeDrops(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func takeDrops(s store.Store) (map[string]int, error) {
 	all := map[string]int{}
 	for after := ""; ; {
 		list, err := s.Drops(context.Background(), after, 7)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(list) == 0 {
-			return all
+		if err != nil || len(list) == 0 {
+			return all, err
 		}
 		for _, d := range list {
 			all[d.FID]++
 		}
 		after = list[len(list)-1].ID
 		if err := s.Dropped(context.Background(), list); err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 	}
 }

@@ -1,6 +1,6 @@
-// Public Node clients of the SeaweedFS HTTP API, as they are, against a store.
+// Public Node clients of the SeaweedFS HTTP API, as they are, against masters and volume servers.
 //
-// Usage: node clients.js MASTER_HOST:PORT, with the modules in NODE_PATH
+// Usage: node clients.js MASTER_HOST:PORT, with the modules in NODE_PATH. tus.js has that of filers.
 // Prints one line per client, with the first step that failed; exits 1 when one did.
 "use strict";
 
@@ -75,8 +75,28 @@ async function blockStorage() {
   }
 }
 
+async function seaweedfs() {
+  const Client = require("seaweedfs");
+  const client = new Client({ masters: [{ host, port }], log_level: "fatal", retry_count: 3 });
+  await client.connect();
+  assert((await client.clusterStatus()).Leader);
+  for (const data of [text, binary]) {
+    const { fid } = await client.write([data, data]);
+    assert.strictEqual((await client.find(fid)).length, 1);
+    for (const each of [fid, fid + "_1"]) {
+      assert.deepStrictEqual(await client.read(each), data);
+      assert((await client.remove(each)).size > 0);
+      await assert.rejects(client.read(each), /not found/);
+    }
+  }
+}
+
 (async () => {
-  for (const [name, run] of Object.entries({ "node-seaweedfs": nodeSeaweedfs, "@trubavuong/seaweedfs": blockStorage })) {
+  for (const [name, run] of Object.entries({
+    "node-seaweedfs": nodeSeaweedfs,
+    "@trubavuong/seaweedfs": blockStorage,
+    seaweedfs,
+  })) {
     try {
       await run();
       console.log("ok  ", name);

@@ -1,7 +1,7 @@
-"""Public Python clients of the SeaweedFS HTTP API, as they are, against a store.
+"""Public Python clients of the SeaweedFS HTTP API, as they are, against masters and volume servers.
 
 Usage: python clients.py MASTER_HOST:PORT
-Prints one line per client and one per step that failed; exits 1 when one did.
+Prints one line per client, with the steps that failed; exits 1 when one did. filers.py has those of filers.
 """
 
 import asyncio

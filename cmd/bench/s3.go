@@ -1,0 +1,193 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"weed/s3/request"
+	"weed/s3/signature"
+)
+
+const (
+	s3Bucket = "bench"
+	s3Links  = 100_000 // of PUTs in one round: more than a round uses
+	s3Reads  = 10_000  // objects of the random read
+)
+
+// s3Key signs for both gateways.
+var s3Key = signature.Signer{AccessKey: "BENCHBENCHBENCHBENCH", Secret: "benchbenchbenchbenchbenchbenchbenchbench", Region: "us-east-1"}
+
+// gateway is a server for S3 clients, with a bucket in it.
+type gateway struct {
+	*process
+	dir string
+}
+
+// startS3 runs a whole store in one process, as `weed server -s3` is. It syncs each write.
+func (b *bench) startS3(dir string) (*gateway, error) {
+	var addrs [3]string
+	for i := range addrs {
+		var err error
+		if addrs[i], err = freeAddr(); err != nil {
+			return nil, err
+		}
+	}
+	p, err := b.start(addrs[0], "env", "AWS_ACCESS_KEY_ID="+s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3Key.Secret,
+		b.weed, "server", "-dir="+dir, "-s3", "-s3.buckets="+s3Bucket, "-volume.max=100",
+		"-s3.port="+port(addrs[0]), "-master.port="+port(addrs[1]), "-volume.port="+port(addrs[2]))
+	if err != nil {
+		return nil, err
+	}
+	g := &gateway{process: p, dir: dir}
+	return g, b.wait(func() error { return newS3Client(g, 1).put("ready", []byte("x")) })
+}
+
+// startPeer runs Versity's gateway over plain files, which syncs nothing. Without its binary it returns nil.
+func (b *bench) startPeer() (*gateway, error) {
+	binary, err := exec.LookPath(b.versitygw)
+	if errors.Is(err, exec.ErrNotFound) {
+		fmt.Println("  versitygw is not installed: the comparison with it is left out (go install github.com/versity/versitygw/cmd/versitygw@v1.8.0)")
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	addr, err := freeAddr()
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(b.dir, "versitygw")
+	if err := os.MkdirAll(filepath.Join(dir, s3Bucket), 0o700); err != nil {
+		return nil, err
+	}
+	p, err := b.start(addr, binary, "--port="+addr, "--access="+s3Key.AccessKey, "--secret="+s3Key.Secret, "--region="+s3Key.Region,
+		"--quiet", "--keep-alive", "posix", dir)
+	if err != nil {
+		return nil, err
+	}
+	g := &gateway{process: p, dir: dir}
+	return g, b.wait(func() error { return newS3Client(g, 1).put("ready", []byte("x")) })
+}
+
+// s3Gateway measures a gateway for S3 clients, and in turns the one over plain files.
+func (b *bench) s3Gateway() error {
+	g, err := b.startS3(filepath.Join(b.dir, "s3"))
+	if err != nil {
+		return err
+	}
+	peer, err := b.startPeer()
+	if err != nil {
+		return err
+	}
+	for _, step := range []func(g, peer *gateway) error{b.s3Small, b.s3Large} {
+		if err := step(g, peer); err != nil {
+			return err
+		}
+	}
+	b.stopAll()
+	if g, err = b.startS3(filepath.Join(b.dir, "s3-many")); err != nil {
+		return err
+	}
+	if err := b.s3Together(g); err != nil {
+		return err
+	}
+	return b.s3Pages(g)
+}
+
+// s3Figures are those of one gateway, a value a round.
+type s3Figures struct{ putCPU, putRate, getCPU, getRate, upCPU, downCPU []float64 }
+
+// s3Small measures objects of 1 KiB by presigned links.
+func (b *bench) s3Small(g, peer *gateway) error {
+	var figures [2]s3Figures
+	contestants := []*gateway{g}
+	if peer != nil {
+		contestants = append(contestants, peer)
+	}
+	gets := make([]string, len(contestants))
+	for i, at := range contestants {
+		err := newS3Client(at, 64).fill("read/", s3Reads)
+		if err == nil {
+			gets[i], err = b.linkScript(at, "GET", "read/", s3Reads, 0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for round := range b.rounds {
+		for i, at := range contestants {
+			put, err := b.linkScript(at, "PUT", fmt.Sprintf("put%d/", round), s3Links, 1024)
+			if err != nil {
+				return err
+			}
+			f := &figures[i]
+			if err := b.s3Load(at, put, &f.putCPU, &f.putRate); err != nil {
+				return fmt.Errorf("PUT: %w", err)
+			}
+			if err := b.s3Load(at, gets[i], &f.getCPU, &f.getRate); err != nil {
+				return fmt.Errorf("GET: %w", err)
+			}
+		}
+	}
+	ours, other := &figures[0], &figures[1]
+	b.note("CPU of the S3 server per durable 1 KiB PUT, 16 connections", median(ours.putCPU), "µs")
+	b.note("durable 1 KiB PUTs over S3, 16 connections", median(ours.putRate), "/s")
+	b.note("CPU of the S3 server per 1 KiB GET, 16 connections", median(ours.getCPU), "µs")
+	b.note("1 KiB GETs over S3, 16 connections", median(ours.getRate), "/s")
+	if peer == nil {
+		return nil
+	}
+	b.note("CPU of versitygw per 1 KiB PUT, which it does not sync", median(other.putCPU), "µs")
+	b.note("CPU of versitygw per 1 KiB GET", median(other.getCPU), "µs")
+	b.atMost("CPU per PUT against it", median(ours.putCPU)/median(other.putCPU), 0.35, "x")
+	b.ratio("rate of PUTs against it", median(ours.putRate)/median(other.putRate), 3)
+	b.atMost("CPU per GET against it", median(ours.getCPU)/median(other.getCPU), 0.3, "x")
+	return nil
+}
+
+func (b *bench) s3Load(g *gateway, script string, cpu, rate *[]float64) error {
+	cost, perSec, err := b.costAndRate(g.addr, script, 16, g.process)
+	if err == nil {
+		*cpu, *rate = append(*cpu, cost[0]), append(*rate, perSec)
+	}
+	return err
+}
+
+// linkScript sends requests with bodies of size bytes for count objects by presigned links, each thread those of its own.
+// They are signed beforehand, since wrk can't.
+func (b *bench) linkScript(g *gateway, method, prefix string, count, size int) (string, error) {
+	var links strings.Builder
+	now := time.Now()
+	for i := range count {
+		h := request.Head{Method: method, Host: g.addr, Path: fmt.Sprintf("/%s/%s%08d", s3Bucket, prefix, i)}
+		if err := s3Key.Presign(&h, time.Hour, now); err != nil {
+			return "", err
+		}
+		fmt.Fprintf(&links, "%s?%s\n", h.Path, h.Query)
+	}
+	name := filepath.Join(b.dir, "links-"+method+port(g.addr))
+	if err := os.WriteFile(name, []byte(links.String()), 0o600); err != nil {
+		return "", err
+	}
+	return threads + fmt.Sprintf(`
+local requests = {}
+function init()
+  local n = 0
+  local body = string.rep("\1\2\3\4", %d)
+  local tail = " HTTP/1.1\r\nHost: %s\r\nContent-Length: " .. #body .. "\r\n\r\n" .. body
+  for link in io.lines(%q) do
+    n = n + 1
+    if n %% 2 == id then requests[#requests + 1] = "%s " .. link .. tail end
+  end
+end
+function request()
+  k = k %% #requests + 1
+  return requests[k]
+end
+`, size/4, g.addr, name, method), nil
+}

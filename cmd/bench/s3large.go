@@ -1,0 +1,193 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"weed/filer"
+	filerstore "weed/filer/store"
+	"weed/filer/store/bolt"
+	"weed/s3/checksum"
+)
+
+const (
+	s3PartBytes = 8 << 20 // the aws cli's, which sends 10 at once
+	s3AtOnce    = 10
+	s3Crowd     = 1000 // uploads at once
+)
+
+// s3Large measures an object of 1 GiB, up and down, and what its digests alone cost.
+func (b *bench) s3Large(g, peer *gateway) error {
+	part := newS3Body(bytes.Repeat([]byte{1, 2, 3, 4}, s3PartBytes/4))
+	digests, err := digestCost(part.bytes, largeBytes/s3PartBytes)
+	if err != nil {
+		return err
+	}
+	crc := checksum.CRC32.New()
+	crc.Write(part.bytes)
+	sum := checksum.Encode(crc.Sum(nil))
+	var figures [2]s3Figures
+	for round := range b.rounds {
+		key := fmt.Sprintf("large/%d", round) // a replaced one would have the server collect garbage meanwhile
+		for i, at := range []*gateway{g, peer} {
+			if at == nil {
+				continue
+			}
+			c := newS3Client(at, s3AtOnce)
+			up, err := at.seconds(func() error { return c.upload(key, part, sum, largeBytes/s3PartBytes) })
+			if err != nil {
+				return err
+			}
+			down, err := at.seconds(func() error { return c.download(key, s3PartBytes, largeBytes/s3PartBytes) })
+			if err != nil {
+				return err
+			}
+			figures[i].upCPU, figures[i].downCPU = append(figures[i].upCPU, up), append(figures[i].downCPU, down)
+		}
+	}
+	ours, other := &figures[0], &figures[1]
+	b.note("CPU of the digests of 1 GiB alone: MD5, SHA-256, CRC32", digests, "s")
+	b.atMost("CPU of the S3 server for 1 GiB in parts beyond that", median(ours.upCPU)-digests, 1, "s")
+	b.note("CPU of the S3 server for 1 GiB down", median(ours.downCPU), "s")
+	if peer != nil {
+		b.note("CPU of versitygw for 1 GiB in parts beyond the digests", median(other.upCPU)-digests, "s")
+		b.atMost("CPU for 1 GiB down against it", median(ours.downCPU)/median(other.downCPU), 0.5, "x")
+	}
+	return nil
+}
+
+// seconds returns the processor time that a server spends on something.
+func (p *process) seconds(do func() error) (float64, error) {
+	before, err := p.cpu()
+	if err == nil {
+		err = do()
+	}
+	if err != nil {
+		return 0, err
+	}
+	after, err := p.cpu()
+	return (after - before).Seconds(), err
+}
+
+// digestCost returns the processor time of what every server has to compute of an upload.
+func digestCost(part []byte, parts int) (float64, error) {
+	used := func() (time.Duration, error) {
+		var u syscall.Rusage
+		err := syscall.Getrusage(syscall.RUSAGE_SELF, &u)
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano()), err
+	}
+	before, err1 := used()
+	for range parts {
+		for _, a := range []checksum.Algorithm{checksum.MD5, checksum.SHA256, checksum.CRC32} {
+			h := a.New()
+			h.Write(part)
+			h.Sum(nil)
+		}
+	}
+	after, err2 := used()
+	return (after - before).Seconds(), errors.Join(err1, err2)
+}
+
+// s3Together has many clients upload at the same time: all have to succeed.
+func (b *bench) s3Together(g *gateway) error {
+	body := newS3Body(bytes.Repeat([]byte{1, 2, 3, 4}, 1<<20/4))
+	c := newS3Client(g, s3Crowd)
+	if err := c.each(s3Crowd, func(i int) error { return c.do(http.MethodPut, fmt.Sprintf("/crowd/%d", i), body, skip) }); err != nil {
+		return err
+	}
+	peak, err := g.peakMemory()
+	b.note(fmt.Sprintf("peak memory of the S3 server after %d uploads of 1 MiB at once", s3Crowd), float64(peak>>20), "MiB")
+	return err
+}
+
+// s3Pages measures pages of a bucket of many objects: 100 prefixes with as many each.
+func (b *bench) s3Pages(g *gateway) error {
+	g.stop()
+	if err := fillBucket(filepath.Join(g.dir, "filer"), b.entries); err != nil {
+		return err
+	}
+	g, err := b.startS3(g.dir)
+	if err != nil {
+		return err
+	}
+	c := newS3Client(g, 1)
+	const pages = 50
+	for _, kind := range []struct {
+		what, query string
+		count       int
+	}{
+		{fmt.Sprintf("a page of %d keys of %d", pageEntries, b.entries), "?list-type=2&start-after=%s", pageEntries},
+		{fmt.Sprintf("a page of %d common prefixes of %d keys", manyPrefixes, b.entries), "?list-type=2&delimiter=%%2F&prefix=many%%2F&x-page=%s", manyPrefixes},
+	} {
+		var took []float64
+		cpu, err := g.seconds(func() error {
+			for i := range pages {
+				var text []byte
+				begin := time.Now()
+				err := c.do(http.MethodGet, fmt.Sprintf(kind.query, manyKey(i*(b.entries/pages))), newS3Body(nil), func(_ http.Header, body io.Reader) error {
+					text, err = io.ReadAll(body)
+					return err
+				})
+				took = append(took, float64(time.Since(begin).Microseconds())/1e3)
+				var page struct{ KeyCount int }
+				if err == nil {
+					err = xml.Unmarshal(text, &page)
+				}
+				if err == nil && page.KeyCount != kind.count {
+					err = fmt.Errorf("a page has %d keys and prefixes", page.KeyCount)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		b.atMost(kind.what, median(took), 10, "ms")
+		b.note("CPU of the S3 server for it", 1e3*cpu/pages, "ms")
+	}
+	return nil
+}
+
+const manyPrefixes = 100
+
+func manyKey(i int) string { return fmt.Sprintf("many/%02d/%08d", i%manyPrefixes, i) }
+
+// fillBucket multiplies the object "ready" of a store that nobody uses.
+func fillBucket(dir string, count int) (err error) {
+	s, err := bolt.Open(dir, filerstore.Options{FIDs: filer.FIDs})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	buckets, err := s.Buckets()
+	if err != nil {
+		return err
+	}
+	ctx := context.Background()
+	model, err := buckets.Row(ctx, s3Bucket, filerstore.Objects, filerstore.Name{Key: "ready"})
+	if err != nil {
+		return err
+	}
+	const step = 1000
+	for i := 0; i < count; i += step {
+		var change filerstore.Change
+		for j := i; j < min(i+step, count); j++ {
+			change.Edits = append(change.Edits, filerstore.Edit{Set: filerstore.Objects, Name: filerstore.Name{Key: manyKey(j)}, Head: model.Head})
+		}
+		if _, err := buckets.Change(ctx, s3Bucket, change); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Makes the release files in a directory: for amd64 and arm64 a tar file of the static binary, a deb, an rpm and a
+# container image. It needs Go and nfpm, no Docker and no root.
+# Usage: deploy/packages.sh NFPM DIRECTORY [ARCHITECTURE...]
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+nfpm=$1 out=$(realpath -m "$2")
+shift 2
+architectures=("${@:-amd64 arm64}")
+
+# A release has its tag as its version. Between releases the date of the commit makes later packages the newer ones.
+SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
+if tag=$(git describe --tags --exact-match 2>/dev/null); then
+	PACKAGE_VERSION=${tag#v}
+else
+	PACKAGE_VERSION=0.$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)+g$(git rev-parse --short HEAD)
+fi
+export SOURCE_DATE_EPOCH PACKAGE_VERSION
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$out"
+
+# Completions come from a binary that runs here.
+make --no-print-directory build BIN="$work/weed" VERSION="$PACKAGE_VERSION"
+(cd deploy/image && go build -o "$work/image" .)
+
+for ARCH in ${architectures[*]}; do
+	export ARCH STAGE=$work/$ARCH
+	make --no-print-directory install BIN="$work/weed" SUDO_USER=nobody DESTDIR="$STAGE" PREFIX=/usr >/dev/null
+	GOOS=linux GOARCH=$ARCH make --no-print-directory build BIN="$STAGE/usr/bin/weed" VERSION="$PACKAGE_VERSION"
+	install -D -m 644 -t "$STAGE/usr/share/doc/weed" README.md LICENSE
+	install -D -m 644 -t "$STAGE/usr/share/doc/weed/docs" docs/*.md
+
+	"$nfpm" package --config deploy/nfpm.yaml --packager deb --target "$out/weed_${PACKAGE_VERSION}_$ARCH.deb"
+	"$nfpm" package --config deploy/nfpm.yaml --packager rpm --target "$out/weed-$PACKAGE_VERSION.$ARCH.rpm"
+
+	name=weed-$PACKAGE_VERSION-linux-$ARCH
+	tar -C "$STAGE/usr" --transform "s,^,$name/," --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
+		-czf "$out/$name.tar.gz" bin share
+	"$work/image" -binary="$STAGE/usr/bin/weed" -arch="$ARCH" -version="${PACKAGE_VERSION/+/-}" -time="$SOURCE_DATE_EPOCH" \
+		-out="$out/weed-$PACKAGE_VERSION-image-$ARCH.tar"
+done
+ls -l "$out"

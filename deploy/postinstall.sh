@@ -1,0 +1,28 @@
+#!/bin/sh
+# Runs after an installation and after an upgrade. dpkg calls it with "configure" and the version that was there before,
+# rpm with the number of versions that are there now.
+set -e
+
+case "$1" in
+configure) before=$2 ;;
+1) before= ;;
+[0-9]*) before=some ;;
+*) exit 0 ;;
+esac
+
+getent group weed >/dev/null || groupadd --system weed
+getent passwd weed >/dev/null || useradd --system --gid weed --home-dir /var/lib/weed --no-create-home --shell /usr/sbin/nologin weed
+install -d -m 0750 -o weed -g weed /var/lib/weed
+
+# A container that is being built has no systemd, and starts weed itself.
+[ -d /run/systemd/system ] || exit 0
+systemctl daemon-reload
+if [ -n "$before" ]; then
+	systemctl try-restart 'weed@*.service'
+	exit 0
+fi
+systemctl enable --now weed@server.service
+cat <<'TEXT'
+A store runs: master http://127.0.0.1:9333, files http://127.0.0.1:8888, S3 http://127.0.0.1:8333.
+The key for S3 clients: sudo cat /var/lib/weed/s3.first-key. Flags of the store: /etc/weed/server.conf.
+TEXT

@@ -1,0 +1,174 @@
+package filer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/httpx"
+)
+
+// bucketsDir is the directory in which buckets are shown, beside ordinary directories.
+const bucketsDir = store.BucketsDir
+
+var (
+	errMove       = errors.New("nothing is moved into an S3 bucket, within one, or out of it: copy it and delete what was there")
+	errHasBuckets = errors.New("S3 buckets are in this directory: delete those first")
+	errNoMeaning  = errors.New("this has no meaning for S3 objects")
+)
+
+// bucketCall is a request about a path at or below /buckets/NAME where an S3 bucket is. The rest of the path is the key
+// of an object, or with a slash what keys begin with: a directory. Keys that are no valid paths can't be named here.
+type bucketCall struct {
+	*call
+	f       *Filer
+	buckets *objects.Buckets
+	in      *objects.Bucket
+	who     keyHolder
+	path    store.Path
+	key     string // "" is the bucket itself
+	dir     bool   // the path ended in a slash
+}
+
+// serveBucket answers a request about S3 buckets, and reports whether it is one.
+func (f *Filer) serveBucket(r *call, path store.Path, dir bool) bool {
+	moves := !isRead(r.method) && r.query.Has("mv.from")
+	if !moves && path != bucketsDir && !strings.HasPrefix(string(path), string(bucketsDir)+"/") {
+		return false // most requests
+	}
+	c := &bucketCall{call: r, f: f, path: path, dir: dir}
+	var err error
+	if c.buckets, err = f.Buckets(); err != nil {
+		return false // this store keeps none
+	}
+	var serve func() error
+	switch {
+	case moves:
+		serve, err = c.openMove()
+	case path == bucketsDir:
+		serve, err = c.openAll()
+	default:
+		if c.in, c.key, err = f.bucketAt(r.ctx, path); c.in != nil {
+			serve = c.serve
+		}
+		if errors.Is(err, objects.ErrConverting) && c.key != "" && !dir && (r.method == http.MethodGet || r.method == http.MethodHead) {
+			serve, err = c.getEither, nil
+		}
+	}
+	if err == nil && serve == nil {
+		return false
+	}
+	if err == nil {
+		c.who, err = f.whoAsks(r)
+	}
+	if err == nil {
+		err = serve()
+	}
+	if err != nil {
+		f.fail(r, err)
+	}
+	return true
+}
+
+// bucketAt returns the bucket that a path lies in, and the key that it has there; nil if there is none. Errors:
+// objects.ErrConverting, with the bucket.
+func (f *Filer) bucketAt(ctx context.Context, path store.Path) (in *objects.Bucket, key string, err error) {
+	rest, below := strings.CutPrefix(string(path), string(bucketsDir)+"/")
+	buckets, err := f.Buckets()
+	if !below || err != nil {
+		return nil, "", nil //nolint:nilerr // a store that keeps no buckets
+	}
+	name, key, _ := strings.Cut(rest, "/")
+	in, err = buckets.Bucket(ctx, name)
+	if errors.Is(err, objects.ErrNoBucket) {
+		return nil, "", nil
+	}
+	return in, key, err
+}
+
+// hasBuckets reports whether there is any bucket.
+func (f *Filer) hasBuckets(ctx context.Context) (bool, error) {
+	buckets, err := f.Buckets()
+	if err != nil {
+		return false, nil //nolint:nilerr // a store that keeps no buckets
+	}
+	list, err := buckets.Buckets(ctx, "", "", 1)
+	return len(list) > 0, err
+}
+
+// openAll returns what answers a request about the directory of all buckets; nil if the tree does.
+func (c *bucketCall) openAll() (func() error, error) {
+	isRead := c.method == http.MethodGet || c.method == http.MethodHead
+	if !isRead && (c.method != http.MethodDelete || c.query.Has("tagging")) {
+		return nil, nil
+	}
+	some, err := c.f.hasBuckets(c.ctx)
+	switch {
+	case err != nil || !some:
+		return nil, err
+	case isRead && c.query.Get("metadata") == "true":
+		return nil, nil
+	case isRead:
+		return func() error { return c.f.list(c.call, c.path, c.walkAll) }, nil
+	}
+	return func() error { return errHasBuckets }, nil
+}
+
+// openMove returns what answers a move that has to do with buckets; nil if it has not.
+func (c *bucketCall) openMove() (func() error, error) {
+	from, to, err := fromTo(c.query.Get("mv.from"), c.path, c.dir)
+	if err != nil {
+		return nil, nil //nolint:nilerr // the tree complains
+	}
+	if from == bucketsDir {
+		some, err := c.f.hasBuckets(c.ctx)
+		if !some {
+			return nil, err
+		}
+		return func() error { return errHasBuckets }, err
+	}
+	for _, path := range []store.Path{from, to} {
+		if in, _, err := c.f.bucketAt(c.ctx, path); in != nil || err != nil {
+			return func() error { return errMove }, err
+		}
+	}
+	return nil, nil
+}
+
+// serve answers a request about a bucket or what is in it.
+func (c *bucketCall) serve() error {
+	tagging := c.query.Has("tagging")
+	switch c.method {
+	case http.MethodGet, http.MethodHead:
+		return c.get()
+	case http.MethodPut:
+		if tagging {
+			return c.tag()
+		}
+		return c.put()
+	case http.MethodPost:
+		if tagging {
+			return fmt.Errorf("%w: tagging goes with PUT and DELETE", errParameter)
+		}
+		return c.put()
+	case http.MethodDelete:
+		if tagging {
+			return c.untag()
+		}
+		return c.delete()
+	}
+	httpx.AllowOnly(c.http, treeMethods...)
+	return nil
+}
+
+// prefix is what the keys in the directory of the path begin with.
+func (c *bucketCall) prefix() string {
+	if c.key == "" {
+		return ""
+	}
+	return c.key + "/"
+}

@@ -1,0 +1,104 @@
+package filer
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"weed/filer/objects"
+)
+
+// Keys say who may do what with S3 buckets: what a filer asks of the gateway's rights.
+type Keys interface {
+	// Knows reports whether there is an access key with this secret. It takes as long for any secret. An error says that
+	// this is not known now.
+	Knows(accessKey, secret string) (bool, error)
+	// May reports whether who has an access key may do an operation of S3; "" is everybody. The key is that of an
+	// object, or what the keys of a listing begin with.
+	May(accessKey string, bucket *objects.Bucket, operation, key string) (bool, error)
+}
+
+// Operations of S3 that a filer asks for.
+const (
+	opCreateBucket = "CreateBucket"
+	opDelete       = "DeleteObject"
+	opDeleteBucket = "DeleteBucket"
+	opGet          = "GetObject"
+	opList         = "ListObjectsV2"
+	opListBuckets  = "ListBuckets"
+	opPut          = "PutObject"
+	opTag          = "PutObjectTagging"
+	opUntag        = "DeleteObjectTagging"
+)
+
+var (
+	errKeyNeeded = errors.New("S3 buckets need a key: give its access key as user and its secret key as password (Authorization: Basic)")
+	errKey       = errors.New("there is no such access key, or its secret key is another one")
+	errDenied    = errors.New("this access key may not do this")
+	errNoKeys    = errors.New("this filer knows no keys of S3 clients, and lets nobody at buckets: start it with the -secretFile of the cluster, or with -s3.config")
+	errForeign   = errors.New("a page of another site may not change buckets")
+)
+
+// keyHolder is who sends a request about buckets.
+type keyHolder struct {
+	keys      Keys
+	accessKey string // "" is everybody
+}
+
+// sites tells requests that pages of other sites make a browser send: it adds the password that it knows.
+var sites = http.NewCrossOriginProtection()
+
+// whoAsks checks the key of a request. One without a key may do what everybody may.
+func (f *Filer) whoAsks(r *call) (who keyHolder, err error) {
+	who.keys = f.deps.Keys
+	if who.keys == nil {
+		return who, errNoKeys
+	}
+	// What net/http asks of a request.
+	asked := http.Request{Method: r.method, Host: string(r.http.Host()), Header: http.Header{"Authorization": {r.header("Authorization")},
+		"Origin": {r.header("Origin")}, "Sec-Fetch-Site": {r.header("Sec-Fetch-Site")}}}
+	if sites.Check(&asked) != nil {
+		return who, errForeign
+	}
+	accessKey, secret, given := asked.BasicAuth()
+	if !given {
+		return who, nil
+	}
+	known, err := who.keys.Knows(accessKey, secret)
+	if err == nil && !known {
+		err = errKey
+	}
+	who.accessKey = accessKey
+	return who, err
+}
+
+// may returns nil if the client may do an operation.
+func (c *keyHolder) may(bucket *objects.Bucket, operation, key string) error {
+	ok, err := c.keys.May(c.accessKey, bucket, operation, key)
+	switch {
+	case err != nil:
+		return fmt.Errorf("rights in bucket %s: %w", bucket.Name, err)
+	case ok:
+		return nil
+	case c.accessKey == "":
+		return errKeyNeeded
+	}
+	return fmt.Errorf("%w: %s in the bucket %s", errDenied, operation, bucket.Name)
+}
+
+// wantsAdmin refuses a request about all buckets, or about one as a whole, of who may not do everything with them. It is
+// nobody's business if there are none.
+func (f *Filer) wantsAdmin(r *call, in *objects.Bucket) error {
+	if in == nil {
+		some, err := f.hasBuckets(r.ctx)
+		if !some {
+			return err
+		}
+		in = &objects.Bucket{Name: "*"}
+	}
+	who, err := f.whoAsks(r)
+	if err == nil {
+		err = who.may(in, opCreateBucket, "")
+	}
+	return err
+}

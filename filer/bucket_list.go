@@ -1,0 +1,155 @@
+package filer
+
+import (
+	"context"
+	"errors"
+	pathpkg "path"
+	"strings"
+
+	"weed/filer/objects"
+	"weed/filer/store"
+)
+
+// walk is the walker of a directory in a bucket. Directories are in the order of their names with a slash at the end, as S3
+// lists them, and the page after one comes after that.
+func (c *bucketCall) walk(ctx context.Context, l listing, visit func(name string, e *Entry) error) (last string, more bool, err error) {
+	if strings.Count(string(c.path), "/") == store.MaxPathDepth {
+		return "", false, nil // no path leads deeper: a client that walks the tree would get an error for what it is shown
+	}
+	prefix := c.prefix()
+	from, err := c.behind(ctx, prefix, l.after)
+	if err != nil {
+		return "", false, err
+	}
+	opts := objects.ListOptions{Prefix: prefix + literalPrefix(l.pattern), Delimiter: "/", From: from}
+	for left := l.limit; ; {
+		opts.Limit = min(left+1, maxBatch)
+		page, err := c.buckets.List(ctx, c.in.Name, opts)
+		if err != nil {
+			return last, false, err
+		}
+		for len(page.Objects)+len(page.Prefixes) > 0 {
+			var key string
+			e := dirEntry(c.in)
+			if len(page.Prefixes) == 0 || len(page.Objects) > 0 && page.Objects[0].Key < page.Prefixes[0] {
+				key, e = page.Objects[0].Key, entryOf(&page.Objects[0])
+				page.Objects = page.Objects[1:]
+			} else {
+				key, page.Prefixes = page.Prefixes[0], page.Prefixes[1:]
+			}
+			shown := key[len(prefix):]
+			name := shown
+			if e.IsDir() {
+				name = strings.TrimSuffix(shown, "/")
+			}
+			if fits, _ := pathpkg.Match(l.pattern, name); !isName(name) || l.pattern != "" && !fits {
+				continue
+			}
+			if left == 0 {
+				return last, true, nil
+			}
+			left--
+			last = shown
+			if err := visit(name, e); err != nil {
+				return last, false, err
+			}
+		}
+		if opts.From = page.Next; page.Next == "" {
+			return last, false, nil
+		}
+	}
+}
+
+// behind returns the first key that may be on the page after a name. A name without a slash is that of an object, or if there
+// is none that of a directory: clients may ask for what comes after the last name that they have seen.
+func (c *bucketCall) behind(ctx context.Context, prefix, after string) (from string, err error) {
+	if after == "" {
+		return "", nil
+	}
+	isDir := strings.HasSuffix(after, "/")
+	if !isDir {
+		_, err = c.buckets.Head(ctx, c.in.Name, prefix+after)
+		if errors.Is(err, objects.ErrNoKey) {
+			isDir, err = c.isDir(prefix + after + "/")
+		} else if errors.Is(err, objects.ErrKey) { // it is too long, and still has its place
+			err = nil
+		}
+	}
+	if isDir {
+		return store.Behind(prefix + strings.TrimSuffix(after, "/") + "/"), err
+	}
+	return prefix + after + "\x00", err
+}
+
+// errEnough ends a walk whose page is full.
+var errEnough = errors.New("the page is full")
+
+// walkAll is the walker of the directory of buckets: those that the client may see, and the directories of the tree.
+func (c *bucketCall) walkAll(ctx context.Context, l listing, visit func(name string, e *Entry) error) (last string, more bool, err error) {
+	names, err := c.visible(ctx, l)
+	if err != nil {
+		return "", false, err
+	}
+	left := l.limit
+	take := func(name string, e *Entry) error {
+		if left == 0 {
+			return errEnough
+		}
+		left--
+		last = name
+		return visit(name, e)
+	}
+	takeUpTo := func(name string) (err error) {
+		for len(names) > 0 && (name == "" || names[0].Name <= name) && err == nil {
+			err = take(names[0].Name, dirEntry(&names[0]))
+			names = names[1:]
+		}
+		return err
+	}
+	_, more, err = c.f.walkTree(ctx, l, func(name string, e *Entry) error {
+		if err := takeUpTo(name); err != nil || last == name { // a bucket hides a directory
+			return err
+		}
+		return take(name, e)
+	})
+	if err == nil && !more || isNotFound(err) {
+		err = takeUpTo("")
+	}
+	if errors.Is(err, errEnough) {
+		return last, true, nil
+	}
+	return last, more, err
+}
+
+// visible returns the buckets that may be on a page, and one more.
+func (c *bucketCall) visible(ctx context.Context, l listing) (list []objects.Bucket, err error) {
+	if c.who.accessKey == "" {
+		return nil, errKeyNeeded
+	}
+	for after := l.after; ; {
+		page, err := c.buckets.Buckets(ctx, literalPrefix(l.pattern), after, maxBatch)
+		if err != nil {
+			return nil, err
+		}
+		for i := range page {
+			b := &page[i]
+			after = b.Name
+			if fits, _ := pathpkg.Match(l.pattern, b.Name); l.pattern != "" && !fits {
+				continue
+			}
+			err := c.who.may(b, opListBuckets, "")
+			if errors.Is(err, errDenied) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			if list = append(list, *b); len(list) > l.limit {
+				return list, nil
+			}
+		}
+		if len(page) < maxBatch {
+			return list, nil
+		}
+	}
+}

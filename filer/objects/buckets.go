@@ -1,0 +1,214 @@
+package objects
+
+import (
+	"context"
+	"crypto/md5" //nolint:gosec // S3's ETags
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"weed/filer/codec"
+	"weed/filer/store"
+)
+
+// maxConflicts is how many changes of others a change of the same object lives through.
+const maxConflicts = 1000
+
+// Blobs keeps the bytes of objects: what this package needs of a filer.
+type Blobs interface {
+	// Upload makes chunks of what r yields, for an object in a bucket. size is what is expected, -1 if that is not known.
+	Upload(ctx context.Context, bucket, key string, r io.Reader, size int64) (*Upload, error)
+	// Open reads length bytes of chunks that are one after the other, from start on. It never ends early without an
+	// error. The chunks are not deleted before it is closed. Errors: ErrGone.
+	Open(ctx context.Context, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error)
+	// Collect has chunks deleted soon that a change has let go of, and before that parts swept if it has detached any.
+	Collect(detached bool)
+	// Show makes the directory in which a filer shows buckets, if it is not there.
+	Show(ctx context.Context) error
+}
+
+// Upload is a content that has become chunks.
+type Upload struct {
+	Chunks []codec.Chunk
+	MD5    [md5.Size]byte
+	Size   int64
+	Uses   []store.Use
+	// Settle ends it, with the outcome of the change that was to refer to the chunks. Every upload is settled once.
+	Settle func(err error)
+}
+
+// Buckets are the S3 buckets of a filer. All methods may be called from several goroutines.
+type Buckets struct {
+	rows  store.Buckets
+	blobs Blobs
+	now   func() time.Time
+}
+
+// New returns the buckets of a store.
+func New(rows store.Buckets, blobs Blobs, now func() time.Time) *Buckets {
+	return &Buckets{rows: rows, blobs: blobs, now: now}
+}
+
+// Create makes a bucket. Errors: ErrBucketExists, with the bucket that is there; ErrInTree, ErrConverting.
+func (b *Buckets) Create(ctx context.Context, name string, bucket Bucket) (*Bucket, error) {
+	if err := b.blobs.Show(ctx); err != nil {
+		return nil, err
+	}
+	bucket.Name, bucket.Created = name, b.now()
+	_, err := b.rows.PutBucket(ctx, name, 0, bucket.encode())
+	switch {
+	case err == nil:
+		return &bucket, nil
+	case errors.Is(err, ErrInTree):
+		return nil, fmt.Errorf("%w: weed shell -c \"s3.bucket.convert %s\" makes a bucket of it, and copies no content", err, name)
+	case !isConflict(err):
+		return nil, err
+	}
+	there, err := b.Bucket(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return there, fmt.Errorf("%s: %w", name, ErrBucketExists)
+}
+
+// Bucket returns a bucket. Errors: ErrNoBucket, ErrConverting, with the bucket that is there.
+func (b *Buckets) Bucket(ctx context.Context, name string) (*Bucket, error) {
+	rec, err := b.rows.Bucket(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := decodeBucket(name, rec.Value)
+	if err == nil && bucket.IsConverting() {
+		err = fmt.Errorf("%s: %w", name, ErrConverting)
+	}
+	return bucket, err
+}
+
+// ChangeBucket changes a bucket's owner or settings. change is called again when somebody else was faster; its error
+// ends it. Errors: ErrNoBucket.
+func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bucket) error) (*Bucket, error) {
+	for tries := 0; ; tries++ {
+		rec, err := b.rows.Bucket(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		bucket, err := decodeBucket(name, rec.Value)
+		if err == nil {
+			err = change(bucket)
+		}
+		if err != nil {
+			return nil, err
+		}
+		value := bucket.encode()
+		if len(value) > store.MaxHeadBytes {
+			return nil, fmt.Errorf("bucket %s: %w: its settings have %d bytes", name, ErrTooLarge, len(value))
+		}
+		if _, err = b.rows.PutBucket(ctx, name, rec.Version, value); !isConflict(err) || tries == maxConflicts {
+			return bucket, err
+		}
+	}
+}
+
+// RemoveBucket removes a bucket that holds no objects. Uploads that are open go with it. Errors: ErrNoBucket,
+// ErrBucketNotEmpty.
+func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
+	for tries := 0; ; tries++ {
+		rec, err := b.rows.Bucket(ctx, name)
+		if err != nil {
+			return err
+		}
+		if err = b.rows.RemoveBucket(ctx, name, rec.Version); err == nil {
+			b.blobs.Collect(true)
+		}
+		if !isConflict(err) || tries == maxConflicts {
+			return err
+		}
+	}
+}
+
+// Buckets returns up to limit buckets whose names have a prefix and are behind after.
+func (b *Buckets) Buckets(ctx context.Context, prefix, after string, limit int) ([]Bucket, error) {
+	recs, err := b.rows.Buckets(ctx, store.ListOptions{Prefix: prefix, After: after, Limit: limit})
+	if err != nil {
+		return nil, err
+	}
+	list := make([]Bucket, len(recs))
+	var bad []error
+	for i, rec := range recs {
+		bucket, err := decodeBucket(rec.Name, rec.Value)
+		if err != nil {
+			bad = append(bad, err)
+			continue
+		}
+		list[i] = *bucket
+	}
+	return list, errors.Join(bad...)
+}
+
+func checkKey(key string) error {
+	if key == "" || len(key) > store.MaxKeyBytes {
+		return fmt.Errorf("%w: this one has %d", ErrKey, len(key))
+	}
+	return nil
+}
+
+// find returns the current object of a key, with where its bytes are; nil if there is none.
+func (b *Buckets) find(ctx context.Context, bucket, key string) (*Object, error) {
+	if err := checkKey(key); err != nil {
+		return nil, err
+	}
+	row, err := b.rows.Row(ctx, bucket, store.Objects, store.Name{Key: key})
+	if isMissing(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return objectOf(&row)
+}
+
+// objectOf reads a row.
+func objectOf(row *store.Row) (*Object, error) {
+	o, err := decodeObject(row.Head, row.Body)
+	if err != nil {
+		return nil, fmt.Errorf("%q: %w", row.Key, err)
+	}
+	o.Key, o.version = row.Key, row.Version
+	return o, nil
+}
+
+// was is the version that a change of an object takes the place of.
+func (o *Object) was() store.Version {
+	if o == nil {
+		return 0
+	}
+	return o.version
+}
+
+// letGo adds to a change that nothing refers to an object's bytes afterwards.
+func (o *Object) letGo(c *store.Change) {
+	if o == nil {
+		return
+	}
+	c.Drops = append(c.Drops, o.content.fids()...)
+	if o.content.upload != "" {
+		c.Detach = append(c.Detach, store.Run{Upload: o.content.upload})
+	}
+}
+
+// collect has deleted what a change has let go of.
+func (b *Buckets) collect(c *store.Change) {
+	if len(c.Drops)+len(c.Detach) > 0 {
+		b.blobs.Collect(len(c.Detach) > 0)
+	}
+}
+
+// write returns the edit that puts an object into a set.
+func (o *Object) write(set store.Set, id string, was store.Version) (store.Edit, error) {
+	head, body := o.encode()
+	if len(head) > store.MaxHeadBytes || len(body) > store.MaxValueBytes {
+		return store.Edit{}, fmt.Errorf("%w: %d bytes of headers, metadata and tags, and %d of where its content is", ErrTooLarge, len(head), len(body))
+	}
+	return store.Edit{Set: set, Name: store.Name{Key: o.Key, ID: id}, Was: was, Head: head, Body: body}, nil
+}

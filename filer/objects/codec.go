@@ -1,0 +1,258 @@
+package objects
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"weed/filer/codec"
+)
+
+// The first byte of a value says what it is, and in which layout (filer/FORMAT.md). The tree's entries begin with less.
+const (
+	headLayout    = 0x81
+	contentLayout = 0x82
+	bucketLayout  = 0x83
+)
+
+// errValue says that a value is none that this program writes.
+var errValue = errors.New("damaged record of a bucket")
+
+// Flags of a head.
+const (
+	flagDeleted = 1 << iota // a delete marker
+	flagHold                // a legal hold is on
+	flagsKnown  = 1<<iota - 1
+)
+
+// maxChunksInHead is how many chunks may be in the head of an object: a listing reads past them.
+const maxChunksInHead = 4
+
+// maxBytesInHead is how long a content that lies in its record may be to be in the head: about what such chunks take.
+const maxBytesInHead = 256
+
+// content says where the bytes of an object are: in chunks, or in the parts of an upload.
+type content struct {
+	chunks []codec.Chunk
+	upload string // "" for none
+	parts  []partSize
+}
+
+// partSize is a part of an object. What else is known of it is in its row.
+type partSize struct {
+	number int
+	size   int64
+}
+
+// Kinds of contents.
+const (
+	contentInBody = 0
+	contentBytes  = 1 // the bytes themselves
+	contentChunks = 2
+	contentParts  = 3
+	contentPieces = 4 // chunks of any kind: of files that were written at an offset, and then became objects
+)
+
+// bytes returns the bytes of a content that lies in the record, "" for any other.
+func (c *content) bytes() string {
+	if len(c.chunks) != 1 {
+		return ""
+	}
+	return c.chunks[0].Data
+}
+
+// castagnoli is that of the checksum of such a content: blobs have one, too.
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func (c *content) append(b []byte) []byte {
+	if data := c.bytes(); data != "" {
+		b = codec.AppendText(append(b, contentBytes), data)
+		return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[len(b)-len(data):], castagnoli))
+	}
+	if c.upload == "" && slices.ContainsFunc(c.chunks, func(c codec.Chunk) bool { return !c.IsBlob() }) {
+		return codec.AppendPieces(append(b, contentPieces), c.chunks)
+	}
+	if c.upload == "" {
+		return codec.AppendChunks(append(b, contentChunks), c.chunks)
+	}
+	b = codec.AppendText(append(b, contentParts), c.upload)
+	b = binary.AppendUvarint(b, uint64(len(c.parts)))
+	for _, p := range c.parts {
+		b = binary.AppendUvarint(b, uint64(p.number))
+		b = binary.AppendUvarint(b, uint64(p.size))
+	}
+	return b
+}
+
+func (c *content) decode(kind byte, d *codec.Decoder) {
+	switch kind {
+	case contentBytes:
+		data := d.Take(d.Count(1))
+		sum := d.Take(4)
+		if len(data) == 0 || sum == nil || crc32.Checksum(data, castagnoli) != binary.BigEndian.Uint32(sum) {
+			d.Fail()
+			return
+		}
+		c.chunks = []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}
+	case contentChunks:
+		c.chunks = d.Chunks()
+	case contentPieces:
+		c.chunks = d.Pieces()
+	case contentParts:
+		if c.upload = d.Text(); c.upload == "" {
+			d.Fail()
+		}
+		c.parts = make([]partSize, d.Count(2))
+		for i := range c.parts {
+			c.parts[i] = partSize{number: int(d.Uint32()), size: d.Size()}
+		}
+	default:
+		d.Fail()
+	}
+}
+
+// encode returns the two halves of an object's value. The body is nil if all fits into the head.
+func (o *Object) encode() (head, body []byte) {
+	b := append(make([]byte, 0, 256), headLayout, 0)
+	if o.DeleteMarker {
+		b[1] |= flagDeleted
+	}
+	if o.Lock.Hold {
+		b[1] |= flagHold
+	}
+	b = binary.AppendVarint(b, o.Modified.UnixNano())
+	b = binary.AppendUvarint(b, uint64(o.Size))
+	for _, text := range []string{o.ETag, o.VersionID, o.Owner, o.StorageClass, o.WriteID, o.Lock.Mode} {
+		b = codec.AppendText(b, text)
+	}
+	until := int64(0)
+	if !o.Lock.Until.IsZero() {
+		until = o.Lock.Until.Unix()
+	}
+	b = binary.AppendVarint(b, until)
+	b = binary.AppendUvarint(b, uint64(len(o.Checksums)))
+	for _, c := range o.Checksums {
+		composite := byte(0)
+		if c.Composite {
+			composite = 1
+		}
+		b = codec.AppendText(codec.AppendText(append(b, composite), c.Algorithm), c.Value)
+	}
+	for _, texts := range []map[string]string{o.Headers, o.Metadata, o.Tags} {
+		b = codec.AppendTexts(b, texts)
+	}
+	b = binary.AppendUvarint(b, uint64(o.Parts))
+	if len(o.content.chunks) <= maxChunksInHead && o.content.upload == "" && len(o.content.bytes()) <= maxBytesInHead {
+		return o.content.append(b), nil
+	}
+	return append(b, contentInBody), o.content.append([]byte{contentLayout})
+}
+
+// decodeBrief reads what listings of S3 show of an object, which is the first part of its head. The rest of the head is left in
+// the decoder. Texts lie in the head from now on: a store gives each row away.
+func (o *Object) decodeBrief(head []byte) (*codec.Decoder, error) {
+	if len(head) < 2 || head[0] != headLayout || head[1] > flagsKnown {
+		return nil, fmt.Errorf("%w: unknown layout", errValue)
+	}
+	d := codec.NewSharing(head[2:])
+	o.DeleteMarker, o.Lock.Hold = head[1]&flagDeleted != 0, head[1]&flagHold != 0
+	o.Modified = time.Unix(0, d.Varint())
+	o.Size = d.Size()
+	for _, text := range []*string{&o.ETag, &o.VersionID, &o.Owner, &o.StorageClass, &o.WriteID, &o.Lock.Mode} {
+		*text = d.Text()
+	}
+	if until := d.Varint(); until != 0 {
+		o.Lock.Until = time.Unix(until, 0)
+	}
+	if n := d.Count(3); n > 0 {
+		o.Checksums = make([]Checksum, n)
+		for i := range o.Checksums {
+			o.Checksums[i] = Checksum{Composite: d.Byte() == 1, Algorithm: d.Text(), Value: d.Text()}
+		}
+	}
+	if d.Bad() {
+		return nil, errValue
+	}
+	return d, nil
+}
+
+// decodeObject reads the head of an object, and its body if there is one here. Anything that encode does not write is
+// errValue.
+func decodeObject(head, body []byte) (*Object, error) {
+	o := &Object{}
+	d, err := o.decodeBrief(head)
+	if err != nil {
+		return nil, err
+	}
+	for _, texts := range []*map[string]string{&o.Headers, &o.Metadata, &o.Tags} {
+		*texts = d.Texts()
+	}
+	o.Parts = int(d.Uint32())
+	if kind := d.Byte(); kind != contentInBody {
+		o.content.decode(kind, d)
+	} else if body != nil {
+		c, err := decodeContent(body)
+		if err != nil {
+			return nil, err
+		}
+		o.content = c
+	}
+	if data := o.content.bytes(); !d.Done() || data != "" && o.Size != int64(len(data)) {
+		return nil, errValue
+	}
+	return o, nil
+}
+
+func decodeContent(body []byte) (c content, err error) {
+	if len(body) < 2 || body[0] != contentLayout {
+		return c, fmt.Errorf("%w: unknown layout of a content", errValue)
+	}
+	d := codec.NewDecoder(body[2:])
+	if c.decode(body[1], d); !d.Done() {
+		return c, errValue
+	}
+	return c, nil
+}
+
+func (b *Bucket) encode() []byte {
+	v := binary.AppendVarint([]byte{bucketLayout}, b.Created.UnixNano())
+	return codec.AppendTexts(codec.AppendText(v, b.Owner), b.Settings)
+}
+
+func decodeBucket(name string, value []byte) (*Bucket, error) {
+	if len(value) == 0 || value[0] != bucketLayout {
+		return nil, fmt.Errorf("bucket %s: %w: unknown layout", name, errValue)
+	}
+	d := codec.NewDecoder(value[1:])
+	b := &Bucket{Name: name, Created: time.Unix(0, d.Varint()), Owner: d.Text(), Settings: d.Texts()}
+	if !d.Done() {
+		return nil, fmt.Errorf("bucket %s: %w", name, errValue)
+	}
+	return b, nil
+}
+
+// IsRow reports whether a value is the head or the body of a bucket's row, and none of the tree.
+func IsRow(value []byte) bool { return len(value) > 0 && value[0] >= 0x80 }
+
+// FIDs returns the chunks that the head or the body of a row refers to. Those of parts are their own rows'.
+func FIDs(value []byte) ([]string, error) {
+	var c content
+	if len(value) > 0 && value[0] == contentLayout {
+		var err error
+		if c, err = decodeContent(value); err != nil {
+			return nil, err
+		}
+	} else {
+		o, err := decodeObject(value, nil)
+		if err != nil {
+			return nil, err
+		}
+		c = o.content
+	}
+	return c.fids(), nil
+}
+
+func (c *content) fids() []string { return codec.FIDs(c.chunks) }

@@ -1,0 +1,41 @@
+package objects
+
+import (
+	"errors"
+
+	"weed/filer/store"
+)
+
+// After these the same request may succeed a moment later.
+var (
+	// ErrUnavailable says that the store did not answer: whether something has changed is unknown.
+	ErrUnavailable = store.ErrUnavailable
+	// ErrBusy says that there was no memory for an upload. Nothing has changed.
+	ErrBusy = errors.New("too many uploads are in flight")
+	// ErrTooSlow says that an upload took so long that its chunks were given up. Nothing has changed.
+	ErrTooSlow = store.ErrClaimLost
+)
+
+// The other kinds of failure that callers branch on. What functions of the caller return comes back as it is, and so do
+// failures of package client.
+var (
+	ErrNoBuckets      = store.ErrNoBuckets
+	ErrNoBucket       = store.ErrNoBucket
+	ErrBucketNotEmpty = store.ErrBucketNotEmpty
+	ErrBucketExists   = errors.New("there is a bucket of this name")
+	ErrNoKey          = errors.New("no such key")
+	ErrKey            = errors.New("a key has 1 to 1,024 bytes")
+	ErrNoUpload       = errors.New("no such upload: it was completed or aborted, or never begun")
+	ErrPartNumber     = errors.New("a part's number is 1 to 10,000")
+	ErrPart           = errors.New("a part is not there, or has another ETag")
+	ErrPartOrder      = errors.New("the parts are not in order of their numbers")
+	ErrTooLarge       = errors.New("too much to keep with one object")
+	// ErrGone says that chunks of an object are not on the volume servers.
+	ErrGone = errors.New("a part of the object is missing")
+)
+
+// errRepeated says that a write has found itself: it was done before, and the answer was lost.
+var errRepeated = errors.New("written before")
+
+func isConflict(err error) bool { return errors.Is(err, store.ErrConflict) }
+func isMissing(err error) bool  { return errors.Is(err, store.ErrNotFound) }

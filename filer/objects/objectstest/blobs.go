@@ -1,0 +1,172 @@
+// Package objectstest has what tests of S3 buckets on several stores share: a place for contents that takes part in claims
+// and drops as a filer does, and clients whose history is judged.
+package objectstest
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5" //nolint:gosec // S3's ETags
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"testing"
+	"time"
+
+	"weed/filer/codec"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/blob"
+)
+
+// chunkBytes is small: contents of tests have many chunks.
+const chunkBytes = 4
+
+// Disk keeps blobs in memory. Several filers may share it.
+type Disk struct {
+	mu     sync.Mutex
+	blobs  map[blob.FileID][]byte
+	volume blob.VolumeID // of the last filer
+}
+
+// NewDisk returns an empty disk.
+func NewDisk() *Disk { return &Disk{blobs: map[blob.FileID][]byte{}} }
+
+// Len returns the number of blobs.
+func (d *Disk) Len() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.blobs)
+}
+
+// filer uploads to fids of one claim.
+type filer struct {
+	disk  *Disk
+	store store.Store
+	claim store.Claim
+	first blob.FileID
+	next  int // guarded by disk.mu
+}
+
+// Open returns the buckets of a store, as a filer that has its blobs on a disk sees them.
+func Open(disk *Disk, s store.Store) (*objects.Buckets, error) {
+	rows, err := s.Buckets()
+	if err != nil {
+		return nil, err
+	}
+	disk.mu.Lock()
+	disk.volume++
+	f := &filer{disk: disk, store: s, first: blob.FileID{Volume: disk.volume, Key: 1, Cookie: 1}}
+	disk.mu.Unlock()
+	f.claim = store.Claim{ID: fmt.Sprint("claim", f.first.Volume), FID: f.first.String(), Count: store.MaxClaimFIDs, Until: time.Now()}
+	return objects.New(rows, f, time.Now), s.AddClaim(context.Background(), f.claim)
+}
+
+// Upload implements objects.Blobs.
+func (f *filer) Upload(ctx context.Context, _, _ string, r io.Reader, _ int64) (*objects.Upload, error) {
+	data, err := io.ReadAll(r)
+	if err != nil {
+		return nil, err
+	}
+	up := &objects.Upload{MD5: md5.Sum(data), Size: int64(len(data))} //nolint:gosec // see the import
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	for ; len(data) > 0; data = data[min(len(data), chunkBytes):] {
+		if f.next == f.claim.Count {
+			return nil, errors.New("the claim is used up")
+		}
+		fid := f.first
+		fid.Key += blob.Key(f.next)
+		part := bytes.Clone(data[:min(len(data), chunkBytes)])
+		f.disk.blobs[fid] = part
+		up.Chunks = append(up.Chunks, codec.Chunk{FID: fid, Size: int64(len(part))})
+		up.Uses = append(up.Uses, store.Use{Claim: f.claim.ID, Index: f.next})
+		f.next++
+	}
+	up.Settle = func(err error) {
+		if err != nil {
+			_ = f.store.Abandon(ctx, up.Uses) // what that misses goes with the claim
+		}
+	}
+	return up, nil
+}
+
+// Open implements objects.Blobs.
+func (f *filer) Open(_ context.Context, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	var all []byte
+	for _, c := range chunks {
+		data, ok := f.disk.blobs[c.FID]
+		if !ok {
+			return nil, fmt.Errorf("%s: %w", c.FID, objects.ErrGone)
+		}
+		all = append(all, data...)
+	}
+	return io.NopCloser(bytes.NewReader(all[start : start+length])), nil
+}
+
+// Collect implements objects.Blobs. Settle does the work.
+func (f *filer) Collect(bool) {}
+
+// Show implements objects.Blobs. There is no tree.
+func (f *filer) Show(context.Context) error { return nil }
+
+// Settle releases all claims of a store and deletes what nothing refers to, as filers do in the background.
+func Settle(t *testing.T, disk *Disk, s store.Store) {
+	t.Helper()
+	ctx := context.Background()
+	claims, err := s.Claims(ctx)
+	for _, c := range claims {
+		err = errors.Join(err, s.ReleaseClaim(ctx, c.ID, c.Count))
+	}
+	for more := true; more && err == nil; {
+		var swept store.Swept
+		swept, err = s.Sweep(ctx, 10)
+		more = swept.More
+	}
+	for after := ""; err == nil; {
+		var drops []store.Drop
+		if drops, err = s.Drops(ctx, after, 1000); len(drops) == 0 {
+			break
+		}
+		for _, d := range drops {
+			fid, bad := blob.ParseFileID(d.FID)
+			disk.mu.Lock()
+			delete(disk.blobs, fid)
+			disk.mu.Unlock()
+			err = errors.Join(err, bad)
+		}
+		after = drops[len(drops)-1].ID
+		err = errors.Join(err, s.Dropped(ctx, drops))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// End removes what Clients has left, with its bucket. No blob may be there afterwards, and none may be missed before.
+func End(t *testing.T, disk *Disk, s store.Store, b *objects.Buckets, last map[string]string) {
+	t.Helper()
+	ctx := context.Background()
+	Settle(t, disk, s)
+	for key, etag := range last {
+		_, body, err := b.Get(ctx, bucket, key, func(o *objects.Object) (start, length int64, err error) { return 0, o.Size, nil })
+		if err == nil {
+			err = body.Close()
+		} else if etag == "" && errors.Is(err, objects.ErrNoKey) {
+			err = nil
+		}
+		_, err2 := b.Delete(ctx, bucket, key, nil)
+		if err := errors.Join(err, err2); err != nil {
+			t.Errorf("%s: %v", key, err)
+		}
+	}
+	if err := b.RemoveBucket(ctx, bucket); err != nil {
+		t.Error(err)
+	}
+	Settle(t, disk, s)
+	if n := disk.Len(); n != 0 {
+		t.Errorf("%d blobs are left", n)
+	}
+}

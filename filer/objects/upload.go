@@ -1,0 +1,325 @@
+package objects
+
+import (
+	"context"
+	"crypto/md5" //nolint:gosec // S3's ETags
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"weed/filer/store"
+)
+
+// MaxParts is the highest number of a part.
+const MaxParts = 10_000
+
+// Part is a part of an upload. Its Size, ETag, Modified and Checksums are those of an object.
+type Part struct {
+	Number int
+	Object
+}
+
+// PartRef names a part that an object is to be made of.
+type PartRef struct {
+	Number int
+	ETag   string // without quotes
+}
+
+// Begin opens an upload. What describes o will describe the object. Checksums name the algorithms that were asked for.
+func (b *Buckets) Begin(ctx context.Context, bucket string, o *Object) (upload string, err error) {
+	if err := checkKey(o.Key); err != nil {
+		return "", err
+	}
+	next := *o
+	next.Modified, next.content = b.now(), content{}
+	// Uploads of a key are listed in the order in which they were begun.
+	upload = fmt.Sprintf("%016x%s", next.Modified.UnixNano(), strings.ToLower(rand.Text()[:16]))
+	edit, err := next.write(store.Uploads, upload, 0)
+	if err == nil {
+		_, err = b.rows.Change(ctx, bucket, store.Change{Edits: []store.Edit{edit}})
+	}
+	return upload, err
+}
+
+// uploadName returns the name of an upload's row, if there can be one.
+func uploadName(key, upload string) (store.Name, error) {
+	if err := checkKey(key); err != nil {
+		return store.Name{}, err
+	}
+	if len(upload) > store.MaxIDBytes {
+		return store.Name{}, ErrNoUpload
+	}
+	return store.Name{Key: key, ID: upload}, nil
+}
+
+// noUpload says of an upload that is not there which one it is.
+func noUpload(key string, err error) error {
+	if isMissing(err) {
+		return fmt.Errorf("%q: %w", key, ErrNoUpload)
+	}
+	return err
+}
+
+// Upload returns an open upload: what the object will be. Errors: ErrNoBucket, ErrNoUpload.
+func (b *Buckets) Upload(ctx context.Context, bucket, key, upload string) (*Object, error) {
+	name, err := uploadName(key, upload)
+	if err != nil {
+		return nil, err
+	}
+	row, err := b.rows.Row(ctx, bucket, store.Uploads, name)
+	if err != nil {
+		return nil, noUpload(key, err)
+	}
+	return objectOf(&row)
+}
+
+// PutPart writes a part of an upload, in place of one of the same number. size is that of the body, -1 if it is not
+// known; seal is as PutOptions.Seal. Errors: ErrNoBucket, ErrNoUpload, ErrPartNumber.
+func (b *Buckets) PutPart(ctx context.Context, bucket, key, upload string, number int, body io.Reader, size int64, seal func(*Object) error) (*Part, error) {
+	if number < 1 || number > MaxParts {
+		return nil, fmt.Errorf("%w: this one is %d", ErrPartNumber, number)
+	}
+	if _, err := b.Upload(ctx, bucket, key, upload); err != nil {
+		return nil, err
+	}
+	up, err := b.blobs.Upload(ctx, bucket, key, body, size)
+	if err != nil {
+		return nil, err
+	}
+	part := &Part{Number: number, Object: Object{Key: upload, Size: up.Size, ETag: hex.EncodeToString(up.MD5[:]), Modified: b.now(),
+		content: content{chunks: up.Chunks}}}
+	if seal != nil {
+		err = seal(&part.Object)
+	}
+	if err == nil {
+		err = b.keepPart(ctx, bucket, key, part, up.Uses)
+	}
+	up.Settle(err)
+	if err != nil {
+		return nil, err
+	}
+	return part, nil
+}
+
+// keepPart writes a part, if its upload is still open, and touches that: who completes it has to look again.
+func (b *Buckets) keepPart(ctx context.Context, bucket, key string, part *Part, uses []store.Use) error {
+	upload, id := part.Key, partID(part.Number)
+	for tries := 0; ; tries++ {
+		var old *Object
+		row, err := b.rows.Row(ctx, bucket, store.Parts, store.Name{Key: upload, ID: id})
+		if err == nil {
+			old, err = objectOf(&row)
+		}
+		if err != nil && !isMissing(err) {
+			return err
+		}
+		edit, err := part.write(store.Parts, id, old.was())
+		if err != nil {
+			return err
+		}
+		c := store.Change{Effects: store.Effects{Uses: uses}, Edits: []store.Edit{edit,
+			{Set: store.Uploads, Name: store.Name{Key: key, ID: upload}, Was: store.Any, Do: store.Touch}}}
+		old.letGo(&c)
+		_, err = b.rows.Change(ctx, bucket, c)
+		if err == nil {
+			b.collect(&c)
+		}
+		if !isConflict(err) || tries == maxConflicts {
+			return noUpload(key, err)
+		}
+	}
+}
+
+// Parts returns up to limit parts of an open upload whose numbers are above after.
+func (b *Buckets) Parts(ctx context.Context, bucket, upload string, after, limit int) (parts []Part, more bool, err error) {
+	if after >= MaxParts {
+		return nil, false, nil
+	}
+	page, err := b.rows.Rows(ctx, bucket, store.Parts, store.PageOptions{Prefix: upload, From: store.Name{Key: upload, ID: partID(max(after, 0) + 1)}, Limit: limit})
+	if err != nil {
+		return nil, false, err
+	}
+	objects, err := objectsOf(page.Rows)
+	for i, o := range objects {
+		if o.Key != upload {
+			return parts, false, nil
+		}
+		parts = append(parts, Part{Number: numberOf(page.Rows[i].ID), Object: o})
+	}
+	return parts, page.More, err
+}
+
+// CompleteOptions say on which conditions an upload becomes an object.
+type CompleteOptions struct {
+	// Check is that of PutOptions.
+	Check func(now *Object) error
+	// Seal, unless nil, is called with the object that is about to be written and the parts that it is made of, in order.
+	// It may set its Checksums. An error ends it, and the upload stays open. It is called again when others change
+	// parts meanwhile.
+	Seal func(o *Object, parts []Part) error
+}
+
+// Complete makes an object of parts of an upload, and closes that. It copies nothing: the object takes the parts over.
+// Asked again, it answers again while the object is there. Errors: ErrNoBucket, ErrNoUpload, ErrPart, ErrPartOrder.
+func (b *Buckets) Complete(ctx context.Context, bucket, key, upload string, refs []PartRef, opts CompleteOptions) (*Object, error) {
+	check := PutOptions{Check: opts.Check}
+	for tries := 0; ; tries++ {
+		o, err := b.Upload(ctx, bucket, key, upload)
+		if errors.Is(err, ErrNoUpload) {
+			if now, err := b.find(ctx, bucket, key); err == nil && now != nil && now.content.upload == upload {
+				return now, nil
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		parts, rest, err := b.choose(ctx, bucket, upload, refs)
+		if err != nil {
+			return nil, err
+		}
+		opened := o.version
+		o.join(upload, parts)
+		o.Modified = b.now()
+		if opts.Seal != nil {
+			if err := opts.Seal(o, parts); err != nil {
+				return nil, err
+			}
+		}
+		now, err := b.find(ctx, bucket, key)
+		if err == nil && now != nil && now.content.upload == upload {
+			return now, nil // an earlier try has come through just now
+		}
+		if err == nil {
+			err = check.judge(now)
+		}
+		if err != nil {
+			return nil, err
+		}
+		edit, err := o.write(store.Objects, "", now.was())
+		if err != nil {
+			return nil, err
+		}
+		c := store.Change{Detach: rest, Edits: []store.Edit{edit,
+			{Set: store.Uploads, Name: store.Name{Key: key, ID: upload}, Was: opened, Do: store.Remove}}}
+		now.letGo(&c)
+		if o.version, err = b.rows.Change(ctx, bucket, c); err == nil {
+			b.collect(&c)
+			return o, nil
+		}
+		if !isConflict(err) || tries == maxConflicts {
+			return nil, err
+		}
+	}
+}
+
+// join makes an object of parts. Its ETag is the MD5 of their MD5s.
+func (o *Object) join(upload string, parts []Part) {
+	sum := md5.New() //nolint:gosec // see the import
+	o.content = content{upload: upload, parts: make([]partSize, len(parts))}
+	for i, p := range parts {
+		one, _ := hex.DecodeString(p.ETag) // as PutPart made it
+		_, _ = sum.Write(one)
+		o.content.parts[i] = partSize{number: p.Number, size: p.Size}
+		o.Size += p.Size
+	}
+	o.ETag, o.Parts = fmt.Sprintf("%x-%d", sum.Sum(nil), len(parts)), len(parts)
+}
+
+// choose returns the parts that are named, and runs of those that nobody will need.
+func (b *Buckets) choose(ctx context.Context, bucket, upload string, refs []PartRef) (parts []Part, rest []store.Run, err error) {
+	for i, ref := range refs {
+		if i > 0 && ref.Number <= refs[i-1].Number {
+			return nil, nil, fmt.Errorf("%w: %d comes after %d", ErrPartOrder, ref.Number, refs[i-1].Number)
+		}
+	}
+	if len(refs) == 0 {
+		return nil, nil, fmt.Errorf("%w: none is named", ErrPart)
+	}
+	unused := 0 // the first of a run of parts that are not named
+	end := func(number int) {
+		if unused > 0 {
+			rest = append(rest, store.Run{Upload: upload, From: partID(unused), To: partID(number)})
+		}
+		unused = 0
+	}
+	for after, more := 0, true; more; {
+		var page []Part
+		if page, more, err = b.Parts(ctx, bucket, upload, after, 1000); err != nil {
+			return nil, nil, err
+		}
+		for _, p := range page {
+			after = p.Number
+			if next := len(parts); next < len(refs) && refs[next].Number == p.Number && refs[next].ETag == p.ETag {
+				parts = append(parts, p)
+				end(p.Number)
+			} else if unused == 0 {
+				unused = p.Number
+			}
+		}
+	}
+	end(MaxParts + 1)
+	if len(parts) < len(refs) {
+		return nil, nil, fmt.Errorf("%w: number %d", ErrPart, refs[len(parts)].Number)
+	}
+	return parts, rest, nil
+}
+
+// Abort gives an upload up. Errors: ErrNoBucket, ErrNoUpload.
+func (b *Buckets) Abort(ctx context.Context, bucket, key, upload string) error {
+	return b.abort(ctx, bucket, key, upload, store.Any)
+}
+
+func (b *Buckets) abort(ctx context.Context, bucket, key, upload string, was store.Version) error {
+	name, err := uploadName(key, upload)
+	if err != nil {
+		return err
+	}
+	_, err = b.rows.Change(ctx, bucket, store.Change{Detach: []store.Run{{Upload: upload}},
+		Edits: []store.Edit{{Set: store.Uploads, Name: name, Was: was, Do: store.Remove}}})
+	if err == nil {
+		b.blobs.Collect(true)
+	}
+	return noUpload(key, err)
+}
+
+// OpenUpload is an upload in a listing.
+type OpenUpload struct {
+	ID string
+	Object
+}
+
+// UploadOptions select a page of a bucket's open uploads.
+type UploadOptions struct {
+	Prefix, Delimiter     string
+	AfterKey, AfterUpload string // the markers of S3: what the page before ended with
+	Limit                 int
+}
+
+// UploadPage is a part of a listing of uploads.
+type UploadPage struct {
+	Uploads  []OpenUpload
+	Prefixes []string
+	More     bool // there is a next page. It begins after what is last here, an upload or a common prefix
+}
+
+// Uploads returns a page of a bucket's open uploads, by their keys, and those of one key in the order in which they were
+// begun. Errors: ErrNoBucket.
+func (b *Buckets) Uploads(ctx context.Context, bucket string, opts UploadOptions) (UploadPage, error) {
+	from := store.Name{Key: opts.AfterKey, ID: opts.AfterUpload + "\x00"}
+	if opts.AfterUpload == "" && opts.AfterKey != "" {
+		from = store.Name{Key: After(opts.AfterKey, opts.Prefix, opts.Delimiter)}
+	}
+	page, err := b.rows.Rows(ctx, bucket, store.Uploads, store.PageOptions{Prefix: opts.Prefix, Delimiter: opts.Delimiter, From: from, Limit: opts.Limit})
+	if err != nil {
+		return UploadPage{}, err
+	}
+	objects, err := objectsOf(page.Rows)
+	list := UploadPage{Prefixes: page.Prefixes, More: page.More}
+	for i, o := range objects {
+		list.Uploads = append(list.Uploads, OpenUpload{ID: page.Rows[i].ID, Object: o})
+	}
+	return list, err
+}

@@ -1,0 +1,43 @@
+package filer
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weed/internal/outage"
+)
+
+// TestWatchOver: a master that is away for minutes is worth two lines, one that hangs too, and a short wait none.
+func TestWatchOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		masterless := outage.New(slog.New(slog.NewTextHandler(&log, nil)), outage.Grace, "away", "back")
+		start := time.Now()
+		ctx, end := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer end()
+		watchOver(ctx, func(ctx context.Context) error {
+			switch now := time.Since(start); {
+			case now < 8*time.Second, now > time.Minute && now < 3*time.Minute:
+				return errNoLeader
+			case now > 5*time.Minute && now < 7*time.Minute:
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			return nil
+		}, masterless, "masters", "a:1")
+		var told []string
+		for line := range strings.Lines(log.String()) {
+			_, line, _ = strings.Cut(line, "level=")
+			told = append(told, strings.TrimSpace(line))
+		}
+		want := []string{`WARN msg=away error="the masters have no leader" masters=a:1`, `INFO msg=back masters=a:1 lasted=1m58s`,
+			`WARN msg=away error="context deadline exceeded" masters=a:1`, `INFO msg=back masters=a:1 lasted=1m58s`}
+		if strings.Join(told, "\n") != strings.Join(want, "\n") {
+			t.Errorf("logged\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))
+		}
+	})
+}

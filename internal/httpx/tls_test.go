@@ -1,0 +1,74 @@
+package httpx
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/testcert"
+)
+
+// TestTLS keeps a connection under TLS over a time in which it is parked.
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	cert, err := testcert.Write(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.LoadX509KeyPair(cert.CertFile, cert.KeyFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := start(t, Config{IdleTimeout: 2 * time.Second, TLS: &tls.Config{Certificates: []tls.Certificate{pair}}, Handler: func(ctx *fasthttp.RequestCtx) {
+		text, err := io.ReadAll(Stream(ctx))
+		fmt.Fprint(ctx, len(text), err, ctx.IsTLS())
+	}})
+	conn, err := tls.Dial("tcp", s.addr, &tls.Config{RootCAs: cert.Trust})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	answers := bufio.NewReader(conn)
+	for range 3 {
+		fmt.Fprintf(conn, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n%s", strings.Repeat("x", 100000))
+		resp, err := http.ReadResponse(answers, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text, _ := io.ReadAll(resp.Body); string(text) != "100000 <nil> true" {
+			t.Errorf("%q", text)
+		}
+		eventually(t, "fasthttp lets go of the connection", func() bool { return s.fast.GetCurrentConcurrency() == 0 })
+	}
+
+	plain, err := net.Dial("tcp", s.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer plain.Close()
+	fmt.Fprint(plain, get)
+	if text, _ := io.ReadAll(plain); strings.Contains(string(text), "200 OK") {
+		t.Errorf("served without TLS: %q", text)
+	}
+}
+
+// TestRefuse answers what the package refuses by itself in the form of the server.
+func TestRefuse(t *testing.T) {
+	t.Parallel()
+	s := start(t, Config{Handler: hello, MaxHeadBytes: 1 << 10, Refuse: func(ctx *fasthttp.RequestCtx, status int, text string) {
+		Error(ctx, status, "own: "+text)
+	}})
+	for status, request := range map[int]string{400: "GET\r\n\r\n", 431: "GET /" + strings.Repeat("x", 1<<10) + " HTTP/1.1\r\nHost: x\r\n\r\n", 505: "GET / HTTP/2.0\r\nHost: x\r\n\r\n"} {
+		if a := dial(t, s.addr).send(request).read("GET").want(t, status); !strings.Contains(a.body, "own: ") {
+			t.Errorf("%d: %q", status, a.body)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package voltest
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"weed/internal/vfs"
+)
+
+var (
+	seeds = flag.Int("model.seeds", 2, "histories of TestModel for each number of copies")
+	first = flag.Uint64("model.first", 0, "the seed of the first of them; the time by default")
+)
+
+// TestModel makes random requests, compactions, restarts and crashes, and compares each answer with what it must be.
+func TestModel(t *testing.T) {
+	t.Parallel()
+	seed := *first
+	if seed == 0 {
+		seed = uint64(time.Now().UnixNano())
+	}
+	for copies := 1; copies <= 3; copies++ {
+		t.Run(fmt.Sprint(copies), func(t *testing.T) {
+			c := newCrew(t, hands, copies)
+			for i := range *seeds {
+				c.do(func(addrs []string) error {
+					h := history{rng: rand.New(rand.NewPCG(seed+uint64(i), 0)), keys: map[uint64]string{}}
+					if err := h.run(addrs, copies); err != nil {
+						return fmt.Errorf("-model.first=%d: %w", seed+uint64(i), err)
+					}
+					return nil
+				})
+			}
+			c.group.Wait()
+		})
+	}
+}
+
+// history is what one client has done to a volume.
+type history struct {
+	rng  *rand.Rand
+	keys map[uint64]string // what is there
+}
+
+func (h *history) run(addrs []string, copies int) error {
+	m := &master{}
+	var disks []*vfs.Mem
+	for range copies {
+		disks = append(disks, vfs.NewMem())
+	}
+	for range 4 {
+		var seen []vfs.FS
+		for _, disk := range disks {
+			seen = append(seen, disk)
+		}
+		s, err := openSite(m, addrs, seen)
+		if err != nil {
+			return err
+		}
+		if err = s.join(); err == nil {
+			err = h.life(s)
+		}
+		if crash := h.rng.IntN(2) == 0; crash { // what the servers still do then is lost
+			for i, disk := range disks {
+				disks[i] = disk.Crash(vfs.LoseSome, h.rng)
+			}
+			_ = s.close() // their disks are gone
+		} else {
+			err = errors.Join(err, s.close())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// life is what happens between two starts.
+func (h *history) life(s *site) error {
+	for range 60 {
+		key, at := h.rng.Uint64N(12)+1, s.servers[h.rng.IntN(len(s.servers))]
+		before, there := h.keys[key]
+		var err error
+		switch action := h.rng.IntN(20); {
+		case action < 8:
+			data := payload(h.rng.Uint64(), h.rng.IntN(1<<h.rng.IntN(18)))
+			err = change(s, func() outcome { return s.put(at, key, data) }, done)
+			h.keys[key] = data
+		case action < 12:
+			want := done
+			if !there {
+				want = absent
+			}
+			err = change(s, func() outcome { return s.remove(at, key) }, want)
+			delete(h.keys, key)
+		case action < 19:
+			var data string
+			var ok bool
+			err = eventually(func() (err error) { data, ok, err = s.get(at, key); return err })
+			if err == nil && (data != before || ok != there) {
+				err = fmt.Errorf("key %d has %d bytes, %v instead of %d, %v", key, len(data), ok, len(before), there)
+			}
+		default:
+			err = s.join()
+			if err == nil {
+				err = s.compact()
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// change repeats a request until it is answered. A server that is late on a busy machine is left out, and until it is back puts are
+// refused.
+func change(s *site, request func() outcome, want outcome) (wrong error) {
+	unsure := false
+	err := eventually(func() error {
+		switch is := request(); {
+		case is == want, is == absent && unsure: // an earlier try may have deleted it
+			return nil
+		case is == done || is == absent:
+			wrong = fmt.Errorf("a request that must be %v is %v", want, is)
+			return nil
+		default:
+			unsure = unsure || is == unknown
+			return errors.Join(fmt.Errorf("a request is %v", is), s.join())
+		}
+	})
+	return errors.Join(err, wrong)
+}

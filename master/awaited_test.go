@@ -1,0 +1,143 @@
+package master
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/clusterid"
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+// A master that has lost its records waits for the servers that others remember, over its own restarts, and says so. It takes
+// a volume in when its members are there, or when an operator has given up those that are missing.
+func TestAwaitedServers(t *testing.T) {
+	f := start(t, nil)
+	a, b, gone := f.volumeServer("dc1", "r1", 20), f.volumeServer("dc1", "r1", 20), f.volumeServer("dc1", "r1", 20)
+	hold := func(id uint32, epoch uint64, members ...*volumeServer) {
+		for _, v := range members {
+			v.set(volumeInfo(id, "", func(i *wire.VolumeInfo) {
+				i.ReplicaPlacement.SameRackCount, i.SizeBytes, i.CopyEpoch, i.WholeIn, i.InSync, i.MaxKey = 1, 800, epoch, epoch, true, 70
+			}))
+			v.locked(func() {
+				v.configs[id] = wire.VolumeConfig{ID: id, Epoch: epoch, Primary: members[0].url, Members: urlsOf(members...)}
+			})
+		}
+	}
+	hold(1, 3, a, b)
+	hold(2, 5, a, gone)
+	old := clusterid.New()
+	a.hb.Memory = &wire.Memory{Cluster: old.String(), Servers: []string{b.url, gone.url}, LastKey: 5000}
+
+	a.beat(true)
+	f.get("/readyz").want(t, 200, "wait for 2 volume servers")
+	f.get("/dir/status?down=true").want(t, 200, `"Awaited":true`)
+	f.get("/dir/lookup?volumeId=1").want(t, 503, "server.giveup")
+	f.get("/1,01637037d6").want(t, 503, "server.giveup")
+	f.stop()
+	f.run()
+	a.hb.Memory.Cluster = f.m.clusterID().String() // of this master, which has it on record
+	a.beat(true)
+	f.get("/readyz").want(t, 200, "wait for 2 volume servers")
+	if fid, err := blob.ParseFileID(f.assign("").FID); err != nil || fid.Key < skippedKeys/2 || fid.Volume < skippedVolumes/2 {
+		t.Errorf("%v may be what a missing server has, %v", fid, err)
+	}
+
+	brief := f.joined("dc1", "r1", 0) // what it has told goes with it
+	brief.leave()
+	f.eventually("a server that has gone again to be waited for", func() bool {
+		return strings.Contains(f.get("/readyz").body, "wait for 3 volume servers")
+	})
+	f.post("/server/giveup?server="+brief.url).want(t, 200, gone.url)
+
+	b.beat(true)
+	f.awaits(1, []*volumeServer{a, b})
+	if r := f.record(1); r.Epoch != 3 {
+		t.Errorf("the configuration has not gone on: %+v", r)
+	}
+	f.get("/dir/lookup?volumeId=2").want(t, 503, gone.url)
+	f.post("/server/giveup?server="+a.url).want(t, 409, "nobody waits")
+	f.post("/server/giveup?server=127.0.0.1:1").want(t, 404, "not found")
+	f.post("/server/giveup?server="+gone.url).want(t, 200, `"awaited":[]`)
+	f.pass(unknownPulses*f.cfg.Pulse, a, b)
+	f.eventually("the rest to be the volume", func() bool { a.beat(true); return slices.Contains(f.membersOf(2), a.url) })
+	if r := f.record(2); r.Epoch < 1<<32 {
+		t.Errorf("the epoch may be one of the server that was given up: %+v", r)
+	}
+	if ready := f.get("/readyz").want(t, 200, ""); strings.Contains(ready.body, "wait") {
+		t.Error(ready.body)
+	}
+	f.get("/dir/lookup?volumeId=99").want(t, 404, "")
+}
+
+func TestHostileMemory(t *testing.T) {
+	f := start(t, nil)
+	a := f.volumeServer("dc1", "r1", 20)
+	for _, servers := range [][]string{{"a b"}, {""}, slices.Repeat([]string{"a:1"}, 1000)} {
+		a.hb.Memory = &wire.Memory{Cluster: clusterid.New().String(), Servers: servers}
+		body, _ := json.Marshal(a.hb)
+		f.do(http.MethodPost, wire.PathHeartbeat, "application/json", string(body)).want(t, 400, "error")
+	}
+	a.hb.Memory = &wire.Memory{Cluster: "nonsense", Servers: []string{"b:1"}}
+	a.beat(true)
+	if f.m.machine.View().ServerCount() != 1 {
+		t.Error("it has put servers on record")
+	}
+}
+
+// Whoever is not a member of a volume changes nothing about it, even if it knows the epoch.
+func TestConfigureByMembers(t *testing.T) {
+	f := start(t, nil)
+	a, b, others := paired(f, 1)
+	ask := func(by string) reply {
+		body, _ := json.Marshal(wire.VolumeConfig{ID: 1, Epoch: f.record(1).Epoch + 1, Primary: a.url, Members: []string{a.url}, By: by})
+		return f.do(http.MethodPost, wire.PathConfigure, "application/json", string(body))
+	}
+	ask(others[0].url).want(t, 409, "none of its members")
+	if got := f.membersOf(1); len(got) != 2 {
+		t.Fatal(got)
+	}
+	ask(b.url).want(t, 200, a.url)
+	if got := f.membersOf(1); len(got) != 1 {
+		t.Fatal(got)
+	}
+}
+
+func TestFellows(t *testing.T) {
+	t.Parallel()
+	m := state.New()
+	put := func(name, dataCenter, rack string) {
+		m.Apply(state.PutServer(state.Server{ID: state.ServerID(name), DataCenter: dataCenter, Rack: rack}).Bytes())
+	}
+	now := time.Unix(1_700_000_000, 0)
+	var f fellows
+	put("s00:1", "dc", "r")
+	first := f.of("s00:1", 0, m.View(), now)
+	if first == nil || len(first.Servers) != 0 || f.of("s00:1", first.Hash, m.View(), now) != nil {
+		t.Fatalf("%+v", first)
+	}
+	for i := range 50 {
+		put(fmt.Sprintf("s%02d:1", i), "dc", "r")
+	}
+	put("s01:1", "", givenUp)
+	put("s02:1", "", "")
+	now = now.Add(time.Second)
+	told := f.of("s00:1", first.Hash, m.View(), now)
+	if told == nil || len(told.Servers) != fellowCount || told.Servers[0] != "s02:1" || told.Servers[fellowCount-1] != "s33:1" {
+		t.Fatalf("%+v", told)
+	}
+	last := f.of("s49:1", 0, m.View(), now)
+	if last == nil || len(last.Servers) != fellowCount || last.Servers[0] != "s00:1" {
+		t.Fatalf("%+v", last)
+	}
+	put("s40:1", "dc2", "r") // far away
+	if again := f.of("s00:1", told.Hash, m.View(), now.Add(time.Second)); again != nil {
+		t.Errorf("it is told again: %+v", again)
+	}
+}

@@ -1,0 +1,112 @@
+package master
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weed/client"
+	"weed/master/state"
+)
+
+// downs returns the servers that operators see as down, and checks that those are none of the servers that clients are sent to.
+func (f *fixture) downs() (down []client.Server) {
+	f.Helper()
+	c, err := client.New(client.Config{Masters: []string{f.cfg.Address}})
+	if err != nil {
+		f.Fatal(err)
+	}
+	defer c.Close()
+	up, err := c.ServerList(f.Context())
+	if err != nil {
+		f.Fatal(err)
+	}
+	all, err := c.AllServers(f.Context())
+	if err != nil {
+		f.Fatal(err)
+	}
+	for _, s := range up {
+		if s.Down {
+			f.Errorf("%+v is listed as one that takes blobs", s)
+		}
+	}
+	for _, s := range all {
+		if s.Down {
+			down = append(down, s)
+		}
+	}
+	return down
+}
+
+// wantDown checks that one server is down, since a time or, for a leader that has never heard of it, for longer.
+func (f *fixture) wantDown(v *volumeServer, volumes int, since time.Time, earlier bool) {
+	f.Helper()
+	want := client.Server{URL: v.url, PublicURL: v.url, DataCenter: "dc1", Rack: "r1", Volumes: volumes, Down: true,
+		DownSinceSecond: since.Unix(), DownEarlier: earlier}
+	if got := f.downs(); len(got) != 1 || got[0] != want {
+		f.Fatalf("down: %+v, want %+v", got, want)
+	}
+	if metrics := f.get("/metrics").body; !strings.Contains(metrics, "weed_master_down_servers 1\n") {
+		f.Error("the metric does not say that a server is down")
+	}
+}
+
+func (f *fixture) onRecord(v *volumeServer) bool {
+	_, known := f.m.machine.Server(state.ServerID(v.url))
+	return known
+}
+
+// A server that is down is listed until its copies are made elsewhere, though the primary leaves it out of the volume at once.
+func TestDownUntilCopiesAreElsewhere(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = time.Minute })
+	a, b, others := paired(f, 1)
+	if got := f.downs(); len(got) != 0 {
+		t.Fatal(got)
+	}
+	b.leave()
+	since := f.clock.Now()
+	f.wantDown(b, 1, since, false)
+	if status := f.get("/dir/status").want(t, 200, a.url); strings.Contains(status.body, b.url) {
+		t.Errorf("%s names a server that is down", status.body)
+	}
+	f.get("/dir/status?down=perhaps").want(t, 400, "neither true nor false")
+	a.drop(1, b.url)
+	a.beat(false)
+	f.pass(30*time.Second, a, others[0])
+	f.wantDown(b, 1, since, false)
+
+	// The next leader knows that a copy is missing, and who is.
+	f.stop()
+	b.http.Close()
+	f.run()
+	f.at(a, others[0])
+	f.eventually("the new leader to find it down", func() bool { return len(f.downs()) == 1 })
+	f.wantDown(b, 0, f.clock.Now(), true)
+
+	f.pass(70*time.Second, a, others[0])
+	f.awaits(1, []*volumeServer{a, others[0]})
+	f.eventually("the server to be forgotten", func() bool { return len(f.downs()) == 0 && !f.onRecord(b) })
+}
+
+// A server with the only copy of a volume is down since it was heard of last. One with nothing on it is gone.
+func TestDownWithTheOnlyCopy(t *testing.T) {
+	f := start(t, nil)
+	empty, a, b := f.joined("dc1", "r1", 7), f.holding(1), f.holding(2)
+	empty.leave()
+	if got := f.downs(); len(got) != 0 {
+		t.Fatal(got)
+	}
+	f.eventually("the empty server to be forgotten", func() bool { return !f.onRecord(empty) })
+	seen := f.clock.Now()
+	f.pass(4*f.cfg.Pulse, a)
+	f.eventually("the silent server to be noticed", func() bool { return len(f.downs()) == 1 })
+	f.wantDown(b, 1, seen, false)
+	b.beat(true)
+	if got := f.downs(); len(got) != 0 {
+		t.Fatal(got)
+	}
+	empty.comeBack()
+	if !f.onRecord(empty) {
+		t.Error("a server that came back is not on record")
+	}
+}

@@ -1,0 +1,96 @@
+package master
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"path/filepath"
+
+	"weed/internal/blob"
+	"weed/internal/clusterid"
+	"weed/master/state"
+	"weed/raftstore"
+)
+
+// What the lost majority may have given out, and the survivor never heard of, is skipped. The length is drawn at random, so
+// that two clusters that were both made of survivors of one, which only one should have been, do not give the same either.
+const (
+	// skippedKeys is far more than masters lease in a day, and half of what volume servers accept above the last key
+	// that they have heard of.
+	skippedKeys = 1 << 39
+	// skippedVolumes leaves room for thousands of recoveries.
+	skippedVolumes = 1 << 17
+)
+
+// Survivor is what a master's directory has of a cluster that lost its majority.
+type Survivor struct {
+	raftstore.Remains
+	LastKey      blob.Key
+	LastVolumeID blob.VolumeID
+	Volumes      int
+	Servers      int // volume servers
+}
+
+// Recover makes a new cluster of one of the -mdir of a master that does not run. It calls agree with what is there before
+// it changes anything, and gives up on its error. The new cluster supersedes the old one: masters and volume servers
+// that know of it have nothing to do with the old one any more. Errors are those of raftstore.Recover.
+func Recover(mdir string, logger *slog.Logger, agree func(Survivor) error) error {
+	machine := state.New()
+	return raftstore.Recover(raftDir(mdir), logger, machine, func(found raftstore.Remains) (origin [16]byte, err error) {
+		view := machine.View()
+		s := Survivor{Remains: found, LastKey: machine.LastKey(), LastVolumeID: machine.LastVolumeID(),
+			Volumes: view.VolumeCount(), Servers: view.ServerCount()}
+		if err := agree(s); err != nil {
+			return origin, err
+		}
+		before, _ := machine.ClusterID()
+		id := clusterid.ID(before).Next()
+		machine.Supersede(state.ClusterID(id))
+		return id, renew(machine)
+	})
+}
+
+func raftDir(mdir string) string { return filepath.Join(mdir, "raft") }
+
+// renew prepares the records of a survivor for a new cluster.
+func renew(machine *state.Machine) error {
+	key, id := machine.LastKey(), machine.LastVolumeID()
+	if _, err := apply(machine, state.RaiseKeys(key+blob.Key(skip(skippedKeys, uint64(state.MaxKey-key))))); err != nil {
+		return err
+	}
+	if _, err := apply(machine, state.RaiseVolumeID(id+blob.VolumeID(skip(skippedVolumes, uint64(math.MaxUint32-id))))); err != nil {
+		return err
+	}
+	// A volume that was being made may have been finished, and written to, since. It counts as made, so that no copy is
+	// deleted. One without copies costs nothing.
+	var made []state.StateChange
+	for v := range machine.View().Volumes() {
+		if v.State == state.Creating {
+			made = append(made, state.StateChange{ID: v.ID, Epoch: v.Epoch, From: state.Creating, To: state.Writable})
+		}
+	}
+	for len(made) > 0 {
+		n := min(len(made), state.MaxBatch)
+		if _, err := apply(machine, state.SetStates(made[:n])); err != nil {
+			return err
+		}
+		made = made[n:]
+	}
+	return nil
+}
+
+// skip draws how many of a sequence are skipped: at least half of most, and never more than half of what is left.
+func skip(most, left uint64) uint64 {
+	most = min(most, left/2)
+	return most/2 + rand.Uint64N(most/2+1)
+}
+
+// apply has a command take effect on a state that no log stands for.
+func apply[R any](machine *state.Machine, command state.Command[R]) (R, error) {
+	result, err := command.Result(machine.Apply(command.Bytes()))
+	if err != nil {
+		err = fmt.Errorf("prepare the records: %w", err)
+	}
+	return result, err
+}

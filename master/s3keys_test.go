@@ -1,0 +1,76 @@
+package master
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+func clientOf(t *testing.T, masters ...string) *client.Client {
+	t.Helper()
+	c, err := client.New(client.Config{Masters: masters})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// TestS3Keys asks a follower, which passes it on, for all that can be done with keys.
+func TestS3Keys(t *testing.T) {
+	masters := trio(t)
+	c := clientOf(t, masters[1].cfg.Address)
+	none, err := c.S3Keys(t.Context(), wire.S3Keys{})
+	if err != nil || none.Cluster == "" || none.Revision != 0 || len(none.Keys) != 0 {
+		t.Fatalf("%+v, %v", none, err)
+	}
+	key := wire.S3Key{AccessKey: "AK", Identity: "alice", Actions: []string{"Read"}, Secret: []byte("sealed"), CreatedSecond: 7}
+	for range 2 { // the answer to the first may have been lost
+		if err := c.PutS3Key(t.Context(), 0, key); err != nil {
+			t.Fatal(err)
+		}
+	}
+	other := key
+	other.AccessKey = "OTHER"
+	if err := c.PutS3Key(t.Context(), 0, other); !errors.Is(err, client.ErrS3KeysChanged) {
+		t.Errorf("a second first key: %v", err)
+	}
+	other.Identity = "a\nb"
+	if err := c.PutS3Key(t.Context(), 1, other); !errors.Is(err, client.ErrInvalid) {
+		t.Errorf("a malformed key: %v", err)
+	}
+	one, err := c.S3Keys(t.Context(), none)
+	if err != nil || one.Revision != 1 || len(one.Keys) != 1 || one.Keys[0].AccessKey != "AK" || string(one.Keys[0].Secret) != "sealed" {
+		t.Fatalf("%+v, %v", one, err)
+	}
+	masters[2].get(wire.PathS3Keys+one.Query()).want(t, 200, `"revision":1}`) // and nothing else
+	if err := c.RemoveS3Key(t.Context(), 0, "AK"); !errors.Is(err, client.ErrS3KeysChanged) {
+		t.Errorf("removed for an old revision: %v", err)
+	}
+	for range 2 {
+		if err := c.RemoveS3Key(t.Context(), 1, "AK"); err != nil {
+			t.Error(err)
+		}
+	}
+	if gone, err := c.S3Keys(t.Context(), one); err != nil || gone.Revision != 2 || len(gone.Keys) != 0 {
+		t.Errorf("%+v, %v", gone, err)
+	}
+	masters[0].do("POST", wire.PathS3KeyPut, "application/json", "{").want(t, 400, "malformed")
+}
+
+// TestS3KeysNeedAllMasters: one that never said what it knows might go on with another state.
+func TestS3KeysNeedAllMasters(t *testing.T) {
+	masters := trio(t)
+	masters[2].stop()
+	c := clientOf(t, masters[0].cfg.Address)
+	err := c.PutS3Key(t.Context(), 0, wire.S3Key{AccessKey: "AK", Identity: "alice", Secret: []byte("sealed")})
+	if err == nil || !strings.Contains(err.Error(), masters[2].cfg.Address) || !strings.Contains(err.Error(), "upgrade") {
+		t.Fatal(err)
+	}
+	if revision := masters[0].m.machine.S3Keys().Revision; revision != 0 {
+		t.Errorf("revision %d", revision)
+	}
+}

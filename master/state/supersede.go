@@ -1,0 +1,10 @@
+package state
+
+// Supersede gives the state a new cluster id in place of the one that it has. It is no command: the state of a cluster
+// that goes on keeps its id. It is for the state of a surviving master before a new cluster begins with it.
+func (m *Machine) Supersede(id ClusterID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.live.cluster = id
+	m.announce()
+}

@@ -1,0 +1,109 @@
+package master
+
+import (
+	"encoding/json"
+	"testing"
+
+	"weed/internal/wire"
+)
+
+const mb = 1 << 20
+
+// withDisk makes a volume server tell of its only disk.
+func (v *volumeServer) withDisk(shortMB, copyMB uint64) {
+	v.locked(func() { v.hb.Disks = []wire.Disk{{Dir: "/data", ShortBytes: shortMB * mb, CopyBytes: copyMB * mb}} })
+}
+
+// sized is a volume with so many MB, of which some are deleted.
+func sized(id uint32, sizeMB, deletedMB uint64, change func(*wire.VolumeInfo)) wire.VolumeInfo {
+	return garbageVolume(id, 0, func(i *wire.VolumeInfo) {
+		i.SizeBytes, i.DeletedByteCount = sizeMB*mb, deletedMB*mb
+		if change != nil {
+			change(i)
+		}
+	})
+}
+
+func (f *fixture) vacuum(query string) (skipped map[uint32]skippedVolume) {
+	f.Helper()
+	r := f.get("/vol/vacuum"+query).want(f, 200, `{"Version":"test","Topology":{"Max":`)
+	var answer struct{ Skipped []skippedVolume }
+	if err := json.Unmarshal([]byte(r.body), &answer); err != nil {
+		f.Fatal(err)
+	}
+	skipped = map[uint32]skippedVolume{}
+	for _, s := range answer.Skipped {
+		skipped[uint32(s.VolumeID)] = s
+	}
+	return skipped
+}
+
+// TestVacuumOfAFullDisk: however little is garbage, the smallest copies are made that let a full disk take blobs again, and
+// no more.
+func TestVacuumOfAFullDisk(t *testing.T) {
+	f := start(t, func(c *Config) { c.GarbageThreshold = 1 })
+	a := f.volumeServer("dc1", "r1", 7)
+	vacuumable(a, nil)
+	a.withDisk(30, 60)
+	a.set(sized(1, 1000, 90, nil))
+	a.set(sized(2, 70, 20, nil)) // fits, but is not enough
+	a.set(sized(3, 95, 20, nil)) // fits after that
+	a.set(sized(4, 500, 20, nil))
+	a.set(sized(5, 50, 0, nil))
+	a.beat(true)
+	skipped := f.vacuum("")
+	held := a.copies()
+	if held[2].CompactRevision != 1 {
+		t.Errorf("the smallest was not vacuumed: %+v, %+v", held, skipped)
+	}
+	if skipped[3].NeedBytes != 75*mb { // its server does not tell of the room that the first one has given back
+		t.Errorf("the next one was not tried: %+v", skipped)
+	}
+	for _, id := range []uint32{1, 4} {
+		if held[id].CompactRevision != 0 || skipped[id].Reason != map[uint32]string{
+			1: "9% of it is garbage, less than the threshold of 100%", 4: "4% of it is garbage, less than the threshold of 100%"}[id] {
+			t.Errorf("volume %d: %+v, %+v", id, held[id], skipped[id])
+		}
+	}
+	if _, told := skipped[5]; told {
+		t.Error("a volume without garbage is told of")
+	}
+}
+
+// TestVacuumWithoutRoom: where a copy does not fit on one of its disks none is compacted, and the answer says what it needs
+// and where. A disk that can't be saved has nothing copied.
+func TestVacuumWithoutRoom(t *testing.T) {
+	f := start(t, nil)
+	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc2", "r1", 7)
+	doneA, doneB := vacuumable(a, nil), vacuumable(b, nil)
+	a.withDisk(0, 1000)
+	b.withDisk(500, 40)
+	twice := func(i *wire.VolumeInfo) { i.ReplicaPlacement.DiffDataCenterCount = 1 }
+	a.set(sized(1, 100, 50, twice))
+	b.set(sized(1, 100, 50, twice))
+	f.complete(1, a, b)
+	b.set(sized(2, 20, 2, nil))
+	b.beat(true)
+	skipped := f.vacuum("")
+	want := skippedVolume{VolumeID: 1, NeedBytes: 50 * mb, RoomBytes: 40 * mb, Server: b.url, Directory: "/data",
+		Reason: "no room on " + b.url + " in /data: its copy takes 50 MB there, and may take 40 MB: free some room"}
+	if skipped[1] != want || skipped[2].Reason != "10% of it is garbage, less than the threshold of 30%" {
+		t.Errorf("%+v", skipped)
+	}
+	f.get("/vol/vacuum?volumeId=1").want(t, 409, "its copy takes 50 MB there")
+	if doneA.Load() != 0 || doneB.Load() != 0 {
+		t.Errorf("%d and %d volumes were vacuumed", doneA.Load(), doneB.Load())
+	}
+}
+
+// TestMoveWithoutRoom: a volume is not moved to a disk that can't take it.
+func TestMoveWithoutRoom(t *testing.T) {
+	f := start(t, nil)
+	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc1", "r1", 7)
+	a.set(sized(1, 100, 0, nil))
+	b.locked(func() { b.hb.Disks = []wire.Disk{{Dir: "/data", SpareBytes: 90 * mb}} })
+	f.complete(1, a)
+	b.beat(true)
+	f.post("/vol/move?volumeId=1&from="+a.url+"&to="+b.url).want(t, 409, "no room on "+b.url+": a copy takes 100 MB")
+	f.post("/server/drain?server="+a.url).want(t, 409, "no room for 1 of the 1 volumes")
+}

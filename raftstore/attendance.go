@@ -1,0 +1,168 @@
+package raftstore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Raft itself only knows who is missing while this server leads. So every server asks the other members itself,
+// once per Timeouts.Heartbeat.
+
+// Why a member is missing.
+const (
+	ReasonSilent   = "has not answered"
+	ReasonStranger = "has belonged to another cluster"
+)
+
+// leaderless is the number of rounds without a leader after which the log names those that are missing: less is an
+// ordinary election.
+const leaderless = 3
+
+// attendance knows which members are missing.
+type attendance struct {
+	due chan struct{} // a send asks for a round now
+
+	mu     sync.Mutex
+	absent map[string]absence
+
+	// Owned by attend.
+	heard    map[string]admitReply // by members in the last round
+	rounds   int                   // without a leader
+	told     string                // members that the log names as missing, "" while there is a leader
+	long     map[string]bool       // members that the log has named as missing for long
+	evenness int                   // rounds in which the number of voters was even for no good reason
+}
+
+type absence struct {
+	since  time.Time
+	reason string
+}
+
+func newAttendance() *attendance {
+	return &attendance{due: make(chan struct{}, 1), absent: map[string]absence{}, long: map[string]bool{}}
+}
+
+// of returns since when a member is missing and why, the zero value if it is not.
+func (a *attendance) of(id string) absence {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.absent[id]
+}
+
+// attend asks after the other members again and again until ctx ends, says who is missing, and has the right
+// number of them vote.
+func (s *Store) attend(ctx context.Context) {
+	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat)
+	defer tick.Stop()
+	for {
+		s.callRoll(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		s.tellOfMajority()
+		s.tellOfLongAbsence()
+		s.balance(ctx)
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		case <-s.attendance.due:
+		}
+	}
+}
+
+// callRoll says hello to all other members at once.
+func (s *Store) callRoll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.Timeouts.Heartbeat)
+	defer cancel()
+	own := s.about()
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	heard, absent := map[string]admitReply{}, map[string]string{}
+	for _, id := range own.Members {
+		if own.Stage == stageEmpty || id == s.cfg.ID {
+			continue
+		}
+		calls.Go(func() {
+			reply, err := s.send(ctx, id, admitRequest{Op: opHello, Member: true, Origin: own.Origin, Cluster: own.Cluster})
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err != nil:
+				absent[id] = ReasonSilent
+			case reply.Origin != "" && reply.Origin != own.Origin:
+				absent[id] = ReasonStranger
+				s.cfg.Meet(id, reply.Cluster)
+			default:
+				heard[id] = reply
+			}
+		})
+	}
+	calls.Wait()
+	a := s.attendance
+	a.heard = heard
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	before := a.absent
+	a.absent = map[string]absence{}
+	for id, reason := range absent {
+		since := time.Now()
+		if was, missing := before[id]; missing {
+			since = was.since
+		}
+		a.absent[id] = absence{since, reason}
+	}
+}
+
+// tellOfMajority tells the log once which voters are missing when there is no leader for want of them, again when
+// others are, and when it is over.
+func (s *Store) tellOfMajority() {
+	a := s.attendance
+	if leader, led := s.Leader(); led {
+		if a.told != "" {
+			s.logger.Info("raft: the masters have a leader again", "leader", leader)
+		}
+		a.rounds, a.told = 0, ""
+		return
+	}
+	voters, _ := s.voters()
+	missing := slices.DeleteFunc(slices.Sorted(slices.Values(voters)), func(id string) bool { return a.of(id).since.IsZero() })
+	a.rounds++
+	names := strings.Join(missing, " ")
+	if a.rounds < leaderless || len(voters)-len(missing) > len(voters)/2 || names == a.told {
+		return
+	}
+	a.told = names
+	s.logger.Warn("raft: there is no leader, because too many of the masters that vote are missing", "missing", names,
+		"voters", len(voters), "needed", len(voters)/2+1, "do", "start them again; weed help master.recover says what to do if they are lost for good")
+}
+
+// tellOfLongAbsence has the leader's log name each voter once that is missing for long, and say when it is back.
+func (s *Store) tellOfLongAbsence() {
+	a := s.attendance
+	if !s.IsLeader() {
+		clear(a.long)
+		return
+	}
+	voters, _ := s.voters()
+	for _, id := range voters {
+		switch gone := a.of(id); {
+		case gone.since.IsZero() || time.Since(gone.since) < s.cfg.LongAbsence || a.long[id]:
+		default:
+			a.long[id] = true
+			s.logger.Warn("raft: a master that votes is missing for long: one more that fails may be one too many",
+				"master", id, "reason", gone.reason, "since", gone.since.Format(time.RFC3339), "do", "start it again, or cluster.remove it")
+		}
+	}
+	maps.DeleteFunc(a.long, func(id string, _ bool) bool {
+		back := a.of(id).since.IsZero()
+		if back && slices.Contains(voters, id) {
+			s.logger.Info("raft: a master that was missing for long is back", "master", id)
+		}
+		return back
+	})
+}

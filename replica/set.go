@@ -1,0 +1,352 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/blob"
+	"weed/replica/link"
+	"weed/replication"
+	"weed/storage"
+)
+
+// Masters is who decides on configurations.
+type Masters interface {
+	// Configure asks for a configuration in the place of that of the epoch before. It returns the one in force then,
+	// be it that or another; after an error it may come about or not.
+	Configure(ctx context.Context, v blob.VolumeID, c replication.Config) (replication.Config, error)
+}
+
+// Links carries messages to other servers. They may be lost.
+type Links interface {
+	Send(to replication.Server, frames ...link.Frame)
+}
+
+// Config tells how a Set works.
+type Config struct {
+	Self    replication.Server
+	Life    uint64 // of this process, higher than those before: see replication.NewLeases. 0 takes the time
+	Links   Links
+	Masters Masters
+	Logger  *slog.Logger
+	// Lease is how long servers promise each other to wait before they leave each other out; 3 s by default.
+	Lease time.Duration
+	// GiveUp bounds how long an operation waits to be settled; 10 s by default.
+	GiveUp time.Duration
+	// Changed is told of volumes of which the masters should hear.
+	Changed func(blob.VolumeID)
+}
+
+// ticksPerLease is how often a group looks at its clock.
+const ticksPerLease = 10
+
+// Set is the volumes of one server, each with its writer, and the server's part in the groups of those that have other copies.
+// It hides those methods of its Store that would give out a volume without its writer.
+type Set struct {
+	*storage.Store
+	cfg    Config
+	born   time.Time
+	leases *replication.Leases
+	asking chan struct{} // bounds the calls to masters under way
+
+	mu      sync.Mutex // guards changes of volumes
+	volumes atomic.Pointer[map[blob.VolumeID]*Volume]
+
+	readyMu sync.Mutex                       // guards ready
+	ready   map[replication.Server][]*Member // those that have got something since the last Flush
+
+	callsMu sync.Mutex      // guards the beginning of calls against their end
+	ctx     context.Context // of calls to masters
+	stop    context.CancelFunc
+	calls   sync.WaitGroup
+
+	stopSync chan struct{}
+	syncDone chan struct{}
+}
+
+// NewSet gives the volumes of a store their writers. Each has one copy until it joins a group. Close ends the writers, and closes
+// the store.
+func NewSet(store *storage.Store, cfg Config) *Set {
+	if cfg.Lease <= 0 {
+		cfg.Lease = 3 * time.Second
+	}
+	if cfg.GiveUp <= 0 {
+		cfg.GiveUp = 10 * time.Second
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	s := &Set{Store: store, cfg: cfg, born: time.Now(), asking: make(chan struct{}, 64), ready: map[replication.Server][]*Member{},
+		stopSync: make(chan struct{}), syncDone: make(chan struct{})}
+	s.leases = replication.NewLeases(cmp.Or(cfg.Life, uint64(s.born.UnixNano())), replication.Times{Lease: cfg.Lease}, s.now())
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	volumes := map[blob.VolumeID]*Volume{}
+	s.volumes.Store(&volumes)
+	for _, status := range store.Volumes() {
+		if v, ok := store.Volume(status.ID); ok {
+			volumes[status.ID] = Serve(v)
+		}
+	}
+	go s.syncLoop()
+	return s
+}
+
+// Rejoin has those volumes that were members of a group go on as such, from what they kept. One that is to have several copies
+// and kept nothing, because its .meta was lost or left behind, is outside its group until it is told better.
+func (s *Set) Rejoin() error {
+	for _, v := range *s.volumes.Load() {
+		if v.Kept() == nil && v.Placement().Copies() == 1 {
+			continue
+		}
+		if _, err := s.Join(v, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Volume finds a volume. It takes no lock.
+func (s *Set) Volume(id blob.VolumeID) (*Volume, bool) {
+	v, ok := (*s.volumes.Load())[id]
+	return v, ok
+}
+
+// Create is storage.Store.Create. The volume has one copy until it joins a group.
+func (s *Set) Create(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL) (*Volume, error) {
+	return s.CreateCopy(id, collection, placement, ttl, 0, 0)
+}
+
+// CreateCopy is storage.Store.CreateCopy.
+func (s *Set) CreateCopy(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	made, err := s.Store.CreateCopy(id, collection, placement, ttl, revision, bytes)
+	if err != nil {
+		return nil, err
+	}
+	v := Serve(made)
+	s.replace(func(m map[blob.VolumeID]*Volume) { m[id] = v })
+	return v, nil
+}
+
+// Delete has a volume leave its group, and removes its files. Errors are those of storage.Store.Delete.
+func (s *Set) Delete(id blob.VolumeID, collection string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v, ok := s.Volume(id)
+	if ok && v.Collection() == collection {
+		s.replace(func(m map[blob.VolumeID]*Volume) { delete(m, id) })
+		if m := v.Member(); m != nil {
+			m.leave()
+		}
+	}
+	return s.Store.Delete(id, collection)
+}
+
+// Reopen is storage.Store.Reopen. The volume takes its part in its group again.
+func (s *Set) Reopen(id blob.VolumeID) (*Volume, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	again, err := s.Store.Reopen(id)
+	if err != nil {
+		return nil, err
+	}
+	// Until here reads still meet the member that has failed, which answers none.
+	v, before := Serve(again), (*s.volumes.Load())[id]
+	if before != nil && before.Member() != nil {
+		before.Member().retire()
+		_, err = s.join(v, nil)
+	}
+	s.replace(func(m map[blob.VolumeID]*Volume) { m[id] = v })
+	return v, err
+}
+
+// Close ends all writers after they have decided what waits, and closes the store.
+func (s *Set) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	select {
+	case <-s.stopSync:
+	default:
+		close(s.stopSync)
+	}
+	<-s.syncDone
+	return s.Store.Close()
+}
+
+// syncLoop serves storage.SyncInterval.
+func (s *Set) syncLoop() {
+	defer close(s.syncDone)
+	every := s.SyncEvery()
+	if every == 0 {
+		return
+	}
+	ticker := time.NewTicker(every)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-s.stopSync:
+			return
+		case <-ticker.C:
+		}
+		for _, v := range *s.volumes.Load() {
+			if err := v.Sync(); err != nil {
+				s.cfg.Logger.Error("volume can't be synced", "error", err)
+			}
+		}
+	}
+}
+
+// now is never zero, which stands for never in package replication.
+func (s *Set) now() replication.Instant { return time.Since(s.born) + 1 }
+
+// Run lets time pass until ctx ends. Then it tells the others that this server serves nothing any more.
+func (s *Set) Run(ctx context.Context) {
+	tick := time.NewTicker(s.cfg.Lease / ticksPerLease)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			s.callsMu.Lock()
+			s.stop()
+			s.callsMu.Unlock()
+			s.calls.Wait()
+			return
+		case <-tick.C:
+		}
+		now := s.now()
+		for _, v := range *s.volumes.Load() {
+			if m := v.Member(); m != nil && m.needsTick(now) && !v.Post(m.tick) {
+				m.retire()
+			}
+		}
+		s.sendLetters(s.leases.Tick(now))
+	}
+}
+
+// call runs a function beside the caller, unless Run is about to end.
+func (s *Set) call(f func()) {
+	s.callsMu.Lock()
+	defer s.callsMu.Unlock()
+	if s.ctx.Err() == nil {
+		s.calls.Go(f)
+	}
+}
+
+// Release tells the other servers that this one serves nothing any more, so that they need not wait for its
+// promises to run out. No volume may be read or written here after that.
+func (s *Set) Release() {
+	for _, v := range *s.volumes.Load() {
+		if m := v.Member(); m != nil {
+			m.released.Store(true)
+		}
+	}
+	s.sendLetters(s.leases.Release())
+}
+
+func (s *Set) sendLetters(letters []replication.Letter) {
+	for i := range letters {
+		s.cfg.Links.Send(letters[i].To, link.Frame{Lease: &letters[i].Message})
+	}
+}
+
+// Join makes a volume one of a group: a new group whose first configuration is given, or the one that it kept. One that kept
+// nothing is outside its group until a primary brings it to its log. A volume that is a member stays that. It may serve
+// meanwhile: from one batch to the next other servers have a say.
+func (s *Set) Join(v *Volume, first *replication.Config) (*Member, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.join(v, first)
+}
+
+func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
+	if m := v.Member(); m != nil && !m.retired.Load() {
+		return m, nil
+	}
+	m := &Member{set: s, v: v, id: v.ID()}
+	kept, err := decodeKept(v.Kept())
+	if err != nil {
+		return nil, fmt.Errorf("what volume %d kept of its replication: %w", m.id, err)
+	}
+	fresh := first != nil
+	if fresh {
+		kept = replication.Durable{Config: *first, Complete: first.Epoch,
+			History: replication.History{{Epoch: first.Epoch, Start: replication.LogStart}}}
+	}
+	return m, m.join(kept, fresh)
+}
+
+func (s *Set) replace(change func(map[blob.VolumeID]*Volume)) {
+	old := *s.volumes.Load()
+	next := make(map[blob.VolumeID]*Volume, len(old)+1)
+	for id, v := range old {
+		next[id] = v
+	}
+	change(next)
+	s.volumes.Store(&next)
+}
+
+// Member returns this server's part in the group of a volume, nil if that has one copy or is not here.
+func (s *Set) Member(id blob.VolumeID) *Member {
+	if v, ok := s.Volume(id); ok {
+		return v.Member()
+	}
+	return nil
+}
+
+// ReadLogOf reads what is shipped: see link.Source.
+func (v *Volume) ReadLogOf(offset int64, p []byte, of *replication.Origin) (int, error) {
+	var origin storage.Origin
+	if of != nil {
+		origin = storage.Origin(*of)
+	}
+	return v.ReadLog(offset, p, origin)
+}
+
+// maxQuickBytes bounds the appends that are taken by who reads them from the connection.
+const maxQuickBytes = 64 << 10
+
+// Flush is called after the frames that came together: the groups that they are for take them now, on the caller's
+// goroutine as far as that is quick.
+func (s *Set) Flush(from replication.Server) {
+	s.readyMu.Lock()
+	ready := s.ready[from]
+	s.ready[from] = nil
+	s.readyMu.Unlock()
+	for _, m := range ready {
+		m.v.help(m.inTask)
+	}
+}
+
+// Receive takes a frame from another server. It is a link.Handler.
+func (s *Set) Receive(from replication.Server, f link.Frame) {
+	if f.Lease != nil {
+		letters := s.leases.Receive(from, *f.Lease, s.now(), func(id blob.VolumeID) {
+			if m := s.Member(id); m != nil {
+				m.uncovered(from)
+			}
+		})
+		s.sendLetters(letters)
+		f.Release()
+		return
+	}
+	if m := s.Member(f.Volume); m != nil {
+		kind := f.Message.Kind
+		quick := kind == replication.MsgAck || kind == replication.MsgAppend && len(f.Message.Bytes) <= maxQuickBytes
+		switch first := m.deliver(from, f); {
+		case first && quick:
+			s.readyMu.Lock()
+			s.ready[from] = append(s.ready[from], m)
+			s.readyMu.Unlock()
+		case first:
+			m.v.Post(m.inTask) // a closed volume takes no messages
+		}
+		return
+	}
+	f.Release()
+}

@@ -1,0 +1,197 @@
+package access
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"weed/internal/plaintext"
+)
+
+// Anonymous is the name of the identity for requests without a signature.
+const Anonymous = "anonymous"
+
+// An Identity is somebody who sends requests.
+type Identity struct {
+	Name    string
+	Account string // the ID that owners are shown with: the name, unless the file says another
+	grants  []grant
+}
+
+// A grant gives a right, perhaps only in some buckets or for some keys.
+type grant struct {
+	right       right
+	bucket, key string // patterns; "" is all
+}
+
+// may reports whether one of rights is granted. With anyKey a grant for some keys of the bucket is enough.
+func (i *Identity) may(rights right, bucket, key string, anyKey bool) bool {
+	for _, g := range i.grants {
+		if g.right&rights != 0 && (g.bucket == "" || matches(g.bucket, bucket)) && (g.key == "" || anyKey || matches(g.key, key)) {
+			return true
+		}
+	}
+	return false
+}
+
+// Identities are all that the server knows.
+type Identities struct {
+	keys      map[string]credential
+	anonymous *Identity
+}
+
+type credential struct {
+	secret string
+	who    *Identity
+}
+
+// Secret finds the secret of an access key.
+func (s *Identities) Secret(accessKey string) (string, bool) {
+	c, found := s.keys[accessKey]
+	return c.secret, found
+}
+
+// Of returns the identity of an access key. That of "", and of a key that is unknown, is the anonymous one.
+func (s *Identities) Of(accessKey string) *Identity {
+	if c, found := s.keys[accessKey]; found {
+		return c.who
+	}
+	return s.anonymous
+}
+
+// NewIdentities returns none, but for the anonymous one, which may do nothing.
+func NewIdentities() *Identities {
+	return &Identities{keys: map[string]credential{}, anonymous: &Identity{Name: Anonymous, Account: Anonymous}}
+}
+
+// root is whose keys may do everything and belong to nobody else.
+var root = &Identity{Name: Root, Account: Root, grants: []grant{{right: admin}}}
+
+// Root is the name of the identity of keys that AddAdmin has added.
+const Root = "root"
+
+// AddAdmin adds a key that may do everything. One that is there with the same secret keeps its actions.
+func (s *Identities) AddAdmin(accessKey, secret string) error {
+	if accessKey == "" || secret == "" {
+		return errors.New("a key has an access key and a secret: one is missing")
+	}
+	if c, taken := s.keys[accessKey]; taken {
+		if c.secret != secret {
+			return fmt.Errorf("the access key %q has another secret elsewhere", accessKey)
+		}
+		return nil
+	}
+	s.keys[accessKey] = credential{secret, root}
+	return nil
+}
+
+// HasKeys reports whether anybody can sign a request.
+func (s *Identities) HasKeys() bool { return len(s.keys) > 0 }
+
+type identityFile struct {
+	Identities []struct {
+		Name        string `json:"name"`
+		Credentials []struct {
+			AccessKey string `json:"accessKey"`
+			SecretKey string `json:"secretKey"`
+		} `json:"credentials"`
+		Actions []string `json:"actions"`
+		Account struct {
+			ID          string `json:"id"`
+			DisplayName string `json:"displayName"`
+			Email       string `json:"emailAddress"`
+		} `json:"account"`
+		Disabled bool `json:"disabled"`
+	} `json:"identities"`
+}
+
+// ReadIdentities reads a file in SeaweedFS's form:
+//
+//	{"identities": [{"name": "alice", "credentials": [{"accessKey": "…", "secretKey": "…"}], "actions": ["Read", "Write:photos"]}]}
+//
+// An action is Admin, Read, Write, List or Tagging, alone or with a bucket or a bucket and a key behind a colon, which may
+// hold stars. The identity "anonymous" needs no credentials. Whatever is not understood is an error: it might be a limit.
+func ReadIdentities(r io.Reader) (*Identities, error) {
+	var file identityFile
+	d := json.NewDecoder(plaintext.NewReader(r))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&file); err != nil {
+		return nil, fmt.Errorf("identities: %w", err)
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return nil, errors.New("identities: something follows the end of the JSON")
+	}
+	s := NewIdentities()
+	names := map[string]bool{}
+	for _, one := range file.Identities {
+		if one.Name == "" || names[one.Name] {
+			return nil, fmt.Errorf("identities: each needs a name of its own, and %q is none", one.Name)
+		}
+		names[one.Name] = true
+		who := &Identity{Name: one.Name, Account: one.Account.ID}
+		if who.Account == "" {
+			who.Account = one.Name
+		}
+		for _, text := range one.Actions {
+			g, err := parseGrant(text)
+			if err != nil {
+				return nil, fmt.Errorf("identities: %s: %w", one.Name, err)
+			}
+			who.grants = append(who.grants, g)
+		}
+		if one.Disabled {
+			continue
+		}
+		if one.Name == Anonymous {
+			s.anonymous = who
+		}
+		for _, c := range one.Credentials {
+			if _, taken := s.keys[c.AccessKey]; taken || c.AccessKey == "" || c.SecretKey == "" {
+				return nil, fmt.Errorf("identities: %s: a credential needs an accessKey that no other has (%q) and a secretKey", one.Name, c.AccessKey)
+			}
+			s.keys[c.AccessKey] = credential{c.SecretKey, who}
+		}
+	}
+	return s, nil
+}
+
+func parseGrant(text string) (grant, error) {
+	name, scope, scoped := strings.Cut(text, ":")
+	r, known := rightNames[name]
+	if !known {
+		return grant{}, fmt.Errorf("unknown action %q: there are Admin, Read, Write, List and Tagging, alone or as Read:bucket or Read:bucket/prefix*", text)
+	}
+	g := grant{right: r}
+	g.bucket, g.key, _ = strings.Cut(scope, "/")
+	if scoped && g.bucket == "" {
+		return grant{}, fmt.Errorf("action %q names no bucket behind its colon", text)
+	}
+	return g, nil
+}
+
+// matches compares text with a pattern in which a star is any text. Its time grows with the product of both lengths at
+// worst.
+func matches(pattern, text string) bool { return match(pattern, text, false) }
+
+// match knows the question mark, too, for any one byte, where one is asked for.
+func match(pattern, text string, marks bool) bool {
+	p, t, star, from := 0, 0, -1, 0
+	for t < len(text) {
+		switch {
+		case p < len(pattern) && pattern[p] == '*':
+			star, from = p, t
+			p++
+		case p < len(pattern) && (pattern[p] == text[t] || marks && pattern[p] == '?'):
+			p++
+			t++
+		case star >= 0: // the last star takes one byte more
+			from++
+			p, t = star+1, from
+		default:
+			return false
+		}
+	}
+	return strings.Trim(pattern[p:], "*") == ""
+}

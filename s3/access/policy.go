@@ -1,0 +1,293 @@
+package access
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"weed/s3/s3err"
+)
+
+// MaxPolicyBytes is how long a bucket policy may be.
+const MaxPolicyBytes = 20 << 10
+
+const maxResourceBytes = 2 << 10 // a bucket, a key and some stars
+
+// A Policy is a bucket's, for everybody.
+type Policy struct {
+	statements []statement
+	facts      Facts // nil where they are not known: then conditions let nobody in, and keep everybody out
+}
+
+type statement struct {
+	deny       bool
+	actions    []string // known ones, without "s3:"
+	resources  []string // patterns of bucket or bucket/key, in which a star reaches over slashes
+	conditions []condition
+}
+
+// For returns the policy for one request.
+func (p *Policy) For(facts Facts) *Policy {
+	if p == nil || !slices.ContainsFunc(p.statements, func(s statement) bool { return len(s.conditions) > 0 }) {
+		return p
+	}
+	return &Policy{p.statements, facts}
+}
+
+// Restricted returns what is left of the policy where nothing may be given to everybody.
+func (p *Policy) Restricted() *Policy {
+	return &Policy{statements: slices.DeleteFunc(slices.Clone(p.statements), statement.isPublic)}
+}
+
+// IsPublic reports whether the policy lets everybody do something.
+func (p *Policy) IsPublic() bool {
+	return slices.ContainsFunc(p.statements, statement.isPublic)
+}
+
+func (s statement) isPublic() bool {
+	return !s.deny && !slices.ContainsFunc(s.conditions, func(c condition) bool { return c.isNarrow() })
+}
+
+type verdict byte
+
+const (
+	silent verdict = iota
+	allowed
+	denied
+)
+
+// judge evaluates the policy for everybody. All actions of a need must be allowed, and none denied.
+func (p *Policy) judge(n *need, bucket, key string) verdict {
+	if p == nil || len(n.actions) == 0 {
+		return silent
+	}
+	resource := bucket
+	if !n.onBucket {
+		resource += "/" + key
+	}
+	all := allowed
+	for _, action := range n.actions {
+		switch p.judgeAction(action, resource) {
+		case denied:
+			return denied
+		case silent:
+			all = silent
+		}
+	}
+	return all
+}
+
+func (p *Policy) judgeAction(action, resource string) verdict {
+	v := silent
+	for i := range p.statements {
+		s := &p.statements[i]
+		if !slices.Contains(s.actions, action) || !s.covers(resource) || !s.appliesTo(p.facts) {
+			continue
+		}
+		if s.deny {
+			return denied
+		}
+		v = allowed
+	}
+	return v
+}
+
+// appliesTo reports whether a request meets all conditions.
+func (s *statement) appliesTo(facts Facts) bool {
+	for i := range s.conditions {
+		if facts == nil {
+			return s.deny
+		}
+		if !s.conditions[i].holds(facts) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *statement) covers(resource string) bool {
+	return slices.ContainsFunc(s.resources, func(pattern string) bool { return match(pattern, resource, true) })
+}
+
+// policyActions are those that a policy may name, and whether they are about the bucket.
+var policyActions = func() map[string]bool {
+	all := map[string]bool{}
+	for _, n := range needs {
+		for _, a := range n.actions {
+			all[a] = n.onBucket
+		}
+	}
+	return all
+}()
+
+func invalid(format string, args ...any) *s3err.Error {
+	return s3err.MalformedPolicy.Because(format, args...)
+}
+
+// ReadPolicy reads the policy of a bucket. It takes statements with Effect, Principal "*", Action, Resource and the conditions
+// of condition.go, and refuses everything else: what is not evaluated would open more than its author wants.
+func ReadPolicy(text []byte, bucket string) (*Policy, error) {
+	if len(text) > MaxPolicyBytes {
+		return nil, invalid("Policies must be less than %d bytes", MaxPolicyBytes)
+	}
+	members, err := object(text)
+	if err != nil {
+		return nil, err
+	}
+	p := &Policy{}
+	for name, value := range members {
+		switch name {
+		case "Version":
+			if v := string(value); v != `"2012-10-17"` && v != `"2008-10-17"` {
+				return nil, invalid("The policy must contain a valid version string").With("Reason", "it is 2012-10-17")
+			}
+		case "Id":
+		case "Statement":
+			if p.statements, err = readStatements(value, bucket); err != nil {
+				return nil, err
+			}
+		default:
+			return nil, invalid("Unknown field %.40s", name)
+		}
+	}
+	switch {
+	case members["Statement"] == nil:
+		return nil, invalid("Missing required field Statement")
+	case len(p.statements) == 0:
+		return nil, invalid("Could not parse the policy: Statement is empty!")
+	}
+	return p, nil
+}
+
+func readStatements(value json.RawMessage, bucket string) ([]statement, error) {
+	list := []json.RawMessage{value}
+	if value[0] == '[' {
+		if err := json.Unmarshal(value, &list); err != nil {
+			return nil, invalid("Policies must be valid JSON")
+		}
+	}
+	var statements []statement
+	for _, one := range list {
+		s, err := readStatement(one, bucket)
+		if err != nil {
+			return nil, err
+		}
+		statements = append(statements, s)
+	}
+	return statements, nil
+}
+
+func readStatement(value json.RawMessage, bucket string) (s statement, err error) {
+	members, err := object(value)
+	if err != nil {
+		return s, err
+	}
+	for _, name := range []string{"Effect", "Principal", "Action", "Resource"} {
+		if members[name] == nil {
+			return s, invalid("Missing required field %s", name)
+		}
+	}
+	var actions [][]string
+	for name, value := range members {
+		switch name {
+		case "Sid", "Condition": // which needs the actions
+		case "Effect":
+			if s.deny = string(value) == `"Deny"`; !s.deny && string(value) != `"Allow"` {
+				return s, invalid("Invalid effect: %.40s", strings.Trim(string(value), `"`))
+			}
+		case "Principal":
+			err = checkPrincipal(value)
+		case "Action":
+			actions, err = readActions(value)
+		case "Resource":
+			err = s.readResources(value, bucket)
+		default:
+			return s, invalid("%.40s is not evaluated by this server: a statement has Sid, Effect, Principal, Action, Resource and Condition", name)
+		}
+		if err != nil {
+			return s, err
+		}
+	}
+	s.actions = slices.Concat(actions...)
+	if value := members["Condition"]; value != nil {
+		if s.conditions, err = readConditions(value, actions); err != nil {
+			return s, err
+		}
+	}
+	if !s.applies(bucket) {
+		return s, invalid("Action does not apply to any resource(s) in statement")
+	}
+	return s, nil
+}
+
+// applies reports whether one of the actions is about one of the resources: s3:GetObject needs bucket/*, and s3:ListBucket
+// needs the bucket.
+func (s *statement) applies(bucket string) bool {
+	for _, a := range s.actions {
+		for _, r := range s.resources {
+			if policyActions[a] && match(r, bucket, true) || !policyActions[a] && strings.ContainsAny(r, "/*") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkPrincipal takes everybody: "*" or {"AWS": "*"}.
+func checkPrincipal(value json.RawMessage) error {
+	if value[0] == '{' {
+		members, err := object(value)
+		if err != nil || len(members) != 1 || members["AWS"] == nil {
+			return invalid("Invalid principal in policy").With("Reason", `this server evaluates "*" only`)
+		}
+		value = members["AWS"]
+	}
+	if names, err := texts(value); err != nil || len(names) != 1 || names[0] != "*" {
+		return invalid("Invalid principal in policy").With("Reason", `this server evaluates "*" only`)
+	}
+	return nil
+}
+
+// readActions returns the actions that each pattern covers.
+func readActions(value json.RawMessage) (all [][]string, err error) {
+	patterns, err := texts(value)
+	if err != nil {
+		return nil, invalid("Policy has invalid action")
+	}
+	for _, p := range patterns {
+		name, isS3 := strings.CutPrefix(strings.ToLower(p), "s3:")
+		if p == "*" {
+			name, isS3 = "*", true
+		}
+		var some []string
+		for a := range policyActions {
+			if isS3 && match(name, strings.ToLower(a), true) {
+				some = append(some, a)
+			}
+		}
+		if some == nil {
+			return nil, invalid("Policy has invalid action").With("Reason", p)
+		}
+		all = append(all, some)
+	}
+	return all, nil
+}
+
+func (s *statement) readResources(value json.RawMessage, bucket string) error {
+	arns, err := texts(value)
+	if err != nil {
+		return invalid("Policy has invalid resource")
+	}
+	for _, arn := range arns {
+		resource, isS3 := strings.CutPrefix(arn, "arn:aws:s3:::")
+		if arn == "*" {
+			resource, isS3 = "*", true
+		}
+		name, _, _ := strings.Cut(resource, "/")
+		if !isS3 || len(resource) > maxResourceBytes || strings.Contains(resource, "${") || !match(name, bucket, true) {
+			return invalid("Policy has invalid resource").With("Reason", arn)
+		}
+		s.resources = append(s.resources, resource)
+	}
+	return nil
+}

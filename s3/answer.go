@@ -1,0 +1,161 @@
+package s3
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/hex"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httprange"
+	"weed/s3/cors"
+	"weed/s3/s3err"
+)
+
+// set adds a field to the answer, with the name as it is: SDKs show those of x-amz-meta- as they come.
+func (c *call) set(name, value string) {
+	c.http.Response.Header.SetCanonical(bytesOf(name), bytesOf(value))
+}
+
+// bytesOf is s as bytes that nobody may change.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+// setTime adds a field with a date.
+func (c *call) setTime(name string, t time.Time) {
+	var date [32]byte
+	c.http.Response.Header.SetCanonical(bytesOf(name), httprange.AppendDate(date[:0], t.Unix()))
+}
+
+// setETag adds the entity tag, which is kept without quotes.
+func (c *call) setETag(etag string) { c.set("ETag", `"`+etag+`"`) }
+
+// xml answers with a document.
+func (c *call) xml(document []byte) error {
+	c.http.Response.Header.SetContentType("application/xml")
+	c.http.Response.SetBodyRaw(document)
+	return nil
+}
+
+// nothing answers without a body.
+func (c *call) nothing(status int) error {
+	c.http.SetStatusCode(status)
+	return nil
+}
+
+// fail answers with an error. Fields of the answer that describe an object go.
+func (c *call) fail(err error) {
+	known := kindOf(err)
+	r := &c.http.Response
+	r.Reset()
+	r.Header.SetNoDefaultContentType(true)
+	status, body := s3err.Answer(known, c.method(), c.path(), string(c.id[:]))
+	c.http.SetStatusCode(status)
+	if body != nil {
+		r.Header.SetContentType("application/xml")
+		r.SetBodyRaw(body)
+	}
+	if c.found != nil {
+		switch status {
+		case http.StatusNotModified, http.StatusPreconditionFailed:
+			c.setETag(c.found.ETag)
+			c.setTime("Last-Modified", c.found.Modified)
+		case http.StatusRequestedRangeNotSatisfiable:
+			c.set("Content-Range", string(httprange.AppendUnsatisfied(nil, c.found.Size)))
+		}
+	}
+	if status == http.StatusServiceUnavailable {
+		c.set("Retry-After", "1")
+	}
+	c.logFailure(status, err)
+}
+
+// logFailure writes into the log what is not the client's fault.
+func (c *call) logFailure(status int, err error) {
+	switch {
+	case status == http.StatusServiceUnavailable:
+		c.server.log.Debug("request failed", "operation", string(c.Op), "bucket", c.Bucket, "key", c.Key, "error", err)
+	case status >= http.StatusInternalServerError && status != http.StatusNotImplemented:
+		c.server.log.Error("request failed", "operation", string(c.Op), "bucket", c.Bucket, "key", c.Key, "request", string(c.id[:]), "error", err)
+	}
+}
+
+// method and path are those of the request, also when it was not understood.
+func (c *call) method() string { return text(c.http.Method()) }
+func (c *call) path() string {
+	if c.Path != "" {
+		return c.Path
+	}
+	return text(c.http.Request.Header.RequestURI())
+}
+
+// answerOrigin tells a browser whether a page of another origin may see the answer, whatever that is.
+func (c *call) answerOrigin() {
+	origin := c.Get("origin")
+	if origin == "" || c.Bucket == "" || c.http.Response.Header.Peek("Access-Control-Allow-Origin") != nil {
+		return
+	}
+	in := c.in
+	if in == nil { // it was refused before
+		var err error
+		if in, err = c.server.settings.of(c.ctx, c.Bucket); err != nil {
+			return
+		}
+	}
+	c.setAll(cors.Answer(in.cors, origin, c.Method))
+}
+
+func (c *call) setAll(fields []cors.Field) {
+	for _, f := range fields {
+		c.set(f.Name, f.Value)
+	}
+}
+
+// refuse answers what never became a call: malformed HTTP, a head that is too long, a panic.
+func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
+	code := s3err.InvalidRequest
+	switch {
+	case status >= http.StatusInternalServerError:
+		code = s3err.InternalError
+	case status == http.StatusRequestHeaderFieldsTooLarge:
+		code = s3err.HeadTooLarge
+		status = code.Status()
+	}
+	_, body := s3err.Answer(code.Because("%s", why), "", "", "")
+	ctx.SetStatusCode(status)
+	ctx.Response.Header.SetContentType("application/xml")
+	ctx.Response.SetBodyRaw(body)
+}
+
+// requestID names a request in answers and logs.
+type requestID [16]byte
+
+// requestIDs makes them: a random start, and a count.
+type requestIDs struct {
+	start uint64
+	count atomic.Uint64
+}
+
+func (r *requestIDs) init() {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	r.start = binary.LittleEndian.Uint64(b[:])
+}
+
+func (r *requestIDs) next() (id requestID) {
+	var b [8]byte
+	binary.BigEndian.PutUint64(b[:], r.start+r.count.Add(1)*0x9e3779b97f4a7c15) // so that two in a row look different
+	hex.Encode(id[:], b[:])
+	for i, c := range id {
+		if c >= 'a' {
+			id[i] = c - 'a' + 'A'
+		}
+	}
+	return id
+}
+
+func itoa(n int64) string { return strconv.FormatInt(n, 10) }

@@ -1,0 +1,87 @@
+package s3
+
+import (
+	"strings"
+
+	"weed/filer/objects"
+	"weed/internal/httprange"
+	"weed/s3/s3err"
+)
+
+// conditions are those of a read, or of the source of a copy.
+type conditions struct{ match, noneMatch, modifiedSince, unmodifiedSince string }
+
+// readConditions returns those whose names begin with a prefix, "" for those of the request itself.
+func (c *call) readConditions(prefix string) conditions {
+	return conditions{c.Get(prefix + "if-match"), c.Get(prefix + "if-none-match"), c.Get(prefix + "if-modified-since"), c.Get(prefix + "if-unmodified-since")}
+}
+
+// judge returns NotModified or PreconditionFailed when they don't hold. An entity tag counts before a date.
+func (w *conditions) judge(o *objects.Object) error {
+	if *w == (conditions{}) {
+		return nil
+	}
+	modified := o.Modified.Unix()
+	if w.match != "" {
+		if !names(w.match, o.ETag) {
+			return failed("If-Match")
+		}
+	} else if date, ok := httprange.ParseDate([]byte(w.unmodifiedSince)); ok && modified > date {
+		return failed("If-Unmodified-Since")
+	}
+	if w.noneMatch != "" {
+		if names(w.noneMatch, o.ETag) {
+			return s3err.NotModified
+		}
+	} else if date, ok := httprange.ParseDate([]byte(w.modifiedSince)); ok && modified <= date {
+		return s3err.NotModified
+	}
+	return nil
+}
+
+func failed(condition string) error { return s3err.PreconditionFailed.With("Condition", condition) }
+
+// names reports whether a list of entity tags has that of an object, or is a star. Quotes may be missing: many clients
+// leave them out, and our tags need none.
+func names(list, etag string) bool {
+	for tag := range strings.SplitSeq(list, ",") {
+		tag = strings.TrimPrefix(strings.TrimSpace(tag), "W/")
+		if tag == "*" || strings.Trim(tag, `"`) == etag {
+			return true
+		}
+	}
+	return false
+}
+
+// writeCondition returns what a write asks of the object that is there, nil for nothing.
+func (c *call) writeCondition() func(now *objects.Object) error {
+	match, noneMatch := c.Get("if-match"), c.Get("if-none-match")
+	if match == "" && noneMatch == "" {
+		return nil
+	}
+	if noneMatch != "" && (noneMatch != "*" || match != "") { // S3 knows no other form of it for writes, and not both together
+		return func(*objects.Object) error { return s3err.NotImplemented.With("Header", "If-None-Match") }
+	}
+	key := c.Key
+	return func(now *objects.Object) error {
+		switch {
+		case match != "" && now == nil:
+			return s3err.NoSuchKey.With("Key", key)
+		case match != "" && !names(match, now.ETag):
+			return failed("If-Match")
+		case noneMatch != "" && now != nil:
+			return failed("If-None-Match")
+		}
+		return nil
+	}
+}
+
+// writeID is the same for every try of one conditional write: SDKs number their requests, and send the number again. So a
+// client that lost the answer is not told 412 for its own write. Without a condition a write may just happen twice.
+func (c *call) writeID() string {
+	id := c.Get("amz-sdk-invocation-id")
+	if id == "" || len(id) > 64 || c.Get("if-match") == "" && c.Get("if-none-match") == "" {
+		return ""
+	}
+	return c.who.Name + "/" + id
+}

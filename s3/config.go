@@ -1,0 +1,52 @@
+package s3
+
+import (
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weed/filer/objects"
+)
+
+// Config of a gateway. Zero values mean the defaults named.
+type Config struct {
+	Bind    string      // host:port to listen on
+	TLS     *tls.Config // nil: plain HTTP
+	Domains []string    // under which a bucket may be a host: bucket.domain; in lower case, without ports
+	Buckets []string    // that are made at the start unless they are there
+
+	IdleTimeout  time.Duration // how long a client may send nothing; 30 s
+	DrainTimeout time.Duration // how long requests may go on after the end; 10 s
+	SlowAfter    time.Duration // how long a client hears nothing of a copy that takes long; 10 s
+	MaxConns     int           // open connections; what the limit of open files allows by default
+}
+
+// Deps are what a gateway works with.
+type Deps struct {
+	Buckets  *objects.Buckets     // required; they work as long as their filer runs
+	Keys     Keys                 // required
+	Logger   *slog.Logger         // nil: discard
+	Registry *prometheus.Registry // of /metrics; nil: one of its own
+	Now      func() time.Time     // nil: time.Now
+	Listener net.Listener         // nil: one on Config.Bind; Run closes it
+}
+
+func (d Deps) withDefaults() (Deps, error) {
+	if d.Buckets == nil || d.Keys == nil {
+		return d, errors.New("an S3 gateway needs buckets and keys")
+	}
+	if d.Logger == nil {
+		d.Logger = slog.New(slog.DiscardHandler)
+	}
+	if d.Registry == nil {
+		d.Registry = prometheus.NewRegistry()
+	}
+	if d.Now == nil {
+		d.Now = time.Now
+	}
+	return d, nil
+}

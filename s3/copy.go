@@ -1,0 +1,242 @@
+package s3
+
+import (
+	"context"
+	"io"
+	"maps"
+	"strings"
+
+	"weed/filer/objects"
+	"weed/internal/httprange"
+	"weed/s3/checksum"
+	"weed/s3/request"
+	"weed/s3/s3err"
+	"weed/s3/xmlbody"
+)
+
+// source finds what a copy reads, and checks that the client may read it.
+func (c *call) source() (request.Source, error) {
+	from, err := request.CopySource(c.Get("x-amz-copy-source"))
+	if err != nil {
+		return from, err
+	}
+	from.Bucket, from.Key = strings.Clone(from.Bucket), strings.Clone(from.Key) // as own does
+	in, err := c.server.settings.of(c.ctx, from.Bucket)
+	if err != nil {
+		return from, err
+	}
+	if owner := c.Get("x-amz-source-expected-bucket-owner"); owner != "" && owner != in.Owner || !c.mayRead(in, from.Key) {
+		return from, s3err.AccessDenied
+	}
+	return from, c.checkVersion(from.VersionID)
+}
+
+// open opens the source of a copy, and returns the object and how many bytes are read.
+func (c *call) open(ctx context.Context, from request.Source) (*objects.Object, io.ReadCloser, int64, error) {
+	wanted := c.readConditions("x-amz-copy-source-")
+	size := int64(0)
+	o, body, err := c.server.buckets.Get(ctx, from.Bucket, from.Key, func(o *objects.Object) (start, length int64, err error) {
+		if err := wanted.judge(o); err == error(s3err.NotModified) {
+			return 0, 0, failed("x-amz-copy-source-If-None-Match")
+		} else if err != nil {
+			return 0, 0, err
+		}
+		start, length, err = copiedRange(c.Get("x-amz-copy-source-range"), o.Size)
+		if size = length; length > maxPutBytes {
+			err = s3err.InvalidRequest.Because("The specified copy source is larger than the maximum allowable size for a copy source: %d", int64(maxPutBytes))
+		}
+		return start, length, err
+	})
+	return o, body, size, err
+}
+
+// copiedRange reads the range of a part that is copied: bytes=first-last, within the source.
+func copiedRange(field string, size int64) (start, length int64, err error) {
+	if field == "" {
+		return 0, size, nil
+	}
+	ranges, err := httprange.Parse([]byte(field), size)
+	if err == nil && len(ranges) == 1 && field == "bytes="+itoa(ranges[0].Start)+"-"+itoa(ranges[0].Start+ranges[0].Length-1) {
+		return ranges[0].Start, ranges[0].Length, nil
+	}
+	if err == nil && len(ranges) == 0 {
+		return 0, 0, s3err.InvalidArgument.Because("The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy").
+			With("ArgumentName", "x-amz-copy-source-range").With("ArgumentValue", field)
+	}
+	return 0, 0, s3err.InvalidArgument.Because("Range specified is not valid for source object of size: %d", size).
+		With("ArgumentName", "x-amz-copy-source-range").With("ArgumentValue", field)
+}
+
+// replaces reads a directive: whether something is copied with the content, or comes from the request.
+func (c *call) replaces(directive string) (bool, error) {
+	switch value := c.Get(directive); value {
+	case "", "COPY":
+		return false, nil
+	case "REPLACE":
+		return true, nil
+	default:
+		_, kind, _ := strings.Cut(strings.TrimSuffix(directive, "-directive"), "x-amz-")
+		return false, s3err.InvalidArgument.Because("Unknown %s directive.", kind).
+			With("ArgumentName", directive).With("ArgumentValue", value)
+	}
+}
+
+func (c *call) copyObject() error {
+	from, err := c.source()
+	if err != nil {
+		return err
+	}
+	newMetadata, err := c.replaces("x-amz-metadata-directive")
+	if err != nil {
+		return err
+	}
+	newTags, err := c.replaces("x-amz-tagging-directive")
+	if err != nil {
+		return err
+	}
+	if name := c.Get("x-amz-checksum-algorithm"); name != "" {
+		if _, err := checksum.ByName(name); err != nil {
+			return err
+		}
+	}
+	sent, err := c.describe()
+	if err != nil {
+		return err
+	}
+	// What is written, once the source is known.
+	describe := func(o *objects.Object) *objects.Object {
+		next := *sent
+		if !newMetadata {
+			next.Headers, next.Metadata = maps.Clone(o.Headers), o.Metadata
+			delete(next.Headers, redirectField) // which is never copied
+			if to := sent.Headers[redirectField]; to != "" {
+				next.Headers[redirectField] = to
+			}
+		}
+		if !newTags {
+			next.Tags = o.Tags
+		}
+		return &next
+	}
+	if from.Bucket == c.Bucket && from.Key == c.Key {
+		if !newMetadata && !newTags && c.Get("x-amz-storage-class") == "" && c.Get("x-amz-checksum-algorithm") == "" && sent.Headers[redirectField] == "" {
+			return s3err.InvalidRequest.Because("This copy request is illegal because it is trying to copy an object to itself without " +
+				"changing the object's metadata, storage class, website redirect location or encryption attributes.")
+		}
+		if c.Get("x-amz-checksum-algorithm") == "" {
+			return c.redescribe(describe)
+		}
+	}
+	return c.slowly(func(ctx context.Context) ([]byte, error) { return c.copyContent(ctx, from, describe) })
+}
+
+// copyContent writes what it reads, under the new description.
+func (c *call) copyContent(ctx context.Context, from request.Source, describe func(*objects.Object) *objects.Object) ([]byte, error) {
+	o, body, size, err := c.open(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	algorithm, err := c.copiedAlgorithm(o)
+	if err != nil {
+		return nil, err
+	}
+	digest := checksum.NewDigest(checksum.SetOf(algorithm), size)
+	defer digest.Close()
+	copied, err := c.server.buckets.Put(ctx, c.Bucket, describe(o), io.TeeReader(body, digest), size, objects.PutOptions{
+		Check: c.writeCondition(),
+		Seal: func(o *objects.Object) error {
+			o.Checksums = []objects.Checksum{{Algorithm: algorithm.Name(), Value: checksum.Encode(digest.Sum(algorithm))}}
+			return nil
+		},
+		WriteID: c.writeID(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return copyAnswer(copied), nil
+}
+
+// redescribe copies an object to itself: its content stays where it is.
+func (c *call) redescribe(describe func(*objects.Object) *objects.Object) error {
+	wanted, check := c.readConditions("x-amz-copy-source-"), c.writeCondition()
+	o, err := c.server.buckets.Change(c.ctx, c.Bucket, c.Key, func(o *objects.Object) error {
+		if err := wanted.judge(o); err == error(s3err.NotModified) {
+			return failed("x-amz-copy-source-If-None-Match")
+		} else if err != nil {
+			return err
+		}
+		if check != nil {
+			if err := check(o); err != nil {
+				return err
+			}
+		}
+		next := describe(o)
+		o.Headers, o.Metadata, o.Tags, o.Owner, o.StorageClass, o.Modified = next.Headers, next.Metadata, next.Tags, next.Owner, next.StorageClass, c.now
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.xml(copyAnswer(o))
+}
+
+// copiedAlgorithm returns that of a copy's checksum: the one that is asked for, or the source's.
+func (c *call) copiedAlgorithm(o *objects.Object) (checksum.Algorithm, error) {
+	if name := c.Get("x-amz-checksum-algorithm"); name != "" {
+		return checksum.ByName(name)
+	}
+	if a := checksumIn(o).Algorithm; a != 0 {
+		return a, nil
+	}
+	return checksum.CRC64NVME, nil
+}
+
+func copyAnswer(o *objects.Object) []byte {
+	answer := xmlbody.Copied{ETag: o.ETag, Modified: o.Modified, Checksum: checksumIn(o)}
+	return answer.AppendXML(nil)
+}
+
+func (c *call) uploadPartCopy() error {
+	number, err := c.partNumber()
+	if err != nil {
+		return err
+	}
+	from, err := c.source()
+	if err != nil {
+		return err
+	}
+	id := c.uploadID()
+	upload, err := c.server.buckets.Upload(c.ctx, c.Bucket, c.Key, id)
+	if err != nil {
+		return err
+	}
+	return c.slowly(func(ctx context.Context) ([]byte, error) { return c.copyPart(ctx, from, id, number, upload) })
+}
+
+// copyPart writes what it reads as a part.
+func (c *call) copyPart(ctx context.Context, from request.Source, id string, number int, upload *objects.Object) ([]byte, error) {
+	_, body, size, err := c.open(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	algorithm := checksumIn(upload).Algorithm
+	if algorithm == 0 {
+		algorithm = checksum.CRC64NVME
+	}
+	digest := checksum.NewDigest(checksum.SetOf(algorithm), size)
+	defer digest.Close()
+	part, err := c.server.buckets.PutPart(ctx, c.Bucket, c.Key, id, number, io.TeeReader(body, digest), size, func(o *objects.Object) error {
+		o.Checksums = []objects.Checksum{{Algorithm: algorithm.Name(), Value: checksum.Encode(digest.Sum(algorithm))}}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	answer := xmlbody.Copied{Part: true, ETag: part.ETag, Modified: part.Modified}
+	if len(upload.Checksums) > 0 {
+		answer.Checksum = partOf(part).Checksum
+	}
+	return answer.AppendXML(nil), nil
+}

@@ -1,0 +1,87 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+
+	"weed/client"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/httprange"
+	"weed/s3/access"
+	"weed/s3/request"
+	"weed/s3/s3err"
+)
+
+// kinds says which S3 error each failure below the gateway is; the first row that fits counts. What is not here is an
+// InternalError, whose text goes into the log.
+var kinds = []struct {
+	kind error
+	is   s3err.Code
+	text string // "" for the code's own
+}{
+	{objects.ErrNoBucket, s3err.NoSuchBucket, ""},
+	{objects.ErrConverting, s3err.ServiceUnavailable, "a directory of the filer is becoming this bucket: try again when s3.bucket.convert is done"},
+	{objects.ErrBucketNotEmpty, s3err.BucketNotEmpty, ""},
+	{objects.ErrNoKey, s3err.NoSuchKey, ""},
+	{objects.ErrKey, s3err.KeyTooLong, ""},
+	{objects.ErrNoUpload, s3err.NoSuchUpload, ""},
+	{objects.ErrPartNumber, s3err.InvalidArgument, "Part number must be an integer between 1 and 10000, inclusive."},
+	{objects.ErrPart, s3err.InvalidPart, ""},
+	{objects.ErrPartOrder, s3err.InvalidPartOrder, ""},
+	{objects.ErrTooLarge, s3err.MetadataTooLarge, ""},
+	{objects.ErrGone, s3err.InternalError, "a part of the object is missing: the server's log names it"},
+	{httprange.ErrUnsatisfiable, s3err.InvalidRange, ""},
+	{store.ErrConflict, s3err.OperationAborted, ""},
+	{store.ErrClaimLost, s3err.ServiceUnavailable, "the upload took too long: try again"},
+	{store.ErrFull, s3err.ServiceUnavailable, "the memory of the store is full: delete something, or give Redis more (maxmemory)"},
+	{store.ErrUnavailable, s3err.ServiceUnavailable, "the store of the buckets does not answer: try again"},
+	{store.ErrClosed, s3err.ServiceUnavailable, "the server ends: try again"},
+	{client.ErrNoFreeVolumes, s3err.ServiceUnavailable, "no volume takes the object: volume servers are down, or their disks or slots are full (weed shell -c volume.list says more)"},
+	{client.ErrNoSpace, s3err.ServiceUnavailable, "the disks of the volume servers are full"},
+	{client.ErrUnavailable, s3err.ServiceUnavailable, "the masters or volume servers that this needs do not answer: try again"},
+	{os.ErrDeadlineExceeded, s3err.RequestTimeout, ""},
+	{io.ErrUnexpectedEOF, s3err.IncompleteBody, ""},
+	{context.Canceled, s3err.ServiceUnavailable, "the server ends: try again"},
+}
+
+// unsigned says what no request without a signature gets, whatever a policy allows.
+var unsigned = map[request.Operation]string{
+	request.CreateBucket:            "Anonymous users cannot invoke this API. Please authenticate.",
+	"PutBucketAcl":                  "Anonymous users cannot invoke this API. Please authenticate.",
+	"PutObjectAcl":                  "Anonymous users cannot invoke this API. Please authenticate.",
+	"CreateMultipartUpload":         "Anonymous users cannot initiate multipart uploads. Please authenticate.",
+	request.CopyObject:              "Anonymous users cannot copy objects. Please authenticate.",
+	"PutBucketOwnershipControls":    "s3:PutBucketOwnershipControls does not support Anonymous requests!",
+	"SelectObjectContent":           "Anonymous users cannot invoke this API. Please authenticate.",
+	"DeleteBucketOwnershipControls": "s3:PutBucketOwnershipControls does not support Anonymous requests!",
+	"GetBucketOwnershipControls":    "s3:GetBucketOwnershipControls does not support Anonymous requests!",
+}
+
+// denied refuses the operation to the one who asks.
+func (c *call) denied() error {
+	if text := unsigned[c.Op]; text != "" && c.who.Name == access.Anonymous {
+		return s3err.AccessDenied.Because("%s", text)
+	}
+	return s3err.AccessDenied
+}
+
+// kindOf returns err as S3 has it.
+func kindOf(err error) error {
+	var e *s3err.Error
+	var c s3err.Code
+	if errors.As(err, &e) || errors.As(err, &c) {
+		return err
+	}
+	for _, k := range kinds {
+		if errors.Is(err, k.kind) {
+			if k.text != "" {
+				return k.is.Because("%s", k.text)
+			}
+			return k.is
+		}
+	}
+	return err
+}

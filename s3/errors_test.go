@@ -1,0 +1,26 @@
+package s3
+
+import (
+	"context"
+	"testing"
+
+	"weed/client"
+	"weed/filer/objects"
+)
+
+// TestFailuresBelow: clients hear what is wrong with the store, and what helps.
+func TestFailuresBelow(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/bkt/k", "content").want(200, "")
+	for _, c := range []struct {
+		err    error
+		status int
+		text   string
+	}{
+		{objects.ErrGone, 500, "a part of the object is missing"},
+		{client.ErrNoFreeVolumes, 503, "volume servers are down, or their disks or slots are full"},
+	} {
+		g.blobs.before(func(context.Context) error { return c.err })
+		g.as(rootKey, "GET", "/bkt/k", "").want(c.status, c.text)
+	}
+}

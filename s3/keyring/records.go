@@ -1,0 +1,175 @@
+// Package keyring keeps the access keys of S3 clients with the masters, so that all gateways of a cluster know them.
+//
+// Records makes, lists, disables and deletes keys. A Ring is what a gateway asks: it follows the records and keeps them
+// while no master answers.
+//
+// The masters see no secret in the clear: each record is sealed with the secret of the cluster, together with the access
+// key, the identity and the actions. So who can write to the masters, but lacks that secret, can neither make a key nor
+// give one more rights. It can disable, enable and delete keys, and bring back a record that it has kept.
+//
+//	records := keyring.Records{Masters: c, Secret: s} // c is a *client.Client, s a *secret.Secret
+//	key, err := records.Create(ctx, "alice", []string{"Read:photos"})
+//	ring := keyring.New(keyring.Config{Records: records, Own: identities, Logger: logger})
+//	first, err := ring.Begin(ctx, nil)                // waits for the masters; the very first gateway makes a key
+//	go ring.Run(ctx)                                  // hears of changes within a second
+package keyring
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weed/client"
+	"weed/internal/secret"
+	"weed/internal/wire"
+	"weed/s3/access"
+)
+
+// purpose is that for which records are sealed. It is a part of the format of records.
+const purpose = "S3 key"
+
+// ErrNoKey says that there is no such access key.
+var ErrNoKey = errors.New("there is no such access key")
+
+// Masters keep the records. *client.Client is one.
+type Masters interface {
+	S3Keys(ctx context.Context, known wire.S3Keys) (wire.S3Keys, error)
+	PutS3Key(ctx context.Context, revision uint64, key wire.S3Key) error
+	RemoveS3Key(ctx context.Context, revision uint64, accessKey string) error
+}
+
+// Records are the access keys that the masters keep.
+type Records struct {
+	Masters Masters
+	Secret  *secret.Secret // nil: secrets stay closed, and no key can be made
+}
+
+// Key is an access key with what the masters have on record of it.
+type Key struct {
+	AccessKey string
+	Secret    string // "" if it can't be opened
+	Identity  string
+	Actions   []string
+	Created   time.Time
+	Disabled  bool
+	Err       error // why the secret can't be opened
+}
+
+// about is what a secret is sealed with: each text after its length as a big-endian u16.
+func about(k *wire.S3Key) (b []byte) {
+	for _, text := range append([]string{k.AccessKey, k.Identity}, k.Actions...) {
+		b = append(binary.BigEndian.AppendUint16(b, uint16(len(text))), text...)
+	}
+	return b
+}
+
+// open returns the key of a record.
+func (r *Records) open(k *wire.S3Key) Key {
+	key := Key{AccessKey: k.AccessKey, Identity: k.Identity, Actions: k.Actions, Created: time.Unix(k.CreatedSecond, 0), Disabled: k.Disabled}
+	if r.Secret == nil {
+		key.Err = errNoSecret
+		return key
+	}
+	text, err := r.Secret.Open(purpose, k.Secret, about(k))
+	key.Secret, key.Err = string(text), err
+	return key
+}
+
+var errNoSecret = errors.New("the secret of the cluster is needed")
+
+// List returns all keys, in the order of their access keys.
+func (r *Records) List(ctx context.Context) ([]Key, error) {
+	now, err := r.Masters.S3Keys(ctx, wire.S3Keys{})
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]Key, len(now.Keys))
+	for i := range now.Keys {
+		keys[i] = r.open(&now.Keys[i])
+	}
+	return keys, nil
+}
+
+// Create makes a key for an identity, with actions in the words of package access.
+func (r *Records) Create(ctx context.Context, identity string, actions []string) (Key, error) {
+	record, err := r.seal(draw(identity, actions))
+	if err != nil {
+		return Key{}, err
+	}
+	err = r.change(ctx, func(now *wire.S3Keys) error { return r.Masters.PutS3Key(ctx, now.Revision, record) })
+	return r.open(&record), err
+}
+
+// draw makes a key in the forms that clients check for: 20 characters, and 40.
+func draw(identity string, actions []string) Key {
+	return Key{AccessKey: "WEED" + rand.Text()[:16], Secret: (rand.Text() + rand.Text())[:40], Identity: identity, Actions: actions, Created: time.Now()}
+}
+
+// seal makes the record of a key.
+func (r *Records) seal(k Key) (wire.S3Key, error) {
+	if r.Secret == nil {
+		return wire.S3Key{}, errNoSecret
+	}
+	if _, err := access.NewIdentity(k.Identity, k.Actions); err != nil {
+		return wire.S3Key{}, err
+	}
+	record := wire.S3Key{AccessKey: k.AccessKey, Identity: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix()}
+	record.Secret = r.Secret.Seal(purpose, []byte(k.Secret), about(&record))
+	return record, nil
+}
+
+// put writes the record of a key if the keys are at a revision.
+func (r *Records) put(ctx context.Context, revision uint64, k Key) error {
+	record, err := r.seal(k)
+	if err != nil {
+		return err
+	}
+	return r.Masters.PutS3Key(ctx, revision, record)
+}
+
+// Disable has a key refused from now on, or accepted again. Errors: ErrNoKey.
+func (r *Records) Disable(ctx context.Context, accessKey string, disabled bool) error {
+	return r.change(ctx, func(now *wire.S3Keys) error {
+		record, err := find(now, accessKey)
+		if err != nil || record.Disabled == disabled {
+			return err
+		}
+		record.Disabled = disabled
+		return r.Masters.PutS3Key(ctx, now.Revision, record)
+	})
+}
+
+// Delete takes a key out for good. Errors: ErrNoKey.
+func (r *Records) Delete(ctx context.Context, accessKey string) error {
+	return r.change(ctx, func(now *wire.S3Keys) error {
+		if _, err := find(now, accessKey); err != nil {
+			return err
+		}
+		return r.Masters.RemoveS3Key(ctx, now.Revision, accessKey)
+	})
+}
+
+func find(in *wire.S3Keys, accessKey string) (wire.S3Key, error) {
+	i := slices.IndexFunc(in.Keys, func(k wire.S3Key) bool { return k.AccessKey == accessKey })
+	if i < 0 {
+		return wire.S3Key{}, fmt.Errorf("%w: %s", ErrNoKey, accessKey)
+	}
+	return in.Keys[i], nil
+}
+
+// change makes a change for the present revision, and once more for the next one when somebody was faster.
+func (r *Records) change(ctx context.Context, try func(now *wire.S3Keys) error) error {
+	for {
+		now, err := r.Masters.S3Keys(ctx, wire.S3Keys{})
+		if err == nil {
+			err = try(&now)
+		}
+		if !errors.Is(err, client.ErrS3KeysChanged) {
+			return err
+		}
+	}
+}

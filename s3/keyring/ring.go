@@ -1,0 +1,179 @@
+package keyring
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"weed/client"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/s3/access"
+)
+
+// Config of a Ring. Zero values mean the defaults named.
+type Config struct {
+	Records
+	Own    *access.Identities // of the gateway's own configuration; nil: none
+	Logger *slog.Logger       // nil: discard
+	Every  time.Duration      // between two questions to the masters; 1 s
+}
+
+// Ring is the keys that a gateway knows: those of its own configuration, and those that the masters keep. It may be asked by
+// many goroutines at once, and answers from memory.
+type Ring struct {
+	cfg  Config
+	log  *slog.Logger
+	now  atomic.Pointer[opened]
+	away *outage.Outage // of the masters
+}
+
+// opened are the records of one revision. They never change.
+type opened struct {
+	records wire.S3Keys
+	keys    map[string]credential
+}
+
+type credential struct {
+	secret string
+	who    *access.Identity // nil: the key is disabled
+}
+
+// patience is how long the masters may take for an answer.
+const patience = 10 * time.Second
+
+// New returns a Ring that knows the keys of its configuration only.
+func New(cfg Config) *Ring {
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	cfg.Every = cmp.Or(cfg.Every, time.Second)
+	r := &Ring{cfg: cfg, log: cfg.Logger, away: outage.New(cfg.Logger, outage.Grace,
+		"the masters do not say which keys S3 clients have: those that are known stay", "the masters say which keys S3 clients have")}
+	r.now.Store(&opened{})
+	return r
+}
+
+// Secret implements signature.Keys. What the masters say of a key counts for one of the configuration, too: a server that is
+// started where a client's key is in the environment does not give that client more rights, nor a disabled key back.
+func (r *Ring) Secret(accessKey string) (secret string, found bool) {
+	if c, kept := r.now.Load().keys[accessKey]; kept {
+		return c.secret, c.who != nil
+	}
+	if r.cfg.Own != nil {
+		return r.cfg.Own.Secret(accessKey)
+	}
+	return "", false
+}
+
+// Of returns the identity of an access key, and for "", a disabled and an unknown one that of everybody.
+func (r *Ring) Of(accessKey string) *access.Identity {
+	c, kept := r.now.Load().keys[accessKey]
+	switch {
+	case c.who != nil:
+		return c.who
+	case r.cfg.Own == nil:
+		return nobody
+	case kept:
+		return r.cfg.Own.Of("")
+	}
+	return r.cfg.Own.Of(accessKey)
+}
+
+// Heard reports whether the masters have said which keys there are.
+func (r *Ring) Heard() bool { return r.now.Load().keys != nil }
+
+// nobody may do nothing.
+var nobody = &access.Identity{Name: access.Anonymous, Account: access.Anonymous}
+
+// Begin waits until the masters have said which keys there are. If there never was one, it makes the first, which may do
+// everything, and returns it: one gateway does, however many begin at once. With former, a key from before the masters kept
+// any, that one is taken over and returned, also when there are others. A gateway with keys of its own neither waits nor
+// makes one. The error is that of ctx.
+func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
+	if former == nil && r.cfg.Own != nil && r.cfg.Own.HasKeys() {
+		return nil, nil
+	}
+	key := draw(access.Root, []string{"Admin"})
+	if former != nil {
+		key.AccessKey, key.Secret = former.AccessKey, former.Secret
+	}
+	for {
+		err := r.refresh(ctx)
+		if err == nil {
+			now := &r.now.Load().records
+			if _, missing := find(now, key.AccessKey); missing == nil { // be it by a try whose outcome was not known
+				r.away.Note(nil)
+				return &key, nil
+			}
+			if former == nil && now.Revision > 0 {
+				r.away.Note(nil)
+				return nil, nil
+			}
+			err = r.cfg.put(ctx, now.Revision, key)
+		}
+		if err == nil || errors.Is(err, client.ErrS3KeysChanged) { // somebody was faster, or this gateway was: look again
+			continue
+		}
+		r.away.Note(err)
+		if !r.pause(ctx) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// Run follows the records until ctx ends.
+func (r *Ring) Run(ctx context.Context) {
+	for {
+		err := r.refresh(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		r.away.Note(err)
+		if !r.pause(ctx) {
+			return
+		}
+	}
+}
+
+// pause waits until it is time to ask again, and reports whether ctx goes on.
+func (r *Ring) pause(ctx context.Context) bool {
+	timer := time.NewTimer(r.cfg.Every)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// refresh asks the masters whether anything has changed, and opens the records if so.
+func (r *Ring) refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	before := r.now.Load()
+	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
+	if err != nil || before.keys != nil && records.Same(&before.records) {
+		return err
+	}
+	next := &opened{records: records, keys: make(map[string]credential, len(records.Keys))}
+	for i := range records.Keys {
+		key := r.cfg.open(&records.Keys[i])
+		if key.Disabled {
+			next.keys[key.AccessKey] = credential{}
+			continue
+		}
+		who, err := access.NewIdentity(key.Identity, key.Actions)
+		if err = cmp.Or(key.Err, err); err != nil {
+			r.log.Error("a key of S3 clients is refused: put back the secret that it was made with, or delete the key", "accessKey", key.AccessKey, "err", err)
+			continue
+		}
+		next.keys[key.AccessKey] = credential{key.Secret, who}
+	}
+	r.now.Store(next)
+	return nil
+}

@@ -1,0 +1,56 @@
+package s3
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/valyala/fasthttp"
+)
+
+// pages are the server's own, by path. The names are valid ones of buckets: a request that is signed or has a query is
+// about the bucket. Those of MinIO keep the health checks that people have.
+var pages = map[string]func(*Server, *fasthttp.RequestCtx){
+	"/healthz":              alive,
+	"/readyz":               (*Server).serveReady,
+	"/metrics":              func(s *Server, ctx *fasthttp.RequestCtx) { s.scrape(ctx) },
+	"/minio/health/live":    alive,
+	"/minio/health/ready":   (*Server).serveReady,
+	"/minio/health/cluster": (*Server).serveReady,
+}
+
+// servePage answers a request for a page of the server's own, and reports whether it was one.
+func (s *Server) servePage(ctx *fasthttp.RequestCtx) bool {
+	h := &ctx.Request.Header
+	uri := h.RequestURI()
+	if len(uri) > len("/minio/health/cluster") || len(uri) < len("/readyz") || !ctx.IsGet() && !ctx.IsHead() {
+		return false
+	}
+	page := pages[string(uri)]
+	if page == nil || h.Peek(fasthttp.HeaderAuthorization) != nil {
+		return false
+	}
+	page(s, ctx)
+	return true
+}
+
+// alive says that the process is up.
+func alive(_ *Server, ctx *fasthttp.RequestCtx) {
+	ctx.Response.Header.SetContentType("application/json")
+	ctx.Response.SetBodyString("{}")
+}
+
+// serveReady says whether the store answers.
+func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
+	limited, cancel := context.WithTimeout(s.life, 2*time.Second)
+	defer cancel()
+	if _, err := s.buckets.Buckets(limited, "", "", 1); err != nil {
+		s.log.Debug("not ready", "error", err)
+		ctx.Response.Header.Set("Retry-After", "2")
+		ctx.Response.Header.SetContentType("application/json")
+		ctx.SetStatusCode(http.StatusServiceUnavailable)
+		ctx.Response.SetBodyString(`{"error":"the store of the buckets does not answer"}`)
+		return
+	}
+	alive(s, ctx)
+}

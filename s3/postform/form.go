@@ -1,0 +1,159 @@
+// Package postform reads uploads by HTML forms (PostObject): their fields, the policy that allows them, and the file.
+//
+// The file comes last and is streamed. Everything before it is bounded. A form is given out only when its policy is signed
+// and every field is what the policy says; the file's size and its checksums are judged while it is read.
+package postform
+
+import (
+	"errors"
+	"io"
+	"math"
+	"mime"
+	"mime/multipart"
+	"strings"
+	"time"
+
+	"weed/s3/checksum"
+	"weed/s3/request"
+	"weed/s3/s3err"
+	"weed/s3/signature"
+)
+
+const (
+	maxFieldsBytes = 20 << 10 // of all values before the file
+	maxFields      = 100
+	maxHeadBytes   = 64 << 10 // of everything before the file
+)
+
+// A Form is an upload that its policy allows.
+type Form struct {
+	signature.Opened // who signed the policy, and the file
+
+	// Call is about the object that the form names. Its Fields are those of the form, with names in lower case: Content-Type,
+	// x-amz-meta- and others as in PutObject, tagging, success_action_status and success_action_redirect.
+	Call request.Call
+}
+
+// Open reads a form up to its file. C is the request, and body what it sends. The file computes the checksums of want.
+func Open(v *signature.Verifier, c *request.Call, body io.Reader, want checksum.Set, now time.Time) (*Form, error) {
+	kind, params, err := mime.ParseMediaType(c.Get("content-type"))
+	if err != nil || kind != "multipart/form-data" {
+		return nil, s3err.PreconditionFailed.With("Condition", "Bucket POST must be of the enclosure-type multipart/form-data")
+	}
+	if params["boundary"] == "" {
+		return nil, s3err.MalformedPOSTRequest
+	}
+	gate := &gate{src: body, left: maxHeadBytes}
+	parts := multipart.NewReader(gate, params["boundary"])
+	f := &Form{Call: *c}
+	f.Call.Fields = nil
+	file, err := f.readFields(parts)
+	if err != nil {
+		return nil, err
+	}
+	gate.left = math.MaxInt64
+	if err := f.locate(file.FileName()); err != nil {
+		return nil, err
+	}
+	if f.Opened, err = v.OpenForm(&f.Call, file, want, now); err != nil || f.AccessKey == "" {
+		return f, err
+	}
+	limits, err := Check(f.Call.Get("policy"), f.conditionValues(), now)
+	if err != nil {
+		return nil, err
+	}
+	if limits.Most > 0 {
+		f.Body.Limit(limits.Least, limits.Most)
+	}
+	return f, nil
+}
+
+// readFields reads up to the file.
+func (f *Form) readFields(parts *multipart.Reader) (*multipart.Part, error) {
+	size := 0
+	for {
+		part, err := parts.NextPart()
+		if err == io.EOF {
+			return nil, s3err.InvalidArgument.Because("POST requires exactly one file upload per request.").With("ArgumentName", "file")
+		}
+		if err != nil {
+			return nil, broken(err)
+		}
+		name := strings.ToLower(part.FormName())
+		if name == "file" {
+			return part, nil
+		}
+		value, err := io.ReadAll(io.LimitReader(part, maxFieldsBytes+1))
+		if err != nil {
+			return nil, broken(err)
+		}
+		if size += len(value); size > maxFieldsBytes || len(f.Call.Fields) == maxFields {
+			return nil, s3err.MaxPostPreDataLengthExceeded
+		}
+		if _, twice := f.Call.Lookup(name); twice || name == "" {
+			return nil, s3err.InvalidArgument.Because("each field of a form needs a name of its own: %.40q", name).With("ArgumentName", name)
+		}
+		f.Call.Fields = append(f.Call.Fields, request.Field{Name: name, Value: string(value)})
+		if name == "acl" {
+			f.Call.Fields = append(f.Call.Fields, request.Field{Name: "x-amz-acl", Value: string(value)})
+		}
+	}
+}
+
+// broken tells a malformed form from an error of the connection.
+func broken(err error) error {
+	var e *s3err.Error
+	switch {
+	case errors.As(err, &e):
+		return err
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
+		return s3err.IncompleteBody
+	case errors.Is(err, multipart.ErrMessageTooLarge), strings.HasPrefix(err.Error(), "multipart:"), strings.HasPrefix(err.Error(), "malformed MIME"):
+		return s3err.MalformedPOSTRequest
+	}
+	return err
+}
+
+// locate names the object, and refuses what this server does not do.
+func (f *Form) locate(fileName string) error {
+	key, found := f.Call.Lookup("key")
+	if !found {
+		return s3err.UserKeyMustBeSpecified
+	}
+	f.Call.Key = strings.ReplaceAll(key, "${filename}", fileName)
+	if f.Call.Key == "" {
+		return s3err.UserKeyMustBeSpecified
+	}
+	if err := request.CheckKey(f.Call.Key); err != nil {
+		return err
+	}
+	return f.Call.CheckFields()
+}
+
+// conditionValues are what the conditions of a policy are about.
+func (f *Form) conditionValues() map[string]string {
+	values := map[string]string{}
+	for _, field := range f.Call.Fields {
+		values[field.Name] = field.Value
+	}
+	if _, sent := values["acl"]; sent {
+		delete(values, "x-amz-acl")
+	}
+	values["key"], values["bucket"] = f.Call.Key, f.Call.Bucket
+	return values
+}
+
+// A gate ends a form that has too much before its file.
+type gate struct {
+	src  io.Reader
+	left int64
+}
+
+func (g *gate) Read(p []byte) (int, error) {
+	if g.left <= 0 {
+		return 0, s3err.MaxPostPreDataLengthExceeded.Because("%s", s3err.MaxPostPreDataLengthExceeded.Message())
+	}
+	n, err := g.src.Read(p[:min(int64(len(p)), g.left)])
+	g.left -= int64(n)
+	return n, err
+}

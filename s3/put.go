@@ -1,0 +1,60 @@
+package s3
+
+import (
+	"weed/filer/objects"
+	"weed/s3/s3err"
+)
+
+// maxPutBytes is how long one body may be: an object of more is uploaded in parts.
+const maxPutBytes = 5 << 30
+
+// bodySize returns the length of a content that is to be stored.
+func (c *call) bodySize() (int64, error) {
+	size := c.body.Size()
+	switch {
+	case size < 0:
+		return 0, s3err.MissingContentLength
+	case size > maxPutBytes:
+		return 0, s3err.EntityTooLarge.With("ProposedSize", itoa(size)).With("MaxSizeAllowed", itoa(maxPutBytes))
+	}
+	return size, nil
+}
+
+func (c *call) putObject() error {
+	size, err := c.bodySize()
+	if err != nil {
+		return err
+	}
+	next, err := c.describe()
+	if err != nil {
+		return err
+	}
+	o, err := c.put(next, size)
+	if err != nil {
+		return err
+	}
+	c.setETag(o.ETag)
+	c.set("x-amz-object-size", itoa(o.Size))
+	c.showChecksum(o)
+	return nil
+}
+
+// put stores the body as an object. The size is -1 if it is not known.
+func (c *call) put(next *objects.Object, size int64) (*objects.Object, error) {
+	sent := ""
+	o, err := c.server.buckets.Put(c.ctx, c.Bucket, next, c.body, size, objects.PutOptions{
+		Check: c.writeCondition(),
+		Seal: func(o *objects.Object) error {
+			sums, err := c.body.Finish()
+			if err == nil {
+				o.Checksums, sent = checksumOf(sums), o.ETag
+			}
+			return err
+		},
+		WriteID: c.writeID(),
+	})
+	if err == nil && o.ETag != sent { // another request has the same number
+		return nil, s3err.ConditionalRequestConflict
+	}
+	return o, err
+}

@@ -1,0 +1,92 @@
+package request
+
+import (
+	"strings"
+
+	"weed/s3/s3err"
+)
+
+// A refusal is a header field that asks for what this server does not do.
+type refusal struct {
+	name string
+	but  []string // values that ask for nothing more than what it does
+	code s3err.Code
+}
+
+// refusals are grouped by the length of the name, so that a request without them is through quickly.
+var refusals = func() (byLength [80][]refusal) {
+	add := func(code s3err.Code, but []string, names ...string) {
+		for _, n := range names {
+			byLength[len(n)] = append(byLength[len(n)], refusal{n, but, code})
+		}
+	}
+	add(s3err.AccessControlListNotSupported, []string{"private", "bucket-owner-full-control"}, "x-amz-acl")
+	add(s3err.AccessControlListNotSupported, nil,
+		"x-amz-grant-full-control", "x-amz-grant-read", "x-amz-grant-read-acp", "x-amz-grant-write", "x-amz-grant-write-acp")
+	// Classes whose objects can be read at once. They are about prices, and all are kept alike.
+	add(s3err.InvalidStorageClass, []string{"STANDARD", "STANDARD_IA", "ONEZONE_IA", "REDUCED_REDUNDANCY", "INTELLIGENT_TIERING", "GLACIER_IR"},
+		"x-amz-storage-class")
+	add(s3err.NotImplemented, []string{"BucketOwnerEnforced"}, "x-amz-object-ownership")
+	add(s3err.NotImplemented, []string{"global"}, "x-amz-bucket-namespace")
+	add(s3err.NotImplemented, []string{"false", "False"}, "x-amz-bucket-object-lock-enabled",
+		"x-amz-server-side-encryption-bucket-key-enabled")
+	add(s3err.NotImplemented, nil,
+		"x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id", "x-amz-server-side-encryption-context",
+		"x-amz-server-side-encryption-customer-algorithm", "x-amz-server-side-encryption-customer-key",
+		"x-amz-server-side-encryption-customer-key-md5", "x-amz-copy-source-server-side-encryption-customer-algorithm",
+		"x-amz-copy-source-server-side-encryption-customer-key", "x-amz-copy-source-server-side-encryption-customer-key-md5",
+		"x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date", "x-amz-object-lock-legal-hold",
+		"x-amz-object-lock-event-hold", "x-amz-object-lock-event-hold-duration-days", "x-amz-object-lock-event-hold-duration-years",
+		"x-amz-write-offset-bytes",
+		"x-amz-if-match-initiated-time", "x-amz-if-match-last-modified-time", "x-amz-if-match-size")
+	return byLength
+}()
+
+// CheckFields finds a field that asks for what this server does not do. Storing an object and forgetting that it was to
+// be encrypted or locked would be worse than an error.
+func (c *Call) CheckFields() error {
+	for i := range c.Fields {
+		f := &c.Fields[i]
+		if len(f.Name) < len("x-amz-acl") || len(f.Name) >= len(refusals) || f.Name[0]|0x20 != 'x' {
+			continue
+		}
+		for _, r := range refusals[len(f.Name)] {
+			if strings.EqualFold(f.Name, r.name) && !contains(r.but, f.Value) {
+				return r.answer(f, c.Op)
+			}
+		}
+	}
+	return nil
+}
+
+func contains(list []string, s string) bool {
+	for _, l := range list {
+		if l == s {
+			return true
+		}
+	}
+	return false
+}
+
+// Values that S3 knows, besides those that are taken.
+var (
+	cannedACLs = []string{"public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "log-delivery-write"}
+	ownerships = []string{"BucketOwnerPreferred", "ObjectWriter"}
+)
+
+func (r *refusal) answer(f *Field, op Operation) error {
+	e := r.code.Because("%s", r.code.Message())
+	switch {
+	case r.name == "x-amz-acl" && !contains(cannedACLs, f.Value):
+		e = s3err.InvalidArgument.With("ArgumentName", r.name).With("ArgumentValue", f.Value)
+	case r.name == "x-amz-object-ownership" && !contains(ownerships, f.Value):
+		e = s3err.InvalidArgument.Because("Invalid x-amz-object-ownership header: %s", f.Value).With("ArgumentName", r.name)
+	case r.code == s3err.AccessControlListNotSupported && op == CreateBucket:
+		e = s3err.InvalidBucketACLWithObjectOwnership.Because("%s", s3err.InvalidBucketACLWithObjectOwnership.Message())
+	case r.code == s3err.NotImplemented:
+		e = r.code.Because("the header %s implies functionality that is not implemented", r.name)
+	case r.name == "x-amz-storage-class":
+		e = e.With("StorageClassRequested", f.Value)
+	}
+	return e.With("Header", r.name)
+}

@@ -1,0 +1,131 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/valyala/fasthttp"
+
+	"weed/filer/objects"
+	"weed/internal/httpx"
+	"weed/s3/access"
+	"weed/s3/request"
+	"weed/s3/signature"
+)
+
+// maxHeadBytes bounds a request's head. S3 takes 8 KiB of fields; a presigned link of a long key has as much again.
+const maxHeadBytes = 16 << 10
+
+// Server is one gateway.
+type Server struct {
+	cfg      Config
+	log      *slog.Logger
+	now      func() time.Time
+	buckets  *objects.Buckets
+	settings settings
+	keys     Keys
+	verifier *signature.Verifier
+	ids      requestIDs
+	metrics  *metrics
+	scrape   fasthttp.RequestHandler
+	listener net.Listener
+
+	life context.Context // of requests, and what they read
+	end  context.CancelFunc
+
+	ready chan struct{} // closed when addr is known
+	once  sync.Once
+	addr  net.Addr
+}
+
+// New checks the configuration. It touches nothing: Run listens and works.
+func New(cfg Config, deps Deps) (*Server, error) {
+	deps, err := deps.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Bind == "" && deps.Listener == nil {
+		return nil, errors.New("no address to listen on is given")
+	}
+	for _, name := range cfg.Buckets {
+		if err := request.CheckBucketName(name); err != nil {
+			return nil, err
+		}
+	}
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, keys: deps.Keys, listener: deps.Listener,
+		verifier: signature.New(deps.Keys), ready: make(chan struct{})}
+	s.settings.init(deps.Buckets, deps.Now)
+	s.ids.init()
+	s.life, s.end = context.WithCancel(context.Background())
+	s.metrics = newMetrics(deps.Registry)
+	s.scrape = httpx.Std(promhttp.HandlerFor(deps.Registry, promhttp.HandlerOpts{}))
+	return s, nil
+}
+
+// Run serves until ctx ends. Then it answers what is in flight. The filer below must run longer.
+func (s *Server) Run(ctx context.Context) error {
+	defer s.end()
+	ln := s.listener
+	if ln == nil {
+		var err error
+		if ln, err = httpx.Listen(s.cfg.Bind); err != nil {
+			return err
+		}
+	}
+	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
+	s.log.Info("S3 gateway listens", "address", ln.Addr().String(), "tls", s.cfg.TLS != nil)
+
+	beside, stop := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	group.Go(func() { s.makeBuckets(beside) })
+	err := httpx.New(httpx.Config{
+		Name: "s3", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
+		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Refuse: refuse, Logger: s.log,
+	}).Serve(ctx, ln)
+	stop()
+	group.Wait()
+	return err
+}
+
+// Addr returns the address that the gateway listens on. It waits until Run listens, or ctx ends.
+func (s *Server) Addr(ctx context.Context) (net.Addr, error) {
+	select {
+	case <-s.ready:
+		return s.addr, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// makeBuckets makes those of the configuration. It tries until the store takes them: clients may be waiting for them.
+func (s *Server) makeBuckets(ctx context.Context) {
+	for _, name := range s.cfg.Buckets {
+		for wait := time.Second; ; wait = min(2*wait, time.Minute) {
+			_, err := s.buckets.Create(ctx, name, objects.Bucket{Owner: access.Root})
+			if err == nil || errors.Is(err, objects.ErrBucketExists) {
+				break
+			}
+			s.log.Warn("a bucket was not made: trying again", "bucket", name, "error", err)
+			if !pause(ctx, wait) {
+				return
+			}
+		}
+	}
+}
+
+// pause waits and reports whether ctx goes on.
+func pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,113 @@
+package s3
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/filer/objects"
+	"weed/s3/access"
+	"weed/s3/cors"
+	"weed/s3/xmlbody"
+)
+
+// Names of a bucket's settings in the store.
+const (
+	settingRegion = "region"
+	settingTags   = "tags"   // JSON of a list of tags
+	settingCORS   = "cors"   // JSON of a list of rules
+	settingPolicy = "policy" // as the client wrote it
+	settingPublic = "public" // JSON of xmlbody.PublicAccess
+
+	settingNoOwnership = "noOwnership" // "true" after the ownership controls were deleted
+)
+
+// A bucket is its record, with what its settings mean.
+type bucket struct {
+	objects.Bucket
+	cors   []cors.Rule
+	policy *access.Policy // as it counts
+	public xmlbody.PublicAccess
+}
+
+func readBucket(record *objects.Bucket) (*bucket, error) {
+	b := &bucket{Bucket: *record}
+	var err error
+	if text := record.Settings[settingCORS]; text != "" {
+		err = json.Unmarshal([]byte(text), &b.cors)
+	}
+	if text := record.Settings[settingPolicy]; text != "" && err == nil {
+		b.policy, err = access.ReadPolicy([]byte(text), record.Name)
+	}
+	if text := record.Settings[settingPublic]; text != "" && err == nil {
+		if err = json.Unmarshal([]byte(text), &b.public); b.public.RestrictBuckets && b.policy != nil {
+			b.policy = b.policy.Restricted()
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("settings of bucket %s: %w", record.Name, err)
+	}
+	return b, nil
+}
+
+// settingsLife is how long a change that another gateway makes may go unseen.
+const settingsLife = time.Second
+
+// settings remembers buckets, since every request asks for one. What this gateway changes takes effect at once.
+type settings struct {
+	buckets *objects.Buckets
+	now     func() time.Time
+	changes atomic.Uint64 // made here
+	known   sync.Map      // name -> *remembered
+}
+
+type remembered struct {
+	*bucket
+	until   time.Time
+	changes uint64 // when it was read
+}
+
+func (s *settings) init(buckets *objects.Buckets, now func() time.Time) {
+	s.buckets, s.now = buckets, now
+}
+
+// of returns a bucket. Errors: objects.ErrNoBucket.
+func (s *settings) of(ctx context.Context, name string) (*bucket, error) {
+	changes := s.changes.Load() // before the store is read: a change that comes meanwhile outdates what is found
+	if found, ok := s.known.Load(name); ok {
+		if r := found.(*remembered); r.changes == changes && s.now().Before(r.until) {
+			return r.bucket, nil
+		}
+	}
+	record, err := s.buckets.Bucket(ctx, name)
+	if err != nil {
+		s.known.Delete(name)
+		return nil, err
+	}
+	b, err := readBucket(record)
+	if err != nil {
+		return nil, err
+	}
+	s.known.Store(name, &remembered{bucket: b, until: s.now().Add(settingsLife), changes: changes})
+	return b, nil
+}
+
+// change sets a setting of a bucket, or removes it with "".
+func (s *settings) change(ctx context.Context, name, setting, value string) error {
+	defer s.changes.Add(1)
+	_, err := s.buckets.ChangeBucket(ctx, name, func(b *objects.Bucket) error {
+		if value == "" {
+			delete(b.Settings, setting)
+			return nil
+		}
+		if b.Settings == nil {
+			b.Settings = make(map[string]string)
+		}
+		b.Settings[setting] = value
+		return nil
+	})
+	return err
+}

@@ -1,0 +1,168 @@
+package signature
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"io"
+	"math"
+	"strconv"
+
+	"weed/s3/checksum"
+	"weed/s3/request"
+	"weed/s3/s3err"
+)
+
+// A Body reads the content of a request, without frames. It ends with io.EOF only when everything that was claimed of it
+// is true. Close must be called; it does not touch the reader below.
+type Body struct {
+	claims claims
+	src    io.Reader        // of content
+	chunks *chunks          // the same when it is framed
+	want   checksum.Set     // to compute
+	digest *checksum.Digest // nil before the first Read
+	read   int64
+
+	least, most int64
+	err         error // how it ended: io.EOF after all checks
+}
+
+func newBody(c *request.Call, s *seal, src io.Reader, length int64, want checksum.Set) (*Body, error) {
+	m, err := readClaims(c, s, length)
+	if err != nil {
+		return nil, err
+	}
+	want |= checksum.SetOf(m.algorithm)
+	if m.sha256 != nil {
+		want |= checksum.SetOf(checksum.SHA256)
+	}
+	if m.md5 != nil {
+		want |= checksum.SetOf(checksum.MD5)
+	}
+	b := &Body{claims: m, src: src, want: want, most: math.MaxInt64}
+	if m.framed {
+		b.chunks = newChunks(src, s, &b.claims)
+		b.src = b.chunks
+	}
+	return b, nil
+}
+
+// Chosen is the algorithm of the checksum that the client sends, or 0.
+func (b *Body) Chosen() checksum.Algorithm { return b.claims.algorithm }
+
+// Limit sets the bytes that the content must have at least, and may have at most.
+func (b *Body) Limit(least, most int64) { b.least, b.most = least, most }
+
+// Want adds algorithms to those that are computed, such as that of the upload that a part belongs to. It must come before
+// the first Read.
+func (b *Body) Want(more checksum.Set) { b.want |= more }
+
+// Size is the length of the content, or -1 when it is not known before the end.
+func (b *Body) Size() int64 { return b.claims.size }
+
+// Algorithm is that of the checksum which the client sends, 0 for none.
+func (b *Body) Algorithm() checksum.Algorithm { return b.claims.algorithm }
+
+// Read reads content. Errors of the reader below are passed on as they are.
+func (b *Body) Read(p []byte) (int, error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	if b.digest == nil {
+		b.digest = checksum.NewDigest(b.want, b.claims.size)
+	}
+	n, err := b.src.Read(p)
+	if b.read += int64(n); b.claims.size >= 0 && b.read > b.claims.size {
+		b.err = wrongLength()
+		return 0, b.err
+	}
+	if b.read > b.most {
+		b.err = s3err.EntityTooLarge.With("MaxSizeAllowed", strconv.FormatInt(b.most, 10))
+		return 0, b.err
+	}
+	_, _ = b.digest.Write(p[:n])
+	switch {
+	case err == io.EOF:
+		b.err = b.check()
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		b.err = incomplete()
+	default:
+		b.err = err
+	}
+	return n, b.err
+}
+
+func incomplete() error { return s3err.IncompleteBody }
+
+func wrongLength() error {
+	return s3err.IncompleteBody.Because("You did not provide the number of bytes specified by the Content-Length HTTP header")
+}
+
+// check returns io.EOF when the content is what was claimed.
+func (b *Body) check() error {
+	m := &b.claims
+	if m.size >= 0 && b.read != m.size {
+		return wrongLength()
+	}
+	if b.read < b.least {
+		return s3err.EntityTooSmall.With("ProposedSize", strconv.FormatInt(b.read, 10)).With("MinSizeAllowed", strconv.FormatInt(b.least, 10))
+	}
+	if m.sha256 != nil {
+		if got := b.digest.Sum(checksum.SHA256); !bytes.Equal(got, m.sha256) {
+			return s3err.XAmzContentSHA256Mismatch.With("ClientComputedContentSHA256", hex.EncodeToString(m.sha256)).
+				With("S3ComputedContentSHA256", hex.EncodeToString(got))
+		}
+	}
+	if m.md5 != nil {
+		if got := b.digest.Sum(checksum.MD5); !bytes.Equal(got, m.md5) {
+			return s3err.BadDigest.With("ExpectedDigest", hex.EncodeToString(m.md5)).With("CalculatedDigest", checksum.Encode(got))
+		}
+	}
+	if m.algorithm != 0 && !bytes.Equal(b.digest.Sum(m.algorithm), m.sum) {
+		return s3err.BadDigest.Because("The %s you specified did not match the calculated checksum.", m.algorithm.Name())
+	}
+	return io.EOF
+}
+
+// Close ends what computes checksums.
+func (b *Body) Close() {
+	if b == nil {
+		return
+	}
+	if b.digest != nil {
+		b.digest.Close()
+	}
+	if b.err == nil {
+		b.err = errClosed
+	}
+	if b.chunks != nil {
+		b.chunks.release()
+	}
+}
+
+var errClosed = errors.New("the body was closed before its end")
+
+// Sums are the checksums of a body that was read to its end and found right.
+type Sums struct {
+	Size      int64
+	Algorithm checksum.Algorithm // that the client chose, or 0
+	digest    *checksum.Digest
+}
+
+// Of returns the checksum of an algorithm that Open was asked for, or that the client chose.
+func (s Sums) Of(a checksum.Algorithm) []byte { return s.digest.Sum(a) }
+
+// Finish returns the checksums after the content was read, and otherwise the error that stands against storing it. A reader
+// that knows the size and stopped there need not have seen io.EOF.
+func (b *Body) Finish() (Sums, error) {
+	if b.err == nil {
+		var more [1]byte
+		if n, _ := io.ReadFull(b, more[:]); n > 0 {
+			return Sums{}, errors.New("the body was not read to its end")
+		}
+	}
+	if b.err != io.EOF {
+		return Sums{}, b.err
+	}
+	return Sums{Size: b.read, Algorithm: b.claims.algorithm, digest: b.digest}, nil
+}

@@ -1,0 +1,177 @@
+package signature
+
+import (
+	"crypto/hmac"
+	"crypto/sha1"
+	"crypto/subtle"
+	"encoding/base64"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weed/s3/request"
+	"weed/s3/s3err"
+)
+
+// signedV2 are the parameters that a signature of version 2 covers.
+var signedV2 = map[string]bool{
+	"accelerate": true, "acl": true, "analytics": true, "cors": true, "defaultObjectAcl": true, "delete": true,
+	"inventory": true, "lifecycle": true, "location": true, "logging": true, "metrics": true, "notification": true,
+	"object-lock": true, "partNumber": true, "policy": true, "replication": true, "requestPayment": true,
+	"response-cache-control": true, "response-content-disposition": true, "response-content-encoding": true,
+	"response-content-language": true, "response-content-type": true, "response-expires": true, "restore": true,
+	"select": true, "select-type": true, "storageClass": true, "tagging": true, "torrent": true, "uploadId": true,
+	"uploads": true, "versionId": true, "versioning": true, "versions": true, "website": true,
+}
+
+// verifyV2 checks a signature of version 2, in the Authorization field or in a link.
+func (v *Verifier) verifyV2(c *request.Call, s *seal, inLink bool, now time.Time) error {
+	var accessKey, signature, date string
+	if inLink {
+		accessKey, signature, date = c.Params.Get("AWSAccessKeyId"), c.Params.Get("Signature"), c.Params.Get("Expires")
+		if err := checkExpires(date, accessKey, signature, now); err != nil {
+			return err
+		}
+	} else {
+		credential := strings.TrimPrefix(c.Get("authorization"), prefixV2)
+		colon := strings.LastIndexByte(credential, ':')
+		if colon < 0 {
+			return s3err.InvalidArgument.Because("AWS authorization header is invalid. Expected AwsAccessKeyId:signature")
+		}
+		accessKey, signature = credential[:colon], credential[colon+1:]
+		var err error
+		if date, err = dateV2(c, now); err != nil {
+			return err
+		}
+	}
+	secret, err := v.secret(accessKey)
+	if err != nil {
+		return err
+	}
+	if c.Get("x-amz-security-token") != "" {
+		return s3err.InvalidToken.For("session tokens are not supported: use an access key without one")
+	}
+	matches := func(toSign []byte) bool {
+		return subtle.ConstantTimeCompare([]byte(signV2(secret, toSign)), []byte(signature)) == 1
+	}
+	toSign := stringToSignV2(c, date, "")
+	// Some clients send /bucket and sign /bucket/.
+	if !matches(toSign) && (c.Key != "" || strings.HasSuffix(c.Path, "/") || !matches(stringToSignV2(c, date, "/"))) {
+		return s3err.SignatureDoesNotMatch.With("AWSAccessKeyId", strings.Clone(accessKey)).
+			With("SignatureProvided", strings.Clone(signature)).With("StringToSign", string(toSign))
+	}
+	s.accessKey, s.payload = accessKey, c.Get(contentSHA256)
+	return nil
+}
+
+func checkExpires(expires, accessKey, signature string, now time.Time) error {
+	if expires == "" || accessKey == "" || signature == "" {
+		return s3err.AccessDenied.Because("Query-string authentication requires the Signature, Expires and AWSAccessKeyId parameters")
+	}
+	seconds, err := strconv.ParseInt(expires, 10, 64)
+	if err != nil {
+		return s3err.AccessDenied.Because("Invalid date (should be seconds since epoch): %.40s", expires)
+	}
+	if now.Unix() > seconds {
+		return expired(time.Unix(seconds, 0), now)
+	}
+	return nil
+}
+
+// dateV2 checks the clocks, and returns the date as it is signed: not at all when x-amz-date has it.
+func dateV2(c *request.Call, now time.Time) (string, error) {
+	text, inAmz := c.Lookup("x-amz-date")
+	if !inAmz {
+		text = c.Get("date")
+	}
+	signed, err := http.ParseTime(text)
+	if err != nil {
+		signed, err = time.Parse(time.RFC1123Z, text)
+	}
+	if err != nil && inAmz {
+		signed, err = time.Parse(shortTime, text)
+	}
+	if err != nil {
+		return "", s3err.AccessDenied.Because("AWS authentication requires a valid Date or x-amz-date header.")
+	}
+	if inAmz {
+		text = ""
+	}
+	return text, checkSkew(signed, now)
+}
+
+func signV2(secret string, text []byte) string {
+	mac := hmac.New(sha1.New, []byte(secret))
+	mac.Write(text)
+	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// stringToSignV2 writes the request as its signer wrote it, with end behind its path.
+func stringToSignV2(c *request.Call, date, end string) []byte {
+	t := append(make([]byte, 0, 256), c.Method...)
+	for _, line := range []string{c.Get("content-md5"), c.Get("content-type"), date} {
+		t = append(append(t, '\n'), line...)
+	}
+	t = append(t, '\n')
+	t = appendAmzFields(t, &c.Head)
+	if c.ByHost {
+		t = append(append(t, '/'), c.Bucket...)
+	}
+	t = append(append(t, c.Path...), end...)
+	return appendSignedParams(t, c.Head.Query)
+}
+
+// appendAmzFields appends the x-amz- fields, in a link also those that are parameters.
+func appendAmzFields(dst []byte, h *request.Head) []byte {
+	var names []string
+	for i := range h.Fields {
+		if name := strings.ToLower(h.Fields[i].Name); strings.HasPrefix(name, "x-amz-") && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		dst = append(append(dst, name...), ':')
+		first := true
+		for i := range h.Fields {
+			if !strings.EqualFold(h.Fields[i].Name, name) {
+				continue
+			}
+			if !first {
+				dst = append(dst, ',')
+			}
+			first = false
+			dst = append(dst, strings.TrimSpace(h.Fields[i].Value)...)
+		}
+		dst = append(dst, '\n')
+	}
+	return dst
+}
+
+// appendSignedParams appends the parameters that are signed, in order, as "name=value" or as "name" when it has no value.
+func appendSignedParams(dst []byte, query string) []byte {
+	type param struct{ name, text string }
+	var signed []param
+	for pair := range strings.SplitSeq(query, "&") {
+		name, value, _ := strings.Cut(pair, "=")
+		if !signedV2[name] {
+			continue
+		}
+		if value, _ = request.Unescape(value, true); value != "" {
+			signed = append(signed, param{name, name + "=" + value})
+		} else {
+			signed = append(signed, param{name, name})
+		}
+	}
+	slices.SortStableFunc(signed, func(a, b param) int { return strings.Compare(a.name, b.name) })
+	for i, p := range signed {
+		sep := byte('&')
+		if i == 0 {
+			sep = '?'
+		}
+		dst = append(append(dst, sep), p.text...)
+	}
+	return dst
+}

@@ -1,0 +1,166 @@
+package signature
+
+import (
+	"io"
+	"strings"
+	"time"
+
+	"weed/s3/checksum"
+	"weed/s3/request"
+	"weed/s3/s3err"
+)
+
+// MaxSkew is how far the clocks of client and server may be apart.
+const MaxSkew = 15 * time.Minute
+
+// Keys finds the secret of an access key. It may be asked by many goroutines at once.
+type Keys interface {
+	Secret(accessKey string) (secret string, found bool)
+}
+
+// A Verifier opens requests. It is safe for use by many goroutines.
+type Verifier struct {
+	keys  Keys
+	cache keyCache
+}
+
+// New returns a Verifier for signatures with keys.
+func New(keys Keys) *Verifier { return &Verifier{keys: keys} }
+
+// Opened is a request whose signature is right.
+type Opened struct {
+	AccessKey string // of the signer; "" for a request without a signature
+	Body      *Body  // nil when there is none
+}
+
+// Open checks the signature of c and returns its signer and its body. Length is the body's as HTTP declares it, or -1.
+// The body computes the checksums of want, besides those that it is checked against.
+func (v *Verifier) Open(c *request.Call, body io.Reader, length int64, want checksum.Set, now time.Time) (Opened, error) {
+	if err := checkPayload(c.Get(contentSHA256)); err != nil {
+		return Opened{}, err
+	}
+	var s seal
+	var err error
+	switch kind := mechanism(c); kind {
+	case headerV4:
+		err = v.verifyHeader(c, &s, length != 0, now)
+	case queryV4:
+		err = v.verifyLink(c, &s, now)
+	case headerV2, queryV2:
+		err = v.verifyV2(c, &s, kind == queryV2, now)
+	case several:
+		err = s3err.InvalidArgument.Because("Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, " +
+			"Signature query string parameter or the Authorization header should be specified")
+	case unheard:
+		err = unheardOf(c.Get("authorization"))
+	case anonymous:
+		s.payload = c.Get(contentSHA256)
+	}
+	if err != nil {
+		return Opened{}, err
+	}
+	o := Opened{AccessKey: s.accessKey}
+	if length == 0 && c.Method != "PUT" && c.Method != "POST" {
+		return o, s.checkNoBody()
+	}
+	o.Body, err = newBody(c, &s, body, length, want)
+	return o, err
+}
+
+func unheardOf(authorization string) error {
+	text := "Unsupported Authorization Type"
+	kind, _, found := strings.Cut(authorization, " ")
+	if !found {
+		text = "Authorization header is invalid -- one and only one ' ' (space) required."
+	}
+	return s3err.InvalidArgument.Because("%s", text).With("ArgumentName", "Authorization").With("ArgumentValue", strings.Clone(kind))
+}
+
+// A seal is what a signature says of the body.
+type seal struct {
+	accessKey string
+	payload   string // x-amz-content-sha256 as it was signed, or ""
+
+	// Version 4 only: what signatures of chunks are made of.
+	key         *signingKey
+	date, scope string
+	signature   [sumBytes]byte
+}
+
+// checkNoBody is for requests that have none, which are most.
+func (s *seal) checkNoBody() error {
+	switch s.payload {
+	case "", unsignedPayload, emptySHA256:
+		return nil
+	}
+	return s3err.XAmzContentSHA256Mismatch.With("ClientComputedContentSHA256", s.payload).With("S3ComputedContentSHA256", emptySHA256)
+}
+
+// A mechanismKind is a place and a version of a signature.
+type mechanismKind byte
+
+const (
+	anonymous mechanismKind = iota
+	headerV4
+	queryV4
+	headerV2
+	queryV2
+	unheard
+	several
+)
+
+const (
+	algorithmV4 = "AWS4-HMAC-SHA256"
+	prefixV2    = "AWS "
+)
+
+func mechanism(c *request.Call) mechanismKind {
+	kind := anonymous
+	if auth, found := c.Lookup("authorization"); found {
+		switch {
+		case strings.HasPrefix(auth, algorithmV4):
+			kind = headerV4
+		case strings.HasPrefix(auth, prefixV2):
+			kind = headerV2
+		default:
+			kind = unheard
+		}
+	}
+	for i := range c.Params {
+		var in mechanismKind
+		switch c.Params[i].Name {
+		case "X-Amz-Algorithm", "X-Amz-Signature", "X-Amz-Credential":
+			in = queryV4
+		case "AWSAccessKeyId", "Signature":
+			in = queryV2
+		default:
+			continue
+		}
+		if kind != anonymous && kind != in {
+			return several
+		}
+		kind = in
+	}
+	return kind
+}
+
+// checkSkew compares the time of a signature with the server's.
+func checkSkew(signed, now time.Time) error {
+	if d := now.Sub(signed); d <= MaxSkew && d >= -MaxSkew {
+		return nil
+	}
+	return s3err.RequestTimeTooSkewed.Because("The difference between the request time (%s) and the server's time (%s) is too large: set the clocks.",
+		signed.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)).
+		With("RequestTime", signed.UTC().Format(shortTime)).
+		With("ServerTime", now.UTC().Format(time.RFC3339)).
+		With("MaxAllowedSkewMilliseconds", "900000")
+}
+
+// secret finds the secret of an access key.
+func (v *Verifier) secret(accessKey string) (string, error) {
+	secret, found := v.keys.Secret(accessKey)
+	if !found || accessKey == "" {
+		return "", s3err.InvalidAccessKeyID.With("AWSAccessKeyId", strings.Clone(accessKey))
+	}
+	return secret, nil
+}

@@ -1,0 +1,2 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<ListAllMyBucketsResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Owner><ID>alice</ID><DisplayName>Alice &amp; co</DisplayName></Owner><Buckets><Bucket><Name>photos</Name><CreationDate>2026-12-18T11:00:00.005Z</CreationDate><BucketRegion>eu-west-1</BucketRegion></Bucket><Bucket><Name>b</Name><CreationDate>2026-12-18T11:00:00.005Z</CreationDate></Bucket></Buckets><ContinuationToken>n</ContinuationToken></ListAllMyBucketsResult>

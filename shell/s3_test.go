@@ -1,0 +1,170 @@
+package shell
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weed/client"
+	"weed/internal/secret"
+	"weed/internal/wire"
+	"weed/s3/keyring"
+	"weed/s3/request"
+	"weed/s3/signature"
+)
+
+// s3Cluster answers as masters that keep keys, and as a gateway that keeps buckets.
+type s3Cluster struct {
+	keys    wire.S3Keys
+	records keyring.Records
+	mu      sync.Mutex
+	buckets []string
+}
+
+func (s *s3Cluster) serveMaster(w http.ResponseWriter, r *http.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var change wire.S3KeyChange
+	if r.Method == "POST" {
+		if err := json.NewDecoder(r.Body).Decode(&change); err != nil || change.Revision != s.keys.Revision {
+			w.WriteHeader(http.StatusPreconditionFailed)
+			return
+		}
+		s.keys.Revision++
+		s.keys.Keys = slices.DeleteFunc(s.keys.Keys, func(k wire.S3Key) bool { return k.AccessKey == change.Key.AccessKey })
+		if r.URL.Path == wire.PathS3KeyPut {
+			s.keys.Keys = append(s.keys.Keys, change.Key)
+		}
+	}
+	_ = json.NewEncoder(w).Encode(s.keys)
+}
+
+// serveGateway takes requests that are signed with a key on record.
+func (s *s3Cluster) serveGateway(w http.ResponseWriter, r *http.Request) {
+	ring := keyring.New(keyring.Config{Records: s.records})
+	_, err := ring.Begin(r.Context(), nil)
+	head := request.Head{Method: r.Method, Host: r.Host}
+	for name, values := range r.Header {
+		head.Fields = append(head.Fields, request.Field{Name: name, Value: values[0]})
+	}
+	head.SetTarget(r.RequestURI)
+	c, parseErr := request.Parse(head, nil)
+	if err == nil && parseErr == nil {
+		_, err = signature.New(ring).Open(&c, nil, 0, 0, time.Now())
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := slices.Index(s.buckets, c.Bucket)
+	switch {
+	case err != nil || parseErr != nil:
+		w.WriteHeader(403)
+		fmt.Fprintf(w, "<Error><Code>AccessDenied</Code><Message>%v %v.</Message></Error>", err, parseErr)
+	case c.Op == request.CreateBucket:
+		s.buckets = append(s.buckets, c.Bucket)
+	case c.Op == request.ListObjectsV2: // one on each of two pages
+		next := "<NextContinuationToken>2</NextContinuationToken>"
+		if c.Params.Get("continuation-token") == "2" {
+			next = ""
+		}
+		fmt.Fprintf(w, "<ListBucketResult>%s<Contents><Key>a</Key><Size>1024</Size></Contents></ListBucketResult>", next)
+	case c.Op == request.DeleteBucket && at < 0:
+		w.WriteHeader(404)
+		fmt.Fprint(w, "<Error><Code>NoSuchBucket</Code><Message>The specified bucket does not exist.</Message></Error>")
+	case c.Op == request.DeleteBucket:
+		s.buckets = slices.Delete(s.buckets, at, at+1)
+	case c.Op == request.ListBuckets: // one on each page
+		page := s.buckets[:1]
+		next := "<ContinuationToken>2</ContinuationToken>"
+		if c.Params.Get("continuation-token") == "2" {
+			page, next = s.buckets[1:], ""
+		}
+		fmt.Fprint(w, "<ListAllMyBucketsResult><Buckets>")
+		for _, b := range page {
+			fmt.Fprintf(w, "<Bucket><Name>%s</Name><CreationDate>2026-01-02T03:04:05.000Z</CreationDate></Bucket>", b)
+		}
+		fmt.Fprintf(w, "</Buckets>%s</ListAllMyBucketsResult>", next)
+	}
+}
+
+// TestS3KeysOfOldMasters: a master that does not know the path is to be upgraded.
+func TestS3KeysOfOldMasters(t *testing.T) {
+	b := newBench(t, nil)
+	b.master.status[wire.PathS3Keys] = 404
+	if err := b.Run(bg, "s3.key.list"); !strings.Contains(text(err), "upgrade it") {
+		t.Error(err)
+	}
+}
+
+// TestS3 makes keys and buckets, and sees what comes of them.
+func TestS3(t *testing.T) {
+	cluster := &s3Cluster{keys: wire.S3Keys{Cluster: "c"}}
+	master := httptest.NewServer(http.HandlerFunc(cluster.serveMaster))
+	defer master.Close()
+	gateway := httptest.NewServer(http.HandlerFunc(cluster.serveGateway))
+	defer gateway.Close()
+	c, err := client.New(client.Config{Masters: []string{master.Listener.Addr().String()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ofCluster := secret.New()
+	cluster.records = keyring.Records{Masters: c, Secret: ofCluster}
+	b := newBench(t, func(cfg *Config) {
+		cfg.Client, cfg.Gateway = c, gateway.Listener.Addr().String()
+		cfg.Secret = func() (*secret.Secret, error) { return ofCluster, nil }
+	})
+	run := func(line, want string) string {
+		t.Helper()
+		err := b.Run(bg, line)
+		got := b.out.take() + text(err)
+		if !strings.Contains(got, want) {
+			t.Fatalf("%s: %q, want %q", line, got, want)
+		}
+		return got
+	}
+	run("s3.bucket.list", "there is no key that may do everything")
+	run("s3.key.create -actions=Reed alice", `unknown action "Reed"`)
+	run("s3.key.create -actions= alice", `unknown action ""`)
+	run("s3.key.create -actions=Read:photos alice", "export AWS_ACCESS_KEY_ID=WEED")
+	run("s3.bucket.create photos", "there is no key that may do everything")
+	var root s3Key
+	if err := json.Unmarshal([]byte(run("s3.key.create -json bob", `"actions":["Admin"]`)), &root); err != nil || len(root.SecretKey) != 40 {
+		t.Fatalf("%+v, %v", root, err)
+	}
+	run("s3.bucket.create photos; s3.bucket.create 'a b'", "photos is there.\na b is there.\n")
+	run("s3.bucket.list -json", `[{"name":"photos","createdSecond":1767323045},{"name":"a b","createdSecond":1767323045}]`)
+	run("s3.bucket.list -json -sizes", `{"name":"a b","createdSecond":1767323045,"objects":2,"sizeBytes":2048}]`)
+	run("s3.bucket.list -sizes", "2  2.0 KiB")
+	run("s3.bucket.delete photos; s3.bucket.delete photos", "photos is deleted.\ns3.bucket.delete: The specified bucket does not exist")
+	if got := run("s3.key.list", "alice  Read:photos"); strings.Contains(got, root.SecretKey) {
+		t.Error("a list shows secrets that nobody has asked for")
+	}
+	run("s3.key.list -secrets", root.SecretKey)
+	run("s3.key.disable "+root.AccessKey+"; s3.key.list", "disabled\n")
+	run("s3.bucket.list", "there is no key that may do everything")
+	run("s3.key.disable -undo "+root.AccessKey+"; s3.bucket.list", "a b")
+	run("s3.key.delete "+root.AccessKey, "add -yes")
+	run("s3.key.delete -yes "+root.AccessKey, "is deleted")
+	run("s3.key.delete -yes "+root.AccessKey, "no such access key")
+	ofCluster = secret.New()
+	run("s3.key.list", "refused: this was sealed with another secret")
+	run("s3.bucket.list", "opens no key that may do everything: this was sealed with another secret")
+	ofCluster = nil
+	run("s3.key.create carol", "-secretFile")
+	run("s3.key.list", "alice")
+}
+
+// TestConvertTakesPaths: a directory is named as elsewhere in the shell, or by its last name.
+func TestConvertTakesPaths(t *testing.T) {
+	for _, arg := range []string{"photos", "/buckets/photos", "/buckets/photos/"} {
+		if c := new(s3BucketConvert); c.Check([]string{arg}) != nil || c.bucket != "photos" {
+			t.Errorf("%s: %q", arg, c.bucket)
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package shell
+
+import (
+	"cmp"
+	"context"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"weed/internal/secret"
+	"weed/s3/access"
+	"weed/s3/keyring"
+	"weed/s3/request"
+	"weed/s3/signature"
+)
+
+// emptySHA256 is the hash of a body without content.
+const emptySHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+
+// maxGatewayAnswer bounds an answer of the gateway: a page of 1,000 buckets has some 150 KB.
+const maxGatewayAnswer = 4 << 20
+
+// newKeyPatience is how long a gateway may take to hear of a key that was just made.
+const newKeyPatience = 3 * time.Second
+
+// gatewayError is what a gateway says of a request that it refuses.
+type gatewayError struct {
+	Code, Message string
+}
+
+func (e *gatewayError) Error() string {
+	if e.Message == "" {
+		return e.Code
+	}
+	return strings.TrimSuffix(e.Message, ".")
+}
+
+// callGateway sends a request without a body to the S3 gateway and decodes the XML of the answer, unless out is nil.
+func (e *Env) callGateway(ctx context.Context, method, target string, out any) error {
+	signer, err := e.gatewaySigner(ctx)
+	if err != nil {
+		return err
+	}
+	for begun := time.Now(); ; {
+		err := e.askGateway(ctx, signer, method, target, out)
+		var refused *gatewayError
+		if !errors.As(err, &refused) || refused.Code != "InvalidAccessKeyId" {
+			return err
+		}
+		if time.Since(begun) > newKeyPatience {
+			return fmt.Errorf("the gateway at %s does not know the key %s: start it with the same -secretFile as this shell, and the same masters",
+				e.shell.gateway, signer.AccessKey)
+		}
+		select {
+		case <-time.After(e.shell.pollEvery):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// gatewaySigner signs with the first key that may do everything.
+func (e *Env) gatewaySigner(ctx context.Context) (signature.Signer, error) {
+	records, err := e.s3Keys(true)
+	if err != nil {
+		return signature.Signer{}, err
+	}
+	key, err := firstAdmin(ctx, &records)
+	return signature.Signer{AccessKey: key.AccessKey, Secret: key.Secret, Region: "us-east-1"}, err
+}
+
+// firstAdmin returns the first key that may do everything.
+func firstAdmin(ctx context.Context, records *keyring.Records) (keyring.Key, error) {
+	keys, err := records.List(ctx)
+	if err != nil {
+		return keyring.Key{}, err
+	}
+	var closed error
+	for _, k := range keys {
+		closed = cmp.Or(closed, k.Err)
+		if who, err := access.NewIdentity(k.Identity, k.Actions); err == nil && k.Err == nil && !k.Disabled &&
+			access.Allowed(who, nil, request.CreateBucket, "*", "") {
+			return k, nil
+		}
+	}
+	if closed != nil {
+		return keyring.Key{}, fmt.Errorf("the secret of this shell opens no key that may do everything: %w", closed)
+	}
+	return keyring.Key{}, errors.New("there is no key that may do everything: make one with s3.key.create")
+}
+
+// Login returns what finds a key for filers that ask for one: the first that may do everything.
+func Login(masters keyring.Masters, find func() (*secret.Secret, error)) func(context.Context) (accessKey, secretKey string, err error) {
+	return func(ctx context.Context) (accessKey, secretKey string, err error) {
+		s, err := find()
+		if err == nil && s == nil {
+			err = errNoClusterSecret
+		}
+		if err != nil {
+			return "", "", err
+		}
+		key, err := firstAdmin(ctx, &keyring.Records{Masters: masters, Secret: s})
+		return key.AccessKey, key.Secret, err
+	}
+}
+
+func (e *Env) askGateway(ctx context.Context, signer signature.Signer, method, target string, out any) error {
+	base := e.shell.gateway
+	if !strings.Contains(base, "://") {
+		base = "http://" + base
+	}
+	req, err := http.NewRequestWithContext(ctx, method, base+target, nil)
+	if err != nil {
+		return err
+	}
+	head := request.Head{Method: method, Host: req.URL.Host}
+	head.SetTarget(req.URL.RequestURI())
+	if _, err := signer.Sign(&head, emptySHA256, time.Now()); err != nil {
+		return err
+	}
+	for _, f := range head.Fields {
+		req.Header.Set(f.Name, f.Value)
+	}
+	connection := http.Transport{DisableKeepAlives: true} // and no proxy: it is a server of this cluster
+	answer, err := connection.RoundTrip(req)
+	if err != nil {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return fmt.Errorf("no S3 gateway answers at %s (%w): name one with -s3=host:port", e.shell.gateway, err)
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(answer.Body, maxGatewayAnswer))
+	if err != nil {
+		return err
+	}
+	if answer.StatusCode >= 300 {
+		refused := gatewayError{Code: answer.Status}
+		_ = xml.Unmarshal(text, &refused) // what is no error of S3 has its status
+		return &refused
+	}
+	if out == nil {
+		return nil
+	}
+	if err := xml.Unmarshal(text, out); err != nil {
+		return fmt.Errorf("what answers at %s is no S3 gateway: %w", e.shell.gateway, err)
+	}
+	return nil
+}

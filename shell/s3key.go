@@ -1,0 +1,245 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"weed/s3/access"
+	"weed/s3/keyring"
+)
+
+var s3KeyCommands = []Spec{
+	{
+		Name: "s3.key.create", Args: "name", Short: "Make an access key for S3 clients, and show it.",
+		Long: "All gateways take it within a second. An action is Admin, Read, Write, List or Tagging, alone or for one\n" +
+			"bucket, as in Read:photos, or for some of its keys, as in Write:photos/in/*.",
+		Example: "s3.key.create -actions=Read:photos,List:photos alice",
+		New:     func() Command { return new(s3KeyCreate) },
+	},
+	{
+		Name: "s3.key.list", Short: "List the access keys of S3 clients, and what they may do.",
+		Example: "s3.key.list",
+		New:     func() Command { return new(s3KeyList) },
+	},
+	{
+		Name: "s3.key.disable", Args: "accessKey", Short: "Have an access key refused until it is enabled again.",
+		Example: "s3.key.disable WEEDQ3KXGZ4LDM2ABCDE", Complete: completeS3Keys,
+		New: func() Command { return new(s3KeyDisable) },
+	},
+	{
+		Name: "s3.key.delete", Args: "accessKey", Short: "Delete an access key of S3 clients.",
+		Example: "s3.key.delete WEEDQ3KXGZ4LDM2ABCDE", Complete: completeS3Keys,
+		New: func() Command { return new(s3KeyDelete) },
+	},
+}
+
+// s3Key is an access key as the commands print it.
+type s3Key struct {
+	AccessKey     string   `json:"accessKey"`
+	SecretKey     string   `json:"secretKey,omitempty"`
+	Name          string   `json:"name"` // of who has it
+	Actions       []string `json:"actions"`
+	CreatedSecond int64    `json:"createdSecond"`
+	Disabled      bool     `json:"disabled"`
+	Error         string   `json:"error,omitempty"` // why gateways with the shell's secret refuse it
+}
+
+func reportOf(k *keyring.Key) s3Key {
+	return s3Key{AccessKey: k.AccessKey, SecretKey: k.Secret, Name: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix(), Disabled: k.Disabled}
+}
+
+// errNoClusterSecret is what a command says that can't do without the secret.
+var errNoClusterSecret = errors.New("this needs the secret of the cluster: \"weed server\" keeps it in the file cluster.secret of its first -dir; " +
+	"name that with -secretFile. For several machines \"weed secret\" makes one")
+
+// s3Keys returns the records of keys, which the secret of the cluster opens. Without it they can still be listed.
+func (e *Env) s3Keys(needSecret bool) (keyring.Records, error) {
+	records := keyring.Records{Masters: e.Client}
+	var err error
+	if e.shell.secret != nil {
+		records.Secret, err = e.shell.secret()
+	}
+	switch {
+	case !needSecret:
+		err = nil
+	case err == nil && records.Secret == nil:
+		err = errNoClusterSecret
+	}
+	return records, err
+}
+
+type s3KeyCreate struct {
+	output
+	name, list string
+	actions    []string
+}
+
+func (c *s3KeyCreate) Flags(f *Flags) {
+	c.output.Flags(f)
+	c.list = "Admin" // not that of an empty list: a script whose variable is unset would get a key for everything
+	f.String(&c.list, "actions", "list", "What the key may do, with commas between the actions; by default Admin, which is everything.", nil)
+}
+
+func (c *s3KeyCreate) Check(args []string) (err error) {
+	if c.name, err = oneArg(args, "the name of who gets the key is"); err != nil {
+		return err
+	}
+	c.actions = strings.Split(c.list, ",")
+	if _, err := access.NewIdentity(c.name, c.actions); err != nil {
+		return usageErrorf("-actions: %v", err)
+	}
+	return nil
+}
+
+func (c *s3KeyCreate) Run(ctx context.Context, e *Env) error {
+	records, err := e.s3Keys(true)
+	if err != nil {
+		return err
+	}
+	key, err := records.Create(ctx, c.name, c.actions)
+	if err != nil {
+		return err
+	}
+	return c.print(e, reportOf(&key), func(w io.Writer) {
+		fmt.Fprintf(w, "export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n", key.AccessKey, key.Secret)
+	})
+}
+
+type s3KeyList struct {
+	noArgs
+	output
+	secrets bool
+}
+
+func (c *s3KeyList) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.Switch(&c.secrets, "secrets", "Show the secret keys, too.")
+}
+
+func (c *s3KeyList) Run(ctx context.Context, e *Env) error {
+	records, err := e.s3Keys(c.secrets)
+	if err != nil {
+		return err
+	}
+	keys, err := records.List(ctx)
+	if err != nil {
+		return err
+	}
+	reports := make([]s3Key, len(keys))
+	for i := range keys {
+		reports[i] = reportOf(&keys[i])
+		if !c.secrets {
+			reports[i].SecretKey = ""
+		}
+		if records.Secret != nil && keys[i].Err != nil {
+			reports[i].Error = keys[i].Err.Error()
+		}
+	}
+	return c.print(e, reports, func(w io.Writer) { writeS3Keys(w, reports, c.secrets) })
+}
+
+func writeS3Keys(w io.Writer, keys []s3Key, secrets bool) {
+	titles := []string{"ACCESS KEY", "NAME", "ACTIONS", "CREATED", "STATE"}
+	if secrets {
+		titles = append(titles, "SECRET KEY")
+	}
+	t := newTable(titles...)
+	for _, k := range keys {
+		state := "enabled"
+		if k.Disabled {
+			state = "disabled"
+		}
+		if k.Error != "" {
+			state = "refused: " + k.Error
+		}
+		cells := []any{k.AccessKey, k.Name, strings.Join(k.Actions, ","), time.Unix(k.CreatedSecond, 0).UTC().Format(time.DateOnly), state}
+		if secrets {
+			cells = append(cells, k.SecretKey)
+		}
+		t.add(cells...)
+	}
+	t.write(w)
+}
+
+type s3KeyDisable struct {
+	output
+	key  string
+	undo bool
+}
+
+func (c *s3KeyDisable) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.Switch(&c.undo, "undo", "Enable it again.")
+}
+
+func (c *s3KeyDisable) Check(args []string) (err error) {
+	c.key, err = oneArg(args, "an access key is")
+	return err
+}
+
+func (c *s3KeyDisable) Run(ctx context.Context, e *Env) error {
+	records := keyring.Records{Masters: e.Client}
+	if err := records.Disable(ctx, c.key, !c.undo); err != nil {
+		return err
+	}
+	return c.print(e, map[string]any{"accessKey": c.key, "disabled": !c.undo}, func(w io.Writer) {
+		if c.undo {
+			fmt.Fprintf(w, "%s is enabled.\n", c.key)
+			return
+		}
+		fmt.Fprintf(w, "%s is disabled. Gateways refuse it from the next second on.\n", c.key)
+	})
+}
+
+type s3KeyDelete struct {
+	output
+	consent
+	key string
+}
+
+func (c *s3KeyDelete) Flags(f *Flags) {
+	c.output.Flags(f)
+	c.consent.Flags(f)
+}
+
+func (c *s3KeyDelete) Check(args []string) (err error) {
+	c.key, err = oneArg(args, "an access key is")
+	return err
+}
+
+func (c *s3KeyDelete) Run(ctx context.Context, e *Env) error {
+	records := keyring.Records{Masters: e.Client}
+	keys, err := records.List(ctx)
+	if err != nil {
+		return err
+	}
+	plan := ""
+	for _, k := range keys {
+		if k.AccessKey == c.key {
+			plan = fmt.Sprintf("This deletes the key %s of %s, and clients that use it are refused", c.key, k.Identity)
+		}
+	}
+	if plan == "" {
+		return fmt.Errorf("%w: %s", keyring.ErrNoKey, c.key)
+	}
+	if err := c.obtain(ctx, e, plan); err != nil {
+		return err
+	}
+	if err := records.Delete(ctx, c.key); err != nil {
+		return err
+	}
+	return c.print(e, map[string]string{"deleted": c.key}, func(w io.Writer) { fmt.Fprintf(w, "%s is deleted.\n", c.key) })
+}
+
+func completeS3Keys(ctx context.Context, e *Env) (names []string, err error) {
+	records := keyring.Records{Masters: e.Client}
+	keys, err := records.List(ctx)
+	for _, k := range keys {
+		names = append(names, k.AccessKey)
+	}
+	return names, err
+}

@@ -1,0 +1,153 @@
+package shell
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/internal/address"
+)
+
+var serverCommands = []Spec{
+	{
+		Name: "server.list", Short: "List the volume servers with their places and slots.",
+		Long: "One that is down stays in the list until its copies of volumes have been made elsewhere. \"Down since before\" a time\n" +
+			"means that the leading master began then, and has never heard of it. \"Awaited\" is one that masters wait for which\n" +
+			"have lost their records: start it again, or give it up with server.giveup.",
+		Example: "server.list",
+		New:     func() Command { return new(serverList) },
+	},
+	{
+		Name: "server.giveup", Args: "server", Short: "Say that a volume server is gone for good that the masters wait for.",
+		Long: "Masters that have lost their records wait for all volume servers that others remember. Volumes of which the best copy\n" +
+			"may be on a missing server are not served until then. What only that server has is lost if it is given up.",
+		Example: "server.giveup 127.0.0.1:8083", Complete: completeServers,
+		New: func() Command { return new(serverGiveUp) },
+	},
+}
+
+type serverGiveUp struct {
+	output
+	consent
+	server string
+}
+
+func (c *serverGiveUp) Flags(f *Flags) {
+	c.consent.Flags(f)
+	c.output.Flags(f)
+}
+
+func (c *serverGiveUp) Check(args []string) (err error) {
+	c.server, err = oneArg(args, "the host:port of a server is")
+	return err
+}
+
+func (c *serverGiveUp) Run(ctx context.Context, e *Env) (err error) {
+	if c.server, err = e.findServer(ctx, c.server); err != nil {
+		return err
+	}
+	if err := c.obtain(ctx, e, "What only "+c.server+" has is lost"); err != nil {
+		return err
+	}
+	given, err := e.Client.GiveUpServer(ctx, c.server)
+	if err != nil {
+		return explain(err)
+	}
+	return c.print(e, given, func(w io.Writer) {
+		fmt.Fprintf(w, "%s is given up.\n", c.server)
+		if len(given.Awaited) > 0 {
+			fmt.Fprintf(w, "The masters still wait for %s.\n", strings.Join(given.Awaited, " "))
+		}
+	})
+}
+
+type serverList struct {
+	noArgs
+	output
+}
+
+func (c *serverList) Run(ctx context.Context, e *Env) error {
+	servers, err := e.Client.AllServers(ctx)
+	if err != nil {
+		return err
+	}
+	return c.print(e, servers, func(w io.Writer) {
+		t := newTable("SERVER", "PUBLIC URL", "DATA CENTER", "RACK", ">VOLUMES", ">FREE", ">MAX", "STATE")
+		for _, s := range servers {
+			t.add(s.URL, s.PublicURL, s.DataCenter, s.Rack, s.Volumes, s.Free, s.Max, stateOfServer(&s))
+		}
+		t.write(w)
+	})
+}
+
+func stateOfServer(s *client.Server) string {
+	switch {
+	case s.Awaited:
+		return "awaited"
+	case !s.Down:
+		return "up"
+	}
+	since := time.Unix(s.DownSinceSecond, 0).Format(time.DateTime)
+	if s.DownEarlier {
+		return "down since before " + since
+	}
+	return "down since " + since
+}
+
+// findServer returns the address by which the masters know a volume server that somebody has typed as localhost:8080. One
+// that they do not hear of stays as it was typed: they say what is wrong with it.
+func (e *Env) findServer(ctx context.Context, typed string) (string, error) {
+	if typed == "" {
+		return "", nil
+	}
+	if _, _, err := net.SplitHostPort(typed); err != nil {
+		return "", fmt.Errorf("%q is not the host:port of a server: server.list lists them", typed)
+	}
+	known, err := completeServers(ctx, e)
+	if err != nil {
+		return "", err
+	}
+	server, _ := address.Find(ctx, net.DefaultResolver.LookupHost, typed, known)
+	return server, nil
+}
+
+// meantMaster is findServer for masters.
+func meantMaster(ctx context.Context, status client.ClusterStatus, typed string) string {
+	var known []string
+	for _, m := range status.Members {
+		known = append(known, m.Address)
+	}
+	master, _ := address.Find(ctx, net.DefaultResolver.LookupHost, typed, known)
+	return master
+}
+
+func completeServers(ctx context.Context, e *Env) ([]string, error) {
+	servers, err := e.Client.AllServers(ctx)
+	var urls []string
+	for _, s := range servers {
+		urls = append(urls, s.URL)
+	}
+	return urls, err
+}
+
+func completeDataCenters(ctx context.Context, e *Env) ([]string, error) {
+	servers, err := e.Client.ServerList(ctx)
+	var names []string
+	for _, s := range servers {
+		names = append(names, s.DataCenter)
+	}
+	return names, err
+}
+
+func completeRacks(ctx context.Context, e *Env) ([]string, error) {
+	servers, err := e.Client.ServerList(ctx)
+	var names []string
+	for _, s := range servers {
+		names = append(names, s.Rack)
+	}
+	return names, err
+}

@@ -1,0 +1,101 @@
+package storage
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+)
+
+// identityName is the file in each directory that says whose it is. Files that are moved by hand leave it behind; a copy
+// of the whole directory takes it along, which masters notice.
+const identityName = ".weed.id"
+
+// identityVersion is the layout of that file.
+const identityVersion = 1
+
+// ErrNewer says that a newer program wrote a file.
+var ErrNewer = errors.New("was written by a newer version of this program: use that")
+
+// Identity is what a server is known by, wherever it is.
+type Identity struct {
+	ID   string // drawn at random when the directories were first opened
+	Name string // that masters and other servers know it by
+}
+
+type identityFile struct {
+	Version int    `json:"version"`
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+}
+
+// Identify returns the identity that the directories have: that of the first one that has any. The others get it, and if
+// there is none, a new one of a name. What can't be written down is logged, and drawn anew by the next process. The
+// error is ErrNewer.
+func (s *Store) Identify(name string) (Identity, error) {
+	kept := make([]Identity, len(s.dirs))
+	var own Identity
+	for i, d := range s.dirs {
+		var err error
+		if kept[i], err = s.readIdentity(path.Join(d.Path, identityName)); err != nil {
+			return Identity{}, err
+		}
+		if own.ID == "" {
+			own = kept[i]
+		}
+	}
+	if own.ID == "" {
+		own = Identity{ID: rand.Text(), Name: name}
+	}
+	for i, d := range s.dirs {
+		if kept[i] == own {
+			continue
+		}
+		if kept[i].ID != "" && kept[i].ID != own.ID {
+			s.cfg.Logger.Warn("directory was that of another server, and belongs to this one from now on", "directory", d.Path,
+				"server", own.Name, "before", kept[i].Name)
+		}
+		s.writeIdentity(d.Path, own)
+	}
+	return own, nil
+}
+
+// Rename gives the server another name.
+func (s *Store) Rename(own Identity, name string) Identity {
+	own.Name = name
+	for _, d := range s.dirs {
+		s.writeIdentity(d.Path, own)
+	}
+	return own
+}
+
+func (s *Store) writeIdentity(dir string, own Identity) {
+	text, err := json.Marshal(identityFile{identityVersion, own.ID, own.Name})
+	if err == nil {
+		err = writeFileAtomic(s.fs, path.Join(dir, identityName), append(text, '\n'))
+	}
+	if err != nil {
+		s.cfg.Logger.Error("the identity of this server is not in its directory: keep its address until it is", "directory", dir,
+			"error", diskError(err))
+	}
+}
+
+// readIdentity returns what a file says. One that is missing or damaged says nothing.
+func (s *Store) readIdentity(name string) (Identity, error) {
+	var f identityFile
+	ok, err := readJSON(s.fs, name, &f)
+	switch {
+	case err == nil && !ok:
+		return Identity{}, nil
+	case err == nil && f.Version > identityVersion:
+		return Identity{}, fmt.Errorf("%s %w", name, ErrNewer)
+	case err == nil && (f.Version != identityVersion || f.ID == "" || f.Name == ""):
+		err = &CorruptError{Path: name, Offset: 0, Reason: "no identity of this version"}
+	}
+	if err != nil {
+		s.cfg.Logger.Error("the identity of a directory can't be read", "error", err)
+		return Identity{}, nil
+	}
+	return Identity{f.ID, f.Name}, nil
+}

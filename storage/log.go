@@ -1,0 +1,231 @@
+package storage
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"weed/internal/blob"
+	"weed/storage/record"
+)
+
+// Log is the end of a volume's log, for the one that writes to it (see Owner). It is passive: each method does its work
+// on the goroutine of its caller, and nothing here decides when to append or when an append is committed.
+//
+//	Append | Write    bytes are at the end of the file, and no reader sees them
+//	Sync              they are durable
+//	Publish           readers find them
+//	Truncate          or they are gone
+//
+// Only one goroutine at a time may use it, Sync apart. Offsets are log offsets, which no compaction changes: see Origin.
+type Log struct {
+	v     *Volume
+	idx   *idxWriter
+	dirty atomic.Bool // the file was changed since the last sync
+
+	syncMu  sync.Mutex // guards syncErr; one sync at a time, so that a failure is not taken for another's
+	syncErr error      // of the first sync that failed
+
+	// Lengths are those of the file here.
+	end    int64  // with what is not published
+	whole  int64  // end of the last whole record: another copy's bytes may end inside of one
+	lastNs uint64 // timestamp of the last record
+	uncut  bool   // bytes of a failed append are still in the file after end
+
+	pending pending // whole records that are not published
+
+	// Memory of Append.
+	buf      []byte
+	inBatch  map[blob.Key]*Change // the latest accepted change of a key
+	accepted []*Change
+}
+
+func newLog(v *Volume, idx *idxWriter, end int64, lastNs uint64) *Log {
+	return &Log{v: v, idx: idx, end: end, whole: end, lastNs: lastNs, inBatch: map[blob.Key]*Change{}}
+}
+
+// Append checks each change of a batch against the state that the ones before it leave, and writes those that are
+// possible at the end of the log with as few system calls as can be. The others have an Err; noPuts, if it is not nil, is
+// that of all puts. Nothing of it is durable or visible yet.
+//
+// After an error, which is the disk's, nothing was appended, and the changes that would have been have that as their Err.
+// The volume is read-only then.
+func (l *Log) Append(batch []*Change, noPuts error) error {
+	err := l.cut()
+	end := l.end
+	if err == nil {
+		end = l.accept(batch, noPuts)
+		err = l.write()
+	}
+	if err != nil {
+		err = l.fail(batch, err)
+	} else {
+		l.pending.add(l.accepted)
+		l.end, l.whole = end, end
+	}
+	clear(l.accepted)
+	l.accepted = l.accepted[:0]
+	return err
+}
+
+// Publish lets readers find what lies below an offset, as far as records are whole there.
+func (l *Log) Publish(to int64) {
+	v, entries := l.v, l.pending.entries
+	to -= v.Origin().Skipped
+	n := 0
+	for n < len(entries) && entries[n].end <= to {
+		v.apply(entries[n].idxEntry)
+		l.idx.add(entries[n].idxEntry)
+		n++
+	}
+	if n == 0 {
+		return
+	}
+	v.stats.modifiedAtUnix.Store(v.cfg.Now().Unix())
+	full := v.readOnly.load()&CauseFull != 0
+	v.setLength(entries[n-1].end)
+	if !full { // else it is not this that has filled it
+		v.readOnly.noteFilled(v.cfg.Now)
+	}
+	l.pending.published(n) // last: a reader that waits for it looks the key up after that
+}
+
+// Sync makes durable what was written before the call. Once it has failed it never succeeds again: the kernel drops the
+// bytes that it could not write, and the next sync knows nothing of them.
+func (l *Log) Sync() error {
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
+	if l.syncErr == nil && l.dirty.Swap(false) {
+		if err := l.v.dat().Sync(); err != nil {
+			return l.syncFailed(err)
+		}
+	}
+	return l.syncErr
+}
+
+// Flush writes what the index file lacks of what is published. That bounds how much of the log the next start reads after
+// a kill. With sums it also writes the checksum of the last, unfinished run of records.
+func (l *Log) Flush(sums bool) {
+	l.flushIdx()
+	if sums {
+		l.idx.flushSums(true)
+	}
+}
+
+// End returns where the log ends, with what is not published.
+func (l *Log) End() int64 { return l.end + l.v.Origin().Skipped }
+
+// Whole returns the end of the last whole record.
+func (l *Log) Whole() int64 { return l.whole + l.v.Origin().Skipped }
+
+// Pending returns the number of whole records that are not published.
+func (l *Log) Pending() int { return len(l.pending.entries) }
+
+// Save keeps what the writer must know after a restart, durably. elsewhere says that other servers hold all that was
+// acknowledged, too, so that a log whose end a power cut has torn may lose that end: see FORMAT.md.
+func (l *Log) Save(kept json.RawMessage, elsewhere bool) error {
+	v := l.v
+	v.metaMu.Lock()
+	defer v.metaMu.Unlock()
+	if v.metaClosed {
+		return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
+	}
+	m := v.meta
+	m.Replication, m.Elsewhere = kept, elsewhere
+	if err := m.write(v.fs, v.base+".meta"); err != nil {
+		return fmt.Errorf("keep the state of volume %d's replication: %w", v.id, diskError(err))
+	}
+	v.meta = m
+	return nil
+}
+
+// Kept returns what Save has kept, nil for nothing.
+func (v *Volume) Kept() json.RawMessage {
+	v.metaMu.Lock()
+	defer v.metaMu.Unlock()
+	return v.meta.Replication
+}
+
+// close makes all durable and closes the index file, whose length it returns.
+func (l *Log) close() (idxBytes int64, err error) {
+	if err = l.cut(); err == nil {
+		err = l.Sync()
+	}
+	idxBytes, idxErr := l.idx.close()
+	return idxBytes, errors.Join(err, idxErr)
+}
+
+const (
+	// MaxBatch bounds the changes of one Append: their numbers must fit record.BatchMask.
+	MaxBatch = 1024
+	// copyLimit is the size from which on data is written from where it lies instead of being copied into the buffer.
+	copyLimit = 32 << 10
+	// bufferLimit is the length from which on the buffer is written and begun anew.
+	bufferLimit = 256 << 10
+)
+
+// write puts the accepted records at the end of the file.
+func (l *Log) write() error {
+	at := l.end
+	l.buf = l.buf[:0]
+	flush := func(b []byte) error {
+		if len(b) == 0 {
+			return nil
+		}
+		_, err := l.v.dat().WriteAt(b, at)
+		l.dirty.Store(true) // not before the write: a sync in between would not cover it
+		at += int64(len(b))
+		return err
+	}
+	for _, c := range l.accepted {
+		r := &c.rec
+		if len(r.Data) < copyLimit && len(l.buf) < bufferLimit {
+			l.buf = r.AppendTo(l.buf)
+			continue
+		}
+		l.buf = append(l.buf, r.Prefix[:r.PrefixN]...)
+		if err := flush(l.buf); err != nil {
+			return err
+		}
+		if err := flush(r.Data); err != nil {
+			return err
+		}
+		l.buf = append(l.buf[:0], r.Suffix...)
+	}
+	return flush(l.buf)
+}
+
+// accept gives those changes of a batch that are possible their place and time. It returns where the file will end.
+//
+// The timestamps of a batch are the time of the append with its low 12 bits replaced by the record's number in it (see
+// record.BatchNumber). No two batches share the upper bits. So the log tells recovery which records were written together.
+func (l *Log) accept(batch []*Change, noPuts error) (end int64) {
+	end = l.end
+	ns := max(uint64(l.v.cfg.Now().UnixNano())&^record.BatchMask, l.lastNs&^record.BatchMask+record.BatchMask+1)
+	skipped := l.v.Origin().Skipped
+	clear(l.inBatch)
+	for _, c := range batch {
+		if c.Err = l.admit(c, end, noPuts); c.Err != nil {
+			continue
+		}
+		at := ns + record.BatchNumber(len(l.accepted))
+		c.rec.Stamp(at)
+		if l.v.superblock.Version == Version3 {
+			c.Needle.AppendAtNs = at
+		}
+		c.entry = idxEntry{key: c.Needle.Key, offset: uint32(end / record.Alignment), size: int32(c.rec.Size), rest: c.rec.RestSum()}
+		if c.Delete {
+			c.entry.size = tombstoneSize
+		}
+		c.offset = end + skipped
+		end += c.rec.Length
+		l.lastNs = at
+		l.accepted = append(l.accepted, c)
+		if len(batch) > 1 {
+			l.inBatch[c.Needle.Key] = c
+		}
+	}
+	return end
+}

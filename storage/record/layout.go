@@ -1,0 +1,119 @@
+package record
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"weed/internal/vfs"
+)
+
+// Layout is a needle whose data stays on disk: everything but the bytes, and where they are.
+type Layout struct {
+	Needle     // without Data; Checksum is the stored one, in either form
+	DataOffset int64
+	DataLength int64
+}
+
+// ReadLayout reads the parts of a record around its data. h is the record's header, read by the caller.
+// Fields that contradict each other are a *CorruptError.
+func ReadLayout(f vfs.File, version Version, offset int64, h Header) (Layout, error) {
+	l := Layout{Needle: Needle{Key: h.Key, Cookie: h.Cookie}, DataOffset: offset + HeaderSize}
+	l.DataLength = int64(h.Size)
+	attributes := int64(0)
+	if version != Version1 && h.Size > 0 {
+		var b [4]byte
+		if err := ReadFull(f, b[:], l.DataOffset); err != nil {
+			return l, err
+		}
+		dataSize, err := SplitBody(b[:], int64(h.Size))
+		if err != nil {
+			return l, &CorruptError{f.Name(), offset, err.Error()}
+		}
+		l.DataOffset += 4
+		l.DataLength, attributes = dataSize, int64(h.Size)-4-dataSize
+	}
+	if attributes > MaxAttributesLength {
+		return l, &CorruptError{f.Name(), offset, errBody.Error()}
+	}
+	rest := make([]byte, attributes+TrailerLength(version))
+	if err := ReadFull(f, rest, l.DataOffset+l.DataLength); err != nil {
+		return l, err
+	}
+	if attributes > 0 {
+		if err := decodeAttributes(&l.Needle, rest[:attributes]); err != nil {
+			return l, &CorruptError{f.Name(), offset, err.Error()}
+		}
+	}
+	l.Checksum = binary.BigEndian.Uint32(rest[attributes:])
+	if version == Version3 {
+		l.AppendAtNs = binary.BigEndian.Uint64(rest[attributes+ChecksumSize:])
+	}
+	return l, nil
+}
+
+// ContentSize is the length of the blob as its owner knows it: of compressed data, what the last four
+// bytes of the gzip stream (RFC 1952, ISIZE) say.
+func (l *Layout) ContentSize(f vfs.File) (int64, error) {
+	if !l.Gzipped || l.DataLength < minGzipBytes {
+		return l.DataLength, nil
+	}
+	var b [4]byte
+	if err := ReadFull(f, b[:], l.DataOffset+l.DataLength-4); err != nil {
+		return 0, err
+	}
+	return int64(binary.LittleEndian.Uint32(b[:])), nil
+}
+
+// ReadFull fills b from offset at. A file that ends before is a *CorruptError.
+func ReadFull(f vfs.File, b []byte, at int64) error {
+	n, err := f.ReadAt(b, at)
+	if n == len(b) {
+		return nil
+	}
+	if err == nil || err == io.EOF {
+		return &CorruptError{f.Name(), at + int64(n), "the file ends inside a needle"}
+	}
+	return fmt.Errorf("read %s at byte %d: %w", f.Name(), at, err)
+}
+
+// IgnoreCorrupt keeps only errors of the disk itself.
+func IgnoreCorrupt(err error) error {
+	if errors.Is(err, ErrCorrupt) {
+		return nil
+	}
+	return err
+}
+
+// Scratch holds the buffers of ChecksumRange for large blobs: big enough to keep system calls few,
+// small enough to stay in a core's cache.
+var Scratch = sync.Pool{New: func() any { b := make([]byte, 128<<10); return &b }}
+
+// ChecksumRange returns the CRC32-C of length bytes at offset at, read through scratch.
+func ChecksumRange(f vfs.File, at, length int64, scratch []byte) (uint32, error) {
+	crc := uint32(0)
+	for length > 0 {
+		b := scratch[:min(int64(len(scratch)), length)]
+		if err := ReadFull(f, b, at); err != nil {
+			return 0, err
+		}
+		crc = UpdateChecksum(crc, b)
+		at += int64(len(b))
+		length -= int64(len(b))
+	}
+	return crc, nil
+}
+
+// ContentSize returns the length in bytes of a blob's content as its owner knows it: of compressed data,
+// what the last four bytes of the gzip stream say (RFC 1952, ISIZE).
+func ContentSize(data []byte, gzipped bool) int64 {
+	if !gzipped || len(data) < minGzipBytes {
+		return int64(len(data))
+	}
+	return int64(binary.LittleEndian.Uint32(data[len(data)-4:]))
+}
+
+// minGzipBytes is the length of the shortest gzip stream: a header of ten bytes and a trailer of eight.
+const minGzipBytes = 18

@@ -1,0 +1,170 @@
+package storage
+
+import (
+	"fmt"
+	"math"
+
+	"weed/internal/vfs"
+)
+
+const (
+	// slotBytes is the room that one slot stands for where slots go by room. A full volume takes far more, but there is
+	// one for each collection at least, and most stay small. What keeps the disk from being filled is
+	// Config.MinFreePercent, so slots only bound the number of open files and weigh one server against another.
+	slotBytes = 256 << 20
+	// fewestSlots and mostSlots bound them: a small disk takes some volumes too.
+	fewestSlots, mostSlots = 7, 1<<20 - 1
+	// leastLastBytes and mostLastBytes bound what a compaction leaves of a disk: see lastBytes.
+	leastLastBytes, mostLastBytes = 64 << 10, 16 << 20
+)
+
+// DirectoryStatus is what a directory tells of itself.
+type DirectoryStatus struct {
+	Path       string
+	MaxVolumes int
+	Volumes    int
+	FreeSlots  int // for new volumes: none while ShortBytes says that there is no room
+	Usage      vfs.Usage
+	// ShortBytes is what must become free on the disk before its volumes take puts; 0 while they do.
+	ShortBytes uint64
+	SpareBytes uint64 // that blobs may take
+	// CopyBytes is what a compaction may take of the disk now, the reserve included.
+	CopyBytes uint64
+}
+
+// Directories returns the status of every directory. Where MaxVolumes was given as 0 there is a slot for every 256 MiB
+// that the volumes have or may take, or for every quarter of the size limit where that is less.
+func (s *Store) Directories() []DirectoryStatus {
+	all := make([]DirectoryStatus, len(s.dirs))
+	held := make([]uint64, len(s.dirs))   // bytes of the volumes
+	copied := make([]uint64, len(s.dirs)) // bytes of a compaction under way
+	for _, p := range *s.volumes.Load() {
+		all[p.dir].Volumes++
+		held[p.dir] += uint64(p.SizeBytes())
+		if p.compacting.Load() {
+			copied[p.dir] += p.copiedBytes()
+		}
+	}
+	for i, d := range s.dirs {
+		status := &all[i]
+		status.Path, status.MaxVolumes = d.Path, d.MaxVolumes
+		usage, err := s.fs.Usage(d.Path)
+		if err != nil {
+			s.cfg.Logger.Error("free room of a directory can't be told", "directory", d.Path, "error", err)
+		}
+		status.Usage = usage
+		status.SpareBytes, status.CopyBytes = math.MaxInt64, math.MaxInt64 // where the system does not tell
+		if usage.TotalBytes > 0 {
+			status.ShortBytes = s.short(d, usage, copied[i])
+			status.SpareBytes = lessOr0(usage.FreeBytes+copied[i], s.reserve(usage))
+			status.CopyBytes = lessOr0(usage.FreeBytes, lastBytes(usage))
+		}
+		s.countSlots(status, held[i])
+	}
+	return all
+}
+
+// countSlots works out the slots of a directory.
+func (s *Store) countSlots(d *DirectoryStatus, held uint64) {
+	left := uint64(mostSlots) // slots for which there is room
+	if d.MaxVolumes == 0 {
+		one := uint64(slotBytes)
+		if limit := uint64(s.sizeLimitBytes.Load()); limit > 0 {
+			one = min(one, max(limit/4, 1))
+		}
+		left = max(d.SpareBytes/one, 1)
+		d.MaxVolumes = int(min(max((d.SpareBytes+held)/one, fewestSlots), mostSlots))
+	}
+	if d.ShortBytes == 0 {
+		d.FreeSlots = min(max(d.MaxVolumes-d.Volumes, 0), int(min(left, mostSlots)))
+	}
+}
+
+// reserve returns how much of a disk is kept free of blobs.
+func (s *Store) reserve(u vfs.Usage) uint64 {
+	return uint64(math.Ceil(s.cfg.MinFreePercent * float64(u.TotalBytes) / 100))
+}
+
+// short returns how much a disk lacks until volumes take puts. The unfinished copy of a compaction counts as free: it
+// gives way, or gives more back than it takes.
+func (s *Store) short(d *directory, u vfs.Usage, copied uint64) uint64 {
+	return max(lessOr0(max(s.reserve(u), 1), u.FreeBytes+copied), lessOr0(d.roomAt.Load(), u.FreeBytes))
+}
+
+func lessOr0(a, b uint64) uint64 { return a - min(a, b) }
+
+// lastBytes returns how much of a disk a compaction never takes, not even of the reserve: tombstones, index files and
+// `.meta` files need it meanwhile, for all volumes.
+func lastBytes(u vfs.Usage) uint64 {
+	return min(max(u.TotalBytes/64, leastLastBytes), mostLastBytes)
+}
+
+// roomiest returns the ordinal of the directory with the most free slots of those with room for so many bytes: ErrNoSlot if
+// none has a slot, ErrNoSpace if none of those that have one has room. s.mu is held.
+func (s *Store) roomiest(bytes uint64) (int, error) {
+	best, most, err := -1, 0, ErrNoSlot
+	for i, d := range s.Directories() {
+		switch {
+		case d.FreeSlots > 0 && d.SpareBytes < bytes:
+			err = &NoRoomError{Dir: d.Path, NeedBytes: int64(bytes), RoomBytes: int64(d.SpareBytes)}
+		case d.FreeSlots > most:
+			best, most = i, d.FreeSlots
+		case d.ShortBytes > 0 && d.MaxVolumes > d.Volumes:
+			err = fmt.Errorf("%w: %s is below the free room that is kept", ErrNoSpace, d.Path)
+		}
+	}
+	if best < 0 {
+		return best, err
+	}
+	return best, nil
+}
+
+// CheckSpace marks the volumes of every directory whose disk has less than Config.MinFreePercent of its room
+// left, or none, or had none for an append, and clears the mark where there is room again. It tells whether that
+// changed anything. A server calls it again and again.
+func (s *Store) CheckSpace() (changed bool) {
+	s.spaceMu.Lock()
+	defer s.spaceMu.Unlock()
+	for i, d := range s.dirs {
+		if noRoom := s.noRoom(i); noRoom != nil {
+			// The disk counts as full until clearly more of it is free: what is left may be enough for one blob and not
+			// for the next.
+			d.roomAt.Store(noRoom.FreeBytes + max(1<<20, noRoom.TotalBytes>>10))
+		}
+	}
+	directories := s.Directories()
+	for i, d := range s.dirs {
+		if u := directories[i].Usage; u.TotalBytes > 0 && u.FreeBytes >= d.roomAt.Load() {
+			d.roomAt.Store(0)
+		}
+		if d.spareBytes.Swap(int64(min(directories[i].SpareBytes, math.MaxInt64))) < 0 {
+			changed = true
+		}
+	}
+	for _, p := range *s.volumes.Load() {
+		d := &directories[p.dir]
+		low := d.ShortBytes > 0
+		if d.Usage.TotalBytes == 0 || low == (p.readOnly.bits.Load()&uint32(CauseNoSpace) != 0) {
+			continue
+		}
+		changed = true
+		if err := p.SetReadOnly(CauseNoSpace, low); err != nil {
+			s.cfg.Logger.Error("volume can't be marked", "volume", p.id, "error", err)
+		}
+	}
+	return changed
+}
+
+// noRoom returns how much room a disk had when an append to a volume of a directory has found too little since the last
+// call: the most, if several have; nil if none has.
+func (s *Store) noRoom(dir int) (most *vfs.Usage) {
+	for _, p := range *s.volumes.Load() {
+		if p.dir != dir {
+			continue
+		}
+		if u := p.Volume.noRoom.Swap(nil); u != nil && (most == nil || u.FreeBytes > most.FreeBytes) {
+			most = u
+		}
+	}
+	return most
+}

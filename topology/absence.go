@@ -1,0 +1,40 @@
+package topology
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"weed/internal/blob"
+)
+
+// Absence is what is known of a server that was in the tree and is not any more. It never changes.
+type Absence struct {
+	Since time.Time
+	// Earlier says that it may be away for longer: it has never reported to this tree, which was told of it.
+	Earlier bool
+	Held    []blob.VolumeID // what it had copies of, strays included
+	// seen is when it was heard of last; zero for one that said goodbye.
+	seen time.Time
+}
+
+// lose takes out a server that has said goodbye, has fallen silent, or whose address another one has.
+func (t *Tree) lose(now time.Time, n *node, goodbye bool) {
+	a := Absence{Since: now, Earlier: !n.heard, Held: slices.AppendSeq(slices.Collect(maps.Keys(n.volumes)), maps.Keys(n.strays))}
+	if !goodbye {
+		a.seen = n.seen
+		if n.heard {
+			a.Since = n.seen
+		}
+	}
+	t.detach(n)
+	t.absent[n.at.Name] = a
+}
+
+// AbsenceOf returns since when a server is away; false for one that is here, and for one that never was.
+func (t *Tree) AbsenceOf(server string) (Absence, bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	a, ok := t.absent[server]
+	return a, ok
+}

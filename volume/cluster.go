@@ -1,0 +1,199 @@
+package volume
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/clusterid"
+	"weed/internal/wire"
+)
+
+// A server remembers in its directories which cluster of masters it belongs to. When a majority of masters is lost, a new
+// cluster is made of one that is left. Then the others may come back and have a majority of the old one: whoever has
+// heard of the new cluster has nothing to do with them any more.
+
+// errOtherMasters is for masters of another cluster than the one that this server belongs to.
+var errOtherMasters = errors.New("this volume server belongs to another cluster of masters")
+
+// clusterName is the file in each directory; clusterVersion is its layout.
+const (
+	clusterName    = ".weed.cluster"
+	clusterVersion = 1
+)
+
+// membership says which masters this server follows.
+type membership struct {
+	mu        sync.Mutex
+	loaded    bool
+	id        clusterid.ID
+	kept      clusterFile
+	complaint string // the last that was logged
+}
+
+type clusterFile struct {
+	Version int    `json:"version"`
+	Cluster string `json:"cluster"`
+	// Masters are those that the cluster had last, Asked those that were configured then, which may be other names.
+	Masters []string `json:"masters"`
+	Asked   []string `json:"asked"`
+	// Memory is of the cluster whose leader has told other servers last: when masters have lost their records it may be
+	// another one than Cluster. Fellows is their hash.
+	Memory  *wire.Memory `json:"memory,omitempty"`
+	Fellows uint64       `json:"fellows,omitempty"`
+}
+
+// recall returns what the server remembers of its cluster, nil for nothing, and the hash of the servers that it was told of.
+func (m *membership) recall(s *Server, lastKey uint64) (memory *wire.Memory, fellows uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load(s)
+	if m.kept.Memory == nil {
+		return nil, 0
+	}
+	now := *m.kept.Memory
+	now.LastKey = max(now.LastKey, lastKey)
+	return &now, m.kept.Fellows
+}
+
+// remember keeps what the leader has told of other servers. That changes when one near this one in their order joins or goes
+// for good, so little is written.
+func (m *membership) remember(s *Server, told *wire.Fellows, lastKey uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load(s)
+	m.kept.Memory = &wire.Memory{Cluster: m.id.String(), Servers: told.Servers, LastKey: lastKey}
+	m.kept.Fellows = told.Hash
+	m.keep(s)
+}
+
+// keep writes the files of the directories.
+func (m *membership) keep(s *Server) {
+	content, err := json.Marshal(m.kept)
+	if err == nil {
+		err = s.store.KeepFile(clusterName, append(content, '\n'))
+	}
+	if err != nil {
+		s.cfg.Logger.Error("which cluster of masters this server belongs to will not outlive a restart", "error", err)
+	}
+}
+
+// cluster returns the id of the cluster that the server belongs to, the zero one while it has heard of none.
+func (m *membership) cluster(s *Server) clusterid.ID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load(s)
+	return m.id
+}
+
+// load reads the files of the directories once. Where they differ, say because a disk came from another server, that of
+// the cluster counts which supersedes the others, or else the first.
+func (m *membership) load(s *Server) {
+	if m.loaded {
+		return
+	}
+	m.loaded = true
+	contents, err := s.store.KeptFiles(clusterName)
+	for _, content := range contents {
+		var f clusterFile
+		id, e := clusterid.ID{}, json.Unmarshal(content, &f)
+		if e == nil && f.Version != clusterVersion {
+			e = fmt.Errorf("layout %d is not known", f.Version)
+		}
+		if e == nil {
+			id, e = clusterid.Parse(f.Cluster)
+		}
+		if e != nil {
+			err = errors.Join(err, e)
+		} else if m.id.IsZero() || id.Compare(m.id) == clusterid.Supersedes {
+			m.id, m.kept = id, f
+		}
+	}
+	if err != nil {
+		s.cfg.Logger.Error("a directory does not tell which cluster of masters it belongs to", "error", err)
+	}
+}
+
+// follow decides whether a master that has answered a heartbeat is one to listen to. The error is errOtherMasters.
+func (m *membership) follow(s *Server, master string, reply *wire.HeartbeatReply) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load(s)
+	id, err := clusterid.Parse(reply.Cluster)
+	if err != nil {
+		return fmt.Errorf("%w: %s tells the %w %.40q", errOtherMasters, master, err, reply.Cluster)
+	}
+	if err := m.judge(s, id, master, reply.Masters); err != nil {
+		if text := err.Error(); text != m.complaint {
+			m.complaint = text
+			s.cfg.Logger.Error("a master is not listened to", "master", master, "reason", text)
+		}
+		return err
+	}
+	next := clusterFile{Version: clusterVersion, Cluster: id.String(), Masters: reply.Masters, Asked: s.cfg.Masters,
+		Memory: m.kept.Memory, Fellows: m.kept.Fellows}
+	if id.IsZero() || id == m.id && slices.Equal(next.Masters, m.kept.Masters) && slices.Equal(next.Asked, m.kept.Asked) {
+		return nil
+	}
+	if !m.id.IsZero() && id != m.id {
+		s.cfg.Logger.Warn("this server goes over to another cluster of masters", "master", master, "cluster", id.String(), "before", m.id.String())
+	}
+	m.id, m.kept = id, next
+	m.keep(s)
+	return nil
+}
+
+// judge returns an error if a master of a cluster is not to be listened to.
+func (m *membership) judge(s *Server, id clusterid.ID, master string, masters []string) error {
+	if m.id.IsZero() {
+		return nil
+	}
+	if id.IsZero() { // the first release tells none, and can't belong to a cluster that was recovered
+		if m.id.Generation() == 0 {
+			return nil
+		}
+		return fmt.Errorf("%w: %s does not say which one it is of: upgrade it, or stop it if it is one of the masters that were given up",
+			errOtherMasters, master)
+	}
+	switch id.Compare(m.id) {
+	case clusterid.Same, clusterid.Supersedes:
+		return nil
+	case clusterid.Superseded:
+		return fmt.Errorf("%w, which was recovered after the one of %s was given up: stop that master, empty its -mdir, and start it "+
+			"with the -peers of %v", errOtherMasters, master, m.kept.Masters)
+	case clusterid.Rival:
+		return fmt.Errorf("%w: %s and those of %v were both recovered from one cluster, of which only one may go on: stop either",
+			errOtherMasters, master, m.kept.Masters)
+	}
+	// A cluster of its own. It may have taken the place of one that lost all its directories, or the operator has brought
+	// this server to it. But it may also be one master of several that lost its directory and was started alone.
+	replaced := !slices.ContainsFunc(m.kept.Masters, func(old string) bool { return old != master && !slices.Contains(masters, old) })
+	brought := !slices.ContainsFunc(s.cfg.Masters, func(asked string) bool {
+		return slices.Contains(m.kept.Masters, asked) || slices.Contains(m.kept.Asked, asked)
+	})
+	if replaced || brought {
+		return nil
+	}
+	return fmt.Errorf("%w, of %v. If %s lost its directory, stop it and start it with the -peers of the others; to bring this server "+
+		"to the cluster of %s, start it with only those masters in -mserver", errOtherMasters, m.kept.Masters, master, master)
+}
+
+// checkOrder refuses orders of masters that this server does not belong to. The error is errOtherMasters.
+func (m *membership) checkOrder(s *Server, ctx *fasthttp.RequestCtx) error {
+	own := m.cluster(s)
+	id, err := clusterid.Parse(string(ctx.QueryArgs().Peek(wire.ClusterParam)))
+	if err != nil {
+		return fmt.Errorf("%w %s: %w", errParameter, wire.ClusterParam, err)
+	}
+	if own.IsZero() || id.IsZero() && own.Generation() == 0 {
+		return nil
+	}
+	if r := id.Compare(own); r == clusterid.Same || r == clusterid.Supersedes {
+		return nil
+	}
+	return errOtherMasters
+}
