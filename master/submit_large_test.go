@@ -164,7 +164,10 @@ func (h *hooked) Read(p []byte) (int, error) {
 
 // An upload that fails is answered as failed, and leaves nothing.
 func TestSubmitLargeFails(t *testing.T) {
-	masters := trio(t, smallCut)
+	masters := trio(t, func(c *Config) {
+		smallCut(c)
+		c.Pulse = time.Minute // the volume server is not missed when a ttl passes
+	})
 	v := masters[0].joined("dc1", "r1", 28)
 	content := string(testfiles.Noise(200_000))
 	twoType, two := formOf(content, "a", "b")
@@ -202,7 +205,6 @@ func TestSubmitLargeFails(t *testing.T) {
 			}
 			return errors.New("gone")
 		}},
-		// The last, because the leader takes the volume server to be gone then.
 		{name: "a ttl that is over", query: "?ttl=1m", body: content, status: 400, text: "ttl", then: func(f *fixture) error {
 			f.eventually("the first chunks", stored(2))
 			f.clock.advance(time.Minute)

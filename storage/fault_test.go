@@ -128,8 +128,8 @@ func TestCrashAtEveryOperation(t *testing.T) {
 			disk, m := vfs.NewMem(), newModel()
 			disk.SetFault(func(op vfs.Op) error {
 				if op.Kind.Mutates() && op.Index%faultStride == 0 {
-					state := m.snapshot() // before the images: what is answered meanwhile is in them anyway
-					for what, image := range images(disk, uint64(op.Index), 3) {
+					state, left := m.crash(disk, uint64(op.Index), 3)
+					for what, image := range left {
 						mu.Lock()
 						moments = append(moments, moment{fmt.Sprintf("before %v, losing %s", op, what), state, image})
 						mu.Unlock()
@@ -215,10 +215,7 @@ func failOperation(t *testing.T, w workload, n int, inDoubt bool, fault func(vfs
 	var left map[string]*vfs.Mem
 	w.inDoubt = inDoubt
 	w.failed = func() {
-		once.Do(func() {
-			atFault = m.snapshot()
-			left = images(disk, uint64(n), 1)
-		})
+		once.Do(func() { atFault, left = m.crash(disk, uint64(n), 1) })
 	}
 	w.run(disk, m)
 	for what, image := range left {

@@ -29,7 +29,9 @@ type keyState struct {
 
 func newModel() *model { return &model{keys: map[blob.Key]keyState{}} }
 
-func (m *model) snapshot() *model {
+// crash returns what the model says now, and what a crash leaves of the disk. No operation begins between the two: the images
+// would hold what the model knows nothing of.
+func (m *model) crash(disk *vfs.Mem, seed uint64, draws int) (*model, map[string]*vfs.Mem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	copied := &model{keys: maps.Clone(m.keys), created: m.created}
@@ -37,7 +39,7 @@ func (m *model) snapshot() *model {
 		s.maybe = slices.Clone(s.maybe)
 		copied.keys[key] = s
 	}
-	return copied
+	return copied, images(disk, seed, draws)
 }
 
 func (m *model) begin(key blob.Key, n *Needle) {
