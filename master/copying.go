@@ -218,7 +218,7 @@ func (t *term) advance(c *copying) (over bool, err error) {
 		c.mu.Unlock()
 		isMember := slices.Contains(v.Members, c.to)
 		switch {
-		case !isMember && (given || c.why.needless(v) || t.isGone(c)):
+		case !isMember && (given || c.why.needless(v) || t.isGone(c) || c.why == forReturn && t.deserted(v)):
 			t.abandon(c)
 			return true, nil
 		case !isMember:
@@ -266,6 +266,9 @@ func (t *term) bring(c *copying, v *state.Volume) error {
 			c.does("%s: %s does not answer", c.why, server)
 			return nil
 		}
+	}
+	if t.lostEnd(v) && len(v.Members) == 1 {
+		return errLostEnd
 	}
 	if !t.hasCopy(v.ID, to) {
 		if there, err := t.makeCopy(c, v); err != nil || !there {

@@ -3,6 +3,7 @@ package master
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/valyala/fasthttp"
 
@@ -27,6 +28,7 @@ var (
 	errNoRoom      = errors.New("no room")
 	errRefused     = errors.New("that can't be done")
 	errBusy        = errors.New("is being copied")
+	errLostEnd     = fmt.Errorf("%w: its log has lost its end, and is not copied: volume.list says what helps", errRefused)
 	errNoPrimary   = errors.New("its primary does not answer")
 	errCatchingUp  = errors.New("the masters were recovered, and wait for the volume servers to report who holds what: try again")
 	errTwoServers  = errors.New("another volume server reports as")

@@ -89,6 +89,8 @@ func (t *term) whyIncomplete(v *state.Volume) string {
 	case len(gone) > 0:
 		return fmt.Sprintf("the copy on %s is missing, so it takes no new blobs: start that server again, or "+
 			"volume.replicate", strings.Join(gone, ", "))
+	case t.lostEnd(v): // no copy is made of that
+		return t.whyBlocked(v)
 	case len(v.Members) < v.Copies():
 		return fmt.Sprintf("it has %d of %d copies, so it takes no new blobs: volume.replicate makes the others now", len(v.Members), v.Copies())
 	}
@@ -101,6 +103,10 @@ func (t *term) whyBlocked(v *state.Volume) string {
 		for cause := range strings.SplitSeq(reason, ", ") {
 			help := waysOut[cause]
 			switch {
+			case cause == wire.ReasonLostEnd && len(v.Members) > 1:
+				help = "it is about to be fetched anew from another copy"
+			case cause == wire.ReasonLostEnd:
+				help = t.helpWithLostEnd(v)
 			case cause == "damaged" && v.Copies() > 1:
 				help = "volume.check -scrub mends it from another copy"
 			case cause == "damaged":
@@ -114,6 +120,24 @@ func (t *term) whyBlocked(v *state.Volume) string {
 		}
 	})
 	return strings.Join(parts, "; ")
+}
+
+// lostEnd reports whether the primary of a volume has lost the end of its log. It refuses to make copies then.
+func (t *term) lostEnd(v *state.Volume) (lost bool) {
+	t.tree.Blocks(v.ID, func(at *topology.Location, reason string) {
+		lost = lost || at.Name == string(v.Primary) && strings.Contains(reason, wire.ReasonLostEnd)
+	})
+	return lost
+}
+
+// helpWithLostEnd says what is left to do when the only member of a volume has lost the end of its log.
+func (t *term) helpWithLostEnd(v *state.Volume) string {
+	const lost = "blobs that were written there are answered with an error. "
+	if strays := fitting(v.Layout, t.tree.Strays(v.ID)); len(strays) > 0 {
+		return lost + "Restart the server without these files, and volume.adopt -server=" + best(strays).At.URL +
+			" makes do with a copy that may be older"
+	}
+	return lost + "Bring its files back from a backup, or volume.export saves the others"
 }
 
 // whyStray says why a copy is none of its volume's, whose record is nil if there is none.

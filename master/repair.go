@@ -75,10 +75,13 @@ func (t *term) refuseRepair(v *state.Volume, err error) {
 }
 
 // repair begins to make a missing copy of a volume, on a server of the choice of the placement, or on the one that
-// is named. The error is errNoPrimary or one of topology.ReserveCopy.
+// is named. The error is errNoPrimary, errLostEnd or one of topology.ReserveCopy.
 func (t *term) repair(v *state.Volume, why purpose, on string) error {
 	if p := t.tree.Presence(v.ID, string(v.Primary)); !p.Heard || !p.Holds {
 		return errNoPrimary
+	}
+	if t.lostEnd(v) {
+		return errLostEnd
 	}
 	plan, err := t.reserveCopy(v, "", why.limited(), on)
 	if err != nil {

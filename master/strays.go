@@ -262,7 +262,7 @@ func newer(info *wire.VolumeInfo, v *state.Volume) bool {
 // known: others would wait for it. A copy of an epoch that the record has not come to yet stays a stray: it
 // knows more than the masters, which have lost their records.
 func (t *term) takeBack(v *state.Volume, strays []topology.Stray) {
-	if len(v.Members) >= v.Copies() {
+	if len(v.Members) >= v.Copies() || t.lostEnd(v) {
 		return
 	}
 	now := t.deps.Now()

@@ -142,6 +142,9 @@ func (m *Member) publish() {
 	}
 	s := m.group.Status()
 	m.status.Store(&s)
+	if s.InSync && len(s.Config.Members) > 1 && m.disk == writable && m.v.HasAside() {
+		m.dropAside()
+	}
 	if old == nil || old.Config.Epoch == s.Config.Epoch && old.InSync == s.InSync {
 		return
 	}

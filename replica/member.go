@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -254,8 +256,12 @@ func (m *Member) Configured(c replication.Config) {
 }
 
 // Change orders the primary to change who holds the volume: to add a server, take that order back, drop a member
-// or let another one lead; "" for what is not asked for. The error is replication.ErrNotPrimary or storage.ErrClosed.
+// or let another one lead; "" for what is not asked for. The error is replication.ErrNotPrimary, storage.ErrReadOnly or
+// storage.ErrClosed.
 func (m *Member) Change(add, forget, drop, lead replication.Server) error {
+	if add != "" && m.v.LostEnd() {
+		return errLostEnd
+	}
 	done := make(chan error, 1)
 	posted := m.v.Post(func() {
 		now := m.set.now()
@@ -289,6 +295,26 @@ func (m *Member) Readable() bool {
 // AwaitEpoch waits until the copy knows a configuration of at least an epoch; false if that takes longer than within.
 func (m *Member) AwaitEpoch(epoch uint64, within time.Duration) bool {
 	return m.await(within, func() bool { return m.Status().Config.Epoch >= epoch })
+}
+
+// WhileMember returns a context that ends soon after a server has been left out of the group, or with end.
+func (m *Member) WhileMember(parent context.Context, s replication.Server) (ctx context.Context, end func()) {
+	ctx, cancel := context.WithCancel(parent)
+	step := m.set.cfg.Lease / ticksPerLease
+	watch := time.AfterFunc(step, func() { // most calls are over before that, and cost no goroutine
+		defer cancel()
+		for slices.Contains(m.Status().Config.Members, s) {
+			select {
+			case <-time.After(step):
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return ctx, func() {
+		watch.Stop()
+		cancel()
+	}
 }
 
 // waitStep is how often a read that waits for a lease looks again.

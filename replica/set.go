@@ -149,10 +149,12 @@ func (s *Set) Delete(id blob.VolumeID, collection string) error {
 }
 
 // Reopen is storage.Store.Reopen. The volume takes its part in its group again.
-func (s *Set) Reopen(id blob.VolumeID) (*Volume, error) {
+func (s *Set) Reopen(id blob.VolumeID) (*Volume, error) { return s.reopen(id, s.Store.Reopen) }
+
+func (s *Set) reopen(id blob.VolumeID, open func(blob.VolumeID) (*storage.Volume, error)) (*Volume, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	again, err := s.Store.Reopen(id)
+	again, err := open(id)
 	if err != nil {
 		return nil, err
 	}
@@ -337,6 +339,9 @@ func (s *Set) Receive(from replication.Server, f link.Frame) {
 	}
 	if m := s.Member(f.Volume); m != nil {
 		kind := f.Message.Kind
+		if kind == replication.MsgSync && m.v.LostEnd() {
+			m.beginAnew()
+		}
 		quick := kind == replication.MsgAck || kind == replication.MsgAppend && len(f.Message.Bytes) <= maxQuickBytes
 		switch first := m.deliver(from, f); {
 		case first && quick:

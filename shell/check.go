@@ -8,13 +8,15 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 var checkCommands = []Spec{
 	{
 		Name: "volume.check", Args: "[volumeId…]", Short: "Compare the copies of volumes byte by byte: all, or those that are named.",
 		Long: "Each server reads its copies once, at the rate of -scrubMBps; blobs may be written and read meanwhile. It\n" +
-			"fails when copies differ, or can't be compared. -scrub has the servers check every blob first, and replace\n" +
+			"fails when copies differ, are missing, or can't be compared. -scrub has the servers check every blob first, and replace\n" +
 			"what is damaged by what another copy has; it fails when damage is left.",
 		Example: "volume.check -scrub 3 4", Complete: completeVolumes,
 		New: func() Command { return new(volumeCheck) },
@@ -47,6 +49,25 @@ type checkReport struct {
 	client.VolumeCheck
 	Collection string               `json:"collection"`
 	Scrubs     []client.VolumeScrub `json:"scrubs,omitempty"`
+	Lacks      []string             `json:"lacks,omitempty"`
+}
+
+// lacksOf says what a volume lacks. No comparison of the bytes that are there shows it.
+func lacksOf(v *client.Volume) (lacks []string) {
+	members := 0
+	for i := range v.Copies {
+		at := &v.Copies[i]
+		if !at.Stray {
+			members++
+		}
+		if !at.Stray && strings.Contains(at.ReadOnlyReason, wire.ReasonLostEnd) {
+			lacks = append(lacks, "the end of its log on "+at.Server)
+		}
+	}
+	if p, err := blob.ParsePlacement(v.Replication); err == nil && members < p.Copies() {
+		lacks = append(lacks, fmt.Sprintf("%d of its %d copies", p.Copies()-members, p.Copies()))
+	}
+	return lacks
 }
 
 func (c *volumeCheck) Run(ctx context.Context, e *Env) error {
@@ -57,7 +78,7 @@ func (c *volumeCheck) Run(ctx context.Context, e *Env) error {
 	reports, bad := []checkReport{}, 0
 	for i := range volumes {
 		v := &volumes[i]
-		r := checkReport{Collection: v.Collection}
+		r := checkReport{Collection: v.Collection, Lacks: lacksOf(v)}
 		if c.scrub {
 			r.Scrubs = scrubCopies(ctx, e, v)
 		}
@@ -94,7 +115,7 @@ func scrubCopies(ctx context.Context, e *Env, v *client.Volume) (scrubs []client
 }
 
 func (r *checkReport) good() bool {
-	return r.Identical && !slices.ContainsFunc(r.Scrubs, func(s client.VolumeScrub) bool { return s.Error != "" || len(s.Damaged) > 0 })
+	return r.Identical && len(r.Lacks) == 0 && !slices.ContainsFunc(r.Scrubs, func(s client.VolumeScrub) bool { return s.Error != "" || len(s.Damaged) > 0 })
 }
 
 func printChecks(w io.Writer, reports []checkReport) {
@@ -119,6 +140,8 @@ func (r *checkReport) state() string {
 		return "different"
 	case !r.Identical:
 		return "not compared"
+	case len(r.Lacks) > 0:
+		return "incomplete"
 	case !r.good():
 		return "damaged"
 	case len(r.Copies) == 1:
@@ -129,6 +152,9 @@ func (r *checkReport) state() string {
 
 // details says what is wrong with a volume.
 func (r *checkReport) details(w io.Writer) {
+	for _, what := range r.Lacks {
+		fmt.Fprintf(w, "Volume %d lacks %s: volume.list says what helps\n", r.ID, what)
+	}
 	for _, d := range r.Different {
 		fmt.Fprintf(w, "Volume %d differs from byte %d to %d:", r.ID, d.Offset, d.Offset+d.Length)
 		for _, at := range r.Copies {

@@ -15,7 +15,7 @@ func (v *Volume) Get(key blob.Key, cookie blob.Cookie, scratch []byte) (n Needle
 	c := v.content.Load()
 	loc, ok := c.index.Get(key)
 	if !ok {
-		return n, scratch, ErrNotFound
+		return n, scratch, v.absent(key)
 	}
 	offset := int64(loc.Offset) * record.Alignment
 	length := record.HeaderSize + int64(loc.Size) + record.TrailerLength(v.superblock.Version)

@@ -254,8 +254,12 @@ func TestTruncated(t *testing.T) {
 					want.forged[2] = want.forged[2] && r.Size > 0 || r.Key == 2 && r.Size > 0
 				} else if r.Size > 0 && live[r.Key] != nil {
 					want.keys[r.Key] = gone
+					if state.idx != nil { // which knows that it was there
+						want.keys[r.Key] = corrupt
+					}
 				}
 			}
+			want.forged[2] = want.forged[2] && state.idx == nil // and that this one was deleted
 			if bytes.Equal(state.meta, clean.meta) || state.idx != nil {
 				want.length, want.damaged = length, true
 			}

@@ -85,7 +85,7 @@ func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, 
 	c := v.content.Load()
 	loc, ok := c.index.Get(key)
 	if !ok {
-		return nil, 0, ErrNotFound
+		return nil, 0, v.absent(key)
 	}
 	offset := int64(loc.Offset) * record.Alignment
 	var head [record.HeaderSize]byte

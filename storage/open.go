@@ -44,6 +44,9 @@ func openVolume(fsys vfs.FS, dir string, id blob.VolumeID, collection string, cf
 		return nil, err
 	}
 	v.damagedAtOpen = v.readOnly.load()&CauseDamaged != 0
+	if _, err := fsys.Stat(v.base + ".dat" + asideSuffix); err == nil {
+		v.aside.Store(true)
+	}
 	v.log = newLog(v, r.idxWriter, r.end, r.lastNs)
 	var alone Owner = new(nobody)
 	v.owner.Store(&alone)
@@ -77,6 +80,7 @@ type recovery struct {
 	sums      *sumCheck
 	durable   int64  // length of the log that the last clean shutdown vouches for
 	end       int64  // of the log, once known
+	goodEnd   int64  // of the last good record that the scan has found
 	lastNs    uint64 // timestamp of the last needle
 	lost      bool   // needles are missing that were acknowledged: both files stay as they are
 }
@@ -109,6 +113,9 @@ func (r *recovery) run() (err error) {
 	}
 	r.openIdxWriter(load.goodBytes)
 	if err := r.scan(load, datLength); err != nil {
+		return err
+	}
+	if err := r.noteLostEnd(load, datLength); err != nil {
 		return err
 	}
 	v.setLength(r.end)
@@ -216,6 +223,7 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 				s.doubt()
 			}
 			r.idxWriter.add(e)
+			r.goodEnd = rec.Offset + rec.Length
 		} else {
 			r.idxWriter.sums = nil
 			v.sums.Store(nil)

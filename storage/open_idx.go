@@ -48,8 +48,8 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		}
 		bad = verdict != record.Good
 	}
-	if v.meta.Synced && (load.beyond || bad) {
-		// Entries follow a sync of what they point at, so the log has lost its end since.
+	if v.meta.Synced && (load.beyond || bad) || load.beyond && !bad && datLength < r.durable {
+		// Entries follow a sync of what they point at, or a clean shutdown has synced it, so the log has lost its end since.
 		r.lost = load.beyond
 		if bad && load.first != load.last && load.first != load.before {
 			if r.lost, err = v.pointsToItsNeedle(load.first); err != nil {

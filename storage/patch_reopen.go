@@ -15,14 +15,21 @@ func (v *Volume) DamagedWhenOpened() bool { return v.damagedAtOpen && !v.failedS
 // the bytes that are there now. Who uses it meanwhile gets ErrClosed. On an error other than ErrNoVolume, which
 // says that there is no such volume, the volume is not there any more until the next OpenStore.
 func (s *Store) Reopen(id blob.VolumeID) (*Volume, error) {
+	return s.reopen(id, (*Volume).DamagedWhenOpened, func(old *Volume, dir string) (*Volume, error) {
+		return openVolume(s.fs, dir, id, old.collection, s.cfg)
+	})
+}
+
+// reopen closes a volume that is due for it, and serves what open returns in its place.
+func (s *Store) reopen(id blob.VolumeID, due func(*Volume) bool, open func(old *Volume, dir string) (*Volume, error)) (*Volume, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p, ok := (*s.volumes.Load())[id]
-	if s.closed || !ok || !p.DamagedWhenOpened() {
+	if s.closed || !ok || !due(p.Volume) {
 		return nil, fmt.Errorf("reopen volume %d: %w", id, ErrNoVolume)
 	}
 	closeErr := p.Close()
-	v, err := openVolume(s.fs, s.dirs[p.dir].Path, id, p.collection, s.cfg)
+	v, err := open(p.Volume, s.dirs[p.dir].Path)
 	s.replace(func(m map[blob.VolumeID]*placedVolume) {
 		if err != nil {
 			delete(m, id)

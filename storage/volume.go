@@ -36,6 +36,8 @@ type Volume struct {
 
 	damagedAtOpen bool        // CauseDamaged was set while the volume was opened
 	failedSince   atomic.Bool // the disk has given cause for CauseDamaged since
+	lost          *index.Map  // the blobs that were lost with the end of the log; nil unless LostEnd
+	aside         atomic.Bool // see HasAside
 
 	stats struct {
 		length         atomic.Int64 // committed bytes of the log's file
@@ -89,6 +91,7 @@ type VolumeStatus struct {
 	ModifiedAt   time.Time // of the last append, zero if unknown
 	MaxKey       blob.Key
 	ReadOnly     ReadOnlyCause
+	LostEnd      bool
 	IndexBytes   int64 // memory that the index takes
 }
 
@@ -122,6 +125,7 @@ func (v *Volume) Status() VolumeStatus {
 		DeletedBytes: v.stats.deletedBytes.Load() + v.stats.expiredBytes.Load(),
 		MaxKey:       v.index().MaxKey(),
 		ReadOnly:     v.readOnly.load(),
+		LostEnd:      v.LostEnd(),
 		IndexBytes:   v.index().Bytes(),
 	}
 	if at := v.stats.modifiedAtUnix.Load(); at != 0 {
@@ -215,7 +219,7 @@ func (v *Volume) remove() error {
 			err = errors.Join(err, e)
 		}
 	}
-	return errors.Join(err, v.fs.SyncDir(path.Dir(v.base)))
+	return errors.Join(err, v.DropAside(), v.fs.SyncDir(path.Dir(v.base)))
 }
 
 // sideExtensions are those of the files that a volume has besides its log.

@@ -90,11 +90,7 @@ func (s *Server) lookUp(r *reader, copied *replica.Member, v *replica.Volume, p 
 
 // find looks a blob up in a volume.
 func (r *reader) find(v *replica.Volume, p *blob.Path) (c content, err error) {
-	size, ok := v.SizeOf(p.Key)
-	if !ok {
-		return c, storage.ErrNotFound
-	}
-	if size <= copyLimitBytes {
+	if size, _ := v.SizeOf(p.Key); size <= copyLimitBytes { // Get also says why a blob is not there
 		r.needle, r.buf, err = v.Get(p.Key, p.Cookie, r.buf)
 		return content{needle: &r.needle, size: int64(len(r.needle.Data))}, err
 	}

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/valyala/fasthttp"
@@ -118,7 +119,7 @@ func (s *Server) volumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 		DeleteCount:      v.DeletedCount,
 		DeletedByteCount: v.DeletedBytes,
 		ReadOnly:         v.ReadOnly != 0,
-		ReadOnlyReason:   v.ReadOnly.String(),
+		ReadOnlyReason:   readOnlyReason(v.ReadOnly, v.LostEnd),
 		CompactRevision:  v.Revision,
 		MaxKey:           uint64(v.MaxKey),
 		Disk:             v.Directory,
@@ -151,4 +152,12 @@ func (s *Server) answerVolume(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 		}
 	}
 	s.fail(ctx, storage.ErrNoVolume)
+}
+
+// readOnlyReason lists why a copy takes no blobs. A lost end stands for the damage that it is: other things help against it.
+func readOnlyReason(causes storage.ReadOnlyCause, lostEnd bool) string {
+	if lostEnd {
+		return strings.Replace(causes.String(), storage.CauseDamaged.String(), wire.ReasonLostEnd, 1)
+	}
+	return causes.String()
 }

@@ -103,6 +103,9 @@ type VolumeInfo struct {
 	InSync bool `json:"InSync,omitempty"`
 }
 
+// ReasonLostEnd is in the ReadOnlyReason of a copy whose log is shorter than what was acknowledged.
+const ReasonLostEnd = "damaged (its log has lost its end)"
+
 // VolumeConfig is the configuration of a volume: who holds it, and who of these leads.
 type VolumeConfig struct {
 	ID      uint32   `json:"id"`
