@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"weed/internal/trust"
 )
 
@@ -113,6 +115,7 @@ type Client struct {
 	clock   clock
 	pool    *pool
 	lookups lookupCache
+	stalls  singleflight.Group // questions about puts that hang
 
 	master  atomic.Int32  // index of the master that answered last
 	replica atomic.Uint32 // rotates reads over the replicas

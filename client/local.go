@@ -15,7 +15,7 @@ import (
 // does not take a call, nothing has happened, and the client asks over the network, whoever has the volume by then.
 type Local interface {
 	// PutBlob is UploadTo for a blob whose bytes are in memory: the same checks, copies and durability, and the
-	// *StatusError that a client of its port gets. It takes blobs of volumes that this server takes the writes of.
+	// *StatusError that a client of its port gets. It takes blobs of volumes whose only copy is here.
 	// It returns when it is done with the bytes, whatever becomes of the caller meanwhile.
 	PutBlob(fid blob.FileID, b *Blob) (res UploadResult, taken bool, err error)
 	// OpenBlob opens the content of a blob, or the part that part names as DownloadOptions.Range does. It takes blobs that

@@ -48,12 +48,17 @@ type UploadResult struct {
 // ErrTooLarge, ErrForbidden (the key is taken by another cookie), ErrNotFound (the volume is not there),
 // ErrNoSpace, ErrUnavailable (then the outcome is unknown), ErrInvalid.
 func (c *Client) UploadTo(ctx context.Context, host, fid string, b *Blob) (UploadResult, error) {
+	return c.uploadBy(ctx, host, fid, b, c.upload)
+}
+
+// uploadBy has the server in this process store a blob, or else hands the request to send.
+func (c *Client) uploadBy(ctx context.Context, host, fid string, b *Blob, send func(context.Context, *outgoing) (UploadResult, error)) (UploadResult, error) {
 	res, taken, err := c.putLocal(ctx, fid, b)
 	if !taken {
 		var o *outgoing
 		if o, err = c.uploadRequest(fid, b); err == nil {
 			o.host = host
-			res, err = c.upload(ctx, o)
+			res, err = send(ctx, o)
 		}
 	}
 	if err != nil {
@@ -182,9 +187,9 @@ type Submitted struct {
 // submitAttempts bounds the volumes that one Submit tries.
 const submitAttempts = 4
 
-// Submit asks for a fid and writes the blob to it. When the volume server fails it asks for another and, as
-// far as the masters offer one, on another volume; a fid that was given up may still hold the blob if its
-// server broke off without an answer. b.TTL is taken from opts. Errors are those of Assign and UploadTo.
+// Submit asks for a fid and writes the blob to it. When the volume server fails or stands still it asks for
+// another and, as far as the masters offer one, on another volume. The masters delete what may be left under a
+// fid that was given up. b.TTL is taken from opts. Errors are those of Assign and UploadTo.
 func (c *Client) Submit(ctx context.Context, opts AssignOptions, b *Blob) (Submitted, error) {
 	opts.Count = 0
 	send := *b
@@ -195,7 +200,7 @@ func (c *Client) Submit(ctx context.Context, opts AssignOptions, b *Blob) (Submi
 	}
 	failed := make(map[blob.VolumeID]bool)
 	var last error
-	for range submitAttempts {
+	for attempt := range submitAttempts {
 		a, err := c.assignAvoiding(ctx, opts, failed)
 		if err != nil {
 			if last != nil {
@@ -209,10 +214,15 @@ func (c *Client) Submit(ctx context.Context, opts AssignOptions, b *Blob) (Submi
 		}
 		o.host, o.stream = a.URL, src
 		var res UploadResult
-		err = c.send(ctx, o, &res)
+		if attempt < submitAttempts-1 && (src == nil || src.seek != nil) {
+			err = c.sendNew(ctx, opts, a.FID, o, &res)
+		} else { // no other attempt can follow, so this one waits
+			err = c.send(ctx, o, &res)
+		}
 		if err == nil {
 			return Submitted{Assignment: a, UploadResult: res}, nil
 		}
+		c.abandon(ctx, a.FID, err)
 		last = fmt.Errorf("upload %s: %w", a.FID, err)
 		// A volume that is not where the master thought is gone or just moving: another one will do.
 		if ctx.Err() != nil || !tryElsewhere(err) && !isMissing(err) || !src.rewind() {

@@ -30,6 +30,11 @@ type place struct {
 	bucket bool // of objects in S3 buckets
 }
 
+func (at *place) options() client.AssignOptions {
+	return client.AssignOptions{Collection: at.collection, Replication: at.replication, TTL: at.ttl,
+		DataCenter: at.dataCenter, Rack: at.rack, DataNode: at.dataNode}
+}
+
 // slot is a fid to upload to. Every slot must be settled, used or not.
 type slot struct {
 	claim *claim
@@ -161,8 +166,8 @@ func (c *claims) make(ctx context.Context, at place, avoid blob.VolumeID) (*clai
 	if at.large {
 		count = largeClaim
 	}
-	opts := client.AssignOptions{Count: count, Collection: at.collection, Replication: at.replication, TTL: at.ttl,
-		DataCenter: at.dataCenter, Rack: at.rack, DataNode: at.dataNode}
+	opts := at.options()
+	opts.Count = count
 	var a client.Assignment
 	var first blob.FileID
 	for range 4 {
@@ -217,6 +222,10 @@ func (c *claims) abandon(slots ...slot) {
 func (c *claims) giveUp(n *claim) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if n.spare != nil { // assigned before the failure, so it may be on the same server
+		c.closeLocked(n.spare)
+		n.spare = nil
+	}
 	c.closeLocked(n)
 }
 

@@ -90,7 +90,7 @@ func New(cfg Config, deps Deps) (*Filer, error) {
 	if f.client, err = client.New(client.Config{Masters: cfg.Masters, MaxGetBytes: smallReadBytes, Local: cfg.Local, Trust: cfg.Guard.Peers()}); err != nil {
 		return nil, err
 	}
-	if f.uploads, err = client.New(client.Config{RetryWait: -1, Local: cfg.Local, Trust: cfg.Guard.Peers()}); err != nil {
+	if f.uploads, err = client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Local: cfg.Local, Trust: cfg.Guard.Peers()}); err != nil {
 		return nil, errors.Join(err, f.client.Close())
 	}
 	f.life, f.end = context.WithCancel(context.Background())

@@ -284,7 +284,7 @@ func (f *Filer) uploadChunk(ctx context.Context, data []byte, at place, mime str
 	b := client.Blob{Data: data, Mime: mime, TTL: at.ttl, Pairs: pairs}
 	var avoid blob.VolumeID
 	var last error
-	for range uploadAttempts {
+	for attempt := range uploadAttempts {
 		s, err := f.claims.take(ctx, at, avoid)
 		if err != nil {
 			if last != nil && ctx.Err() == nil {
@@ -292,7 +292,12 @@ func (f *Filer) uploadChunk(ctx context.Context, data []byte, at place, mime str
 			}
 			return Chunk{}, slot{}, err
 		}
-		done, err := f.uploads.UploadTo(ctx, s.claim.host, s.fid.String(), &b)
+		var done client.UploadResult
+		if attempt < uploadAttempts-1 {
+			done, err = f.uploads.UploadNew(ctx, at.options(), s.claim.host, s.fid.String(), &b)
+		} else { // no other attempt follows, so this one waits
+			done, err = f.uploads.UploadTo(ctx, s.claim.host, s.fid.String(), &b)
+		}
 		if err == nil && done.Size != int64(len(data)) {
 			err = fmt.Errorf("%w: the volume server kept %d bytes of %d", client.ErrUnavailable, done.Size, len(data))
 		}

@@ -95,5 +95,5 @@ func (t *term) assign(ctx *fasthttp.RequestCtx) (assignment, error) {
 	if err != nil {
 		return assignment{}, err
 	}
-	return t.assignTo(target, w.count)
+	return t.assignTo(t.best(w, target, &attempts{}), w.count)
 }

@@ -53,22 +53,24 @@ func (t *term) pickGrown(w wish) (*topology.Target, error) {
 }
 
 // growIfNeeded makes volumes unless some have turned up meanwhile. Early in a term it waits for as many
-// servers to report as the placement takes.
+// servers to report as the placement takes. It waits a little for mute ones, too: they may only be busy.
 func (t *term) growIfNeeded(w wish) error {
-	timer := time.NewTimer(time.Until(t.warmUpEnd))
+	timer, muteEnd := time.NewTimer(time.Until(t.warmUpEnd)), time.After(muteWait)
 	defer timer.Stop()
 	for {
 		heard := t.news.wait()
 		if _, err := t.tree.Pick(w.key, w.pref); err == nil || t.awaitSync(w) {
 			return nil
 		}
-		warming := t.warming()
-		if _, err := t.growOnce(w); err == nil || !warming || !lacksServers(err) {
+		expected := t.warming() || muteEnd != nil && t.mute.some.Load()
+		if _, err := t.growOnce(w); err == nil || !expected || !lacksServers(err) {
 			return t.explain(err, w.key.Placement, w.pref)
 		}
 		select {
 		case <-heard:
 		case <-timer.C:
+		case <-muteEnd:
+			muteEnd = nil
 		case <-t.ctx.Done():
 			return t.ctx.Err()
 		}

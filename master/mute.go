@@ -15,6 +15,7 @@ import (
 const (
 	muteTimeout = 200 * time.Millisecond // for an answer of a server that may have failed
 	muteEvery   = 250 * time.Millisecond // how often one that did not answer is asked again
+	muteWait    = 3 * time.Second        // how long a growth that needs such a server waits for it
 )
 
 // muteServers are servers that did not answer when a put took long. The topology takes them for well until they have missed their
@@ -59,7 +60,7 @@ func (m *muteServers) set(server string, is bool) (changed bool) {
 // listen finds out which members of a volume are mute.
 func (t *term) listen(members []*topology.Location) {
 	each(len(members), func(i int) {
-		if !t.answers(members[i]) {
+		if t.mute.among(members[i:i+1]) == 0 && !t.answers(members[i]) {
 			t.avoid(members[i])
 		}
 	})
@@ -91,6 +92,7 @@ func (t *term) avoid(at *topology.Location) {
 		}
 		t.tree.Shun(at.Name, false)
 		t.mute.set(at.Name, false)
+		t.news.tell()
 	})
 	if !listening { // the term ends
 		t.mute.set(at.Name, false)
@@ -99,8 +101,8 @@ func (t *term) avoid(at *topology.Location) {
 
 // hasBetter reports whether fewer members of another volume are mute than of the one where a blob was to go. Pick knows that
 // volume then. If need be it is made. The wish must outlive its request.
-func (t *term) hasBetter(w wish, than *topology.Target) bool {
-	silent := t.mute.among(than.Locations)
+func (t *term) hasBetter(w wish, than []*topology.Location) bool {
+	silent := t.mute.among(than)
 	if silent == 0 {
 		return false
 	}
@@ -115,7 +117,7 @@ func (t *term) hasBetter(w wish, than *topology.Target) bool {
 	if known() {
 		return true
 	}
-	growth := t.growths.start(growthKey{w.key, w.pref}, func() error {
+	growth := t.detours.start(growthKey{w.key, w.pref}, func() error {
 		_, err := t.grow(w.key, w.pref, 0)
 		return err
 	})

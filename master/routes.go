@@ -107,6 +107,9 @@ var leaderRoutes = map[string]leaderRoute{
 	"/cluster/remove":   {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveRemove, passing: passing{grace: raftTimeout}},
 	"/cluster/transfer": {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveTransfer, passing: passing{grace: raftTimeout}},
 
+	wire.PathStalled: {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveStalled},
+	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveAbandon},
+
 	wire.PathS3Keys:      {methods: onlyGet, access: httpx.AccessSecret, serve: (*term).serveS3Keys, passing: asIs},
 	wire.PathS3KeyPut:    {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveS3KeyPut, passing: asIs},
 	wire.PathS3KeyRemove: {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveS3KeyRemove, passing: asIs},

@@ -17,6 +17,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/outage"
+	"weed/internal/wire"
 	"weed/topology"
 )
 
@@ -70,17 +71,18 @@ var blobRefused = outage.Kind{Began: "a volume server did not take a submitted b
 // the blob is followed by another one; the fid that it had is told to nobody.
 func (t *term) putBlob(w wish, request *client.Request, args *fasthttp.Args) (submission, error) {
 	request.Idempotent = true // the same bytes under the same new fid
-	request.Header = append(request.Header, client.Field{Name: httpx.WhileConnected, Value: "1"})
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderWhileConnected, Value: "1"})
 	var pathRoom [256]byte
 	var answer []byte
 	var failed error
 	var tried attempts
 	full := 0 // disks
-	for range submitTries {
-		target, err := t.pickAgain(w, &tried)
+	for try := range submitTries {
+		target, err := t.pick(w, true)
 		if err != nil {
 			return submission{}, err
 		}
+		target = t.best(w, target, &tried)
 		a, err := t.assignTo(target, 1)
 		if err != nil {
 			return submission{}, err
@@ -89,7 +91,11 @@ func (t *term) putBlob(w wish, request *client.Request, args *fasthttp.Args) (su
 		path := appendPutPath(pathRoom[:0], args, &a)
 		request.Path = view(path)
 		var status int
-		status, answer, err = t.attempt(w, target, request, answer)
+		if try < submitTries-1 {
+			status, answer, err = t.attempt(w, target, request, answer)
+		} else { // no other attempt follows, so this one waits
+			status, answer, err = t.client.Forward(t.calls, request, answer)
+		}
 		if err != nil && !errors.Is(err, client.ErrNotReached) || status == fasthttp.StatusGatewayTimeout {
 			t.leftovers.add(leftover{fid: a.fid()}) // it may be stored all the same
 		}
@@ -142,7 +148,7 @@ func (t *term) attempt(w wish, target *topology.Target, request *client.Request,
 		}
 		w := w.clone()
 		looking.Unlock()
-		if t.listen(target.Locations); t.hasBetter(w, target) {
+		if t.listen(target.Locations); t.hasBetter(w, target.Locations) {
 			cancel()
 		}
 	})
@@ -155,7 +161,7 @@ func (t *term) attempt(w wish, target *topology.Target, request *client.Request,
 	switch {
 	case errors.Is(err, client.ErrNotReached):
 		t.avoid(target.Locations[0])
-		t.hasBetter(w.clone(), target)
+		t.hasBetter(w.clone(), target.Locations)
 	case err != nil && ctx.Err() != nil && t.calls.Err() == nil:
 		err = errSlow
 	}
@@ -197,11 +203,10 @@ func (t *term) regret(tried *attempts, target *topology.Target) int {
 	return tried.regret(target)<<20 + t.mute.among(target.Locations)
 }
 
-// pickAgain picks a volume that has not been tried, and on another server than those that are full, as far as there
-// is one. Volumes take turns, so that several picks show what there is.
-func (t *term) pickAgain(w wish, tried *attempts) (*topology.Target, error) {
-	best, err := t.pick(w, true)
-	for i := 0; i < maxPicks && err == nil && t.regret(tried, best) > 0; i++ {
+// best returns the volume that was picked, or a better one: not tried yet, and on no server that is full or mute. Volumes take
+// turns, so that several picks show what there is.
+func (t *term) best(w wish, best *topology.Target, tried *attempts) *topology.Target {
+	for i := 0; i < maxPicks && t.regret(tried, best) > 0; i++ {
 		next, err := t.tree.Pick(w.key, w.pref)
 		if err != nil {
 			break // all have turned read-only meanwhile
@@ -210,7 +215,7 @@ func (t *term) pickAgain(w wish, tried *attempts) (*topology.Target, error) {
 			best = next
 		}
 	}
-	return best, err
+	return best
 }
 
 // mayElsewhere reports whether a status of a put concerns the volume or its server, not the request.

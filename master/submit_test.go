@@ -124,9 +124,14 @@ func TestSubmitTriesOtherVolumes(t *testing.T) {
 	}
 	for id := range full.copies() { // other requests may take the turns of the volume that has room
 		for range 8 {
-			target, err := f.m.term.Load().pickAgain(wish{}, &attempts{volumes: []blob.VolumeID{blob.VolumeID(id)}, full: []string{full.url}})
-			if err != nil || target.Locations[0].URL != roomy.url {
-				t.Fatal(target, err)
+			term := f.m.term.Load()
+			target, err := term.pick(wish{}, true)
+			if err != nil {
+				t.Fatal(err)
+			}
+			target = term.best(wish{}, target, &attempts{volumes: []blob.VolumeID{blob.VolumeID(id)}, full: []string{full.url}})
+			if target.Locations[0].URL != roomy.url {
+				t.Fatal(target)
 			}
 		}
 	}

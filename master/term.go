@@ -19,6 +19,7 @@ type term struct {
 	tree        *topology.Tree
 	keys        *keyLease
 	growths     flights[growthKey]
+	detours     flights[growthKey] // growths around mute servers, which do not wait for them as the others do
 	idleGrowths idleGrowths
 	news        news
 	identities  identities
@@ -86,6 +87,7 @@ func (m *Master) newTerm(parent context.Context, number uint64) *term {
 	t.copies = newCopyings()
 	t.copies.steps.jobs = &t.jobs
 	t.syncDrains()
+	t.detours.jobs = &t.jobs
 	t.growths.jobs, t.deletions.jobs, t.renewals.jobs, t.awaited.clears.jobs = &t.jobs, &t.jobs, &t.jobs, &t.jobs
 	t.jobs.start(t.keepLease)
 	t.jobs.start(t.expireServers)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/httpx"
 	"weed/replication"
 	"weed/storage"
 )
@@ -15,6 +16,10 @@ import (
 func (s *Server) delete(ctx *fasthttp.RequestCtx, path []byte) {
 	p, v, ok := s.find(ctx, path)
 	if !ok {
+		return
+	}
+	if httpx.Abandoned(ctx) { // a newer blob may have been put meanwhile
+		s.fail(ctx, errAbandoned)
 		return
 	}
 	if s.passOn(ctx, p.Volume, nil) {

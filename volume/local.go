@@ -30,7 +30,8 @@ func (s *Server) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResu
 	}
 	defer s.open.RUnlock()
 	v, ok := s.store.Volume(fid.Volume)
-	if !ok || !s.leads(fid.Volume) {
+	// A put with copies may wait for another server. Only over a connection can its caller give it up.
+	if !ok || v.Placement().Copies() > 1 || !s.leads(fid.Volume) {
 		return res, false, nil
 	}
 	w := writers.Get().(*writer)

@@ -283,12 +283,15 @@ func (s *Server) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte)
 			ctx.Response.Header.SetBytesKV(name, value)
 		}
 	}
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderWhileConnected, Value: "1"})
 	within, cancel := context.WithTimeout(context.Background(), passTimeout)
 	defer cancel()
 	for {
 		status := r.Status()
 		request.Host = s.addressOf(status.Config.Primary)
-		code, answer, err := s.client.Forward(within, &request, nil)
+		attempt, end := r.WhileMember(within, status.Config.Primary)
+		code, answer, err := s.client.Forward(attempt, &request, nil)
+		end()
 		if err == nil {
 			if s.troubles.Any() {
 				s.troubles.Note(&primarySilent, request.Host, nil, "primary", request.Host)
@@ -299,6 +302,8 @@ func (s *Server) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte)
 		s.troubles.Note(&primarySilent, request.Host, err, "primary", request.Host, "volume", id)
 		switch reached := !errors.Is(err, client.ErrNotReached); {
 		case reached:
+			// It is not sent again: it may be committed, and would then land on top of a newer write. A primary that stood
+			// still and reads it only now finds the connection closed, and appends nothing.
 			s.fail(ctx, storage.ErrOutcomeUnknown)
 			return true
 		case !r.AwaitEpoch(status.Config.Epoch+1, readPatience): // that it is dead is about to be noticed

@@ -98,6 +98,8 @@ func (s *Store) handle(w http.ResponseWriter, r *http.Request) {
 		answer(w, 200, `{"IsLeader":true,"Leader":%q}`, s.Addr)
 	case r.URL.Path == "/dir/lookup":
 		answer(w, 200, `{"locations":[{"url":%q,"publicUrl":%q}]}`, s.Addr, s.Addr)
+	case strings.HasPrefix(r.URL.Path, "/dir/"): // questions about a put that is slow: there is no other place
+		answer(w, 200, `{}`)
 	case r.Method == http.MethodPut || r.Method == http.MethodPost:
 		s.put(w, fid, Blob{Content: body, Header: r.Header, Query: r.URL.RawQuery})
 	case r.Method == http.MethodDelete:

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/wire"
 )
 
 // A server that comes to a request late knows whether its client has gone elsewhere. Others may close their half and wait.
@@ -14,8 +16,8 @@ func TestAbandoned(t *testing.T) {
 		leaves bool
 		want   bool
 	}{
-		"gone":            {WhileConnected + ": 1\r\n", true, true},
-		"there":           {WhileConnected + ": 1\r\n", false, false},
+		"gone":            {wire.HeaderWhileConnected + ": 1\r\n", true, true},
+		"there":           {wire.HeaderWhileConnected + ": 1\r\n", false, false},
 		"does not say so": {"", true, false},
 	} {
 		t.Run(name, func(t *testing.T) {

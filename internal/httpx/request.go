@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/wire"
 )
 
 // handle wraps the handler: guard, declared size, panics, the last answer of a drain.
@@ -146,13 +148,9 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 	s.cfg.Refuse(ctx, status, text)
 }
 
-// WhileConnected is a header field of a client that goes elsewhere when an answer takes too long: once it has closed the
-// connection, nothing is to be done for it any more. A server may come to read such a request long after, when it has stood still.
-const WhileConnected = "Weed-While-Connected"
-
-// Abandoned reports whether the client of a request with WhileConnected has gone.
+// Abandoned reports whether the client of a request with wire.HeaderWhileConnected has gone.
 func Abandoned(ctx *fasthttp.RequestCtx) bool {
-	if len(ctx.Request.Header.Peek(WhileConnected)) == 0 {
+	if len(ctx.Request.Header.Peek(wire.HeaderWhileConnected)) == 0 {
 		return false
 	}
 	c, ok := connOf(ctx.Conn())

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/client"
 	"weed/internal/testcluster"
 )
 
@@ -94,11 +95,14 @@ func (g *gap) count() int {
 }
 
 // columns of the table. A client that gets no answer within a second asks the next server.
-var columns = []string{"put to an existing blob", "put of a new blob", "get of a blob being written", "get of an idle blob"}
+var columns = []string{"put to an existing blob", "new blob: `/submit`", "new blob: filer", "new blob: Go client",
+	"get of a blob being written", "get of an idle blob"}
 
 const (
 	putKnown = iota
-	putNew
+	putSubmit
+	putFiler
+	putClient
 	getWritten
 	getIdle
 )
@@ -129,7 +133,7 @@ func TestReplicasOutages(t *testing.T) {
 }
 
 // measureOutage lets a fault happen to three volume servers with volumes of two copies.
-func measureOutage(t *testing.T, masters int, o *downtime) *[4]gap {
+func measureOutage(t *testing.T, masters int, o *downtime) []gap {
 	c := testcluster.New(t)
 	if masters == 1 {
 		c.StartMaster("-defaultReplication=001")
@@ -140,6 +144,7 @@ func measureOutage(t *testing.T, masters int, o *downtime) *[4]gap {
 		c.StartVolume()
 	}
 	c.WaitWritable()
+	filer, program := c.StartFiler(), goClient(t, c)
 	// The blobs that are known are in a volume that takes new ones.
 	idle := submit(t, c.Masters[0].URL("/submit"), "known", "something").Field(t, "fid")
 	volume, _, _ := strings.Cut(idle, ",")
@@ -157,15 +162,15 @@ func measureOutage(t *testing.T, masters int, o *downtime) *[4]gap {
 			return testcluster.Do(http.MethodPut, primary.URL("/"+fid), "something").Want(http.StatusCreated)
 		})
 	}
-	var gaps [4]gap
+	gaps := make([]gap, len(columns))
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
-	ask := func(g *gap, limit time.Duration, want int, method, body string, urls ...string) {
+	repeat := func(g *gap, try func(failures int) error) {
 		wg.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
-				if testcluster.DoWithin(limit, method, urls[i%len(urls)], body).Want(want) == nil {
+				if try(i) == nil {
 					g.succeeded()
 					i-- // it stays where it is answered
 				}
@@ -175,6 +180,9 @@ func measureOutage(t *testing.T, masters int, o *downtime) *[4]gap {
 				}
 			}
 		})
+	}
+	ask := func(g *gap, limit time.Duration, want int, method, body string, urls ...string) {
+		repeat(g, func(i int) error { return testcluster.DoWithin(limit, method, urls[i%len(urls)], body).Want(want) })
 	}
 	for _, two := range [][2]*testcluster.Server{{primary, follower}, {follower, primary}} {
 		ask(&gaps[putKnown], time.Second, http.StatusCreated, http.MethodPut, "known", two[0].URL("/"+written), two[1].URL("/"+written))
@@ -186,9 +194,14 @@ func measureOutage(t *testing.T, masters int, o *downtime) *[4]gap {
 		submits = append(submits, m.URL("/submit"))
 	}
 	// Who submits does not choose the server, and waits for an answer.
-	submitters := make([]gap, 4)
-	for i := range submitters {
+	submitters := make([]gap, 6) // two for each of the three columns
+	for i := 0; i < len(submitters); i += 3 {
 		ask(&submitters[i], testcluster.Patience, http.StatusCreated, http.MethodPost, "new", submits...)
+		ask(&submitters[i+1], testcluster.Patience, http.StatusCreated, http.MethodPut, "new", filer.URL(fmt.Sprint("/file", i)))
+		repeat(&submitters[i+2], func(int) error {
+			_, err := program.Submit(ctx, client.AssignOptions{}, &client.Blob{Data: []byte("new")})
+			return err
+		})
 	}
 	all := []*gap{&gaps[putKnown], &gaps[getWritten], &gaps[getIdle]}
 	for i := range submitters {
@@ -214,7 +227,8 @@ func measureOutage(t *testing.T, masters int, o *downtime) *[4]gap {
 	sleep(3 * time.Second)
 	working(50)
 	for i := range submitters {
-		gaps[putNew].longest = max(gaps[putNew].longest, submitters[i].longest)
+		column := &gaps[[...]int{putSubmit, putFiler, putClient}[i%3]]
+		column.longest = max(column.longest, submitters[i].longest)
 	}
-	return &gaps
+	return gaps
 }

@@ -1,0 +1,74 @@
+package client
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"weed/internal/wire"
+)
+
+// A put is given up, and its fid named to the masters, only on their advice.
+func TestSubmitAsksAboutAPutThatHangs(t *testing.T) {
+	const first, second = "1,01637037d6", "2,01637037d6"
+	for _, row := range []struct {
+		name, advice, fid string
+		abandoned         []string
+	}{
+		{"failed server", `{"elsewhere":true}`, second, []string{first}},
+		{"slow server", `{"elsewhere":false}`, first, nil},
+		{"earlier master", "", first, nil},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			var mu sync.Mutex
+			var assigns, questions int
+			var abandoned []string
+			askedAgain := make(chan struct{})
+			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				_, _ = io.Copy(io.Discard, r.Body)
+				if r.URL.Path == "/"+first {
+					select {
+					case <-askedAgain:
+					case <-r.Context().Done():
+					}
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				switch q := r.URL.Query(); {
+				case r.URL.Path == "/dir/assign":
+					assigns++
+					fmt.Fprintf(w, `{"fid":"%d,01637037d6","url":%q,"count":1}`, assigns, r.Host)
+				case r.URL.Path == wire.PathAbandon:
+					abandoned = append(abandoned, q.Get("fid"))
+				case r.URL.Path == wire.PathStalled && q.Get("volumeId") == "1" && q.Get("server") == r.Host && q.Get("collection") == "c":
+					if questions++; questions == 2 {
+						close(askedAgain)
+					}
+					if row.advice == "" {
+						w.WriteHeader(http.StatusNotFound)
+					}
+					fmt.Fprint(w, row.advice)
+				default:
+					fmt.Fprint(w, `{"size":1}`)
+				}
+			}))
+			defer s.Close()
+			c, err := New(Config{Masters: []string{strings.TrimPrefix(s.URL, "http://")}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			got, err := c.Submit(t.Context(), AssignOptions{Collection: "c"}, &Blob{Data: []byte("x")})
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil || got.FID != row.fid || !slices.Equal(abandoned, row.abandoned) {
+				t.Errorf("stored under %s and gave up %v (%v), want %s and %v", got.FID, abandoned, err, row.fid, row.abandoned)
+			}
+		})
+	}
+}
