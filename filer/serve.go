@@ -102,7 +102,7 @@ func isForMaster(r *call) bool {
 		return false
 	}
 	switch r.path {
-	case wire.PathHeartbeat, wire.PathConfigure, wire.PathS3KeyPut, wire.PathS3KeyRemove:
+	case wire.PathHeartbeat, wire.PathConfigure, wire.PathConfigureMany, wire.PathS3KeyPut, wire.PathS3KeyRemove:
 		return true
 	}
 	return false

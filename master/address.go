@@ -63,5 +63,5 @@ func (m *Master) meantAddress(typed string) string {
 // itself once it belongs to another cluster.
 func (m *Master) tell(ctx context.Context, server, path string, order, answer any) error {
 	path += "?" + wire.ServerParam + "=" + url.QueryEscape(server) + "&" + wire.ClusterParam + "=" + m.clusterID().String()
-	return m.client.PostJSON(ctx, m.addressOf(state.ServerID(server)), path, order, answer)
+	return m.orders.PostJSON(ctx, m.addressOf(state.ServerID(server)), path, order, answer)
 }

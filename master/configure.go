@@ -43,6 +43,14 @@ type swap struct {
 	err     error
 }
 
+// add has a change carried out together with what else is waiting.
+func (s *swaps) add(one *swap) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = append(s.waiting, one)
+	kick(s.due)
+}
+
 // take returns the changes of the next entry, which names each volume once. What is left waits on.
 func (s *swaps) take() (some []*swap) {
 	s.mu.Lock()
@@ -118,14 +126,9 @@ func (t *term) proposeSwaps(some []*swap) {
 	t.log.Info("volume servers have changed who holds volumes", "asked", len(sent), "done", won)
 }
 
-// swap replaces the group of a volume, together with what else is waiting, and returns the record in force. The
-// error is errNotFound, ErrNoServer, or that of a proposal.
-func (t *term) swap(change state.GroupChange) (*state.Volume, error) {
-	s := &swap{change: change, done: make(chan struct{})}
-	t.swaps.mu.Lock()
-	t.swaps.waiting = append(t.swaps.waiting, s)
-	t.swaps.mu.Unlock()
-	kick(t.swaps.due)
+// awaitSwap waits for a change and returns the record in force. The error is why configure has refused it, errNotFound,
+// ErrNoServer, or that of a proposal.
+func (t *term) awaitSwap(s *swap) (*state.Volume, error) {
 	select {
 	case <-s.done:
 	case <-t.ctx.Done():
@@ -135,7 +138,7 @@ func (t *term) swap(change state.GroupChange) (*state.Volume, error) {
 	case s.err != nil:
 		return nil, s.err
 	case s.outcome.Volume == nil:
-		return nil, fmt.Errorf("volume %d %w", change.ID, errNotFound)
+		return nil, fmt.Errorf("volume %d %w", s.change.ID, errNotFound)
 	case s.outcome.Err != nil && !isConflict(s.outcome.Err):
 		return nil, s.outcome.Err
 	}
@@ -144,55 +147,80 @@ func (t *term) swap(change state.GroupChange) (*state.Volume, error) {
 
 // serveConfigure answers POST /internal/volume/configure: a volume server asks for the next configuration of a
 // volume, and learns which one is in force.
-func (m *Master) serveConfigure(ctx *fasthttp.RequestCtx) {
-	if !httpx.Allow(ctx, fasthttp.MethodPost) {
-		return
-	}
-	t := m.leading()
-	if t == nil {
-		m.passOn(ctx, &asIs)
-		return
-	}
-	body, err := httpx.ReadBody(ctx, m.beats, formLimit)
-	if err != nil {
-		m.fail(ctx, err)
-		return
-	}
+func (t *term) serveConfigure(ctx *fasthttp.RequestCtx) {
 	var order wire.VolumeConfig
-	err = json.Unmarshal(body.Bytes, &order)
-	body.Release()
-	if err != nil {
-		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed configuration: "+err.Error())
+	if !t.readConfigurations(ctx, &order) {
 		return
 	}
-	v, err := t.configure(&order)
+	v, err := t.awaitSwap(t.configure(&order))
 	if err != nil {
-		m.fail(ctx, err)
+		t.fail(ctx, err)
 		return
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, configOf(v))
 }
 
-// configure replaces a volume's configuration by the one that is asked for, if that is the next, and returns the
-// record in force. Only a change that can succeed goes through Raft.
-func (t *term) configure(order *wire.VolumeConfig) (*state.Volume, error) {
-	change := changeOf(order)
-	if err := change.Check(); err != nil {
-		return nil, err
+// serveConfigureMany is serveConfigure for several volumes, each of which succeeds or fails by itself.
+func (t *term) serveConfigureMany(ctx *fasthttp.RequestCtx) {
+	var orders []wire.VolumeConfig
+	if !t.readConfigurations(ctx, &orders) {
+		return
 	}
-	if t.catchingUp() {
-		return nil, errCatchingUp
+	if len(orders) > wire.MaxConfigured {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("%d configurations: send %d at most", len(orders), wire.MaxConfigured))
+		return
 	}
-	v, ok := t.machine.Volume(change.ID)
-	switch {
-	case !ok:
-		return nil, fmt.Errorf("volume %d %w", change.ID, errNotFound)
-	case v.Epoch != change.Epoch: // it has been done, or another has
-		return v, nil
+	// All are queued before the first is waited for, so that they share an entry of the log.
+	queued := make([]*swap, len(orders))
+	for i := range orders {
+		queued[i] = t.configure(&orders[i])
+	}
+	outcomes := make([]wire.Configured, len(orders))
+	for i, s := range queued {
+		if v, err := t.awaitSwap(s); err != nil {
+			outcomes[i].Error = err.Error()
+		} else {
+			outcomes[i].InForce = configOf(v)
+		}
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, outcomes)
+}
+
+// readConfigurations decodes the body of a request. It returns false if it has answered the request.
+func (t *term) readConfigurations(ctx *fasthttp.RequestCtx, into any) bool {
+	body, err := httpx.ReadBody(ctx, t.beats, formLimit)
+	if err != nil {
+		t.fail(ctx, err)
+		return false
+	}
+	defer body.Release()
+	if err := json.Unmarshal(body.Bytes, into); err != nil {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed configuration: "+err.Error())
+		return false
+	}
+	return true
+}
+
+// configure begins to replace a volume's configuration by the one that is asked for, if that is the next. Only a change
+// that can succeed goes through Raft.
+func (t *term) configure(order *wire.VolumeConfig) *swap {
+	s := &swap{change: changeOf(order), done: make(chan struct{})}
+	v, ok := t.machine.Volume(s.change.ID)
+	switch s.err = s.change.Check(); {
+	case s.err != nil:
+	case t.catchingUp():
+		s.err = errCatchingUp
+	case !ok: // an outcome without a volume says so
+	case v.Epoch != s.change.Epoch: // it has been done, or another has
+		s.outcome.Volume = v
 	case order.By != "" && !slices.Contains(v.Members, state.ServerID(order.By)):
-		return nil, fmt.Errorf("volume %d: %w: server %s is none of its members", v.ID, errRefused, t.addressOf(state.ServerID(order.By)))
+		s.err = fmt.Errorf("volume %d: %w: server %s is none of its members", v.ID, errRefused, t.addressOf(state.ServerID(order.By)))
+	default:
+		t.swaps.add(s)
+		return s
 	}
-	return t.swap(change)
+	close(s.done)
+	return s
 }
 
 // changeOf is the change that results in a configuration.

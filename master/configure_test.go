@@ -63,6 +63,15 @@ func TestConfigureIsACompareAndSwap(t *testing.T) {
 		leader.configure(bad).want(t, 400, `"error"`)
 	}
 	leader.do("POST", wire.PathConfigure, "application/json", "{").want(t, 400, "malformed")
+	second := wire.VolumeConfig{ID: 2, Epoch: 2, Primary: other, Members: []string{other}}
+	many, _ := json.Marshal([]wire.VolumeConfig{late, {ID: 99, Epoch: 2, Primary: other, Members: []string{other}}, second})
+	var outcomes []wire.Configured
+	follower.do("POST", wire.PathConfigureMany, "application/json", string(many)).want(t, 200, "").into(t, &outcomes)
+	if len(outcomes) != 3 || outcomes[0].InForce.Epoch != 3 || outcomes[1].Error != "volume 99 not found" || !slices.Equal(outcomes[2].InForce.Members, second.Members) {
+		t.Errorf("%+v, want the one in force, an error, and the one that was asked for", outcomes)
+	}
+	many, _ = json.Marshal(make([]wire.VolumeConfig, wire.MaxConfigured+1))
+	leader.do("POST", wire.PathConfigureMany, "application/json", string(many)).want(t, 400, "at most")
 	leader.get(wire.PathConfigure).want(t, 405, "")
 	if r := leader.record(1); r.Epoch != 3 {
 		t.Fatalf("%+v", r)
@@ -90,7 +99,7 @@ func TestConfiguresShareEntries(t *testing.T) {
 	for id := uint32(1); id <= volumes; id++ {
 		for _, only := range []string{a.url, b.url} { // one of which is late
 			wg.Go(func() {
-				got, err := term.configure(&wire.VolumeConfig{ID: id, Epoch: 2, Primary: only, Members: []string{only}})
+				got, err := term.awaitSwap(term.configure(&wire.VolumeConfig{ID: id, Epoch: 2, Primary: only, Members: []string{only}}))
 				if err != nil || got.Epoch != 2 || f.record(blob.VolumeID(id)).Primary != got.Primary {
 					t.Errorf("%+v, %v; on record %+v", got, err, f.record(blob.VolumeID(id)))
 				}

@@ -146,6 +146,7 @@ type Master struct {
 	// troubles are those that requests and pulses meet again and again.
 	troubles *outage.Set
 	client   *client.Client
+	orders   *client.Client // for orders to volume servers
 	// leftovers are what puts have left that were given up.
 	leftovers leftovers
 	// knowledge is which commands the other masters know.
@@ -217,6 +218,11 @@ func (m *Master) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.client.Close()) }()
+	// A repair gives orders to thousands of servers, few to each: their connections must not stay.
+	if m.orders, err = client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers()}); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.orders.Close()) }()
 
 	m.store, err = raftstore.Open(raftstore.Config{
 		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,

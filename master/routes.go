@@ -20,7 +20,6 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathHeartbeat:       {httpx.AccessSecret, (*Master).serveHeartbeat},
 	wire.PathHeartbeatPacked: {httpx.AccessSecret, (*Master).serveHeartbeat},
 	wire.PathCommands:        {httpx.AccessSecret, (*Master).serveCommands},
-	wire.PathConfigure:       {httpx.AccessSecret, (*Master).serveConfigure},
 	"/cluster/status":        {httpx.AccessListed, (*Master).serveCluster},
 	"/":                      {httpx.AccessListed, (*Master).serveCluster}, // where clients see whether anyone is there
 	"/healthz":               {httpx.AccessOpen, (*Master).serveHealth},
@@ -109,6 +108,9 @@ var leaderRoutes = map[string]leaderRoute{
 
 	wire.PathStalled: {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveStalled},
 	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveAbandon},
+
+	wire.PathConfigure:     {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveConfigure, passing: asIs},
+	wire.PathConfigureMany: {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveConfigureMany, passing: asIs},
 
 	wire.PathS3Keys:      {methods: onlyGet, access: httpx.AccessSecret, serve: (*term).serveS3Keys, passing: asIs},
 	wire.PathS3KeyPut:    {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveS3KeyPut, passing: asIs},

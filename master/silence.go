@@ -3,6 +3,7 @@ package master
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"syscall"
 	"time"
 
@@ -43,6 +44,9 @@ func (t *term) expireServers() {
 	}
 }
 
+// maxAsked bounds the servers that askUnheard asks in one round. A new leader of thousands has their reports to read first.
+const maxAsked = 128
+
 // askUnheard asks the servers that were there before this term, and that have not reported in it, whether they
 // are up, until there are none. The term before may have been about to find one silent: waiting for three pulses
 // once more, at each change of leadership, would have clients sent to it for long.
@@ -56,7 +60,8 @@ func (t *term) askUnheard() {
 				urls = append(urls, string(s.ID))
 			}
 		}
-		each(len(urls), func(i int) {
+		rand.Shuffle(len(urls), func(i, j int) { urls[i], urls[j] = urls[j], urls[i] })
+		each(min(len(urls), maxAsked), func(i int) {
 			if t.unheard(urls[i]) && !t.mayBeUp(urls[i]) {
 				t.giveUp(urls[i])
 			}
@@ -81,7 +86,7 @@ func (t *term) unheard(server string) bool {
 func (t *term) mayBeUp(server string) bool {
 	ctx, cancel := context.WithTimeout(t.ctx, max(t.cfg.Pulse/2, 100*time.Millisecond))
 	defer cancel()
-	err := t.client.GetJSON(ctx, t.addressOf(state.ServerID(server)), "/healthz", nil)
+	err := t.orders.GetJSON(ctx, t.addressOf(state.ServerID(server)), "/healthz", nil)
 	var answered *client.StatusError
 	switch {
 	case err == nil, errors.As(err, &answered), t.ctx.Err() != nil:

@@ -114,6 +114,7 @@ func (h *heartbeat) run(ctx context.Context) {
 				refused = false
 			}
 		}
+		h.s.client.CloseIdle(master, h.report.Connections(master))
 		next := h.report.Master()
 		h.current.Store(&next)
 		timer.Reset(h.report.Wait())

@@ -19,6 +19,7 @@ import (
 	"weed/replica/link"
 	"weed/replication"
 	"weed/storage"
+	"weed/volume/configure"
 )
 
 // serveVolumes gives the volumes of a store their writers, and takes up the server's part in the groups of those that have other
@@ -27,7 +28,7 @@ func (s *Server) serveVolumes(store *storage.Store) error {
 	self := replication.Server(s.self.Name)
 	s.links = link.New(link.Config{Self: self, Source: logSource{s}, Handler: frames{s}, Dial: s.dial, Logger: s.cfg.Logger})
 	s.store = replica.NewSet(store, replica.Config{
-		Self: self, Life: s.nextLife(store), Links: s.links, Masters: configurator{s}, Logger: s.cfg.Logger,
+		Self: self, Life: s.nextLife(store), Links: s.links, Masters: configurator{s, configure.New(s.client)}, Logger: s.cfg.Logger,
 		Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.kick() },
 	})
 	return s.store.Rejoin()
@@ -85,15 +86,17 @@ func (s *Server) joinGroup(id blob.VolumeID) {
 }
 
 // configurator asks the masters.
-type configurator struct{ s *Server }
+type configurator struct {
+	s     *Server
+	asker *configure.Asker
+}
 
 var notConfigured = outage.Kind{Began: "masters did not change who holds a volume: it is tried again", Over: "masters change who holds volumes again"}
 
 func (c configurator) Configure(ctx context.Context, id blob.VolumeID, config replication.Config) (replication.Config, error) {
-	var inForce wire.VolumeConfig
 	wish := wireConfig(id, config)
 	wish.By = c.s.self.Name
-	err := c.s.client.PostJSON(ctx, c.s.beat.leader(), wire.PathConfigure, wish, &inForce)
+	inForce, err := c.asker.Ask(ctx, c.s.beat.leader(), wish)
 	if !errors.Is(err, context.Canceled) {
 		c.s.troubles.Note(&notConfigured, nil, err, "volume", id, "epoch", config.Epoch)
 	}

@@ -235,7 +235,11 @@ func (t *trial) reports(context.Context) error {
 
 // deaths kills a twentieth of the servers, and starts them again.
 func (t *trial) deaths(ctx context.Context) error {
-	victims := t.fleet.servers[:max(len(t.fleet.servers)/20, 1)]
+	// Neighbours share their volumes. If they stopped together, nobody would be left to ask the master for anything.
+	var victims []*server
+	for i := range max(len(t.fleet.servers)/20, 1) {
+		victims = append(victims, t.fleet.servers[20*i])
+	}
 	t.fleet.kill(ctx, victims)
 	most, p99, err := t.watch(ctx, 6*t.pulse)
 	if err != nil {

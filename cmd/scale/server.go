@@ -10,10 +10,11 @@ import (
 
 	"weed/client"
 	"weed/internal/wire"
+	"weed/volume/configure"
 	"weed/volume/report"
 )
 
-// maxAsking is how many calls to masters a volume server has under way, as in package live.
+// maxAsking is how many calls to masters a volume server has under way, as in package replica.
 const maxAsking = 64
 
 // server is one played volume server. What it tells masters, and when, is decided by the code of the real one.
@@ -31,6 +32,7 @@ type server struct {
 	copies   []wire.VolumeInfo // in order of ids; replaced, never changed, since the server starts
 	reporter *report.Reporter
 	client   *client.Client // of this life, as each server has its own connections
+	asker    *configure.Asker
 	asking   chan struct{}
 	learning map[uint32]string // servers that are brought to the log of a volume which this one leads
 }
@@ -53,7 +55,7 @@ func (s *server) start(delay time.Duration) {
 	ctx, end := context.WithCancel(context.Background())
 	s.mu.Lock()
 	s.client, s.asking, s.learning = c, make(chan struct{}, maxAsking), map[uint32]string{}
-	s.reporter = report.New(s.fleet.masters, s.fleet.pulse)
+	s.reporter, s.asker = report.New(s.fleet.masters, s.fleet.pulse), configure.New(c)
 	s.mu.Unlock()
 	s.end.Store(&end)
 	s.fleet.running.Go(func() {
@@ -95,6 +97,7 @@ func (s *server) run(ctx context.Context, delay time.Duration) {
 func (s *server) beat(ctx context.Context) {
 	master := s.reporter.Master()
 	s.master.Store(&master)
+	defer func() { s.client.CloseIdle(master, s.reporter.Connections(master)) }()
 	hb := &wire.Heartbeat{URL: s.name, PublicURL: s.name, DataCenter: "DefaultDataCenter", Rack: "DefaultRack", Max: s.slots,
 		Disks: []wire.Disk{{Dir: "/data", CopyBytes: 1 << 40, SpareBytes: 1<<40 - uint64(time.Now().UnixMicro())}}}
 	s.reporter.Compose(hb, s.held())
@@ -151,7 +154,7 @@ func (s *server) change(id uint32, change func(*wire.VolumeInfo)) {
 // configure asks the master to change who holds a volume, again and again as real servers do.
 func (s *server) configure(ctx context.Context, next *wire.VolumeConfig) {
 	s.mu.Lock()
-	asking, c := s.asking, s.client
+	asking, asker := s.asking, s.asker
 	s.mu.Unlock()
 	s.fleet.running.Go(func() {
 		select {
@@ -162,15 +165,14 @@ func (s *server) configure(ctx context.Context, next *wire.VolumeConfig) {
 		defer func() { <-asking }()
 		for s.up() && ctx.Err() == nil {
 			call, cancel := context.WithTimeout(ctx, 5*time.Second)
-			var inForce wire.VolumeConfig
-			err := c.PostJSON(call, *s.master.Load(), wire.PathConfigure, next, &inForce)
+			inForce, err := asker.Ask(call, *s.master.Load(), *next)
 			cancel()
 			if err == nil {
 				s.fleet.configured(&inForce)
 				return
 			}
 			select {
-			case <-time.After(s.fleet.lease / 4):
+			case <-time.After(s.fleet.lease / 10):
 			case <-ctx.Done():
 			}
 		}

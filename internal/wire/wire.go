@@ -44,6 +44,8 @@ const (
 	// with the epoch after the one that it is to replace -> VolumeConfig in force, be it that or another. A master
 	// that does not lead passes it on; 404 if there is no such volume, 503 if the outcome is not known.
 	PathConfigure = "/internal/volume/configure"
+	// PathConfigureMany is the same for up to MaxConfigured volumes: POST []VolumeConfig -> []Configured.
+	PathConfigureMany = "/internal/volume/configure/many"
 	// PathVolumeCopies orders the primary of a volume: master -> volume server, POST ChangeCopies -> ReplicationStatus.
 	// The order is carried out over time; a server that is not the primary answers 409.
 	PathVolumeCopies = "/internal/volume/copies"
@@ -115,6 +117,15 @@ type VolumeConfig struct {
 	Copies  int      `json:"copies"`  // wanted; a request to PathConfigure need not say it
 	// By is the server that asks, in a request to PathConfigure: only members may. Older ones don't say it.
 	By string `json:"by,omitempty"`
+}
+
+// MaxConfigured bounds one request to PathConfigureMany.
+const MaxConfigured = 64
+
+// Configured is what became of one wish for a configuration: one of the two is set.
+type Configured struct {
+	InForce *VolumeConfig `json:"inForce,omitempty"`
+	Error   string        `json:"error,omitempty"`
 }
 
 // ChangeCopies orders the primary to change who holds the volume.

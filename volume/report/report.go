@@ -71,6 +71,14 @@ func timeout(wish time.Duration) time.Duration { return min(max(wish, minTimeout
 // Master returns where the next heartbeat goes.
 func (r *Reporter) Master() string { return r.masters[0] }
 
+// Connections returns how many idle connections to a master are of use: one where the next heartbeat goes.
+func (r *Reporter) Connections(master string) int {
+	if master == r.Master() {
+		return 1
+	}
+	return 0
+}
+
 // Path returns where the master takes the heartbeat that was composed last.
 func (r *Reporter) Path() string {
 	if r.kind == everything && r.packed && len(r.now) <= wire.MaxPacked {
