@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -146,23 +145,10 @@ func (h *host) put(cn *conn, reusable bool) {
 }
 
 // dropIdle closes what is idle to a server that was just found to have closed one: it has restarted.
-func (h *host) dropIdle() { h.closeIdle(0) }
-
-// CloseIdle closes the idle connections to a server, but for the keep that were used last. It spares the files of a master that
-// thousands of clients talk to. Connections that carry blobs with tokens are left alone.
-func (c *Client) CloseIdle(host string, keep int) {
-	c.pool.mu.Lock()
-	h := c.pool.hosts[hostKey{addr: host}]
-	c.pool.mu.Unlock()
-	if h != nil {
-		h.closeIdle(max(keep, 0))
-	}
-}
-
-func (h *host) closeIdle(keep int) {
+func (h *host) dropIdle() {
 	h.mu.Lock()
-	idle := slices.Clone(h.idle[:max(len(h.idle)-keep, 0)])
-	h.idle = slices.Delete(h.idle, 0, len(idle))
+	idle := h.idle
+	h.idle = nil
 	h.mu.Unlock()
 	for _, cn := range idle {
 		cn.nc.Close()

@@ -203,6 +203,11 @@ func (c *bucketCall) changeTags(op string, change func(map[string]string) map[st
 		return err
 	}
 	_, err := c.buckets.Change(c.ctx, c.in.Name, c.key, func(o *objects.Object) error {
+		if check := objectCheck(c.method, writeConditions(c.call)); check != nil {
+			if err := check(o); err != nil {
+				return err
+			}
+		}
 		o.Tags = change(o.Tags)
 		return checkObjectTags(o.Tags)
 	})

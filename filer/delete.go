@@ -18,7 +18,7 @@ func (f *Filer) delete(r *call, path store.Path) {
 	switch {
 	case err != nil:
 	case q.Has("tagging"):
-		err = f.changeTags(r.ctx, path, func(e *Entry) {
+		err = f.changeTags(r, path, func(e *Entry) {
 			tags := make(map[string]string)
 			for k, v := range e.Extended {
 				if !isTag(k) || !isNamed(q.Get("tagging"), k) {
@@ -164,7 +164,7 @@ func (f *Filer) tag(r *call, path store.Path) {
 		err = fmt.Errorf("%w: give tags as header fields, %sName: value", errParameter, tagPrefix)
 	}
 	if err == nil {
-		err = f.changeTags(r.ctx, path, func(e *Entry) { e.Extended = merge(e.Extended, tags) })
+		err = f.changeTags(r, path, func(e *Entry) { e.Extended = merge(e.Extended, tags) })
 	}
 	if err != nil {
 		f.fail(r, err)
@@ -174,17 +174,21 @@ func (f *Filer) tag(r *call, path store.Path) {
 }
 
 // changeTags changes an entry's tags, whatever else happens to it meanwhile.
-func (f *Filer) changeTags(ctx context.Context, path store.Path, change func(*Entry)) error {
+func (f *Filer) changeTags(r *call, path store.Path, change func(*Entry)) error {
 	if path == "/" {
 		return errRoot
 	}
 	if isReserved(path) {
 		return errReserved
 	}
+	ctx, q := r.ctx, request{conditions: writeConditions(r)}
 	for tries := 0; ; tries++ {
 		e, version, err := f.find(ctx, path)
 		if err != nil {
 			return err
+		}
+		if !conditionsHold(&q, r.method, e, true) {
+			return errPrecondition
 		}
 		change(e)
 		if err := checkTags(e.Extended); err != nil {

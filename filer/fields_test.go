@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/valyala/fasthttp"
 )
 
 func TestFieldsThatAreKept(t *testing.T) {
@@ -62,5 +64,30 @@ func TestRefusedParameters(t *testing.T) {
 	}
 	if got := x.want(200, "GET", "/a", ""); got.body != "first" {
 		t.Errorf("a request that was refused left %q", got.body)
+	}
+}
+
+func TestRequestsThatWouldBeMisread(t *testing.T) {
+	x := start(t)
+	x.want(201, "PUT", "/f", "content", "Seaweed-A", "1")
+	x.want(400, "POST", "/f", "", "Tus-Resumable", "1.0.0", "Upload-Length", "6")
+	x.want(412, "PUT", "/f?tagging", "", "Seaweed-A", "2", "If-Match", `"other"`)
+	x.want(412, "DELETE", "/f?tagging", "", "If-Match", `"other"`)
+	for _, size := range []int{1, 100 << 10} { // read as a whole, and as it comes
+		form := "--a\r\nContent-Disposition: form-data; name=\"f\"\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n" +
+			"--b\r\nContent-Disposition: attachment; filename=\"1\"\r\n\r\n" + random(size) + "\r\n--b--\r\n\r\n--a--\r\n"
+		x.want(400, "POST", "/f", form, "Content-Type", "multipart/form-data; boundary=a")
+	}
+	if got := x.want(200, "GET", "/f", ""); got.body != "content" || got.header.Get("Seaweed-A") != "1" {
+		t.Errorf("%q with %v", got.body, got.header)
+	}
+}
+
+func TestListFieldsKeepAllLines(t *testing.T) {
+	r := &call{http: &fasthttp.RequestCtx{}}
+	r.http.Request.Header.Add("Cache-Control", "max-age=60")
+	r.http.Request.Header.Add("Cache-Control", "private")
+	if kept, err := keptOf(r); err != nil || kept["Cache-Control"] != "max-age=60, private" {
+		t.Errorf("%v, %v", kept, err)
 	}
 }

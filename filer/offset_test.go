@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -41,7 +42,7 @@ func TestWriteAtAnOffset(t *testing.T) {
 	if got := x.want(200, "GET", "/o", ""); got.body != "0123XY6789\x00\x00Z!" {
 		t.Errorf("after an append, and nothing at 100: %q", got.body)
 	}
-	for _, bad := range []string{"offset=-1", "offset=x", "offset=9007199254740993", "offset=1&op=append"} {
+	for _, bad := range []string{"offset=", "offset=-1", "offset=x", "offset=9007199254740993", "offset=1&op=append"} {
 		x.want(400, "PUT", "/o?"+bad, "no")
 	}
 
@@ -83,6 +84,9 @@ func TestPartsAtTheSameTime(t *testing.T) {
 				}
 				body := &told{text: strings.NewReader(data), begun: func() {
 					if i == 0 && older != "" {
+						for !x.filer.buffers.busy() { // so far the request may only lie in the socket
+							runtime.Gosched()
+						}
 						close(begun)
 					}
 				}}
@@ -100,6 +104,17 @@ func TestPartsAtTheSameTime(t *testing.T) {
 		}
 	}
 	x.settled(9)
+}
+
+// busy reports whether a request holds a buffer.
+func (p *buffers) busy() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	held := p.allocated
+	for size, list := range p.spare {
+		held -= int64(size * len(list))
+	}
+	return held > 0
 }
 
 // told calls begun when the request has been under way for a while: the server reads its second half.

@@ -76,7 +76,7 @@ func (f *Filer) parseQuery(q *request, query string) error {
 	default:
 		return fmt.Errorf("%w op %.40q: append is the only one", errParameter, op)
 	}
-	if text := v.Get("offset"); text != "" {
+	if text := v.Get("offset"); v.Has("offset") {
 		if q.kind == appends {
 			return fmt.Errorf("%w offset: an append has none", errParameter)
 		}

@@ -25,10 +25,14 @@ func (r *call) pickFields(wanted func(name string) bool) (map[string]string, err
 		if tags == nil {
 			tags = make(map[string]string)
 		}
-		if _, there := tags[string(name)]; there { // the first line counts
+		switch before, there := tags[string(name)]; {
+		case !there:
+			tags[string(name)] = string(value)
+		case string(name) == "Cache-Control" || string(name) == "Content-Language": // lists, RFC 9110 section 5.3
+			tags[string(name)] = before + ", " + string(value)
+		default: // the first line counts
 			continue
 		}
-		tags[string(name)] = string(value)
 		if size += len(name) + len(value); size > maxTagBytes {
 			return nil, fmt.Errorf("%w: more than %d bytes of fields that are kept with the file", errParameter, maxTagBytes)
 		}

@@ -40,6 +40,10 @@ func (f *Filer) serveTus(r *call) bool {
 	rest, below := strings.CutPrefix(cleanPath(r.path), tusRoot)
 	version := r.header("Tus-Resumable")
 	if !below || rest != "" && rest[0] != '/' || version == "" && r.method != http.MethodOptions {
+		if version != "" && !isRead(r.method) { // as a plain write it would leave an empty file
+			f.fail(r, fmt.Errorf("%w Tus-Resumable: resumable uploads go to %s/ and the path of the file", errParameter, tusRoot))
+			return true
+		}
 		return false
 	}
 	r.set("Tus-Resumable", tusVersion)

@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/plaintext"
 	"weed/internal/upload"
 	"weed/internal/wire"
 	"weed/storage"
@@ -77,7 +78,7 @@ func parseManifest(text []byte) (*manifest, error) {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d", errManifest, len(text), maxManifestBytes)
 	}
 	var m *manifest
-	if err := json.Unmarshal(text, &m); err != nil {
+	if err := json.Unmarshal(plaintext.Decode(text), &m); err != nil {
 		return nil, fmt.Errorf("%w: %w", errManifest, err)
 	}
 	if m == nil {

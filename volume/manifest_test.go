@@ -226,3 +226,10 @@ func FuzzManifest(f *testing.F) {
 		}
 	})
 }
+
+func TestManifestWithByteOrderMark(t *testing.T) {
+	m, err := parseManifest([]byte("\ufeff" + `{"size":3,"chunks":[{"fid":"3,01637037d6","offset":0,"size":3}]}` + "\r\n"))
+	if err != nil || m.Size != 3 {
+		t.Errorf("%+v, %v", m, err)
+	}
+}

@@ -45,6 +45,8 @@ var Parameters = []Parameter{
 	{"memoryMapMaxSizeMb", Assign, otherThan("0"), "volumes are not kept in memory"},
 	{"writableVolumeCount", Assign, otherThan("0"), "make volumes with /vol/grow instead"},
 	{"type", BlobPut | BlobDelete, func(value string) bool { return value == "replicate" }, "every change goes to all copies, never to one alone"},
+	{"op", BlobPut, func(value string) bool { return value == "append" }, "a blob is stored as a whole. A filer appends to files"},
+	{"offset", BlobPut, otherThan("0"), "a blob is stored as a whole. A filer writes parts of files"},
 	{"ts", BlobDelete, otherThan("0"), "a blob is deleted now"},
 }
 

@@ -35,6 +35,8 @@ func TestCheck(t *testing.T) {
 		{Assign, "count=2&preallocate=1000", "preallocate"},
 		{BlobPut, "type=replicate", "type"},
 		{BlobPut, "type=other&ts=5&cm=true", ""},
+		{BlobPut, "op=append", "op"},
+		{BlobPut, "offset=4", "offset"},
 		{BlobDelete, "ts=5", "ts"},
 	} {
 		err := check(row.on, row.query)

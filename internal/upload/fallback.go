@@ -35,6 +35,9 @@ func parseAny(boundary, body []byte) (Part, error) {
 			return Part{}, fmt.Errorf("%w: more than %d parts", ErrMalformed, maxParts)
 		}
 		h := headerOf(p)
+		if h.nested() {
+			return Part{}, errNested
+		}
 		if parts > 0 && (named || len(h.fileName) == 0) {
 			more = more || len(h.fileName) > 0
 			// NextRawPart would skip it too, but hide that its end is missing.
@@ -60,6 +63,16 @@ func headerOf(p *multipart.Part) partHeader {
 		md5:      get("Content-MD5"),
 		fileName: fileNameParam(get("Content-Disposition")),
 	}
+}
+
+// errNested is for several files in one field, as `curl -F a=@1,2` sends them (RFC 2388). Their envelope would be stored.
+var errNested = fmt.Errorf("%w: one field has several files: give each a field of its own", ErrMalformed)
+
+func (h *partHeader) nested() bool { return len(h.fileName) == 0 && isMixed(h.mime) }
+
+func isMixed(mime []byte) bool {
+	const mixed = "multipart/mixed"
+	return len(mime) >= len(mixed) && equalFold(mime[:len(mixed)], mixed)
 }
 
 // decoded undoes the one transfer encoding that NextPart would undo.

@@ -149,6 +149,9 @@ func (h *partHeader) set(name, value []byte) bool {
 	case equalFold(name, "Content-Disposition"):
 		field = &h.disposition
 	case equalFold(name, "Content-Type"):
+		if isMixed(value) {
+			return false
+		}
 		field = &h.mime
 	case equalFold(name, "Content-Encoding"):
 		field = &h.encoding

@@ -59,6 +59,9 @@ func (f *FormReader) Next() (*multipart.Part, error) {
 	case f.count == maxParts:
 		return nil, fmt.Errorf("%w: more than %d parts", ErrMalformed, maxParts)
 	}
+	if h := headerOf(p); h.nested() {
+		return nil, errNested
+	}
 	f.count++
 	return p, nil
 }
