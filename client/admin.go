@@ -67,6 +67,19 @@ type reportedCopy struct {
 // volumePage is how many volumes are asked for at a time.
 const volumePage = 5000
 
+// VolumesOf is VolumeList for some ids. Those that no volume has are left out. It asks only for the pages that hold them.
+func (c *Client) VolumesOf(ctx context.Context, ids ...uint32) (found []Volume, err error) {
+	for left := slices.Sorted(slices.Values(ids)); len(left) > 0; {
+		volumes, next, err := c.volumesFrom(ctx, left[0])
+		if err != nil {
+			return nil, fmt.Errorf("list volumes: %w", err)
+		}
+		found = append(found, slices.DeleteFunc(volumes, func(v Volume) bool { return !slices.Contains(left, v.ID) })...)
+		left = slices.DeleteFunc(left[1:], func(id uint32) bool { return next == 0 || id < next })
+	}
+	return found, nil
+}
+
 // VolumeList asks the masters for all volumes, in order of their ids.
 func (c *Client) VolumeList(ctx context.Context) (all []Volume, err error) {
 	all = []Volume{}

@@ -155,6 +155,17 @@ func (h *host) dropIdle() {
 	}
 }
 
+// CloseIdle closes the idle connections to a master that is not needed any more. That spares the files of one that thousands of
+// clients have talked to.
+func (c *Client) CloseIdle(master string) {
+	c.pool.mu.Lock()
+	h := c.pool.hosts[hostKey{addr: master}]
+	c.pool.mu.Unlock()
+	if h != nil {
+		h.dropIdle()
+	}
+}
+
 // expire closes connections that are idle since before t and reports whether nothing of the host is left.
 func (h *host) expire(t time.Time) (unused bool) {
 	h.mu.Lock()

@@ -50,6 +50,9 @@ func (t *term) assignTo(target *topology.Target, count uint64) (assignment, erro
 // ErrNoWritable.
 func (t *term) pick(w wish, grow bool) (*topology.Target, error) {
 	target, err := t.tree.Pick(w.key, w.pref)
+	if err != nil && t.filling.Load() == t { // its volumes may be among those that are still to come
+		return nil, errNoLeader
+	}
 	if err == nil || !grow || !errors.Is(err, topology.ErrNoWritable) && !t.warming() {
 		return target, err
 	}

@@ -106,7 +106,7 @@ func (t *term) remember(hb *wire.Heartbeat) error {
 	if err != nil || of.IsZero() || of == own || own.Compare(of) == clusterid.Supersedes && !t.catchingUp() {
 		return nil
 	}
-	if len(hb.Memory.Servers) > 4*fellowCount {
+	if len(hb.Memory.Servers) > 4*wire.FellowCount {
 		return fmt.Errorf("%w: it remembers %d servers", topology.ErrBadHeartbeat, len(hb.Memory.Servers))
 	}
 	if err := t.expectServers(hb.Memory.Servers); errors.Is(err, state.ErrMalformed) {
@@ -169,6 +169,21 @@ func (t *term) whoIsMissing() remains.Missing {
 	m := t.awaited.missing()
 	m.Awaited = m.Awaited || t.tree.Unheard() > 0
 	return m
+}
+
+// firstReportsTime is a little longer than the servers of a small cluster wait between two attempts to report. Of a large one
+// some report in that time, and these remember the others.
+const firstReportsTime = 600 * time.Millisecond
+
+// awaitFirstReports keeps a master without records from making volumes at once. The first server that reports may have an
+// empty directory, too, as when the disk of `weed server` was lost, and can't tell that others have volumes.
+func (t *term) awaitFirstReports() {
+	if wait := time.Until(t.firstReportsEnd); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-t.ctx.Done():
+		}
+	}
 }
 
 // stayClear makes sure that what is given out is nothing that a server may have that is waited for. If all are up they

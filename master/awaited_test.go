@@ -129,15 +129,25 @@ func TestFellows(t *testing.T) {
 	put("s02:1", "", "")
 	now = now.Add(time.Second)
 	told := f.of("s00:1", first.Hash, m.View(), now)
-	if told == nil || len(told.Servers) != fellowCount || told.Servers[0] != "s02:1" || told.Servers[fellowCount-1] != "s33:1" {
+	if told == nil || len(told.Servers) != wire.FellowCount || told.Servers[0] != "s02:1" || told.Servers[wire.FellowCount-1] != "s33:1" {
 		t.Fatalf("%+v", told)
 	}
 	last := f.of("s49:1", 0, m.View(), now)
-	if last == nil || len(last.Servers) != fellowCount || last.Servers[0] != "s00:1" {
+	if last == nil || len(last.Servers) != wire.FellowCount || last.Servers[0] != "s00:1" {
 		t.Fatalf("%+v", last)
 	}
 	put("s40:1", "dc2", "r") // far away
 	if again := f.of("s00:1", told.Hash, m.View(), now.Add(time.Second)); again != nil {
 		t.Errorf("it is told again: %+v", again)
+	}
+}
+
+// The first server that reports to a master without records may be as empty as that. Others get the time to report theirs.
+func TestFirstVolumesWaitForReports(t *testing.T) {
+	f := start(t, func(c *Config) { c.Pulse = time.Minute })
+	f.joined("dc1", "r1", 7)
+	f.assign("")
+	if waited := time.Since(f.m.leading().began); waited < firstReportsTime {
+		t.Errorf("volumes were made %v after the start, before servers try again", waited)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -79,7 +80,9 @@ func (t *term) carryOutSwaps() {
 		case <-t.swaps.due:
 		}
 		if some := t.swaps.take(); len(some) > 0 {
+			began := time.Now()
 			t.proposeSwaps(some)
+			t.lag.note(time.Since(began)) // the heartbeats of these servers wait for the same connections
 			kick(t.settlingDue)
 		}
 	}

@@ -13,9 +13,6 @@ import (
 // Volume servers remember each other, for masters that have lost their records: see awaited.go. Each remembers those that come
 // after it in the order of names. So a change concerns few of many servers, and who hears of one learns of the next from it.
 
-// fellowCount is the number of servers that each one remembers.
-const fellowCount = 32
-
 // fellowPause is how long a list is used for each server in it, whatever changes: to make it costs as much.
 const fellowPause = 100 * time.Microsecond
 
@@ -46,7 +43,7 @@ func (f *fellows) of(server string, heard uint64, view *state.View, now time.Tim
 	next := func(yield func(string) bool) {
 		for i := range names {
 			name := names[(at+i)%len(names)]
-			if i > fellowCount || name != server && !yield(name) {
+			if i > wire.FellowCount || name != server && !yield(name) {
 				return
 			}
 		}

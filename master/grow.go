@@ -55,6 +55,7 @@ func (t *term) pickGrown(w wish) (*topology.Target, error) {
 // growIfNeeded makes volumes unless some have turned up meanwhile. Early in a term it waits for as many
 // servers to report as the placement takes. It waits a little for mute ones, too: they may only be busy.
 func (t *term) growIfNeeded(w wish) error {
+	t.awaitFirstReports() // which may bring volumes
 	timer, muteEnd := time.NewTimer(time.Until(t.warmUpEnd)), time.After(muteWait)
 	defer timer.Stop()
 	for {
@@ -106,6 +107,7 @@ func (t *term) growAhead(key topology.LayoutKey) {
 // grow makes count volumes, or as many as growth does for 0, and returns how many; at least one, or an error
 // of topology.Reserve, of Raft, or errOrder.
 func (t *term) grow(key topology.LayoutKey, pref topology.Preference, count int) (made int, err error) {
+	t.awaitFirstReports()
 	plans, err := t.tree.Reserve(key, pref, count)
 	if err != nil {
 		return 0, err

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -41,6 +42,9 @@ func (m *Master) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	}
 	reply := wire.HeartbeatReply{Cluster: m.clusterID().String(), VolumeSizeLimitBytes: m.cfg.VolumeSizeLimitBytes,
 		PulseMillis: m.cfg.Pulse.Milliseconds(), Packed: true}
+	if _, known := m.machine.Server(state.ServerID(hb.URL)); !known {
+		reply.Stranger = m.machine.LastVolumeID() > 0
+	}
 	for _, member := range m.store.Members() {
 		reply.Masters = append(reply.Masters, member.ID)
 	}
@@ -50,6 +54,9 @@ func (m *Master) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	} else if leader, ok := m.store.Leader(); ok && leader != m.cfg.Address {
 		reply.Leader = leader
 	} else {
+		if t := m.term.Load(); t != nil {
+			t.lag.refused.Store(true)
+		}
 		err = errNoLeader
 	}
 	if err != nil {
@@ -210,7 +217,7 @@ func (t *term) takeStrays(found []topology.Conflict) {
 	}
 	t.settleStrays(ids...)
 	for _, c := range found {
-		if !t.tree.Presence(c.ID, c.Server).Holds && !t.takesBack(c) {
+		if !t.tree.Presence(c.ID, c.Server).Holds && !t.takesBack(c) && !t.waitsForReturn(c) {
 			t.log.Warn("a copy of a volume is a stray: it is not served", "volume", uint32(c.ID), "server", c.URL, "reason", c.Reason)
 		}
 	}
@@ -222,6 +229,15 @@ func (t *term) takesBack(c topology.Conflict) bool {
 		return true
 	}
 	return t.unknown.has(c.ID)
+}
+
+// waitsForReturn reports whether a stray is of a volume that lacks a copy, and waits for room in the load. Servers that come back
+// bring thousands.
+func (t *term) waitsForReturn(c topology.Conflict) bool {
+	v, ok := t.machine.Volume(c.ID)
+	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(fitting(v.Layout, t.tree.Strays(c.ID)), func(s topology.Stray) bool {
+		return s.At.Name == c.Server && !newer(&s.Info, v)
+	})
 }
 
 // bringsBack reports whether a server reports a copy of a volume in deletion.

@@ -17,6 +17,7 @@ const (
 // not listened to.
 type lag struct {
 	slowest atomic.Int64  // since the last call of allowance
+	refused atomic.Bool   // a heartbeat was turned away, because the lease was not renewed in time
 	recent  time.Duration // owned by who calls allowance
 }
 

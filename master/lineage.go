@@ -96,7 +96,7 @@ func (m *Master) claimed(by, cluster string) {
 		m.clusterID().Generation() > 0 || m.machine.LastVolumeID() > 0 {
 		return
 	}
-	text := fmt.Errorf("%w, as %s says: stop it and start it with -peers=%s, or take it out there with cluster.remove", errClaimed, by, by)
+	text := fmt.Errorf("%w, as %s says: stop it, empty its -mdir again and start it with -peers=%s, or take it out there with cluster.remove", errClaimed, by, by)
 	if m.objected() == nil {
 		m.log.Error(text.Error())
 	}

@@ -159,6 +159,7 @@ type Master struct {
 	allegiance atomic.Pointer[allegiance] // nil before Run
 	objection  atomic.Pointer[objection]  // to this master's deciding anything
 	term       atomic.Pointer[term]       // nil while this master does not lead or has not caught up
+	filling    atomic.Pointer[term]       // one that is about to be that, and knows enough volumes to assign: see fill
 	addr       atomic.Pointer[string]
 }
 

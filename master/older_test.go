@@ -68,6 +68,8 @@ func TestOlderFilesMovedBack(t *testing.T) {
 	a.comeBack()
 	want("compacted", false)
 
+	f.stop() // as `weed server` does together with its volume server
+	f.run()
 	report(700, nil)
 	a.comeBack()
 	f.eventually("the log to say it", func() bool {

@@ -38,7 +38,7 @@ func (t *term) reasonOf(v *state.Volume) string {
 	case topology.Older:
 		at := t.addressOf(v.Primary)
 		return fmt.Sprintf("the copy on %s is older than one that was there before: files written since are missing, and those deleted since "+
-			"are back. Stop that server and bring the newer files back, or volume.adopt -server=%s makes do with it", at, at)
+			"are back. Stop that server and bring the newer files back, or volume.adopt -volume=ID -server=%s makes do with it", at, at)
 	case topology.Blocked:
 		return t.whyBlocked(v)
 	}
@@ -78,7 +78,7 @@ func (t *term) whyAway(v *state.Volume) string {
 	}
 	if strays := fitting(v.Layout, t.tree.Strays(v.ID)); len(strays) > 0 {
 		at := best(strays).At.URL
-		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -server=%s makes do with it", at, at))
+		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volume=ID -server=%s makes do with it", at, at))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -134,11 +134,15 @@ func (t *term) lostEnd(v *state.Volume) (lost bool) {
 func (t *term) helpWithLostEnd(v *state.Volume) string {
 	const lost = "blobs that were written there are answered with an error. "
 	if strays := fitting(v.Layout, t.tree.Strays(v.ID)); len(strays) > 0 {
-		return lost + "Restart the server without these files, and volume.adopt -server=" + best(strays).At.URL +
+		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + best(strays).At.URL +
 			" makes do with a copy that may be older"
 	}
 	return lost + "Bring its files back from a backup, or volume.export saves the others"
 }
+
+// removeStray has a condition, because masters know a volume by its id alone.
+const removeStray = "if it is an old copy of that volume, remove its files when the server is stopped. If it comes from another cluster, " +
+	"or from before the masters lost their records, it has blobs of its own: weed export saves them"
 
 // whyStray says why a copy is none of its volume's, whose record is nil if there is none.
 func (t *term) whyStray(v *state.Volume, info *wire.VolumeInfo, server string) string {
@@ -148,7 +152,7 @@ func (t *term) whyStray(v *state.Volume, info *wire.VolumeInfo, server string) s
 	}
 	switch {
 	case v == nil && t.machine.View().Removed(blob.VolumeID(info.ID)):
-		return "its volume was deleted: remove its files when the server is stopped"
+		return "its volume was deleted: " + removeStray
 	case v == nil && t.awaited.some.Load():
 		return "no master knows its volume: " + t.whatIsAwaited()
 	case v == nil:
@@ -156,11 +160,11 @@ func (t *term) whyStray(v *state.Volume, info *wire.VolumeInfo, server string) s
 	case !ok || layout != v.Layout:
 		return "another volume has its id: give its files an id that is free, and restart the server"
 	case newer(info, v):
-		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -server=%s if they have lost their state", server)
+		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volume=ID -server=%s if they have lost their state", server)
 	case len(v.Members) < v.Copies():
-		return fmt.Sprintf("its volume lacks a copy: volume.adopt -server=%s makes it one", server)
+		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volume=ID -server=%s makes it one", server)
 	}
-	return "its volume has all its copies elsewhere: remove its files when the server is stopped"
+	return "its volume has all its copies elsewhere: " + removeStray
 }
 
 // complaint is a reason that some volumes share.

@@ -90,10 +90,17 @@ func (t *term) fill(view *state.View) {
 		t.tree.Assume(seen, at, int(s.Slots))
 	}
 	t.tree.Expire(now) // those that are nowhere
+	bound := 0
 	for v := range view.Volumes() {
 		t.sync(v.ID)
+		// A million copies take seconds. An assign needs one volume, so it does not wait for all.
+		if bound++; bound == enoughToAssign {
+			t.filling.Store(t)
+		}
 	}
 }
+
+const enoughToAssign = 1024 // volumes
 
 // followRecords takes over changes of records that nobody in this term has waited for, such as those of a
 // proposal whose outcome was unknown.

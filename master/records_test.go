@@ -327,3 +327,18 @@ func TestMastersAgree(t *testing.T) {
 	last.get("/999,01637037d6").want(t, 503, "leader")
 	last.get("/dir/assign").want(t, 503, "leader")
 }
+
+// A leader that has not bound all volumes assigns to those that it has, and decides nothing by what it lacks.
+func TestAssignsWhileTheTopologyIsFilled(t *testing.T) {
+	f := start(t, nil)
+	v := f.joined("dc1", "r1", 28)
+	f.assign("")
+	made := v.made()
+	f.m.filling.Store(f.m.term.Swap(nil))
+	f.assign("")
+	f.get("/dir/assign?collection=other").want(t, 503, "leader")
+	f.get("/dir/status").want(t, 503, "leader")
+	if v.made() != made {
+		t.Errorf("%d volumes were made", v.made()-made)
+	}
+}

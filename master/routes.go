@@ -62,6 +62,7 @@ func (m *Master) serveMetrics(ctx *fasthttp.RequestCtx) {
 // leaderRoute is a path on which only the leader answers, here or by one more hop.
 type leaderRoute struct {
 	methods []string     // HEAD among them where GET changes nothing
+	early   bool         // a new leader answers while it fills its topology
 	decides bool         // it changes something, by what the query or a form says
 	access  httpx.Access // in a cluster with a secret
 	serve   func(*term, *fasthttp.RequestCtx)
@@ -88,7 +89,7 @@ var (
 )
 
 var leaderRoutes = map[string]leaderRoute{
-	"/dir/assign":       {methods: []string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost}, access: httpx.AccessListed, serve: (*term).serveAssign},
+	"/dir/assign":       {methods: []string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost}, access: httpx.AccessListed, early: true, serve: (*term).serveAssign},
 	"/submit":           {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveSubmit, passing: passing{by: (*Master).passSubmitOn}},
 	"/dir/status":       {methods: onlyGet, access: httpx.AccessListed, serve: (*term).serveDirStatus, passing: asIs},
 	"/vol/status":       {methods: onlyGet, access: httpx.AccessListed, serve: (*term).serveVolumeStatus, passing: asIs},
@@ -126,6 +127,9 @@ func (m *Master) byLeader(ctx *fasthttp.RequestCtx, r *leaderRoute) {
 		return
 	}
 	t := m.leading()
+	if t == nil && r.early {
+		t = m.inForce(m.filling.Load())
+	}
 	if t == nil {
 		m.passOn(ctx, &r.passing)
 	} else if !r.decides || t.decides(ctx) {

@@ -50,7 +50,7 @@ type slotSurvey struct {
 func (t *term) surveySlots(pref topology.Preference) *slotSurvey {
 	s := &slotSurvey{}
 	rack, inRack := "", 0 // the last one with free slots
-	t.tree.Walk(func(at topology.ServerStatus) {
+	t.tree.WalkServers(func(at topology.ServerStatus) {
 		if pref.DataCenter != "" && pref.DataCenter != at.DataCenter || pref.Rack != "" && pref.Rack != at.Rack ||
 			pref.DataNode != "" && pref.DataNode != at.URL {
 			return
@@ -66,7 +66,7 @@ func (t *term) surveySlots(pref topology.Preference) *slotSurvey {
 			}
 			inRack++
 			s.open[len(s.open)-1] = fmt.Sprintf("%d in %s", inRack, rack)
-		case len(at.Volumes) >= at.Max:
+		case at.Copies >= at.Max:
 			s.taken++
 		}
 		for _, d := range at.Disks {

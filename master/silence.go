@@ -16,7 +16,7 @@ import (
 const silentPulses = 3
 
 // expireServers takes servers out that have fallen silent. A tick that comes late says that this process
-// stood still, not that the servers did: they get the time to be heard.
+// stood still, not that the servers did: they get the time to be heard. So do they after heartbeats were turned away.
 func (t *term) expireServers() {
 	every := max(t.cfg.Pulse/4, time.Millisecond)
 	tick := time.NewTicker(every)
@@ -30,7 +30,7 @@ func (t *term) expireServers() {
 		case <-tick.C:
 		}
 		now := time.Now()
-		if now.Sub(last) > t.cfg.Pulse+every {
+		if t.lag.refused.Swap(false) || now.Sub(last) > t.cfg.Pulse+every {
 			patienceUntil = now.Add(2 * t.cfg.Pulse)
 		}
 		if last = now; now.Before(patienceUntil) {

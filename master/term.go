@@ -52,6 +52,8 @@ type term struct {
 	leaseEnd atomic.Int64 // nanoseconds after began until which no other master can lead
 	// warmUpEnd is when the volume servers have all had the time to report.
 	warmUpEnd time.Time
+	// firstReportsEnd is zero unless the term began without records: see awaitFirstReports.
+	firstReportsEnd time.Time
 
 	ctx  context.Context // ends with the term
 	end  context.CancelFunc
@@ -63,11 +65,12 @@ type term struct {
 const freshWarmUp = 3 * time.Second
 
 func (m *Master) newTerm(parent context.Context, number uint64) *term {
+	view := m.machine.View()
 	t := &term{
 		Master: m, number: number, began: time.Now(), start: m.deps.Now(),
 		tree: topology.New(topology.Config{
 			SizeLimitBytes: m.cfg.VolumeSizeLimitBytes, Pulse: m.cfg.Pulse, Seed: uint64(m.cookies.next()),
-			Render: renderTarget, BoundOnly: true,
+			Render: renderTarget, BoundOnly: true, GarbageShare: m.cfg.GarbageThreshold, Volumes: view.VolumeCount(),
 		}),
 		records: records{unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{},
 			surplus: map[blob.VolumeID]struct{}{}},
@@ -75,21 +78,23 @@ func (m *Master) newTerm(parent context.Context, number uint64) *term {
 		swaps:        swaps{due: make(chan struct{}, 1)},
 		deletionsDue: make(chan struct{}, 1), settlingDue: make(chan struct{}, 1),
 	}
-	view := m.machine.View()
 	warmUp := m.cfg.Pulse * 3 / 2
 	if view.ServerCount() == 0 && m.machine.LastVolumeID() == 0 {
 		warmUp = min(warmUp, freshWarmUp)
+		t.firstReportsEnd = t.began.Add(min(m.cfg.Pulse, firstReportsTime))
 	}
 	t.warmUpEnd = t.began.Add(warmUp)
-	t.fill(view)
 	t.ctx, t.end = context.WithCancel(parent)
 	t.keys = newKeyLease(t.ctx, &t.jobs, m.machine, m.store)
 	t.copies = newCopyings()
 	t.copies.steps.jobs = &t.jobs
-	t.syncDrains()
 	t.detours.jobs = &t.jobs
 	t.growths.jobs, t.deletions.jobs, t.renewals.jobs, t.awaited.clears.jobs = &t.jobs, &t.jobs, &t.jobs, &t.jobs
 	t.jobs.start(t.keepLease)
+	t.syncDrains()
+	t.fill(view)
+	t.recallExtents()
+	t.jobs.start(t.keepExtents)
 	t.jobs.start(t.expireServers)
 	t.jobs.start(t.askUnheard)
 	t.jobs.start(t.carryOutSwaps)
@@ -147,6 +152,7 @@ func (m *Master) followLeadership(ctx context.Context) {
 			if err == nil {
 				current = m.newTerm(ctx, number)
 				m.term.Store(current)
+				m.filling.Store(nil)
 				m.log.Info("this master leads", "lastKey", uint64(m.machine.LastKey()),
 					"lastVolume", uint32(m.machine.LastVolumeID()))
 				m.cfg.OnLead(true)
@@ -164,8 +170,10 @@ func (m *Master) followLeadership(ctx context.Context) {
 }
 
 // leading returns the term if this master may decide, else nil.
-func (m *Master) leading() *term {
-	t := m.term.Load()
+func (m *Master) leading() *term { return m.inForce(m.term.Load()) }
+
+// inForce returns a term, which may be nil, if this master may decide in it.
+func (m *Master) inForce(t *term) *term {
 	if t == nil || m.objected() != nil || !t.lasts() || t.yielding.Load() || !t.holdsLease() {
 		return nil
 	}

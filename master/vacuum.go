@@ -43,11 +43,16 @@ func (t *term) serveVacuum(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	t.awaitServers()
-	t.askForReports(id)
+	volumes, servers := walk(t.tree.Walk), walk(t.tree.WalkServers)
+	if id != 0 {
+		volumes = t.among([]blob.VolumeID{id})
+		servers = volumes
+	}
+	t.askForReports(servers)
 	var refused error // of the volume that is named
 	var mu sync.Mutex // guards skipped
 	skipped := []skippedVolume{}
-	t.vacuum(threshold, func(at garbage) bool { return id == 0 || at.id == id }, func(at garbage, err error) {
+	t.vacuum(threshold, t.garbage(volumes), func(at garbage, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		skipped = append(skipped, skippedOf(at, err))
@@ -88,15 +93,19 @@ func skippedOf(at garbage, err error) skippedVolume {
 	return s
 }
 
-// askForReports has the servers that hold a volume, all of them for id 0, tell what they hold now: what was deleted a
+// walk goes over servers and their copies, as topology.Tree.Walk does.
+type walk func(func(topology.ServerStatus))
+
+// among returns the walk over the copies of some volumes.
+func (t *term) among(ids []blob.VolumeID) walk {
+	return func(f func(topology.ServerStatus)) { t.tree.WalkSome(ids, f) }
+}
+
+// askForReports has some servers tell what they hold now: what was deleted a
 // moment ago may be what somebody wants to be rid of. One that does not answer is known by what it told before.
-func (t *term) askForReports(id blob.VolumeID) {
+func (t *term) askForReports(over walk) {
 	var servers []string
-	t.tree.Walk(func(s topology.ServerStatus) {
-		if id == 0 || slices.ContainsFunc(s.Volumes, func(v wire.VolumeInfo) bool { return v.ID == uint32(id) }) {
-			servers = append(servers, s.Name)
-		}
-	})
+	over(func(s topology.ServerStatus) { servers = append(servers, s.Name) })
 	ctx, cancel := context.WithTimeout(t.ctx, reportTimeout)
 	defer cancel()
 	each(len(servers), func(i int) {
@@ -155,13 +164,12 @@ func (e *littleGarbageError) Error() string {
 // errAway is why a volume is passed over: a server that comes back would have to be brought all of a compacted log.
 var errAway = errors.New("a copy of the volume is missing, or does not have everything yet: it is vacuumed when all are there")
 
-// vacuum has all volumes compacted of which so large a share is deleted, and those that give a full disk room again, if
-// wanted accepts them: those that one server leads one after the other, servers at the same time. The smallest copies come
+// vacuum has those of some volumes compacted of which so large a share is deleted, and those that give a full disk room
+// again: those that one server leads one after the other, servers at the same time. The smallest copies come
 // first, as each gives room for the next. Where the copies are not compacted alike, as after a server was away in the
 // middle of it, those that lag behind follow. It returns when that is done. passed is called, concurrently, for volumes
 // with garbage that are passed over.
-func (t *term) vacuum(threshold float64, wanted func(garbage) bool, passed func(garbage, error)) {
-	all := t.garbage(wanted)
+func (t *term) vacuum(threshold float64, all []garbage, passed func(garbage, error)) {
 	urgent := t.urgent(all)
 	var servers [][]garbage
 	for i, at := range all {
@@ -194,17 +202,17 @@ func (t *term) vacuum(threshold float64, wanted func(garbage) bool, passed func(
 	})
 }
 
-// garbage returns the volumes that wanted accepts and that a vacuum would make smaller, or that have copies which lag,
+// garbage returns the volumes of a walk that a vacuum would make smaller, or that have copies which lag,
 // ordered by the servers that lead them.
-func (t *term) garbage(wanted func(garbage) bool) (all []garbage) {
-	t.tree.Walk(func(s topology.ServerStatus) {
+func (t *term) garbage(over walk) (all []garbage) {
+	over(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
 			info := &s.Volumes[i]
 			v, ok := t.machine.Volume(blob.VolumeID(info.ID))
 			if !ok || !served(v) || string(v.Primary) != s.Name {
 				continue
 			}
-			if at := t.garbageOf(v, info); (at.deletedBytes > 0 || at.lags) && wanted(at) {
+			if at := t.garbageOf(v, info); at.deletedBytes > 0 || at.lags {
 				all = append(all, at)
 			}
 		}
@@ -342,13 +350,13 @@ func (t *term) vacuumByItself() {
 			return
 		}
 		now := t.deps.Now()
-		waiting := func(at garbage) bool {
+		due := slices.DeleteFunc(t.garbage(t.among(t.tree.Wasteful())), func(at garbage) bool {
 			r := refused[at.id]
-			return !r.until.After(now) || at.lags && !r.lags
-		}
+			return r.until.After(now) && (!at.lags || r.lags)
+		})
 		var mu sync.Mutex // guards refusals
 		refusals := map[blob.VolumeID]refusal{}
-		t.vacuum(t.cfg.GarbageThreshold, waiting, func(at garbage, err error) {
+		t.vacuum(t.cfg.GarbageThreshold, due, func(at garbage, err error) {
 			reason, retry := err.Error(), vacuumRetry
 			little, noRoom := new(littleGarbageError), new(noRoomError)
 			switch {

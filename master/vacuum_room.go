@@ -52,10 +52,16 @@ func (t *term) roomFor(at garbage) error {
 // every deleted blob would have a volume copied.
 func (t *term) urgent(all []garbage) map[blob.VolumeID]bool {
 	urgent := map[blob.VolumeID]bool{}
-	t.tree.Walk(func(s topology.ServerStatus) {
+	held := map[string][]garbage{}
+	for _, at := range all {
+		for _, server := range at.servers() {
+			held[server] = append(held[server], at)
+		}
+	}
+	t.tree.WalkServers(func(s topology.ServerStatus) {
 		for i := range s.Disks {
 			if s.Disks[i].ShortBytes > 0 {
-				for _, at := range t.wayOut(all, s.Name, &s.Disks[i]) {
+				for _, at := range t.wayOut(held[s.Name], s.Name, &s.Disks[i]) {
 					urgent[at.id] = true
 				}
 			}

@@ -106,7 +106,7 @@ func (t *term) writeVolumes(w *jsonWriter, page volumePage, seaweed bool) {
 	walk := t.tree.Walk
 	if page.limit > 0 {
 		ids, next = t.ids(page)
-		walk = func(f func(topology.ServerStatus)) { t.tree.WalkSome(ids, f) }
+		walk = t.among(ids)
 	}
 	w.open("")
 	w.value("Version", t.cfg.Version)

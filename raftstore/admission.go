@@ -235,7 +235,8 @@ func (s *Store) admission(ctx context.Context) (added bool, err error) {
 		switch {
 		case r.Stage != stageRunning && own.Stage != stageEmpty:
 		case r.Stage != stageRunning && !slices.Equal(r.Members, peers) && (r.Stage == stageFormed || slices.Equal(peers, s.peers)):
-			odd = fmt.Errorf("%s has peers %v, this master has %v", r.ID, r.Members, s.peers)
+			// Lists with names and addresses differ until all masters have said what they call themselves.
+			odd = waitingError(fmt.Sprintf("%s has peers %v, this master has %v", r.ID, r.Members, s.peers))
 		case r.Stage == stageFormed && !slices.Contains(r.Founders, s.incarnation):
 			// It may have been bypassed by a cluster that this server was part of, and has forgotten. Mostly this server
 			// has only been started last, and the others elect a leader within a moment.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"weed/client"
-	"weed/internal/blob"
 	"weed/internal/wire"
 )
 
@@ -54,18 +53,14 @@ type checkReport struct {
 
 // lacksOf says what a volume lacks. No comparison of the bytes that are there shows it.
 func lacksOf(v *client.Volume) (lacks []string) {
-	members := 0
 	for i := range v.Copies {
 		at := &v.Copies[i]
-		if !at.Stray {
-			members++
-		}
 		if !at.Stray && strings.Contains(at.ReadOnlyReason, wire.ReasonLostEnd) {
 			lacks = append(lacks, "the end of its log on "+at.Server)
 		}
 	}
-	if p, err := blob.ParsePlacement(v.Replication); err == nil && members < p.Copies() {
-		lacks = append(lacks, fmt.Sprintf("%d of its %d copies", p.Copies()-members, p.Copies()))
+	if missing := wanted(v) - copiesOf(v); missing > 0 {
+		lacks = append(lacks, fmt.Sprintf("%d of its %d copies", missing, wanted(v)))
 	}
 	return lacks
 }

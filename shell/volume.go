@@ -44,16 +44,19 @@ var volumeCommands = []Spec{
 
 // listVolumes lists the volumes of some ids, all for none. One that is not there is an error.
 func listVolumes(ctx context.Context, e *Env, ids ...uint32) ([]client.Volume, error) {
-	volumes, err := e.Client.VolumeList(ctx)
-	if err != nil || len(ids) == 0 {
-		return volumes, err
+	if len(ids) == 0 {
+		return e.Client.VolumeList(ctx)
+	}
+	volumes, err := e.Client.VolumesOf(ctx, ids...)
+	if err != nil {
+		return nil, err
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(volumes, func(v client.Volume) bool { return v.ID == id }) {
 			return nil, fmt.Errorf("there is no volume %d", id)
 		}
 	}
-	return slices.DeleteFunc(volumes, func(v client.Volume) bool { return !slices.Contains(ids, v.ID) }), nil
+	return volumes, nil
 }
 
 // parseVolumes reads volume ids.

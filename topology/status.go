@@ -13,8 +13,27 @@ import (
 type ServerStatus struct {
 	*Location
 	Max, Free int               // slots
+	Copies    int               // that it has, refused ones included
 	Disks     []wire.Disk       // none if the server does not tell
 	Volumes   []wire.VolumeInfo // by id, refused copies included; valid until Walk's function returns
+}
+
+func (n *node) status() ServerStatus {
+	return ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Copies: len(n.volumes) + len(n.strays), Disks: n.disks}
+}
+
+// WalkServers is Walk without the Volumes, which are nearly all of its cost.
+func (t *Tree) WalkServers(f func(ServerStatus)) {
+	t.mu.RLock()
+	all := make([]ServerStatus, 0, len(t.nodes))
+	for _, n := range t.nodes {
+		all = append(all, n.status())
+	}
+	t.mu.RUnlock()
+	slices.SortFunc(all, func(a, b ServerStatus) int { return comparePlaces(a.Location, b.Location) })
+	for _, s := range all {
+		f(s)
+	}
 }
 
 // Walk calls f for each server, ordered by data center, rack and URL. Servers change while it goes on: each
@@ -41,7 +60,7 @@ func (t *Tree) Walk(f func(ServerStatus)) {
 		for _, s := range n.strays {
 			infos = append(infos, s.info)
 		}
-		status := ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Disks: n.disks}
+		status := n.status()
 		t.mu.RUnlock()
 		slices.SortFunc(infos, func(a, b wire.VolumeInfo) int { return cmp.Compare(a.ID, b.ID) })
 		status.Volumes = infos
@@ -60,7 +79,7 @@ func (t *Tree) WalkSome(ids []blob.VolumeID, f func(ServerStatus)) {
 	note := func(n *node, info wire.VolumeInfo) {
 		s := held[n]
 		if s == nil {
-			s = &ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Disks: n.disks}
+			s = new(n.status())
 			held[n] = s
 		}
 		s.Volumes = append(s.Volumes, info)

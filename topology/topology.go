@@ -75,6 +75,10 @@ const crowdedPercent = 90
 
 // Config holds a Tree's settings. The zero value means the defaults.
 type Config struct {
+	// GarbageShare is how much of a copy must be garbage for Wasteful to name its volume, from 0 to 1.
+	GarbageShare float64
+	// Volumes is how many are about to be bound, if that is known: maps that need not grow save a new leader time.
+	Volumes        int
 	SizeLimitBytes uint64        // a volume of this size takes no more blobs; 30000 MiB
 	Pulse          time.Duration // between two heartbeats of a server; 5 s
 	Seed           uint64        // of the choice between equally good servers
@@ -144,6 +148,7 @@ type Tree struct {
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
 	strays      map[blob.VolumeID][]*stray // copies that are none of the volume of their id
 	troubled    map[blob.VolumeID]Trouble  // volumes that are not served as they should
+	wasteful    map[blob.VolumeID]struct{} // see noteGarbage
 	absent      map[string]Absence         // servers that were here, by name
 	draining    map[string]bool            // names of servers that get nothing new, here or not
 	area                                   // sums over all data centers
@@ -166,10 +171,11 @@ func New(cfg Config) *Tree {
 		nodes:       map[string]*node{},
 		addresses:   map[string]*node{},
 		publics:     map[string][]*node{},
-		volumes:     map[blob.VolumeID]*volume{},
+		volumes:     make(map[blob.VolumeID]*volume, cfg.Volumes),
 		mortal:      map[blob.VolumeID]*volume{},
 		strays:      map[blob.VolumeID][]*stray{},
 		troubled:    map[blob.VolumeID]Trouble{},
+		wasteful:    map[blob.VolumeID]struct{}{},
 		absent:      map[string]Absence{},
 		draining:    map[string]bool{},
 		layouts:     map[LayoutKey]*layout{},

@@ -118,6 +118,7 @@ func (t *Tree) settleState(v *volume) {
 		delete(v.layout.syncing, v)
 	}
 	t.noteTrouble(v, v.findTrouble())
+	t.noteGarbage(v)
 }
 
 // withdraw makes a volume unwritable for the time of a change to its copies; settleState ends it.
@@ -237,10 +238,10 @@ func (t *Tree) addReplica(n *node, v *volume) *replica {
 	at, _ := slices.BinarySearchFunc(v.copies, n.at.Name, func(c *replica, name string) int {
 		return strings.Compare(c.node.at.Name, name)
 	})
-	grown := make([]*replica, 0, max(len(v.copies)+1, v.layout.key.Placement.Copies()))
-	grown = append(grown, v.copies[:at]...)
-	grown = append(grown, r)
-	v.copies = append(grown, v.copies[at:]...)
+	if v.copies == nil {
+		v.copies = make([]*replica, 0, v.layout.key.Placement.Copies())
+	}
+	v.copies = slices.Insert(v.copies, at, r)
 	n.volumes[v.id] = r
 	return r
 }

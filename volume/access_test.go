@@ -18,6 +18,7 @@ func TestEveryPageIsDecided(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.client.Close()
+	defer s.reporting.Close()
 	for path, p := range s.pages {
 		switch {
 		case p.access == httpx.AccessUndecided:

@@ -127,7 +127,7 @@ func (m *membership) follow(s *Server, master string, reply *wire.HeartbeatReply
 	if err != nil {
 		return fmt.Errorf("%w: %s tells the %w %.40q", errOtherMasters, master, err, reply.Cluster)
 	}
-	if err := m.judge(s, id, master, reply.Masters); err != nil {
+	if err := m.judge(s, id, master, reply); err != nil {
 		if text := err.Error(); text != m.complaint {
 			m.complaint = text
 			s.cfg.Logger.Error("a master is not listened to", "master", master, "reason", text)
@@ -148,7 +148,7 @@ func (m *membership) follow(s *Server, master string, reply *wire.HeartbeatReply
 }
 
 // judge returns an error if a master of a cluster is not to be listened to.
-func (m *membership) judge(s *Server, id clusterid.ID, master string, masters []string) error {
+func (m *membership) judge(s *Server, id clusterid.ID, master string, reply *wire.HeartbeatReply) error {
 	if m.id.IsZero() {
 		return nil
 	}
@@ -171,10 +171,15 @@ func (m *membership) judge(s *Server, id clusterid.ID, master string, masters []
 	}
 	// A cluster of its own. It may have taken the place of one that lost all its directories, or the operator has brought
 	// this server to it. But it may also be one master of several that lost its directory and was started alone.
-	replaced := !slices.ContainsFunc(m.kept.Masters, func(old string) bool { return old != master && !slices.Contains(masters, old) })
+	replaced := !slices.ContainsFunc(m.kept.Masters, func(old string) bool { return old != master && !slices.Contains(reply.Masters, old) })
 	brought := !slices.ContainsFunc(s.cfg.Masters, func(asked string) bool {
 		return slices.Contains(m.kept.Masters, asked) || slices.Contains(m.kept.Asked, asked)
 	})
+	if !replaced && brought && reply.Stranger && len(s.store.Volumes()) > 0 {
+		// Most likely a mistake. Those masters would take the volumes here for their own, and delete or overwrite some.
+		return fmt.Errorf("%w, of %v, and %s has volumes of its own, which may have the same ids: correct -mserver. To bring this server "+
+			"there all the same, stop it and delete %s in its directories", errOtherMasters, m.kept.Masters, master, clusterName)
+	}
 	if replaced || brought {
 		return nil
 	}

@@ -42,7 +42,7 @@ func TestWhichMastersAreFollowed(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			s := &Server{cfg: Config{Masters: row.asked}}
 			m := &membership{loaded: true, id: row.own, kept: clusterFile{Masters: row.kept}}
-			err := m.judge(s, row.told, "a:1", row.masters)
+			err := m.judge(s, row.told, "a:1", &wire.HeartbeatReply{Masters: row.masters})
 			if row.want == "" && err != nil || row.want != "" && (!errors.Is(err, errOtherMasters) || !strings.Contains(err.Error(), row.want)) {
 				t.Errorf("got %v, want %q", err, row.want)
 			}

@@ -320,6 +320,7 @@ func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 			tb.Error(err)
 		}
 		_ = s.client.Close()
+		_ = s.reporting.Close()
 	})
 	return s
 }

@@ -107,15 +107,19 @@ func (h *heartbeat) run(ctx context.Context) {
 		err := h.beat(ctx, master)
 		if err != nil && ctx.Err() == nil {
 			refused = h.missed(master, err) || refused
-			if h.report.Missed(errors.Is(err, context.DeadlineExceeded)) {
+			var answer *client.StatusError
+			stays := errors.As(err, &answer) && answer.Status == http.StatusServiceUnavailable && h.report.Stays()
+			if !stays && h.report.Missed(errors.Is(err, context.DeadlineExceeded)) {
 				if !refused {
 					h.judging.Do(func() { close(h.judged) }) // without masters what is stored is served all the same
 				}
 				refused = false
 			}
 		}
-		h.s.client.CloseIdle(master, h.report.Connections(master))
 		next := h.report.Master()
+		if next != master {
+			h.s.reporting.CloseIdle(master)
+		}
 		h.current.Store(&next)
 		timer.Reset(h.report.Wait())
 	}
@@ -130,7 +134,7 @@ func (h *heartbeat) beat(ctx context.Context, master string) error {
 		return err
 	}
 	var reply wire.HeartbeatReply
-	if err := h.s.client.PostJSON(ctx, master, h.report.Path(), message, &reply); err != nil {
+	if err := h.s.reporting.PostJSON(ctx, master, h.report.Path(), message, &reply); err != nil {
 		return err
 	}
 	if err := checkReply(&reply); err != nil {
@@ -174,7 +178,7 @@ func (h *heartbeat) checkMaster(ctx context.Context, master string, message *wir
 	if message.Address == "" || h.upgraded[master] {
 		return nil
 	}
-	err := h.s.client.GetJSON(ctx, master, wire.PathCommands, nil)
+	err := h.s.reporting.GetJSON(ctx, master, wire.PathCommands, nil)
 	if errors.Is(err, client.ErrNotFound) {
 		return &client.StatusError{Status: http.StatusConflict, Message: "this server was at " + message.URL + " before, and a master of this " +
 			"version does not take in one that has moved: upgrade the masters, " + master + " first, or start this server at its former address"}
@@ -205,6 +209,9 @@ func (h *heartbeat) compose() *wire.Heartbeat {
 	}
 	h.report.Compose(message, now)
 	memory, fellows := h.cluster.recall(s, h.lastKey.Load())
+	if memory != nil {
+		h.report.Among(len(memory.Servers))
+	}
 	if message.Fellows = fellows; message.Full {
 		message.Memory = memory
 	}

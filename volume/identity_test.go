@@ -197,6 +197,7 @@ func TestReplicationFollowsAServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.client.Close()
+	defer s.reporting.Close()
 	close(s.beat.judged) // as if a master had taken it in
 	other := newFakeMaster(t)
 	s.places.Store(&wire.Places{Addresses: map[string]string{"name:1": other.addr()}})

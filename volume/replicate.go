@@ -28,7 +28,7 @@ func (s *Server) serveVolumes(store *storage.Store) error {
 	self := replication.Server(s.self.Name)
 	s.links = link.New(link.Config{Self: self, Source: logSource{s}, Handler: frames{s}, Dial: s.dial, Logger: s.cfg.Logger})
 	s.store = replica.NewSet(store, replica.Config{
-		Self: self, Life: s.nextLife(store), Links: s.links, Masters: configurator{s, configure.New(s.client)}, Logger: s.cfg.Logger,
+		Self: self, Life: s.nextLife(store), Links: s.links, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.kick() },
 	})
 	return s.store.Rejoin()

@@ -20,22 +20,24 @@ import (
 	"weed/replica"
 	"weed/replica/link"
 	"weed/storage"
+	"weed/volume/report"
 )
 
 // Server is one volume server.
 type Server struct {
-	cfg     Config
-	store   *replica.Set
-	client  *client.Client
-	budget  *httpx.Budget
-	metrics *metrics
-	beat    *heartbeat
-	self    storage.Identity
-	places  atomic.Pointer[wire.Places] // of other servers, as the masters say
-	scrub   *scrubber
-	vacuum  *vacuumer
-	healing [64]sync.Mutex // of damaged blobs, by their place: readers of one wait for each other
-	links   *link.Links
+	cfg       Config
+	store     *replica.Set
+	client    *client.Client
+	reporting *client.Client // for what masters are told and asked about volumes
+	budget    *httpx.Budget
+	metrics   *metrics
+	beat      *heartbeat
+	self      storage.Identity
+	places    atomic.Pointer[wire.Places] // of other servers, as the masters say
+	scrub     *scrubber
+	vacuum    *vacuumer
+	healing   [64]sync.Mutex // of damaged blobs, by their place: readers of one wait for each other
+	links     *link.Links
 	// cookiePace bounds healCookie.
 	cookiePace allowance
 	pages      map[string]page
@@ -75,6 +77,9 @@ func New(cfg Config) (*Server, error) {
 	if s.client, err = client.New(client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers()}); err != nil {
 		return nil, err
 	}
+	if s.reporting, err = client.New(client.Config{MaxConnsPerHost: report.Connections, Trust: cfg.Guard.Peers()}); err != nil {
+		return nil, errors.Join(err, s.client.Close())
+	}
 	s.beat = newHeartbeat(s)
 	s.scrub = newScrubber(s, cfg.ScrubBytesPerSecond, cfg.ScrubEvery, cfg.Logger)
 	s.scrub.register(cfg.Registry)
@@ -97,7 +102,7 @@ func (s *Server) Run(ctx context.Context) error {
 			err = errors.Join(copyError(of), err)
 		}
 		if name = s.beat.otherName; name == "" || err != nil || ctx.Err() != nil {
-			return errors.Join(err, s.client.Close())
+			return errors.Join(err, s.client.Close(), s.reporting.Close())
 		}
 	}
 }

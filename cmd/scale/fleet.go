@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"log"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -59,13 +61,14 @@ func newFleet(s size, masters []string, pulse time.Duration, volumeBytes uint64)
 			member := f.servers[(first+n*(1+i/s.servers%max((s.servers-1)/max(s.copies-1, 1), 1)))%s.servers]
 			c.Members = append(c.Members, member.name)
 			member.copies = append(member.copies, wire.VolumeInfo{ID: id, SizeBytes: volumeBytes, LogLength: volumeBytes, Version: 3,
-				ReplicaPlacement: wire.ReplicaPlacement{SameRackCount: s.copies - 1}, FileCount: volumeBytes / 100_000,
+				ReplicaPlacement: wire.ReplicaPlacement{SameRackCount: s.copies - 1}, FileCount: volumeBytes / 100_000, DeletedByteCount: volumeBytes / 10,
 				MaxKey: uint64(i) * 10_000, ModifiedAtSecond: time.Now().Unix(), CopyEpoch: 1, WholeIn: 1, InSync: true})
 		}
 		c.Primary = c.Members[0]
 		f.groups[id] = c
 	}
-	f.http = &fasthttp.Server{Handler: f.serve, NoDefaultServerHeader: true, NoDefaultDate: true, ReadBufferSize: 2 << 10, WriteBufferSize: 2 << 10}
+	f.http = &fasthttp.Server{Handler: f.serve, NoDefaultServerHeader: true, NoDefaultDate: true, ReadBufferSize: 2 << 10, WriteBufferSize: 2 << 10,
+		Logger: log.New(io.Discard, "", 0)} // masters are killed in the middle of requests
 	f.running.Go(func() {
 		if err := f.http.Serve(ln); err != nil {
 			f.fail(err)

@@ -2,7 +2,7 @@
 // are played. Each of these has its own connections and reports with the code of the real one, obeys orders, falls silent and
 // comes back; only the blobs are missing.
 //
-//	go run ./cmd/scale -weed ./weed                          the table of docs/performance.md: takes half an hour, 6 GB of memory
+//	go run ./cmd/scale -weed ./weed                          the table of docs/performance.md: takes 20 minutes, 6 GB of memory
 //	go run ./cmd/scale -weed ./weed -sizes 1000x100          one size
 //
 // It needs Linux, and as many open files as there are servers, twice.
@@ -88,7 +88,9 @@ func measure(ctx context.Context, o options, s size) (err error) {
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	}
 	t := &trial{options: o}
-	if t.masters, err = newMasters(o.weed, dir, o.masters, fmt.Sprintf("-pulseSeconds=%d", int(o.pulse.Seconds()))); err != nil {
+	// Repairs are to begin while they are watched.
+	flags := []string{fmt.Sprintf("-pulseSeconds=%d", int(o.pulse.Seconds())), "-repairDelay=" + (3 * o.pulse).String()}
+	if t.masters, err = newMasters(o.weed, dir, o.masters, flags...); err != nil {
 		return err
 	}
 	defer func() { t.masters.stop() }()
@@ -109,7 +111,11 @@ func measure(ctx context.Context, o options, s size) (err error) {
 	if err := t.await(ctx, "all servers registered", t.all); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{t.restart, t.rest, t.reports, t.deaths} {
+	// The restart comes when the masters have had the time to write a snapshot, which those of a real cluster have.
+	for _, step := range []func(context.Context) error{t.rest, t.reports, t.restart, t.deaths} {
+		if err := t.await(ctx, "a leader", func() bool { t.lead = t.masters.leader(); return t.lead >= 0 }); err != nil {
+			return err
+		}
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -183,7 +189,7 @@ func (t *trial) restart(ctx context.Context) error {
 // rest measures what the leader uses while nothing happens.
 func (t *trial) rest(ctx context.Context) error {
 	select {
-	case <-time.After(2 * t.pulse): // until what the restart has left is done
+	case <-time.After(2 * t.pulse): // until what the start has left is done
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -233,6 +239,8 @@ func (t *trial) reports(context.Context) error {
 	return nil
 }
 
+const fullReports = "weed_master_full_heartbeats_total"
+
 // deaths kills a twentieth of the servers, and starts them again.
 func (t *trial) deaths(ctx context.Context) error {
 	// Neighbours share their volumes. If they stopped together, nobody would be left to ask the master for anything.
@@ -241,11 +249,14 @@ func (t *trial) deaths(ctx context.Context) error {
 		victims = append(victims, t.fleet.servers[20*i])
 	}
 	t.fleet.kill(ctx, victims)
+	before, err1 := t.masters.metric(t.lead, fullReports)
 	most, p99, err := t.watch(ctx, 6*t.pulse)
-	if err != nil {
+	after, err2 := t.masters.metric(t.lead, fullReports)
+	if err := errors.Join(err1, err, err2); err != nil {
 		return err
 	}
 	t.say("5 % of the servers stop: copyings, assign p99", "%.0f at most, %v", most, p99.Round(100*time.Microsecond))
+	t.say("… others that had to register again", "%.0f", after-before)
 	for _, s := range victims {
 		s.start(rand.N(t.pulse))
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,7 @@ type server struct {
 	mu       sync.Mutex
 	copies   []wire.VolumeInfo // in order of ids; replaced, never changed, since the server starts
 	reporter *report.Reporter
+	fellows  uint64         // the hash of those that it was told to remember
 	client   *client.Client // of this life, as each server has its own connections
 	asker    *configure.Asker
 	asking   chan struct{}
@@ -47,7 +49,7 @@ func (s *server) held() []wire.VolumeInfo {
 
 // start begins a life of the server after a delay.
 func (s *server) start(delay time.Duration) {
-	c, err := client.New(client.Config{Masters: s.fleet.masters})
+	c, err := client.New(client.Config{MaxConnsPerHost: report.Connections})
 	if err != nil {
 		s.fleet.fail(err)
 		return
@@ -97,8 +99,12 @@ func (s *server) run(ctx context.Context, delay time.Duration) {
 func (s *server) beat(ctx context.Context) {
 	master := s.reporter.Master()
 	s.master.Store(&master)
-	defer func() { s.client.CloseIdle(master, s.reporter.Connections(master)) }()
-	hb := &wire.Heartbeat{URL: s.name, PublicURL: s.name, DataCenter: "DefaultDataCenter", Rack: "DefaultRack", Max: s.slots,
+	defer func() {
+		if s.reporter.Master() != master {
+			s.client.CloseIdle(master)
+		}
+	}()
+	hb := &wire.Heartbeat{URL: s.name, PublicURL: s.name, DataCenter: "DefaultDataCenter", Rack: "DefaultRack", Max: s.slots, Fellows: s.fellows,
 		Disks: []wire.Disk{{Dir: "/data", CopyBytes: 1 << 40, SpareBytes: 1<<40 - uint64(time.Now().UnixMicro())}}}
 	s.reporter.Compose(hb, s.held())
 	call, cancel := context.WithTimeout(ctx, s.reporter.Timeout())
@@ -110,8 +116,15 @@ func (s *server) beat(ctx context.Context) {
 	}
 	if err != nil {
 		s.registered.Store(false)
-		s.reporter.Missed(errors.Is(err, context.DeadlineExceeded))
+		var answer *client.StatusError
+		if !errors.As(err, &answer) || answer.Status != http.StatusServiceUnavailable || !s.reporter.Stays() {
+			s.reporter.Missed(errors.Is(err, context.DeadlineExceeded))
+		}
 		return
+	}
+	if told := reply.Fellows; told != nil {
+		s.fellows = told.Hash
+		s.reporter.Among(len(told.Servers))
 	}
 	for i := range reply.Configs {
 		c := &reply.Configs[i]

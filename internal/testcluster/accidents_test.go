@@ -1,6 +1,7 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -125,4 +126,26 @@ func TestMasterWithoutItsDirectoryIsStartedAlone(t *testing.T) {
 	lost.Restart("-peers=" + testcluster.Typed(leader.Addr))
 	c.WaitMembers(c.Masters...)
 	waitAssigns(t, lost)
+}
+
+// A server with volumes that is given the master of another store keeps out of that one.
+func TestWrongMasterForAMoment(t *testing.T) {
+	t.Parallel()
+	home, other := startKnown(t, 1), startKnown(t, 1)
+	s := home.holders[0]
+	s.Term()
+	s.Restart("-mserver=" + other.master.Addr)
+	testcluster.WaitFor(t, "the server says what is wrong", func() error {
+		if !strings.Contains(s.Log(), "correct -mserver") {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+	if a := testcluster.Do(http.MethodGet, other.master.URL("/dir/status"), ""); a.Status != http.StatusOK || strings.Contains(string(a.Body), s.Addr) {
+		t.Errorf("the other master says %d %s", a.Status, a.Body)
+	}
+	s.Term()
+	s.Restart("-mserver=" + home.master.Addr)
+	readLast(t, home.master, map[string]string{home.fid: "old"})
+	expect(t, http.StatusNotFound, "*", http.MethodGet, home.master.URL("/dir/lookup?volumeId=999"), "") // it waits for nobody
 }

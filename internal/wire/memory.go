@@ -1,5 +1,8 @@
 package wire
 
+// FellowCount is the number of servers that each one remembers, if there are so many.
+const FellowCount = 32
+
 // Fellows are the volume servers that another one is to remember, in case that the masters lose their records.
 type Fellows struct {
 	Hash    uint64   `json:"hash"`

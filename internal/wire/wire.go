@@ -205,7 +205,9 @@ type Disk struct {
 
 // HeartbeatReply is the master's answer.
 type HeartbeatReply struct {
-	Leader string `json:"leader"` // host:port to send heartbeats to from now on
+	// Stranger says that the masters have given out volume ids, and have no record of this server.
+	Stranger bool   `json:"stranger,omitempty"`
+	Leader   string `json:"leader"` // host:port to send heartbeats to from now on
 	// Masters are all masters, host:port each: those to turn to when the leader does not answer.
 	Masters []string `json:"masters,omitempty"`
 	// Cluster is the id of the masters' cluster; masters of the first release don't tell it.

@@ -53,7 +53,6 @@ func (a *Asker) Ask(ctx context.Context, master string, wanted wire.VolumeConfig
 		case q.turn <- struct{}{}:
 			if some := a.take(q, w); len(some) > 0 {
 				a.send(ctx, master, some)
-				a.client.CloseIdle(master, 1) // a heartbeat at the same time has needed a second one
 				for _, one := range some {
 					close(one.done)
 				}
@@ -97,11 +96,9 @@ func (a *Asker) send(ctx context.Context, master string, some []*wish) {
 	if len(some) > 1 && a.sendTogether(ctx, master, some) {
 		return
 	}
-	var group sync.WaitGroup
 	for _, w := range some {
-		group.Go(func() { w.err = a.client.PostJSON(ctx, master, wire.PathConfigure, &w.wanted, &w.inForce) })
+		w.err = a.client.PostJSON(ctx, master, wire.PathConfigure, &w.wanted, &w.inForce)
 	}
-	group.Wait()
 }
 
 // sendTogether is send by one request. It returns false if the master is of a version that does not know it.

@@ -16,6 +16,9 @@ import (
 )
 
 const (
+	// Connections is how many a server has to a master, for heartbeats and configurations together. With more, a master that is
+	// slow would get more to do, and run out of files.
+	Connections = 1
 	// RetryDelay is how soon the masters are tried again after none of them answered, at first.
 	RetryDelay = 500 * time.Millisecond
 	// minTimeout and MaxTimeout bound one heartbeat. It gets one pulse, so that a leader that hangs is left before its
@@ -45,7 +48,9 @@ type Reporter struct {
 	pulse  time.Duration     // what the master asks for, wish at most
 	out    time.Duration     // timeout of the next one
 	wait   time.Duration
-	missed int // heartbeats in a row that no master has taken
+	size   size // of the cluster
+	stayed bool // see Stays
+	missed int  // heartbeats in a row that no master has taken
 	// followed and resent say that a heartbeat was sent at once because a master named another one, or asked for more. Each
 	// happens once until something is taken in: there may be masters that name each other, or never have enough.
 	followed, resent bool
@@ -60,6 +65,15 @@ const (
 	everything
 )
 
+// size is what a server knows of how many there are.
+type size uint8
+
+const (
+	unknown size = iota
+	small
+	large
+)
+
 // New returns the state of a server that has told nobody anything.
 func New(masters []string, pulse time.Duration) *Reporter {
 	return &Reporter{configured: masters, masters: slices.Clone(masters), incarnation: rand.Uint64(), unsure: map[uint32]struct{}{},
@@ -68,16 +82,15 @@ func New(masters []string, pulse time.Duration) *Reporter {
 
 func timeout(wish time.Duration) time.Duration { return min(max(wish, minTimeout), MaxTimeout) }
 
+// Among says how many other servers this one was told to remember.
+func (r *Reporter) Among(fellows int) {
+	if r.size = small; fellows >= wire.FellowCount {
+		r.size = large
+	}
+}
+
 // Master returns where the next heartbeat goes.
 func (r *Reporter) Master() string { return r.masters[0] }
-
-// Connections returns how many idle connections to a master are of use: one where the next heartbeat goes.
-func (r *Reporter) Connections(master string) int {
-	if master == r.Master() {
-		return 1
-	}
-	return 0
-}
 
 // Path returns where the master takes the heartbeat that was composed last.
 func (r *Reporter) Path() string {
@@ -94,7 +107,7 @@ func (r *Reporter) Timeout() time.Duration { return r.out }
 func (r *Reporter) Wait() time.Duration { return r.wait }
 
 // Lost reports whether no leader is known to answer.
-func (r *Reporter) Lost() bool { return r.missed > 0 }
+func (r *Reporter) Lost() bool { return r.missed > 0 || r.stayed }
 
 // Incarnation tells the lives of a server apart.
 func (r *Reporter) Incarnation() uint64 { return r.incarnation }
@@ -174,7 +187,7 @@ func (r *Reporter) Answered(reply *wire.HeartbeatReply) bool {
 		r.hurry(&r.followed)
 		return false
 	}
-	r.missed = 0
+	r.missed, r.stayed = 0, false
 	if reply.Resend {
 		r.packed = reply.Packed
 		r.resend(reply.Later)
@@ -213,6 +226,18 @@ func (r *Reporter) hurry(done *bool) {
 	*done, r.wait = true, 0
 }
 
+// Stays is asked before Missed when a master is up and has no leader. It reports whether the server waits with that master instead,
+// as those of a large cluster do once. If thousands went from master to master, these would have no time to elect a leader.
+// The second time the server goes on: its master may be cut off from the others.
+func (r *Reporter) Stays() bool {
+	if r.size != large || r.stayed || r.kind == everything {
+		return false
+	}
+	r.stayed, r.kind, r.wait = true, nothing, r.pulse/2+rand.N(r.pulse/2+1)
+	r.followed, r.resent = false, false
+	return true
+}
+
 // Missed notes that the master did not take the heartbeat. It is true when all have been tried since one did.
 func (r *Reporter) Missed(timedOut bool) (all bool) {
 	if timedOut {
@@ -222,7 +247,7 @@ func (r *Reporter) Missed(timedOut bool) (all bool) {
 		r.sequence++ // the gap has a master ask for everything again that took this in
 	}
 	r.masters = append(r.masters[1:], r.masters[0])
-	r.kind, r.wait = nothing, 0
+	r.kind, r.wait, r.stayed = nothing, 0, false
 	r.followed, r.resent = false, false
 	r.missed++
 	if r.missed%len(r.masters) != 0 {
@@ -231,6 +256,9 @@ func (r *Reporter) Missed(timedOut bool) (all bool) {
 	// Each round of all masters is followed by a longer pause, of chance length: servers that lost their leader at one moment
 	// are not to come back at one moment.
 	longest := min(RetryDelay<<min(r.missed/len(r.masters)-1, 8), max(r.pulse, RetryDelay))
+	if r.size == small { // they are no load, and a master that has lost its records must hear of them soon
+		longest = RetryDelay
+	}
 	r.wait = min(r.pulse, longest/2+rand.N(longest/2+1))
 	return true
 }

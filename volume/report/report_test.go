@@ -167,3 +167,32 @@ func TestServersWaitForTheirTurn(t *testing.T) {
 		t.Errorf("%+v", hb)
 	}
 }
+
+func TestOnlyLargeClustersBackOff(t *testing.T) {
+	for fellows, backsOff := range map[int]bool{1: false, wire.FellowCount: true} {
+		r := New([]string{"m:1"}, 5*time.Second)
+		r.Among(fellows)
+		for range 10 {
+			r.Missed(false)
+		}
+		if r.Wait() > RetryDelay != backsOff {
+			t.Errorf("among %d servers it waits %v", fellows, r.Wait())
+		}
+	}
+}
+
+func TestLargeClustersStayOnceWithAMasterWithoutLeader(t *testing.T) {
+	r := New([]string{"m:1", "m:2"}, 4*time.Second)
+	if r.Among(1); r.Stays() {
+		t.Error("a server of a small cluster waits")
+	}
+	if r.Among(wire.FellowCount); !r.Stays() || r.Wait() < 2*time.Second || !r.Lost() || r.Master() != "m:1" {
+		t.Errorf("it waits %v, and turns to %s", r.Wait(), r.Master())
+	}
+	if r.Stays() {
+		t.Error("it stays with a master that may be cut off")
+	}
+	if r.Missed(false); r.Master() != "m:2" || !r.Stays() {
+		t.Errorf("it does not wait with the next master, %s", r.Master())
+	}
+}
