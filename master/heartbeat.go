@@ -143,7 +143,7 @@ func (t *term) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error) {
 	if err := t.remember(hb); err != nil {
 		return false, err
 	}
-	if err := t.raise(hb.Volumes); err != nil {
+	if err := t.raise(hb.Volumes, hb.Unserved); err != nil {
 		return false, fmt.Errorf("raise the sequences above those of %s: %w", hb.URL, err)
 	}
 	if err := t.record(hb); err != nil {
@@ -251,7 +251,7 @@ func (t *term) bringsBack(hb *wire.Heartbeat) bool {
 }
 
 // raise lifts the sequences above all keys and ids that are reported.
-func (t *term) raise(volumes []wire.VolumeInfo) error {
+func (t *term) raise(volumes []wire.VolumeInfo, unserved []uint32) error {
 	var maxKey blob.Key
 	var maxID blob.VolumeID
 	for i := range volumes {
@@ -260,6 +260,11 @@ func (t *term) raise(volumes []wire.VolumeInfo) error {
 		}
 		if id := blob.VolumeID(volumes[i].ID); id <= maxReportedID {
 			maxID = max(maxID, id)
+		}
+	}
+	for _, id := range unserved {
+		if blob.VolumeID(id) <= maxReportedID {
+			maxID = max(maxID, blob.VolumeID(id))
 		}
 	}
 	if maxID > t.machine.LastVolumeID() {

@@ -66,24 +66,24 @@ type foundVolume struct {
 }
 
 // findVolumes lists the volumes of all directories. Of those with the same id the one in the first
-// directory counts, and there the one that is first by name; the others are not touched.
-func (s *Store) findVolumes() ([]foundVolume, error) {
-	var found []foundVolume
+// directory counts, and there the one that is first by name; the others are not touched. files is all that is there.
+func (s *Store) findVolumes() (found []foundVolume, files []string, err error) {
 	seen := map[blob.VolumeID]string{}
 	for i, d := range s.dirs {
 		if err := s.settleSwaps(d.Path); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		entries, err := s.fs.ReadDir(d.Path)
 		if err != nil {
-			return nil, fmt.Errorf("directory %s can't be listed: %w", d.Path, err)
+			return nil, nil, fmt.Errorf("directory %s can't be listed: %w", d.Path, err)
 		}
 		for _, entry := range entries {
+			name := path.Join(d.Path, entry.Name())
+			files = append(files, name)
 			base, ok := strings.CutSuffix(entry.Name(), ".dat")
 			if !ok || entry.IsDir() {
 				continue
 			}
-			name := path.Join(d.Path, entry.Name())
 			collection, id, err := blob.ParseVolumeFileName(base)
 			if err != nil {
 				s.cfg.Logger.Warn("file is not a volume's and is left alone", "file", name)
@@ -97,7 +97,7 @@ func (s *Store) findVolumes() ([]foundVolume, error) {
 			found = append(found, foundVolume{i, id, collection})
 		}
 	}
-	return found, nil
+	return found, files, nil
 }
 
 // settleSwaps completes what is left of swaps of volumes' files in a directory. What a backup has left that did not come

@@ -31,6 +31,8 @@ type Store struct {
 	cfg  Config
 	dirs []*directory
 
+	unserved []blob.VolumeID
+
 	mu      sync.Mutex // guards changes of the set of volumes
 	closed  bool
 	volumes atomic.Pointer[map[blob.VolumeID]*placedVolume] // replaced, never changed
@@ -70,14 +72,16 @@ func OpenStore(fsys vfs.FS, dirs []Directory, cfg Config) (*Store, error) {
 	s.volumes.Store(&map[blob.VolumeID]*placedVolume{})
 	err := s.openDirectories(dirs)
 	var found []foundVolume
+	var files []string
 	if err == nil {
-		found, err = s.findVolumes()
+		found, files, err = s.findVolumes()
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.unlock())
 	}
 	s.loadSizeLimit()
 	s.openVolumes(found)
+	s.findUnserved(files)
 	s.CheckSpace() // before the first put
 	return s, nil
 }

@@ -214,6 +214,9 @@ func (h *heartbeat) compose() *wire.Heartbeat {
 	}
 	if message.Fellows = fellows; message.Full {
 		message.Memory = memory
+		for _, id := range s.store.Unserved() {
+			message.Unserved = append(message.Unserved, uint32(id))
+		}
 	}
 	return message
 }

@@ -162,6 +162,8 @@ type Heartbeat struct {
 	DataCenter string `json:"dataCenter"`
 	Rack       string `json:"rack"`
 	Max        int    `json:"max"` // volume slots in all directories
+	// Unserved are the ids of volumes that have files here and are not open. Only full heartbeats have them.
+	Unserved []uint32 `json:"unserved,omitempty"`
 	// Blocked counts those slots without a volume that can't get one, as their disk has no room.
 	Blocked int `json:"blocked,omitempty"`
 	// Disks tells of the room in each directory, in the order of VolumeInfo.Disk.
