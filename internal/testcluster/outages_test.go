@@ -143,9 +143,12 @@ func measureOutage(t *testing.T, masters int, o *downtime) []gap {
 	for range 3 {
 		c.StartVolume()
 	}
+	// One volume, so that every client meets the fault, and another place has to be made.
+	testcluster.WaitFor(t, "a volume", func() error {
+		return testcluster.Do(http.MethodPost, c.Masters[0].URL("/vol/grow?count=1"), "").Want(http.StatusOK)
+	})
 	c.WaitWritable()
 	filer, program := c.StartFiler(), goClient(t, c)
-	// The blobs that are known are in a volume that takes new ones.
 	idle := submit(t, c.Masters[0].URL("/submit"), "known", "something").Field(t, "fid")
 	volume, _, _ := strings.Cut(idle, ",")
 	at, err := locations(c.Masters[0], volume)
