@@ -28,7 +28,7 @@ type VolumeLog struct {
 // OpenVolumeLog asks the servers of a volume how long its log is. Errors: ErrNotFound when there is no such volume or
 // it is of another collection, ErrUnavailable when no copy is in touch with the others.
 func (c *Client) OpenVolumeLog(ctx context.Context, id uint32, collection string) (*VolumeLog, error) {
-	volumes, err := c.VolumeList(ctx)
+	volumes, err := c.VolumesOf(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,8 @@ func (c *Client) goesElsewhere(ctx context.Context, opts AssignOptions, host, fi
 // ended by then.
 func (c *Client) abandon(ctx context.Context, fid string, failure error) {
 	var refusal *StatusError
-	if errors.Is(failure, ErrNotReached) || errors.As(failure, &refusal) && refusal.Status != fasthttp.StatusGatewayTimeout {
+	// A refused connection proves nothing: it may be the second one, after the server died with the first.
+	if errors.As(failure, &refusal) && refusal.Status != fasthttp.StatusGatewayTimeout {
 		return // nothing was stored
 	}
 	_ = c.postBriefly(ctx, wire.PathAbandon+"?fid="+url.QueryEscape(fid), nil) // at worst a blob stays that nobody knows

@@ -8,10 +8,22 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"weed/internal/wire"
 )
+
+// A server that dies with a put on a connection that was kept refuses the second attempt. The blob may be there.
+func TestAbandonsUnlessRefused(t *testing.T) {
+	var told atomic.Bool
+	c, _ := newTestClient(t, Config{Masters: []string{serve(t, func(http.ResponseWriter, *http.Request) { told.Store(true) })}})
+	for failure, want := range map[error]bool{ErrNotReached: true, &StatusError{Status: 504}: true, &StatusError{Status: 503}: false} {
+		if c.abandon(t.Context(), "1,01637037d6", failure); told.Swap(false) != want {
+			t.Errorf("after %v the masters were told: %v", failure, !want)
+		}
+	}
+}
 
 // A put is given up, and its fid named to the masters, only on their advice.
 func TestSubmitAsksAboutAPutThatHangs(t *testing.T) {

@@ -86,7 +86,7 @@ func (m *Master) deleteLeftover(ctx context.Context, fid blob.FileID) (gone bool
 		return false, err
 	case status == fasthttp.StatusAccepted:
 		return true, nil
-	case status == fasthttp.StatusNotFound:
+	case status == fasthttp.StatusNotFound && len(v.Members) >= v.Copies(): // else a server that was left out may still bring the put
 		return false, nil
 	}
 	return false, &otherAnswer{status, answer}

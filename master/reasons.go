@@ -27,7 +27,11 @@ func (t *term) reasonOf(v *state.Volume) string {
 	if !served(v) {
 		return ""
 	}
-	switch t.tree.TroubleOf(v.ID) {
+	trouble := t.tree.TroubleOf(v.ID)
+	if trouble != topology.Healthy && len(t.lostEnds(v)) > 0 { // the cause of whatever else is the matter
+		return t.whyBlocked(v)
+	}
+	switch trouble {
 	case topology.Away:
 		return t.whyAway(v)
 	case topology.Unsynced:
@@ -89,8 +93,6 @@ func (t *term) whyIncomplete(v *state.Volume) string {
 	case len(gone) > 0:
 		return fmt.Sprintf("the copy on %s is missing, so it takes no new blobs: start that server again, or "+
 			"volume.replicate", strings.Join(gone, ", "))
-	case t.lostEnd(v): // no copy is made of that
-		return t.whyBlocked(v)
 	case len(v.Members) < v.Copies():
 		return fmt.Sprintf("it has %d of %d copies, so it takes no new blobs: volume.replicate makes the others now", len(v.Members), v.Copies())
 	}
@@ -99,14 +101,13 @@ func (t *term) whyIncomplete(v *state.Volume) string {
 
 func (t *term) whyBlocked(v *state.Volume) string {
 	var parts []string
+	withLostEnd := t.helpWithLostEnd(v) // not under the lock that Blocks holds
 	t.tree.Blocks(v.ID, func(at *topology.Location, reason string) {
 		for cause := range strings.SplitSeq(reason, ", ") {
 			help := waysOut[cause]
 			switch {
-			case cause == wire.ReasonLostEnd && len(v.Members) > 1:
-				help = "it is about to be fetched anew from another copy"
 			case cause == wire.ReasonLostEnd:
-				help = t.helpWithLostEnd(v)
+				help = withLostEnd
 			case cause == "damaged" && v.Copies() > 1:
 				help = "volume.check -scrub mends it from another copy"
 			case cause == "damaged":
@@ -123,15 +124,31 @@ func (t *term) whyBlocked(v *state.Volume) string {
 }
 
 // lostEnd reports whether the primary of a volume has lost the end of its log. It refuses to make copies then.
-func (t *term) lostEnd(v *state.Volume) (lost bool) {
+func (t *term) lostEnd(v *state.Volume) bool { return slices.Contains(t.lostEnds(v), v.Primary) }
+
+// lostEnds returns the members that have.
+func (t *term) lostEnds(v *state.Volume) (members []state.ServerID) {
 	t.tree.Blocks(v.ID, func(at *topology.Location, reason string) {
-		lost = lost || at.Name == string(v.Primary) && strings.Contains(reason, wire.ReasonLostEnd)
+		if strings.Contains(reason, wire.ReasonLostEnd) {
+			members = append(members, state.ServerID(at.Name))
+		}
 	})
-	return lost
+	return members
 }
 
-// helpWithLostEnd says what is left to do when the only member of a volume has lost the end of its log.
+// helpWithLostEnd says what to do when a member of a volume has lost the end of its log.
 func (t *term) helpWithLostEnd(v *state.Volume) string {
+	cut := t.lostEnds(v)
+	_, without := t.missing(v)
+	whole := slices.DeleteFunc(slices.Clone(v.Members), func(m state.ServerID) bool {
+		return slices.Contains(cut, m) || slices.Contains(without, t.addressOf(m))
+	})
+	switch {
+	case len(whole) > 0:
+		return "it is fetched anew as soon as " + strings.Join(t.addressesOf(whole), " or ") + " runs with a whole copy"
+	case len(v.Members) > 1:
+		return "no copy is whole, so none is served. Stop the server with the longest one, and weed export saves its blobs"
+	}
 	const lost = "blobs that were written there are answered with an error. "
 	if strays := fitting(v.Layout, t.tree.Strays(v.ID)); len(strays) > 0 {
 		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + best(strays).At.URL +

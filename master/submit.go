@@ -96,8 +96,9 @@ func (t *term) putBlob(w wish, request *client.Request, args *fasthttp.Args) (su
 		} else { // no other attempt follows, so this one waits
 			status, answer, err = t.client.Forward(t.calls, request, answer)
 		}
-		if err != nil && !errors.Is(err, client.ErrNotReached) || status == fasthttp.StatusGatewayTimeout {
-			t.leftovers.add(leftover{fid: a.fid()}) // it may be stored all the same
+		if err != nil || status == fasthttp.StatusGatewayTimeout {
+			// It may be stored all the same. A refused connection, too, may be the second one, after the server died with the first.
+			t.leftovers.add(leftover{fid: a.fid()})
 		}
 		switch {
 		case err == nil && status == fasthttp.StatusCreated:

@@ -51,11 +51,18 @@ type checkReport struct {
 	Lacks      []string             `json:"lacks,omitempty"`
 }
 
+// lostEnd reports whether a server's copy of a volume has lost the end of its log.
+func lostEnd(v *client.Volume, server string) bool {
+	return slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool {
+		return at.Server == server && !at.Stray && strings.Contains(at.ReadOnlyReason, wire.ReasonLostEnd)
+	})
+}
+
 // lacksOf says what a volume lacks. No comparison of the bytes that are there shows it.
 func lacksOf(v *client.Volume) (lacks []string) {
 	for i := range v.Copies {
 		at := &v.Copies[i]
-		if !at.Stray && strings.Contains(at.ReadOnlyReason, wire.ReasonLostEnd) {
+		if lostEnd(v, at.Server) {
 			lacks = append(lacks, "the end of its log on "+at.Server)
 		}
 	}

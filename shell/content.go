@@ -50,6 +50,11 @@ func (c *volumeFsck) Run(ctx context.Context, e *Env) error {
 		if err != nil {
 			return err
 		}
+		for j := range r.Copies {
+			if lostEnd(&volumes[i], r.Copies[j].Server) { // the blobs that were there are in no list
+				r.Copies[j].Error = "the end of its log is lost: volume.list says what helps"
+			}
+		}
 		if results = append(results, r); !r.Good() {
 			bad++
 		}
@@ -155,6 +160,9 @@ func (c *volumeExport) Run(ctx context.Context, e *Env) error {
 	server := volumes[0].Primary
 	if server == "" {
 		server = volumes[0].Copies[0].Server
+	}
+	if v := &volumes[0]; lostEnd(v, server) && copiesOf(v) > 1 { // it answers no reads
+		return fmt.Errorf("volume %d: %s", v.ID, v.Reason)
 	}
 	done := exported{ID: c.id, File: c.outputName}
 	err = export.Write(e.Out, c.outputName, func(w io.Writer) error {

@@ -46,6 +46,9 @@ func (o *Offline) Fix(reached func(offset, length int64) error) (fixed Fixed, er
 	if fixed.LogBytes > MaxVolumeSizeBytes {
 		return fixed, fmt.Errorf("%s is %d bytes long, more than its offsets can address", dat.Name(), fixed.LogBytes)
 	}
+	if err := o.checkEnd(super.Version, fixed.LogBytes); err != nil {
+		return fixed, err
+	}
 	empty, err := o.emptyBlobs()
 	if err != nil {
 		return fixed, err
@@ -85,6 +88,35 @@ func (o *Offline) Fix(reached func(offset, length int64) error) (fixed Fixed, er
 	m, _ := live.Map()
 	fixed.Live = m.Len()
 	return fixed, o.fs.SyncDir(path.Dir(o.base()))
+}
+
+// checkEnd refuses to replace an index file without which outdated blobs of a log that has lost its end would be served.
+func (o *Offline) checkEnd(version Version, logBytes int64) error {
+	f, err := o.fs.OpenFile(o.base()+".idx", os.O_RDONLY, 0)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil || size < idxEntrySize {
+		return err
+	}
+	var b [idxEntrySize]byte
+	if err := record.ReadFull(f, b[:], size-size%idxEntrySize-idxEntrySize); err != nil {
+		return err
+	}
+	if last := parseIdxEntry(b[:]); int64(last.offset)*record.Alignment+record.LengthOf(version, last.bodySize()) <= logBytes {
+		return nil
+	}
+	v, err := o.Open() // which tells a lost end from an index file that is damaged
+	if err != nil {
+		return err
+	}
+	if v.outdated > 0 {
+		err = fmt.Errorf("%s has lost its end, and only the index file knows which blobs are outdated: weed export saves the others. "+
+			"To go on all the same, remove %s", v.dat().Name(), f.Name())
+	}
+	return errors.Join(err, v.Close())
 }
 
 // note takes a record into the new index file. A damaged one stays out: the gap tells every program that opens the

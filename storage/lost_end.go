@@ -52,6 +52,9 @@ func (r *recovery) noteLostEnd(load idxLoad, datLength int64) error {
 		}
 		at += record.LengthOf(v.superblock.Version, e.bodySize())
 		v.lost = lost
+		if _, ok := v.index().Get(e.key); ok {
+			v.outdated++
+		}
 		v.apply(e) // so that the key counts as one that was given out
 		v.index().Delete(e.key)
 		if e.deleted() {

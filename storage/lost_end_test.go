@@ -83,3 +83,30 @@ func TestSetAsideAtEveryOperation(t *testing.T) {
 		_ = s.Close() // its disk has failed
 	}
 }
+
+func TestFixKeepsWhatKnowsOfALostEnd(t *testing.T) {
+	f := withLostEnd(t, SyncAlways, 0)
+	disk := f.disk(t)
+	o, err := LockOffline(disk, testDir, "", 7, Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	goOn := func(int64, int64) error { return nil }
+	if _, err := o.Fix(goOn); err == nil || !bytes.Equal(readTestFile(t, disk, testBase+".idx"), f.idx) {
+		t.Errorf("the index file was replaced: %v", err)
+	}
+	removeTestFile(t, disk, testBase+".idx")
+	if fixed, err := o.Fix(goOn); err != nil || fixed.Live != 3 {
+		t.Errorf("without the index file: %+v, %v", fixed, err)
+	}
+}
+
+func TestLogCutToNothingGivesWayToACopy(t *testing.T) {
+	f := withLostEnd(t, SyncAlways, 0)
+	f.dat = f.dat[:0]
+	s, v := createTestVolume(t, f.disk(t), Config{})
+	defer closeStore(t, s)
+	mustPut(t, v, 1, []byte("new"))
+	wantData(t, v, 1, []byte("new"))
+}

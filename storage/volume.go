@@ -37,6 +37,7 @@ type Volume struct {
 	damagedAtOpen bool        // CauseDamaged was set while the volume was opened
 	failedSince   atomic.Bool // the disk has given cause for CauseDamaged since
 	lost          *index.Map  // the blobs that were lost with the end of the log; nil unless LostEnd
+	outdated      int         // blobs in the log that were replaced or deleted in that end
 	aside         atomic.Bool // see HasAside
 
 	stats struct {
@@ -229,7 +230,8 @@ var sideExtensions = []string{".idx", ".sum", ".meta", ".vif", ".dat.tmp", ".met
 // name only when it is whole, and last: a crash leaves no half volume.
 func createVolume(fsys vfs.FS, dir string, id blob.VolumeID, collection string, super Superblock, cfg Config) (*Volume, error) {
 	base := path.Join(dir, blob.VolumeFileName(collection, id))
-	if _, err := fsys.Stat(base + ".dat"); !errors.Is(err, fs.ErrNotExist) {
+	// A log that was cut off within its superblock holds nothing, and is not in the way of a new copy.
+	if info, err := fsys.Stat(base + ".dat"); ignoreMissing(err) != nil || err == nil && (!info.Mode().IsRegular() || info.Size() >= SuperblockSize) {
 		if err == nil {
 			err = ErrVolumeExists
 		}

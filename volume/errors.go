@@ -58,6 +58,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: errGeneration, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrCompacted, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrAlive, Status: fasthttp.StatusConflict},
+	{Kind: errLostEnd, Status: fasthttp.StatusUnprocessableEntity},
 	{Kind: errBeyond, Status: fasthttp.StatusRequestedRangeNotSatisfiable},
 	{Kind: storage.ErrVolumeExists, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrNoSlot, Status: fasthttp.StatusInsufficientStorage, Text: "no free volume slot: start the server with a higher -max"},

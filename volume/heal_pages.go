@@ -19,6 +19,9 @@ import (
 // errBeyond: bytes are asked for that are not all committed.
 var errBeyond = errors.New("these bytes are not all committed here")
 
+// errLostEnd keeps a backup from being replaced by less than it has.
+var errLostEnd = errors.New("the log has lost its end here, and is not copied: volume.list says what helps")
+
 // settleStep is how often awaitSettled looks.
 const settleStep = 5 * time.Millisecond
 
@@ -45,6 +48,9 @@ func (s *Server) readLogRange(args *fasthttp.Args) (r logRange, err error) {
 	}
 	if r.v, err = s.volume(blob.VolumeID(id)); err != nil {
 		return r, err
+	}
+	if r.v.LostEnd() {
+		return r, errLostEnd
 	}
 	if wanted := args.Peek("generation"); len(wanted) > 0 && string(wanted) != generation(r.v.Origin()) {
 		return r, errGeneration

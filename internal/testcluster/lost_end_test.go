@@ -76,11 +76,29 @@ func TestLostEndOfTheOnlyCopy(t *testing.T) {
 	t.Parallel()
 	k := startKnown(t, 1)
 	s := k.holders[0]
-	k.loseEnd(t, s, func() {})
+	dir := t.TempDir()
+	backup := func(want int) string {
+		if out, code := weed(t, "backup", "-server="+k.master.Addr, "-dir="+dir, "-volumeId="+k.volume); code != want {
+			t.Errorf("the backup ends with %d, want %d: %s", code, want, out)
+		}
+		log, err := os.ReadFile(filepath.Join(dir, k.volume+".dat"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(log)
+	}
+	var whole string
+	k.loseEnd(t, s, func() { whole = backup(0) })
 	expect(t, http.StatusOK, "old", http.MethodGet, s.URL("/"+k.fid), "")
 	expect(t, http.StatusInternalServerError, "*", http.MethodGet, s.URL("/"+k.fid+"_1"), "")
 	expect(t, http.StatusNotFound, "*", http.MethodGet, s.URL("/"+k.fid+"_2"), "")
-	k.lists(t, "its log has lost its end")
+	k.lists(t, "Bring its files back from a backup")
+	if backup(1) != whole {
+		t.Error("the backup was changed")
+	}
+	if out, code := weed(t, "shell", "-master="+k.master.Addr, "-c", "volume.fsck"); code != 1 || !strings.Contains(out, "the end of its log") {
+		t.Errorf("volume.fsck ends with %d: %s", code, out)
+	}
 	if out, code := weed(t, "shell", "-master="+k.master.Addr, "-c", "volume.check -scrub"); code != 1 || !strings.Contains(out, "lacks the end of its log") {
 		t.Errorf("volume.check ends with %d: %s", code, out)
 	}
