@@ -80,9 +80,7 @@ func TestNewLeaderNoticesDeadServers(t *testing.T) {
 	f.stop()
 	f.run()
 	f.at(still)
-	if got := f.writables(); !slices.Equal(got, []uint32{2, 3}) {
-		t.Fatal(got)
-	}
+	f.eventually("this leader, too, to notice the dead server", func() bool { return slices.Equal(f.writables(), []uint32{2, 3}) })
 	f.clock.advance(2 * f.cfg.Pulse)
 	still.beat(false)
 	f.clock.advance(f.cfg.Pulse)
