@@ -54,6 +54,7 @@ func TestAwaitedServers(t *testing.T) {
 	f.eventually("a server that has gone again to be waited for", func() bool {
 		return strings.Contains(f.get("/readyz").body, "wait for 3 volume servers")
 	})
+	f.m.term.Load().forgetServers() // as at every pulse
 	f.post("/server/giveup?server="+brief.url).want(t, 200, gone.url)
 
 	b.beat(true)

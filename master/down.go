@@ -73,7 +73,8 @@ var notForgotten = outage.Kind{Began: "could not take the record of a volume ser
 // does not wait for them. One that comes back is put on record again. Those that are marked as emptied keep the mark, and
 // those that have moved their name.
 func (t *term) forgetServers() {
-	if t.warming() || t.catchingUp() {
+	// A server that is waited for needs its record, or nobody could give it up.
+	if t.warming() || t.catchingUp() || t.awaited.some.Load() {
 		return
 	}
 	view, places := t.machine.View(), t.machine.Places()
