@@ -48,7 +48,7 @@ func TestFilesOfOneCopyMovedByHand(t *testing.T) {
 		restart(f)
 		v1.clone(v2)
 		v2.comeBack()
-		f.clock.advance(silencePulses * f.cfg.Pulse) // for a master that has not heard the goodbye of v1
+		f.pass(silencePulses*f.cfg.Pulse, v2) // for a master that has not heard the goodbye of v1
 		for id := range v1.copies() {
 			f.awaits(id, []*volumeServer{v2})
 		}
@@ -199,10 +199,11 @@ func TestWipedMasterKeepsToEpochs(t *testing.T) {
 	f.pass(unknownPulses*f.cfg.Pulse, c)
 	f.awaits(6, []*volumeServer{c})
 	// One of a later epoch comes too late: it is left alone, for somebody to decide.
-	info.CopyEpoch = 20
+	info.CopyEpoch, info.WholeIn = 20, 20
 	b.set(info)
 	b.beat(true)
 	f.pass(3*f.cfg.Pulse, b, c)
+	f.m.term.Load().settleStrays() // also after it was told of the new epoch
 	if r := f.record(6); len(r.Members) != 1 || f.m.term.Load().copies.of(6) != nil {
 		t.Fatalf("%+v", r)
 	}

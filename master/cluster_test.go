@@ -130,9 +130,7 @@ func TestServersComeAndGo(t *testing.T) {
 	f.assign("")
 	f.clock.advance(time.Millisecond)
 	f.eventually("the silent server to expire", func() bool { return f.get("/dir/assign").status == 404 })
-	if !strings.Contains(lines.String(), "silent") {
-		t.Fatal(lines.String())
-	}
+	f.eventually("the log to say so", func() bool { return strings.Contains(lines.String(), "silent") })
 	if reply := v.beat(false); !reply.Resend {
 		t.Fatal("an expired server must register again")
 	}

@@ -170,11 +170,10 @@ func TestCopyThatIsThereIsWaitedFor(t *testing.T) {
 	if made || tried || copies.avoids(1, state.ServerID(c.url), f.clock.Now()) {
 		t.Fatalf("made %v, tried %v, avoided", made, tried)
 	}
-	f.clock.advance(stallTimeout + time.Second)
-	for _, v := range []*volumeServer{a, b} {
-		v.beat(false)
-	}
-	f.eventually("the move to be given up", func() bool { kick(copies.due); return copies.of(1) == nil })
+	open.mu.Lock()
+	open.moved = open.moved.Add(-stallTimeout - time.Second) // not by the clock, which would have the servers expire
+	open.mu.Unlock()
+	f.eventually("the move to be given up", func() bool { a.beat(false); return copies.of(1) == nil })
 	if c.holds() != 1 || c.made() != 0 || copies.avoids(1, state.ServerID(c.url), f.clock.Now()) {
 		t.Fatalf("%d copies, %d made, or the server is avoided", c.holds(), c.made())
 	}
@@ -465,9 +464,10 @@ func TestDrain(t *testing.T) {
 		}
 		report = drainReport{}
 		f.post(order).want(t, 200, "").into(t, &report)
-		return report.Left == 0 && len(report.Moving) == 0
+		// A heartbeat from before a copy was deleted makes it a stray until the next one.
+		return report.Left == 0 && len(report.Moving) == 0 && report.Strays == 0
 	})
-	if a.holds() != 0 || report.Strays != 0 {
+	if a.holds() != 0 {
 		t.Fatalf("%d copies, %+v", a.holds(), report)
 	}
 	for id := uint32(1); id <= 9; id++ {

@@ -155,10 +155,10 @@ func TestVacuumByItself(t *testing.T) {
 	a.set(garbageVolume(2, 400, nil))
 	carriesOut := a.http.Config.Handler
 	a.http.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == wire.PathVolumeVacuum {
+		carriesOut.ServeHTTP(w, r)
+		if r.URL.Path == wire.PathVolumeVacuum { // when it has been refused
 			orders.Add(1)
 		}
-		carriesOut.ServeHTTP(w, r)
 	})
 	f.eventually("an order", func() bool { a.beat(true); return orders.Load() > 0 })
 	refused.Store(false)

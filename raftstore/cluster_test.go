@@ -475,7 +475,10 @@ func TestChangedAddress(t *testing.T) {
 		ns.start()
 		leader := ns.leader(t)
 		other := ns.without(leader)[0]
+		// The other one is stopped first. It has just started, and may still ask to be a member when it is taken out.
+		await(t, "one of two to vote", func() bool { voters, _ := leader.voters(); return len(voters) == 1 })
 		ns.propose(t, "a")
+		other.stop()
 		if err := leader.RemoveServer(t.Context(), other.id); err != nil {
 			t.Fatal(err)
 		}
@@ -485,7 +488,6 @@ func TestChangedAddress(t *testing.T) {
 		if err := os.CopyFS(other.dir+"/copy", os.DirFS(leader.dir)); err != nil {
 			t.Fatal(err)
 		}
-		other.stop()
 		disk, err := openDisk(other.dir+"/copy", &logBridge{to: slog.New(other.log)})
 		if err != nil {
 			t.Fatal(err)
