@@ -40,7 +40,10 @@ func (s *Store) watchLeader(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		if _, led := s.Leader(); !led || s.raft.State() != raft.Follower {
+		term := s.Term()
+		leader, led := s.Leader()
+		role := s.raft.State()
+		if !led || role != raft.Follower && role != raft.Candidate {
 			timer.Reset(again)
 			continue
 		}
@@ -51,7 +54,11 @@ func (s *Store) watchLeader(ctx context.Context) {
 			timer.Reset(left)
 			continue
 		}
-		s.look()
+		if role == raft.Candidate {
+			s.followAgain(leader, term)
+		} else {
+			s.look()
+		}
 		timer.Reset(again)
 	}
 }

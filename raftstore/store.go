@@ -29,6 +29,7 @@ type Store struct {
 	stream      *stream
 	raft        *raft.Raft
 	transport   *raft.NetworkTransport
+	heartbeat   func(raft.RPC) // Raft's handler of heartbeats
 	confirmed   confirmed
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
@@ -104,7 +105,8 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 	}
 	sick := func() bool { return s.disk.watched.sickAt(time.Now(), sickTime*cfg.Timeouts.Heartbeat) }
 	s.raft, err = raft.NewRaft(rc, machineAdapter{machine}, s.disk.logs, s.disk.bolt, s.disk.snapshots,
-		voting{NetworkTransport: s.transport, sick: sick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed})
+		voting{NetworkTransport: s.transport, sick: sick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
+			heartbeat: &s.heartbeat})
 	if err != nil {
 		return nil, fmt.Errorf("start raft in %s: %w", cfg.Dir, err)
 	}

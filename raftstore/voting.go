@@ -18,6 +18,7 @@ type voting struct {
 	closing <-chan struct{}
 	// confirmed hears of what others reply to the leader.
 	confirmed *confirmed
+	heartbeat *func(raft.RPC) // see SetHeartbeatHandler
 }
 
 func (v voting) RequestVote(id raft.ServerID, to raft.ServerAddress, ask *raft.RequestVoteRequest, answer *raft.RequestVoteResponse) error {
