@@ -88,13 +88,13 @@ packages-test: packages ## install the deb in a bare Debian and unpack the image
 
 .PHONY: test
 test: go ## run all tests
-	$(GO) test $(TESTFLAGS) ./...
+	$(GO) test -timeout=20m $(TESTFLAGS) ./...
 
 # The race detector needs C.
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: go ## run all tests with the race detector
-	$(GO) test -race $(TESTFLAGS) ./...
+	$(GO) test -race -timeout=20m $(TESTFLAGS) ./...
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted

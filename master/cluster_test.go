@@ -292,12 +292,14 @@ func TestOnlyMasterIsReplaced(t *testing.T) {
 	v := first.joined("dc1", "r1", 28)
 	a := first.assign("")
 	second := start(t, func(c *Config) { c.Peers = []string{address} })
-	second.eventually("the second to follow", func() bool { return second.get("/readyz").status == 200 })
+	second.eventually("the second to follow, and to have the records", func() bool {
+		return second.get("/readyz").status == 200 && strings.Contains(second.get("/dir/lookup?volumeId="+a.FID).body, v.url)
+	})
 	first.get("/cluster/status").want(t, 200, `{"Address":"`+second.cfg.Address+`","Voter":false,"Leader":false}`)
 	second.get("/dir/lookup?volumeId="+a.FID).want(t, 200, v.url)
 	second.get("/"+a.FID).want(t, 301, "")
 
-	second.post("/cluster/transfer?peer="+second.cfg.Address).want(t, 200, second.cfg.Address)
+	second.insist("/cluster/transfer?peer="+second.cfg.Address).want(t, 200, second.cfg.Address)
 	second.eventually("the first to be taken out", func() bool { return second.post("/cluster/remove?peer="+address).status == 200 })
 	first.stop()
 	v.f = second

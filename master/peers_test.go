@@ -25,6 +25,9 @@ func trio(t *testing.T, changes ...func(*Config)) []*fixture {
 			}
 		}))
 	}
+	for _, f := range masters { // the last one may join when the others have begun
+		f.eventually("three members", func() bool { return len(f.members()) == 3 })
+	}
 	return leaderFirst(masters)
 }
 

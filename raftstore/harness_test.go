@@ -257,6 +257,13 @@ func (ns nodes) start() {
 func (ns nodes) leader(t *testing.T) *node {
 	t.Helper()
 	var leader *node
+	defer func() {
+		for _, n := range ns {
+			if t.Failed() {
+				t.Logf("%s is in term %d, with members %v", n.id, n.Term(), n.Members())
+			}
+		}
+	}()
 	await(t, "one leader that all agree on", func() bool {
 		leader = nil
 		for _, n := range ns {
@@ -270,7 +277,11 @@ func (ns nodes) leader(t *testing.T) *node {
 		if leader == nil {
 			return false
 		}
-		return !slices.ContainsFunc(ns, func(n *node) bool { id, _ := n.Leader(); return id != leader.id })
+		// One that has just joined hears of the leader before all know that it is a member, and can't help to elect another yet.
+		return !slices.ContainsFunc(ns, func(n *node) bool {
+			id, _ := n.Leader()
+			return id != leader.id || !slices.Equal(n.configuration(), leader.configuration())
+		})
 	})
 	return leader
 }
