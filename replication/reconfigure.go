@@ -183,20 +183,25 @@ func (g *Group) ask(c Config, left []Server, now Instant) {
 			continue
 		}
 		// Of who can't go on, too: it may have begun anew since it said so, and have been promised something.
-		g.asking.after = max(g.asking.after, g.mayAsk, g.leases.promisedUntil(s)+g.turn(left))
+		g.asking.after = max(g.asking.after, g.mayAsk, g.leases.promisedUntil(s)+g.turn(left, now))
 	}
 	g.pursue(now)
 }
 
 // turn is how long this server lets others be the first to leave members out, so that not all ask at once.
-func (g *Group) turn(left []Server) Instant {
+func (g *Group) turn(left []Server, now Instant) (wait Instant) {
+	// A primary that answers, but promises nothing for this volume, may be dropping this server. It waits for a promise that ends
+	// with the one of this server, and must not lose that race.
+	if p := g.member(g.durable.Config.Primary); p != nil && slices.Contains(left, p.server) && p.pair.inTouch(0, now, g.times) {
+		wait = g.times.Lease
+	}
 	before := 0
 	for i := range g.members {
 		if s := g.members[i].server; s < g.self && !slices.Contains(left, s) && g.role != Primary {
 			before++
 		}
 	}
-	return Instant(before) * g.times.Lease / 12
+	return wait + Instant(before)*g.times.Lease/12
 }
 
 // unclaim takes part in nothing any more with a member that is to be left out. What that has promised before holds.

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,8 +16,8 @@ type outage struct {
 	idle    time.Duration
 }
 
-// simOutage lets one thing happen to a cluster of three servers that is well otherwise, and measures what it costs.
-func simOutage(seed uint64, happen func(s *sim, primary, follower *simServer)) (longest outage) {
+// simPair is a cluster of three servers without faults, of which the first two hold a volume.
+func simPair(seed uint64) (*sim, *simVolume) {
 	s := &sim{rng: rand.New(rand.NewPCG(seed, 0x0a7a6e))}
 	s.plan = simPlan{servers: 3, volumes: 1, sync: true, drift: 0.02, faults: time.Hour, every: time.Hour, rest: true,
 		order: true, think: 20 * time.Millisecond, limits: limits{shipment: 300, window: 1000, near: 100}}
@@ -38,6 +39,12 @@ func simOutage(seed uint64, happen func(s *sim, primary, follower *simServer)) (
 	for _, x := range s.servers {
 		x.start(true)
 	}
+	return s, v
+}
+
+// simOutage lets one thing happen to a cluster that is well otherwise, and measures what it costs.
+func simOutage(seed uint64, happen func(s *sim, primary, follower *simServer)) (longest outage) {
+	s, v := simPair(seed)
 	s.client(v)
 	s.rejoin(v)
 	begin := 2*simLease + time.Duration(s.rng.Int64N(int64(simLease)))
@@ -144,5 +151,30 @@ func TestSimOutages(t *testing.T) {
 			}
 			t.Logf("worst %+v, mean %+v", worst, outage{sum.put / seeds, sum.written / seeds, sum.idle / seeds})
 		})
+	}
+}
+
+// A member that is being dropped gets no promise from the primary any more. It must not take that for the primary's end, and
+// drop the primary first.
+func TestSimDroppedMemberGoes(t *testing.T) {
+	for seed := range uint64(200) {
+		s, v := simPair(seed)
+		primary, follower := s.servers[0], s.servers[1]
+		if v.config.Primary == follower.id {
+			primary, follower = follower, primary
+		}
+		s.after(2*simLease+time.Duration(s.rng.Int64N(int64(simLease))), func() {
+			effects, err := primary.copies[0].group.Drop(follower.id, primary.clock())
+			if err != nil {
+				t.Fatal(err)
+			}
+			primary.copies[0].do(effects)
+		})
+		for s.now < 6*simLease {
+			s.step()
+		}
+		if !slices.Equal(v.config.Members, []Server{primary.id}) {
+			t.Errorf("seed %d: %s was to drop %s, and the members are %v", seed, primary.id, follower.id, v.config.Members)
+		}
 	}
 }
