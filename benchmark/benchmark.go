@@ -24,7 +24,6 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/trust"
 )
 
 // The kinds of failure of Run.
@@ -50,7 +49,7 @@ type Config struct {
 	Replication   string // default is the masters'
 	JSON          bool   // print the report as JSON, and no progress
 
-	Trust *trust.Trust // of a cluster with a secret: see client.Config
+	Client client.Config // how to get into the cluster; Masters and the number of connections are set here
 }
 
 // maxN keeps the fids in memory below 16 GiB.
@@ -103,7 +102,8 @@ func Run(ctx context.Context, cfg Config, out io.Writer) (report Report, err err
 	if cfg, err = cfg.withDefaults(); err != nil {
 		return Report{}, err
 	}
-	c, err := client.New(client.Config{Masters: cfg.Masters, MaxConnsPerHost: 2 * cfg.Concurrency, Trust: cfg.Trust})
+	cfg.Client.Masters, cfg.Client.MaxConnsPerHost = cfg.Masters, 2*cfg.Concurrency
+	c, err := client.New(cfg.Client)
 	if err != nil {
 		return Report{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}

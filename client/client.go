@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
+	"encoding/base64"
 	"fmt"
 	"log/slog"
 	"net"
@@ -42,6 +44,11 @@ type Config struct {
 	// Trust lets the client into a cluster with a secret: see ReadSecret. With it masters are asked over TLS, and blobs are
 	// written with tokens that the client makes by itself. Default nil: there is no secret.
 	Trust *trust.Trust
+	// AccessKey and SecretKey are the key of a user, for a client without the secret. The masters get it with each request, and
+	// give tokens for blobs. Default: none.
+	AccessKey, SecretKey string
+	// TLS is for servers that have a certificate, and a client without the secret. Default nil: plain HTTP.
+	TLS *tls.Config
 	// Local is a volume server of the same cluster in this process, nil for none. UploadTo, and Download with BytesOnly, go
 	// to it without a connection where it takes them.
 	Local Local
@@ -119,8 +126,8 @@ type Client struct {
 
 	master  atomic.Int32  // index of the master that answered last
 	replica atomic.Uint32 // rotates reads over the replicas
-	// signsReads says that a server has asked for the token of a read.
-	signsReads atomic.Bool
+	tokens  tokens
+	login   string // the Authorization field with the key, "" for none
 
 	root      context.Context // ends with Close; the shared lookups run under it
 	cancel    context.CancelFunc
@@ -135,6 +142,10 @@ func New(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("new client: %w", err)
 	}
 	c := &Client{cfg: cfg, clock: systemClock{}, pool: newPool(cfg)}
+	c.tokens.forWrites.Store(cfg.Trust != nil)
+	if cfg.AccessKey != "" {
+		c.login = "Basic " + base64.StdEncoding.EncodeToString([]byte(cfg.AccessKey+":"+cfg.SecretKey))
+	}
 	c.lookups.init(cfg.LookupEntries)
 	c.root, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(func() { c.pool.reap(c.root) })

@@ -15,7 +15,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/blob"
+	"weed/internal/trust"
 	"weed/internal/wire"
 )
 
@@ -39,10 +39,12 @@ type outgoing struct {
 	// idempotent allows to send the request once more over another connection.
 	idempotent  bool
 	answerField func(name, value []byte) // see Request
-	// fid is that of a request for a blob, which goes without TLS, and token lets it in: see Config.Trust. Both are empty
-	// where there is no secret.
-	fid   *blob.FileID
-	token string
+
+	// See authorize.
+	fid           string    // of a request for a blob
+	use           trust.Use // of the blob
+	authorization string
+	given         *string // takes the token of a master's answer
 }
 
 // conn is one kept-alive connection. Between pool.get and finish it belongs to one goroutine.
@@ -137,8 +139,8 @@ func (cn *conn) appendHead(o *outgoing) []byte {
 	for _, f := range o.header {
 		b = appendField(b, f.Name, f.Value)
 	}
-	if o.token != "" {
-		b = appendField(b, fasthttp.HeaderAuthorization, "Bearer "+o.token)
+	if o.authorization != "" {
+		b = appendField(b, fasthttp.HeaderAuthorization, o.authorization)
 	}
 	size := int64(len(o.body))
 	if o.stream != nil {

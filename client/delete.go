@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/trust"
 )
 
 // Delete deletes a blob on every copy and returns the content bytes it had. A blob that is not there is
@@ -31,7 +32,7 @@ func (c *Client) delete(ctx context.Context, fid string) (int64, error) {
 		Size int64 `json:"size"`
 	}
 	err := c.onReplicas(ctx, fid, false, func(host string) error {
-		o := outgoing{method: fasthttp.MethodDelete, host: host, path: "/" + fid, idempotent: true, fid: c.blobOf(fid)}
+		o := outgoing{method: fasthttp.MethodDelete, host: host, path: "/" + fid, idempotent: true, fid: fid, use: trust.Write}
 		return c.callJSON(ctx, &o, &answer)
 	})
 	return answer.Size, err

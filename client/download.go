@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"weed/internal/trust"
+
 	"github.com/valyala/fasthttp"
 )
 
@@ -161,7 +163,7 @@ func (c *Client) get(ctx context.Context, host, fid, query string, header []Fiel
 	if strings.ContainsAny(fid, "?#% ") {
 		return nil, nil, invalid("fid %.100q", fid)
 	}
-	o := &outgoing{method: fasthttp.MethodGet, host: host, path: "/" + fid + query, header: header, idempotent: true, fid: c.blobOf(fid)}
+	o := &outgoing{method: fasthttp.MethodGet, host: host, path: "/" + fid + query, header: header, idempotent: true, fid: fid, use: trust.Read}
 	for range maxRedirects + 1 {
 		cn, err := c.start(ctx, o)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/trust"
 )
 
 // Exists asks the servers of a blob's volume whether they have it, until one does. False is sure: all of them have said
@@ -43,7 +44,7 @@ func (c *Client) existsOn(ctx context.Context, fid string, locs []Location) (fou
 	for _, l := range locs {
 		p := c.patience()
 		for {
-			o := outgoing{method: fasthttp.MethodHead, host: l.URL, path: "/" + fid + "?cm=false", idempotent: true, fid: c.blobOf(fid)}
+			o := outgoing{method: fasthttp.MethodHead, host: l.URL, path: "/" + fid + "?cm=false", idempotent: true, fid: fid, use: trust.Read}
 			one := c.callJSON(ctx, &o, nil)
 			if one == nil {
 				return true, nil

@@ -12,7 +12,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/blob"
 	"weed/internal/trust"
 	"weed/internal/wire"
 )
@@ -94,6 +93,9 @@ func (c *Client) callBody(ctx context.Context, o *outgoing) ([]byte, error) {
 	cn, err := c.start(ctx, o)
 	if err != nil {
 		return nil, err
+	}
+	if o.given != nil {
+		*o.given = trust.Bearer(string(cn.head.Peek(fasthttp.HeaderAuthorization)))
 	}
 	return c.finishBody(ctx, cn, o, nil, maxJSONBytes)
 }
@@ -180,8 +182,10 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 		return nil, err
 	}
 	for fresh := false; ; fresh = true {
-		c.authorize(o)
-		cn, err := c.pool.get(ctx, hostKey{o.host, o.fid != nil}, fresh, !o.idempotent)
+		if err := c.authorize(ctx, o); err != nil {
+			return nil, err
+		}
+		cn, err := c.pool.get(ctx, hostKey{o.host, o.fid != "" && c.cfg.Trust != nil}, fresh, !o.idempotent)
 		if errors.Is(err, ErrUnavailable) {
 			return nil, fmt.Errorf("%w: %w", ErrNotReached, err)
 		}
@@ -189,7 +193,7 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 			return nil, err
 		}
 		err = cn.exchange(ctx, o)
-		if err == nil && c.wantsReadToken(cn, o) {
+		if err == nil && c.wantsToken(cn, o) {
 			_, err = cn.appendBody(nil, o.method, 64<<10)
 			cn.finish(err == nil)
 			continue
@@ -207,42 +211,6 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 		}
 		host.dropIdle()
 	}
-}
-
-// blobOf returns the fid of a request for outgoing.fid.
-func (c *Client) blobOf(fid string) *blob.FileID {
-	if c.cfg.Trust == nil {
-		return nil
-	}
-	id, err := blob.ParseFileID(fid)
-	if err != nil { // the server says so, too
-		return nil
-	}
-	return &id
-}
-
-// authorize gives a request for a blob its token, if it needs one and the client can make it.
-func (c *Client) authorize(o *outgoing) {
-	switch {
-	case o.fid == nil:
-	case !o.reads():
-		o.token = c.cfg.Trust.Sign(trust.Write, *o.fid, 1, trust.Life)
-	case c.signsReads.Load():
-		o.token = c.cfg.Trust.Sign(trust.Read, *o.fid, 1, trust.Life)
-	}
-}
-
-func (o *outgoing) reads() bool {
-	return o.method == fasthttp.MethodGet || o.method == fasthttp.MethodHead
-}
-
-// wantsReadToken reports whether a server asks for the token of a read that had none. From then on all reads have one.
-func (c *Client) wantsReadToken(cn *conn, o *outgoing) bool {
-	if o.fid == nil || !o.reads() || o.token != "" || cn.head.StatusCode() != fasthttp.StatusUnauthorized {
-		return false
-	}
-	c.signsReads.Store(true)
-	return true
 }
 
 // cause turns a failed exchange into what the caller branches on.

@@ -42,11 +42,15 @@ func (a Assignment) At(i int) string {
 // malformed ttl …), ErrUnavailable.
 func (c *Client) Assign(ctx context.Context, opts AssignOptions) (Assignment, error) {
 	var a Assignment
-	if err := c.askMaster(ctx, "/dir/assign"+opts.query(), &a); err != nil {
+	var token string
+	if err := c.callMaster(ctx, outgoing{method: fasthttp.MethodGet, path: "/dir/assign" + opts.query(), idempotent: true, given: &token}, &a); err != nil {
 		return Assignment{}, fmt.Errorf("assign: %w", err)
 	}
 	if a.FID == "" || a.URL == "" {
 		return Assignment{}, fmt.Errorf("assign: %w: the master named no fid", ErrUnavailable)
+	}
+	if token != "" {
+		c.tokens.keep(token, &a)
 	}
 	return a, nil
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"sync"
 	"time"
@@ -19,7 +20,7 @@ type pool struct {
 	hosts  map[hostKey]*host
 }
 
-// hostKey names a server, and how it is spoken to: blobs go without TLS, with a token.
+// hostKey names a server, and how it is spoken to: see trust.DialForBlobs.
 type hostKey struct {
 	addr string
 	blob bool
@@ -72,11 +73,7 @@ func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, e
 		}
 		cn.nc.Close()
 	}
-	var secret *trust.Trust
-	if !to.blob {
-		secret = p.cfg.Trust
-	}
-	nc, err := secret.Dial(ctx, &p.dialer, to.addr, trust.HTTP)
+	nc, err := p.dial(ctx, to)
 	if err != nil {
 		<-h.slots
 		h.unuse()
@@ -86,6 +83,16 @@ func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, e
 		return nil, unavailable(to.addr, err)
 	}
 	return newConn(h, nc, p.cfg.IOTimeout), nil
+}
+
+func (p *pool) dial(ctx context.Context, to hostKey) (net.Conn, error) {
+	switch {
+	case to.blob:
+		return p.cfg.Trust.DialForBlobs(ctx, &p.dialer, to.addr)
+	case p.cfg.Trust == nil && p.cfg.TLS != nil:
+		return (&tls.Dialer{NetDialer: &p.dialer, Config: p.cfg.TLS}).DialContext(ctx, "tcp", to.addr)
+	}
+	return p.cfg.Trust.Dial(ctx, &p.dialer, to.addr, trust.HTTP)
 }
 
 func (p *pool) use(to hostKey) (*host, error) {

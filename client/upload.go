@@ -15,6 +15,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/trust"
 )
 
 // Blob is what an upload sends. Either Data or Reader holds the bytes; they are sent as they are.
@@ -116,7 +117,10 @@ func (c *Client) uploadRequest(fid string, b *Blob) (*outgoing, error) {
 		return nil, invalid("type %.100q of a blob", b.Mime)
 	}
 	o := &outgoing{method: fasthttp.MethodPut, path: "/" + fid + b.query(), mime: b.Mime, body: b.Data,
-		idempotent: true, fid: c.blobOf(fid)}
+		idempotent: true, fid: fid, use: trust.Write}
+	if b.Manifest {
+		o.use = trust.Manifest
+	}
 	if b.Reader != nil {
 		o.body, o.stream = nil, newSource(b.Reader, b.Size)
 	}

@@ -21,7 +21,7 @@ func newBenchmark() *cobra.Command {
 		cfg      benchmark.Config
 		masters  string
 		profiles profileFlags
-		secret   secretFlag
+		login    loginFlags
 	)
 	command := &cobra.Command{
 		Use:   "benchmark [flags]",
@@ -37,7 +37,7 @@ func newBenchmark() *cobra.Command {
 			if err := checkBenchmark(cfg); err != nil {
 				return err
 			}
-			if cfg.Trust, err = secret.ofTool(); err != nil {
+			if cfg.Client, err = login.config(cfg.Masters); err != nil {
 				return err
 			}
 			raiseFileLimit(newLogger(), uint64(2*cfg.Concurrency)+64)
@@ -49,7 +49,7 @@ func newBenchmark() *cobra.Command {
 	}
 	flags := command.Flags()
 	registerMasters(flags, &masters)
-	secret.register(flags)
+	login.register(flags)
 	flags.IntVar(&cfg.Concurrency, "c", 16, "The `number` of requests under way at once.")
 	flags.IntVar(&cfg.Size, "size", 1024, "The size of a file in `bytes`, to which 0 to 63 random ones are added.")
 	flags.IntVar(&cfg.N, "n", 1<<20, "The `number` of files to write, and of reads.")

@@ -24,25 +24,25 @@ func (f *consulFlag) register(flags *pflag.FlagSet) {
 
 // The servers as Consul shall know them, each at the address that others are told.
 
-func masterService(m *master.Config) consul.Service {
+func masterService(n node, m *master.Config) consul.Service {
 	leads := new(atomic.Bool)
 	m.OnLead = leads.Store
-	return consul.Service{Name: "weed-master", Address: m.Address, Ready: "/readyz", Leads: leads.Load}
+	return consul.Service{Name: "weed-master", Address: m.Address, Ready: "/readyz", TLS: n.tls["master"] != nil, Leads: leads.Load}
 }
 
-func volumeService(v *volume.Config) consul.Service {
-	return consul.Service{Name: "weed-volume", Address: v.URL, Ready: "/readyz", Tags: []string{v.DataCenter, v.Rack}}
+func volumeService(n node, v *volume.Config) consul.Service {
+	return consul.Service{Name: "weed-volume", Address: v.URL, Ready: "/readyz", TLS: n.tls["volume"] != nil, Tags: []string{v.DataCenter, v.Rack}}
 }
 
 func filerService(n node, port int) consul.Service {
-	return consul.Service{Name: "weed-filer", Address: n.advertise(port), Ready: "/readyz"}
+	return consul.Service{Name: "weed-filer", Address: n.advertise(port), Ready: "/readyz", TLS: n.tls["filer"] != nil}
 }
 
 func (f *s3Flags) service(n node) consul.Service {
 	if ip, err := netip.ParseAddr(plainHost(f.bind)); err == nil && !ip.IsUnspecified() { // it has an address of its own
 		n.ip = ip.String()
 	}
-	return consul.Service{Name: "weed-s3", Address: n.advertise(f.port), Ready: "/readyz", TLS: f.cert != ""}
+	return consul.Service{Name: "weed-s3", Address: n.advertise(f.port), Ready: "/readyz", TLS: f.cert+n.flags.tls.cert != ""}
 }
 
 // announced has the agent know of services while run runs.

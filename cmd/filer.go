@@ -58,8 +58,8 @@ func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
 func (f *filerFlags) config(n node, masters []string) (filer.Config, error) {
 	cfg := filer.Config{
 		Bind: n.listen(f.port), Masters: masters, Collection: f.collection, Replication: f.defaultReplication,
-		RedirectOnRead: f.redirectOnRead, DisableDirListing: f.disableDirListing, DirListLimit: f.dirListLimit,
-		IdleTimeout: n.idle, Guard: n.guard, SeaweedAnswers: n.seaweed, Version: Version(),
+		RedirectOnRead: f.redirectOnRead, DisableDirListing: f.disableDirListing || n.settings.NoListing, DirListLimit: f.dirListLimit,
+		IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: Version(),
 	}
 	errs := []error{checkPort(f.prefix+"port", f.port)}
 	check := func(name string, err error) {
@@ -109,7 +109,7 @@ func newFiler() *cobra.Command {
 			"weed filer -port=8889 -cassandra.server=10.0.0.1,10.0.0.2 -cassandra.createSchema",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, nodeErr := common.parse()
+			n, nodeErr := common.parse("filer")
 			list, mastersErr := parseMasters("master", masters)
 			cfg, err := own.config(n, list)
 			g, s3Err := s3.parse(n)
@@ -122,7 +122,10 @@ func newFiler() *cobra.Command {
 				listed = append(listed, s3.service(n))
 			}
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				return runFiler(ctx, cfg, &stores, g, cmd.OutOrStdout(), logger)
+				if err := n.open(list, g.keys, logger); err != nil {
+					return err
+				}
+				return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)
 			}, listed...))
 		},
 	}
@@ -138,7 +141,7 @@ func newFiler() *cobra.Command {
 }
 
 // runFiler opens the store and runs a filer on it until ctx ends, with an S3 gateway if g serves one.
-func runFiler(ctx context.Context, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
+func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
 	s, alone, err := stores.open(ctx, logger)
 	if err != nil {
 		return err
@@ -146,7 +149,9 @@ func runFiler(ctx context.Context, cfg filer.Config, stores *storeFlags, g *gate
 	if g.serves {
 		cfg.UploadTime = g.uploadTime
 	}
-	cfg.Alone, g.masters = alone, cfg.Masters
+	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
+	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")
+	g.cfg.Guard.Origins = nil // buckets have their own rules for that
 	keys, err := g.openKeys(!alone, out, logger)
 	if err != nil {
 		return errors.Join(err, s.Close())

@@ -15,6 +15,7 @@ import (
 
 func newFilerCopy() *cobra.Command {
 	var cfg filer.CopyConfig
+	var login loginFlags
 	command := &cobra.Command{
 		Use:     "filer.copy [flags] file_or_dir... http://filer:8888/path/",
 		Aliases: []string{"copy"},
@@ -37,10 +38,17 @@ func newFilerCopy() *cobra.Command {
 			if err := checkFilerCopy(cfg); err != nil {
 				return err
 			}
-			return runFilerCopy(cmd, address, cfg)
+			scheme, _, _ := strings.Cut(strings.ToLower(args[len(args)-1]), ":")
+			login.on = login.on || scheme == "https"
+			known, err := login.config(nil)
+			if err != nil {
+				return err
+			}
+			return runFilerCopy(cmd, scheme, filer.Config{Address: address, MaxConns: cfg.AtOnce + 1, Login: keyOfEnvironment, Trust: known.Trust, TLS: known.TLS}, cfg)
 		},
 	}
 	flags := command.Flags()
+	login.register(flags)
 	flags.StringVar(&cfg.Include, "include", "", "Copy only the files of directories whose names match this `pattern`, "+
 		"such as *.jpg; quote it for the shell.")
 	flags.StringVar(&cfg.Options.Collection, "collection", "", "The `name` of the collection to write to, by default what "+
@@ -70,7 +78,7 @@ func checkFilerCopy(cfg filer.CopyConfig) error {
 // parseFilerURL takes http://host:port/path apart.
 func parseFilerURL(text string) (address, path string, err error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return "", "", usageErrorf("the target comes last, as http://host:port/path/; %q is none", text)
 	}
 	if u.Port() == "" {
@@ -83,8 +91,8 @@ func parseFilerURL(text string) (address, path string, err error) {
 }
 
 // runFilerCopy copies, and tells how that goes: the share that is done on a terminal, what failed, a line at the end.
-func runFilerCopy(cmd *cobra.Command, address string, cfg filer.CopyConfig) (err error) {
-	c, err := filer.New(filer.Config{Address: address, MaxConns: cfg.AtOnce + 1, Login: keyOfEnvironment})
+func runFilerCopy(cmd *cobra.Command, scheme string, to filer.Config, cfg filer.CopyConfig) (err error) {
+	c, err := filer.New(to)
 	if err != nil {
 		return err
 	}
@@ -102,8 +110,8 @@ func runFilerCopy(cmd *cobra.Command, address string, cfg filer.CopyConfig) (err
 	copied, err := c.Copy(cmd.Context(), cfg)
 	shown.end()
 	if errors.Is(err, filer.ErrFailed) || err == nil {
-		_, printErr := fmt.Fprintf(cmd.OutOrStdout(), "%d files and %d directories copied to http://%s%s, %d bytes\n",
-			copied.Files, copied.Directories, address, cfg.To, copied.Bytes)
+		_, printErr := fmt.Fprintf(cmd.OutOrStdout(), "%d files and %d directories copied to %s://%s%s, %d bytes\n",
+			copied.Files, copied.Directories, scheme, to.Address, cfg.To, copied.Bytes)
 		err = errors.Join(err, printErr)
 	}
 	return err

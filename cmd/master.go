@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 func (f *masterFlags) config(n node) (master.Config, error) {
 	cfg := master.Config{
 		Address: n.advertise(f.port), Bind: n.listen(f.port), MetaDir: f.mdir,
-		Pulse: n.pulse, IdleTimeout: n.idle, Guard: n.guard, SeaweedAnswers: n.seaweed, Version: Version(),
+		Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: Version(),
 	}
 	var errs [7]error
 	errs[0] = checkPort(f.prefix+"port", f.port)
@@ -73,6 +74,9 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 	if cfg.TokenLife = f.tokenLife; f.tokenLife < time.Second {
 		errs[6] = fmt.Errorf("-%stokenLife: %v is not a time from 1s on", f.prefix, f.tokenLife)
 	}
+	if f.tokenLife == trust.Life {
+		cfg.TokenLife = cmp.Or(n.settings.TokenLife, trust.Life)
+	}
 	return cfg, errors.Join(errs[:]...)
 }
 
@@ -91,18 +95,22 @@ func newMaster() *cobra.Command {
 		Example: "weed master -port=9333 -mdir=./m1 -defaultReplication=000",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, nodeErr := common.parse()
+			n, nodeErr := common.parse("master")
 			cfg, err := own.config(n)
 			var peersErr error
 			cfg.Peers, peersErr = parseAddresses("peers", peers)
 			if err := errors.Join(nodeErr, err, peersErr); err != nil {
 				return err
 			}
-			listed := masterService(&cfg)
+			listed := masterService(n, &cfg)
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 				if conf != "" {
 					logger.Warn("-conf is ignored: data centers and racks come from the volume servers", "conf", conf)
 				}
+				if err := n.open(append([]string{reachable(cfg.Bind)}, cfg.Peers...), nil, logger); err != nil {
+					return err
+				}
+				cfg.Guard = n.guardOf("master")
 				server, err := master.New(cfg, master.Deps{Logger: logger})
 				if err != nil {
 					return err

@@ -30,6 +30,10 @@ type nodeFlags struct {
 	profiles     profileFlags
 	consul       consulFlag
 	secret       secretFlag
+	guard        guardFlags
+	wholeStore   bool // they are those of `weed server`
+
+	protected *protection // from parse on
 }
 
 func (f *nodeFlags) register(flags *pflag.FlagSet) {
@@ -41,12 +45,13 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	f.consul.register(flags)
 	f.profiles.register(flags)
 	f.secret.register(flags)
+	f.guard.register(flags)
 }
 
 // registerHTTP makes the flags of servers that speak this family's HTTP API: S3 has keys and answers of its own.
 func (f *nodeFlags) registerHTTP(flags *pflag.FlagSet) {
 	flags.StringVar(&f.whiteList, "whiteList", "", "A comma `list` of IP addresses and ranges (10.0.0.0/8) that may "+
-		"write and administrate, which the other masters and volume servers must; everybody may by default.")
+		"write and administrate, which the other masters and volume servers must; everybody may by default. With a secret they only get tokens, status and metrics without a key.")
 	flags.StringVar(&f.origins, "allowedOrigins", "", "A comma `list` of sites (https://app.example.com) whose pages may use this "+
 		"server from a browser; * for all. Without it no page of another site may change anything.")
 	flags.BoolVar(&f.readTokens, "readTokens", false, "In a cluster with a secret: ask for a token also where a blob is read. The same on all servers.")
@@ -55,16 +60,17 @@ func (f *nodeFlags) registerHTTP(flags *pflag.FlagSet) {
 
 // node is what nodeFlags mean.
 type node struct {
-	ip, bind    string
-	guard       *httpx.Guard
+	ip, bind string
+	*protection
 	pulse, idle time.Duration
 	seaweed     bool
 	secret      *secretFlag
 }
 
-func (f *nodeFlags) parse() (node, error) {
+// parse checks the flags of a process with servers of these roles.
+func (f *nodeFlags) parse(roles ...string) (node, error) {
 	n := node{ip: plainHost(f.ip), bind: plainHost(f.bind), seaweed: f.seaweed, secret: &f.secret}
-	var errs [7]error
+	var errs [5]error
 	errs[0] = checkHost("ip", n.ip, false)
 	if n.bind != "" {
 		if errs[1] = checkHost("ip.bind", n.bind, true); errs[1] == nil {
@@ -73,12 +79,8 @@ func (f *nodeFlags) parse() (node, error) {
 	} else if n.bind = n.ip; errs[0] == nil {
 		errs[0] = checkOwn("ip", n.ip)
 	}
-	if n.guard, errs[2] = httpx.ParseGuard(f.whiteList); n.guard == nil {
-		n.guard = &httpx.Guard{}
-	}
-	n.guard.Origins, errs[5] = httpx.ParseOrigins(f.origins)
-	n.guard.ReadTokens = f.readTokens
-	n.guard.Trust, errs[6] = f.secret.trust()
+	n.protection, errs[2] = f.protection(roles)
+	f.protected = n.protection
 	n.pulse, errs[3] = seconds("pulseSeconds", f.pulseSeconds)
 	n.idle, errs[4] = seconds("idleTimeout", f.idleSeconds)
 	return n, errors.Join(errs[:]...)
@@ -132,11 +134,12 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		bind, _ := cmd.Flags().GetString("ip.bind")
 		warnUnreachable(logger, plainHost(ip), plainHost(bind), httpx.OwnAddresses())
 	}
-	withFiler, _ := cmd.Flags().GetBool("filer") // of `weed server`
-	common.warnOpen(withFiler || cmd.Name() == "filer", logger)
+	if p := common.protected; cmd.Name() != "s3" && p.settings.Closes == "" && (!p.guard.ReadTokens || common.secret.optional) {
+		common.warnOpen(logger)
+	}
 	return common.profiles.during(func() error {
 		logger.Info("weed "+cmd.Name()+" starts", "version", Version())
-		if err := run(cmd.Context(), logger); err != nil {
+		if err := errors.Join(run(cmd.Context(), logger), common.protected.close()); err != nil {
 			return withDirFlag(cmd.Flags(), err)
 		}
 		logger.Info("weed " + cmd.Name() + " has ended")
@@ -145,7 +148,7 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 }
 
 // warnOpen warns of a server that other machines can reach, and that lets everybody do everything.
-func (f *nodeFlags) warnOpen(filer bool, logger *slog.Logger) {
+func (f *nodeFlags) warnOpen(logger *slog.Logger) {
 	at := plainHost(f.bind)
 	if at == "" {
 		at = plainHost(f.ip)
@@ -155,8 +158,6 @@ func (f *nodeFlags) warnOpen(filer bool, logger *slog.Logger) {
 	case isLoopback(at) || f.whiteList != "" || err != nil:
 	case s == nil:
 		logger.Warn("whoever reaches this server may read, write, delete and administrate: \"weed secret\" makes a secret that closes the cluster", "address", at)
-	case filer:
-		logger.Warn("whoever reaches this filer may read, write and delete its files: the secret does not protect them, -whiteList does", "address", at)
 	case f.secret.optional:
 		logger.Warn("whoever reaches this server may read, write, delete and administrate, until it is started without -secretOptional", "address", at)
 	}

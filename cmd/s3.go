@@ -48,7 +48,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	}
 	flags.IntVar(&f.port, prefix+"port", 8333, "The `port` on which the S3 gateway listens.")
 	flags.StringVar(&f.cert, prefix+"cert", "", "Serve S3 over TLS with the certificate in this PEM `file`, which is read again "+
-		"when it changes.")
+		"when it changes. By default it is that of -tls.cert.")
 	flags.StringVar(&f.key, prefix+"key", "", "The `file` with the key of -"+prefix+"cert.")
 	flags.StringVar(&f.domainName, prefix+"domainName", "", "A comma `list` of host names below which buckets are hosts: "+
 		"with s3.example.com, bucket.s3.example.com is a bucket.")
@@ -80,7 +80,7 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 		if err != nil && f.config == "" { // half a key in the environment, which may be there for something else
 			keys, err = access.NewIdentities(), nil
 		}
-		return &gateway{secret: n.secret.find, trust: n.guard.Peers(), keys: keys}, errors.Join(secretErr, err)
+		return &gateway{secret: n.secret.find, keys: keys}, errors.Join(secretErr, err)
 	}
 	host := n.bind
 	errs := []error{checkPort(f.prefix+"port", f.port)}
@@ -91,7 +91,7 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 	if f.uploadTime < time.Hour { // the filer looks for them once an hour
 		errs = append(errs, &flagValueError{f.prefix + "uploadTime", fmt.Errorf("%v is not a time from 1h on", f.uploadTime)})
 	}
-	g := &gateway{serves: true, secret: n.secret.find, trust: n.guard.Peers(), uploadTime: f.uploadTime,
+	g := &gateway{serves: true, secret: n.secret.find, uploadTime: f.uploadTime,
 		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, Buckets: splitList(f.buckets)}}
 	for _, name := range g.cfg.Buckets {
 		if err := s3request.CheckBucketName(name); err != nil {
@@ -104,8 +104,12 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 		g.cfg.Domains = append(g.cfg.Domains, strings.ToLower(name))
 	}
 	var err error
-	if g.cfg.TLS, err = serverTLS(f.cert, f.key); err != nil {
-		errs = append(errs, &flagValueError{f.prefix + "cert", err})
+	files, name := n.clientFiles(), "tls.cert"
+	if f.cert+f.key != "" {
+		files.cert, files.key, name = f.cert, f.key, f.prefix+"cert"
+	}
+	if g.cfg.TLS, err = files.config(); err != nil {
+		errs = append(errs, &flagValueError{name, err})
 	}
 	_, secretErr := n.secret.given()
 	g.keys, err = f.identities()
@@ -244,7 +248,10 @@ func newS3() *cobra.Command {
 			}
 			cfg.Headless, g.dir = true, stores.dir
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				return runFiler(ctx, cfg, &stores, g, cmd.OutOrStdout(), logger)
+				if err := n.open(list, g.keys, logger); err != nil {
+					return err
+				}
+				return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)
 			}, own.service(n)))
 		},
 	}

@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -19,7 +18,7 @@ import (
 // gatewayKeys are the keys that a gateway takes: those of its flags and its environment, and with the secret of the
 // cluster those that the masters keep.
 type gatewayKeys struct {
-	s3.Keys
+	s3.Users
 	ring    *keyring.Ring // nil without the secret: then the first key lies in a file
 	client  *client.Client
 	gateway *gateway
@@ -29,11 +28,8 @@ type gatewayKeys struct {
 
 // rights judge the clients of a filer by these keys; nil if it can't have any, so that it says what is missing.
 func (k *gatewayKeys) rights() filer.Keys {
-	switch {
-	case k.ring != nil:
-		return &s3.Rights{Keys: k.ring, Heard: k.ring.Heard}
-	case k.gateway.serves || k.gateway.keys.HasKeys():
-		return &s3.Rights{Keys: k.Keys}
+	if k.ring != nil || k.gateway.serves || k.gateway.keys.HasKeys() {
+		return s3.Rights{Users: k.Users}
 	}
 	return nil
 }
@@ -43,7 +39,7 @@ const masterPatience = 2 * time.Second
 
 // openKeys makes no connection yet. shared says that other gateways may serve the same buckets.
 func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*gatewayKeys, error) {
-	k := &gatewayKeys{Keys: g.keys, gateway: g, out: out, log: logger}
+	k := &gatewayKeys{Users: g.keys, gateway: g, out: out, log: logger}
 	s, err := g.secret()
 	if err != nil {
 		return nil, err
@@ -54,8 +50,12 @@ func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*ga
 	if k.client, err = client.New(client.Config{Masters: g.masters, IOTimeout: masterPatience, Trust: g.trust}); err != nil {
 		return nil, err
 	}
-	k.ring = keyring.New(keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Own: g.keys, Logger: logger})
-	k.Keys = k.ring
+	cfg := keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Own: g.keys, Logger: logger}
+	if g.trust != nil {
+		cfg.Current = g.trust.Secret
+	}
+	k.ring = keyring.New(cfg)
+	k.Users = k.ring
 	return k, nil
 }
 
@@ -121,13 +121,4 @@ func (k *gatewayKeys) hand(key s3.Key) {
 		return
 	}
 	k.log.Info("a first key for S3 clients was made and written to a file", "accessKey", key.AccessKey, "file", path)
-}
-
-// keyOfEnvironment is a filer.Config's Login with the key of the environment, as clients of S3 have it.
-func keyOfEnvironment(context.Context) (accessKey, secret string, err error) {
-	accessKey, secret = os.Getenv(keyVariables[0][0]), os.Getenv(keyVariables[0][1])
-	if accessKey == "" || secret == "" {
-		err = fmt.Errorf("the filer asks for a key, for this is an S3 bucket: set %s and %s", keyVariables[0][0], keyVariables[0][1])
-	}
-	return accessKey, secret, err
 }

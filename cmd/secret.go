@@ -3,6 +3,7 @@ package cmd
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -33,8 +34,8 @@ type secretFlag struct {
 }
 
 func (f *secretFlag) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.file, "secretFile", "", "The `file` with the secret of the cluster, the same for all its servers and tools: who does not have it may "+
-		"only read. It also opens the keys of S3 clients. By default the environment variable "+secretFileVariable+" names the file, or "+secretVariable+
+	flags.StringVar(&f.file, "secretFile", "", "The `file` with the secret of the cluster, the same for all its servers and tools: without it or a key a client may "+
+		"only read blobs. It also opens the keys of users. By default the environment variable "+secretFileVariable+" names the file, or "+secretVariable+
 		" holds the secret.")
 	flags.BoolVar(&f.optional, "secretOptional", false, "Do without the secret where others don't have it, while the servers of an open cluster get one "+
 		"after the other.")
@@ -150,6 +151,7 @@ func newSecret() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s := secret.New()
 			if file == "" {
+				keepPrivate(cmd.OutOrStdout())
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), s.Text())
 				return err
 			}
@@ -164,4 +166,13 @@ func newSecret() *cobra.Command {
 	}
 	command.Flags().StringVar(&file, "o", "", "Write it to a new `file` that only this user can read, instead of printing it.")
 	return command
+}
+
+// keepPrivate gives a file that the shell has made for the output the mode that servers ask for.
+func keepPrivate(out io.Writer) {
+	if file, ok := out.(*os.File); ok {
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			_ = file.Chmod(0o600) // if that fails, the first server says what to do
+		}
+	}
 }

@@ -64,19 +64,17 @@ func TestWarnOpen(t *testing.T) {
 	}
 	for _, c := range []struct {
 		flags nodeFlags
-		filer bool
 		want  string // of the log, "" for nothing
 	}{
-		{nodeFlags{ip: "127.0.0.1"}, false, ""},
-		{nodeFlags{ip: "10.0.0.1"}, false, "may read, write, delete and administrate: "},
-		{nodeFlags{ip: "127.0.0.1", bind: "0.0.0.0"}, false, "address=0.0.0.0"},
-		{nodeFlags{ip: "10.0.0.1", whiteList: "10.0.0.0/8"}, false, ""},
-		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file}}, false, ""},
-		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file}}, true, "reaches this filer"},
-		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file, optional: true}}, false, "without -secretOptional"},
+		{nodeFlags{ip: "127.0.0.1"}, ""},
+		{nodeFlags{ip: "10.0.0.1"}, "may read, write, delete and administrate: "},
+		{nodeFlags{ip: "127.0.0.1", bind: "0.0.0.0"}, "address=0.0.0.0"},
+		{nodeFlags{ip: "10.0.0.1", whiteList: "10.0.0.0/8"}, ""},
+		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file}}, ""},
+		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file, optional: true}}, "without -secretOptional"},
 	} {
 		var log strings.Builder
-		c.flags.warnOpen(c.filer, slog.New(slog.NewTextHandler(&log, nil)))
+		c.flags.warnOpen(slog.New(slog.NewTextHandler(&log, nil)))
 		if got := log.String(); !strings.Contains(got, c.want) || (c.want == "") != (got == "") || strings.Count(got, "\n") > 1 {
 			t.Errorf("%+v: %q, want %q", c.flags, got, c.want)
 		}

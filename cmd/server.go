@@ -13,14 +13,13 @@ import (
 	"weed/internal/consul"
 	"weed/internal/httpx"
 	"weed/internal/secret"
-	"weed/internal/trust"
 	"weed/master"
 	"weed/volume"
 )
 
 func newServer() *cobra.Command {
 	var (
-		common  nodeFlags
+		common  = nodeFlags{wholeStore: true}
 		masters masterFlags
 		volumes volumeFlags
 		filers  filerFlags
@@ -38,8 +37,7 @@ func newServer() *cobra.Command {
 			"weed server -dir=./data -s3",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			common.listSelf()
-			n, nodeErr := common.parse()
+			n, nodeErr := common.parse("master", "volume", "filer")
 			paths := append(splitList(dirs), "") // that there is none is volumes' complaint
 			if masters.mdir == "" {
 				masters.mdir = filepath.Join(paths[0], "master")
@@ -58,7 +56,7 @@ func newServer() *cobra.Command {
 				return err
 			}
 			// They share the limit of open files.
-			parts := []consul.Service{masterService(&m), volumeService(&v)}
+			parts := []consul.Service{masterService(n, &m), volumeService(n, &v)}
 			if isFiler {
 				parts = append(parts, filerService(n, filers.port))
 			}
@@ -76,9 +74,13 @@ func newServer() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if n.guard.Trust == nil && own != nil { // which tools may give all the same
-					n.guard.Trust = trust.New(own, trust.Recognised)
+				if err = n.adopt(own); err == nil {
+					err = n.open(f.Masters, g.keys, logger)
 				}
+				if err != nil {
+					return err
+				}
+				m.Guard, v.Guard = n.guardOf("master"), n.guardOf("volume")
 				g.secret = func() (*secret.Secret, error) { return own, nil }
 				if !s3.on {
 					for _, name := range setWithPrefix(cmd.Flags(), "s3.") {
@@ -100,7 +102,7 @@ func newServer() *cobra.Command {
 				}
 				f.Local = volumeServer
 				return runWithFiler(ctx, m, volumeServer, logger, func(ctx context.Context) error {
-					return runFiler(ctx, f, &stores, g, cmd.OutOrStdout(), logger)
+					return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger)
 				})
 			}, parts...))
 		},

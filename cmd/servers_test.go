@@ -188,10 +188,9 @@ func TestVolumeConfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Guard.Listed(netip.MustParseAddr("192.0.2.1")) || got.Guard.Origins.Share("https://a.example") == nil {
+	if n.guardOf("volume").Listed(netip.MustParseAddr("192.0.2.1")) || n.guardOf("volume").Origins.Share("https://a.example") == nil {
 		t.Error("-whiteList or -allowedOrigins is lost")
 	}
-	got.Guard = nil
 	want := volume.Config{
 		Bind: "0.0.0.0:8081", URL: "10.0.0.1:8081", PublicURL: "files.example.org:80",
 		Dirs:    []storage.Directory{{Path: "a", MaxVolumes: 7}, {Path: "/b", MaxVolumes: 0}},
@@ -227,7 +226,7 @@ func TestMasterConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.Address != "[::1]:9334" || got.Bind != "127.0.0.1:9334" || got.MetaDir != "m" || got.VolumeSizeLimitBytes != 100<<20 ||
-		got.DefaultReplication.String() != "110" || got.Pulse != 5e9 || got.IdleTimeout != 7e9 || got.RepairDelay != 90e9 || got.GarbageThreshold != 0.4 || got.Guard.Origins == nil || got.Version != Version() {
+		got.DefaultReplication.String() != "110" || got.Pulse != 5e9 || got.IdleTimeout != 7e9 || got.RepairDelay != 90e9 || got.GarbageThreshold != 0.4 || n.guardOf("master").Origins == nil || got.Version != Version() {
 		t.Errorf("got %+v", got)
 	}
 }

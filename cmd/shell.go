@@ -21,7 +21,7 @@ const orderPatience = 10 * time.Minute
 
 func newShell() *cobra.Command {
 	var masters, filerAddress, gateway, script string
-	var ofCluster secretFlag
+	var ofCluster loginFlags
 	command := &cobra.Command{
 		Use:   "shell [flags]",
 		Short: "Look at a cluster and change it, by commands that are typed, piped in or given with -c.",
@@ -40,11 +40,12 @@ func newShell() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			known, err := ofCluster.ofTool()
+			known, err := ofCluster.config(addresses)
 			if err != nil {
 				return err
 			}
-			c, err := client.New(client.Config{Masters: addresses, IOTimeout: orderPatience, Trust: known})
+			known.IOTimeout = orderPatience
+			c, err := client.New(known)
 			if err != nil {
 				return err
 			}
@@ -53,7 +54,7 @@ func newShell() *cobra.Command {
 				return err
 			}
 			login := shell.Login(c, ofCluster.find)
-			fs, err := filer.New(filer.Config{Address: filerAddress, Login: func(ctx context.Context) (string, string, error) {
+			fs, err := filer.New(filer.Config{Address: filerAddress, Trust: known.Trust, TLS: known.TLS, Login: func(ctx context.Context) (string, string, error) {
 				key, secret, err := login(ctx)
 				if err != nil { // the filer may know other keys than the masters
 					if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
@@ -66,7 +67,8 @@ func newShell() *cobra.Command {
 				return err
 			}
 			defer func() { err = errors.Join(err, fs.Close()) }()
-			cfg := shell.Config{Client: c, Filer: fs, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), Nearest: nearest, Gateway: gateway, Secret: ofCluster.find}
+			cfg := shell.Config{Client: c, Filer: fs, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), Nearest: nearest,
+				Gateway: gateway, Trust: known.Trust, TLS: known.TLS, Secret: ofCluster.find}
 			if cmd.Flags().Changed("c") {
 				err = runScript(cmd.Context(), cfg, script)
 			} else if shell.IsTerminal() {

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -41,59 +39,33 @@ func (f *tlsFlags) read() (*tls.Config, error) {
 	if f.caFile == "" {
 		return config, nil
 	}
-	certificates, err := os.ReadFile(f.caFile)
-	if err != nil {
+	var err error
+	if config.RootCAs, err = readAuthorities(f.caFile); err != nil {
 		return nil, fmt.Errorf("-%scaFile: %w", f.prefix, err)
-	}
-	config.RootCAs = x509.NewCertPool()
-	if !config.RootCAs.AppendCertsFromPEM(plaintext.Decode(certificates)) {
-		return nil, fmt.Errorf("-%scaFile: there is no certificate in %s", f.prefix, f.caFile)
 	}
 	return config, nil
 }
 
-// serverTLS returns the settings of a server with a certificate, nil without one. The files are read again when they have
-// changed: certificates are renewed every few weeks.
-func serverTLS(certFile, keyFile string) (*tls.Config, error) {
-	switch {
-	case certFile == "" && keyFile == "":
-		return nil, nil
-	case certFile == "" || keyFile == "":
-		return nil, errors.New("a certificate needs its key, and a key its certificate")
-	}
-	c := &certificate{certFile: certFile, keyFile: keyFile}
-	if _, err := c.get(nil); err != nil {
+func readAuthorities(file string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
 		return nil, err
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: c.get}, nil
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(plaintext.Decode(text)) {
+		return nil, fmt.Errorf("there is no certificate in %s", file)
+	}
+	return pool, nil
 }
 
-type certificate struct {
-	certFile, keyFile string
-
-	mu      sync.Mutex
-	read    time.Time // when both files were last changed, as far as is known
-	current *tls.Certificate
-}
-
-// get returns the certificate. While the files can't be read, that is the one before.
-func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var changed time.Time
-	for _, name := range []string{c.certFile, c.keyFile} {
-		if info, err := os.Stat(name); err == nil && info.ModTime().After(changed) {
-			changed = info.ModTime()
-		}
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	if certFile == "" || keyFile == "" {
+		return tls.Certificate{}, errors.New("TLS needs a certificate and its key")
 	}
-	if c.current != nil && changed.Equal(c.read) {
-		return c.current, nil
+	cert, certErr := os.ReadFile(certFile)
+	key, keyErr := os.ReadFile(keyFile)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return tls.Certificate{}, err
 	}
-	next, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
-	if err == nil {
-		c.current, c.read = &next, changed
-	} else if c.current == nil {
-		return nil, err
-	}
-	return c.current, nil
+	return tls.X509KeyPair(plaintext.Decode(cert), plaintext.Decode(key))
 }

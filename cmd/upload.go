@@ -80,12 +80,12 @@ func checkUpload(cfg files.UploadConfig) error {
 // clusterFlags are how a tool gets into a cluster.
 type clusterFlags struct {
 	masters string
-	secret  secretFlag
+	login   loginFlags
 }
 
 func (f *clusterFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.masters, "server", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")
-	f.secret.register(flags)
+	f.login.register(flags)
 }
 
 // withClient calls do with a client of the cluster.
@@ -94,11 +94,11 @@ func withClient(of *clusterFlags, do func(*client.Client) error) error {
 	if err != nil {
 		return err
 	}
-	known, err := of.secret.ofTool()
+	cfg, err := of.login.config(addresses)
 	if err != nil {
 		return err
 	}
-	c, err := client.New(client.Config{Masters: addresses, Trust: known})
+	c, err := client.New(cfg)
 	if err != nil {
 		return err
 	}

@@ -64,12 +64,12 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 		"`MB` per second; 0 goes as fast as the disk.")
 }
 
-// config checks the flags and turns them into a volume.Config, all but Logger.
+// config checks the flags and turns them into a volume.Config, all but Logger and Guard.
 func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Config, error) {
 	cfg := volume.Config{
 		Bind: n.listen(f.port), URL: n.advertise(f.port), PublicURL: f.publicURL,
 		Masters: masters, DataCenter: f.dataCenter, Rack: f.rack,
-		ReadRedirect: f.readRedirect, FixOrientation: f.fixOrientation, Pulse: n.pulse, IdleTimeout: n.idle, Guard: n.guard, SeaweedAnswers: n.seaweed, Version: Version(),
+		ReadRedirect: f.readRedirect, FixOrientation: f.fixOrientation, Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: Version(),
 	}
 	errs := []error{
 		checkPort(f.prefix+"port", f.port),
@@ -154,20 +154,23 @@ func newVolume() *cobra.Command {
 		Example: "weed volume -port=8080 -dir=./v1,./v2 -max=7,3 -mserver=localhost:9333 -dataCenter=dc1 -rack=r1",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, nodeErr := common.parse()
+			n, nodeErr := common.parse("volume")
 			masters, mastersErr := parseMasters("mserver", mserver)
 			cfg, err := own.config(n, dirs, masters)
 			if err := errors.Join(nodeErr, mastersErr, err); err != nil {
 				return err
 			}
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				cfg.Logger = logger
+				if err := n.open(masters, nil, logger); err != nil {
+					return err
+				}
+				cfg.Logger, cfg.Guard = logger, n.guardOf("volume")
 				server, err := volume.New(cfg)
 				if err != nil {
 					return err
 				}
 				return server.Run(ctx)
-			}, volumeService(&cfg)))
+			}, volumeService(n, &cfg)))
 		},
 	}
 	common.register(command.Flags())

@@ -9,6 +9,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/auth"
 	"weed/internal/httpx"
 )
 
@@ -32,6 +33,8 @@ type bucketCall struct {
 	path    store.Path
 	key     string // "" is the bucket itself
 	dir     bool   // the path ended in a slash
+
+	hidesTree bool // the client may not see the ordinary directories beside the buckets
 }
 
 // serveBucket answers a request about S3 buckets, and reports whether it is one.
@@ -113,13 +116,17 @@ func (c *bucketCall) openAll() (func() error, error) {
 	case isRead && c.query.Get("metadata") == "true":
 		return nil, nil
 	case isRead:
+		c.hidesTree = c.f.may(c.call, auth.List, c.path) != nil
 		return func() error { return c.f.list(c.call, c.path, c.walkAll) }, nil
 	}
-	return func() error { return errHasBuckets }, nil
+	return func() error { return errHasBuckets }, c.f.permit(c.call, c.path)
 }
 
 // openMove returns what answers a move that has to do with buckets; nil if it has not.
 func (c *bucketCall) openMove() (func() error, error) {
+	if err := c.f.permit(c.call, c.path); err != nil {
+		return nil, err
+	}
 	from, to, err := fromTo(c.query.Get("mv.from"), c.path, c.dir)
 	if err != nil {
 		return nil, nil //nolint:nilerr // the tree complains

@@ -238,6 +238,7 @@ func (c *bucketCall) getEither() error {
 	if rec, err := c.f.store.Find(c.ctx, c.path); err == nil && rec.Dir {
 		return objects.ErrConverting // a part of it may be in the bucket
 	}
+	c.granted = c.path
 	err := c.f.tryGet(c.call, c.path, false)
 	if isNotFound(err) {
 		return c.getObject()

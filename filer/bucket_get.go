@@ -158,11 +158,10 @@ func (c *bucketCall) getObject() error {
 	return nil
 }
 
-// sandbox keeps scripts in an object from asking for others: a browser would add the password.
+// sandbox is for objects that a browser may show while it knows a password.
 func (c *bucketCall) sandbox() {
-	if c.who.accessKey != "" {
-		c.set("Content-Security-Policy", "sandbox")
-		c.set("X-Content-Type-Options", "nosniff")
+	if c.who.accessKey != "" || c.f.cfg.Guard.Closed() {
+		c.call.sandbox()
 	}
 }
 

@@ -6,13 +6,13 @@ import (
 	"net/http"
 
 	"weed/filer/objects"
+	"weed/internal/auth"
+	"weed/internal/httpx"
 )
 
-// Keys say who may do what with S3 buckets: what a filer asks of the gateway's rights.
+// Keys are the users, and what they may do with S3 buckets: what a filer asks of the gateway's rights.
 type Keys interface {
-	// Knows reports whether there is an access key with this secret. It takes as long for any secret. An error says that
-	// this is not known now.
-	Knows(accessKey, secret string) (bool, error)
+	auth.Users
 	// May reports whether who has an access key may do an operation of S3; "" is everybody. The key is that of an
 	// object, or what the keys of a listing begin with.
 	May(accessKey string, bucket *objects.Bucket, operation, key string) (bool, error)
@@ -33,7 +33,6 @@ const (
 
 var (
 	errKeyNeeded = errors.New("S3 buckets need a key: give its access key as user and its secret key as password (Authorization: Basic)")
-	errKey       = errors.New("there is no such access key, or its secret key is another one")
 	errDenied    = errors.New("this access key may not do this")
 	errNoKeys    = errors.New("this filer knows no keys of S3 clients, and lets nobody at buckets: start it with the -secretFile of the cluster, or with -s3.config")
 	errForeign   = errors.New("a page of another site may not change buckets")
@@ -43,6 +42,7 @@ var (
 type keyHolder struct {
 	keys      Keys
 	accessKey string // "" is everybody
+	hasSecret bool   // of the cluster
 }
 
 // sites tells requests that pages of other sites make a browser send: it adds the password that it knows.
@@ -50,26 +50,17 @@ var sites = http.NewCrossOriginProtection()
 
 // whoAsks checks the key of a request. One without a key may do what everybody may.
 func (f *Filer) whoAsks(r *call) (who keyHolder, err error) {
-	who.keys = f.deps.Keys
+	caller := f.cfg.Guard.Caller(r.http)
+	who = keyHolder{keys: f.deps.Keys, accessKey: caller.Key, hasSecret: caller.Proof == httpx.BySecret}
 	if who.keys == nil {
 		return who, errNoKeys
 	}
-	// What net/http asks of a request.
-	asked := http.Request{Method: r.method, Host: string(r.http.Host()), Header: http.Header{"Authorization": {r.header("Authorization")},
+	asked := http.Request{Method: r.method, Host: string(r.http.Host()), Header: http.Header{
 		"Origin": {r.header("Origin")}, "Sec-Fetch-Site": {r.header("Sec-Fetch-Site")}}}
 	if sites.Check(&asked) != nil {
 		return who, errForeign
 	}
-	accessKey, secret, given := asked.BasicAuth()
-	if !given {
-		return who, nil
-	}
-	known, err := who.keys.Knows(accessKey, secret)
-	if err == nil && !known {
-		err = errKey
-	}
-	who.accessKey = accessKey
-	return who, err
+	return who, caller.Err
 }
 
 // may returns nil if the client may do an operation.
@@ -78,7 +69,7 @@ func (c *keyHolder) may(bucket *objects.Bucket, operation, key string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("rights in bucket %s: %w", bucket.Name, err)
-	case ok:
+	case ok, c.hasSecret:
 		return nil
 	case c.accessKey == "":
 		return errKeyNeeded

@@ -106,8 +106,11 @@ func (c *bucketCall) walkAll(ctx context.Context, l listing, visit func(name str
 		}
 		return err
 	}
+	if c.hidesTree {
+		l.limit = noLimit // what is left out does not count
+	}
 	_, more, err = c.f.walkTree(ctx, l, func(name string, e *Entry) error {
-		if err := takeUpTo(name); err != nil || last == name { // a bucket hides a directory
+		if err := takeUpTo(name); err != nil || last == name || c.hidesTree { // a bucket hides a directory
 			return err
 		}
 		return take(name, e)
@@ -123,7 +126,7 @@ func (c *bucketCall) walkAll(ctx context.Context, l listing, visit func(name str
 
 // visible returns the buckets that may be on a page, and one more.
 func (c *bucketCall) visible(ctx context.Context, l listing) (list []objects.Bucket, err error) {
-	if c.who.accessKey == "" {
+	if c.who.accessKey == "" && !c.who.hasSecret {
 		return nil, errKeyNeeded
 	}
 	for after := l.after; ; {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/filer/store"
 	"weed/internal/httpx"
 	"weed/internal/unserved"
 )
@@ -28,6 +29,8 @@ type call struct {
 	rawQuery  string     // as it was sent
 	query     url.Values // nil if there is none
 	malformed error      // what can't be read of path and query
+
+	granted store.Path // that a right in a bucket lets the client read
 
 	asks   bool // the client waits for leave to send the body: see expect
 	wanted bool // it may

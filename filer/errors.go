@@ -10,6 +10,7 @@ import (
 	"weed/client"
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/auth"
 	"weed/internal/blob"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
@@ -64,7 +65,8 @@ var errorTable = httpx.ErrorTable{
 	{Kind: errVerifying, Status: http.StatusConflict},
 	{Kind: errNoMaster, Status: http.StatusConflict}, // by which volume servers know that they are refused
 	{Kind: errKeyNeeded, Status: http.StatusUnauthorized},
-	{Kind: errKey, Status: http.StatusUnauthorized},
+	{Kind: auth.ErrLogin, Status: http.StatusUnauthorized},
+	{Kind: errLoginNeeded, Status: http.StatusUnauthorized},
 	{Kind: errDenied, Status: http.StatusForbidden},
 	{Kind: errForeign, Status: http.StatusForbidden},
 	{Kind: errNoKeys, Status: http.StatusForbidden},
@@ -144,7 +146,7 @@ func (f *Filer) fail(r *call, err error) {
 		f.log.Debug("request failed", "method", r.method, "path", r.path, "error", err)
 	}
 	if row.Status == http.StatusUnauthorized {
-		r.set("WWW-Authenticate", `Basic realm="S3 buckets", charset="UTF-8"`)
+		r.set("WWW-Authenticate", httpx.Challenge)
 	}
 	row.Answer(r.http, err)
 	var partly *partlyStored

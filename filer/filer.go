@@ -1,6 +1,7 @@
 package filer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -85,6 +86,9 @@ func New(cfg Config, deps Deps) (*Filer, error) {
 	if cfg.Bind == "" && deps.Listener == nil && !cfg.Headless {
 		return nil, errors.New("no address to listen on is given")
 	}
+	guard := *cmp.Or(cfg.Guard, &httpx.Guard{})
+	guard.Users, cfg.Guard = deps.Keys, &guard
+	guard.Register(deps.Registry)
 	f := &Filer{cfg: cfg, deps: deps, log: deps.Logger, now: deps.Now, store: deps.Store, ready: make(chan struct{}),
 		buffers: newBuffers(cfg.BufferBytes), copies: newCopyBuffers(), images: imaging.NewWorkers(), purge: make(chan purge, 1024), verifyKeys: verifyKeys, verifyPause: time.Second}
 	if f.client, err = client.New(client.Config{Masters: cfg.Masters, MaxGetBytes: smallReadBytes, Local: cfg.Local, Trust: cfg.Guard.Peers()}); err != nil {

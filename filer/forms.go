@@ -28,6 +28,7 @@ func (f *Filer) putInto(r *call, q *request, dir store.Path, c *content, put put
 	var done []entryWritten
 	for c != nil {
 		one := *q
+		httpx.Concerns(r.http, c.name)
 		other, err := putOneOf(&one, dir, c, done, put)
 		if err != nil && len(done) > 0 {
 			err = &partlyStored{name: c.name, err: err, done: done}

@@ -50,10 +50,16 @@ func (f *Filer) tryGet(r *call, path store.Path, dir bool) error {
 	case isNotFound(err), err == nil && e.isLink() && !metadata:
 		path, e, err = f.follow(r.ctx, path, e, err)
 	}
+	if err == nil {
+		err = f.mayShow(r, path, e, metadata)
+	}
 	if err != nil {
 		return err
 	}
 	if metadata {
+		if !f.showsFIDs(r) {
+			e = e.withoutFIDs()
+		}
 		answerJSON(r, http.StatusOK, e.appendJSON(nil, path))
 		return nil
 	}
@@ -62,6 +68,9 @@ func (f *Filer) tryGet(r *call, path store.Path, dir bool) error {
 	}
 	if dir {
 		return fmt.Errorf("%w: %s is a file", errNothing, path)
+	}
+	if f.cfg.Guard.Closed() {
+		r.sandbox()
 	}
 	return f.sendFile(r, path, e)
 }
@@ -107,7 +116,7 @@ func (f *Filer) sendFile(r *call, path store.Path, e *Entry) error {
 	}
 	if len(ranges) == 0 && r.method == http.MethodGet && e.isOneBlob() {
 		// A volume server knows no tags and other fields of the file, so what has some is answered here.
-		if f.cfg.RedirectOnRead && len(e.Extended) == 0 && !f.cfg.Guard.ClosedToReaders() {
+		if f.cfg.RedirectOnRead && len(e.Extended) == 0 && !f.cfg.Guard.ClosedToReaders() && f.showsFIDs(r) {
 			return f.redirect(r, path, e)
 		}
 		if s.size <= smallReadBytes {
@@ -267,7 +276,7 @@ func (f *Filer) redirect(r *call, path store.Path, e *Entry) error {
 	if host == "" {
 		host = one.URL
 	}
-	to := "http://" + host + "/" + strings.Replace(fid.String(), ",", "/", 1) + "/" + url.PathEscape(baseName(path))
+	to := httpx.Scheme(r.http) + host + "/" + strings.Replace(fid.String(), ",", "/", 1) + "/" + url.PathEscape(baseName(path))
 	if isTrue(r.query.Get("dl")) {
 		to += "?dl=1"
 	}

@@ -155,6 +155,12 @@ func startOn(t *testing.T, c *cluster, s *faulty, change ...func(*Config)) *fixt
 
 func startWith(t *testing.T, c *cluster, s *faulty, with func(*Deps), change ...func(*Config)) *fixture {
 	t.Helper()
+	return startPrepared(t, c, s, with, func(*Filer) {}, change...)
+}
+
+// startPrepared calls prepare between New and Run.
+func startPrepared(t *testing.T, c *cluster, s *faulty, with func(*Deps), prepare func(*Filer), change ...func(*Config)) *fixture {
+	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +176,7 @@ func startWith(t *testing.T, c *cluster, s *faulty, with func(*Deps), change ...
 	if err != nil {
 		t.Fatal(err)
 	}
+	prepare(x.filer)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- x.filer.Run(ctx) }()

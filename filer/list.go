@@ -43,6 +43,7 @@ type listing struct {
 	after   string
 	pattern string
 	seaweed bool // Path is as SeaweedFS writes it
+	fids    bool // are shown
 	walk    walker
 }
 
@@ -111,7 +112,7 @@ func (f *Filer) list(r *call, dir store.Path, walk walker) error {
 	if f.cfg.DisableDirListing {
 		return errListing
 	}
-	l := listing{dir: dir, limit: min(defaultListLimit, f.cfg.DirListLimit), after: query.Get("lastFileName"), pattern: query.Get("namePattern"), walk: walk, seaweed: f.likeSeaweed(r)}
+	l := listing{dir: dir, limit: min(defaultListLimit, f.cfg.DirListLimit), after: query.Get("lastFileName"), pattern: query.Get("namePattern"), walk: walk, seaweed: f.likeSeaweed(r), fids: f.showsFIDs(r)}
 	asPage := wantsPage(r)
 	if asPage {
 		l.limit = noLimit // programs that follow links take what they see for all
@@ -194,6 +195,9 @@ func writeListing(ctx context.Context, out interface{ Write([]byte) (int, error)
 	last, more, err := l.walk(ctx, l, func(name string, e *Entry) error {
 		if count++; count > 1 {
 			b = append(b, ',')
+		}
+		if !l.fids {
+			e = e.withoutFIDs()
 		}
 		b = e.appendJSON(b, join(l.dir, name))
 		if e.IsDir() {

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/store"
+	"weed/internal/auth"
 	"weed/internal/httpx"
 	"weed/internal/unserved"
 	"weed/internal/wire"
@@ -22,7 +23,7 @@ func (f *Filer) serve(ctx context.Context, ln net.Listener) error {
 	defer context.AfterFunc(ctx, f.stopServing)()
 	return httpx.New(httpx.Config{
 		Name: "filer", Handler: f.handle, Expect: f.expect, IdleTimeout: f.cfg.IdleTimeout, DrainTimeout: f.cfg.DrainTimeout,
-		MaxConns: f.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: f.cfg.Guard, NamesAreFree: true, Access: httpx.ForAll, Logger: f.log,
+		MaxConns: f.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: f.cfg.Guard, NamesAreFree: true, Access: f.access, Logger: f.log,
 	}).Serve(ctx, ln)
 }
 
@@ -50,7 +51,7 @@ func (f *Filer) route(r *call) {
 		return
 	}
 	if page, ok := pages[r.path]; ok {
-		if httpx.AllowOnly(r.http, page.methods...) {
+		if (page.open || f.cfg.Guard.Demand(r.http, page.right)) && httpx.AllowOnly(r.http, page.methods...) {
 			page.serve(f, r)
 		}
 		return
@@ -77,6 +78,10 @@ func (f *Filer) route(r *call) {
 		return
 	}
 	if f.serveBucket(r, path, dir) {
+		return
+	}
+	if err := f.permit(r, path); err != nil {
+		f.fail(r, err)
 		return
 	}
 	switch r.method {
@@ -114,20 +119,22 @@ var treeMethods = []string{http.MethodGet, http.MethodHead, http.MethodPut, http
 type page struct {
 	methods []string
 	serve   func(*Filer, *call)
+	open    bool       // to everybody, also in a cluster with a secret
+	right   auth.Right // that it takes otherwise
 }
 
 var (
 	readOnly  = []string{http.MethodGet, http.MethodHead}
 	readWrite = []string{http.MethodGet, http.MethodHead, http.MethodPost}
 	pages     = map[string]page{
-		"/healthz":       {readOnly, (*Filer).serveHealth},
-		"/readyz":        {readOnly, (*Filer).serveReady},
-		"/metrics":       {readOnly, func(f *Filer, r *call) { f.scrape(r.http) }},
-		"/.weed/status":  {readOnly, (*Filer).serveStatus},
-		"/.weed/conf":    {readWrite, (*Filer).serveConf},
-		"/.weed/entries": {readWrite, (*Filer).serveEntries},
-		"/.weed/verify":  {[]string{http.MethodPost}, (*Filer).serveVerify},
-		"/.weed/convert": {[]string{http.MethodPost}, (*Filer).serveConvert},
+		"/healthz":       {methods: readOnly, open: true, serve: (*Filer).serveHealth},
+		"/readyz":        {methods: readOnly, open: true, serve: (*Filer).serveReady},
+		"/metrics":       {methods: readOnly, right: auth.Monitor, serve: func(f *Filer, r *call) { f.scrape(r.http) }},
+		"/.weed/status":  {methods: readOnly, right: auth.Monitor, serve: (*Filer).serveStatus},
+		"/.weed/conf":    {methods: readWrite, right: auth.Administer, serve: (*Filer).serveConf},
+		"/.weed/entries": {methods: readWrite, right: auth.Administer, serve: (*Filer).serveEntries},
+		"/.weed/verify":  {methods: []string{http.MethodPost}, right: auth.Administer, serve: (*Filer).serveVerify},
+		"/.weed/convert": {methods: []string{http.MethodPost}, right: auth.Administer, serve: (*Filer).serveConvert},
 	}
 )
 

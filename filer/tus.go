@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/filer/store"
+	"weed/internal/auth"
 	"weed/internal/httpx"
 	"weed/internal/upload"
 )
@@ -60,7 +61,11 @@ func (f *Filer) serveTus(r *call) bool {
 	}
 	id, open := strings.CutPrefix(rest, tusUploads)
 	var err error
+	if open && version == tusVersion {
+		err = f.mayUpload(r, id)
+	}
 	switch {
+	case err != nil:
 	case version != tusVersion:
 		r.set("Tus-Version", tusVersion)
 		err = errTusVersion
@@ -110,6 +115,10 @@ func (f *Filer) tusCreate(r *call, text string) error {
 		err = q.nameIn(path, &content{name: cmp.Or(meta["filename"], meta["name"])})
 	} else if q.path = path; err == nil && isReserved(path) {
 		err = errReserved
+	}
+	if err == nil {
+		httpx.Concerns(r.http, string(q.path))
+		err = f.may(r, auth.Write, q.path)
 	}
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"weed/internal/httpx"
 )
 
-// TestEveryRouteIsDecided: a route says who may call it, and what changes something is for no client without the secret.
+// TestEveryRouteIsDecided: a route says who may call it, and what changes something is for administrators.
 func TestEveryRouteIsDecided(t *testing.T) {
 	t.Parallel()
 	decided := func(path string, access httpx.Access) {
@@ -26,8 +26,8 @@ func TestEveryRouteIsDecided(t *testing.T) {
 	}
 	for path, r := range leaderRoutes {
 		decided(path, r.access)
-		if r.decides && r.access != httpx.AccessSecret {
-			t.Errorf("%s changes something, but needs no secret", path)
+		if r.decides && r.access != httpx.AccessAdmin {
+			t.Errorf("%s changes something, but needs no administrator", path)
 		}
 	}
 	// What a client without keys can do is this and no more.

@@ -8,7 +8,6 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/httpx"
-	"weed/internal/trust"
 	"weed/topology"
 )
 
@@ -70,7 +69,7 @@ func (t *term) serveAssign(ctx *fasthttp.RequestCtx) {
 		t.fail(ctx, err)
 		return
 	}
-	t.grant(ctx, trust.Write, a.fid(), a.count)
+	t.grant(ctx, writeUse(ctx), a.fid(), a.count)
 	if httpx.Pretty(ctx) {
 		at := a.target.Locations[0]
 		httpx.JSON(ctx, fasthttp.StatusOK, struct {

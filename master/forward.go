@@ -122,7 +122,7 @@ func (m *Master) askLeader(within context.Context, ctx *fasthttp.RequestCtx, req
 	m.takeGrant(ctx, request)
 	status, answer, err := m.client.Forward(within, request, nil)
 	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volumes of a large cluster: the leader can send them itself
-		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte("http://"+request.Host+request.Path))
+		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte(httpx.Scheme(ctx)+request.Host+request.Path))
 		return
 	}
 	if err != nil {

@@ -252,7 +252,7 @@ func (m *Master) redirect(ctx *fasthttp.RequestCtx, n int, publicURL func(i int)
 		to, status = int(m.turn.Add(1)%uint32(n)), fasthttp.StatusMovedPermanently
 	}
 	uri := ctx.URI()
-	b := append(make([]byte, 0, 128), "http://"...)
+	b := append(make([]byte, 0, 128), httpx.Scheme(ctx)...)
 	b = append(b, publicURL(to)...)
 	b = append(b, uri.PathOriginal()...)
 	sep := byte('?')

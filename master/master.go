@@ -183,6 +183,7 @@ func New(cfg Config, deps Deps) (*Master, error) {
 		submits: httpx.NewBudget(submitBudget, 0), chunks: httpx.NewBudget(chunkBudget, 0), beats: httpx.NewBudget(heartbeatBudget, 0),
 		troubles: outage.NewSet(deps.Logger), decoding: make(chan struct{}, 2),
 	}
+	cfg.Guard.Register(deps.Registry)
 	m.metrics, err = newMetrics(deps.Registry, m)
 	if err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)
@@ -257,7 +258,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	m.log.Info("master listens", "address", addr, "advertised", m.cfg.Address, "metaDir", m.cfg.MetaDir)
 	server := httpx.New(httpx.Config{
 		Name: "master", Handler: m.route, IdleTimeout: m.cfg.IdleTimeout, MaxConns: m.cfg.MaxConns, Guard: m.cfg.Guard, Logger: m.log,
-		Raft: mux.Offer, Access: accessOf,
+		Raft: mux.Offer, Access: accessOf, Changes: changes,
 	})
 	return server.Serve(ctx, mux.HTTP())
 }

@@ -20,13 +20,13 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathHeartbeat:       {httpx.AccessSecret, (*Master).serveHeartbeat},
 	wire.PathHeartbeatPacked: {httpx.AccessSecret, (*Master).serveHeartbeat},
 	wire.PathCommands:        {httpx.AccessSecret, (*Master).serveCommands},
-	"/cluster/status":        {httpx.AccessListed, (*Master).serveCluster},
-	"/":                      {httpx.AccessListed, (*Master).serveCluster}, // where clients see whether anyone is there
+	"/cluster/status":        {httpx.AccessStatus, (*Master).serveCluster},
+	"/":                      {httpx.AccessStatus, (*Master).serveCluster}, // where clients see whether anyone is there
 	"/healthz":               {httpx.AccessOpen, (*Master).serveHealth},
 	"/cluster/healthz":       {httpx.AccessOpen, (*Master).serveHealth},
 	"/stats/health":          {httpx.AccessOpen, (*Master).serveHealth},
 	"/readyz":                {httpx.AccessOpen, (*Master).serveReady},
-	"/metrics":               {httpx.AccessListed, (*Master).serveMetrics},
+	"/metrics":               {httpx.AccessStatus, (*Master).serveMetrics},
 	"/dir/lookup":            {httpx.AccessOpen, (*Master).serveLookup},
 	"/vol/lookup":            {httpx.AccessOpen, (*Master).serveVolumeLookup},
 }
@@ -51,6 +51,11 @@ func accessOf(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 		return r.access, nil
 	}
 	return httpx.AccessOpen, nil // a redirect to a blob, whose server judges what comes
+}
+
+// changes reports whether a request belongs into the audit log. Some of them come by GET.
+func changes(ctx *fasthttp.RequestCtx) bool {
+	return leaderRoutes[string(ctx.Path())].decides || string(ctx.Path()) == "/submit"
 }
 
 func (m *Master) serveMetrics(ctx *fasthttp.RequestCtx) {
@@ -89,26 +94,26 @@ var (
 )
 
 var leaderRoutes = map[string]leaderRoute{
-	"/dir/assign":       {methods: []string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost}, access: httpx.AccessListed, early: true, serve: (*term).serveAssign},
-	"/submit":           {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveSubmit, passing: passing{by: (*Master).passSubmitOn}},
-	"/dir/status":       {methods: onlyGet, access: httpx.AccessListed, serve: (*term).serveDirStatus, passing: asIs},
-	"/vol/status":       {methods: onlyGet, access: httpx.AccessListed, serve: (*term).serveVolumeStatus, passing: asIs},
-	"/vol/balance":      {methods: onlyGet, access: httpx.AccessListed, serve: (*term).serveBalance, passing: asIs},
-	"/vol/grow":         {methods: getPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveGrow},
-	"/col/delete":       {methods: getDrop, decides: true, access: httpx.AccessSecret, serve: (*term).serveCollectionDelete},
-	"/delete":           {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveDelete},
-	"/vol/vacuum":       {methods: getPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveVacuum},
-	"/vol/mark":         {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveMark},
-	"/vol/move":         {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveMove},
-	"/vol/replicate":    {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveReplicate},
-	"/vol/adopt":        {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveAdopt},
-	"/server/drain":     {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveDrain},
-	"/server/giveup":    {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveGiveUp},
-	"/cluster/remove":   {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveRemove, passing: passing{grace: raftTimeout}},
-	"/cluster/transfer": {methods: onlyPost, decides: true, access: httpx.AccessSecret, serve: (*term).serveTransfer, passing: passing{grace: raftTimeout}},
+	"/dir/assign":       {methods: []string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost}, access: httpx.AccessTokens, early: true, serve: (*term).serveAssign},
+	"/submit":           {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveSubmit, passing: passing{by: (*Master).passSubmitOn}},
+	"/dir/status":       {methods: onlyGet, access: httpx.AccessStatus, serve: (*term).serveDirStatus, passing: asIs},
+	"/vol/status":       {methods: onlyGet, access: httpx.AccessStatus, serve: (*term).serveVolumeStatus, passing: asIs},
+	"/vol/balance":      {methods: onlyGet, access: httpx.AccessStatus, serve: (*term).serveBalance, passing: asIs},
+	"/vol/grow":         {methods: getPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveGrow},
+	"/col/delete":       {methods: getDrop, decides: true, access: httpx.AccessAdmin, serve: (*term).serveCollectionDelete},
+	"/delete":           {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveDelete},
+	"/vol/vacuum":       {methods: getPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveVacuum},
+	"/vol/mark":         {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveMark},
+	"/vol/move":         {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveMove},
+	"/vol/replicate":    {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveReplicate},
+	"/vol/adopt":        {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveAdopt},
+	"/server/drain":     {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveDrain},
+	"/server/giveup":    {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveGiveUp},
+	"/cluster/remove":   {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveRemove, passing: passing{grace: raftTimeout}},
+	"/cluster/transfer": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveTransfer, passing: passing{grace: raftTimeout}},
 
-	wire.PathStalled: {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveStalled},
-	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessListed, serve: (*term).serveAbandon},
+	wire.PathStalled: {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveStalled},
+	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveAbandon},
 
 	wire.PathConfigure:     {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveConfigure, passing: asIs},
 	wire.PathConfigureMany: {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveConfigureMany, passing: asIs},

@@ -1,9 +1,12 @@
 package master
 
 import (
+	"net/url"
+
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/auth"
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/trust"
@@ -17,24 +20,36 @@ func (m *Master) grant(ctx *fasthttp.RequestCtx, use trust.Use, fid blob.FileID,
 	if t == nil || httpx.Trusted(ctx) && len(ctx.Request.Header.Peek(wire.HeaderForwarded)) == 0 {
 		return
 	}
-	ctx.Response.Header.Set(fasthttp.HeaderAuthorization, "BEARER "+t.Sign(use, fid, count, m.cfg.TokenLife))
+	ctx.Response.Header.Set(fasthttp.HeaderAuthorization, "BEARER "+t.SignFor(m.cfg.Guard.Caller(ctx).Name, use, fid, count, m.cfg.TokenLife))
 }
 
-// grantAgain gives a client that looks a blob up the token to write or delete it, or with read=yes to read it, if it may
-// have one.
-func (m *Master) grantAgain(ctx *fasthttp.RequestCtx) {
-	use := trust.Write
-	if param(ctx, "read") == "yes" {
-		use = trust.Read
+// writeUse returns which token to write a client asks for.
+func writeUse(ctx *fasthttp.RequestCtx) trust.Use {
+	if ctx.QueryArgs().GetBool("cm") {
+		return trust.Manifest
 	}
-	if fid, err := blob.ParseFileID(param(ctx, "fileId")); err == nil && m.cfg.Guard.Grants(ctx) {
+	return trust.Write
+}
+
+// wanted returns which token a lookup asks for, and the right that this takes.
+func wanted(ctx *fasthttp.RequestCtx) (trust.Use, auth.Right) {
+	if string(ctx.QueryArgs().Peek("read")) == "yes" {
+		return trust.Read, auth.ReadBlobs
+	}
+	return writeUse(ctx), auth.WriteBlobs
+}
+
+// grantAgain gives a client that looks a blob up the token that it wants, if it may have one.
+func (m *Master) grantAgain(ctx *fasthttp.RequestCtx) {
+	use, right := wanted(ctx)
+	if fid, err := blob.ParseFileID(param(ctx, "fileId")); err == nil && m.cfg.Guard.Has(ctx, right) {
 		m.grant(ctx, use, fid, 1)
 	}
 }
 
 // readToken returns the token that goes into the URL to which a reader of a blob is sent, "" if it needs none or may have none.
 func (m *Master) readToken(ctx *fasthttp.RequestCtx) string {
-	if !m.cfg.Guard.ClosedToReaders() || !ctx.IsGet() && !ctx.IsHead() || !m.cfg.Guard.Grants(ctx) {
+	if !m.cfg.Guard.ClosedToReaders() || !ctx.IsGet() && !ctx.IsHead() || !m.cfg.Guard.Has(ctx, auth.ReadBlobs) {
 		return ""
 	}
 	path, err := blob.ParsePath(ctx.Path())
@@ -47,7 +62,12 @@ func (m *Master) readToken(ctx *fasthttp.RequestCtx) string {
 // takeGrant has the leader's answer give the token to the client as well. The leader knows only this master, so who may have
 // one is judged here.
 func (m *Master) takeGrant(ctx *fasthttp.RequestCtx, request *client.Request) {
-	if m.cfg.Guard.Peers() == nil || !m.cfg.Guard.Grants(ctx) {
+	g := m.cfg.Guard
+	if g.Peers() == nil {
+		return
+	}
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderCaller, Value: url.QueryEscape(g.Caller(ctx).Name)})
+	if _, right := wanted(ctx); !g.Has(ctx, right) {
 		return
 	}
 	request.AnswerField = func(name, value []byte) {

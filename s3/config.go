@@ -10,14 +10,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/filer/objects"
+	"weed/internal/httpx"
 )
 
 // Config of a gateway. Zero values mean the defaults named.
 type Config struct {
-	Bind    string      // host:port to listen on
-	TLS     *tls.Config // nil: plain HTTP
-	Domains []string    // under which a bucket may be a host: bucket.domain; in lower case, without ports
-	Buckets []string    // that are made at the start unless they are there
+	Bind    string       // host:port to listen on
+	TLS     *tls.Config  // nil: plain HTTP
+	Guard   *httpx.Guard // for metrics, wrong logins and the audit log; may be nil
+	Domains []string     // under which a bucket may be a host: bucket.domain; in lower case, without ports
+	Buckets []string     // that are made at the start unless they are there
 
 	IdleTimeout  time.Duration // how long a client may send nothing; 30 s
 	DrainTimeout time.Duration // how long requests may go on after the end; 10 s

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"weed/filer/objects"
+	"weed/internal/httpx"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -58,6 +59,11 @@ func (c *call) deleteObjects() error {
 		})
 	}
 	group.Wait()
+	for _, o := range outcomes {
+		if o.Err == nil && c.server.cfg.Guard.Audits() {
+			httpx.Concerns(c.http, o.Key)
+		}
+	}
 	return c.xml(xmlbody.AppendDeleted(nil, outcomes, list.Quiet))
 }
 

@@ -1,11 +1,9 @@
 package s3
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
-	"weed/client"
 	"weed/filer/objects"
 	"weed/s3/access"
 )
@@ -16,8 +14,7 @@ func TestRights(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	heard := true
-	r := Rights{Keys: keys, Heard: func() bool { return heard }}
+	r := Rights{keys}
 	for _, c := range []struct {
 		key, secret string
 		want        bool
@@ -44,9 +41,5 @@ func TestRights(t *testing.T) {
 		if may, err := r.May(c.key, c.in, c.op, c.obj); may != c.want || err != nil {
 			t.Errorf("%q, %s of %s: %v, %v", c.key, c.op, c.obj, may, err)
 		}
-	}
-	heard = false
-	if _, err := r.Knows("WHO", "x"); !errors.Is(err, client.ErrUnavailable) {
-		t.Errorf("an unknown key before the masters were heard: %v", err)
 	}
 }

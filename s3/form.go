@@ -16,7 +16,7 @@ import (
 func (c *call) postObject() error {
 	form, err := postform.Open(c.server.verifier, &c.Call, c.stream(), stored|checksum.SetOf(checksum.MD5), c.now)
 	if err != nil {
-		return err
+		return c.unidentified(err)
 	}
 	head := []request.Field{{Name: "origin", Value: c.Get("origin")}} // answerOrigin looks for it, and policies for the others
 	for _, name := range []string{"referer", "user-agent"} {
@@ -25,7 +25,8 @@ func (c *call) postObject() error {
 		}
 	}
 	path, host := c.Path, c.Host
-	c.Call, c.body, c.who = form.Call, form.Body, c.server.keys.Of(form.AccessKey)
+	c.Call, c.body = form.Call, form.Body
+	c.identify(form.AccessKey)
 	c.Fields = append(c.Fields, head...)
 	if err := c.enter(); err != nil {
 		return err

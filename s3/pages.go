@@ -1,9 +1,12 @@
 package s3
 
 import (
+	"bytes"
 	"context"
 	"net/http"
 	"time"
+
+	"weed/internal/auth"
 
 	"github.com/valyala/fasthttp"
 )
@@ -13,7 +16,7 @@ import (
 var pages = map[string]func(*Server, *fasthttp.RequestCtx){
 	"/healthz":              alive,
 	"/readyz":               (*Server).serveReady,
-	"/metrics":              func(s *Server, ctx *fasthttp.RequestCtx) { s.scrape(ctx) },
+	"/metrics":              (*Server).serveMetrics,
 	"/minio/health/live":    alive,
 	"/minio/health/ready":   (*Server).serveReady,
 	"/minio/health/cluster": (*Server).serveReady,
@@ -27,11 +30,17 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx) bool {
 		return false
 	}
 	page := pages[string(uri)]
-	if page == nil || h.Peek(fasthttp.HeaderAuthorization) != nil {
+	if page == nil || bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS")) {
 		return false
 	}
 	page(s, ctx)
 	return true
+}
+
+func (s *Server) serveMetrics(ctx *fasthttp.RequestCtx) {
+	if s.cfg.Guard.Demand(ctx, auth.Monitor) {
+		s.scrape(ctx)
+	}
 }
 
 // alive says that the process is up.

@@ -82,9 +82,10 @@ func (c *call) serve() error {
 	op := operations[c.Op]
 	opened, err := c.server.verifier.Open(&c.Call, c.stream(), c.length(), op.sums, c.now)
 	if err != nil {
-		return err
+		return c.unidentified(err)
 	}
-	c.body, c.who = opened.Body, c.server.keys.Of(opened.AccessKey)
+	c.body = opened.Body
+	c.identify(opened.AccessKey)
 	if op.serve == nil && opened.AccessKey == "" {
 		return c.denied()
 	}

@@ -62,6 +62,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s.settings.init(deps.Buckets, deps.Now)
 	s.ids.init()
 	s.life, s.end = context.WithCancel(context.Background())
+	cfg.Guard.Register(deps.Registry)
 	s.metrics = newMetrics(deps.Registry)
 	s.scrape = httpx.Std(promhttp.HandlerFor(deps.Registry, promhttp.HandlerOpts{}))
 	return s, nil
@@ -85,7 +86,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() { s.makeBuckets(beside) })
 	err := httpx.New(httpx.Config{
 		Name: "s3", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
-		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Refuse: refuse, Logger: s.log,
+		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Refuse: refuse, Logger: s.log,
 	}).Serve(ctx, ln)
 	stop()
 	group.Wait()

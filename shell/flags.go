@@ -34,6 +34,14 @@ func (f *Flags) String(to *string, name, value, usage string, complete Source) {
 		set: func(text string) error { *to = text; return nil }})
 }
 
+// List declares a flag whose value is a comma list. It stays nil if the flag is not given; an empty value gives an empty list.
+func (f *Flags) List(to *[]string, name, usage string, complete Source) {
+	f.list = append(f.list, flag{name: name, value: "list", usage: usage, complete: complete, set: func(text string) error {
+		*to = append([]string{}, strings.FieldsFunc(text, func(r rune) bool { return r == ',' })...)
+		return nil
+	}})
+}
+
 // Count declares a flag whose value is a number from 1 on.
 func (f *Flags) Count(to *int, name, value, usage string) {
 	f.list = append(f.list, flag{name: name, value: value, usage: usage, set: func(text string) error {

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"time"
 
 	"weed/internal/secret"
+	"weed/internal/trust"
 	"weed/s3/access"
 	"weed/s3/keyring"
 	"weed/s3/request"
@@ -111,7 +113,9 @@ func Login(masters keyring.Masters, find func() (*secret.Secret, error)) func(co
 func (e *Env) askGateway(ctx context.Context, signer signature.Signer, method, target string, out any) error {
 	base := e.shell.gateway
 	if !strings.Contains(base, "://") {
-		base = "http://" + base
+		if base = "http://" + e.shell.gateway; e.shell.tls != nil && e.shell.trust == nil {
+			base = "https://" + e.shell.gateway
+		}
 	}
 	req, err := http.NewRequestWithContext(ctx, method, base+target, nil)
 	if err != nil {
@@ -125,7 +129,12 @@ func (e *Env) askGateway(ctx context.Context, signer signature.Signer, method, t
 	for _, f := range head.Fields {
 		req.Header.Set(f.Name, f.Value)
 	}
-	connection := http.Transport{DisableKeepAlives: true} // and no proxy: it is a server of this cluster
+	connection := http.Transport{DisableKeepAlives: true, TLSClientConfig: e.shell.tls} // and no proxy: it is a server of this cluster
+	if base == "http://"+e.shell.gateway {                                              // a URL is taken as it is: a proxy may stand there
+		connection.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+			return e.shell.trust.Dial(ctx, &net.Dialer{Timeout: newKeyPatience}, address, trust.HTTP)
+		}
+	}
 	answer, err := connection.RoundTrip(req)
 	if err != nil {
 		if ctx.Err() != nil {

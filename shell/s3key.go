@@ -1,10 +1,12 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -100,11 +102,23 @@ func (c *s3KeyCreate) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
+	users, err := completeEntries(keyring.User)(ctx, e)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(users, c.name) { // by default this key would have more rights than its user
+		return fmt.Errorf("%[1]s is a user: user.key %[1]s makes a key with its rights", c.name)
+	}
 	key, err := records.Create(ctx, c.name, c.actions)
 	if err != nil {
 		return err
 	}
-	return c.print(e, reportOf(&key), func(w io.Writer) {
+	return c.printKey(e, &key)
+}
+
+// printKey shows a key that was just made.
+func (o *output) printKey(e *Env, key *keyring.Key) error {
+	return o.print(e, reportOf(key), func(w io.Writer) {
 		fmt.Fprintf(w, "export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n", key.AccessKey, key.Secret)
 	})
 }
@@ -156,7 +170,7 @@ func writeS3Keys(w io.Writer, keys []s3Key, secrets bool) {
 		if k.Error != "" {
 			state = "refused: " + k.Error
 		}
-		cells := []any{k.AccessKey, k.Name, strings.Join(k.Actions, ","), time.Unix(k.CreatedSecond, 0).UTC().Format(time.DateOnly), state}
+		cells := []any{k.AccessKey, k.Name, cmp.Or(strings.Join(k.Actions, ","), "those of the user"), time.Unix(k.CreatedSecond, 0).UTC().Format(time.DateOnly), state}
 		if secrets {
 			cells = append(cells, k.SecretKey)
 		}

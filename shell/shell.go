@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"weed/client/filer"
 	"weed/internal/plaintext"
 	"weed/internal/secret"
+	"weed/internal/trust"
 )
 
 // Config says what a Shell works with.
@@ -32,6 +34,9 @@ type Config struct {
 	PollEvery time.Duration
 	// Gateway is the host:port or URL of the S3 gateway, for the s3.bucket commands.
 	Gateway string
+	// Trust and TLS are as in client.Config, for the gateway.
+	Trust *trust.Trust
+	TLS   *tls.Config
 	// Secret finds the secret of the cluster, nil if there is none; for the s3 commands.
 	Secret func() (*secret.Secret, error)
 }
@@ -44,6 +49,8 @@ type Shell struct {
 
 	pollEvery time.Duration
 	gateway   string
+	trust     *trust.Trust
+	tls       *tls.Config
 	secret    func() (*secret.Secret, error)
 }
 
@@ -56,7 +63,7 @@ var errExit = errors.New("exit")
 // New returns a Shell with all commands. It makes no connection.
 func New(cfg Config) *Shell {
 	s := &Shell{specs: catalogue(), nearest: cfg.Nearest, pollEvery: cmp.Or(cfg.PollEvery, pollEvery),
-		gateway: cfg.Gateway, secret: cfg.Secret}
+		gateway: cfg.Gateway, trust: cfg.Trust, tls: cfg.TLS, secret: cfg.Secret}
 	s.env = Env{Client: cfg.Client, Filer: cfg.Filer, Out: cfg.Out, Err: cfg.Err, shell: s}
 	if cfg.Ask != nil {
 		s.env.Ask = func(ctx context.Context, question string) (string, error) {
@@ -68,7 +75,7 @@ func New(cfg Config) *Shell {
 
 // catalogue joins the commands of all nouns.
 func catalogue() []Spec {
-	specs := slices.Concat(generalCommands, clusterCommands, collectionCommands, serverCommands, volumeCommands, copyCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands)
+	specs := slices.Concat(generalCommands, clusterCommands, collectionCommands, serverCommands, volumeCommands, copyCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, userCommands)
 	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }

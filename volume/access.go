@@ -1,8 +1,12 @@
 package volume
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/auth"
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/trust"
@@ -32,18 +36,18 @@ func (s *Server) access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	if err != nil {
 		return httpx.AccessOpen, nil //nolint:nilerr // the handler says it in its own words, and changes nothing
 	}
-	return httpx.AccessOpen, s.cfg.Guard.Secret().Check(use, tokenOf(ctx), p.FileID)
-}
-
-// tokenParam is the parameter that may hold a token.
-const tokenParam = "jwt"
-
-// tokenOf returns the token of a request, from where clients of SeaweedFS put it.
-func tokenOf(ctx *fasthttp.RequestCtx) string {
-	if len(ctx.URI().QueryString()) > 0 {
-		if token := ctx.QueryArgs().Peek(tokenParam); len(token) > 0 {
-			return string(token)
+	who, err := s.cfg.Guard.Secret().Check(use, httpx.Token(ctx), p.FileID)
+	if use == trust.Write && !ctx.IsDelete() && isTrue(ctx.QueryArgs().Peek("cm")) && (err != nil || !s.cfg.Guard.Has(ctx, auth.WriteBlobs)) {
+		// A manifest reaches other blobs. The usual token will do only from a client that could get theirs, too.
+		if who, err = s.cfg.Guard.Secret().Check(trust.Manifest, httpx.Token(ctx), p.FileID); err != nil {
+			err = fmt.Errorf("%w. For a chunk manifest ask the master with cm=true", err)
 		}
 	}
-	return trust.Bearer(string(ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)))
+	if err == nil {
+		httpx.SetCaller(ctx, httpx.Caller{Proof: httpx.ByToken, Name: cmp.Or(who, httpx.SecretHolder)})
+	}
+	return httpx.AccessOpen, err
 }
+
+// changes reports whether a request belongs into the audit log. What masters order is in theirs.
+func changes(ctx *fasthttp.RequestCtx) bool { return isBlob(ctx.Path()) && !httpx.IsRead(ctx) }

@@ -71,6 +71,12 @@ func TestTokens(t *testing.T) {
 			}
 		}
 	}
+	// The deletion of a manifest takes the blobs along that it lists, so the token for one blob writes none.
+	for token, want := range map[string]int{good: 401, known.Sign(trust.Manifest, id, 1, trust.Life): missing} {
+		if got := n.do("PUT", fid+"?cm=true&jwt="+token, "{}"); got.StatusCode != want {
+			t.Errorf("a manifest: %d %s, want %d", got.StatusCode, got.body, want)
+		}
+	}
 }
 
 // TestReadTokens: with -readTokens who reads needs a token for that, and one to write does not do.

@@ -78,12 +78,12 @@ func (s *Server) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 	if path == "" || path[0] != '/' {
 		path = "/" + path
 	}
-	location := "http://" + holders[rand.IntN(len(holders))] + path
+	location := httpx.Scheme(ctx) + holders[rand.IntN(len(holders))] + path
 	if query := u.QueryString(); len(query) > 0 {
 		location += "?" + string(query)
 	}
-	if s.cfg.Guard.ClosedToReaders() && !ctx.QueryArgs().Has(tokenParam) { // clients do not send a header field on to another server
-		location += separator(u.QueryString()) + tokenParam + "=" + tokenOf(ctx)
+	if s.cfg.Guard.ClosedToReaders() && !ctx.QueryArgs().Has(httpx.TokenParam) { // clients do not send a header field on to another server
+		location += separator(u.QueryString()) + httpx.TokenParam + "=" + httpx.Token(ctx)
 	}
 	httpx.Redirect(ctx, fasthttp.StatusMovedPermanently, []byte(location))
 }

@@ -83,6 +83,7 @@ func New(cfg Config) (*Server, error) {
 	s.beat = newHeartbeat(s)
 	s.scrub = newScrubber(s, cfg.ScrubBytesPerSecond, cfg.ScrubEvery, cfg.Logger)
 	s.scrub.register(cfg.Registry)
+	cfg.Guard.Register(cfg.Registry)
 	s.vacuum = newVacuumer(cfg.CompactBytesPerSecond)
 	s.places.Store(&wire.Places{})
 	s.pages = s.makePages()
@@ -138,7 +139,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	server := httpx.New(httpx.Config{
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
 		MaxBodyBytes: s.cfg.FileSizeLimitBytes + formOverheadBytes,
-		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access,
+		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access, Changes: changes,
 	})
 	ctx, s.beat.end = context.WithCancel(ctx)
 	defer s.beat.end()

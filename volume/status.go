@@ -17,10 +17,10 @@ import (
 func (s *Server) makePages() map[string]page {
 	get, post := []string{fasthttp.MethodGet}, []string{fasthttp.MethodPost}
 	return map[string]page{
-		"/status":  {httpx.AccessListed, s.getStatus, get},
+		"/status":  {httpx.AccessStatus, s.getStatus, get},
 		"/healthz": {httpx.AccessOpen, func(ctx *fasthttp.RequestCtx) { httpx.JSON(ctx, fasthttp.StatusOK, struct{}{}) }, get},
 		"/readyz":  {httpx.AccessOpen, s.getReady, get},
-		"/metrics": {httpx.AccessListed, httpx.Std(promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{})), get},
+		"/metrics": {httpx.AccessStatus, httpx.Std(promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{})), get},
 
 		wire.PathIdentity: {httpx.AccessSecret, s.getIdentity, get},
 

@@ -2,6 +2,7 @@ package filer
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/trust"
 )
 
 // Config tells how a Client works. The zero value of every field but Address means its default.
@@ -27,14 +29,18 @@ type Config struct {
 	// AnswerTimeout is how long a filer may take to begin its answer once it has the request. Default 10 min: a
 	// large directory takes a while to be loaded.
 	AnswerTimeout time.Duration
-	// Login finds an access key of S3 clients and its secret, for a filer that asks for one: it does so below buckets. They
+	// Login finds an access key and its secret, for a filer that asks for one: below buckets, or in a cluster with a secret. They
 	// are sent as they are. An error ends the call that needs them. nil has none.
 	Login func(ctx context.Context) (accessKey, secret string, err error)
+	// Trust and TLS are as in client.Config.
+	Trust *trust.Trust
+	TLS   *tls.Config
 }
 
 // Client talks to one filer. All methods may be called concurrently.
 type Client struct {
 	address string
+	scheme  string
 	http    http.Client
 	conns   *http.Transport
 	closed  atomic.Bool
@@ -60,7 +66,10 @@ func New(cfg Config) (*Client, error) {
 		cfg.AnswerTimeout = 10 * time.Minute
 	}
 	conns := &http.Transport{
-		DialContext:           (&net.Dialer{Timeout: 3 * time.Second}).DialContext,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return cfg.Trust.Dial(ctx, &net.Dialer{Timeout: 3 * time.Second}, address, trust.HTTP)
+		},
+		TLSClientConfig:       cfg.TLS,
 		MaxConnsPerHost:       cfg.MaxConns,
 		MaxIdleConnsPerHost:   cfg.MaxConns,
 		IdleConnTimeout:       20 * time.Second, // below the filer's own, so that this side closes
@@ -68,7 +77,10 @@ func New(cfg Config) (*Client, error) {
 		ExpectContinueTimeout: 5 * time.Second,
 		DisableCompression:    true,
 	}
-	c := &Client{address: cfg.Address, conns: conns, login: cfg.Login}
+	c := &Client{address: cfg.Address, scheme: "http", conns: conns, login: cfg.Login}
+	if cfg.TLS != nil && cfg.Trust == nil {
+		c.scheme = "https"
+	}
 	c.http.Transport = conns
 	return c, nil
 }
@@ -136,7 +148,7 @@ func (c *Client) exchange(ctx context.Context, q request) (*http.Response, error
 	if !strings.HasPrefix(q.path, "/") {
 		return nil, fmt.Errorf("%w: path %q begins with no slash", client.ErrInvalid, q.path)
 	}
-	where := url.URL{Scheme: "http", Host: c.address, Path: q.path, RawQuery: q.query.Encode()}
+	where := url.URL{Scheme: c.scheme, Host: c.address, Path: q.path, RawQuery: q.query.Encode()}
 	body := q.body
 	if q.size == 0 {
 		body = nil

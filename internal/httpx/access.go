@@ -1,8 +1,11 @@
 package httpx
 
 import (
+	"errors"
+
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/auth"
 	"weed/internal/trust"
 	"weed/internal/wire"
 )
@@ -13,10 +16,14 @@ type Access uint8
 const (
 	// AccessUndecided is AccessSecret, but the tests of a server refuse it for a route.
 	AccessUndecided Access = iota
-	// AccessSecret is for who has the secret: servers, and tools of administrators.
+	// AccessSecret is for holders of the secret: servers, and the shell.
 	AccessSecret
-	// AccessListed is also for the addresses of a -whiteList: for what hands out tokens.
-	AccessListed
+	// AccessAdmin is also for users that may administer.
+	AccessAdmin
+	// AccessTokens is for what hands out tokens to write: see Guard.Has.
+	AccessTokens
+	// AccessStatus is for status and metrics: see Guard.Has.
+	AccessStatus
 	// AccessOpen is for everybody.
 	AccessOpen
 )
@@ -24,11 +31,27 @@ const (
 // ForAll is a Config.Access that lets everybody in: the handler decides.
 func ForAll(*fasthttp.RequestCtx) (Access, error) { return AccessOpen, nil }
 
+// accessRights are what users need.
+var accessRights = map[Access]auth.Right{AccessAdmin: auth.Administer, AccessTokens: auth.WriteBlobs, AccessStatus: auth.Monitor}
+
 const (
 	secretText = "this needs the secret of the cluster: use weed shell, or another tool of weed, with -secretFile"
-	listedText = "this needs the secret of the cluster (weed's own tools take -secretFile), or an address on the -whiteList of the servers"
 	serverText = "only servers of the cluster may send the header field "
+	// Challenge is the WWW-Authenticate field of an answer that asks for a key.
+	Challenge = `Basic realm="weed", charset="UTF-8"`
+	// TokenParam is the parameter that may hold a token.
+	TokenParam = "jwt"
 )
+
+// Token returns the token of a request, from where clients of SeaweedFS put it.
+func Token(ctx *fasthttp.RequestCtx) string {
+	if len(ctx.URI().QueryString()) > 0 {
+		if token := ctx.QueryArgs().Peek(TokenParam); len(token) > 0 {
+			return string(token)
+		}
+	}
+	return trust.Bearer(string(ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)))
+}
 
 // Secret returns the trust of those who have the secret of the cluster, nil if there is none.
 func (g *Guard) Secret() *trust.Trust {
@@ -47,9 +70,42 @@ func (g *Guard) Closed() bool { return g.Secret().Closed() }
 // ClosedToReaders reports whether blobs are read with tokens.
 func (g *Guard) ClosedToReaders() bool { return g.Closed() && g.ReadTokens }
 
-// Grants reports whether the client may have tokens: it has the secret, its address is on the list, or there is nothing to keep it from.
-func (g *Guard) Grants(ctx *fasthttp.RequestCtx) bool {
-	return !g.Closed() || Trusted(ctx) || g.names(ctx)
+// Has reports whether the sender of a request has a right in the cluster. In an open cluster everybody has. An address on the list
+// and a client certificate have all but the right to administer.
+func (g *Guard) Has(ctx *fasthttp.RequestCtx, right auth.Right) bool {
+	if !g.Closed() || Trusted(ctx) || right != auth.Administer && g.names(ctx) {
+		return true
+	}
+	c := g.Caller(ctx)
+	return c.May(right, "") || right != auth.Administer && c.Proof == ByCertificate
+}
+
+// Demand is Has that answers the request if its sender lacks the right.
+func (g *Guard) Demand(ctx *fasthttp.RequestCtx, right auth.Right) bool {
+	if g.Has(ctx, right) {
+		return true
+	}
+	c := g.Caller(ctx)
+	status, text := fasthttp.StatusUnauthorized, "this needs the key of a user with the action "+right.String()+
+		" (curl -u ACCESS_KEY:SECRET_KEY), or the secret of the cluster (weed's own tools take -secretFile)"
+	switch {
+	case errors.Is(c.Err, auth.ErrLogin):
+		text = c.Err.Error()
+	case c.Err != nil:
+		status, text = fasthttp.StatusServiceUnavailable, c.Err.Error()
+	case c.Proof != NoProof:
+		status, text = fasthttp.StatusForbidden, c.Name+" may not do this: it needs the action "+right.String()
+	case right != auth.Administer:
+		text += ", a client certificate, or an address on the -whiteList"
+	}
+	Error(ctx, status, text)
+	switch status {
+	case fasthttp.StatusUnauthorized:
+		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, Challenge)
+	case fasthttp.StatusServiceUnavailable:
+		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
+	}
+	return false
 }
 
 // names reports whether the address is on the list. An empty list names nobody.
@@ -73,15 +129,16 @@ func (s *Server) admits(ctx *fasthttp.RequestCtx) (status int) {
 	if s.cfg.Access != nil {
 		access, err = s.cfg.Access(ctx)
 	}
-	text := secretText
-	switch {
-	case err != nil:
-		text = err.Error()
-	case access == AccessOpen, access == AccessListed && g.names(ctx):
+	if err == nil && access == AccessOpen {
 		return 0
-	case access == AccessListed:
-		text = listedText
 	}
-	s.cfg.Refuse(ctx, fasthttp.StatusUnauthorized, text)
-	return fasthttp.StatusUnauthorized
+	switch right, forUsers := accessRights[access]; {
+	case err != nil:
+		s.cfg.Refuse(ctx, fasthttp.StatusUnauthorized, err.Error())
+	case !forUsers:
+		s.cfg.Refuse(ctx, fasthttp.StatusUnauthorized, secretText)
+	case g.Demand(ctx, right):
+		return 0
+	}
+	return ctx.Response.StatusCode()
 }

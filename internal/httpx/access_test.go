@@ -51,7 +51,7 @@ func TestAccess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	access := map[string]Access{"/open": AccessOpen, "/listed": AccessListed, "/secret": AccessSecret}
+	access := map[string]Access{"/open": AccessOpen, "/listed": AccessTokens, "/secret": AccessSecret}
 	for _, c := range []struct {
 		name                               string
 		guard                              *Guard

@@ -125,6 +125,7 @@ func ReadForm(ctx *fasthttp.RequestCtx, budget *Budget, limitBytes int64) error 
 	if ctx.Request.IsBodyStream() {
 		ctx.Request.SetBody(b.Bytes)
 	}
+	exchangeOf(ctx).hasForm = true
 	return nil
 }
 

@@ -57,6 +57,8 @@ type conn struct {
 	// trusted says that the other end has proved that it has the secret of the cluster.
 	trusted bool
 
+	exchange exchange
+
 	tail io.ReadCloser // of the last answer, see Unsized
 
 	// Of heads that are longer than the usual buffer, see noteLongHead.

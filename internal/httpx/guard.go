@@ -2,6 +2,7 @@ package httpx
 
 import (
 	"bytes"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/netip"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/audit"
+	"weed/internal/auth"
 	"weed/internal/plaintext"
 	"weed/internal/trust"
 )
@@ -22,6 +25,13 @@ type Guard struct {
 	Trust    *trust.Trust   // nil = there is no secret
 	// ReadTokens says that with a secret blobs are read with tokens, too.
 	ReadTokens bool
+	// ListBinds says that a key or a token is not enough to change things from an address that is not listed.
+	ListBinds bool
+
+	TLS   *tls.Config // for clients; nil = they speak plain HTTP
+	Users auth.Users  // nil = there are none
+	Brake *auth.Brake // nil = wrong logins are not counted
+	Audit *audit.Log  // nil = there is no audit log
 }
 
 // guardedPaths need a listed address with any method.
@@ -86,7 +96,7 @@ func (g *Guard) Permit(ctx *fasthttp.RequestCtx) bool {
 		}
 	}
 	addr := peerOf(ctx)
-	if g.Listed(addr) {
+	if g.Listed(addr) || g.Closed() && !g.ListBinds && g.Caller(ctx).Proof != NoProof {
 		return true
 	}
 	Error(ctx, fasthttp.StatusForbidden, "address "+addr.String()+" may not do this: add it to the server's -whiteList")

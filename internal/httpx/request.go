@@ -15,7 +15,7 @@ import (
 // handle wraps the handler: guard, declared size, panics, the last answer of a drain.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	if c, ok := connOf(ctx.Conn()); ok {
-		c.phase = phaseBody
+		c.phase, c.exchange = phaseBody, exchange{}
 		c.unread = ctx.Request.IsBodyStream()
 	}
 	defer s.recovered(ctx)
@@ -23,6 +23,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		s.cfg.Handler(ctx)
 	}
 	s.cfg.Guard.share(ctx)
+	s.audit(ctx)
 }
 
 // recovered ends a handler. It is to be deferred.
@@ -48,11 +49,11 @@ func (s *Server) refuse(ctx *fasthttp.RequestCtx) int {
 		s.cfg.Refuse(ctx, fasthttp.StatusBadRequest, FramedTwiceText)
 		return fasthttp.StatusBadRequest
 	}
-	if g := s.cfg.Guard; g != nil && g.guards(ctx, s.cfg.NamesAreFree) && !g.Permit(ctx) {
-		return fasthttp.StatusForbidden
-	}
 	if status := s.admits(ctx); status != 0 {
 		return status
+	}
+	if g := s.cfg.Guard; g != nil && !s.cfg.Signed && g.guards(ctx, s.cfg.NamesAreFree) && !g.Permit(ctx) {
+		return fasthttp.StatusForbidden
 	}
 	if limit := s.cfg.MaxBodyBytes; limit > 0 && int64(ctx.Request.Header.ContentLength()) > limit {
 		row := bodyErrors.Find(ErrTooLarge)
@@ -85,7 +86,7 @@ func FramedTwice(head []byte) bool {
 func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 	c, ok := connOf(ctx.Conn())
 	if ok {
-		c.phase = phaseBody
+		c.phase, c.exchange = phaseBody, exchange{}
 	}
 	if s.mayContinue(ctx) {
 		return fasthttp.StatusContinue
@@ -103,6 +104,7 @@ func (s *Server) mayContinue(ctx *fasthttp.RequestCtx) (may bool) {
 		return true
 	}
 	s.cfg.Guard.share(ctx)
+	s.audit(ctx)
 	return false
 }
 

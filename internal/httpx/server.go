@@ -52,8 +52,12 @@ type Config struct {
 	Expect func(ctx *fasthttp.RequestCtx) (wanted bool)
 	// NamesAreFree says that no path needs a listed address for reading: all of them are names that users chose.
 	NamesAreFree bool
+	// Signed says that the handler checks a signature of each request: Guard's list of addresses does not count.
+	Signed bool
+	// Changes reports whether a request belongs into the audit log. Default: those for which IsRead is false.
+	Changes func(ctx *fasthttp.RequestCtx) bool
 	// TLS makes every connection one of TLS; nil = only those of servers and tools with the secret of Guard are. It needs a
-	// certificate.
+	// certificate. Default: that of Guard.
 	TLS *tls.Config
 	// Raft takes connections under TLS that are for it; nil = none are.
 	Raft func(net.Conn)
@@ -71,6 +75,7 @@ type Server struct {
 	log      *slog.Logger
 	fast     *fasthttp.Server
 	wide     *fasthttp.Server // of connections with a head that is longer than fast reads; nil if none may be
+	tls      *tls.Config      // see tlsConfig
 	clock    clock
 	watch    *tcpwatch.Watch
 	draining atomic.Bool
@@ -92,6 +97,15 @@ func New(cfg Config) *Server {
 	if cfg.MaxHeadBytes <= 0 {
 		cfg.MaxHeadBytes = defaultMaxHeadBytes
 	}
+	if cfg.TLS == nil && cfg.Guard != nil {
+		cfg.TLS = cfg.Guard.TLS
+	}
+	if cfg.TLS != nil { // a long head can't be read a second time, and a large buffer for each connection costs too much
+		cfg.MaxHeadBytes = min(cfg.MaxHeadBytes, usualHeadBytes)
+	}
+	if cfg.Changes == nil {
+		cfg.Changes = func(ctx *fasthttp.RequestCtx) bool { return !IsRead(ctx) }
+	}
 	if cfg.Refuse == nil {
 		cfg.Refuse = Error
 	}
@@ -105,9 +119,10 @@ func New(cfg Config) *Server {
 		rejects: make(chan struct{}, maxRejects),
 		watch:   tcpwatch.New(cfg.IdleTimeout),
 	}
+	s.tls = s.tlsConfig()
 	s.clock.init(cfg.IdleTimeout)
 	buffer := cfg.MaxHeadBytes
-	if buffer > usualHeadBytes && cfg.TLS == nil { // TLS stands between the connection and the buffer
+	if buffer > usualHeadBytes {
 		s.wide = s.newFast(buffer)
 		buffer = usualHeadBytes
 	}
@@ -253,7 +268,7 @@ func (s *Server) serveConn(c *conn) {
 	var client net.Conn = c
 	for c.awaitRequest() {
 		if client == c && (s.cfg.TLS != nil || c.first == tlsByte) {
-			secured, err := c.shakeHands(s.tlsConfig())
+			secured, err := c.shakeHands(s.tls)
 			if err != nil {
 				s.log.Debug("no TLS with a client", "peer", c.RemoteAddr(), "err", err)
 				return

@@ -2,6 +2,7 @@ package httpx
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +21,8 @@ const tlsByte = 0x16
 // tlsConn is what fasthttp sees of a connection under TLS. The deadlines stay those of the conn below it.
 type tlsConn struct {
 	*tls.Conn
-	under *conn
+	under       *conn
+	certificate *x509.Certificate // of a client, if it was checked
 }
 
 // connOf returns the conn that fasthttp serves, directly or under TLS.
@@ -34,37 +36,49 @@ func connOf(nc net.Conn) (*conn, bool) {
 	return nil, false
 }
 
-// errNoTLS is for a client that asks for TLS where there is none.
-var errNoTLS = errors.New("this server has neither a certificate nor a secret")
+var (
+	errNoTLS   = errors.New("this server speaks no TLS: it has neither a certificate nor a secret")
+	errOnlyTLS = errors.New("this server speaks TLS only: use https://, or give weed's own tools -tls.ca or -secretFile")
+)
 
-// noTLS tells a client at once that it speaks TLS to a server that does not: fasthttp would wait for the end of a line.
-func (c *conn) noTLS() error {
-	const body = `{"error":"this server speaks no TLS: it has neither a certificate nor a secret"}`
+// turnAway tells a client in plain HTTP that it is wrong about TLS. Otherwise one side would wait, or see only a closed connection.
+func (c *conn) turnAway(why error) error {
+	body := `{"error":"` + why.Error() + `"}`
 	c.unread = true
 	_, err := fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\nDate: %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
 		time.Now().UTC().Format(http.TimeFormat), len(body), body)
-	return errors.Join(errNoTLS, err, c.Close())
+	return errors.Join(why, err, c.Close())
 }
 
-// tlsConfig returns the settings of a connection: who asks for trust.Name has to prove that it has the secret of the
-// cluster, anybody else gets Config.TLS. It is nil if there is neither.
+// tlsConfig returns the settings of connections. A client that asks for trust.Name has to prove that it has the secret of the
+// cluster, any other gets Config.TLS. It is nil if there is neither.
 func (s *Server) tlsConfig() *tls.Config {
-	t := s.cfg.Guard.Secret()
-	if t == nil {
-		return s.cfg.TLS
+	g, public := s.cfg.Guard, s.cfg.TLS
+	if g.Secret() == nil {
+		return public
 	}
-	cluster := t.Server()
-	if s.cfg.TLS == nil {
-		return cluster
-	}
-	public := s.cfg.TLS.Clone()
-	public.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if hello.ServerName == trust.Name {
-			return cluster, nil
+	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if public != nil && hello.ServerName != trust.Name {
+			if public.GetConfigForClient != nil {
+				return public.GetConfigForClient(hello)
+			}
+			return public, nil
 		}
-		return nil, nil // public itself
+		cluster := g.Trust.Server()
+		if public != nil || g.ListBinds { // a token in plain HTTP would be refused
+			cluster = cluster.Clone()
+			cluster.NextProtos = append([]string{trust.Blobs}, cluster.NextProtos...)
+		}
+		return cluster, nil
+	}}
+}
+
+// Scheme returns what URLs begin with to which the client of a request is sent. All servers of a cluster take TLS, or none.
+func Scheme(ctx *fasthttp.RequestCtx) string {
+	if c, ok := connOf(ctx.Conn()); ok && c.isTLS && !c.trusted {
+		return "https://"
 	}
-	return public
+	return "http://" // holders of the secret decide on TLS when they dial
 }
 
 // handOver gives a connection away that is not for HTTP.
@@ -93,16 +107,22 @@ func Trusted(ctx *fasthttp.RequestCtx) bool {
 // shakeHands begins TLS. It has the time of a request's head.
 func (c *conn) shakeHands(cfg *tls.Config) (*tlsConn, error) {
 	if cfg == nil {
-		return nil, c.noTLS()
+		return nil, c.turnAway(errNoTLS)
+	}
+	if c.first != tlsByte {
+		return nil, c.turnAway(errOnlyTLS)
 	}
 	t := &tlsConn{Conn: tls.Server(c, cfg), under: c}
 	c.isTLS, c.phase, c.headBy = true, phaseHead, 0
 	if err := t.Handshake(); err != nil {
 		return nil, err
 	}
-	// Only the settings of the cluster ask for a certificate, and believe none but its own.
+	// For this name the settings of the cluster were used, which accept no certificates but its own.
 	state := t.ConnectionState()
 	c.trusted = state.ServerName == trust.Name && len(state.VerifiedChains) > 0 && c.srv.cfg.Guard.Secret() != nil
+	if len(state.VerifiedChains) > 0 {
+		t.certificate = state.VerifiedChains[0][0]
+	}
 	c.phase, c.idleSince = phaseIdle, c.srv.clock.now()
 	return t, nil
 }

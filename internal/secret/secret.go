@@ -1,5 +1,5 @@
 // Package secret is the secret of a cluster: 32 random bytes that its gateways, its shells and whoever else needs to be
-// trusted have in a file or in their environment. The masters don't have it: what they keep for others is sealed with it.
+// trusted have in a file or in their environment. Masters need not have it: what they keep for others is sealed with it.
 //
 // It owns the text and the file of the secret, the keys that are derived from it, and sealed records. It refuses to be
 // used as a key itself: each purpose has a key of its own, from which neither the secret nor another key can be computed.
@@ -157,6 +157,11 @@ func (s *Secret) derive(info string, length int) []byte {
 func (s *Secret) Seal(purpose string, content, about []byte) []byte {
 	sealed := append([]byte{version}, s.id[:]...)
 	return s.sealer(purpose).Seal(sealed, nil, content, append(sealed[:headBytes:headBytes], about...))
+}
+
+// HasSealed reports whether a record names this secret, and not one of the others.
+func (s *Secret) HasSealed(sealed []byte) bool {
+	return len(sealed) >= headBytes && bytes.Equal(sealed[1:headBytes], s.id[:])
 }
 
 // Open returns what Seal was given, if purpose and about are the same. Errors: ErrOther, ErrBroken, ErrNewer.

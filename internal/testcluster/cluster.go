@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"bytes"
 	"fmt"
 	"net"
 	"net/http"
@@ -56,7 +57,11 @@ func (s *Server) waitUp() {
 			s.t.Fatalf("weed %s has ended", strings.Join(s.args, " "))
 		default:
 		}
-		return Do(http.MethodGet, s.URL("/healthz"), "").Want(http.StatusOK)
+		a := Do(http.MethodGet, s.URL("/healthz"), "")
+		if bytes.Contains(a.Body, []byte("speaks TLS only")) {
+			return nil
+		}
+		return a.Want(http.StatusOK)
 	})
 }
 

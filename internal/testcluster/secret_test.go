@@ -140,6 +140,12 @@ func TestSecret(t *testing.T) {
 		s.Restart("-secretFile="+file, "-secretOptional")
 		works(fmt.Sprint("with the secret on ", i+1, " servers"), known)
 	}
+	testcluster.WaitFor(t, "clients of the filer need no key", func() error {
+		if out, code := weed(t, "shell", "-secretFile="+file, "-master="+masters[0], "-c", "user.set -actions=Admin:/ anonymous"); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
 	for i, s := range servers {
 		s.Term()
 		s.Restart("-secretOptional=false")

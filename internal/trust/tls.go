@@ -25,6 +25,8 @@ const Name = "cluster.weed.internal"
 const (
 	HTTP = "http/1.1"
 	Raft = "weed-raft"
+	// Blobs is HTTP. A server agrees to it if it wants blobs under TLS, too: see DialForBlobs.
+	Blobs = "weed-blobs"
 )
 
 var (
@@ -139,7 +141,7 @@ func (o *openServers) add(address string, now time.Time) {
 
 // Dial connects to a server that has the secret. The time of the dialer holds for the handshake, too. While the secret is
 // optional, a server without it is spoken to without TLS. Errors: ErrOpen, ErrStranger, those of the dialer.
-func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address, protocol string) (net.Conn, error) {
+func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address string, protocols ...string) (net.Conn, error) {
 	if t == nil || t.mode == Optional && t.open.has(address, t.now()) {
 		return d.DialContext(ctx, "tcp", address)
 	}
@@ -147,7 +149,7 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address, protocol strin
 	if err != nil {
 		return nil, err
 	}
-	secured, err := t.secure(ctx, conn, d.Timeout, protocol)
+	secured, err := t.secure(ctx, conn, d.Timeout, protocols)
 	if err == nil {
 		return secured, nil
 	}
@@ -160,8 +162,21 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address, protocol strin
 	return d.DialContext(ctx, "tcp", address)
 }
 
+// DialForBlobs connects to a volume server for requests that carry a token. They go without TLS, which keeps sendfile and splice,
+// unless the server wants it. The server says so in a handshake, so nothing leaves in the clear before, and nobody between can
+// change the answer.
+func (t *Trust) DialForBlobs(ctx context.Context, d *net.Dialer, address string) (net.Conn, error) {
+	conn, err := t.Dial(ctx, d, address, Blobs, HTTP)
+	secured, ok := conn.(*tls.Conn)
+	if !ok || secured.ConnectionState().NegotiatedProtocol == Blobs {
+		return conn, err
+	}
+	_ = conn.Close()
+	return d.DialContext(ctx, "tcp", address)
+}
+
 // secure shakes hands.
-func (t *Trust) secure(ctx context.Context, conn net.Conn, timeout time.Duration, protocol string) (*tls.Conn, error) {
+func (t *Trust) secure(ctx context.Context, conn net.Conn, timeout time.Duration, protocols []string) (*tls.Conn, error) {
 	if t.mode == Optional && (timeout == 0 || timeout > optionalPatience) {
 		timeout = optionalPatience
 	}
@@ -171,7 +186,7 @@ func (t *Trust) secure(ctx context.Context, conn net.Conn, timeout time.Duration
 		defer cancel()
 	}
 	cfg := t.get().client.Clone()
-	cfg.NextProtos = []string{protocol}
+	cfg.NextProtos = protocols
 	secured := tls.Client(conn, cfg)
 	err := secured.HandshakeContext(ctx)
 	var plain tls.RecordHeaderError

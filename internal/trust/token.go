@@ -18,13 +18,15 @@ import (
 // A Use is what a token is good for.
 type Use int
 
-// Write is for puts and deletes, Read for reads.
+// Write is for puts and deletes, Read for reads. Manifest is for the put of a chunk manifest: its writer can read and delete all blobs
+// that it lists, so a token for one blob is not enough.
 const (
 	Write Use = iota
 	Read
+	Manifest
 )
 
-var purposes = [...]string{Write: "tokens to write blobs", Read: "tokens to read blobs"}
+var purposes = [...]string{Write: "tokens to write blobs", Read: "tokens to read blobs", Manifest: "tokens to write manifests"}
 
 // Life is that of a token where nobody says another: it must be there when a request begins.
 const Life = time.Minute
@@ -60,6 +62,11 @@ var header = base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"HS256","typ":"
 
 // Sign returns a token for count blobs from fid on.
 func (t *Trust) Sign(use Use, fid blob.FileID, count uint64, life time.Duration) string {
+	return t.SignFor("", use, fid, count, life)
+}
+
+// SignFor is Sign for a token that says to whom it was given.
+func (t *Trust) SignFor(subject string, use Use, fid blob.FileID, count uint64, life time.Duration) string {
 	now := t.now().Unix()
 	var room [160]byte
 	b := fid.AppendText(append(room[:0], `{"fid":"`...))
@@ -67,6 +74,10 @@ func (t *Trust) Sign(use Use, fid blob.FileID, count uint64, life time.Duration)
 	b = strconv.AppendInt(append(b, `,"exp":`...), now+int64(life/time.Second), 10)
 	if count > 1 {
 		b = strconv.AppendUint(append(b, `,"n":`...), count, 10)
+	}
+	if subject != "" {
+		quoted, _ := json.Marshal(subject) // any string can be
+		b = append(append(b, `,"sub":`...), quoted...)
 	}
 	b = append(b, '}')
 	var text [320]byte
@@ -81,6 +92,7 @@ func (t *Trust) Sign(use Use, fid blob.FileID, count uint64, life time.Duration)
 // claims are those of a token. The rest of jwt.Claims it has from jwt.RegisteredClaims, which stay empty.
 type claims struct {
 	FID     string `json:"fid"`
+	Who     string `json:"sub"`
 	Count   uint64 `json:"n"`
 	Issued  int64  `json:"iat"` // unix seconds, as Expires
 	Expires int64  `json:"exp"`
@@ -117,28 +129,44 @@ func (t *Trust) read(use Use, token string) (c *claims, ok bool) {
 	return c, err == nil && json.Unmarshal(text, c) == nil
 }
 
-// Check returns ErrToken unless the token covers the blob.
-func (t *Trust) Check(use Use, token string, fid blob.FileID) error {
+// errUnsigned does not say more: what is wrong with a token that nobody here has signed is nobody's business.
+var errUnsigned = fmt.Errorf("%w: it is malformed, for another use, or signed by somebody else", ErrToken)
+
+// Check returns to whom a token was given, "" for a holder of the secret. The error is ErrToken, unless the token covers the blob.
+func (t *Trust) Check(use Use, token string, fid blob.FileID) (subject string, err error) {
 	if token == "" {
-		return fmt.Errorf("%w: there is none", ErrToken)
+		return "", fmt.Errorf("%w: there is none. A master gives one with /dir/assign and /dir/lookup?fileId=", ErrToken)
 	}
 	c, ok := t.read(use, token)
-	if !ok { // what is wrong with it is nobody's business
-		return fmt.Errorf("%w: it is malformed, or signed by somebody else", ErrToken)
+	if !ok {
+		return t.checkForeign(use, token, fid)
 	}
-	err := t.times.Validate(c)
+	if err := t.times.Validate(c); err != nil {
+		return "", t.explain(err, date(c.Expires))
+	}
+	return c.Who, covers(c.FID, max(c.Count, 1), fid)
+}
+
+// explain turns an error of package jwt into an ErrToken.
+func (t *Trust) explain(err error, expires *jwt.NumericDate) error {
 	switch {
-	case errors.Is(err, jwt.ErrTokenUsedBeforeIssued):
+	case err == nil:
+		return nil
+	case errors.Is(err, jwt.ErrTokenUsedBeforeIssued), errors.Is(err, jwt.ErrTokenNotValidYet):
 		return fmt.Errorf("%w: by the clock of this server it was signed in the future: set the clocks of the servers", ErrToken)
 	case errors.Is(err, jwt.ErrTokenExpired):
-		return fmt.Errorf("%w: it expired %v ago by the clock of this server. Ask the master for another one, and if that is new, set the clocks",
-			ErrToken, t.now().Sub(time.Unix(c.Expires, 0)).Round(time.Second))
-	case err != nil:
+		return fmt.Errorf("%w: it expired %v ago by the clock of this server. Ask for another one, and if that is new, set the clocks",
+			ErrToken, t.now().Sub(expires.Time).Round(time.Second))
+	case errors.Is(err, jwt.ErrTokenRequiredClaimMissing):
 		return fmt.Errorf("%w: it does not say until when", ErrToken)
 	}
-	first, err := blob.ParseFileID(c.FID)
-	if err != nil || first.Volume != fid.Volume || first.Cookie != fid.Cookie || fid.Key < first.Key ||
-		uint64(fid.Key-first.Key) >= max(c.Count, 1) {
+	return errUnsigned
+}
+
+// covers returns ErrToken unless fid is one of count blobs from a first one on.
+func covers(from string, count uint64, fid blob.FileID) error {
+	first, err := blob.ParseFileID(from)
+	if err != nil || first.Volume != fid.Volume || first.Cookie != fid.Cookie || fid.Key < first.Key || uint64(fid.Key-first.Key) >= count {
 		return fmt.Errorf("%w: it is for another blob", ErrToken)
 	}
 	return nil

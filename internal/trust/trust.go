@@ -6,7 +6,7 @@
 //	t, err := trust.Open("cluster.secret", trust.Required, logger)
 //	conn, err := t.Dial(ctx, &net.Dialer{}, "10.0.0.1:9333", trust.HTTP)  // ErrOpen, ErrStranger
 //	token := t.Sign(trust.Write, fid, 1, time.Minute)
-//	err = t.Check(trust.Write, token, fid)                               // ErrToken
+//	who, err := t.Check(trust.Write, token, fid)                          // ErrToken
 //
 // # Certificates
 //
@@ -16,7 +16,7 @@
 //
 // # Tokens
 //
-// JSON Web Tokens (RFC 7519) with HS256, as SeaweedFS has them: fid, exp. Ours also have iat, and n where they cover n
+// JSON Web Tokens (RFC 7519) with HS256, as SeaweedFS has them: fid, exp. Ours also have iat, sub, and n where they cover n
 // blobs from fid on.
 //
 // A nil *Trust is that of a cluster without a secret: it dials without TLS.
@@ -47,6 +47,8 @@ const (
 	// Recognised is for an open server whose secret has another purpose: tools that have it may use it. Other servers are
 	// spoken to without it.
 	Recognised
+	// Encrypting is for an open server that takes TLS only. Its parts speak to each other with the secret.
+	Encrypting
 )
 
 // Trust is what a process has from the secret of its cluster. All methods may be called concurrently.
@@ -58,6 +60,8 @@ type Trust struct {
 	open  openServers
 	times *jwt.Validator // of tokens
 
+	foreign ForeignKeys
+
 	current atomic.Pointer[derived]
 	looked  atomic.Int64 // the second in which the file was last looked at
 
@@ -68,7 +72,8 @@ type Trust struct {
 // derived is what comes from one content of the file.
 type derived struct {
 	server, client *tls.Config
-	tokens         [2]tokenKeys // by Use
+	tokens         [len(purposes)]tokenKeys // by Use
+	secret         *secret.Secret
 }
 
 // stamp tells one content of a file from another.
@@ -98,6 +103,9 @@ func Open(path string, mode Mode, log *slog.Logger) (*Trust, error) {
 	return t, nil
 }
 
+// Secret returns the secret as it is now. The pointer stays the same until its file changes.
+func (t *Trust) Secret() *secret.Secret { return t.get().secret }
+
 // Closed reports whether those without the secret are kept out.
 func (t *Trust) Closed() bool { return t != nil && t.mode == Required }
 
@@ -110,7 +118,7 @@ func (t *Trust) Outgoing() *Trust {
 }
 
 func derive(s *secret.Secret) *derived {
-	d := &derived{}
+	d := &derived{secret: s}
 	d.server, d.client = tlsConfigs(s)
 	for use, purpose := range purposes {
 		d.tokens[use] = newTokenKeys(s, purpose)

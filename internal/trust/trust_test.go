@@ -157,7 +157,7 @@ func TestFile(t *testing.T) {
 		t.Helper()
 		theirs := New(s, Required)
 		theirs.now = trust.now
-		if err := theirs.Check(Write, trust.Sign(Write, fid, 1, Life), fid); err != nil {
+		if _, err := theirs.Check(Write, trust.Sign(Write, fid, 1, Life), fid); err != nil {
 			t.Error(err)
 		}
 	}
@@ -225,7 +225,7 @@ func TestTokens(t *testing.T) {
 		{"another algorithm", forge(`{"alg":"RS256","typ":"JWT"}`, body, key), fid, "malformed"},
 		{"a longer one", forge(`{"alg":"HS512","typ":"JWT"}`, body, key), fid, "malformed"},
 	} {
-		err := trust.Check(Write, c.token, c.fid)
+		_, err := trust.Check(Write, c.token, c.fid)
 		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, ErrToken) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}
@@ -235,7 +235,7 @@ func TestTokens(t *testing.T) {
 	}
 	both := New(parse(t, secret.New(), s), Required)
 	both.now = trust.now
-	if err := both.Check(Write, good, fid); err != nil {
+	if _, err := both.Check(Write, good, fid); err != nil {
 		t.Errorf("signed by the second secret: %v", err)
 	}
 }
@@ -260,7 +260,7 @@ func BenchmarkTokens(b *testing.B) {
 		b.ReportAllocs()
 		token := trust.Sign(Write, fid, 1, Life)
 		for b.Loop() {
-			if err := trust.Check(Write, token, fid); err != nil {
+			if _, err := trust.Check(Write, token, fid); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -63,10 +63,12 @@ const (
 	HeaderForwarded = "Weed-Forwarded"
 	// HeaderPassedOn marks a write that another volume server has passed on to the primary.
 	HeaderPassedOn = "Weed-Passed-On"
+	// HeaderCaller names the client for which a master asks the leader, escaped as in a query.
+	HeaderCaller = "Weed-Caller"
 )
 
 // ServerHeaders are all of them.
-var ServerHeaders = [...]string{HeaderForwarded, HeaderPassedOn}
+var ServerHeaders = [...]string{HeaderForwarded, HeaderPassedOn, HeaderCaller}
 
 // ReplicaPlacement is a placement code as the public API spells it.
 type ReplicaPlacement struct {

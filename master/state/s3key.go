@@ -13,7 +13,7 @@ import (
 const (
 	MaxS3Keys        = 8192 // in the state
 	MaxS3KeyBytes    = 4096 // of one record
-	MaxS3SecretBytes = 1024 // of a sealed secret
+	MaxS3SecretBytes = 3200 // of a sealed secret, or policy
 )
 
 // ErrS3KeysChanged says that S3 keys are at another revision than the one for which a change was meant.

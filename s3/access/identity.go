@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"weed/internal/auth"
 	"weed/internal/plaintext"
 )
 
@@ -18,18 +19,13 @@ type Identity struct {
 	Name    string
 	Account string // the ID that owners are shown with: the name, unless the file says another
 	grants  []grant
-}
-
-// A grant gives a right, perhaps only in some buckets or for some keys.
-type grant struct {
-	right       right
-	bucket, key string // patterns; "" is all
+	policy  *Policy // all of its own in one, nil for none
 }
 
 // may reports whether one of rights is granted. With anyKey a grant for some keys of the bucket is enough.
 func (i *Identity) may(rights right, bucket, key string, anyKey bool) bool {
 	for _, g := range i.grants {
-		if g.right&rights != 0 && (g.bucket == "" || matches(g.bucket, bucket)) && (g.key == "" || anyKey || matches(g.key, key)) {
+		if g.right&rights != 0 && g.dir == "" && (g.bucket == "" || matches(g.bucket, bucket)) && (g.key == "" || anyKey || matches(g.key, key)) {
 			return true
 		}
 	}
@@ -60,6 +56,15 @@ func (s *Identities) Of(accessKey string) *Identity {
 	}
 	return s.anonymous
 }
+
+// Knows implements auth.Users.
+func (s *Identities) Knows(accessKey, secret string) (bool, error) {
+	c, found := s.keys[accessKey]
+	return auth.Matches(auth.Hash(c.secret), secret) && found, nil
+}
+
+// User implements auth.Users.
+func (s *Identities) User(accessKey string) auth.User { return s.Of(accessKey) }
 
 // NewIdentities returns none, but for the anonymous one, which may do nothing.
 func NewIdentities() *Identities {
@@ -112,7 +117,7 @@ type identityFile struct {
 //	{"identities": [{"name": "alice", "credentials": [{"accessKey": "…", "secretKey": "…"}], "actions": ["Read", "Write:photos"]}]}
 //
 // An action is Admin, Read, Write, List or Tagging, alone or with a bucket or a bucket and a key behind a colon, which may
-// hold stars. The identity "anonymous" needs no credentials. Whatever is not understood is an error: it might be a limit.
+// hold stars. docs/security.md has the actions for filers and blobs. The identity "anonymous" needs no credentials. Whatever is not understood is an error: it might be a limit.
 func ReadIdentities(r io.Reader) (*Identities, error) {
 	var file identityFile
 	d := json.NewDecoder(plaintext.NewReader(r))
@@ -155,20 +160,6 @@ func ReadIdentities(r io.Reader) (*Identities, error) {
 		}
 	}
 	return s, nil
-}
-
-func parseGrant(text string) (grant, error) {
-	name, scope, scoped := strings.Cut(text, ":")
-	r, known := rightNames[name]
-	if !known {
-		return grant{}, fmt.Errorf("unknown action %q: there are Admin, Read, Write, List and Tagging, alone or as Read:bucket or Read:bucket/prefix*", text)
-	}
-	g := grant{right: r}
-	g.bucket, g.key, _ = strings.Cut(scope, "/")
-	if scoped && g.bucket == "" {
-		return grant{}, fmt.Errorf("action %q names no bucket behind its colon", text)
-	}
-	return g, nil
 }
 
 // matches compares text with a pattern in which a star is any text. Its time grows with the product of both lengths at

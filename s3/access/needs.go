@@ -3,7 +3,7 @@ package access
 import "weed/s3/request"
 
 // A right is an action of an identity.
-type right uint8
+type right uint16
 
 const (
 	admin right = 1 << iota
@@ -11,10 +11,14 @@ const (
 	write
 	list
 	tagging
+	blobs
+	readBlobs
+	monitor
 	noOp // known, for operations that this server does not do
 )
 
-var rightNames = map[string]right{"Admin": admin, "Read": read, "Write": write, "List": list, "Tagging": tagging, "ReadAcp": noOp, "WriteAcp": noOp}
+var rightNames = map[string]right{"Admin": admin, "Read": read, "Write": write, "List": list, "Tagging": tagging, "ReadAcp": noOp, "WriteAcp": noOp,
+	"Blobs": blobs, "ReadBlobs": readBlobs, "Monitor": monitor}
 
 // A need is what an operation takes: one of these rights, or all of these actions of a bucket policy.
 type need struct {
@@ -82,6 +86,11 @@ func init() {
 		"DeletePublicAccessBlock", "PutPublicAccessBlock", "PutBucketOwnershipControls", "DeleteBucketOwnershipControls"} {
 		needs[op] = need{rights: admin, onBucket: true}
 	}
+	for op, n := range needs {
+		for _, action := range n.ofUser(op).actions {
+			policyActions[action] = actionKind{n.onBucket, n.actions == nil}
+		}
+	}
 }
 
 // Allowed reports whether who may do op. Policy is the bucket's, or nil. Key is that of the object; for a listing it is the
@@ -91,14 +100,29 @@ func Allowed(who *Identity, policy *Policy, op request.Operation, bucket, key st
 	if !known {
 		return false
 	}
-	if op == "GetBucketPolicy" || op == "PutBucketPolicy" || op == "DeleteBucketPolicy" {
-		return who.may(admin, bucket, key, false)
+	own := silent
+	if who.policy != nil {
+		own = who.policy.judge(n.ofUser(op), bucket, key)
 	}
-	switch policy.judge(&n, bucket, key) {
+	if op == "GetBucketPolicy" || op == "PutBucketPolicy" || op == "DeleteBucketPolicy" { // with which a user could raise its own rights
+		return own != denied && who.may(admin, bucket, key, false)
+	}
+	switch max(own, policy.judge(&n, bucket, key)) {
 	case allowed:
 		return true
 	case denied:
 		return false
 	}
 	return who.may(n.rights|admin, bucket, key, n.anyKey)
+}
+
+// ofUser returns the need as the policy of a user meets it. That can also name the operations that no bucket gives to everybody.
+func (n need) ofUser(op request.Operation) *need {
+	switch {
+	case op == request.ListBuckets:
+		n.actions = []string{"ListAllMyBuckets"}
+	case n.actions == nil:
+		n.actions = []string{string(op)}
+	}
+	return &n
 }

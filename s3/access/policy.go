@@ -13,7 +13,7 @@ const MaxPolicyBytes = 20 << 10
 
 const maxResourceBytes = 2 << 10 // a bucket, a key and some stars
 
-// A Policy is a bucket's, for everybody.
+// A Policy is a bucket's, for everybody, or a user's, for all buckets.
 type Policy struct {
 	statements []statement
 	facts      Facts // nil where they are not known: then conditions let nobody in, and keep everybody out
@@ -48,6 +48,7 @@ func (s statement) isPublic() bool {
 	return !s.deny && !slices.ContainsFunc(s.conditions, func(c condition) bool { return c.isNarrow() })
 }
 
+// A higher verdict wins.
 type verdict byte
 
 const (
@@ -109,16 +110,13 @@ func (s *statement) covers(resource string) bool {
 	return slices.ContainsFunc(s.resources, func(pattern string) bool { return match(pattern, resource, true) })
 }
 
-// policyActions are those that a policy may name, and whether they are about the bucket.
-var policyActions = func() map[string]bool {
-	all := map[string]bool{}
-	for _, n := range needs {
-		for _, a := range n.actions {
-			all[a] = n.onBucket
-		}
-	}
-	return all
-}()
+// policyActions are those that a policy may name.
+var policyActions = map[string]actionKind{}
+
+type actionKind struct {
+	onBucket  bool // it is about the bucket, and not a key
+	usersOnly bool // no bucket's policy has it
+}
 
 func invalid(format string, args ...any) *s3err.Error {
 	return s3err.MalformedPolicy.Because(format, args...)
@@ -159,6 +157,12 @@ func ReadPolicy(text []byte, bucket string) (*Policy, error) {
 	return p, nil
 }
 
+// ReadUserPolicy is ReadPolicy for that of a user or a group. It has no Principal, and may name any bucket.
+func ReadUserPolicy(text []byte) (*Policy, error) { return ReadPolicy(text, ofUser) }
+
+// ofUser stands for the bucket of a user's policy.
+const ofUser = ""
+
 func readStatements(value json.RawMessage, bucket string) ([]statement, error) {
 	list := []json.RawMessage{value}
 	if value[0] == '[' {
@@ -183,7 +187,11 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 		return s, err
 	}
 	for _, name := range []string{"Effect", "Principal", "Action", "Resource"} {
-		if members[name] == nil {
+		if name == "Principal" && bucket == ofUser {
+			if members[name] != nil {
+				return s, invalid("The policy of a user has no Principal")
+			}
+		} else if members[name] == nil {
 			return s, invalid("Missing required field %s", name)
 		}
 	}
@@ -198,7 +206,7 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 		case "Principal":
 			err = checkPrincipal(value)
 		case "Action":
-			actions, err = readActions(value)
+			actions, err = readActions(value, bucket)
 		case "Resource":
 			err = s.readResources(value, bucket)
 		default:
@@ -225,7 +233,8 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 func (s *statement) applies(bucket string) bool {
 	for _, a := range s.actions {
 		for _, r := range s.resources {
-			if policyActions[a] && match(r, bucket, true) || !policyActions[a] && strings.ContainsAny(r, "/*") {
+			isBucket := match(r, bucket, true) || bucket == ofUser && !strings.Contains(r, "/")
+			if onBucket := policyActions[a].onBucket; onBucket && isBucket || !onBucket && strings.ContainsAny(r, "/*") {
 				return true
 			}
 		}
@@ -249,7 +258,7 @@ func checkPrincipal(value json.RawMessage) error {
 }
 
 // readActions returns the actions that each pattern covers.
-func readActions(value json.RawMessage) (all [][]string, err error) {
+func readActions(value json.RawMessage, bucket string) (all [][]string, err error) {
 	patterns, err := texts(value)
 	if err != nil {
 		return nil, invalid("Policy has invalid action")
@@ -260,8 +269,8 @@ func readActions(value json.RawMessage) (all [][]string, err error) {
 			name, isS3 = "*", true
 		}
 		var some []string
-		for a := range policyActions {
-			if isS3 && match(name, strings.ToLower(a), true) {
+		for a, kind := range policyActions {
+			if isS3 && (bucket == ofUser || !kind.usersOnly) && match(name, strings.ToLower(a), true) {
 				some = append(some, a)
 			}
 		}
@@ -284,7 +293,7 @@ func (s *statement) readResources(value json.RawMessage, bucket string) error {
 			resource, isS3 = "*", true
 		}
 		name, _, _ := strings.Cut(resource, "/")
-		if !isS3 || len(resource) > maxResourceBytes || strings.Contains(resource, "${") || !match(name, bucket, true) {
+		if !isS3 || len(resource) > maxResourceBytes || strings.Contains(resource, "${") || bucket != ofUser && !match(name, bucket, true) {
 			return invalid("Policy has invalid resource").With("Reason", arn)
 		}
 		s.resources = append(s.resources, resource)

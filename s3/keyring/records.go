@@ -1,6 +1,6 @@
-// Package keyring keeps the access keys of S3 clients with the masters, so that all gateways of a cluster know them.
+// Package keyring keeps users, their keys, groups and policies with the masters, so that all servers of a cluster know them.
 //
-// Records makes, lists, disables and deletes keys. A Ring is what a gateway asks: it follows the records and keeps them
+// Records makes, lists, disables and deletes them. A Ring is what a gateway asks: it follows the records and keeps them
 // while no master answers.
 //
 // The masters see no secret in the clear: each record is sealed with the secret of the cluster, together with the access
@@ -15,6 +15,7 @@
 package keyring
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -31,6 +32,9 @@ import (
 
 // purpose is that for which records are sealed. It is a part of the format of records.
 const purpose = "S3 key"
+
+// hashMark begins what is sealed in the place of a secret that is not kept.
+const hashMark = "\x00"
 
 // ErrNoKey says that there is no such access key.
 var ErrNoKey = errors.New("there is no such access key")
@@ -51,7 +55,8 @@ type Records struct {
 // Key is an access key with what the masters have on record of it.
 type Key struct {
 	AccessKey string
-	Secret    string // "" if it can't be opened
+	Secret    string // "" if it can't be opened, or is not kept
+	Hash      []byte // of a secret that is not kept
 	Identity  string
 	Actions   []string
 	Created   time.Time
@@ -76,6 +81,9 @@ func (r *Records) open(k *wire.S3Key) Key {
 	}
 	text, err := r.Secret.Open(purpose, k.Secret, about(k))
 	key.Secret, key.Err = string(text), err
+	if hash, hashed := bytes.CutPrefix(text, []byte(hashMark)); hashed {
+		key.Secret, key.Hash = "", hash
+	}
 	return key
 }
 
@@ -87,15 +95,20 @@ func (r *Records) List(ctx context.Context) ([]Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys := make([]Key, len(now.Keys))
+	keys := make([]Key, 0, len(now.Keys))
 	for i := range now.Keys {
-		keys[i] = r.open(&now.Keys[i])
+		if isKey(now.Keys[i].AccessKey) {
+			keys = append(keys, r.open(&now.Keys[i]))
+		}
 	}
 	return keys, nil
 }
 
 // Create makes a key for an identity, with actions in the words of package access.
 func (r *Records) Create(ctx context.Context, identity string, actions []string) (Key, error) {
+	if _, err := access.NewIdentity(identity, actions); err != nil {
+		return Key{}, err
+	}
 	record, err := r.seal(draw(identity, actions))
 	if err != nil {
 		return Key{}, err
@@ -114,10 +127,10 @@ func (r *Records) seal(k Key) (wire.S3Key, error) {
 	if r.Secret == nil {
 		return wire.S3Key{}, errNoSecret
 	}
-	if _, err := access.NewIdentity(k.Identity, k.Actions); err != nil {
-		return wire.S3Key{}, err
+	if k.Hash != nil {
+		k.Secret = hashMark + string(k.Hash)
 	}
-	record := wire.S3Key{AccessKey: k.AccessKey, Identity: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix()}
+	record := wire.S3Key{AccessKey: k.AccessKey, Identity: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix(), Disabled: k.Disabled}
 	record.Secret = r.Secret.Seal(purpose, []byte(k.Secret), about(&record))
 	return record, nil
 }
@@ -134,7 +147,7 @@ func (r *Records) put(ctx context.Context, revision uint64, k Key) error {
 // Disable has a key refused from now on, or accepted again. Errors: ErrNoKey.
 func (r *Records) Disable(ctx context.Context, accessKey string, disabled bool) error {
 	return r.change(ctx, func(now *wire.S3Keys) error {
-		record, err := find(now, accessKey)
+		record, err := findKey(now, accessKey)
 		if err != nil || record.Disabled == disabled {
 			return err
 		}
@@ -146,11 +159,19 @@ func (r *Records) Disable(ctx context.Context, accessKey string, disabled bool) 
 // Delete takes a key out for good. Errors: ErrNoKey.
 func (r *Records) Delete(ctx context.Context, accessKey string) error {
 	return r.change(ctx, func(now *wire.S3Keys) error {
-		if _, err := find(now, accessKey); err != nil {
+		if _, err := findKey(now, accessKey); err != nil {
 			return err
 		}
 		return r.Masters.RemoveS3Key(ctx, now.Revision, accessKey)
 	})
+}
+
+// findKey finds no user, group or policy.
+func findKey(in *wire.S3Keys, accessKey string) (wire.S3Key, error) {
+	if !isKey(accessKey) {
+		in = &wire.S3Keys{}
+	}
+	return find(in, accessKey)
 }
 
 func find(in *wire.S3Keys, accessKey string) (wire.S3Key, error) {

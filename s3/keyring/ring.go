@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"weed/client"
+	"weed/internal/auth"
 	"weed/internal/outage"
+	"weed/internal/secret"
 	"weed/internal/wire"
 	"weed/s3/access"
 )
@@ -17,9 +20,11 @@ import (
 // Config of a Ring. Zero values mean the defaults named.
 type Config struct {
 	Records
-	Own    *access.Identities // of the gateway's own configuration; nil: none
-	Logger *slog.Logger       // nil: discard
-	Every  time.Duration      // between two questions to the masters; 1 s
+	// Current returns the secret of the cluster, which may change; nil: it is always that of Records.
+	Current func() *secret.Secret
+	Own     *access.Identities // of the gateway's own configuration; nil: none
+	Logger  *slog.Logger       // nil: discard
+	Every   time.Duration      // between two questions to the masters; 1 s
 }
 
 // Ring is the keys that a gateway knows: those of its own configuration, and those that the masters keep. It may be asked by
@@ -34,11 +39,13 @@ type Ring struct {
 // opened are the records of one revision. They never change.
 type opened struct {
 	records wire.S3Keys
-	keys    map[string]credential
+	with    *secret.Secret
+	keys    map[string]credential // also of users, by the names of their records
 }
 
 type credential struct {
-	secret string
+	secret string           // "" signs nothing
+	hash   []byte           // of the secret; nil logs nobody in
 	who    *access.Identity // nil: the key is disabled
 }
 
@@ -52,7 +59,7 @@ func New(cfg Config) *Ring {
 	}
 	cfg.Every = cmp.Or(cfg.Every, time.Second)
 	r := &Ring{cfg: cfg, log: cfg.Logger, away: outage.New(cfg.Logger, outage.Grace,
-		"the masters do not say which keys S3 clients have: those that are known stay", "the masters say which keys S3 clients have")}
+		"the masters do not say which keys clients have: those that are known stay", "the masters say which keys clients have")}
 	r.now.Store(&opened{})
 	return r
 }
@@ -61,7 +68,7 @@ func New(cfg Config) *Ring {
 // started where a client's key is in the environment does not give that client more rights, nor a disabled key back.
 func (r *Ring) Secret(accessKey string) (secret string, found bool) {
 	if c, kept := r.now.Load().keys[accessKey]; kept {
-		return c.secret, c.who != nil
+		return c.secret, c.secret != ""
 	}
 	if r.cfg.Own != nil {
 		return r.cfg.Own.Secret(accessKey)
@@ -71,20 +78,39 @@ func (r *Ring) Secret(accessKey string) (secret string, found bool) {
 
 // Of returns the identity of an access key, and for "", a disabled and an unknown one that of everybody.
 func (r *Ring) Of(accessKey string) *access.Identity {
-	c, kept := r.now.Load().keys[accessKey]
-	switch {
-	case c.who != nil:
+	keys := r.now.Load().keys
+	c, kept := keys[accessKey]
+	if c.who != nil {
 		return c.who
-	case r.cfg.Own == nil:
-		return nobody
-	case kept:
-		return r.cfg.Own.Of("")
 	}
-	return r.cfg.Own.Of(accessKey)
+	own := cmp.Or(r.cfg.Own, noIdentities)
+	if _, found := own.Secret(accessKey); found && !kept {
+		return own.Of(accessKey)
+	}
+	return cmp.Or(keys[anonymousRecord].who, own.Of(""))
 }
 
-// Heard reports whether the masters have said which keys there are.
-func (r *Ring) Heard() bool { return r.now.Load().keys != nil }
+var (
+	noIdentities    = access.NewIdentities()
+	anonymousRecord = User.record(access.Anonymous)
+	errUnheard      = fmt.Errorf("%w: no master says which keys there are", client.ErrUnavailable)
+)
+
+// User implements auth.Users.
+func (r *Ring) User(accessKey string) auth.User { return r.Of(accessKey) }
+
+// Knows implements auth.Users.
+func (r *Ring) Knows(accessKey, secret string) (bool, error) {
+	keys := r.now.Load().keys
+	if c, kept := keys[accessKey]; kept {
+		return auth.Matches(c.hash, secret), nil
+	}
+	own := cmp.Or(r.cfg.Own, noIdentities)
+	if _, found := own.Secret(accessKey); !found && keys == nil {
+		return false, errUnheard
+	}
+	return own.Knows(accessKey, secret)
+}
 
 // nobody may do nothing.
 var nobody = &access.Identity{Name: access.Anonymous, Account: access.Anonymous}
@@ -157,22 +183,35 @@ func (r *Ring) refresh(ctx context.Context) error {
 	defer cancel()
 	before := r.now.Load()
 	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
-	if err != nil || before.keys != nil && records.Same(&before.records) {
+	opener := r.cfg.Records
+	if r.cfg.Current != nil {
+		opener.Secret = r.cfg.Current()
+	}
+	if err != nil || before.keys != nil && records.Same(&before.records) && before.with == opener.Secret {
 		return err
 	}
-	next := &opened{records: records, keys: make(map[string]credential, len(records.Keys))}
+	all := directory{records: make(map[string]Key, len(records.Keys)), policies: map[string]*access.Policy{}}
 	for i := range records.Keys {
-		key := r.cfg.open(&records.Keys[i])
+		all.records[records.Keys[i].AccessKey] = opener.open(&records.Keys[i])
+	}
+	next := &opened{records: records, with: opener.Secret, keys: make(map[string]credential, len(records.Keys))}
+	for name, key := range all.records {
 		if key.Disabled {
-			next.keys[key.AccessKey] = credential{}
+			next.keys[name] = credential{}
 			continue
 		}
-		who, err := access.NewIdentity(key.Identity, key.Actions)
-		if err = cmp.Or(key.Err, err); err != nil {
-			r.log.Error("a key of S3 clients is refused: put back the secret that it was made with, or delete the key", "accessKey", key.AccessKey, "err", err)
+		if !isKey(name) && name != User.record(key.Identity) {
 			continue
 		}
-		next.keys[key.AccessKey] = credential{key.Secret, who}
+		who, err := all.identity(&key)
+		if err != nil {
+			r.log.Error("a key or a user is refused: put back the secret that it was made with, or delete it", "name", name, "err", err)
+			continue
+		}
+		if key.Secret != "" {
+			key.Hash = auth.Hash(key.Secret)
+		}
+		next.keys[name] = credential{key.Secret, key.Hash, who}
 	}
 	r.now.Store(next)
 	return nil

@@ -1,0 +1,59 @@
+package keyring
+
+import (
+	"fmt"
+	"slices"
+
+	"weed/s3/access"
+)
+
+// directory is the opened records of one revision, by name.
+type directory struct {
+	records  map[string]Key
+	policies map[string]*access.Policy // those that were read
+}
+
+// identity returns what the holder of a key may do, or a user without one: the actions of the key, and all that its user has.
+// Whatever of that can't be read is an error, since it may deny something.
+func (d *directory) identity(k *Key) (*access.Identity, error) {
+	if k.Err != nil {
+		return nil, k.Err
+	}
+	var actions, needed []string
+	var policies []*access.Policy
+	if isKey(k.AccessKey) {
+		actions = slices.Clone(k.Actions)
+	}
+	if _, isUser := d.records[User.record(k.Identity)]; isUser {
+		needed = append(needed, User.record(k.Identity))
+	}
+	for i := 0; i < len(needed); i++ {
+		record, found := d.records[needed[i]]
+		if !found || record.Err != nil {
+			return nil, fmt.Errorf("%s is missing, or sealed with another secret", needed[i])
+		}
+		e := entryOf(&record)
+		actions = append(actions, e.Actions...)
+		for _, name := range e.refers() {
+			if !slices.Contains(needed, name) {
+				needed = append(needed, name)
+			}
+		}
+		if e.Kind == Policy {
+			p, err := d.policy(&e)
+			if err != nil {
+				return nil, err
+			}
+			policies = append(policies, p)
+		}
+	}
+	return access.NewIdentity(k.Identity, actions, policies...)
+}
+
+func (d *directory) policy(e *Entry) (p *access.Policy, err error) {
+	if p = d.policies[e.Name]; p == nil {
+		p, err = access.ReadUserPolicy(e.Document)
+		d.policies[e.Name] = p
+	}
+	return p, err
+}

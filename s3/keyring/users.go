@@ -1,0 +1,205 @@
+package keyring
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/internal/auth"
+	"weed/internal/plaintext"
+	"weed/internal/wire"
+	"weed/s3/access"
+)
+
+// A Kind is what a record stands for that is no key. Its name is the kind, a slash and the name: no access key has a slash.
+type Kind string
+
+// A user has actions, groups and policies. A group has actions and policies. A policy has a document.
+const (
+	User   Kind = "user"
+	Group  Kind = "group"
+	Policy Kind = "policy"
+)
+
+func (k Kind) record(name string) string { return string(k) + "/" + name }
+
+func isKey(record string) bool { return !strings.Contains(record, "/") }
+
+// maxDocumentBytes bounds a policy without its white space, so that it fits into a record.
+const maxDocumentBytes = 3 << 10
+
+// An Entry is a user, a group or a policy.
+type Entry struct {
+	Kind     Kind            `json:"-"`
+	Name     string          `json:"name"`
+	Actions  []string        `json:"actions,omitempty"`
+	Groups   []string        `json:"groups,omitempty"`
+	Policies []string        `json:"policies,omitempty"`
+	Document json.RawMessage `json:"document,omitempty"`
+}
+
+var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_+=.@-]{0,63}$`)
+
+// CheckName refuses what can't be the name of an Entry.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
+		return fmt.Errorf("%q is no name: take up to 64 letters from a to z, digits and _+=.@-", name)
+	}
+	return nil
+}
+
+// refers returns the names of the records that an entry needs.
+func (e *Entry) refers() (records []string) {
+	for _, name := range e.Groups {
+		records = append(records, Group.record(name))
+	}
+	for _, name := range e.Policies {
+		records = append(records, Policy.record(name))
+	}
+	return records
+}
+
+// entryOf reads a record. What it refers to stands among its actions, and so is sealed with it.
+func entryOf(k *Key) Entry {
+	kind, name, _ := strings.Cut(k.AccessKey, "/")
+	e := Entry{Kind: Kind(kind), Name: name, Document: []byte(k.Secret)}
+	for _, action := range k.Actions {
+		switch kind, name, _ := strings.Cut(action, "/"); Kind(kind) {
+		case Group:
+			e.Groups = append(e.Groups, name)
+		case Policy:
+			e.Policies = append(e.Policies, name)
+		default:
+			e.Actions = append(e.Actions, action)
+		}
+	}
+	return e
+}
+
+// key checks an entry, and returns it as it is sealed.
+func (e *Entry) key() (Key, error) {
+	k := Key{AccessKey: e.Kind.record(e.Name), Identity: e.Name, Actions: slices.Concat(e.Actions, e.refers()), Created: time.Now()}
+	_, err := access.NewIdentity(e.Name, e.Actions)
+	if err = errors.Join(CheckName(e.Name), err); err != nil || e.Kind != Policy {
+		return k, err
+	}
+	text := plaintext.Decode(e.Document)
+	if _, err := access.ReadUserPolicy(text); err != nil {
+		return k, err
+	}
+	var short bytes.Buffer
+	if err = json.Compact(&short, text); short.Len() > maxDocumentBytes {
+		err = fmt.Errorf("the policy has %d bytes without white space, and may have %d: make two of it", short.Len(), maxDocumentBytes)
+	}
+	k.Secret, e.Document = short.String(), short.Bytes()
+	return k, err
+}
+
+// Entries returns those of a kind, in the order of their names.
+func (r *Records) Entries(ctx context.Context, kind Kind) ([]Entry, error) {
+	now, err := r.Masters.S3Keys(ctx, wire.S3Keys{})
+	entries := []Entry{}
+	for i := range now.Keys {
+		if strings.HasPrefix(now.Keys[i].AccessKey, kind.record("")) {
+			key := r.open(&now.Keys[i])
+			entries = append(entries, entryOf(&key))
+		}
+	}
+	return entries, err
+}
+
+// Set makes an entry, or changes the one that is there. The groups and policies that it names must exist.
+func (r *Records) Set(ctx context.Context, kind Kind, name string, change func(*Entry)) (e Entry, err error) {
+	err = r.change(ctx, func(now *wire.S3Keys) error {
+		e = Entry{Kind: kind, Name: name}
+		if record, missing := find(now, kind.record(name)); missing == nil {
+			if old := r.open(&record); old.Err == nil { // what this secret has not sealed must not get its seal
+				e = entryOf(&old)
+			}
+		}
+		change(&e)
+		key, err := e.key()
+		for _, needed := range e.refers() {
+			err = errors.Join(err, need(now, needed))
+		}
+		if err != nil {
+			return err
+		}
+		return r.put(ctx, now.Revision, key)
+	})
+	return e, err
+}
+
+// need returns an error if there is no such entry.
+func need(now *wire.S3Keys, record string) error {
+	if _, missing := find(now, record); missing != nil {
+		kind, name, _ := strings.Cut(record, "/")
+		return fmt.Errorf("there is no %[1]s %[2]s: %[1]s.list shows them, %[1]s.set makes one", kind, name)
+	}
+	return nil
+}
+
+// Remove deletes an entry that no other one refers to. The keys of a user go first, so that it can be called again after a failure.
+func (r *Records) Remove(ctx context.Context, kind Kind, name string) (err error) {
+	record := kind.record(name)
+	for removed := ""; removed != record && err == nil; {
+		err = r.change(ctx, func(now *wire.S3Keys) error {
+			if err := need(now, record); err != nil {
+				return err
+			}
+			removed = record
+			for _, k := range now.Keys {
+				if slices.Contains(k.Actions, record) {
+					return fmt.Errorf("the %s has this %s: take it away there first", strings.Replace(k.AccessKey, "/", " ", 1), kind)
+				}
+				if kind == User && k.Identity == name && isKey(k.AccessKey) {
+					removed = k.AccessKey
+				}
+			}
+			return r.Masters.RemoveS3Key(ctx, now.Revision, removed)
+		})
+	}
+	return err
+}
+
+// KeyFor makes a key that has the rights of a user. Of a hashed one the secret is not kept, so that it signs no requests of S3.
+func (r *Records) KeyFor(ctx context.Context, user string, hashed bool) (Key, error) {
+	key := draw(user, nil)
+	kept := key
+	if hashed {
+		kept.Secret, kept.Hash = "", auth.Hash(key.Secret)
+	}
+	return key, r.change(ctx, func(now *wire.S3Keys) error {
+		if err := need(now, User.record(user)); err != nil {
+			return err
+		}
+		return r.put(ctx, now.Revision, kept)
+	})
+}
+
+// Reseal seals all records with the secret that signs, so that the others can go. It returns how many it has changed. Records that no
+// secret opens stay as they are, and the error names them.
+func (r *Records) Reseal(ctx context.Context) (changed int, err error) {
+	err = r.change(ctx, func(now *wire.S3Keys) (closed error) {
+		revision := now.Revision
+		for i := range now.Keys {
+			switch key := r.open(&now.Keys[i]); {
+			case key.Err != nil:
+				closed = errors.Join(closed, fmt.Errorf("%s: %w", key.AccessKey, key.Err))
+			case !r.Secret.HasSealed(now.Keys[i].Secret):
+				if err := r.put(ctx, revision, key); err != nil {
+					return err
+				}
+				revision, changed = revision+1, changed+1
+			}
+		}
+		return closed
+	})
+	return changed, err
+}

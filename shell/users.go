@@ -1,0 +1,262 @@
+package shell
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"weed/s3/access"
+	"weed/s3/keyring"
+)
+
+const actionsHelp = "An action is Read, Write, List, Tagging or Admin for a directory of the filer (Read:/docs), for a\n" +
+	"bucket (Read:photos) or for all buckets (Read). Admin alone is everything. Blobs and ReadBlobs get\n" +
+	"tokens for blobs, and Monitor sees status and metrics. A flag that is left out changes nothing."
+
+var userCommands = []Spec{
+	{
+		Name: "user.set", Args: "name", Short: "Make a user, or change what it may do.",
+		Long:    actionsHelp + "\nThe user anonymous stands for clients without a key.",
+		Example: "user.set -actions=Admin:/home/app,Read:photos -groups=readers app", Complete: completeEntries(keyring.User),
+		New: func() Command { return &entrySet{entry: entry{kind: keyring.User}} },
+	},
+	{
+		Name: "user.key", Args: "name", Short: "Make a key with the rights of a user, and show it.",
+		Long:    "It works at filers, S3 gateways and masters within a second. The s3.key commands list and delete keys.",
+		Example: "user.key app", Complete: completeEntries(keyring.User),
+		New: func() Command { return &userKey{entry: entry{kind: keyring.User}} },
+	},
+	listSpec(keyring.User, "List the users, and what they may do."),
+	deleteSpec(keyring.User, "Delete a user and its keys.", "app"),
+	{
+		Name: "group.set", Args: "name", Short: "Make a group of users, or change what they may do.", Long: actionsHelp,
+		Example: "group.set -actions=Read:/docs,List:/docs readers", Complete: completeEntries(keyring.Group),
+		New: func() Command { return &entrySet{entry: entry{kind: keyring.Group}} },
+	},
+	listSpec(keyring.Group, "List the groups, and what their users may do."),
+	deleteSpec(keyring.Group, "Delete a group that has no users.", "readers"),
+	{
+		Name: "policy.set", Args: "name", Short: "Keep a policy for buckets that users and groups can be given.",
+		Long:    "It is a JSON document as IAM has them: statements with Effect, Action, Resource and Condition.",
+		Example: "policy.set -file=keep.json keep", Complete: completeEntries(keyring.Policy),
+		New: func() Command { return &policySet{entry: entry{kind: keyring.Policy}} },
+	},
+	listSpec(keyring.Policy, "List the policies of users and groups."),
+	deleteSpec(keyring.Policy, "Delete a policy that no user and no group has.", "keep"),
+	{
+		Name: "secret.reseal", Short: "Seal all keys and users with the first secret of the file.",
+		Long:    "Do this before the line of an old secret is removed.",
+		Example: "secret.reseal", New: func() Command { return new(secretReseal) },
+	},
+}
+
+func listSpec(kind keyring.Kind, short string) Spec {
+	name := string(kind) + ".list"
+	return Spec{Name: name, Short: short, Example: name, New: func() Command { return &entryList{kind: kind} }}
+}
+
+func deleteSpec(kind keyring.Kind, short, example string) Spec {
+	name := string(kind) + ".delete"
+	return Spec{Name: name, Args: "name", Short: short, Example: name + " " + example, Complete: completeEntries(kind),
+		New: func() Command { return &entryDelete{entry: entry{kind: kind}} }}
+}
+
+func completeEntries(kind keyring.Kind) Source {
+	return func(ctx context.Context, e *Env) (names []string, err error) {
+		entries, err := (&keyring.Records{Masters: e.Client}).Entries(ctx, kind)
+		for _, entry := range entries {
+			names = append(names, entry.Name)
+		}
+		return names, err
+	}
+}
+
+// entry is a part of commands about one user, group or policy.
+type entry struct {
+	output
+	kind keyring.Kind
+	name string
+}
+
+func (c *entry) Check(args []string) (err error) {
+	if c.name, err = oneArg(args, "the name of a "+string(c.kind)+" is"); err != nil {
+		return err
+	}
+	if err := keyring.CheckName(c.name); err != nil {
+		return usageErrorf("%v", err)
+	}
+	return nil
+}
+
+// set changes the entry, and shows it.
+func (c *entry) set(ctx context.Context, e *Env, change func(*keyring.Entry)) error {
+	records, err := e.s3Keys(true)
+	if err != nil {
+		return err
+	}
+	now, err := records.Set(ctx, c.kind, c.name, change)
+	if err != nil {
+		return err
+	}
+	return c.print(e, now, func(w io.Writer) { writeEntries(w, c.kind, now) })
+}
+
+func writeEntries(w io.Writer, kind keyring.Kind, entries ...keyring.Entry) {
+	titles := map[keyring.Kind][]string{keyring.User: {"USER", "ACTIONS", "POLICIES", "GROUPS"}, keyring.Group: {"GROUP", "ACTIONS", "POLICIES"},
+		keyring.Policy: {"POLICY", "DOCUMENT"}}[kind]
+	t := newTable(titles...)
+	for _, e := range entries {
+		cells := []any{e.Name, strings.Join(e.Actions, ","), strings.Join(e.Policies, ","), strings.Join(e.Groups, ",")}
+		if kind == keyring.Policy {
+			cells[1] = string(e.Document)
+		}
+		t.add(cells[:len(titles)]...)
+	}
+	t.write(w)
+}
+
+type entrySet struct {
+	entry
+	actions, policies, groups []string // nil: it stays
+}
+
+func (c *entrySet) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.List(&c.actions, "actions", "What it may do, with commas between the actions.", nil)
+	f.List(&c.policies, "policies", "Its policies.", completeEntries(keyring.Policy))
+	if c.kind == keyring.User {
+		f.List(&c.groups, "groups", "Its groups.", completeEntries(keyring.Group))
+	}
+}
+
+func (c *entrySet) Check(args []string) error {
+	if _, err := access.NewIdentity("", c.actions); err != nil {
+		return usageErrorf("-actions: %v", err)
+	}
+	return c.entry.Check(args)
+}
+
+func (c *entrySet) Run(ctx context.Context, e *Env) error {
+	return c.set(ctx, e, func(now *keyring.Entry) {
+		for field, given := range map[*[]string][]string{&now.Actions: c.actions, &now.Policies: c.policies, &now.Groups: c.groups} {
+			if given != nil {
+				*field = given
+			}
+		}
+	})
+}
+
+type policySet struct {
+	entry
+	file string
+}
+
+func (c *policySet) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.String(&c.file, "file", "file", "The document, on this machine.", nil)
+}
+
+func (c *policySet) Check(args []string) error {
+	if c.file == "" {
+		return usageErrorf("-file is needed")
+	}
+	return c.entry.Check(args)
+}
+
+func (c *policySet) Run(ctx context.Context, e *Env) error {
+	file, err := os.Open(c.file)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	text, err := io.ReadAll(io.LimitReader(file, 4*access.MaxPolicyBytes))
+	if err != nil {
+		return err
+	}
+	return c.set(ctx, e, func(now *keyring.Entry) { now.Document = text })
+}
+
+type entryList struct {
+	noArgs
+	output
+	kind keyring.Kind
+}
+
+func (c *entryList) Run(ctx context.Context, e *Env) error {
+	records, err := e.s3Keys(c.kind == keyring.Policy) // whose documents are sealed
+	if err != nil {
+		return err
+	}
+	entries, err := records.Entries(ctx, c.kind)
+	if err != nil {
+		return err
+	}
+	return c.print(e, entries, func(w io.Writer) { writeEntries(w, c.kind, entries...) })
+}
+
+type entryDelete struct {
+	entry
+	consent
+}
+
+func (c *entryDelete) Flags(f *Flags) {
+	c.output.Flags(f)
+	c.consent.Flags(f)
+}
+
+func (c *entryDelete) Run(ctx context.Context, e *Env) error {
+	plan := fmt.Sprintf("This deletes the %s %s", c.kind, c.name)
+	if c.kind == keyring.User {
+		plan += " and its keys"
+	}
+	if err := c.obtain(ctx, e, plan); err != nil {
+		return err
+	}
+	if err := (&keyring.Records{Masters: e.Client}).Remove(ctx, c.kind, c.name); err != nil {
+		return err
+	}
+	return c.print(e, map[string]string{"deleted": c.name}, func(w io.Writer) { fmt.Fprintf(w, "%s is deleted.\n", c.name) })
+}
+
+type userKey struct {
+	entry
+	hashed bool
+}
+
+func (c *userKey) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.Switch(&c.hashed, "hashed", "Keep only a hash of its secret. Such a key is not for S3, and is never shown again.")
+}
+
+func (c *userKey) Run(ctx context.Context, e *Env) error {
+	records, err := e.s3Keys(true)
+	if err != nil {
+		return err
+	}
+	key, err := records.KeyFor(ctx, c.name, c.hashed)
+	if err != nil {
+		return err
+	}
+	return c.printKey(e, &key)
+}
+
+type secretReseal struct {
+	noArgs
+	output
+}
+
+func (c *secretReseal) Run(ctx context.Context, e *Env) error {
+	records, err := e.s3Keys(true)
+	if err != nil {
+		return err
+	}
+	changed, err := records.Reseal(ctx)
+	if err != nil {
+		return err
+	}
+	return c.print(e, map[string]int{"resealed": changed}, func(w io.Writer) {
+		fmt.Fprintf(w, "All keys and users are sealed with the first secret. Records that were changed: %d.\n", changed)
+	})
+}
