@@ -65,56 +65,57 @@ func (h *holder) holds(from string) int {
 func TestLeaseOfLateReplies(t *testing.T) {
 	t.Parallel()
 	h := &holder{held: map[string]int{}, pass: make(chan struct{})}
-	ns := newNodes(t, 3)
-	for _, n := range ns {
-		n.adapt = func(c *Config) {
-			c.Timeouts.Heartbeat = 2 * time.Second
-			dial := c.Dial
-			c.Dial = func(to string, timeout time.Duration) (net.Conn, error) {
-				conn, err := dial(to, timeout)
-				return &heldConn{Conn: conn, from: n.id, to: to, holder: h}, err
-			}
-		}
-	}
-	ns.start()
-	defer h.letThrough("")
-	const tries = 5 // the question may come to Raft after the replies were let through
-	for range tries {
-		leader := ns.leader(t)
-		h.letThrough(leader.id)
-		held := time.Now()
-		await(t, "all requests of the leader wait for replies", func() bool {
-			for _, n := range ns.without(leader) {
-				if h.holds(n.id) < 2 && time.Since(held) < time.Second { // heartbeats, and the log
-					return false
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		for _, n := range ns {
+			n.adapt = func(c *Config) {
+				c.Timeouts.Heartbeat = 2 * time.Second
+				dial := c.Dial
+				c.Dial = func(to string, timeout time.Duration) (net.Conn, error) {
+					conn, err := dial(to, timeout)
+					return &heldConn{Conn: conn, from: n.id, to: to, holder: h}, err
 				}
 			}
-			return true
-		})
-		asked := time.Now()
-		type answer struct {
-			since time.Time
-			err   error
 		}
-		answers := make(chan answer, 1)
-		go func() {
-			since, err := leader.VerifyLeader(t.Context())
-			answers <- answer{since, err}
-		}()
-		await(t, "the question has come to Raft", func() bool { return time.Since(asked) > 50*time.Millisecond })
-		h.letThrough(leader.id)
-		await(t, "an answer", func() bool {
-			if len(answers) == 0 && time.Since(asked) > 200*time.Millisecond {
-				h.letThrough("")
+		ns.start()
+		defer h.letThrough("")
+		const tries = 5 // the question may come to Raft after the replies were let through
+		for range tries {
+			leader := ns.leader(t)
+			h.letThrough(leader.id)
+			held := time.Now()
+			await(t, "all requests of the leader wait for replies", func() bool {
+				for _, n := range ns.without(leader) {
+					if h.holds(n.id) < 2 && time.Since(held) < time.Second { // heartbeats, and the log
+						return false
+					}
+				}
+				return true
+			})
+			asked := time.Now()
+			type answer struct {
+				since time.Time
+				err   error
 			}
-			return len(answers) > 0
-		})
-		h.letThrough("")
-		if a := <-answers; a.err == nil && a.since.Before(asked) {
-			return
+			answers := make(chan answer, 1)
+			go func() {
+				since, err := leader.VerifyLeader(t.Context())
+				answers <- answer{since, err}
+			}()
+			await(t, "the question has come to Raft", func() bool { return time.Since(asked) > 50*time.Millisecond })
+			h.letThrough(leader.id)
+			await(t, "an answer", func() bool {
+				if len(answers) == 0 && time.Since(asked) > 200*time.Millisecond {
+					h.letThrough("")
+				}
+				return len(answers) > 0
+			})
+			h.letThrough("")
+			if a := <-answers; a.err == nil && a.since.Before(asked) {
+				return
+			}
 		}
-	}
-	t.Error("the lease was counted from when the leader asked")
+		t.Error("the lease was counted from when the leader asked")
+	})
 }
 
 func TestConfirmedByMajority(t *testing.T) {

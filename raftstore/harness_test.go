@@ -70,6 +70,10 @@ func (j *journal) list() []string {
 
 // network carries all connections of a cluster and can cut servers off.
 type network struct {
+	heartbeat time.Duration // in real time it must outlast the pauses of a busy machine
+	listen    func(kind, address string) (net.Listener, error)
+	dial      func(kind, address string, timeout time.Duration) (net.Conn, error)
+
 	mu      sync.Mutex
 	cut     map[string]bool   // connections end
 	lossy   map[string]bool   // what is sent there is lost, and nobody is told
@@ -105,7 +109,7 @@ func (w *wire) Close() error {
 
 func (n *network) dialer(from string) func(string, time.Duration) (net.Conn, error) {
 	return func(to string, timeout time.Duration) (net.Conn, error) {
-		conn, err := net.DialTimeout("tcp", to, timeout)
+		conn, err := n.dial("tcp", to, timeout)
 		if err != nil {
 			return nil, err
 		}
@@ -186,14 +190,14 @@ func (n *node) start() *node {
 }
 
 func (n *node) open() error {
-	ln, err := net.Listen("tcp", n.id)
+	ln, err := n.network.listen("tcp", n.id)
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	n.machine, n.log = &journal{}, newLogCount(n.t, n.id)
 	cfg := Config{
 		Dir: n.dir, ID: n.id, Peers: n.peers, Listener: raftHalf{ln}, Dial: n.network.dialer(n.id),
-		Timeouts: Timeouts{Heartbeat: 400 * time.Millisecond},
+		Timeouts: Timeouts{Heartbeat: n.network.heartbeat},
 		Logger:   slog.New(n.log),
 	}
 	if n.adapt != nil {
@@ -230,6 +234,7 @@ type nodes []*node
 func newNodes(t *testing.T, count int) nodes {
 	t.Helper()
 	network := &network{
+		heartbeat: 3 * time.Second, listen: net.Listen, dial: net.DialTimeout,
 		cut: map[string]bool{}, lossy: map[string]bool{}, swallow: map[string]string{}, conns: map[*wire]struct{}{},
 	}
 	var all nodes

@@ -145,22 +145,23 @@ func TestUnusableConfigurations(t *testing.T) {
 
 func TestContextEndsAProposal(t *testing.T) {
 	t.Parallel()
-	ns := newNodes(t, 3)
-	ns.start()
-	leader := ns.leader(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := leader.Propose(ctx, []byte("never")); !errors.Is(err, context.Canceled) || errors.Is(err, ErrOutcomeUnknown) {
-		t.Errorf("with a context that has ended: %v", err)
-	}
-	// Without a majority a proposal cannot be decided.
-	leader.network.isolate(leader.id, true)
-	ctx, cancel = context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	_, err := leader.Propose(ctx, []byte("perhaps"))
-	if !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrNotLeader) {
-		t.Errorf("cut off: %v", err)
-	}
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		ns.start()
+		leader := ns.leader(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := leader.Propose(ctx, []byte("never")); !errors.Is(err, context.Canceled) || errors.Is(err, ErrOutcomeUnknown) {
+			t.Errorf("with a context that has ended: %v", err)
+		}
+		// Without a majority a proposal cannot be decided.
+		leader.network.isolate(leader.id, true)
+		ctx, cancel = context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		_, err := leader.Propose(ctx, []byte("perhaps"))
+		if !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrNotLeader) {
+			t.Errorf("cut off: %v", err)
+		}
+	})
 }
 
 const childDir = "RAFTSTORE_TEST_CHILD_DIR"
