@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -36,7 +37,10 @@ func (b *bench) wrk(addr, script string, connections int) (load, error) {
 		}
 		args = append(args, "-s", name)
 	}
-	cmd := exec.CommandContext(b.ctx, "wrk", append(args, "http://"+addr+"/")...)
+	if !strings.Contains(addr, "://") {
+		addr = "http://" + addr
+	}
+	cmd := exec.CommandContext(b.ctx, "wrk", append(args, addr+"/")...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return load{}, fmt.Errorf("wrk: %w: %s", err, out)
@@ -119,8 +123,10 @@ local k = 0
 `
 
 // putScript uploads 1 KiB to the fids of r in turn; past the end it begins again and overwrites.
-func putScript(r fidRange) string {
-	return threads + form(1024) + fmt.Sprintf(`
+func putScript(r fidRange) string { return putScriptOf(r, 1024) }
+
+func putScriptOf(r fidRange, size int) string {
+	return threads + form(size) + fmt.Sprintf(`
 function request()
   k = k + 1
   local key = %d + (k * 2 + id) %% %d

@@ -58,6 +58,7 @@ var parts = []part{
 	{"fsync", (*bench).groupCommit},
 	{"reads", (*bench).randomReads},
 	{"replicas", (*bench).replicas},
+	{"secret", (*bench).protection},
 	{"vacuum", (*bench).vacuum},
 	{"files", (*bench).smallFiles},
 	{"directory", (*bench).largeDirectory},

@@ -20,15 +20,19 @@ import (
 
 // process is a server under measurement.
 type process struct {
-	cmd  *exec.Cmd
-	addr string // host:port
-	log  string
-	done chan struct{}
+	cmd    *exec.Cmd
+	addr   string // host:port
+	scheme string // with its ://
+	log    string
+	done   chan struct{}
 }
 
 // start runs a server and waits until it accepts connections at addr.
 func (b *bench) start(addr, name string, args ...string) (*process, error) {
 	p := &process{cmd: exec.CommandContext(b.ctx, name, args...), addr: addr, done: make(chan struct{})}
+	if p.scheme = "http://"; strings.Contains(strings.Join(args, " "), " -tls.cert=") {
+		p.scheme = "https://"
+	}
 	p.log = filepath.Join(b.dir, fmt.Sprintf("log-%d", len(b.children)))
 	out, err := os.Create(p.log)
 	if err != nil {
@@ -162,11 +166,11 @@ func (s *store) assign(count int) (fidRange, error) {
 // assignWith is assign with the parameters of the request, which may name another number of copies.
 func (s *store) assignWith(query string) (fidRange, error) {
 	var a struct {
-		Fid   string
-		Count int
+		Fid, URL string
+		Count    int
 	}
 	var r fidRange
-	err := getJSON(fmt.Sprintf("http://%s/dir/assign?%s", s.master.addr, query), &a)
+	head, err := getWithHead(s.master.scheme+s.master.addr+"/dir/assign?"+query, &a)
 	if err != nil {
 		return r, err
 	}
@@ -175,6 +179,7 @@ func (s *store) assignWith(query string) (fidRange, error) {
 		return r, fmt.Errorf("odd fid %q", a.Fid)
 	}
 	r.volume, r.cookie, r.count = volume, rest[len(rest)-8:], a.Count
+	r.server, r.token = a.URL, head.Get("Authorization")
 	r.first, err = strconv.ParseUint(rest[:len(rest)-8], 16, 64)
 	return r, err
 }
@@ -182,14 +187,20 @@ func (s *store) assignWith(query string) (fidRange, error) {
 // fidRange is a run of assigned fids.
 type fidRange struct {
 	volume, cookie string
+	server, token  string // to write them
 	first          uint64
 	count          int
 }
 
 func getJSON(url string, into any) error {
+	_, err := getWithHead(url, into)
+	return err
+}
+
+func getWithHead(url string, into any) (http.Header, error) {
 	resp, err := http.Get(url) //nolint:gosec,noctx // loopback
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
@@ -199,5 +210,5 @@ func getJSON(url string, into any) error {
 	if err == nil && into != nil {
 		err = json.Unmarshal(text, into)
 	}
-	return err
+	return resp.Header, err
 }

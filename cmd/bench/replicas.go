@@ -12,8 +12,8 @@ type replicated struct {
 	volumes []*process
 }
 
-// startReplicated runs an empty store of a binary, with so many volume servers.
-func (b *bench) startReplicated(weed string, servers int, fsync string) (*replicated, error) {
+// startReplicated runs an empty store of a binary, with so many volume servers. All get the flags.
+func (b *bench) startReplicated(weed string, servers int, fsync string, flags ...string) (*replicated, error) {
 	dir, err := os.MkdirTemp(b.dir, "replicas-")
 	if err != nil {
 		return nil, err
@@ -24,8 +24,11 @@ func (b *bench) startReplicated(weed string, servers int, fsync string) (*replic
 	}
 	r := &replicated{}
 	// The loads overwrite; no vacuum by itself, which would meet now one volume and now another.
-	if r.master, err = b.start(addr, weed, "master", "-port="+port(addr), "-mdir="+filepath.Join(dir, "m"), "-pulseSeconds=1",
-		"-garbageThreshold=1"); err != nil {
+	args := []string{"master", "-port=" + port(addr), "-mdir=" + filepath.Join(dir, "m"), "-pulseSeconds=1", "-garbageThreshold=1"}
+	if len(flags) > 0 { // an older binary gets none, and does not know this one
+		args = append(args, "-tokenLife=1h")
+	}
+	if r.master, err = b.start(addr, weed, append(args, flags...)...); err != nil {
 		return nil, err
 	}
 	for i := range servers {
@@ -33,8 +36,8 @@ func (b *bench) startReplicated(weed string, servers int, fsync string) (*replic
 		if err != nil {
 			return nil, err
 		}
-		p, err := b.start(at, weed, "volume", "-port="+port(at), "-dir="+filepath.Join(dir, fmt.Sprint("v", i)),
-			"-mserver="+addr, "-fsync="+fsync, "-max=100", "-pulseSeconds=1")
+		p, err := b.start(at, weed, append([]string{"volume", "-port=" + port(at), "-dir=" + filepath.Join(dir, fmt.Sprint("v", i)),
+			"-mserver=" + addr, "-fsync=" + fsync, "-max=100", "-pulseSeconds=1"}, flags...)...)
 		if err != nil {
 			return nil, err
 		}
@@ -42,7 +45,7 @@ func (b *bench) startReplicated(weed string, servers int, fsync string) (*replic
 	}
 	return r, b.wait(func() error {
 		for _, p := range r.volumes {
-			if err := getJSON("http://"+p.addr+"/readyz", nil); err != nil {
+			if err := getJSON(p.scheme+p.addr+"/readyz", nil); err != nil {
 				return err
 			}
 		}

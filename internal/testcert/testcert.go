@@ -1,7 +1,7 @@
 // Package testcert makes certificates for the servers of tests.
 //
 // It owns the files. They are for loopback and good for an hour. It refuses to be used outside of
-// tests.
+// tests and benches.
 //
 //	cert, err := testcert.Write(t.TempDir())
 //	client := &tls.Config{RootCAs: cert.Trust}
