@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,12 +44,16 @@ func normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 			continue
 		}
 		flag := findFlag(command, name)
+		isSwitch := flag != nil && isBool(flag)
+		var foreign *foreignFlag
 		if flag == nil {
-			return command, nil, unknownFlag(command, name)
+			if foreign, isSwitch = findForeignFlag(command, name); foreign == nil {
+				return command, nil, unknownFlag(command, name)
+			}
 		}
 		if !hasValue {
 			switch {
-			case isBool(flag):
+			case isSwitch:
 				value = "true"
 			case i+1 < len(args):
 				i++
@@ -57,7 +62,14 @@ func normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 				return command, nil, usageErrorf("-%s needs a value", name)
 			}
 		}
-		out = append(out, "--"+name+"="+value)
+		ours := []string{"--" + name + "=" + value}
+		if foreign = cmp.Or(foreign, foreignValue(name, value)); foreign != nil {
+			var err error
+			if ours, err = foreign.translate(command, name, value); err != nil {
+				return command, nil, err
+			}
+		}
+		out = append(out, ours...)
 	}
 	return command, out, nil
 }

@@ -17,6 +17,7 @@ import (
 	"weed/filer/store/bolt"
 	"weed/filer/store/cassandra"
 	"weed/filer/store/redis"
+	"weed/internal/seaweed"
 )
 
 // storeFlags choose the store of a filer: the embedded one, or one server or cluster.
@@ -183,7 +184,11 @@ func checkForeignTree(dir string) error {
 	for _, place := range []string{dir, filepath.Dir(filepath.Clean(dir))} {
 		for _, name := range []string{"filerldb2", "filerldb3", "filerldb"} {
 			found := filepath.Join(place, name)
-			if info, err := os.Stat(found); err == nil && info.IsDir() {
+			if _, err := os.Stat(found + seaweed.SavedSuffix); err == nil {
+				newLogger().Warn("the tree is empty until that of SeaweedFS is loaded: fs.meta.load of weed shell does that", "file", found+seaweed.SavedSuffix)
+			} else if name == seaweed.LevelDBName && seaweed.IsLevelDB(found) {
+				return fmt.Errorf("%s holds the tree of a SeaweedFS filer. This saves it, and says how to load it: weed takeover -filer=%s -yes", found, forShell(found))
+			} else if info, err := os.Stat(found); err == nil && info.IsDir() {
 				return fmt.Errorf("%s holds the tree of a SeaweedFS filer. To take it over:\n"+
 					"  1. In the shell of SeaweedFS, while it runs: fs.meta.save -o tree.meta /\n"+
 					"  2. Stop SeaweedFS, move %[1]s elsewhere, and start this filer again\n"+

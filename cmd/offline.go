@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage"
+	"weed/takeover/view"
 )
 
 // offlineFlags name one volume in a directory that no server has open.
@@ -43,7 +44,7 @@ func (f *offlineFlags) with(work func(*storage.Offline) error) (err error) {
 	if err != nil {
 		return err
 	}
-	offline, err := storage.LockOffline(vfs.OS, f.dir, f.collection, id, storage.Config{})
+	offline, err := storage.LockOffline(view.FS{FS: vfs.OS, Dirs: []string{f.dir}}, f.dir, f.collection, id, storage.Config{})
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,9 @@ import (
 
 	"weed/internal/httpx"
 	"weed/internal/testfiles"
+	"weed/internal/vfs"
 	"weed/storage"
+	"weed/takeover/view"
 	"weed/volume"
 )
 
@@ -196,8 +198,8 @@ func TestVolumeConfig(t *testing.T) {
 		Dirs:    []storage.Directory{{Path: "a", MaxVolumes: 7}, {Path: "/b", MaxVolumes: 0}},
 		Masters: []string{"m:1", "n:2"}, DataCenter: "dc1", Rack: "r1", Fsync: storage.SyncInterval,
 		FileSizeLimitBytes: 16 << 20, UploadBudgetBytes: 32 << 20, MinFreePercent: 2.5, ScrubBytesPerSecond: 5 << 20,
-		CompactBytesPerSecond: 3 << 20,
-		Pulse:                 2e9, Version: Version(), IdleTimeout: 7e9,
+		CompactBytesPerSecond: 3 << 20, FS: view.FS{FS: vfs.OS, Dirs: []string{"a", "/b/"}},
+		Pulse: 2e9, Version: Version(), IdleTimeout: 7e9,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%+v\nwant\n%+v", got, want)

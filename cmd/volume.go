@@ -5,17 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"weed/internal/vfs"
 	"weed/storage"
+	"weed/takeover/view"
 	"weed/volume"
 )
 
 const dirUsage = "A comma `list` of directories, each on a disk of its own, that hold the volumes; they are created."
+
+const idxDirUsage = "The `directory` in which SeaweedFS has kept index files. They are read once, and stay as they are."
 
 // volumeFlags are the flags of a volume server without those of nodeFlags. Their names begin with prefix:
 // nothing, or "volume." within `weed server`.
@@ -23,7 +28,7 @@ type volumeFlags struct {
 	prefix                  string
 	port                    int
 	publicURL               string
-	max                     string
+	max, idxDir             string
 	dataCenter, rack        string
 	fsync, index            string
 	fileSizeLimitMB         int
@@ -42,6 +47,7 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 		"the port; for servers behind a forwarded port or a public name.")
 	flags.StringVar(&f.max, prefix+"max", "0", "A comma `list`: how many volumes each directory of -dir may hold. One "+
 		"number goes for all directories; 0 goes by the room on the disk, one for every 256 MB and 7 at least.")
+	flags.StringVar(&f.idxDir, prefix+"dir.idx", "", idxDirUsage)
 	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "DefaultDataCenter", "The `name` of the data center that this "+
 		"server stands in; copies are placed by it.")
 	flags.StringVar(&f.rack, prefix+"rack", "DefaultRack", "The `name` of the rack within the data center.")
@@ -86,6 +92,8 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 	var err error
 	cfg.Dirs, err = parseDirs(dirs, f.prefix+"max", f.max)
 	check(err)
+	cfg.FS = view.FS{FS: vfs.OS, Dirs: splitList(dirs), IdxDir: f.idxDir}
+	check(checkIdxDir(f.prefix+"dir.idx", f.idxDir))
 	if cfg.Fsync, err = storage.ParseSyncPolicy(f.fsync); err != nil {
 		check(fmt.Errorf("-%sfsync: %w", f.prefix, err))
 	}
@@ -108,6 +116,14 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 		check(err)
 	}
 	return cfg, errors.Join(errs...)
+}
+
+// checkIdxDir refuses a directory that is not there: the volumes would be opened without their index files.
+func checkIdxDir(name, dir string) error {
+	if _, err := os.ReadDir(dir); dir != "" && err != nil {
+		return &flagValueError{name, err}
+	}
+	return nil
 }
 
 // parseDirs joins the lists of -dir and -max; a single number goes for all directories.

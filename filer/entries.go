@@ -209,6 +209,8 @@ func (f *Filer) load(r *call) {
 	for l.failure() == nil && lines.Scan() {
 		if isBucketLine(lines.Bytes()) {
 			l.addBucketLine(r.ctx, lines.Bytes())
+		} else if isImportLine(lines.Bytes()) {
+			l.addImportLine(r.ctx, lines.Bytes())
 		} else if len(lines.Bytes()) > 0 {
 			path, e, err := parseEntry(lines.Bytes())
 			l.add(r.ctx, path, e, err)

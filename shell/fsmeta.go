@@ -15,6 +15,7 @@ import (
 	"weed/client/filer"
 	"weed/internal/blob"
 	"weed/internal/seaweed"
+	"weed/s3/access"
 )
 
 type fsMetaSave struct {
@@ -117,7 +118,7 @@ func (c *fsMetaLoad) Run(ctx context.Context, e *Env) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	plan := fmt.Sprintf("This replaces the files at %s that %s names", e.Filer.Address(), c.file)
+	plan := fmt.Sprintf("This replaces the files at %s that %s names. It has no contents: a file that was replaced or deleted since it was saved can't be read afterwards", e.Filer.Address(), c.file)
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func (c *fsMetaLoad) Run(ctx context.Context, e *Env) (err error) {
 }
 
 // load has the filer take the entries of a file, which it or SeaweedFS has saved.
-func load(ctx context.Context, e *Env, file io.Reader) (filer.Loaded, error) {
+func load(ctx context.Context, e *Env, file io.ReadSeeker) (filer.Loaded, error) {
 	in := bufio.NewReader(file)
 	if head, _ := in.Peek(4); !seaweed.Is(head) {
 		return e.Filer.Load(ctx, in)
@@ -145,7 +146,8 @@ func load(ctx context.Context, e *Env, file io.Reader) (filer.Loaded, error) {
 	converted := make(chan error, 1)
 	go func() {
 		var err error
-		report, err = seaweed.Convert(ctx, in, w, blobs{e.Client})
+		report, err = seaweed.Convert(ctx, file, w, seaweed.Options{Blobs: blobs{e.Client}, CheckPolicy: access.CheckPolicy,
+			Refused: func(why string) { fmt.Fprintln(e.Err, why) }})
 		_ = w.CloseWithError(err) // nil is the end
 		converted <- err
 	}()
@@ -153,6 +155,12 @@ func load(ctx context.Context, e *Env, file io.Reader) (filer.Loaded, error) {
 	_ = lines.CloseWithError(err) // so that nobody waits for a filer that has given up
 	if cause := <-converted; cause != nil && !errors.Is(cause, io.ErrClosedPipe) && !errors.Is(cause, err) {
 		return loaded, cause
+	}
+	if err == nil && len(report.IAM) > 0 {
+		users, failed := importUsers(ctx, e, report.IAM)
+		if fmt.Fprintf(e.Err, "%s imported.\n", count(users, "user")); failed != nil {
+			report.Refused, report.FirstRefusal = report.Refused+1, failed.Error()
+		}
 	}
 	if report.Refused > 0 {
 		if loaded.Failed += report.Refused; loaded.FirstError == "" {

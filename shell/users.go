@@ -28,6 +28,10 @@ var userCommands = []Spec{
 		Example: "user.key app", Complete: completeEntries(keyring.User),
 		New: func() Command { return &userKey{entry: entry{kind: keyring.User}} },
 	},
+	{
+		Name: "user.import", Args: "file", Short: "Make users of the identities in SeaweedFS's -s3.config, with their keys.",
+		Example: "user.import identities.json", New: func() Command { return new(userImport) },
+	},
 	listSpec(keyring.User, "List the users, and what they may do."),
 	deleteSpec(keyring.User, "Delete a user and its keys.", "app"),
 	{

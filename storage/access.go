@@ -13,12 +13,11 @@ import (
 // Errors: ErrNotFound (absent, deleted, expired, or a wrong cookie), *CorruptError, ErrClosed, or the disk's.
 func (v *Volume) Get(key blob.Key, cookie blob.Cookie, scratch []byte) (n Needle, buf []byte, err error) {
 	c := v.content.Load()
-	loc, ok := c.index.Get(key)
+	offset, size, ok := c.find(key)
 	if !ok {
 		return n, scratch, v.absent(key)
 	}
-	offset := int64(loc.Offset) * record.Alignment
-	length := record.HeaderSize + int64(loc.Size) + record.TrailerLength(v.superblock.Version)
+	length := record.HeaderSize + int64(size) + record.TrailerLength(v.superblock.Version)
 	buf = scratch[:cap(scratch)]
 	if int64(len(buf)) < length {
 		buf = make([]byte, length)
@@ -28,7 +27,7 @@ func (v *Volume) Get(key blob.Key, cookie blob.Cookie, scratch []byte) (n Needle
 		return n, buf, v.closedError(err)
 	}
 	switch h := record.ParseHeader(b); {
-	case h.Key != key || h.Size != Size(loc.Size):
+	case h.Key != key || h.Size != size:
 		return n, buf, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: record.ErrOther.Error()}
 	case h.Cookie != cookie: // before the checksum, so that damage tells a stranger nothing
 		return n, buf, ErrNotFound
@@ -45,8 +44,8 @@ func (v *Volume) Get(key blob.Key, cookie blob.Cookie, scratch []byte) (n Needle
 // SizeOf returns the size field of the needle under key: the length in bytes of its data and attributes as
 // stored. It costs no disk access, so that a reader can choose between Get and Open.
 func (v *Volume) SizeOf(key blob.Key) (Size, bool) {
-	loc, ok := v.index().Get(key)
-	return Size(loc.Size), ok
+	_, size, ok := v.content.Load().find(key)
+	return size, ok
 }
 
 // expired says whether a needle's time to live is over. It counts from the append, or in volumes that do

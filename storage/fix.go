@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 
@@ -143,8 +144,11 @@ func (f *Fixed) note(w *idxWriter, live *index.Loader, empty map[idxEntry]struct
 // write.
 func (o *Offline) emptyBlobs() (map[idxEntry]struct{}, error) {
 	f, err := o.fs.OpenFile(o.base()+".idx", os.O_RDONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return o.emptyBlobsOfLog()
+	}
 	if err != nil {
-		return nil, ignoreMissing(err)
+		return nil, err
 	}
 	defer f.Close()
 	empty := map[idxEntry]struct{}{}
@@ -162,6 +166,24 @@ func (o *Offline) emptyBlobs() (map[idxEntry]struct{}, error) {
 		}
 	}
 	return empty, err
+}
+
+// emptyBlobsOfLog is emptyBlobs without an index file: see looksEmpty.
+func (o *Offline) emptyBlobsOfLog() (map[idxEntry]struct{}, error) {
+	if m, _ := readMeta(o.fs, o.base()+".meta"); m != nil && !m.Foreign {
+		return nil, nil
+	}
+	v, err := o.Open()
+	if err != nil {
+		return nil, err
+	}
+	empty := map[idxEntry]struct{}{}
+	for key, loc := range v.index().All() {
+		if loc.Size == 0 {
+			empty[idxEntry{key: key, offset: loc.Offset}] = struct{}{}
+		}
+	}
+	return empty, v.Close()
 }
 
 // forgetOrder sees to it that the new index file is not judged by what was known of the old one: entries of another

@@ -83,17 +83,16 @@ func (v *Volume) Stat(key blob.Key, cookie blob.Cookie) (*Blob, error) {
 // stat also returns the record's place in the log, in units of record.Alignment.
 func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, err error) {
 	c := v.content.Load()
-	loc, ok := c.index.Get(key)
+	offset, size, ok := c.find(key)
 	if !ok {
 		return nil, 0, v.absent(key)
 	}
-	offset := int64(loc.Offset) * record.Alignment
 	var head [record.HeaderSize]byte
 	if err := record.ReadFull(c.dat, head[:], offset); err != nil {
 		return nil, 0, v.closedError(err)
 	}
 	h := record.ParseHeader(head[:])
-	if h.Key != key || h.Size != Size(loc.Size) {
+	if h.Key != key || h.Size != size {
 		return nil, 0, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: record.ErrOther.Error()}
 	}
 	if h.Cookie != cookie {
@@ -106,7 +105,7 @@ func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, 
 	if v.expired(&l.Needle) {
 		return nil, 0, ErrNotFound
 	}
-	return &Blob{Layout: l, v: v, content: c}, loc.Offset, nil
+	return &Blob{Layout: l, v: v, content: c}, uint32(offset / record.Alignment), nil
 }
 
 // verify checks the data's checksum unless that was done lately, and leaves the plain form in b.

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"weed/storage/index"
 	"weed/storage/record"
 )
 
@@ -32,8 +31,8 @@ func (v *Volume) List(each func(Record) error, lost func(Damage) error, reached 
 		if err != nil {
 			return err
 		}
-		loc, live := v.index().Get(r.Key)
-		live = live && loc == index.Location{Offset: uint32(r.Offset / record.Alignment), Size: uint32(r.Size)}
+		offset, size, live := v.content.Load().find(r.Key)
+		live = live && offset == r.Offset && size == r.Size
 		return each(Record{Needle: n, Offset: r.Offset, Length: r.Length, DataSize: dataSize,
 			Deleted: !live || v.expired(&n), Tombstone: r.Size == 0 && !live})
 	}

@@ -32,27 +32,33 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 	}
 	scratch := record.Scratch.Get().(*[]byte)
 	defer record.Scratch.Put(scratch)
-	for key, loc := range c.index.ByOffset(uint64(from/record.Alignment), uint64(end/record.Alignment)) {
-		n, err := v.lookLive(file, key, loc, verify, *scratch)
-		switch {
-		case cold.stopped != nil:
-			return cold.stopped
-		case errors.Is(err, fs.ErrClosed):
-			return v.closedError(err)
-		case err != nil:
-			n.Damage = err.Error()
-		case v.expired(&n.Needle):
-			continue
+	for i, m := range append([]*index.Map{c.index}, c.beyond...) {
+		before := int64(i) * MaxVolumeSizeBytes
+		place := func(offset int64) uint64 {
+			return uint64(min(max(offset-before, 0), MaxVolumeSizeBytes) / record.Alignment)
 		}
-		if !f(n) {
-			return nil
+		for key, loc := range m.ByOffset(place(from), place(end)) {
+			n, err := v.lookLive(file, before, key, loc, verify, *scratch)
+			switch {
+			case cold.stopped != nil:
+				return cold.stopped
+			case errors.Is(err, fs.ErrClosed):
+				return v.closedError(err)
+			case err != nil:
+				n.Damage = err.Error()
+			case v.expired(&n.Needle):
+				continue
+			}
+			if !f(n) {
+				return nil
+			}
 		}
 	}
 	return nil
 }
 
-func (v *Volume) lookLive(file vfs.File, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {
-	n := LiveNeedle{Needle: Needle{Key: key}, Offset: int64(loc.Offset) * record.Alignment}
+func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {
+	n := LiveNeedle{Needle: Needle{Key: key}, Offset: before + int64(loc.Offset)*record.Alignment}
 	length := record.HeaderSize + int64(loc.Size) + record.TrailerLength(v.superblock.Version)
 	if verify && length <= int64(len(scratch)) {
 		err := v.verifyLive(file, &n, loc, scratch[:length])

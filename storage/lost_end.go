@@ -68,10 +68,10 @@ func (r *recovery) noteLostEnd(load idxLoad, datLength int64) error {
 // asideSuffix ends the names of the files that SetAside keeps.
 const asideSuffix = ".damaged"
 
-// SetAside is Reopen for a volume that has LostEnd: an empty one takes its place, to be filled from another copy. The old files
+// SetAside is Reopen for a volume that has LostEnd, or is Foreign: an empty one takes its place, to be filled from another copy. The old files
 // stay under other names until DropAside, since that copy may fail before it is done.
 func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
-	return s.reopen(id, (*Volume).LostEnd, func(old *Volume, dir string) (*Volume, error) {
+	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.foreign }, func(old *Volume, dir string) (*Volume, error) {
 		// The log goes first, durably. Without its other files it would pass for a whole one.
 		for _, ext := range []string{".dat", ".idx", ".sum", ".meta"} {
 			if err := ignoreMissing(s.fs.Rename(old.base+ext, old.base+ext+asideSuffix)); err != nil {

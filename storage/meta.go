@@ -51,6 +51,10 @@ type meta struct {
 	Compacted *uint16 `json:"compacted,omitempty"`
 	// Origin tells which compaction has made the log; nil if none of ours has.
 	Origin *Origin `json:"origin,omitempty"`
+	// Revision is that of the superblock, where there is no Origin.
+	Revision uint16 `json:"revision,omitempty"`
+	// Extending says that what follows the clean mark is an unfinished Store.Extend.
+	Extending bool `json:"extending,omitempty"`
 }
 
 type cleanMark struct {
@@ -75,7 +79,7 @@ func readMeta(fsys vfs.FS, name string) (*meta, error) {
 func (m *meta) write(fsys vfs.FS, name string) error {
 	switch {
 	case m.Origin != nil:
-		m.Version = metaVersionOrigin
+		m.Version, m.Revision = metaVersionOrigin, 0
 	case m.Compacted != nil:
 		m.Version = metaVersionCompacted
 	default:

@@ -54,7 +54,7 @@ func OpenMirror(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg Confi
 		return nil, fmt.Errorf("directory %s can't be made: %w", dir, err)
 	}
 	var err error
-	m.lock, err = lockDirectory(fsys, m.dir)
+	m.lock, err = LockDirectory(fsys, m.dir)
 	return m, err
 }
 

@@ -32,7 +32,7 @@ func LockOffline(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg Conf
 	}
 	o := &Offline{fs: fsys, dir: path.Clean(dir), id: id, collection: collection, cfg: cfg.withDefaults()}
 	var err error
-	if o.lock, err = lockDirectory(fsys, o.dir); err != nil {
+	if o.lock, err = LockDirectory(fsys, o.dir); err != nil {
 		return nil, err
 	}
 	if err := finishSwap(fsys, o.base()); err != nil {
@@ -47,8 +47,8 @@ func LockOffline(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg Conf
 	return o, nil
 }
 
-// lockDirectory locks a directory that is there.
-func lockDirectory(fsys vfs.FS, dir string) (io.Closer, error) {
+// LockDirectory locks a directory that is there.
+func LockDirectory(fsys vfs.FS, dir string) (io.Closer, error) {
 	if info, err := fsys.Stat(dir); err != nil {
 		return nil, fmt.Errorf("directory %s can't be read: %w", dir, err)
 	} else if !info.IsDir() {

@@ -98,11 +98,16 @@ func (r *recovery) run() (err error) {
 		return err
 	}
 	if datLength > MaxVolumeSizeBytes {
-		return fmt.Errorf("%s is %d bytes long, more than its offsets can address: it was made with longer ones",
-			v.dat().Name(), datLength)
+		return r.openWide(datLength)
 	}
 	if err := r.readMeta(datLength); err != nil {
 		return err
+	}
+	if datLength, err = r.dropExtension(datLength); err != nil {
+		return err
+	}
+	if _, err := v.fs.Stat(v.base + ".idx"); err != nil && !r.adopted() && datLength > v.superblock.Length() {
+		v.cfg.Logger.Info("a volume of another program has no index file beside it: unless -dir.idx names its directory, one is made from the log", "volume", v.id)
 	}
 	if r.idx, err = v.openFile(".idx", os.O_CREATE); err != nil {
 		return err
@@ -154,6 +159,11 @@ func (r *recovery) readMeta(datLength int64) error {
 	if err = r.damagedIfCorrupt(err); err != nil {
 		return err
 	}
+	if m != nil && v.compactedByOthers(m, datLength) {
+		v.cfg.Logger.Info("another program has compacted the volume", "volume", v.id, "revision", v.superblock.Revision)
+		m = &meta{Foreign: true, ReadOnly: m.ReadOnly}
+		_ = v.fs.Remove(v.base + ".sum") // if it stays, it is found to be another file's
+	}
 	if m == nil {
 		info, err := readForeignInfo(v.fs, v.base+".vif")
 		if err = r.damagedIfCorrupt(err); err != nil {
@@ -161,6 +171,7 @@ func (r *recovery) readMeta(datLength int64) error {
 		}
 		m = &meta{Foreign: true, ReadOnly: info.ReadOnly}
 	}
+	m.Revision = v.superblock.Revision
 	v.meta, v.foreign = *m, m.Foreign
 	v.content.Store(newContent(v.dat(), v.index(), r.origin()))
 	v.readOnly.set(CauseOperator, m.ReadOnly)
@@ -216,6 +227,11 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	}
 	t, err := scanner.ScanTail(load.logEnd, r.durable, func(rec record.Record, good bool) {
 		e := entryOf(rec.Header, rec.Offset)
+		if v.foreign && good && looksEmpty(scanner, rec) {
+			if _, live := v.index().Get(e.key); !live {
+				e.size = 0
+			}
+		}
 		v.apply(e)
 		if good { // the gap that others leave makes the next start look again
 			if s := r.idxWriter.sums; s != nil && !v.foreign {

@@ -24,9 +24,9 @@ func (s *Store) findUnserved(files []string) {
 		switch {
 		case ext == ".dat": // openVolumes has said why
 		case strings.HasPrefix(ext, ".ec"):
-			s.cfg.Logger.Warn("an erasure-coded volume is not served: run ec.decode in SeaweedFS first", "volume", id, "file", file)
+			s.cfg.Logger.Warn("shards of an erasure-coded volume are not served: \"weed takeover\" says what they lack", "volume", id, "file", file)
 		case ext == ".vif":
-			s.cfg.Logger.Warn("a volume without a .dat file is not served: if it is in S3, run volume.tier.download in SeaweedFS first",
+			s.cfg.Logger.Warn("a volume without a .dat file is not served: if it is in S3, \"weed takeover\" fetches it",
 				"volume", id, "file", file)
 		default:
 			continue

@@ -39,6 +39,8 @@ type Volume struct {
 	lost          *index.Map  // the blobs that were lost with the end of the log; nil unless LostEnd
 	outdated      int         // blobs in the log that were replaced or deleted in that end
 	aside         atomic.Bool // see HasAside
+	bareOnce      sync.Once
+	bare          bool // see HasBareBlobs
 
 	stats struct {
 		length         atomic.Int64 // committed bytes of the log's file
@@ -65,6 +67,7 @@ type Volume struct {
 type content struct {
 	dat      vfs.File
 	index    *index.Map
+	beyond   []*index.Map // see openWide
 	origin   Origin
 	verified *verifiedSet // of the log's large blobs
 }
@@ -128,6 +131,9 @@ func (v *Volume) Status() VolumeStatus {
 		ReadOnly:     v.readOnly.load(),
 		LostEnd:      v.LostEnd(),
 		IndexBytes:   v.index().Bytes(),
+	}
+	for _, m := range v.content.Load().beyond {
+		s.Live, s.MaxKey, s.IndexBytes = s.Live+m.Len(), max(s.MaxKey, m.MaxKey()), s.IndexBytes+m.Bytes()
 	}
 	if at := v.stats.modifiedAtUnix.Load(); at != 0 {
 		s.ModifiedAt = time.Unix(at, 0)
@@ -224,7 +230,7 @@ func (v *Volume) remove() error {
 }
 
 // sideExtensions are those of the files that a volume has besides its log.
-var sideExtensions = []string{".idx", ".sum", ".meta", ".vif", ".dat.tmp", ".meta.tmp", ".idx.tmp", ".cpd", ".cpx"}
+var sideExtensions = []string{".idx", ".sum", ".meta", ".vif", ".dat.tmp", ".meta.tmp", ".idx.tmp", ".cpd", ".cpx", additionsExtension}
 
 // createVolume makes the files of an empty volume, durably, and opens it. The `.dat` file appears under its
 // name only when it is whole, and last: a crash leaves no half volume.

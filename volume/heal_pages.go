@@ -100,6 +100,8 @@ func (s *Server) getLog(ctx *fasthttp.RequestCtx) {
 		err = fmt.Errorf("%w length: at most %d", errParameter, wire.MaxLogBytes)
 	case wanted == "":
 		err = fmt.Errorf("%w generation: that of the answer to a request for a checksum", errParameter)
+	default:
+		err = s.readyForBackup(r.v)
 	}
 	if err != nil {
 		s.fail(ctx, err)

@@ -180,6 +180,15 @@ func (s *Server) postCopies(ctx *fasthttp.RequestCtx) {
 		s.fail(ctx, err)
 		return
 	}
+	if order.Add != "" {
+		if p, err := s.prepare(v, replication.Server(order.Add)); err != nil {
+			s.fail(ctx, err)
+			return
+		} else if p != nil { // the master waits as long as this number grows
+			httpx.JSON(ctx, fasthttp.StatusOK, &wire.ReplicationStatus{Length: v.SizeBytes(), Learners: map[string]int64{order.Add: p.progress.Load()}})
+			return
+		}
+	}
 	r := s.store.Member(id)
 	if config := v.Record(); r == nil && config.Epoch > 0 {
 		if r, err = s.store.Join(v, &config); err != nil {

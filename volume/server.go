@@ -25,6 +25,8 @@ import (
 
 // Server is one volume server.
 type Server struct {
+	preparations preparations
+
 	cfg       Config
 	store     *replica.Set
 	client    *client.Client
@@ -144,6 +146,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	ctx, s.beat.end = context.WithCancel(ctx)
 	defer s.beat.end()
 	beside, stop := context.WithCancel(ctx)
+	s.preparations.ctx = beside
 	var group sync.WaitGroup
 	group.Go(func() { s.beat.run(beside) })
 	group.Go(func() { s.watchSpace(beside) })
@@ -154,8 +157,9 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	s.open.Unlock()
 	err = server.Serve(ctx, ln)
 	s.open.Lock()
-	s.store.Release()
 	stop()
+	s.preparations.group.Wait()
+	s.store.Release()
 	halt()
 	group.Wait()
 	err = errors.Join(err, s.links.Close())

@@ -38,6 +38,7 @@ func (s *Server) makePages() map[string]page {
 		wire.PathVolumeSums:     {httpx.AccessSecret, s.getSums, get},
 		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 
+		wire.PathVolumeUnmerged:    {httpx.AccessSecret, s.serveUnmerged, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 		wire.PathVolumeCopies:      {httpx.AccessSecret, s.postCopies, post},
 		wire.PathReplicationStatus: {httpx.AccessSecret, s.getReplication, get},
 		wire.PathReplicate:         {httpx.AccessSecret, s.getReplicate, get},

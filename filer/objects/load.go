@@ -72,6 +72,21 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 	}
 }
 
+// ImportBucket is LoadBucket for one of another program.
+func (b *Buckets) ImportBucket(ctx context.Context, bucket *Bucket) error {
+	return b.LoadBucket(ctx, bucket.Name, bucket.encode())
+}
+
+// Import is LoadRow for an object of another program, whose chunks are in the volumes.
+func (b *Buckets) Import(ctx context.Context, bucket string, o Object, chunks []codec.Chunk) error {
+	o.content = content{chunks: chunks}
+	edit, err := o.write(store.Objects, "", 0)
+	if err != nil {
+		return err
+	}
+	return b.LoadRow(ctx, bucket, store.Objects, &store.Row{Name: edit.Name, Head: edit.Head, Body: edit.Body})
+}
+
 // without returns an object that refers to what this one does and another one doesn't.
 func (o *Object) without(other *Object) *Object {
 	if o == nil {

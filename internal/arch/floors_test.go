@@ -40,6 +40,8 @@ var floors = []floor{
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},
 
+	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
+
 	{packages: "client/...", may: []string{"client/...", "internal/..."}},
 	{packages: "benchmark/...", may: []string{"benchmark/...", "client/...", "internal/..."}},
 

@@ -2,6 +2,8 @@ package seaweed
 
 import (
 	"bufio"
+	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -9,10 +11,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // Blobs are those of the cluster, in the volumes of which the chunks are.
@@ -27,6 +33,18 @@ type Blobs interface {
 type Report struct {
 	Refused      int    // entries that can't come over
 	FirstRefusal string // which is the first, and why
+
+	Entries, Buckets, Objects int               // that come over
+	Aside                     int               // objects that become files
+	IAM                       map[string][]byte // the files about users, for ReadIAM
+}
+
+// Options of a Convert.
+type Options struct {
+	Blobs Blobs // nil: the entries are only counted, and the lines are of no use
+	// CheckPolicy refuses a bucket's policy that gateways can't evaluate.
+	CheckPolicy func(text []byte, bucket string) error
+	Refused     func(why string) // is told of each thing that does not come over; may be nil
 }
 
 // maxEntryBytes bounds an entry, and so the memory that a damaged file takes. A list of chunks has 10,000 at most there
@@ -45,47 +63,100 @@ const maxDepth = 4
 // logDir is where a filer of SeaweedFS keeps the log of its own changes.
 const logDir = "/topics/.system"
 
+// gzipHead begins a file or a value that SeaweedFS has compressed.
+const gzipHead = "\x1f\x8b"
+
 // Is reports whether a file that begins so was saved by SeaweedFS. Ours are lines of JSON.
 func Is(head []byte) bool {
-	return len(head) >= 4 && head[0] != '{' && binary.BigEndian.Uint32(head) <= maxEntryBytes
+	return len(head) >= 4 && (string(head[:len(gzipHead)]) == gzipHead || binary.BigEndian.Uint32(head) <= maxEntryBytes)
 }
 
 // Convert reads the entries of a saved tree and writes those that can come over to w, one line of JSON each.
-func Convert(ctx context.Context, r io.Reader, w io.Writer, blobs Blobs) (Report, error) {
-	c := converter{blobs: blobs, links: make(map[string]bool)}
-	in, out := bufio.NewReaderSize(r, 1<<20), bufio.NewWriterSize(w, 256<<10)
-	lines := json.NewEncoder(out)
-	lines.SetEscapeHTML(false)
-	for number := 1; ; number++ {
+// It reads them twice, so that nothing is written for a file that is damaged.
+func Convert(ctx context.Context, r io.ReadSeeker, w io.Writer, opts Options) (Report, error) {
+	var buckets bytes.Buffer
+	c := converter{Options: opts, lines: json.NewEncoder(&buckets), links: map[string]bool{}, latest: map[xxh3.Uint128]uint64{}, report: Report{IAM: map[string][]byte{}}}
+	if err := c.pass(ctx, r, c.noteBucket); err != nil {
+		return c.report, err
+	}
+	out := bufio.NewWriterSize(w, 256<<10)
+	_, _ = buckets.WriteTo(out) // Flush has the error
+	c.lines = json.NewEncoder(out)
+	err := c.pass(ctx, r, c.convert)
+	if err == nil {
+		err = out.Flush()
+	}
+	return c.report, err
+}
+
+// pass hands each entry to take.
+func (c *converter) pass(ctx context.Context, r io.ReadSeeker, take func(context.Context, *entry) error) error {
+	if _, err := r.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	in := bufio.NewReaderSize(r, 1<<20)
+	if head, _ := in.Peek(len(gzipHead)); string(head) == gzipHead {
+		plain, err := gzip.NewReader(in)
+		if err != nil {
+			return err
+		}
+		in = bufio.NewReader(plain)
+	}
+	for number := 1; ctx.Err() == nil; number++ {
 		message, err := next(in)
 		if err == io.EOF {
-			return c.report, out.Flush()
+			return nil
 		}
 		var e *entry
 		if err == nil {
 			e, err = parseEntry(message)
 		}
 		if err != nil {
-			return c.report, fmt.Errorf("entry %d: the file is damaged or was not saved by SeaweedFS: %w", number, err)
+			return fmt.Errorf("entry %d: the file is damaged or was not saved by SeaweedFS: %w", number, err)
 		}
-		if e.name == "" || e.path() == logDir || strings.HasPrefix(e.path(), logDir+"/") { // the root has no name
-			continue
-		}
-		l, err := c.line(ctx, e)
 		var why *refusal
-		if errors.As(err, &why) {
-			if c.report.Refused++; c.report.Refused == 1 {
-				c.report.FirstRefusal = e.path() + ": " + why.Error()
-			}
-			continue
-		}
-		if err != nil {
-			return c.report, fmt.Errorf("%s: %w", e.path(), err)
-		}
-		if err := lines.Encode(l); err != nil {
-			return c.report, err
+		if err := take(ctx, e); errors.As(err, &why) {
+			c.refuse(e, why.why)
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", e.path(), err)
 		}
 	}
+	return ctx.Err()
+}
+
+func (c *converter) refuse(e *entry, why string) {
+	why = e.path() + ": " + why
+	if c.report.Refused++; c.report.Refused == 1 {
+		c.report.FirstRefusal = why
+	}
+	if c.Refused != nil {
+		c.Refused(why)
+	}
+}
+
+// convert is the second pass.
+func (c *converter) convert(ctx context.Context, e *entry) (err error) {
+	within := func(dir string) bool { return strings.HasPrefix(e.path()+"/", dir+"/") }
+	var l *line
+	switch bucket, key := e.inBucket(); {
+	case e.name == "", within(logDir), within(bucketsDir + "/.system"): // the root has no name
+	case within(iamDir) && len(e.chunks) > 0:
+		return &refusal{"download it from SeaweedFS, and give it to user.import"}
+	case within(iamDir):
+		if strings.HasSuffix(e.name, ".json") && len(e.content) > 0 {
+			c.report.IAM[e.path()] = e.content
+		}
+	case bucket != "":
+		l, err = c.object(ctx, e, bucket, key)
+	default:
+		if l, err = c.line(ctx, e); err == nil {
+			c.report.Entries++
+		}
+	}
+	if l == nil {
+		return err
+	}
+	return c.lines.Encode(l)
 }
 
 // next reads a message with its length before it. The error is io.EOF at the end of the file only.
@@ -111,13 +182,16 @@ type refusal struct{ why string }
 func (r *refusal) Error() string { return r.why }
 
 type converter struct {
-	blobs  Blobs
-	links  map[string]bool // hard links of which one path has the chunks
+	Options
+	lines  *json.Encoder
+	latest map[xxh3.Uint128]uint64 // see noteBucket
+	links  map[string]bool         // hard links of which one path has the chunks
 	report Report
 }
 
 // line is an entry in the form in which a filer loads it: docs/filer.md explains the fields.
 type line struct {
+	S3       *wire.Imported `json:"S3Import,omitempty"`
 	FullPath string
 	Mtime    time.Time
 	Crtime   time.Time
@@ -170,7 +244,14 @@ func (c *converter) line(ctx context.Context, e *entry) (*line, error) {
 
 // pieces returns the content of a file.
 func (c *converter) pieces(ctx context.Context, e *entry) ([]piece, error) {
-	if len(e.content) > 0 && len(e.chunks) == 0 {
+	switch {
+	case e.isRemote && len(e.chunks)+len(e.content) == 0:
+		return nil, &refusal{"its content is in a remote storage"}
+	case slices.ContainsFunc(e.chunks, func(c chunk) bool { return c.encrypted }):
+		return nil, &refusal{"its content is encrypted"}
+	case c.Blobs == nil:
+		return nil, nil
+	case len(e.content) > 0 && len(e.chunks) == 0:
 		return c.store(ctx, e, e.content)
 	}
 	chunks, err := c.expand(ctx, e.chunks, nil, 0)
@@ -188,7 +269,7 @@ func (c *converter) pieces(ctx context.Context, e *entry) ([]piece, error) {
 			own = append(own, p)
 			continue
 		}
-		content, err := c.blobs.Get(ctx, p.fid)
+		content, err := c.Blobs.Get(ctx, p.fid)
 		if err != nil {
 			return nil, err
 		}
@@ -205,7 +286,7 @@ func (c *converter) pieces(ctx context.Context, e *entry) ([]piece, error) {
 }
 
 func (c *converter) store(ctx context.Context, e *entry, content []byte) ([]piece, error) {
-	fid, err := c.blobs.Put(ctx, content, e.ttl())
+	fid, err := c.Blobs.Put(ctx, content, e.ttl())
 	return []piece{{fid: fid, size: int64(len(content)), modified: e.mtime.UnixNano()}}, err
 }
 
@@ -224,7 +305,7 @@ func (c *converter) expand(ctx context.Context, chunks, all []chunk, depth int) 
 			all = append(all, *one)
 			continue
 		}
-		content, err := c.blobs.Get(ctx, one.fid)
+		content, err := c.Blobs.Get(ctx, one.fid)
 		if err != nil {
 			return nil, fmt.Errorf("the list of chunks in blob %s: %w", one.fid, err)
 		}

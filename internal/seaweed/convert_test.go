@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -82,7 +84,7 @@ func save(entries ...[]byte) []byte {
 func convert(t *testing.T, file []byte, b blobs) (map[string]*line, Report) {
 	t.Helper()
 	var out bytes.Buffer
-	report, err := Convert(t.Context(), bytes.NewReader(file), &out, b)
+	report, err := Convert(t.Context(), bytes.NewReader(file), &out, optionsOf(b))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +190,7 @@ func TestDamagedFile(t *testing.T) {
 		"cut short": whole[:len(whole)-1], "half a length": append(bytes.Clone(whole), 0, 0), "no message": {0, 0, 0, 2, 0xff, 0xff},
 		"a length beyond all measure": {0xff, 0, 0, 0},
 	} {
-		if _, err := Convert(t.Context(), bytes.NewReader(file), io.Discard, make(blobs)); err == nil || !strings.HasPrefix(err.Error(), "entry ") {
+		if _, err := Convert(t.Context(), bytes.NewReader(file), io.Discard, optionsOf(make(blobs))); err == nil || !strings.HasPrefix(err.Error(), "entry ") {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -198,6 +200,28 @@ func FuzzConvert(f *testing.F) {
 	f.Add(save(message(1, "/d", 2, message(1, "x", 3, message(1, "1,0a00000001", 2, 3, 3, 5, 4, 1), 4, message(1, 9, 19, 5), 5, message(1, "a", 2, "b")))))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		b := blobs{"1,0a00000001": []byte("hello")}
-		_, _ = Convert(t.Context(), bytes.NewReader(file), io.Discard, b)
+		_, _ = Convert(t.Context(), bytes.NewReader(file), io.Discard, optionsOf(b))
 	})
+}
+
+func optionsOf(b blobs) Options {
+	return Options{Blobs: b, CheckPolicy: func([]byte, string) error { return errors.New("it can't be evaluated") }}
+}
+
+// What protects a bucket is not lost on the way, and secret keys do not become files.
+func TestConvertKeepsProtection(t *testing.T) {
+	lines, report := convert(t, save(
+		message(1, "/buckets", 2, message(1, "photos", 4, message(3, 1<<31), 5, message(1, "s3-bucket-policy", 2, `{"Effect":"Deny"}`))),
+		message(1, "/etc/iam/identities", 2, message(1, "app.json", 9, `{"name":"app","credentials":[{"access_key":"K","secret_key":"S"}],"policy_names":["p"]}`)),
+		message(1, "/etc/iam", 2, message(1, "policies.json", 9, `{"policies":{"p":{"Statement":[]}}}`)),
+	), blobs{})
+	if len(lines) != 1 || lines["/buckets/photos"].S3.Settings["policy"] != fmt.Sprintf(denyAll, "photos") || report.Refused != 1 {
+		t.Errorf("%+v, %+v", lines, report)
+	}
+	got, err := ReadIAM(report.IAM)
+	want := &IAM{Identities: []Holder{{Name: "app", PolicyNames: []string{"p"}, Credentials: []Credential{{AccessKey: "K", SecretKey: "S"}}}},
+		Policies: map[string]json.RawMessage{"p": []byte(`{"Statement":[]}`)}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, %v", got, err)
+	}
 }

@@ -6,8 +6,9 @@
 //   - Chunks may overlap there, in any order. The newest one counts, as it did for a reader.
 //   - Small contents lie in the entries, and lists of very many chunks in blobs. Both become ordinary chunks.
 //   - Hard links share their chunks there. Here each path has its own, so that deleting one never hurts the other.
+//   - Directories below /buckets become S3 buckets.
 //
-// Encrypted contents are refused, since volume servers could not read them to anybody.
+// It also reads a filer's LevelDB, the users of S3, and security.toml. Encrypted contents are refused, since volume servers could not read them to anybody.
 package seaweed
 
 import (
@@ -34,6 +35,7 @@ type entry struct {
 	target        string // of a symbolic link
 	hardLink      string // the same for all paths that share a content, "" if there is one
 	content       []byte // instead of chunks
+	isRemote      bool   // it stands for a file of a remote storage
 	tags          map[string][]byte
 	chunks        []chunk
 }
@@ -155,6 +157,8 @@ func (e *entry) field(field protowire.Number, _ uint64, data []byte) error {
 		e.hardLink = string(data)
 	case 9:
 		e.content = data
+	case 10:
+		e.isRemote = true
 	}
 	return nil
 }

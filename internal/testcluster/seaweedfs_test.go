@@ -81,6 +81,12 @@ func write(path string, content io.Reader) error {
 // TestSeaweedFSTree takes over the tree of a filer of SeaweedFS: all paths answer as they did, but for the better.
 func TestSeaweedFSTree(t *testing.T) {
 	t.Parallel()
+	t.Run("saved", func(t *testing.T) { testSeaweedFSTree(t, "tree.meta", "tree.meta") })
+	t.Run("LevelDB", func(t *testing.T) { testSeaweedFSTree(t, "filer", "filer/filerldb2.saved") })
+}
+
+func testSeaweedFSTree(t *testing.T, source, saved string) {
+	t.Parallel()
 	var answers struct {
 		Paths []struct {
 			Path      string
@@ -101,12 +107,14 @@ func TestSeaweedFSTree(t *testing.T) {
 		}
 	}
 	dir := sample(t, "filer-leveldb", &answers)
+	report, _ := weed(t, "takeover", "-yes", "-filer="+filepath.Join(dir, source))
+	wantText(t, "takeover", report, "! /secret/appended.txt: its content is encrypted", "fs.meta.load '"+filepath.Join(dir, saved))
 	c := testcluster.New(t)
 	m := c.StartMaster()
 	c.StartVolume("-dir=" + filepath.Join(dir, "v1"))
 	c.WaitWritable()
 	f := c.StartFiler()
-	out, code := weed(t, "shell", "-master="+m.Addr, "-filer="+f.Addr, "-c", "fs.meta.load -yes '"+filepath.Join(dir, "tree.meta")+"'")
+	out, code := weed(t, "shell", "-master="+m.Addr, "-filer="+f.Addr, "-c", "fs.meta.load -yes '"+filepath.Join(dir, saved)+"'")
 	wantText(t, "load", out, "4 entries not loaded", "/secret/appended.txt: its content is encrypted")
 	if code != 1 {
 		t.Errorf("exit code %d of a load that left entries out", code)

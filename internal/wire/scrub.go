@@ -77,3 +77,10 @@ type DamagedRange struct {
 	Length int64  `json:"length"`
 	Reason string `json:"reason"`
 }
+
+// PathVolumeUnmerged is for a primary that takes what is newer in a copy from SeaweedFS. It answers 404 for any other copy.
+//
+//	GET ?volumeId=&offset=          a page of storage.Latest
+//	GET ?volumeId=&offset=&length=  bytes of the log
+//	POST ?volumeId=                 an empty copy takes its place
+const PathVolumeUnmerged = "/internal/volume/unmerged"

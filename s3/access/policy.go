@@ -157,6 +157,12 @@ func ReadPolicy(text []byte, bucket string) (*Policy, error) {
 	return p, nil
 }
 
+// CheckPolicy returns the error of ReadPolicy.
+func CheckPolicy(text []byte, bucket string) error {
+	_, err := ReadPolicy(text, bucket)
+	return err
+}
+
 // ReadUserPolicy is ReadPolicy for that of a user or a group. It has no Principal, and may name any bucket.
 func ReadUserPolicy(text []byte) (*Policy, error) { return ReadPolicy(text, ofUser) }
 

@@ -183,6 +183,17 @@ func (r *Records) KeyFor(ctx context.Context, user string, hashed bool) (Key, er
 	})
 }
 
+// Import keeps a key of a user that was made elsewhere.
+func (r *Records) Import(ctx context.Context, k Key) error {
+	k.Created = time.Now()
+	return r.change(ctx, func(now *wire.S3Keys) error {
+		if old, missing := find(now, k.AccessKey); !isKey(k.AccessKey) || k.Secret == "" || missing == nil && old.Identity != k.Identity {
+			return fmt.Errorf("the key %s of %s has a slash, has no secret, or belongs to another user", k.AccessKey, k.Identity)
+		}
+		return r.put(ctx, now.Revision, k)
+	})
+}
+
 // Reseal seals all records with the secret that signs, so that the others can go. It returns how many it has changed. Records that no
 // secret opens stay as they are, and the error names them.
 func (r *Records) Reseal(ctx context.Context) (changed int, err error) {

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io/fs"
+
+	"weed/internal/blob"
 )
 
 // Encoded is a needle ready to be appended. It is in three parts, so that large data is never copied. Stamp fills in the
@@ -48,6 +50,18 @@ func (r *Encoded) EncodeDelete(version Version, n *Needle, checksum uint32) {
 	binary.BigEndian.PutUint64(r.Prefix[4:], uint64(n.Key))
 	binary.BigEndian.PutUint32(r.Prefix[12:], 0)
 	r.appendTrailer(checksum)
+}
+
+// AppendBare appends a record without data and attributes to dst: a tombstone, or an empty blob.
+func AppendBare(dst []byte, version Version, key blob.Key, cookie blob.Cookie, appendAtNs uint64, deleted bool) []byte {
+	var r Encoded
+	if n := (&Needle{Key: key, Cookie: cookie}); deleted {
+		r.EncodeDelete(version, n, 1) // with a checksum of 0 it would look like an empty blob of SeaweedFS
+	} else {
+		_ = r.EncodePut(version, n) // nothing in it can be too long
+	}
+	r.Stamp(appendAtNs | 1) // see BatchNumber
+	return r.AppendTo(dst)
 }
 
 func (r *Encoded) appendTrailer(checksum uint32) {

@@ -1,0 +1,30 @@
+package cmd
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestForeignFlags(t *testing.T) {
+	for line, want := range map[string]string{
+		"volume -master m:1 -metricsPort=9325 -port.grpc 18080 -index=leveldb":    "volume --mserver=m:1",
+		"master -volumePreallocate -telemetry=false -peers=none -port=1":          "master --port=1",
+		"server -rack=r -master.dir=m -s3.cert.file=c -s3.port.iceberg=0 -volume": "server --volume.rack=r --master.mdir=m --s3.cert=c",
+		"filer -defaultStoreDir=f -encryptVolumeData=false":                       "filer --dir=f",
+		"filer -encryptVolumeData":                                                "-encryptVolumeData of SeaweedFS is not supported",
+		"server -volume.port.public=80":                                           "-volume.port.public of SeaweedFS is not supported",
+		"volume -disk=ssd":                                                        "-disk of SeaweedFS is not supported",
+		"upload -metricsPort=1":                                                   "unknown flag -metricsPort",
+	} {
+		root, notes := newRoot(), new(strings.Builder)
+		root.SetErr(notes)
+		_, args, err := normalise(root, strings.Fields(line))
+		got := strings.Join(args, " ")
+		if err != nil {
+			got, _, _ = strings.Cut(err.Error(), ":")
+		}
+		if got != want || err == nil && strings.Count(notes.String(), "\n") != strings.Count(line, " -")-strings.Count(line, " -port=") {
+			t.Errorf("%s: %s\n%s", line, got, notes)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package cmd
+
+import (
+	"cmp"
+	"errors"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"weed/s3/signature"
+	"weed/takeover"
+)
+
+func newTakeover() *cobra.Command {
+	var cfg takeover.Config
+	var dirs string
+	var undo, finish bool
+	command := &cobra.Command{
+		Use:   "takeover [flags]",
+		Short: "Take over the directories of a stopped SeaweedFS server.",
+		Long: "Take over the directories of a stopped SeaweedFS server. It reports what comes over and what does not, and changes nothing without -yes. " +
+			"SeaweedFS's files stay until -finish; until then -undo goes back. It can be broken off and called again. The exit code is 1 if " +
+			"something does not come over.",
+		Example: "weed takeover -dir=/data/v1,/data/v2 -filer=/data/filer",
+		Args:    noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			do := takeover.Take
+			switch {
+			case dirs == "" && (cfg.Filer == "" || undo || finish):
+				return usageErrorf("name the directories of the volume server with -dir")
+			case undo && finish:
+				return usageErrorf("give -undo or -finish, not both")
+			case undo:
+				do = takeover.Undo
+			case finish:
+				do = takeover.Finish
+			}
+			if dirs != "" {
+				list, err := parseDirs(dirs, "max", "0")
+				if err = errors.Join(err, checkIdxDir("dir.idx", cfg.IdxDir)); err != nil {
+					return err
+				}
+				for _, d := range list {
+					cfg.Dirs = append(cfg.Dirs, d.Path)
+				}
+			}
+			if err := readTierKey(&cfg); err != nil {
+				return &flagValueError{"tier", err}
+			}
+			cfg.Out, cfg.Command = cmd.OutOrStdout(), "weed takeover"
+			for _, name := range []string{"dir", "dir.idx", "filer", "tier"} {
+				if flag := cmd.Flags().Lookup(name); flag.Changed {
+					cfg.Command += " -" + name + "=" + forShell(flag.Value.String())
+				}
+			}
+			return do(cmd.Context(), cfg)
+		},
+	}
+	flags := command.Flags()
+	flags.StringVar(&dirs, "dir", "", "A comma `list` of the directories of the volume server.")
+	flags.StringVar(&cfg.IdxDir, "dir.idx", "", idxDirUsage)
+	flags.StringVar(&cfg.Filer, "filer", "", "The `path` of the filer's directory with filerldb2 in it, or of a file of fs.meta.save.")
+	flags.StringVar(&cfg.Tier, "tier", "", "Fetch volumes that were moved to S3 from the bucket at this `URL`, with AWS_ACCESS_KEY_ID, "+
+		"AWS_SECRET_ACCESS_KEY and AWS_REGION.")
+	flags.BoolVar(&cfg.Yes, "yes", false, "Do what the report says.")
+	flags.BoolVar(&undo, "undo", false, "Put SeaweedFS's files back as they were. Newer writes are lost.")
+	flags.BoolVar(&finish, "finish", false, "Remove the files that only SeaweedFS needs. There is no way back afterwards.")
+	return command
+}
+
+func readTierKey(cfg *takeover.Config) error {
+	cfg.TierKey = signature.Signer{AccessKey: os.Getenv(keyVariables[0][0]), Secret: os.Getenv(keyVariables[0][1]), Region: cmp.Or(os.Getenv("AWS_REGION"), "us-east-1")}
+	switch u, err := url.Parse(cfg.Tier); {
+	case cfg.Tier == "":
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil:
+		return errors.New("give the URL of the bucket, such as https://s3.example.com/volumes")
+	case cfg.TierKey.AccessKey == "" || cfg.TierKey.Secret == "":
+		return errors.New("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	return nil
+}
+
+var plainWord = regexp.MustCompile(`^[\w./,:@+-]+$`)
+
+// forShell quotes a word if it needs that.
+func forShell(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

@@ -1,0 +1,44 @@
+package filer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"weed/filer/objects"
+	"weed/internal/wire"
+)
+
+func isImportLine(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"S3Import":`)) }
+
+// addImportLine takes in a bucket of SeaweedFS, or in the background an object: see wire.Imported.
+func (l *loader) addImportLine(ctx context.Context, text []byte) {
+	var line struct{ S3Import wire.Imported }
+	path, e, err := parseEntry(text)
+	err = errors.Join(err, json.Unmarshal(text, &line))
+	in := &line.S3Import
+	if err == nil && !bucketNames.MatchString(in.Bucket) {
+		err = errBucketName
+	}
+	buckets, noBuckets := l.f.Buckets()
+	switch {
+	case noBuckets != nil && strings.HasSuffix(in.Key, "/"): // the files in it make the directory
+	case err != nil || noBuckets != nil: // in such a store it stays a directory
+		l.add(ctx, path, e, err)
+	case l.admin() != nil:
+		l.end(l.admin())
+	case in.Key == "":
+		l.count(e, buckets.ImportBucket(ctx, &objects.Bucket{Name: in.Bucket, Created: e.Crtime, Owner: cmp.Or(in.Owner, bucketOwner), Settings: in.Settings}))
+	default:
+		o := objects.Object{Key: in.Key, ETag: cmp.Or(in.ETag, strings.Trim(e.etag(), `"`)), Modified: e.Mtime, Owner: cmp.Or(in.Owner, bucketOwner),
+			Size: e.Size(), Headers: in.Headers, Metadata: in.Metadata, Tags: in.Tags}
+		l.room <- struct{}{}
+		l.group.Go(func() {
+			l.count(e, buckets.Import(ctx, in.Bucket, o, e.Chunks))
+			<-l.room
+		})
+	}
+}

@@ -1,0 +1,46 @@
+package replica
+
+import (
+	"encoding/json"
+	"errors"
+
+	"weed/internal/blob"
+	"weed/replication"
+	"weed/storage"
+)
+
+// Unmerged reports whether this is one of several copies that SeaweedFS has written, and was never part of a group. It may have
+// blobs that the others lack.
+func (v *Volume) Unmerged() bool {
+	m := v.Member()
+	return v.Foreign() && v.Placement().Copies() > 1 && m != nil && m.Status().Role == replication.Outside && m.Status().WholeIn == 0
+}
+
+// Leads reports whether the volume is alone, or the primary of a group that has all of its log.
+func (v *Volume) Leads() bool {
+	m := v.Member()
+	return m == nil || m.Status().Role == replication.Primary && m.Status().Active && m.Status().InSync
+}
+
+// Extend is storage.Store.Extend, for a volume that Leads. To its group that is a primary which restarts with writes that were not
+// acknowledged: they count once it Leads again.
+func (s *Set) Extend(id blob.VolumeID, a *storage.Additions) error {
+	var failure error
+	_, err := s.reopen(id, func(blob.VolumeID) (v *storage.Volume, _ error) {
+		v, failure = s.Store.Extend(a, func(text json.RawMessage) bool {
+			kept, err := decodeKept(text)
+			return len(text) == 0 || err == nil && kept.Config.Primary == s.cfg.Self
+		})
+		if v == nil {
+			return nil, storage.ErrNoVolume
+		}
+		return v, nil
+	})
+	return errors.Join(err, failure)
+}
+
+// Yield replaces an Unmerged copy by an empty one, after the primary has taken what it needs. The files stay until it is filled.
+func (s *Set) Yield(id blob.VolumeID) error {
+	_, err := s.reopen(id, s.SetAside)
+	return err
+}

@@ -1,0 +1,84 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"weed/internal/seaweed"
+	"weed/s3/keyring"
+)
+
+// maxIdentitiesBytes bounds the file. The masters have no room for more.
+const maxIdentitiesBytes = 32 << 20
+
+type userImport struct {
+	output
+	file string
+}
+
+func (c *userImport) Check(args []string) (err error) {
+	c.file, err = oneArg(args, "a file is")
+	return err
+}
+
+func (c *userImport) Run(ctx context.Context, e *Env) error {
+	file, err := os.Open(c.file)
+	if err != nil {
+		return err
+	}
+	text, err := io.ReadAll(io.LimitReader(file, maxIdentitiesBytes))
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	users, err := importUsers(ctx, e, map[string][]byte{c.file: text})
+	return errors.Join(err, c.print(e, map[string]int{"users": users}, func(w io.Writer) { fmt.Fprintf(w, "%s imported.\n", count(users, "user")) }))
+}
+
+// importUsers makes users of SeaweedFS's identities. One with a group or a policy that can't come over stays out: that may deny it
+// something. The error names them.
+func importUsers(ctx context.Context, e *Env, files map[string][]byte) (users int, err error) {
+	records, err := e.s3Keys(true)
+	if err != nil {
+		return 0, err
+	}
+	iam, err := seaweed.ReadIAM(files)
+	set := func(entry keyring.Entry) bool {
+		_, failed := records.Set(ctx, entry.Kind, entry.Name, func(now *keyring.Entry) { *now = entry })
+		if failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s %s: %w", entry.Kind, entry.Name, failed))
+		}
+		return failed == nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(iam.Policies)) {
+		set(keyring.Entry{Kind: keyring.Policy, Name: name, Document: iam.Policies[name]})
+	}
+	groupsOf := map[string][]string{}
+	for _, g := range slices.DeleteFunc(iam.Groups, func(g seaweed.Holder) bool { return g.Disabled }) {
+		set(keyring.Entry{Kind: keyring.Group, Name: g.Name, Policies: g.PolicyNames})
+		for _, member := range g.Members {
+			groupsOf[member] = append(groupsOf[member], g.Name)
+		}
+	}
+	for _, who := range slices.DeleteFunc(iam.Identities, func(who seaweed.Holder) bool { return who.Disabled }) {
+		for i, action := range who.Actions {
+			if action == "Admin" { // of buckets, not of the cluster
+				who.Actions[i] = "Admin:*"
+			}
+		}
+		if !set(keyring.Entry{Kind: keyring.User, Name: who.Name, Actions: who.Actions, Groups: groupsOf[who.Name], Policies: who.PolicyNames}) {
+			continue
+		}
+		users++
+		for _, c := range who.Credentials {
+			key := keyring.Key{AccessKey: c.AccessKey, Secret: c.SecretKey, Identity: who.Name, Disabled: strings.EqualFold(c.Status, "Inactive")}
+			err = errors.Join(err, records.Import(ctx, key))
+		}
+	}
+	return users, err
+}

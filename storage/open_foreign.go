@@ -1,0 +1,120 @@
+package storage
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+
+	"weed/internal/blob"
+	"weed/internal/vfs"
+	"weed/storage/index"
+	"weed/storage/record"
+)
+
+// What is special about opening a volume that SeaweedFS has written.
+
+// Inspect opens a volume as Offline.Open does, without a lock. It leaves no trace in the directory.
+func Inspect(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg Config) (*Volume, error) {
+	return openVolume(readOnlyFS{fsys}, dir, id, collection, cfg.withDefaults())
+}
+
+// Foreign reports whether another program has made the volume.
+func (v *Volume) Foreign() bool { return v.foreign }
+
+// compactedByOthers reports whether another program has compacted the log since m was written: the revision is higher, the index
+// file fits the whole log, and the clean mark does not. After a flipped bit in the revision the mark still fits, and after a lost end
+// the index file does not.
+func (v *Volume) compactedByOthers(m *meta, datLength int64) bool {
+	known := m.Revision
+	if m.Origin != nil {
+		known = m.Origin.Revision
+	}
+	if v.superblock.Revision <= known || m.Clean == nil {
+		return false
+	}
+	idx, err := v.fs.OpenFile(v.base+".idx", os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer idx.Close()
+	first := v.superblock.Length()
+	entries, markedEnd := int64(0), first
+	load, err := loadIdx(idx, idxCheck{version: v.superblock.Version, firstNeedle: first, datLength: datLength, looseBytes: unknownLength}, func(e idxEntry) {
+		if entries += idxEntrySize; entries <= m.Clean.IdxBytes {
+			markedEnd = max(markedEnd, int64(e.offset)*record.Alignment+record.LengthOf(v.superblock.Version, e.bodySize()))
+		}
+	})
+	markFits := markedEnd == m.Clean.DatBytes || m.Clean.IdxBytes == 0 && datLength >= m.Clean.DatBytes // of an index file that was rebuilt
+	return err == nil && !load.rejected && load.logEnd == datLength && !markFits
+}
+
+// vacuumCookie is that of the tombstones which SeaweedFS's vacuum writes.
+const vacuumCookie = 0x12345678
+
+// looksEmpty reports whether a record of size 0 may be an empty blob of SeaweedFS. Its tombstones have the checksum of what they
+// delete, or no cookie of a client. The one of an empty blob has neither, so the key must not be live besides.
+func looksEmpty(s *record.Scanner, r record.Record) bool {
+	if r.Size != 0 || r.Cookie == 0 || r.Cookie == vacuumCookie {
+		return false
+	}
+	sum, err := s.Bytes(r.Offset+record.HeaderSize, record.ChecksumSize)
+	return err == nil && string(sum) == "\x00\x00\x00\x00"
+}
+
+// wideEntrySize is that of an index entry with a fifth byte of the offset, the highest, after the other four.
+const wideEntrySize = idxEntrySize + 1
+
+// openWide opens a log that is longer than MaxVolumeSizeBytes, to be read only. Each stretch of that length gets an index of its own.
+func (r *recovery) openWide(datLength int64) (err error) {
+	v := r.v
+	if r.idx, err = v.fs.OpenFile(v.base+".idx", os.O_RDONLY, 0); err != nil {
+		return fmt.Errorf("a log of more than 32 GiB needs its index file: %w", err)
+	}
+	loaders := make([]*index.Loader, datLength/MaxVolumeSizeBytes+1)
+	for i := range loaders {
+		loaders[i] = index.NewLoader()
+	}
+	entries := bufio.NewReaderSize(io.NewSectionReader(r.idx, 0, unknownLength), idxFlushBytes)
+	var b [wideEntrySize]byte
+	for at := int64(0); ; at += wideEntrySize {
+		if _, err = io.ReadFull(entries, b[:]); err == io.EOF && at > 0 {
+			break
+		}
+		stretch := int(b[12])
+		e := parseIdxEntry(append(b[:12], b[13:]...))
+		offset := int64(stretch)*MaxVolumeSizeBytes + int64(e.offset)*record.Alignment
+		if err != nil || offset+record.LengthOf(v.superblock.Version, e.bodySize()) > datLength {
+			return &CorruptError{Path: r.idx.Name(), Offset: at, Reason: "this is no entry of a log of more than 32 GiB"}
+		}
+		for i, loader := range loaders {
+			if i == stretch && e.size >= 0 && offset != 0 {
+				loader.Put(e.key, index.Location{Offset: e.offset, Size: uint32(e.size)})
+			} else {
+				loader.Delete(e.key)
+			}
+		}
+	}
+	c := newContent(v.dat(), nil, Origin{Revision: v.superblock.Revision})
+	for _, loader := range loaders {
+		m, _ := loader.Map()
+		c.beyond = append(c.beyond, m)
+	}
+	c.index, c.beyond = c.beyond[0], c.beyond[1:]
+	v.content.Store(c)
+	v.foreign, v.superblock.Placement = true, blob.Placement{} // no other server could take a copy
+	v.readOnly.set(CauseFiles, true)
+	r.idxWriter, r.end = &idxWriter{f: r.idx, off: true}, datLength
+	v.setLength(datLength)
+	return nil
+}
+
+// find returns the place in bytes and the size of a live record.
+func (c *content) find(key blob.Key) (offset int64, size Size, ok bool) {
+	loc, ok := c.index.Get(key)
+	for i := 0; !ok && i < len(c.beyond); i++ {
+		loc, ok = c.beyond[i].Get(key)
+		offset += MaxVolumeSizeBytes
+	}
+	return offset + int64(loc.Offset)*record.Alignment, Size(loc.Size), ok
+}
