@@ -23,7 +23,7 @@ func (c *bucketCall) get() error {
 		}
 	}
 	err := c.getDir()
-	if denied != nil && isNotFound(err) {
+	if denied != nil && (isNotFound(err) || errors.Is(err, errDenied)) {
 		return denied // there may be an object
 	}
 	return err

@@ -139,7 +139,7 @@ func (c *bucketCall) delete() error {
 		if err != nil {
 			return err
 		}
-		if old != nil && !recursive { // a directory beside it stays
+		if old != nil { // a directory beside it stays
 			c.f.answerRemoved(c.call)
 			return nil
 		}

@@ -5,6 +5,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/httprange"
+	"weed/s3/request"
 	"weed/s3/s3err"
 )
 
@@ -51,6 +52,30 @@ func names(list, etag string) bool {
 		}
 	}
 	return false
+}
+
+// checkNarrowing refuses what would narrow the write or the deletion of an object, and is not evaluated.
+func (c *call) checkNarrowing() error {
+	deletes := c.Op == request.DeleteObject
+	if !deletes && c.Op != request.PutObject && c.Op != request.CopyObject && c.Op != request.CompleteMultipartUpload {
+		return nil
+	}
+	for i := range c.Fields {
+		f := &c.Fields[i]
+		is := func(name string) bool { return len(f.Name) == len(name) && strings.EqualFold(f.Name, name) }
+		switch {
+		case is("content-range"), is("if-unmodified-since"), is("x-amz-copy-source-range"), deletes && is("if-none-match"):
+			return s3err.NotImplemented.With("Header", f.Name)
+		case (is("if-match") || is("if-none-match")) && f.Value == "":
+			return s3err.InvalidArgument.Because("%s is empty.", f.Name)
+		case is("if-match") && f.Value != "*" && !c.allowed(request.GetObject, c.Key): // the answer would confirm a guess of the content
+			return s3err.AccessDenied
+		}
+	}
+	if version, named := c.Params.Lookup("versionId"); deletes && (c.Params.Get("partNumber") != "" || named && version == "") {
+		return s3err.InvalidArgument.Because("A deletion takes no partNumber, and no empty versionId.")
+	}
+	return nil
 }
 
 // writeCondition returns what a write asks of the object that is there, nil for nothing.

@@ -60,15 +60,20 @@ func (c *call) deleteObjects() error {
 	}
 	group.Wait()
 	for _, o := range outcomes {
-		if o.Err == nil && c.server.cfg.Guard.Audits() {
-			httpx.Concerns(c.http, o.Key)
+		if !c.server.cfg.Guard.Audits() {
+			break
 		}
+		outcome := "deleted "
+		if o.Err != nil {
+			outcome = "refused "
+		}
+		httpx.Concerns(c.http, outcome+o.Key)
 	}
 	return c.xml(xmlbody.AppendDeleted(nil, outcomes, list.Quiet))
 }
 
 func (c *call) deleteOne(doomed *xmlbody.Doomed) error {
-	if !c.allowed(request.DeleteObject, doomed.Key) {
+	if !c.allowed(request.DeleteObject, doomed.Key) || doomed.ETag != "" && !c.allowed(request.GetObject, doomed.Key) {
 		return s3err.AccessDenied
 	}
 	if err := request.CheckKey(doomed.Key); err != nil {

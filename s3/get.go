@@ -17,13 +17,14 @@ type selection struct {
 	conditions conditions
 	ranged     string // Range
 	part       int    // partNumber, 0 for none
+	ifRange    string
 
 	start, length int64 // found out by choose
 	partial       bool  // and so the answer is a 206
 }
 
 func (c *call) readSelection() (*selection, error) {
-	s := &selection{conditions: c.readConditions(""), ranged: c.Get("range")}
+	s := &selection{conditions: c.readConditions(""), ranged: c.Get("range"), ifRange: c.Get("if-range")}
 	if c.Params.Get("partNumber") != "" {
 		var err error
 		if s.part, err = c.partNumber(); err != nil {
@@ -48,7 +49,7 @@ func (s *selection) choose(o *objects.Object) (start, length int64, err error) {
 			return 0, 0, s3err.InvalidPartNumber.With("PartNumberRequested", itoa(int64(s.part))).With("ActualPartCount", itoa(int64(max(o.Parts, 1))))
 		}
 		s.partial = o.Size > 0
-	} else if s.ranged != "" && !strings.ContainsAny(s.ranged, " \t,") { // S3 knows no blanks there, and answers the whole for several
+	} else if s.ranged != "" && s.isCurrent(o) && !strings.ContainsAny(s.ranged, " \t,") { // S3 knows no blanks there, and answers the whole for several
 		ranges, err := httprange.Parse(bytesOf(s.ranged), o.Size)
 		if err != nil {
 			return 0, 0, s3err.InvalidRange.With("RangeRequested", s.ranged).With("ActualObjectSize", itoa(o.Size))
@@ -58,6 +59,12 @@ func (s *selection) choose(o *objects.Object) (start, length int64, err error) {
 		}
 	}
 	return s.start, s.length, nil
+}
+
+// isCurrent reports whether a range is of this object. If not, the client gets the whole.
+func (s *selection) isCurrent(o *objects.Object) bool {
+	date, isDate := httprange.ParseDate(bytesOf(s.ifRange))
+	return s.ifRange == "" || strings.Trim(s.ifRange, `"`) == o.ETag || isDate && date == o.Modified.Unix()
 }
 
 // getObject serves GetObject and HeadObject.

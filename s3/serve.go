@@ -101,6 +101,9 @@ func (c *call) serve() error {
 	if err := c.CheckFields(); err != nil {
 		return err
 	}
+	if err := c.checkNarrowing(); err != nil {
+		return err
+	}
 	return op.serve(c)
 }
 

@@ -63,8 +63,14 @@ func (c *call) getACL() error {
 	return c.xml(xmlbody.AppendACL(nil, ownerOf(owner)))
 }
 
-// putACL refuses every list, also the one that there is.
-func (c *call) putACL() error { return s3err.AccessControlListNotSupported }
+// putACL takes only the list that an object has: s3cmd writes it back after each copy.
+func (c *call) putACL() error {
+	if c.Key == "" || !xmlbody.IsOwnersACL(c.reader(), ownerOf(c.in.Owner)) {
+		return s3err.AccessControlListNotSupported
+	}
+	_, err := c.server.buckets.Head(c.ctx, c.Bucket, c.Key)
+	return c.hide(err)
+}
 
 // getPolicyStatus says whether a bucket's policy lets everybody in.
 func (c *call) getPolicyStatus() error {

@@ -170,7 +170,7 @@ func (b *Buckets) Complete(ctx context.Context, bucket, key, upload string, refs
 		o, err := b.Upload(ctx, bucket, key, upload)
 		if errors.Is(err, ErrNoUpload) {
 			if now, err := b.find(ctx, bucket, key); err == nil && now != nil && now.content.upload == upload {
-				return now, nil
+				return now.ifMadeOf(refs)
 			}
 		}
 		if err != nil {
@@ -190,7 +190,7 @@ func (b *Buckets) Complete(ctx context.Context, bucket, key, upload string, refs
 		}
 		now, err := b.find(ctx, bucket, key)
 		if err == nil && now != nil && now.content.upload == upload {
-			return now, nil // an earlier try has come through just now
+			return now.ifMadeOf(refs) // an earlier try has come through just now
 		}
 		if err == nil {
 			err = check.judge(now)
@@ -213,6 +213,19 @@ func (b *Buckets) Complete(ctx context.Context, bucket, key, upload string, refs
 			return nil, err
 		}
 	}
+}
+
+// ifMadeOf answers a completion that comes after the upload has become this object. With other parts it is not the same request.
+func (o *Object) ifMadeOf(refs []PartRef) (*Object, error) {
+	var named Object
+	parts := make([]Part, len(refs))
+	for i, ref := range refs {
+		parts[i].ETag = ref.ETag
+	}
+	if named.join("", parts); named.ETag != o.ETag {
+		return nil, ErrNoUpload
+	}
+	return o, nil
 }
 
 // join makes an object of parts. Its ETag is the MD5 of their MD5s.

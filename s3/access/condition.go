@@ -80,6 +80,9 @@ func readConditions(value json.RawMessage, actions [][]string) (list []condition
 		if err != nil {
 			return nil, err
 		}
+		if len(byKey) == 0 {
+			return nil, invalid("The condition %.80s has no key", name)
+		}
 		plain, ifExists := strings.CutSuffix(name, "IfExists")
 		plain, forAll := strings.CutPrefix(plain, "ForAllValues:")
 		plain, forAny := strings.CutPrefix(plain, "ForAnyValue:")

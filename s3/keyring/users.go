@@ -128,6 +128,11 @@ func (r *Records) Set(ctx context.Context, kind Kind, name string, change func(*
 		for _, needed := range e.refers() {
 			err = errors.Join(err, need(now, needed))
 		}
+		for _, k := range now.Keys {
+			if kind == User && isKey(k.AccessKey) && k.Identity == name && len(k.Actions) > 0 {
+				err = errors.Join(err, fmt.Errorf("the key %s has this name, and rights of its own: delete it, or choose another name", k.AccessKey))
+			}
+		}
 		if err != nil {
 			return err
 		}
@@ -170,6 +175,9 @@ func (r *Records) Remove(ctx context.Context, kind Kind, name string) (err error
 
 // KeyFor makes a key that has the rights of a user. Of a hashed one the secret is not kept, so that it signs no requests of S3.
 func (r *Records) KeyFor(ctx context.Context, user string, hashed bool) (Key, error) {
+	if user == access.Anonymous {
+		return Key{}, errors.New("anonymous stands for clients without a key")
+	}
 	key := draw(user, nil)
 	kept := key
 	if hashed {

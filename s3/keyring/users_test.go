@@ -110,13 +110,15 @@ func TestNobodyRaisesRights(t *testing.T) {
 func TestReferences(t *testing.T) {
 	r, _ := withUser(t)
 	_, missing := r.Set(t.Context(), User, "b", func(e *Entry) { e.Groups = []string{"stuff"} })
-	for want, err := range map[string]error{"there is no group stuff": missing, "the group staff has this policy": r.Remove(t.Context(), Policy, "keep")} {
+	_, _ = r.Create(t.Context(), "root", []string{"Admin"})
+	_, taken := r.Set(t.Context(), User, "root", func(*Entry) {})
+	for want, err := range map[string]error{"rights of its own": taken, "there is no group stuff": missing, "the group staff has this policy": r.Remove(t.Context(), Policy, "keep")} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
 	must(t, r.Remove(t.Context(), User, "app"))
-	if keys, err := r.List(t.Context()); len(keys) != 0 || err != nil {
+	if keys, err := r.List(t.Context()); len(keys) != 1 || err != nil {
 		t.Errorf("keys of a deleted user: %v, %v", keys, err)
 	}
 }

@@ -102,18 +102,17 @@ func isUnknownChecksum(name string) bool {
 
 // readChecksum finds the one checksum that a client may add, in the header or announced for the trailer.
 //
-// In a presigned link it is ignored, as S3 does: SDKs sign the checksum of an empty body there, since they don't know yet
+// In a presigned link that of an empty body is ignored: SDKs sign it there, since they don't know yet
 // what will be sent.
 func (m *claims) readChecksum(c *request.Call) error {
 	chosen := ""
 	var malformed error
 	for i := range c.Fields {
 		f := &c.Fields[i]
-		if f.InQuery {
-			continue
-		}
 		a := checksum.ByHeader(f.Name)
 		switch {
+		case f.InQuery && (a == 0 || f.Value == checksum.Encode(a.New().Sum(nil))):
+		case a != 0 && a == m.algorithm && f.Value == checksum.Encode(m.sum): // in the link and in the header
 		case a != 0:
 			if m.algorithm != 0 {
 				return SeveralChecksums()

@@ -1,5 +1,10 @@
 package xmlbody
 
+import (
+	"io"
+	"strings"
+)
+
 // AppendNested appends a document that has nothing but one element inside the other, and text in the last. Without text it is the empty
 // document of the first name. That is how most configurations look that nobody has set.
 func AppendNested(dst []byte, text string, names ...string) []byte {
@@ -32,4 +37,24 @@ func AppendACL(dst []byte, owner Owner) []byte {
 	w.close("AccessControlList")
 	w.close("AccessControlPolicy")
 	return w.text
+}
+
+// IsOwnersACL reports whether a body is the list of AppendACL.
+func IsOwnersACL(r io.Reader, owner Owner) bool {
+	root, err := decode(r, maxConfigBytes, "AccessControlPolicy")
+	if err != nil {
+		return false
+	}
+	grants, fitting := 0, 0
+	for open := root.children; len(open) > 0; open = append(open[1:], open[0].children...) {
+		switch e, text := &open[0], strings.TrimSpace(open[0].text); {
+		case e.name == "Grant":
+			grants++
+		case e.name == "ID" && text == owner.ID, e.name == "Permission" && text == "FULL_CONTROL":
+			fitting++
+		case text != "" && e.name != "DisplayName":
+			return false
+		}
+	}
+	return grants == 1 && fitting >= 2
 }
