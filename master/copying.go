@@ -276,7 +276,11 @@ func (t *term) bring(c *copying, v *state.Volume) error {
 		}
 	}
 	var status wire.ReplicationStatus
-	if err := t.order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Add: to}, &status); err != nil {
+	c.mu.Lock()
+	found := !c.made
+	c.mu.Unlock()
+	compare := found && slices.ContainsFunc(t.tree.Strays(v.ID), func(s topology.Stray) bool { return s.At.Name == to && neverMember(&s.Info) })
+	if err := t.order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Add: to, Compare: compare}, &status); err != nil {
 		c.does("%s: the primary %s does not copy yet: %s", c.why, v.Primary, reasonOf(err))
 		return nil
 	}
@@ -287,6 +291,9 @@ func (t *term) bring(c *copying, v *state.Volume) error {
 	}
 	return nil
 }
+
+// neverMember reports whether a copy has had blobs without having been whole in a group.
+func neverMember(info *wire.VolumeInfo) bool { return info.WholeIn == 0 && info.MaxKey > 0 }
 
 // hasCopy reports whether a server has told of a copy of a volume, be it a member or not.
 func (t *term) hasCopy(id blob.VolumeID, server string) bool {

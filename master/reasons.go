@@ -17,7 +17,7 @@ import (
 var waysOut = map[string]string{
 	"marked by the operator":            "volume.mark -writable takes the mark away",
 	"no space left on the disk":         "free some room on it, or volume.move",
-	"its files can't be written":        "check the owner and the mode of its files, and restart the server",
+	"its files can't be written":        "check the owner and the mode of its files, and restart the server. For a volume from SeaweedFS, run weed takeover",
 	"its version 1 keeps no attributes": "it can be read and deleted from; new blobs go to other volumes",
 }
 
@@ -180,6 +180,9 @@ func (t *term) whyStray(v *state.Volume, info *wire.VolumeInfo, server string) s
 		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volume=ID -server=%s if they have lost their state", server)
 	case len(v.Members) < v.Copies():
 		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volume=ID -server=%s makes it one", server)
+	case v.Copies() > 1 && info.CopyEpoch == 0 && neverMember(info):
+		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
+			"volume.move -volume=ID -from=%s -to=%s merges it. Else, %s", t.addressOf(v.Members[len(v.Members)-1]), server, removeStray)
 	}
 	return "its volume has all its copies elsewhere: " + removeStray
 }

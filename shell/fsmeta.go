@@ -130,7 +130,7 @@ func (c *fsMetaLoad) Run(ctx context.Context, e *Env) (err error) {
 		fmt.Fprintf(w, "%s and %s loaded.\n", count(loaded.Files, "file"), count(loaded.Directories, "directory", "directories"))
 	})
 	if err == nil && loaded.Failed > 0 {
-		err = fmt.Errorf("%s not loaded; the first: %s", count(loaded.Failed, "entry", "entries"), loaded.FirstError)
+		err = fmt.Errorf("%s not loaded, or only in part; the first: %s", count(loaded.Failed, "entry", "entries"), loaded.FirstError)
 	}
 	return err
 }

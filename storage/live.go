@@ -33,7 +33,7 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 	scratch := record.Scratch.Get().(*[]byte)
 	defer record.Scratch.Put(scratch)
 	for i, m := range append([]*index.Map{c.index}, c.beyond...) {
-		before := int64(i) * MaxVolumeSizeBytes
+		before := int64(i) * stretchBytes
 		place := func(offset int64) uint64 {
 			return uint64(min(max(offset-before, 0), MaxVolumeSizeBytes) / record.Alignment)
 		}

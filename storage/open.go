@@ -62,10 +62,10 @@ func (v *Volume) openFile(ext string, flag int) (vfs.File, error) {
 	}
 	readable, readErr := v.fs.OpenFile(name, os.O_RDONLY, 0)
 	switch {
-	case errors.Is(readErr, vfs.ErrNotRegular):
-		return nil, readErr
-	case readErr != nil:
+	case errors.Is(readErr, fs.ErrNotExist): // it could not be made
 		return nil, err
+	case readErr != nil:
+		return nil, readErr
 	}
 	v.readOnly.set(CauseFiles, true)
 	v.cfg.Logger.Warn("volume can only be read", "volume", v.id, "error", err)
@@ -225,10 +225,12 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 			r.damaged(&CorruptError{Path: v.dat().Name(), Offset: offset, Reason: "the last needle that the index file knows is bad"})
 		}
 	}
+	sizeless := index.New() // keys that have had a record of size 0
 	t, err := scanner.ScanTail(load.logEnd, r.durable, func(rec record.Record, good bool) {
 		e := entryOf(rec.Header, rec.Offset)
-		if v.foreign && good && looksEmpty(scanner, rec) {
-			if _, live := v.index().Get(e.key); !live {
+		if v.foreign && load.goodBytes == 0 && good && rec.Size == 0 { // no index file says what it is
+			_, live := v.index().Get(e.key)
+			if _, again := sizeless.Put(e.key, index.Location{Offset: e.offset}); !live && !again && looksEmpty(scanner, rec) {
 				e.size = 0
 			}
 		}

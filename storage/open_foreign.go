@@ -22,6 +22,9 @@ func Inspect(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg Config) 
 // Foreign reports whether another program has made the volume.
 func (v *Volume) Foreign() bool { return v.foreign }
 
+// IdxRebuilt reports whether the index file did not fit the log when the volume was opened.
+func (v *Volume) IdxRebuilt() bool { return v.idxRebuilt }
+
 // compactedByOthers reports whether another program has compacted the log since m was written: the revision is higher, the index
 // file fits the whole log, and the clean mark does not. After a flipped bit in the revision the mark still fits, and after a lost end
 // the index file does not.
@@ -53,9 +56,9 @@ func (v *Volume) compactedByOthers(m *meta, datLength int64) bool {
 const vacuumCookie = 0x12345678
 
 // looksEmpty reports whether a record of size 0 may be an empty blob of SeaweedFS. Its tombstones have the checksum of what they
-// delete, or no cookie of a client. The one of an empty blob has neither, so the key must not be live besides.
+// delete, or no cookie of a client. The one of an empty blob has neither, so it must also be the first record of its key.
 func looksEmpty(s *record.Scanner, r record.Record) bool {
-	if r.Size != 0 || r.Cookie == 0 || r.Cookie == vacuumCookie {
+	if r.Cookie == 0 || r.Cookie == vacuumCookie {
 		return false
 	}
 	sum, err := s.Bytes(r.Offset+record.HeaderSize, record.ChecksumSize)
@@ -65,13 +68,16 @@ func looksEmpty(s *record.Scanner, r record.Record) bool {
 // wideEntrySize is that of an index entry with a fifth byte of the offset, the highest, after the other four.
 const wideEntrySize = idxEntrySize + 1
 
-// openWide opens a log that is longer than MaxVolumeSizeBytes, to be read only. Each stretch of that length gets an index of its own.
+// stretchBytes is how much of a log one index covers. It has no offset 0, so a record at a border belongs to the stretch before.
+const stretchBytes = MaxVolumeSizeBytes - record.Alignment
+
+// openWide opens a log that is longer than MaxVolumeSizeBytes, to be read only. Each stretch gets an index of its own.
 func (r *recovery) openWide(datLength int64) (err error) {
 	v := r.v
 	if r.idx, err = v.fs.OpenFile(v.base+".idx", os.O_RDONLY, 0); err != nil {
 		return fmt.Errorf("a log of more than 32 GiB needs its index file: %w", err)
 	}
-	loaders := make([]*index.Loader, datLength/MaxVolumeSizeBytes+1)
+	loaders := make([]*index.Loader, datLength/stretchBytes+1)
 	for i := range loaders {
 		loaders[i] = index.NewLoader()
 	}
@@ -81,15 +87,15 @@ func (r *recovery) openWide(datLength int64) (err error) {
 		if _, err = io.ReadFull(entries, b[:]); err == io.EOF && at > 0 {
 			break
 		}
-		stretch := int(b[12])
+		high := int64(b[12])
 		e := parseIdxEntry(append(b[:12], b[13:]...))
-		offset := int64(stretch)*MaxVolumeSizeBytes + int64(e.offset)*record.Alignment
+		offset := high*MaxVolumeSizeBytes + int64(e.offset)*record.Alignment
 		if err != nil || offset+record.LengthOf(v.superblock.Version, e.bodySize()) > datLength {
 			return &CorruptError{Path: r.idx.Name(), Offset: at, Reason: "this is no entry of a log of more than 32 GiB"}
 		}
 		for i, loader := range loaders {
-			if i == stretch && e.size >= 0 && offset != 0 {
-				loader.Put(e.key, index.Location{Offset: e.offset, Size: uint32(e.size)})
+			if int64(i) == (offset-1)/stretchBytes && e.size >= 0 && offset != 0 {
+				loader.Put(e.key, index.Location{Offset: uint32((offset - int64(i)*stretchBytes) / record.Alignment), Size: uint32(e.size)})
 			} else {
 				loader.Delete(e.key)
 			}
@@ -114,7 +120,7 @@ func (c *content) find(key blob.Key) (offset int64, size Size, ok bool) {
 	loc, ok := c.index.Get(key)
 	for i := 0; !ok && i < len(c.beyond); i++ {
 		loc, ok = c.beyond[i].Get(key)
-		offset += MaxVolumeSizeBytes
+		offset += stretchBytes
 	}
 	return offset + int64(loc.Offset)*record.Alignment, Size(loc.Size), ok
 }

@@ -66,6 +66,7 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		return load, nil
 	}
 	v.cfg.Logger.Warn("index file does not belong to the log, or is damaged, and is rebuilt", "volume", v.id)
+	v.idxRebuilt = true
 	if v.foreign && r.adopted() && v.readOnly.load()&CauseFiles == 0 {
 		// What is built now is a chain from its beginning, and must not be taken for the old file.
 		if err := v.markClean(r.durable, 0); err != nil {

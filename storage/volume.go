@@ -39,6 +39,7 @@ type Volume struct {
 	lost          *index.Map  // the blobs that were lost with the end of the log; nil unless LostEnd
 	outdated      int         // blobs in the log that were replaced or deleted in that end
 	aside         atomic.Bool // see HasAside
+	idxRebuilt    bool        // see IdxRebuilt
 	bareOnce      sync.Once
 	bare          bool // see HasBareBlobs
 

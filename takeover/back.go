@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -21,6 +22,7 @@ import (
 const (
 	keptDir     = ".weed-takeover"
 	lengthsFile = "lengths.json"
+	tailSuffix  = ".tail"       // of a copy of a torn record at the end of a log, which a volume server cuts off
 	undoneDir   = "weed-undone" // takes volumes that weed has made
 )
 
@@ -32,7 +34,7 @@ func isTheirs(name string) bool {
 }
 
 // keep makes the way back, unless an earlier call has.
-func keep(dir string) error {
+func keep(dir string, volumes []*volume) error {
 	if _, err := kept(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -50,6 +52,13 @@ func keep(dir string) error {
 			}
 		}
 	}
+	for _, v := range volumes {
+		if name := v.name() + ".dat"; 0 < v.bytes && v.bytes < lengths[name] {
+			if err := copyFrom(filepath.Join(dir, name), v.bytes, filepath.Join(to, name+tailSuffix)); err != nil {
+				return err
+			}
+		}
+	}
 	text, _ := json.Marshal(lengths)
 	return view.Copy(vfs.OS, filepath.Join(to, lengthsFile), strings.NewReader(string(text)))
 }
@@ -58,11 +67,15 @@ func duplicate(from, to string) error {
 	if filepath.Ext(from) != ".idx" {
 		return os.Link(from, to)
 	}
+	return copyFrom(from, 0, to)
+}
+
+func copyFrom(from string, offset int64, to string) error {
 	file, err := os.Open(from)
 	if err != nil {
 		return err
 	}
-	return errors.Join(view.Copy(vfs.OS, to, file), file.Close())
+	return errors.Join(view.Copy(vfs.OS, to, io.NewSectionReader(file, offset, 1<<62)), file.Close())
 }
 
 // kept returns the lengths of the files that the way back has.
@@ -113,15 +126,21 @@ func Undo(ctx context.Context, cfg Config) error {
 	return run(ctx, cfg, func(w *work) error {
 		err := w.eachTaken(w.undo)
 		if err == nil && w.Yes {
-			w.say("The volumes are as SeaweedFS left them. Before another takeover, remove the directories of weed's masters and filers.")
+			w.say("The volumes in %s are as SeaweedFS left them. Do the same for all other directories and servers.", strings.Join(w.Dirs, " and "))
+			w.say("Before another takeover, remove the directories of weed's masters and filers.")
 		} else if err == nil {
-			w.say("Going back loses what is listed above, and all changes of the filer's tree. To do it: %s -undo -yes", w.Command)
+			w.say("Going back loses what is listed above, the volumes in new directories, and all changes of the filer's tree. To do it: %s -undo -yes", w.Command)
 		}
 		return err
 	})
 }
 
 func (w *work) undo(dir string, lengths map[string]int64) error {
+	for _, name := range slices.Sorted(maps.Keys(lengths)) {
+		if file, ext := filepath.Join(dir, name), filepath.Ext(name); (ext == ".dat" || ext == ".ecx") && fileBytes(file) == 0 && lengths[name] > 0 {
+			w.say("%s was moved or deleted. It comes back without newer puts and deletes.", file)
+		}
+	}
 	entries, err := os.ReadDir(dir)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		name := entries[i].Name()
@@ -159,14 +178,22 @@ func restore(from, to string, length int64) error {
 	if err := os.Link(from, to); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if fileBytes(to) <= length {
+	tailBytes := fileBytes(from + tailSuffix)
+	if fileBytes(to) <= length && tailBytes == 0 {
 		return nil
 	}
 	file, err := os.OpenFile(to, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	return errors.Join(file.Truncate(length), file.Sync(), file.Close())
+	if tailBytes > 0 {
+		var tail *os.File
+		if tail, err = os.Open(from + tailSuffix); err == nil {
+			_, err = io.Copy(io.NewOffsetWriter(file, length-tailBytes), tail)
+			err = errors.Join(err, tail.Close())
+		}
+	}
+	return errors.Join(err, file.Truncate(length), file.Sync(), file.Close())
 }
 
 // Finish reports which of SeaweedFS's files are not needed any more, and with Config.Yes removes them and the way back.
@@ -178,7 +205,9 @@ func Finish(ctx context.Context, cfg Config) error {
 		}
 		err = w.eachTaken(func(dir string, _ map[string]int64) error {
 			for _, v := range volumes {
-				if v.dir == dir && fileBytes(v.base()+".dat") > 0 { // what has not come over keeps its files
+				if v.dir == dir && fileBytes(v.base()+".dat") == 0 {
+					w.problem("volume %s has not come over, and keeps its files", v.name())
+				} else if v.dir == dir {
 					if err := w.finish(v); err != nil {
 						return fmt.Errorf("volume %s: %w", v.name(), err)
 					}

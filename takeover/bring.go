@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -28,16 +30,23 @@ func (t tally) String() string {
 
 // count reads and checks every blob. Its error also says that some are damaged.
 func (w *work) count(v *volume) (t tally, err error) {
+	deleted, err := w.fs.Journal(v.base())
+	if err != nil {
+		return t, err
+	}
 	open, err := w.open(v)
 	if err != nil {
 		return t, err
 	}
-	damaged, first := 0, ""
+	damaged, first, back := 0, "", 0
 	err = open.Live(0, open.SizeBytes(), true, nil, func(n storage.LiveNeedle) bool {
 		if n.Damage != "" {
 			if damaged++; damaged == 1 {
 				first = n.Damage
 			}
+		}
+		if _, gone := slices.BinarySearch(deleted, n.Key); gone {
+			back++
 		}
 		b := binary.BigEndian.AppendUint64(make([]byte, 0, record.HeaderSize), uint64(n.Key))
 		b = binary.BigEndian.AppendUint64(b, uint64(n.Cookie)<<32|uint64(n.Checksum))
@@ -46,8 +55,35 @@ func (w *work) count(v *volume) (t tally, err error) {
 	})
 	if damaged > 0 {
 		err = errors.Join(err, fmt.Errorf("%d of its %d blobs are damaged; the first: %s", damaged, t.blobs, first))
+	} else if open.ReadOnly()&storage.CauseDamaged != 0 {
+		err = errors.Join(err, errDamaged)
+	}
+	if back > 0 {
+		err = errors.Join(err, fmt.Errorf("its log has %d blobs that an .ecj file lists as deleted. If that file came after the takeover, "+
+			"go back with -undo and take over again. If the blobs were stored again, remove the file", back))
 	}
 	return t, errors.Join(err, w.ctx.Err(), open.Close())
+}
+
+// countShards is count for an erasure-coded volume. If that fails, it looks for one shard without which it does not, and leaves that out.
+func (w *work) countShards(v *volume) (tally, error) {
+	try := func() (tally, error) {
+		t, err := w.count(v)
+		if err == nil {
+			err = w.fs.CheckEcx(v.base())
+		}
+		return t, err
+	}
+	t, err := try()
+	here, _ := w.fs.Shards(v.base())
+	for i := 0; err != nil && i < len(here); i++ {
+		w.fs.Without = filepath.Ext(here[i])
+		if without, failure := try(); failure == nil {
+			w.say("%s is damaged: its part is computed from the other shards.", here[i])
+			return without, nil
+		}
+	}
+	return t, err
 }
 
 func (w *work) bringAll(volumes []*volume) error {
@@ -69,8 +105,16 @@ func (w *work) bring(v *volume) error {
 			return err
 		}
 	}
-	before, err := w.count(v)
-	if err != nil { // shards stay: their parity may have what is damaged
+	count := w.count
+	if v.form == coded {
+		count = w.countShards
+		defer func() { w.fs.Without = "" }()
+	}
+	before, err := count(v)
+	if v.form == tiered && errors.Is(err, errOtherLog) { // so that the next call fetches it again
+		err = errors.Join(errors.New("the object in S3 does not fit the index file"), os.Remove(v.base()+".dat"))
+	}
+	if err != nil {
 		return err
 	}
 	switch {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -91,7 +92,11 @@ func (w *work) survey() ([]*volume, error) {
 		if v.stays = w.look(v); v.stays != nil {
 			v.notes = []string{"see below"}
 		}
-		fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", v.name(), v.blobs, v.bytes, cmp.Or(strings.Join(v.notes, "; "), "used as it is"))
+		blobs := strconv.Itoa(v.blobs)
+		if v.form == tiered || v.stays != nil {
+			blobs = "?"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%d\t%s\n", v.name(), blobs, v.bytes, cmp.Or(strings.Join(v.notes, "; "), "used as it is"))
 	}
 	err = table.Flush()
 	for _, v := range volumes {
@@ -102,8 +107,20 @@ func (w *work) survey() ([]*volume, error) {
 	return volumes, err
 }
 
+var errDamaged = errors.New("it is damaged, and opens read-only: a volume server's log says where")
+
+var errOtherLog = errors.New("its index file does not fit its log: the log has lost its end, or one of them is damaged. Use another copy. " +
+	"A volume server would serve what the log has, with blobs that were replaced or deleted later")
+
 func (w *work) open(v *volume) (*storage.Volume, error) {
-	return storage.Inspect(w.fs, v.dir, v.collection, v.id, w.storage)
+	open, err := storage.Inspect(w.fs, v.dir, v.collection, v.id, w.storage)
+	if err != nil {
+		return nil, err
+	}
+	if v.bytes = open.SizeBytes(); open.IdxRebuilt() && fileBytes(v.base()+".meta") == 0 {
+		return nil, errors.Join(errOtherLog, open.Close())
+	}
+	return open, nil
 }
 
 // look fills in what is known of a volume without reading its blobs.
@@ -122,13 +139,15 @@ func (w *work) look(v *volume) error {
 		return err
 	}
 	s, own := open.Status(), fileBytes(v.base()+".meta") > 0
-	v.blobs, v.bytes = s.Live, s.SizeBytes
+	v.blobs = s.Live
+	shards, all := w.fs.Shards(v.base())
 	info, _ := w.fs.Info(v.base()) // if it is malformed, the volume is damaged
 	for _, note := range []struct {
 		holds bool
 		text  string
 	}{
 		{v.form == coded, "erasure-coded: becomes an ordinary volume of one copy"},
+		{v.form == coded && len(shards) < all, fmt.Sprintf("%d of %d shards are here: bring the .ecj files of all servers first, or deleted blobs come back", len(shards), all)},
 		{s.SizeBytes > storage.MaxVolumeSizeBytes, "above 32 GiB: read-only, and never copied"},
 		{!own && s.SizeBytes <= storage.MaxVolumeSizeBytes && idx != "" && (info.BytesOffset == 5 || idx != v.base()+".idx"), "gets an index file of its own"},
 		{!own && s.Placement.Copies() > 1, "is merged with its other copies when their servers run"},
@@ -137,8 +156,8 @@ func (w *work) look(v *volume) error {
 			v.notes = append(v.notes, note.text)
 		}
 	}
-	if s.ReadOnly&storage.CauseDamaged != 0 {
-		err = errors.New("it is damaged, and opens read-only: a volume server's log says where")
+	if s.ReadOnly&storage.CauseDamaged != 0 && v.form != coded { // whose parity may mend it
+		err = errDamaged
 	}
 	return errors.Join(err, open.Close())
 }

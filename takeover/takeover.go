@@ -101,12 +101,15 @@ func Take(ctx context.Context, cfg Config) error {
 			return nil
 		}
 		for _, dir := range w.Dirs {
-			if err := keep(dir); err != nil {
+			if err := keep(dir, volumes); err != nil {
 				return fmt.Errorf("keep the way back in %s: %w", dir, err)
 			}
 		}
 		if err := w.bringAll(slices.DeleteFunc(volumes, func(v *volume) bool { return v.stays != nil })); err != nil {
 			return err
+		}
+		if w.problems > 0 {
+			w.say("\nMend what is marked with !, and repeat the command. Or do without it:")
 		}
 		w.say("\nStart weed on these directories.")
 		if tree != "" {

@@ -90,6 +90,21 @@ func take(t *testing.T, cfg Config, dir string) (string, error) {
 	return out.String(), err
 }
 
+// encode writes the small files of an erasure-coded volume, and returns its shards.
+func (m *made) encode(t *testing.T, dir string) [][]byte {
+	const block = 128
+	shards := make([][]byte, 14)
+	padded := append(m.dat, make([]byte, 10*block-len(m.dat)%(10*block))...) //nolint:gocritic // m.dat is not used any more
+	for at := 0; at < len(padded); at += block {
+		shards[at/block%10] = append(shards[at/block%10], padded[at:at+block]...)
+	}
+	code, _ := reedsolomon.New(10, 4)
+	must(t, code.Reconstruct(shards))
+	write(t, dir, ".vif", []byte(`{"ecShardConfig": {"blockSize": "128"}}`))
+	write(t, dir, ".ecx", m.idx)
+	return shards
+}
+
 // Any ten shards do, with either width of entries, and without the length in the .vif file.
 func TestShards(t *testing.T) {
 	for seed := range uint64(8) {
@@ -97,16 +112,7 @@ func TestShards(t *testing.T) {
 		for key := range blob.Key(30) {
 			m.put(key+1, strings.Repeat(fmt.Sprint(key), rng.IntN(4)*rng.IntN(300)))
 		}
-		const block = 128
-		shards := make([][]byte, 14)
-		padded := append(m.dat, make([]byte, 10*block-len(m.dat)%(10*block))...) //nolint:gocritic // m.dat is not used any more
-		for at := 0; at < len(padded); at += block {
-			shards[at/block%10] = append(shards[at/block%10], padded[at:at+block]...)
-		}
-		code, _ := reedsolomon.New(10, 4)
-		must(t, code.Reconstruct(shards))
-		write(t, dir, ".vif", []byte(`{"ecShardConfig": {"blockSize": "128"}}`))
-		write(t, dir, ".ecx", m.idx)
+		shards := m.encode(t, dir)
 		write(t, dir, ".ecj", binary.BigEndian.AppendUint64(nil, 30))
 		delete(m.live, 30)
 		for n, i := range rng.Perm(14)[:10] {

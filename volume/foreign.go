@@ -38,11 +38,12 @@ type preparation struct {
 var errInPlace = fmt.Errorf(`%w: it is read where SeaweedFS left it, and is not copied: "weed takeover" says what can be done`, storage.ErrReadOnly)
 
 // prepare returns what must end before a volume is copied to a server, or with "" into a backup. That is nil if it can be copied now.
-func (s *Server) prepare(v *replica.Volume, to replication.Server) (*preparation, error) {
-	if !v.Foreign() {
+// compare is that of wire.ChangeCopies.
+func (s *Server) prepare(v *replica.Volume, to replication.Server, compare bool) (*preparation, error) {
+	if !v.Foreign() && !compare {
 		return nil, nil
 	}
-	if v.ReadOnly()&storage.CauseFiles != 0 {
+	if v.Foreign() && v.ReadOnly()&storage.CauseFiles != 0 {
 		return nil, errInPlace
 	}
 	if found, ok := s.preparations.open.Load(v.ID()); ok {
@@ -190,7 +191,7 @@ func (s *Server) readyForBackup(v *replica.Volume) error {
 	if !v.HasBareBlobs() || !v.Leads() || v.ReadOnly()&storage.CauseDamaged != 0 {
 		return nil
 	}
-	p, err := s.prepare(v, "")
+	p, err := s.prepare(v, "", false)
 	if p == nil {
 		return err
 	}

@@ -181,7 +181,7 @@ func (s *Server) postCopies(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	if order.Add != "" {
-		if p, err := s.prepare(v, replication.Server(order.Add)); err != nil {
+		if p, err := s.prepare(v, replication.Server(order.Add), order.Compare); err != nil {
 			s.fail(ctx, err)
 			return
 		} else if p != nil { // the master waits as long as this number grows

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/blob"
 	"weed/internal/testcluster"
 )
 
@@ -169,6 +170,11 @@ func TestSeaweedFSEmptyBlobs(t *testing.T) {
 // Two copies that differ become the same: of each blob the newest record wins.
 func TestSeaweedFSTwoCopies(t *testing.T) {
 	t.Parallel()
+	t.Run("in place", func(t *testing.T) { twoCopies(t, false) })
+	t.Run("the first has moved", func(t *testing.T) { twoCopies(t, true) })
+}
+
+func twoCopies(t *testing.T, moved bool) {
 	var answers struct {
 		Blobs      []seaweedBlob
 		WhileApart []string `json:"while_apart"` // such as "v2 down: new 3,599557c934 -> 500", in order
@@ -185,8 +191,24 @@ func TestSeaweedFSTwoCopies(t *testing.T) {
 	}
 	logs, _ := filepath.Glob(filepath.Join(dir, "v1", "*.dat"))
 	c := testcluster.New(t)
-	c.StartMaster()
-	servers := []*testcluster.Server{c.StartVolume("-dir=" + filepath.Join(dir, "v1")), c.StartVolume("-dir=" + filepath.Join(dir, "v2"))}
+	m := c.StartMaster()
+	first := c.StartVolume("-dir=" + filepath.Join(dir, "v1"))
+	if moved {
+		to := filepath.Join(dir, "v3")
+		empty := c.StartVolume("-dir=" + to)
+		for i, name := range logs {
+			_, id, _ := blob.ParseVolumeFileName(strings.TrimSuffix(filepath.Base(name), ".dat"))
+			testcluster.WaitFor(t, "the volume moves", func() error {
+				if out, code := weed(t, "shell", "-master="+m.Addr, "-c", fmt.Sprintf("volume.move -volume=%d -from=%s -to=%s", id, first.Addr, empty.Addr)); code != 0 {
+					return errors.New(out)
+				}
+				return nil
+			})
+			logs[i] = filepath.Join(to, filepath.Base(name))
+		}
+		first = empty
+	}
+	servers := []*testcluster.Server{first, c.StartVolume("-dir=" + filepath.Join(dir, "v2"))}
 	testcluster.WaitFor(t, "the copies are the same", func() error {
 		for _, name := range logs {
 			a, errA := os.ReadFile(name)
@@ -238,7 +260,7 @@ func TestSeaweedFSBuckets(t *testing.T) {
 		return errors.Join(s3Do(gateway, "GET", "/", "").Want(200), testcluster.Do("GET", "http://"+filer+"/readyz", "").Want(200))
 	})
 	out, _ = weed(t, append(shell, "fs.meta.load -yes '"+filepath.Join(dir, "filer", "filerldb2.saved")+"'")...)
-	wantText(t, "the load", out, "3 entries not loaded")
+	wantText(t, "the load", out, "3 entries not loaded, or only in part")
 	for _, want := range answers.Objects {
 		// SeaweedFS loses the content of a key that ends in a slash, and takes a backslash for a slash.
 		if want.Version != nil || want.Key == "sse-c.txt" || want.Key == "folder-with-content/" || strings.Contains(want.Key, `\`) {

@@ -139,6 +139,8 @@ type ChangeCopies struct {
 	Forget string `json:"forget,omitempty"`
 	Drop   string `json:"drop,omitempty"`
 	Lead   string `json:"lead,omitempty"`
+	// Compare says that Add has a copy which was never part of the group. If it is from SeaweedFS, it may have newer blobs.
+	Compare bool `json:"compare,omitempty"`
 }
 
 // ReplicationStatus is how one copy of a volume stands.

@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/index"
 	"weed/storage/record"
 )
 
@@ -45,7 +46,7 @@ func (f FS) openCoded(base, ext string) (vfs.File, error) {
 	if c.ecx, err = openEntries(f.FS, f.everywhere(base, ".ecx")[0], c.log, info); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	deleted, err := f.journal(base)
+	deleted, err := f.Journal(base)
 	if err == nil {
 		err = c.complete(deleted, info.DatFileSize)
 	}
@@ -58,8 +59,8 @@ func (f FS) openCoded(base, ext string) (vfs.File, error) {
 	return c.ecx.file(base+ext, c.log.headBytes+int64(len(c.log.tail)) > record.MaxVolumeSizeBytes, c.added), s.Close()
 }
 
-// journal returns the keys of all `.ecj` files, in order. Each server has its own.
-func (f FS) journal(base string) (keys []blob.Key, err error) {
+// Journal returns the keys of all `.ecj` files, in order. Each server has its own.
+func (f FS) Journal(base string) (keys []blob.Key, err error) {
 	for _, name := range f.everywhere(base, ".ecj") {
 		file, err := f.FS.OpenFile(name, os.O_RDONLY, 0)
 		if err != nil {
@@ -140,4 +141,40 @@ func (c *coded) addRecord(e *entry, datBytes int64) error {
 		e.size = int32(record.ParseHeader(c.log.tail[at:]).Size)
 	}
 	return nil
+}
+
+// CheckEcx returns an error if the index of an erasure-coded volume has lost its end. It is sorted, so the log has blobs then whose
+// keys are above all of its own.
+func (f FS) CheckEcx(base string) error {
+	log, err := f.openCoded(base, ".dat")
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	info, _ := f.Info(base) // it was read just now
+	ecx, err := openEntries(f.FS, f.everywhere(base, ".ecx")[0], log, info)
+	if err != nil {
+		return err
+	}
+	defer ecx.Close()
+	var highest blob.Key
+	super, err := record.ReadSuperblock(log)
+	err = errors.Join(err, ecx.each(0, ecx.count(), func(e entry) { highest = max(highest, e.key) }))
+	end, _ := log.Size()
+	above := index.New()
+	for at := super.Length(); at < end && err == nil; {
+		var b [record.HeaderSize]byte
+		err = record.ReadFull(log, b[:], at)
+		h := record.ParseHeader(b[:])
+		if h.Key > highest && h.Size > 0 {
+			above.Put(h.Key, index.Location{Offset: 1})
+		} else {
+			above.Delete(h.Key)
+		}
+		at += record.LengthOf(super.Version, max(h.Size, 0))
+	}
+	if err == nil && above.Len() > 0 {
+		err = fmt.Errorf("%s lacks %d blobs that the shards have: take that file from another server", ecx.Name(), above.Len())
+	}
+	return err
 }

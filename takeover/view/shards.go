@@ -22,6 +22,22 @@ const (
 
 func shardExtension(i int) string { return fmt.Sprintf(".ec%02d", i) }
 
+// Shards returns the files of those that are here, and how many the volume has.
+func (f FS) Shards(base string) (here []string, all int) {
+	for i := range maxShards {
+		if found := f.everywhere(base, shardExtension(i)); len(found) > 0 {
+			here = append(here, found[0])
+		}
+	}
+	info, _ := f.Info(base)
+	data, parity := info.code()
+	return here, data + parity
+}
+
+func (i Info) code() (data, parity int) {
+	return cmp.Or(i.EcShardConfig.DataShards, 10), cmp.Or(i.EcShardConfig.ParityShards, 4)
+}
+
 // shards are those of one volume.
 type shards struct {
 	files        []vfs.File // nil: missing
@@ -33,7 +49,7 @@ type shards struct {
 
 func (f FS) openShards(base string, info Info) (s *shards, err error) {
 	config := info.EcShardConfig
-	data, parity := cmp.Or(config.DataShards, 10), cmp.Or(config.ParityShards, 4)
+	data, parity := info.code()
 	if min(data, parity) < 1 || max(data, parity, data+parity) > maxShards || config.BlockSize < 0 || config.BlockSize > 1<<50 {
 		return nil, fmt.Errorf("%s.vif: there is no code of %d and %d shards with blocks of %d bytes", base, data, parity, config.BlockSize)
 	}
@@ -45,6 +61,9 @@ func (f FS) openShards(base string, info Info) (s *shards, err error) {
 	here := 0
 	for i := range s.files {
 		for _, name := range f.everywhere(base, shardExtension(i)) {
+			if shardExtension(i) == f.Without {
+				break
+			}
 			if file, err := f.FS.OpenFile(name, os.O_RDONLY, 0); err == nil { // else the others may do
 				size, _ := file.Size()
 				s.files[i], s.bytes, here = file, max(s.bytes, size), here+1

@@ -30,6 +30,8 @@ type FS struct {
 	vfs.FS
 	Dirs   []string // of one server: the shards of a volume may lie in any
 	IdxDir string   // "" if index files lie beside their logs
+	// Without is the extension of a shard that is not read, but computed from the others; "" for none.
+	Without string
 }
 
 func split(name string) (base, ext string) {
