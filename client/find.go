@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"weed/internal/trust"
 )
 
 // findTime is how long masters may take to say that they are some.
@@ -22,7 +24,11 @@ type NoMasterError struct {
 // Error names the masters, and the reason in the words of the system.
 func (e *NoMasterError) Error() string {
 	reason := e.Err.Error()
-	if i := strings.LastIndex(reason, ": "); i >= 0 { // before that stands what was dialed
+	if errors.Is(e.Err, trust.ErrStranger) {
+		reason = trust.ErrStranger.Error()
+	} else if errors.Is(e.Err, trust.ErrOpen) {
+		reason = trust.ErrOpen.Error()
+	} else if i := strings.LastIndex(reason, ": "); i >= 0 { // before that stands what was dialed
 		reason = reason[i+2:]
 	}
 	return fmt.Sprintf("no master answers at %s: %s", strings.Join(e.Masters, ", "), reason)
@@ -46,6 +52,9 @@ func (c *Client) FindMaster(ctx context.Context) error {
 		return none
 	case within.Err() != nil:
 		err = fmt.Errorf("nothing came within %v", findTime)
+	case errors.As(err, &refused) && (refused.Status == http.StatusUnauthorized || refused.Status == http.StatusForbidden):
+		c.tokens.forWrites.Store(true)
+		return nil // the work may need less than the right to see the status
 	case errors.As(err, &refused) && refused.Status == http.StatusNotFound:
 		err = errors.New("another kind of server does")
 	}

@@ -27,6 +27,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/golang/glog"
@@ -125,6 +126,17 @@ func flagError(err error) error {
 	return fmt.Errorf("-%s: %q: %w", name, value, invalid.Unwrap())
 }
 
+// oneLine joins the lines of an error. The servers of one process may have found the same.
+func oneLine(err error) string {
+	var lines []string
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		if !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines, "; ")
+}
+
 // report writes err, if there is one, as one line and chooses the exit code.
 func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err error) int {
 	if err == nil {
@@ -135,7 +147,7 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err e
 		fmt.Fprintf(stderr, "%s: %v\n", command.CommandPath(), signal)
 		return signal.exitCode()
 	}
-	fmt.Fprintf(stderr, "%s: %s\n", command.CommandPath(), strings.ReplaceAll(err.Error(), "\n", "; "))
+	fmt.Fprintf(stderr, "%s: %s\n", command.CommandPath(), oneLine(err))
 	var usage *usageError
 	if !errors.As(err, &usage) {
 		return exitFailure

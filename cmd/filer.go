@@ -122,7 +122,7 @@ func newFiler() *cobra.Command {
 				listed = append(listed, s3.service(n))
 			}
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				if err := n.open(list, g.keys, logger); err != nil {
+				if err := n.join(ctx, list, g.keys, logger); err != nil {
 					return err
 				}
 				return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)

@@ -58,7 +58,7 @@ var foreignFlags = []foreignFlag{
 	{names: "disk tags", refused: true, usual: []string{"hdd"}, note: "there are no kinds of disk: place data by -dataCenter and -rack"},
 	{names: "options config_dir", refused: true, note: "give the settings as flags, and put security.toml into /etc/seaweedfs"},
 	{names: "filer filerGroup", refused: true, note: "gateways and filers meet in their store: use weed filer -s3, or -redis.server"},
-	{names: "peers", refused: true, usual: []string{"none"}, note: "several masters run as weed master -peers"},
+	{names: "master.peers", refused: true, usual: []string{"none"}, note: "several masters run as weed master -peers"},
 	{names: "volume? master?", refused: true, usual: []string{"true"}, note: "weed server always has a master and a volume server"},
 	{names: "webdav? sftp? mq.broker? mq.agent? port.iceberg port.lance", refused: true, usual: off, note: "there is no such service"},
 }
@@ -79,7 +79,7 @@ func findForeignFlag(command *cobra.Command, name string) (f *foreignFlag, isSwi
 	}
 	for _, f := range foreignFlags {
 		names := strings.Fields(f.names)
-		if isSwitch = slices.Contains(names, bare+"?"); !isSwitch && !slices.Contains(names, bare) {
+		if isSwitch = slices.Contains(names, bare+"?"); !isSwitch && !slices.Contains(names, bare) && !slices.Contains(names, name) {
 			continue
 		}
 		if f.means == "" {

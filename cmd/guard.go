@@ -2,11 +2,14 @@ package cmd
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -17,6 +20,7 @@ import (
 	"weed/internal/seaweed"
 	"weed/internal/secret"
 	"weed/internal/trust"
+	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/keyring"
 )
@@ -152,6 +156,26 @@ func (p *protection) open(masters []string, own *access.Identities, logger *slog
 	p.closers = append(p.closers, c.Close)
 	g.Users = keyring.NewOnDemand(keyring.Config{Records: keyring.Records{Masters: c}, Current: g.Trust.Secret, Own: own, Logger: logger})
 	return nil
+}
+
+// join is open for a server beside the masters. Without the secret it would be the open door of a closed cluster, so it asks them.
+func (p *protection) join(ctx context.Context, masters []string, own *access.Identities, logger *slog.Logger) error {
+	if p.guard.Trust == nil {
+		c, err := client.New(client.Config{})
+		if err != nil {
+			return err
+		}
+		defer func() { _ = c.Close() }()
+		ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond) // masters that hang must not hold up a start
+		defer cancel()
+		for _, master := range masters {
+			var refused *client.StatusError
+			if errors.As(c.GetJSON(ctx, master, wire.PathCommands, nil), &refused) && strings.Contains(refused.Message, "-secretFile") {
+				return fmt.Errorf("the master at %s has a secret, and this server would be open: give it the same -secretFile", master)
+			}
+		}
+	}
+	return p.open(masters, own, logger)
 }
 
 func (p *protection) close() (err error) {

@@ -2,6 +2,9 @@ package cmd
 
 import (
 	"crypto/tls"
+	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,5 +81,23 @@ func TestRedirectedSecretIsPrivate(t *testing.T) {
 	}
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+func TestSecretIsNotForgottenOrShown(t *testing.T) {
+	closed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error": "tools take -secretFile"}`, http.StatusUnauthorized)
+	}))
+	defer closed.Close()
+	p, err := new(nodeFlags).protection(nil)
+	for tries := 0; err == nil && tries < 100; tries++ { // on a busy machine the master may be too slow
+		err = p.join(t.Context(), []string{closed.Listener.Addr().String()}, nil, newLogger())
+	}
+	if err == nil || !strings.Contains(err.Error(), "would be open") {
+		t.Errorf("a server without the secret: %v", err)
+	}
+	text := secret.New().Text()
+	if _, err := (&secretFlag{file: text}).given(); err == nil || strings.Contains(err.Error(), text) || oneLine(errors.Join(err, err)) != err.Error() {
+		t.Errorf("the secret in the place of its file: %v", err)
 	}
 }

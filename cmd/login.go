@@ -88,5 +88,6 @@ func keyOfEnvironment(context.Context) (accessKey, secret string, err error) {
 			return accessKey, secret, nil
 		}
 	}
-	return "", "", fmt.Errorf("the filer asks for a key: set %s and %s, or give -secretFile", keyVariables[0][0], keyVariables[0][1])
+	return "", "", fmt.Errorf("the filer asks for a key: set %s and %s, or %s and %s, or give -secretFile",
+		accessKeyVariable, secretKeyVariable, keyVariables[0][0], keyVariables[0][1])
 }

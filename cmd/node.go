@@ -127,6 +127,9 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 	if err := errors.Join(checkDirs(cmd.Flags()), checkPorts(cmd.Flags())); err != nil {
 		return err
 	}
+	if cmd.Flags().Changed("secretFile") && common.protected.guard.Trust == nil { // as from a variable that is not set
+		return errors.New("-secretFile is empty: name the file, or leave the flag out for an open server")
+	}
 	logger := newLogger()
 	raiseFileLimit(logger, enoughFiles)
 	if cmd.Name() != "filer" { // nobody is told where a filer is

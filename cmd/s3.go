@@ -55,7 +55,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.config, prefix+"config", "", "A JSON `file` with the identities that may use S3: their keys and actions.")
 	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets that are made at the start.")
 	flags.DurationVar(&f.uploadTime, prefix+"uploadTime", 7*24*time.Hour, "An upload in parts that nobody has finished is removed when no part has "+
-		"come for this `time`.")
+		"come for this `time`, 1h at least.")
 }
 
 // gateway is what s3Flags mean. A filer without one has its keys all the same: it asks for them below buckets.
@@ -248,7 +248,7 @@ func newS3() *cobra.Command {
 			}
 			cfg.Headless, g.dir = true, stores.dir
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				if err := n.open(list, g.keys, logger); err != nil {
+				if err := n.join(ctx, list, g.keys, logger); err != nil {
 					return err
 				}
 				return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)

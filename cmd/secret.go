@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -51,7 +52,9 @@ func (f *secretFlag) path() string {
 
 // given returns the secret of the flag, or else of the environment; nil if neither is given.
 func (f *secretFlag) given() (*secret.Secret, error) {
-	if path := f.path(); path != "" {
+	if path := f.path(); strings.Contains(path, "weed-secret-1-") { // which an error about the file would repeat
+		return nil, &flagValueError{"secretFile", errors.New("give the name of the file, not the secret")}
+	} else if path != "" {
 		s, err := secret.Read(path)
 		if err != nil {
 			return nil, &flagValueError{"secretFile", err}

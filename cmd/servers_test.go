@@ -100,7 +100,7 @@ func TestBadValues(t *testing.T) {
 		{"volume -dataCenter=", "weed volume: -dataCenter: \"\" is not a name"},
 		{"volume -rack=a/b", "weed volume: -rack: \"a/b\" is not a name"},
 		{"volume -fsync=sometimes", "weed volume: -fsync: malformed fsync policy \"sometimes\""},
-		{"volume -index=leveldb", "weed volume: -index: \"leveldb\" is no kind of index: memory is the only one"},
+		{"volume -index=btree", "weed volume: -index: \"btree\" is no kind of index: memory is the only one"},
 		{"volume -fileSizeLimitMB=4096", "weed volume: -fileSizeLimitMB: 4096 is not a size in MB from 1 to 2047"},
 		{"volume -fileSizeLimitMB=512", "weed volume: -concurrentUploadLimitMB: 256 MB can't hold one file of -fileSizeLimitMB, 512 MB"},
 		{"volume -minFreeSpacePercent=100", "weed volume: -minFreeSpacePercent: 100 is not a percentage"},

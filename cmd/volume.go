@@ -177,7 +177,7 @@ func newVolume() *cobra.Command {
 				return err
 			}
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				if err := n.open(masters, nil, logger); err != nil {
+				if err := n.join(ctx, masters, nil, logger); err != nil {
 					return err
 				}
 				cfg.Logger, cfg.Guard = logger, n.guardOf("volume")

@@ -51,7 +51,10 @@ func (t *term) changeS3Keys(ctx *fasthttp.RequestCtx, command func(*wire.S3KeyCh
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed change of S3 keys: "+err.Error())
 		return
 	}
-	httpx.Concerns(ctx, strings.TrimSpace(change.Key.AccessKey+" "+strings.Join(change.Key.Actions, ",")))
+	httpx.Concerns(ctx, change.Key.AccessKey)
+	if k := &change.Key; k.Identity != "" {
+		httpx.Concerns(ctx, fmt.Sprintf("name=%s actions=%s disabled=%v", k.Identity, strings.Join(k.Actions, ","), k.Disabled))
+	}
 	if t.machine.S3Keys().Revision == 0 { // else all masters knew the command when it was first used
 		if lacking := t.mastersLacking(state.S3KeyKind); len(lacking) > 0 {
 			t.fail(ctx, fmt.Errorf("%w yet: the masters %s don't know keys of S3 clients: upgrade them, or take them out with "+

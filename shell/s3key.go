@@ -47,11 +47,13 @@ type s3Key struct {
 	Actions       []string `json:"actions"`
 	CreatedSecond int64    `json:"createdSecond"`
 	Disabled      bool     `json:"disabled"`
+	Hashed        bool     `json:"hashed,omitempty"`
 	Error         string   `json:"error,omitempty"` // why gateways with the shell's secret refuse it
 }
 
 func reportOf(k *keyring.Key) s3Key {
-	return s3Key{AccessKey: k.AccessKey, SecretKey: k.Secret, Name: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix(), Disabled: k.Disabled}
+	return s3Key{AccessKey: k.AccessKey, SecretKey: k.Secret, Name: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix(), Disabled: k.Disabled,
+		Hashed: k.Hash != nil}
 }
 
 // errNoClusterSecret is what a command says that can't do without the secret.
@@ -166,6 +168,9 @@ func writeS3Keys(w io.Writer, keys []s3Key, secrets bool) {
 		state := "enabled"
 		if k.Disabled {
 			state = "disabled"
+		}
+		if k.Hashed {
+			state += ", hashed"
 		}
 		if k.Error != "" {
 			state = "refused: " + k.Error

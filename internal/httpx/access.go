@@ -35,7 +35,7 @@ func ForAll(*fasthttp.RequestCtx) (Access, error) { return AccessOpen, nil }
 var accessRights = map[Access]auth.Right{AccessAdmin: auth.Administer, AccessTokens: auth.WriteBlobs, AccessStatus: auth.Monitor}
 
 const (
-	secretText = "this needs the secret of the cluster: use weed shell, or another tool of weed, with -secretFile"
+	secretText = "this needs the secret of the cluster: weed's own tools take -secretFile"
 	serverText = "only servers of the cluster may send the header field "
 	// Challenge is the WWW-Authenticate field of an answer that asks for a key.
 	Challenge = `Basic realm="weed", charset="UTF-8"`
@@ -87,7 +87,7 @@ func (g *Guard) Demand(ctx *fasthttp.RequestCtx, right auth.Right) bool {
 	}
 	c := g.Caller(ctx)
 	status, text := fasthttp.StatusUnauthorized, "this needs the key of a user with the action "+right.String()+
-		" (curl -u ACCESS_KEY:SECRET_KEY), or the secret of the cluster (weed's own tools take -secretFile)"
+		" (curl -u; WEED_ACCESS_KEY and WEED_SECRET_KEY for weed's tools), the secret of the cluster (-secretFile)"
 	switch {
 	case errors.Is(c.Err, auth.ErrLogin):
 		text = c.Err.Error()

@@ -27,14 +27,14 @@ func Concerns(ctx *fasthttp.RequestCtx, name string) {
 // IsRead reports whether the method of a request is one that changes nothing.
 func IsRead(ctx *fasthttp.RequestCtx) bool { return ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() }
 
-// audit logs a request that was answered, if it was to change something or had a wrong login.
+// audit logs a request that was answered, if it was to change something, was forbidden, or had a wrong login.
 func (s *Server) audit(ctx *fasthttp.RequestCtx) {
 	g := s.cfg.Guard
 	if !g.Audits() {
 		return
 	}
 	e := exchangeOf(ctx)
-	if len(e.names) == 0 && e.caller.Name != wrongLogin && !s.cfg.Changes(ctx) {
+	if len(e.names) == 0 && e.caller.Name != wrongLogin && ctx.Response.StatusCode() != fasthttp.StatusForbidden && !s.cfg.Changes(ctx) {
 		return
 	}
 	who := g.Caller(ctx)

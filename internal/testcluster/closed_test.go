@@ -116,6 +116,7 @@ func TestClosedCluster(t *testing.T) {
 		tool("delete", stored[1].FID)
 		tool("benchmark", "-n=20", "-c=2", "-collection=")
 	}
+	c.tool(user("viewer", "ReadBlobs"), "download", ca, "-server="+masters, "-dir="+t.TempDir(), stored[0].FID)
 	c.tool(app, "filer.copy", ca, "large", "https://"+filer.Addr+"/app/")
 	wantText(t, "the shell", shell("fs.ls /app; s3.bucket.create photos"), "large")
 	fid := "/" + stored[0].FID
@@ -151,7 +152,7 @@ func TestClosedCluster(t *testing.T) {
 	audit, _ := os.ReadFile(filepath.Join(dir, "audit"))
 	wantText(t, "the audit log", string(audit),
 		`"server":"volume","who":"app","from":"127.0.0.1","method":"DELETE"`, `"server":"volume","who":"certificate test"`,
-		`"server":"master","who":"ops"`, `"path":"/vol/grow","params":"count=1","status":200`, `"names":["user/guest Read:/app"]`,
+		`"server":"master","who":"ops"`, `"path":"/vol/grow","params":"count=1","status":200`, `"names":["user/guest","name=guest actions=Read:/app disabled=false"]`,
 		`"server":"filer","who":"guest"`, `"path":"/app/large","status":403`, `"names":["CreateBucket photos/"]`, `"who":"a wrong login"`)
 	for _, hidden := range []string{known.Text(), app[21:], admin[21:], "hidden"} {
 		if strings.Contains(logs+string(audit), hidden) {

@@ -1,12 +1,16 @@
 package trust
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
+	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -37,24 +41,41 @@ var ErrToken = errors.New("the token does not allow this")
 // leeway is how far the clocks of two servers may be apart.
 const leeway = 10 * time.Second
 
-// tokenKeys sign by the first and accept all.
-type tokenKeys [][]byte
+// A signer computes HS256 with one key. Package jwt and encoding/json would add a quarter to what a small put costs.
+type signer struct {
+	mac  hash.Hash
+	text []byte
+	sum  [sha256.Size]byte
+}
+
+// sign appends the last part of a token to text.
+func (s *signer) sign() {
+	s.mac.Reset()
+	s.mac.Write(s.text)
+	s.text = base64.RawURLEncoding.AppendEncode(append(s.text, '.'), s.mac.Sum(s.sum[:0]))
+}
+
+// tokenKeys has a pool of *signer for each key. The first signs, and all are accepted.
+type tokenKeys []*sync.Pool
 
 func newTokenKeys(s *secret.Secret, purpose string) (keys tokenKeys) {
 	for _, one := range s.All() {
-		keys = append(keys, one.Key(purpose))
+		key := one.Key(purpose)
+		keys = append(keys, &sync.Pool{New: func() any { return &signer{mac: hmac.New(sha256.New, key)} }})
 	}
 	return keys
 }
 
 // accept reports whether one of the keys has signed. The comparison takes the same time for all signatures.
-func (k tokenKeys) accept(signed string, signature []byte) bool {
-	for _, key := range k {
-		if jwt.SigningMethodHS256.Verify(signed, signature, key) == nil {
-			return true
-		}
+func (k tokenKeys) accept(signed, signature string) (ok bool) {
+	for i := 0; i < len(k) && !ok; i++ {
+		s := k[i].Get().(*signer)
+		s.text = append(s.text[:0], signed...)
+		s.sign()
+		ok = hmac.Equal(s.text[len(signed)+1:], []byte(signature))
+		k[i].Put(s)
 	}
-	return false
+	return ok
 }
 
 // header begins every token. One with another header is refused, whatever algorithm it asks for.
@@ -76,57 +97,54 @@ func (t *Trust) SignFor(subject string, use Use, fid blob.FileID, count uint64, 
 		b = strconv.AppendUint(append(b, `,"n":`...), count, 10)
 	}
 	if subject != "" {
-		quoted, _ := json.Marshal(subject) // any string can be
-		b = append(append(b, `,"sub":`...), quoted...)
+		b = append(append(append(b, `,"sub":"`...), url.QueryEscape(subject)...), '"')
 	}
-	b = append(b, '}')
-	var text [320]byte
-	signed := base64.RawURLEncoding.AppendEncode(append(text[:0], header...), b)
-	sum, err := jwt.SigningMethodHS256.Sign(string(signed), t.get().tokens[use][0])
-	if err != nil {
-		panic(err) // only for a key of another type
-	}
-	return string(base64.RawURLEncoding.AppendEncode(append(signed, '.'), sum))
+	signers := t.get().tokens[use][0]
+	s := signers.Get().(*signer)
+	defer signers.Put(s)
+	s.text = base64.RawURLEncoding.AppendEncode(append(s.text[:0], header...), append(b, '}'))
+	s.sign()
+	return string(s.text)
 }
 
-// claims are those of a token. The rest of jwt.Claims it has from jwt.RegisteredClaims, which stay empty.
+// claims are those of a token. Times are unix seconds, 0 if there is none.
 type claims struct {
-	FID     string `json:"fid"`
-	Who     string `json:"sub"`
-	Count   uint64 `json:"n"`
-	Issued  int64  `json:"iat"` // unix seconds, as Expires
-	Expires int64  `json:"exp"`
-
-	jwt.RegisteredClaims `json:"-"`
+	fid, who               string
+	issued, expires, count uint64
 }
 
-// GetIssuedAt implements jwt.Claims.
-func (c *claims) GetIssuedAt() (*jwt.NumericDate, error) { return date(c.Issued), nil }
-
-// GetExpirationTime implements jwt.Claims.
-func (c *claims) GetExpirationTime() (*jwt.NumericDate, error) { return date(c.Expires), nil }
-
-func date(seconds int64) *jwt.NumericDate {
-	if seconds == 0 {
-		return nil
+// parseClaims reads what SignFor writes, in that order. Nobody else has the key.
+func parseClaims(text string) (c claims, ok bool) {
+	quoted := func(before string) (value string) {
+		if rest, found := strings.CutPrefix(text, before); found {
+			value, text, _ = strings.Cut(rest, `"`)
+		}
+		return value
 	}
-	return &jwt.NumericDate{Time: time.Unix(seconds, 0)}
+	number := func(before string) (n uint64) {
+		var found bool
+		for text, found = strings.CutPrefix(text, before); found && text != "" && text[0]-'0' <= 9; text = text[1:] {
+			n = n*10 + uint64(text[0]-'0')
+		}
+		return n
+	}
+	c = claims{fid: quoted(`{"fid":"`), issued: number(`,"iat":`), expires: number(`,"exp":`), count: number(`,"n":`)}
+	var err error
+	c.who, err = url.QueryUnescape(quoted(`,"sub":"`))
+	return c, err == nil && text == "}"
 }
 
 // read returns what a token says, if it was signed for the use.
-func (t *Trust) read(use Use, token string) (c *claims, ok bool) {
+func (t *Trust) read(use Use, token string) (c claims, ok bool) {
 	body, ours := strings.CutPrefix(token, header)
-	body, last, whole := strings.Cut(body, ".")
-	if !ours || !whole {
-		return nil, false
+	body, signature, whole := strings.Cut(body, ".")
+	if !ours || !whole || !t.get().tokens[use].accept(token[:len(header)+len(body)], signature) {
+		return c, false
 	}
-	signature, err := base64.RawURLEncoding.Strict().DecodeString(last)
-	if err != nil || !t.get().tokens[use].accept(token[:len(header)+len(body)], signature) {
-		return nil, false
-	}
-	text, err := base64.RawURLEncoding.Strict().DecodeString(body)
-	c = &claims{}
-	return c, err == nil && json.Unmarshal(text, c) == nil
+	var room [160]byte
+	text, err := base64.RawURLEncoding.AppendDecode(room[:0], []byte(body))
+	c, ok = parseClaims(string(text))
+	return c, ok && err == nil
 }
 
 // errUnsigned does not say more: what is wrong with a token that nobody here has signed is nobody's business.
@@ -135,16 +153,21 @@ var errUnsigned = fmt.Errorf("%w: it is malformed, for another use, or signed by
 // Check returns to whom a token was given, "" for a holder of the secret. The error is ErrToken, unless the token covers the blob.
 func (t *Trust) Check(use Use, token string, fid blob.FileID) (subject string, err error) {
 	if token == "" {
-		return "", fmt.Errorf("%w: there is none. A master gives one with /dir/assign and /dir/lookup?fileId=", ErrToken)
+		return "", fmt.Errorf("%w: there is none. A master gives one with /dir/assign and /dir/lookup?fileId=FID, and one to read with &read=yes", ErrToken)
 	}
 	c, ok := t.read(use, token)
 	if !ok {
 		return t.checkForeign(use, token, fid)
 	}
-	if err := t.times.Validate(c); err != nil {
-		return "", t.explain(err, date(c.Expires))
+	switch now, expires := t.now(), time.Unix(int64(c.expires), 0); {
+	case c.expires == 0:
+		return "", t.explain(jwt.ErrTokenRequiredClaimMissing, nil)
+	case now.Add(leeway).Unix() < int64(c.issued):
+		return "", t.explain(jwt.ErrTokenUsedBeforeIssued, nil)
+	case now.Sub(expires) >= leeway:
+		return "", t.explain(jwt.ErrTokenExpired, jwt.NewNumericDate(expires))
 	}
-	return c.Who, covers(c.FID, max(c.Count, 1), fid)
+	return c.who, covers(c.fid, max(c.count, 1), fid)
 }
 
 // explain turns an error of package jwt into an ErrToken.

@@ -30,8 +30,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"weed/internal/secret"
 )
 
@@ -53,12 +51,11 @@ const (
 
 // Trust is what a process has from the secret of its cluster. All methods may be called concurrently.
 type Trust struct {
-	mode  Mode
-	path  string // "" if the secret does not come from a file
-	log   *slog.Logger
-	now   func() time.Time
-	open  openServers
-	times *jwt.Validator // of tokens
+	mode Mode
+	path string // "" if the secret does not come from a file
+	log  *slog.Logger
+	now  func() time.Time
+	open openServers
 
 	foreign ForeignKeys
 
@@ -85,8 +82,6 @@ type stamp struct {
 // New trusts who has the secret.
 func New(s *secret.Secret, mode Mode) *Trust {
 	t := &Trust{mode: mode, log: slog.New(slog.DiscardHandler), now: time.Now}
-	t.times = jwt.NewValidator(jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithLeeway(leeway),
-		jwt.WithTimeFunc(func() time.Time { return t.now() }))
 	t.current.Store(derive(s))
 	return t
 }

@@ -18,6 +18,8 @@ import (
 
 	"crypto/tls"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"weed/internal/blob"
 	"weed/internal/secret"
 )
@@ -238,6 +240,23 @@ func TestTokens(t *testing.T) {
 	if _, err := both.Check(Write, good, fid); err != nil {
 		t.Errorf("signed by the second secret: %v", err)
 	}
+}
+
+// FuzzClaims: a token says what was signed, also to package jwt, and no text breaks the parser.
+func FuzzClaims(f *testing.F) {
+	f.Add(`{"fid":"3,01","exp":1,"sub":"%`, uint64(1))
+	f.Add(`certificate é","n":99`, uint64(1)<<63)
+	s := secret.New()
+	trust, fid := New(s, Required), blob.FileID{Volume: 3, Key: 100, Cookie: 0xabcd}
+	f.Fuzz(func(t *testing.T, who string, count uint64) {
+		parseClaims(who)
+		token := trust.SignFor(who, Write, fid, count, time.Hour)
+		c, ok := trust.read(Write, token)
+		_, err := jwt.Parse(token, func(*jwt.Token) (any, error) { return s.Key(purposes[Write]), nil })
+		if !ok || err != nil || c.who != who || c.fid != fid.String() || max(c.count, 1) != max(count, 1) || c.expires != c.issued+3600 {
+			t.Errorf("%+v, %v, %v", c, ok, err)
+		}
+	})
 }
 
 func TestBearer(t *testing.T) {
