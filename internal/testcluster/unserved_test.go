@@ -13,7 +13,7 @@ import (
 // The id of a volume that is there but can't be served goes to no new volume, and the log names it.
 func TestIDsOfUnservedVolumesAreTaken(t *testing.T) {
 	t.Parallel()
-	for file, said := range map[string]string{"cold_50.ec03": "ec.decode", "50.vif": "volume.tier.download", "50.dat": "can't be opened"} {
+	for file, said := range map[string]string{"cold_50.ec03": `"weed takeover" says what they lack`, "50.vif": `"weed takeover" fetches it`, "50.dat": "can't be opened"} {
 		t.Run(file, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := os.WriteFile(filepath.Join(dir, file), []byte("{}"), 0o600); err != nil {
