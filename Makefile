@@ -171,6 +171,17 @@ $(S3_CLIENTS)/installed: $(addprefix $(S3_TESTS)/,requirements.txt package-lock.
 	cd $(S3_TESTS)/go && $(GO) build -o /dev/null ./...
 	touch $@
 
+BROWSER_TOOLS := $(dir $(S3_CLIENTS))browser
+
+.PHONY: browser-tools
+browser-tools: $(BROWSER_TOOLS)/installed ## install what drives Chromium in the test of the console into a cache
+
+$(BROWSER_TOOLS)/installed: internal/testcluster/testdata/console/package-lock.json | s3-tools
+	mkdir -p $(BROWSER_TOOLS)
+	cp $(dir $<)package*.json $(BROWSER_TOOLS)
+	$(S3_CLIENTS)/bin/npm ci --prefix $(BROWSER_TOOLS) --silent --ignore-scripts
+	touch $@
+
 .PHONY: s3-clients
 s3-clients: s3-tools ## let SDKs, the aws cli, rclone, s5cmd, s3cmd, restic, duplicity, Iceberg and Delta tables work with a server
 	CI=1 $(GO) test -count=1 -v -run='^TestS3Clients$$' ./internal/testcluster

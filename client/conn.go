@@ -15,6 +15,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/trace"
 	"weed/internal/trust"
 	"weed/internal/wire"
 )
@@ -29,6 +30,8 @@ const (
 
 // outgoing is a request as the connection sends it.
 type outgoing struct {
+	trace string // of the request for which it is sent, "" for none
+
 	method string
 	host   string
 	path   string // escaped path and query, starting with '/'
@@ -97,7 +100,7 @@ func (cn *conn) touch() error {
 // exchange sends a request and reads the head of its answer. The end of ctx closes the connection, now and
 // until finish.
 func (cn *conn) exchange(ctx context.Context, o *outgoing) error {
-	cn.answered = false
+	cn.answered, o.trace = false, trace.Of(ctx)
 	if ctx.Done() != nil {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -138,6 +141,9 @@ func (cn *conn) appendHead(o *outgoing) []byte {
 	}
 	for _, f := range o.header {
 		b = appendField(b, f.Name, f.Value)
+	}
+	if o.trace != "" {
+		b = appendField(b, trace.Header, o.trace)
 	}
 	if o.authorization != "" {
 		b = appendField(b, fasthttp.HeaderAuthorization, o.authorization)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +17,7 @@ import (
 	filerstore "weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/consul"
+	"weed/internal/wire"
 )
 
 // filerFlags are the flags of a filer without those of nodeFlags. Their names begin with prefix: nothing, or "filer."
@@ -156,6 +158,14 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}
+	own := wire.Front{Role: wire.RoleFiler}
+	if _, port, _ := net.SplitHostPort(cfg.Bind); !cfg.Headless {
+		own.Address = net.JoinHostPort(n.ip, port)
+	}
+	leave, err := n.announce(ctx, cfg.Masters, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
 	registry := prometheus.NewRegistry()
 	server, err := filer.New(cfg, filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights()})
 	switch {
@@ -165,5 +175,5 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	default:
 		err = keys.serve(ctx, server.Run)
 	}
-	return errors.Join(err, s.Close())
+	return errors.Join(err, leave(), s.Close())
 }

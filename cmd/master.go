@@ -111,11 +111,13 @@ func newMaster() *cobra.Command {
 					return err
 				}
 				cfg.Guard = n.guardOf("master")
-				server, err := master.New(cfg, master.Deps{Logger: logger})
-				if err != nil {
-					return err
-				}
-				return server.Run(ctx)
+				return withConsole(ctx, &cfg, nil, logger, func() error {
+					server, err := master.New(cfg, master.Deps{Logger: logger})
+					if err != nil {
+						return err
+					}
+					return server.Run(ctx)
+				})
 			}, listed))
 		},
 	}

@@ -132,7 +132,7 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 	}
 	logger := newLogger()
 	raiseFileLimit(logger, enoughFiles)
-	if cmd.Name() != "filer" { // nobody is told where a filer is
+	if cmd.Name() != "filer" { // no client is told where a filer is
 		ip, _ := cmd.Flags().GetString("ip") // every server has both
 		bind, _ := cmd.Flags().GetString("ip.bind")
 		warnUnreachable(logger, plainHost(ip), plainHost(bind), httpx.OwnAddresses())

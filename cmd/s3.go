@@ -60,10 +60,11 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 
 // gateway is what s3Flags mean. A filer without one has its keys all the same: it asks for them below buckets.
 type gateway struct {
-	serves bool
-	cfg    s3.Config
-	keys   *access.Identities // of the flags and the environment; there may be none
-	dir    string             // that the first key is kept in
+	serves  bool
+	address string // that others are told
+	cfg     s3.Config
+	keys    *access.Identities // of the flags and the environment; there may be none
+	dir     string             // that the first key is kept in
 	// uploadTime is after how long an unfinished upload is removed to which no part has come.
 	uploadTime time.Duration
 	// secret is that of the cluster, nil if there is none; with it the masters keep the keys.
@@ -91,7 +92,7 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 	if f.uploadTime < time.Hour { // the filer looks for them once an hour
 		errs = append(errs, &flagValueError{f.prefix + "uploadTime", fmt.Errorf("%v is not a time from 1h on", f.uploadTime)})
 	}
-	g := &gateway{serves: true, secret: n.secret.find, uploadTime: f.uploadTime,
+	g := &gateway{serves: true, address: f.service(n).Address, secret: n.secret.find, uploadTime: f.uploadTime,
 		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, Buckets: splitList(f.buckets)}}
 	for _, name := range g.cfg.Buckets {
 		if err := s3request.CheckBucketName(name); err != nil {

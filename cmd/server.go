@@ -98,11 +98,13 @@ func newServer() *cobra.Command {
 					for _, name := range setWithPrefix(cmd.Flags(), "filer.") {
 						logger.Warn("a flag has no effect, for no filer runs without -filer", "flag", "-"+name)
 					}
-					return runBoth(ctx, m, volumeServer, logger)
+					return withConsole(ctx, &m, g.keys, logger, func() error { return runBoth(ctx, m, volumeServer, logger) })
 				}
 				f.Local = volumeServer
-				return runWithFiler(ctx, m, volumeServer, logger, func(ctx context.Context) error {
-					return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger)
+				return withConsole(ctx, &m, g.keys, logger, func() error {
+					return runWithFiler(ctx, m, volumeServer, logger, func(ctx context.Context) error {
+						return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger)
+					})
 				})
 			}, parts...))
 		},

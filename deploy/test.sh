@@ -21,7 +21,7 @@ try() {
 	local root=$1 user=$2
 	shift 2
 	unshare --net -- sh -c 'ip link set lo up && exec "$@"' sh \
-		env -i PATH=/usr/bin:/usr/sbin chroot --userspec="$user" "$root" "$@" 2>"$work/log" &
+		env -i PATH=/usr/bin:/usr/sbin AWS_ACCESS_KEY_ID=TESTER AWS_SECRET_ACCESS_KEY=secret chroot --userspec="$user" "$root" "$@" 2>"$work/log" &
 	server=$!
 	local within=(nsenter "--net=/proc/$server/ns/net" -- curl -fsS --max-time 60) want="stored by $root" got=
 	for _ in {1..60}; do # not by curl's own retries: they would stay outside if the namespace was not there at first
@@ -29,6 +29,13 @@ try() {
 		[[ -d /proc/$server ]] || break
 		sleep 1
 	done
+	if [[ $* == *-ip.bind=* ]]; then # others can reach it
+		for at in 8888/ 9333/dir/assign 8080/1,0112345678; do
+			[[ $("${within[@]}" "http://127.0.0.1:$at" 2>&1) == *401* ]] || { echo "port $at asks for no key" >&2; return 1; }
+		done
+		within+=(-u TESTER:secret)
+	fi
+	"${within[@]}" -o /dev/null http://127.0.0.1:9333/ui/login
 	"${within[@]}" -F "file=@-;filename=hello.txt" http://127.0.0.1:8888/ <<<"$want" >"$work/answer" &&
 		got=$("${within[@]}" http://127.0.0.1:8888/hello.txt)
 	kill "$server" || true

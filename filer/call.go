@@ -15,6 +15,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/httpx"
+	"weed/internal/trace"
 	"weed/internal/unserved"
 )
 
@@ -38,7 +39,7 @@ type call struct {
 
 // newCall reads the first line of a request. What belongs to it ends with ctx.
 func newCall(ctx context.Context, req *fasthttp.RequestCtx) *call {
-	r := &call{http: req, ctx: ctx, method: methodOf(req.Method())}
+	r := &call{http: req, ctx: trace.With(ctx, httpx.Trace(req)), method: methodOf(req.Method())}
 	path, query, _ := strings.Cut(string(req.Request.Header.RequestURI()), "?")
 	if _, rest, full := strings.Cut(path, "://"); full && path[0] != '/' { // as it is sent to proxies
 		_, path, _ = strings.Cut(rest, "/")

@@ -24,6 +24,7 @@ func (f *Filer) serve(ctx context.Context, ln net.Listener) error {
 	return httpx.New(httpx.Config{
 		Name: "filer", Handler: f.handle, Expect: f.expect, IdleTimeout: f.cfg.IdleTimeout, DrainTimeout: f.cfg.DrainTimeout,
 		MaxConns: f.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: f.cfg.Guard, NamesAreFree: true, Access: f.access, Logger: f.log,
+		Registry: f.deps.Registry,
 	}).Serve(ctx, ln)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/internal/blob"
@@ -69,6 +70,8 @@ type Config struct {
 	TokenLife time.Duration
 	// Version is what /dir/status and others show.
 	Version string
+	// Console serves all paths below /ui/ (nil: there is none).
+	Console fasthttp.RequestHandler
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
 	OnLead func(leads bool)
 
@@ -256,10 +259,10 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	}()
 
 	m.log.Info("master listens", "address", addr, "advertised", m.cfg.Address, "metaDir", m.cfg.MetaDir)
-	server := httpx.New(httpx.Config{
+	server := httpx.New(withConsole(httpx.Config{
 		Name: "master", Handler: m.route, IdleTimeout: m.cfg.IdleTimeout, MaxConns: m.cfg.MaxConns, Guard: m.cfg.Guard, Logger: m.log,
-		Raft: mux.Offer, Access: accessOf, Changes: changes,
-	})
+		Raft: mux.Offer, Access: accessOf, Changes: changes, Registry: m.deps.Registry,
+	}, m.cfg.Console))
 	return server.Serve(ctx, mux.HTTP())
 }
 

@@ -192,6 +192,7 @@ type complaint struct {
 	Reason  string          `json:"reason"`
 	Volumes int             `json:"volumes"`
 	First   []blob.VolumeID `json:"first"` // some of them
+	pulses  int             // of the volume that has it longest
 }
 
 const (
@@ -232,6 +233,7 @@ func (t *term) noteTroubles() {
 			about = &complaint{Reason: reason}
 			byReason[reason] = about
 		}
+		about.pulses = max(about.pulses, since[one.ID])
 		if about.Volumes++; len(about.First) < maxNamed {
 			about.First = append(about.First, v.ID)
 		}

@@ -112,6 +112,9 @@ var leaderRoutes = map[string]leaderRoute{
 	"/cluster/remove":   {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveRemove, passing: passing{grace: raftTimeout}},
 	"/cluster/transfer": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: (*term).serveTransfer, passing: passing{grace: raftTimeout}},
 
+	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: (*term).serveOverview, passing: asIs},
+	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveFront, passing: asIs},
+
 	wire.PathStalled: {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveStalled},
 	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveAbandon},
 

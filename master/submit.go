@@ -17,6 +17,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/outage"
+	"weed/internal/trace"
 	"weed/internal/wire"
 	"weed/topology"
 )
@@ -247,6 +248,7 @@ func appendPutPath(b []byte, args *fasthttp.Args, a *assignment) []byte {
 
 // putHeaders appends the headers that go on to the volume server, as views of the request.
 func putHeaders(ctx *fasthttp.RequestCtx, dst []client.Field) []client.Field {
+	dst = append(dst, client.Field{Name: trace.Header, Value: httpx.Trace(ctx)})
 	for name, value := range ctx.Request.Header.All() {
 		passed := len(name) > len(pairPrefix) && bytes.EqualFold(name[:len(pairPrefix)], pairPrefix)
 		for _, p := range passedHeaders {

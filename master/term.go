@@ -30,6 +30,7 @@ type term struct {
 	mute        muteServers
 	awaited     awaited
 	fellows     fellows
+	fronts      fronts
 
 	records   records
 	claims    claims

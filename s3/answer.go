@@ -1,12 +1,8 @@
 package s3
 
 import (
-	"crypto/rand"
-	"encoding/binary"
-	"encoding/hex"
 	"net/http"
 	"strconv"
-	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -53,7 +49,7 @@ func (c *call) fail(err error) {
 	r := &c.http.Response
 	r.Reset()
 	r.Header.SetNoDefaultContentType(true)
-	status, body := s3err.Answer(known, c.method(), c.path(), string(c.id[:]))
+	status, body := s3err.Answer(known, c.method(), c.path(), c.id)
 	c.http.SetStatusCode(status)
 	if body != nil {
 		r.Header.SetContentType("application/xml")
@@ -80,7 +76,7 @@ func (c *call) logFailure(status int, err error) {
 	case status == http.StatusServiceUnavailable:
 		c.server.log.Debug("request failed", "operation", string(c.Op), "bucket", c.Bucket, "key", c.Key, "error", err)
 	case status >= http.StatusInternalServerError && status != http.StatusNotImplemented:
-		c.server.log.Error("request failed", "operation", string(c.Op), "bucket", c.Bucket, "key", c.Key, "request", string(c.id[:]), "error", err)
+		c.server.log.Error("request failed", "operation", string(c.Op), "bucket", c.Bucket, "key", c.Key, "request", c.id, "error", err)
 	}
 }
 
@@ -129,33 +125,6 @@ func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	ctx.SetStatusCode(status)
 	ctx.Response.Header.SetContentType("application/xml")
 	ctx.Response.SetBodyRaw(body)
-}
-
-// requestID names a request in answers and logs.
-type requestID [16]byte
-
-// requestIDs makes them: a random start, and a count.
-type requestIDs struct {
-	start uint64
-	count atomic.Uint64
-}
-
-func (r *requestIDs) init() {
-	var b [8]byte
-	_, _ = rand.Read(b[:]) // never fails
-	r.start = binary.LittleEndian.Uint64(b[:])
-}
-
-func (r *requestIDs) next() (id requestID) {
-	var b [8]byte
-	binary.BigEndian.PutUint64(b[:], r.start+r.count.Add(1)*0x9e3779b97f4a7c15) // so that two in a row look different
-	hex.Encode(id[:], b[:])
-	for i, c := range id {
-		if c >= 'a' {
-			id[i] = c - 'a' + 'A'
-		}
-	}
-	return id
 }
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }

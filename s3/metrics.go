@@ -2,15 +2,59 @@ package s3
 
 import (
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/valyala/fasthttp"
 )
 
 // metrics are the figures of /metrics, besides those of the filer below.
 type metrics struct {
 	requests [5][6]atomic.Uint64 // by method and class of status
+	registry *prometheus.Registry
+	buckets  sync.Map // *bucketCounts by name
+	named    atomic.Int64
 }
+
+// maxNamedBuckets bounds those with figures of their own. The others share the name "".
+const maxNamedBuckets = 1000
+
+type bucketCounts struct{ requests, in, out atomic.Uint64 }
+
+func (m *metrics) ofBucket(name string) *bucketCounts {
+	counts, ok := m.buckets.Load(name)
+	if !ok {
+		if m.named.Load() >= maxNamedBuckets {
+			name = ""
+		}
+		if counts, ok = m.buckets.LoadOrStore(name, new(bucketCounts)); !ok {
+			m.named.Add(1)
+		}
+	}
+	return counts.(*bucketCounts)
+}
+
+// count goes by the lengths that are declared: a download has not begun yet.
+func (b *bucketCounts) count(ctx *fasthttp.RequestCtx) {
+	if b == nil {
+		return
+	}
+	if b.requests.Add(1); ctx.Response.StatusCode() >= 300 || ctx.IsHead() {
+		return
+	}
+	out := ctx.Response.Header.ContentLength()
+	if !ctx.Response.IsBodyStream() {
+		out = len(ctx.Response.Body())
+	}
+	b.in.Add(uint64(max(ctx.Request.Header.ContentLength(), 0)))
+	b.out.Add(uint64(max(out, 0)))
+}
+
+var (
+	bucketRequestsDesc = prometheus.NewDesc("weed_s3_bucket_requests_total", "Requests answered, by bucket.", []string{"bucket"}, nil)
+	bucketBytesDesc    = prometheus.NewDesc("weed_s3_bucket_bytes_total", "Declared bytes of successful requests and their answers.", []string{"bucket", "direction"}, nil)
+)
 
 var methods = [5]string{"get", "head", "put", "post", "delete"}
 
@@ -35,16 +79,26 @@ func (m *metrics) count(method string, status int) {
 var requestsDesc = prometheus.NewDesc("weed_s3_requests_total", "Requests answered, by method and class of status.", []string{"method", "class"}, nil)
 
 func newMetrics(registry *prometheus.Registry) *metrics {
-	m := &metrics{}
+	m := &metrics{registry: registry}
 	registry.MustRegister(m)
 	return m
 }
 
 // Describe implements prometheus.Collector.
-func (m *metrics) Describe(ch chan<- *prometheus.Desc) { ch <- requestsDesc }
+func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
+	ch <- requestsDesc
+	ch <- bucketRequestsDesc
+	ch <- bucketBytesDesc
+}
 
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
+	for key, value := range m.buckets.Range {
+		name, b := key.(string), value.(*bucketCounts)
+		ch <- prometheus.MustNewConstMetric(bucketRequestsDesc, prometheus.CounterValue, float64(b.requests.Load()), name)
+		ch <- prometheus.MustNewConstMetric(bucketBytesDesc, prometheus.CounterValue, float64(b.in.Load()), name, "in")
+		ch <- prometheus.MustNewConstMetric(bucketBytesDesc, prometheus.CounterValue, float64(b.out.Load()), name, "out")
+	}
 	for i := range m.requests {
 		for class := range m.requests[i] {
 			if n := m.requests[i][class].Load(); n > 0 {

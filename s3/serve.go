@@ -13,6 +13,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/httpx"
+	"weed/internal/trace"
 	"weed/s3/access"
 	"weed/s3/checksum"
 	"weed/s3/request"
@@ -28,10 +29,11 @@ type call struct {
 	http   *fasthttp.RequestCtx
 	ctx    context.Context
 	now    time.Time
-	id     requestID
+	id     string
 	who    *access.Identity
 	body   *signature.Body // nil when there is none
 	in     *bucket         // that the request is about, nil until it is found
+	counts *bucketCounts   // nil unless the bucket is there
 	found  *objects.Object // by a read, also if its conditions fail
 
 	working bool // after the handler has returned: see slowly
@@ -47,15 +49,17 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	c := calls.Get().(*call)
-	c.server, c.http, c.ctx, c.now, c.id = s, ctx, s.life, s.now(), s.ids.next()
+	c.id = httpx.Trace(ctx)
+	c.server, c.http, c.ctx, c.now = s, ctx, trace.With(s.life, c.id), s.now()
 	err := c.serve()
 	c.body.Close()
 	if err != nil {
 		c.fail(err)
 	}
 	c.answerOrigin()
-	c.set("x-amz-request-id", string(c.id[:]))
+	c.set("x-amz-request-id", c.id)
 	s.metrics.count(c.Method, ctx.Response.StatusCode())
+	c.counts.count(ctx)
 	if c.working {
 		return // and still needs the call
 	}
@@ -152,6 +156,7 @@ func (c *call) enter() error {
 	if c.in, err = c.server.settings.of(c.ctx, c.Bucket); err != nil {
 		return err
 	}
+	c.counts = c.server.metrics.ofBucket(c.Bucket)
 	if owner := c.Get("x-amz-expected-bucket-owner"); owner != "" && owner != c.in.Owner {
 		return s3err.AccessDenied
 	}

@@ -30,7 +30,6 @@ type Server struct {
 	settings settings
 	keys     Keys
 	verifier *signature.Verifier
-	ids      requestIDs
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler
 	listener net.Listener
@@ -60,7 +59,6 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, keys: deps.Keys, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{})}
 	s.settings.init(deps.Buckets, deps.Now)
-	s.ids.init()
 	s.life, s.end = context.WithCancel(context.Background())
 	cfg.Guard.Register(deps.Registry)
 	s.metrics = newMetrics(deps.Registry)
@@ -87,6 +85,7 @@ func (s *Server) Run(ctx context.Context) error {
 	err := httpx.New(httpx.Config{
 		Name: "s3", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Refuse: refuse, Logger: s.log,
+		Registry: s.metrics.registry,
 	}).Serve(ctx, ln)
 	stop()
 	group.Wait()

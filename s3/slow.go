@@ -83,7 +83,7 @@ func (a *slowAnswer) end() []byte {
 	c := a.call
 	e := s3err.From(kindOf(a.err))
 	c.logFailure(e.Code.Status(), a.err)
-	return e.AppendXML(nil, c.path(), string(c.id[:]))
+	return e.AppendXML(nil, c.path(), c.id)
 }
 
 // Close waits for the work: it uses strings of the request, whose buffer is used again after this.

@@ -80,6 +80,14 @@ func catalogue() []Spec {
 	return specs
 }
 
+// Describe returns in one sentence what a command does, "" if there is none of that name.
+func Describe(name string) string {
+	if spec := New(Config{}).find(name); spec != nil {
+		return spec.Short
+	}
+	return ""
+}
+
 func (s *Shell) find(name string) *Spec {
 	for i := range s.specs {
 		if s.specs[i].Name == name {

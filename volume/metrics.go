@@ -2,6 +2,7 @@ package volume
 
 import (
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,6 +41,12 @@ var (
 		"Length of all logs, garbage included.", nil, nil)
 	deletedBytesDesc = prometheus.NewDesc("weed_volume_deleted_bytes",
 		"Bytes in the logs of needles that were deleted or replaced.", nil, nil)
+	collectionBytesDesc = prometheus.NewDesc("weed_volume_collection_bytes",
+		"Length of the logs of a collection.", []string{"collection"}, nil)
+	collectionNeedlesDesc = prometheus.NewDesc("weed_volume_collection_needles",
+		"Needles of a collection that can be read.", []string{"collection"}, nil)
+	spareBytesDesc = prometheus.NewDesc("weed_volume_spare_bytes",
+		"Room that blobs may take in a directory.", []string{"dir"}, nil)
 	indexBytesDesc = prometheus.NewDesc("weed_volume_index_bytes",
 		"Memory that the indexes take.", nil, nil)
 )
@@ -54,6 +61,7 @@ func newMetrics(s *Server) *metrics {
 func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		requestsDesc, putBytesDesc, volumesDesc, needlesDesc, logBytesDesc, deletedBytesDesc, indexBytesDesc,
+		collectionBytesDesc, collectionNeedlesDesc, spareBytesDesc,
 	} {
 		ch <- d
 	}
@@ -76,7 +84,11 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		return // the store is not open yet
 	}
 	var writable, readOnly, needles, logBytes, deletedBytes, indexBytes float64
+	bytesOf, needlesOf := map[string]float64{}, map[string]float64{}
 	for _, v := range m.server.store.Volumes() {
+		name := strings.ToValidUTF8(v.Collection, "?")
+		bytesOf[name] += float64(v.SizeBytes)
+		needlesOf[name] += float64(v.Live)
 		if v.ReadOnly != 0 {
 			readOnly++
 		} else {
@@ -86,6 +98,13 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		logBytes += float64(v.SizeBytes)
 		deletedBytes += float64(v.DeletedBytes)
 		indexBytes += float64(v.IndexBytes)
+	}
+	for name := range bytesOf {
+		ch <- prometheus.MustNewConstMetric(collectionBytesDesc, prometheus.GaugeValue, bytesOf[name], name)
+		ch <- prometheus.MustNewConstMetric(collectionNeedlesDesc, prometheus.GaugeValue, needlesOf[name], name)
+	}
+	for _, d := range m.server.store.Directories() {
+		ch <- prometheus.MustNewConstMetric(spareBytesDesc, prometheus.GaugeValue, float64(d.SpareBytes), strings.ToValidUTF8(d.Path, "?"))
 	}
 	ch <- prometheus.MustNewConstMetric(volumesDesc, prometheus.GaugeValue, writable, "writable")
 	ch <- prometheus.MustNewConstMetric(volumesDesc, prometheus.GaugeValue, readOnly, "readonly")

@@ -71,10 +71,10 @@ func (o *options) write() error {
 			WorkingDir: "/", // so that the shell finds the secret, in data
 			Volumes:    map[string]struct{}{"/data": {}},
 			Entrypoint: []string{"/usr/bin/weed"},
-			// Only S3 listens beyond loopback: it asks everybody for a key.
-			Cmd:          []string{"server", "-dir=/data", "-filer", "-s3", "-s3.ip.bind=0.0.0.0"},
+			// -readTokens closes all ports with the secret that the first start makes.
+			Cmd:          []string{"server", "-dir=/data", "-filer", "-s3", "-ip.bind=0.0.0.0", "-readTokens"},
 			Env:          []string{"PATH=/usr/bin"},
-			ExposedPorts: map[string]struct{}{"8333/tcp": {}},
+			ExposedPorts: map[string]struct{}{"8333/tcp": {}, "8888/tcp": {}, "9333/tcp": {}},
 			Labels:       map[string]string{"org.opencontainers.image.version": o.version, "org.opencontainers.image.licenses": "Apache-2.0"},
 		},
 	})

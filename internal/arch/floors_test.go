@@ -43,6 +43,7 @@ var floors = []floor{
 	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
 
 	{packages: "client/...", may: []string{"client/...", "internal/..."}},
+	{packages: "console", may: []string{"client/...", "shell", "internal/..."}},
 	{packages: "benchmark/...", may: []string{"benchmark/...", "client/...", "internal/..."}},
 
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},

@@ -47,6 +47,8 @@ try() {
 		  find a file by fid   curl -L http://$master/$fid
 		  delete it            curl -X DELETE http://$url
 
+		The console for a browser is at http://$master/ui/
+
 		The data are in $data, and a later start finds them. Ctrl-C stops the store.
 
 	END

@@ -42,6 +42,7 @@ func (c *Caller) May(right auth.Right, path string) bool {
 type exchange struct {
 	caller  Caller   // without a name until somebody asks for it
 	names   []string // see Concerns
+	trace   string   // see Trace
 	hasForm bool     // ReadForm has read the body
 }
 

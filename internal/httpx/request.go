@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -24,6 +25,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	}
 	s.cfg.Guard.share(ctx)
 	s.audit(ctx)
+	s.observer.observe(ctx, time.Since(ctx.Time()), s.log)
 }
 
 // recovered ends a handler. It is to be deferred.

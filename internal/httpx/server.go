@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/tcpwatch"
@@ -64,9 +65,10 @@ type Config struct {
 	// Access says who may send a request if there is a secret; nil = AccessSecret for all. An error refuses it, and says why.
 	Access func(ctx *fasthttp.RequestCtx) (Access, error)
 	// Refuse answers what this package refuses by itself, such as a malformed request line. Default: Error, which is JSON.
-	Refuse func(ctx *fasthttp.RequestCtx, status int, text string)
-	Guard  *Guard       // nil = everyone may write
-	Logger *slog.Logger // nil = discard
+	Refuse   func(ctx *fasthttp.RequestCtx, status int, text string)
+	Guard    *Guard               // nil = everyone may write
+	Logger   *slog.Logger         // nil = discard
+	Registry *prometheus.Registry // gets the times of requests; nil = nobody asks
 }
 
 // Server serves HTTP/1.0 and 1.1 over TCP.
@@ -77,6 +79,7 @@ type Server struct {
 	wide     *fasthttp.Server // of connections with a head that is longer than fast reads; nil if none may be
 	tls      *tls.Config      // see tlsConfig
 	clock    clock
+	observer *observer
 	watch    *tcpwatch.Watch
 	draining atomic.Bool
 	rejects  chan struct{} // slots of connections being told 503
@@ -113,11 +116,12 @@ func New(cfg Config) *Server {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{
-		cfg:     cfg,
-		log:     cfg.Logger.With("server", cfg.Name),
-		conns:   make(map[*conn]struct{}),
-		rejects: make(chan struct{}, maxRejects),
-		watch:   tcpwatch.New(cfg.IdleTimeout),
+		cfg:      cfg,
+		observer: newObserver(cfg.Name, cfg.Registry),
+		log:      cfg.Logger.With("server", cfg.Name),
+		conns:    make(map[*conn]struct{}),
+		rejects:  make(chan struct{}, maxRejects),
+		watch:    tcpwatch.New(cfg.IdleTimeout),
 	}
 	s.tls = s.tlsConfig()
 	s.clock.init(cfg.IdleTimeout)

@@ -1,0 +1,40 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"weed/internal/wire"
+)
+
+// Overview asks the masters how the cluster stands.
+func (c *Client) Overview(ctx context.Context) (o wire.Overview, err error) {
+	err = c.askMaster(ctx, wire.PathOverview, &o)
+	return o, err
+}
+
+// Announce tells the masters of a filer or a gateway once a pulse, until ctx ends. Only the console depends on that, so a
+// failure is not reported.
+func (c *Client) Announce(ctx context.Context, front wire.Front, pulse time.Duration) {
+	const moment = 200 * time.Millisecond
+	masters := c.cfg.Masters
+	tell := func(ctx context.Context, turn int, patience time.Duration) error {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		return c.PostJSON(ctx, masters[turn%len(masters)], wire.PathFront, &front, nil)
+	}
+	for turn, wait := 0, moment/2; ; {
+		if tell(ctx, turn, pulse) == nil {
+			wait = pulse
+		} else if ctx.Err() == nil {
+			turn, wait = turn+1, min(2*wait, pulse)
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			front.Leaves = true
+			_ = tell(context.WithoutCancel(ctx), turn, moment)
+			return
+		}
+	}
+}

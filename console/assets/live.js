@@ -1,0 +1,87 @@
+// Keeps the figures of a page current, and uploads files. Everything else works without a script.
+'use strict';
+
+// refresh loads the page again and swaps the parts that have changed. It leaves alone what is selected, and keeps the focus.
+async function refresh() {
+  const answer = await fetch(location.href, {signal: AbortSignal.timeout(15000)});
+  if (answer.redirected) return location.assign(answer.url); // the login is over
+  const fresh = new DOMParser().parseFromString(await answer.text(), 'text/html');
+  for (const part of document.querySelectorAll('[data-part]')) {
+    const next = fresh.getElementById(part.id);
+    const selected = !getSelection().isCollapsed && getSelection().containsNode(part, true);
+    if (next.innerHTML === part.innerHTML || selected) continue;
+    const focused = part.contains(document.activeElement) && document.activeElement.outerHTML;
+    part.replaceChildren(...next.childNodes);
+    [...part.querySelectorAll('a, button')].find(e => e.outerHTML === focused)?.focus({preventScroll: true});
+  }
+}
+
+async function stayCurrent() {
+  if (!document.hidden) document.getElementById('lost').hidden = await refresh().then(() => true, () => false);
+  setTimeout(stayCurrent, 2000);
+}
+if ('live' in document.body.dataset) setTimeout(stayCurrent, 1000);
+
+const drop = document.getElementById('drop');
+
+// put uses XMLHttpRequest because fetch does not say how far an upload is.
+function put(url, file, bar) {
+  return new Promise((resolve, reject) => {
+    const request = new XMLHttpRequest();
+    request.open('PUT', url);
+    request.responseType = 'json';
+    request.setRequestHeader('X-Form-Token', drop.dataset.token);
+    request.upload.onprogress = e => bar.value = e.loaded / (e.total || 1);
+    request.onloadend = () => request.status === 201 ? resolve() : reject(new Error(request.response?.error ?? 'the connection broke'));
+    request.send(file);
+  });
+}
+
+// upload takes pairs of a name and a file.
+async function upload(files) {
+  const bar = drop.querySelector('progress'), note = drop.querySelector('output');
+  let stored = 0, failures = '';
+  for await (const [name, file] of files) {
+    bar.hidden = false;
+    note.value = name;
+    const url = drop.dataset.to + encodeURIComponent(name);
+    try {
+      const exists = (await fetch(url, {method: 'HEAD', redirect: 'manual'})).ok;
+      if (exists && !confirm(`Replace ${name}?`)) continue;
+      await put(url + (exists ? '&replace=yes' : ''), file, bar);
+      stored++;
+    } catch (error) {
+      failures += `\n${name} was not stored: ${error.message}`;
+    }
+  }
+  bar.hidden = true;
+  note.value = `${stored} stored.${failures}`;
+  await refresh();
+}
+
+// walk yields the files of what was dropped.
+async function* walk(entries) {
+  for (const entry of entries) {
+    if (entry instanceof File) {
+      yield [entry.name, entry];
+    } else if (entry.isFile) {
+      yield [entry.fullPath.slice(1), await new Promise((resolve, reject) => entry.file(resolve, reject))];
+    } else {
+      const reader = entry.createReader();
+      for (let some; (some = await new Promise((resolve, reject) => reader.readEntries(resolve, reject))).length;) yield* walk(some);
+    }
+  }
+}
+
+if (drop) {
+  const start = entries => upload(walk(entries)).catch(error => drop.querySelector('output').value += `\nStopped: ${error.message}`);
+  drop.querySelector('input').onchange = e => {
+    start([...e.target.files]);
+    e.target.value = '';
+  };
+  document.ondragover = e => e.preventDefault();
+  document.ondrop = e => {
+    e.preventDefault();
+    start([...e.dataTransfer.items].filter(item => item.kind === 'file').map(item => item.webkitGetAsEntry() ?? item.getAsFile()));
+  };
+}

@@ -1,0 +1,197 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"mime"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/client/filer"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+)
+
+// maxEntries bounds those of a directory that are sorted at a time.
+const maxEntries = 2000
+
+// running returns the addresses of the servers of a role that are up.
+func (v *visit) running(role string) (addresses []string) {
+	o, _ := v.overview.get(v.asking) // without a leader none is known
+	for i := range o.Servers {
+		if s := &o.Servers[i]; s.Role == role && s.DownSince == 0 {
+			addresses = append(addresses, s.Address)
+		}
+	}
+	return addresses
+}
+
+// openFiler returns the filer that the request names, or the first. It must be one that the masters know. It gets no key: in an
+// open cluster anybody can claim to be a filer.
+func (v *visit) openFiler() (*filer.Client, error) {
+	for _, address := range v.running(wire.RoleFiler) {
+		if wanted := v.param("filer"); wanted == "" || wanted == address {
+			return filer.New(filer.Config{Address: address, Trust: v.cfg.Trust})
+		}
+	}
+	return nil, &refusal{fasthttp.StatusServiceUnavailable, `This needs a filer that runs. Start "weed filer", or give "weed server" the flag -filer.`}
+}
+
+func (v *visit) showBuckets() error {
+	v.Title, v.Section, v.Live = "Buckets", "Buckets", true
+	f, err := v.openFiler()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	v.offer("makeBucket")
+	v.offer("dropBucket")
+	if err := v.listEntries(f, "/buckets", "bucket"); !errors.Is(err, client.ErrNotFound) {
+		return err
+	}
+	v.tabulate("bucket", nil, "Name")
+	return nil
+}
+
+// isPicture reports whether a type may be shown. SVG is none: it can have scripts.
+func isPicture(kind string) bool {
+	return slices.Contains([]string{"image/png", "image/jpeg", "image/gif", "image/webp", "image/avif"}, kind)
+}
+
+func kindOf(name string) string { return mime.TypeByExtension(path.Ext(name)) }
+
+func (v *visit) showFiles() error {
+	at := "/" + strings.TrimPrefix(v.param("path"), "/")
+	v.Title, v.Section = cmp.Or(strings.Trim(path.Base(at), "/"), "Files"), "Files"
+	f, err := v.openFiler()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	for dir := path.Clean(at); dir != "/"; {
+		dir = path.Dir(dir)
+		v.Path = slices.Insert(v.Path, 0, cell{Text: cmp.Or(strings.Trim(path.Base(dir), "/"), "Files"),
+			Link: link("files", "filer", f.Address(), "path", strings.TrimSuffix(dir, "/")+"/")})
+	}
+	content := link("content", "filer", f.Address(), "path", at)
+	if strings.HasSuffix(at, "/") { // in a bucket a directory and an object can have the same name
+		err = v.listEntries(f, at, "item")
+		v.Upload = content
+	} else {
+		err = v.describeFile(f, at, content)
+	}
+	if err != nil {
+		return err
+	}
+	if v.Upload != "" {
+		v.offer("count", "name", at)
+	}
+	if at != "/" {
+		v.offer("rename", "name", at)[1].Value = strings.TrimSuffix(at, "/")
+		v.offer(map[bool]string{true: "delete", false: "deleteTree"}[v.Upload == ""], "name", at)
+		v.Here = v.Path[len(v.Path)-1].Link // which is still there afterwards
+	}
+	for i := range v.Forms {
+		v.Forms[i].Fields = append(v.Forms[i].Fields, field{Name: "filer", Value: f.Address()})
+	}
+	return nil
+}
+
+func (v *visit) describeFile(f *filer.Client, at, content string) error {
+	e, err := f.Stat(v.asking, at)
+	if err != nil {
+		return err
+	}
+	if e.IsDir() {
+		return v.redirect(link("files", "filer", f.Address(), "path", at+"/"))
+	}
+	v.Facts = []fact{{"Size", size(uint64(e.FileSize)).Text, ""}, {"Type", cmp.Or(e.Mime, kindOf(at), "unknown"), ""}, {"Changed", moment(e.Mtime).Text, ""}}
+	v.Links = []cell{{Text: "Download", Link: content}}
+	if isPicture(e.Mime) || isPicture(kindOf(at)) {
+		v.Picture = content
+	}
+	return nil
+}
+
+func (v *visit) listEntries(f *filer.Client, dir, noun string) error {
+	var rows [][]cell
+	for e, err := range f.List(v.asking, dir, filer.ListOptions{After: v.param("after")}) {
+		if err != nil {
+			return err
+		}
+		name, bytes, slash := cell{order: 1}, size(uint64(e.FileSize)), ""
+		if e.IsDir() {
+			name.order, bytes, slash = 0, cell{}, "/"
+		}
+		name.Text, name.Link = e.Name()+slash, link("files", "filer", f.Address(), "path", e.FullPath+slash)
+		if rows = append(rows, []cell{name, bytes, moment(e.Mtime)}); len(rows) == maxEntries {
+			v.Links = []cell{{Text: "Names after " + e.Name(), Link: link("files", "filer", f.Address(), "path", strings.TrimSuffix(dir, "/")+"/", "after", e.Name())}}
+			break
+		}
+	}
+	v.tabulate(noun, rows, "Name", "Size", "Changed")
+	return nil
+}
+
+// download sends a file as an attachment, which an img element shows all the same.
+func (v *visit) download() error {
+	f, err := v.openFiler()
+	if err != nil {
+		return err
+	}
+	at := v.param("path")
+	file, err := f.Get(v.ctx, at, filer.GetOptions{})
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	h := &v.http.Response.Header
+	h.SetContentType("application/octet-stream")
+	for _, kind := range []string{kindOf(at), file.Mime} {
+		if isPicture(kind) {
+			h.SetContentType(kind)
+		}
+	}
+	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": path.Base(at)}))
+	h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
+	v.http.SetBodyStream(lastDownload{file, f}, int(file.Size))
+	v.answered = true
+	return nil
+}
+
+// lastDownload closes its client with itself.
+type lastDownload struct {
+	io.ReadCloser
+	from *filer.Client
+}
+
+func (d lastDownload) Close() error { return errors.Join(d.ReadCloser.Close(), d.from.Close()) }
+
+func (v *visit) upload() error {
+	f, err := v.openFiler()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	at, h := v.param("path"), &v.http.Request.Header
+	httpx.Concerns(v.http, at)
+	// The transport may go on reading after a refusal, when the request is no longer ours. So it gets a pipe.
+	content, w := io.Pipe()
+	done := make(chan error, 1)
+	options := filer.PutOptions{Mime: string(h.ContentType()), Size: int64(max(h.ContentLength(), 0)), CreateOnly: v.param("replace") == ""}
+	go func() {
+		_, err := f.Put(v.ctx, at, content, options)
+		done <- errors.Join(err, content.Close())
+	}()
+	if body := httpx.Stream(v.http); body != nil {
+		_, err = io.Copy(w, body)
+	}
+	_ = w.CloseWithError(err) // nil is the end
+	v.http.SetStatusCode(fasthttp.StatusCreated)
+	v.answered = true
+	return <-done
+}

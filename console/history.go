@@ -1,0 +1,152 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weed/internal/wire"
+)
+
+const (
+	day         = 24 * time.Hour
+	sampleEvery = 15 * time.Minute
+	// maxSeries bounds the history to some 30 MB. The cluster, collections and servers come before volumes.
+	maxSeries = 8000
+)
+
+// A subject is what has a history: the page that shows it, and its name there.
+type subject struct{ page, name string }
+
+type sample struct {
+	at                         int64 // unix seconds
+	bytes, garbageBytes, blobs uint64
+}
+
+func sampleOf(u wire.Usage, now time.Time) sample {
+	return sample{now.Unix(), u.Bytes, u.GarbageBytes, u.Blobs}
+}
+
+type history struct {
+	mu     sync.Mutex
+	series map[subject][]sample
+}
+
+func (h *history) add(of subject, s sample) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.series == nil {
+		h.series = map[subject][]sample{}
+	}
+	if old, known := h.series[of]; known || len(h.series) < maxSeries || of.page != "volume" && h.dropVolume() {
+		h.series[of] = append(slices.DeleteFunc(old, func(o sample) bool { return s.at-o.at > int64(day.Seconds()) }), s)
+	}
+}
+
+func (h *history) dropVolume() bool {
+	for of := range h.series {
+		if of.page == "volume" {
+			delete(h.series, of)
+			return true
+		}
+	}
+	return false
+}
+
+// forget drops what was not seen for a day.
+func (h *history) forget(now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.series, func(_ subject, all []sample) bool { return all[len(all)-1].at < now.Add(-day).Unix() })
+}
+
+// until returns the samples of a subject, and one of now at their end.
+func (h *history) until(of subject, now sample) []sample {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return append(slices.Clone(h.series[of]), now)
+}
+
+// record takes samples until the Console ends. The first waits for the volume servers to report.
+func (c *Console) record() {
+	for wait := time.Minute; ; wait = sampleEvery {
+		select {
+		case <-c.ctx.Done():
+			return
+		case now := <-time.After(wait):
+			c.takeSamples(now)
+		}
+	}
+}
+
+// takeSamples leaves a gap if the masters do not answer.
+func (c *Console) takeSamples(now time.Time) {
+	ctx, cancel := context.WithTimeout(c.ctx, time.Minute)
+	defer cancel()
+	o, err := c.overview.get(ctx)
+	if err != nil {
+		return
+	}
+	c.history.forget(now)
+	c.history.add(subject{}, sampleOf(total(&o), now))
+	for name, u := range o.Collections {
+		c.history.add(subject{"collection", name}, sampleOf(u, now))
+	}
+	for _, s := range o.Servers {
+		if s.Role == wire.RoleVolume && s.DownSince == 0 {
+			c.history.add(subject{"server", s.Address}, sampleOf(s.Usage, now))
+		}
+		for _, d := range s.Disks {
+			c.history.add(subject{"disk", s.Address + d.Dir}, sample{at: now.Unix(), bytes: d.SpareBytes})
+		}
+	}
+	volumes, _ := c.volumes.get(ctx)
+	for i := range volumes {
+		c.history.add(subject{"volume", fmt.Sprint(volumes[i].ID)}, sampleOf(usageOf(&volumes[i]), now))
+	}
+}
+
+// fullAt returns when a disk will be full if it goes on as in the last day. Less than an hour says too little.
+func (h *history) fullAt(server string, d wire.Disk, now time.Time) (at time.Time, ok bool) {
+	first := h.until(subject{"disk", server + d.Dir}, sample{at: now.Unix()})[0]
+	seconds := float64(now.Unix() - first.at)
+	if seconds < time.Hour.Seconds() || first.bytes <= d.SpareBytes {
+		return at, false
+	}
+	left := seconds * float64(d.SpareBytes) / float64(first.bytes-d.SpareBytes)
+	return time.Unix(now.Unix()+int64(left), 0).UTC(), left < 10*365*day.Seconds()
+}
+
+// A chart is a line in a box of 300 by 60, which begins at 0.
+type chart struct{ Name, Now, Note, Points string }
+
+func (v *visit) drawHistory(of subject, u wire.Usage) {
+	all := v.history.until(of, sampleOf(u, time.Now()))
+	v.Charts = []chart{
+		draw("Size", all, func(s sample) cell { return size(s.bytes) }),
+		draw("Blobs", all, func(s sample) cell { return number(s.blobs) }),
+		draw("Garbage", all, func(s sample) cell { return size(s.garbageBytes) }),
+	}
+}
+
+func draw(name string, all []sample, value func(sample) cell) chart {
+	first, last := all[0], all[len(all)-1]
+	c := chart{Name: name, Now: value(last).Text, Note: "No history yet."}
+	if first.at >= last.at {
+		return c
+	}
+	top := 1.0
+	for _, s := range all {
+		top = max(top, value(s).order)
+	}
+	var points strings.Builder
+	for _, s := range all {
+		fmt.Fprintf(&points, "%d,%.0f ", 300*(s.at-first.at)/(last.at-first.at), 58-56*value(s).order/top)
+	}
+	c.Points, c.Note = points.String(), value(first).Text+" at "+moment(time.Unix(first.at, 0)).Text
+	return c
+}

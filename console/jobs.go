@@ -1,0 +1,213 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/shell"
+)
+
+const (
+	maxJobs        = 32
+	maxOutputBytes = 1 << 20
+	// questionLife bounds the wait for consent: what the question says may not hold for long.
+	questionLife = 10 * time.Minute
+)
+
+// A job is an action that runs or has run. It goes on when its page is closed.
+type job struct {
+	id, title, line, back string
+	who                   string // sees it, and nobody else: it may show a new key
+	begun                 time.Time
+	stop                  context.CancelFunc
+	yes                   chan struct{}
+	ended                 chan struct{}
+
+	mu     sync.Mutex // guards the rest
+	output []byte     // its end
+	state  jobState
+}
+
+type jobState struct {
+	Asks, Ended bool
+	failure     error
+}
+
+func (j *job) Write(p []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.output = append(j.output, p...)
+	j.output = j.output[max(0, len(j.output)-maxOutputBytes):]
+	return len(p), nil
+}
+
+func (j *job) set(s jobState) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.state = s
+}
+
+func (j *job) get() jobState {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.state
+}
+
+func (s jobState) cell() cell {
+	switch {
+	case s.failure != nil:
+		return cell{Text: s.failure.Error(), Class: bad}
+	case s.Ended:
+		return cell{Text: "Done.", Class: good}
+	case s.Asks:
+		return cell{Text: "This needs your consent.", Class: warning}
+	}
+	return cell{Text: "Running.", Class: warning}
+}
+
+func (j *job) run(ctx context.Context, cfg shell.Config) {
+	defer close(j.ended)
+	defer j.stop()
+	if cfg.Filer != nil {
+		defer func() { _ = cfg.Filer.Close() }()
+	}
+	cfg.Ask = func(string) (string, error) {
+		j.mu.Lock()
+		j.state.Asks = !j.state.Ended
+		j.mu.Unlock()
+		select {
+		case <-j.yes:
+			return "yes", nil
+		case <-ctx.Done():
+		case <-time.After(questionLife):
+		}
+		return "", shell.ErrInterrupted
+	}
+	err := shell.New(cfg).Run(ctx, j.line)
+	if err != nil && ctx.Err() != nil {
+		err = &refusal{text: "Stopped. Only what the servers had begun goes on."}
+	}
+	j.set(jobState{Ended: true, failure: err})
+}
+
+type jobs struct {
+	mu  sync.Mutex
+	all []*job
+}
+
+// add reports whether there is room. The oldest job that has ended gives way.
+func (js *jobs) add(j *job) bool {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	if len(js.all) == maxJobs {
+		i := slices.IndexFunc(js.all, func(old *job) bool { return old.get().Ended })
+		if i < 0 {
+			return false
+		}
+		js.all = slices.Delete(js.all, i, i+1)
+	}
+	js.all = append(js.all, j)
+	return true
+}
+
+func (js *jobs) of(who string) []*job {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(js.all), func(j *job) bool { return j.who != who })
+}
+
+func (v *visit) startJob() (err error) {
+	a, ok := actions[v.param("do")]
+	if !ok {
+		return &refusal{fasthttp.StatusBadRequest, "There is no such action."}
+	}
+	j := &job{id: rand.Text(), title: a.title, line: a.line(v.param), back: v.back(), who: v.Who, begun: time.Now(),
+		yes: make(chan struct{}, 1), ended: make(chan struct{})}
+	cfg := v.shellConfig(j)
+	if strings.HasPrefix(a.command, "fs.") {
+		if cfg.Filer, err = v.openFiler(); err != nil {
+			return err
+		}
+	} else if strings.HasPrefix(a.command, "s3.bucket.") {
+		if cfg.Gateway = cmp.Or(v.running(wire.RoleGateway)...); cfg.Gateway == "" {
+			return &refusal{fasthttp.StatusServiceUnavailable, "No S3 gateway runs: give a filer or \"weed server\" the flag -s3."}
+		}
+	}
+	var ctx context.Context
+	if ctx, j.stop = context.WithCancel(v.ctx); !v.jobs.add(j) {
+		j.stop()
+		return &refusal{fasthttp.StatusTooManyRequests, "Too many actions run. Wait, or stop one under Actions."}
+	}
+	httpx.Concerns(v.http, j.line)
+	v.work.Go(func() { j.run(ctx, cfg) })
+	return v.goTo(j)
+}
+
+// goTo sends the visitor to the page of a job. Most end in a moment, and that page shows the result then.
+func (v *visit) goTo(j *job) error {
+	select {
+	case <-j.ended:
+	case <-time.After(300 * time.Millisecond):
+	}
+	return v.redirect(link("action", "id", j.id))
+}
+
+func (v *visit) findJob() (*job, error) {
+	for _, j := range v.jobs.of(v.Who) {
+		if j.id == v.param("id") {
+			return j, nil
+		}
+	}
+	return nil, &refusal{fasthttp.StatusNotFound, "This master remembers no such action of yours."}
+}
+
+func (v *visit) showJob() error {
+	j, err := v.findJob()
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	state := j.state
+	v.Title, v.Section, v.Live, v.Job = j.title, "Actions", !state.Ended, &state
+	v.Findings = []finding{{Level: state.cell().Class, What: state.cell().Text}}
+	v.Text, v.Links = "weed> "+j.line+"\n"+string(j.output), []cell{{Text: "Back", Link: j.back}}
+	return nil
+}
+
+func (v *visit) answerJob() error {
+	j, err := v.findJob()
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	if v.param("answer") != "yes" {
+		httpx.Concerns(v.http, "stop: "+j.line)
+		j.stop()
+	} else if j.state.Asks {
+		httpx.Concerns(v.http, "yes: "+j.line)
+		j.state.Asks = false
+		j.yes <- struct{}{}
+	}
+	j.mu.Unlock()
+	return v.goTo(j)
+}
+
+func (v *visit) showJobs() error {
+	v.Title, v.Section, v.Live = "Your actions", "Actions", true
+	var rows [][]cell
+	for _, j := range v.jobs.of(v.Who) {
+		rows = append(rows, []cell{moment(j.begun), {Text: j.line, Link: link("action", "id", j.id)}, j.get().cell()})
+	}
+	v.tabulate("action", rows, "Begun", "Command", "State")
+	return nil
+}

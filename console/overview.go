@@ -1,0 +1,137 @@
+package console
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+const (
+	// warnAhead is how long before a disk is full the overview says so.
+	warnAhead   = 30 * day
+	maxFindings = 60
+)
+
+func total(o *wire.Overview) (sum wire.Usage) {
+	for _, u := range o.Collections {
+		sum = wire.Usage{Volumes: sum.Volumes + u.Volumes, Blobs: sum.Blobs + u.Blobs, Bytes: sum.Bytes + u.Bytes, GarbageBytes: sum.GarbageBytes + u.GarbageBytes}
+	}
+	return sum
+}
+
+func (v *visit) showOverview() error {
+	v.Title, v.Section, v.Live = "Overview", "Overview", true
+	masters, err := v.cfg.Client.ClusterStatus(v.asking)
+	if v.Findings = masterFindings(&masters); err != nil {
+		return err
+	}
+	if masters.Leader == "" {
+		return nil
+	}
+	o, err := v.overview.get(v.asking)
+	if err != nil {
+		return err
+	}
+	var up, slots int
+	var garbage uint64
+	for i := range o.Servers {
+		s := &o.Servers[i]
+		v.Findings = append(v.Findings, v.history.serverFindings(s, time.Now())...)
+		if s.Role == wire.RoleVolume && s.DownSince == 0 {
+			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
+		}
+	}
+	if more := len(v.Findings) - maxFindings; more > 0 {
+		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more are under Servers.", more)})
+	}
+	v.Findings = append(v.Findings, volumeFindings(&o, up, slots)...)
+	if len(v.Findings) == 0 {
+		v.Findings = []finding{{Level: good, What: "Everything is all right."}}
+	}
+	v.Facts = []fact{
+		{"Masters", number(len(masters.Members)).Text, masters.Leader + " leads."},
+		{"Volume servers", number(up).Text, "They hold " + several(total(&o).Volumes, "volume") + "."},
+		{"Free slots", number(slots).Text, "Each takes one copy of a new volume."},
+		{"Garbage in all copies", size(garbage).Text, fmt.Sprintf("%s is due for a vacuum now. The rest waits until it is %.0f%% of its volume.",
+			size(o.DueBytes).Text, 100*o.GarbageThreshold)},
+	}
+	v.drawHistory(subject{}, total(&o))
+	var rows [][]cell
+	for _, c := range o.Copyings {
+		rows = append(rows, []cell{volumeCell(c.Volume), {Text: c.Doing}})
+	}
+	if rows != nil {
+		v.tabulate("transfer", rows, "Volume", "Progress")
+	}
+	v.offer("vacuum")
+	v.offer("balance")
+	return nil
+}
+
+func masterFindings(s *client.ClusterStatus) (all []finding) {
+	if s.Leader == "" {
+		all = append(all, finding{Level: bad, What: "No master leads.", Then: "Nothing new can be stored until a majority of them runs."})
+	}
+	for _, m := range s.Members {
+		if m.MissingSeconds > 0 {
+			all = append(all, finding{Level: bad, What: "The master " + m.Address + " does not answer.", Then: "It catches up when it is back.",
+				Since: moment(time.Now().Add(-time.Duration(m.MissingSeconds) * time.Second)).Text})
+		}
+	}
+	for _, advice := range s.Advice {
+		all = append(all, finding{Level: warning, What: sentence(advice)})
+	}
+	return all
+}
+
+func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []finding) {
+	links := []cell{serverCell(s.Address)}
+	if s.DownSince != 0 {
+		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour.", links}
+		if s.Role == wire.RoleVolume {
+			f.Then = "It has " + several(s.Volumes, "volume") + ". Start it again with its directories, and it catches up by itself."
+		}
+		all = append(all, f)
+	}
+	for _, d := range s.Disks {
+		disk := "The disk of " + d.Dir + " on " + s.Address
+		if d.ShortBytes > 0 {
+			all = append(all, finding{bad, disk + " is full.", "", "It takes blobs again when " + size(d.ShortBytes).Text + " more are free.", links})
+		} else if at, ok := h.fullAt(s.Address, d, now); ok && at.Sub(now) < warnAhead {
+			all = append(all, finding{warning, disk + " will be full on " + at.Format(time.DateOnly) + ".", "",
+				size(d.SpareBytes).Text + " are left. After that, new blobs go to other disks.", links})
+		}
+	}
+	return all
+}
+
+func volumeFindings(o *wire.Overview, servers, slots int) (all []finding) {
+	if o.Awaits != "" {
+		all = append(all, finding{Level: bad, What: "The masters wait for volume servers.", Then: sentence(o.Awaits)})
+	}
+	for _, t := range o.Troubles {
+		f := finding{Level: bad, What: several(t.Volumes, "volume") + ": " + t.Reason + ".", Since: moment(time.Unix(t.Since, 0)).Text, Then: sentence(t.Outlook)}
+		for _, id := range t.First {
+			f.Links = append(f.Links, cell{Text: fmt.Sprint("volume ", id), Link: volumeCell(id).Link})
+		}
+		all = append(all, f)
+	}
+	add := []cell{{Text: "Add a server", Link: link("servers")}}
+	if servers == 0 {
+		all = append(all, finding{Level: bad, What: "No volume server runs.", Links: add})
+	} else if slots == 0 {
+		all = append(all, finding{Level: warning, What: "No slot is free.", Then: "Volumes fill up, but no new one can be made. Raise -max of a volume server.", Links: add})
+	}
+	return all
+}
+
+// sentence makes one of a server's message.
+func sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
+}

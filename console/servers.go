@@ -1,0 +1,127 @@
+package console
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+const roleMaster = "master"
+
+func serverCell(address string) cell {
+	return cell{Text: address, Link: link("server", "name", address)}
+}
+
+func stateOf(s *wire.ServerOverview, leader string) cell {
+	switch {
+	case s.DownSince != 0:
+		return cell{Text: "down", Class: bad}
+	case s.Draining:
+		return cell{Text: "draining", Class: warning}
+	case s.Address == leader:
+		return cell{Text: "leads", Class: good}
+	}
+	return cell{Text: "up", Class: good}
+}
+
+// servers returns those of all roles.
+func (v *visit) servers() (all []wire.ServerOverview, leader string, err error) {
+	masters, err := v.cfg.Client.ClusterStatus(v.asking)
+	if err != nil {
+		return nil, "", err
+	}
+	for _, m := range masters.Members {
+		s := wire.ServerOverview{Role: roleMaster, Address: m.Address}
+		if m.MissingSeconds > 0 {
+			s.DownSince = time.Now().Unix() - int64(m.MissingSeconds)
+		}
+		all = append(all, s)
+	}
+	o, err := v.overview.get(v.asking)
+	return append(all, o.Servers...), masters.Leader, err
+}
+
+func (v *visit) showServers() error {
+	v.Title, v.Section, v.Live = "Servers", "Servers", true
+	all, leader, err := v.servers()
+	var rows [][]cell
+	for i := range all {
+		s := &all[i]
+		row := []cell{serverCell(s.Address), {Text: s.Role}, stateOf(s, leader), {}, {}, {}, {}}
+		if s.Role == wire.RoleVolume {
+			copy(row[3:], []cell{{Text: s.DataCenter + " / " + s.Rack}, number(s.Volumes), number(s.FreeSlots), size(s.Bytes)})
+		}
+		rows = append(rows, row)
+	}
+	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size")
+	v.Text = howToAdd(all, v.cfg.Guard.Peers() != nil)
+	return err
+}
+
+// howToAdd returns the command for one more volume server, on a port that none has.
+func howToAdd(all []wire.ServerOverview, secret bool) string {
+	var masters []string
+	taken := map[string]bool{}
+	for i := range all {
+		_, port, _ := net.SplitHostPort(all[i].Address)
+		if taken[port] = true; all[i].Role == roleMaster {
+			masters = append(masters, all[i].Address)
+		}
+	}
+	port := 8081
+	for taken[fmt.Sprint(port)] {
+		port++
+	}
+	text := fmt.Sprintf("# One more volume server. On another machine add -ip with its address.\nweed volume -dir=./volumes-%d -port=%[1]d -mserver=%s",
+		port, strings.Join(masters, ","))
+	if secret {
+		text += " -secretFile=cluster.secret"
+	}
+	return text
+}
+
+func (v *visit) showServer() error {
+	name := v.param("name")
+	v.Title, v.Section, v.Live = name, "Servers", true
+	all, leader, err := v.servers()
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(all, func(s wire.ServerOverview) bool { return s.Address == name })
+	if i < 0 {
+		return &refusal{fasthttp.StatusNotFound, "The masters know no such server."}
+	}
+	s := &all[i]
+	v.Facts = []fact{{"Role", s.Role, ""}, {"State", stateOf(s, leader).Text, ""}}
+	if s.Role == roleMaster {
+		v.offer("lead", "name", name)
+		return nil
+	}
+	if v.Findings = v.history.serverFindings(s, time.Now()); s.Role == wire.RoleFiler {
+		v.Links = []cell{{Text: "Its files", Link: link("files", "filer", name)}}
+	}
+	if s.Role != wire.RoleVolume {
+		return nil
+	}
+	v.Facts = append(v.Facts, fact{"Rack", s.Rack, "In " + s.DataCenter + "."}, fact{"Free slots", number(s.FreeSlots).Text, ""})
+	for _, d := range s.Disks {
+		f := fact{Name: "Room in " + d.Dir, Value: size(d.SpareBytes).Text}
+		if at, ok := v.history.fullAt(name, d, time.Now()); ok {
+			f.Note = "Full on " + at.Format(time.DateOnly) + "."
+		}
+		v.Facts = append(v.Facts, f)
+	}
+	v.drawHistory(subject{"server", name}, s.Usage)
+	v.offer("drain", "name", name)
+	v.offer("undrain", "name", name)
+	return v.listVolumes(func(vol *client.Volume) bool {
+		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == name })
+	})
+}

@@ -1,0 +1,147 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+// maxVolumes bounds those that tables search and sort. A million take the leader half a minute.
+const maxVolumes = 20_000
+
+func (c *Console) fetchVolumes(ctx context.Context) (all []client.Volume, err error) {
+	for some, err := range c.cfg.Client.VolumePages(ctx) {
+		if all = append(all, some...); err != nil || len(all) >= maxVolumes {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+func volumeCell(id uint32) cell {
+	return cell{Text: fmt.Sprint(id), Link: link("volume", "name", fmt.Sprint(id)), order: float64(id)}
+}
+
+func collectionCell(name string) cell {
+	return cell{Text: cmp.Or(name, "(default)"), Link: link("collection", "name", name)}
+}
+
+// usageOf goes by the first copy, which is the primary's.
+func usageOf(v *client.Volume) wire.Usage {
+	if len(v.Copies) == 0 {
+		return wire.Usage{}
+	}
+	c := &v.Copies[0]
+	return wire.Usage{Blobs: c.FileCount, Bytes: c.SizeBytes, GarbageBytes: c.DeletedByteCount}
+}
+
+func volumeState(v *client.Volume) cell {
+	switch {
+	case v.Reason != "":
+		return cell{Text: "in trouble", Class: bad}
+	case v.Writable:
+		return cell{Text: "writable", Class: good}
+	}
+	return cell{Text: "read-only"}
+}
+
+func (v *visit) listVolumes(wanted func(*client.Volume) bool) error {
+	all, err := v.volumes.get(v.asking)
+	if err != nil {
+		return err
+	}
+	var rows [][]cell
+	for i := range all {
+		if vol, u := &all[i], usageOf(&all[i]); wanted(vol) {
+			rows = append(rows, []cell{volumeCell(vol.ID), collectionCell(vol.Collection), volumeState(vol), {Text: vol.Replication},
+				number(len(vol.Copies)), number(u.Blobs), size(u.Bytes), size(u.GarbageBytes)})
+		}
+	}
+	v.tabulate("volume", rows, "Volume", "Collection", "State", "Replication", "Copies", "Blobs", "Size", "Garbage")
+	if len(all) >= maxVolumes {
+		v.Table.Caption += " among the first " + number(len(all)).Text + ". Search for the id of another one, or use volume.list of the shell"
+		if id, err := strconv.ParseUint(v.Table.Search, 10, 32); err == nil {
+			v.Links = []cell{volumeCell(uint32(id))}
+		}
+	}
+	return nil
+}
+
+func (v *visit) showVolumes() error {
+	v.Title, v.Section, v.Live = "Volumes", "Volumes", true
+	v.offer("grow")
+	return v.listVolumes(func(*client.Volume) bool { return true })
+}
+
+func (v *visit) showVolume() error {
+	name := v.param("name")
+	v.Title, v.Section, v.Live = "Volume "+name, "Volumes", true
+	id, _ := strconv.ParseUint(name, 10, 32) // there is no volume 0
+	found, err := v.cfg.Client.VolumesOf(v.asking, uint32(id))
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return &refusal{fasthttp.StatusNotFound, "There is no such volume."}
+	}
+	vol := &found[0]
+	if vol.Reason != "" {
+		v.Findings = []finding{{Level: bad, What: sentence(vol.Reason)}}
+	}
+	v.Facts = []fact{{"State", volumeState(vol).Text, ""}, {"Collection", collectionCell(vol.Collection).Text, ""},
+		{"Replication", vol.Replication, ""}, {"Time to live", cmp.Or(vol.TTL, "none"), ""}}
+	v.drawHistory(subject{"volume", name}, usageOf(vol))
+	var rows [][]cell
+	var holders []string
+	for _, c := range vol.Copies {
+		role := cell{Text: "follower"}
+		if c.Stray {
+			role = cell{Text: "stray", Class: warning}
+		} else if holders = append(holders, c.Server); c.Server == vol.Primary {
+			role.Text = "primary"
+		}
+		rows = append(rows, []cell{serverCell(c.Server), role, number(c.FileCount), size(c.SizeBytes), {Text: cmp.Or(c.Reason, c.ReadOnlyReason)}})
+	}
+	v.tabulate("server", rows, "Server", "Role", "Blobs", "Size", "Note")
+	move := v.offer("move", "-volume", name)
+	move[1].Choices, move[2].Choices = holders, v.running(wire.RoleVolume)
+	v.offer("vacuum", "-volumeId", name)
+	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
+		v.offer(action, "name", name)
+	}
+	return nil
+}
+
+func (v *visit) showCollections() error {
+	v.Title, v.Section, v.Live = "Collections", "Collections", true
+	o, err := v.overview.get(v.asking)
+	var rows [][]cell
+	for _, name := range slices.Sorted(maps.Keys(o.Collections)) {
+		u := o.Collections[name]
+		rows = append(rows, []cell{collectionCell(name), number(u.Volumes), number(u.Blobs), size(u.Bytes), size(u.GarbageBytes)})
+	}
+	v.tabulate("collection", rows, "Collection", "Volumes", "Blobs", "Size", "Garbage")
+	return err
+}
+
+func (v *visit) showCollection() error {
+	name := v.param("name")
+	v.Title, v.Section, v.Live = "Collection "+collectionCell(name).Text, "Collections", true
+	o, err := v.overview.get(v.asking)
+	if err != nil {
+		return err
+	}
+	v.drawHistory(subject{"collection", name}, o.Collections[name])
+	if name != "" {
+		v.offer("dropCollection", "name", name)
+	}
+	return v.listVolumes(func(vol *client.Volume) bool { return vol.Collection == name })
+}

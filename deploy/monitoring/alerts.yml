@@ -1,0 +1,64 @@
+# Rules for Prometheus. They expect one cluster, scraped by a job named "weed".
+groups:
+  - name: weed
+    rules:
+      - alert: WeedNotScraped
+        expr: up{job="weed"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus. See whether it runs."
+      - alert: WeedNoLeader
+        expr: max(weed_master_leading) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No master leads, so nothing new can be stored. Start a majority of them."
+      - alert: WeedMasterMissing
+        expr: max by (master) (weed_master_member_missing_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The master {{ $labels.master }} is missing. Start it, or take it out with cluster.remove."
+      - alert: WeedVolumeServerDown
+        expr: max(weed_master_down_servers) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume servers are down. server.list names them."
+      - alert: WeedVolumesUnreadable
+        expr: sum(weed_master_troubled_volumes{trouble=~"away|unsynced"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some volumes cannot be read. volume.list says what helps."
+      - alert: WeedCopiesMissing
+        expr: sum(weed_master_troubled_volumes{trouble="incomplete"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Missing copies were not made again. The console says why."
+      - alert: WeedNoFreeSlots
+        expr: weed_master_free_slots == 0 and weed_master_slots > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No new volume can be made. Add a volume server, or raise its -max."
+      - alert: WeedDiskFills
+        expr: weed_volume_spare_bytes == 0 or predict_linear(weed_volume_spare_bytes[1d], 3 * 86400) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is full, or will be in three days."
+      - alert: WeedDamage
+        expr: weed_volume_damaged_ranges > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged blobs that no other copy has mended. volume.fsck lists them."
+      - alert: WeedServerErrors
+        expr: rate(weed_volume_requests_total{class="5xx"}[5m]) > 0 or rate(weed_filer_requests_total{class="5xx"}[5m]) > 0 or rate(weed_s3_requests_total{class="5xx"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps answering with errors. Read its log."

@@ -1,0 +1,151 @@
+package testcluster
+
+import (
+	"bytes"
+	"errors"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weed/internal/secret"
+)
+
+// waitShown returns a page of the console once it has a text.
+func waitShown(t *testing.T, m *Server, path, text string, headers ...string) (page string) {
+	t.Helper()
+	WaitFor(t, path+" shows "+text, func() error {
+		if page = string(Do("GET", m.URL(path), "", headers...).Body); !strings.Contains(page, text) {
+			return errors.New(page)
+		}
+		return nil
+	})
+	return page
+}
+
+// visitor has logged in at a console.
+type visitor struct {
+	t             *testing.T
+	m             *Server
+	cookie, token string
+}
+
+func logInAt(t *testing.T, m *Server, key, password string) *visitor {
+	v := &visitor{t: t, m: m, cookie: "Cookie: none=1"}
+	WaitFor(t, "the login", func() error {
+		a := v.post("/ui/login", url.Values{"key": {key}, "secret": {password}, "back": {"//elsewhere/ui/"}}.Encode())
+		if to := a.Header.Get("Location"); a.Status == 303 && to != "/ui/" {
+			t.Errorf("sent to %s", to)
+		}
+		v.cookie, _, _ = strings.Cut("Cookie: "+a.Header.Get("Set-Cookie"), ";")
+		return a.Want(303)
+	})
+	v.token = regexp.MustCompile(`name="token" value="(\w+)"`).FindStringSubmatch(waitShown(t, m, "/ui/", "Log out", v.cookie))[1]
+	return v
+}
+
+func (v *visitor) post(path, form string, headers ...string) Answer {
+	return Do("POST", v.m.URL(path), form+"&token="+v.token, append(headers, v.cookie, "Content-Type: application/x-www-form-urlencoded")...)
+}
+
+// act returns the page of an action once it has a text, and its path.
+func (v *visitor) act(form, text string) (page, path string) {
+	v.t.Helper()
+	path = v.post("/ui/actions", form).Header.Get("Location")
+	return waitShown(v.t, v.m, path, text, v.cookie), path
+}
+
+// The console works with the secret of the cluster, so it must keep out all others itself.
+func TestConsoleOfClosedCluster(t *testing.T) {
+	t.Parallel()
+	file, audit := filepath.Join(t.TempDir(), "secret"), filepath.Join(t.TempDir(), "audit")
+	if err := secret.Write(file, secret.New()); err != nil {
+		t.Fatal(err)
+	}
+	want := func(status int, a Answer) Answer {
+		t.Helper()
+		if err := a.Want(status); err != nil {
+			t.Error(err)
+		}
+		return a
+	}
+	c := New(t)
+	m, _ := c.StartServer("-secretFile="+file, "-auditLog="+audit, "-whiteList=192.0.2.1")
+	filer := c.StartFiler("-secretFile="+file, "-pulseSeconds=1")
+	want(302, Do("GET", m.URL("/"), "", "Accept: text/html"))
+	want(401, Do("GET", m.URL("/"), ""))
+	for _, page := range []string{"", "servers", "volume?name=1", "files", "content?path=/a", "users", "actions"} {
+		want(303, Do("GET", m.URL("/ui/"+page), ""))
+	}
+	stranger := &visitor{t: t, m: m, cookie: "Cookie: none=1"}
+	want(403, stranger.post("/ui/login", "secret="))
+	want(403, stranger.post("/ui/actions", "do=vacuum"))
+	want(403, Do("PUT", m.URL("/ui/content?path=/a"), "x"))
+
+	passwordFile := filepath.Join(m.Dir, "console.password")
+	password, _ := os.ReadFile(passwordFile)
+	root := logInAt(t, m, "", string(password))
+	want(403, root.post("/ui/actions", "do=vacuum&token=guess"))
+	want(403, root.post("/ui/actions", "do=vacuum", "Sec-Fetch-Site: same-site"))
+	want(403, Do("GET", m.URL("/ui/users"), "", root.cookie, "Origin: "+filer.URL("")))
+	want(400, root.post("/ui/actions", "do=fs.meta.save"))
+	want(503, Do("GET", m.URL("/ui/files?filer="+m.Addr), "", root.cookie))
+
+	content := m.URL("/ui/content?path=/a.svg")
+	WaitFor(t, "an upload", func() error {
+		return Do("PUT", content+"&replace=yes", "<svg/>", root.cookie, "X-Form-Token: "+root.token, "Content-Type: image/svg+xml").Want(201)
+	})
+	want(412, Do("PUT", content, "other", root.cookie, "X-Form-Token: "+root.token))
+	root.act("do=count&name="+url.QueryEscape(`/"; fs.rm "/a.svg`), "is not there")
+	if a := Do("GET", content, "", root.cookie); string(a.Body) != "<svg/>" || a.Header.Get("Content-Type") != "application/octet-stream" {
+		t.Errorf("%v: %s", a.Header, a.Body)
+	}
+
+	root.act("do=setUser&name=watcher&-actions=Monitor", "Done.")
+	page, made := root.act("do=makeKey&name=watcher", "Done.")
+	key := regexp.MustCompile(`(?s)(WEED[A-Z0-9]{16}).*?\b([A-Z0-9]{40})\b`).FindStringSubmatch(page)
+	watcher := logInAt(t, m, key[1], key[2])
+	want(403, watcher.post("/ui/actions", "do=setUser&name=watcher&-actions=Admin"))
+	want(403, Do("GET", m.URL(made), "", watcher.cookie))
+	want(403, Do("GET", content, "", watcher.cookie))
+
+	_, asked := root.act("do=dropUser&name=watcher", "needs your consent")
+	root.post(asked, "answer=no")
+	waitShown(t, m, asked, "Stopped", root.cookie)
+	filer.Kill()
+	waitShown(t, m, "/ui/", "The filer "+filer.Addr+" is down", watcher.cookie)
+	_, asked = root.act("do=dropUser&name=watcher", "needs your consent")
+	root.post(asked, "answer=yes")
+	WaitFor(t, "the login ends with its key", func() error { return Do("GET", m.URL("/ui/"), "", watcher.cookie).Want(303) })
+	_ = os.Remove(passwordFile)
+	want(303, Do("GET", m.URL("/ui/"), "", root.cookie))
+
+	log, _ := os.ReadFile(audit)
+	if !bytes.Contains(log, []byte("yes: user.delete")) || bytes.Contains(log, bytes.TrimSpace(password)) || bytes.Contains(log, []byte(root.token)) {
+		t.Errorf("the audit log:\n%s", log)
+	}
+}
+
+func TestTraceID(t *testing.T) {
+	t.Parallel()
+	c := New(t)
+	m, v, f := c.StartMaster("-v=1"), c.StartVolume("-v=1"), c.StartFiler("-v=1")
+	c.WaitWritable()
+	form, kind := Form("a", "content")
+	for first, path := range map[*Server]string{m: "/submit", f: "/dir/"} {
+		var id string
+		WaitFor(t, "a file is stored", func() error {
+			a := Do("POST", first.URL(path), form, kind)
+			id = a.Header.Get("X-Request-Id")
+			return a.Want(201)
+		})
+		WaitFor(t, "both logs have "+id, func() error {
+			if id == "" || !strings.Contains(first.Log(), "request="+id) || !strings.Contains(v.Log(), "request="+id) {
+				return errors.New(path)
+			}
+			return nil
+		})
+	}
+}

@@ -1,0 +1,130 @@
+// Uses the console as an operator does. Arguments: the URL of the master, and a directory for screenshots.
+// A line on stdout asks the test to do something to the cluster.
+'use strict';
+const assert = require('assert'), fs = require('fs');
+const {chromium} = require('playwright-core'), axe = require('axe-core');
+const [url, shots] = process.argv.slice(2);
+
+async function browse(page) {
+  const faults = [];
+  page.on('pageerror', error => faults.push(error.message));
+  page.on('console', line => line.text().includes('Content Security Policy') && faults.push(line.text()));
+  page.on('request', request => request.url().startsWith(url) || faults.push(request.url()));
+  const see = text => page.getByText(text).first().waitFor();
+  const leave = async how => {
+    await page.waitForLoadState();
+    await Promise.all([page.waitForEvent('load'), how()]);
+  };
+  const follow = name => leave(() => page.getByRole('link', {name, exact: true}).first().click());
+  const press = name => leave(() => page.getByRole('button', {name, exact: true}).click());
+  const act = async (title, fields = {}) => {
+    const form = page.locator('details', {has: page.getByText(title, {exact: true})});
+    await form.locator('summary').press('Enter');
+    for (const [label, value] of Object.entries(fields)) await form.getByLabel(label).fill(value);
+    await leave(() => form.locator('button').press('Enter'));
+  };
+  // look checks contrast, labels and width: light on a desk, and dark on a telephone.
+  const look = async name => {
+    await page.evaluate(axe.source);
+    for (const [colorScheme, width] of [['dark', 375], ['light', 1200]]) {
+      await page.emulateMedia({colorScheme});
+      await page.setViewportSize({width, height: 700});
+      // The page must hold still meanwhile. One that is hidden does.
+      const {violations} = await page.evaluate(async () => {
+        Object.defineProperty(document, 'hidden', {value: true, configurable: true});
+        await refresh();
+        return window.axe.run({preload: false}).finally(() => delete document.hidden);
+      });
+      faults.push(...violations.map(v => `${name}, ${colorScheme}: ${v.id}: ${v.nodes[0].html}`));
+      assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`);
+      if (shots) await page.screenshot({path: `${shots}/${name}-${colorScheme}.png`, fullPage: true});
+    }
+  };
+
+  await page.goto(url);
+  await see('Everything is all right');
+  await page.keyboard.press('Tab');
+  assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Skip to the content');
+  await follow('Volumes');
+  await follow('Log in');
+  await look('login');
+  await page.getByLabel('Password').pressSequentially(fs.readFileSync((await page.textContent('pre')).replace('sudo cat ', ''), 'utf8').trim());
+  await leave(() => page.keyboard.press('Enter'));
+  await act('Make volumes', {'How many': '2', Collection: 'pictures', Replication: '001'});
+  await see('Done.');
+
+  await follow('Overview');
+  console.log('kill');
+  await see(/The volume server .* is down/);
+  await see('Repair: begins in');
+  await look('overview');
+  console.log('restart');
+  await see('Everything is all right');
+
+  await follow('Servers');
+  await see('S3 gateway');
+  await look('servers');
+  await follow('Volumes');
+  await follow('Volume');
+  assert.equal(await page.textContent('td'), '2');
+  await follow('2');
+  await look('volume');
+
+  await follow('Buckets');
+  await act('Make a bucket', {Name: 'photos'});
+  await see('Done.');
+  await follow('Back');
+  await follow('photos/');
+  await page.setInputFiles('[type=file]', {name: 'shot.png', mimeType: 'image/png', buffer: await page.screenshot()});
+  await follow('shot.png');
+  await page.waitForFunction(() => document.querySelector('img').naturalWidth === 1200);
+
+  await follow('Files');
+  const name = '<b> "a"; -r & é.html', content = '<script>document.title = "ran"</script>';
+  await page.evaluate(([name, content]) => {
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File([content], name, {type: 'text/html'}));
+    document.dispatchEvent(new DragEvent('drop', {dataTransfer}));
+  }, [name, content]);
+  await see('1 stored');
+  await look('files');
+  await follow(name);
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('Download').click()]);
+  assert.equal(fs.readFileSync(await download.path(), 'utf8'), content);
+  await act('Move', {'New path': '/old/page.html'});
+  await see('Done.');
+  await follow('Back');
+  await follow('old/');
+  await see('page.html');
+  await act('Delete with all that is in it');
+  await see('needs your consent');
+  await look('consent');
+  await press('Yes, do it');
+  await see('Done.');
+  await follow('Back');
+  await see('1 item');
+
+  await follow('Users');
+  await act('Make or change a user', {Name: 'app', Actions: 'Read:photos'});
+  await see('Done.');
+  await follow('Back');
+  assert.match(await page.textContent('pre'), /app +Read:photos/);
+  await press('Log out');
+  await follow('Files');
+  await see('The password is in a file');
+  assert.deepEqual(faults, []);
+}
+
+(async () => {
+  const browser = await chromium.launch({executablePath: process.env.CHROMIUM, args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*']});
+  const page = await browser.newPage();
+  page.setDefaultTimeout(+process.env.PATIENCE || 90000);
+  try {
+    await browse(page);
+  } catch (error) {
+    console.error(error, await page.innerText('body'));
+    process.exitCode = 1;
+  } finally {
+    await browser.close();
+  }
+})();

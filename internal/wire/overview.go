@@ -1,0 +1,76 @@
+package wire
+
+// Paths of the leader for the console.
+const (
+	PathOverview = "/cluster/overview" // GET: Overview
+	PathFront    = "/cluster/front"    // POST: Front
+)
+
+// The roles of a Front.
+const (
+	RoleFiler   = "filer"
+	RoleGateway = "S3 gateway"
+)
+
+// A Front is a filer or an S3 gateway. Each tells the leader of itself once a pulse, only so that it can be shown.
+type Front struct {
+	Role    string `json:"role"`
+	Address string `json:"address"`
+	Leaves  bool   `json:"leaves,omitempty"` // it stops in order
+}
+
+// Usage sums up volumes, or copies of them.
+type Usage struct {
+	Volumes      uint64 `json:"volumes"`
+	Blobs        uint64 `json:"blobs"`
+	Bytes        uint64 `json:"bytes"`
+	GarbageBytes uint64 `json:"garbageBytes"`
+}
+
+// Add counts one more.
+func (u *Usage) Add(v *VolumeInfo) {
+	*u = Usage{u.Volumes + 1, u.Blobs + v.FileCount, u.Bytes + v.SizeBytes, u.GarbageBytes + v.DeletedByteCount}
+}
+
+// Overview is the whole cluster without a line for each volume. Times are unix seconds.
+type Overview struct {
+	Servers     []ServerOverview `json:"servers"`
+	Collections map[string]Usage `json:"collections"` // each volume once
+	Troubles    []Trouble        `json:"troubles"`
+	Copyings    []Copying        `json:"copyings"`
+	Awaits      string           `json:"awaits,omitempty"` // which servers a leader without records waits for
+	// DueBytes is the garbage in copies that have reached GarbageThreshold.
+	DueBytes         uint64  `json:"dueBytes"`
+	GarbageThreshold float64 `json:"garbageThreshold"`
+}
+
+// RoleVolume is that of a volume server in an Overview.
+const RoleVolume = "volume server"
+
+// ServerOverview is a volume server or a Front.
+type ServerOverview struct {
+	Role       string `json:"role"`
+	Address    string `json:"address"`
+	DataCenter string `json:"dataCenter,omitempty"`
+	Rack       string `json:"rack,omitempty"`
+	DownSince  int64  `json:"downSince,omitempty"`
+	Draining   bool   `json:"draining,omitempty"`
+	FreeSlots  int    `json:"freeSlots"`
+	Disks      []Disk `json:"disks,omitempty"`
+	Usage
+}
+
+// A Trouble is one reason why volumes are not served as they should.
+type Trouble struct {
+	Reason  string   `json:"reason"`
+	Volumes int      `json:"volumes"`
+	First   []uint32 `json:"first"` // some of them
+	Since   int64    `json:"since"`
+	Outlook string   `json:"outlook,omitempty"` // what the leader will do about the first
+}
+
+// A Copying is a volume on its way to a server.
+type Copying struct {
+	Volume uint32 `json:"volume"`
+	Doing  string `json:"doing"`
+}
