@@ -130,8 +130,13 @@ func (c *conn) shakeHands(cfg *tls.Config) (*tlsConn, error) {
 // Read implements net.Conn. A connection that was parked looks ended to fasthttp; TLS goes on when it is served again.
 func (t *tlsConn) Read(p []byte) (int, error) {
 	n, err := t.Conn.Read(p)
-	if n == 0 && t.under.parked && isTimeout(err) {
+	switch {
+	case n == 0 && t.under.parked && isTimeout(err):
 		err = io.EOF
+	case err == io.EOF && n > 0: // the next call gets it again
+		err = nil
+	case err == io.EOF && t.under.phase == phaseBody: // as in conn.readBody: fasthttp would take it for the end of the body
+		err = io.ErrUnexpectedEOF
 	}
 	return n, err
 }

@@ -49,6 +49,25 @@ func TestTLS(t *testing.T) {
 		eventually(t, "fasthttp lets go of the connection", func() bool { return s.fast.GetCurrentConcurrency() == 0 })
 	}
 
+	// TLS has its own end, which the connection below it does not see.
+	for rest, want := range map[string]string{
+		"Content-Length: 3\r\n\r\nabc": "3 <nil> true", "Content-Length: 9\r\n\r\nabc": "3 unexpected EOF true",
+		"Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n": "3 unexpected EOF true",
+	} {
+		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+			ended, err := tls.Dial("tcp", s.addr, &tls.Config{RootCAs: cert.Trust, MaxVersion: version})
+			if err != nil {
+				t.Fatal(err)
+			}
+			fmt.Fprint(ended, "PUT / HTTP/1.1\r\nHost: x\r\n", rest)
+			_ = ended.CloseWrite()
+			if text, _ := io.ReadAll(ended); !strings.HasSuffix(string(text), want) {
+				t.Errorf("%q: %q", rest, text)
+			}
+			_ = ended.Close()
+		}
+	}
+
 	plain, err := net.Dial("tcp", s.addr)
 	if err != nil {
 		t.Fatal(err)
