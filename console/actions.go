@@ -46,11 +46,11 @@ var actions = map[string]action{
 	"makeBucket": {"Make a bucket", "s3.bucket.create", named("Name")},
 	"dropBucket": {"Delete an empty bucket", "s3.bucket.delete", named("Name")},
 	"count":      {"Count files and bytes", "fs.du", named("")},
-	"rename":     {"Move", "fs.mv", named("", field{Name: "to", Label: "New path; a file there is replaced"})},
+	"rename":     {"Move", "fs.mv", named("", field{Name: "to", Label: "New path"})},
 	"delete":     {"Delete", "fs.rm", named("")},
 	"deleteTree": {"Delete with all that is in it", "fs.rm -r", named("")},
 
-	"setUser":    {"Make or change a user", "user.set", named("Name", field{Name: "-actions", Label: "Actions, such as Read:photos,List:photos"}, field{Name: "-groups", Label: "Groups"})},
+	"setUser":    {"Make or change a user", "user.set", named("Name", field{Name: "-actions", Label: "Actions, such as Read:photos,List:photos; empty keeps them, and none takes all away"}, field{Name: "-groups", Label: "Groups"})},
 	"dropUser":   {"Delete a user", "user.delete", named("Name")},
 	"makeKey":    {"Make a key", "user.key", named("User")},
 	"disableKey": {"Disable a key", "s3.key.disable", named("Access key")},
@@ -61,6 +61,17 @@ var actions = map[string]action{
 type form struct {
 	Name, Title, Help string
 	Fields            []field
+}
+
+// Target has the hidden fields. In a form a browser would change the line ends in the name of a file.
+func (f form) Target() string {
+	var pairs []string
+	for _, one := range f.Fields {
+		if one.Label == "" {
+			pairs = append(pairs, one.Name, one.Value)
+		}
+	}
+	return link("actions", pairs...)
 }
 
 // offer puts the form of an action on the page, with pairs of names and values. It returns the fields.
@@ -84,6 +95,8 @@ func (a *action) line(value func(name string) string) string {
 		quoted := `"` + escapes.Replace(value(f.Name)) + `"`
 		if !strings.HasPrefix(f.Name, "-") {
 			args += " " + quoted
+		} else if f.Name == "-actions" && quoted == `"none"` {
+			flags += " -actions="
 		} else if quoted != `""` {
 			flags += " " + f.Name + "=" + quoted
 		}

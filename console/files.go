@@ -81,7 +81,9 @@ func (v *visit) showFiles() error {
 	content := link("content", "filer", f.Address(), "path", at)
 	if strings.HasSuffix(at, "/") { // in a bucket a directory and an object can have the same name
 		err = v.listEntries(f, at, "item")
-		v.Upload = content
+		if v.Upload = content; strings.HasPrefix(at, "/buckets/") {
+			v.Text = "Objects whose keys are no paths, such as a//b or ../c, are not listed. S3 clients show them."
+		}
 	} else {
 		err = v.describeFile(f, at, content)
 	}
@@ -91,7 +93,7 @@ func (v *visit) showFiles() error {
 	if v.Upload != "" {
 		v.offer("count", "name", at)
 	}
-	if at != "/" {
+	if at != "/" && path.Clean(at) != "/buckets" {
 		v.offer("rename", "name", at)[1].Value = strings.TrimSuffix(at, "/")
 		v.offer(map[bool]string{true: "delete", false: "deleteTree"}[v.Upload == ""], "name", at)
 		v.Here = v.Path[len(v.Path)-1].Link // which is still there afterwards
@@ -127,6 +129,8 @@ func (v *visit) listEntries(f *filer.Client, dir, noun string) error {
 		name, bytes, slash := cell{order: 1}, size(uint64(e.FileSize)), ""
 		if e.IsDir() {
 			name.order, bytes, slash = 0, cell{}, "/"
+		} else if noun == "bucket" {
+			continue
 		}
 		name.Text, name.Link = e.Name()+slash, link("files", "filer", f.Address(), "path", e.FullPath+slash)
 		if rows = append(rows, []cell{name, bytes, moment(e.Mtime)}); len(rows) == maxEntries {
@@ -135,6 +139,19 @@ func (v *visit) listEntries(f *filer.Client, dir, noun string) error {
 		}
 	}
 	v.tabulate(noun, rows, "Name", "Size", "Changed")
+	return nil
+}
+
+// checkFree refuses a move that would replace a file. to is "" for other actions.
+func (v *visit) checkFree(f *filer.Client, from, to string) error {
+	if to == "" {
+		return nil
+	}
+	for _, at := range []string{to, path.Join(to, path.Base(from))} {
+		if e, err := f.Stat(v.asking, at); err == nil && !e.IsDir() {
+			return &refusal{fasthttp.StatusConflict, at + " is there already. Delete it first, or choose another name."}
+		}
+	}
 	return nil
 }
 

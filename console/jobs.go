@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -93,7 +94,9 @@ func (j *job) run(ctx context.Context, cfg shell.Config) {
 		return "", shell.ErrInterrupted
 	}
 	err := shell.New(cfg).Run(ctx, j.line)
-	if err != nil && ctx.Err() != nil {
+	if err != nil && j.get().Asks {
+		err = &refusal{text: "Stopped. Nothing was done."}
+	} else if err != nil && ctx.Err() != nil {
 		err = &refusal{text: "Stopped. Only what the servers had begun goes on."}
 	}
 	j.set(jobState{Ended: true, failure: err})
@@ -136,6 +139,9 @@ func (v *visit) startJob() (err error) {
 	if strings.HasPrefix(a.command, "fs.") {
 		if cfg.Filer, err = v.openFiler(); err != nil {
 			return err
+		}
+		if err := v.checkFree(cfg.Filer, v.param("name"), v.param("to")); err != nil {
+			return errors.Join(err, cfg.Filer.Close())
 		}
 	} else if strings.HasPrefix(a.command, "s3.bucket.") {
 		if cfg.Gateway = cmp.Or(v.running(wire.RoleGateway)...); cfg.Gateway == "" {

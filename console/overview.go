@@ -90,14 +90,18 @@ func masterFindings(s *client.ClusterStatus) (all []finding) {
 func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []finding) {
 	links := []cell{serverCell(s.Address)}
 	if s.DownSince != 0 {
-		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour.", links}
+		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour, or by the next leader.", links}
 		if s.Role == wire.RoleVolume {
-			f.Then = "It has " + several(s.Volumes, "volume") + ". Start it again with its directories, and it catches up by itself."
+			f.Then = "It has at least " + several(s.Volumes, "volume") + ". Start it again with its directories, and it catches up by itself."
 		}
 		all = append(all, f)
 	}
 	for _, d := range s.Disks {
 		disk := "The disk of " + d.Dir + " on " + s.Address
+		if d.Damaged > 0 {
+			all = append(all, finding{bad, disk + " has damage in " + several(d.Damaged, "volume") + ".", "",
+				"No other copy has mended it. volume.fsck of the shell lists the blobs.", links})
+		}
 		if d.ShortBytes > 0 {
 			all = append(all, finding{bad, disk + " is full.", "", "It takes blobs again when " + size(d.ShortBytes).Text + " more are free.", links})
 		} else if at, ok := h.fullAt(s.Address, d, now); ok && at.Sub(now) < warnAhead {
@@ -113,7 +117,8 @@ func volumeFindings(o *wire.Overview, servers, slots int) (all []finding) {
 		all = append(all, finding{Level: bad, What: "The masters wait for volume servers.", Then: sentence(o.Awaits)})
 	}
 	for _, t := range o.Troubles {
-		f := finding{Level: bad, What: several(t.Volumes, "volume") + ": " + t.Reason + ".", Since: moment(time.Unix(t.Since, 0)).Text, Then: sentence(t.Outlook)}
+		f := finding{Level: bad, What: "Trouble with " + several(t.Volumes, "volume") + ".", Since: moment(time.Unix(t.Since, 0)).Text,
+			Then: "For each: " + t.Reason + ". " + sentence(t.Outlook)}
 		for _, id := range t.First {
 			f.Links = append(f.Links, cell{Text: fmt.Sprint("volume ", id), Link: volumeCell(id).Link})
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/httpx"
 	"weed/internal/wire"
 )
 
@@ -61,12 +62,12 @@ func (v *visit) showServers() error {
 		rows = append(rows, row)
 	}
 	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size")
-	v.Text = howToAdd(all, v.cfg.Guard.Peers() != nil)
+	v.Text = howToAdd(all, v.cfg.Guard)
 	return err
 }
 
 // howToAdd returns the command for one more volume server, on a port that none has.
-func howToAdd(all []wire.ServerOverview, secret bool) string {
+func howToAdd(all []wire.ServerOverview, g *httpx.Guard) string {
 	var masters []string
 	taken := map[string]bool{}
 	for i := range all {
@@ -79,10 +80,16 @@ func howToAdd(all []wire.ServerOverview, secret bool) string {
 	for taken[fmt.Sprint(port)] {
 		port++
 	}
-	text := fmt.Sprintf("# One more volume server. On another machine add -ip with its address.\nweed volume -dir=./volumes-%d -port=%[1]d -mserver=%s",
+	text := fmt.Sprintf("# One more volume server. On another machine add -ip with its address, and -pulseSeconds if the others have it.\nweed volume -dir=./volumes-%d -port=%[1]d -mserver=%s",
 		port, strings.Join(masters, ","))
-	if secret {
-		text += " -secretFile=cluster.secret"
+	if g.Peers() != nil {
+		text += " -secretFile=FILE"
+	}
+	if g.ReadTokens {
+		text += " -readTokens"
+	}
+	if g.TLS != nil {
+		text += " -tls.cert=FILE -tls.key=FILE"
 	}
 	return text
 }

@@ -139,6 +139,9 @@ func (v *visit) showCollection() error {
 	if err != nil {
 		return err
 	}
+	if _, ok := o.Collections[name]; !ok {
+		return &refusal{fasthttp.StatusNotFound, "No server that runs has a volume of such a collection."}
+	}
 	v.drawHistory(subject{"collection", name}, o.Collections[name])
 	if name != "" {
 		v.offer("dropCollection", "name", name)

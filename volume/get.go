@@ -65,6 +65,9 @@ func (s *Server) get(ctx *fasthttp.RequestCtx, path []byte) {
 		return
 	}
 	if err != nil {
+		if offset, there := v.OffsetOf(p.Key); there && isDamage(err) {
+			s.scrub.noteDamaged(v.ID(), offset)
+		}
 		s.fail(ctx, err)
 		return
 	}

@@ -205,7 +205,9 @@ func (h *heartbeat) compose() *wire.Heartbeat {
 	volumes := s.store.Volumes()
 	now := make([]wire.VolumeInfo, len(volumes))
 	for i, v := range volumes {
-		now[i] = s.volumeInfo(v)
+		if now[i] = s.volumeInfo(v); s.scrub.isDamaged(v.ID) && now[i].Disk < len(message.Disks) {
+			message.Disks[now[i].Disk].Damaged++
+		}
 	}
 	h.report.Compose(message, now)
 	memory, fellows := h.cluster.recall(s, h.lastKey.Load())

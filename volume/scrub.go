@@ -109,6 +109,21 @@ func (s *scrubber) unmended() (n float64) {
 	return n
 }
 
+func (s *scrubber) isDamaged(id blob.VolumeID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.volumes[id] != nil && len(s.volumes[id].damaged) > 0
+}
+
+// noteDamaged remembers where a read has failed, until the next pass.
+func (s *scrubber) noteDamaged(id blob.VolumeID, offset int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if state := s.state(id); len(state.damaged) == 0 {
+		state.damaged = []wire.DamagedRange{{Offset: offset, Reason: "a read has failed here"}}
+	}
+}
+
 // run scrubs until ctx ends.
 func (s *scrubber) run(ctx context.Context) {
 	timer := time.NewTimer(0)

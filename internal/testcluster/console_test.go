@@ -98,6 +98,7 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 		return Do("PUT", content+"&replace=yes", "<svg/>", root.cookie, "X-Form-Token: "+root.token, "Content-Type: image/svg+xml").Want(201)
 	})
 	want(412, Do("PUT", content, "other", root.cookie, "X-Form-Token: "+root.token))
+	want(409, root.post("/ui/actions", "do=rename&name=/b/a.svg&to=/"))
 	root.act("do=count&name="+url.QueryEscape(`/"; fs.rm "/a.svg`), "is not there")
 	if a := Do("GET", content, "", root.cookie); string(a.Body) != "<svg/>" || a.Header.Get("Content-Type") != "application/octet-stream" {
 		t.Errorf("%v: %s", a.Header, a.Body)
@@ -113,12 +114,14 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 
 	_, asked := root.act("do=dropUser&name=watcher", "needs your consent")
 	root.post(asked, "answer=no")
-	waitShown(t, m, asked, "Stopped", root.cookie)
+	waitShown(t, m, asked, "Nothing was done", root.cookie)
 	filer.Kill()
 	waitShown(t, m, "/ui/", "The filer "+filer.Addr+" is down", watcher.cookie)
+	root.act("do=setUser&name=watcher&-actions=none", "Done.")
+	WaitFor(t, "the login ends with its rights", func() error { return Do("GET", m.URL("/ui/"), "", watcher.cookie).Want(303) })
 	_, asked = root.act("do=dropUser&name=watcher", "needs your consent")
 	root.post(asked, "answer=yes")
-	WaitFor(t, "the login ends with its key", func() error { return Do("GET", m.URL("/ui/"), "", watcher.cookie).Want(303) })
+	waitShown(t, m, asked, "Done.", root.cookie)
 	_ = os.Remove(passwordFile)
 	want(303, Do("GET", m.URL("/ui/"), "", root.cookie))
 

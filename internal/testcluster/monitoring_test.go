@@ -119,6 +119,7 @@ func TestMonitoring(t *testing.T) {
 		return query(`rate(weed_volume_requests_total{class="5xx"}[1m]) > 0`)
 	})
 	fire("WeedDamage", "WeedServerErrors", "WeedNotScraped", "WeedVolumeServerDown", "WeedCopiesMissing")
+	waitShown(t, c.Masters[0], "/ui/", "has damage in 1 volume")
 	v.Kill()
 	other.Restart("-minFreeSpacePercent=99.99")
 	WaitFor(t, "the disk is full", func() error { return query("weed_volume_spare_bytes == 0") })

@@ -207,6 +207,8 @@ type Disk struct {
 	CopyBytes uint64 `json:"copyBytes"`
 	// SpareBytes is what blobs may take.
 	SpareBytes uint64 `json:"spareBytes"`
+	// Damaged counts the volumes there with damage that is known and not mended.
+	Damaged int `json:"damaged,omitempty"`
 }
 
 // HeartbeatReply is the master's answer.

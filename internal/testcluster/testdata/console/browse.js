@@ -15,7 +15,7 @@ async function browse(page) {
     await page.waitForLoadState();
     await Promise.all([page.waitForEvent('load'), how()]);
   };
-  const follow = name => leave(() => page.getByRole('link', {name, exact: true}).first().click());
+  const follow = name => leave(() => page.getByRole('link', {name, exact: true}).first().dispatchEvent('click'));
   const press = name => leave(() => page.getByRole('button', {name, exact: true}).click());
   const act = async (title, fields = {}) => {
     const form = page.locator('details', {has: page.getByText(title, {exact: true})});
@@ -65,9 +65,10 @@ async function browse(page) {
   await see('S3 gateway');
   await look('servers');
   await follow('Volumes');
+  const last = await page.textContent('tr:last-child td');
   await follow('Volume');
-  assert.equal(await page.textContent('td'), '2');
-  await follow('2');
+  assert.equal(await page.textContent('td'), last);
+  await follow(last);
   await look('volume');
 
   await follow('Buckets');
@@ -80,7 +81,7 @@ async function browse(page) {
   await page.waitForFunction(() => document.querySelector('img').naturalWidth === 1200);
 
   await follow('Files');
-  const name = '<b> "a"; -r & é.html', content = '<script>document.title = "ran"</script>';
+  const name = '<b> "a"; -r &\né.html', content = '<script>document.title = "ran"</script>';
   await page.evaluate(([name, content]) => {
     const dataTransfer = new DataTransfer();
     dataTransfer.items.add(new File([content], name, {type: 'text/html'}));
@@ -118,7 +119,7 @@ async function browse(page) {
 (async () => {
   const browser = await chromium.launch({executablePath: process.env.CHROMIUM, args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*']});
   const page = await browser.newPage();
-  page.setDefaultTimeout(+process.env.PATIENCE || 90000);
+  page.setDefaultTimeout(60000);
   try {
     await browse(page);
   } catch (error) {
