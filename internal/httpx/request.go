@@ -158,5 +158,6 @@ func Abandoned(ctx *fasthttp.RequestCtx) bool {
 		return false
 	}
 	c, ok := connOf(ctx.Conn())
-	return ok && ended(c.raw)
+	// Under TLS an alert comes before the end. Such a client sends nothing else after its request.
+	return ok && (ended(c.raw) || c.isTLS && !c.unread && c.readable())
 }

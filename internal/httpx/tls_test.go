@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/testcert"
+	"weed/internal/wire"
 )
 
 // TestTLS keeps a connection under TLS over a time in which it is parked.
@@ -27,9 +28,17 @@ func TestTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	abandoned := make(chan bool)
 	s := start(t, Config{IdleTimeout: 2 * time.Second, TLS: &tls.Config{Certificates: []tls.Certificate{pair}}, Handler: func(ctx *fasthttp.RequestCtx) {
 		text, err := io.ReadAll(Stream(ctx))
 		fmt.Fprint(ctx, len(text), err, ctx.IsTLS())
+		for gone := !ctx.IsPost(); !gone && t.Context().Err() == nil; {
+			gone = Abandoned(ctx)
+			select {
+			case abandoned <- gone:
+			case <-t.Context().Done():
+			}
+		}
 	}})
 	conn, err := tls.Dial("tcp", s.addr, &tls.Config{RootCAs: cert.Trust})
 	if err != nil {
@@ -48,6 +57,13 @@ func TestTLS(t *testing.T) {
 		}
 		eventually(t, "fasthttp lets go of the connection", func() bool { return s.fast.GetCurrentConcurrency() == 0 })
 	}
+
+	fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: x\r\n%s: 1\r\nContent-Length: 1\r\n\r\nx", wire.HeaderWhileConnected)
+	if <-abandoned {
+		t.Error("a client that waits has abandoned its request")
+	}
+	_ = conn.Close()
+	eventually(t, "the request is abandoned", func() bool { return <-abandoned })
 
 	// TLS has its own end, which the connection below it does not see.
 	for rest, want := range map[string]string{
