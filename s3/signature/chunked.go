@@ -242,7 +242,7 @@ func (c *chunks) readTrailer(text []byte) error {
 			continue
 		}
 		name, value, found := bytes.Cut(line, []byte(":"))
-		value = bytes.TrimSpace(value)
+		value = bytes.Trim(value, " \t")
 		switch a := checksum.ByHeader(string(name)); {
 		case !found || hasSignature:
 			return s3err.MalformedTrailer
