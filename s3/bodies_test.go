@@ -3,6 +3,7 @@ package s3
 import (
 	"bufio"
 	"crypto/hmac"
+	"crypto/md5"
 	"crypto/sha1" //nolint:gosec // signature version 2
 	"encoding/base64"
 	"fmt"
@@ -21,6 +22,20 @@ func signV2(secret, text string) string {
 	mac := hmac.New(sha1.New, []byte(secret))
 	_, _ = io.WriteString(mac, text)
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// Content-MD5 is compared with the MD5 that the filer computes for the ETag, over all chunks.
+func TestContentMD5(t *testing.T) {
+	g := start(t, Config{})
+	id, content := g.begin("/bkt/up"), strings.Repeat("x", 5<<20)
+	sum := md5.Sum([]byte(content))
+	field := "Content-MD5: " + base64.StdEncoding.EncodeToString(sum[:])
+	for _, target := range []string{"/bkt/k", "/bkt/up?partNumber=1&uploadId=" + id} {
+		g.as(rootKey, "PUT", target, content, field).want(200, "")
+		g.as(rootKey, "PUT", target, content+"y", field).want(400, "BadDigest")
+	}
+	g.holds("/bkt/k", content)
+	g.as(rootKey, "GET", "/bkt/up?uploadId="+id, "").want(200, "<Size>5242880</Size>")
 }
 
 // TestBadBodies sends contents that are not what their heads say, to objects and to parts: nothing changes.

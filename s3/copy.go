@@ -141,8 +141,7 @@ func (c *call) copyContent(ctx context.Context, from request.Source, describe fu
 	if err != nil {
 		return nil, err
 	}
-	digest := checksum.NewDigest(checksum.SetOf(algorithm), size)
-	defer digest.Close()
+	digest := checksum.NewDigest(checksum.SetOf(algorithm))
 	copied, err := c.server.buckets.Put(ctx, c.Bucket, describe(o), io.TeeReader(body, digest), size, objects.PutOptions{
 		Check: c.writeCondition(),
 		Seal: func(o *objects.Object) error {
@@ -225,8 +224,7 @@ func (c *call) copyPart(ctx context.Context, from request.Source, id string, num
 	if algorithm == 0 {
 		algorithm = checksum.CRC64NVME
 	}
-	digest := checksum.NewDigest(checksum.SetOf(algorithm), size)
-	defer digest.Close()
+	digest := checksum.NewDigest(checksum.SetOf(algorithm))
 	part, err := c.server.buckets.PutPart(ctx, c.Bucket, c.Key, id, number, io.TeeReader(body, digest), size, func(o *objects.Object) error {
 		o.Checksums = []objects.Checksum{{Algorithm: algorithm.Name(), Value: checksum.Encode(digest.Sum(algorithm))}}
 		return nil

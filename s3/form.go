@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"strings"
 
-	"weed/s3/checksum"
 	"weed/s3/postform"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -14,7 +13,7 @@ import (
 
 // postObject stores the file of an HTML form. Who signed its policy is the one who writes.
 func (c *call) postObject() error {
-	form, err := postform.Open(c.server.verifier, &c.Call, c.stream(), stored|checksum.SetOf(checksum.MD5), c.now)
+	form, err := postform.Open(c.server.verifier, &c.Call, c.stream(), stored, c.now)
 	if err != nil {
 		return c.unidentified(err)
 	}

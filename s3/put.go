@@ -41,11 +41,11 @@ func (c *call) putObject() error {
 
 // put stores the body as an object. The size is -1 if it is not known.
 func (c *call) put(next *objects.Object, size int64) (*objects.Object, error) {
-	sent := ""
+	sent, finish := "", c.body.ForStore()
 	o, err := c.server.buckets.Put(c.ctx, c.Bucket, next, c.body, size, objects.PutOptions{
 		Check: c.writeCondition(),
 		Seal: func(o *objects.Object) error {
-			sums, err := c.body.Finish()
+			sums, err := finish(o.ETag)
 			if err == nil {
 				o.Checksums, sent = checksumOf(sums), o.ETag
 			}

@@ -78,8 +78,9 @@ func (c *call) uploadPart() error {
 		return err
 	}
 	c.body.Want(checksum.SetOf(cmp.Or(wanted.Algorithm, checksum.CRC64NVME))) // clients may leave it out
+	finish := c.body.ForStore()
 	part, err := c.server.buckets.PutPart(c.ctx, c.Bucket, c.Key, id, number, c.body, size, func(o *objects.Object) error {
-		sums, err := c.body.Finish()
+		sums, err := finish(o.ETag)
 		if err == nil {
 			o.Checksums = partChecksums(wanted.Algorithm, sums)
 		}

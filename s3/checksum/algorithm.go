@@ -38,7 +38,6 @@ const (
 type row struct {
 	name  string // as in ChecksumAlgorithm
 	size  int
-	fast  bool // several gigabytes a second
 	make  func() hash.Hash
 	width uint // of a CRC, in bits
 	poly  uint64
@@ -47,16 +46,16 @@ type row struct {
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var table = [end]row{
-	CRC32:     {"CRC32", 4, true, func() hash.Hash { return crc32.NewIEEE() }, 32, crc32.IEEE},
-	CRC32C:    {"CRC32C", 4, true, func() hash.Hash { return crc32.New(castagnoli) }, 32, crc32.Castagnoli},
-	CRC64NVME: {"CRC64NVME", 8, true, func() hash.Hash { return crc64nvme.New() }, 64, 0x9a6c9329ac4bc9b5},
-	SHA1:      {"SHA1", sha1.Size, false, sha1.New, 0, 0},
-	SHA256:    {"SHA256", sha256.Size, false, sha256.New, 0, 0},
-	SHA512:    {"SHA512", sha512.Size, false, sha512.New, 0, 0},
-	MD5:       {"MD5", md5.Size, false, md5.New, 0, 0},
-	XXHash64:  {"XXHASH64", 8, true, func() hash.Hash { return xxhash.New() }, 0, 0},
-	XXHash3:   {"XXHASH3", 8, true, func() hash.Hash { return xxh3.New() }, 0, 0},
-	XXHash128: {"XXHASH128", 16, true, func() hash.Hash { return xxh3.New128() }, 0, 0},
+	CRC32:     {"CRC32", 4, func() hash.Hash { return crc32.NewIEEE() }, 32, crc32.IEEE},
+	CRC32C:    {"CRC32C", 4, func() hash.Hash { return crc32.New(castagnoli) }, 32, crc32.Castagnoli},
+	CRC64NVME: {"CRC64NVME", 8, func() hash.Hash { return crc64nvme.New() }, 64, 0x9a6c9329ac4bc9b5},
+	SHA1:      {"SHA1", sha1.Size, sha1.New, 0, 0},
+	SHA256:    {"SHA256", sha256.Size, sha256.New, 0, 0},
+	SHA512:    {"SHA512", sha512.Size, sha512.New, 0, 0},
+	MD5:       {"MD5", md5.Size, md5.New, 0, 0},
+	XXHash64:  {"XXHASH64", 8, func() hash.Hash { return xxhash.New() }, 0, 0},
+	XXHash3:   {"XXHASH3", 8, func() hash.Hash { return xxh3.New() }, 0, 0},
+	XXHash128: {"XXHASH128", 16, func() hash.Hash { return xxh3.New128() }, 0, 0},
 }
 
 // headerPrefix stands before the name of an algorithm in a header field, in lower case.

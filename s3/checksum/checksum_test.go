@@ -44,24 +44,22 @@ func TestAgainstBotocore(t *testing.T) {
 	for _, row := range rows[1:] {
 		cells := strings.Split(row, "\t")
 		n, _ := strconv.Atoi(cells[0])
-		for _, size := range []int64{int64(n), -1} { // -1 takes the goroutines
-			d := NewDigest(all, size)
-			for rest := stream(n); len(rest) > 0; {
-				k := min(len(rest), 40_001)
-				d.Write(rest[:k])
-				rest = rest[k:]
+		d := NewDigest(all)
+		for rest := stream(n); len(rest) > 0; {
+			k := min(len(rest), 40_001)
+			d.Write(rest[:k])
+			rest = rest[k:]
+		}
+		for i, name := range names {
+			a, err := ByName(strings.ToLower(name))
+			if err != nil {
+				t.Fatal(err)
 			}
-			for i, name := range names {
-				a, err := ByName(strings.ToLower(name))
-				if err != nil {
-					t.Fatal(err)
-				}
-				if got := Encode(d.Sum(a)); got != cells[i+1] {
-					t.Errorf("%s of %d bytes: %s, want %s", name, n, got, cells[i+1])
-				}
-				if sum, err := a.Decode(cells[i+1]); err != nil || !bytes.Equal(sum, d.Sum(a)) || len(sum) != a.Size() {
-					t.Errorf("%s: %v", name, err)
-				}
+			if got := Encode(d.Sum(a)); got != cells[i+1] {
+				t.Errorf("%s of %d bytes: %s, want %s", name, n, got, cells[i+1])
+			}
+			if sum, err := a.Decode(cells[i+1]); err != nil || !bytes.Equal(sum, d.Sum(a)) || len(sum) != a.Size() {
+				t.Errorf("%s: %v", name, err)
 			}
 		}
 	}
@@ -143,17 +141,9 @@ func TestComposite(t *testing.T) {
 
 func BenchmarkDigest(b *testing.B) {
 	content := stream(8 << 20)
-	for name, size := range map[string]int64{"inline": 0, "beside": 8 << 20} {
-		b.Run(name, func(b *testing.B) {
-			b.SetBytes(int64(len(content)))
-			for b.Loop() {
-				d := NewDigest(SetOf(MD5, SHA256, CRC64NVME), size)
-				for i := 0; i < len(content); i += 32 << 10 {
-					d.Write(content[i : i+32<<10])
-				}
-				d.Close()
-			}
-		})
+	b.SetBytes(int64(len(content)))
+	for b.Loop() {
+		NewDigest(SetOf(MD5, SHA256, CRC64NVME)).Write(content)
 	}
 }
 

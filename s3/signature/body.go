@@ -14,7 +14,7 @@ import (
 )
 
 // A Body reads the content of a request, without frames. It ends with io.EOF only when everything that was claimed of it
-// is true. Close must be called; it does not touch the reader below.
+// is true, but see ForStore. Close must be called; it does not touch the reader below.
 type Body struct {
 	claims claims
 	src    io.Reader        // of content
@@ -36,9 +36,6 @@ func newBody(c *request.Call, s *seal, src io.Reader, length int64, want checksu
 	if m.sha256 != nil {
 		want |= checksum.SetOf(checksum.SHA256)
 	}
-	if m.md5 != nil {
-		want |= checksum.SetOf(checksum.MD5)
-	}
 	b := &Body{claims: m, src: src, want: want, most: math.MaxInt64}
 	if m.framed {
 		b.chunks = newChunks(src, s, &b.claims)
@@ -57,6 +54,28 @@ func (b *Body) Limit(least, most int64) { b.least, b.most = least, most }
 // the first Read.
 func (b *Body) Want(more checksum.Set) { b.want |= more }
 
+// ForStore is for a reader that computes the content's MD5 anyway, so that Content-MD5 does not cost a second one. It must come before
+// the first Read. The reader then calls finish with that MD5 in hex, in place of Finish, before it keeps anything.
+func (b *Body) ForStore() (finish func(md5 string) (Sums, error)) {
+	claimed := b.claims.md5
+	b.claims.md5 = nil
+	return func(md5 string) (Sums, error) {
+		sums, err := b.Finish()
+		if err == nil && claimed != nil {
+			got, _ := hex.DecodeString(md5) // what is not hex does not match
+			err = checkMD5(claimed, got)
+		}
+		return sums, err
+	}
+}
+
+func checkMD5(claimed, got []byte) error {
+	if bytes.Equal(got, claimed) {
+		return nil
+	}
+	return s3err.BadDigest.With("ExpectedDigest", hex.EncodeToString(claimed)).With("CalculatedDigest", checksum.Encode(got))
+}
+
 // Size is the length of the content, or -1 when it is not known before the end.
 func (b *Body) Size() int64 { return b.claims.size }
 
@@ -69,7 +88,10 @@ func (b *Body) Read(p []byte) (int, error) {
 		return 0, b.err
 	}
 	if b.digest == nil {
-		b.digest = checksum.NewDigest(b.want, b.claims.size)
+		if b.claims.md5 != nil {
+			b.want |= checksum.SetOf(checksum.MD5)
+		}
+		b.digest = checksum.NewDigest(b.want)
 	}
 	n, err := b.src.Read(p)
 	if b.read += int64(n); b.claims.size >= 0 && b.read > b.claims.size {
@@ -114,8 +136,8 @@ func (b *Body) check() error {
 		}
 	}
 	if m.md5 != nil {
-		if got := b.digest.Sum(checksum.MD5); !bytes.Equal(got, m.md5) {
-			return s3err.BadDigest.With("ExpectedDigest", hex.EncodeToString(m.md5)).With("CalculatedDigest", checksum.Encode(got))
+		if err := checkMD5(m.md5, b.digest.Sum(checksum.MD5)); err != nil {
+			return err
 		}
 	}
 	if m.algorithm != 0 && !bytes.Equal(b.digest.Sum(m.algorithm), m.sum) {
@@ -124,13 +146,10 @@ func (b *Body) check() error {
 	return io.EOF
 }
 
-// Close ends what computes checksums.
+// Close gives back the memory of the frames.
 func (b *Body) Close() {
 	if b == nil {
 		return
-	}
-	if b.digest != nil {
-		b.digest.Close()
 	}
 	if b.err == nil {
 		b.err = errClosed
