@@ -2,6 +2,7 @@ package request
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -102,8 +103,10 @@ func (c *Call) hoist() {
 		return
 	}
 	for _, p := range c.Params {
+		if slices.ContainsFunc(signing, func(name string) bool { return len(name) == len(p.Name) && strings.EqualFold(name, p.Name) }) {
+			continue
+		}
 		switch name := strings.ToLower(p.Name); name {
-		case "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-expires", "x-amz-signedheaders", "x-amz-signature":
 		case "content-type", "content-md5":
 			if v2 {
 				c.hoistField(name, p.Value)
@@ -115,6 +118,9 @@ func (c *Call) hoist() {
 		}
 	}
 }
+
+// signing are the parameters that make up the signature of a link.
+var signing = []string{"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Signature"}
 
 // hoistField adds a field unless the client sent it as one, too.
 func (c *Call) hoistField(name, value string) {

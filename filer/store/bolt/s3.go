@@ -219,7 +219,7 @@ func (s s3) Row(ctx context.Context, bucket string, set store.Set, name store.Na
 		key := []byte(b.setKey(set) + name.Text())
 		v := r.get(s3Rows, key)
 		if v == nil {
-			return fmt.Errorf("%q: %w", name.Key, store.ErrNotFound)
+			return pathError{store.Path(name.Key), store.ErrNotFound} // every new key comes here: format nothing
 		}
 		found := parseS3Row(key, v)
 		row = store.Row{Name: name, Version: store.Version(found.version), Head: bytes.Clone(found.head)}
