@@ -127,7 +127,10 @@ func (r *partsReader) next() error {
 	if r.left == 0 {
 		return nil
 	}
-	n := min(len(r.parts), partsAtOnce)
+	n := 0
+	for need := r.skip + r.left; need > 0 && n < min(len(r.parts), partsAtOnce); n++ { // most ranges lie in one part
+		need -= r.parts[n].size
+	}
 	chunks, size, err := r.chunks(r.parts[:n])
 	if err != nil {
 		return err
@@ -142,13 +145,13 @@ func (r *partsReader) next() error {
 
 // chunks returns those of some parts, and the bytes that they have.
 func (r *partsReader) chunks(parts []partSize) (chunks []codec.Chunk, size int64, err error) {
-	opts := store.PageOptions{Prefix: r.upload, From: store.Name{Key: r.upload, ID: partID(parts[0].number)}, Limit: partsAtOnce, Bodies: true}
+	opts := store.PageOptions{Prefix: r.upload, From: store.Name{Key: r.upload, ID: partID(parts[0].number)}, Limit: len(parts), Bodies: true}
 	for more := true; more && len(parts) > 0; {
 		page, err := r.b.rows.Rows(r.ctx, r.bucket, store.Parts, opts)
 		if err != nil {
 			return nil, 0, err
 		}
-		opts.From, more = page.Next, page.More
+		opts.From, opts.Limit, more = page.Next, partsAtOnce, page.More // unused parts may lie between
 		for i := range page.Rows {
 			row := &page.Rows[i]
 			if len(parts) == 0 || row.Key != r.upload || numberOf(row.ID) != parts[0].number {
