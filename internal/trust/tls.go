@@ -149,7 +149,7 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address string, protoco
 	if err != nil {
 		return nil, err
 	}
-	secured, err := t.secure(ctx, conn, d.Timeout, protocols)
+	secured, err := t.secure(ctx, conn.(*net.TCPConn), d.Timeout, protocols)
 	if err == nil {
 		return secured, nil
 	}
@@ -176,7 +176,7 @@ func (t *Trust) DialForBlobs(ctx context.Context, d *net.Dialer, address string)
 }
 
 // secure shakes hands.
-func (t *Trust) secure(ctx context.Context, conn net.Conn, timeout time.Duration, protocols []string) (*tls.Conn, error) {
+func (t *Trust) secure(ctx context.Context, conn *net.TCPConn, timeout time.Duration, protocols []string) (*tls.Conn, error) {
 	if t.mode == Optional && (timeout == 0 || timeout > optionalPatience) {
 		timeout = optionalPatience
 	}
@@ -187,7 +187,7 @@ func (t *Trust) secure(ctx context.Context, conn net.Conn, timeout time.Duration
 	}
 	cfg := t.get().client.Clone()
 	cfg.NextProtos = protocols
-	secured := tls.Client(conn, cfg)
+	secured := tls.Client(&socket{TCPConn: conn}, cfg)
 	err := secured.HandshakeContext(ctx)
 	var plain tls.RecordHeaderError
 	var unknown *tls.CertificateVerificationError

@@ -42,9 +42,10 @@ func (d *direct) write(p []byte) (n int, err error) {
 
 // leftover is what a direct writer could not write.
 type leftover struct {
-	buf    *buffer
-	from   int // in it
-	frames int // that end there
+	buf    *buffer // as it goes on the wire
+	from   int     // in it
+	frames int     // that end there
+	bytes  int     // of those frames
 	err    error
 }
 
@@ -72,16 +73,19 @@ func (w *writer) writeNow(frames []Frame) leftover {
 		out.release()
 		return leftover{}
 	}
-	w.extend()
-	n, err := w.direct.write(out.b)
-	if err == nil && n < len(out.b) {
-		return leftover{buf: out, from: n, frames: encoded}
+	l := leftover{buf: out, frames: encoded, bytes: len(out.b)}
+	if w.sealer != nil {
+		l.buf = takeBuffer(batchBytes)
+		l.buf.b, l.err = w.sealer.Seal(l.buf.b, out.b)
+		out.release()
 	}
-	if err == nil {
-		w.counted(n, encoded)
-	} else {
-		w.count.dropped.Add(uint64(encoded))
+	if l.err == nil {
+		w.extend()
+		l.from, l.err = w.direct.write(l.buf.b)
 	}
-	out.release()
-	return leftover{err: err}
+	if l.err == nil && l.from < len(l.buf.b) {
+		return l
+	}
+	l.buf.release()
+	return leftover{err: w.counted(l.bytes, l.frames, l.err)}
 }

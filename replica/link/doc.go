@@ -12,6 +12,7 @@
 //
 //   - Send never waits for another server. A few small frames it writes itself when nothing is before them, as far as
 //     the connection takes them at once; the rest is for the writer, and for it there is a queue.
+//     Under TLS that holds for a connection from package trust, which encrypts without sending.
 //   - A queue is bounded in frames, and does not hold the bytes of appends: the writer reads them from the log when
 //     their turn comes.
 //   - A writer takes all that waits and writes it by one system call. Nothing is delayed for the sake of that.

@@ -90,6 +90,10 @@ func startNode(t testing.TB, addr string, h Handler, change func(*Config)) *node
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startNodeOn(t, ln, h, change)
+}
+
+func startNodeOn(t testing.TB, ln net.Listener, h Handler, change func(*Config)) *node {
 	n := &node{self: replication.Server(ln.Addr().String()), ln: ln, served: make(chan error, 1<<10)}
 	cfg := Config{Self: n.self, Source: patternLogs{}, Handler: h}
 	if change != nil {

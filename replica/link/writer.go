@@ -4,22 +4,23 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"net"
 	"os"
 	"time"
+
+	"weed/internal/trust"
 )
 
 // A writer puts frames on one connection.
 type writer struct {
-	conn    net.Conn
+	conn    net.Conn      // below TLS
+	sealer  *trust.Sealer // nil without TLS
 	source  Source
 	count   *counters
 	log     *slog.Logger
 	timeout time.Duration
 	by      time.Time // the deadline that is set
 	direct  *direct   // nil if only the peer's goroutine can write
-	piece   int       // bytes that one Write is given
 
 	// Guarded by the peer's mu.
 	busy bool     // somebody who sends is writing
@@ -28,18 +29,15 @@ type writer struct {
 
 func newWriter(p *peer, conn net.Conn) *writer {
 	cfg := &p.links.cfg
-	w := &writer{
-		conn: conn, source: cfg.Source, count: &p.count, log: cfg.Logger.With("server", p.to), timeout: cfg.StallTimeout,
-		direct: newDirect(conn), piece: math.MaxInt,
+	conn, sealer := trust.Split(conn)
+	return &writer{
+		conn: conn, sealer: sealer, source: cfg.Source, count: &p.count, log: cfg.Logger.With("server", p.to),
+		timeout: cfg.StallTimeout, direct: newDirect(conn),
 	}
-	if w.direct == nil { // TLS is at an end when a Write has timed out, however much of it has gone
-		w.piece = pieceBytes
-	}
-	return w
 }
 
-// pieceBytes is what the slowest connection must take within a timeout.
-const pieceBytes = 64 << 10
+// sealBytes is how much is encrypted at a time. With what TLS adds it fits into a buffer of batchBytes.
+const sealBytes = batchBytes - 16<<10
 
 // write sends frames by as few system calls as their size allows.
 func (w *writer) write(batch []Frame) error {
@@ -49,7 +47,7 @@ func (w *writer) write(batch []Frame) error {
 		f := &batch[i]
 		need := f.bound()
 		if len(out.b)+need > cap(out.b) {
-			if err := w.flush(out, 0, frames); err != nil {
+			if err := w.flush(out, frames); err != nil {
 				w.count.dropped.Add(uint64(len(batch) - i))
 				return err
 			}
@@ -63,7 +61,7 @@ func (w *writer) write(batch []Frame) error {
 			frames++
 		}
 	}
-	return w.flush(out, 0, frames)
+	return w.flush(out, frames)
 }
 
 // encode appends a frame to a buffer that has room for it, if it can be put together.
@@ -93,30 +91,47 @@ func (w *writer) extend() {
 // finish writes what somebody else has begun to.
 func (w *writer) finish(l leftover) error {
 	defer l.buf.release()
-	return w.flush(l.buf, l.from, l.frames)
+	return w.counted(l.bytes, l.frames, w.send(l.buf.b[l.from:]))
 }
 
-func (w *writer) counted(bytes, frames int) {
-	w.count.frames.Add(uint64(frames))
-	w.count.bytes.Add(uint64(bytes))
-	w.count.writes.Add(1)
+// counted counts frames as sent, or as dropped after an error, which it returns.
+func (w *writer) counted(bytes, frames int, err error) error {
+	if err != nil {
+		w.count.dropped.Add(uint64(frames))
+	} else if frames > 0 {
+		w.count.frames.Add(uint64(frames))
+		w.count.bytes.Add(uint64(bytes))
+		w.count.writes.Add(1)
+	}
+	return err
 }
 
-// flush writes a buffer from an offset on and empties it. As long as the other end takes something, it may take its time.
-func (w *writer) flush(out *buffer, from, frames int) error {
+// flush writes a buffer and empties it.
+func (w *writer) flush(out *buffer, frames int) (err error) {
 	p := out.b
 	out.b = out.b[:0]
-	for rest := p[from:]; len(rest) > 0; {
-		w.extend()
-		n, err := w.conn.Write(rest[:min(len(rest), w.piece)])
-		rest = rest[n:]
-		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
-			w.count.dropped.Add(uint64(frames))
-			return err
+	if w.sealer == nil {
+		return w.counted(len(p), frames, w.send(p))
+	}
+	sealed := takeBuffer(batchBytes)
+	defer sealed.release()
+	for at := 0; at < len(p) && err == nil; at += sealBytes {
+		if sealed.b, err = w.sealer.Seal(sealed.b[:0], p[at:min(at+sealBytes, len(p))]); err == nil {
+			err = w.send(sealed.b)
 		}
 	}
-	if frames > 0 {
-		w.counted(len(p), frames)
+	return w.counted(len(p), frames, err)
+}
+
+// send writes all of p. As long as the other end takes something, it may take its time.
+func (w *writer) send(p []byte) error {
+	for len(p) > 0 {
+		w.extend()
+		n, err := w.conn.Write(p)
+		p = p[n:]
+		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
+			return err
+		}
 	}
 	return nil
 }
