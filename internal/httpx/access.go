@@ -2,6 +2,7 @@ package httpx
 
 import (
 	"errors"
+	"unsafe"
 
 	"github.com/valyala/fasthttp"
 
@@ -43,14 +44,15 @@ const (
 	TokenParam = "jwt"
 )
 
-// Token returns the token of a request, from where clients of SeaweedFS put it.
+// Token returns the token of a request, from where clients of SeaweedFS put it. It is good until the handler returns.
 func Token(ctx *fasthttp.RequestCtx) string {
 	if len(ctx.URI().QueryString()) > 0 {
 		if token := ctx.QueryArgs().Peek(TokenParam); len(token) > 0 {
 			return string(token)
 		}
 	}
-	return trust.Bearer(string(ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)))
+	field := ctx.Request.Header.PeekCanonical([]byte(fasthttp.HeaderAuthorization))
+	return trust.Bearer(unsafe.String(unsafe.SliceData(field), len(field)))
 }
 
 // Secret returns the trust of those who have the secret of the cluster, nil if there is none.
@@ -120,7 +122,7 @@ func (s *Server) admits(ctx *fasthttp.RequestCtx) (status int) {
 		return 0
 	}
 	for _, name := range wire.ServerHeaders {
-		if len(ctx.Request.Header.Peek(name)) > 0 {
+		if len(ctx.Request.Header.PeekCanonical([]byte(name))) > 0 {
 			s.cfg.Refuse(ctx, fasthttp.StatusForbidden, serverText+name)
 			return fasthttp.StatusForbidden
 		}

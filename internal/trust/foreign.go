@@ -47,7 +47,11 @@ func (t *Trust) checkForeign(use Use, token string, fid blob.FileID) (subject st
 	if err != nil {
 		return "", err
 	}
-	return c.Who(), covers(c.FID, ^uint64(0), fid)
+	first, err := blob.ParseFileID(c.FID)
+	if err != nil {
+		return "", errOtherBlob
+	}
+	return c.Who(), covers(first, ^uint64(0), fid)
 }
 
 // FilerUser returns the rights that a token gives to a request at a filer. The error is ErrToken.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unsafe"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -66,18 +67,6 @@ func newTokenKeys(s *secret.Secret, purpose string) (keys tokenKeys) {
 	return keys
 }
 
-// accept reports whether one of the keys has signed. The comparison takes the same time for all signatures.
-func (k tokenKeys) accept(signed, signature string) (ok bool) {
-	for i := 0; i < len(k) && !ok; i++ {
-		s := k[i].Get().(*signer)
-		s.text = append(s.text[:0], signed...)
-		s.sign()
-		ok = hmac.Equal(s.text[len(signed)+1:], []byte(signature))
-		k[i].Put(s)
-	}
-	return ok
-}
-
 // header begins every token. One with another header is refused, whatever algorithm it asks for.
 var header = base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"HS256","typ":"JWT"}`)) + "."
 
@@ -109,11 +98,12 @@ func (t *Trust) SignFor(subject string, use Use, fid blob.FileID, count uint64, 
 
 // claims are those of a token. Times are unix seconds, 0 if there is none.
 type claims struct {
-	fid, who               string
+	fid                    blob.FileID
+	who                    string
 	issued, expires, count uint64
 }
 
-// parseClaims reads what SignFor writes, in that order. Nobody else has the key.
+// parseClaims reads what SignFor writes, in that order. Nobody else has the key. It keeps no part of text.
 func parseClaims(text string) (c claims, ok bool) {
 	quoted := func(before string) (value string) {
 		if rest, found := strings.CutPrefix(text, before); found {
@@ -128,23 +118,43 @@ func parseClaims(text string) (c claims, ok bool) {
 		}
 		return n
 	}
-	c = claims{fid: quoted(`{"fid":"`), issued: number(`,"iat":`), expires: number(`,"exp":`), count: number(`,"n":`)}
-	var err error
-	c.who, err = url.QueryUnescape(quoted(`,"sub":"`))
+	fid, err := blob.ParseFileID(quoted(`{"fid":"`))
+	if err != nil {
+		return c, false
+	}
+	c = claims{fid: fid, issued: number(`,"iat":`), expires: number(`,"exp":`), count: number(`,"n":`)}
+	c.who, err = url.QueryUnescape(strings.Clone(quoted(`,"sub":"`)))
 	return c, err == nil && text == "}"
 }
 
-// read returns what a token says, if it was signed for the use.
-func (t *Trust) read(use Use, token string) (c claims, ok bool) {
+// read returns what a token says, if one of the keys has signed it.
+func (k tokenKeys) read(token string) (c claims, ok bool) {
+	for i := 0; i < len(k) && !ok; i++ {
+		s := k[i].Get().(*signer)
+		c, ok = s.read(token)
+		k[i].Put(s)
+	}
+	return c, ok
+}
+
+// read is that for one key. The comparison takes the same time for all signatures.
+func (s *signer) read(token string) (c claims, ok bool) {
 	body, ours := strings.CutPrefix(token, header)
 	body, signature, whole := strings.Cut(body, ".")
-	if !ours || !whole || !t.get().tokens[use].accept(token[:len(header)+len(body)], signature) {
+	if !ours || !whole {
 		return c, false
 	}
-	var room [160]byte
-	text, err := base64.RawURLEncoding.AppendDecode(room[:0], []byte(body))
-	c, ok = parseClaims(string(text))
-	return c, ok && err == nil
+	signed := token[:len(header)+len(body)]
+	s.text = append(s.text[:0], signed...)
+	s.sign()
+	if !hmac.Equal(s.text[len(signed)+1:], []byte(signature)) {
+		return c, false
+	}
+	var err error
+	if s.text, err = base64.RawURLEncoding.AppendDecode(s.text[:0], []byte(body)); err != nil {
+		return c, false
+	}
+	return parseClaims(unsafe.String(unsafe.SliceData(s.text), len(s.text)))
 }
 
 // errUnsigned does not say more: what is wrong with a token that nobody here has signed is nobody's business.
@@ -155,11 +165,12 @@ func (t *Trust) Check(use Use, token string, fid blob.FileID) (subject string, e
 	if token == "" {
 		return "", fmt.Errorf("%w: there is none. A master gives one with /dir/assign and /dir/lookup?fileId=FID, and one to read with &read=yes", ErrToken)
 	}
-	c, ok := t.read(use, token)
+	now := t.now()
+	c, ok := t.at(now).tokens[use].read(token)
 	if !ok {
 		return t.checkForeign(use, token, fid)
 	}
-	switch now, expires := t.now(), time.Unix(int64(c.expires), 0); {
+	switch expires := time.Unix(int64(c.expires), 0); {
 	case c.expires == 0:
 		return "", t.explain(jwt.ErrTokenRequiredClaimMissing, nil)
 	case now.Add(leeway).Unix() < int64(c.issued):
@@ -186,11 +197,12 @@ func (t *Trust) explain(err error, expires *jwt.NumericDate) error {
 	return errUnsigned
 }
 
+var errOtherBlob = fmt.Errorf("%w: it is for another blob", ErrToken)
+
 // covers returns ErrToken unless fid is one of count blobs from a first one on.
-func covers(from string, count uint64, fid blob.FileID) error {
-	first, err := blob.ParseFileID(from)
-	if err != nil || first.Volume != fid.Volume || first.Cookie != fid.Cookie || fid.Key < first.Key || uint64(fid.Key-first.Key) >= count {
-		return fmt.Errorf("%w: it is for another blob", ErrToken)
+func covers(first blob.FileID, count uint64, fid blob.FileID) error {
+	if first.Volume != fid.Volume || first.Cookie != fid.Cookie || fid.Key < first.Key || uint64(fid.Key-first.Key) >= count {
+		return errOtherBlob
 	}
 	return nil
 }

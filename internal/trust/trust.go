@@ -122,9 +122,12 @@ func derive(s *secret.Secret) *derived {
 }
 
 // get returns what is derived from the file as it is now, give or take a second.
-func (t *Trust) get() *derived {
+func (t *Trust) get() *derived { return t.at(t.now()) }
+
+// at is get for a caller that has read the clock.
+func (t *Trust) at(now time.Time) *derived {
 	if t.path != "" {
-		if now, last := t.now().Unix(), t.looked.Load(); now != last && t.looked.CompareAndSwap(last, now) {
+		if second, last := now.Unix(), t.looked.Load(); second != last && t.looked.CompareAndSwap(last, second) {
 			t.refresh()
 		}
 	}

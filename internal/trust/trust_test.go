@@ -216,7 +216,7 @@ func TestTokens(t *testing.T) {
 		{"before the first", at(0, Write, 3), with(func(f *blob.FileID) { f.Key-- }), "another blob"},
 		{"another volume", good, with(func(f *blob.FileID) { f.Volume++ }), "another blob"},
 		{"another cookie", good, with(func(f *blob.FileID) { f.Cookie++ }), "another blob"},
-		{"no blob", forge(hs256, strings.Replace(body, fid.String(), "", 1), key), fid, "another blob"},
+		{"no blob", forge(hs256, strings.Replace(body, fid.String(), "", 1), key), fid, "malformed"},
 		{"to read", at(0, Read, 1), fid, "somebody else"},
 		{"another secret", New(secret.New(), Required).Sign(Write, fid, 1, Life), fid, "somebody else"},
 		{"expired", at(-2*time.Minute, Write, 1), fid, "expired 1m0s ago"},
@@ -251,12 +251,22 @@ func FuzzClaims(f *testing.F) {
 	f.Fuzz(func(t *testing.T, who string, count uint64) {
 		parseClaims(who)
 		token := trust.SignFor(who, Write, fid, count, time.Hour)
-		c, ok := trust.read(Write, token)
+		c, ok := trust.get().tokens[Write].read(token)
 		_, err := jwt.Parse(token, func(*jwt.Token) (any, error) { return s.Key(purposes[Write]), nil })
-		if !ok || err != nil || c.who != who || c.fid != fid.String() || max(c.count, 1) != max(count, 1) || c.expires != c.issued+3600 {
+		if !ok || err != nil || c.who != who || c.fid != fid || max(c.count, 1) != max(count, 1) || c.expires != c.issued+3600 {
 			t.Errorf("%+v, %v, %v", c, ok, err)
 		}
 	})
+}
+
+// Claims are decoded in memory that the next token uses again.
+func TestSubjectOutlivesCheck(t *testing.T) {
+	trust, fid := New(secret.New(), Required), blob.FileID{Volume: 3, Key: 100, Cookie: 0xabcd}
+	who, err := trust.Check(Write, trust.SignFor("alice", Write, fid, 1, Life), fid)
+	trust.SignFor("bob", Write, fid, 1, Life)
+	if who != "alice" || err != nil {
+		t.Errorf("%q, %v", who, err)
+	}
 }
 
 func TestBearer(t *testing.T) {
