@@ -26,6 +26,7 @@ type buffers struct {
 
 	mu        sync.Mutex
 	spare     map[int][][]byte // by capacity
+	used      int64            // bytes in use
 	allocated int64            // bytes in use and in spare
 }
 
@@ -60,6 +61,7 @@ func (p *buffers) try(n int) []byte {
 func (p *buffers) make(n int) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.used += int64(n)
 	if list := p.spare[n]; len(list) > 0 {
 		p.spare[n] = list[:len(list)-1]
 		return list[len(list)-1]
@@ -80,9 +82,17 @@ func (p *buffers) make(n int) []byte {
 func (p *buffers) put(b []byte) {
 	b = b[:cap(b)]
 	p.mu.Lock()
+	p.used -= int64(len(b))
 	p.spare[len(b)] = append(p.spare[len(b)], b)
 	p.mu.Unlock()
 	p.room.Release(int64(len(b)))
+}
+
+// crowded reports whether more than half of the memory is in use, besides the caller's own bytes.
+func (p *buffers) crowded(own int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.used-own > p.total/2
 }
 
 // classOf returns the size of the buffer for n bytes: a few sizes, so that they can be used again.

@@ -353,6 +353,14 @@ func TestOrigins(t *testing.T) {
 	}
 }
 
+// While others hold most of the memory, an upload uses its own buffer again, and does not read ahead into small ones.
+func TestChunksStayLargeInACrowd(t *testing.T) {
+	x := start(t, func(c *Config) { c.ChunkBytes, c.BufferBytes = 1<<20, 4<<20 })
+	defer x.filer.buffers.put(x.filer.buffers.try(5 << 19))
+	x.want(201, "PUT", "/large", random(6<<20))
+	x.settled(6)
+}
+
 // TestMemory: many uploads share the budget, those that find little room make smaller chunks.
 func TestMemory(t *testing.T) {
 	x := start(t, func(c *Config) { c.BufferBytes = 3 << 20 })

@@ -221,6 +221,11 @@ func (f *Filer) nextBuffer(ctx context.Context, v *conveyor, want int64) ([]byte
 		return nil, ctx.Err()
 	}
 	<-v.tokens // send takes it again
+	if f.buffers.crowded(int64(len(v.tokens)) * want) {
+		// Reading ahead would leave only small buffers for this upload and others. Each becomes a chunk, with a sync now and a
+		// look-up at every read.
+		v.group.Wait()
+	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
