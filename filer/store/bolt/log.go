@@ -71,6 +71,7 @@ func (j *journal) append(record []byte) error {
 	if end > j.sizes[j.now] {
 		whole := (end + aheadBytes - 1) / aheadBytes * aheadBytes
 		record = append(record, make([]byte, whole-end)...)
+		j.buf = record // or each step would allocate that room anew
 	}
 	f := j.files[j.now]
 	j.uncut = true
