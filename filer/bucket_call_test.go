@@ -340,3 +340,45 @@ func TestToolsNeedKeys(t *testing.T) {
 		t.Errorf("a bucket was taken in without a key: %v", err)
 	}
 }
+
+// A path without a slash names the object, if there is one. The directory of the same name stays, also with recursive=true.
+func TestDeleteObjectBesideDirectory(t *testing.T) {
+	_, b, as := withBucket(t)
+	keys := []string{"e", "e/", "e/f", "e0"}
+	for _, key := range keys {
+		putObject(t, b, "b", key, "x")
+	}
+	for _, want := range []string{"e/ e/f e0", "e0"} {
+		as(202, "DELETE", "/buckets/b/e?recursive=true", "")
+		var left []string
+		for _, key := range keys {
+			if _, err := b.Head(t.Context(), "b", key); err == nil {
+				left = append(left, key)
+			}
+		}
+		if got := strings.Join(left, " "); got != want {
+			t.Errorf("%q are left, want %q", got, want)
+		}
+	}
+}
+
+func TestObjectTagsOnConditions(t *testing.T) {
+	_, b, as := withBucket(t)
+	putObject(t, b, "b", "k", "x")
+	etag := as(200, "HEAD", "/buckets/b/k", "").header.Get("ETag")
+	for _, c := range []struct {
+		method, condition, value string
+		status, tags             int
+	}{
+		{"PUT", "If-Match", `"other"`, 412, 0},
+		{"PUT", "If-None-Match", "*", 412, 0},
+		{"PUT", "If-Match", etag, 202, 1},
+		{"DELETE", "If-Match", `"other"`, 412, 1},
+		{"DELETE", "If-Match", etag, 202, 0},
+	} {
+		as(c.status, c.method, "/buckets/b/k?tagging", "", c.condition, c.value, "Seaweed-Color", "red")
+		if o, err := b.Head(t.Context(), "b", "k"); err != nil || len(o.Tags) != c.tags {
+			t.Errorf("after %+v: %+v, %v", c, o, err)
+		}
+	}
+}
