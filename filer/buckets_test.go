@@ -216,6 +216,29 @@ func TestVerifyBuckets(t *testing.T) {
 	x.settled(7)
 }
 
+func TestVerifyNamesKeysOfParts(t *testing.T) {
+	x := start(t)
+	bucketOf(t, x)
+	x.cluster.each(func(v *volumeServer) {
+		for fid, one := range v.blobs {
+			if text := string(one.data); text == "end" || text == "part" {
+				delete(v.blobs, fid)
+			}
+		}
+	})
+	r, events := x.verify("")
+	var paths []string
+	for _, e := range events {
+		if e.Dangling != nil {
+			paths = append(paths, e.Dangling.Path)
+		}
+	}
+	slices.Sort(paths)
+	if r.Dangling != 2 || !strings.HasPrefix(strings.Join(paths, "; "), "s3://b/large (part 2); s3://b/open (part 1 of the unfinished upload ") {
+		t.Errorf("%d are dangling: %q", r.Dangling, paths)
+	}
+}
+
 // TestSaveBuckets puts buckets into another store as they were saved, with the same chunks. What that has had under the same
 // names goes.
 func TestSaveBuckets(t *testing.T) {

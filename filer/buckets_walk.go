@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weed/filer/objects"
 	"weed/filer/store"
 )
 
@@ -25,7 +26,7 @@ type bucketRow struct {
 // path tells people which object a row is of.
 func (r *bucketRow) path() store.Path {
 	if r.set == store.Parts {
-		return store.Path(fmt.Sprintf("s3://%s: part %x of upload %s", r.bucket, r.name.ID, r.name.Key))
+		return store.Path(fmt.Sprintf("s3://%s: part %d of upload %s", r.bucket, objects.PartNumber(r.name.ID), r.name.Key))
 	}
 	return store.Path("s3://" + r.bucket + "/" + r.name.Key)
 }

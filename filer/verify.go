@@ -51,7 +51,8 @@ type verifier struct {
 	found      int                        // candidates
 	dangling   map[store.Path]danglingFile
 	suspects   []suspect
-	pending    int // chunks of suspects
+	lostParts  []suspect // of one bucket, until their keys are looked up
+	pending    int       // chunks of suspects
 	first      bool
 	set        needleSet
 
@@ -184,6 +185,9 @@ func (v *verifier) lookAtGroup(ctx context.Context, g group) error {
 	}
 	if err == nil {
 		err = v.flush(ctx)
+	}
+	if err == nil {
+		err = v.reportParts(ctx)
 	}
 	if err == nil {
 		err = v.markClaims(ctx, &v.set)

@@ -3,6 +3,7 @@ package filer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"weed/filer/objects"
@@ -30,6 +31,55 @@ func (v *verifier) visitRow(ctx context.Context, at bucketRow, e *Entry) error {
 		v.result.Files++
 	}
 	return v.match(ctx, suspect{path: at.path(), row: &at}, e)
+}
+
+// lostPartsAtOnce is how many parts share one search for their keys.
+const lostPartsAtOnce = 16 << 10
+
+// notePart keeps a part that misses chunks for reportParts.
+func (v *verifier) notePart(ctx context.Context, s suspect) (err error) {
+	if n := len(v.lostParts); n == lostPartsAtOnce || n > 0 && v.lostParts[0].row.bucket != s.row.bucket {
+		err = v.reportParts(ctx)
+	}
+	v.lostParts = append(v.lostParts, s)
+	return err
+}
+
+// reportParts reports the noted parts under the keys of their objects. A part knows only its upload, so the bucket is read again.
+func (v *verifier) reportParts(ctx context.Context) error {
+	parts := v.lostParts
+	if v.lostParts = nil; len(parts) == 0 {
+		return nil
+	}
+	rows, err := v.f.store.Buckets()
+	if err != nil {
+		return err
+	}
+	byUpload := make(map[string][]*suspect)
+	for i, s := range parts {
+		byUpload[s.row.name.Key] = append(byUpload[s.row.name.Key], &parts[i])
+	}
+	name := func(owner bucketRow, row *store.Row) error {
+		for _, s := range byUpload[objects.UploadOf(owner.set, row)] {
+			part := fmt.Sprintf("part %d", objects.PartNumber(s.row.name.ID))
+			if owner.set == store.Uploads {
+				part += " of the unfinished upload " + row.ID
+			}
+			s.path = owner.path() + store.Path(" ("+part+")")
+		}
+		return nil
+	}
+	for _, set := range []store.Set{store.Uploads, store.Objects, store.History} { // parts change owners in this order
+		if err := visitRows(ctx, rows, again, bucketRow{bucket: parts[0].row.bucket, set: set}, name); err != nil {
+			return err
+		}
+	}
+	for _, s := range parts {
+		if err := v.complain(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // rowRefers reports whether a row refers to a chunk now.

@@ -135,7 +135,11 @@ func (v *verifier) flush(ctx context.Context) error {
 		if len(s.fids) == 0 {
 			continue
 		}
-		if err := v.complain(ctx, s); err != nil {
+		report := v.complain
+		if s.row != nil && s.row.set == store.Parts {
+			report = v.notePart
+		}
+		if err := report(ctx, s); err != nil {
 			return err
 		}
 	}

@@ -115,7 +115,8 @@ type partsReader struct {
 // partID is the ID of a part's row.
 func partID(number int) string { return string(binary.BigEndian.AppendUint16(nil, uint16(number))) }
 
-func numberOf(id string) int {
+// PartNumber returns the number of the part whose row has an ID.
+func PartNumber(id string) int {
 	if len(id) != 2 {
 		return 0
 	}
@@ -154,7 +155,7 @@ func (r *partsReader) chunks(parts []partSize) (chunks []codec.Chunk, size int64
 		opts.From, opts.Limit, more = page.Next, partsAtOnce, page.More // unused parts may lie between
 		for i := range page.Rows {
 			row := &page.Rows[i]
-			if len(parts) == 0 || row.Key != r.upload || numberOf(row.ID) != parts[0].number {
+			if len(parts) == 0 || row.Key != r.upload || PartNumber(row.ID) != parts[0].number {
 				continue // it is not part of the object
 			}
 			part, err := objectOf(row)

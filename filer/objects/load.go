@@ -20,6 +20,18 @@ func Chunks(row *store.Row) ([]codec.Chunk, error) {
 	return o.content.chunks, nil
 }
 
+// UploadOf returns the upload whose parts belong to a row of a set, "" if there is none or the row can't be read.
+func UploadOf(set store.Set, row *store.Row) string {
+	if set == store.Uploads {
+		return row.ID
+	}
+	o, err := objectOf(row)
+	if err != nil {
+		return ""
+	}
+	return o.content.upload
+}
+
 // LoadBucket puts a bucket that was saved in place of the one that is there. Rows stay.
 func (b *Buckets) LoadBucket(ctx context.Context, name string, value []byte) error {
 	_, err := decodeBucket(name, value)

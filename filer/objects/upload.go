@@ -147,7 +147,7 @@ func (b *Buckets) Parts(ctx context.Context, bucket, upload string, after, limit
 		if o.Key != upload {
 			return parts, false, nil
 		}
-		parts = append(parts, Part{Number: numberOf(page.Rows[i].ID), Object: o})
+		parts = append(parts, Part{Number: PartNumber(page.Rows[i].ID), Object: o})
 	}
 	return parts, page.More, err
 }
