@@ -127,7 +127,11 @@ func (m *claims) check(size int64, sum xmlbody.Checksum) error {
 	if !strings.Contains(m.sum, "-") { // some clients leave out the number of parts, and AWS takes that
 		text, _, _ = strings.Cut(text, "-")
 	}
-	if m.algorithm != sum.Algorithm || m.sum != text {
+	if m.algorithm != sum.Algorithm { // the value may well be right: nothing was computed to compare it with
+		return s3err.BadDigest.Because("The %s you specified can't be checked: the checksum of this upload is %s. "+
+			"Choose it with x-amz-checksum-algorithm when the upload is created.", m.algorithm.Name(), sum.Algorithm.Name())
+	}
+	if m.sum != text {
 		return s3err.BadDigest.Because("The %s you specified did not match the calculated checksum.", m.algorithm.Name())
 	}
 	return nil

@@ -16,6 +16,9 @@ import (
 
 // source finds what a copy reads, and checks that the client may read it.
 func (c *call) source() (request.Source, error) {
+	if a := c.body.Algorithm(); a != 0 { // S3 has no such field for copies, and the client must not take the copy for checked
+		return request.Source{}, s3err.InvalidRequest.Because("A copy takes no %s. Ask for its checksum with x-amz-checksum-algorithm.", a.Header())
+	}
 	from, err := request.CopySource(c.Get("x-amz-copy-source"))
 	if err != nil {
 		return from, err

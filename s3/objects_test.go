@@ -269,6 +269,7 @@ func TestUpload(t *testing.T) {
 	complete(strings.Replace(first, "</ETag>", "</ETag><ChecksumCRC32C>AAAAAA==</ChecksumCRC32C>", 1)+last).want(400, "The crc32c you specified for part 3 did not match")
 	complete(strings.Replace(first, "</ETag>", "</ETag><ChecksumCRC32>AAAAAA==</ChecksumCRC32>", 1)+last).want(400, "<Code>InvalidPart<")
 	complete(first+last, "x-amz-checksum-crc32: AAAAAA==").want(400, "BadDigest")
+	complete(first+last, "x-amz-checksum-crc32c: AAAAAA==").want(400, "the checksum of this upload is CRC32.")
 	g.holds("/bkt/k", "")
 	for range 2 { // the first answer may have been lost
 		complete(first+last, "x-amz-checksum-crc32: "+crc32Of(large+"end"), "If-None-Match: *").want(200, "-2&quot;</ETag>")

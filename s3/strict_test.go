@@ -66,3 +66,22 @@ func TestTheOnlyACL(t *testing.T) {
 	g.as(rootKey, "PUT", "/strict/missing?acl", list).want(404, "NoSuchKey")
 	g.as(rootKey, "PUT", "/strict/k?acl", regexp.MustCompile(`<ID>`).ReplaceAllString(list, "<ID>x")).want(400, "AccessControlListNotSupported")
 }
+
+// An empty ETag is a condition that the client has failed to fill in.
+func TestDeleteWithEmptyETag(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/bkt/k", "kept").want(200, "")
+	const list = "<Delete><Object><Key>k</Key><ETag></ETag></Object></Delete>"
+	g.as(rootKey, "POST", "/bkt?delete", list, "x-amz-checksum-crc32: "+crc32Of(list)).want(400, "ETag of an object is empty")
+	g.holds("/bkt/k", "kept")
+}
+
+func TestCopyWithChecksum(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/bkt/k", "source").want(200, "")
+	for _, target := range []string{"/bkt/copy", "/bkt/k", "/bkt/up?partNumber=1&uploadId=" + g.begin("/bkt/up")} {
+		g.as(rootKey, "PUT", target, "", "x-amz-copy-source: bkt/k", "x-amz-checksum-crc32: "+crc32Of("other")).
+			want(400, "A copy takes no x-amz-checksum-crc32")
+	}
+	g.holds("/bkt/copy", "")
+}

@@ -170,7 +170,9 @@ func readDoomed(e *element) (o Doomed, err error) {
 		case "VersionId":
 			o.VersionID = c.text
 		case "ETag":
-			o.ETag = c.text
+			if o.ETag = c.text; o.ETag == "" { // it would pass for no condition
+				return o, s3err.InvalidArgument.Because("The ETag of an object is empty.")
+			}
 		case "LastModifiedTime", "Size": // conditions of directory buckets
 			return o, s3err.NotImplemented.Because("deleting by %s is not implemented: use ETag", c.name)
 		default:
