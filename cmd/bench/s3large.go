@@ -35,7 +35,11 @@ func (b *bench) s3Large(g, peer *gateway) error {
 	crc.Write(part.bytes)
 	sum := checksum.Encode(crc.Sum(nil))
 	var figures [2]s3Figures
+	var least floor
 	for round := range b.rounds {
+		if err := least.measure(b.dir); err != nil {
+			return err
+		}
 		key := fmt.Sprintf("large/%d", round) // a replaced one would have the server collect garbage meanwhile
 		for i, at := range []*gateway{g, peer} {
 			if at == nil {
@@ -57,8 +61,12 @@ func (b *bench) s3Large(g, peer *gateway) error {
 	b.note("CPU of the digests of 1 GiB alone: MD5, SHA-256, CRC32", digests, "s")
 	b.atMost("CPU of the S3 server for 1 GiB in parts beyond that", median(ours.upCPU)-digests, 1, "s")
 	b.note("CPU of the S3 server for 1 GiB down", median(ours.downCPU), "s")
+	b.note("CPU of a plain loop for 1 GiB from a socket into a file, synced", median(least.store), "s")
+	b.note("CPU of a plain loop to check its CRC-32C", median(least.check), "s")
+	b.note("CPU of a plain loop to send it", median(least.send), "s")
 	if peer != nil {
 		b.note("CPU of versitygw for 1 GiB in parts beyond the digests", median(other.upCPU)-digests, "s")
+		b.note("CPU of versitygw for 1 GiB down", median(other.downCPU), "s")
 		b.atMost("CPU for 1 GiB down against it", median(ours.downCPU)/median(other.downCPU), 0.5, "x")
 	}
 	return nil
