@@ -42,6 +42,9 @@ func (m *Master) objected() error {
 // errFirstRelease keeps those masters out that would send volume servers answers without the id of the cluster.
 var errFirstRelease = errors.New("the cluster was recovered, and masters of this version know nothing of that: upgrade this master")
 
+// errLaterFormat keeps those masters out that would skip commands of the log.
+var errLaterFormat = errors.New("the cluster has records that masters of this version can't read: upgrade this master")
+
 // clusterID returns the id of this master's cluster, the zero one while it has none.
 func (m *Master) clusterID() clusterid.ID {
 	id, _ := m.machine.ClusterID()
@@ -61,6 +64,9 @@ func (m *Master) nameCluster(ctx context.Context) error {
 func (m *Master) admit(version int) error {
 	if version == 0 && m.clusterID().Generation() > 0 {
 		return errFirstRelease
+	}
+	if needed, _ := m.machine.Format(); version == 0 && needed > state.FirstFormat {
+		return errLaterFormat
 	}
 	return nil
 }

@@ -74,3 +74,17 @@ func TestS3KeysNeedAllMasters(t *testing.T) {
 		t.Errorf("revision %d", revision)
 	}
 }
+
+func TestFirstReleaseJoinsUntilTheFirstKey(t *testing.T) {
+	leader := trio(t)[0]
+	if err := leader.m.admit(0); err != nil {
+		t.Error(err)
+	}
+	key := wire.S3Key{AccessKey: "AK", Identity: "alice", Secret: []byte("sealed")}
+	if err := clientOf(t, leader.cfg.Address).PutS3Key(t.Context(), 0, key); err != nil {
+		t.Fatal(err)
+	}
+	if err := leader.m.admit(0); !errors.Is(err, errLaterFormat) || leader.m.admit(1) != nil {
+		t.Error(err)
+	}
+}

@@ -436,7 +436,7 @@ func TestChangedAddress(t *testing.T) {
 		n.start()
 		n.stop()
 		// The configuration has the new address, the owner is still the old one.
-		disk, err := openDisk(n.dir, &logBridge{to: slog.New(n.log)})
+		disk, err := openDisk(n.dir, new(journal), &logBridge{to: slog.New(n.log)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -503,7 +503,7 @@ func TestChangedAddress(t *testing.T) {
 			if err := os.CopyFS(other.dir+"/copy", os.DirFS(leader.dir)); err != nil {
 				t.Fatal(err)
 			}
-			disk, err := openDisk(other.dir+"/copy", &logBridge{to: slog.New(other.log)})
+			disk, err := openDisk(other.dir+"/copy", new(journal), &logBridge{to: slog.New(other.log)})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -73,6 +73,10 @@ type StateMachine interface {
 	Snapshot() (io.WriterTo, error)
 	// Restore replaces the whole state, whatever it was, by a snapshot's. On error the state is unchanged.
 	Restore(io.Reader) error
+	// FormatOf returns the lowest format of a directory, from 1 on, that may hold a command. It may be called at any time.
+	FormatOf(command []byte) uint64
+	// Format returns the lowest format that may hold the present state, and the highest one that the machine knows.
+	Format() (needed, known uint64)
 }
 
 func (c Config) withDefaults() (Config, error) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -33,6 +34,7 @@ var (
 	keyRecovered   = []byte("Recovered")   // not empty from Recover until CaughtUp
 	keyIncarnation = []byte("Incarnation") // drawn when the directory was created
 	keyFounders    = []byte("Founders")    // incarnations that were seen empty before the bootstrap
+	keyFormat      = []byte("Format")      // see format.go
 )
 
 // disk is what lies under a Store's directory.
@@ -41,9 +43,13 @@ type disk struct {
 	logs      raft.LogStore
 	watched   *watchedLogs // under logs
 	snapshots raft.SnapshotStore
+	machine   StateMachine // says which format is needed
+
+	mu     sync.Mutex // guards format, and the values that it seals
+	format uint64
 }
 
-func openDisk(dir string, logger hclog.Logger) (*disk, error) {
+func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create raft directory: %w", err)
 	}
@@ -62,22 +68,26 @@ func openDisk(dir string, logger hclog.Logger) (*disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
 	}
-	watched := &watchedLogs{LogStore: bolt}
-	logs, err := raft.NewLogCache(logCacheEntries, watched)
+	d := &disk{bolt: bolt, machine: machine}
+	if err := d.loadFormat(); err != nil {
+		return nil, errors.Join(fmt.Errorf("open raft log in %s: %w", dir, err), bolt.Close())
+	}
+	d.watched = &watchedLogs{LogStore: raisingLogs{bolt, d}}
+	d.logs, err = raft.NewLogCache(logCacheEntries, d.watched)
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger)
+	d.snapshots, err = raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft snapshots in %s: %w", dir, err), bolt.Close())
 	}
-	return &disk{bolt: bolt, logs: logs, watched: watched, snapshots: snapshots}, nil
+	return d, nil
 }
 
 func (d *disk) close() error { return d.bolt.Close() }
 
 // ownID returns the id under which the directory was last used, "" if it never was.
-func (d *disk) ownID() (string, error) { return d.text(keyOwnID) }
+func (d *disk) ownID() (string, error) { return d.unsealed(keyOwnID) }
 
 // text returns what is stored under a key, "" if nothing is.
 func (d *disk) text(key []byte) (string, error) {
@@ -88,7 +98,7 @@ func (d *disk) text(key []byte) (string, error) {
 	return string(stored), err
 }
 
-func (d *disk) setOwnID(id string) error { return d.bolt.Set(keyOwnID, []byte(id)) }
+func (d *disk) setOwnID(id string) error { return d.setSealed(keyOwnID, id) }
 
 // incarnation returns what tells this directory from another one that the same server had before.
 func (d *disk) incarnation() (string, error) {
@@ -112,17 +122,17 @@ func (d *disk) setFounders(incarnations []string) error {
 
 // origin returns the origin of the cluster that the state belongs to.
 func (d *disk) origin() (origin, error) {
-	stored, err := d.bolt.Get(keyOrigin)
+	stored, err := d.unsealed(keyOrigin)
 	if err == nil && len(stored) != len(origin{}) {
 		err = fmt.Errorf("origin of %d bytes", len(stored))
 	}
 	if err != nil {
 		return origin{}, err
 	}
-	return origin(stored), nil
+	return origin([]byte(stored)), nil
 }
 
-func (d *disk) setOrigin(o origin) error { return d.bolt.Set(keyOrigin, o[:]) }
+func (d *disk) setOrigin(o origin) error { return d.setSealed(keyOrigin, string(o[:])) }
 
 // machineAdapter gives a StateMachine the shape that raft wants.
 type machineAdapter struct{ machine StateMachine }

@@ -17,6 +17,8 @@ var (
 	ErrClosed = errors.New("raft store is closed")
 	// ErrInUse says that another process has the directory open.
 	ErrInUse = errors.New("directory is in use by another process: stop it or choose another directory")
+	// ErrFormat says that the directory may hold commands that this program does not know.
+	ErrFormat = errors.New("a later release has written it")
 	// ErrAddressChanged is the kind of *AddressChangedError.
 	ErrAddressChanged = errors.New("advertised address has changed")
 	// ErrConfig is the kind of every complaint about a Config.

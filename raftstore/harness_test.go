@@ -62,6 +62,23 @@ func (j *journal) Restore(from io.Reader) error {
 	return nil
 }
 
+// novelty is the one command of format 2.
+const novelty = "novelty"
+
+func (*journal) FormatOf(command []byte) uint64 {
+	if string(command) == novelty {
+		return 2
+	}
+	return 1
+}
+
+func (j *journal) Format() (needed, known uint64) {
+	if slices.Contains(j.list(), novelty) {
+		return 2, 2
+	}
+	return 1, 2
+}
+
 func (j *journal) list() []string {
 	j.mu.Lock()
 	defer j.mu.Unlock()

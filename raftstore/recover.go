@@ -31,13 +31,13 @@ type Remains struct {
 // Entries that were never committed count as if they were: nobody is left to say. One that ends half-way leaves a
 // directory that belongs to no cluster and can be recovered again.
 //
-// Errors: ErrNoState, ErrInUse, that of decide, or those of the disk.
+// Errors: ErrNoState, ErrInUse, ErrFormat, that of decide, or those of the disk.
 func Recover(dir string, logger *slog.Logger, machine StateMachine, decide func(Remains) (origin [16]byte, err error)) (err error) {
 	if _, err := os.Stat(filepath.Join(dir, logName)); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w", dir, ErrNoState)
 	}
 	bridge := &logBridge{to: logger, name: "raft"}
-	d, err := openDisk(dir, bridge)
+	d, err := openDisk(dir, machine, bridge)
 	if err != nil {
 		return err
 	}

@@ -105,7 +105,7 @@ func TestRecoverAgain(t *testing.T) {
 		for _, n := range ns {
 			n.stop()
 		}
-		disk, err := openDisk(ns[0].dir, &logBridge{to: slog.New(ns[0].log)})
+		disk, err := openDisk(ns[0].dir, new(journal), &logBridge{to: slog.New(ns[0].log)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -52,7 +52,7 @@ type Store struct {
 // a leader may come later, or never while a majority is missing. machine must be empty: it is brought to the
 // state of the last snapshot before Open returns, and to that of the log once there is a leader.
 //
-// Errors: ErrConfig, ErrInUse, *AddressChangedError, or those of the disk. The Listener is closed on error.
+// Errors: ErrConfig, ErrInUse, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
 func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 	cfg, err = cfg.withDefaults()
 	if err != nil {
@@ -87,7 +87,7 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 			}
 		}
 	}()
-	if s.disk, err = openDisk(cfg.Dir, bridge); err != nil {
+	if s.disk, err = openDisk(cfg.Dir, machine, bridge); err != nil {
 		return nil, err
 	}
 	if s.incarnation, err = s.disk.incarnation(); err != nil {
@@ -104,7 +104,7 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 		return nil, err
 	}
 	sick := func() bool { return s.disk.watched.sickAt(time.Now(), sickTime*cfg.Timeouts.Heartbeat) }
-	s.raft, err = raft.NewRaft(rc, machineAdapter{machine}, s.disk.logs, s.disk.bolt, s.disk.snapshots,
+	s.raft, err = raft.NewRaft(rc, raisingMachine{machineAdapter{machine}, s.disk}, s.disk.logs, s.disk.bolt, s.disk.snapshots,
 		voting{NetworkTransport: s.transport, sick: sick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
 			heartbeat: &s.heartbeat})
 	if err != nil {

@@ -85,6 +85,7 @@
 // or not by itself, once the command as a whole is sound: see Outcome. New records come as new kinds; a kind's
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
 // since one that does not would let the state of the others go on without its own: KnownKinds is what a master tells.
+// Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses: see FormatOf.
 //
 // The outcome of a proposal may be unknown, so every command may be given again: a block that was leased
 // to nobody is a gap in the sequence, nothing else; CreateVolumes knows its token; the other commands do

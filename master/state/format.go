@@ -1,0 +1,25 @@
+package state
+
+// The formats of a master's directory. A release that adds kinds of commands adds a format.
+const (
+	// FirstFormat is what the first release reads.
+	FirstFormat = 1
+	// formatKeys has the places of servers and S3 keys, too.
+	formatKeys = 2
+)
+
+// FormatOf returns the lowest format that has a command.
+func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindSetPlace {
+		return formatKeys
+	}
+	return FirstFormat
+}
+
+// Format returns the lowest format that can hold the state, and the highest one that this program knows.
+func (m *Machine) Format() (needed, known uint64) {
+	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
+		return formatKeys, formatKeys
+	}
+	return FirstFormat, formatKeys
+}
