@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/valyala/fasthttp"
+
 	"weed/client"
 	"weed/console"
 	"weed/internal/trust"
@@ -40,11 +42,12 @@ func withConsole(ctx context.Context, m *master.Config, own *access.Identities, 
 	return errors.Join(err, cfg.Client.Close())
 }
 
-// announce has the masters know of a filer and a gateway until stop is called. One without an address does not run.
-func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Front) (stop func() error, err error) {
+// announce has the masters know of a filer and a gateway until stop is called. One without an address does not run. toConsole
+// leads their visitors to the console meanwhile.
+func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Front) (toConsole fasthttp.RequestHandler, stop func() error, err error) {
 	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -53,7 +56,7 @@ func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Fro
 			all.Go(func() { c.Announce(ctx, front, n.pulse) })
 		}
 	}
-	return func() error {
+	return console.Redirect(ctx, c, n.flags.tls.cert != "" || n.tls["filer"] != nil), func() error {
 		cancel()
 		all.Wait()
 		return c.Close()

@@ -18,6 +18,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/consul"
 	"weed/internal/wire"
+	"weed/s3"
 )
 
 // filerFlags are the flags of a filer without those of nodeFlags. Their names begin with prefix: nothing, or "filer."
@@ -162,16 +163,16 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if _, port, _ := net.SplitHostPort(cfg.Bind); !cfg.Headless {
 		own.Address = net.JoinHostPort(n.ip, port)
 	}
-	leave, err := n.announce(ctx, cfg.Masters, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
+	toConsole, leave, err := n.announce(ctx, cfg.Masters, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}
 	registry := prometheus.NewRegistry()
-	server, err := filer.New(cfg, filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights()})
+	server, err := filer.New(cfg, filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Console: toConsole})
 	switch {
 	case err != nil:
 	case g.serves:
-		err = g.run(ctx, server, keys, registry, logger)
+		err = g.run(ctx, server, keys, s3.Deps{Logger: logger, Registry: registry, Console: toConsole})
 	default:
 		err = keys.serve(ctx, server.Run)
 	}

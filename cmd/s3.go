@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -200,12 +199,13 @@ func reachable(bind string) string {
 }
 
 // run runs a filer and a gateway on it until ctx ends or one of them fails. The gateway drains first.
-func (g *gateway) run(ctx context.Context, core *filer.Filer, keys *gatewayKeys, registry *prometheus.Registry, logger *slog.Logger) error {
+func (g *gateway) run(ctx context.Context, core *filer.Filer, keys *gatewayKeys, deps s3.Deps) error {
 	buckets, err := core.Buckets()
 	if err != nil {
 		return err
 	}
-	server, err := s3.New(g.cfg, s3.Deps{Buckets: buckets, Keys: keys, Logger: logger, Registry: registry})
+	deps.Buckets, deps.Keys = buckets, keys
+	server, err := s3.New(g.cfg, deps)
 	if err != nil {
 		return err
 	}

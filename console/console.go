@@ -44,6 +44,7 @@ type Console struct {
 	sessions sessions
 	jobs     jobs
 	history  history
+	sizes    bucketSizes
 	overview cached[wire.Overview]
 	volumes  cached[[]client.Volume]
 }
@@ -53,7 +54,9 @@ func Start(ctx context.Context, cfg Config) *Console {
 	c := &Console{cfg: cfg, forms: httpx.NewBudget(4<<20, 0)}
 	c.ctx, c.end = context.WithCancel(ctx)
 	c.overview.fetch, c.volumes.fetch = cfg.Client.Overview, c.fetchVolumes
+	c.sizes.wanted, c.sizes.count = make(chan struct{}, 1), c.countBuckets
 	c.work.Go(c.record)
+	c.work.Go(c.recordBuckets)
 	return c
 }
 

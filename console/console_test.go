@@ -80,3 +80,35 @@ func TestActionsAreCommands(t *testing.T) {
 		}
 	}
 }
+
+// A count takes two seconds, and finds one object more each time.
+func TestBucketHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, counts := &Console{ctx: t.Context()}, uint64(0)
+		c.sizes.wanted = make(chan struct{}, 1)
+		c.sizes.count = func(ctx context.Context) census {
+			select {
+			case <-time.After(2 * time.Second):
+			case <-ctx.Done():
+			}
+			counts++
+			return census{"f:1", map[string]bucketSize{"photos": {Objects: counts, More: true}}}
+		}
+		go c.recordBuckets()
+		v := visit{Console: c}
+		for range 1000 { // a page is open
+			v.drawBucket("f:1", "photos")
+			time.Sleep(time.Second)
+		}
+		if got := v.Charts[1]; got.Now != "at least 10" || strings.Count(got.Points, ",") != 2 {
+			t.Errorf("%+v", got)
+		}
+		time.Sleep(2 * day)
+		if v.drawBucket("f:1", "photos"); strings.Count(v.Charts[1].Points, ",") != 98 {
+			t.Errorf("%+v", v.Charts[1])
+		}
+		if _, ok := c.sizes.of("f:2", "photos"); ok {
+			t.Error("the count of one filer is shown for another")
+		}
+	})
+}

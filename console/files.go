@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"mime"
@@ -21,8 +22,8 @@ import (
 const maxEntries = 2000
 
 // running returns the addresses of the servers of a role that are up.
-func (v *visit) running(role string) (addresses []string) {
-	o, _ := v.overview.get(v.asking) // without a leader none is known
+func (c *Console) running(ctx context.Context, role string) (addresses []string) {
+	o, _ := c.overview.get(ctx) // without a leader none is known
 	for i := range o.Servers {
 		if s := &o.Servers[i]; s.Role == role && s.DownSince == 0 {
 			addresses = append(addresses, s.Address)
@@ -34,28 +35,12 @@ func (v *visit) running(role string) (addresses []string) {
 // openFiler returns the filer that the request names, or the first. It must be one that the masters know. It gets no key: in an
 // open cluster anybody can claim to be a filer.
 func (v *visit) openFiler() (*filer.Client, error) {
-	for _, address := range v.running(wire.RoleFiler) {
+	for _, address := range v.running(v.asking, wire.RoleFiler) {
 		if wanted := v.param("filer"); wanted == "" || wanted == address {
 			return filer.New(filer.Config{Address: address, Trust: v.cfg.Trust})
 		}
 	}
 	return nil, &refusal{fasthttp.StatusServiceUnavailable, `This needs a filer that runs. Start "weed filer", or give "weed server" the flag -filer.`}
-}
-
-func (v *visit) showBuckets() error {
-	v.Title, v.Section, v.Live = "Buckets", "Buckets", true
-	f, err := v.openFiler()
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }()
-	v.offer("makeBucket")
-	v.offer("dropBucket")
-	if err := v.listEntries(f, "/buckets", "bucket"); !errors.Is(err, client.ErrNotFound) {
-		return err
-	}
-	v.tabulate("bucket", nil, "Name")
-	return nil
 }
 
 // isPicture reports whether a type may be shown. SVG is none: it can have scripts.
@@ -67,30 +52,33 @@ func kindOf(name string) string { return mime.TypeByExtension(path.Ext(name)) }
 
 func (v *visit) showFiles() error {
 	at := "/" + strings.TrimPrefix(v.param("path"), "/")
-	v.Title, v.Section = cmp.Or(strings.Trim(path.Base(at), "/"), "Files"), "Files"
+	v.Title, v.Section = labelOf(at), "Files"
 	f, err := v.openFiler()
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	for dir := path.Clean(at); dir != "/"; {
-		dir = path.Dir(dir)
-		v.Path = slices.Insert(v.Path, 0, cell{Text: cmp.Or(strings.Trim(path.Base(dir), "/"), "Files"),
-			Link: link("files", "filer", f.Address(), "path", strings.TrimSuffix(dir, "/")+"/")})
+	for i := range len(at) - 1 {
+		if at[i] == '/' {
+			v.Path = append(v.Path, cell{Text: labelOf(at[:i+1]), Link: link("files", "filer", f.Address(), "path", at[:i+1])})
+		}
 	}
 	content := link("content", "filer", f.Address(), "path", at)
-	if strings.HasSuffix(at, "/") { // in a bucket a directory and an object can have the same name
-		err = v.listEntries(f, at, "item")
-		if v.Upload = content; strings.HasPrefix(at, "/buckets/") {
-			v.Text = "Objects whose keys are no paths, such as a//b or ../c, are not listed. S3 clients show them."
-		}
+	isDir := strings.HasSuffix(at, "/") // in a bucket a directory and an object can have the same name
+	if isDir {
+		err = v.listDir(f, at)
 	} else {
 		err = v.describeFile(f, at, content)
 	}
 	if err != nil {
 		return err
 	}
-	if v.Upload != "" {
+	if hasOddKey(strings.TrimSuffix(at, "/")) { // the filer would clean the path, and change another object
+		v.Text = "This key is no path. Change it with an S3 client."
+		return nil
+	}
+	if isDir {
+		v.Upload = content
 		v.offer("count", "name", at)
 	}
 	if at != "/" && path.Clean(at) != "/buckets" {
@@ -105,7 +93,7 @@ func (v *visit) showFiles() error {
 }
 
 func (v *visit) describeFile(f *filer.Client, at, content string) error {
-	e, err := f.Stat(v.asking, at)
+	e, err := f.StatTarget(v.asking, targetOf(at))
 	if err != nil {
 		return err
 	}
@@ -120,25 +108,46 @@ func (v *visit) describeFile(f *filer.Client, at, content string) error {
 	return nil
 }
 
-func (v *visit) listEntries(f *filer.Client, dir, noun string) error {
+// labelOf returns the last name of a path as it is, also where a key has ".." or none there.
+func labelOf(at string) string {
+	if at == "/" {
+		return "Files"
+	}
+	at = strings.TrimSuffix(at, "/")
+	return cmp.Or(at[strings.LastIndexByte(at, '/')+1:], "(no name)")
+}
+
+func entryRow(f *filer.Client, at string, bytes int64, changed cell) []cell {
+	name := cell{Text: labelOf(at), Link: link("files", "filer", f.Address(), "path", at)}
+	if strings.HasSuffix(at, "/") {
+		name.Text += "/"
+		return []cell{name, {}, changed}
+	}
+	name.order = 1 // after the directories
+	return []cell{name, size(uint64(bytes)), changed}
+}
+
+func (v *visit) listDir(f *filer.Client, dir string) error {
+	if bucket, prefix, ok := splitKey(dir); ok {
+		if err := v.listKeys(f, bucket, prefix); !errors.Is(err, client.ErrNotFound) { // else it may be a plain directory
+			return err
+		}
+	}
 	var rows [][]cell
 	for e, err := range f.List(v.asking, dir, filer.ListOptions{After: v.param("after")}) {
 		if err != nil {
 			return err
 		}
-		name, bytes, slash := cell{order: 1}, size(uint64(e.FileSize)), ""
+		at := e.FullPath
 		if e.IsDir() {
-			name.order, bytes, slash = 0, cell{}, "/"
-		} else if noun == "bucket" {
-			continue
+			at += "/"
 		}
-		name.Text, name.Link = e.Name()+slash, link("files", "filer", f.Address(), "path", e.FullPath+slash)
-		if rows = append(rows, []cell{name, bytes, moment(e.Mtime)}); len(rows) == maxEntries {
-			v.Links = []cell{{Text: "Names after " + e.Name(), Link: link("files", "filer", f.Address(), "path", strings.TrimSuffix(dir, "/")+"/", "after", e.Name())}}
+		if rows = append(rows, entryRow(f, at, e.FileSize, moment(e.Mtime))); len(rows) == maxEntries {
+			v.Links = []cell{{Text: "Names after " + e.Name(), Link: link("files", "filer", f.Address(), "path", dir, "after", e.Name())}}
 			break
 		}
 	}
-	v.tabulate(noun, rows, "Name", "Size", "Changed")
+	v.tabulate("item", rows, "Name", "Size", "Changed")
 	return nil
 }
 
@@ -155,20 +164,31 @@ func (v *visit) checkFree(f *filer.Client, from, to string) error {
 	return nil
 }
 
-// download sends a file as an attachment, which an img element shows all the same.
+// download sends a file, or a range of it, as an attachment, which an img element shows all the same.
 func (v *visit) download() error {
 	f, err := v.openFiler()
 	if err != nil {
 		return err
 	}
 	at := v.param("path")
-	file, err := f.Get(v.ctx, at, filer.GetOptions{})
+	asked := &v.http.Request.Header
+	part := string(asked.Peek("Range"))
+	if strings.Contains(part, ",") { // each of several would bring the file's own type along
+		part = ""
+	}
+	file, err := f.Open(v.ctx, targetOf(at), part, string(asked.Peek("If-Range")))
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
 	h := &v.http.Response.Header
+	h.SetStatusCode(file.Status)
+	for _, name := range []string{"Accept-Ranges", "Content-Range", "ETag", "Last-Modified"} {
+		if value := file.Header.Get(name); value != "" {
+			h.Set(name, value)
+		}
+	}
 	h.SetContentType("application/octet-stream")
-	for _, kind := range []string{kindOf(at), file.Mime} {
+	for _, kind := range []string{kindOf(at), file.Header.Get("Content-Type")} {
 		if isPicture(kind) {
 			h.SetContentType(kind)
 		}

@@ -144,7 +144,7 @@ func (v *visit) startJob() (err error) {
 			return errors.Join(err, cfg.Filer.Close())
 		}
 	} else if strings.HasPrefix(a.command, "s3.bucket.") {
-		if cfg.Gateway = cmp.Or(v.running(wire.RoleGateway)...); cfg.Gateway == "" {
+		if cfg.Gateway = cmp.Or(v.running(v.asking, wire.RoleGateway)...); cfg.Gateway == "" {
 			return &refusal{fasthttp.StatusServiceUnavailable, "No S3 gateway runs: give a filer or \"weed server\" the flag -s3."}
 		}
 	}

@@ -90,8 +90,8 @@ func masterFindings(s *client.ClusterStatus) (all []finding) {
 func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []finding) {
 	links := []cell{serverCell(s.Address)}
 	if s.DownSince != 0 {
-		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour, or by the next leader.", links}
-		if s.Role == wire.RoleVolume {
+		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour.", links}
+		if !s.Empty {
 			f.Then = "It has at least " + several(s.Volumes, "volume") + ". Start it again with its directories, and it catches up by itself."
 		}
 		all = append(all, f)

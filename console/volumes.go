@@ -112,7 +112,7 @@ func (v *visit) showVolume() error {
 	}
 	v.tabulate("server", rows, "Server", "Role", "Blobs", "Size", "Note")
 	move := v.offer("move", "-volume", name)
-	move[1].Choices, move[2].Choices = holders, v.running(wire.RoleVolume)
+	move[1].Choices, move[2].Choices = holders, v.running(v.asking, wire.RoleVolume)
 	v.offer("vacuum", "-volumeId", name)
 	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
 		v.offer(action, "name", name)

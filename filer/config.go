@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/filer/store"
@@ -63,12 +64,13 @@ type Config struct {
 
 // Deps are what a filer works with.
 type Deps struct {
-	Store    store.Store          // required; the caller closes it after Run
-	Logger   *slog.Logger         // nil: discard
-	Registry *prometheus.Registry // of /metrics; nil: one of its own
-	Now      func() time.Time     // the clock of entries; nil: time.Now
-	Listener net.Listener         // nil: one on Config.Bind; Run closes it
-	Keys     Keys                 // of S3 clients; nil: nobody gets at buckets
+	Store    store.Store             // required; the caller closes it after Run
+	Logger   *slog.Logger            // nil: discard
+	Registry *prometheus.Registry    // of /metrics; nil: one of its own
+	Now      func() time.Time        // the clock of entries; nil: time.Now
+	Listener net.Listener            // nil: one on Config.Bind; Run closes it
+	Keys     Keys                    // of S3 clients; nil: nobody gets at buckets
+	Console  fasthttp.RequestHandler // sends a browser to the console; nil: there is none
 }
 
 const (

@@ -128,14 +128,18 @@ var (
 	readOnly  = []string{http.MethodGet, http.MethodHead}
 	readWrite = []string{http.MethodGet, http.MethodHead, http.MethodPost}
 	pages     = map[string]page{
-		"/healthz":       {methods: readOnly, open: true, serve: (*Filer).serveHealth},
-		"/readyz":        {methods: readOnly, open: true, serve: (*Filer).serveReady},
-		"/metrics":       {methods: readOnly, right: auth.Monitor, serve: func(f *Filer, r *call) { f.scrape(r.http) }},
-		"/.weed/status":  {methods: readOnly, right: auth.Monitor, serve: (*Filer).serveStatus},
-		"/.weed/conf":    {methods: readWrite, right: auth.Administer, serve: (*Filer).serveConf},
-		"/.weed/entries": {methods: readWrite, right: auth.Administer, serve: (*Filer).serveEntries},
-		"/.weed/verify":  {methods: []string{http.MethodPost}, right: auth.Administer, serve: (*Filer).serveVerify},
-		"/.weed/convert": {methods: []string{http.MethodPost}, right: auth.Administer, serve: (*Filer).serveConvert},
+		"/healthz":          {methods: readOnly, open: true, serve: (*Filer).serveHealth},
+		"/readyz":           {methods: readOnly, open: true, serve: (*Filer).serveReady},
+		"/metrics":          {methods: readOnly, right: auth.Monitor, serve: func(f *Filer, r *call) { f.scrape(r.http) }},
+		"/.weed/status":     {methods: readOnly, right: auth.Monitor, serve: (*Filer).serveStatus},
+		"/.weed/conf":       {methods: readWrite, right: auth.Administer, serve: (*Filer).serveConf},
+		"/.weed/entries":    {methods: readWrite, right: auth.Administer, serve: (*Filer).serveEntries},
+		"/.weed/verify":     {methods: []string{http.MethodPost}, right: auth.Administer, serve: (*Filer).serveVerify},
+		"/.weed/convert":    {methods: []string{http.MethodPost}, right: auth.Administer, serve: (*Filer).serveConvert},
+		"/.weed/console":    {methods: readOnly, open: true, serve: (*Filer).serveConsole},
+		wire.PathKeys:       {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).listKeys)},
+		wire.PathObject:     {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).getByKey)},
+		wire.PathBucketSize: {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).count)},
 	}
 )
 

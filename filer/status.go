@@ -35,6 +35,15 @@ func (f *Filer) serveReady(r *call) {
 	answerJSON(r, http.StatusOK, []byte(`{}`))
 }
 
+// serveConsole is where the pages of directories link to.
+func (f *Filer) serveConsole(r *call) {
+	if f.deps.Console == nil {
+		f.fail(r, errNothing)
+		return
+	}
+	f.deps.Console(r.http)
+}
+
 // status is the answer of /.weed/status.
 type status struct {
 	Version   string

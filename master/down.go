@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weed/internal/outage"
+	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -85,6 +86,9 @@ func (t *term) forgetServers() {
 		}
 		if _, missed := t.missedOf(s.ID, &absence); missed {
 			continue
+		}
+		if hasReported(s) && len(absence.Held) == 0 { // one that had copies was shown until they were made again
+			t.fronts.note(wire.Front{Role: wire.RoleVolume, Address: t.addressOf(s.ID)}, absence.Since)
 		}
 		_, err := propose(t.ctx, t.store, state.RemoveServer(s.ID))
 		t.troubles.Note(&notForgotten, s.ID, err, "server", t.addressOf(s.ID))

@@ -18,6 +18,7 @@ import (
 	"weed/internal/httpx"
 	"weed/internal/outage"
 	"weed/internal/trust"
+	"weed/internal/wire"
 	"weed/master/state"
 	"weed/raftstore"
 )
@@ -153,9 +154,10 @@ type Master struct {
 	// leftovers are what puts have left that were given up.
 	leftovers leftovers
 	// knowledge is which commands the other masters know.
-	knowledge knowledge
-	store     *raftstore.Store // from Run on
-	calls     context.Context  // of calls to volume servers; ends when Run has drained
+	knowledge  knowledge
+	lastFronts atomic.Pointer[[]wire.ServerOverview] // see followFronts
+	store      *raftstore.Store                      // from Run on
+	calls      context.Context                       // of calls to volume servers; ends when Run has drained
 
 	cookies    cookies
 	turn       atomic.Uint32              // rotates redirects over the replicas
@@ -249,6 +251,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 		var watch sync.WaitGroup
 		watch.Go(func() { m.followLeader(leading) })
 		watch.Go(func() { m.deleteLeftovers(leading) })
+		watch.Go(func() { m.followFronts(leading) })
 		m.followLeadership(leading)
 		watch.Wait()
 	}()

@@ -114,6 +114,7 @@ var leaderRoutes = map[string]leaderRoute{
 
 	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: (*term).serveOverview, passing: asIs},
 	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: (*term).serveFront, passing: asIs},
+	wire.PathFronts:   {methods: onlyGet, access: httpx.AccessSecret, serve: (*term).serveFronts, passing: asIs},
 
 	wire.PathStalled: {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveStalled},
 	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessTokens, serve: (*term).serveAbandon},

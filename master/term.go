@@ -79,6 +79,9 @@ func (m *Master) newTerm(parent context.Context, number uint64) *term {
 		swaps:        swaps{due: make(chan struct{}, 1)},
 		deletionsDue: make(chan struct{}, 1), settlingDue: make(chan struct{}, 1),
 	}
+	if last := m.lastFronts.Load(); last != nil {
+		t.fronts.inherit(*last, t.start)
+	}
 	warmUp := m.cfg.Pulse * 3 / 2
 	if view.ServerCount() == 0 && m.machine.LastVolumeID() == 0 {
 		warmUp = min(warmUp, freshWarmUp)

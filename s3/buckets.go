@@ -33,7 +33,7 @@ const maxListed = 1000
 // listBuckets shows the buckets that the client may do something with.
 func (c *call) listBuckets() error {
 	if c.who.Name == access.Anonymous {
-		return s3err.AccessDenied
+		return c.leadToConsole()
 	}
 	limit := maxBuckets
 	if text := c.Params.Get("max-buckets"); text != "" {

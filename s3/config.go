@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/valyala/fasthttp"
 
 	"weed/filer/objects"
 	"weed/internal/httpx"
@@ -29,12 +30,13 @@ type Config struct {
 
 // Deps are what a gateway works with.
 type Deps struct {
-	Buckets  *objects.Buckets     // required; they work as long as their filer runs
-	Keys     Keys                 // required
-	Logger   *slog.Logger         // nil: discard
-	Registry *prometheus.Registry // of /metrics; nil: one of its own
-	Now      func() time.Time     // nil: time.Now
-	Listener net.Listener         // nil: one on Config.Bind; Run closes it
+	Buckets  *objects.Buckets        // required; they work as long as their filer runs
+	Keys     Keys                    // required
+	Logger   *slog.Logger            // nil: discard
+	Registry *prometheus.Registry    // of /metrics; nil: one of its own
+	Now      func() time.Time        // nil: time.Now
+	Listener net.Listener            // nil: one on Config.Bind; Run closes it
+	Console  fasthttp.RequestHandler // sends a browser to the console; nil: there is none
 }
 
 func (d Deps) withDefaults() (Deps, error) {

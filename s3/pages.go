@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"weed/internal/auth"
+	"weed/s3/s3err"
 
 	"github.com/valyala/fasthttp"
 )
@@ -41,6 +43,15 @@ func (s *Server) serveMetrics(ctx *fasthttp.RequestCtx) {
 	if s.cfg.Guard.Demand(ctx, auth.Monitor) {
 		s.scrape(ctx)
 	}
+}
+
+// leadToConsole answers a request for the list of buckets that has no key. From a browser that is a person who looks for a page.
+func (c *call) leadToConsole() error {
+	if c.server.console == nil || !strings.HasPrefix(c.Get("accept"), "text/html") || !strings.HasPrefix(c.Get("user-agent"), "Mozilla/") {
+		return s3err.AccessDenied
+	}
+	c.server.console(c.http)
+	return nil
 }
 
 // alive says that the process is up.

@@ -32,6 +32,7 @@ type Server struct {
 	verifier *signature.Verifier
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler
+	console  fasthttp.RequestHandler // may be nil
 	listener net.Listener
 
 	life context.Context // of requests, and what they read
@@ -56,7 +57,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 			return nil, err
 		}
 	}
-	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, keys: deps.Keys, listener: deps.Listener,
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, keys: deps.Keys, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{})}
 	s.settings.init(deps.Buckets, deps.Now)
 	s.life, s.end = context.WithCancel(context.Background())

@@ -131,6 +131,28 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 	}
 }
 
+// Servers without blobs are in no record of the masters. The console shows their death all the same.
+func TestConsoleRemembersTheDead(t *testing.T) {
+	t.Parallel()
+	c := New(t)
+	c.StartMasters(3)
+	first := c.WaitLeader(c.Masters...)
+	dead, alive, empty := c.StartFiler(), c.StartFiler(), c.StartVolume()
+	waitShown(t, first, "/ui/servers", "6 servers")
+	dead.Kill()
+	empty.Kill()
+	waitShown(t, first, "/ui/", "The filer "+dead.Addr+" is down")
+	waitShown(t, first, "/ui/", "The volume server "+empty.Addr+" is down")
+	first.Kill()
+	second := c.WaitLeader(c.Others(first)...)
+	waitShown(t, second, "/ui/", "The filer "+dead.Addr+" is down")
+	waitShown(t, second, "/ui/server?name="+alive.Addr, "<b>up</b>")
+	for _, s := range []*Server{first, dead, empty} {
+		s.Restart()
+	}
+	waitShown(t, second, "/ui/", "Everything is all right")
+}
+
 func TestTraceID(t *testing.T) {
 	t.Parallel()
 	c := New(t)

@@ -4,6 +4,7 @@ package wire
 const (
 	PathOverview = "/cluster/overview" // GET: Overview
 	PathFront    = "/cluster/front"    // POST: Front
+	PathFronts   = "/internal/fronts"  // GET, by the other masters: []ServerOverview
 )
 
 // The roles of a Front.
@@ -55,6 +56,7 @@ type ServerOverview struct {
 	Rack       string `json:"rack,omitempty"`
 	DownSince  int64  `json:"downSince,omitempty"`
 	Draining   bool   `json:"draining,omitempty"`
+	Empty      bool   `json:"empty,omitempty"` // it holds no blobs that anybody would miss
 	FreeSlots  int    `json:"freeSlots"`
 	Disks      []Disk `json:"disks,omitempty"`
 	Usage

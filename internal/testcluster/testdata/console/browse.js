@@ -77,6 +77,8 @@ async function browse(page) {
   await follow('Back');
   await follow('photos/');
   await page.setInputFiles('[type=file]', {name: 'shot.png', mimeType: 'image/png', buffer: await page.screenshot()});
+  await page.locator('dt:text-is("Objects") + dd > b:text-is("1")').waitFor();
+  await look('bucket');
   await follow('shot.png');
   await page.waitForFunction(() => document.querySelector('img').naturalWidth === 1200);
 

@@ -1,0 +1,102 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"weed/client/filer"
+	"weed/internal/wire"
+)
+
+// restFactor is how many times as long as a count has taken the next one waits. So a master keeps a filer busy for a fiftieth of
+// the time at most, however large the buckets are.
+const restFactor = 50
+
+// bucketSizes are counted in the background, because a count lists all objects.
+type bucketSizes struct {
+	count  func(context.Context) census
+	wanted chan struct{} // a page shows them
+	last   atomic.Pointer[census]
+}
+
+// A census is one count of the buckets of a filer. Another filer may have another store.
+type census struct {
+	filer   string
+	buckets map[string]bucketSize
+}
+
+type bucketSize wire.BucketSize
+
+func (b bucketSize) sample(now time.Time) sample {
+	return sample{at: now.Unix(), bytes: b.Bytes, blobs: b.Objects}
+}
+
+// qualify says so if a figure is not that of the whole bucket.
+func (b bucketSize) qualify(c cell) cell {
+	if b.More {
+		c.Text = "at least " + c.Text
+	}
+	return c
+}
+
+// of returns the last count of a bucket, and asks for a new one.
+func (s *bucketSizes) of(address, bucket string) (b bucketSize, ok bool) {
+	select {
+	case s.wanted <- struct{}{}:
+	default:
+	}
+	if last := s.last.Load(); last != nil && last.filer == address {
+		b, ok = last.buckets[bucket]
+	}
+	return b, ok
+}
+
+// recordBuckets counts for pages and for the history, until the Console ends.
+func (c *Console) recordBuckets() {
+	for due := time.Now().Add(time.Minute); ; {
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-c.sizes.wanted:
+		case <-time.After(time.Until(due)):
+		}
+		begun := time.Now()
+		counted := c.sizes.count(c.ctx)
+		c.sizes.last.Store(&counted)
+		if !begun.Before(due) {
+			for name, b := range counted.buckets {
+				c.history.add(subject{"bucket", name}, b.sample(begun))
+			}
+			due = begun.Add(sampleEvery)
+		}
+		rest := time.Second
+		if len(counted.buckets) > 0 { // else the time went into waiting for a server that is down
+			rest = max(rest, restFactor*time.Since(begun))
+		}
+		select {
+		case <-c.ctx.Done():
+		case <-time.After(rest):
+		}
+	}
+}
+
+// countBuckets asks the first filer. What fails is left out: the page of buckets says what is wrong with the filer.
+func (c *Console) countBuckets(ctx context.Context) census {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	counted := census{cmp.Or(c.running(ctx, wire.RoleFiler)...), map[string]bucketSize{}}
+	f, err := filer.New(filer.Config{Address: counted.filer, Trust: c.cfg.Trust})
+	if err != nil {
+		return counted
+	}
+	defer func() { _ = f.Close() }()
+	buckets, _ := bucketsOf(ctx, f)
+	for i := range buckets {
+		if sum, err := f.BucketSize(ctx, buckets[i].Name()); err == nil {
+			counted.buckets[buckets[i].Name()] = bucketSize(sum)
+		}
+	}
+	return counted
+}

@@ -1,0 +1,127 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/client/filer"
+)
+
+const bucketsDir = "/buckets/"
+
+// splitKey returns the bucket that a path may lie in, and its key there.
+func splitKey(at string) (bucket, key string, ok bool) {
+	if rest, below := strings.CutPrefix(at, bucketsDir); below {
+		return strings.Cut(rest, "/")
+	}
+	return "", "", false
+}
+
+// hasOddKey reports whether a path stands for a key that a filer would refuse as a path, or take for another one.
+func hasOddKey(at string) bool {
+	const maxNameBytes, maxDepth = 255, 256
+	_, key, ok := splitKey(at)
+	return ok && (strings.Count(at, "/") > maxDepth || slices.ContainsFunc(strings.Split(key, "/"), func(name string) bool {
+		return name == "" || name == "." || name == ".." || len(name) > maxNameBytes || strings.Contains(name, "\x00")
+	}))
+}
+
+func targetOf(at string) filer.Target {
+	if bucket, key, _ := splitKey(at); hasOddKey(at) {
+		return filer.Target{Bucket: bucket, Key: key}
+	}
+	return filer.Target{Path: at}
+}
+
+// bucketsOf returns the first maxEntries directories where a filer has its buckets.
+func bucketsOf(ctx context.Context, f *filer.Client) (all []filer.Entry, err error) {
+	for e, err := range f.List(ctx, bucketsDir, filer.ListOptions{}) {
+		switch {
+		case errors.Is(err, client.ErrNotFound), len(all) == maxEntries:
+			return all, nil
+		case err != nil:
+			return nil, err
+		case e.IsDir():
+			all = append(all, e)
+		}
+	}
+	return all, nil
+}
+
+func (v *visit) showBuckets() error {
+	v.Title, v.Section, v.Live = "Buckets", "Buckets", true
+	f, err := v.openFiler()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	v.offer("makeBucket")
+	v.offer("dropBucket")
+	buckets, err := bucketsOf(v.asking, f)
+	if err != nil {
+		return err
+	}
+	var rows [][]cell
+	for i := range buckets {
+		b := &buckets[i]
+		row := []cell{entryRow(f, b.FullPath+"/", 0, cell{})[0], {}, {}, moment(b.Mtime)}
+		if c, ok := v.sizes.of(f.Address(), b.Name()); ok {
+			row[1], row[2] = c.qualify(number(c.Objects)), c.qualify(size(c.Bytes))
+		}
+		rows = append(rows, row)
+	}
+	if len(buckets) == maxEntries {
+		last := buckets[maxEntries-1].Name()
+		v.Links = []cell{{Text: "Names after " + last, Link: link("files", "filer", f.Address(), "path", bucketsDir, "after", last)}}
+	}
+	v.tabulate("bucket", rows, "Name", "Objects", "Size", "Made")
+	return nil
+}
+
+// listKeys shows a directory of a bucket, as S3 clients see it.
+func (v *visit) listKeys(f *filer.Client, bucket, prefix string) error {
+	var rows [][]cell
+	top, from := bucketsDir+bucket+"/", v.param("first")
+	for more := true; more && len(rows) < maxEntries; more = from != "" {
+		page, err := f.Keys(v.asking, bucket, prefix, from)
+		if err != nil {
+			return err
+		}
+		for _, dir := range page.Prefixes {
+			rows = append(rows, entryRow(f, top+dir, 0, cell{}))
+		}
+		for _, o := range page.Objects {
+			if o.Key != prefix {
+				rows = append(rows, entryRow(f, top+o.Key, o.Bytes, moment(o.Modified)))
+			} else if o.Bytes > 0 { // an empty one only marks the directory
+				name := cell{Text: "(no name)", Link: link("content", "filer", f.Address(), "path", top+o.Key), order: 1}
+				rows = append(rows, []cell{name, size(uint64(o.Bytes)), moment(o.Modified)})
+			}
+		}
+		from = page.Next
+	}
+	if from != "" {
+		v.Links = []cell{{Text: "Further names", Link: link("files", "filer", f.Address(), "path", top+prefix, "first", from)}}
+	}
+	if v.tabulate("item", rows, "Name", "Size", "Changed"); prefix == "" {
+		v.drawBucket(f.Address(), bucket)
+	}
+	return nil
+}
+
+func (v *visit) drawBucket(address, name string) {
+	v.Live = true
+	c, ok := v.sizes.of(address, name)
+	if !ok {
+		return
+	}
+	all := v.history.until(subject{"bucket", name}, c.sample(time.Now()))
+	v.Charts = []chart{
+		draw("Size", all, func(s sample) cell { return c.qualify(size(s.bytes)) }),
+		draw("Objects", all, func(s sample) cell { return c.qualify(number(s.blobs)) }),
+	}
+}

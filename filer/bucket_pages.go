@@ -1,0 +1,90 @@
+package filer
+
+import (
+	"net/http"
+
+	"weed/filer/objects"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+)
+
+// maxCounted bounds the objects that one request counts. No store keeps sums, so each is listed: some seconds for all.
+const maxCounted = 1_000_000
+
+// inBucket makes a page of what serves the bucket that the query names.
+func inBucket(serve func(*bucketCall) error) func(*Filer, *call) {
+	return func(f *Filer, r *call) {
+		c := &bucketCall{call: r, f: f}
+		err := c.openByName(r.query.Get("bucket"))
+		if err == nil {
+			err = serve(c)
+		}
+		if err != nil {
+			f.fail(r, err)
+		}
+	}
+}
+
+func (c *bucketCall) openByName(name string) (err error) {
+	if c.buckets, err = c.f.Buckets(); err != nil {
+		return errNothing // this store keeps none
+	}
+	if c.in, err = c.buckets.Bucket(c.ctx, name); err != nil {
+		return err
+	}
+	c.who, err = c.f.whoAsks(c.call)
+	return err
+}
+
+// listKeys answers wire.PathKeys.
+func (c *bucketCall) listKeys() error {
+	prefix := c.query.Get("prefix")
+	if err := c.who.may(c.in, opList, prefix); err != nil {
+		return err
+	}
+	if c.f.cfg.DisableDirListing {
+		return errListing
+	}
+	page, err := c.buckets.List(c.ctx, c.in.Name, objects.ListOptions{Prefix: prefix, Delimiter: "/", From: c.query.Get("from"), Limit: maxBatch})
+	if err != nil {
+		return err
+	}
+	keys := wire.Keys{Prefixes: page.Prefixes, Next: page.Next}
+	for i := range page.Objects {
+		o := &page.Objects[i]
+		keys.Objects = append(keys.Objects, wire.KeyInfo{Key: o.Key, Bytes: o.Size, Modified: entryOf(o).Mtime})
+	}
+	httpx.JSON(c.http, http.StatusOK, &keys)
+	return nil
+}
+
+// getByKey answers wire.PathObject.
+func (c *bucketCall) getByKey() error {
+	c.key = c.query.Get("key")
+	c.path = pathIn(c.in, c.key)
+	if err := c.who.may(c.in, opGet, c.key); err != nil {
+		return err
+	}
+	return c.getObject()
+}
+
+// count answers wire.PathBucketSize.
+func (c *bucketCall) count() error {
+	if err := c.f.wantsAdmin(c.call, c.in); err != nil { // a public bucket must not let everybody cause this work
+		return err
+	}
+	sum := wire.BucketSize{More: true}
+	for opts := (objects.ListOptions{Limit: maxBatch, Brief: true}); sum.More && sum.Objects < maxCounted; {
+		page, err := c.buckets.List(c.ctx, c.in.Name, opts)
+		if err != nil {
+			return err
+		}
+		for i := range page.Objects {
+			sum.Objects++
+			sum.Bytes += uint64(page.Objects[i].Size)
+		}
+		opts.From, sum.More = page.Next, page.Next != ""
+	}
+	httpx.JSON(c.http, http.StatusOK, &sum)
+	return nil
+}
