@@ -82,9 +82,18 @@ packages: $(NFPM) ## build deb, rpm, tar and container image for amd64 and arm64
 $(NFPM):
 	GOBIN=$(dir $(NFPM)) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 
+# The last release, from which the packages upgrade. Without the history: make packages-test RELEASED=/path/to/its/weed
+RELEASE := d0622e626747f65da7611ae758602b6e6a60d8d3
+RELEASE_BUILD := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/weed-$(RELEASE)/weed
+RELEASED ?= $(if $(wildcard $(RELEASE_BUILD))$(shell git rev-parse -q --verify '$(RELEASE)^{commit}' 2>/dev/null),$(RELEASE_BUILD))
+
 .PHONY: packages-test
-packages-test: packages ## install the deb in a bare Debian and unpack the image, and store a file with each; needs root and mmdebstrap
-	deploy/test.sh dist
+packages-test: packages $(RELEASED) ## try the deb in a bare Debian, the upgrade from the last release, the image and the compose file; needs root, mmdebstrap, jq and python3-yaml
+	deploy/test.sh dist $(RELEASED)
+
+$(RELEASE_BUILD):
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE) | tar -C "$$source" -x; \
+	$(GO) build -C "$$source" -buildvcs=false -o $@ ./cmd/weed
 
 .PHONY: test
 test: go ## run all tests
@@ -200,6 +209,24 @@ s3-suite: $(S3_SUITE) ## run Versity's public S3 suite against a server; the fir
 
 $(S3_SUITE):
 	GOBIN=$(dir $(S3_SUITE)) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(S3_SUITE_VERSION)
+
+# The last line of Consul under the MPL that builds with this Go.
+CONSUL_VERSION := v1.10.12
+CONSUL_TEMPLATE_VERSION := v0.37.4
+CONSUL_TOOLS := $(dir $(S3_CLIENTS))consul-$(CONSUL_VERSION)-template-$(CONSUL_TEMPLATE_VERSION)
+
+.PHONY: consul-test
+consul-test: $(CONSUL_TOOLS)/consul $(CONSUL_TOOLS)/consul-template ## put a store behind nginx with Consul and consul-template, which the first run builds into a cache; needs nginx and redis-server
+	CI=1 WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test -count=1 -v -run='^TestConsul' ./internal/testcluster
+
+# "go install" refuses Consul, whose go.mod replaces api and sdk. So a module that is made for the build names their versions.
+$(CONSUL_TOOLS)/consul:
+	module=$$(mktemp -d); trap 'rm -rf "$$module"' EXIT; cd "$$module"; $(GO) mod init tools; \
+	$(GO) mod edit $(addprefix -require=github.com/hashicorp/,consul@$(CONSUL_VERSION) consul/api@v1.13.0 consul/sdk@v0.9.0); \
+	$(GO) build -mod=mod -ldflags=-checklinkname=0 -o $@ github.com/hashicorp/consul
+
+$(CONSUL_TOOLS)/consul-template:
+	GOBIN=$(CONSUL_TOOLS) $(GO) install github.com/hashicorp/consul-template@$(CONSUL_TEMPLATE_VERSION)
 
 .PHONY: clients
 clients: go ## let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store

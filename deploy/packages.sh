@@ -32,6 +32,9 @@ for ARCH in ${architectures[*]}; do
 	GOOS=linux GOARCH=$ARCH make --no-print-directory build BIN="$STAGE/usr/bin/weed" VERSION="$PACKAGE_VERSION"
 	install -D -m 644 -t "$STAGE/usr/share/doc/weed" README.md LICENSE
 	install -D -m 644 -t "$STAGE/usr/share/doc/weed/docs" docs/*.md
+	for example in deploy/compose.yaml deploy/consul/* deploy/monitoring/*; do # the manual links to them
+		install -D -m 644 "$example" "$STAGE/usr/share/doc/weed/$example"
+	done
 
 	"$nfpm" package --config deploy/nfpm.yaml --packager deb --target "$out/weed_${PACKAGE_VERSION}_$ARCH.deb"
 	"$nfpm" package --config deploy/nfpm.yaml --packager rpm --target "$out/weed-$PACKAGE_VERSION.$ARCH.rpm"

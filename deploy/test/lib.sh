@@ -1,0 +1,106 @@
+# What the parts of ../test.sh share. Each runs in its own network namespace, and gets a root directory as its first argument.
+set -euo pipefail
+
+ip link set lo up
+root=$1 user=weed environment=() login=() scratch=$(mktemp -d)
+mkdir "$scratch"/{logs,blobs,files}
+declare -A pids
+
+finish() {
+	local status=$?
+	kill -KILL "${pids[@]}" 2>/dev/null || true
+	wait 2>/dev/null
+	((status == 0)) || tail -n 12 "$scratch"/logs/* >&2 || true
+	rm -rf "$scratch"
+}
+trap finish EXIT
+
+fail() {
+	echo "FAILED: $*" >&2
+	exit 1
+}
+
+# enter COMMAND... becomes the command: in $root, as $user, with $environment.
+enter() { exec env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" chroot --userspec="$user:$user" "$root" "$@"; }
+run() { (enter "$@"); }
+
+# start NAME COMMAND...
+start() {
+	enter "${@:2}" &>>"$scratch/logs/$1" &
+	pids[$1]=$!
+}
+
+stop() {
+	local pid=${pids[$1]}
+	unset "pids[$1]"
+	kill "$pid"
+	wait "$pid" || fail "$1 did not end in order"
+}
+
+crash() {
+	kill -KILL "${pids[$1]}"
+	wait "${pids[$1]}" 2>/dev/null || true
+	unset "pids[$1]"
+}
+
+# start_unit ROLE starts the command of weed@ROLE, with the flags of its file.
+start_unit() {
+	local command WEED_FLAGS
+	. "$root/etc/weed/$1.conf"
+	command=$(sed -n "s/%i/$1/; s/^ExecStart=//p" "$root/usr/lib/systemd/system/weed@.service")
+	# shellcheck disable=SC2086 # systemd splits it at spaces as well
+	start "$1" ${command/\$WEED_FLAGS/$WEED_FLAGS}
+}
+
+# await COMMAND... repeats it until it succeeds, for a minute at most, and leaves its output in $said.
+await() {
+	local deadline=$((SECONDS + 60))
+	until said=$("$@" 2>&1); do
+		((SECONDS < deadline)) || fail "$*: $said"
+		sleep 0.1
+	done
+}
+
+http() { curl -fsSL --noproxy '*' --max-time 20 "${login[@]}" "$@"; }
+
+# says TEXT COMMAND... succeeds if the command prints the text, however it ends.
+says() {
+	local output
+	output=$("${@:2}" 2>&1) || true
+	echo "$output"
+	[[ $output == *"$1"* ]]
+}
+
+# serves URL FILE
+serves() { http "$1" | cmp - "$2"; }
+
+master=127.0.0.1:9333 filer=127.0.0.1:8888
+
+# store NAME stores a blob, and a file of two chunks.
+store() {
+	echo "blob $1" >"$scratch/blob"
+	await http -F "file=@$scratch/blob" "$master/submit"
+	mv "$scratch/blob" "$scratch/blobs/$(jq -r .fid <<<"$said")"
+	head -c 5000000 /dev/urandom >"$scratch/files/$1"
+	await http -T "$scratch/files/$1" "$filer/kept/$1"
+}
+
+# all_is_there reads what was stored so far.
+all_is_there() {
+	local file
+	for file in "$scratch"/blobs/*; do await serves "$master/${file##*/}" "$file"; done
+	for file in "$scratch"/files/*; do await serves "$filer/kept/${file##*/}" "$file"; done
+}
+
+# s3 ACCESS_KEY:SECRET_KEY ARGUMENT... sends a signed request.
+s3() { http --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u "$@"; }
+
+# first_key DIRECTORY prints the key that a gateway has left there.
+first_key() { (. "$1/s3.first-key" && echo "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"); }
+
+# try_s3 KEY HOST makes a bucket, and stores and reads an object.
+try_s3() {
+	await s3 "$1" -X PUT "$2:8333/photos"
+	await s3 "$1" -X PUT -d 'an object' "$2:8333/photos/a"
+	await says 'an object' s3 "$1" "$2:8333/photos/a"
+}

@@ -1,0 +1,31 @@
+# A cluster of the last release, /opt/weed, gets the installed one server by server, in the order of docs/operate.md. Then it goes
+# back. After each step it takes writes, and has all earlier ones.
+# Usage: rolling.sh ROOT
+. "${0%/*}/lib.sh"
+
+masters=127.0.0.1:9333,127.0.0.1:9334,127.0.0.1:9335
+declare -A flags=([master]="-peers=$masters -defaultReplication=001" [volume]="-mserver=$masters" [filer]="-master=$masters")
+servers=(master:{9333..9335} volume:{8081,8082} filer:8888)
+
+# launch BINARY ROLE:PORT
+launch() {
+	local role=${2%:*} port=${2#*:} dir=-dir
+	[[ $role != master ]] || dir=-mdir
+	# shellcheck disable=SC2086 # several flags
+	start "$2" "$1" "$role" "-port=$port" "$dir=/tmp/$port" -pulseSeconds=1 ${flags[$role]}
+}
+
+replace() {
+	echo "$2 becomes $1"
+	stop "$2"
+	launch "$1" "$2"
+	await http "127.0.0.1:${2#*:}/readyz"
+	store "step-$((++step))"
+	all_is_there
+}
+
+step=0
+for server in "${servers[@]}"; do launch /opt/weed "$server"; done
+store first
+for server in "${servers[@]}"; do replace /usr/bin/weed "$server"; done
+for server in $(printf '%s\n' "${servers[@]}" | tac); do replace /opt/weed "$server"; done
