@@ -10,9 +10,11 @@ import (
 	"weed/internal/wire"
 )
 
-// restFactor is how many times as long as a count has taken the next one waits. So a master keeps a filer busy for a fiftieth of
-// the time at most, however large the buckets are.
-const restFactor = 50
+// The next count waits so long for each bucket and object of the last one. That is some fifty times what they cost the filer.
+const (
+	restPerBucket = 10 * time.Millisecond
+	restPerObject = 250 * time.Microsecond
+)
 
 // bucketSizes are counted in the background, because a count lists all objects.
 type bucketSizes struct {
@@ -72,8 +74,8 @@ func (c *Console) recordBuckets() {
 			due = begun.Add(sampleEvery)
 		}
 		rest := time.Second
-		if len(counted.buckets) > 0 { // else the time went into waiting for a server that is down
-			rest = max(rest, restFactor*time.Since(begun))
+		for _, b := range counted.buckets {
+			rest += restPerBucket + time.Duration(b.Objects)*restPerObject
 		}
 		select {
 		case <-c.ctx.Done():

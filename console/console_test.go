@@ -81,16 +81,12 @@ func TestActionsAreCommands(t *testing.T) {
 	}
 }
 
-// A count takes two seconds, and finds one object more each time.
+// Each count finds one object more, and so many that 100 seconds of rest follow.
 func TestBucketHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, counts := &Console{ctx: t.Context()}, uint64(0)
+		c, counts := &Console{ctx: t.Context()}, uint64(400_000)
 		c.sizes.wanted = make(chan struct{}, 1)
-		c.sizes.count = func(ctx context.Context) census {
-			select {
-			case <-time.After(2 * time.Second):
-			case <-ctx.Done():
-			}
+		c.sizes.count = func(context.Context) census {
 			counts++
 			return census{"f:1", map[string]bucketSize{"photos": {Objects: counts, More: true}}}
 		}
@@ -100,7 +96,7 @@ func TestBucketHistory(t *testing.T) {
 			v.drawBucket("f:1", "photos")
 			time.Sleep(time.Second)
 		}
-		if got := v.Charts[1]; got.Now != "at least 10" || strings.Count(got.Points, ",") != 2 {
+		if got := v.Charts[1]; got.Now != "at least 400,010" || strings.Count(got.Points, ",") != 2 {
 			t.Errorf("%+v", got)
 		}
 		time.Sleep(2 * day)

@@ -118,7 +118,7 @@ func TestConsoleDownloadsRanges(t *testing.T) {
 func TestConsoleIsLinked(t *testing.T) {
 	s := startConsoleStore(t)
 	browser := []string{"Accept: text/html", "User-Agent: Mozilla/5.0"}
-	if a := Do("GET", "http://"+s.filer+"/", "", browser...); !strings.Contains(string(a.Body), `href="/.weed/console"`) {
+	if a := Do("GET", "http://"+s.filer+"/", "", browser...); !strings.Contains(string(a.Body), `action="/.weed/console"`) {
 		t.Error(a.Err())
 	}
 	for from, to := range map[string]string{s.filer + "/.weed/console": s.m.Addr, Typed(s.gateway) + "/": Typed(s.m.Addr)} {
