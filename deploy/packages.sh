@@ -32,8 +32,8 @@ for ARCH in ${architectures[*]}; do
 	GOOS=linux GOARCH=$ARCH make --no-print-directory build BIN="$STAGE/usr/bin/weed" VERSION="$PACKAGE_VERSION"
 	install -D -m 644 -t "$STAGE/usr/share/doc/weed" README.md LICENSE
 	install -D -m 644 -t "$STAGE/usr/share/doc/weed/docs" docs/*.md
-	for example in deploy/compose.yaml deploy/consul/* deploy/monitoring/*; do # the manual links to them
-		install -D -m 644 "$example" "$STAGE/usr/share/doc/weed/$example"
+	for linked in deploy/compose.yaml deploy/consul/* deploy/monitoring/* {storage,filer,filer/store/*}/*.md; do # the manual links to them
+		install -D -m 644 "$linked" "$STAGE/usr/share/doc/weed/$linked"
 	done
 
 	"$nfpm" package --config deploy/nfpm.yaml --packager deb --target "$out/weed_${PACKAGE_VERSION}_$ARCH.deb"

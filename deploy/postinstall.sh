@@ -15,7 +15,10 @@ getent passwd weed >/dev/null || useradd --system --gid weed --home-dir /var/lib
 install -d -m 0750 -o weed -g weed /var/lib/weed
 
 # A container that is being built has no systemd, and starts weed itself.
-[ -d /run/systemd/system ] || exit 0
+if [ ! -d /run/systemd/system ]; then
+	echo "No systemd runs here. To start a store: cd / && runuser -u weed -- weed server -dir=/var/lib/weed -filer -s3"
+	exit 0
+fi
 systemctl daemon-reload
 if [ -n "$before" ]; then
 	systemctl try-restart 'weed@*.service'
@@ -23,6 +26,7 @@ if [ -n "$before" ]; then
 fi
 systemctl enable --now weed@server.service
 cat <<'TEXT'
-A store runs: master http://127.0.0.1:9333, files http://127.0.0.1:8888, S3 http://127.0.0.1:8333.
+A store runs: console http://127.0.0.1:9333, files http://127.0.0.1:8888, S3 http://127.0.0.1:8333.
 The key for S3 clients: sudo cat /var/lib/weed/s3.first-key. Flags of the store: /etc/weed/server.conf.
+The manual: /usr/share/doc/weed/README.md.
 TEXT

@@ -49,6 +49,7 @@ stop server
 old
 all_is_there
 await says 'error: 500' http "$filer/patched/a"
+await says 'error: 500' http "$filer/patched/"
 await says 'damaged entry' http -X POST "$filer/.weed/verify?fix=true&graceSeconds=0"
 stop server
 cp -a "$root$data" "$scratch/before"

@@ -109,7 +109,7 @@ func (d *demo) end() int {
 // it again with its data.
 func TestFirstCommands(t *testing.T) {
 	needs(t, "make", "curl", "bash")
-	blocks := commands(t)
+	blocks := commands(t, "README.md")
 	if len(blocks) < 2 || !slices.Equal(blocks[0], []string{"make demo"}) || !slices.Equal(blocks[1], []string{"make test"}) {
 		t.Fatalf("README.md begins with %q", blocks)
 	}
