@@ -28,4 +28,5 @@ step=0
 for server in "${servers[@]}"; do launch /opt/weed "$server"; done
 store first
 for server in "${servers[@]}"; do replace /usr/bin/weed "$server"; done
-for server in $(printf '%s\n' "${servers[@]}" | tac); do replace /opt/weed "$server"; done
+# The same order again, so that old masters meet new volume servers, too: a package upgrades all servers of a machine.
+for server in "${servers[@]}"; do replace /opt/weed "$server"; done
