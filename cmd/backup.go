@@ -11,6 +11,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage"
+	"weed/storage/offline"
 )
 
 // backupTries is how often a volume may be compacted while it is copied.
@@ -46,13 +47,13 @@ func newBackup() *cobra.Command {
 }
 
 func backup(cmd *cobra.Command, c *client.Client, at *offlineFlags, id blob.VolumeID) (err error) {
-	mirror, err := storage.OpenMirror(vfs.OS, at.dir, at.collection, id, storage.Config{})
+	mirror, err := offline.OpenMirror(storage.Files{FS: vfs.OS, Dir: at.dir, Collection: at.collection, ID: id}, storage.Config{})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, mirror.Close()) }()
 	p := newProgress(cmd.ErrOrStderr(), "copying")
-	var done storage.Mirrored
+	var done offline.Mirrored
 	for try := 1; ; try++ {
 		done, err = backupOnce(cmd.Context(), c, at, id, mirror, p)
 		if err == nil || try == backupTries || !errors.Is(err, storage.ErrCompacted) {
@@ -72,12 +73,12 @@ func backup(cmd *cobra.Command, c *client.Client, at *offlineFlags, id blob.Volu
 }
 
 // backupOnce copies from the log as it is now. Of a record that one server has damaged another one may have a good copy.
-func backupOnce(ctx context.Context, c *client.Client, at *offlineFlags, id blob.VolumeID, mirror *storage.Mirror, p *progress) (storage.Mirrored, error) {
+func backupOnce(ctx context.Context, c *client.Client, at *offlineFlags, id blob.VolumeID, mirror *offline.Mirror, p *progress) (offline.Mirrored, error) {
 	log, err := c.OpenVolumeLog(ctx, uint32(id), at.collection)
 	if err != nil {
-		return storage.Mirrored{}, err
+		return offline.Mirrored{}, err
 	}
-	remote := storage.RemoteLog{Length: log.Length, Read: func(b []byte, offset int64) error {
+	remote := offline.RemoteLog{Length: log.Length, Read: func(b []byte, offset int64) error {
 		err := log.Read(ctx, b, offset)
 		if errors.Is(err, client.ErrCompacted) {
 			return storage.ErrCompacted

@@ -3,9 +3,9 @@ package cmd
 import (
 	"fmt"
 
-	"github.com/spf13/cobra"
+	"weed/storage/offline"
 
-	"weed/storage"
+	"github.com/spf13/cobra"
 )
 
 func newCompact() *cobra.Command {
@@ -19,9 +19,9 @@ func newCompact() *cobra.Command {
 		Example: "weed compact -dir=./data -collection=pictures -volumeId=3",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return at.with(func(offline *storage.Offline) error {
+			return at.with(func(locked *offline.Volume) error {
 				p := newProgress(cmd.ErrOrStderr(), "compacting")
-				done, err := offline.Compact(func(copied, most int64) error {
+				done, err := locked.Compact(func(copied, most int64) error {
 					p.at(copied, most)
 					return cmd.Context().Err()
 				})

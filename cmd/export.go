@@ -11,6 +11,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/export"
 	"weed/storage"
+	"weed/storage/offline"
 )
 
 // exporting is one call of weed export.
@@ -43,7 +44,7 @@ func newExport() *cobra.Command {
 			if err := e.check(); err != nil {
 				return err
 			}
-			return e.at.with(func(offline *storage.Offline) error { return e.run(cmd, offline) })
+			return e.at.with(func(locked *offline.Volume) error { return e.run(cmd, locked) })
 		},
 	}
 	flags := command.Flags()
@@ -85,8 +86,8 @@ func (e *exporting) check() (err error) {
 	return nil
 }
 
-func (e *exporting) run(cmd *cobra.Command, offline *storage.Offline) (err error) {
-	v, err := offline.Open()
+func (e *exporting) run(cmd *cobra.Command, locked *offline.Volume) (err error) {
+	v, err := locked.Open()
 	if err != nil {
 		return err
 	}
@@ -96,11 +97,11 @@ func (e *exporting) run(cmd *cobra.Command, offline *storage.Offline) (err error
 		if err != nil {
 			return err
 		}
-		return e.walk(cmd, v, func(r *storage.Record, b *export.Blob) error { return list.Add(b) }, list.Close)
+		return e.walk(cmd, v, func(r *offline.Record, b *export.Blob) error { return list.Add(b) }, list.Close)
 	}
 	return export.Write(cmd.OutOrStdout(), e.output, func(w io.Writer) error {
 		archive := export.NewTar(w, e.names)
-		return e.walk(cmd, v, func(r *storage.Record, b *export.Blob) error {
+		return e.walk(cmd, v, func(r *offline.Record, b *export.Blob) error {
 			if int64(len(r.Data)) == r.DataSize {
 				return archive.Add(b, bytes.NewReader(r.Data))
 			}
@@ -114,9 +115,9 @@ func (e *exporting) run(cmd *cobra.Command, offline *storage.Offline) (err error
 }
 
 // walk hands what is to be exported to add.
-func (e *exporting) walk(cmd *cobra.Command, v *storage.Volume, add func(*storage.Record, *export.Blob) error, finish func() error) error {
+func (e *exporting) walk(cmd *cobra.Command, v *storage.Volume, add func(*offline.Record, *export.Blob) error, finish func() error) error {
 	p := newProgress(cmd.ErrOrStderr(), "exporting")
-	err := v.List(func(r storage.Record) error {
+	err := offline.List(v, func(r offline.Record) error {
 		if err := cmd.Context().Err(); err != nil {
 			return err
 		}
@@ -141,7 +142,7 @@ func (e *exporting) walk(cmd *cobra.Command, v *storage.Volume, add func(*storag
 	return err
 }
 
-func exportBlob(id blob.VolumeID, r *storage.Record) export.Blob {
+func exportBlob(id blob.VolumeID, r *offline.Record) export.Blob {
 	ttl := r.TTL
 	return export.Blob{FID: blob.FileID{Volume: id, Key: r.Key, Cookie: r.Cookie}, Name: string(r.Name), Mime: string(r.Mime),
 		SizeBytes: r.DataSize, Gzipped: r.Gzipped, Modified: r.LastModified, TTL: ttl, Deleted: r.Deleted, Tombstone: r.Tombstone,

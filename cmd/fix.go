@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weed/storage"
+	"weed/storage/offline"
 )
 
 func newFix() *cobra.Command {
@@ -21,9 +22,9 @@ func newFix() *cobra.Command {
 		Example: "weed fix -dir=./data -collection=pictures -volumeId=3",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return at.with(func(offline *storage.Offline) error {
+			return at.with(func(locked *offline.Volume) error {
 				p := newProgress(cmd.ErrOrStderr(), "reading the log")
-				fixed, err := offline.Fix(func(offset, length int64) error {
+				fixed, err := locked.Fix(func(offset, length int64) error {
 					p.at(offset, length)
 					return cmd.Context().Err()
 				})
@@ -40,7 +41,7 @@ func newFix() *cobra.Command {
 }
 
 // printFixed says what was found, and returns an error if something was lost.
-func printFixed(w io.Writer, fixed *storage.Fixed) error {
+func printFixed(w io.Writer, fixed *offline.Fixed) error {
 	_, err := fmt.Fprintf(w, "%d bytes, %d puts, %d deletes, %d blobs live\n", fixed.LogBytes, fixed.Puts, fixed.Deletes, fixed.Live)
 	for _, d := range fixed.Lost {
 		if err == nil {

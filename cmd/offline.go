@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage"
+	"weed/storage/offline"
 	"weed/takeover/view"
 )
 
@@ -39,15 +40,16 @@ func (f *offlineFlags) id() (blob.VolumeID, error) {
 }
 
 // with locks the directory, calls work, and gives the directory back.
-func (f *offlineFlags) with(work func(*storage.Offline) error) (err error) {
+func (f *offlineFlags) with(work func(*offline.Volume) error) (err error) {
 	id, err := f.id()
 	if err != nil {
 		return err
 	}
-	offline, err := storage.LockOffline(view.FS{FS: vfs.OS, Dirs: []string{f.dir}}, f.dir, f.collection, id, storage.Config{})
+	files := storage.Files{FS: view.FS{FS: vfs.OS, Dirs: []string{f.dir}}, Dir: f.dir, Collection: f.collection, ID: id}
+	locked, err := offline.Lock(files, storage.Config{})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, offline.Close()) }()
-	return work(offline)
+	defer func() { err = errors.Join(err, locked.Close()) }()
+	return work(locked)
 }

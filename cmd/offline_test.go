@@ -48,6 +48,7 @@ func writeVolume(t *testing.T) (dir string, large []byte) {
 	if _, err := v.Delete(2, 0x637037d6); err != nil {
 		t.Fatal(err)
 	}
+	v.Stop()
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,9 +1,6 @@
 package replica
 
 import (
-	"encoding/json"
-	"errors"
-
 	"weed/internal/blob"
 	"weed/replication"
 	"weed/storage"
@@ -25,22 +22,16 @@ func (v *Volume) Leads() bool {
 // Extend is storage.Store.Extend, for a volume that Leads. To its group that is a primary which restarts with writes that were not
 // acknowledged: they count once it Leads again.
 func (s *Set) Extend(id blob.VolumeID, a *storage.Additions) error {
-	var failure error
-	_, err := s.reopen(id, func(blob.VolumeID) (v *storage.Volume, _ error) {
-		v, failure = s.Store.Extend(a, func(text json.RawMessage) bool {
-			kept, err := decodeKept(text)
-			return len(text) == 0 || err == nil && kept.Config.Primary == s.cfg.Self
-		})
-		if v == nil {
-			return nil, storage.ErrNoVolume
-		}
-		return v, nil
+	_, err := s.reopen(id, func(v *Volume) bool { return v.Volume == a.Volume() }, func(blob.VolumeID) (*storage.Volume, error) {
+		text := a.Volume().Kept() // for good, since its writer has ended
+		kept, err := decodeKept(text)
+		return s.Store.Extend(a, len(text) == 0 || err == nil && kept.Config.Primary == s.cfg.Self)
 	})
-	return errors.Join(err, failure)
+	return err
 }
 
 // Yield replaces an Unmerged copy by an empty one, after the primary has taken what it needs. The files stay until it is filled.
 func (s *Set) Yield(id blob.VolumeID) error {
-	_, err := s.reopen(id, s.SetAside)
+	_, err := s.reopen(id, (*Volume).Foreign, s.SetAside)
 	return err
 }

@@ -20,7 +20,7 @@ func (m *Member) beginAnew() {
 	}
 	s := m.set
 	s.call(func() {
-		if _, err := s.reopen(m.id, s.SetAside); err != nil {
+		if _, err := s.reopen(m.id, (*Volume).LostEnd, s.SetAside); err != nil {
 			if !errors.Is(err, storage.ErrNoVolume) { // else an earlier offer has done it
 				s.cfg.Logger.Error("a copy that has lost its end can't be set aside", "volume", m.id, "err", err)
 			}

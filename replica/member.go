@@ -25,8 +25,7 @@ type Member struct {
 
 	status    atomic.Pointer[replication.Status]
 	uncoverer atomic.Int32 // tasks under way after which the group knows that it is not covered
-	released  atomic.Bool
-	retired   atomic.Bool // the volume was closed
+	phase     atomic.Int32 // one of serving, released, retired
 	left      sync.Once
 	rest      atomic.Int32 // one of awake, resting, outside
 
@@ -54,6 +53,13 @@ const (
 	writable disk = iota
 	failed        // it can't, and the group does not know: the copy can still be read
 	givenUp       // the group knows, and nothing that it wants to be written is any more
+)
+
+// The life of a member.
+const (
+	serving  = iota
+	released // it answers no reads any more
+	retired  // and its volume was closed
 )
 
 // How much of the clock a member needs.
@@ -84,25 +90,19 @@ func (m *Member) join(kept replication.Durable, fresh bool) error {
 	s, v := m.set, m.v
 	m.inTask, m.tick = m.takeInbox, m.onTick
 	m.expiring = int(s.cfg.GiveUp / (s.cfg.Lease / ticksPerLease))
-	done := make(chan struct{})
-	posted := v.Post(func() {
-		defer close(done)
+	return v.await(func() error {
 		m.group = replication.NewGroup(m.id, s.cfg.Self, s.leases, kept, replication.Origin(v.Origin()), v.log.End(), fresh, s.now())
 		v.decider, v.fail = m.group, m.fail
 		v.shared.Store(true)
-		if v.ReadOnly()&(storage.CauseDamaged|storage.CauseFiles) != 0 {
+		if v.Unwritable() != nil {
 			m.disk = failed
 		}
 		m.publish()
 		v.member.Store(m)
 		v.carryOut(m.group.Tick(s.now()))
 		m.giveWay()
+		return nil
 	})
-	if !posted {
-		return fmt.Errorf("volume %d: %w", m.id, storage.ErrClosed)
-	}
-	<-done
-	return nil
 }
 
 // accepts returns whether an operation, or a put, may be appended now. ErrWait: it is to be asked for again after the next
@@ -113,10 +113,7 @@ func (v *Volume) accepts(puts bool) error {
 		return fmt.Errorf("%w: %s", storage.ErrReadOnly, v.ReadOnly())
 	}
 	err := v.decider.Accepts(puts)
-	if !errors.Is(err, replication.ErrNotPrimary) {
-		return err
-	}
-	if m == nil {
+	if m == nil || !errors.Is(err, replication.ErrNotPrimary) {
 		return err
 	}
 	if s := m.Status(); s.Role == replication.Follower && s.InSync {
@@ -146,12 +143,9 @@ func (m *Member) Volume() blob.VolumeID { return m.id }
 
 // Look returns how the copy stands now.
 func (m *Member) Look() replication.Status {
-	done := make(chan replication.Status, 1)
-	if !m.v.Post(func() { done <- m.group.Status() }) {
-		m.stir() // so that the closed volume is noticed
-		return m.Status()
-	}
-	return <-done
+	s := m.Status() // all that is known of a closed volume
+	_ = m.v.await(func() error { s = m.group.Status(); return nil })
+	return s
 }
 
 // Status returns the copy's standing, without its lengths and learners: those are of when the standing last changed.
@@ -202,7 +196,7 @@ func (m *Member) onTick() {
 
 // needsTick reports whether the group is to look at the clock. It may be called concurrently with all else.
 func (m *Member) needsTick(now replication.Instant) bool {
-	if m.retired.Load() {
+	if m.phase.Load() == retired {
 		return false
 	}
 	switch m.rest.Load() {
@@ -217,16 +211,16 @@ func (m *Member) needsTick(now replication.Instant) bool {
 // retire ends the part of a copy whose volume was closed. It stays where it is, so that nobody takes the volume for one
 // without copies when it is opened again, until that has a replica.
 func (m *Member) retire() {
-	m.retired.Store(true)
+	m.phase.Store(retired)
 	m.leave()
 }
 
 // leave has the copy claim nothing and answer no reads any more.
 func (m *Member) leave() {
-	m.released.Store(true)
+	m.phase.CompareAndSwap(serving, released)
 	m.left.Do(func() {
 		if !m.v.Post(m.group.Leave) {
-			_ = m.v.Close() // waits for whoever closes the volume, and gets the error: nobody else calls the group then
+			m.v.Stop() // waits for the last turn: nobody else calls the group then
 			m.group.Leave()
 		}
 	})
@@ -262,8 +256,7 @@ func (m *Member) Change(add, forget, drop, lead replication.Server) error {
 	if add != "" && m.v.LostEnd() {
 		return errLostEnd
 	}
-	done := make(chan error, 1)
-	posted := m.v.Post(func() {
+	return m.v.await(func() error {
 		now := m.set.now()
 		order := func(to replication.Server, give func(replication.Server, replication.Instant) ([]replication.Effect, error)) error {
 			if to == "" {
@@ -276,20 +269,15 @@ func (m *Member) Change(add, forget, drop, lead replication.Server) error {
 		if forget != "" {
 			m.group.Forget(forget)
 		}
-		done <- errors.Join(order(add, m.group.Learn), order(lead, m.group.HandOver), order(drop, m.group.Drop))
+		return errors.Join(order(add, m.group.Learn), order(lead, m.group.HandOver), order(drop, m.group.Drop))
 	})
-	if !posted {
-		m.stir() // so that the closed volume is noticed
-		return fmt.Errorf("volume %d: %w", m.id, storage.ErrClosed)
-	}
-	return <-done
 }
 
 // Readable reports whether a blob that is looked up after the call, and after Volume.Settled, may be answered: it
 // finds all that was acknowledged before. To have looked it up before the call is no good: the copy may have caught
 // up in between.
 func (m *Member) Readable() bool {
-	return m.uncoverer.Load() == 0 && !m.released.Load() && m.group.Readable(m.set.now())
+	return m.uncoverer.Load() == 0 && m.phase.Load() == serving && m.group.Readable(m.set.now())
 }
 
 // AwaitEpoch waits until the copy knows a configuration of at least an epoch; false if that takes longer than within.

@@ -66,11 +66,13 @@ func newPuppet(t testing.TB, v *storage.Volume) *puppet {
 	return p
 }
 
-func newFollower(t testing.TB, cfg storage.Config) (*vfs.Mem, *storage.Store, *puppet) {
+func newFollower(t testing.TB, cfg storage.Config) (*vfs.Mem, *testStore, *puppet) {
 	t.Helper()
 	disk := vfs.NewMem()
 	s, v := createStored(t, disk, cfg)
-	return disk, s, newPuppet(t, v)
+	p := newPuppet(t, v)
+	s.writer = p.v
+	return disk, s, p
 }
 
 func (p *puppet) change(f func()) {
@@ -162,28 +164,41 @@ const (
 )
 
 // createTestVolume makes volume 7 in a new store, with the writer of the only copy.
-func createTestVolume(t testing.TB, disk vfs.FS, cfg storage.Config) (*storage.Store, *Volume) {
+func createTestVolume(t testing.TB, disk vfs.FS, cfg storage.Config) (*testStore, *Volume) {
 	t.Helper()
 	s, v := createStored(t, disk, cfg)
-	return s, Serve(v)
+	s.writer = Serve(v)
+	return s, s.writer
+}
+
+// testStore is a store of one volume, whose writer ends before it is closed.
+type testStore struct {
+	*storage.Store
+	writer *Volume
+}
+
+func (s *testStore) Close() error {
+	s.writer.Stop()
+	return s.Store.Close()
 }
 
 // createStored makes volume 7 in a new store, without a writer.
-func createStored(t testing.TB, disk vfs.FS, cfg storage.Config) (*storage.Store, *storage.Volume) {
+func createStored(t testing.TB, disk vfs.FS, cfg storage.Config) (*testStore, *storage.Volume) {
 	t.Helper()
 	s, err := storage.OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 100}}, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = s.Close() })
 	v, err := s.Create(7, "", blob.Placement{}, blob.TTL{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s, v
+	store := &testStore{Store: s}
+	t.Cleanup(func() { _ = store.Close() })
+	return store, v
 }
 
-func reopenTestVolume(t testing.TB, disk vfs.FS) (*storage.Store, *Volume) {
+func reopenTestVolume(t testing.TB, disk vfs.FS) (*testStore, *Volume) {
 	t.Helper()
 	s, err := storage.OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 100}}, storage.Config{})
 	if err != nil {
@@ -193,7 +208,8 @@ func reopenTestVolume(t testing.TB, disk vfs.FS) (*storage.Store, *Volume) {
 	if !ok {
 		t.Fatal("volume 7 does not open")
 	}
-	return s, Serve(v)
+	w := Serve(v)
+	return &testStore{s, w}, w
 }
 
 func closeStore(t testing.TB, s io.Closer) {

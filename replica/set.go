@@ -3,16 +3,22 @@ package replica
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"weed/internal/blob"
+	"weed/internal/vfs"
 	"weed/replica/link"
 	"weed/replication"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // Masters is who decides on configurations.
@@ -57,6 +63,8 @@ type Set struct {
 	mu      sync.Mutex // guards changes of volumes
 	volumes atomic.Pointer[map[blob.VolumeID]*Volume]
 
+	compacting sync.Mutex // held by Compact
+
 	readyMu sync.Mutex                       // guards ready
 	ready   map[replication.Server][]*Member // those that have got something since the last Flush
 
@@ -67,6 +75,20 @@ type Set struct {
 
 	stopSync chan struct{}
 	syncDone chan struct{}
+}
+
+// OpenStore is storage.OpenStore, a few volumes at a time: loading is bound by the processor.
+func OpenStore(fsys vfs.FS, dirs []storage.Directory, cfg storage.Config) (*storage.Store, error) {
+	opening, err := storage.BeginOpen(fsys, dirs, cfg)
+	if err != nil {
+		return nil, err
+	}
+	var loaders sync.WaitGroup
+	for range 4 {
+		loaders.Go(opening.Load)
+	}
+	loaders.Wait()
+	return opening.Store(), nil
 }
 
 // NewSet gives the volumes of a store their writers. Each has one copy until it joins a group. Close ends the writers, and closes
@@ -144,28 +166,47 @@ func (s *Set) Delete(id blob.VolumeID, collection string) error {
 		if m := v.Member(); m != nil {
 			m.leave()
 		}
+		v.Stop()
 	}
 	return s.Store.Delete(id, collection)
 }
 
 // Reopen is storage.Store.Reopen. The volume takes its part in its group again.
-func (s *Set) Reopen(id blob.VolumeID) (*Volume, error) { return s.reopen(id, s.Store.Reopen) }
+func (s *Set) Reopen(id blob.VolumeID) (*Volume, error) {
+	return s.reopen(id, (*Volume).DamagedWhenOpened, s.Store.Reopen)
+}
 
-func (s *Set) reopen(id blob.VolumeID, open func(blob.VolumeID) (*storage.Volume, error)) (*Volume, error) {
+// reopen ends the writer of a volume that is due for it, and serves what open returns. Any other one is storage.ErrNoVolume.
+func (s *Set) reopen(id blob.VolumeID, due func(*Volume) bool, open func(blob.VolumeID) (*storage.Volume, error)) (*Volume, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	again, err := open(id)
-	if err != nil {
-		return nil, err
+	before, ok := s.Volume(id)
+	if !ok || !due(before) {
+		return nil, fmt.Errorf("reopen volume %d: %w", id, storage.ErrNoVolume)
+	}
+	before.Stop()
+	again, openErr := open(id)
+	if again == nil {
+		return nil, openErr
 	}
 	// Until here reads still meet the member that has failed, which answers none.
-	v, before := Serve(again), (*s.volumes.Load())[id]
-	if before != nil && before.Member() != nil {
+	v := Serve(again)
+	var err error
+	if before.Member() != nil {
 		before.Member().retire()
 		_, err = s.join(v, nil)
 	}
 	s.replace(func(m map[blob.VolumeID]*Volume) { m[id] = v })
-	return v, err
+	return v, errors.Join(openErr, err)
+}
+
+// Compact compacts a volume; one at a time, as several directories may be on one disk.
+func (s *Set) Compact(v *Volume, o upkeep.CompactOptions) (upkeep.Compacted, error) {
+	if !s.compacting.TryLock() {
+		return upkeep.Compacted{}, fmt.Errorf("volume %d: %w", v.ID(), storage.ErrCompacting)
+	}
+	defer s.compacting.Unlock()
+	return v.Keeper.Compact(o)
 }
 
 // Close ends all writers after they have decided what waits, and closes the store.
@@ -178,6 +219,14 @@ func (s *Set) Close() error {
 		close(s.stopSync)
 	}
 	<-s.syncDone
+	var closing errgroup.Group
+	closing.SetLimit(16) // each waits for a few syncs
+	for _, v := range *s.volumes.Load() {
+		closing.Go(v.Close)
+	}
+	_ = closing.Wait()  // the store reports all errors
+	s.compacting.Lock() // until one that was under way has removed its files
+	defer s.compacting.Unlock()
 	return s.Store.Close()
 }
 
@@ -245,7 +294,7 @@ func (s *Set) call(f func()) {
 func (s *Set) Release() {
 	for _, v := range *s.volumes.Load() {
 		if m := v.Member(); m != nil {
-			m.released.Store(true)
+			m.phase.CompareAndSwap(serving, released)
 		}
 	}
 	s.sendLetters(s.leases.Release())
@@ -267,7 +316,7 @@ func (s *Set) Join(v *Volume, first *replication.Config) (*Member, error) {
 }
 
 func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
-	if m := v.Member(); m != nil && !m.retired.Load() {
+	if m := v.Member(); m != nil && m.phase.Load() != retired {
 		return m, nil
 	}
 	m := &Member{set: s, v: v, id: v.ID()}
@@ -284,11 +333,7 @@ func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
 }
 
 func (s *Set) replace(change func(map[blob.VolumeID]*Volume)) {
-	old := *s.volumes.Load()
-	next := make(map[blob.VolumeID]*Volume, len(old)+1)
-	for id, v := range old {
-		next[id] = v
-	}
+	next := maps.Clone(*s.volumes.Load())
 	change(next)
 	s.volumes.Store(&next)
 }
@@ -299,59 +344,4 @@ func (s *Set) Member(id blob.VolumeID) *Member {
 		return v.Member()
 	}
 	return nil
-}
-
-// ReadLogOf reads what is shipped: see link.Source.
-func (v *Volume) ReadLogOf(offset int64, p []byte, of *replication.Origin) (int, error) {
-	var origin storage.Origin
-	if of != nil {
-		origin = storage.Origin(*of)
-	}
-	return v.ReadLog(offset, p, origin)
-}
-
-// maxQuickBytes bounds the appends that are taken by who reads them from the connection.
-const maxQuickBytes = 64 << 10
-
-// Flush is called after the frames that came together: the groups that they are for take them now, on the caller's
-// goroutine as far as that is quick.
-func (s *Set) Flush(from replication.Server) {
-	s.readyMu.Lock()
-	ready := s.ready[from]
-	s.ready[from] = nil
-	s.readyMu.Unlock()
-	for _, m := range ready {
-		m.v.help(m.inTask)
-	}
-}
-
-// Receive takes a frame from another server. It is a link.Handler.
-func (s *Set) Receive(from replication.Server, f link.Frame) {
-	if f.Lease != nil {
-		letters := s.leases.Receive(from, *f.Lease, s.now(), func(id blob.VolumeID) {
-			if m := s.Member(id); m != nil {
-				m.uncovered(from)
-			}
-		})
-		s.sendLetters(letters)
-		f.Release()
-		return
-	}
-	if m := s.Member(f.Volume); m != nil {
-		kind := f.Message.Kind
-		if kind == replication.MsgSync && m.v.LostEnd() {
-			m.beginAnew()
-		}
-		quick := kind == replication.MsgAck || kind == replication.MsgAppend && len(f.Message.Bytes) <= maxQuickBytes
-		switch first := m.deliver(from, f); {
-		case first && quick:
-			s.readyMu.Lock()
-			s.ready[from] = append(s.ready[from], m)
-			s.readyMu.Unlock()
-		case first:
-			m.v.Post(m.inTask) // a closed volume takes no messages
-		}
-		return
-	}
-	f.Release()
 }

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/vfs"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // TestCutAndThereAllTheSame: a primary cuts what was not committed, another server leads before that is everywhere and has it
@@ -57,7 +58,7 @@ func TestCutAndThereAllTheSame(t *testing.T) {
 			l.Commit(l.Length())
 		})
 		if c.compact {
-			if _, err := p.v.Compact(storage.CompactOptions{}); err != nil {
+			if _, err := p.v.Compact(upkeep.CompactOptions{}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"fmt"
 	"runtime"
 	"time"
+
+	"weed/storage"
 )
 
 // A volume's writer takes turns: it runs the tasks that were posted, decides the next operations, and does what follows.
@@ -51,6 +54,18 @@ func (v *Volume) Post(task func()) bool {
 	v.tasks = append(v.tasks, task)
 	v.unlock(true)
 	return true
+}
+
+// await runs a task in a turn, and waits for it. The error is the task's, or storage.ErrClosed.
+func (v *Volume) await(task func() error) error {
+	result := make(chan error, 1)
+	if v.Post(func() { result <- task() }) {
+		return <-result
+	}
+	if m := v.Member(); m != nil {
+		m.stir() // so that the clock notices the closed volume
+	}
+	return fmt.Errorf("volume %d: %w", v.ID(), storage.ErrClosed)
 }
 
 // lead takes a turn on the goroutine of a caller whose operation is queued, and who waits for it anyhow. v.mu is held, and

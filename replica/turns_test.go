@@ -110,9 +110,10 @@ func (q *quick) Idle() []replication.Effect {
 
 // Who has its operation decided at once tells that nothing follows, or has it told.
 func TestIdleIsToldAfterALead(t *testing.T) {
-	_, stored := createStored(t, vfs.NewMem(), storage.Config{Sync: storage.SyncNever})
+	s, stored := createStored(t, vfs.NewMem(), storage.Config{Sync: storage.SyncNever})
 	idle := make(chan struct{}, 100)
 	v := ServeUnder(&quick{idle: idle}, func(err error) { t.Error(err) }, stored)
+	s.writer = v
 	for key := range blob.Key(50) {
 		mustPut(t, v, key+1, []byte("x"))
 		select {

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/replication"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // compact has servers compact their copies as the first one does.
@@ -17,7 +18,7 @@ func (c *cluster) compact(servers ...*server) storage.Origin {
 	c.t.Helper()
 	var origin storage.Origin
 	c.eventually("compacted", func() bool {
-		done, err := servers[0].v.Compact(storage.CompactOptions{})
+		done, err := servers[0].v.Compact(upkeep.CompactOptions{})
 		origin = done.Origin
 		if err != nil && !errors.Is(err, replication.ErrNotYet) {
 			c.t.Fatal(err)
@@ -26,7 +27,7 @@ func (c *cluster) compact(servers ...*server) storage.Origin {
 	})
 	for _, s := range servers[1:] {
 		c.eventually("followed", func() bool {
-			_, err := s.v.Compact(storage.CompactOptions{Follow: &origin})
+			_, err := s.v.Compact(upkeep.CompactOptions{Follow: &origin})
 			if err != nil && !errors.Is(err, replication.ErrNotYet) && !errors.Is(err, storage.ErrNotThere) {
 				c.t.Fatal(err)
 			}

@@ -1,18 +1,21 @@
 package replica
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weed/replication"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // Volume is a volume that this server has: its log with what readers need, and the only writer to that log. Methods may be
 // called concurrently, unless they say otherwise.
 type Volume struct {
 	*storage.Volume
+	*upkeep.Keeper
 	gather gather
 	member atomic.Pointer[Member]
 	record atomic.Pointer[replication.Config]
@@ -58,8 +61,8 @@ const (
 	toSync                  // and they are to be synced whatever the policy
 )
 
-// Serve makes the writer of a volume of one copy, which needs neither masters nor other servers. It ends when the volume is
-// closed. A Set does so for its volumes, and has those join their groups that have other copies.
+// Serve makes the writer of a volume of one copy, which needs neither masters nor other servers. It ends with its Close
+// or Stop. A Set does so for its volumes, and has those join their groups that have other copies.
 func Serve(v *storage.Volume) *Volume {
 	w := newVolume(v)
 	w.decider, w.fail = replication.Alone{}, w.withdraw
@@ -79,7 +82,7 @@ func ServeUnder(d Decider, failed func(error), v *storage.Volume) *Volume {
 func newVolume(v *storage.Volume) *Volume {
 	w := &Volume{Volume: v, wake: make(chan struct{}, 1), stopped: make(chan struct{})}
 	w.gather.limit = maxGather
-	w.log = v.Own(w)
+	w.log, w.Keeper = v.Log(), upkeep.New(v, w.Exclusive, w.mayCompact)
 	return w
 }
 
@@ -100,18 +103,31 @@ func (v *Volume) SetRecord(c replication.Config) (changed bool) {
 	return old == nil || old.Epoch != c.Epoch
 }
 
-// MayCompact implements storage.Owner.
-func (v *Volume) MayCompact(floor int64) error {
+// mayCompact returns why the log may not be compacted up to an offset now. It is called in a turn.
+func (v *Volume) mayCompact(floor int64) error {
 	if !v.shared.Load() && (v.Placement().Copies() > 1 || v.Kept() != nil) {
 		return storage.ErrSeveralCopies
 	}
 	return v.decider.MayCompact(floor)
 }
 
-// Compacted implements storage.Owner.
-func (v *Volume) Compacted(o storage.Origin, failure error) {
-	v.decider.Compacted(replication.Origin(o))
-	if failure != nil {
-		v.fail(failure)
-	}
+// Exclusive lends the log to a function, in a turn. The error is that function's, or storage.ErrClosed.
+func (v *Volume) Exclusive(do func(*storage.Log) error) error {
+	return v.await(func() error {
+		before := v.Origin()
+		err := do(v.log)
+		if now := v.Origin(); now != before {
+			v.decider.Compacted(replication.Origin(now))
+		}
+		if errors.Is(err, storage.ErrHalfSwapped) {
+			v.fail(err)
+		}
+		return err
+	})
+}
+
+// Close decides what is queued, ends the writer, and closes the volume's files.
+func (v *Volume) Close() error {
+	v.Stop()
+	return v.Volume.Close()
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/vfs"
 	"weed/storage/record"
 )
 
@@ -48,11 +49,11 @@ func (v *Volume) SizeOf(key blob.Key) (Size, bool) {
 	return size, ok
 }
 
-// expired says whether a needle's time to live is over. It counts from the append, or in volumes that do
-// not know that, from the last modification.
-func (v *Volume) expired(n *Needle) bool { return v.expiredAt(n, v.cfg.Now()) }
+func (v *Volume) expired(n *Needle) bool { return v.ExpiredAt(n, v.cfg.Now()) }
 
-func (v *Volume) expiredAt(n *Needle, now time.Time) bool {
+// ExpiredAt says whether a needle's time to live is over. It counts from the append, or in volumes that do
+// not know that, from the last modification.
+func (v *Volume) ExpiredAt(n *Needle, now time.Time) bool {
 	ttl := n.TTL
 	if ttl.IsZero() {
 		if ttl = v.superblock.TTL; ttl.IsZero() {
@@ -66,4 +67,30 @@ func (v *Volume) expiredAt(n *Needle, now time.Time) bool {
 		return false
 	}
 	return now.Sub(born) >= ttl.Duration()
+}
+
+// OffsetOf returns where in the log the live needle under key begins, in bytes.
+func (v *Volume) OffsetOf(key blob.Key) (int64, bool) {
+	offset, _, ok := v.content.Load().find(key)
+	return offset, ok
+}
+
+// CookieOf returns the cookie of the live needle under key, as the disk has it.
+func (v *Volume) CookieOf(key blob.Key) (cookie blob.Cookie, live bool, err error) {
+	c := v.content.Load()
+	offset, _, live := c.find(key)
+	if !live {
+		return 0, false, nil
+	}
+	h, err := record.ReadHeader(c.dat, offset)
+	return h.Cookie, true, err
+}
+
+// readHeaderOf reads a header that must have the key and the size that the index says.
+func readHeaderOf(f vfs.File, offset int64, key blob.Key, size Size) (record.Header, error) {
+	h, err := record.ReadHeader(f, offset)
+	if err == nil && (h.Key != key || h.Size != size) {
+		err = &CorruptError{Path: f.Name(), Offset: offset, Reason: record.ErrOther.Error()}
+	}
+	return h, err
 }

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -44,8 +43,8 @@ func (v *Volume) HasBareBlobs() bool {
 
 // NewAdditions begins with a record in our form for each bare blob. A volume has one at a time; the caller closes it.
 func (v *Volume) NewAdditions() (*Additions, error) {
-	if cause := v.ReadOnly() & (CauseDamaged | CauseFiles); cause != 0 {
-		return nil, fmt.Errorf("volume %d: %w", v.id, cause.deny())
+	if err := v.Unwritable(); err != nil {
+		return nil, fmt.Errorf("volume %d: %w", v.id, err)
 	}
 	file, err := v.fs.OpenFile(v.base+additionsExtension, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
@@ -96,15 +95,18 @@ func (a *Additions) Close() error {
 	return errors.Join(a.file.Close(), ignoreMissing(a.v.fs.Remove(a.file.Name())))
 }
 
-// Extend is Reopen with additions, all or none of them. leads gets what Log.Save has kept last, and says whether this server may
-// append. The volume is returned if it is open again, also with an error.
-func (s *Store) Extend(a *Additions, leads func(kept json.RawMessage) bool) (*Volume, error) {
+// Volume returns the volume that they are for.
+func (a *Additions) Volume() *Volume { return a.v }
+
+// Extend is Reopen with additions, all or none of them. leads says whether this server may append. The volume is returned if it
+// is open again, also with an error.
+func (s *Store) Extend(a *Additions, leads bool) (*Volume, error) {
 	failure := ErrWait
-	v, err := s.reopen(a.v.id, func(v *Volume) bool { return v == a.v }, func(old *Volume, dir string) (*Volume, error) {
-		if old.closeErr == nil && old.content.Load() == a.content && old.meta.Clean != nil && leads(old.meta.Replication) {
+	v, err := s.reopen(a.v.id, func(v *Volume) bool { return v == a.v }, func(old *Volume) (*Volume, error) {
+		if old.closeErr == nil && old.content.Load() == a.content && old.meta.Clean != nil && leads {
 			failure = a.appendToClosed()
 		}
-		return openVolume(s.fs, dir, old.id, old.collection, s.cfg)
+		return old.files().Open(s.cfg)
 	})
 	return v, errors.Join(err, failure)
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+
 	"weed/storage/record"
 )
 
@@ -45,14 +46,10 @@ func (l *Log) admitAgainstDisk(c *Change) error {
 		return nil
 	}
 	offset := int64(loc.Offset) * record.Alignment
-	var b [record.HeaderSize]byte
-	if err := record.ReadFull(l.v.dat(), b[:], offset); err != nil {
-		return err
-	}
-	h := record.ParseHeader(b[:])
+	h, err := readHeaderOf(l.v.dat(), offset, c.Needle.Key, Size(loc.Size))
 	switch {
-	case h.Key != c.Needle.Key || h.Size != Size(loc.Size):
-		return &CorruptError{Path: l.v.dat().Name(), Offset: offset, Reason: record.ErrOther.Error()}
+	case err != nil:
+		return err
 	case h.Cookie != c.Needle.Cookie && c.Delete:
 		return ErrNotFound
 	case h.Cookie != c.Needle.Cookie:

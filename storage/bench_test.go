@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -180,7 +181,7 @@ func writeManyNeedles(b *testing.B, base string, count int) {
 			b.Fatal(err)
 		}
 		r.Stamp(exampleNs&^record.BatchMask + uint64(i)<<12 + record.BatchNumber(0))
-		idx = idxEntry{key: n.Key, offset: uint32(len(dat) / 8), size: int32(r.Size)}.appendTo(idx)
+		idx = idxfile.Entry{Key: n.Key, Offset: uint32(len(dat) / 8), Size: int32(r.Size)}.AppendTo(idx)
 		dat = r.AppendTo(dat)
 	}
 	m := meta{Clean: &cleanMark{DatBytes: int64(len(dat)), IdxBytes: int64(len(idx))}}

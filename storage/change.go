@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"weed/internal/blob"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -17,7 +18,7 @@ type Change struct {
 	Mate bool
 
 	rec    record.Encoded
-	entry  idxEntry
+	entry  idxfile.Entry
 	offset int64 // of its record in the log, since it was appended first
 }
 

@@ -97,7 +97,7 @@ func TestCompact(t *testing.T) {
 // checkFound scrubs a volume that must be whole.
 func checkFound(t *testing.T, v *Volume) {
 	t.Helper()
-	err := v.Scrub(v.SizeBytes(), nil, func(d Damage) bool { t.Errorf("damage: %+v", d); return false }, nil, func(int64) {})
+	err := v.Scrub(v.SizeBytes(), nil, func(d Damage) bool { t.Errorf("damage: %+v", d); return false }, func(int64) {})
 	if err != nil {
 		t.Error(err)
 	}
@@ -137,9 +137,6 @@ func TestCompactRefused(t *testing.T) {
 	copied.writer()
 	if _, err := s.Compact(8, CompactOptions{}); !errors.Is(err, ErrSeveralCopies) {
 		t.Errorf("volume %d of two copies: %v", copied.ID(), err)
-	}
-	if _, err := s.Compact(9, CompactOptions{}); !errors.Is(err, ErrNoVolume) {
-		t.Errorf("no volume: %v", err)
 	}
 	stop := errors.New("stop")
 	inside := func(int) error {

@@ -39,7 +39,7 @@ func TestConcurrentUse(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				if err := errors.Join(v.SetReadOnly(CauseNoSpace, false), s.Close()); err != nil {
+				if err := errors.Join(v.SetReadOnly(CauseNoSpace, false), s.shut()); err != nil {
 					t.Error(err)
 				}
 				u.closed.Store(true)
@@ -147,7 +147,7 @@ func TestCloseWhileClosing(t *testing.T) {
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
-			if err := v.Close(); err != nil {
+			if err := v.shut(); err != nil {
 				t.Error(err)
 			}
 			if v.meta.Clean == nil {
@@ -155,7 +155,7 @@ func TestCloseWhileClosing(t *testing.T) {
 			}
 		})
 		group.Go(func() {
-			if err := s.Close(); err != nil {
+			if err := s.shut(); err != nil {
 				t.Error(err)
 			}
 		})

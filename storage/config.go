@@ -60,3 +60,6 @@ func (c Config) withDefaults() Config {
 
 // SyncPolicy returns when what is appended is to be durable.
 func (v *Volume) SyncPolicy() SyncPolicy { return v.cfg.Sync }
+
+// Config returns that of the volume, with its defaults filled in.
+func (v *Volume) Config() Config { return v.cfg }

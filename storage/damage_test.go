@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -154,7 +155,7 @@ func waitIdle(v *Volume) {
 	if err := record.ReadFull(v.dat(), b, 0); err != nil {
 		return
 	}
-	want := int64(len(logRecords(v.superblock.Version, b))) * idxEntrySize
+	want := int64(len(logRecords(v.superblock.Version, b))) * idxfile.EntrySize
 	for {
 		if info, err := v.fs.Stat(v.base + ".idx"); err != nil || info.Size() == want {
 			return
@@ -370,7 +371,7 @@ func TestIndexFile(t *testing.T) {
 
 	reversed := func(idx []byte) []byte {
 		var b []byte
-		entries := slices.Collect(slices.Chunk(idx, idxEntrySize))
+		entries := slices.Collect(slices.Chunk(idx, idxfile.EntrySize))
 		for _, e := range slices.Backward(entries) {
 			b = append(b, e...)
 		}
@@ -398,7 +399,7 @@ func TestIndexFile(t *testing.T) {
 		{"of another volume, as long", func(f *volumeFiles) { f.idx = other.idx[:len(f.idx)] }},
 		{"upside down", func(f *volumeFiles) { f.idx = reversed(f.idx) }},
 		{"ahead of the log", func(f *volumeFiles) {
-			f.idx = idxEntry{key: 777, offset: uint32(len(f.dat) / 8), size: 100}.appendTo(f.idx)
+			f.idx = idxfile.Entry{Key: 777, Offset: uint32(len(f.dat) / 8), Size: 100}.AppendTo(f.idx)
 		}},
 	} {
 		for state, f := range map[string]volumeFiles{

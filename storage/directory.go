@@ -3,13 +3,11 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path"
 	"slices"
 	"strings"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
@@ -21,7 +19,7 @@ func (s *Store) openDirectories(dirs []Directory) error {
 		return errors.New("no directory for volumes is given")
 	}
 	for _, d := range dirs {
-		if err := makeDirectory(s.fs, d.Path); err != nil {
+		if err := MakeDirectory(s.fs, d.Path); err != nil {
 			return fmt.Errorf("directory %s can't be made: %w", d.Path, err)
 		}
 		lock, err := s.fs.Lock(path.Join(d.Path, lockName))
@@ -36,8 +34,8 @@ func (s *Store) openDirectories(dirs []Directory) error {
 	return nil
 }
 
-// makeDirectory makes a directory and those above it durably: what is in it can't outlive its name.
-func makeDirectory(fsys vfs.FS, name string) error {
+// MakeDirectory makes a directory and those above it durably: what is in it can't outlive its name.
+func MakeDirectory(fsys vfs.FS, name string) error {
 	parents := []string{path.Dir(name)} // always: the one who made it may have had no time to sync
 	made := false
 	for at := name; ; at = path.Dir(at) {
@@ -60,9 +58,8 @@ func makeDirectory(fsys vfs.FS, name string) error {
 
 // foundVolume is a `.dat` file.
 type foundVolume struct {
-	dir        int
-	id         blob.VolumeID
-	collection string
+	Files
+	dir int
 }
 
 // findVolumes lists the volumes of all directories. Of those with the same id the one in the first
@@ -94,7 +91,7 @@ func (s *Store) findVolumes() (found []foundVolume, files []string, err error) {
 				continue
 			}
 			seen[id] = name
-			found = append(found, foundVolume{i, id, collection})
+			found = append(found, foundVolume{Files{s.fs, d.Path, collection, id}, i})
 		}
 	}
 	return found, files, nil
@@ -108,37 +105,31 @@ func (s *Store) settleSwaps(dir string) error {
 		return fmt.Errorf("directory %s can't be listed: %w", dir, err)
 	}
 	for _, entry := range entries {
-		name := path.Join(dir, entry.Name())
-		base, ok := strings.CutSuffix(name, swapExtension)
-		if !ok {
+		base, ok := strings.CutSuffix(entry.Name(), swapExtension)
+		collection, id, err := blob.ParseVolumeFileName(base)
+		if !ok || err != nil {
 			continue
 		}
-		if err := finishSwap(s.fs, base); err != nil {
-			s.cfg.Logger.Error("what is left of a backup can't be settled", "file", name, "error", err)
+		if err := (Files{s.fs, dir, collection, id}).FinishSwap(); err != nil {
+			s.cfg.Logger.Error("what is left of a backup can't be settled", "file", path.Join(dir, entry.Name()), "error", err)
 		}
 	}
 	return nil
 }
 
-// openVolumes opens all volumes, a few at a time: loading is bound by the processor.
-func (s *Store) openVolumes(found []foundVolume) {
-	volumes := map[blob.VolumeID]*placedVolume{}
-	var mu sync.Mutex // guards volumes
-	var group errgroup.Group
-	group.SetLimit(4)
-	for _, f := range found {
-		group.Go(func() error {
-			v, err := openVolume(s.fs, s.dirs[f.dir].Path, f.id, f.collection, s.cfg)
-			if err != nil {
-				s.cfg.Logger.Error("volume can't be opened and is left alone", "volume", f.id, "error", err)
-				return nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			volumes[f.id] = s.place(v, f.dir)
-			return nil
-		})
+// LockDirectory locks a directory that is there.
+func LockDirectory(fsys vfs.FS, dir string) (io.Closer, error) {
+	if info, err := fsys.Stat(dir); err != nil {
+		return nil, fmt.Errorf("directory %s can't be read: %w", dir, err)
+	} else if !info.IsDir() {
+		return nil, fmt.Errorf("%s is no directory", dir)
 	}
-	_ = group.Wait() // its functions return no errors
-	s.volumes.Store(&volumes)
+	lock, err := fsys.Lock(path.Join(dir, lockName))
+	if errors.Is(err, vfs.ErrLocked) {
+		return nil, fmt.Errorf("directory %s: %w", dir, ErrInUse)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("directory %s can't be locked: %w", dir, err)
+	}
+	return lock, nil
 }

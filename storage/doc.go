@@ -1,13 +1,17 @@
 // Package storage keeps blobs ("needles") on the disks of one server.
 //
-// It owns the bytes: superblock, needles, `.dat`, `.idx` and `.meta` files (FORMAT.md draws them), the
-// index in memory, compaction, repair, and recovery after a crash. It refuses to know anything of HTTP, of the
-// cluster, or of who may read what beyond the cookie.
+// It owns the bytes: the files of a volume (FORMAT.md draws them), the index in memory, and recovery after a crash. It refuses to
+// know anything of HTTP, of the cluster, or of who may read what beyond the cookie.
 //
-// It is passive: it starts no goroutine that outlives a call, and decides nothing about when to write. A Volume is an append-only
-// log with its index, for any number of readers. A put and a delete are both an append, by the volume's only writer: see Log, which
-// is what that one calls, and Owner, by which compactions and repairs get the log for themselves. The writers are in package
-// replica. A Store is the set of volumes in a server's directories.
+// It is passive: it starts no goroutine, keeps no callback, and decides nothing about when to write.
+//
+//	Store       the volumes in a server's directories, and their room
+//	Volume      an append-only log with its index, for any number of readers
+//	Log         its end, for its only writer (package replica): Append, Sync, Publish, Truncate, Swap
+//	Snapshot    what is published at one moment, for long work beside the writer (packages upkeep and offline)
+//	Successor   a log that is to take the place of another
+//
+// Below it, package record reads the log's bytes, idxfile keeps the files that are derived from them, and index finds keys.
 //
 // Invariants:
 //   - What was synced and published is found after any crash. An append that failed is not readable, neither then nor after a
@@ -23,7 +27,7 @@
 //
 //	store, err := storage.OpenStore(vfs.OS, []storage.Directory{{Path: "./data", MaxVolumes: 7}}, storage.Config{})
 //	volume, err := store.Create(3, "pictures", blob.Placement{}, blob.TTL{})
-//	log := volume.Own(writer)
+//	log := volume.Log()
 //	var change storage.Change
 //	err = volume.PreparePut(&change, &storage.Needle{Key: 1, Cookie: 0x637037d6, Data: []byte("hello")})
 //	err = log.Append([]*storage.Change{&change}, nil)

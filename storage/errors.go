@@ -1,6 +1,10 @@
 package storage
 
-import "errors"
+import (
+	"errors"
+
+	"weed/storage/record"
+)
 
 // The kinds of failure that callers branch on.
 var (
@@ -14,7 +18,7 @@ var (
 	// address (32 GiB).
 	ErrFull = errors.New("volume is full")
 	// ErrNoSpace: the disk has no room left.
-	ErrNoSpace = errors.New("no space left on the disk")
+	ErrNoSpace = record.ErrNoSpace
 	// ErrWait: nothing is taken now, but will be soon.
 	ErrWait = errors.New("wait")
 	// ErrUnsettled: a replicated volume took nothing for too long. The operation changed nothing.
@@ -22,6 +26,14 @@ var (
 	// ErrOutcomeUnknown: it was not settled in time whether a replicated operation has happened. It will be settled
 	// in the same way on all copies.
 	ErrOutcomeUnknown = errors.New("outcome unknown: the copies of the volume are out of touch, and will settle it alike")
+	// ErrCompacting: the volume, or another one on its disks, is being compacted.
+	ErrCompacting = errors.New("a compaction is under way")
+	// ErrCompacted: a log was replaced by one without what was deleted; offsets mean something else now.
+	ErrCompacted = errors.New("the volume was compacted meanwhile")
+	// ErrSeveralCopies: the log has copies elsewhere, and nothing here is in touch with them.
+	ErrSeveralCopies = errors.New("the volume has, or had, copies on other servers, and one copy is not compacted alone")
+	// ErrHalfSwapped: the disk failed while a Successor took the log's place. The volume is read-only until it is opened again.
+	ErrHalfSwapped = errors.New("the disk failed while the log was replaced")
 	// ErrClosed: the volume or store was closed.
 	ErrClosed = errors.New("closed")
 	// ErrVolumeExists: a volume of that id is here already.

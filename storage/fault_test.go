@@ -46,7 +46,7 @@ func (w workload) run(disk *vfs.Mem, m *model) {
 	} else {
 		w.tell()
 	}
-	if s.Close() != nil {
+	if s.shut() != nil {
 		w.tell()
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -69,9 +70,9 @@ func FuzzIdx(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, version byte, datLength, loose int64) {
 		check := idxCheck{version: Version(version%3 + 1), firstNeedle: 8, datLength: datLength, looseBytes: loose, looseLength: datLength}
 		entries := 0
-		load, err := loadIdx(fuzzFile(t, b), check, func(e idxEntry) {
+		load, err := loadIdx(idxfile.File{Idx: fuzzFile(t, b), Length: int64(len(b))}, check, func(e *idxfile.Row) {
 			entries++
-			if int64(e.offset)*8 > max(datLength, 0) || !e.deleted() && int64(e.offset)*8+16+int64(e.size) > datLength {
+			if int64(e.Offset)*8 > max(datLength, 0) || !e.Deleted() && int64(e.Offset)*8+16+int64(e.Size) > datLength {
 				t.Fatalf("%+v points outside of %d bytes", e, datLength)
 			}
 		})

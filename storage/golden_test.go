@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -307,10 +308,10 @@ d4598eed 0000000000000023 00000000 2c775665 18ea64383d07b2c8 00000000`), ""))
 	tombstone.Stamp(0x18ea64383d07b2c8)
 	at := len(got)
 	got = put.AppendTo(got)
-	idx := idxEntry{key: n.Key, offset: uint32(at / 8), size: int32(put.Size)}.appendTo(nil)
+	idx := idxfile.Entry{Key: n.Key, Offset: uint32(at / 8), Size: int32(put.Size)}.AppendTo(nil)
 	at = len(got)
 	got = tombstone.AppendTo(got)
-	idx = idxEntry{key: n.Key, offset: uint32(at / 8), size: tombstoneSize}.appendTo(idx)
+	idx = idxfile.Entry{Key: n.Key, Offset: uint32(at / 8), Size: idxfile.Tombstone}.AppendTo(idx)
 	if !bytes.Equal(got, want) {
 		t.Errorf("encoded\n%x, want\n%x", got, want)
 	}

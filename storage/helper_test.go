@@ -15,6 +15,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -77,7 +78,7 @@ func openTestVolume(t testing.TB, disk vfs.FS, cfg Config) (*Store, *Volume) {
 
 func closeStore(t testing.TB, s *Store) {
 	t.Helper()
-	if err := s.Close(); err != nil {
+	if err := s.shut(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -187,7 +188,7 @@ func wantIdxAgrees(t testing.TB, disk vfs.FS, base string) {
 		if size == 0 {
 			size = -1
 		}
-		want = idxEntry{key: r.Key, offset: uint32(r.Offset / 8), size: size}.appendTo(want)
+		want = idxfile.Entry{Key: r.Key, Offset: uint32(r.Offset / 8), Size: size}.AppendTo(want)
 	}
 	if !bytes.Equal(idx, want) {
 		t.Errorf("%s.idx has %d bytes, %d records want %d; equal up to %d", base, len(idx), len(want)/16, len(want), commonPrefix(idx, want))

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"path"
+
+	"weed/storage/record"
 )
 
 // identityName is the file in each directory that says whose it is. Files that are moved by hand leave it behind; a copy
@@ -77,7 +79,7 @@ func (s *Store) writeIdentity(dir string, own Identity) {
 	}
 	if err != nil {
 		s.cfg.Logger.Error("the identity of this server is not in its directory: keep its address until it is", "directory", dir,
-			"error", diskError(err))
+			"error", record.DiskError(err))
 	}
 }
 

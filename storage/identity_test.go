@@ -26,7 +26,7 @@ func identify(t *testing.T, disk vfs.FS, address string, dirs ...string) (own Id
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Close(); err != nil {
+	if err := s.shut(); err != nil {
 		t.Fatal(err)
 	}
 	return own, lines.String()
@@ -68,7 +68,7 @@ func TestRenamedServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	renamed := s.Rename(own, "server-x:1")
-	if err := s.Close(); err != nil {
+	if err := s.shut(); err != nil {
 		t.Fatal(err)
 	}
 	if renamed.ID != own.ID || renamed.Name != "server-x:1" {
@@ -101,7 +101,7 @@ func TestStrangeIdentities(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer s.Close()
+			defer s.shut()
 			own, err := s.Identify("a:1")
 			if !errors.Is(err, row.err) || (lines.Len() > 0) != row.logged {
 				t.Fatalf("%+v, %v, log: %s", own, err, &lines)

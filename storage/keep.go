@@ -3,14 +3,11 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"path"
 )
 
 // maxKeptBytes bounds a file of KeepFile.
-const maxKeptBytes = 1 << 20
+const maxKeptBytes = maxMetaBytes
 
 // KeepFile writes a small file of its owner's into every directory, so that after a crash each has the old one or the new
 // one. Names begin with ".weed.".
@@ -28,20 +25,10 @@ func (s *Store) KeepFile(name string, content []byte) error {
 // KeptFiles returns what the directories have of a file of KeepFile: one element for each that has it.
 func (s *Store) KeptFiles(name string) (contents [][]byte, err error) {
 	for _, d := range s.dirs {
-		f, e := s.fs.OpenFile(path.Join(d.Path, name), os.O_RDONLY, 0)
-		if errors.Is(e, fs.ErrNotExist) {
-			continue
+		content, e := readSmallFile(s.fs, path.Join(d.Path, name))
+		if err = errors.Join(err, ignoreMissing(e)); e == nil {
+			contents = append(contents, content)
 		}
-		var content []byte
-		if e == nil {
-			content, e = io.ReadAll(io.NewSectionReader(f, 0, maxKeptBytes))
-			e = errors.Join(e, f.Close())
-		}
-		if e != nil {
-			err = errors.Join(err, fmt.Errorf("read %s in %s: %w", name, d.Path, e))
-			continue
-		}
-		contents = append(contents, content)
 	}
 	return contents, err
 }

@@ -87,13 +87,9 @@ func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, 
 	if !ok {
 		return nil, 0, v.absent(key)
 	}
-	var head [record.HeaderSize]byte
-	if err := record.ReadFull(c.dat, head[:], offset); err != nil {
+	h, err := readHeaderOf(c.dat, offset, key, size)
+	if err != nil {
 		return nil, 0, v.closedError(err)
-	}
-	h := record.ParseHeader(head[:])
-	if h.Key != key || h.Size != size {
-		return nil, 0, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: record.ErrOther.Error()}
 	}
 	if h.Cookie != cookie {
 		return nil, 0, ErrNotFound

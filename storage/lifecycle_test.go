@@ -30,7 +30,7 @@ func TestFailDelete(t *testing.T) {
 		}
 		before := disk.OpCount()
 		disk.FailAt(before+n, syscall.EIO)
-		err := s.Delete(7, "")
+		err := s.drop(7, "")
 		reached := disk.OpCount() >= before+n
 		disk.SetFault(nil)
 		for what, image := range images(disk, uint64(n), 4) {
@@ -51,7 +51,7 @@ func TestFailDelete(t *testing.T) {
 			}
 			closeStore(t, s)
 		}
-		if err := s.Close(); err != nil {
+		if err := s.shut(); err != nil {
 			t.Error(err)
 		}
 		if !reached {
@@ -264,7 +264,7 @@ func TestNoFileStaysOpen(t *testing.T) {
 		s, err := OpenStore(counted, []Directory{{Path: testDir, MaxVolumes: 2}}, Config{})
 		if err == nil {
 			_, _ = s.Create(8, "", blob.Placement{}, blob.TTL{}) // may fail
-			_ = s.Close()                                        // may fail
+			_ = s.shut()                                         // may fail
 		}
 		for c := range counted.open {
 			t.Errorf("fault %d: %s stays open", n, c.Name())
@@ -299,7 +299,7 @@ func TestSyncOnceFailed(t *testing.T) {
 				t.Errorf("next put: %v", err)
 			}
 			wantData(t, v, 2, nil)
-			if err := s.Close(); err == nil {
+			if err := s.shut(); err == nil {
 				t.Error("closes as if all were well")
 			}
 			s, v = openTestVolume(t, disk, Config{})
@@ -370,10 +370,10 @@ func withoutLocks(t *testing.T, disk *vfs.Mem) *vfs.Mem {
 func TestDeleteAgainstSetReadOnly(t *testing.T) {
 	disk := vfs.NewMem()
 	s, v := createTestVolume(t, disk, Config{})
-	if err := s.Delete(7, "other"); !errors.Is(err, ErrNoVolume) {
+	if err := s.drop(7, "other"); !errors.Is(err, ErrNoVolume) {
 		t.Errorf("delete of another collection's: %v", err)
 	}
-	if err := s.Delete(7, ""); err != nil {
+	if err := s.drop(7, ""); err != nil {
 		t.Fatal(err)
 	}
 	if err := v.SetReadOnly(CauseOperator, true); !errors.Is(err, ErrClosed) {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"path"
+
+	"weed/storage/record"
 )
 
 // limitName is the file in each directory that carries the size limit over a restart.
@@ -35,11 +37,8 @@ func (s *Store) SetSizeLimit(bytes int64) error {
 	}
 	s.sizeLimitBytes.Store(bytes)
 	text, err := json.Marshal(limitFile{limitVersion, bytes})
-	for _, d := range s.dirs {
-		err = errors.Join(err, writeFileAtomic(s.fs, path.Join(d.Path, limitName), append(text, '\n')))
-	}
-	if err != nil {
-		return fmt.Errorf("write down the size limit of volumes: %w", diskError(err))
+	if err = errors.Join(err, s.KeepFile(limitName, append(text, '\n'))); err != nil {
+		return fmt.Errorf("write down the size limit of volumes: %w", record.DiskError(err))
 	}
 	return nil
 }

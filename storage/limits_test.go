@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -34,7 +35,7 @@ func TestFull(t *testing.T) {
 	if _, err := dat.WriteAt(r.AppendTo(nil), offset); err != nil {
 		t.Fatal(err)
 	}
-	writeTestFile(t, disk, testBase+".idx", idxEntry{key: 1, offset: uint32(offset / 8), size: int32(r.Size)}.appendTo(nil))
+	writeTestFile(t, disk, testBase+".idx", idxfile.Entry{Key: 1, Offset: uint32(offset / 8), Size: int32(r.Size)}.AppendTo(nil))
 	m := meta{Foreign: true, Clean: &cleanMark{DatBytes: offset + r.Length, IdxBytes: 16}}
 	if err := m.write(disk, testBase+".meta"); err != nil {
 		t.Fatal(err)

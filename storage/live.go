@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 
 	"weed/internal/blob"
@@ -26,7 +27,7 @@ type LiveNeedle struct {
 func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle) bool) error {
 	c := v.content.Load() // of one log, also if it is compacted meanwhile
 	file := c.dat
-	cold := &coldFile{File: c.dat, pace: pace}
+	cold := &record.ColdFile{File: c.dat, Pace: pace}
 	if verify {
 		file = cold
 	}
@@ -40,8 +41,8 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 		for key, loc := range m.ByOffset(place(from), place(end)) {
 			n, err := v.lookLive(file, before, key, loc, verify, *scratch)
 			switch {
-			case cold.stopped != nil:
-				return cold.stopped
+			case cold.Stopped != nil:
+				return cold.Stopped
 			case errors.Is(err, fs.ErrClosed):
 				return v.closedError(err)
 			case err != nil:
@@ -64,13 +65,9 @@ func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.L
 		err := v.verifyLive(file, &n, loc, scratch[:length])
 		return n, err
 	}
-	var head [record.HeaderSize]byte
-	if err := record.ReadFull(file, head[:], n.Offset); err != nil {
+	h, err := readHeaderOf(file, n.Offset, key, Size(loc.Size))
+	if err != nil {
 		return n, err
-	}
-	h := record.ParseHeader(head[:])
-	if h.Key != key || h.Size != Size(loc.Size) {
-		return n, &CorruptError{Path: file.Name(), Offset: n.Offset, Reason: record.ErrOther.Error()}
 	}
 	n.Cookie = h.Cookie
 	l, err := record.ReadLayout(file, v.superblock.Version, n.Offset, h)
@@ -106,4 +103,28 @@ func (v *Volume) verifyLive(file vfs.File, n *LiveNeedle, loc index.Location, b 
 	whole.Name, whole.Mime, whole.Pairs = bytes.Clone(whole.Name), bytes.Clone(whole.Mime), bytes.Clone(whole.Pairs)
 	n.Needle = whole
 	return nil
+}
+
+// ChecksumLog goes on with the CRC32-C of the log, which is crc below offset or where the caller began, over the
+// next length bytes, which are committed. It reads the disk and not the page cache, and returns also how many of the bytes it got
+// to before pace ended it, which is no error. ErrCompacted: the log was replaced meanwhile.
+func (v *Volume) ChecksumLog(offset, length int64, crc uint32, pace Pace) (sum uint32, n int64, err error) {
+	file := &record.ColdFile{File: v.dat(), Pace: pace}
+	scratch := record.Scratch.Get().(*[]byte)
+	defer record.Scratch.Put(scratch)
+	for sum = crc; n < length; {
+		b := (*scratch)[:min(int64(len(*scratch)), length-n)]
+		if err := record.ReadFull(file, b, offset+n); err != nil {
+			if file.Stopped == nil {
+				return sum, n, v.closedError(err)
+			}
+			break
+		}
+		sum = record.UpdateChecksum(sum, b)
+		n += int64(len(b))
+	}
+	if v.dat() != file.File {
+		return sum, n, fmt.Errorf("volume %d: %w", v.id, ErrCompacted)
+	}
+	return sum, n, nil
 }

@@ -3,15 +3,15 @@ package storage
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"weed/internal/blob"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
-// Log is the end of a volume's log, for the one that writes to it (see Owner). It is passive: each method does its work
+// Log is the end of a volume's log, for the one that writes to it. It is passive: each method does its work
 // on the goroutine of its caller, and nothing here decides when to append or when an append is committed.
 //
 //	Append | Write    bytes are at the end of the file, and no reader sees them
@@ -21,9 +21,11 @@ import (
 //
 // Only one goroutine at a time may use it, Sync apart. Offsets are log offsets, which no compaction changes: see Origin.
 type Log struct {
-	v     *Volume
-	idx   *idxWriter
-	dirty atomic.Bool // the file was changed since the last sync
+	v        *Volume
+	idx      *idxfile.Writer
+	gaps     bool        // idx lacks records that were damaged when the volume was opened
+	idxFails bool        // the last Flush has failed, and that was logged
+	dirty    atomic.Bool // the file was changed since the last sync
 
 	syncMu  sync.Mutex // guards syncErr; one sync at a time, so that a failure is not taken for another's
 	syncErr error      // of the first sync that failed
@@ -42,9 +44,8 @@ type Log struct {
 	accepted []*Change
 }
 
-func newLog(v *Volume, idx *idxWriter, end int64, lastNs uint64) *Log {
-	return &Log{v: v, idx: idx, end: end, whole: end, lastNs: lastNs, inBatch: map[blob.Key]*Change{}}
-}
+// Log returns the end of the volume's log, for its only writer.
+func (v *Volume) Log() *Log { return v.log }
 
 // Append checks each change of a batch against the state that the ones before it leave, and writes those that are
 // possible at the end of the log with as few system calls as can be. The others have an Err; noPuts, if it is not nil, is
@@ -72,12 +73,12 @@ func (l *Log) Append(batch []*Change, noPuts error) error {
 
 // Publish lets readers find what lies below an offset, as far as records are whole there.
 func (l *Log) Publish(to int64) {
-	v, entries := l.v, l.pending.entries
-	to -= v.Origin().Skipped
+	v, c, entries := l.v, l.v.content.Load(), l.pending.entries
+	to -= c.origin.Skipped
 	n := 0
 	for n < len(entries) && entries[n].end <= to {
-		v.apply(entries[n].idxEntry)
-		l.idx.add(entries[n].idxEntry)
+		c.apply(entries[n].Entry)
+		l.idx.Add(entries[n].Entry)
 		n++
 	}
 	if n == 0 {
@@ -106,12 +107,13 @@ func (l *Log) Sync() error {
 }
 
 // Flush writes what the index file lacks of what is published. That bounds how much of the log the next start reads after
-// a kill. With sums it also writes the checksum of the last, unfinished run of records.
-func (l *Log) Flush(sums bool) {
-	l.flushIdx()
-	if sums {
-		l.idx.flushSums(true)
+// a kill. Checksums wait until some have gathered, unless all is asked for.
+func (l *Log) Flush(all bool) {
+	err := l.idx.Flush(all)
+	if err != nil && !l.idxFails {
+		l.v.cfg.Logger.Warn("index file can't be written; it is completed when the disk has room, or at the next start", "volume", l.v.id, "error", err)
 	}
+	l.idxFails = err != nil
 }
 
 // End returns where the log ends, with what is not published.
@@ -126,35 +128,22 @@ func (l *Log) Pending() int { return len(l.pending.entries) }
 // Save keeps what the writer must know after a restart, durably. elsewhere says that other servers hold all that was
 // acknowledged, too, so that a log whose end a power cut has torn may lose that end: see FORMAT.md.
 func (l *Log) Save(kept json.RawMessage, elsewhere bool) error {
-	v := l.v
-	v.metaMu.Lock()
-	defer v.metaMu.Unlock()
-	if v.metaClosed {
-		return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
-	}
-	m := v.meta
-	m.Replication, m.Elsewhere = kept, elsewhere
-	if err := m.write(v.fs, v.base+".meta"); err != nil {
-		return fmt.Errorf("keep the state of volume %d's replication: %w", v.id, diskError(err))
-	}
-	v.meta = m
-	return nil
+	return l.v.changeMeta(func(m *meta) bool {
+		m.Replication, m.Elsewhere = kept, elsewhere
+		return true
+	})
 }
 
 // Kept returns what Save has kept, nil for nothing.
-func (v *Volume) Kept() json.RawMessage {
-	v.metaMu.Lock()
-	defer v.metaMu.Unlock()
-	return v.meta.Replication
-}
+func (v *Volume) Kept() json.RawMessage { return v.currentMeta().Replication }
 
-// close makes all durable and closes the index file, whose length it returns.
-func (l *Log) close() (idxBytes int64, err error) {
-	if err = l.cut(); err == nil {
+// close makes all durable and closes the index file.
+func (l *Log) close() error {
+	err := l.cut()
+	if err == nil {
 		err = l.Sync()
 	}
-	idxBytes, idxErr := l.idx.close()
-	return idxBytes, errors.Join(err, idxErr)
+	return errors.Join(err, l.idx.Close())
 }
 
 const (
@@ -215,10 +204,7 @@ func (l *Log) accept(batch []*Change, noPuts error) (end int64) {
 		if l.v.superblock.Version == Version3 {
 			c.Needle.AppendAtNs = at
 		}
-		c.entry = idxEntry{key: c.Needle.Key, offset: uint32(end / record.Alignment), size: int32(c.rec.Size), rest: c.rec.RestSum()}
-		if c.Delete {
-			c.entry.size = tombstoneSize
-		}
+		c.entry = idxfile.EntryOf(record.Header{Key: c.Needle.Key, Size: c.rec.Size}, end, c.rec.Sum())
 		c.offset = end + skipped
 		end += c.rec.Length
 		l.lastNs = at

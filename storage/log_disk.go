@@ -4,15 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"syscall"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // fail gives the accepted changes of a batch, and those that were refused because of them, the disk's error, which it
 // returns. It takes back what was written and keeps the volume from taking more.
 func (l *Log) fail(batch []*Change, err error) error {
-	err = fmt.Errorf("append to volume %d: %w", l.v.id, diskError(err))
+	err = fmt.Errorf("append to volume %d: %w", l.v.id, record.DiskError(err))
 	l.diskFailed(err)
 	for _, c := range batch {
 		if c.Err == nil || c.Mate {
@@ -74,31 +74,9 @@ func (l *Log) cut() error {
 	return nil
 }
 
-func (l *Log) flushIdx() {
-	if l.idx.err != nil {
-		return
-	}
-	was := l.idx.late
-	if err := l.idx.flush(); err != nil && l.idx.late {
-		if !was {
-			l.v.cfg.Logger.Warn("index file waits for room on the disk", "volume", l.v.id, "error", err)
-		}
-	} else if err != nil {
-		l.v.cfg.Logger.Error("index file is not written any more; the next start completes it", "volume", l.v.id, "error", err)
-	}
-}
-
 // syncFailed takes note of a sync that failed. l.syncMu is held.
 func (l *Log) syncFailed(err error) error {
-	l.syncErr = fmt.Errorf("sync volume %d: %w", l.v.id, diskError(err))
+	l.syncErr = fmt.Errorf("sync volume %d: %w", l.v.id, record.DiskError(err))
 	l.v.turnReadOnly(CauseDamaged, l.syncErr)
 	return l.syncErr
-}
-
-// diskError gives a full disk its kind.
-func diskError(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%w: %w", ErrNoSpace, err)
-	}
-	return err
 }

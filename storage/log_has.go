@@ -21,22 +21,17 @@ func (l *Log) Has(c *Change) (bool, error) {
 	if at+record.HeaderSize > l.whole {
 		return false, nil
 	}
-	var b [record.HeaderSize]byte
-	if err := record.ReadFull(l.v.dat(), b[:], at); err != nil {
-		return false, err
-	}
-	h := record.ParseHeader(b[:])
+	h, err := record.ReadHeader(l.v.dat(), at)
 	trailer := at + record.HeaderSize + int64(h.Size) + record.ChecksumSize
 	switch {
-	case h.Key != c.Needle.Key || h.Cookie != c.Needle.Cookie:
-		return false, nil
+	case err != nil || h.Key != c.Needle.Key || h.Cookie != c.Needle.Cookie:
+		return false, err
 	case l.v.superblock.Version != Version3:
 		return false, errMoved // no times tell it from another one
 	case trailer+record.TimestampSize > l.whole:
 		return false, nil
 	}
-	if err := record.ReadFull(l.v.dat(), b[:record.TimestampSize], trailer); err != nil {
-		return false, err
-	}
-	return binary.BigEndian.Uint64(b[:]) == c.Needle.AppendAtNs, nil
+	var b [record.TimestampSize]byte
+	err = record.ReadFull(l.v.dat(), b[:], trailer)
+	return binary.BigEndian.Uint64(b[:]) == c.Needle.AppendAtNs, err
 }

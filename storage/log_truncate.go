@@ -3,9 +3,8 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"io"
-	"sort"
 
+	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
 )
@@ -40,7 +39,7 @@ func (l *Log) Truncate(to int64) error {
 	l.pending.keep(n)
 	l.end, l.uncut = to, true
 	if err := l.cut(); err != nil {
-		err = fmt.Errorf("cut volume %d: %w", v.id, diskError(err))
+		err = fmt.Errorf("cut volume %d: %w", v.id, record.DiskError(err))
 		l.diskFailed(err)
 		return err
 	}
@@ -50,84 +49,43 @@ func (l *Log) Truncate(to int64) error {
 // rewind takes back the records that were published and end behind an offset: in the index file, durably, in the
 // index, and in what a clean shutdown vouched for.
 func (l *Log) rewind(to int64) error {
-	v := l.v
-	if _, err := l.mendIdx(); err != nil {
-		return err
+	v, clean := l.v, l.v.currentMeta().Clean
+	loader, left, err := l.loadUpTo(to)
+	if err == nil && clean != nil && clean.DatBytes > left.DatBytes {
+		err = v.markClean(left.DatBytes, min(left.IdxBytes, clean.IdxBytes))
 	}
-	idxBytes, end, err := l.idxLengthAt(to)
-	if err != nil {
-		return err
-	}
-	v.metaMu.Lock()
-	if v.meta.Clean != nil && v.meta.Clean.DatBytes > end {
-		err = v.markClean(end, min(idxBytes, v.meta.Clean.IdxBytes))
-	}
-	v.metaMu.Unlock()
 	if err == nil {
-		err = l.idx.truncate(idxBytes)
+		err = l.idx.Truncate(left.IdxBytes)
 	}
 	if err != nil {
 		return err
 	}
-	loader, err := l.loadIdxAgain()
-	if err != nil {
-		return err
-	}
-	v.publishIndex(loader)
-	v.setLength(end)
+	v.content.Store(newContent(v.dat(), loader, v.Origin()))
+	v.setLength(left.DatBytes)
 	v.readOnly.noteFilled(v.cfg.Now)
 	return nil
 }
 
-// idxLengthAt returns how long the index file is up to the last record that ends at an offset or before it, and where
-// that record ends.
-func (l *Log) idxLengthAt(to int64) (idxBytes, end int64, err error) {
-	loose, end := int64(0), l.v.superblock.Length()
-	if l.v.foreign && l.v.meta.Clean != nil { // entries in any order
-		loose, end = l.v.meta.Clean.IdxBytes, l.v.meta.Clean.DatBytes
+// loadUpTo loads the entries of the records that end at an offset or before it. It returns how long both files are with them.
+func (l *Log) loadUpTo(to int64) (_ *index.Loader, left cleanMark, err error) {
+	left.DatBytes = l.v.superblock.Length()
+	if m := l.v.currentMeta(); m.Foreign && m.Clean != nil { // these entries come in any order, and all of them stay
+		left = *m.Clean
 	}
-	endOf := func(i int) int64 {
-		var b [idxEntrySize]byte
-		if e := record.ReadFull(l.idx.f, b[:], loose+int64(i)*idxEntrySize); e != nil {
-			err = e
-			return to + 1
+	if left.DatBytes > to {
+		return nil, left, &CorruptError{Path: l.v.dat().Name(), Offset: to, Reason: "it would have to be cut where another program wrote it"}
+	}
+	err = l.idx.Flush(true)
+	loader, rows := index.NewLoader(), l.idx.Read(0)
+	for err == nil && rows.Next() {
+		with := cleanMark{DatBytes: rows.Row.End(l.v.superblock.Version), IdxBytes: (rows.Row.Number + 1) * idxfile.EntrySize}
+		if with.IdxBytes > left.IdxBytes {
+			if with.DatBytes > to {
+				break
+			}
+			left = with
 		}
-		e := parseIdxEntry(b[:])
-		return int64(e.offset)*record.Alignment + record.LengthOf(l.v.superblock.Version, e.bodySize())
+		loader.Put(rows.Row.Key, rows.Row.Location())
 	}
-	n := sort.Search(int((l.idx.at-loose)/idxEntrySize), func(i int) bool { return endOf(i) > to })
-	if n > 0 && err == nil {
-		end = endOf(n - 1)
-	}
-	if err == nil && end > to {
-		err = &CorruptError{Path: l.v.dat().Name(), Offset: to, Reason: "it would have to be cut where another program wrote it"}
-	}
-	return loose + int64(n)*idxEntrySize, end, err
-}
-
-// loadIdxAgain reads the whole index file.
-func (l *Log) loadIdxAgain() (*index.Loader, error) {
-	loader := index.NewLoader()
-	err := readIdx(io.NewSectionReader(l.idx.f, 0, l.idx.at), func(e idxEntry) { e.loadInto(loader) })
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", l.idx.f.Name(), err)
-	}
-	return loader, nil
-}
-
-// readIdx hands each entry of an index file that is known to be good to apply.
-func readIdx(from io.Reader, apply func(idxEntry)) error {
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := io.ReadFull(from, buf)
-		for i := 0; i+idxEntrySize <= n; i += idxEntrySize {
-			apply(parseIdxEntry(buf[i:]))
-		}
-		switch {
-		case err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF):
-			return nil
-		case err != nil:
-			return err
-		}
-	}
+	return loader, left, errors.Join(err, rows.Err)
 }

@@ -3,16 +3,15 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"math"
-	"sync"
 
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
 // Write appends bytes of another copy's log at an offset, which must be the end of this one. The records in them are
 // checked as far as they are whole. After an error, ErrCorrupt or the disk's, the bytes are not part of the log; a disk that
-// fails makes the volume read-only. old says that the bytes have been on the other copy's disk for a while, so that what no
-// checksum covers in them is to be compared with further copies.
+// fails makes the volume read-only. old says that the bytes have been on the other copy's disk for a while, so that their
+// sums are record.Secondhand.
 func (l *Log) Write(offset int64, b []byte, old bool) error {
 	if offset != l.End() {
 		return fmt.Errorf("append to volume %d at byte %d, which is %d long", l.v.id, offset, l.End())
@@ -33,7 +32,7 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 	}
 	l.end, l.whole = at, whole
 	l.pending.keep(entries)
-	err = fmt.Errorf("append to volume %d: %w", l.v.id, diskError(err))
+	err = fmt.Errorf("append to volume %d: %w", l.v.id, record.DiskError(err))
 	if !errors.Is(err, ErrCorrupt) {
 		l.diskFailed(err)
 	}
@@ -43,37 +42,27 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 
 // parse notes the records that are whole now; b are the file's bytes from at on, and old is that of Write.
 func (l *Log) parse(b []byte, at int64, old bool) error {
+	version := l.v.superblock.Version
+	inMemory := record.ScannerOver(l.v.dat(), version, b, at)
 	for l.end-l.whole >= record.HeaderSize {
-		var head [record.HeaderSize]byte
-		inside := l.whole >= at
-		if inside {
-			copy(head[:], b[l.whole-at:])
-		} else if err := record.ReadFull(l.v.dat(), head[:], l.whole); err != nil {
+		s := &inMemory
+		if l.whole < at { // the record came in more than one piece
+			window := record.Scratch.Get().(*[]byte)
+			defer record.Scratch.Put(window) // only the first record can be such
+			s = &record.Scanner{File: l.v.dat(), Version: version, End: l.end, Window: *window}
+		}
+		r, verdict, err := s.Check(l.whole)
+		switch {
+		case err != nil:
 			return err
-		}
-		r := record.Record{Header: record.ParseHeader(head[:]), Offset: l.whole}
-		r.Length = record.LengthOf(l.v.superblock.Version, r.Size)
-		if r.Header == (record.Header{}) || r.Size > math.MaxInt32 || l.whole+r.Length > MaxVolumeSizeBytes {
-			return &CorruptError{Path: l.v.dat().Name(), Offset: l.whole, Reason: "what another copy has sent is no needle"}
-		}
-		if l.whole+r.Length > l.end {
+		case verdict == record.Bad || !r.Plausible(version, MaxVolumeSizeBytes-l.whole):
+			return &CorruptError{Path: l.v.dat().Name(), Offset: l.whole, Reason: "what another copy has sent is no valid needle"}
+		case verdict == record.Incomplete:
 			return l.checkFront(&r)
 		}
-		var err error
-		if inside {
-			err = l.checkRecord(&r, b[l.whole-at:][:r.Length])
-		} else {
-			err = l.checkOnDisk(&r)
-		}
-		if err != nil {
-			return err
-		}
-		e := entryOf(r.Header, l.whole)
-		e.doubt = old
-		if inside {
-			e.rest = record.RestSum(l.v.superblock.Version, b[l.whole-at:][:r.Length])
-		} else if rest, _, err := record.ReadRest(l.v.dat(), l.v.superblock.Version, l.whole, nil); err == nil {
-			e.rest = record.Known(Checksum(rest))
+		e := idxfile.EntryOf(r.Header, l.whole, s.Sum(r))
+		if old {
+			e.Sum |= record.Secondhand
 		}
 		l.lastNs = max(l.lastNs, r.AppendAtNs)
 		l.whole += r.Length
@@ -96,37 +85,5 @@ func (l *Log) checkFront(r *record.Record) error {
 	if err != nil || int64(r.Size)-4-dataSize > record.MaxAttributesLength {
 		return &CorruptError{Path: l.v.dat().Name(), Offset: r.Offset, Reason: "what another copy has sent has sizes that do not fit"}
 	}
-	return nil
-}
-
-// checkRecord checks a record, all of whose bytes are b, as recovery would.
-func (l *Log) checkRecord(r *record.Record, b []byte) error {
-	var n Needle
-	if err := record.Decode(&n, l.v.superblock.Version, b); err != nil {
-		return &CorruptError{Path: l.v.dat().Name(), Offset: r.Offset, Reason: err.Error()}
-	}
-	r.AppendAtNs = n.AppendAtNs
-	if l.v.superblock.Version == Version3 && n.AppendAtNs == 0 {
-		return &CorruptError{Path: l.v.dat().Name(), Offset: r.Offset, Reason: "the needle has no append time"}
-	}
-	return nil
-}
-
-// scanWindows are the windows of scanners that look at one record.
-var scanWindows = sync.Pool{New: func() any { b := make([]byte, record.WindowSize); return &b }}
-
-// checkOnDisk checks a record that came in more than one piece.
-func (l *Log) checkOnDisk(r *record.Record) error {
-	window := scanWindows.Get().(*[]byte)
-	defer scanWindows.Put(window)
-	s := record.Scanner{File: l.v.dat(), Version: l.v.superblock.Version, End: r.Offset + r.Length, Window: *window}
-	got, verdict, err := s.Check(r.Offset)
-	if err != nil {
-		return err
-	}
-	if verdict != record.Good {
-		return &CorruptError{Path: l.v.dat().Name(), Offset: r.Offset, Reason: "what another copy has sent is damaged"}
-	}
-	*r = got
 	return nil
 }

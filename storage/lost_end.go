@@ -1,10 +1,6 @@
 package storage
 
 import (
-	"bufio"
-	"errors"
-	"fmt"
-	"io"
 	"path"
 
 	"weed/internal/blob"
@@ -17,6 +13,9 @@ import (
 
 // LostEnd reports whether the log had lost its end when it was opened. The volume is damaged then.
 func (v *Volume) LostEnd() bool { return v.lost != nil }
+
+// Outdated returns how many blobs in the log were replaced or deleted in the end that it has lost.
+func (v *Volume) Outdated() int { return v.outdated }
 
 // absent returns the error for a key that is not in the index.
 func (v *Volume) absent(key blob.Key) error {
@@ -37,32 +36,22 @@ func (r *recovery) noteLostEnd(load idxLoad, datLength int64) error {
 	if !r.lost || !load.beyond {
 		return nil
 	}
-	entries := bufio.NewReaderSize(io.NewSectionReader(r.idx, load.goodBytes, unknownLength-load.goodBytes), idxFlushBytes)
-	var b [idxEntrySize]byte
-	for at := load.logEnd; ; {
-		if _, err := io.ReadFull(entries, b[:]); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("read %s: %w", r.idx.Name(), err)
-		}
+	rows := load.rows // at the first one that was not loaded
+	for at, more := load.logEnd, true; more; more = rows.Next() {
 		// Where the chain breaks, or the log has a good record after all, it is the entry that is damaged.
-		e := parseIdxEntry(b[:])
-		if int64(e.offset)*record.Alignment != at || at < r.goodEnd {
-			return nil
+		e := rows.Row.Entry
+		if e.At() != at || at < r.goodEnd {
+			break
 		}
-		at += record.LengthOf(v.superblock.Version, e.bodySize())
-		v.lost = lost
-		if _, ok := v.index().Get(e.key); ok {
+		at, v.lost = e.End(v.superblock.Version), lost
+		if _, ok := v.index().Get(e.Key); ok {
 			v.outdated++
 		}
-		v.apply(e) // so that the key counts as one that was given out
-		v.index().Delete(e.key)
-		if e.deleted() {
-			lost.Delete(e.key)
-		} else {
-			lost.Put(e.key, index.Location{Offset: e.offset, Size: uint32(e.size)})
-		}
+		v.content.Load().apply(e) // so that the key counts as one that was given out
+		v.index().Delete(e.Key)
+		lost.Put(e.Key, e.Location())
 	}
+	return rows.Err
 }
 
 // asideSuffix ends the names of the files that SetAside keeps.
@@ -71,17 +60,18 @@ const asideSuffix = ".damaged"
 // SetAside is Reopen for a volume that has LostEnd, or is Foreign: an empty one takes its place, to be filled from another copy. The old files
 // stay under other names until DropAside, since that copy may fail before it is done.
 func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
-	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.foreign }, func(old *Volume, dir string) (*Volume, error) {
+	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.foreign }, func(old *Volume) (*Volume, error) {
 		// The log goes first, durably. Without its other files it would pass for a whole one.
-		for _, ext := range []string{".dat", ".idx", ".sum", ".meta"} {
+		for _, ext := range []string{".dat", ".idx", ".crc", ".sum", ".meta"} {
 			if err := ignoreMissing(s.fs.Rename(old.base+ext, old.base+ext+asideSuffix)); err != nil {
 				return nil, err
 			}
-			if err := s.fs.SyncDir(dir); err != nil {
+			if err := s.fs.SyncDir(path.Dir(old.base)); err != nil {
 				return nil, err
 			}
 		}
-		return createVolume(s.fs, dir, id, old.collection, Superblock{Version: CurrentVersion, Placement: old.Placement(), TTL: old.TTL()}, s.cfg)
+		super := Superblock{Version: CurrentVersion, Placement: old.Placement(), TTL: old.TTL()}
+		return old.files().create(super.AppendBinary(nil), meta{}, s.cfg)
 	})
 }
 
@@ -93,7 +83,7 @@ func (v *Volume) DropAside() error {
 	if !v.HasAside() {
 		return nil
 	}
-	for _, ext := range []string{".meta", ".sum", ".idx", ".dat"} { // the log last: it is what a start looks for
+	for _, ext := range []string{".meta", ".crc", ".sum", ".idx", ".dat"} { // the log last: it is what a start looks for
 		if err := ignoreMissing(v.fs.Remove(v.base + ext + asideSuffix)); err != nil {
 			return err
 		}

@@ -80,7 +80,7 @@ func TestSetAsideAtEveryOperation(t *testing.T) {
 			}
 			closeStore(t, after)
 		}
-		_ = s.Close() // its disk has failed
+		_ = s.shut() // its disk has failed
 	}
 }
 

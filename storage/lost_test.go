@@ -7,6 +7,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -86,7 +87,7 @@ func TestForeignIndexAndOurs(t *testing.T) {
 	for key := range blob.Key(100) {
 		mustPut(t, v, 1000+key, payload(uint64(key), 50))
 	}
-	for idxLength := length; idxLength < length+100*idxEntrySize; {
+	for idxLength := length; idxLength < length+100*idxfile.EntrySize; {
 		info, err := disk.Stat(testBase + ".idx")
 		if err != nil {
 			t.Fatal(err)

@@ -56,11 +56,10 @@ func (v *Volume) Latest(from int64, each func(Latest) bool) error {
 
 // latestAt describes the record at an offset. It takes one of size 0 for a tombstone.
 func (v *Volume) latestAt(c *content, at int64) (Latest, error) {
-	var head [record.HeaderSize]byte
-	if err := record.ReadFull(c.dat, head[:], at); err != nil {
+	h, err := record.ReadHeader(c.dat, at)
+	if err != nil {
 		return Latest{}, v.closedError(err)
 	}
-	h := record.ParseHeader(head[:])
 	l, err := record.ReadLayout(c.dat, v.superblock.Version, at, h)
 	return Latest{Key: h.Key, Cookie: h.Cookie, Offset: at, Length: record.LengthOf(v.superblock.Version, h.Size), AppendAtNs: l.AppendAtNs,
 		Sum: record.UpdateChecksum(l.Checksum, bytes.Join([][]byte{l.Name, l.Mime, l.Pairs}, []byte{0})), Deleted: h.Size == 0}, v.closedError(err)

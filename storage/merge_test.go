@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -26,7 +25,7 @@ func seaweedCopy(t *testing.T, disk *vfs.Mem, records string) (*Store, *Volume) 
 		r.Stamp(uint64(text[2]) << 32)
 		dat = r.AppendTo(dat)
 	}
-	if err := errors.Join(makeDirectory(disk, testDir), writeFileAtomic(disk, testBase+".dat", dat)); err != nil {
+	if err := errors.Join(MakeDirectory(disk, testDir), writeFileAtomic(disk, testBase+".dat", dat)); err != nil {
 		t.Fatal(err)
 	}
 	return openTestVolume(t, disk, Config{})
@@ -60,6 +59,7 @@ func TestMerge(t *testing.T) {
 			t.Fatalf("%d listed, %d records, %v", listed, a.Records, err)
 		}
 		mustPut(t, v, 8, []byte("client"))
+		v.writer().Stop()
 		var operations atomic.Int64
 		disk.SetFault(func(vfs.Op) error {
 			if operations.Add(1) >= int64(failing) {
@@ -67,7 +67,7 @@ func TestMerge(t *testing.T) {
 			}
 			return nil
 		})
-		_, err = s.Extend(a, func(json.RawMessage) bool { return true })
+		_, err = s.Extend(a, true)
 		for _, left := range []*vfs.Mem{disk.Image(vfs.LoseUnsynced, nil), disk.Image(vfs.LoseNothing, nil)} {
 			_, v := openTestVolume(t, left, Config{})
 			got := ""

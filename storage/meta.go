@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // The layouts of `.meta`: the second is written while a compaction has been decided and may be unfinished, the third
@@ -44,7 +44,7 @@ type meta struct {
 	// Elsewhere says that other servers hold all that was acknowledged, too: what a power cut has taken comes from
 	// them.
 	Elsewhere bool `json:"elsewhere,omitempty"`
-	// Backup says that a Mirror made the files, and may replace them.
+	// Backup says that an offline.Mirror made the files, and may replace them.
 	Backup bool `json:"backup,omitempty"`
 	// Compacted is the revision of the log as it is from now on: that of the `.cpd` file, if there is one, which gets
 	// the log's name before anything else is done. Clean is about that log.
@@ -92,30 +92,59 @@ func (m *meta) write(fsys vfs.FS, name string) error {
 	return writeFileAtomic(fsys, name, append(text, '\n'))
 }
 
+// changeMeta replaces `.meta`, durably, if change reports that it has changed something.
+func (v *Volume) changeMeta(change func(*meta) bool) error {
+	v.metaMu.Lock()
+	defer v.metaMu.Unlock()
+	if v.metaClosed {
+		return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
+	}
+	m := v.meta
+	if !change(&m) {
+		return nil
+	}
+	if err := m.write(v.fs, v.base+".meta"); err != nil {
+		return record.DiskError(err)
+	}
+	v.meta = m
+	return nil
+}
+
+func (v *Volume) currentMeta() meta {
+	v.metaMu.Lock()
+	defer v.metaMu.Unlock()
+	return v.meta
+}
+
+// markClean writes down that so much of the log and of the index file is complete and durable, which the caller has seen to.
+func (v *Volume) markClean(datBytes, idxBytes int64) error {
+	return v.changeMeta(func(m *meta) bool {
+		before := m.Clean
+		m.Clean = &cleanMark{DatBytes: datBytes, IdxBytes: idxBytes}
+		return before == nil || *before != *m.Clean
+	})
+}
+
 // foreignInfo is what is read of a foreign volume's `.vif` file. The file itself is left as it is.
 type foreignInfo struct {
 	ReadOnly bool `json:"readOnly"`
 }
 
-func readForeignInfo(fsys vfs.FS, name string) (foreignInfo, error) {
-	var info foreignInfo
-	_, err := readJSON(fsys, name, &info)
-	return info, err
+// readSmallFile returns the first maxMetaBytes of a file.
+func readSmallFile(fsys vfs.FS, name string) ([]byte, error) {
+	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.NewSectionReader(f, 0, maxMetaBytes))
 }
 
 // readJSON decodes a small file; ok is false when it does not exist.
 func readJSON(fsys vfs.FS, name string, into any) (ok bool, err error) {
-	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
+	text, err := readSmallFile(fsys, name)
 	if err != nil {
-		return false, fmt.Errorf("open %s: %w", name, err)
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.NewSectionReader(f, 0, maxMetaBytes))
-	if err != nil {
-		return false, fmt.Errorf("read %s: %w", name, err)
+		return false, ignoreMissing(err)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return false, &CorruptError{Path: name, Offset: 0, Reason: err.Error()}

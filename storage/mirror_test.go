@@ -48,12 +48,7 @@ func (m *mirrored) fill(t testing.TB, from, to blob.Key) {
 }
 
 func updateMirror(disk vfs.FS, remote *RemoteLog) (Mirrored, error) {
-	m, err := OpenMirror(disk, mirrorDir, "", 7, Config{})
-	if err != nil {
-		return Mirrored{}, err
-	}
-	done, err := m.Update(remote, func(int64) {})
-	return done, errors.Join(err, m.Close())
+	return UpdateMirror(Files{FS: disk, Dir: mirrorDir, ID: 7}, remote)
 }
 
 func mustUpdate(t testing.TB, disk vfs.FS, remote *RemoteLog) Mirrored {

@@ -145,7 +145,7 @@ func (m *model) tryDisk(t *testing.T, disk *vfs.Mem) error {
 	if err := v.Put(after); err != nil {
 		return err
 	}
-	if err := s.Close(); err != nil {
+	if err := s.shut(); err != nil {
 		return err
 	}
 	wantIdxAgrees(t, disk, testBase)
@@ -162,5 +162,5 @@ func (m *model) tryDisk(t *testing.T, disk *vfs.Mem) error {
 	if _, err := again.check(v); err != nil {
 		return fmt.Errorf("opened again: %w", err)
 	}
-	return s.Close()
+	return s.shut()
 }

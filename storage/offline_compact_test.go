@@ -197,7 +197,7 @@ func TestCompactFails(t *testing.T) {
 			again := crashed.Image(vfs.LoseNothing, nil)
 			again.FailAt(again.OpCount()+1+int(seed), syscall.EIO)
 			if s, err := OpenStore(again, []Directory{{Path: testDir, MaxVolumes: 3}}, Config{}); err == nil {
-				_ = s.Close() // the disk has failed it
+				_ = s.shut() // the disk has failed it
 			}
 			check(name+", and another", again.Image(vfs.LoseSome, rand.New(rand.NewPCG(seed, uint64(n)))))
 			check(name, crashed)

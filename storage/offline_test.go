@@ -13,9 +13,10 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 )
 
-func lockTestVolume(t testing.TB, disk vfs.FS) *Offline {
+func lockTestVolume(t testing.TB, disk vfs.FS) Offline {
 	t.Helper()
 	o, err := LockOffline(disk, testDir, "", 7, goldenConfig())
 	if err != nil {
@@ -40,7 +41,7 @@ func listTestVolume(t testing.TB, disk vfs.FS) (records []Record, lost []Damage)
 		return nil
 	},
 		func(d Damage) error { lost = append(lost, d); return nil }, func(int64) error { return nil })
-	if err = errors.Join(err, v.Close(), o.Close()); err != nil {
+	if err = errors.Join(err, v.shut(), o.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return records, lost
@@ -274,7 +275,7 @@ func TestFixFails(t *testing.T) {
 	closeStore(t, s)
 	whole := readVolumeFiles(t, disk)
 	f := whole.clone()
-	f.idx = f.idx[:len(f.idx)-idxEntrySize*5]
+	f.idx = f.idx[:len(f.idx)-idxfile.EntrySize*5]
 	for n := 1; ; n++ {
 		disk := f.disk(t)
 		if err := disk.SyncDir("/"); err != nil {

@@ -5,26 +5,20 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
 )
 
-// openVolume opens a volume's files and recovers what a crash has left: it loads `.idx` as far as that can
+// Open opens a volume's files and recovers what a crash has left: it loads `.idx` as far as that can
 // be believed, scans the rest of `.dat`, cuts a torn tail, and completes `.idx`. Damage makes the volume
 // read-only; only files that can't be read at all are an error.
-func openVolume(fsys vfs.FS, dir string, id blob.VolumeID, collection string, cfg Config) (_ *Volume, err error) {
-	v := &Volume{
-		id:         id,
-		collection: collection,
-		base:       path.Join(dir, blob.VolumeFileName(collection, id)),
-		fs:         fsys,
-		cfg:        cfg,
-	}
-	if err := finishSwap(fsys, v.base); err != nil {
+func (f Files) Open(cfg Config) (*Volume, error) {
+	v := &Volume{id: f.ID, collection: f.Collection, base: f.Base(), fs: f.FS, cfg: cfg.withDefaults()}
+	if err := f.FinishSwap(); err != nil {
 		return nil, fmt.Errorf("replace the files of volume %s: %w", v.base, err)
 	}
 	if err := v.finishCompaction(); err != nil {
@@ -34,22 +28,20 @@ func openVolume(fsys vfs.FS, dir string, id blob.VolumeID, collection string, cf
 	if err != nil {
 		return nil, err
 	}
-	v.content.Store(newContent(dat, index.New(), Origin{}))
-	r := recovery{v: v}
+	v.content.Store(&content{dat: dat, index: index.New()})
+	r := recovery{v: v, idx: new(idxfile.Writer)}
 	if err = r.run(); err != nil {
 		err = errors.Join(fmt.Errorf("open volume %s: %w", v.base, err), v.dat().Close())
-		if r.idx != nil {
-			err = errors.Join(err, r.idx.Close())
+		if r.idx.Idx != nil {
+			err = errors.Join(err, r.idx.Idx.Close())
 		}
 		return nil, err
 	}
-	v.damagedAtOpen = v.readOnly.load()&CauseDamaged != 0
-	if _, err := fsys.Stat(v.base + ".dat" + asideSuffix); err == nil {
+	v.damagedAtOpen.Store(v.readOnly.load()&CauseDamaged != 0)
+	if _, err := v.fs.Stat(v.base + ".dat" + asideSuffix); err == nil {
 		v.aside.Store(true)
 	}
-	v.log = newLog(v, r.idxWriter, r.end, r.lastNs)
-	var alone Owner = new(nobody)
-	v.owner.Store(&alone)
+	v.log = &Log{v: v, idx: r.idx, gaps: r.gaps, end: r.end, whole: r.end, lastNs: r.lastNs, inBatch: map[blob.Key]*Change{}}
 	return v, nil
 }
 
@@ -74,15 +66,14 @@ func (v *Volume) openFile(ext string, flag int) (vfs.File, error) {
 
 // recovery is the work of opening one volume.
 type recovery struct {
-	v         *Volume
-	idx       vfs.File
-	idxWriter *idxWriter
-	sums      *sumCheck
-	durable   int64  // length of the log that the last clean shutdown vouches for
-	end       int64  // of the log, once known
-	goodEnd   int64  // of the last good record that the scan has found
-	lastNs    uint64 // timestamp of the last needle
-	lost      bool   // needles are missing that were acknowledged: both files stay as they are
+	v       *Volume
+	idx     *idxfile.Writer
+	gaps    bool   // see Log
+	durable int64  // length of the log that the last clean shutdown vouches for
+	end     int64  // of the log, once known
+	goodEnd int64  // of the last good record that the scan has found
+	lastNs  uint64 // timestamp of the last needle
+	lost    bool   // needles are missing that were acknowledged: both files stay as they are
 }
 
 func (r *recovery) run() (err error) {
@@ -109,14 +100,17 @@ func (r *recovery) run() (err error) {
 	if _, err := v.fs.Stat(v.base + ".idx"); err != nil && !r.adopted() && datLength > v.superblock.Length() {
 		v.cfg.Logger.Info("a volume of another program has no index file beside it: unless -dir.idx names its directory, one is made from the log", "volume", v.id)
 	}
-	if r.idx, err = v.openFile(".idx", os.O_CREATE); err != nil {
+	if err := r.openIdx(); err != nil {
 		return err
 	}
 	load, err := r.loadIdx(datLength)
 	if err != nil {
 		return err
 	}
-	r.openIdxWriter(load.goodBytes)
+	// What can't be believed is cut off the index file. An error of that shows when the file is completed.
+	r.idx.ReadOnly = r.idx.ReadOnly || r.lost
+	r.idx.Dirty = !r.idx.ReadOnly && (r.idx.Dirty || v.meta.Clean == nil || v.meta.Clean.IdxBytes != load.goodBytes)
+	_ = r.idx.Truncate(load.goodBytes)
 	if err := r.scan(load, datLength); err != nil {
 		return err
 	}
@@ -128,7 +122,7 @@ func (r *recovery) run() (err error) {
 		v.stats.modifiedAtUnix.Store(int64(r.lastNs / 1e9))
 	}
 	if err := r.completeIdx(); err != nil {
-		r.idxWriter.err = err
+		r.idx.Err = err
 		v.cfg.Logger.Error("index file can't be completed; the next start tries again", "volume", v.id, "error", err)
 	}
 	return r.noteSync()
@@ -137,18 +131,11 @@ func (r *recovery) run() (err error) {
 // noteSync writes down under which policy the entries come that are appended from now on. What is there was
 // compared with the log, and recovery has synced that.
 func (r *recovery) noteSync() error {
-	v := r.v
-	synced := v.cfg.Sync == SyncAlways
-	if v.foreign || v.meta.Synced == synced || v.readOnly.load()&(CauseFiles|CauseDamaged) != 0 {
-		return nil
-	}
-	m := v.meta
-	m.Synced = synced
-	if err := m.write(v.fs, v.base+".meta"); err != nil {
-		return err
-	}
-	v.meta = m
-	return nil
+	return r.v.changeMeta(func(m *meta) bool {
+		before := m.Synced
+		m.Synced = r.v.cfg.Sync == SyncAlways
+		return m.Synced != before && !m.Foreign && r.v.Unwritable() == nil
+	})
 }
 
 // readMeta learns what the last owner of the files has written down. What can't be understood is treated as
@@ -162,10 +149,11 @@ func (r *recovery) readMeta(datLength int64) error {
 	if m != nil && v.compactedByOthers(m, datLength) {
 		v.cfg.Logger.Info("another program has compacted the volume", "volume", v.id, "revision", v.superblock.Revision)
 		m = &meta{Foreign: true, ReadOnly: m.ReadOnly}
-		_ = v.fs.Remove(v.base + ".sum") // if it stays, it is found to be another file's
+		_ = v.files().remove(".crc", ".sum") // if they stay, they are found to be another file's
 	}
 	if m == nil {
-		info, err := readForeignInfo(v.fs, v.base+".vif")
+		var info foreignInfo
+		_, err := readJSON(v.fs, v.base+".vif", &info)
 		if err = r.damagedIfCorrupt(err); err != nil {
 			return err
 		}
@@ -173,7 +161,7 @@ func (r *recovery) readMeta(datLength int64) error {
 	}
 	m.Revision = v.superblock.Revision
 	v.meta, v.foreign = *m, m.Foreign
-	v.content.Store(newContent(v.dat(), v.index(), r.origin()))
+	v.content.Load().origin = r.origin() // nobody else knows the volume yet
 	v.readOnly.set(CauseOperator, m.ReadOnly)
 	if m.Clean == nil {
 		return nil
@@ -192,7 +180,7 @@ func (r *recovery) origin() Origin {
 	if kept == nil {
 		return Origin{Revision: super.Revision}
 	}
-	err := kept.check(super.Length())
+	err := kept.Check(super.Length())
 	if err == nil && kept.Revision != super.Revision {
 		err = fmt.Errorf("it is of revision %d, and the log of %d", kept.Revision, super.Revision)
 	}
@@ -211,15 +199,15 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	v := r.v
 	scanner := record.NewScanner(v.dat(), v.superblock.Version, datLength)
 	scanner.Batched = r.adopted()
-	scanner.CookieOf = v.cookieOf
+	scanner.CookieOf = v.CookieOf
 	scanner.Elsewhere, scanner.Unsynced = v.meta.Elsewhere, !v.meta.Synced
-	if load.last != (idxEntry{}) {
-		offset := int64(load.last.offset) * record.Alignment
+	if load.last != (idxfile.Entry{}) {
+		offset := load.last.At()
 		last, verdict, err := scanner.Check(offset)
 		if err != nil {
 			return err
 		}
-		if verdict == record.Good && last.Key == load.last.key && last.Size == load.last.bodySize() {
+		if verdict == record.Good && load.last.Matches(last.Header) {
 			r.lastNs = last.AppendAtNs
 		} else {
 			r.damaged(&CorruptError{Path: v.dat().Name(), Offset: offset, Reason: "the last needle that the index file knows is bad"})
@@ -227,31 +215,25 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	}
 	sizeless := index.New() // keys that have had a record of size 0
 	t, err := scanner.ScanTail(load.logEnd, r.durable, func(rec record.Record, good bool) {
-		e := entryOf(rec.Header, rec.Offset)
+		e := idxfile.EntryOf(rec.Header, rec.Offset, 0)
 		if v.foreign && load.goodBytes == 0 && good && rec.Size == 0 { // no index file says what it is
-			_, live := v.index().Get(e.key)
-			if _, again := sizeless.Put(e.key, index.Location{Offset: e.offset}); !live && !again && looksEmpty(scanner, rec) {
-				e.size = 0
+			_, live := v.index().Get(e.Key)
+			if _, again := sizeless.Put(e.Key, index.Location{Offset: e.Offset}); !live && !again && looksEmpty(&scanner.Needle) {
+				e.Size = 0
 			}
 		}
-		v.apply(e)
+		v.content.Load().apply(e)
 		if good { // the gap that others leave makes the next start look again
-			if s := r.idxWriter.sums; s != nil && !v.foreign {
-				e.rest = scanner.Rest(rec.Offset, rec.Length)
-				s.doubt()
-			}
-			r.idxWriter.add(e)
+			e.Sum = scanner.Sum(rec) | record.Secondhand
+			r.idx.Add(e)
 			r.goodEnd = rec.Offset + rec.Length
-		} else {
-			r.idxWriter.sums = nil
-			v.sums.Store(nil)
 		}
 	})
 	if err != nil {
 		return err
 	}
 	r.lastNs = max(r.lastNs, t.LastNs)
-	if t.Damage != nil {
+	if r.gaps = t.Damage != nil; r.gaps {
 		r.damaged(t.Damage)
 	}
 	r.end = t.End
@@ -274,17 +256,6 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	return nil
 }
 
-// cookieOf returns the cookie of the needle that the index knows under key.
-func (v *Volume) cookieOf(key blob.Key) (cookie blob.Cookie, ok bool, err error) {
-	loc, ok := v.index().Get(key)
-	if !ok {
-		return 0, false, nil
-	}
-	var b [record.HeaderSize]byte
-	err = record.ReadFull(v.dat(), b[:], int64(loc.Offset)*record.Alignment)
-	return record.ParseHeader(b[:]).Cookie, true, err
-}
-
 // damagedIfCorrupt lets a volume open although a small file beside it is damaged.
 func (r *recovery) damagedIfCorrupt(err error) error {
 	if errors.Is(err, ErrCorrupt) {
@@ -297,19 +268,4 @@ func (r *recovery) damagedIfCorrupt(err error) error {
 func (r *recovery) damaged(err error) {
 	r.v.readOnly.set(CauseDamaged, true)
 	r.v.cfg.Logger.Error("volume is damaged and opens read-only: restore it from another copy", "volume", r.v.id, "error", err)
-}
-
-// apply publishes one index entry and keeps the books on what it replaces.
-func (v *Volume) apply(e idxEntry) {
-	var old index.Location
-	var replaced bool
-	if e.deleted() {
-		old, replaced = v.index().Delete(e.key)
-	} else {
-		old, replaced = v.index().Put(e.key, index.Location{Offset: e.offset, Size: uint32(e.size)})
-	}
-	if replaced {
-		v.stats.deletedCount.Add(1)
-		v.stats.deletedBytes.Add(uint64(old.Size))
-	}
 }

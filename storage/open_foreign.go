@@ -7,17 +7,12 @@ import (
 	"os"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
 )
 
 // What is special about opening a volume that SeaweedFS has written.
-
-// Inspect opens a volume as Offline.Open does, without a lock. It leaves no trace in the directory.
-func Inspect(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg Config) (*Volume, error) {
-	return openVolume(readOnlyFS{fsys}, dir, id, collection, cfg.withDefaults())
-}
 
 // Foreign reports whether another program has made the volume.
 func (v *Volume) Foreign() bool { return v.foreign }
@@ -41,15 +36,17 @@ func (v *Volume) compactedByOthers(m *meta, datLength int64) bool {
 		return false
 	}
 	defer idx.Close()
+	length, sizeErr := idx.Size()
 	first := v.superblock.Length()
-	entries, markedEnd := int64(0), first
-	load, err := loadIdx(idx, idxCheck{version: v.superblock.Version, firstNeedle: first, datLength: datLength, looseBytes: unknownLength}, func(e idxEntry) {
-		if entries += idxEntrySize; entries <= m.Clean.IdxBytes {
-			markedEnd = max(markedEnd, int64(e.offset)*record.Alignment+record.LengthOf(v.superblock.Version, e.bodySize()))
+	markedEnd := first
+	check := idxCheck{version: v.superblock.Version, firstNeedle: first, datLength: datLength, looseBytes: unknownLength}
+	load, err := loadIdx(idxfile.File{Idx: idx, Length: length}, check, func(row *idxfile.Row) {
+		if row.Number < m.Clean.IdxBytes/idxfile.EntrySize {
+			markedEnd = max(markedEnd, row.End(v.superblock.Version))
 		}
 	})
 	markFits := markedEnd == m.Clean.DatBytes || m.Clean.IdxBytes == 0 && datLength >= m.Clean.DatBytes // of an index file that was rebuilt
-	return err == nil && !load.rejected && load.logEnd == datLength && !markFits
+	return sizeErr == nil && err == nil && !load.rejected && load.logEnd == datLength && !markFits
 }
 
 // vacuumCookie is that of the tombstones which SeaweedFS's vacuum writes.
@@ -57,16 +54,10 @@ const vacuumCookie = 0x12345678
 
 // looksEmpty reports whether a record of size 0 may be an empty blob of SeaweedFS. Its tombstones have the checksum of what they
 // delete, or no cookie of a client. The one of an empty blob has neither, so it must also be the first record of its key.
-func looksEmpty(s *record.Scanner, r record.Record) bool {
-	if r.Cookie == 0 || r.Cookie == vacuumCookie {
-		return false
-	}
-	sum, err := s.Bytes(r.Offset+record.HeaderSize, record.ChecksumSize)
-	return err == nil && string(sum) == "\x00\x00\x00\x00"
-}
+func looksEmpty(n *Needle) bool { return n.Cookie != 0 && n.Cookie != vacuumCookie && n.Checksum == 0 }
 
 // wideEntrySize is that of an index entry with a fifth byte of the offset, the highest, after the other four.
-const wideEntrySize = idxEntrySize + 1
+const wideEntrySize = idxfile.EntrySize + 1
 
 // stretchBytes is how much of a log one index covers. It has no offset 0, so a record at a border belongs to the stretch before.
 const stretchBytes = MaxVolumeSizeBytes - record.Alignment
@@ -74,34 +65,34 @@ const stretchBytes = MaxVolumeSizeBytes - record.Alignment
 // openWide opens a log that is longer than MaxVolumeSizeBytes, to be read only. Each stretch gets an index of its own.
 func (r *recovery) openWide(datLength int64) (err error) {
 	v := r.v
-	if r.idx, err = v.fs.OpenFile(v.base+".idx", os.O_RDONLY, 0); err != nil {
+	if r.idx.Idx, err = v.fs.OpenFile(v.base+".idx", os.O_RDONLY, 0); err != nil {
 		return fmt.Errorf("a log of more than 32 GiB needs its index file: %w", err)
 	}
 	loaders := make([]*index.Loader, datLength/stretchBytes+1)
 	for i := range loaders {
 		loaders[i] = index.NewLoader()
 	}
-	entries := bufio.NewReaderSize(io.NewSectionReader(r.idx, 0, unknownLength), idxFlushBytes)
+	entries := bufio.NewReaderSize(io.NewSectionReader(r.idx.Idx, 0, unknownLength), 64<<10)
 	var b [wideEntrySize]byte
 	for at := int64(0); ; at += wideEntrySize {
 		if _, err = io.ReadFull(entries, b[:]); err == io.EOF && at > 0 {
 			break
 		}
 		high := int64(b[12])
-		e := parseIdxEntry(append(b[:12], b[13:]...))
-		offset := high*MaxVolumeSizeBytes + int64(e.offset)*record.Alignment
-		if err != nil || offset+record.LengthOf(v.superblock.Version, e.bodySize()) > datLength {
-			return &CorruptError{Path: r.idx.Name(), Offset: at, Reason: "this is no entry of a log of more than 32 GiB"}
+		e := idxfile.Parse(append(b[:12], b[13:]...))
+		offset := high*MaxVolumeSizeBytes + e.At()
+		if err != nil || high*MaxVolumeSizeBytes+e.End(v.superblock.Version) > datLength {
+			return &CorruptError{Path: r.idx.Idx.Name(), Offset: at, Reason: "this is no entry of a log of more than 32 GiB"}
 		}
 		for i, loader := range loaders {
-			if int64(i) == (offset-1)/stretchBytes && e.size >= 0 && offset != 0 {
-				loader.Put(e.key, index.Location{Offset: uint32((offset - int64(i)*stretchBytes) / record.Alignment), Size: uint32(e.size)})
+			if int64(i) == (offset-1)/stretchBytes && e.Size >= 0 && offset != 0 {
+				loader.Put(e.Key, index.Location{Offset: uint32((offset - int64(i)*stretchBytes) / record.Alignment), Size: uint32(e.Size)})
 			} else {
-				loader.Delete(e.key)
+				loader.Delete(e.Key)
 			}
 		}
 	}
-	c := newContent(v.dat(), nil, Origin{Revision: v.superblock.Revision})
+	c := &content{dat: v.dat(), origin: Origin{Revision: v.superblock.Revision}}
 	for _, loader := range loaders {
 		m, _ := loader.Map()
 		c.beyond = append(c.beyond, m)
@@ -110,7 +101,7 @@ func (r *recovery) openWide(datLength int64) (err error) {
 	v.content.Store(c)
 	v.foreign, v.superblock.Placement = true, blob.Placement{} // no other server could take a copy
 	v.readOnly.set(CauseFiles, true)
-	r.idxWriter, r.end = &idxWriter{f: r.idx, off: true}, datLength
+	r.idx.Dat, r.idx.Super, r.idx.ReadOnly, r.end = v.dat(), v.superblock, true, datLength
 	v.setLength(datLength)
 	return nil
 }

@@ -1,11 +1,23 @@
 package storage
 
 import (
-	"fmt"
+	"os"
 
+	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
 )
+
+// openIdx opens the index file, or makes an empty one.
+func (r *recovery) openIdx() (err error) {
+	v := r.v
+	r.idx.File = idxfile.File{Dat: v.dat(), Super: v.superblock, FS: v.fs, CRCName: v.base + ".crc", SumName: v.base + ".sum"}
+	if r.idx.Idx, err = v.openFile(".idx", os.O_CREATE); err == nil {
+		r.idx.Length, err = r.idx.Idx.Size()
+	}
+	r.idx.ReadOnly = v.readOnly.load()&CauseFiles != 0
+	return err
+}
 
 // loadIdx fills the index from `.idx`. An index file that belongs to another log is forgotten as a whole; so
 // is one of another program that is damaged or cut short, as the order of its entries tells nothing.
@@ -18,20 +30,22 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 	case v.foreign:
 		check.looseBytes, check.looseLength = v.meta.Clean.IdxBytes, v.meta.Clean.DatBytes
 	}
-	stored := readSums(v.fs, v.base+".sum")
-	r.sums = &sumCheck{sums: newSums(v.fs, v.base+".sum"), stored: stored, inFile: len(stored), dat: v.dat(),
-		version: v.superblock.Version, looseBytes: check.looseBytes}
-	check.sums = r.sums
 	loader := index.NewLoader()
-	load, err := loadIdx(r.idx, check, func(e idxEntry) { e.loadInto(loader) })
+	load, err := loadIdx(r.idx.File, check, func(row *idxfile.Row) {
+		loader.Put(row.Key, row.Location())
+		if row.State == idxfile.Mended {
+			v.cfg.Logger.Warn("an entry of the index file was damaged, and is mended", "volume", v.id, "entry", row.Number)
+		}
+		r.idx.Rewrite(*row)
+	})
 	if err != nil {
 		return load, err
 	}
 	bad := load.goodBytes < check.looseBytes && (load.rejected || r.adopted())
-	if !bad && load.last != (idxEntry{}) {
+	if !bad && load.last != (idxfile.Entry{}) {
 		// A header alone may have been damaged; two that differ are those of another log.
 		ofThisLog, err := v.pointsToItsNeedle(load.last)
-		if err == nil && !ofThisLog && load.before != (idxEntry{}) {
+		if err == nil && !ofThisLog && load.before != (idxfile.Entry{}) {
 			ofThisLog, err = v.pointsToItsNeedle(load.before)
 		}
 		if err != nil {
@@ -39,10 +53,10 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		}
 		bad = !ofThisLog
 	}
-	if !bad && load.last != (idxEntry{}) && v.meta.Elsewhere && !v.meta.Synced {
+	if !bad && load.last != (idxfile.Entry{}) && v.meta.Elsewhere && !v.meta.Synced {
 		// What the index file knows was not synced either, and comes from the other copies if it is gone.
 		last := record.NewScanner(v.dat(), v.superblock.Version, datLength)
-		_, verdict, err := last.Check(int64(load.last.offset) * record.Alignment)
+		_, verdict, err := last.Check(load.last.At())
 		if err != nil {
 			return load, err
 		}
@@ -62,7 +76,7 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		}
 	}
 	if !bad {
-		v.publishIndex(loader)
+		v.content.Store(newContent(v.dat(), loader, v.Origin()))
 		return load, nil
 	}
 	v.cfg.Logger.Warn("index file does not belong to the log, or is damaged, and is rebuilt", "volume", v.id)
@@ -73,77 +87,23 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 			return load, err
 		}
 	}
-	r.sums = &sumCheck{sums: newSums(v.fs, v.base+".sum"), inFile: len(stored)}
 	return idxLoad{logEnd: check.firstNeedle}, nil
 }
 
-func (e idxEntry) loadInto(loader *index.Loader) {
-	if e.deleted() {
-		loader.Delete(e.key)
-	} else {
-		loader.Put(e.key, index.Location{Offset: e.offset, Size: uint32(e.size)})
-	}
-}
-
-// publishIndex makes what was loaded the index.
-func (v *Volume) publishIndex(loader *index.Loader) {
-	m, replaced := loader.Map()
-	v.content.Store(newContent(v.dat(), m, v.Origin()))
-	v.stats.deletedCount.Store(uint64(replaced.Count))
-	v.stats.deletedBytes.Store(uint64(replaced.Bytes))
-}
-
-func (v *Volume) pointsToItsNeedle(e idxEntry) (bool, error) {
-	var b [record.HeaderSize]byte
-	err := record.ReadFull(v.dat(), b[:], int64(e.offset)*record.Alignment)
-	h := record.ParseHeader(b[:])
-	return h.Key == e.key && h.Size == e.bodySize(), err
-}
-
-// openIdxWriter cuts what can't be believed off the index file and goes on from there.
-func (r *recovery) openIdxWriter(goodBytes int64) {
-	w := &idxWriter{f: r.idx, at: goodBytes, sums: r.sums.sums}
-	r.idxWriter = w
-	r.v.sums.Store(w.sums)
-	if w.off = r.lost || r.v.readOnly.load()&CauseFiles != 0; w.off {
-		w.sums = nil
-		r.v.sums.Store(nil)
-		return
-	}
-	w.sums.dropStale(r.sums.inFile)
-	w.dirty = r.v.meta.Clean == nil || r.v.meta.Clean.IdxBytes != goodBytes
-	size, err := r.idx.Size()
-	if err == nil && size > goodBytes {
-		// Durably, so that no crash brings back what is to be written over.
-		if err = r.idx.Truncate(goodBytes); err == nil {
-			err = r.idx.Sync()
-		}
-	}
-	if err != nil {
-		w.err = fmt.Errorf("cut %s: %w", r.idx.Name(), err)
-		return
-	}
-	for _, m := range r.sums.mended {
-		r.v.cfg.Logger.Warn("entries of the index file were damaged, and are mended", "volume", r.v.id, "offset", m.at)
-		if n := min(int64(len(m.entries)), goodBytes-m.at); n > 0 {
-			if _, err := r.idx.WriteAt(m.entries[:n], m.at); err != nil {
-				w.err = fmt.Errorf("mend %s: %w", r.idx.Name(), err)
-				return
-			}
-			w.dirty = true
-		}
-	}
+func (v *Volume) pointsToItsNeedle(e idxfile.Entry) (bool, error) {
+	h, err := record.ReadHeader(v.dat(), e.At())
+	return e.Matches(h), err
 }
 
 // completeIdx writes the entries that the scan has found. The entries of another program are made durable
 // and marked before ours come behind them: the two are judged by different rules.
 func (r *recovery) completeIdx() error {
 	v := r.v
-	if r.adopted() || r.idxWriter.off {
-		return r.idxWriter.flush()
+	if r.adopted() || r.idx.ReadOnly {
+		return r.idx.Flush(true)
 	}
-	if err := r.idxWriter.sync(); err != nil || v.readOnly.load()&CauseDamaged != 0 {
+	if err := r.idx.Sync(); err != nil || v.readOnly.load()&CauseDamaged != 0 {
 		return err
 	}
-	return v.markClean(r.end, r.idxWriter.at)
+	return v.markClean(r.end, r.idx.Length)
 }

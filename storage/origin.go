@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+
 	"weed/storage/record"
 )
 
@@ -28,8 +29,8 @@ var (
 	ErrCopiesDiffer = errors.New("the compacted log is not that of the other copy, so the copies differ: see what volume.check says")
 )
 
-// check returns an error if there can be no log of this Origin with a superblock of so many bytes.
-func (o Origin) check(superblock int64) error {
+// Check returns an error if there can be no log of this Origin with a superblock of so many bytes.
+func (o Origin) Check(superblock int64) error {
 	if o.Floor < 0 || o.Skipped < 0 || o.Skipped%record.Alignment != 0 || o.Floor == 0 && o.Skipped > 0 ||
 		o.Floor > 0 && o.Floor-o.Skipped < superblock {
 		return fmt.Errorf("no log is of origin %+v", o)

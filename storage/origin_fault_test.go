@@ -192,7 +192,7 @@ func (c *changing) goOn(t testing.TB, anew bool) bool {
 
 // end closes what is left.
 func (c *changing) end() {
-	_ = c.s.Close() // on a disk that may have failed
+	_ = c.s.shut() // on a disk that may have failed
 	if c.put != nil {
 		<-c.put
 	}

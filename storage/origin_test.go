@@ -270,8 +270,8 @@ func (m *generationMachine) reopen(t *rapid.T) {
 	if rapid.Bool().Draw(t, "kill") {
 		old := c.store
 		c.disk = c.disk.Crash(vfs.LoseUnsynced, nil)
-		_ = old.Close() // on a disk that is gone
-	} else if err := c.store.Close(); err != nil {
+		_ = old.shut() // on a disk that is gone
+	} else if err := c.store.shut(); err != nil {
 		t.Fatal(err)
 	}
 	o := c.v.Origin()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -20,7 +21,7 @@ type pending struct {
 }
 
 type pendingEntry struct {
-	idxEntry
+	idxfile.Entry
 	end int64 // of its record in the file
 }
 
@@ -35,13 +36,13 @@ func (p *pending) add(changes []*Change) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range changes {
-		p.entries = append(p.entries, pendingEntry{c.entry, int64(c.entry.offset)*record.Alignment + c.rec.Length})
+		p.entries = append(p.entries, pendingEntry{c.entry, c.entry.At() + c.rec.Length})
 	}
 	p.n.Store(int64(len(p.entries)))
 }
 
 // addOne takes in a record that another copy has sent.
-func (p *pending) addOne(e idxEntry, end int64) {
+func (p *pending) addOne(e idxfile.Entry, end int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.entries = append(p.entries, pendingEntry{e, end})
@@ -76,7 +77,7 @@ func (p *pending) shift(by int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.entries {
-		p.entries[i].offset = uint32(int64(p.entries[i].offset) + by/record.Alignment)
+		p.entries[i].Offset = uint32(int64(p.entries[i].Offset) + by/record.Alignment)
 		p.entries[i].end += by
 	}
 }
@@ -85,7 +86,7 @@ func (p *pending) shift(by int64) {
 func (p *pending) wait(key blob.Key) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !slices.ContainsFunc(p.entries, func(e pendingEntry) bool { return e.key == key }) {
+	if !slices.ContainsFunc(p.entries, func(e pendingEntry) bool { return e.Key == key }) {
 		return nil
 	}
 	if p.changed == nil {

@@ -120,7 +120,7 @@ func (m *machine) remove(t *rapid.T) {
 }
 
 func (m *machine) closeAndOpen(t *rapid.T) {
-	if err := m.store.Close(); err != nil {
+	if err := m.store.shut(); err != nil {
 		t.Fatal(err)
 	}
 	m.open(t)
@@ -130,7 +130,7 @@ func (m *machine) crash(t *rapid.T) {
 	loss := rapid.SampledFrom([]vfs.Loss{vfs.LoseNothing, vfs.LoseUnsynced, vfs.LoseSome}).Draw(t, "loss")
 	old := m.store
 	m.disk = m.disk.Crash(loss, rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)))
-	_ = old.Close() // on a disk that is gone; it ends the goroutines
+	_ = old.shut() // on a disk that is gone; it ends the goroutines
 	m.open(t)
 }
 
@@ -170,7 +170,7 @@ func volumeIsAMap(t *testing.T, solo func(*Volume)) {
 				m.check(t)
 			},
 		})
-		if err := m.store.Close(); err != nil {
+		if err := m.store.shut(); err != nil {
 			t.Fatal(err)
 		}
 		dat := readTestFileR(t, m.disk, testBase+".dat")

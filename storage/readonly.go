@@ -155,3 +155,6 @@ func (v *Volume) denies(isDelete bool) error {
 	}
 	return fmt.Errorf("volume %d: %w", v.id, cause.deny())
 }
+
+// Unwritable returns ErrReadOnly if the volume's files are to stay as they are: it is damaged, or they can't be written.
+func (v *Volume) Unwritable() error { return (v.readOnly.load() & (CauseDamaged | CauseFiles)).deny() }

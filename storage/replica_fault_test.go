@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 )
 
 // copied is a follower's life, and what its log may hold after each step.
@@ -53,7 +54,7 @@ func (c *copied) run(disk *vfs.Mem, at func()) {
 		return
 	}
 	defer func() {
-		if s.Close() != nil {
+		if s.shut() != nil {
 			c.change(func() { c.failed = true })
 		}
 	}()
@@ -163,7 +164,7 @@ func (c *copied) save(n int) error {
 
 // reopen closes and opens, which publishes what is there.
 func (c *copied) reopen(disk *vfs.Mem, s **Store) error {
-	if err := (*s).Close(); err != nil {
+	if err := (*s).shut(); err != nil {
 		return err
 	}
 	next, err := OpenStore(disk, []Directory{{Path: testDir, MaxVolumes: 1}}, Config{})
@@ -395,7 +396,7 @@ func TestLastKnownIsTorn(t *testing.T) {
 		p.do(func(l *driven) { l.Flush(false) })
 		f := readVolumeFiles(t, disk)
 		closeStore(t, s)
-		if len(f.idx) != 3*idxEntrySize {
+		if len(f.idx) != 3*idxfile.EntrySize {
 			t.Fatalf("the index file has %d bytes", len(f.idx))
 		}
 		clear(f.dat[len(f.dat)-500:])

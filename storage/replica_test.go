@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
 )
@@ -57,9 +58,9 @@ func wantRecords(t testing.TB, v *Volume, records []shipped) {
 	for _, r := range records {
 		size := int32(record.ParseHeader(r.raw).Size)
 		if r.data == nil {
-			size = tombstoneSize
+			size = idxfile.Tombstone
 		}
-		idxEntry{key: r.key, offset: uint32(at / record.Alignment), size: size}.loadInto(loader)
+		loader.Put(r.key, idxfile.Entry{Offset: uint32(at / record.Alignment), Size: size}.Location())
 		at += int64(len(r.raw))
 		if live[r.key] = r.data; r.data == nil {
 			delete(live, r.key)
@@ -80,7 +81,7 @@ func newFollower(t testing.TB, cfg Config) (*vfs.Mem, *Store, *puppet) {
 	t.Helper()
 	disk := vfs.NewMem()
 	s, v := createTestVolume(t, disk, cfg)
-	t.Cleanup(func() { _ = s.Close() })
+	t.Cleanup(func() { _ = s.shut() })
 	return disk, s, newPuppet(t, v)
 }
 
@@ -331,7 +332,7 @@ func (m *followerMachine) check(t *rapid.T) {
 }
 
 func (m *followerMachine) close(t testing.TB) {
-	if err := m.store.Close(); err != nil {
+	if err := m.store.shut(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -352,13 +353,13 @@ func TestFollowerIsAList(t *testing.T) {
 			"kill": func(*rapid.T) {
 				old := m.store
 				m.disk = m.disk.Crash(vfs.LoseNothing, nil)
-				_ = old.Close() // on a disk that is gone
+				_ = old.shut() // on a disk that is gone
 				m.open(t)
 			},
 			"power cut": func(r *rapid.T) { // all that was written is synced
 				old := m.store
 				m.disk = m.disk.Crash(vfs.LoseSome, rand.New(rand.NewPCG(rapid.Uint64().Draw(r, "seed"), 0)))
-				_ = old.Close() // on a disk that is gone
+				_ = old.shut() // on a disk that is gone
 				m.open(t)
 			},
 			"": func(r *rapid.T) {
@@ -430,4 +431,25 @@ func TestSettledWaits(t *testing.T) {
 		t.Error(err)
 	}
 	wantData(t, p.v, 2, nil)
+}
+
+// A record whose size has flipped on another copy is refused as soon as its sizes are here: nobody waits for its end.
+func TestRecordThatWouldNeverEnd(t *testing.T) {
+	first := vfs.NewMem()
+	s, v := createTestVolume(t, first, Config{})
+	mustPut(t, v, 1, payload(1, 500))
+	mustPut(t, v, 2, payload(2, 500))
+	begins := records(t, v)
+	closeStore(t, s)
+	log := readTestFile(t, first, testBase+".dat")
+	for name, at := range map[string]int64{"size": begins[1] + 12, "data size": begins[1] + record.HeaderSize} {
+		b := bytes.Clone(log)
+		b[at] ^= 0x32
+		_, v := createTestVolume(t, vfs.NewMem(), Config{})
+		err := v.log.Write(v.log.End(), b[v.log.End():], false)
+		if !errors.Is(err, ErrCorrupt) {
+			t.Errorf("%s: %v", name, err)
+		}
+		_ = v.shut()
+	}
 }

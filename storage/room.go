@@ -41,9 +41,7 @@ func (s *Store) Directories() []DirectoryStatus {
 	for _, p := range *s.volumes.Load() {
 		all[p.dir].Volumes++
 		held[p.dir] += uint64(p.SizeBytes())
-		if p.compacting.Load() {
-			copied[p.dir] += p.copiedBytes()
-		}
+		copied[p.dir] += p.copiedBytes()
 	}
 	for i, d := range s.dirs {
 		status := &all[i]

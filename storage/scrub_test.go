@@ -25,7 +25,7 @@ func scrubbed(t *testing.T, v *Volume, mend func(Damage) bool) []Damage {
 	err := v.Scrub(v.SizeBytes(), nil, func(d Damage) bool {
 		all = append(all, d)
 		return mend != nil && mend(d)
-	}, nil, func(offset int64) { reached = offset })
+	}, func(offset int64) { reached = offset })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func twins(t *testing.T, fill func(*Volume)) (disks [2]*vfs.Mem, volumes [2]*Vol
 		disks[i] = files.disk(t)
 		var s *Store
 		s, volumes[i] = openTestVolume(t, disks[i], Config{})
-		t.Cleanup(func() { _ = s.Close() })
+		t.Cleanup(func() { _ = s.shut() })
 	}
 	return disks, volumes
 }
@@ -318,7 +318,7 @@ func TestCrashWhileMending(t *testing.T) {
 		failed := err != nil
 		rng := rand.New(rand.NewPCG(uint64(step), 7))
 		crashed := disk.Crash(vfs.LoseSome, rng)
-		_ = s.Close()
+		_ = s.shut()
 		s, v = openTestVolume(t, crashed, Config{})
 		for key := range blob.Key(6) {
 			n, _, err := v.Get(key+1, testCookie, nil)
@@ -386,7 +386,7 @@ func TestScrubBesideAppends(t *testing.T) {
 			found++
 			_, err := v.Mend(d.Offset, end, source)
 			return err == nil
-		}, nil, func(int64) {})
+		}, func(int64) {})
 		if err != nil || found != 1 {
 			t.Fatalf("round %d: found %d: %v", i, found, err)
 		}
@@ -410,13 +410,13 @@ func TestScrubKeepsPace(t *testing.T) {
 		}
 		return nil
 	}
-	err := v[0].Scrub(v[0].SizeBytes(), pace, func(d Damage) bool { t.Errorf("found %+v", d); return false }, nil, func(int64) {})
+	err := v[0].Scrub(v[0].SizeBytes(), pace, func(d Damage) bool { t.Errorf("found %+v", d); return false }, func(int64) {})
 	if !errors.Is(err, stop) {
 		t.Errorf("not stopped: %v", err)
 	}
 	read = 0
 	pace = func(n int) error { read += n; return nil }
-	if err := v[0].Scrub(v[0].SizeBytes(), pace, nil, nil, func(int64) {}); err != nil {
+	if err := v[0].Scrub(v[0].SizeBytes(), pace, nil, func(int64) {}); err != nil {
 		t.Fatal(err)
 	}
 	if size := int(v[0].SizeBytes()); read < size-16 || read > 2*size {
@@ -480,6 +480,7 @@ func TestReopenAfterMending(t *testing.T) {
 		if len(found) != 1 {
 			t.Fatalf("%s: %+v", what, found)
 		}
+		v.writer().Stop()
 		v, err := s.Reopen(7)
 		if err != nil || v.ReadOnly() != 0 {
 			t.Fatalf("%s: %v, %v", what, v.ReadOnly(), err)
@@ -500,7 +501,7 @@ func TestFailedSyncIsNoDamageOfTheLog(t *testing.T) {
 	bad := func(fault bool) bool {
 		disk := vfs.NewMem()
 		s, v := createTestVolume(t, disk, Config{})
-		defer func() { _ = s.Close() }()
+		defer func() { _ = s.shut() }()
 		mustPut(t, v, 1, payload(1, 100))
 		if fault {
 			disk.SetFault(func(op vfs.Op) error {

@@ -1,9 +1,15 @@
 package storage_test
 
 import (
+	"errors"
+
+	"weed/internal/blob"
+	"weed/internal/vfs"
 	"weed/replica"
 	"weed/replication"
 	"weed/storage"
+	"weed/storage/offline"
+	"weed/storage/upkeep"
 )
 
 func init() {
@@ -13,10 +19,57 @@ func init() {
 		}
 		return writer{replica.ServeUnder(decider{d}, d.Failed, v)}
 	}
+	storage.ErrUnfit, storage.ErrNoBackup = upkeep.ErrUnfit, offline.ErrNoBackup
+	storage.LockOffline = func(fsys vfs.FS, dir, collection string, id blob.VolumeID, cfg storage.Config) (storage.Offline, error) {
+		o, err := offline.Lock(storage.Files{FS: fsys, Dir: dir, Collection: collection, ID: id}, cfg)
+		return locked{o}, err
+	}
+	storage.ListRecords = func(v *storage.Volume, each func(storage.Record) error, lost func(storage.Damage) error, reached func(int64) error) error {
+		return offline.List(v, func(r offline.Record) error { return each(storage.Record(r)) }, lost, reached)
+	}
+	storage.UpdateMirror = func(f storage.Files, remote *storage.RemoteLog) (storage.Mirrored, error) {
+		m, err := offline.OpenMirror(f, storage.Config{})
+		if err != nil {
+			return storage.Mirrored{}, err
+		}
+		done, err := m.Update((*offline.RemoteLog)(remote), func(int64) {})
+		return storage.Mirrored(done), errors.Join(err, m.Close())
+	}
+}
+
+type locked struct{ *offline.Volume }
+
+func (o locked) Fix(reached func(int64, int64) error) (storage.Fixed, error) {
+	fixed, err := o.Volume.Fix(reached)
+	return storage.Fixed(fixed), err
+}
+
+func (o locked) Compact(reached func(int64, int64) error) (storage.Compacted, error) {
+	done, err := o.Volume.Compact(reached)
+	return storage.Compacted(done), err
 }
 
 // writer gives a replica.Volume the words of the tests.
 type writer struct{ *replica.Volume }
+
+func (w writer) Compact(o storage.CompactOptions) (storage.Compacted, error) {
+	done, err := w.Keeper.Compact(upkeep.CompactOptions(o))
+	return storage.Compacted(done), err
+}
+
+func (w writer) Survey(o storage.CompactOptions) (storage.Origin, error) {
+	return w.Keeper.Survey(upkeep.CompactOptions(o))
+}
+
+func (w writer) Scrub(end int64, pace storage.Pace, found func(storage.Damage) bool, reached func(int64)) error {
+	_, err := w.Keeper.Scrub(upkeep.ScrubOptions{End: end, Pace: pace, Found: found, Reached: reached})
+	return err
+}
+
+func (w writer) Mend(offset, end int64, from storage.Source) (storage.Mended, error) {
+	m, err := w.Keeper.Mend(storage.Damage{Offset: offset}, end, from)
+	return storage.Mended(m), err
+}
 
 func (w writer) Write(offset int64, b []byte) error {
 	return w.Do(&replication.Effect{Kind: replication.EffectWrite, Offset: offset, Bytes: b})

@@ -4,12 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
@@ -39,8 +38,6 @@ type Store struct {
 
 	sizeLimitBytes atomic.Int64 // see SetSizeLimit
 
-	compacting sync.Mutex // held by Compact
-
 	spaceMu sync.Mutex // held by CheckSpace
 }
 
@@ -68,22 +65,59 @@ func (s *Store) place(v *Volume, dir int) *placedVolume {
 // OpenStore creates missing directories, locks them, and opens every volume in them. Volumes that can't be
 // opened are reported to the logger and left alone. A directory that can't be used is an error.
 func OpenStore(fsys vfs.FS, dirs []Directory, cfg Config) (*Store, error) {
+	o, err := BeginOpen(fsys, dirs, cfg)
+	if err != nil {
+		return nil, err
+	}
+	o.Load()
+	return o.Store(), nil
+}
+
+// Opening is OpenStore in steps, for a caller that lends it several goroutines.
+type Opening struct {
+	s       *Store
+	found   []foundVolume
+	files   []string
+	taken   atomic.Int64                    // of found
+	volumes map[blob.VolumeID]*placedVolume // guarded by s.mu
+}
+
+// BeginOpen locks the directories and lists their volumes.
+func BeginOpen(fsys vfs.FS, dirs []Directory, cfg Config) (*Opening, error) {
 	s := &Store{fs: fsys, cfg: cfg.withDefaults()}
-	s.volumes.Store(&map[blob.VolumeID]*placedVolume{})
+	o := &Opening{s: s, volumes: map[blob.VolumeID]*placedVolume{}}
 	err := s.openDirectories(dirs)
-	var found []foundVolume
-	var files []string
 	if err == nil {
-		found, files, err = s.findVolumes()
+		o.found, o.files, err = s.findVolumes()
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.unlock())
 	}
 	s.loadSizeLimit()
-	s.openVolumes(found)
-	s.findUnserved(files)
-	s.CheckSpace() // before the first put
-	return s, nil
+	return o, nil
+}
+
+// Load opens volumes until none is left. It may be called concurrently.
+func (o *Opening) Load() {
+	for i := o.taken.Add(1); i <= int64(len(o.found)); i = o.taken.Add(1) {
+		f := o.found[i-1]
+		v, err := f.Open(o.s.cfg)
+		if err != nil {
+			o.s.cfg.Logger.Error("volume can't be opened and is left alone", "volume", f.ID, "error", err)
+			continue
+		}
+		o.s.mu.Lock()
+		o.volumes[f.ID] = o.s.place(v, f.dir)
+		o.s.mu.Unlock()
+	}
+}
+
+// Store ends the opening, after every Load has returned.
+func (o *Opening) Store() *Store {
+	o.s.volumes.Store(&o.volumes)
+	o.s.findUnserved(o.files)
+	o.s.CheckSpace() // before the first put
+	return o.s
 }
 
 // Volume finds an open volume. It takes no lock.
@@ -137,7 +171,7 @@ func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.P
 		return nil, err
 	}
 	super := Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}
-	v, err := createVolume(s.fs, s.dirs[i].Path, id, collection, super, s.cfg)
+	v, err := Files{s.fs, s.dirs[i].Path, collection, id}.create(super.AppendBinary(nil), meta{}, s.cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +179,7 @@ func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.P
 	return v, nil
 }
 
-// Delete closes a volume and removes its files. collection must be the volume's: an order meant for
+// Delete closes a volume whose writer has ended, and removes its files. collection must be the volume's: an order meant for
 // another volume of that id does nothing but fail with ErrNoVolume.
 func (s *Store) Delete(id blob.VolumeID, collection string) error {
 	s.mu.Lock()
@@ -160,11 +194,7 @@ func (s *Store) Delete(id blob.VolumeID, collection string) error {
 
 // replace publishes a changed copy of the set. s.mu is held.
 func (s *Store) replace(change func(map[blob.VolumeID]*placedVolume)) {
-	old := *s.volumes.Load()
-	next := make(map[blob.VolumeID]*placedVolume, len(old)+1)
-	for id, p := range old {
-		next[id] = p
-	}
+	next := maps.Clone(*s.volumes.Load())
 	change(next)
 	s.volumes.Store(&next)
 }
@@ -177,7 +207,7 @@ func (s *Store) SyncEvery() time.Duration {
 	return s.cfg.SyncInterval
 }
 
-// Close closes every volume and releases the directories. It is idempotent.
+// Close closes every volume and releases the directories; their writers have ended before. It is idempotent.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,25 +215,13 @@ func (s *Store) Close() error {
 		return nil
 	}
 	s.closed = true
-	var mu sync.Mutex // guards errs
-	var errs []error
-	var group errgroup.Group
-	group.SetLimit(16)
+	var errs error
 	for _, p := range *s.volumes.Load() {
-		group.Go(func() error {
-			if err := p.Close(); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				errs = append(errs, fmt.Errorf("close volume %d: %w", p.id, err))
-			}
-			return nil
-		})
+		if err := p.Close(); err != nil {
+			errs = errors.Join(errs, fmt.Errorf("close volume %d: %w", p.id, err))
+		}
 	}
-	_ = group.Wait()    // its functions return no errors
-	s.compacting.Lock() // until one that was under way has removed its files
-	defer s.compacting.Unlock()
-	errs = append(errs, s.unlock())
-	return errors.Join(errs...)
+	return errors.Join(errs, s.unlock())
 }
 
 func (s *Store) unlock() error {

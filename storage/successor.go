@@ -7,183 +7,156 @@ import (
 	"path"
 
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
 )
 
-// successor is a log with its index that is to take the place of a volume's. It is made under the names `.cpd` and
-// `.cpx`, and is the volume's log from when `.meta` says so.
-type successor struct {
-	v      *Volume
-	origin Origin
-	dat    vfs.File
-	idx    *idxWriter
-	index  *index.Map
-	length int64 // committed bytes of dat
-	end    int64 // of dat, with what is not written yet
-
-	deletedCount uint64
-	deletedBytes uint64
-	decided      bool    // `.meta` says, or may say, that it is the log
-	mark         *uint16 // in `.meta`, that it was decided
-	installed    bool    // the volume uses it
+// Successor is a log with its index that is to take the place of a volume's. One goroutine fills it beside the writer:
+//
+//	Write, Add    what lies below the Floor
+//	Floor
+//	Write, Add    what was published after it
+//	Sync
+//	Log.Swap
+//	Close         in any case
+type Successor struct {
+	v       *Volume
+	from    *content        // that it replaces
+	idx     *idxfile.Writer // its Dat is the new log
+	loader  *index.Loader   // until Floor
+	content *content        // after it
+	buf     []byte          // not written yet
+	end     int64           // of the file, with buf
+	phase   successorPhase
 }
 
-// create makes the files anew. Those of another one lose their names; who writes to them goes on for nothing.
-// v.successorMu is held.
-func (s *successor) create() error {
-	v := s.v
-	if err := errors.Join(v.removeIfThere(".cpd"), v.removeIfThere(".cpx")); err != nil {
-		return err
-	}
-	v.successor = s
-	dat, err := v.fs.OpenFile(v.base+".cpd", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	s.dat = dat
-	idx, err := v.fs.OpenFile(v.base+".cpx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	s.idx = &idxWriter{f: idx, dirty: true, sums: newSums(v.fs, "")}
-	return nil
-}
+type successorPhase int
 
-// head returns the superblock, with its extra part, of the volume's log but for the revision.
-func (s *successor) head(from vfs.File) ([]byte, error) {
-	head := make([]byte, s.v.superblock.Length())
-	if err := record.ReadFull(from, head, 0); err != nil {
+const (
+	created   successorPhase = iota
+	named                    // the names of its files are durable
+	decided                  // `.meta` says, or may say, that it is the log
+	installed                // the volume uses it
+)
+
+// successorExtensions are those of its log, its index file and its checksums.
+var successorExtensions = []string{".cpd", ".cpx", ".cpc"}
+
+// successorBuffer is how many bytes are written at once.
+const successorBuffer = 1 << 20
+
+// NewSuccessor begins a log of another revision. An earlier Successor loses the names of its files, and is not Usable any more.
+func (l *Log) NewSuccessor(revision uint16) (*Successor, error) {
+	v := l.v
+	if err := v.Unwritable(); err != nil {
 		return nil, err
 	}
-	super := s.v.superblock
-	super.Revision = s.origin.Revision
-	return append(super.AppendBinary(nil), head[SuperblockSize:]...), nil
+	// The mark of the last one may be there still, because the disk was full. It would be taken for one of this.
+	if err := v.dropDecision(v.currentMeta().Compacted); err != nil {
+		return nil, err
+	}
+	s := &Successor{v: v, from: v.content.Load(), loader: index.NewLoader(), end: v.superblock.Length(),
+		idx: &idxfile.Writer{File: idxfile.File{Super: v.superblock, FS: v.fs, CRCName: v.base + ".cpc"}, Dirty: true}}
+	s.idx.Super.Revision = revision
+	if err := s.create(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
 }
 
-// takeOver makes it the volume's log, whose files are durable under their names. It runs while nothing else
-// is written. After an error it may be the log nevertheless, as decided says: then the volume is read-only, or
-// the next open gives the files their names.
-func (s *successor) takeOver() error {
-	if err := s.decide(); err != nil {
+func (s *Successor) create() (err error) {
+	v := s.v
+	v.successorMu.Lock()
+	defer v.successorMu.Unlock()
+	v.successor.Store(s)
+	head := make([]byte, s.end) // the extra part of the superblock stays
+	if err := errors.Join(v.files().remove(successorExtensions...), record.ReadFull(v.dat(), head, 0)); err != nil {
 		return err
 	}
-	err := s.rename()
-	if err != nil {
-		// What .meta says holds: the next open gives the files their names.
-		err = fmt.Errorf("name the files of a new log: %w", err)
-		s.v.turnReadOnly(CauseDamaged, err)
+	copy(head, s.idx.Super.AppendBinary(nil))
+	if s.idx.Dat, err = v.fs.OpenFile(v.base+".cpd", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+		return err
 	}
-	s.install()
+	if s.idx.Idx, err = v.fs.OpenFile(v.base+".cpx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+		return err
+	}
+	_, err = s.idx.Dat.WriteAt(head, 0)
 	return err
 }
 
-// decide writes down that it is the log. If it can't be told whether that has come to the disk, it is taken back, or
-// the volume takes no more writes: either log is whole then.
-func (s *successor) decide() error {
-	v := s.v
-	v.metaMu.Lock()
-	defer v.metaMu.Unlock()
-	if v.metaClosed {
-		return ErrClosed
+// End returns the length of the new log.
+func (s *Successor) End() int64 { return s.end }
+
+// Write appends bytes to the new log.
+func (s *Successor) Write(b []byte) (int, error) {
+	s.buf, s.end = append(s.buf, b...), s.end+int64(len(b))
+	if len(s.buf) < successorBuffer {
+		return len(b), nil
 	}
-	m, revision := v.meta, s.origin.Revision
-	s.mark = &revision
-	m.Compacted, m.Origin = s.mark, s.origin.kept()
-	m.Clean = &cleanMark{DatBytes: s.length, IdxBytes: s.idx.at}
-	err := m.write(v.fs, v.base+".meta")
-	if err == nil {
-		v.meta, s.decided = m, true
+	return len(b), s.flush()
+}
+
+func (s *Successor) flush() error {
+	if len(s.buf) == 0 {
 		return nil
 	}
-	if unchanged := new(unchangedError); errors.As(err, &unchanged) {
-		return err // the disk is full, or fails: the old log stays
+	// Others write to the disk, too. When it fills up the copy is given up, and its room comes back.
+	if err := s.v.files().Room(int64(len(s.buf))); err != nil {
+		return err
 	}
-	before := v.meta
-	if e := before.write(v.fs, v.base+".meta"); e != nil {
-		s.decided = true // perhaps: the files are left for the next open
-		v.turnReadOnly(CauseDamaged, fmt.Errorf("take a new log back: %w", e))
-		err = errors.Join(err, e)
+	_, err := s.idx.Dat.WriteAt(s.buf, s.end-int64(len(s.buf)))
+	s.buf = s.buf[:0]
+	return err
+}
+
+// Add takes in the entry of a record of the new log.
+func (s *Successor) Add(e idxfile.Entry) {
+	if s.idx.Add(e); s.content == nil {
+		s.loader.Put(e.Key, e.Location())
+	} else {
+		s.content.apply(e)
+	}
+}
+
+// Floor ends the part that is compacted.
+func (s *Successor) Floor(o Origin) { s.content = newContent(s.idx.Dat, s.loader, o) }
+
+// Sync makes the files durable as far as they are.
+func (s *Successor) Sync() error {
+	err := errors.Join(s.flush(), s.idx.Dat.Sync(), s.idx.Sync())
+	if err == nil && s.phase == created { // the names come before the decision that counts on them
+		s.phase, err = named, s.v.fs.SyncDir(path.Dir(s.v.base))
 	}
 	return err
 }
 
-func (s *successor) rename() error {
-	v := s.v
-	err := v.fs.Rename(v.base+".cpd", v.base+".dat")
-	if err == nil {
-		err = v.fs.Rename(v.base+".cpx", v.base+".idx")
+// Usable returns why it can't take the log's place any more.
+func (s *Successor) Usable() error {
+	if s.v.content.Load() != s.from || s.v.successor.Load() != s {
+		return fmt.Errorf("%w: the log was cut meanwhile", ErrCompacting)
 	}
-	if err == nil {
-		err = v.fs.SyncDir(path.Dir(v.base))
+	return s.v.Unwritable()
+}
+
+// Close removes the files if nothing came of them. Else it takes the mark of the decision out of `.meta`, for which no write
+// has to wait.
+func (s *Successor) Close() (err error) {
+	v := s.v
+	v.successorMu.Lock()
+	defer v.successorMu.Unlock()
+	if hasNames := v.successor.CompareAndSwap(s, nil); hasNames && s.phase < decided {
+		err = v.files().remove(successorExtensions...)
+	}
+	for _, f := range []vfs.File{s.idx.Dat, s.idx.Idx} {
+		if f != nil && s.phase < installed {
+			err = errors.Join(err, f.Close())
+		}
+	}
+	if s.phase == installed && v.Unwritable() == nil {
+		if err := v.dropDecision(&s.idx.Super.Revision); err != nil {
+			v.cfg.Logger.Warn("the mark of a compaction stays until the next start", "volume", v.id, "error", err)
+		}
 	}
 	return err
-}
-
-// install has the volume use it.
-func (s *successor) install() {
-	v, l := s.v, s.v.log
-	old := l.idx
-	v.content.Store(newContent(s.dat, s.index, s.origin))
-	v.setLength(s.length)
-	v.stats.deletedCount.Store(s.deletedCount)
-	v.stats.deletedBytes.Store(s.deletedBytes)
-	v.stats.expiredBytes.Store(0)
-	v.readOnly.noteFilled(v.cfg.Now)
-	l.syncMu.Lock()
-	l.dirty.Store(false)
-	l.syncMu.Unlock()
-	s.idx.sums.keepAs(v.base + ".sum")
-	v.sums.Store(s.idx.sums)
-	l.idx, l.end, l.uncut, s.installed = s.idx, s.end, false, true
-	// The old log is closed when the last reader has let go of it, by the collector.
-	_ = old.f.Close() // nobody needs what is in it
-}
-
-// forgetDecision takes the mark of the decision out of `.meta`. Where that fails the next open does it, and there is no
-// other successor before.
-func (s *successor) forgetDecision() {
-	v := s.v
-	v.metaMu.Lock()
-	defer v.metaMu.Unlock()
-	if v.metaClosed || v.readOnly.load()&CauseDamaged != 0 || v.meta.Compacted != s.mark {
-		return
-	}
-	if err := v.dropDecision(); err != nil {
-		v.cfg.Logger.Warn("the mark of a compaction stays until the next start", "volume", v.id, "error", err)
-	}
-}
-
-// dropDecision takes the mark out of `.meta`, whose files have their names. v.metaMu is held.
-func (v *Volume) dropDecision() error {
-	m := v.meta
-	m.Compacted = nil
-	if err := m.write(v.fs, v.base+".meta"); err != nil {
-		return err
-	}
-	v.meta = m
-	return nil
-}
-
-// cleanUp removes the files if nothing came of it. v.successorMu is held.
-func (s *successor) cleanUp() error {
-	v := s.v
-	names := v.successor == s
-	if names {
-		v.successor = nil
-	}
-	if s.installed {
-		return nil
-	}
-	var err error
-	if s.dat != nil {
-		err = s.dat.Close()
-	}
-	if s.idx != nil {
-		err = errors.Join(err, s.idx.f.Close())
-	}
-	if s.decided || !names {
-		return err
-	}
-	return errors.Join(err, v.removeIfThere(".cpd"), v.removeIfThere(".cpx"))
 }

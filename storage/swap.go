@@ -2,12 +2,7 @@ package storage
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
-	"os"
-	"path"
-	"strings"
 
 	"weed/internal/vfs"
 )
@@ -20,11 +15,8 @@ import (
 // swapExtension is that of the file that says that a swap is under way.
 const swapExtension = ".swap"
 
-// partialSuffix is that of files that are to take the place of a volume's: of a log that a Mirror has not copied to its end.
+// partialSuffix is that of files that are to take the place of a volume's: of a log that a backup has not copied to its end.
 const partialSuffix = ".backup"
-
-// swappedExtensions are those of the files that a swap replaces, all of which must be there.
-var swappedExtensions = []string{".dat", ".idx", ".meta"}
 
 // suffixFS is a file system in which all files have a suffix behind their names; directories have not.
 type suffixFS struct {
@@ -42,70 +34,42 @@ func (s suffixFS) Rename(oldName, newName string) error {
 	return s.FS.Rename(oldName+s.suffix, newName+s.suffix)
 }
 
-// swapIn replaces the files of a volume by those with a suffix, whose bytes are durable.
-func swapIn(fsys vfs.FS, base, suffix string) error {
-	for _, ext := range swappedExtensions {
-		if _, err := fsys.Stat(base + ext + suffix); err != nil {
-			return err
-		}
-	}
-	if err := fsys.SyncDir(path.Dir(base)); err != nil {
-		return err
-	}
-	if err := writeFileAtomic(fsys, base+swapExtension, []byte(suffix+"\n")); err != nil {
-		return err
-	}
-	return finishSwap(fsys, base)
+// Partial names the files that Swap brings into the place of these.
+func (f Files) Partial() Files {
+	f.FS = suffixFS{f.FS, partialSuffix}
+	return f
 }
 
-// finishSwap completes a swap of a volume's files if one is under way.
-func finishSwap(fsys vfs.FS, base string) error {
-	suffix, err := readSwap(fsys, base+swapExtension)
-	if err != nil || suffix == "" {
+// Swap replaces the files by the Partial ones, whose volume was closed.
+func (f Files) Swap() error {
+	if err := errors.Join(f.remove(".crc"), f.FS.SyncDir(f.Dir)); err != nil { // the new ones may have no `.crc`
 		return err
 	}
-	for _, ext := range swappedExtensions {
-		if err := ignoreMissing(fsys.Rename(base+ext+suffix, base+ext)); err != nil {
-			return err
-		}
-	}
-	if err := fsys.SyncDir(path.Dir(base)); err != nil {
+	if err := writeFileAtomic(f.FS, f.Base()+swapExtension, []byte(partialSuffix+"\n")); err != nil {
 		return err
 	}
-	if err := ignoreMissing(fsys.Remove(base + ".sum")); err != nil { // it is about the old ones
-		return err
-	}
-	if err := fsys.Remove(base + swapExtension); err != nil {
-		return err
-	}
-	return fsys.SyncDir(path.Dir(base))
+	return f.FinishSwap()
 }
 
-// readSwap returns the suffix that a file tells, "" if there is none.
-func readSwap(fsys vfs.FS, name string) (suffix string, err error) {
-	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
+// FinishSwap completes a Swap if one is under way.
+func (f Files) FinishSwap() error {
+	base := f.Base()
+	text, err := readSmallFile(f.FS, base+swapExtension)
 	if err != nil {
-		return "", ignoreMissing(err)
+		return ignoreMissing(err)
 	}
-	text, err := io.ReadAll(io.NewSectionReader(f, 0, 256))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return "", fmt.Errorf("read %s: %w", name, err)
+	if string(text) != partialSuffix+"\n" {
+		return &CorruptError{Path: base + swapExtension, Offset: 0, Reason: "it does not say which files are to take the volume's place"}
 	}
-	suffix, ended := strings.CutSuffix(string(text), "\n")
-	if !ended || suffix != partialSuffix {
-		return "", &CorruptError{Path: name, Offset: 0, Reason: "it does not say which files are to take the volume's place"}
-	}
-	return suffix, nil
-}
-
-// dropStaged removes files with a suffix that are not to take a volume's place after all.
-func dropStaged(fsys vfs.FS, base, suffix string) error {
-	for _, ext := range append([]string{".dat"}, sideExtensions...) {
-		if err := ignoreMissing(fsys.Remove(base + ext + suffix)); err != nil {
+	for _, ext := range []string{".dat", ".idx", ".crc", ".meta"} {
+		if err := ignoreMissing(f.FS.Rename(base+ext+partialSuffix, base+ext)); err != nil {
 			return err
 		}
 	}
-	return nil
+	if err := errors.Join(f.remove(".sum"), f.FS.SyncDir(f.Dir)); err != nil { // that is about the old ones
+		return err
+	}
+	return errors.Join(f.remove(swapExtension), f.FS.SyncDir(f.Dir))
 }
 
 func ignoreMissing(err error) error {

@@ -14,6 +14,8 @@ type (
 	Superblock = record.Superblock
 	// CorruptError says where bytes are not what they should be.
 	CorruptError = record.CorruptError
+	// Pace holds a reader of a log back.
+	Pace = record.Pace
 	// Damage is a part of a log in which bytes are not what was written.
 	Damage = record.Damage
 )

@@ -22,7 +22,7 @@ func (s *Store) findUnserved(files []string) {
 			continue
 		}
 		switch {
-		case ext == ".dat": // openVolumes has said why
+		case ext == ".dat": // Load has said why
 		case strings.HasPrefix(ext, ".ec"):
 			s.cfg.Logger.Warn("shards of an erasure-coded volume are not served: \"weed takeover\" says what they lack", "volume", id, "file", file)
 		case ext == ".vif":

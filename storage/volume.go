@@ -2,9 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"path"
 	"sync"
 	"sync/atomic"
@@ -12,7 +9,9 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/index"
+	"weed/storage/record"
 )
 
 // Volume is one log with its index. All methods may be called concurrently.
@@ -24,18 +23,13 @@ type Volume struct {
 	cfg        Config
 	superblock Superblock              // as it was at the open: the revision is that of Origin
 	content    atomic.Pointer[content] // replaced when the log is cut below what was published, compacted, or reset
-	compacting atomic.Bool
-	reindexed  atomic.Uint64         // how often the index was corrected
-	resets     atomic.Uint64         // calls of Log.Reset that may have taken blobs away
-	log        *Log                  // for the owner alone, Sync apart
-	owner      atomic.Pointer[Owner] // never nil
-	sums       atomic.Pointer[sums]  // of the log and its index file
+	resets     atomic.Uint64           // calls of Log.Reset that may have taken blobs away
+	log        *Log
 	readOnly   causes
 	foreign    bool                      // made by another program
 	noRoom     atomic.Pointer[vfs.Usage] // of the disk when it had no room for an append, which Store.CheckSpace has not seen yet
 
-	damagedAtOpen bool        // CauseDamaged was set while the volume was opened
-	failedSince   atomic.Bool // the disk has given cause for CauseDamaged since
+	damagedAtOpen atomic.Bool // see DamagedWhenOpened
 	lost          *index.Map  // the blobs that were lost with the end of the log; nil unless LostEnd
 	outdated      int         // blobs in the log that were replaced or deleted in that end
 	aside         atomic.Bool // see HasAside
@@ -46,9 +40,6 @@ type Volume struct {
 	stats struct {
 		length         atomic.Int64 // committed bytes of the log's file
 		logLength      atomic.Int64 // the same as a log offset
-		deletedCount   atomic.Uint64
-		deletedBytes   atomic.Uint64
-		expiredBytes   atomic.Uint64 // that the last scrub has met
 		modifiedAtUnix atomic.Int64
 	}
 
@@ -56,25 +47,41 @@ type Volume struct {
 	meta       meta
 	metaClosed bool // the file is not written any more
 
-	successorMu sync.Mutex // guards successor, and the names of its files, but for those that are decided
-	successor   *successor // whose files have the names
+	successorMu sync.Mutex                // held while the names of a successor's files are taken or given up
+	successor   atomic.Pointer[Successor] // whose files have the names
 
 	closeOnce sync.Once
 	closeErr  error
 }
 
 // content is a log with the index whose offsets are its own: a reader takes both from one content, and may go on with
-// that when the volume has another one. Only recovery and the owner of the log replace it.
+// that when the volume has another one. Only recovery and the writer of the log replace it.
 type content struct {
 	dat      vfs.File
 	index    *index.Map
 	beyond   []*index.Map // see openWide
 	origin   Origin
-	verified *verifiedSet // of the log's large blobs
+	verified verifiedSet // of the log's large blobs
+
+	deletedCount, deletedBytes atomic.Uint64 // of needles that were deleted or replaced
+	expiredBytes               atomic.Uint64 // that the last scrub has met
 }
 
-func newContent(dat vfs.File, m *index.Map, o Origin) *content {
-	return &content{dat: dat, index: m, origin: o, verified: new(verifiedSet)}
+// newContent makes a content of what was loaded.
+func newContent(dat vfs.File, loaded *index.Loader, o Origin) *content {
+	m, replaced := loaded.Map()
+	c := &content{dat: dat, index: m, origin: o}
+	c.deletedCount.Store(uint64(replaced.Count))
+	c.deletedBytes.Store(uint64(replaced.Bytes))
+	return c
+}
+
+// apply puts an entry into the index, and counts what it replaces.
+func (c *content) apply(e idxfile.Entry) {
+	if old, replaced := c.index.Put(e.Key, e.Location()); replaced {
+		c.deletedCount.Add(1)
+		c.deletedBytes.Add(uint64(old.Size))
+	}
 }
 
 func (v *Volume) dat() vfs.File { return v.content.Load().dat }
@@ -117,6 +124,7 @@ func (v *Volume) TTL() blob.TTL { return v.superblock.TTL }
 
 // Status returns a snapshot of the volume's figures.
 func (v *Volume) Status() VolumeStatus {
+	c := v.content.Load()
 	s := VolumeStatus{
 		ID:           v.id,
 		Collection:   v.collection,
@@ -125,15 +133,15 @@ func (v *Volume) Status() VolumeStatus {
 		Version:      v.superblock.Version,
 		Revision:     v.Revision(),
 		SizeBytes:    v.stats.length.Load(),
-		Live:         v.index().Len(),
-		DeletedCount: v.stats.deletedCount.Load(),
-		DeletedBytes: v.stats.deletedBytes.Load() + v.stats.expiredBytes.Load(),
-		MaxKey:       v.index().MaxKey(),
+		Live:         c.index.Len(),
+		DeletedCount: c.deletedCount.Load(),
+		DeletedBytes: c.deletedBytes.Load() + c.expiredBytes.Load(),
+		MaxKey:       c.index.MaxKey(),
 		ReadOnly:     v.readOnly.load(),
 		LostEnd:      v.LostEnd(),
-		IndexBytes:   v.index().Bytes(),
+		IndexBytes:   c.index.Bytes(),
 	}
-	for _, m := range v.content.Load().beyond {
+	for _, m := range c.beyond {
 		s.Live, s.MaxKey, s.IndexBytes = s.Live+m.Len(), max(s.MaxKey, m.MaxKey()), s.IndexBytes+m.Bytes()
 	}
 	if at := v.stats.modifiedAtUnix.Load(); at != 0 {
@@ -146,17 +154,9 @@ func (v *Volume) Status() VolumeStatus {
 // writing it down, or ErrClosed.
 func (v *Volume) SetReadOnly(cause ReadOnlyCause, on bool) error {
 	if cause == CauseOperator {
-		v.metaMu.Lock()
-		defer v.metaMu.Unlock()
-		if v.metaClosed {
-			return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
-		}
-		m := v.meta
-		m.ReadOnly = on
-		if err := m.write(v.fs, v.base+".meta"); err != nil {
+		if err := v.changeMeta(func(m *meta) bool { m.ReadOnly = on; return true }); err != nil {
 			return err
 		}
-		v.meta = m
 	}
 	if v.readOnly.set(cause, on) {
 		v.cfg.Logger.Info("volume read-only state changed", "volume", v.id, "cause", cause.String(), "set", on)
@@ -167,7 +167,7 @@ func (v *Volume) SetReadOnly(cause ReadOnlyCause, on bool) error {
 // turnReadOnly sets a cause that the disk has given and reports it once.
 func (v *Volume) turnReadOnly(cause ReadOnlyCause, err error) {
 	if cause == CauseDamaged {
-		v.failedSince.Store(true)
+		v.damagedAtOpen.Store(false)
 	}
 	if v.readOnly.set(cause, true) {
 		v.cfg.Logger.Error("volume turns read-only", "volume", v.id, "cause", cause.String(), "error", err)
@@ -177,19 +177,18 @@ func (v *Volume) turnReadOnly(cause ReadOnlyCause, err error) {
 // Sync makes everything that was committed durable. Only the policies other than SyncAlways need it.
 func (v *Volume) Sync() error { return v.log.Sync() }
 
-// Close has the owner stop, makes all durable, marks the shutdown as clean, and closes the
-// files. Later calls return the first one's result.
+// Close makes all durable, marks the shutdown as clean, and closes the files. Nobody may use the Log any more. Later calls return
+// the first one's result.
 func (v *Volume) Close() error {
 	v.closeOnce.Do(func() {
-		(*v.owner.Load()).Stop()
-		idxBytes, err := v.log.close()
+		err := v.log.close()
+		if err == nil && v.Unwritable() == nil {
+			err = v.markClean(v.stats.length.Load(), v.log.idx.Length)
+		}
 		v.metaMu.Lock()
 		defer v.metaMu.Unlock()
 		v.metaClosed = true
-		if err == nil && v.readOnly.load()&(CauseDamaged|CauseFiles) == 0 {
-			err = v.markClean(v.stats.length.Load(), idxBytes)
-		}
-		if errors.Is(diskError(err), ErrNoSpace) && v.log.Sync() == nil {
+		if errors.Is(record.DiskError(err), ErrNoSpace) && v.log.Sync() == nil {
 			// The log is whole. The end of the index and the mark of the shutdown are missing, and the next open makes them.
 			v.cfg.Logger.Info("the index of a volume is completed at the next start, as the disk is full", "volume", v.id)
 			err = nil
@@ -199,73 +198,11 @@ func (v *Volume) Close() error {
 	return v.closeErr
 }
 
-// markClean writes down that so much of the log and of the index file is complete and durable, which the
-// caller has seen to. v.metaMu is held, or nobody else knows the volume yet.
-func (v *Volume) markClean(datBytes, idxBytes int64) error {
-	mark := cleanMark{DatBytes: datBytes, IdxBytes: idxBytes}
-	if v.meta.Clean != nil && *v.meta.Clean == mark {
-		return nil
-	}
-	m := v.meta
-	m.Clean = &mark
-	if err := m.write(v.fs, v.base+".meta"); err != nil {
-		return err
-	}
-	v.meta = m
-	return nil
-}
-
-// remove closes the volume and deletes its files, the log first: what a crash or an error leaves then is
-// either the whole volume or nothing that would be taken for one.
+// remove closes the volume and deletes its files.
 func (v *Volume) remove() error {
 	err := v.Close()
-	if e := v.fs.Remove(v.base + ".dat"); e != nil && !errors.Is(e, fs.ErrNotExist) {
+	if e := v.files().Remove(); e != nil {
 		return errors.Join(err, e)
 	}
-	for _, ext := range sideExtensions {
-		if e := v.fs.Remove(v.base + ext); e != nil && !errors.Is(e, fs.ErrNotExist) {
-			err = errors.Join(err, e)
-		}
-	}
 	return errors.Join(err, v.DropAside(), v.fs.SyncDir(path.Dir(v.base)))
-}
-
-// sideExtensions are those of the files that a volume has besides its log.
-var sideExtensions = []string{".idx", ".sum", ".meta", ".vif", ".dat.tmp", ".meta.tmp", ".idx.tmp", ".cpd", ".cpx", additionsExtension}
-
-// createVolume makes the files of an empty volume, durably, and opens it. The `.dat` file appears under its
-// name only when it is whole, and last: a crash leaves no half volume.
-func createVolume(fsys vfs.FS, dir string, id blob.VolumeID, collection string, super Superblock, cfg Config) (*Volume, error) {
-	base := path.Join(dir, blob.VolumeFileName(collection, id))
-	// A log that was cut off within its superblock holds nothing, and is not in the way of a new copy.
-	if info, err := fsys.Stat(base + ".dat"); ignoreMissing(err) != nil || err == nil && (!info.Mode().IsRegular() || info.Size() >= SuperblockSize) {
-		if err == nil {
-			err = ErrVolumeExists
-		}
-		return nil, fmt.Errorf("create volume %s: %w", base, err)
-	}
-	m := meta{Synced: cfg.Sync == SyncAlways}
-	err := m.write(fsys, base+".meta")
-	if err == nil {
-		var idx vfs.File
-		if idx, err = fsys.OpenFile(base+".idx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err == nil {
-			err = idx.Close()
-		}
-	}
-	if err == nil {
-		err = writeFileAtomic(fsys, base+".dat", super.AppendBinary(nil))
-	}
-	var v *Volume
-	if err == nil {
-		v, err = openVolume(fsys, dir, id, collection, cfg)
-	}
-	if err != nil {
-		// As far as the disk lets us: an empty volume may be left.
-		for _, ext := range append([]string{".dat"}, sideExtensions...) {
-			_ = fsys.Remove(base + ext)
-		}
-		_ = fsys.SyncDir(dir)
-		return nil, fmt.Errorf("create volume %s: %w", base, diskError(err))
-	}
-	return v, nil
 }

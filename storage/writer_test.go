@@ -27,6 +27,8 @@ type Putter interface {
 // Writer is a volume's writer with what a Decider asks it for, which is called in tasks.
 type Writer interface {
 	Putter
+	Keeper
+	Stop()
 	Write(offset int64, b []byte) error
 	Truncate(to int64) error
 	Reset(o Origin) error
@@ -45,30 +47,56 @@ type Decider interface {
 	Compacted(o Origin)
 }
 
-// closedWriter is that of a volume that was closed before it had one.
-type closedWriter struct{}
+var serving sync.Mutex // guards writers
 
-func (closedWriter) Put(*Needle) error                           { return ErrClosed }
-func (closedWriter) PutDurable(*Needle) error                    { return ErrClosed }
-func (closedWriter) Delete(blob.Key, blob.Cookie) (int64, error) { return 0, ErrClosed }
-func (closedWriter) Post(func()) bool                            { return false }
-func (closedWriter) Queued() int                                 { return 0 }
-
-var serving sync.Mutex // while a volume gets a writer
+// writers are those of the volumes that are open.
+var writers = map[*Volume]Writer{}
 
 // writer returns the writer of a volume, which it gets when it is first written to.
-func (v *Volume) writer() Putter {
+func (v *Volume) writer() Writer {
 	serving.Lock()
 	defer serving.Unlock()
-	switch o := (*v.owner.Load()).(type) {
-	case Putter:
-		return o
-	case *nobody:
-		if !o.Post(func() {}) {
-			return closedWriter{}
-		}
+	w := writers[v]
+	if w != nil {
+		return w
 	}
-	return Serve(v, nil)
+	if w = Serve(v, nil); v.changeMeta(func(*meta) bool { return false }) != nil { // it is closed
+		w.Stop()
+	} else {
+		writers[v] = w
+	}
+	return w
+}
+
+// withoutWriters does what closes volumes as a replica.Set does: their writers end first.
+func withoutWriters(do func() error, volumes ...*Volume) error {
+	for _, v := range volumes {
+		v.writer().Stop()
+	}
+	err := do()
+	serving.Lock()
+	defer serving.Unlock()
+	for _, v := range volumes {
+		delete(writers, v)
+	}
+	return err
+}
+
+func (v *Volume) shut() error { return withoutWriters(v.Close, v) }
+
+func (s *Store) shut() error {
+	var all []*Volume
+	for _, p := range *s.volumes.Load() {
+		all = append(all, p.Volume)
+	}
+	return withoutWriters(s.Close, all...)
+}
+
+func (s *Store) drop(id blob.VolumeID, collection string) error {
+	if v, ok := s.Volume(id); ok && v.collection == collection {
+		return withoutWriters(func() error { return s.Delete(id, collection) }, v)
+	}
+	return s.Delete(id, collection)
 }
 
 func (v *Volume) Put(n *Needle) error        { return v.writer().Put(n) }
@@ -81,18 +109,17 @@ func (v *Volume) Delete(key blob.Key, cookie blob.Cookie) (int64, error) {
 
 // replicate gives a volume a decider. The error is ErrClosed.
 func (v *Volume) replicate(d Decider, begin func(*driven)) error {
-	serving.Lock()
-	defer serving.Unlock()
-	before := *v.owner.Load()
-	if !before.(interface{ Post(func()) bool }).Post(func() {}) {
+	before := v.writer()
+	if !before.Post(func() {}) {
 		return ErrClosed
 	}
-	if _, ok := before.(Putter); ok { // a log has one writer at a time
-		before.Stop()
-	}
+	before.Stop() // a log has one writer at a time
+	serving.Lock()
+	defer serving.Unlock()
 	l := &driven{Log: v.log}
 	begin(l)
 	l.w = Serve(v, d)
+	writers[v] = l.w
 	return nil
 }
 

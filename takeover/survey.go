@@ -16,6 +16,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/storage"
+	"weed/storage/offline"
 )
 
 // A form is how SeaweedFS has left a volume.
@@ -113,7 +114,7 @@ var errOtherLog = errors.New("its index file does not fit its log: the log has l
 	"A volume server would serve what the log has, with blobs that were replaced or deleted later")
 
 func (w *work) open(v *volume) (*storage.Volume, error) {
-	open, err := storage.Inspect(w.fs, v.dir, v.collection, v.id, w.storage)
+	open, err := offline.Inspect(storage.Files{FS: w.fs, Dir: v.dir, Collection: v.collection, ID: v.id}, w.storage)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"weed/internal/vfs"
 	"weed/s3/signature"
 	"weed/storage"
+	"weed/storage/offline"
 	"weed/storage/record"
 	"weed/takeover/view"
 )
@@ -204,7 +205,7 @@ func FuzzFiles(f *testing.F) {
 		for name, content := range map[string][]byte{"/7.ec00": shard, "/7.ecx": ecx, "/7.vif": vif} {
 			must(t, view.Copy(disk, name, bytes.NewReader(content)))
 		}
-		v, err := storage.Inspect(view.FS{FS: disk, Dirs: []string{"/"}}, "/", "", 7, storage.Config{})
+		v, err := offline.Inspect(storage.Files{FS: view.FS{FS: disk, Dirs: []string{"/"}}, Dir: "/", ID: 7}, storage.Config{})
 		if err == nil && (v.CheckPut() == nil || v.Close() != nil) {
 			t.Error("shards take puts, or do not close")
 		}

@@ -36,7 +36,7 @@ func (s *Server) expire(order wire.ExpireVolume) error {
 	if r := s.store.Member(id); r != nil && (!s.leads(id) || !r.Look().InSync) {
 		return fmt.Errorf("volume %d: %w: this server does not lead it", order.ID, storage.ErrAlive)
 	}
-	return v.Expire(time.Unix(order.ModifiedAtSecond, 0))
+	return v.Exclusive(func(l *storage.Log) error { return l.Expire(time.Unix(order.ModifiedAtSecond, 0)) })
 }
 
 // checkTTL refuses a blob that would have to outlive its volume, which is deleted as a whole.

@@ -17,6 +17,7 @@ import (
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 var (
@@ -73,25 +74,22 @@ func (s *Server) settledEnd(v *replica.Volume) (int64, error) {
 }
 
 // mend implements scrubTarget.
-func (s *Server) mend(v *replica.Volume, offset, end int64) error {
+func (s *Server) mend(v *replica.Volume, d storage.Damage, end int64) error {
 	others := s.othersOf(v.ID())
 	if len(others) == 0 {
 		return errNoOtherCopy
 	}
 	var failures error
 	for _, other := range others {
-		mended, err := v.Mend(offset, end, s.logOf(other, v))
-		if errors.Is(err, storage.ErrUnvouched) && s.settleRest(v, offset) == nil {
-			mended, err = v.Mend(offset, end, s.logOf(other, v))
-		}
+		mended, err := v.Mend(d, end, s.logOf(other, v))
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("from %s: %w", other, err))
 			continue
 		}
 		if mended.Changed > 0 { // else somebody was faster
-			s.scrub.noteMended(v.ID(), offset)
+			s.scrub.noteMended(v.ID(), d.Offset)
 			s.cfg.Logger.Warn("a damaged record of a volume was replaced by that of another copy", "volume", v.ID(),
-				"offset", offset, "bytes", mended.Length, "written", mended.Changed, "from", other)
+				"offset", d.Offset, "bytes", mended.Length, "written", mended.Changed, "from", other)
 		}
 		return nil
 	}
@@ -114,7 +112,7 @@ func (s *Server) othersOf(id blob.VolumeID) (others []string) {
 }
 
 // logOf reads another server's copy of a volume's log.
-func (s *Server) logOf(other string, v *replica.Volume) storage.Source {
+func (s *Server) logOf(other string, v *replica.Volume) upkeep.Source {
 	return func(p []byte, offset int64) error {
 		ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 		defer cancel()
@@ -171,7 +169,7 @@ func (s *Server) heal(v *replica.Volume, key blob.Key) bool {
 	s.scrub.found.Add(1)
 	end, err := s.settledEnd(v)
 	if err == nil {
-		err = s.mend(v, offset, end)
+		err = s.mend(v, storage.Damage{Offset: offset}, end)
 	}
 	s.troubles.Note(&notHealed, damagedPlace{v.ID(), offset}, err, "volume", v.ID(), "offset", offset)
 	return err == nil

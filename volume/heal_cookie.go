@@ -8,6 +8,7 @@ import (
 	"weed/internal/blob"
 	"weed/replica"
 	"weed/storage"
+	"weed/storage/record"
 )
 
 // cookieChecks bounds, per second, how often other servers are asked whether the cookie of a blob is right here: who
@@ -53,8 +54,8 @@ func (s *Server) healAfter(v *replica.Volume, p *blob.Path, err error) bool {
 // healCookie mends the record of a blob that has another cookie here than a client says, if it is the client's in
 // another copy: no checksum covers the cookie, and nobody guesses one that differs by a bit.
 func (s *Server) healCookie(v *replica.Volume, p *blob.Path) bool {
-	offset, differs := v.CookieDiffers(p.Key, p.Cookie)
-	if !differs || !s.cookiePace.take(cookieChecks) {
+	offset, _ := v.OffsetOf(p.Key)
+	if cookie, live, err := v.CookieOf(p.Key); err != nil || !live || cookie == p.Cookie || !s.cookiePace.take(cookieChecks) {
 		return false
 	}
 	end, err := s.settledEnd(v)
@@ -63,10 +64,12 @@ func (s *Server) healCookie(v *replica.Volume, p *blob.Path) bool {
 	}
 	for _, other := range s.othersOf(v.ID()) {
 		from := s.logOf(other, v)
-		if same, err := storage.HasCookie(from, offset, p.Key, p.Cookie); err != nil || !same {
+		var head [record.HeaderSize]byte
+		err := from(head[:], offset)
+		if h := record.ParseHeader(head[:]); err != nil || h.Key != p.Key || h.Cookie != p.Cookie {
 			continue
 		}
-		mended, err := v.Mend(offset, end, from)
+		mended, err := v.Mend(storage.Damage{Offset: offset}, end, from)
 		if err == nil && mended.Changed == 0 {
 			return true // another request was faster
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 const (
@@ -36,13 +36,10 @@ type scrubTarget interface {
 	// scrubExtent returns a volume and up to where its log is known to be what the other copies have. of is the
 	// generation of its file before that was found out.
 	scrubExtent(id blob.VolumeID) (v *replica.Volume, of string, end int64, err error)
-	// mend replaces the record at an offset by that of another copy.
-	mend(v *replica.Volume, offset, end int64) error
-	// mendRest mends a run of records of which the sum of what is no data is not known, or is not that of what is there.
-	mendRest(v *replica.Volume, b storage.RestBlock) (mended int, err error)
-	// compareSums compares the sums of runs of records with those of the other copies, and mends what most of these have
-	// otherwise. differs is called for what is not mended.
-	compareSums(v *replica.Volume, differs func(storage.RestBlock)) (mended int)
+	// mend replaces the record where a damage begins by that of another copy.
+	mend(v *replica.Volume, d storage.Damage, end int64) error
+	// sumsOfOthers returns upkeep.ScrubOptions.Others for one pass.
+	sumsOfOthers(ctx context.Context, v *replica.Volume) func(first int64) []upkeep.Sums
 	// healed is told that all of a volume is as it should be, after something of it was mended.
 	healed(v *replica.Volume, end int64)
 }
@@ -187,57 +184,29 @@ func (s *scrubber) pass(ctx context.Context, id blob.VolumeID) {
 	s.reading, s.offset, s.length = id, 0, end
 	s.mu.Unlock()
 	var damaged []wire.DamagedRange
-	mended := 0
-	unmended := func(b storage.RestBlock, err error) {
-		s.found.Add(1)
-		s.logger.Error("a volume is damaged, and is not mended", "volume", v.ID(), "offset", b.Offset, "bytes", b.Length, "error", err)
-		if len(damaged) < maxDamagedListed {
-			damaged = append(damaged, wire.DamagedRange{Offset: b.Offset, Length: b.Length, Reason: err.Error()})
+	mended, entries := 0, 0
+	found := func(d storage.Damage) bool {
+		ok := s.damage(v, end, d)
+		if ok {
+			mended++
+		} else if len(damaged) < maxDamagedListed {
+			damaged = append(damaged, wire.DamagedRange{Offset: d.Offset, Length: d.Length, Reason: d.Reason})
 		}
+		return ok
 	}
 	if err == nil {
-		err = v.Scrub(end, func(n int) error { return s.pace.wait(ctx, n) },
-			func(d storage.Damage) bool {
-				ok := s.damage(v, end, d)
-				if ok {
-					mended++
-				} else if len(damaged) < maxDamagedListed {
-					damaged = append(damaged, wire.DamagedRange{Offset: d.Offset, Length: d.Length, Reason: d.Reason})
-				}
-				return ok
-			},
-			func(b storage.RestBlock) {
-				n, err := s.target.mendRest(v, b)
-				if mended += n; err == nil {
-					return
-				}
-				unmended(b, err)
-			}, s.reached)
+		entries, err = v.Scrub(upkeep.ScrubOptions{End: end, Found: found, Others: s.target.sumsOfOthers(ctx, v), Reached: s.reached,
+			Pace: func(n int) error { return s.pace.wait(ctx, n) }})
 	}
-	if err == nil {
-		err = s.mendIndex(v)
-	}
-	if err == nil {
-		mended += s.target.compareSums(v, func(b storage.RestBlock) { unmended(b, errRestsDiffer) })
-	}
+	s.found.Add(uint64(entries))
+	s.mended.Add(uint64(entries))
 	if err == nil && generation(v.Origin()) != of {
 		err = errors.New("the log was compacted meanwhile, and is read again")
 	}
 	s.finish(state, damaged, err)
-	if err == nil && mended > 0 && len(damaged) == 0 {
+	if err == nil && mended+entries > 0 && len(damaged) == 0 {
 		s.target.healed(v, end)
 	}
-}
-
-// mendIndex mends a volume's index file, for which no other copy is needed.
-func (s *scrubber) mendIndex(v *replica.Volume) error {
-	n, err := v.MendIndexFile()
-	if err != nil {
-		return fmt.Errorf("index file: %w", err)
-	}
-	s.found.Add(uint64(n))
-	s.mended.Add(uint64(n))
-	return nil
 }
 
 func (s *scrubber) reached(offset int64) {
@@ -252,7 +221,7 @@ func (s *scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (mende
 	var err error
 	if !d.InVain {
 		s.found.Add(1)
-		if err = s.target.mend(v, d.Offset, end); err == nil {
+		if err = s.target.mend(v, d, end); err == nil {
 			return true
 		}
 	}

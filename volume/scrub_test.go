@@ -15,6 +15,7 @@ import (
 	"weed/internal/vfs"
 	"weed/replica"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // shelf is a scrubTarget without other copies.
@@ -50,12 +51,9 @@ func (s *shelf) passes() []string {
 	return slices.Clone(s.seen)
 }
 
-func (s *shelf) mend(*replica.Volume, int64, int64) error { return errNoOtherCopy }
-func (s *shelf) mendRest(*replica.Volume, storage.RestBlock) (int, error) {
-	return 0, nil
-}
-func (s *shelf) compareSums(*replica.Volume, func(storage.RestBlock)) int { return 0 }
-func (s *shelf) healed(*replica.Volume, int64)                            {}
+func (s *shelf) mend(*replica.Volume, storage.Damage, int64) error                       { return errNoOtherCopy }
+func (s *shelf) sumsOfOthers(context.Context, *replica.Volume) func(int64) []upkeep.Sums { return nil }
+func (s *shelf) healed(*replica.Volume, int64)                                           {}
 
 func openSet(t *testing.T, disk *vfs.Mem) *replica.Set {
 	t.Helper()

@@ -121,7 +121,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	store, err := storage.OpenStore(s.cfg.FS, s.cfg.Dirs,
+	store, err := replica.OpenStore(s.cfg.FS, s.cfg.Dirs,
 		storage.Config{Sync: s.cfg.Fsync, Logger: s.cfg.Logger, MinFreePercent: s.cfg.MinFreePercent, Now: s.cfg.Now})
 	if err != nil {
 		return errors.Join(err, ln.Close())

@@ -34,8 +34,9 @@ func (s *Server) makePages() map[string]page {
 		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
 		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},
 		wire.PathVolumeChecksum: {httpx.AccessSecret, s.getChecksum, get},
-		wire.PathVolumeRests:    {httpx.AccessSecret, s.getRests, get},
-		wire.PathVolumeSums:     {httpx.AccessSecret, s.getSums, get},
+		wire.PathVolumeRests:    {httpx.AccessSecret, s.getRun, get},
+		wire.PathVolumeSums:     {httpx.AccessSecret, s.getRuns, get},
+		wire.PathVolumeRecords:  {httpx.AccessSecret, s.getRecordSums, get},
 		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 
 		wire.PathVolumeUnmerged:    {httpx.AccessSecret, s.serveUnmerged, []string{fasthttp.MethodGet, fasthttp.MethodPost}},

@@ -14,6 +14,7 @@ import (
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // vacuumWait is how long an order to compact a volume waits for the end before it says that it goes on.
@@ -152,7 +153,7 @@ const maxMendsOfVacuum = 8
 
 // compact carries out an order. Damage that it meets is mended from another copy.
 func (s *Server) compact(job *vacuum, pace storage.Pace) (err error) {
-	options := storage.CompactOptions{Pace: pace, AsOf: s.cfg.Now(), Follow: job.follow}
+	options := upkeep.CompactOptions{Pace: pace, AsOf: s.cfg.Now(), Follow: job.follow}
 	for range maxMendsOfVacuum {
 		v, missing := s.volume(job.id)
 		switch {
@@ -161,8 +162,8 @@ func (s *Server) compact(job *vacuum, pace storage.Pace) (err error) {
 		case job.survey:
 			job.planned, err = v.Survey(options)
 		default:
-			var done storage.Compacted
-			done, err = s.store.Compact(job.id, options)
+			var done upkeep.Compacted
+			done, err = s.store.Compact(v, options)
 			job.freed = max(done.Before-done.After, 0)
 		}
 		var damage *storage.CorruptError
@@ -172,7 +173,7 @@ func (s *Server) compact(job *vacuum, pace storage.Pace) (err error) {
 			if unsettled != nil {
 				return err
 			}
-			failed := s.mend(v, damage.Offset, end)
+			failed := s.mend(v, storage.Damage{Offset: damage.Offset}, end)
 			if failed == nil {
 				continue
 			}

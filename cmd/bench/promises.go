@@ -172,6 +172,7 @@ func (b *bench) engineAlone() (perSec float64, err error) {
 		return 0, err
 	}
 	v := replica.Serve(stored)
+	defer v.Stop()
 	data := make([]byte, 1024)
 	n, begin := 0, time.Now()
 	for time.Since(begin) < b.duration {

@@ -143,6 +143,7 @@ func fillVolume(dir string, n int) (err error) {
 		return err
 	}
 	v := replica.Serve(stored)
+	defer v.Stop()
 	const writers = 64
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)

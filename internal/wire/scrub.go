@@ -11,6 +11,9 @@ const (
 	// fewer bytes than were asked for, from one on: the caller asks again for the rest. 416 if they are not all
 	// committed. The bytes are those of the generation that the answer names.
 	PathVolumeChecksum = "/internal/volume/checksum"
+	// PathVolumeRecords reports the checksums of up to 1,024 records: GET ?volumeId=&generation=&first= -> a JSON object, by
+	// their offsets in units of 8 bytes. first counts records. Errors as for PathVolumeLog.
+	PathVolumeRecords = "/internal/volume/records"
 	// PathVolumeRests sums up what no checksum of a record covers in a run of records: GET ?volumeId=&generation=&offset=
 	// &length=&number=&records= -> RestSums. Errors as for PathVolumeLog.
 	PathVolumeRests = "/internal/volume/rests"

@@ -3,6 +3,7 @@ package record
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"weed/internal/blob"
 )
@@ -22,6 +23,11 @@ func ParseHeader(b []byte) Header {
 		Key:    blob.Key(binary.BigEndian.Uint64(b[4:])),
 		Size:   Size(binary.BigEndian.Uint32(b[12:])),
 	}
+}
+
+// Plausible reports whether a record may have this header, where so many bytes of a log are left.
+func (h Header) Plausible(version Version, left int64) bool {
+	return h != Header{} && h.Size <= math.MaxInt32 && LengthOf(version, h.Size) <= left
 }
 
 // Why a record is bad.

@@ -17,6 +17,13 @@ type Layout struct {
 	DataLength int64
 }
 
+// ReadHeader reads the header of the record at an offset.
+func ReadHeader(f vfs.File, at int64) (Header, error) {
+	var b [HeaderSize]byte
+	err := ReadFull(f, b[:], at)
+	return ParseHeader(b[:]), err
+}
+
 // ReadLayout reads the parts of a record around its data. h is the record's header, read by the caller.
 // Fields that contradict each other are a *CorruptError.
 func ReadLayout(f vfs.File, version Version, offset int64, h Header) (Layout, error) {

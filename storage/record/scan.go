@@ -53,6 +53,11 @@ type Scanner struct {
 	Valid   int   // valid bytes in buf
 	Work    int64 // bytes read, and bytes of bad data whose checksum was computed
 
+	// Needle is the record that Check has found Good last. It has no Data if it is longer than the window; DataSize is
+	// the length of that. Its slices are valid until the next call.
+	Needle   Needle
+	DataSize int64
+
 	// Batched says that the timestamps number the needles of a commit as ours do, from offset batchedFrom on.
 	Batched     bool
 	batchedFrom int64
@@ -66,6 +71,11 @@ type Scanner struct {
 // NewScanner returns a scanner of a file that has so many bytes.
 func NewScanner(f vfs.File, version Version, end int64) *Scanner {
 	return &Scanner{File: f, Version: version, End: end, Window: make([]byte, min(WindowSize, max(end, 1)))}
+}
+
+// ScannerOver returns a scanner of bytes that a file has from an offset on. It reads nothing for records that lie within them.
+func ScannerOver(f vfs.File, version Version, b []byte, at int64) Scanner {
+	return Scanner{File: f, Version: version, End: at + int64(len(b)), Window: b, start: at, Valid: len(b)}
 }
 
 // Bytes returns up to n <= WindowSize bytes at offset at; fewer only where the file ends. They are
@@ -110,30 +120,14 @@ func (s *Scanner) Check(at int64) (Record, verdict, error) {
 	if r.Size > math.MaxInt32 {
 		return r, Bad, nil
 	}
-	n, dataSize := Needle{}, int64(0)
-	if r.Length <= int64(len(s.Window)) {
-		var b []byte
-		if b, err = s.Bytes(at, int(r.Length)); err != nil {
-			return r, Bad, err
-		}
-		if err := Decode(&n, s.Version, b); err != nil {
-			if errors.Is(err, ErrChecksum) {
-				s.Work += r.Length
-			}
-			return r, Bad, nil
-		}
-		dataSize = int64(len(n.Data))
-	} else {
-		ok := false
-		if dataSize, ok, err = s.checkLarge(&n, r); !ok || err != nil {
-			return r, Bad, err
-		}
+	if ok, err := s.decode(r); !ok || err != nil {
+		return r, Bad, err
 	}
-	r.AppendAtNs = n.AppendAtNs
+	r.AppendAtNs = s.Needle.AppendAtNs
 	if s.Version == Version3 && (r.AppendAtNs == 0 || s.halfStamped(r)) {
 		return r, Bad, nil // its last sector never reached the disk
 	}
-	if lost, err := s.lostUnseen(r, dataSize); lost || err != nil {
+	if lost, err := s.lostUnseen(r); lost || err != nil {
 		return r, Bad, err
 	}
 	return r, Good, nil
@@ -150,7 +144,7 @@ func (s *Scanner) halfStamped(r Record) bool {
 }
 
 // lostUnseen looks for sectors that were never written in the parts of a record that no checksum covers.
-func (s *Scanner) lostUnseen(r Record, dataSize int64) (bool, error) {
+func (s *Scanner) lostUnseen(r Record) (bool, error) {
 	// The header's first half alone lies in the sector before: lost, it leaves the key whole (below 2^32)
 	// and the cookie zero. Nobody could have changed a live needle with another cookie.
 	if r.Offset%SectorSize == SectorSize-Alignment && r.Cookie == 0 && r.Key>>32 == 0 && s.CookieOf != nil {
@@ -159,26 +153,42 @@ func (s *Scanner) lostUnseen(r Record, dataSize int64) (bool, error) {
 		}
 	}
 	// Attributes hold no sector full of zeros: names and types are too short for that, pairs are JSON.
-	from, to := r.Offset+HeaderSize+4+dataSize, r.Offset+HeaderSize+int64(r.Size)
+	from, to := r.Offset+HeaderSize+4+s.DataSize, r.Offset+HeaderSize+int64(r.Size)
 	if s.Version == Version1 || to-from <= SectorSize {
 		return false, nil
 	}
 	return s.hasUnwrittenSector(from, to)
 }
 
-// checkLarge verifies a record that is longer than the window, piece by piece.
-func (s *Scanner) checkLarge(n *Needle, r Record) (dataSize int64, ok bool, err error) {
+// decode reads a record into s.Needle, and reports whether its fields and its checksum are right.
+func (s *Scanner) decode(r Record) (ok bool, err error) {
+	if r.Length > int64(len(s.Window)) {
+		return s.decodeLarge(r)
+	}
+	b, err := s.Bytes(r.Offset, int(r.Length))
+	if err != nil {
+		return false, err
+	}
+	if err = Decode(&s.Needle, s.Version, b); errors.Is(err, ErrChecksum) {
+		s.Work += r.Length
+	}
+	s.DataSize = int64(len(s.Needle.Data))
+	return err == nil, nil
+}
+
+// decodeLarge is decode for a record that is longer than the window, piece by piece.
+func (s *Scanner) decodeLarge(r Record) (ok bool, err error) {
 	layout, err := ReadLayout(s.File, s.Version, r.Offset, r.Header)
 	if err != nil {
-		return 0, false, IgnoreCorrupt(err)
+		return false, IgnoreCorrupt(err)
 	}
 	crc, err := ChecksumRange(s.File, layout.DataOffset, layout.DataLength, s.Window)
 	s.Valid = 0 // the window was used as scratch
-	*n = layout.Needle
-	if ok = err == nil && ChecksumMatches(n.Checksum, crc); !ok {
+	s.Needle, s.DataSize = layout.Needle, layout.DataLength
+	if ok = err == nil && ChecksumMatches(layout.Checksum, crc); !ok {
 		s.Work += layout.DataLength
 	}
-	return layout.DataLength, ok, err
+	return ok, err
 }
 
 // resume finds the first good record behind a bad one. Where the bad one's length is known, that is what

@@ -10,6 +10,8 @@ import (
 type Damage struct {
 	Offset, Length int64 // in bytes
 	Reason         string
+	// Sum is that of the record that belongs here, if only the Sum shows the damage; else 0.
+	Sum Sum
 	// InVain says that it has been mended just now, and the disk did not take it.
 	InVain bool
 }
@@ -84,18 +86,4 @@ func (w *Walker) damaged(r Record, at int64) (int64, error) {
 		}
 	}
 	return stop, w.Lost(d)
-}
-
-// Needle reads a good record, of which the window holds what was just checked unless it is longer.
-func (w *Walker) Needle(r Record) (n Needle, dataSize int64, err error) {
-	s := w.Scanner
-	if r.Length > int64(len(s.Window)) {
-		l, err := ReadLayout(s.File, s.Version, r.Offset, r.Header)
-		return l.Needle, l.DataLength, err
-	}
-	b, err := s.Bytes(r.Offset, int(r.Length))
-	if err == nil {
-		err = Decode(&n, s.Version, b)
-	}
-	return n, int64(len(n.Data)), err
 }

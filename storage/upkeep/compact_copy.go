@@ -1,0 +1,114 @@
+package upkeep
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"weed/storage"
+	"weed/storage/idxfile"
+	"weed/storage/index"
+	"weed/storage/record"
+)
+
+// liveAtFloor returns the index as it was when the log ended at the floor, so that what is copied depends on nothing
+// that came later.
+func (x *compaction) liveAtFloor() (*index.Map, error) {
+	loader, rows := index.NewLoader(), x.from.Read(0)
+	for rows.Next() {
+		switch e := rows.Row; {
+		case e.At() >= x.read:
+		case e.End(x.from.Super.Version) > x.read && x.options.Follow != nil:
+			return nil, fmt.Errorf("%w: no record ends at byte %d of the log here", storage.ErrCopiesDiffer, x.origin.Floor)
+		default:
+			loader.Put(e.Key, e.Location())
+		}
+	}
+	m, _ := loader.Map()
+	return m, rows.Err
+}
+
+// copyLive copies the needles that are live at the floor and have not expired, in order. That completes x.origin.
+func (x *compaction) copyLive() error {
+	live, err := x.liveAtFloor()
+	if err != nil {
+		return err
+	}
+	scanner := record.NewScanner(x.from.Dat, x.from.Super.Version, x.read)
+	x.origin.Sum, x.origin.Skipped = 0, x.origin.Floor-x.from.Super.Length()
+	for key, loc := range live.ByOffset(0, uint64(x.read/record.Alignment)) {
+		e := idxfile.Entry{Key: key, Offset: loc.Offset, Size: int32(loc.Size)}
+		r, verdict, err := scanner.Check(e.At())
+		if err != nil || verdict != record.Good || !e.Matches(r.Header) {
+			return x.damaged(e.At(), err)
+		}
+		if x.origin.AsOf != 0 && r.Size > 0 && x.v.ExpiredAt(&scanner.Needle, time.Unix(0, x.origin.AsOf)) {
+			continue
+		}
+		x.origin.Skipped -= r.Length
+		if err := x.copyRecord(scanner, r, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyUpTo copies all records, tombstones too, from where the copying has come to up to the end of a later snapshot.
+func (x *compaction) copyUpTo(now *storage.Snapshot) error {
+	x.rows.Length = now.Length
+	scanner := record.NewScanner(x.from.Dat, x.from.Super.Version, now.End)
+	for x.read < now.End {
+		r, verdict, err := scanner.Check(x.read)
+		if err != nil || verdict != record.Good {
+			return x.damaged(x.read, err)
+		}
+		if err := x.copyRecord(scanner, r, idxfile.EntryOf(r.Header, r.Offset, 0)); err != nil {
+			return err
+		}
+		x.read += r.Length
+	}
+	return nil
+}
+
+// damaged returns the error for a record that can't be copied: the disk's, if there is one.
+func (x *compaction) damaged(at int64, err error) error {
+	return cmp.Or[error](err, &storage.CorruptError{Path: x.from.Dat.Name(), Offset: at, Reason: "the needle is not what the index says"})
+}
+
+// copyRecord appends the record that was just checked to the copy, at the pace that is asked for.
+func (x *compaction) copyRecord(scanner *record.Scanner, r record.Record, e idxfile.Entry) error {
+	if x.to != nil {
+		x.to.Add(x.moved(scanner, r, e))
+	}
+	for offset, end := r.Offset, r.Offset+r.Length; offset < end; {
+		b, err := scanner.Bytes(offset, int(min(end-offset, int64(len(scanner.Window)))))
+		if err == nil && x.options.Pace != nil {
+			err = x.options.Pace(len(b))
+		}
+		if err == nil && x.to != nil {
+			_, err = x.to.Write(b)
+		}
+		if err != nil {
+			return err
+		}
+		if r.Offset < x.read { // below the floor
+			x.origin.Sum = record.UpdateChecksum(x.origin.Sum, b)
+		}
+		offset += int64(len(b))
+	}
+	return nil
+}
+
+// moved returns the entry that a record gets in the copy. Its sum comes along: computed anew, it would make a bit that has
+// flipped count as written.
+func (x *compaction) moved(scanner *record.Scanner, r record.Record, e idxfile.Entry) idxfile.Entry {
+	for x.from.Chained && x.rows.Row.Offset < e.Offset && x.rows.Next() {
+	}
+	if row := x.rows.Row; row.Offset == e.Offset && row.Sum != 0 {
+		e = row.Entry
+	} else {
+		e.Sum = scanner.Sum(r) | record.Secondhand
+	}
+	e.Offset = uint32(x.to.End() / record.Alignment)
+	return e
+}

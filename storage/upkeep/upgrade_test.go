@@ -1,0 +1,76 @@
+package upkeep
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"testing"
+
+	"weed/internal/vfs"
+)
+
+// firstRelease returns files with a `.sum`, which this program has never opened.
+func firstRelease(t *testing.T) *copyOnDisk {
+	t.Helper()
+	c := &copyOnDisk{t: t, disk: vfs.NewMem()}
+	must(t, c.disk.MkdirAll("/d", 0o755))
+	for _, ext := range []string{".dat", ".idx", ".sum", ".meta"} {
+		b, err := os.ReadFile("testdata/d0622e6/7" + ext)
+		must(t, err)
+		replace(ext, b)(c)
+	}
+	return c
+}
+
+func TestOldSumsAreReplaced(t *testing.T) {
+	c := firstRelease(t).restarted()
+	c.put(300, dataOf(300)) // into the last run
+	c = c.restarted()
+	c.wantScrub(outcome{})
+	if c.file(".sum") != nil {
+		t.Error("the old file stays")
+	}
+	c.restarted().wantRanks(0, 0, 223)
+	// These are the format: a change makes all that users have count as not known.
+	if got := fmt.Sprintf("%x", c.file(".crc")[:16]); got != "1cf2d3cb2406063061ed65be4d186f43" {
+		t.Errorf("the first two rows are %s", got)
+	}
+}
+
+func TestOldDoubtStays(t *testing.T) {
+	c := firstRelease(t).restarted(flip(".sum", 12, 0x80))
+	c.wantScrub(outcome{})
+	c.wantRanks(0, 64, 158)
+}
+
+// A bit that has flipped before the upgrade is found after it.
+func TestOldSumsAreChecked(t *testing.T) {
+	for row, run := range map[int]int{70: 64, 200: 30} {
+		good := firstRelease(t).restarted()
+		c := firstRelease(t).restarted(flip(".dat", good.stored()[row].At(), 1))
+		c.wantScrub(outcome{left: run})
+		c = c.restarted()
+		c.wantScrub(outcome{left: run})
+		good.wantScrub(outcome{}, c)
+		c.wantScrub(outcome{mended: 1}, good)
+		c.wantSame(good, ".dat", ".crc", ".sum")
+	}
+}
+
+// No content of the files of checksums changes what the volume holds.
+func FuzzChecksumFiles(f *testing.F) {
+	old, err := os.ReadFile("testdata/d0622e6/7.sum")
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add([]byte{}, old[:21])
+	f.Add(bytes.Repeat(old, 50), old)
+	f.Fuzz(func(t *testing.T, crc, sum []byte) {
+		before := firstRelease(t)
+		c := before.restarted(replace(".crc", crc), replace(".sum", sum))
+		_, err := c.scrub()
+		must(t, err)
+		c.wantFilled()
+		c.wantSame(before, ".dat", ".idx")
+	})
+}
