@@ -56,7 +56,7 @@ func primaryOfTest(tb testing.TB, members int) (*Group, []Server) {
 		g.Receive(s, report, 0)
 		g.Receive(s, Message{Kind: MsgAck, Epoch: 1, Round: report.Round, Life: 1, Length: LogStart}, 0)
 	}
-	if !g.active {
+	if g.stage != active {
 		tb.Fatal("the epoch has not begun")
 	}
 	return g, c.Members[1:]

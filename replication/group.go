@@ -37,11 +37,10 @@ type Group struct {
 	// Until mayAsk this server asks for no configuration that leaves somebody out: promises of a life before to
 	// that one may hold, or, if this server has joined, those of the members before. These are in the epoch by
 	// the time that the log here is complete, and promise nothing of the one before any more.
-	mayAsk    Instant
-	joined    bool // the log was not complete when the configuration was adopted
-	members   []member
-	failed    bool // the log takes nothing any more
-	returning bool // the server has restarted as the primary, and needs a new epoch to be it again
+	mayAsk  Instant
+	joined  bool // the log was not complete when the configuration was adopted
+	members []member
+	failed  bool // the log takes nothing any more
 
 	// Of a follower, and of a server that is being brought to the primary's log.
 	round     uint64
@@ -52,7 +51,7 @@ type Group struct {
 	helloAt   Instant // when it last turned to the primary
 
 	// Of the primary.
-	active   bool    // all members have its log: the epoch has begun
+	stage    stage
 	syncTo   int64   // what lies below is to be synced by all members, whatever their policies
 	proposed []int64 // ends of proposals that are not committed, in order
 	progress map[Server]*progress
@@ -64,6 +63,15 @@ type Group struct {
 	reading atomic.Pointer[reading]
 	out     []Effect
 }
+
+// stage says how far a primary is with its epoch. Any other server is preparing.
+type stage uint8
+
+const (
+	preparing stage = iota // it brings the members to its log
+	active                 // all members have its log: the epoch has begun
+	returning              // it has restarted or failed, and needs a new epoch to lead again
+)
 
 // member is another member, as this one sees it.
 type member struct {
@@ -102,8 +110,8 @@ func NewGroup(v blob.VolumeID, self Server, leases *Leases, kept Durable, origin
 		g.committed = length
 	}
 	g.begin(now, true)
-	if g.returning && fresh {
-		g.returning = false
+	if g.stage == returning && fresh {
+		g.stage = preparing
 		g.lead(now)
 	}
 	g.publish()
@@ -113,7 +121,9 @@ func NewGroup(v blob.VolumeID, self Server, leases *Leases, kept Durable, origin
 // begin takes up what was kept; claim says that it is still in force as far as is known.
 func (g *Group) begin(now Instant, claim bool) {
 	g.enter(now, claim)
-	g.returning = g.role == Primary
+	if g.role == Primary {
+		g.stage = returning
+	}
 	if a := g.durable.Asked; a != nil && a.Epoch == g.durable.Config.Epoch+1 && g.role != Outside {
 		g.askAgain(*a)
 	}
@@ -159,12 +169,12 @@ func (g *Group) adopt(c Config, now Instant) {
 		next.Complete = c.Epoch // who is left alone has everything, or all that is left of it
 	}
 	next.Config, next.Asked = c, nil
-	wasPrimary := g.role == Primary && !g.returning
+	wasPrimary := g.role == Primary && g.stage != returning
 	for i := range g.members {
 		g.leases.claim(g.volume, 0, g.members[i].server)
 	}
 	g.durable = next
-	g.asking, g.active, g.returning = nil, false, false
+	g.asking, g.stage = nil, preparing
 	g.progress = nil
 	g.since = now
 	g.enter(now, true)
@@ -174,7 +184,7 @@ func (g *Group) adopt(c Config, now Instant) {
 		return
 	}
 	if g.failed { // it begins no epoch, but looks for who can
-		g.returning = true
+		g.stage = returning
 		return
 	}
 	if wasPrimary {
@@ -291,9 +301,9 @@ func (g *Group) receive(from Server, m *Message, now Instant) {
 	case MsgQuery:
 		g.send(from, g.report(0))
 	case MsgHello, MsgReport, MsgAck, MsgGap:
-		if g.role == Primary && !g.returning {
+		if g.role == Primary && g.stage != returning {
 			g.heard(from, m, now)
-		} else if g.returning && m.Kind == MsgReport {
+		} else if g.stage == returning && m.Kind == MsgReport {
 			g.reported(from, m)
 			g.watch(now)
 		} else if m.Kind == MsgReport && from == g.durable.Config.Primary && m.Complete != epoch {
@@ -316,7 +326,7 @@ func (g *Group) Tick(now Instant) []Effect {
 func (g *Group) tick(now Instant) {
 	g.watch(now)
 	switch {
-	case g.role == Primary && g.returning:
+	case g.role == Primary && g.stage == returning:
 		g.query(now)
 	case g.role == Primary:
 		g.nudge(now)

@@ -112,7 +112,7 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 		p.known = max(p.known, m.Committed)
 		g.advance(now)
 		g.ship(from, p, now)
-		if g.active && p.told == 0 {
+		if g.stage == active && p.told == 0 {
 			g.sendAppend(from, p, 0)
 		}
 	case MsgGap:
@@ -144,7 +144,7 @@ func (g *Group) sendAppend(to Server, p *progress, n int64) {
 		origin := g.origin
 		m.Origin = &origin
 	}
-	if g.active {
+	if g.stage == active {
 		m.Complete = g.durable.Config.Epoch
 		p.told = g.committed // unless this is lost: see nudgeOne
 	}
@@ -154,7 +154,7 @@ func (g *Group) sendAppend(to Server, p *progress, n int64) {
 
 // advance commits what all members have.
 func (g *Group) advance(now Instant) {
-	if g.failed && !g.active {
+	if g.failed && g.stage != active {
 		return
 	}
 	to := g.persisted
@@ -163,7 +163,7 @@ func (g *Group) advance(now Instant) {
 		if p.phase != shipping {
 			return
 		}
-		if !g.bugs.commitEarly || !g.active {
+		if !g.bugs.commitEarly || g.stage != active {
 			to = min(to, p.acked)
 		}
 	}
@@ -177,8 +177,8 @@ func (g *Group) advance(now Instant) {
 		g.proposed = append(g.proposed[:0], g.proposed[1:]...)
 	}
 	g.commit(whole)
-	if !g.active {
-		g.active = true
+	if g.stage != active {
+		g.stage = active
 		g.emit(Effect{Kind: EffectReady})
 		g.tell()
 		g.watch(now)
@@ -188,7 +188,7 @@ func (g *Group) advance(now Instant) {
 // Idle tells the group that nothing is about to be proposed, so that the members are told now of what was
 // committed last.
 func (g *Group) Idle() []Effect {
-	if g.role == Primary && g.active {
+	if g.role == Primary && g.stage == active {
 		g.tell()
 	}
 	return g.flush()
@@ -230,7 +230,7 @@ func (g *Group) Sync(to int64) { g.syncTo = max(g.syncTo, to) }
 
 // Accepts returns why a proposal would be refused: ErrNotPrimary, ErrCopies.
 func (g *Group) Accepts(puts bool) error {
-	if g.role != Primary || !g.active || g.failed {
+	if g.role != Primary || g.stage != active || g.failed {
 		return ErrNotPrimary
 	}
 	if puts && len(g.durable.Config.Members) < g.durable.Config.Copies && !g.bugs.putBelowCopies {

@@ -20,7 +20,7 @@ type asking struct {
 
 // Learn orders the primary to make a server a member.
 func (g *Group) Learn(s Server, now Instant) ([]Effect, error) {
-	if g.role != Primary || g.returning || g.failed {
+	if g.role != Primary || g.stage == returning || g.failed {
 		return nil, ErrNotPrimary
 	}
 	if !g.durable.Config.Has(s) && !slices.Contains(g.learners, s) {
@@ -44,7 +44,7 @@ func (g *Group) Forget(s Server) {
 
 // Drop orders the primary to leave a member out.
 func (g *Group) Drop(s Server, now Instant) ([]Effect, error) {
-	if g.role != Primary || g.returning || s == g.self {
+	if g.role != Primary || g.stage == returning || s == g.self {
 		return nil, ErrNotPrimary
 	}
 	g.wishes.drop = s
@@ -54,7 +54,7 @@ func (g *Group) Drop(s Server, now Instant) ([]Effect, error) {
 
 // HandOver orders the primary to make another member the primary.
 func (g *Group) HandOver(to Server, now Instant) ([]Effect, error) {
-	if g.role != Primary || g.returning {
+	if g.role != Primary || g.stage == returning {
 		return nil, ErrNotPrimary
 	}
 	g.wishes.primary = to
@@ -104,12 +104,12 @@ func (g *Group) watch(now Instant) {
 	switch {
 	case g.failed:
 		g.resign(now)
-	case g.returning:
+	case g.stage == returning:
 		g.resume(now)
 	default:
 		if left := g.lost(now); len(left) > 0 {
 			g.leaveOut(left, now)
-		} else if g.role == Primary && g.active {
+		} else if g.role == Primary && g.stage == active {
 			g.fulfil(now)
 		}
 	}
@@ -271,7 +271,7 @@ func (g *Group) resign(now Instant) {
 		if p == nil || m.apart >= 0 || m.out() {
 			continue
 		}
-		if p.phase == shipping && p.acked >= max(g.durable.History.Last().Start, g.origin.Floor) || g.returning && p.acked >= 0 {
+		if p.phase == shipping && p.acked >= max(g.durable.History.Last().Start, g.origin.Floor) || g.stage == returning && p.acked >= 0 {
 			c := g.without(nil)
 			c.Primary = m.server
 			g.ask(c, nil, now)

@@ -6,8 +6,8 @@ func (g *Group) Failed(now Instant) []Effect {
 	// What it could not note down it does not ask for; it claims nothing of those any more whom that left out.
 	g.asking = nil
 	g.learners = nil // whom it has told of an epoch that it leads alone, and perhaps has not saved
-	if g.role == Primary && !g.active && !g.returning {
-		g.returning, g.progress = true, nil // the epoch may not be saved, so it does not begin
+	if g.role == Primary && g.stage == preparing {
+		g.stage, g.progress = returning, nil // the epoch may not be saved, so it does not begin
 	}
 	g.tick(now)
 	return g.flush()
@@ -28,7 +28,7 @@ func (g *Group) Restart(kept Durable, origin Origin, length, whole int64, now In
 	g.durable, g.origin, g.length, g.whole, g.persisted = kept, origin, length, whole, length
 	g.committed = 0 // it may not have come to those who read
 	g.cuts++
-	g.since, g.failed, g.active, g.returning = now, false, false, false
+	g.since, g.failed, g.stage = now, false, preparing
 	g.asking, g.progress, g.proposed, g.syncTo = nil, nil, g.proposed[:0], 0
 	g.learners, g.wishes = nil, wishes{}
 	g.out = g.out[:0]

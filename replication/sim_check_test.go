@@ -382,8 +382,8 @@ func (s *sim) compare() {
 func (c *simCopy) describe() string {
 	g := c.group
 	return fmt.Sprintf("role %d active %v aligned %v returning %v failed %v length %d persisted %d committed %d "+
-		"serveFrom %d log %d applied %d config %+v complete %v history %v asking %+v", g.role, g.active, g.aligned,
-		g.returning, g.failed, g.length, g.persisted, g.committed, g.serveFrom, c.length(), c.applied,
+		"serveFrom %d log %d applied %d config %+v complete %v history %v asking %+v", g.role, g.stage == active, g.aligned,
+		g.stage == returning, g.failed, g.length, g.persisted, g.committed, g.serveFrom, c.length(), c.applied,
 		g.durable.Config, g.complete(), g.durable.History, g.asking) + fmt.Sprintf(" origin %+v", c.origin)
 }
 

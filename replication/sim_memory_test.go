@@ -154,7 +154,7 @@ func (s *sim) takeIn(v *simVolume) {
 func (s *sim) remove(v *simVolume, x *simServer) {
 	c, p := x.copies[v.index], s.byID(v.config.Primary).copies[v.index]
 	if !x.up || x.paused > s.now || c == nil || p == nil || v.config.Has(x.id) || c.group.durable.Config.Epoch != v.config.Epoch ||
-		p.group.durable.Config.Epoch != v.config.Epoch || !p.group.active || p.group.asking != nil || len(p.group.learners) > 0 {
+		p.group.durable.Config.Epoch != v.config.Epoch || p.group.stage != active || p.group.asking != nil || len(p.group.learners) > 0 {
 		return
 	}
 	s.logf("masters: the copy of v%d on %s is deleted", v.id, x.id)

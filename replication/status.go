@@ -40,7 +40,7 @@ type LearnerStatus struct {
 func (g *Group) inSync() bool {
 	switch g.role {
 	case Primary:
-		return g.active && !g.failed
+		return g.stage == active && !g.failed
 	case Follower:
 		// What is committed ends with a record: where it does not here, what came from another copy is damaged.
 		return g.aligned && g.begun && min(g.committed, g.persisted) >= g.serveFrom && g.whole >= g.committed && !g.failed
@@ -85,7 +85,7 @@ func (g *Group) publish() {
 // Status returns a snapshot; Members must not be changed.
 func (g *Group) Status() Status {
 	s := Status{
-		Config: g.durable.Config, Role: g.role, Active: g.active, InSync: g.inSync(), Returning: g.returning,
+		Config: g.durable.Config, Role: g.role, Active: g.stage == active, InSync: g.inSync(), Returning: g.stage == returning,
 		Failed: g.failed, Length: g.length, Persisted: g.persisted, Committed: g.committed, Cuts: g.cuts, Origin: g.origin,
 		WholeIn: g.wholeIn(),
 	}

@@ -11,7 +11,7 @@ func (g *Group) Quiet() bool {
 			return false
 		}
 	case Primary:
-		if !g.active || g.returning || len(g.learners) > 0 || g.wishes != (wishes{}) || g.committed < g.length {
+		if g.stage != active || len(g.learners) > 0 || g.wishes != (wishes{}) || g.committed < g.length {
 			return false
 		}
 		for i := range g.members {
@@ -51,6 +51,6 @@ func (g *Group) Due() Instant {
 
 // Stands reports whether a snapshot still tells the group's standing: all but its lengths and learners.
 func (g *Group) Stands(s *Status) bool {
-	return s.Config.Epoch == g.durable.Config.Epoch && s.Role == g.role && s.Active == g.active &&
-		s.InSync == g.inSync() && s.Returning == g.returning && s.Failed == g.failed && s.WholeIn == g.wholeIn()
+	return s.Config.Epoch == g.durable.Config.Epoch && s.Role == g.role && s.Active == (g.stage == active) &&
+		s.InSync == g.inSync() && s.Returning == (g.stage == returning) && s.Failed == g.failed && s.WholeIn == g.wholeIn()
 }
