@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"weed/internal/testcluster"
 )
 
@@ -202,24 +204,36 @@ func (l *registerLoad) takesPuts(b *blobs) {
 // readEverywhere gets every blob from every member, which must have it or know that it is not there.
 func (l *registerLoad) readEverywhere() {
 	l.t.Helper()
-	var wg sync.WaitGroup
 	for _, b := range l.volumes {
-		for i, v := range b.members {
-			wg.Go(func() {
-				reader := chaosClients + 1 + i
-				for _, h := range b.used {
-					// A member that is sent away from has just been left out, by a machine that is too busy for leases.
-					for deadline := time.Now().Add(againBound); !l.get(reader, h, v, nil, testcluster.Patience) || h.lastOf(reader).sent(); {
-						if time.Now().After(deadline) {
-							l.t.Errorf("%s can't be read from %s: %v", h.fid, v.Addr, h.lastOf(reader))
-							return
-						}
-					}
-				}
-			})
+		// A member that has resigned for a full disk may be replaced a moment after it was in sync again. Then the new one is read.
+		for deadline := time.Now().Add(againBound); ; l.takesPuts(b) {
+			err := l.readMembers(b)
+			if err == nil {
+				break
+			}
+			if time.Now().After(deadline) {
+				l.t.Error(err)
+				break
+			}
 		}
 	}
-	wg.Wait()
+}
+
+// readMembers fails if a member does not answer, or sends the reader elsewhere.
+func (l *registerLoad) readMembers(b *blobs) error {
+	var readers errgroup.Group
+	for i, v := range b.members {
+		readers.Go(func() error {
+			reader := chaosClients + 1 + i
+			for _, h := range b.used {
+				if !l.get(reader, h, v, nil, testcluster.Patience) || h.lastOf(reader).sent() {
+					return fmt.Errorf("%s can't be read from %s: %v", h.fid, v.Addr, h.lastOf(reader))
+				}
+			}
+			return nil
+		})
+	}
+	return readers.Wait()
 }
 
 // lastOf returns the last event of a client.
