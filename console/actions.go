@@ -46,6 +46,7 @@ var actions = map[string]action{
 	"makeBucket": {"Make a bucket", "s3.bucket.create", named("Name")},
 	"dropBucket": {"Delete an empty bucket", "s3.bucket.delete", named("Name")},
 	"count":      {"Count files and bytes", "fs.du", named("")},
+	"copies":     {"Set the copies of new files", "fs.configure -prefix=/", []field{{Name: "-collection"}, {Name: "-ttl"}, {Name: "-replication", Label: "Replication, such as 001 for two copies on two volume servers"}}},
 	"rename":     {"Move", "fs.mv", named("", field{Name: "to", Label: "New path"})},
 	"delete":     {"Delete", "fs.rm", named("")},
 	"deleteTree": {"Delete with all that is in it", "fs.rm -r", named("")},

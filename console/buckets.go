@@ -37,6 +37,16 @@ func targetOf(at string) filer.Target {
 	return filer.Target{Path: at}
 }
 
+// inBucket reports whether a path is a bucket or lies in one. Only the filer knows: /buckets may hold plain directories, too.
+func (v *visit) inBucket(f *filer.Client, at string) bool {
+	bucket, key, ok := splitKey(at)
+	if !ok {
+		return false
+	}
+	_, err := f.Keys(v.asking, bucket, key, "")
+	return err == nil
+}
+
 // bucketsOf returns the first maxEntries directories where a filer has its buckets.
 func bucketsOf(ctx context.Context, f *filer.Client) (all []filer.Entry, err error) {
 	for e, err := range f.List(ctx, bucketsDir, filer.ListOptions{}) {

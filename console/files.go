@@ -81,8 +81,12 @@ func (v *visit) showFiles() error {
 		v.Upload = content
 		v.offer("count", "name", at)
 	}
-	if at != "/" && path.Clean(at) != "/buckets" {
-		v.offer("rename", "name", at)[1].Value = strings.TrimSuffix(at, "/")
+	if at == "/" {
+		v.offerCopies(f) // only here: a rule further down would hide the collection and time to live of the rule above it
+	} else if path.Clean(at) != "/buckets" {
+		if !v.inBucket(f, at) { // the filer moves nothing there
+			v.offer("rename", "name", at)[1].Value = strings.TrimSuffix(at, "/")
+		}
 		v.offer(map[bool]string{true: "delete", false: "deleteTree"}[v.Upload == ""], "name", at)
 		v.Here = v.Path[len(v.Path)-1].Link // which is still there afterwards
 	}
@@ -90,6 +94,19 @@ func (v *visit) showFiles() error {
 		v.Forms[i].Fields = append(v.Forms[i].Fields, field{Name: "filer", Value: f.Address()})
 	}
 	return nil
+}
+
+// offerCopies passes the rest of the root's rule along, because fs.configure replaces a rule as a whole.
+func (v *visit) offerCopies(f *filer.Client) {
+	all, err := f.Rules(v.asking)
+	if err != nil { // the listing is still of use
+		return
+	}
+	var root filer.Rule
+	if i := slices.IndexFunc(all.Rules, func(r filer.Rule) bool { return r.Prefix == "/" }); i >= 0 {
+		root = all.Rules[i]
+	}
+	v.offer("copies", "-collection", root.Collection, "-ttl", root.TTL, "-replication", root.Replication)
 }
 
 func (v *visit) describeFile(f *filer.Client, at, content string) error {

@@ -57,7 +57,10 @@ func (v *visit) showServers() error {
 		s := &all[i]
 		row := []cell{serverCell(s.Address), {Text: s.Role}, stateOf(s, leader), {}, {}, {}, {}}
 		if s.Role == wire.RoleVolume {
-			copy(row[3:], []cell{{Text: s.DataCenter + " / " + s.Rack}, number(s.Volumes), number(s.FreeSlots), size(s.Bytes)})
+			copy(row[3:], []cell{{Text: s.DataCenter + " / " + s.Rack}, number(s.Volumes)})
+			if s.DownSince == 0 {
+				row[5], row[6] = number(s.FreeSlots), size(s.Bytes)
+			}
 		}
 		rows = append(rows, row)
 	}
@@ -117,7 +120,13 @@ func (v *visit) showServer() error {
 	if s.Role != wire.RoleVolume {
 		return nil
 	}
-	v.Facts = append(v.Facts, fact{"Rack", s.Rack, "In " + s.DataCenter + "."}, fact{"Free slots", number(s.FreeSlots).Text, ""})
+	v.Facts = append(v.Facts, fact{"Rack", s.Rack, "In " + s.DataCenter + "."})
+	v.offer("drain", "name", name)
+	v.offer("undrain", "name", name)
+	if s.DownSince != 0 { // its figures are unknown, and zeros would look like lost data
+		return nil
+	}
+	v.Facts = append(v.Facts, fact{"Free slots", number(s.FreeSlots).Text, ""})
 	for _, d := range s.Disks {
 		f := fact{Name: "Room in " + d.Dir, Value: size(d.SpareBytes).Text}
 		if at, ok := v.history.fullAt(name, d, time.Now()); ok {
@@ -126,8 +135,6 @@ func (v *visit) showServer() error {
 		v.Facts = append(v.Facts, f)
 	}
 	v.drawHistory(subject{"server", name}, s.Usage)
-	v.offer("drain", "name", name)
-	v.offer("undrain", "name", name)
 	return v.listVolumes(func(vol *client.Volume) bool {
 		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == name })
 	})
