@@ -22,8 +22,12 @@ for port in 8081 8082; do
 	start $port sh -c "cd /tmp && exec $command"
 	await says "127.0.0.1:$port" http "$master/ui/servers"
 done
-await http "$master/vol/grow?count=1&replication=002"
+run weed shell -c 'fs.configure -prefix=/ -replication=001'
+await http -T "$scratch/files/first" "$filer/kept/first"
+await says '"Replication":"001"' http "$filer/kept/first?metadata=true"
+await http "$master/vol/grow?count=1&replication=002" # so that 8082 surely has a copy
 crash 8082
+await serves "$filer/kept/first" "$scratch/files/first"
 await says '127.0.0.1:8082 is down' http "$master/ui/"
 start 8082 sh -c "cd /tmp && exec $command"
 await says 'Everything is all right' http "$master/ui/"
