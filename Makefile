@@ -125,7 +125,7 @@ $(LINT):
 check: fmt vet lint race ## everything that a change must pass: format, vet, lint, tests with the race detector
 
 .PHONY: bench
-bench: build ## measure CPU per request, rates and memory against the goals; prints the table of the README
+bench: build ## measure CPU per request, rates and memory against the goals; prints the tables of docs/performance.md
 	$(GO) run ./cmd/bench $(BENCHFLAGS)
 
 # make scale SCALEFLAGS='-sizes=1000x100 -masters=1'

@@ -275,6 +275,9 @@ func (s *Set) Run(ctx context.Context) {
 			if m := v.Member(); m != nil && m.needsTick(now) && !v.Post(m.tick) {
 				m.retire()
 			}
+			if v.unflushed.CompareAndSwap(true, false) {
+				v.Post(func() { v.log.Flush(true) })
+			}
 		}
 		s.sendLetters(s.leases.Tick(now))
 	}

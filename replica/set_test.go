@@ -3,6 +3,8 @@ package replica
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
@@ -52,4 +54,23 @@ func TestWritersEndWithTheirVolumes(t *testing.T) {
 			t.Errorf("volume %d: %v", v.ID(), err)
 		}
 	}
+}
+
+func TestIdleVolumeWritesItsChecksums(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		store, err := OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 1}}, storage.Config{})
+		must(t, err)
+		s := NewSet(store, Config{})
+		defer closeStore(t, s)
+		go s.Run(t.Context())
+		v, err := s.Create(1, "", blob.Placement{}, blob.TTL{})
+		must(t, err)
+		op := &operation{done: make(chan struct{}, 1)} // not of the pool, which outlives the fake clock
+		must(t, errors.Join(v.PreparePut(&op.Change, &storage.Needle{Key: 1}), v.do(op)))
+		time.Sleep(time.Second)
+		if info, err := disk.Stat("/d/1.crc"); err != nil || info.Size() != 8 {
+			t.Error(info, err)
+		}
+	})
 }

@@ -208,13 +208,14 @@ func (v *Volume) idle() {
 	v.settling = true
 }
 
-// settle does what is due when nothing follows: the other members learn what is committed, or, where there are none and no clock
-// comes by, the index file gets what it lacks.
+// settle does what is due when nothing follows: the other members learn what is committed, or, where there are none,
+// the index file gets what it lacks.
 func (v *Volume) settle() {
 	v.settling = false
 	v.carryOut(v.decider.Idle())
 	if !v.shared.Load() {
 		v.log.Flush(false)
+		v.unflushed.Store(true)
 	}
 }
 

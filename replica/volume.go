@@ -16,11 +16,12 @@ import (
 type Volume struct {
 	*storage.Volume
 	*upkeep.Keeper
-	gather gather
-	member atomic.Pointer[Member]
-	record atomic.Pointer[replication.Config]
-	shared atomic.Bool // others decide, too: this need not be the only copy
-	flying atomic.Bool // flight is not nil, for those that queue something
+	gather    gather
+	member    atomic.Pointer[Member]
+	record    atomic.Pointer[replication.Config]
+	shared    atomic.Bool // others decide, too: this need not be the only copy
+	flying    atomic.Bool // flight is not nil, for those that queue something
+	unflushed atomic.Bool // checksums of the only copy wait for the clock
 
 	wake    chan struct{} // capacity 1
 	stopped chan struct{} // closed when run has ended

@@ -55,7 +55,7 @@ func (l *Log) Reset(o Origin) (begun bool, err error) {
 		v.stats.modifiedAtUnix.Store(0)
 		l.whole = l.end
 		l.pending.keep(0)
-		_ = l.idx.Truncate(0) // the checksums of the old log, which may be of the same revision
+		l.idx.Trim() // the checksums of the old log, which may be of the same revision
 	}
 	if err != nil {
 		return begun, fmt.Errorf("begin the log of volume %d anew: %w", v.id, record.DiskError(err))
@@ -100,7 +100,7 @@ func (l *Log) install(s *Successor, published int64) error {
 func (s *Successor) decide(published int64) error {
 	err := s.v.changeMeta(func(m *meta) bool {
 		m.Compacted, m.Origin = &s.idx.Super.Revision, s.content.origin.kept()
-		m.Clean = &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}
+		m.Revision, m.Clean = s.idx.Super.Revision, &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}
 		return true
 	})
 	if unchanged := new(unchangedError); err == nil || errors.As(err, &unchanged) {

@@ -60,6 +60,7 @@ func (l *Log) rewind(to int64) error {
 	if err != nil {
 		return err
 	}
+	l.idx.Trim()
 	v.content.Store(newContent(v.dat(), loader, v.Origin()))
 	v.setLength(left.DatBytes)
 	v.readOnly.noteFilled(v.cfg.Now)

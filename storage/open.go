@@ -117,6 +117,7 @@ func (r *recovery) run() (err error) {
 	if err := r.noteLostEnd(load, datLength); err != nil {
 		return err
 	}
+	r.idx.Trim()
 	v.setLength(r.end)
 	if r.lastNs > 0 {
 		v.stats.modifiedAtUnix.Store(int64(r.lastNs / 1e9))
@@ -225,7 +226,7 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 		v.content.Load().apply(e)
 		if good { // the gap that others leave makes the next start look again
 			e.Sum = scanner.Sum(rec) | record.Secondhand
-			r.idx.Add(e)
+			r.idx.Recover(e)
 			r.goodEnd = rec.Offset + rec.Length
 		}
 	})

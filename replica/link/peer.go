@@ -21,17 +21,25 @@ type peer struct {
 	// greeted gets something when the other server has connected to this one: one that was down is back.
 	greeted chan struct{}
 
-	mu       sync.Mutex // guards the rest
-	wake     sync.Cond  // the writer waits for it while idle
-	idle     bool
-	queue    []Frame
-	w        *writer // while there is a connection
-	refusing bool    // there is no connection and none is tried for now
-	wanted   bool    // something was dropped since the last attempt to connect
-	writing  bool    // there is a connection
-	broken   bool    // the other end has closed the connection
-	closed   bool
+	mu     sync.Mutex // guards the rest
+	wake   sync.Cond  // the writer waits for it while idle
+	idle   bool
+	queue  []Frame
+	w      *writer // while there is a connection
+	line   line
+	wanted bool // something was dropped since the last attempt to connect
+	closed bool
 }
+
+// line says how the connection stands.
+type line uint8
+
+const (
+	down line = iota // there is none; frames wait for the next attempt
+	up
+	broken   // the other end has closed it
+	refusing // none is tried for now, and frames are dropped
+)
 
 func newPeer(l *Links, to replication.Server) *peer {
 	p := &peer{links: l, to: to, greeted: make(chan struct{}, 1)}
@@ -51,7 +59,7 @@ func (p *peer) send(frames []Frame) {
 		return
 	}
 	room := p.links.cfg.QueueFrames - len(p.queue)
-	if p.refusing || p.closed {
+	if p.line == refusing || p.closed {
 		p.wanted, room = true, 0
 	}
 	if n := len(frames) - room; n > 0 {
@@ -78,7 +86,7 @@ func (p *peer) status() Peer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Peer{
-		Server: p.to, Connected: p.writing, Queued: len(p.queue), Frames: p.count.frames.Load(),
+		Server: p.to, Connected: p.w != nil, Queued: len(p.queue), Frames: p.count.frames.Load(),
 		Bytes: p.count.bytes.Load(), Writes: p.count.writes.Load(), Dropped: p.count.dropped.Load(),
 	}
 }
@@ -136,7 +144,9 @@ func (p *peer) rest(pause time.Duration, greeted <-chan struct{}) {
 	p.wanted = p.wanted || len(p.queue) > 0
 	p.count.dropped.Add(uint64(len(p.queue)))
 	p.queue = nil
-	p.refusing = pause > 0
+	if pause > 0 {
+		p.line = refusing
+	}
 	p.mu.Unlock()
 	if pause == 0 {
 		return
@@ -149,7 +159,7 @@ func (p *peer) rest(pause time.Duration, greeted <-chan struct{}) {
 	case <-p.links.ctx.Done():
 	}
 	p.mu.Lock()
-	p.refusing = false
+	p.line = down
 	p.mu.Unlock()
 }
 
@@ -177,17 +187,14 @@ func (p *peer) connect() (net.Conn, error) {
 
 // converse writes what is sent until the connection ends, and tells why it did.
 func (p *peer) converse(conn net.Conn) error {
+	w := newWriter(p, conn)
 	p.mu.Lock()
-	p.writing, p.broken = true, false
+	p.line, p.w = up, w
 	p.mu.Unlock()
 	stop := context.AfterFunc(p.links.ctx, func() { _ = conn.Close() })
 	watched := make(chan error, 1)
 	go func() { watched <- p.watch(conn) }()
 
-	w := newWriter(p, conn)
-	p.mu.Lock()
-	p.w = w
-	p.mu.Unlock()
 	var err error
 	var batch []Frame
 	for err == nil {
@@ -206,7 +213,7 @@ func (p *peer) converse(conn net.Conn) error {
 	_ = conn.Close()
 	ended := <-watched
 	p.mu.Lock()
-	p.writing, p.w = false, nil
+	p.line, p.w = down, nil
 	if l := w.left; l.buf != nil {
 		p.count.dropped.Add(uint64(l.frames))
 	}
@@ -226,7 +233,7 @@ func (p *peer) watch(conn net.Conn) error {
 	}
 	_ = conn.Close() // a write that waits ends too
 	p.mu.Lock()
-	p.broken = true
+	p.line = broken
 	p.mu.Unlock()
 	p.wake.Broadcast()
 	return err
@@ -241,12 +248,12 @@ func (p *peer) take(w *writer, done []Frame) (left leftover, batch []Frame) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for (w.busy || len(p.queue) == 0 && w.left == leftover{}) && !p.broken && !p.closed {
+	for (w.busy || len(p.queue) == 0 && w.left == leftover{}) && p.line == up && !p.closed {
 		p.idle = true
 		p.wake.Wait()
 	}
 	p.idle = false
-	if p.broken || p.closed {
+	if p.line != up || p.closed {
 		return leftover{}, nil
 	}
 	left, w.left = w.left, leftover{}

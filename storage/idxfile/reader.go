@@ -69,16 +69,19 @@ type Reader struct {
 	Row Row // that Next has read
 	Err error
 
-	next           int64  // number of the next row
-	logEnd         int64  // where its record begins, if the entries form a chain
-	mendedTo       int64  // rows below were mended by mendRun
-	stale          int    // see maxStale
-	buf            []byte // of both that follow
-	entries, seals []byte // read, and not handed out yet
+	next             int64  // number of the next row
+	logEnd           int64  // where its record begins, if the entries form a chain
+	mended           uint64 // a bit for each row of this run that mendRun has changed
+	stale, staleRuns int    // see maxStale
+	buf              []byte // of both that follow
+	entries, seals   []byte // read, and not handed out yet
 }
 
 // Read returns a Reader that begins with the row of a number.
 func (f File) Read(first int64) *Reader {
+	if !f.hasRuns() {
+		f.SumName = ""
+	}
 	return &Reader{File: f, next: first, logEnd: f.Super.Length()}
 }
 
@@ -87,10 +90,16 @@ func (r *Reader) Next() bool {
 	if len(r.entries) == 0 && !r.fill() {
 		return false
 	}
+	if r.SumName != "" && r.next%RunRecords == 0 {
+		r.mendRun()
+	}
 	entry, stored := r.entries[:EntrySize], binary.BigEndian.Uint64(r.seals)
 	sum, state := record.Sum(stored), Sealed
 	if r.seal(entry, sum) != stored {
 		sum, state = r.mend(entry, stored)
+	}
+	if r.mended>>(r.next%RunRecords)&1 != 0 {
+		state = Mended
 	}
 	r.Row = Row{Entry: Parse(entry), Number: r.next, State: state}
 	r.Row.Sum = sum
@@ -115,19 +124,12 @@ func (r *Reader) fill() bool {
 
 // mend decides about an entry that does not fit its seal. If the log's header fits, it is the entry that has changed.
 func (r *Reader) mend(entry []byte, stored uint64) (record.Sum, State) {
-	switch {
-	case r.stale > maxStale:
-	case stored != 0:
+	if stored != 0 && r.stale <= maxStale {
 		if right := r.fromLog(r.logEnd).AppendTo(nil); r.seal(right, record.Sum(stored)) == stored {
 			copy(entry, right)
 			return record.Sum(stored), Mended
 		}
 		r.stale++
-	case r.next%RunRecords == 0:
-		r.mendRun()
-	}
-	if r.next < r.mendedTo {
-		return 0, Mended
 	}
 	return 0, Unsealed
 }

@@ -21,11 +21,15 @@ const sumHead = "weedsum\x01"
 // run is a row of `.sum`. The last one may be of fewer than RunRecords records.
 type run struct{ entries, records record.Sum }
 
+// hasRuns reports whether there is such a file.
+func (f *File) hasRuns() bool {
+	var b [len(sumHead)]byte
+	f.readChecksums(f.SumName, b[:], 0)
+	return string(b[:]) == sumHead
+}
+
 func (f *File) readRun(firstRow int64) run {
 	var b [8]byte
-	if f.readChecksums(f.SumName, b[:], 0); string(b[:]) != sumHead {
-		return run{}
-	}
 	f.readChecksums(f.SumName, b[:], (1+firstRow/RunRecords)*int64(len(b)))
 	return run{record.Sum(binary.BigEndian.Uint32(b[:])), record.Sum(binary.BigEndian.Uint32(b[4:]))}
 }
@@ -39,11 +43,12 @@ func (r run) covers(entries []byte) int {
 	return n
 }
 
-// mendRun is Reader.mend for the run that begins with the next row.
+// mendRun is Reader.mend for the run that begins with the next row. It does not go by `.crc`, which is stale if the first release
+// has had the volume since.
 func (r *Reader) mendRun() {
 	entries := r.entries[:min(len(r.entries), RunRecords*EntrySize)]
 	old := r.readRun(r.next)
-	if old.entries == 0 || old.covers(entries) > 0 {
+	if r.mended = 0; old.entries == 0 || r.staleRuns > maxStale || old.covers(entries) > 0 {
 		return
 	}
 	var right []byte
@@ -52,9 +57,13 @@ func (r *Reader) mendRun() {
 		right, at = e.AppendTo(right), e.End(r.Super.Version)
 	}
 	n := old.covers(right)
-	copy(entries, right[:n*EntrySize])
-	if r.mendedTo = r.next + int64(n); n == 0 {
-		r.stale++
+	for i := range n {
+		if Parse(entries[i*EntrySize:]) != Parse(right[i*EntrySize:]) {
+			r.mended |= 1 << i
+		}
+	}
+	if copy(entries, right[:n*EntrySize]); n == 0 {
+		r.staleRuns++
 	}
 }
 
@@ -71,9 +80,9 @@ func (f *File) splitRun(rows []Row) {
 	}
 	found := Fold(here)
 	for i, row := range here {
-		if found == old.records.CRC() {
+		if found != 0 && found == old.records.CRC() {
 			rows[i].SetSum(row.Sum | old.records&record.Secondhand)
-		} else if found != 0 { // else a record is damaged in a way that shows by itself
+		} else {
 			rows[i].SetSum(Suspect)
 		}
 	}

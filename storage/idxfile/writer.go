@@ -28,6 +28,7 @@ type Writer struct {
 	entries   []byte // that follow Length
 	seals     []byte // from the row firstSeal on
 	firstSeal int64
+	ahead     []byte // rows of `.crc` that Recover has read, for the next entries
 }
 
 // Add appends an entry, in memory at first.
@@ -35,13 +36,28 @@ func (w *Writer) Add(e Entry) {
 	if w.ReadOnly || w.Err != nil {
 		return
 	}
-	n := len(w.entries)
 	w.entries = e.AppendTo(w.entries)
-	w.addSeal((w.Length+int64(n))/EntrySize, w.seal(w.entries[n:], e.Sum))
+	w.addSeal(w.rows()-1, w.seal(w.entries[len(w.entries)-EntrySize:], e.Sum))
 	if len(w.entries)%chunkBytes == 0 {
 		_ = w.Flush(false) // the next Flush reports it
 	}
 }
+
+// Recover is Add for a record that `.idx` has lost. If `.crc` still has its row, that sum stays: it is the older one. Trim follows.
+func (w *Writer) Recover(e Entry) {
+	if len(w.ahead) == 0 {
+		w.ahead = make([]byte, chunkBytes)
+		w.readChecksums(w.CRCName, w.ahead, w.rows()*sealedSize)
+	}
+	stored := binary.BigEndian.Uint64(w.ahead)
+	if sum := record.Sum(stored); sum != 0 && w.seal(e.AppendTo(nil), sum) == stored {
+		e.Sum = sum
+	}
+	w.ahead = w.ahead[sealedSize:]
+	w.Add(e)
+}
+
+func (w *Writer) rows() int64 { return (w.Length + int64(len(w.entries))) / EntrySize }
 
 // Rewrite replaces a row that a Reader has handed out.
 func (w *Writer) Rewrite(row Row) {
@@ -101,20 +117,25 @@ func (w *Writer) Flush(all bool) error {
 	return nil
 }
 
-// Truncate cuts both files to so many bytes of entries, all of which were flushed. It is durable, so that no crash brings back
-// rows that are to be written over.
+// Truncate cuts `.idx` to so many bytes, all of which were flushed. It is durable, so that no crash brings back entries that are to
+// be written over. Trim follows.
 func (w *Writer) Truncate(to int64) error {
-	if w.Length = to; w.ReadOnly || w.Err != nil {
-		return w.Err
+	if w.Length = to; !w.ReadOnly && w.Err == nil {
+		w.Err = shorten(w.Idx, to)
 	}
+	return w.Err
+}
+
+// Trim cuts the rows off `.crc` that have no entry: other records may come with the same entries.
+func (w *Writer) Trim() {
 	w.flushSeals()
-	w.seals = nil
+	if w.seals, w.ahead = nil, nil; w.ReadOnly {
+		return
+	}
 	if f, err := w.FS.OpenFile(w.CRCName, os.O_RDWR, 0); err == nil {
 		defer f.Close()
-		_ = shorten(f, to/EntrySize*sealedSize) // what stays is written over, or does not fit its entry
+		_ = shorten(f, w.rows()*sealedSize) // what stays is written over
 	}
-	w.Err = shorten(w.Idx, to)
-	return w.Err
 }
 
 func shorten(f vfs.File, to int64) error {

@@ -101,7 +101,11 @@ func (x *compaction) begin(l *storage.Log) (err error) {
 	if x.origin, err = x.target(x.from.End + old.Skipped); err != nil || x.origin == old {
 		return err
 	}
-	x.read, x.rows = x.origin.Floor-old.Skipped, x.from.Read(0)
+	// An Origin without a floor is that of a copy whose revision has flipped. To follow it changes the revision and nothing else.
+	if x.origin.Floor == 0 && !x.from.Chained {
+		return storage.ErrCompactedFurther
+	}
+	x.read, x.rows = max(x.origin.Floor-old.Skipped, x.from.Super.Length()), x.from.Read(0)
 	return cmp.Or(x.mayCompact(x.origin.Floor), x.from.Behind)
 }
 

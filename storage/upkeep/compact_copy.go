@@ -20,6 +20,12 @@ func (x *compaction) liveAtFloor() (*index.Map, error) {
 		case e.At() >= x.read:
 		case e.End(x.from.Super.Version) > x.read && x.options.Follow != nil:
 			return nil, fmt.Errorf("%w: no record ends at byte %d of the log here", storage.ErrCopiesDiffer, x.origin.Floor)
+		case e.Sum == 0 && x.from.Chained:
+			// No checksum may have covered this entry. With a wrong key it would drop a live blob for good.
+			if h, err := record.ReadHeader(x.from.Dat, e.At()); err != nil || !e.Matches(h) {
+				return nil, x.damaged(e.At(), err)
+			}
+			fallthrough
 		default:
 			loader.Put(e.Key, e.Location())
 		}
@@ -35,7 +41,7 @@ func (x *compaction) copyLive() error {
 		return err
 	}
 	scanner := record.NewScanner(x.from.Dat, x.from.Super.Version, x.read)
-	x.origin.Sum, x.origin.Skipped = 0, x.origin.Floor-x.from.Super.Length()
+	x.origin.Sum, x.origin.Skipped = 0, max(x.origin.Floor-x.from.Super.Length(), 0)
 	for key, loc := range live.ByOffset(0, uint64(x.read/record.Alignment)) {
 		e := idxfile.Entry{Key: key, Offset: loc.Offset, Size: int32(loc.Size)}
 		r, verdict, err := scanner.Check(e.At())

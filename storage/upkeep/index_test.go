@@ -116,3 +116,29 @@ func TestCorrectionEndsACompaction(t *testing.T) {
 	}
 	c.wantCorrected(good)
 }
+
+func TestCompactionChecksEntriesWithoutSums(t *testing.T) {
+	c := filled(t).restarted(replace(".crc", nil), flip(".idx", 9*idxfile.EntrySize+7, 1)) // the tombstone of 8 names 9
+	if _, err := c.Compact(CompactOptions{}); !errors.Is(err, storage.ErrCorrupt) {
+		t.Error(err)
+	}
+	c.restarted(replace(".idx", nil)).wantFilled()
+}
+
+func TestSumsOutliveTheIndexFile(t *testing.T) {
+	good := filled(t)
+	c := good.restarted(replace(".idx", nil), flip(".dat", good.stored()[3].At(), 1))
+	c.wantSame(good, ".idx", ".crc")
+	c.wantScrub(outcome{left: 1})
+}
+
+// Masters have the other copies follow the highest revision. That must not make a good copy count as damaged.
+func TestFollowAFlippedRevision(t *testing.T) {
+	good := filled(t)
+	flipped := good.restarted(flip(".dat", 5, 1))
+	origin := flipped.Origin()
+	_, err := good.Compact(CompactOptions{Follow: &origin})
+	must(t, err)
+	good.wantSame(flipped, ".dat", ".idx")
+	good.restarted().wantFilled()
+}

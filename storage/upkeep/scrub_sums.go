@@ -61,12 +61,16 @@ func (s *scrub) checkSum(r record.Record) (*storage.Damage, error) {
 	for _, other := range s.others {
 		s.theirs = append(s.theirs, other[row.Offset])
 	}
+	length := min(row.End(s.from.Super.Version), s.End) - r.Offset
 	want, disputed := judge(here, row.Sum, s.theirs)
 	switch {
 	case want == 0 && row.Matches(r.Header):
 		want = here | record.Secondhand
+	case want == idxfile.Suspect: // no record has this sum, so none of another copy replaces one that may be right
+		return &storage.Damage{Offset: r.Offset, Length: length, Sum: want,
+			Reason: "one of up to 64 needles here is not what was written, and no other copy tells which"}, nil
 	case want.CRC() != here:
-		return &storage.Damage{Offset: r.Offset, Length: min(row.End(s.from.Super.Version), s.End) - r.Offset, Sum: want.CRC(),
+		return &storage.Damage{Offset: r.Offset, Length: length, Sum: want.CRC(),
 			Reason: "the header, attributes or time of the needle are not what was written"}, nil
 	case disputed:
 		return &storage.Damage{Offset: r.Offset, Length: r.Length, Sum: here,
@@ -101,20 +105,26 @@ func judge(here, mine record.Sum, theirs []record.Sum) (want record.Sum, dispute
 	return want, disputed
 }
 
-// rank says how good a sum is.
+// How good a sum is.
+const (
+	unknown = iota
+	secondhand
+	firsthand
+)
+
 func rank(sum record.Sum) int {
 	switch {
 	case sum.CRC() == 0:
-		return 0
+		return unknown
 	case sum&record.Secondhand != 0:
-		return 1
+		return secondhand
 	}
-	return 2
+	return firsthand
 }
 
 // mended forgets a sum that may have been computed from the damage.
 func (s *scrub) mended(d *storage.Damage) {
-	if row := s.rowAt(d.Offset); row != nil && d.Sum == 0 && row.Sum&record.Secondhand != 0 {
+	if row := s.rowAt(d.Offset); row != nil && d.Sum == 0 && rank(row.Sum) == secondhand {
 		row.SetSum(0)
 	}
 }

@@ -67,7 +67,7 @@ func TestSumsThatSayNothing(t *testing.T) {
 
 func TestSumsAfterAKill(t *testing.T) {
 	good := filled(t)
-	c := good.restarted(replace(".idx", good.file(".idx")[:219*idxfile.EntrySize]))
+	c := good.restarted(replace(".idx", good.file(".idx")[:219*idxfile.EntrySize]), replace(".crc", good.file(".crc")[:219*8]))
 	c.wantRanks(0, 3, 219)
 	flip(".dat", c.stored()[220].At(), 1)(c)
 	c.wantScrub(outcome{left: 1})

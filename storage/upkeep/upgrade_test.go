@@ -74,3 +74,24 @@ func FuzzChecksumFiles(f *testing.F) {
 		c.wantSame(before, ".dat", ".idx")
 	})
 }
+
+// Each copy has the only good one of two records in a run.
+func TestSuspectRunsDoNotMendEachOther(t *testing.T) {
+	rows := firstRelease(t).restarted().stored()
+	a, b := firstRelease(t).restarted(flip(".dat", rows[1].At(), 1)), firstRelease(t).restarted(flip(".dat", rows[2].At(), 1))
+	a.wantScrub(outcome{left: 64}, b)
+	a.want(3, dataOf(3))
+}
+
+func TestDamageInARunHidesNoOther(t *testing.T) {
+	rows := firstRelease(t).restarted().stored()
+	key := flip(".dat", rows[20].At()+5, 1)
+	c := firstRelease(t).restarted(flip(".dat", rows[10].At(), 1), key)
+	c.wantScrub(outcome{left: 64})
+	c.restarted(key).wantScrub(outcome{left: 64})
+}
+
+// The first release leaves `.crc` as it is when it compacts.
+func TestStaleChecksumsHideNoOldOnes(t *testing.T) {
+	firstRelease(t).restarted(replace(".crc", bytes.Repeat([]byte{1}, 222*8)), flip(".idx", 199*16+7, 1)).wantFilled()
+}
