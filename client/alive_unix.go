@@ -22,10 +22,9 @@ func open(nc net.Conn) bool {
 		return false
 	}
 	var readErr error
-	err = raw.Read(func(fd uintptr) bool {
+	err = raw.Control(func(fd uintptr) { // which, unlike Read, does not mind the deadline of the last exchange
 		var b [1]byte
 		_, _, readErr = syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-		return true
 	})
 	return err == nil && (readErr == syscall.EAGAIN || readErr == syscall.EWOULDBLOCK)
 }

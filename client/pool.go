@@ -173,6 +173,22 @@ func (c *Client) CloseIdle(master string) {
 	}
 }
 
+// HungUp reports whether a master has closed a connection that is idle, and drops that. It sends nothing.
+func (c *Client) HungUp(master string) bool {
+	h, err := c.pool.use(hostKey{addr: master})
+	if err != nil {
+		return false
+	}
+	defer h.unuse()
+	h.mu.Lock()
+	closed := len(h.idle) > 0 && !h.idle[len(h.idle)-1].alive()
+	h.mu.Unlock()
+	if closed {
+		h.dropIdle()
+	}
+	return closed
+}
+
 // expire closes connections that are idle since before t and reports whether nothing of the host is left.
 func (h *host) expire(t time.Time) (unused bool) {
 	h.mu.Lock()

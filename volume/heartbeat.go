@@ -26,6 +26,8 @@ const (
 	leaveTimeout = 2 * time.Second
 	// knownTimeout bounds how long a put that is refused waits for the master to hear why.
 	knownTimeout = time.Second
+	// hangUpInterval is how often a server looks whether its master has closed the connection.
+	hangUpInterval = 250 * time.Millisecond
 	// maxSpaceInterval bounds how long nobody looks at the room on the disks.
 	maxSpaceInterval = time.Second
 )
@@ -90,6 +92,8 @@ func (h *heartbeat) kick() {
 func (h *heartbeat) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	look := time.NewTicker(hangUpInterval)
+	defer look.Stop()
 	refused := false // by a master, since all were tried
 	for {
 		wake := h.wake
@@ -102,6 +106,12 @@ func (h *heartbeat) run(ctx context.Context) {
 			return
 		case <-timer.C:
 		case <-wake:
+		case <-look.C:
+			// A master that has lost its directory may be back before the next pulse. It waits only briefly for servers with
+			// volumes, and then gives their ids out again. In a large cluster some report in that time anyhow.
+			if h.report.Lost() || h.report.Large() || !h.s.reporting.HungUp(h.report.Master()) {
+				continue
+			}
 		}
 		master := h.report.Master()
 		err := h.beat(ctx, master)

@@ -290,3 +290,12 @@ func TestHeartbeatsTellOfAnEpochAtOnce(t *testing.T) {
 		return len(b.Volumes) == 1 && b.Volumes[0].CopyEpoch == 7 && b.Volumes[0].InSync
 	})
 }
+
+// A master that restarts between two pulses hears of the server at once.
+func TestHeartbeatAfterTheMasterHasHungUp(t *testing.T) {
+	n := run(t, func(c *Config) { c.Pulse = time.Hour })
+	_, at := n.master.await(t, 0, func(b wire.Heartbeat) bool { return b.Full })
+	eventually(t, "the server is ready", func() bool { return n.get("/readyz").StatusCode == 200 })
+	n.master.CloseClientConnections()
+	n.master.await(t, at+1, anyBeat)
+}

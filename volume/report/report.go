@@ -89,6 +89,9 @@ func (r *Reporter) Among(fellows int) {
 	}
 }
 
+// Large reports whether there are so many servers that they must not all turn to a master at once.
+func (r *Reporter) Large() bool { return r.size == large }
+
 // Master returns where the next heartbeat goes.
 func (r *Reporter) Master() string { return r.masters[0] }
 
