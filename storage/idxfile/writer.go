@@ -50,7 +50,7 @@ func (w *Writer) Recover(e Entry) {
 		w.readChecksums(w.CRCName, w.ahead, w.rows()*sealedSize)
 	}
 	stored := binary.BigEndian.Uint64(w.ahead)
-	if sum := record.Sum(stored); sum != 0 && w.seal(e.AppendTo(nil), sum) == stored {
+	if sum := record.Sum(stored); sum != 0 && w.seal(e.AppendTo(w.entries[len(w.entries):]), sum) == stored {
 		e.Sum = sum
 	}
 	w.ahead = w.ahead[sealedSize:]
