@@ -38,6 +38,7 @@ var floors = []floor{
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
 	{packages: "raftstore/...", may: []string{"raftstore/..."}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
+	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},
 
 	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
