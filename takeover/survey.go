@@ -42,7 +42,7 @@ func (v *volume) name() string { return blob.VolumeFileName(v.collection, v.id) 
 func (v *volume) base() string { return filepath.Join(v.dir, v.name()) }
 
 // volumeFile matches the files that SeaweedFS and weed keep for a volume.
-var volumeFile = regexp.MustCompile(`^((?:.*_)?\d+)\.(dat|idx|vif|ec\d\d|ecx|ecj|ecsum|cpd|cpx|widx|sum|meta|add|onecopy)(\.tmp|\.damaged|\.part)?$`)
+var volumeFile = regexp.MustCompile(`^((?:.*_)?\d+)\.(dat|idx|vif|ec\d\d|ecx|ecj|ecsum|cpd|cpx|cpc|widx|crc|sum|meta|add|onecopy)(\.tmp|\.damaged|\.part)?$`)
 
 func baseOf(file string) (base string, ok bool) {
 	if m := volumeFile.FindStringSubmatch(file); m != nil {
