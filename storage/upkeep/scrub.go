@@ -85,11 +85,11 @@ func (s *scrub) run() error {
 		at, whole = next, whole && damage == nil
 	}
 	s.from.CountExpired(s.expired)
-	err := s.exclusive(s.rewrite)
-	if err == nil && whole && s.from.SumName != "" {
-		_ = s.from.FS.Remove(s.from.SumName) // each record has a sum of its own now; as a rule the file is long gone
+	err := cmp.Or(s.exclusive(s.rewrite), s.rows.Err)
+	if err == nil && whole && s.rows.SumName != "" {
+		_ = s.from.FS.Remove(s.rows.SumName) // each record has a sum of its own now
 	}
-	return cmp.Or(err, s.rows.Err)
+	return err
 }
 
 // pull begins to pass over the needles that are live from an offset on.

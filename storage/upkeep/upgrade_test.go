@@ -2,11 +2,14 @@ package upkeep
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
+	"syscall"
 	"testing"
 
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // firstRelease returns files with a `.sum`, which this program has never opened.
@@ -94,4 +97,20 @@ func TestDamageInARunHidesNoOther(t *testing.T) {
 // The first release leaves `.crc` as it is when it compacts.
 func TestStaleChecksumsHideNoOldOnes(t *testing.T) {
 	firstRelease(t).restarted(replace(".crc", bytes.Repeat([]byte{1}, 222*8)), flip(".idx", 199*16+7, 1)).wantFilled()
+}
+
+// Without the index file a scrub checks no record against the old sums.
+func TestOldSumsStayUntilTheyWereChecked(t *testing.T) {
+	c := firstRelease(t).restarted(flip(".dat", record.SuperblockSize, 1))
+	c.disk.SetFault(func(op vfs.Op) error {
+		if op.Is("7.idx", vfs.OpRead) {
+			return syscall.EIO
+		}
+		return nil
+	})
+	if _, err := c.scrub(); !errors.Is(err, syscall.EIO) {
+		t.Error(err)
+	}
+	c.disk.SetFault(nil)
+	c.wantScrub(outcome{left: 64})
 }
