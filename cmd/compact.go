@@ -3,9 +3,9 @@ package cmd
 import (
 	"fmt"
 
-	"weed/storage/offline"
-
 	"github.com/spf13/cobra"
+
+	"weed/storage/offline"
 )
 
 func newCompact() *cobra.Command {

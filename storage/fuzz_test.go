@@ -43,7 +43,7 @@ func FuzzSuperblock(f *testing.F) {
 	seeds(f, ".dat")
 	f.Add([]byte{3, 255, 9, 9, 1, 2, 0, 8})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := ParseSuperblock(b)
+		s, err := record.ParseSuperblock(b)
 		if err != nil {
 			return
 		}
@@ -54,7 +54,7 @@ func FuzzSuperblock(f *testing.F) {
 		if len(again) != SuperblockSize || again[0] != b[0] || again[1] != b[1] || !bytes.Equal(again[4:], b[4:8]) {
 			t.Fatalf("%x became %x", b[:8], again)
 		}
-		if twice, err := ParseSuperblock(again); err != nil || twice != s {
+		if twice, err := record.ParseSuperblock(again); err != nil || twice != s {
 			t.Fatalf("%+v became %+v, %v", s, twice, err)
 		}
 	})
@@ -138,7 +138,7 @@ func FuzzNeedle(f *testing.F) {
 func FuzzLog(f *testing.F) {
 	seeds(f, ".dat")
 	f.Fuzz(func(t *testing.T, b []byte) {
-		super, err := ParseSuperblock(b)
+		super, err := record.ParseSuperblock(b)
 		if err != nil {
 			return
 		}

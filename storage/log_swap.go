@@ -13,7 +13,7 @@ import (
 // Swap lets a Successor that has all that is published take the log's place. A crash leaves the old log or the new one; reads that
 // have begun go on in the old one. After an error the log is the old one, unless that is ErrHalfSwapped.
 func (l *Log) Swap(s *Successor) error {
-	if err := errors.Join(s.Usable(), l.cut()); err != nil {
+	if err := errors.Join(s.usable(), l.cut()); err != nil {
 		return err
 	}
 	// What is not committed comes along, even half a record.

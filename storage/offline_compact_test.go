@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
+	"weed/storage/record"
 )
 
 // compactTestVolume compacts volume 7.
@@ -29,7 +30,7 @@ func TestCompactGolden(t *testing.T) {
 		t.Run(g.name, func(t *testing.T) {
 			disk := g.load(t)
 			before := readTestFile(t, disk, testBase+".dat")
-			super, err := ParseSuperblock(before)
+			super, err := record.ParseSuperblock(before)
 			if err != nil {
 				t.Fatal(err)
 			}

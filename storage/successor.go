@@ -46,7 +46,7 @@ var successorExtensions = []string{".cpd", ".cpx", ".cpc"}
 // successorBuffer is how many bytes are written at once.
 const successorBuffer = 1 << 20
 
-// NewSuccessor begins a log of another revision. An earlier Successor loses the names of its files, and is not Usable any more.
+// NewSuccessor begins a log of another revision. An earlier Successor loses the names of its files, and is not usable any more.
 func (l *Log) NewSuccessor(revision uint16) (*Successor, error) {
 	v := l.v
 	if err := v.Unwritable(); err != nil {
@@ -131,8 +131,8 @@ func (s *Successor) Sync() error {
 	return err
 }
 
-// Usable returns why it can't take the log's place any more.
-func (s *Successor) Usable() error {
+// usable returns why it can't take the log's place any more.
+func (s *Successor) usable() error {
 	if s.v.content.Load() != s.from || s.v.successor.Load() != s {
 		return fmt.Errorf("%w: the log was cut meanwhile", ErrCompacting)
 	}

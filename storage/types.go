@@ -42,8 +42,5 @@ var (
 // Checksum returns the CRC32-C of data, which is also a blob's ETag.
 func Checksum(data []byte) uint32 { return record.Checksum(data) }
 
-// ParseSuperblock reads the first eight bytes of b. An unknown version is an error.
-func ParseSuperblock(b []byte) (Superblock, error) { return record.ParseSuperblock(b) }
-
 // ContentSize returns the length in bytes of a blob's content as its owner knows it, uncompressed.
 func ContentSize(data []byte, gzipped bool) int64 { return record.ContentSize(data, gzipped) }

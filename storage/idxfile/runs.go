@@ -7,8 +7,8 @@ import (
 	"weed/storage/record"
 )
 
-// The first release kept two checksums for each run of 64 records, in `.sum`. That file is only read: its entries when the
-// volume is first opened, its records by the first scrub. Then it is removed.
+// The first release kept two checksums for each run of 64 records, in `.sum`. That file is only read. Every Reader checks
+// entries against it, and Page checks records. The first scrub that leaves no damage removes it.
 
 // RunRecords is the length of a run.
 const RunRecords = 64
