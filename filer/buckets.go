@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"weed/client"
 	"weed/filer/codec"
@@ -75,6 +76,10 @@ func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader
 
 // Open implements objects.Blobs.
 func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
+	if len(chunks) == 1 && chunks[0].Data != "" { // no blob to ask for, or to keep from being deleted
+		b.f.metrics.getBytes.Add(uint64(length))
+		return recorded{strings.NewReader(chunks[0].Data[start : start+length])}, nil
+	}
 	body, err := b.f.openBody(ctx, chunks, start, length)
 	if errors.Is(err, client.ErrNotFound) {
 		err = fmt.Errorf("%w: %w", objects.ErrGone, err)

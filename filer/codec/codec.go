@@ -4,7 +4,6 @@ package codec
 
 import (
 	"encoding/binary"
-	"maps"
 	"slices"
 	"unsafe"
 
@@ -90,7 +89,12 @@ func AppendText(b []byte, s string) []byte {
 // AppendTexts appends a number and so many names with their texts, in order of the names.
 func AppendTexts(b []byte, texts map[string]string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(texts)))
-	for _, name := range slices.Sorted(maps.Keys(texts)) {
+	names := make([]string, 0, 8) // most often they stay on the stack
+	for name := range texts {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range names {
 		b = AppendText(AppendText(b, name), texts[name])
 	}
 	return b

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"time"
+	"unsafe"
 
 	"weed/filer/codec"
 )
@@ -96,7 +97,7 @@ func (c *content) decode(kind byte, d *codec.Decoder) {
 			d.Fail()
 			return
 		}
-		c.chunks = []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}
+		c.chunks = []codec.Chunk{{Size: int64(len(data)), Data: unsafe.String(&data[0], len(data))}} // a store gives each row away
 	case contentChunks:
 		c.chunks = d.Chunks()
 	case contentPieces:

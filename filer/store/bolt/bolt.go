@@ -60,7 +60,7 @@ var (
 type Store struct {
 	cfg     config
 	dir     string
-	db      *bbolt.DB
+	db      *file
 	opts    store.Options
 	changes chan *change
 	flushed chan error    // of the frozen generation
@@ -123,7 +123,7 @@ func openWith(dir string, opts store.Options, cfg config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	s := &Store{cfg: cfg, dir: dir, db: db, opts: opts, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
+	s := &Store{cfg: cfg, dir: dir, db: &file{DB: db}, opts: opts, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
 		quit: make(chan struct{})}
 	var done, salt uint64
 	if err = db.Update(func(tx *bbolt.Tx) (err error) { done, salt, err = prepare(tx); return err }); err != nil {

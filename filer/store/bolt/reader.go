@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"strings"
+	"sync"
 
 	"go.etcd.io/bbolt"
 	boltErrors "go.etcd.io/bbolt/errors"
@@ -39,11 +40,10 @@ const unlimited = math.MaxInt
 // reader sees the store at one moment: the changes that are not in the file yet, newest first, over the file.
 type reader struct {
 	layers [3]*generation // nil where there is none
-	db     *bbolt.DB
-	tx     *bbolt.Tx // begun when it is needed
-	files  [buckets]*bbolt.Bucket
-	err    error  // of beginning it; what was read since is worth nothing
-	unlock func() // lets the committer go on; nil if it does not wait
+	db     *file
+	snap   *snapshot     // borrowed when it is needed
+	err    error         // of borrowing it; what was read since is worth nothing
+	locked *sync.RWMutex // keeps the committer waiting; nil if it does not
 }
 
 // read begins to read what is durable. Until the reader is closed, or has turned to a page, nothing changes, so that
@@ -58,7 +58,7 @@ func (s *Store) read(ctx context.Context) (*reader, error) {
 	default:
 	}
 	s.mu.RLock()
-	return &reader{layers: [3]*generation{s.active, s.frozen}, db: s.db, unlock: s.mu.RUnlock}, nil
+	return &reader{layers: [3]*generation{s.active, s.frozen}, db: s.db, locked: &s.mu}, nil
 }
 
 // view lets do read what is durable. do is quick.
@@ -83,32 +83,34 @@ func (r *reader) failure() error {
 }
 
 func (r *reader) close() {
-	if r.tx != nil {
-		_ = r.tx.Rollback() // of a transaction that only reads
-		r.tx, r.files = nil, [buckets]*bbolt.Bucket{}
+	if r.snap != nil {
+		r.db.giveBack(r.snap)
+		r.snap = nil
 	}
 	r.release()
 }
 
 func (r *reader) release() {
-	if r.unlock != nil {
-		r.unlock()
-		r.unlock = nil
+	if r.locked != nil {
+		r.locked.RUnlock()
+		r.locked = nil
 	}
+}
+
+// begin takes the snapshot of the file, and reports whether that can be read.
+func (r *reader) begin() bool {
+	if r.snap == nil && r.err == nil {
+		r.snap, r.err = r.db.borrow()
+	}
+	return r.err == nil
 }
 
 // file returns a bucket of the file, nil if that can't be read.
 func (r *reader) file(b bucket) *bbolt.Bucket {
-	if r.tx == nil && r.err == nil {
-		r.tx, r.err = r.db.Begin(false)
-	}
-	if r.err != nil {
+	if !r.begin() {
 		return nil
 	}
-	if r.files[b] == nil {
-		r.files[b] = r.tx.Bucket(bucketNames[b])
-	}
-	return r.files[b]
+	return r.snap.cursor(b).Bucket()
 }
 
 // get returns a value, nil if there is none. It is valid while the reader is open, and must not be changed.
@@ -124,8 +126,8 @@ func (r *reader) get(b bucket, key []byte) []byte {
 			return n.value
 		}
 	}
-	if file := r.file(b); file != nil {
-		return file.Get(key)
+	if r.begin() {
+		return r.snap.get(b, key)
 	}
 	return nil
 }
@@ -163,7 +165,7 @@ func (r *reader) seek(b bucket, prefix, from string) *cursor {
 func (r *reader) page(b bucket, prefix, from string, limit int) *cursor {
 	m := r.merge(b, from)
 	chain := m.copy(prefix, limit)
-	_ = r.file(b) // begins the transaction
+	r.begin()
 	r.release()
 	r.layers = [3]*generation{}
 	c := r.seek(b, prefix, from)

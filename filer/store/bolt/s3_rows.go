@@ -79,7 +79,7 @@ func (s s3) Rows(ctx context.Context, bucket string, set store.Set, opts store.P
 	}
 	defer r.close()
 	b, err := r.bucket(bucket)
-	_ = r.file(s3Rows) // begins the transaction: together with the layers it has all that there is now
+	r.begin() // together with the layers the snapshot has all that there is now
 	r.release()
 	if r.err != nil {
 		return page, r.failure()

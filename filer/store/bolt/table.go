@@ -1,6 +1,10 @@
 package bolt
 
-import "strings"
+import (
+	"math/bits"
+	"math/rand/v2"
+	"strings"
+)
 
 // maxHeight of a node: enough for some ten million entries of a table.
 const maxHeight = 12
@@ -10,7 +14,6 @@ const maxHeight = 12
 type table struct {
 	byKey map[string]*node
 	heads [maxHeight]*node
-	seed  uint64
 }
 
 // node is an entry. What a reader has seen of it stays: a new value is another slice.
@@ -65,19 +68,23 @@ func (t *table) set(key string, value []byte, gone bool) {
 		n.value, n.gone = value, gone
 		return
 	}
+	n := &node{key: key, value: value, gone: gone}
+	if height := drawHeight(); height > 1 {
+		n.tower = make([]*node, height-1)
+	}
+	t.insert(n)
+}
+
+// insert links a node in whose key is new.
+func (t *table) insert(n *node) {
 	if t.byKey == nil {
 		t.byKey = make(map[string]*node)
 	}
-	height := t.height()
-	n := &node{key: key, value: value, gone: gone}
-	if height > 1 {
-		n.tower = make([]*node, height-1)
-	}
-	t.byKey[key] = n
+	t.byKey[n.key] = n
 	var before *node
 	for level := maxHeight - 1; level >= 0; level-- {
-		before = t.last(before, level, key)
-		if level >= height {
+		before = t.last(before, level, n.key)
+		if level > len(n.tower) {
 			continue
 		}
 		t.link(n, level, t.after(before, level))
@@ -97,22 +104,8 @@ func (t *table) link(n *node, level int, next *node) {
 	}
 }
 
-// height draws how high a node is: one in four of those of a height is higher (xorshift, Marsaglia 2003).
-func (t *table) height() int {
-	x := t.seed
-	if x == 0 {
-		x = 0x9e3779b97f4a7c15
-	}
-	x ^= x << 13
-	x ^= x >> 7
-	x ^= x << 17
-	t.seed = x
-	h := 1
-	for ; h < maxHeight && x&3 == 0; x >>= 2 {
-		h++
-	}
-	return h
-}
+// drawHeight draws how high a node is: one in four of those of a height is higher.
+func drawHeight() int { return min(1+bits.TrailingZeros32(rand.Uint32())/2, maxHeight) }
 
 // generation is what a run of transactions has changed, in all buckets, and the numbers that they left.
 type generation struct {
@@ -131,11 +124,18 @@ func (g *generation) isEmpty() bool {
 	return true
 }
 
-// add puts the changes of a later generation into this one.
+// add moves the changes of a later generation into this one. The later one's tables must not be used again.
 func (g *generation) add(later *generation) {
 	for i := range later.tables {
-		for n := later.tables[i].heads[0]; n != nil; n = n.next {
-			g.tables[i].set(n.key, n.value, n.gone)
+		t := &g.tables[i]
+		for n := later.tables[i].heads[0]; n != nil; {
+			next := n.next
+			if old := t.byKey[n.key]; old != nil {
+				old.value, old.gone = n.value, n.gone
+			} else {
+				t.insert(n)
+			}
+			n = next
 		}
 	}
 	g.last, g.ids, g.drops = later.last, later.ids, later.drops
