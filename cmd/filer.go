@@ -143,6 +143,10 @@ func newFiler() *cobra.Command {
 	return command
 }
 
+// gatewayBufferBytes has a whole chunk for each of the ten parts that the AWS tools send at once. With less, an object is cut into
+// more and smaller chunks.
+const gatewayBufferBytes = 64 << 20
+
 // runFiler opens the store and runs a filer on it until ctx ends, with an S3 gateway if g serves one.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
 	s, alone, err := stores.open(ctx, logger)
@@ -150,7 +154,8 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return err
 	}
 	if g.serves {
-		cfg.UploadTime = g.uploadTime
+		cfg.UploadTime, cfg.BufferBytes = g.uploadTime, gatewayBufferBytes
+		defer holdHeapRoom()()
 	}
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
 	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")
