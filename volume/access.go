@@ -36,10 +36,10 @@ func (s *Server) access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	if err != nil {
 		return httpx.AccessOpen, nil //nolint:nilerr // the handler says it in its own words, and changes nothing
 	}
-	who, err := s.cfg.Guard.Secret().Check(use, httpx.Token(ctx), p.FileID)
+	who, err := s.cfg.Guard.CheckToken(ctx, use, p.FileID)
 	if use == trust.Write && !ctx.IsDelete() && isTrue(ctx.QueryArgs().Peek("cm")) && (err != nil || !s.cfg.Guard.Has(ctx, auth.WriteBlobs)) {
 		// A manifest reaches other blobs. The usual token will do only from a client that could get theirs, too.
-		if who, err = s.cfg.Guard.Secret().Check(trust.Manifest, httpx.Token(ctx), p.FileID); err != nil {
+		if who, err = s.cfg.Guard.CheckToken(ctx, trust.Manifest, p.FileID); err != nil {
 			err = fmt.Errorf("%w. For a chunk manifest ask the master with cm=true", err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/auth"
+	"weed/internal/blob"
 	"weed/internal/trust"
 	"weed/internal/wire"
 )
@@ -53,6 +54,18 @@ func Token(ctx *fasthttp.RequestCtx) string {
 	}
 	field := ctx.Request.Header.PeekCanonical([]byte(fasthttp.HeaderAuthorization))
 	return trust.Bearer(unsafe.String(unsafe.SliceData(field), len(field)))
+}
+
+// CheckToken returns to whom the token of a request was given, if it covers the blob: see trust.Trust.Check.
+func (g *Guard) CheckToken(ctx *fasthttp.RequestCtx, use trust.Use, fid blob.FileID) (subject string, err error) {
+	c, ok := connOf(ctx.Conn())
+	if !ok {
+		return g.Trust.Check(use, Token(ctx), fid)
+	}
+	if c.token == nil {
+		c.token = new(trust.Memo)
+	}
+	return g.Trust.CheckWith(c.token, use, Token(ctx), fid)
 }
 
 // Secret returns the trust of those who have the secret of the cluster, nil if there is none.

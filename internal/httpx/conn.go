@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/tcpwatch"
+	"weed/internal/trust"
 )
 
 // phase is what a read on a connection waits for.
@@ -58,6 +59,7 @@ type conn struct {
 	trusted bool
 
 	exchange exchange
+	token    *trust.Memo // nil until a request needs a token
 
 	tail io.ReadCloser // of the last answer, see Unsized
 

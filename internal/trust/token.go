@@ -70,6 +70,9 @@ func newTokenKeys(s *secret.Secret, purpose string) (keys tokenKeys) {
 // header begins every token. One with another header is refused, whatever algorithm it asks for.
 var header = base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"HS256","typ":"JWT"}`)) + "."
 
+// signatureBytes is the length of a token's last part.
+const signatureBytes = (8*sha256.Size + 5) / 6
+
 // Sign returns a token for count blobs from fid on.
 func (t *Trust) Sign(use Use, fid blob.FileID, count uint64, life time.Duration) string {
 	return t.SignFor("", use, fid, count, life)
@@ -162,11 +165,16 @@ var errUnsigned = fmt.Errorf("%w: it is malformed, for another use, or signed by
 
 // Check returns to whom a token was given, "" for a holder of the secret. The error is ErrToken, unless the token covers the blob.
 func (t *Trust) Check(use Use, token string, fid blob.FileID) (subject string, err error) {
+	return t.CheckWith(nil, use, token, fid)
+}
+
+// CheckWith is Check for a caller that may see the same token again.
+func (t *Trust) CheckWith(m *Memo, use Use, token string, fid blob.FileID) (subject string, err error) {
 	if token == "" {
 		return "", fmt.Errorf("%w: there is none. A master gives one with /dir/assign and /dir/lookup?fileId=FID, and one to read with &read=yes", ErrToken)
 	}
 	now := t.now()
-	c, ok := t.at(now).tokens[use].read(token)
+	c, ok := m.read(t.at(now), use, token)
 	if !ok {
 		return t.checkForeign(use, token, fid)
 	}
