@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -29,19 +30,39 @@ func (l requestsFailed) Error() string {
 
 // wrk drives addr for the bench's duration with the given Lua script; "" asks for / again and again.
 func (b *bench) wrk(addr, script string, connections int) (load, error) {
-	args := []string{fmt.Sprintf("-t%d", min(2, connections)), fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", int(b.duration.Seconds())), "--timeout=10s", "--latency"}
+	r, err := b.startWrk(addr, script, connections, b.duration)
+	if err != nil {
+		return load{}, err
+	}
+	return r.wait()
+}
+
+// wrkRun is a load under way.
+type wrkRun struct {
+	cmd *exec.Cmd
+	out bytes.Buffer
+}
+
+func (b *bench) startWrk(addr, script string, connections int, duration time.Duration) (*wrkRun, error) {
+	args := []string{fmt.Sprintf("-t%d", min(2, connections)), fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", int(duration.Seconds())), "--timeout=10s", "--latency"}
 	if script != "" {
-		name := filepath.Join(b.dir, "load.lua")
+		name := filepath.Join(b.dir, fmt.Sprintf("load-%x.lua", addr))
 		if err := os.WriteFile(name, []byte(script), 0o600); err != nil {
-			return load{}, err
+			return nil, err
 		}
 		args = append(args, "-s", name)
 	}
 	if !strings.Contains(addr, "://") {
 		addr = "http://" + addr
 	}
-	cmd := exec.CommandContext(b.ctx, "wrk", append(args, addr+"/")...)
-	out, err := cmd.CombinedOutput()
+	r := &wrkRun{cmd: exec.CommandContext(b.ctx, "wrk", append(args, addr+"/")...)}
+	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.out
+	return r, r.cmd.Start()
+}
+
+func (r *wrkRun) wait() (load, error) {
+	err := r.cmd.Wait()
+	out := r.out.Bytes()
 	if err != nil {
 		return load{}, fmt.Errorf("wrk: %w: %s", err, out)
 	}

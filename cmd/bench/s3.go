@@ -100,7 +100,7 @@ func (b *bench) s3Gateway() error {
 }
 
 // s3Figures are those of one gateway, a value a round.
-type s3Figures struct{ putCPU, putRate, getCPU, getRate, upCPU, downCPU []float64 }
+type s3Figures struct{ putCPU, putRate, getCPU, getRate []float64 }
 
 // s3Small measures objects of 1 KiB by presigned links.
 func (b *bench) s3Small(g, peer *gateway) error {

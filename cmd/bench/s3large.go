@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -24,52 +26,94 @@ const (
 	s3Crowd     = 1000 // uploads at once
 )
 
+// largeFigures are seconds of processor time for 1 GiB, a value a round.
+type largeFigures struct {
+	digests  []float64
+	up       []float64 // beyond the digests
+	recycled []float64 // the same, after recycleMemory
+	down     []float64
+	again    []float64 // a volume server does not check the blobs a second time
+}
+
 // s3Large measures an object of 1 GiB, up and down, and what its digests alone cost.
 func (b *bench) s3Large(g, peer *gateway) error {
-	part := newS3Body(bytes.Repeat([]byte{1, 2, 3, 4}, s3PartBytes/4))
-	digests, err := digestCost(part.bytes, largeBytes/s3PartBytes)
-	if err != nil {
-		return err
-	}
-	crc := checksum.CRC32.New()
-	crc.Write(part.bytes)
-	sum := checksum.Encode(crc.Sum(nil))
-	var figures [2]s3Figures
+	var ours, other largeFigures
 	var least floor
 	for round := range b.rounds {
-		if err := least.measure(b.dir); err != nil {
+		key := fmt.Sprintf("large/%d", round) // a replaced one would have the server collect garbage meanwhile
+		err := errors.Join(least.measure(b.dir), ours.measure(g, key))
+		if err == nil && peer != nil {
+			err = other.measure(peer, key)
+		}
+		if err != nil {
 			return err
 		}
-		key := fmt.Sprintf("large/%d", round) // a replaced one would have the server collect garbage meanwhile
-		for i, at := range []*gateway{g, peer} {
-			if at == nil {
-				continue
-			}
-			c := newS3Client(at, s3AtOnce)
-			up, err := at.seconds(func() error { return c.upload(key, part, sum, largeBytes/s3PartBytes) })
-			if err != nil {
-				return err
-			}
-			down, err := at.seconds(func() error { return c.download(key, s3PartBytes, largeBytes/s3PartBytes) })
-			if err != nil {
-				return err
-			}
-			figures[i].upCPU, figures[i].downCPU = append(figures[i].upCPU, up), append(figures[i].downCPU, down)
+	}
+	for round := range b.rounds {
+		if err := ours.upload(g, fmt.Sprintf("recycled/%d", round), recycleMemory, &ours.recycled); err != nil {
+			return err
 		}
 	}
-	ours, other := &figures[0], &figures[1]
-	b.note("CPU of the digests of 1 GiB alone: MD5, SHA-256, CRC32", digests, "s")
-	b.atMost("CPU of the S3 server for 1 GiB in parts beyond that", median(ours.upCPU)-digests, 1, "s")
-	b.note("CPU of the S3 server for 1 GiB down", median(ours.downCPU), "s")
+	b.note("CPU of the digests of 1 GiB alone: MD5, SHA-256, CRC32", median(ours.digests), "s")
+	b.atMost("CPU of the S3 server for 1 GiB in parts beyond that", median(ours.up), 1, "s")
+	b.note("the same into memory that the machine has just used", median(ours.recycled), "s")
+	b.note("CPU of the S3 server for 1 GiB down", median(ours.down), "s")
+	b.note("the same once more", median(ours.again), "s")
 	b.note("CPU of a plain loop for 1 GiB from a socket into a file, synced", median(least.store), "s")
 	b.note("CPU of a plain loop to check its CRC-32C", median(least.check), "s")
 	b.note("CPU of a plain loop to send it", median(least.send), "s")
 	if peer != nil {
-		b.note("CPU of versitygw for 1 GiB in parts beyond the digests", median(other.upCPU)-digests, "s")
-		b.note("CPU of versitygw for 1 GiB down", median(other.downCPU), "s")
-		b.atMost("CPU for 1 GiB down against it", median(ours.downCPU)/median(other.downCPU), 0.5, "x")
+		b.note("CPU of versitygw for 1 GiB in parts beyond the digests", median(other.up), "s")
+		b.note("CPU of versitygw for 1 GiB down", median(other.down), "s")
+		b.atMost("CPU for 1 GiB down against it", median(ours.down)/median(other.down), 0.5, "x")
+		b.note("the same once more", median(ours.again)/median(other.again), "x")
 	}
 	return nil
+}
+
+// measure adds a round.
+func (f *largeFigures) measure(g *gateway, key string) error {
+	if err := f.upload(g, key, func() error { return nil }, &f.up); err != nil {
+		return err
+	}
+	c := newS3Client(g, s3AtOnce)
+	for _, into := range []*[]float64{&f.down, &f.again} {
+		took, err := g.seconds(func() error { return c.download(key, s3PartBytes, largeBytes/s3PartBytes) })
+		if err != nil {
+			return err
+		}
+		*into = append(*into, took)
+	}
+	return nil
+}
+
+// upload notes what one costs beyond its digests. Those are measured each time, since the machine's speed changes.
+func (f *largeFigures) upload(g *gateway, key string, prepare func() error, into *[]float64) error {
+	part := newS3Body(bytes.Repeat([]byte{1, 2, 3, 4}, s3PartBytes/4))
+	crc := checksum.CRC32.New()
+	crc.Write(part.bytes)
+	digests, err := digestCost(part.bytes, largeBytes/s3PartBytes)
+	if err = errors.Join(err, prepare()); err != nil {
+		return err
+	}
+	took, err := g.seconds(func() error {
+		return newS3Client(g, s3AtOnce).upload(key, part, checksum.Encode(crc.Sum(nil)), largeBytes/s3PartBytes)
+	})
+	f.digests, *into = append(f.digests, digests), append(*into, took-digests)
+	return err
+}
+
+// recycleMemory touches memory and frees it. Some virtual machines give free memory back to their host. The process that next
+// writes to the page cache then pays for the host's page faults.
+func recycleMemory() error {
+	memory, err := syscall.Mmap(-1, 0, largeBytes/4*7, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+	if err != nil {
+		return err
+	}
+	for page := range slices.Chunk(memory, os.Getpagesize()) {
+		page[0] = 1
+	}
+	return syscall.Munmap(memory)
 }
 
 // seconds returns the processor time that a server spends on something.
