@@ -145,7 +145,7 @@ func newFiler() *cobra.Command {
 
 // gatewayBufferBytes has a whole chunk for each of the ten parts that the AWS tools send at once. With less, an object is cut into
 // more and smaller chunks.
-const gatewayBufferBytes = 64 << 20
+const gatewayBufferBytes = 48 << 20
 
 // runFiler opens the store and runs a filer on it until ctx ends, with an S3 gateway if g serves one.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {

@@ -19,9 +19,6 @@ import (
 const (
 	uploadsAtOnce  = 4 // chunks of one request that are on their way
 	uploadAttempts = 4 // volumes that are tried for one chunk
-
-	// readBytes of a body are read at a time. They stay in a core's cache while the reader computes its digests.
-	readBytes = 256 << 10
 )
 
 // errSource marks a failure of the client's body, as opposed to one of the volume servers.
@@ -97,7 +94,7 @@ func (f *Filer) fill(r io.Reader, buf []byte, chunkBytes int64) (_ []byte, n int
 	for {
 		limit := int(min(int64(len(buf)), chunkBytes))
 		for n < limit {
-			m, err := r.Read(buf[n:min(limit, n+readBytes)])
+			m, err := r.Read(buf[n:limit])
 			n += m
 			if err == io.EOF {
 				return buf, n, true, nil

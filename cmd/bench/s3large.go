@@ -103,17 +103,20 @@ func (f *largeFigures) upload(g *gateway, key string, prepare func() error, into
 	return err
 }
 
-// recycleMemory touches memory and frees it. Some virtual machines give free memory back to their host. The process that next
+// recycleMemory touches 3 GiB and frees it. Some virtual machines give free memory back to their host. The process that next
 // writes to the page cache then pays for the host's page faults.
 func recycleMemory() error {
-	memory, err := syscall.Mmap(-1, 0, largeBytes/4*7, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
-	if err != nil {
-		return err
+	for range 3 { // the host takes some of it back during the upload
+		memory, err := syscall.Mmap(-1, 0, largeBytes, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+		if err != nil {
+			return err
+		}
+		defer syscall.Munmap(memory) //nolint:errcheck // it was mapped
+		for page := range slices.Chunk(memory, os.Getpagesize()) {
+			page[0] = 1
+		}
 	}
-	for page := range slices.Chunk(memory, os.Getpagesize()) {
-		page[0] = 1
-	}
-	return syscall.Munmap(memory)
+	return nil
 }
 
 // seconds returns the processor time that a server spends on something.
