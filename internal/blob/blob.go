@@ -163,6 +163,9 @@ func ParsePath[T ~string | ~[]byte](path T) (Path, error) {
 	if len(s) > 0 && s[0] == '/' {
 		s = s[1:]
 	}
+	if fid, ok := parseUsual(s); ok {
+		return Path{FileID: fid}, nil
+	}
 	comma, slash := index(s, ','), index(s, '/')
 	sep := comma
 	if comma < 0 || slash >= 0 && slash < comma {
@@ -197,6 +200,25 @@ func ParsePath[T ~string | ~[]byte](path T) (Path, error) {
 	}
 	p.FileID = FileID{Volume: VolumeID(vid), Key: key, Cookie: cookie}
 	return p, nil
+}
+
+// parseUsual reads the form 3,01637037d6 in one pass. With a token, a request's fid is read up to three times.
+func parseUsual[T ~string | ~[]byte](s T) (_ FileID, ok bool) {
+	comma := index(s, ',')
+	digits := s[comma+1:]
+	volume, ok := parseDecimal(s[:max(comma, 0)])
+	if !ok || volume == 0 || volume > math.MaxUint32 || len(digits) < 9 || len(digits) > 24 {
+		return FileID{}, false
+	}
+	fid := FileID{Volume: VolumeID(volume)}
+	for i := range len(digits) {
+		d := hexDigit(digits[i])
+		if d > 15 {
+			return FileID{}, false
+		}
+		fid.Key, fid.Cookie = fid.Key<<4|Key(fid.Cookie>>28), fid.Cookie<<4|Cookie(d) // the last eight digits stay in the cookie
+	}
+	return fid, true
 }
 
 func index[T ~string | ~[]byte](s T, c byte) int {
