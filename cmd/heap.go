@@ -9,7 +9,7 @@ import (
 const heapRoomBytes = 32 << 20
 
 // holdHeapRoom makes garbage collections rarer until release is called. Go collects whenever the heap has doubled. A gateway's heap
-// is small, so under load that is a dozen times a second, and costs a tenth of a small PUT. A higher GOGC would also multiply the
+// is small, so under load that happens often, and costs a tenth of a small PUT. A higher GOGC would also multiply the
 // large heap of a volume server in the same process. This slice counts as heap, and is never touched.
 func holdHeapRoom() (release func()) {
 	var room []byte
