@@ -17,6 +17,9 @@ const checkRangeBytes = 64 << 20
 // scrubPoll is how often a server is asked how far its scrub is.
 const scrubPoll = time.Second
 
+// vacuumPolls is how often a check asks again, a second apart, until all copies are compacted alike.
+const vacuumPolls = 10
+
 // VolumeCheck says whether the copies of a volume are the same, byte by byte.
 type VolumeCheck struct {
 	ID uint32 `json:"id"`
@@ -46,16 +49,43 @@ type CheckedRange struct {
 
 // CheckVolume compares the copies of a volume, strays aside. Each server reads its copy once, at the rate of its
 // scrubs, so it takes time: v.Size() by that rate. Blobs may be written and read meanwhile. What is wrong with a
-// copy is in the result; the error is that of ctx.
+// copy is in the result; the error is that of ctx. A check that a vacuum has interrupted begins again.
 func (c *Client) CheckVolume(ctx context.Context, v *Volume) (VolumeCheck, error) {
-	check := VolumeCheck{ID: v.ID, Copies: []CheckedCopy{}}
-	for i := range v.Copies {
-		if !v.Copies[i].Stray {
-			check.Copies = append(check.Copies, CheckedCopy{Server: v.Copies[i].Server})
+	check := c.settledLengths(ctx, v)
+	allAnswered := !check.hasErrors()
+	check = c.compareCopies(ctx, check)
+	if allAnswered && check.hasErrors() && len(check.Different) == 0 && ctx.Err() == nil {
+		// A server can refuse the old offsets in several ways, so look at what has become of the files.
+		compacted := false
+		again := c.settledLengths(ctx, v)
+		for i, at := range again.Copies {
+			compacted = compacted || at.Error == "" && at.generation != check.Copies[i].generation
+		}
+		if compacted {
+			check = c.compareCopies(ctx, again)
 		}
 	}
-	c.checkLengths(ctx, &check)
-	check.sameGeneration()
+	return check, ctx.Err()
+}
+
+// settledLengths begins a check. A vacuum ends on one copy after the other: it waits a little for those that are late.
+func (c *Client) settledLengths(ctx context.Context, v *Volume) VolumeCheck {
+	for polls := 0; ; polls++ {
+		check := VolumeCheck{ID: v.ID, Copies: []CheckedCopy{}}
+		for i := range v.Copies {
+			if !v.Copies[i].Stray {
+				check.Copies = append(check.Copies, CheckedCopy{Server: v.Copies[i].Server})
+			}
+		}
+		c.checkLengths(ctx, &check)
+		if check.sameGeneration() || polls == vacuumPolls || c.clock.Sleep(ctx, time.Second) != nil {
+			return check
+		}
+	}
+}
+
+// compareCopies completes a check whose lengths are known.
+func (c *Client) compareCopies(ctx context.Context, check VolumeCheck) VolumeCheck {
 	first := true
 	for i := range check.Copies {
 		if at := &check.Copies[i]; at.Error == "" && (first || at.Length < check.Length) {
@@ -67,13 +97,17 @@ func (c *Client) CheckVolume(ctx context.Context, v *Volume) (VolumeCheck, error
 			c.checkRange(ctx, &check, at, min(checkRangeBytes, check.Length-at))
 		}
 	}
-	check.Identical = len(check.Copies) > 0 && len(check.Different) == 0 &&
-		!slices.ContainsFunc(check.Copies, func(at CheckedCopy) bool { return at.Error != "" })
-	return check, ctx.Err()
+	check.Identical = len(check.Copies) > 0 && len(check.Different) == 0 && !check.hasErrors()
+	return check
 }
 
-// sameGeneration leaves out copies that are not compacted as the first one is.
-func (check *VolumeCheck) sameGeneration() {
+func (check *VolumeCheck) hasErrors() bool {
+	return slices.ContainsFunc(check.Copies, func(at CheckedCopy) bool { return at.Error != "" })
+}
+
+// sameGeneration leaves out copies that are not compacted as the first one is, and reports whether all are.
+func (check *VolumeCheck) sameGeneration() bool {
+	same := true
 	var first *CheckedCopy
 	for i := range check.Copies {
 		switch at := &check.Copies[i]; {
@@ -81,9 +115,10 @@ func (check *VolumeCheck) sameGeneration() {
 		case first == nil:
 			first = at
 		case at.generation != first.generation:
-			at.Error = errGeneration.Error()
+			at.Error, same = errGeneration.Error(), false
 		}
 	}
+	return same
 }
 
 // errGeneration: the masters have it compacted as the others are within a minute or so.

@@ -27,6 +27,7 @@ type logServer struct {
 	polls      int  // until the scrub is done
 	scrubs     []string
 	damage     []wire.DamagedRange
+	compactIn  int // requests, after which the log is a shorter one of another generation
 }
 
 // logServerPart is how many bytes it sums up in one answer.
@@ -40,6 +41,9 @@ func (s *logServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Retry-After", "1")
 		writeError(w, 503, "busy")
 		return
+	}
+	if s.compactIn--; s.compactIn == 0 {
+		s.generation, s.log = "compacted", s.log[:1<<20]
 	}
 	number := func(name string) int64 {
 		n, _ := strconv.ParseInt(r.URL.Query().Get(name), 10, 64)
@@ -173,5 +177,15 @@ func TestScrubVolume(t *testing.T) {
 	}
 	if _, err := c.ScrubVolume(t.Context(), "127.0.0.1:1", 3); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestCheckVolumeOutlastsAVacuum(t *testing.T) {
+	for name, at := range map[string][2]int{"both while they are read": {3, 3}, "one before the other": {1, 4}} {
+		c, v, servers := logServers(t, 2)
+		servers[0].compactIn, servers[1].compactIn = at[0], at[1]
+		if check, err := c.CheckVolume(t.Context(), v); err != nil || !check.Identical || check.Length != 1<<20 {
+			t.Errorf("%s: %+v, %v", name, check, err)
+		}
 	}
 }
