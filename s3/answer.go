@@ -115,6 +115,8 @@ func (c *call) setAll(fields []cors.Field) {
 func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	code := s3err.InvalidRequest
 	switch {
+	case status == http.StatusServiceUnavailable:
+		code = s3err.ServiceUnavailable
 	case status >= http.StatusInternalServerError:
 		code = s3err.InternalError
 	case status == http.StatusRequestHeaderFieldsTooLarge:

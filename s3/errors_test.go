@@ -2,7 +2,10 @@ package s3
 
 import (
 	"context"
+	"strings"
 	"testing"
+
+	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/filer/objects"
@@ -22,5 +25,13 @@ func TestFailuresBelow(t *testing.T) {
 	} {
 		g.blobs.before(func(context.Context) error { return c.err })
 		g.as(rootKey, "GET", "/bkt/k", "").want(c.status, c.text)
+	}
+}
+
+func TestRefusalAtShutdownHasItsCode(t *testing.T) {
+	var ctx fasthttp.RequestCtx
+	refuse(&ctx, 503, "the server ends: try again")
+	if body := string(ctx.Response.Body()); ctx.Response.StatusCode() != 503 || !strings.Contains(body, "<Code>ServiceUnavailable</Code>") {
+		t.Errorf("%d %s", ctx.Response.StatusCode(), body)
 	}
 }
