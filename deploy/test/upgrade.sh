@@ -9,6 +9,11 @@ new() { start server weed server -dir=$data -filer "$@"; }
 # Each open counts a transaction in raft.db, so that file is judged by what the new release finds in it afterwards.
 checksums() { find "$root$data" -type f \( -name '*.dat' -o -name '*.idx' -o -name 'filer.*' -o -path '*/snapshots/*' \) -exec sha256sum {} + | sort; }
 
+stored_bytes() { find "$root$data" -name '*.dat' -exec cat {} + | wc -c; }
+
+# vacuum_below BYTES orders a vacuum, and wants the volumes to be smaller than that afterwards.
+vacuum_below() { http "$master/vol/vacuum?garbageThreshold=0.000000001" && (($(stored_bytes) < $1)); }
+
 # refuses REASON ARGUMENT... wants the old release to end by itself, and to leave the data as it is.
 refuses() {
 	local before output status=0
@@ -32,7 +37,10 @@ for end in stop crash; do
 	new
 	all_is_there
 	store "new-$end"
-	await http "$master/vol/vacuum?garbageThreshold=0.000000001"
+	await http -F "file=@$scratch/files/old" "$master/submit"
+	before=$(stored_bytes)
+	await http -X DELETE "$(jq -r .fileUrl <<<"$said")"
+	await vacuum_below "$before"
 	$end server
 	old
 	store "old-$end"
