@@ -92,8 +92,12 @@ func (c *Client) lookUpToken(ctx context.Context, o *outgoing) (token string, er
 	kind := map[trust.Use]string{trust.Read: "&read=yes", trust.Manifest: "&cm=true"}[o.use]
 	err = c.callMaster(ctx, outgoing{method: fasthttp.MethodGet, path: "/dir/lookup?fileId=" + url.QueryEscape(o.fid) + kind, idempotent: true, given: &token}, nil)
 	if err == nil && token == "" {
+		action := "Blobs"
+		if o.use == trust.Read {
+			action = "ReadBlobs"
+		}
 		err = &StatusError{Status: fasthttp.StatusUnauthorized, URL: o.host + o.path,
-			Message: "the masters give this client no token: it needs the secret of the cluster, or the key of a user with the action Blobs"}
+			Message: "the masters give this client no token: it needs the secret of the cluster, or the key of a user with the action " + action}
 	}
 	if err != nil {
 		return "", fmt.Errorf("get a token: %w", err)

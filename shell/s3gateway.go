@@ -3,6 +3,7 @@ package shell
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -139,6 +140,9 @@ func (e *Env) askGateway(ctx context.Context, signer signature.Signer, method, t
 	if err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if errors.As(err, new(*tls.CertificateVerificationError)) {
+			return fmt.Errorf("the gateway at %s: %w. Give -tls.ca, or leave out https:// to connect with the cluster's secret", e.shell.gateway, err)
 		}
 		return fmt.Errorf("no S3 gateway answers at %s (%w): name one with -s3=host:port", e.shell.gateway, err)
 	}

@@ -204,7 +204,7 @@ func (s *Server) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) bo
 	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		return false
 	}
-	request := passedOn(ctx)
+	request := s.passedOn(ctx)
 	request.Idempotent = true
 	for _, other := range s.othersOf(r.Volume()) {
 		var fields []client.Field

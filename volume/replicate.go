@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -259,11 +260,11 @@ const (
 var notPassedOn = map[string]bool{
 	fasthttp.HeaderHost: true, fasthttp.HeaderConnection: true, fasthttp.HeaderContentLength: true,
 	fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderExpect: true, fasthttp.HeaderTE: true, fasthttp.HeaderUpgrade: true,
-	fasthttp.HeaderContentType: true, "Keep-Alive": true,
+	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true,
 }
 
 // passedOn returns a request as it goes on to another server, without body.
-func passedOn(ctx *fasthttp.RequestCtx) client.Request {
+func (s *Server) passedOn(ctx *fasthttp.RequestCtx) client.Request {
 	r := client.Request{
 		Method: string(ctx.Method()), Path: string(ctx.RequestURI()), Header: []client.Field{{Name: wire.HeaderPassedOn, Value: "1"}},
 	}
@@ -271,6 +272,9 @@ func passedOn(ctx *fasthttp.RequestCtx) client.Request {
 		if !notPassedOn[string(name)] {
 			r.Header = append(r.Header, client.Field{Name: string(name), Value: string(value)})
 		}
+	}
+	if g := s.cfg.Guard; g.Closed() && !httpx.IsRead(ctx) { // for the audit log of the other server, which sees only our secret
+		r.Header = append(r.Header, client.Field{Name: wire.HeaderCaller, Value: url.QueryEscape(g.Caller(ctx).Name)})
 	}
 	return r
 }
@@ -287,7 +291,7 @@ func (s *Server) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte)
 		s.fail(ctx, replication.ErrNotPrimary)
 		return true
 	}
-	request := passedOn(ctx)
+	request := s.passedOn(ctx)
 	request.Body, request.ContentType = body, string(ctx.Request.Header.ContentType())
 	request.AnswerField = func(name, value []byte) {
 		switch string(name) {

@@ -75,7 +75,7 @@ const (
 func (g *Guard) identify(ctx *fasthttp.RequestCtx) Caller {
 	if Trusted(ctx) {
 		if name, err := url.QueryUnescape(string(ctx.Request.Header.Peek(wire.HeaderCaller))); err == nil && name != "" {
-			return Caller{Proof: BySecret, Name: name} // another master has judged it
+			return Caller{Proof: BySecret, Name: name} // another server has judged it
 		}
 		return Caller{Proof: BySecret, Name: SecretHolder}
 	}

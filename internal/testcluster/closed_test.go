@@ -12,10 +12,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"weed/internal/blob"
 	"weed/internal/secret"
 	"weed/internal/testcert"
 	"weed/internal/testcluster"
+	"weed/internal/trust"
 )
 
 // closedCluster has a secret, TLS and an audit log.
@@ -40,6 +43,37 @@ func (c *closedCluster) tool(key string, args ...string) (printed string) {
 		return nil
 	})
 	return printed
+}
+
+// refused runs weed without a key, and wants it to fail with some advice.
+func (c *closedCluster) refused(advice string, args ...string) {
+	c.t.Helper()
+	tool := exec.CommandContext(c.t.Context(), testcluster.Binary(c.t), args...)
+	tool.Dir = c.t.TempDir()
+	if said, err := tool.CombinedOutput(); err == nil || !strings.Contains(string(said), advice) {
+		c.t.Errorf("weed %s: %v: %s; want %q", args[0], err, said, advice)
+	}
+}
+
+// putToEachCopy has a user put a blob through both servers of its volume, and wants that name in all lines about it.
+func (c *closedCluster) putToEachCopy(master *testcluster.Server, key string, known *secret.Secret) {
+	fid := testcluster.Answer{Body: []byte(c.want(200, key, "GET", master, "/dir/assign"))}.Field(c.t, "fid")
+	var found struct{ Locations []struct{ URL string } }
+	id, err := blob.ParseFileID(fid)
+	if err = errors.Join(err, json.Unmarshal([]byte(c.want(200, "", "GET", master, "/dir/lookup?fileId="+fid)), &found)); err != nil {
+		c.t.Fatal(err)
+	}
+	token := trust.New(known, trust.Required).SignFor("writer", trust.Write, id, 1, time.Hour)
+	for _, at := range found.Locations {
+		var s testcluster.Server
+		s.Addr = at.URL
+		c.want(201, token, "PUT", &s, "/"+fid)
+	}
+	audit, _ := os.ReadFile(filepath.Join(c.dir, "audit"))
+	put := `"from":"127.0.0.1","method":"PUT","path":"/` + fid + `"`
+	if all, named := strings.Count(string(audit), put), strings.Count(string(audit), `"who":"writer",`+put); all < 3 || named != all {
+		c.t.Errorf("%d of %d lines name the user; want all, and three at least", named, all)
+	}
 }
 
 // want sends a request over TLS until it has a status. One that is to be refused must never succeed.
@@ -119,6 +153,9 @@ func TestClosedCluster(t *testing.T) {
 	c.tool(user("viewer", "ReadBlobs"), "download", ca, "-server="+masters, "-dir="+t.TempDir(), stored[0].FID)
 	c.tool(app, "filer.copy", ca, "large", "https://"+filer.Addr+"/app/")
 	wantText(t, "the shell", shell("fs.ls /app; s3.bucket.create photos"), "large")
+	c.refused("the action ReadBlobs", "download", ca, "-server="+masters, stored[0].FID)
+	c.refused("-tls.ca", "shell", withSecret, "-master="+masters, "-s3=https://"+gateway.Addr, "-c", "s3.bucket.list")
+	c.putToEachCopy(cluster.Masters[0], app, known)
 	fid := "/" + stored[0].FID
 	if c.want(200, guest, "GET", filer, "/app/large") != content || c.want(200, app, "GET", cluster.Masters[0], fid) != content {
 		t.Error("another content came back")

@@ -63,7 +63,7 @@ const (
 	HeaderForwarded = "Weed-Forwarded"
 	// HeaderPassedOn marks a write that another volume server has passed on to the primary.
 	HeaderPassedOn = "Weed-Passed-On"
-	// HeaderCaller names the client for which a master asks the leader, escaped as in a query.
+	// HeaderCaller names the client whose request a server passes on, escaped as in a query.
 	HeaderCaller = "Weed-Caller"
 )
 
