@@ -2,9 +2,16 @@
 
 package vfs
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 func syncData(fd int) error { return unix.Fsync(fd) }
+
+// openDirect returns nil: direct writes are used on Linux only.
+func openDirect(string) *os.File { return nil }
 
 // uncache does nothing: not all systems take such advice.
 func uncache(int, int64, int64) error { return nil }

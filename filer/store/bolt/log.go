@@ -28,12 +28,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // the committer uses it.
 type journal struct {
 	files [logs]vfs.File
-	sizes [logs]int64 // of the files
-	limit int64       // logBytes
-	salt  uint64      // of the checksums
-	now   int         // the log that is written to
-	end   int64       // of what counts in it
-	uncut bool        // a record that failed may be behind end
+	ends  [logs]*vfs.Appender // of what counts in them
+	sizes [logs]int64         // of the files
+	limit int64               // logBytes
+	salt  uint64              // of the checksums
+	now   int                 // the log that is written to
+	uncut bool                // a record that failed may be after its end
 	buf   []byte
 }
 
@@ -46,7 +46,7 @@ func openJournal(disk vfs.FS, dir string, limit int64) (*journal, error) {
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("open the log: %w", err), j.close())
 		}
-		j.files[i] = f
+		j.files[i], j.ends[i] = f, vfs.NewAppender(f)
 		if j.sizes[i], err = f.Size(); err != nil {
 			return nil, errors.Join(fmt.Errorf("open the log: %w", err), j.close())
 		}
@@ -58,32 +58,31 @@ func openJournal(disk vfs.FS, dir string, limit int64) (*journal, error) {
 }
 
 // fits says whether a record of n bytes may go into the log that is written to. An empty one takes any.
-func (j *journal) fits(n int) bool { return j.end == 0 || j.end+int64(n) <= j.limit }
+func (j *journal) fits(n int) bool {
+	end := j.ends[j.now].End()
+	return end == 0 || end+int64(n) <= j.limit
+}
 
 // turn goes to the other log, of which nothing is needed any more.
 func (j *journal) turn() {
-	j.now, j.end = 1-j.now, 0
+	j.now = 1 - j.now
+	j.ends[j.now].Rewind()
 }
 
 // append makes a record durable. After an error it is not known whether it is there, until cut has succeeded.
 func (j *journal) append(record []byte) error {
-	end := j.end + int64(len(record))
+	log := j.ends[j.now]
+	end := log.End() + int64(len(record))
 	if end > j.sizes[j.now] {
-		whole := (end + aheadBytes - 1) / aheadBytes * aheadBytes
-		record = append(record, make([]byte, whole-end)...)
-		j.buf = record // or each step would allocate that room anew
+		end = (end + aheadBytes - 1) / aheadBytes * aheadBytes
 	}
-	f := j.files[j.now]
 	j.uncut = true
-	if _, err := f.WriteAt(record, j.end); err != nil {
+	if err := log.Append(record, end); err != nil {
 		return fmt.Errorf("write the log: %w", err)
 	}
-	if err := f.Sync(); err != nil {
-		return fmt.Errorf("sync the log: %w", err)
-	}
 	j.uncut = false
-	j.sizes[j.now] = max(j.sizes[j.now], j.end+int64(len(record)))
-	if j.end = end; cap(j.buf) > maxBufferBytes {
+	j.sizes[j.now] = max(j.sizes[j.now], end)
+	if cap(j.buf) > maxBufferBytes {
 		j.buf = nil
 	}
 	return nil
@@ -94,11 +93,8 @@ func (j *journal) cut() error {
 	if !j.uncut {
 		return nil
 	}
-	f := j.files[j.now]
-	if _, err := f.WriteAt(make([]byte, headBytes), j.end); err != nil {
-		return fmt.Errorf("cut the log: %w", err)
-	}
-	if err := f.Sync(); err != nil {
+	log := j.ends[j.now]
+	if err := log.Append(nil, log.End()+headBytes); err != nil {
 		return fmt.Errorf("cut the log: %w", err)
 	}
 	j.uncut = false
@@ -109,7 +105,7 @@ func (j *journal) close() error {
 	var errs []error
 	for i, f := range j.files {
 		if f != nil {
-			errs = append(errs, f.Close())
+			errs = append(errs, j.ends[i].Close(), f.Close())
 			j.files[i] = nil
 		}
 	}
