@@ -84,6 +84,13 @@ type Uncacher interface {
 	Uncache(offset, length int64) error
 }
 
+// Mapper is what files of OS offer on Linux, to read much without a copy.
+type Mapper interface {
+	// MapCached calls read with a range as it lies in the page cache, which read must not keep. After false, what read has
+	// seen counts for nothing: the range is not all in memory, or not all in the file. ReadAt then gets it, or tells why not.
+	MapCached(offset int64, length int, read func([]byte)) bool
+}
+
 // Usage is the room of a file system in bytes. Free is what an unprivileged writer may still take.
 type Usage struct {
 	TotalBytes uint64

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"weed/internal/vfs"
 )
@@ -92,25 +91,6 @@ func IgnoreCorrupt(err error) error {
 		return nil
 	}
 	return err
-}
-
-// Scratch holds the buffers of ChecksumRange for large blobs: big enough to keep system calls few,
-// small enough to stay in a core's cache.
-var Scratch = sync.Pool{New: func() any { b := make([]byte, 128<<10); return &b }}
-
-// ChecksumRange returns the CRC32-C of length bytes at offset at, read through scratch.
-func ChecksumRange(f vfs.File, at, length int64, scratch []byte) (uint32, error) {
-	crc := uint32(0)
-	for length > 0 {
-		b := scratch[:min(int64(len(scratch)), length)]
-		if err := ReadFull(f, b, at); err != nil {
-			return 0, err
-		}
-		crc = UpdateChecksum(crc, b)
-		at += int64(len(b))
-		length -= int64(len(b))
-	}
-	return crc, nil
 }
 
 // ContentSize returns the length in bytes of a blob's content as its owner knows it: of compressed data,

@@ -1,9 +1,7 @@
 package record
 
 import (
-	"hash/crc32"
 	"math"
-	"slices"
 
 	"weed/internal/blob"
 )
@@ -59,31 +57,6 @@ type Needle struct {
 
 // Size is the needle's size field: the length in bytes of its body.
 type Size uint32
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// Checksum returns the CRC32-C of data, which is also a blob's ETag.
-func Checksum(data []byte) (crc uint32) {
-	// So much data is not in a core's cache. Package crc32 reads long input at three places that lie far apart, which defeats
-	// the processor's prefetching. In short pieces it takes little more than half the time.
-	const uncachedBytes, pieceBytes = 1 << 20, 2016
-	if len(data) < uncachedBytes {
-		return crc32.Checksum(data, castagnoli)
-	}
-	for piece := range slices.Chunk(data, pieceBytes) {
-		crc = UpdateChecksum(crc, piece)
-	}
-	return crc
-}
-
-// UpdateChecksum goes on with a checksum over more data.
-func UpdateChecksum(crc uint32, data []byte) uint32 { return crc32.Update(crc, castagnoli, data) }
-
-// ChecksumMatches accepts both stored forms of a checksum: the CRC itself, and the masked form that older
-// writers of this format used.
-func ChecksumMatches(stored, crc uint32) bool {
-	return stored == crc || stored == (crc>>15|crc<<17)+0xa282ead8
-}
 
 // LengthOf returns how many bytes a needle of the given size field takes on disk, padding included:
 // one to eight bytes of padding always follow the last field.

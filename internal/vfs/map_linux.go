@@ -1,0 +1,50 @@
+package vfs
+
+import (
+	"os"
+	"runtime/debug"
+	"slices"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+var _ Mapper = (*osFile)(nil)
+
+func (f *osFile) MapCached(offset int64, length int, read func([]byte)) (ok bool) {
+	page := os.Getpagesize()
+	skip := int(offset % int64(page))
+	var mapped []byte
+	err := control(f.File, func(fd int) (err error) {
+		mapped, err = unix.Mmap(fd, offset-int64(skip), skip+length, unix.PROT_READ, unix.MAP_SHARED)
+		return err
+	})
+	if err != nil {
+		return false
+	}
+	defer unix.Munmap(mapped) //nolint:errcheck // it was mapped
+	// A fault that waits for the disk would read less at a time than ReadAt does, and hold up the goroutines of this processor.
+	if !isCached(mapped, page) {
+		return false
+	}
+	// The file may be cut meanwhile, or a page may leave the cache and fail to come back. Either would end the process.
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			if _, fault := cause.(interface{ Addr() uintptr }); !fault {
+				panic(cause)
+			}
+		}
+	}()
+	read(mapped[skip:])
+	// What lies after the end of the file in its last page reads as zeros, without a fault.
+	size, err := f.Size()
+	return err == nil && offset+int64(length) <= size
+}
+
+// isCached reports whether all pages of a mapping are in memory (mincore).
+func isCached(mapped []byte, page int) bool {
+	pages := make([]byte, (len(mapped)+page-1)/page)
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)), uintptr(unsafe.Pointer(&pages[0])))
+	return errno == 0 && !slices.ContainsFunc(pages, func(state byte) bool { return state&1 == 0 })
+}
