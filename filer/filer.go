@@ -18,6 +18,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
+	"weed/internal/md5lanes"
 	"weed/internal/outage"
 )
 
@@ -36,6 +37,7 @@ type Filer struct {
 	client  *client.Client // reads, assigns, deletes
 	uploads *client.Client // does not wait for a volume that refuses: there are others
 	buffers *buffers
+	md5s    md5lanes.Pool
 	copies  *copyBuffers
 	images  *imaging.Workers
 	claims  *claims

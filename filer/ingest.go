@@ -5,13 +5,13 @@ import (
 	"crypto/md5" //nolint:gosec // ETags and Content-MD5 (RFC 1864), not signatures
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"sync"
 	"time"
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/md5lanes"
 	"weed/internal/outage"
 	"weed/internal/upload"
 )
@@ -128,23 +128,27 @@ func bufferFor(n, chunkBytes int64) int {
 }
 
 // ingestOne uploads a content that is a single chunk, or none if it is empty.
-func (f *Filer) ingestOne(ctx context.Context, data []byte, at place, mime string) (ingested, error) {
-	in := ingested{size: int64(len(data)), md5: md5.Sum(data)} //nolint:gosec // see the import
+func (f *Filer) ingestOne(ctx context.Context, data []byte, at place, mime string) (in ingested, err error) {
+	in.size = int64(len(data))
+	in.md5 = f.md5s.Sum(data, func() { in.chunks, in.slots, err = f.storeOne(ctx, data, at, mime) })
+	return in, err
+}
+
+// storeOne gives such a content its place: none, its record, or a blob.
+func (f *Filer) storeOne(ctx context.Context, data []byte, at place, mime string) ([]Chunk, []slot, error) {
 	if len(data) == 0 {
-		return in, nil
+		return nil, nil, nil
 	}
 	if f.keepsInRecord(len(data), &at) {
 		f.metrics.putBytes.Add(uint64(len(data)))
-		in.chunks = []Chunk{{Size: in.size, Data: string(data)}}
-		return in, nil
+		return []Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
 	}
 	at.large = len(data) >= largeFromBytes
 	c, s, err := f.uploadChunk(ctx, data, at, mime)
 	if err != nil {
-		return ingested{}, err
+		return nil, nil, err
 	}
-	in.chunks, in.slots = []Chunk{c}, []slot{s}
-	return in, nil
+	return []Chunk{c}, []slot{s}, nil
 }
 
 // conveyor is the upload of a content of several chunks.
@@ -154,8 +158,7 @@ type conveyor struct {
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	tokens chan struct{} // uploadsAtOnce
-	sum    hash.Hash
-	hashed chan struct{} // the chunk before has gone into sum
+	sum    *md5lanes.Stream
 
 	mu     sync.Mutex
 	chunks []Chunk
@@ -168,9 +171,7 @@ func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, 
 	at.large = true
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	v := &conveyor{f: f, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce),
-		sum: md5.New(), hashed: make(chan struct{})} //nolint:gosec // see the import
-	close(v.hashed)
+	v := &conveyor{f: f, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sum: f.md5s.New()}
 	var size int64
 	var err error
 	for ended := false; ; {
@@ -206,9 +207,7 @@ func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, 
 		f.claims.abandon(used(v.slots)...)
 		return ingested{}, err
 	}
-	in := ingested{chunks: v.chunks, slots: v.slots, size: size}
-	v.sum.Sum(in.md5[:0])
-	return in, nil
+	return ingested{chunks: v.chunks, slots: v.slots, size: size, md5: v.sum.Sum()}, nil
 }
 
 // nextBuffer waits until fewer than uploadsAtOnce chunks are on their way, and returns memory for the next one: as much
@@ -238,20 +237,17 @@ func (f *Filer) nextBuffer(ctx context.Context, v *conveyor, want int64) ([]byte
 // send uploads a chunk in the background, and gives its buffer back.
 func (v *conveyor) send(ctx context.Context, buf []byte, n int) {
 	v.tokens <- struct{}{}
-	before, hashed := v.hashed, make(chan struct{})
-	v.hashed = hashed
+	hashed := v.sum.Add(buf[:n])
 	i := len(v.chunks)
 	v.mu.Lock()
 	v.chunks, v.slots = append(v.chunks, Chunk{}), append(v.slots, slot{})
 	v.mu.Unlock()
 	v.group.Go(func() {
 		defer func() {
+			hashed.Wait() // as late as can be: chunks of other uploads share the work
 			v.f.buffers.put(buf)
 			<-v.tokens
 		}()
-		<-before
-		_, _ = v.sum.Write(buf[:n])
-		close(hashed)
 		c, s, err := v.f.uploadChunk(ctx, buf[:n], v.at, "")
 		v.mu.Lock()
 		defer v.mu.Unlock()
