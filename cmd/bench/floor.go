@@ -15,7 +15,7 @@ import (
 // floor is what 1 GiB costs a plain loop, without HTTP and digests: seconds of processor time, one value a round.
 type floor struct {
 	store []float64 // from a socket into a file, synced
-	check []float64 // read from the page cache for its CRC-32C, as a volume server does before it sends a blob
+	check []float64 // read from the page cache for its CRC-32C; a volume server checks a blob before it sends it
 	send  []float64 // by sendfile
 }
 

@@ -10,7 +10,7 @@
 //	go run ./cmd/bench -weed ./weed -against ./old  what requests cost with two binaries
 //
 // It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. S3 is compared with
-// Versity's gateway over plain files, if that is installed.
+// Versity's gateway over plain files, and driven by the aws cli, if those are installed.
 package main
 
 import (
@@ -40,6 +40,7 @@ type bench struct {
 	entries  int // of the large directory, and of the large bucket
 	failed   int
 
+	aws       string // the aws cli
 	versitygw string // another gateway's binary
 	against   string // another binary of weed
 	fsync     string // of volume servers in a comparison with that
@@ -94,6 +95,7 @@ func run() (err error) {
 	flag.IntVar(&b.needles, "needles", 2_000_000, "blobs of the large vacuum")
 	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory, and objects of the large bucket")
 	flag.StringVar(&b.versitygw, "versitygw", "versitygw", "the binary of the gateway that S3 is compared with")
+	flag.StringVar(&b.aws, "aws", "aws", "the aws cli, which moves a large object")
 	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")
 	flag.StringVar(&b.fsync, "fsync", "never", "the sync policy of volume servers with -against")
 	flag.Parse()

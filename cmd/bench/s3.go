@@ -25,7 +25,7 @@ var s3Key = signature.Signer{AccessKey: "BENCHBENCHBENCHBENCH", Secret: "benchbe
 // gateway is a server for S3 clients, with a bucket in it.
 type gateway struct {
 	*process
-	dir string
+	name, dir string
 }
 
 // startS3 runs a whole store in one process, as `weed server -s3` is. It syncs each write.
@@ -43,12 +43,13 @@ func (b *bench) startS3(dir string) (*gateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &gateway{process: p, dir: dir}
+	g := &gateway{process: p, name: "the S3 server", dir: dir}
 	return g, b.wait(func() error { return newS3Client(g, 1).put("ready", []byte("x")) })
 }
 
-// startPeer runs Versity's gateway over plain files, which syncs nothing. Without its binary it returns nil.
-func (b *bench) startPeer() (*gateway, error) {
+// startPeers runs Versity's gateway over plain files, which syncs nothing, twice. By default it closes each connection after one
+// request. With --keep-alive it is quicker. Without its binary there are no peers.
+func (b *bench) startPeers() (peers []*gateway, err error) {
 	binary, err := exec.LookPath(b.versitygw)
 	if errors.Is(err, exec.ErrNotFound) {
 		fmt.Println("  versitygw is not installed: the comparison with it is left out (go install github.com/versity/versitygw/cmd/versitygw@v1.8.0)")
@@ -57,20 +58,31 @@ func (b *bench) startPeer() (*gateway, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, flags := range [][]string{nil, {"--keep-alive"}} {
+		g, err := b.startPeer(binary, flags)
+		if err != nil {
+			return nil, err
+		}
+		peers = append(peers, g)
+	}
+	return peers, nil
+}
+
+func (b *bench) startPeer(binary string, flags []string) (*gateway, error) {
 	addr, err := freeAddr()
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(b.dir, "versitygw")
+	dir := filepath.Join(b.dir, "versitygw-"+port(addr))
 	if err := os.MkdirAll(filepath.Join(dir, s3Bucket), 0o700); err != nil {
 		return nil, err
 	}
-	p, err := b.start(addr, binary, "--port="+addr, "--access="+s3Key.AccessKey, "--secret="+s3Key.Secret, "--region="+s3Key.Region,
-		"--quiet", "--keep-alive", "posix", dir)
+	common := []string{"--port=" + addr, "--access=" + s3Key.AccessKey, "--secret=" + s3Key.Secret, "--region=" + s3Key.Region, "--quiet", "posix", dir}
+	p, err := b.start(addr, binary, append(flags, common...)...)
 	if err != nil {
 		return nil, err
 	}
-	g := &gateway{process: p, dir: dir}
+	g := &gateway{process: p, name: strings.Join(append([]string{"versitygw"}, flags...), " "), dir: dir}
 	return g, b.wait(func() error { return newS3Client(g, 1).put("ready", []byte("x")) })
 }
 
@@ -80,14 +92,19 @@ func (b *bench) s3Gateway() error {
 	if err != nil {
 		return err
 	}
-	peer, err := b.startPeer()
+	peers, err := b.startPeers()
 	if err != nil {
 		return err
 	}
-	for _, step := range []func(g, peer *gateway) error{b.s3Small, b.s3Large} {
-		if err := step(g, peer); err != nil {
-			return err
-		}
+	if err := b.s3Small(g, peers); err != nil {
+		return err
+	}
+	var quickest *gateway
+	if len(peers) > 0 {
+		quickest = peers[len(peers)-1]
+	}
+	if err := b.s3Large(g, quickest); err != nil {
+		return err
 	}
 	b.stopAll()
 	if g, err = b.startS3(filepath.Join(b.dir, "s3-many")); err != nil {
@@ -103,13 +120,9 @@ func (b *bench) s3Gateway() error {
 type s3Figures struct{ putCPU, putRate, getCPU, getRate []float64 }
 
 // s3Small measures objects of 1 KiB by presigned links.
-func (b *bench) s3Small(g, peer *gateway) error {
-	var figures [2]s3Figures
-	contestants := []*gateway{g}
-	if peer != nil {
-		contestants = append(contestants, peer)
-	}
-	gets := make([]string, len(contestants))
+func (b *bench) s3Small(g *gateway, peers []*gateway) error {
+	contestants := append([]*gateway{g}, peers...)
+	figures, gets := make([]s3Figures, len(contestants)), make([]string, len(contestants))
 	for i, at := range contestants {
 		err := newS3Client(at, 64).fill("read/", s3Reads)
 		if err == nil {
@@ -134,19 +147,18 @@ func (b *bench) s3Small(g, peer *gateway) error {
 			}
 		}
 	}
-	ours, other := &figures[0], &figures[1]
-	b.note("CPU of the S3 server per durable 1 KiB PUT, 16 connections", median(ours.putCPU), "µs")
-	b.note("durable 1 KiB PUTs over S3, 16 connections", median(ours.putRate), "/s")
-	b.note("CPU of the S3 server per 1 KiB GET, 16 connections", median(ours.getCPU), "µs")
-	b.note("1 KiB GETs over S3, 16 connections", median(ours.getRate), "/s")
-	if peer == nil {
-		return nil
+	for i, at := range contestants {
+		ours, f := &figures[0], &figures[i]
+		b.note("CPU of "+at.name+" per 1 KiB PUT, 16 connections", median(f.putCPU), "µs")
+		b.note("its rate of PUTs", median(f.putRate), "/s")
+		b.note("its CPU per 1 KiB GET", median(f.getCPU), "µs")
+		b.note("its rate of GETs", median(f.getRate), "/s")
+		if at != g {
+			b.atMost("CPU per durable PUT against it, which syncs none", median(ours.putCPU)/median(f.putCPU), 0.35, "x")
+			b.ratio("rate of PUTs against it", median(ours.putRate)/median(f.putRate), 3)
+			b.atMost("CPU per GET against it", median(ours.getCPU)/median(f.getCPU), 0.3, "x")
+		}
 	}
-	b.note("CPU of versitygw per 1 KiB PUT, which it does not sync", median(other.putCPU), "µs")
-	b.note("CPU of versitygw per 1 KiB GET", median(other.getCPU), "µs")
-	b.atMost("CPU per PUT against it", median(ours.putCPU)/median(other.putCPU), 0.35, "x")
-	b.ratio("rate of PUTs against it", median(ours.putRate)/median(other.putRate), 3)
-	b.atMost("CPU per GET against it", median(ours.getCPU)/median(other.getCPU), 0.3, "x")
 	return nil
 }
 

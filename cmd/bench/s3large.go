@@ -37,48 +37,67 @@ type largeFigures struct {
 
 // s3Large measures an object of 1 GiB, up and down, and what its digests alone cost.
 func (b *bench) s3Large(g, peer *gateway) error {
-	var ours, other largeFigures
+	movers, err := b.movers()
+	if err != nil {
+		return err
+	}
 	var least floor
+	for range b.rounds {
+		if err := least.measure(b.dir); err != nil {
+			return err
+		}
+	}
+	b.note("CPU of a plain loop for 1 GiB from a socket into a file, synced", median(least.store), "s")
+	b.note("CPU of a plain loop to read it for its CRC-32C", median(least.check), "s")
+	b.note("CPU of a plain loop to send it", median(least.send), "s")
+	for i, m := range movers {
+		if err := b.s3LargeBy(m, fmt.Sprintf("large/%d/", i), g, peer); err != nil {
+			return fmt.Errorf("%s: %w", m, err)
+		}
+	}
+	return nil
+}
+
+// s3LargeBy is that for one client. Each upload has a key of its own: a replaced one would have the server collect garbage meanwhile.
+func (b *bench) s3LargeBy(m mover, prefix string, g, peer *gateway) error {
+	var ours, other largeFigures
 	for round := range b.rounds {
-		key := fmt.Sprintf("large/%d", round) // a replaced one would have the server collect garbage meanwhile
-		err := errors.Join(least.measure(b.dir), ours.measure(g, key))
+		key := fmt.Sprint(prefix, round)
+		err := ours.measure(m, g, key)
 		if err == nil && peer != nil {
-			err = other.measure(peer, key)
+			err = other.measure(m, peer, key)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for round := range b.rounds {
-		if err := ours.upload(g, fmt.Sprintf("recycled/%d", round), recycleMemory, &ours.recycled); err != nil {
+		if err := ours.upload(m, g, fmt.Sprint(prefix, "recycled/", round), recycleMemory, &ours.recycled); err != nil {
 			return err
 		}
 	}
-	b.note("CPU of the digests of 1 GiB alone: MD5, SHA-256, CRC32", median(ours.digests), "s")
-	b.atMost("CPU of the S3 server for 1 GiB in parts beyond that", median(ours.up), 1, "s")
-	b.note("the same into memory that the machine has just used", median(ours.recycled), "s")
-	b.note("CPU of the S3 server for 1 GiB down", median(ours.down), "s")
+	fmt.Printf("  1 GiB in parts with %s\n", m)
+	b.note("CPU of its digests alone, by Go's library: MD5, SHA-256, CRC32", median(ours.digests), "s")
+	b.atMost("CPU of the S3 server for the upload beyond that", median(ours.up), 1, "s")
+	b.atMost("the same into memory that the machine has just used", median(ours.recycled), 1, "s")
+	b.note("CPU of the S3 server for the download", median(ours.down), "s")
 	b.note("the same once more", median(ours.again), "s")
-	b.note("CPU of a plain loop for 1 GiB from a socket into a file, synced", median(least.store), "s")
-	b.note("CPU of a plain loop to check its CRC-32C", median(least.check), "s")
-	b.note("CPU of a plain loop to send it", median(least.send), "s")
 	if peer != nil {
-		b.note("CPU of versitygw for 1 GiB in parts beyond the digests", median(other.up), "s")
-		b.note("CPU of versitygw for 1 GiB down", median(other.down), "s")
-		b.atMost("CPU for 1 GiB down against it", median(ours.down)/median(other.down), 0.5, "x")
+		b.note("CPU of versitygw for the upload beyond the digests", median(other.up), "s")
+		b.note("CPU of versitygw for the download", median(other.down), "s")
+		b.atMost("CPU for the download against it", median(ours.down)/median(other.down), 0.5, "x")
 		b.note("the same once more", median(ours.again)/median(other.again), "x")
 	}
 	return nil
 }
 
 // measure adds a round.
-func (f *largeFigures) measure(g *gateway, key string) error {
-	if err := f.upload(g, key, func() error { return nil }, &f.up); err != nil {
+func (f *largeFigures) measure(m mover, g *gateway, key string) error {
+	if err := f.upload(m, g, key, func() error { return nil }, &f.up); err != nil {
 		return err
 	}
-	c := newS3Client(g, s3AtOnce)
 	for _, into := range []*[]float64{&f.down, &f.again} {
-		took, err := g.seconds(func() error { return c.download(key, s3PartBytes, largeBytes/s3PartBytes) })
+		took, err := g.seconds(func() error { return m.download(g, key) })
 		if err != nil {
 			return err
 		}
@@ -88,17 +107,12 @@ func (f *largeFigures) measure(g *gateway, key string) error {
 }
 
 // upload notes what one costs beyond its digests. Those are measured each time, since the machine's speed changes.
-func (f *largeFigures) upload(g *gateway, key string, prepare func() error, into *[]float64) error {
-	part := newS3Body(bytes.Repeat([]byte{1, 2, 3, 4}, s3PartBytes/4))
-	crc := checksum.CRC32.New()
-	crc.Write(part.bytes)
-	digests, err := digestCost(part.bytes, largeBytes/s3PartBytes)
+func (f *largeFigures) upload(m mover, g *gateway, key string, prepare func() error, into *[]float64) error {
+	digests, err := digestCost(largePart(), largeBytes/s3PartBytes)
 	if err = errors.Join(err, prepare()); err != nil {
 		return err
 	}
-	took, err := g.seconds(func() error {
-		return newS3Client(g, s3AtOnce).upload(key, part, checksum.Encode(crc.Sum(nil)), largeBytes/s3PartBytes)
-	})
+	took, err := g.seconds(func() error { return m.upload(g, key) })
 	f.digests, *into = append(f.digests, digests), append(*into, took-digests)
 	return err
 }

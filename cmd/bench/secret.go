@@ -31,6 +31,7 @@ const (
 	copiedPuts = "PUT of 1 KiB, 2 copies"
 	syncedPuts = "PUT of 1 KiB, 2 copies, synced"
 	singlePuts = "PUT of 1 KiB, 2 copies, a token for each"
+	usualPuts  = "PUT of 1 KiB, 2 copies, synced, a token for each"
 	smallGets  = "GET of 1 KiB"
 	largePuts  = "PUT of 1 MiB"
 	largeGets  = "GET of 1 MiB"
@@ -53,7 +54,7 @@ func (b *bench) protection() error {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
 	}
-	for _, load := range []string{assigns, smallPuts, copiedPuts, syncedPuts, singlePuts, smallGets, largePuts, largeGets} {
+	for _, load := range []string{assigns, smallPuts, copiedPuts, syncedPuts, singlePuts, usualPuts, smallGets, largePuts, largeGets} {
 		if err := b.measure(load, all); err != nil {
 			return err
 		}
@@ -63,10 +64,9 @@ func (b *bench) protection() error {
 	}
 	more := func(load string) float64 { return closed.beyond(open, load) }
 	b.atMost("a secret adds to an assign and its PUT", more(assigns)+more(smallPuts), 20, "µs")
-	for _, load := range []string{copiedPuts, syncedPuts} {
+	for _, load := range []string{usualPuts, syncedPuts, copiedPuts, singlePuts} {
 		b.atMost("a secret adds to a "+load, 100*more(load)/median(open.costs[load]), 10, "%")
 	}
-	b.note("a secret adds to a "+singlePuts, 100*more(singlePuts)/median(open.costs[singlePuts]), "%")
 	b.note("a secret adds to a GET", more(smallGets), "µs")
 	return nil
 }
@@ -122,6 +122,7 @@ func (p *protected) start(b *bench, signer *trust.Trust) error {
 		{quick, copiedPuts, "", 2, 1001, 1 << 10},
 		{synced, syncedPuts, "", 2, 1001, 1 << 10},
 		{quick, singlePuts, "", 2, 1001, 1 << 10},
+		{synced, usualPuts, "", 2, 1001, 1 << 10},
 		{quick, largePuts, largeGets, 1, 15, 1 << 20},
 	} {
 		var fids fidRange
@@ -134,7 +135,7 @@ func (p *protected) start(b *bench, signer *trust.Trust) error {
 		script := putScriptOf(fids, kind.size)
 		switch {
 		case fids.token == "":
-		case kind.put == smallPuts || kind.put == singlePuts:
+		case kind.put == smallPuts || kind.put == singlePuts || kind.put == usualPuts:
 			if script, err = withOwnTokens(script, fids, signer); err != nil {
 				return err
 			}
