@@ -149,7 +149,8 @@ func (o *Object) encode() (head, body []byte) {
 	if len(o.content.chunks) <= maxChunksInHead && o.content.upload == "" && len(o.content.bytes()) <= maxBytesInHead {
 		return o.content.append(b), nil
 	}
-	return append(b, contentInBody), o.content.append([]byte{contentLayout})
+	body = append(make([]byte, 0, 16+len(o.content.bytes())), contentLayout)
+	return append(b, contentInBody), o.content.append(body)
 }
 
 // decodeBrief reads what listings of S3 show of an object, which is the first part of its head. The rest of the head is left in

@@ -89,7 +89,7 @@ type Edit struct {
 	Name       Name
 	Was        Version // that the row has to have now: 0 for none, which only Write goes with, or Any
 	Do         Action
-	Head, Body []byte
+	Head, Body []byte // a store may keep them: nobody changes them afterwards
 }
 
 // Run names the parts of an upload from one ID up to, but without, another one; To "" is behind the last.

@@ -16,6 +16,8 @@ const (
 	maxBatch, maxBatchBytes = 1024, 16 << 20
 	maxGather               = 5 * time.Millisecond
 	enough                  = 16 // changes that share a transaction: more of them save little
+	// quickCommit is about what the requests of so many changes cost the processor.
+	quickCommit = time.Millisecond
 )
 
 // change is something to do in a transaction.
@@ -97,6 +99,10 @@ func (s *Store) commit() {
 		s.apply(batch)
 		took = time.Since(begun)
 		expected = min(len(batch)+len(s.changes), enough)
+		if took < quickCommit {
+			// Here the processor is the limit. With two groups, it works for one while the disk writes the other.
+			expected = min(expected, enough/2)
+		}
 		clear(batch)
 		batch = batch[:0]
 	}

@@ -237,7 +237,6 @@ func (s s3) Change(ctx context.Context, bucket string, c store.Change) (store.Ve
 	size := 64 * (len(c.Edits) + len(c.Detach) + len(c.Takes) + len(c.Drops))
 	for i := range c.Edits {
 		e := &c.Edits[i]
-		e.Head, e.Body = bytes.Clone(e.Head), bytes.Clone(e.Body)
 		size += len(e.Name.Key) + len(e.Head) + len(e.Body)
 	}
 	var version uint64 // written by the committer, which may outlive this call

@@ -78,7 +78,7 @@ func (t *table) set(key string, value []byte, gone bool) {
 // insert links a node in whose key is new.
 func (t *table) insert(n *node) {
 	if t.byKey == nil {
-		t.byKey = make(map[string]*node)
+		t.byKey = make(map[string]*node, enough) // a transaction's table need not grow
 	}
 	t.byKey[n.key] = n
 	var before *node
