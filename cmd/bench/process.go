@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weed/internal/freeport"
 )
 
 // process is a server under measurement.
@@ -120,13 +122,10 @@ func (p *process) peakMemory() (int64, error) {
 	return 0, errors.New("no VmHWM in /proc")
 }
 
-// freeAddr returns a loopback address that nobody listens on.
+// freeAddr returns a loopback address that nobody listens on. It is reserved until the bench ends, so none comes twice.
 func freeAddr() (string, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return ln.Addr().String(), ln.Close()
+	port, _, err := freeport.Reserve()
+	return "127.0.0.1:" + strconv.Itoa(port), err
 }
 
 // store is a master and a volume server.
