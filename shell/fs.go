@@ -20,7 +20,7 @@ var fsCommands = []Spec{
 	},
 	{
 		Name: "fs.du", Args: "[path]", Short: "Count the files below a directory, and their bytes and chunks.",
-		Long:    "Copies are not counted: a file of 1 MiB is 1 MiB, however many volume servers hold it.",
+		Long:    "Copies are not counted: a file of 1 MiB is 1 MiB, however many volume servers hold it. Nor are the chunks of S3 objects.",
 		Example: "fs.du /pictures", Complete: completePaths, New: func() Command { return new(fsDu) },
 	},
 	{

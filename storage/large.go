@@ -59,7 +59,7 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 
 // Open finds a needle and leaves its data where it is. Before it returns, the data's checksum has been
 // verified: by this call, or by one less than verifiedFor ago since when nobody has written to the file.
-// Reading a large blob costs as much as sending it, so a blob that is asked for again and again, and comes
+// To check a large blob costs half as much as sending it, or more, so a blob that is asked for again and again, and comes
 // from the page cache, is read for its checksum only now and then.
 //
 // Errors are those of Get.

@@ -19,7 +19,7 @@ func SetOf(list ...Algorithm) (s Set) {
 func (s Set) Has(a Algorithm) bool { return s&(1<<a) != 0 }
 
 // A Digest computes the checksums of one stream. It hashes on the caller's goroutine, while the bytes are in the processor's cache.
-// The slowest hash of an upload, the MD5 for its ETag, runs beside it in the filer.
+// The slowest hash of an upload, the MD5 for its ETag, is the filer's job.
 type Digest struct{ hashes [end]hash.Hash }
 
 // NewDigest returns a Digest for the algorithms of set.
