@@ -4,7 +4,7 @@ import (
 	"crypto/hmac"
 )
 
-// A Memo holds the last token whose signature was right. One token covers all blobs of an assign with a count, so a connection
+// A Memo holds the last token for several blobs whose signature was right. One token covers all blobs of an assign with a count, so a connection
 // often brings the same one again. Only the signature is not checked again: time and blob are. The zero Memo is empty.
 // It is for one goroutine at a time.
 type Memo struct {
@@ -19,7 +19,7 @@ func (m *Memo) read(keys *derived, use Use, token string) (c claims, ok bool) {
 	if m != nil && m.keys == keys && m.use == use && m.holds(token) {
 		return m.claims, true
 	}
-	if c, ok = keys.tokens[use].read(token); ok && m != nil {
+	if c, ok = keys.tokens[use].read(token); ok && m != nil && c.count > 1 { // a token for one blob seldom comes again
 		*m = Memo{keys, use, append(m.token[:0], token...), c}
 	}
 	return c, ok

@@ -2,6 +2,7 @@ package trust
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -42,5 +43,20 @@ func TestMemoAllowsNoMoreThanTheToken(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestEachTokenHasItsOwnSubject(t *testing.T) {
+	trust, fid := New(secret.New(), Required), blob.FileID{Volume: 3, Key: 100, Cookie: 0xabcd}
+	names := []string{"alice", "alice", "bobby", "", "a b", "a+b", "a%2Bb", "alice"}
+	got := make([]string, len(names))
+	for i, name := range names {
+		var err error
+		if got[i], err = trust.Check(Write, trust.SignFor(name, Write, fid, 1, Life), fid); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(got, names) {
+		t.Errorf("got %q, want %q", got, names)
 	}
 }

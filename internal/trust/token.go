@@ -47,6 +47,23 @@ type signer struct {
 	mac  hash.Hash
 	text []byte
 	sum  [sha256.Size]byte
+	last subject // of the tokens that it has read
+}
+
+// A subject is to whom a token was given. Few users have many tokens, so a name is not decoded anew for each.
+type subject struct{ escaped, name string }
+
+// set keeps no part of escaped.
+func (s *subject) set(escaped string) bool {
+	if escaped == s.escaped {
+		return true
+	}
+	escaped = strings.Clone(escaped)
+	name, err := url.QueryUnescape(escaped)
+	if err == nil {
+		*s = subject{escaped, name}
+	}
+	return err == nil
 }
 
 // sign appends the last part of a token to text.
@@ -107,7 +124,7 @@ type claims struct {
 }
 
 // parseClaims reads what SignFor writes, in that order. Nobody else has the key. It keeps no part of text.
-func parseClaims(text string) (c claims, ok bool) {
+func parseClaims(text string, last *subject) (c claims, ok bool) {
 	quoted := func(before string) (value string) {
 		if rest, found := strings.CutPrefix(text, before); found {
 			value, text, _ = strings.Cut(rest, `"`)
@@ -126,8 +143,9 @@ func parseClaims(text string) (c claims, ok bool) {
 		return c, false
 	}
 	c = claims{fid: fid, issued: number(`,"iat":`), expires: number(`,"exp":`), count: number(`,"n":`)}
-	c.who, err = url.QueryUnescape(strings.Clone(quoted(`,"sub":"`)))
-	return c, err == nil && text == "}"
+	ok = last.set(quoted(`,"sub":"`))
+	c.who = last.name
+	return c, ok && text == "}"
 }
 
 // read returns what a token says, if one of the keys has signed it.
@@ -157,7 +175,7 @@ func (s *signer) read(token string) (c claims, ok bool) {
 	if s.text, err = base64.RawURLEncoding.AppendDecode(s.text[:0], []byte(body)); err != nil {
 		return c, false
 	}
-	return parseClaims(unsafe.String(unsafe.SliceData(s.text), len(s.text)))
+	return parseClaims(unsafe.String(unsafe.SliceData(s.text), len(s.text)), &s.last)
 }
 
 // errUnsigned does not say more: what is wrong with a token that nobody here has signed is nobody's business.
@@ -178,13 +196,14 @@ func (t *Trust) CheckWith(m *Memo, use Use, token string, fid blob.FileID) (subj
 	if !ok {
 		return t.checkForeign(use, token, fid)
 	}
-	switch expires := time.Unix(int64(c.expires), 0); {
+	const slack = int64(leeway / time.Second)
+	switch second, expires := now.Unix(), int64(c.expires); {
 	case c.expires == 0:
 		return "", t.explain(jwt.ErrTokenRequiredClaimMissing, nil)
-	case now.Add(leeway).Unix() < int64(c.issued):
+	case second+slack < int64(c.issued):
 		return "", t.explain(jwt.ErrTokenUsedBeforeIssued, nil)
-	case now.Sub(expires) >= leeway:
-		return "", t.explain(jwt.ErrTokenExpired, jwt.NewNumericDate(expires))
+	case second-slack >= expires:
+		return "", t.explain(jwt.ErrTokenExpired, jwt.NewNumericDate(time.Unix(expires, 0)))
 	}
 	return c.who, covers(c.fid, max(c.count, 1), fid)
 }

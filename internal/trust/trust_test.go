@@ -249,7 +249,7 @@ func FuzzClaims(f *testing.F) {
 	s := secret.New()
 	trust, fid := New(s, Required), blob.FileID{Volume: 3, Key: 100, Cookie: 0xabcd}
 	f.Fuzz(func(t *testing.T, who string, count uint64) {
-		parseClaims(who)
+		parseClaims(who, new(subject))
 		token := trust.SignFor(who, Write, fid, count, time.Hour)
 		c, ok := trust.get().tokens[Write].read(token)
 		_, err := jwt.Parse(token, func(*jwt.Token) (any, error) { return s.Key(purposes[Write]), nil })
