@@ -88,6 +88,13 @@ func (p *buffers) put(b []byte) {
 	p.room.Release(int64(len(b)))
 }
 
+// idle reports whether no memory is in use.
+func (p *buffers) idle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.used == 0
+}
+
 // crowded reports whether more than half of the memory is in use, besides the caller's own bytes.
 func (p *buffers) crowded(own int64) bool {
 	p.mu.Lock()

@@ -18,7 +18,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
-	"weed/internal/md5lanes"
+	"weed/internal/lanes"
 	"weed/internal/outage"
 )
 
@@ -37,7 +37,8 @@ type Filer struct {
 	client  *client.Client // reads, assigns, deletes
 	uploads *client.Client // does not wait for a volume that refuses: there are others
 	buffers *buffers
-	md5s    md5lanes.Pool
+	md5s    *lanes.Pool
+	sha256s *lanes.Pool
 	copies  *copyBuffers
 	images  *imaging.Workers
 	claims  *claims
@@ -105,6 +106,7 @@ func New(cfg Config, deps Deps) (*Filer, error) {
 	f.chores = newChores(f.life, f.store, f.log, f.drops.poke)
 	f.claims = &claims{client: f.client, store: f.store, owner: newID(), life: cfg.ClaimTime, chores: f.chores,
 		now: f.now, open: make(map[place]*claim), fills: make(map[place]*fill)}
+	f.md5s, f.sha256s = lanes.NewPool(lanes.MD5), lanes.NewPool(lanes.SHA256)
 	f.small, f.listings = newBuffers(smallReadsBytes), semaphore.NewWeighted(listedAtOnce)
 	f.rules.Store(&rules{})
 	f.storeless = outage.New(f.log, 0, "the store fails", "the store answers again")

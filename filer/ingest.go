@@ -11,7 +11,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/md5lanes"
+	"weed/internal/lanes"
 	"weed/internal/outage"
 	"weed/internal/upload"
 )
@@ -38,10 +38,11 @@ type ingested struct {
 func (f *Filer) ingest(ctx context.Context, r io.Reader, declared int64, at place, chunkBytes int64, mime string) (ingested, error) {
 	if held, ok := r.(*heldBody); ok {
 		guessed := guess(mime, held.data)
-		in, err := f.ingestOne(ctx, held.data, at, mime+guessed)
+		in, err := f.ingestOne(ctx, held.data, nil, at, mime+guessed)
 		in.mime = guessed
 		return in, err
 	}
+	sha256 := f.takeSHA256(r, declared)
 	first, err := f.buffers.get(ctx, firstBuffer(declared, chunkBytes))
 	if err != nil {
 		return ingested{}, err
@@ -54,10 +55,10 @@ func (f *Filer) ingest(ctx context.Context, r io.Reader, declared int64, at plac
 	guessed := guess(mime, buf[:n])
 	var in ingested
 	if ended {
-		in, err = f.ingestOne(ctx, buf[:n], at, mime+guessed)
+		in, err = f.ingestOne(ctx, buf[:n], sha256, at, mime+guessed)
 		f.buffers.put(buf)
 	} else {
-		in, err = f.ingestMany(ctx, r, buf, n, at, chunkBytes)
+		in, err = f.ingestMany(ctx, r, buf, n, sha256, at, chunkBytes)
 	}
 	in.mime = guessed
 	return in, err
@@ -128,9 +129,18 @@ func bufferFor(n, chunkBytes int64) int {
 }
 
 // ingestOne uploads a content that is a single chunk, or none if it is empty.
-func (f *Filer) ingestOne(ctx context.Context, data []byte, at place, mime string) (in ingested, err error) {
+func (f *Filer) ingestOne(ctx context.Context, data []byte, sha256 *lanes.Stream, at place, mime string) (in ingested, err error) {
 	in.size = int64(len(data))
-	in.md5 = f.md5s.Sum(data, func() { in.chunks, in.slots, err = f.storeOne(ctx, data, at, mime) })
+	if len(data) < lanes.MinBytes && sha256 == nil {
+		in.md5 = md5.Sum(data) //nolint:gosec // see the import
+		in.chunks, in.slots, err = f.storeOne(ctx, data, at, mime)
+		return in, err
+	}
+	sums := digests{f.md5s.New(), sha256}
+	hashed := sums.add(data)
+	in.chunks, in.slots, err = f.storeOne(ctx, data, at, mime)
+	hashed()
+	in.md5 = sums.sumMD5()
 	return in, err
 }
 
@@ -158,7 +168,7 @@ type conveyor struct {
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	tokens chan struct{} // uploadsAtOnce
-	sum    *md5lanes.Stream
+	sums   digests
 
 	mu     sync.Mutex
 	chunks []Chunk
@@ -167,11 +177,11 @@ type conveyor struct {
 }
 
 // ingestMany uploads the n bytes of buf, which is given away, and all that r yields besides.
-func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, at place, chunkBytes int64) (ingested, error) {
+func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, sha256 *lanes.Stream, at place, chunkBytes int64) (ingested, error) {
 	at.large = true
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	v := &conveyor{f: f, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sum: f.md5s.New()}
+	v := &conveyor{f: f, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sums: digests{f.md5s.New(), sha256}}
 	var size int64
 	var err error
 	for ended := false; ; {
@@ -207,7 +217,7 @@ func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, 
 		f.claims.abandon(used(v.slots)...)
 		return ingested{}, err
 	}
-	return ingested{chunks: v.chunks, slots: v.slots, size: size, md5: v.sum.Sum()}, nil
+	return ingested{chunks: v.chunks, slots: v.slots, size: size, md5: v.sums.sumMD5()}, nil
 }
 
 // nextBuffer waits until fewer than uploadsAtOnce chunks are on their way, and returns memory for the next one: as much
@@ -237,14 +247,14 @@ func (f *Filer) nextBuffer(ctx context.Context, v *conveyor, want int64) ([]byte
 // send uploads a chunk in the background, and gives its buffer back.
 func (v *conveyor) send(ctx context.Context, buf []byte, n int) {
 	v.tokens <- struct{}{}
-	hashed := v.sum.Add(buf[:n])
+	hashed := v.sums.add(buf[:n])
 	i := len(v.chunks)
 	v.mu.Lock()
 	v.chunks, v.slots = append(v.chunks, Chunk{}), append(v.slots, slot{})
 	v.mu.Unlock()
 	v.group.Go(func() {
 		defer func() {
-			hashed.Wait() // as late as can be: chunks of other uploads share the work
+			hashed() // as late as can be: chunks of other uploads share the work
 			v.f.buffers.put(buf)
 			<-v.tokens
 		}()

@@ -3,6 +3,7 @@ package s3
 import (
 	"weed/filer/objects"
 	"weed/s3/s3err"
+	"weed/s3/signature"
 )
 
 // maxPutBytes is how long one body may be: an object of more is uploaded in parts.
@@ -38,6 +39,8 @@ func (c *call) putObject() error {
 	c.showChecksum(o)
 	return nil
 }
+
+var _ objects.Signed = (*signature.Body)(nil)
 
 // put stores the body as an object. The size is -1 if it is not known.
 func (c *call) put(next *objects.Object, size int64) (*objects.Object, error) {

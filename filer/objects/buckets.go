@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
+	"weed/internal/lanes"
 )
 
 // maxConflicts is how many changes of others a change of the same object lives through.
@@ -26,6 +27,12 @@ type Blobs interface {
 	Collect(detached bool)
 	// Show makes the directory in which a filer shows buckets, if it is not there.
 	Show(ctx context.Context) error
+}
+
+// Signed is a content that is checked against a SHA-256. Blobs may compute that in place of the reader.
+type Signed interface {
+	// DeferSHA256 must come before the first Read. If it returns a stream, Upload adds the whole content to it, and waits for that.
+	DeferSHA256(*lanes.Pool) *lanes.Stream
 }
 
 // Upload is a content that has become chunks.

@@ -8,13 +8,14 @@ import (
 	"math"
 	"strconv"
 
+	"weed/internal/lanes"
 	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"
 )
 
 // A Body reads the content of a request, without frames. It ends with io.EOF only when everything that was claimed of it
-// is true, but see ForStore. Close must be called; it does not touch the reader below.
+// is true, but see ForStore and DeferSHA256. Close must be called; it does not touch the reader below.
 type Body struct {
 	claims claims
 	src    io.Reader        // of content
@@ -22,6 +23,9 @@ type Body struct {
 	want   checksum.Set     // to compute
 	digest *checksum.Digest // nil before the first Read
 	read   int64
+
+	forStore bool
+	deferred *lanes.Stream // the SHA-256, if the store computes it
 
 	least, most int64
 	err         error // how it ended: io.EOF after all checks
@@ -33,9 +37,6 @@ func newBody(c *request.Call, s *seal, src io.Reader, length int64, want checksu
 		return nil, err
 	}
 	want |= checksum.SetOf(m.algorithm)
-	if m.sha256 != nil {
-		want |= checksum.SetOf(checksum.SHA256)
-	}
 	b := &Body{claims: m, src: src, want: want, most: math.MaxInt64}
 	if m.framed {
 		b.chunks = newChunks(src, s, &b.claims)
@@ -58,7 +59,7 @@ func (b *Body) Want(more checksum.Set) { b.want |= more }
 // the first Read. The reader then calls finish with that MD5 in hex, in place of Finish, before it keeps anything.
 func (b *Body) ForStore() (finish func(md5 string) (Sums, error)) {
 	claimed := b.claims.md5
-	b.claims.md5 = nil
+	b.claims.md5, b.forStore = nil, true
 	return func(md5 string) (Sums, error) {
 		sums, err := b.Finish()
 		if err == nil && claimed != nil {
@@ -67,6 +68,16 @@ func (b *Body) ForStore() (finish func(md5 string) (Sums, error)) {
 		}
 		return sums, err
 	}
+}
+
+// DeferSHA256 leaves the SHA-256 of the signature to the store, which adds the content to the stream. Then no digest is checked before
+// finish. It returns nil without ForStore, after the first Read, and if there is nothing to leave.
+func (b *Body) DeferSHA256(pool *lanes.Pool) *lanes.Stream {
+	if !b.forStore || b.digest != nil || b.claims.sha256 == nil || b.want.Has(checksum.SHA256) {
+		return nil
+	}
+	b.deferred = pool.New()
+	return b.deferred
 }
 
 func checkMD5(claimed, got []byte) error {
@@ -90,6 +101,9 @@ func (b *Body) Read(p []byte) (int, error) {
 	if b.digest == nil {
 		if b.claims.md5 != nil {
 			b.want |= checksum.SetOf(checksum.MD5)
+		}
+		if b.claims.sha256 != nil && b.deferred == nil {
+			b.want |= checksum.SetOf(checksum.SHA256)
 		}
 		b.digest = checksum.NewDigest(b.want)
 	}
@@ -129,11 +143,20 @@ func (b *Body) check() error {
 	if b.read < b.least {
 		return s3err.EntityTooSmall.With("ProposedSize", strconv.FormatInt(b.read, 10)).With("MinSizeAllowed", strconv.FormatInt(b.least, 10))
 	}
-	if m.sha256 != nil {
-		if got := b.digest.Sum(checksum.SHA256); !bytes.Equal(got, m.sha256) {
-			return s3err.XAmzContentSHA256Mismatch.With("ClientComputedContentSHA256", hex.EncodeToString(m.sha256)).
-				With("S3ComputedContentSHA256", hex.EncodeToString(got))
+	if b.deferred == nil {
+		if err := b.checkDigests(b.digest.Sum(checksum.SHA256)); err != nil {
+			return err
 		}
+	}
+	return io.EOF
+}
+
+// checkDigests compares all that were claimed. The SHA-256 comes first, whoever has computed it: a damaged body has one error.
+func (b *Body) checkDigests(sha256 []byte) error {
+	m := &b.claims
+	if m.sha256 != nil && !bytes.Equal(sha256, m.sha256) {
+		return s3err.XAmzContentSHA256Mismatch.With("ClientComputedContentSHA256", hex.EncodeToString(m.sha256)).
+			With("S3ComputedContentSHA256", hex.EncodeToString(sha256))
 	}
 	if m.md5 != nil {
 		if err := checkMD5(m.md5, b.digest.Sum(checksum.MD5)); err != nil {
@@ -143,7 +166,7 @@ func (b *Body) check() error {
 	if m.algorithm != 0 && !bytes.Equal(b.digest.Sum(m.algorithm), m.sum) {
 		return s3err.BadDigest.Because("The %s you specified did not match the calculated checksum.", m.algorithm.Name())
 	}
-	return io.EOF
+	return nil
 }
 
 // Close gives back the memory of the frames.
@@ -182,6 +205,11 @@ func (b *Body) Finish() (Sums, error) {
 	}
 	if b.err != io.EOF {
 		return Sums{}, b.err
+	}
+	if b.deferred != nil {
+		if err := b.checkDigests(b.deferred.Sum()); err != nil {
+			return Sums{}, err
+		}
 	}
 	return Sums{Size: b.read, Algorithm: b.claims.algorithm, digest: b.digest}, nil
 }

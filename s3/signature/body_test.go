@@ -11,6 +11,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"weed/internal/lanes"
 	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -123,6 +124,58 @@ func TestFinish(t *testing.T) {
 	}
 	if _, err := b.Read(make([]byte, 3)); err == nil {
 		t.Error("a body that was closed can be read")
+	}
+}
+
+// A store that takes over the SHA-256 gets the same answers from finish. One that does not hash what it has read is refused.
+func TestDeferredSHA256(t *testing.T) {
+	sum := sha256.Sum256([]byte("hello"))
+	signed := contentSHA256 + ": " + hex.EncodeToString(sum[:])
+	for _, c := range []struct {
+		name, sent, hashed, crc string
+		want                    error
+	}{
+		{"right", "hello", "hello", "NhCmhg==", nil},
+		{"damaged", "hellO", "hellO", "NhCmhg==", s3err.XAmzContentSHA256Mismatch},
+		{"another checksum", "hello", "hello", "AAAAAA==", s3err.BadDigest},
+		{"not hashed", "hello", "", "NhCmhg==", s3err.XAmzContentSHA256Mismatch},
+	} {
+		b, err := openAnonymous(t, "PUT", "/b/k", c.sent, signed, "x-amz-checksum-crc32: "+c.crc)
+		if err != nil {
+			t.Fatal(err)
+		}
+		finish := b.ForStore()
+		stream := b.DeferSHA256(lanes.NewPool(lanes.SHA256))
+		if _, err := io.ReadAll(b); err != nil || b.digest.Sum(checksum.SHA256) != nil {
+			t.Fatalf("%s: %v, or the body has hashed itself", c.name, err)
+		}
+		stream.Add([]byte(c.hashed)).Wait()
+		if _, err := finish(""); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", c.name, err, c.want)
+		}
+	}
+}
+
+func TestSHA256ThatIsNotDeferred(t *testing.T) {
+	for name, prepare := range map[string]func(*Body){
+		"nobody calls finish": func(*Body) {},
+		"read already":        func(b *Body) { b.ForStore(); _, _ = b.Read(make([]byte, 1)) },
+		"kept as a checksum":  func(b *Body) { b.ForStore(); b.Want(checksum.SetOf(checksum.SHA256)) },
+	} {
+		b, err := openAnonymous(t, "PUT", "/b/k", "hello", contentSHA256+": "+strings.Repeat("0", 64))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if prepare(b); b.DeferSHA256(lanes.NewPool(lanes.SHA256)) != nil {
+			t.Errorf("%s: it is deferred", name)
+		}
+		if _, err := io.ReadAll(b); !errors.Is(err, s3err.XAmzContentSHA256Mismatch) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	b, _ := openAnonymous(t, "PUT", "/b/k", "hello")
+	if b.ForStore(); b.DeferSHA256(lanes.NewPool(lanes.SHA256)) != nil {
+		t.Error("a SHA-256 that nobody has claimed is deferred")
 	}
 }
 

@@ -89,9 +89,9 @@
 	VPADDD  at(AX), r, r \
 	VMOVDQU r, at(AX)
 
-// func blocksAVX2(state *[4][8]uint32, from *[8]*byte, n int, sines *[64]uint32)
-TEXT ·blocksAVX2(SB), 0, $512-32
-	MOVQ state+0(FP), AX
+// func md5AVX2(s *state, from *[8]*byte, n int, sines *[64]uint32)
+TEXT ·md5AVX2(SB), 0, $512-32
+	MOVQ s+0(FP), AX
 	MOVQ from+8(FP), CX
 	MOVQ n+16(FP), DX
 	MOVQ sines+24(FP), BX
