@@ -74,6 +74,19 @@ func (osFS) Usage(name string) (Usage, error) {
 // osFile is an *os.File, whose ReadAt and WriteAt already go on after EINTR and after a short transfer.
 type osFile struct{ *os.File }
 
+// allocateFromBytes is the length from which on a write gains by allocate.
+const allocateFromBytes = 1 << 20
+
+func (f *osFile) WriteAt(p []byte, offset int64) (int, error) {
+	if len(p) >= allocateFromBytes {
+		_ = control(f.File, func(fd int) error { // the write reports a closed file
+			allocate(fd, offset, int64(len(p)))
+			return nil
+		})
+	}
+	return f.File.WriteAt(p, offset)
+}
+
 func (f *osFile) Sync() error {
 	if err := control(f.File, syncData); err != nil {
 		return &fs.PathError{Op: "fdatasync", Path: f.Name(), Err: err}

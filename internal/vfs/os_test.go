@@ -1,6 +1,7 @@
 package vfs_test
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"io/fs"
@@ -37,6 +38,28 @@ func TestReopen(t *testing.T) {
 	}
 	must(t, errors.Join(one.Close(), two.Close(), f.Close()))
 	_, err = d.Reopen()
+	mustBe(t, err, fs.ErrClosed)
+}
+
+// Blocks that are allocated for a large write change neither the bytes around it nor the size, and Truncate gives them back.
+func TestLargeWrite(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "f")
+	f := create(t, vfs.OS, name, "first")
+	large := bytes.Repeat([]byte("large"), 1<<20)
+	for _, at := range []int64{5, 3} {
+		_, err := f.WriteAt(large, at)
+		must(t, err)
+	}
+	got, err := os.ReadFile(name)
+	if want := "fir" + string(large) + "ge"; err != nil || string(got) != want {
+		t.Fatalf("%d bytes, want %d; %v", len(got), len(want), err)
+	}
+	must(t, errors.Join(f.Truncate(5), f.Sync(), f.Close()))
+	var st syscall.Stat_t
+	if must(t, syscall.Stat(name, &st)); st.Blocks*512 >= 1<<20 {
+		t.Errorf("5 bytes take %d blocks", st.Blocks)
+	}
+	_, err = f.WriteAt(large, 0)
 	mustBe(t, err, fs.ErrClosed)
 }
 

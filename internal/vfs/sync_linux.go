@@ -19,3 +19,14 @@ func openDirect(name string) *os.File {
 func uncache(fd int, offset, length int64) error {
 	return unix.Fadvise(fd, offset, length, unix.FADV_DONTNEED)
 }
+
+// allocate gives a range its blocks before it is written. ext4 otherwise books each block of 4 KiB by itself, which is a fifth of a large
+// write's CPU. Other file systems are left alone: btrfs would stop compressing, and NFS would need a round trip.
+//
+// The size of the file stays, so a crash leaves no bytes that nobody wrote. A failure is for the write to report.
+func allocate(fd int, offset, length int64) {
+	var st unix.Statfs_t
+	if unix.Fstatfs(fd, &st) == nil && st.Type == unix.EXT4_SUPER_MAGIC {
+		_ = unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, offset, length)
+	}
+}

@@ -15,3 +15,6 @@ func openDirect(string) *os.File { return nil }
 
 // uncache does nothing: not all systems take such advice.
 func uncache(int, int64, int64) error { return nil }
+
+// allocate does nothing: it is for ext4.
+func allocate(int, int64, int64) {}
