@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/httprange"
+	"weed/internal/httpx"
 	"weed/s3/cors"
 	"weed/s3/s3err"
 )
@@ -111,7 +112,7 @@ func (c *call) setAll(fields []cors.Field) {
 	}
 }
 
-// refuse answers what never became a call: malformed HTTP, a head that is too long, a panic.
+// refuse answers what never became a call: malformed HTTP, a head that is too long, a body that never begins, a panic.
 func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	code := s3err.InvalidRequest
 	switch {
@@ -122,6 +123,11 @@ func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	case status == http.StatusRequestHeaderFieldsTooLarge:
 		code = s3err.HeadTooLarge
 		status = code.Status()
+	case status == http.StatusRequestTimeout: // clients try again after this code, and not after InvalidRequest
+		code = s3err.RequestTimeout
+		status = code.Status()
+	case why == httpx.EndedEarlyText:
+		code = s3err.IncompleteBody
 	}
 	_, body := s3err.Answer(code.Because("%s", why), "", "", "")
 	ctx.SetStatusCode(status)

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"weed/s3/request"
 )
@@ -79,33 +80,39 @@ func TestBadBodies(t *testing.T) {
 	}
 }
 
-// TestBrokenOffBody ends the connection in the middle of a body.
+// TestBrokenOffBody ends the connection, or falls silent, in the middle of a body and before it.
 func TestBrokenOffBody(t *testing.T) {
-	g := start(t, Config{})
+	g := start(t, Config{IdleTimeout: time.Second})
 	h := request.Head{Method: "PUT", Host: g.host, Path: "/bkt/k"}
 	if _, err := rootKey.Sign(&h, "UNSIGNED-PAYLOAD", g.time()); err != nil {
 		t.Fatal(err)
 	}
-	conn, err := net.Dial("tcp", g.host)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	fmt.Fprintf(conn, "PUT /bkt/k HTTP/1.1\r\nHost: %s\r\nContent-Length: 10\r\n", g.host)
-	for _, f := range h.Fields {
-		fmt.Fprintf(conn, "%s: %s\r\n", f.Name, f.Value)
-	}
-	fmt.Fprintf(conn, "\r\nhalf")
-	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, _ := io.ReadAll(resp.Body)
-	if resp.StatusCode != 400 || !strings.Contains(string(text), "IncompleteBody") {
-		t.Errorf("%d %s", resp.StatusCode, text)
+	for _, c := range []struct {
+		sent, want string
+		ends       bool
+	}{{"half", "IncompleteBody", true}, {"", "IncompleteBody", true}, {"half", "RequestTimeout", false}, {"", "RequestTimeout", false}} {
+		text := fmt.Sprintf("PUT /bkt/k HTTP/1.1\r\nHost: %s\r\nContent-Length: 10\r\n", g.host)
+		for _, f := range h.Fields {
+			text += f.Name + ": " + f.Value + "\r\n"
+		}
+		conn, err := net.Dial("tcp", g.host)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = io.WriteString(conn, text+"\r\n"+c.sent); err == nil && c.ends {
+			err = conn.(*net.TCPConn).CloseWrite()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer, _ := io.ReadAll(resp.Body)
+		if conn.Close(); resp.StatusCode != 400 || !strings.Contains(string(answer), "<Code>"+c.want+"</Code>") {
+			t.Errorf("after %q: %d %s, want %s", c.sent, resp.StatusCode, answer, c.want)
+		}
 	}
 	g.holds("/bkt/k", "")
 }

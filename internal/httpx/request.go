@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime/debug"
 	"time"
@@ -123,6 +124,9 @@ func (s *Server) panicked(ctx *fasthttp.RequestCtx, r any) {
 	s.cfg.Refuse(ctx, fasthttp.StatusInternalServerError, "the server failed on this request: see its log")
 }
 
+// EndedEarlyText is what a client is told whose request ends before the handler can be called: that waits for the body's first byte.
+const EndedEarlyText = "the request ended early: send it again"
+
 // malformed answers what fasthttp can't parse or receive; the connection closes after it.
 func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 	if c, ok := connOf(ctx.Conn()); ok {
@@ -145,6 +149,8 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 		status, text = fasthttp.StatusServiceUnavailable, "the server ends: try again"
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		status, text = fasthttp.StatusRequestTimeout, "the request did not arrive in time: send it faster"
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		status, text = fasthttp.StatusBadRequest, EndedEarlyText
 	default:
 		status, text = fasthttp.StatusBadRequest, "malformed HTTP request: check the request line and the headers"
 	}
