@@ -5,14 +5,16 @@ import (
 	"math/big"
 
 	"github.com/klauspost/cpuid/v2"
+	"golang.org/x/sys/cpu"
 )
 
+// Package cpu obeys GODEBUG=cpu.avx2=off and cpu.avx=off, as Go does. But it does not know the SHA extensions.
 func init() {
-	if cpuid.CPU.Has(cpuid.AVX2) {
+	if cpu.X86.HasAVX2 {
 		// A lane takes 1.4 times as long as crypto/md5: two streams would be slower, and save little.
 		MD5.lanes, MD5.minStreams, MD5.blocks = 8, 3, md5Blocks
 	}
-	if cpuid.CPU.Supports(cpuid.SHA, cpuid.AVX) {
+	if cpu.X86.HasAVX && cpuid.CPU.Has(cpuid.SHA) {
 		SHA256.lanes, SHA256.minStreams, SHA256.blocks = 2, 2, sha256Blocks
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var algorithms = map[string]*Algorithm{"MD5": MD5, "SHA-256": SHA256}
+var algorithms = map[string]*Algorithm{"MD5": MD5, "SHA-256": SHA256, "no lanes": {new: MD5.new, lanes: 1}}
 
 func forEach(t *testing.T, check func(*testing.T, *Algorithm)) {
 	for name, a := range algorithms {
