@@ -58,6 +58,7 @@ type conn struct {
 	// trusted says that the other end has proved that it has the secret of the cluster.
 	trusted bool
 
+	began    time.Time // when the first byte of the request was read
 	exchange exchange
 	token    *trust.Memo // nil until a request needs a token
 
@@ -87,6 +88,7 @@ func connState(nc net.Conn, state fasthttp.ConnState) {
 	switch state {
 	case fasthttp.StateActive:
 		c.phase, c.unread, c.headBy, c.windowBy = phaseHead, false, 0, 0
+		c.began = time.Now()
 		c.idle.Store(false)
 		c.out.Hurry(false)
 	case fasthttp.StateIdle:

@@ -33,7 +33,14 @@ func Trace(ctx *fasthttp.RequestCtx) string {
 	return e.trace
 }
 
-// observer measures and logs how long handlers take.
+// observe measures a request whose response is ready to be sent.
+func (s *Server) observe(ctx *fasthttp.RequestCtx) {
+	if c, ok := connOf(ctx.Conn()); ok {
+		s.observer.observe(ctx, time.Since(c.began), s.log)
+	}
+}
+
+// observer measures and logs how long requests take.
 type observer struct {
 	reads, writes prometheus.Observer
 	second, lines atomic.Int64 // in which slow requests were last logged, and how many

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/trace"
@@ -35,4 +36,47 @@ func TestSlowRequestsAreLogged(t *testing.T) {
 			t.Error(text)
 		}
 	})
+}
+
+// A request counts once, with the time that it took, however it ends.
+func TestRequestsAreTimed(t *testing.T) {
+	const delay = 30 * time.Millisecond
+	work := func(ctx *fasthttp.RequestCtx) {
+		<-time.After(delay) // the cause that is measured
+		if string(ctx.Path()) == "/panic" {
+			panic("on purpose")
+		}
+		Error(ctx, 409, "no")
+	}
+	for name, request := range map[string]string{
+		"handled":                 get,
+		"panicked":                "GET /panic HTTP/1.1\r\nHost: h\r\n\r\n",
+		"refused before the body": "PUT /x HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n",
+		"the body never begins":   "PUT /x HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			registry := prometheus.NewRegistry()
+			cfg := Config{Handler: work, Registry: registry, Expect: func(ctx *fasthttp.RequestCtx) bool { work(ctx); return false }}
+			if name == "the body never begins" {
+				cfg.IdleTimeout = 10 * delay
+			}
+			c := dial(t, start(t, cfg).addr)
+			sent := time.Now()
+			c.send(request).read("GET")
+			waited := time.Since(sent)
+			families, err := registry.Gather()
+			if err != nil {
+				t.Fatal(err)
+			}
+			var count uint64
+			var sum float64
+			for _, m := range families[0].GetMetric() {
+				count += m.GetHistogram().GetSampleCount()
+				sum += m.GetHistogram().GetSampleSum()
+			}
+			if count != 1 || sum < delay.Seconds() || sum > waited.Seconds() {
+				t.Errorf("%d requests took %g s, want one that took between %v and %v", count, sum, delay, waited)
+			}
+		})
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -20,13 +19,13 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		c.phase, c.exchange = phaseBody, exchange{}
 		c.unread = ctx.Request.IsBodyStream()
 	}
+	defer s.observe(ctx) // last, so that it sees the response to a panic
 	defer s.recovered(ctx)
 	if s.refuse(ctx) == 0 && !s.cfg.Guard.preflight(ctx) {
 		s.cfg.Handler(ctx)
 	}
 	s.cfg.Guard.share(ctx)
 	s.audit(ctx)
-	s.observer.observe(ctx, time.Since(ctx.Time()), s.log)
 }
 
 // recovered ends a handler. It is to be deferred.
@@ -97,6 +96,7 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 	if ok {
 		c.unread = true // the client may send the body all the same
 	}
+	s.observe(ctx)
 	return ctx.Response.StatusCode()
 }
 
@@ -133,7 +133,7 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 		if c.rereads(err) {
 			return
 		}
-		c.unread = true
+		c.unread, c.exchange = true, exchange{}
 	}
 	var small *fasthttp.ErrSmallBuffer
 	var status int
@@ -156,6 +156,7 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 	}
 	ctx.Response.SkipBody = ctx.IsHead()
 	s.cfg.Refuse(ctx, status, text)
+	s.observe(ctx)
 }
 
 // Abandoned reports whether the client of a request with wire.HeaderWhileConnected has gone.

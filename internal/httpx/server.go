@@ -145,7 +145,7 @@ func (s *Server) newFast(headBytes int) *fasthttp.Server {
 		DisablePreParseMultipartForm: true,
 		ReadBufferSize:               headBytes,
 		WriteBufferSize:              writeBufferBytes,
-		LazyRequestTime:              true,
+		LazyRequestTime:              true, // ctx.Time() is then the time of its first call: use conn.began
 		NoDefaultServerHeader:        true,
 		NoDefaultContentType:         true,
 		SecureErrorLogMessage:        true,
