@@ -121,8 +121,18 @@ lint: $(LINT) ## run the linters of .golangci.yml; the first time this builds go
 $(LINT):
 	GOBIN=$(LINT_DIR) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
 
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
+APIDIFF := $(dir $(LINT_DIR))apidiff-$(APIDIFF_VERSION)-$(shell $(GO) env GOVERSION 2>/dev/null)/apidiff
+
+.PHONY: api
+api: $(APIDIFF) ## fail if a change of an importable package breaks programs that use a release
+	deploy/api/check.sh $(APIDIFF)
+
+$(APIDIFF):
+	GOBIN=$(dir $(APIDIFF)) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+
 .PHONY: check
-check: fmt vet lint race ## everything that a change must pass: format, vet, lint, tests with the race detector
+check: fmt vet lint api race ## everything that a change must pass: format, vet, lint, the Go API, tests with the race detector
 
 .PHONY: bench
 bench: build ## measure CPU per request, rates and memory against the goals; prints the tables of docs/performance.md

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Fails if a program that compiles with a release would not compile with this tree. Each RELEASE.zip here holds the exported
+# names of a release. To add one, run in a checkout of that release: GOFLAGS=-trimpath apidiff -m -w RELEASE.zip weed
+# Usage: deploy/api/check.sh APIDIFF
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+# Internal packages may change, except for what importable packages hand out: ids, and the types that client/filer has aliases for.
+handed_out='blob[.:]|wire\.\(?\*?(Verify(Event|Progress|Result)|DanglingFile|LeakedChunk|Conversion)\b'
+
+for release in deploy/api/*.zip; do
+	# apidiff exits with 0 also when it finds something.
+	changes=$("$1" -m -incompatible -allow-internal "$release" weed)
+	breaks=$(grep -P "^- (?!(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
+	if [[ -n $breaks ]]; then
+		printf 'These changes break programs that use the release %s. Keep the old names, and add new ones:\n%s\n' \
+			"$(basename "$release" .zip)" "$breaks" >&2
+		exit 1
+	fi
+done
