@@ -32,6 +32,7 @@ var usualSecret = filepath.Join("data", secretName)
 type secretFlag struct {
 	file     string
 	optional bool
+	warned   bool // of the file's mode: a server reads the file several times while it starts
 }
 
 func (f *secretFlag) register(flags *pflag.FlagSet) {
@@ -50,12 +51,23 @@ func (f *secretFlag) path() string {
 	return os.Getenv(secretFileVariable)
 }
 
+// read reads the secret in a file, and warns if the file's group has access to it.
+func (f *secretFlag) read(path string) (*secret.Secret, error) {
+	s, err := secret.Read(path)
+	if err == nil && !f.warned && secret.SharedWithGroup(path) {
+		f.warned = true
+		newLogger().Warn("the file's group has access to the secret of the cluster: unless that is intended, as with fsGroup in Kubernetes, chmod 600 the file",
+			"file", path)
+	}
+	return s, err
+}
+
 // given returns the secret of the flag, or else of the environment; nil if neither is given.
 func (f *secretFlag) given() (*secret.Secret, error) {
 	if path := f.path(); strings.Contains(path, "weed-secret-1-") { // which an error about the file would repeat
 		return nil, &flagValueError{"secretFile", errors.New("give the name of the file, not the secret")}
 	} else if path != "" {
-		s, err := secret.Read(path)
+		s, err := f.read(path)
 		if err != nil {
 			return nil, &flagValueError{"secretFile", err}
 		}
@@ -111,7 +123,7 @@ func (f *secretFlag) find() (*secret.Secret, error) {
 	if s != nil || err != nil {
 		return s, err
 	}
-	if s, err = secret.Read(usualSecret); errors.Is(err, fs.ErrNotExist) {
+	if s, err = f.read(usualSecret); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	return s, err
@@ -125,7 +137,7 @@ func (f *secretFlag) ofServer(dir string, alone bool, logger *slog.Logger) (*sec
 		return s, err
 	}
 	path := filepath.Join(dir, secretName)
-	if s, err = secret.Read(path); !errors.Is(err, fs.ErrNotExist) {
+	if s, err = f.read(path); !errors.Is(err, fs.ErrNotExist) {
 		return s, err
 	}
 	if !alone {

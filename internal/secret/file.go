@@ -14,8 +14,8 @@ import (
 // maxFileBytes is more than any secret has: a file that is longer is another one.
 const maxFileBytes = 8192
 
-// Read reads a secret from its file. One that others than its owner can read is refused. Errors: fs.ErrNotExist,
-// ErrMalformed, ErrNewer.
+// Read reads a secret from its file. A file that all users can read or write is refused; access of its group is not, see
+// SharedWithGroup. Errors: fs.ErrNotExist, ErrMalformed, ErrNewer.
 func Read(path string) (*Secret, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -26,8 +26,8 @@ func Read(path string) (*Secret, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("other users of this machine can read the secret in %[1]s: chmod 600 %[1]s", path)
+	if info.Mode().IsRegular() && info.Mode().Perm()&0o006 != 0 {
+		return nil, fmt.Errorf("all users of this machine can read or change the secret in %[1]s: chmod 600 %[1]s", path)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes))
 	if err != nil {
@@ -38,6 +38,13 @@ func Read(path string) (*Secret, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return s, nil
+}
+
+// SharedWithGroup reports whether the group of a file can read or write it. That deserves a warning and no more: Kubernetes gives
+// the group these rights on all files of a volume whenever it starts a pod with an fsGroup.
+func SharedWithGroup(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o060 != 0
 }
 
 // Write keeps a secret in a new file that only this user can read. It makes directories, and replaces no file:

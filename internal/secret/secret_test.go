@@ -168,11 +168,17 @@ func TestFiles(t *testing.T) {
 	if err := Write(path, New()); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("a secret was replaced: %v", err)
 	}
-	if err := os.Chmod(path, 0o640); err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := ReadOrMake(path); err == nil || !strings.Contains(err.Error(), "chmod 600 "+path) {
-		t.Error("readable by a group:", err)
+	for mode, want := range map[fs.FileMode]struct{ shared, refused bool }{
+		0o600: {}, 0o400: {}, 0o440: {shared: true}, 0o660: {shared: true}, 0o770 | fs.ModeSetgid: {shared: true},
+		0o604: {refused: true}, 0o602: {refused: true}, 0o664: {shared: true, refused: true},
+	} {
+		if err := os.Chmod(path, mode); err != nil {
+			t.Fatal(err)
+		}
+		_, _, err := ReadOrMake(path)
+		if (err != nil) != want.refused || err != nil && !strings.Contains(err.Error(), "chmod 600 "+path) || SharedWithGroup(path) != want.shared {
+			t.Errorf("mode %v: %v, shared: %v", mode, err, SharedWithGroup(path))
+		}
 	}
 	if err := errors.Join(os.Chmod(path, 0o600), os.WriteFile(path, []byte("hello"), 0o600)); err != nil {
 		t.Fatal(err)
