@@ -143,9 +143,9 @@ func newFiler() *cobra.Command {
 	return command
 }
 
-// gatewayBufferBytes has a whole chunk for each of the ten parts that the AWS tools send at once. With less, an object is cut into
+// gatewayBufferBytes has a whole chunk for each of sixteen uploads, and some memory left for further ones. With less, an object is cut into
 // more and smaller chunks.
-const gatewayBufferBytes = 48 << 20
+const gatewayBufferBytes = 80 << 20
 
 // runFiler opens the store and runs a filer on it until ctx ends, with an S3 gateway if g serves one.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {

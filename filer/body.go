@@ -99,11 +99,11 @@ func (f *Filer) open(r *call) (*content, error) {
 
 // openSmallForm reads a whole form into memory.
 func (f *Filer) openSmallForm(r *call, body io.Reader) (*content, error) {
-	buf, err := f.buffers.get(r.ctx, classOf(r.length()))
+	buf, err := f.windows.get(r.ctx, classOf(r.length()))
 	if err != nil {
 		return nil, err
 	}
-	release := func() { f.buffers.put(buf) }
+	release := func() { f.windows.put(buf) }
 	n, err := io.ReadFull(body, buf[:r.length()])
 	if err != nil {
 		release()

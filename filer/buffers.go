@@ -3,7 +3,9 @@ package filer
 import (
 	"context"
 	"errors"
+	"math/bits"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -13,16 +15,22 @@ import (
 var errBusy = errors.New("too many transfers are in flight: try again in a moment")
 
 const (
-	firstBufferBytes = 64 << 10 // what a body begins with; a client that is slow holds little
-	bufferWait       = 10 * time.Second
+	// windowBytes of a body are read at a time, into a buffer that the upload keeps to its end. It is all that a slow client holds
+	// when memory is short.
+	windowBytes = 64 << 10
+	// windowsBytes is the memory of all windows: enough for 2,048 large uploads.
+	windowsBytes = 128 << 20
+	bufferWait   = 10 * time.Second
 )
 
-// buffers is the memory of all chunks in flight. Whoever holds none waits for his turn; whoever holds one and wants
-// a larger or another one only gets it if it is there at once, so nobody who holds something waits, and there is
-// always progress. What is given back lies ready for reuse, and with what is in use never makes more than 1.25 times the total.
+// buffers is a bounded amount of memory. Requests wait for it in order. A request must not wait while it holds a buffer that only
+// it can give back. Returned buffers are kept for reuse. Those and the buffers in use never exceed 1.25 times the total.
 type buffers struct {
 	room  *semaphore.Weighted
 	total int64
+
+	shortages atomic.Uint64 // counts the calls of share that got less than they wanted
+	waiting   atomic.Int32  // calls of get that wait
 
 	mu        sync.Mutex
 	spare     map[int][][]byte // by capacity
@@ -39,6 +47,8 @@ func (p *buffers) get(ctx context.Context, n int) ([]byte, error) {
 	if b := p.try(n); b != nil {
 		return b, nil
 	}
+	p.waiting.Add(1)
+	defer p.waiting.Add(-1)
 	limited, cancel := context.WithTimeout(ctx, bufferWait)
 	defer cancel()
 	if err := p.room.Acquire(limited, int64(n)); err != nil {
@@ -48,6 +58,29 @@ func (p *buffers) get(ctx context.Context, n int) ([]byte, error) {
 		return nil, errBusy
 	}
 	return p.make(n), nil
+}
+
+// share is get for a buffer of up to want bytes.
+func (p *buffers) share(ctx context.Context, want int64) ([]byte, error) {
+	n := p.fair(want)
+	if n < want {
+		p.shortages.Add(1)
+	}
+	return p.get(ctx, int(n))
+}
+
+// fair returns how much of want an upload gets now: at most half of the free memory, but no less than a window. So some memory is
+// always left for the next upload, and uploads that ask again and again end up with about equal shares.
+func (p *buffers) fair(want int64) int64 {
+	for free := p.total - p.inUse(); want > windowBytes && want > free/2; {
+		want = powerOfTwo(want) / 2
+	}
+	return want
+}
+
+// shortSince reports whether a request waits for memory, or has got too little since shortages had this count.
+func (p *buffers) shortSince(count uint64) bool {
+	return p.waiting.Load() > 0 || p.shortages.Load() != count
 }
 
 // try returns a buffer of n bytes if there is room for it, else nil.
@@ -88,19 +121,18 @@ func (p *buffers) put(b []byte) {
 	p.room.Release(int64(len(b)))
 }
 
-// idle reports whether no memory is in use.
-func (p *buffers) idle() bool {
+// inUse returns the bytes of the buffers that were not given back.
+func (p *buffers) inUse() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.used == 0
+	return p.used
 }
 
+// idle reports whether no memory is in use.
+func (p *buffers) idle() bool { return p.inUse() == 0 }
+
 // crowded reports whether more than half of the memory is in use, besides the caller's own bytes.
-func (p *buffers) crowded(own int64) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.used-own > p.total/2
-}
+func (p *buffers) crowded(own int64) bool { return p.inUse()-own > p.total/2 }
 
 // classOf returns the size of the buffer for n bytes: a few sizes, so that they can be used again.
 func classOf(n int64) int {
@@ -110,3 +142,6 @@ func classOf(n int64) int {
 	}
 	return int(size)
 }
+
+// powerOfTwo returns the smallest one that is at least n, and at least a window.
+func powerOfTwo(n int64) int64 { return 1 << bits.Len64(uint64(max(n, windowBytes)-1)) }

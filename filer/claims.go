@@ -16,8 +16,11 @@ import (
 )
 
 const (
-	smallClaim     = 256 // fids in a claim for files that are not large
-	largeClaim     = 32  // and for chunks of several megabytes: they spread over volumes
+	smallClaim = 256 // fids in a claim for files that are not large
+	largeClaim = 32  // and for chunks of several megabytes: they spread over volumes
+	// stripes is how many claims large chunks use in turn. A volume writes and syncs one batch after the other, so several
+	// volumes keep the disk and the processors busy together.
+	stripes        = 4
 	largeFromBytes = 512 << 10
 	claimIdle      = 5 * time.Minute // after which what nobody uses is released
 )
@@ -27,7 +30,8 @@ type place struct {
 	collection, replication, ttl, dataCenter, rack, dataNode string
 
 	large  bool
-	bucket bool // of objects in S3 buckets
+	stripe uint32 // of large chunks, below stripes
+	bucket bool   // of objects in S3 buckets
 }
 
 func (at *place) options() client.AssignOptions {

@@ -19,7 +19,7 @@ type digests struct {
 // A reader hashes while it waits for the network, so it is done sooner. The filer is cheaper only with a second upload in flight.
 func (f *Filer) takeSHA256(r io.Reader, declared int64) *lanes.Stream {
 	signed, ok := r.(objects.Signed)
-	if !ok || declared < lanes.MinBytes || !lanes.SHA256.HasLanes() || f.buffers.idle() {
+	if !ok || declared < lanes.MinBytes || !lanes.SHA256.HasLanes() || f.windows.idle() {
 		return nil
 	}
 	return signed.DeferSHA256(f.sha256s)

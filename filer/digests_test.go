@@ -37,7 +37,7 @@ func TestSHA256IsTakenOver(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.company {
-				defer f.buffers.put(f.buffers.try(firstBufferBytes))
+				defer f.windows.put(f.windows.try(windowBytes))
 			}
 			content := random(c.size)
 			body := &signedBody{Reader: strings.NewReader(content)}

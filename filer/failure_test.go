@@ -355,8 +355,8 @@ func TestOrigins(t *testing.T) {
 
 // While others hold most of the memory, an upload uses its own buffer again, and does not read ahead into small ones.
 func TestChunksStayLargeInACrowd(t *testing.T) {
-	x := start(t, func(c *Config) { c.ChunkBytes, c.BufferBytes = 1<<20, 4<<20 })
-	defer x.filer.buffers.put(x.filer.buffers.try(5 << 19))
+	x := start(t, func(c *Config) { c.ChunkBytes, c.BufferBytes = 1<<20, 6<<20 })
+	defer x.filer.buffers.put(x.filer.buffers.try(7 << 19))
 	x.want(201, "PUT", "/large", random(6<<20))
 	x.settled(6)
 }

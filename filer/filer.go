@@ -36,7 +36,8 @@ type Filer struct {
 	store   store.Store
 	client  *client.Client // reads, assigns, deletes
 	uploads *client.Client // does not wait for a volume that refuses: there are others
-	buffers *buffers
+	buffers *buffers       // of chunks
+	windows *buffers       // that bodies are read into
 	md5s    *lanes.Pool
 	sha256s *lanes.Pool
 	copies  *copyBuffers
@@ -51,6 +52,8 @@ type Filer struct {
 	metrics *metrics
 	scrape  fasthttp.RequestHandler
 	deps    Deps
+
+	largeChunks atomic.Uint32 // that were begun; chooses their stripe
 
 	marks atomic.Pointer[marks]
 	rules atomic.Pointer[rules]
@@ -107,6 +110,7 @@ func New(cfg Config, deps Deps) (*Filer, error) {
 	f.claims = &claims{client: f.client, store: f.store, owner: newID(), life: cfg.ClaimTime, chores: f.chores,
 		now: f.now, open: make(map[place]*claim), fills: make(map[place]*fill)}
 	f.md5s, f.sha256s = lanes.NewPool(lanes.MD5), lanes.NewPool(lanes.SHA256)
+	f.windows = newBuffers(windowsBytes)
 	f.small, f.listings = newBuffers(smallReadsBytes), semaphore.NewWeighted(listedAtOnce)
 	f.rules.Store(&rules{})
 	f.storeless = outage.New(f.log, 0, "the store fails", "the store answers again")

@@ -120,7 +120,10 @@ func (f *Filer) sendFile(r *call, path store.Path, e *Entry) error {
 			return f.redirect(r, path, e)
 		}
 		if s.size <= smallReadBytes {
-			return f.sendSmall(r, s)
+			// If slow readers hold all such buffers, the file is streamed like a large one.
+			if buf := f.small.try(classOf(s.size)); buf != nil {
+				return f.sendSmall(r, s, buf)
+			}
 		}
 	}
 	s.open = func(start, length int64) (io.ReadCloser, error) {
@@ -215,16 +218,12 @@ func (r *call) send(s *shown, ranges []httprange.Range) error {
 	return nil
 }
 
-// sendSmall answers with a file that is one small blob.
-func (f *Filer) sendSmall(r *call, s *shown) error {
+// sendSmall answers with a file that is one small blob. It gives buf back to f.small.
+func (f *Filer) sendSmall(r *call, s *shown, buf []byte) error {
 	chunk := &s.e.Chunks[0]
 	reading := f.reads.begin()
 	defer f.reads.end(reading)
 	reading.hold(s.e.Chunks)
-	buf, err := f.small.get(r.ctx, classOf(chunk.Size))
-	if err != nil {
-		return err
-	}
 	data, err := f.client.GetBytes(r.ctx, chunk.FID.String(), buf)
 	if err == nil && int64(len(data)) != chunk.Size {
 		err = fmt.Errorf("%w: %s: %s has %d bytes instead of %d", errChunk, s.path, chunk.FID, len(data), chunk.Size)

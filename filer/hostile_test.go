@@ -93,10 +93,9 @@ func TestManySmallForms(t *testing.T) {
 	}
 }
 
-// A client that is slow gives the memory of a chunk back before the chunk is full, and holds up no reads.
+// After FillTime a chunk is stored as far as it has come, also while the client sends nothing.
 func TestSlowUpload(t *testing.T) {
 	x := start(t, func(c *Config) { c.FillTime = time.Millisecond })
-	x.want(201, "PUT", "/small", "read me")
 	puts := func() (n int) {
 		for _, v := range x.cluster.servers {
 			v.mu.Lock()
@@ -105,31 +104,23 @@ func TestSlowUpload(t *testing.T) {
 		}
 		return n
 	}
-	before, sent := puts(), 0
+	content := random(windowBytes + 5)
 	r, w := io.Pipe()
 	done := make(chan reply, 1)
 	go func() { done <- x.do("PUT", "/slow", r) }()
-	waitFor(t, "a chunk is stored before it is full", func() error {
-		n, err := io.WriteString(w, "drop ")
-		if sent += n; err != nil || puts() == before {
-			return fmt.Errorf("none yet: %w", err)
+	_, _ = io.WriteString(w, content)
+	waitFor(t, "a chunk is stored before it is full, and its memory is free", func() error {
+		if puts() == 0 || !x.filer.buffers.idle() {
+			return errors.New("not yet")
 		}
 		return nil
 	})
-	waitFor(t, "a slow upload holds little", func() error { // once the chunk's answer has come
-		if !x.filer.buffers.room.TryAcquire(x.filer.buffers.total - 64<<10) {
-			return errors.New("it holds more")
-		}
-		return nil
-	})
-	x.want(200, "GET", "/small", "")
-	x.filer.buffers.room.Release(x.filer.buffers.total - 64<<10)
 	_ = w.Close()
 	if got := <-done; got.status != 201 {
 		t.Fatalf("%d %s %v", got.status, got.body, got.err)
 	}
-	if got := x.want(200, "GET", "/slow", ""); got.body != strings.Repeat("drop ", sent/5) {
-		t.Errorf("%d bytes came back, %d were sent", len(got.body), sent)
+	if got := x.want(200, "GET", "/slow", ""); got.body != content {
+		t.Errorf("%d bytes came back, %d were sent", len(got.body), len(content))
 	}
 }
 

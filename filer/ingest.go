@@ -43,22 +43,21 @@ func (f *Filer) ingest(ctx context.Context, r io.Reader, declared int64, at plac
 		return in, err
 	}
 	sha256 := f.takeSHA256(r, declared)
-	first, err := f.buffers.get(ctx, firstBuffer(declared, chunkBytes))
+	buf, err := f.windows.get(ctx, windowFor(declared))
 	if err != nil {
 		return ingested{}, err
 	}
-	buf, n, ended, err := f.fill(r, first, chunkBytes)
-	if err != nil {
-		f.buffers.put(buf)
-		return ingested{}, fmt.Errorf("%w: %w", errSource, err)
+	defer f.windows.put(buf)
+	w := &window{r: r, data: buf}
+	if err := w.fill(); err != nil {
+		return ingested{}, err
 	}
-	guessed := guess(mime, buf[:n])
+	guessed := guess(mime, w.data)
 	var in ingested
-	if ended {
-		in, err = f.ingestOne(ctx, buf[:n], sha256, at, mime+guessed)
-		f.buffers.put(buf)
+	if w.ended && int64(len(w.data)) <= chunkBytes {
+		in, err = f.ingestOne(ctx, w.data, sha256, at, mime+guessed)
 	} else {
-		in, err = f.ingestMany(ctx, r, buf, n, sha256, at, chunkBytes)
+		in, err = f.ingestLarge(ctx, w, declared, sha256, at, chunkBytes, mime+guessed)
 	}
 	in.mime = guessed
 	return in, err
@@ -78,54 +77,31 @@ func guess(mime string, head []byte) string {
 	return ""
 }
 
-// firstBuffer returns the size of the buffer that a body begins with.
-func firstBuffer(declared, chunkBytes int64) int {
-	n := int64(firstBufferBytes)
-	if declared >= 0 && declared < n {
-		n = declared + 1 // one more, to see the end
-	}
-	return classOf(min(n, chunkBytes))
+// A window is the piece of a body that was read last.
+type window struct {
+	r     io.Reader
+	data  []byte
+	ended bool // nothing follows data
 }
 
-// fill reads into buf until a chunk is full, the body ends, there is no memory for a larger buffer, or FillTime is
-// over: so the memory that a slow client holds is small. The buffer that it returns takes the place of buf, also on an
-// error.
-func (f *Filer) fill(r io.Reader, buf []byte, chunkBytes int64) (_ []byte, n int, ended bool, err error) {
-	begun := time.Now()
-	for {
-		limit := int(min(int64(len(buf)), chunkBytes))
-		for n < limit {
-			m, err := r.Read(buf[n:limit])
-			n += m
-			if err == io.EOF {
-				return buf, n, true, nil
-			}
-			if err != nil {
-				return buf, n, false, err
-			}
-			if n > 0 && time.Since(begun) > f.cfg.FillTime {
-				return buf, n, false, nil
-			}
-		}
-		if int64(n) >= chunkBytes {
-			return buf, n, false, nil
-		}
-		larger := f.buffers.try(bufferFor(int64(n)*4, chunkBytes))
-		if larger == nil {
-			return buf, n, false, nil
-		}
-		copy(larger, buf[:n])
-		f.buffers.put(buf)
-		buf = larger
+// windowFor returns the size of the window for a body of a declared length.
+func windowFor(declared int64) int {
+	if declared >= 0 && declared < windowBytes {
+		return classOf(declared + 1) // one more, to see the end
 	}
+	return windowBytes
 }
 
-// bufferFor returns the size of a buffer for n bytes of a chunk: no more than the chunk's.
-func bufferFor(n, chunkBytes int64) int {
-	if n >= chunkBytes {
-		return int(chunkBytes)
+// fill reads the next piece: until the window is full, or the body ends.
+func (w *window) fill() error {
+	for w.data = w.data[:0]; len(w.data) < cap(w.data) && !w.ended; {
+		n, err := w.r.Read(w.data[len(w.data):cap(w.data)])
+		w.data = w.data[:len(w.data)+n]
+		if w.ended = err == io.EOF; err != nil && !w.ended {
+			return fmt.Errorf("%w: %w", errSource, err)
+		}
 	}
-	return min(classOf(n), int(chunkBytes))
+	return nil
 }
 
 // ingestOne uploads a content that is a single chunk, or none if it is empty.
@@ -176,35 +152,28 @@ type conveyor struct {
 	err    error // the first failure
 }
 
-// ingestMany uploads the n bytes of buf, which is given away, and all that r yields besides.
-func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, sha256 *lanes.Stream, at place, chunkBytes int64) (ingested, error) {
-	at.large = true
+// ingestLarge uploads what the window holds, and the rest of its body.
+func (f *Filer) ingestLarge(ctx context.Context, w *window, declared int64, sha256 *lanes.Stream, at place, chunkBytes int64, mime string) (ingested, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	v := &conveyor{f: f, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sums: digests{f.md5s.New(), sha256}}
-	var size int64
-	var err error
-	for ended := false; ; {
-		size += int64(n)
-		want := chunkBytes
-		if n < len(buf) { // it is slow
-			want = min(want, int64(classOf(max(2*int64(n), firstBufferBytes))))
+	v.at.large = true
+	c := &chunker{conveyor: v, buffers: f.buffers, chunkBytes: chunkBytes, want: chunkBytes, declared: declared, fillTime: f.cfg.FillTime}
+	err := c.write(ctx, w.data)
+	for err == nil && !w.ended {
+		if err = w.fill(); err == nil {
+			err = c.write(ctx, w.data)
 		}
-		v.send(ctx, buf, n)
-		if ended {
-			break
-		}
-		if buf, err = f.nextBuffer(ctx, v, want); err != nil {
-			break
-		}
-		buf, n, ended, err = f.fill(r, buf, chunkBytes)
-		if err != nil {
-			err = fmt.Errorf("%w: %w", errSource, err)
-		}
-		if err != nil || n == 0 {
-			f.buffers.put(buf)
-			break
-		}
+	}
+	switch last := c.finish(); {
+	case last == nil:
+	case err != nil:
+		f.buffers.put(last)
+	case int64(len(last)) == c.size:
+		defer f.buffers.put(last)
+		return f.ingestOne(ctx, last, sha256, at, mime)
+	default:
+		v.send(ctx, last)
 	}
 	if err != nil {
 		cancel()
@@ -217,20 +186,20 @@ func (f *Filer) ingestMany(ctx context.Context, r io.Reader, buf []byte, n int, 
 		f.claims.abandon(used(v.slots)...)
 		return ingested{}, err
 	}
-	return ingested{chunks: v.chunks, slots: v.slots, size: size, md5: v.sums.sumMD5()}, nil
+	return ingested{chunks: v.chunks, slots: v.slots, size: c.size, md5: v.sums.sumMD5()}, nil
 }
 
-// nextBuffer waits until fewer than uploadsAtOnce chunks are on their way, and returns memory for the next one: as much
-// as is wanted if that is there, else a little, which nobody has to wait long for. This request holds no buffer that is
-// not on its way and freed by itself.
-func (f *Filer) nextBuffer(ctx context.Context, v *conveyor, want int64) ([]byte, error) {
+// nextBuffer waits until fewer than uploadsAtOnce chunks are on their way, and returns memory for the next one, want bytes at
+// most. This request holds no other buffer of a chunk that is not on its way and freed by itself.
+func (v *conveyor) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 	select {
 	case v.tokens <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	<-v.tokens // send takes it again
-	if f.buffers.crowded(int64(len(v.tokens)) * want) {
+	buffers := v.f.buffers
+	if buffers.crowded(int64(len(v.tokens))*want) || buffers.fair(want) < want {
 		// Reading ahead would leave only small buffers for this upload and others. Each becomes a chunk, with a sync now and a
 		// look-up at every read.
 		v.group.Wait()
@@ -238,16 +207,13 @@ func (f *Filer) nextBuffer(ctx context.Context, v *conveyor, want int64) ([]byte
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if b := f.buffers.try(int(want)); b != nil {
-		return b, nil
-	}
-	return f.buffers.get(ctx, bufferFor(firstBufferBytes, want))
+	return buffers.share(ctx, want)
 }
 
 // send uploads a chunk in the background, and gives its buffer back.
-func (v *conveyor) send(ctx context.Context, buf []byte, n int) {
+func (v *conveyor) send(ctx context.Context, buf []byte) {
 	v.tokens <- struct{}{}
-	hashed := v.sums.add(buf[:n])
+	hashed := v.sums.add(buf)
 	i := len(v.chunks)
 	v.mu.Lock()
 	v.chunks, v.slots = append(v.chunks, Chunk{}), append(v.slots, slot{})
@@ -258,7 +224,7 @@ func (v *conveyor) send(ctx context.Context, buf []byte, n int) {
 			v.f.buffers.put(buf)
 			<-v.tokens
 		}()
-		c, s, err := v.f.uploadChunk(ctx, buf[:n], v.at, "")
+		c, s, err := v.f.uploadChunk(ctx, buf, v.at, "")
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		v.chunks[i], v.slots[i] = c, s
@@ -293,6 +259,9 @@ func (f *Filer) uploadChunk(ctx context.Context, data []byte, at place, mime str
 		pairs = m.object
 	}
 	b := client.Blob{Data: data, Mime: mime, TTL: at.ttl, Pairs: pairs}
+	if at.large {
+		at.stripe = f.largeChunks.Add(1) % stripes
+	}
 	var avoid blob.VolumeID
 	var last error
 	for attempt := range uploadAttempts {

@@ -84,7 +84,7 @@ func TestPartsAtTheSameTime(t *testing.T) {
 				}
 				body := &told{text: strings.NewReader(data), begun: func() {
 					if i == 0 && older != "" {
-						for !x.filer.buffers.busy() { // so far the request may only lie in the socket
+						for !x.filer.windows.busy() { // so far the request may only lie in the socket
 							runtime.Gosched()
 						}
 						close(begun)

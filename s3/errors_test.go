@@ -21,6 +21,7 @@ func TestFailuresBelow(t *testing.T) {
 		text   string
 	}{
 		{objects.ErrGone, 500, "a part of the object is missing"},
+		{objects.ErrBusy, 503, "<Code>SlowDown</Code>"},
 		{client.ErrNoFreeVolumes, 503, "volume servers are down, or their disks or slots are full"},
 	} {
 		g.blobs.before(func(context.Context) error { return c.err })
