@@ -51,7 +51,7 @@ type largeFile struct {
 func (m *Master) submitLarge(ctx *fasthttp.RequestCtx, body io.ReadCloser) {
 	defer body.Close()
 	s, err := m.storeLarge(ctx, body)
-	if errors.Is(err, httpx.ErrBodyTimeout) || errors.Is(err, httpx.ErrBodyBroken) {
+	if errors.Is(err, httpx.ErrBodyTimeout) || errors.Is(err, httpx.ErrBodyBroken) || errors.Is(err, httpx.ErrBusy) {
 		ctx.SetConnectionClose()
 	}
 	m.answerSubmit(ctx, &s, err)
@@ -80,14 +80,15 @@ func (m *Master) storeLarge(ctx *fasthttp.RequestCtx, body io.Reader) (submissio
 		return submission{}, err
 	}
 	defer chunk.Release()
-	file, err := upload.OpenFile(body, upload.Header{
+	watched := chunk.Watch(ctx, body)
+	file, err := upload.OpenFile(watched, upload.Header{
 		ContentType: h.ContentType(), ContentDisposition: h.Peek(fasthttp.HeaderContentDisposition),
 		ContentEncoding: h.ContentEncoding(), ContentMD5: h.Peek("Content-Md5"),
 	})
 	if err != nil {
 		return submission{}, bodyError(err)
 	}
-	s, err := f.store(file, body, chunk.Bytes, putHeaders(ctx, nil))
+	s, err := f.store(file, watched, chunk.Bytes, putHeaders(ctx, nil))
 	if err != nil {
 		f.removeChunks()
 	}
@@ -283,7 +284,7 @@ func bodyError(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("%w: %w", httpx.ErrBodyTimeout, err)
 	}
-	for _, kind := range [...]error{upload.ErrMalformed, upload.ErrTruncated, upload.ErrNoPart, upload.ErrManyFiles,
+	for _, kind := range [...]error{httpx.ErrBusy, upload.ErrMalformed, upload.ErrTruncated, upload.ErrNoPart, upload.ErrManyFiles,
 		upload.ErrDigest, upload.ErrNotGzip, upload.ErrCoding} {
 		if errors.Is(err, kind) {
 			return err

@@ -17,7 +17,7 @@ var (
 	ErrBodyBroken  = errors.New("body broken")             // 400; the connection closes
 )
 
-// growStepBytes is the unit in which a large body takes its budget as it arrives.
+// growStepBytes is the largest unit in which a large body takes its budget as it arrives.
 const growStepBytes = 1 << 20
 
 // A Body is a request's body in memory that counts against a Budget until Release.
@@ -58,7 +58,7 @@ func (b *Body) Release() {
 
 // ReadBody reads the request's body, of declared length or chunked, of limitBytes at most (and never more
 // than the whole budget). A body of up to 128 KiB takes its memory from the budget before it is read, a larger
-// one in steps of 1 MiB as it really arrives. ReadBody may wait for the client and for the budget. The
+// one in steps of up to 1 MiB as it really arrives. ReadBody may wait for the client and for the budget. The
 // error is one of ErrTooLarge, ErrBusy, ErrBodyTimeout and ErrBodyBroken, wrapped; then there is nothing to
 // release, and Fail answers it.
 func ReadBody(ctx *fasthttp.RequestCtx, budget *Budget, limitBytes int64) (*Body, error) {
@@ -99,7 +99,7 @@ func readUpTo(ctx *fasthttp.RequestCtx, budget *Budget, limit int) (b *Body, mor
 		b, err = readLarge(src, budget, length)
 	}
 	if err != nil {
-		if errors.Is(err, ErrBodyTimeout) || errors.Is(err, ErrBodyBroken) {
+		if errors.Is(err, ErrBodyTimeout) || errors.Is(err, ErrBodyBroken) || errors.Is(err, errEvicted) {
 			ctx.SetConnectionClose()
 		}
 		return nil, false, err
@@ -147,6 +147,8 @@ func (s source) into(p []byte) (n int, end bool, err error) {
 		switch {
 		case err == io.EOF:
 			return n, true, nil
+		case errors.Is(err, errEvicted):
+			return n, false, err
 		case isTimeout(err):
 			return n, false, fmt.Errorf("%w after %d bytes", ErrBodyTimeout, n)
 		case err != nil:
@@ -171,7 +173,7 @@ func readSmall(src source, budget *Budget, length int) (*Body, error) {
 	err := b.extend(src, min(len(b.heap), int(budget.total)))
 	if err == nil {
 		var n int
-		if n, _, err = src.into(b.heap[:length]); err == nil && n < length {
+		if n, _, err = b.watch(src).into(b.heap[:length]); err == nil && n < length {
 			err = ErrBodyBroken
 		}
 	}
@@ -208,7 +210,7 @@ func readLarge(src source, budget *Budget, length int) (*Body, error) {
 // written; the budget follows in steps.
 func (b *Body) fill(src source, n, want int) (_ int, end bool, err error) {
 	for n < want && !end {
-		next := min(n+growStepBytes, want)
+		next := min(n+min(max(n, maxHeapBytes), growStepBytes), want) // a client that has sent little holds little
 		if more := min(next, int(b.budget.total)) - int(b.claim.held); more > 0 {
 			if err := b.extend(src, more); err != nil {
 				return n, false, err
@@ -216,7 +218,7 @@ func (b *Body) fill(src source, n, want int) (_ int, end bool, err error) {
 		}
 		b.kmem.resident = max(b.kmem.resident, next)
 		var m int
-		if m, end, err = src.into(b.kmem.mem[n:next]); err != nil {
+		if m, end, err = b.watch(src).into(b.kmem.mem[n:next]); err != nil {
 			return n, false, err
 		}
 		n += m
@@ -234,7 +236,7 @@ func readChunked(src source, budget *Budget, limit int) (_ *Body, more bool, err
 		b.Release()
 		return nil, false, err
 	}
-	n, end, err := src.into(b.heap[:min(maxHeapBytes, limit+1)])
+	n, end, err := b.watch(src).into(b.heap[:min(maxHeapBytes, limit+1)])
 	if err == nil && !end && n <= limit {
 		big := &Body{budget: budget}
 		big.inUse.Store(true)

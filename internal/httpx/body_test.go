@@ -173,7 +173,7 @@ func TestDeclaredIsNotHeld(t *testing.T) {
 	for range 6 {
 		idlers = append(idlers, dial(t, s.addr).send(put(8<<20)+"x"))
 	}
-	eventually(t, "six bodies have begun", func() bool { return budget.InUse() == 6*growStepBytes })
+	eventually(t, "six bodies have begun", func() bool { return budget.InUse() == 6*maxHeapBytes })
 	dial(t, s.addr).send(put(1<<20)+strings.Repeat("x", 1<<20)).read("PUT").want(t, 201)
 	for _, c := range idlers {
 		_ = c.Close()
@@ -184,13 +184,13 @@ func TestDeclaredIsNotHeld(t *testing.T) {
 func TestBusy(t *testing.T) {
 	budget := NewBudget(1<<20, time.Millisecond)
 	s := start(t, Config{Handler: echoSize(budget, 1<<20)})
-	holder := dial(t, s.addr).send(put(1<<20) + "x")
+	holder := dial(t, s.addr).send(put(1<<20) + strings.Repeat("x", 1<<20-1))
 	eventually(t, "the budget is used up", func() bool { return budget.InUse() == 1<<20 })
 	c := dial(t, s.addr).send(put(5) + "hello")
 	if r := c.read("PUT").want(t, 429); r.Header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
-	holder.send(strings.Repeat("x", 1<<20-1)).read("PUT").want(t, 201)
+	holder.send("x").read("PUT").want(t, 201)
 	c.send(put(5)+"hello").read("PUT").want(t, 201)
 }
 

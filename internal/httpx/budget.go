@@ -20,7 +20,7 @@ const (
 // while it waits. Bodies that have begun hold what has arrived, so they could block each other; when
 // everything in use is held by bodies that wait, the youngest of them is given up (ErrBusy) for the oldest,
 // until the oldest can go on. The oldest always ends that way, so there is always progress. Nobody waits
-// longer than the Budget's wait.
+// longer than the Budget's wait. Meanwhile bodies of slow clients are given up: see evictSlow.
 type Budget struct {
 	total int64
 	wait  time.Duration
@@ -30,8 +30,10 @@ type Budget struct {
 	shelf shelf
 
 	mu        sync.Mutex
-	growers   []*waiter // hold some already, by age
-	newcomers []*waiter // hold nothing, in order of arrival
+	growers   []*waiter             // hold some already, by age
+	newcomers []*waiter             // hold nothing, in order of arrival
+	reading   map[*arrival]struct{} // bodies that wait for their clients
+	evictedAt time.Time             // when evictSlow last ran
 }
 
 // A claim is what one body holds of the budget.
@@ -55,7 +57,7 @@ func NewBudget(bytes int64, wait time.Duration) *Budget {
 	if wait <= 0 {
 		wait = defaultBudgetWait
 	}
-	b := &Budget{total: bytes, wait: wait}
+	b := &Budget{total: bytes, wait: wait, reading: map[*arrival]struct{}{}}
 	b.free.Store(bytes)
 	b.shelf.most = int(bytes / 4)
 	return b
@@ -127,10 +129,17 @@ func (b *Budget) await(c *claim, n int64) error {
 
 	timer := time.NewTimer(b.wait)
 	defer timer.Stop()
-	select {
-	case err := <-w.ready:
-		return err
-	case <-timer.C:
+	look := time.NewTicker(evictEvery)
+	defer look.Stop()
+	for late := false; !late; {
+		select {
+		case err := <-w.ready:
+			return err
+		case <-look.C:
+			b.evictSlow()
+		case <-timer.C:
+			late = true
+		}
 	}
 	b.mu.Lock()
 	if b.removeLocked(w) {
