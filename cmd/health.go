@@ -1,0 +1,127 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+func newHealth() *cobra.Command {
+	var (
+		caFile, certFile, keyFile string
+		timeout                   time.Duration
+	)
+	command := &cobra.Command{
+		Use:   "health [flags] [host:port|URL ...]",
+		Short: "Check that servers are ready, as the health check of a container.",
+		Long: "Check that servers are ready: print one line, and exit with 0 if all are, otherwise with 1. It asks /readyz, unless a URL " +
+			"has another path. Without arguments it checks every port of the weed servers that run in this container or on this machine, " +
+			"and does not verify their certificates.",
+		Example: "weed health\n" +
+			"weed health 10.0.0.1:9333 10.0.0.4:8080/healthz\n" +
+			"weed health -tls.ca=ca.crt https://s3.example.com:8333",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if timeout <= 0 {
+				return &flagValueError{"timeout", fmt.Errorf("%v is not a time above 0", timeout)}
+			}
+			// A local server is reached by an address that its certificate does not name, and gets nothing confidential.
+			config := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: len(args) == 0 && caFile == ""} //nolint:gosec // see above
+			if caFile != "" {
+				if config.RootCAs, err = readAuthorities(caFile); err != nil {
+					return &flagValueError{"tls.ca", err}
+				}
+			}
+			if certFile+keyFile != "" {
+				pair, err := readKeyPair(certFile, keyFile)
+				if err != nil {
+					return &flagValueError{"tls.cert", err}
+				}
+				config.Certificates = []tls.Certificate{pair}
+			}
+			targets, err := healthTargets(args)
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, fmt.Errorf("no response within %v", timeout))
+			defer cancel()
+			var ready []string
+			for _, target := range targets {
+				if err := target.check(ctx, &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}); err != nil {
+					return fmt.Errorf("%s is not ready: %w", target.name, err)
+				}
+				ready = append(ready, target.name)
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "ready:", strings.Join(ready, ", "))
+			return err
+		},
+	}
+	flags := command.Flags()
+	flags.DurationVar(&timeout, "timeout", 4*time.Second, "The `time` within which all servers must respond.")
+	flags.StringVar(&caFile, "tls.ca", "", "Verify certificates with the authorities in this PEM `file` instead of the system's.")
+	flags.StringVar(&certFile, "tls.cert", "", "Show the client certificate in this PEM `file`, for servers that require one.")
+	flags.StringVar(&keyFile, "tls.key", "", "The `file` with the key of -tls.cert.")
+	return command
+}
+
+// healthTarget is a page that responds with 200 while a server is ready.
+type healthTarget struct {
+	name string
+	url  url.URL // without a scheme the server chooses
+}
+
+// healthTargets returns the servers that the arguments name, or else the local ones.
+func healthTargets(args []string) (targets []healthTarget, err error) {
+	if len(args) == 0 {
+		return localServers("/proc")
+	}
+	for _, arg := range args {
+		text := arg
+		if !strings.Contains(arg, "://") {
+			text = "//" + arg
+		}
+		u, err := url.Parse(text)
+		if err != nil || u.Host == "" || u.Scheme == "" && u.Port() == "" || u.Scheme != "" && u.Scheme != "http" && u.Scheme != "https" {
+			return nil, fmt.Errorf("%q is neither host:port nor a URL with http:// or https://", arg)
+		}
+		u.Path = cmp.Or(strings.TrimSuffix(u.Path, "/"), "/readyz")
+		targets = append(targets, healthTarget{u.Host, *u})
+	}
+	return targets, nil
+}
+
+func (t healthTarget) check(ctx context.Context, transport http.RoundTripper) error {
+	u := t.url
+	u.Scheme = cmp.Or(u.Scheme, "http")
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
+	if err != nil {
+		return err
+	}
+	response, err := transport.RoundTrip(request)
+	if op := new(net.OpError); errors.As(err, &op) && op.Op == "dial" {
+		return op.Err // the caller names the address
+	} else if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK {
+		return nil
+	}
+	var body struct{ Error string }
+	_ = json.NewDecoder(io.LimitReader(response.Body, 4<<10)).Decode(&body) // without a reason the status says enough
+	if t.url.Scheme == "" && strings.Contains(body.Error, "speaks TLS only") {
+		t.url.Scheme = "https"
+		return t.check(ctx, transport)
+	}
+	return errors.New(strings.TrimSuffix(response.Status+": "+body.Error, ": "))
+}
