@@ -25,6 +25,7 @@ const idxDirUsage = "The `directory` in which SeaweedFS has kept index files. Th
 // volumeFlags are the flags of a volume server without those of nodeFlags. Their names begin with prefix:
 // nothing, or "volume." within `weed server`.
 type volumeFlags struct {
+	flags                   *pflag.FlagSet
 	prefix                  string
 	port                    int
 	publicURL               string
@@ -41,12 +42,12 @@ type volumeFlags struct {
 }
 
 func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
-	f.prefix = prefix
+	f.flags, f.prefix = flags, prefix
 	flags.IntVar(&f.port, prefix+"port", 8080, "The `port` to listen on.")
 	flags.StringVar(&f.publicURL, prefix+"publicUrl", "", "The `host:port` that clients are sent to, by default -ip and "+
 		"the port; for servers behind a forwarded port or a public name.")
 	flags.StringVar(&f.max, prefix+"max", "0", "A comma `list`: how many volumes each directory of -dir may hold. One "+
-		"number goes for all directories; 0 goes by the room on the disk, one for every 256 MB and 7 at least.")
+		"number goes for all directories; 0 goes by the room on the disk, one for every 256 MB and more on small disks.")
 	flags.StringVar(&f.idxDir, prefix+"dir.idx", "", idxDirUsage)
 	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "DefaultDataCenter", "The `name` of the data center that this "+
 		"server stands in; copies are placed by it.")
@@ -59,7 +60,8 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	flags.IntVar(&f.concurrentUploadLimitMB, prefix+"concurrentUploadLimitMB", 256, "The memory, in `MB`, for uploads "+
 		"in flight; more uploads wait, then are refused.")
 	flags.Float64Var(&f.minFreePercent, prefix+"minFreeSpacePercent", 1, "Take no new files on a disk with less than "+
-		"so many `percent` free: that room is for freeing what deleted files take. 0 fills the disk.")
+		"so many `percent` free: a vacuum needs that space. 0 fills the disk. Without this flag up to 10 percent stay free "+
+		"where the largest volume needs that, and a volume is full at a sixteenth of its disk.")
 	flags.BoolVar(&f.readRedirect, prefix+"read.redirect", true, "Send a client that reads a volume which is not here "+
 		"to a server that has it, instead of answering 404.")
 	flags.BoolVar(&f.fixOrientation, prefix+"images.fix.orientation", false, "Turn JPEG pictures upright as they are "+
@@ -107,6 +109,7 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 	}
 	cfg.MinFreePercent, err = percent(f.prefix+"minFreeSpacePercent", f.minFreePercent)
 	check(err)
+	cfg.ReserveForVacuum = !f.flags.Changed(f.prefix + "minFreeSpacePercent")
 	if f.scrubMBps != 0 {
 		cfg.ScrubBytesPerSecond, err = megabytes(f.prefix+"scrubMBps", f.scrubMBps, 1<<20)
 		check(err)

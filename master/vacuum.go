@@ -29,6 +29,8 @@ const (
 	followRetry = 10 * time.Second
 	// indexEntryBytes is what a volume's index file takes for each blob.
 	indexEntryBytes = 16
+	// holeLossBytes is what a hole leaves of a deleted blob on average: the blocks that it shares with its neighbours.
+	holeLossBytes = 4 << 10
 	// reportTimeout bounds how long a vacuum that is asked for waits for reports.
 	reportTimeout = 3 * time.Second
 )
@@ -147,6 +149,7 @@ type garbage struct {
 
 	sizeBytes, deletedBytes uint64
 	copyBytes               uint64 // what the new log and its index take beside the old ones
+	holeBytes               uint64 // about what holes in the deleted blobs would free
 }
 
 // share returns how much of the volume is garbage.
@@ -191,11 +194,7 @@ func (t *term) vacuum(threshold float64, all []garbage, passed func(garbage, err
 	each(len(servers), func(i int) {
 		slices.SortStableFunc(servers[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
 		for _, at := range servers[i] {
-			err := t.roomFor(at)
-			if err == nil {
-				err = t.vacuumVolume(at)
-			}
-			if err != nil {
+			if err := t.vacuumIfRoom(at); err != nil {
 				passed(at, err)
 			}
 		}
@@ -225,6 +224,7 @@ func (t *term) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage {
 	at := garbage{id: v.ID, primary: string(v.Primary), server: string(v.Primary), extent: topology.ExtentOf(info),
 		complete: len(v.Members) >= v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
 	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
+	at.holeBytes = at.deletedBytes - min(at.deletedBytes, holeLossBytes*info.DeleteCount)
 	for _, m := range v.Members {
 		if m == v.Primary {
 			continue
@@ -364,7 +364,7 @@ func (t *term) vacuumByItself() {
 				return // it is looked at again at the next pulse
 			case errors.As(err, &noRoom):
 				reason, retry = noRoom.place(), followRetry // the figures change all the time
-			case at.lags:
+			case at.lags, errors.Is(err, errAway): // a full disk must not wait long after the copy is back
 				retry = followRetry
 			}
 			mu.Lock()

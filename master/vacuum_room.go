@@ -2,6 +2,7 @@ package master
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -36,11 +37,24 @@ func megabytes(n uint64) string {
 	return fmt.Sprintf("%d MB", n/mb)
 }
 
+// vacuumIfRoom vacuums a volume whose copy fits, if need be with the help of holes. Only its servers know what holes
+// really free. So if they fail, the error is a *noRoomError, too.
+func (t *term) vacuumIfRoom(at garbage) error {
+	if err := t.roomFor(at, at.holeBytes); err != nil {
+		return err
+	}
+	if err := t.vacuumVolume(at); err != nil {
+		return errors.Join(t.roomFor(at, 0), err)
+	}
+	return nil
+}
+
 // roomFor returns a *noRoomError unless each copy of a volume can be compacted on its disk, as far as the servers tell.
 // All of them are asked before the first one begins: else some copies would be compacted and others not.
-func (t *term) roomFor(at garbage) error {
+func (t *term) roomFor(at garbage, holeBytes uint64) error {
 	for _, server := range at.servers() {
-		if disk := t.tree.Presence(at.id, server).Disk; disk != nil && disk.CopyBytes < at.copyBytes {
+		disk := t.tree.Presence(at.id, server).Disk
+		if disk != nil && disk.CopyBytes < at.copyBytes && (!disk.Punches || disk.CopyBytes+holeBytes < at.copyBytes) {
 			return &noRoomError{server: t.addressOf(state.ServerID(server)), disk: *disk, needBytes: at.copyBytes}
 		}
 	}

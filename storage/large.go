@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime"
 	"sync"
 	"time"
+	"weak"
 
 	"weed/internal/blob"
 	"weed/internal/vfs"
@@ -38,6 +40,7 @@ func (b *Blob) ReadAt(p []byte, offset int64) (int, error) {
 	if err := record.ReadFull(b.content.dat, p, b.DataOffset+offset); err != nil {
 		return 0, b.v.closedError(err)
 	}
+	runtime.KeepAlive(b) // see readers
 	return len(p), nil
 }
 
@@ -54,6 +57,8 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 	if _, err = f.Seek(b.DataOffset+offset, 0); err != nil {
 		return nil, true, errors.Join(err, f.Close())
 	}
+	b.v.readers.add(reader{dataOffset: b.DataOffset, file: weak.Make(f)})
+	runtime.KeepAlive(b) // until the descriptor stands in for it
 	return f, true, nil
 }
 
@@ -65,10 +70,14 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 // Errors are those of Get.
 func (v *Volume) Open(key blob.Key, cookie blob.Cookie) (*Blob, error) {
 	b, place, err := v.stat(key, cookie)
-	if err == nil {
-		err = v.verify(b, place)
-	}
 	if err != nil {
+		return nil, err
+	}
+	v.readers.add(reader{dataOffset: b.DataOffset, blob: weak.Make(b)})
+	if now, _, ok := b.content.find(key); !ok || uint32(now/record.Alignment) != place { // deleted or replaced before the reader was known
+		return v.Open(key, cookie)
+	}
+	if err := v.verify(b, place); err != nil {
 		return nil, err
 	}
 	return b, nil

@@ -83,6 +83,7 @@ func (l *Log) install(s *Successor, published int64) error {
 		v.turnReadOnly(CauseDamaged, err)
 	}
 	v.content.Store(s.content)
+	v.hollowBelow.Store(0)
 	v.setLength(published)
 	v.readOnly.noteFilled(v.cfg.Now)
 	l.syncMu.Lock()
@@ -99,7 +100,7 @@ func (l *Log) install(s *Successor, published int64) error {
 // the volume takes no more writes: either log is whole then.
 func (s *Successor) decide(published int64) error {
 	err := s.v.changeMeta(func(m *meta) bool {
-		m.Compacted, m.Origin = &s.idx.Super.Revision, s.content.origin.kept()
+		m.Compacted, m.Origin, m.Hollow = &s.idx.Super.Revision, s.content.origin.kept(), 0
 		m.Revision, m.Clean = s.idx.Super.Revision, &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}
 		return true
 	})

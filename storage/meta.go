@@ -13,11 +13,12 @@ import (
 )
 
 // The layouts of `.meta`: the second is written while a compaction has been decided and may be unfinished, the third
-// when there is an origin, so that no older program takes the files for what they are not.
+// when there is an origin, the fourth while the log is hollow, so that no older program takes the files for what they are not.
 const (
 	metaVersion          = 1
 	metaVersionCompacted = 2
 	metaVersionOrigin    = 3
+	metaVersionHollow    = 4
 )
 
 // maxMetaBytes bounds what is read of a `.meta` or `.vif` file.
@@ -55,6 +56,8 @@ type meta struct {
 	Revision uint16 `json:"revision,omitempty"`
 	// Extending says that what follows the clean mark is an unfinished Store.Extend.
 	Extending bool `json:"extending,omitempty"`
+	// Hollow is Volume.HollowBelow.
+	Hollow int64 `json:"hollow,omitempty"`
 }
 
 type cleanMark struct {
@@ -69,8 +72,8 @@ func readMeta(fsys vfs.FS, name string) (*meta, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	if m.Version < metaVersion || m.Version > metaVersionOrigin {
-		return nil, fmt.Errorf("%s has version %d, this program reads %d: use a newer one", name, m.Version, metaVersionOrigin)
+	if m.Version < metaVersion || m.Version > metaVersionHollow {
+		return nil, fmt.Errorf("%s has version %d, this program reads %d: use a newer one", name, m.Version, metaVersionHollow)
 	}
 	return &m, nil
 }
@@ -84,6 +87,9 @@ func (m *meta) write(fsys vfs.FS, name string) error {
 		m.Version = metaVersionCompacted
 	default:
 		m.Version = metaVersion
+	}
+	if m.Hollow > 0 {
+		m.Version = metaVersionHollow
 	}
 	text, err := json.Marshal(m)
 	if err != nil {

@@ -162,6 +162,7 @@ func (r *recovery) readMeta(datLength int64) error {
 	}
 	m.Revision = v.superblock.Revision
 	v.meta, v.foreign = *m, m.Foreign
+	v.hollowBelow.Store(m.Hollow)
 	v.content.Load().origin = r.origin() // nobody else knows the volume yet
 	v.readOnly.set(CauseOperator, m.ReadOnly)
 	if m.Clean == nil {

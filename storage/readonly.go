@@ -18,7 +18,7 @@ const (
 	CauseNoSpace                              // the disk is full, or nearly
 	CauseFiles                                // the files can't be opened for writing
 	CauseOldVersion                           // version 1 has no room for what must be kept with a blob
-	CauseFull                                 // the log has reached the Store's size limit
+	CauseFull                                 // the log has reached the Store's size limit, or its share of the disk
 	CauseExpired                              // its time to live is over: it is about to be deleted
 )
 
@@ -57,10 +57,7 @@ type causes struct {
 	// limit or a shorter log clears it. All three are nil until a Store takes the volume in.
 	sizeBytes  *atomic.Int64 // of the log
 	limitBytes *atomic.Int64 // 0 for none
-	// spareBytes is what blobs may still take of the disk: as much as there was when somebody looked, less what was
-	// written to the directory since. Below zero it is CauseNoSpace, at once, so that a burst does not use up what is kept
-	// free before anybody looks again.
-	spareBytes *atomic.Int64
+	disk       *allowance
 	// filledAtNs is when a put brought the log to the limit, in unix nanoseconds; 0 if none did in this process,
 	// or the limit is not reached.
 	filledAtNs atomic.Int64
@@ -71,14 +68,14 @@ type causes struct {
 const fullGrace = 2 * time.Second
 
 // bound sets what CauseFull and a part of CauseNoSpace follow from. It comes before anyone else knows the volume.
-func (c *causes) bound(sizeBytes, limitBytes, spareBytes *atomic.Int64) {
-	c.sizeBytes, c.limitBytes, c.spareBytes = sizeBytes, limitBytes, spareBytes
+func (c *causes) bound(sizeBytes, limitBytes *atomic.Int64, disk *allowance) {
+	c.sizeBytes, c.limitBytes, c.disk = sizeBytes, limitBytes, disk
 }
 
 // grown takes note of bytes that were added to the log.
 func (c *causes) grown(bytes int64) {
-	if c.spareBytes != nil {
-		c.spareBytes.Add(-bytes)
+	if c.disk != nil {
+		c.disk.grown(bytes, c.sizeBytes.Load())
 	}
 }
 
@@ -87,10 +84,11 @@ func (c *causes) load() ReadOnlyCause {
 	if c.limitBytes == nil {
 		return set
 	}
-	if limit := c.limitBytes.Load(); limit > 0 && c.sizeBytes.Load() >= limit {
+	size := c.sizeBytes.Load()
+	if limit, ofDisk := c.limitBytes.Load(), c.disk.fullBytes.Load(); limit > 0 && size >= limit || ofDisk > 0 && size >= ofDisk {
 		set |= CauseFull
 	}
-	if c.spareBytes.Load() < 0 {
+	if c.disk.spareBytes.Load() < 0 {
 		set |= CauseNoSpace
 	}
 	return set

@@ -30,18 +30,18 @@ type DirectoryStatus struct {
 	SpareBytes uint64 // that blobs may take
 	// CopyBytes is what a compaction may take of the disk now, the reserve included.
 	CopyBytes uint64
+
+	reserveBytes uint64
 }
 
 // Directories returns the status of every directory. Where MaxVolumes was given as 0 there is a slot for every 256 MiB
 // that the volumes have or may take, or for every quarter of the size limit where that is less.
 func (s *Store) Directories() []DirectoryStatus {
 	all := make([]DirectoryStatus, len(s.dirs))
-	held := make([]uint64, len(s.dirs))   // bytes of the volumes
-	copied := make([]uint64, len(s.dirs)) // bytes of a compaction under way
+	held := make([]holdings, len(s.dirs))
 	for _, p := range *s.volumes.Load() {
 		all[p.dir].Volumes++
-		held[p.dir] += uint64(p.SizeBytes())
-		copied[p.dir] += p.copiedBytes()
+		held[p.dir].add(p.Volume)
 	}
 	for i, d := range s.dirs {
 		status := &all[i]
@@ -53,22 +53,25 @@ func (s *Store) Directories() []DirectoryStatus {
 		status.Usage = usage
 		status.SpareBytes, status.CopyBytes = math.MaxInt64, math.MaxInt64 // where the system does not tell
 		if usage.TotalBytes > 0 {
-			status.ShortBytes = s.short(d, usage, copied[i])
-			status.SpareBytes = lessOr0(usage.FreeBytes+copied[i], s.reserve(usage))
+			status.reserveBytes = s.reserve(usage, held[i])
+			status.ShortBytes = d.short(usage, status.reserveBytes, held[i].copied)
+			status.SpareBytes = lessOr0(usage.FreeBytes+held[i].copied, status.reserveBytes)
 			status.CopyBytes = lessOr0(usage.FreeBytes, lastBytes(usage))
 		}
-		s.countSlots(status, held[i])
+		s.countSlots(status, held[i].all, s.fullBytes(d, usage))
 	}
 	return all
 }
 
 // countSlots works out the slots of a directory.
-func (s *Store) countSlots(d *DirectoryStatus, held uint64) {
+func (s *Store) countSlots(d *DirectoryStatus, held, fullBytes uint64) {
 	left := uint64(mostSlots) // slots for which there is room
 	if d.MaxVolumes == 0 {
 		one := uint64(slotBytes)
-		if limit := uint64(s.sizeLimitBytes.Load()); limit > 0 {
-			one = min(one, max(limit/4, 1))
+		for _, limit := range []uint64{uint64(s.sizeLimitBytes.Load()), fullBytes} {
+			if limit > 0 {
+				one = min(one, max(limit/4, 1))
+			}
 		}
 		left = max(d.SpareBytes/one, 1)
 		d.MaxVolumes = int(min(max((d.SpareBytes+held)/one, fewestSlots), mostSlots))
@@ -78,15 +81,10 @@ func (s *Store) countSlots(d *DirectoryStatus, held uint64) {
 	}
 }
 
-// reserve returns how much of a disk is kept free of blobs.
-func (s *Store) reserve(u vfs.Usage) uint64 {
-	return uint64(math.Ceil(s.cfg.MinFreePercent * float64(u.TotalBytes) / 100))
-}
-
 // short returns how much a disk lacks until volumes take puts. The unfinished copy of a compaction counts as free: it
 // gives way, or gives more back than it takes.
-func (s *Store) short(d *directory, u vfs.Usage, copied uint64) uint64 {
-	return max(lessOr0(max(s.reserve(u), 1), u.FreeBytes+copied), lessOr0(d.roomAt.Load(), u.FreeBytes))
+func (d *directory) short(u vfs.Usage, reserve, copied uint64) uint64 {
+	return max(lessOr0(max(reserve, 1), u.FreeBytes+copied), lessOr0(d.roomAt.Load(), u.FreeBytes))
 }
 
 func lessOr0(a, b uint64) uint64 { return a - min(a, b) }
@@ -94,7 +92,7 @@ func lessOr0(a, b uint64) uint64 { return a - min(a, b) }
 // lastBytes returns how much of a disk a compaction never takes, not even of the reserve: tombstones, index files and
 // `.meta` files need it meanwhile, for all volumes.
 func lastBytes(u vfs.Usage) uint64 {
-	return min(max(u.TotalBytes/64, leastLastBytes), mostLastBytes)
+	return min(max(u.TotalBytes/256, leastLastBytes), mostLastBytes)
 }
 
 // roomiest returns the ordinal of the directory with the most free slots of those with room for so many bytes: ErrNoSlot if
@@ -135,7 +133,7 @@ func (s *Store) CheckSpace() (changed bool) {
 		if u := directories[i].Usage; u.TotalBytes > 0 && u.FreeBytes >= d.roomAt.Load() {
 			d.roomAt.Store(0)
 		}
-		if d.spareBytes.Swap(int64(min(directories[i].SpareBytes, math.MaxInt64))) < 0 {
+		if s.allow(d, &directories[i]) {
 			changed = true
 		}
 	}

@@ -47,8 +47,7 @@ type directory struct {
 	// roomAt is the number of free bytes at which the disk, which had no room for an append, has room again; 0 if it
 	// has.
 	roomAt atomic.Uint64
-	// spareBytes is what blobs may take of the disk: see causes.
-	spareBytes atomic.Int64
+	allowance
 }
 
 type placedVolume struct {
@@ -58,7 +57,7 @@ type placedVolume struct {
 
 // place takes a volume in, before anyone else knows it.
 func (s *Store) place(v *Volume, dir int) *placedVolume {
-	v.readOnly.bound(&v.stats.length, &s.sizeLimitBytes, &s.dirs[dir].spareBytes)
+	v.readOnly.bound(&v.stats.length, &s.sizeLimitBytes, &s.dirs[dir].allowance)
 	return &placedVolume{v, dir}
 }
 

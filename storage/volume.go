@@ -29,6 +29,9 @@ type Volume struct {
 	foreign    bool                      // made by another program
 	noRoom     atomic.Pointer[vfs.Usage] // of the disk when it had no room for an append, which Store.CheckSpace has not seen yet
 
+	hollowBelow atomic.Int64
+	readers     readers
+
 	damagedAtOpen atomic.Bool // see DamagedWhenOpened
 	lost          *index.Map  // the blobs that were lost with the end of the log; nil unless LostEnd
 	outdated      int         // blobs in the log that were replaced or deleted in that end

@@ -210,7 +210,8 @@ func (h *heartbeat) compose() *wire.Heartbeat {
 	for _, d := range s.store.Directories() {
 		message.Max += d.MaxVolumes
 		message.Blocked += max(d.MaxVolumes-d.Volumes, 0) - d.FreeSlots
-		message.Disks = append(message.Disks, wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes})
+		message.Disks = append(message.Disks, wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes,
+			Punches: true})
 	}
 	volumes := s.store.Volumes()
 	now := make([]wire.VolumeInfo, len(volumes))

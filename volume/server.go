@@ -121,8 +121,8 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	store, err := replica.OpenStore(s.cfg.FS, s.cfg.Dirs,
-		storage.Config{Sync: s.cfg.Fsync, Logger: s.cfg.Logger, MinFreePercent: s.cfg.MinFreePercent, Now: s.cfg.Now})
+	store, err := replica.OpenStore(s.cfg.FS, s.cfg.Dirs, storage.Config{Sync: s.cfg.Fsync, Logger: s.cfg.Logger, Now: s.cfg.Now,
+		MinFreePercent: s.cfg.MinFreePercent, ReserveForCompaction: s.cfg.ReserveForVacuum})
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -102,21 +103,42 @@ func (s *Server) runVacuum(ctx context.Context) {
 		}
 		return s.vacuum.pace.wait(ctx, n)
 	}
+	tick := time.NewTicker(s.cfg.Pulse)
+	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-tick.C:
+			s.compactHollow(ctx, pace)
+			if slices.ContainsFunc(s.store.Directories(), func(d storage.DirectoryStatus) bool { return d.ShortBytes > 0 }) {
+				runtime.GC() // closes old logs that a scrub or a download was still reading when their compaction ended
+			}
 		case <-s.vacuum.wake:
 		}
 		for job := s.vacuum.next(); job != nil; job = s.vacuum.next() {
-			job.err = s.compact(job, pace)
-			if job.err != nil {
-				s.cfg.Logger.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
-			} else if !job.survey {
-				s.giveRoomBack(ctx, job.freed)
-			}
-			close(job.done)
-			s.beat.kick()
+			s.runJob(ctx, job, pace)
+		}
+	}
+}
+
+func (s *Server) runJob(ctx context.Context, job *vacuum, pace storage.Pace) {
+	job.err = s.compact(job, pace)
+	if job.err != nil {
+		s.cfg.Logger.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
+	} else if !job.survey {
+		s.giveRoomBack(ctx, job.freed)
+	}
+	close(job.done)
+	s.beat.kick()
+}
+
+// compactHollow compacts the logs that an interrupted compaction has left hollow. It does not wait for a master: a master
+// vacuums no volume that lacks a copy, and no copy can be made of a hollow log.
+func (s *Server) compactHollow(ctx context.Context, pace storage.Pace) {
+	for _, status := range s.store.Volumes() {
+		if v, ok := s.store.Volume(status.ID); ok && v.HollowBelow() > 0 {
+			s.runJob(ctx, &vacuum{id: v.ID(), done: make(chan struct{})}, pace)
 		}
 	}
 }

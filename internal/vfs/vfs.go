@@ -91,6 +91,15 @@ type Mapper interface {
 	MapCached(offset int64, length int, read func([]byte)) bool
 }
 
+// HoleBytes is the block size of the usual file systems. A hole frees only the blocks that it covers completely.
+const HoleBytes = 4 << 10
+
+// Puncher is what files of OS offer on Linux, to free space without a copy.
+type Puncher interface {
+	// Punch frees the blocks of a range, which then reads as zeros. The size of the file stays. Some file systems refuse.
+	Punch(offset, length int64) error
+}
+
 // Usage is the room of a file system in bytes. Free is what an unprivileged writer may still take.
 type Usage struct {
 	TotalBytes uint64

@@ -205,6 +205,8 @@ type Disk struct {
 	ShortBytes uint64 `json:"shortBytes,omitempty"`
 	// CopyBytes is what a compaction may take now.
 	CopyBytes uint64 `json:"copyBytes"`
+	// Punches says that a compaction which needs more tries to free the data of deleted blobs first.
+	Punches bool `json:"punches,omitempty"`
 	// SpareBytes is what blobs may take.
 	SpareBytes uint64 `json:"spareBytes"`
 	// Damaged counts the volumes there with damage that is known and not mended.

@@ -35,7 +35,8 @@ type Compacted struct {
 // can Follow: see Origin. Reads go on, those that have begun in the old log; writes wait for the cut-over
 // alone. A crash leaves the old log or the new one. After an error the volume is what it was, unless the disk
 // failed in the cut-over: then it is read-only until it is opened again. The copy may take the room that is kept free on
-// the disk, but not the last of it: it gives way when that is needed.
+// the disk, but not the last of it: it gives way when that is needed. If the copy fits only in the space of deleted blobs, their data
+// is freed first: see storage.Volume.HollowBelow.
 //
 // Errors, of package storage: ErrCompacting, ErrReadOnly (damaged, or the files can't be written), ErrNoSpace,
 // *CorruptError for damage that is met, ErrClosed, that of Pace or of mayCompact, or the disk's; with
@@ -67,11 +68,12 @@ const (
 type compaction struct {
 	*Keeper
 	options CompactOptions
-	from    *storage.Snapshot  // of the log that is copied
-	rows    *idxfile.Reader    // of from, at the record that was copied last
-	to      *storage.Successor // nil in a survey
-	origin  storage.Origin     // of to
-	read    int64              // file offset in from: the floor, and later where the copying has come to
+	from    *storage.Snapshot    // of the log that is copied
+	rows    *idxfile.Reader      // of from, at the record that was copied last
+	to      *storage.Successor   // nil in a survey
+	origin  storage.Origin       // of to
+	read    int64                // file offset in from: the floor, and later where the copying has come to
+	noRoom  *storage.NoRoomError // nil if the copy fits without holes
 	done    Compacted
 }
 
@@ -80,11 +82,16 @@ func (x *compaction) run(work func() error) error {
 		return storage.ErrCompacting
 	}
 	defer x.compacting.Unlock()
-	if err := x.v.Compactable(); err != nil {
+	if err := x.v.Compactable(); err != nil && !errors.As(err, &x.noRoom) {
 		return err
 	}
 	if err := x.exclusive(x.begin); err != nil || x.origin == x.from.Origin {
 		return err
+	}
+	if x.noRoom != nil {
+		if err := x.checkHoles(); err != nil {
+			return err
+		}
 	}
 	// Whatever has failed in a log that was cut meanwhile says nothing about damage.
 	if err := work(); err == nil || x.from.Stale() == nil || errors.Is(err, storage.ErrHalfSwapped) {
@@ -133,6 +140,11 @@ func (x *compaction) target(committed int64) (storage.Origin, error) {
 }
 
 func (x *compaction) compact() (err error) {
+	if x.noRoom != nil {
+		if err := x.punchHoles(); err != nil {
+			return err
+		}
+	}
 	err = x.exclusive(func(l *storage.Log) (err error) {
 		x.to, err = l.NewSuccessor(x.origin.Revision)
 		return err

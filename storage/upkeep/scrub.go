@@ -125,6 +125,8 @@ func (s *scrub) look(at int64) (next int64, damage *storage.Damage, err error) {
 		damage = &storage.Damage{Offset: at, Length: r.Length, Reason: "no valid needle here"}
 		if known, _ := s.scanner.LengthKnown(r); !known || r.Length > s.End-at {
 			damage = s.untilLive(at, damage.Reason)
+		} else if live, _ := s.from.Index.Get(r.Key); at < s.v.HollowBelow() && int64(live.Offset)*record.Alignment != at {
+			damage = nil // a compaction has freed the data of this deleted blob
 		}
 	default:
 		if damage, err = s.checkSum(r); damage == nil {

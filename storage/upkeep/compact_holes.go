@@ -1,0 +1,77 @@
+package upkeep
+
+import (
+	"errors"
+
+	"weed/internal/vfs"
+	"weed/storage"
+	"weed/storage/record"
+)
+
+// checkHoles returns x.noRoom unless holes in deleted blobs would free enough for the copy. Holes that do not let a compaction end
+// would only leave a log that can't be copied.
+func (x *compaction) checkHoles() error {
+	if !x.from.Chained {
+		return x.noRoom
+	}
+	lacking := x.noRoom.NeedBytes - x.noRoom.RoomBytes
+	if int64(x.v.Status().DeletedBytes) < lacking {
+		return x.noRoom
+	}
+	err := x.eachHole(func(_, length int64) error {
+		lacking -= length
+		return nil
+	})
+	if err == nil && lacking > 0 {
+		return x.noRoom
+	}
+	return err
+}
+
+// punchHoles frees the data of the blobs that the copy leaves out.
+func (x *compaction) punchHoles() error {
+	err := x.exclusive(func(l *storage.Log) error { return l.Hollow(x.from, x.read) })
+	if errors.Is(err, errors.ErrUnsupported) {
+		return x.noRoom
+	} else if err != nil {
+		return err
+	}
+	if err := x.eachHole(x.from.Punch); err != nil {
+		return err
+	}
+	x.v.Config().Logger.Info("the disk was too full for a compaction: the space of deleted blobs was freed first", "volume", x.v.ID())
+	return nil
+}
+
+// eachHole calls do with the whole blocks in the data of each blob that is deleted or replaced at the floor, and that nobody reads any
+// more. Headers and tombstones stay, so the log can still be walked.
+func (x *compaction) eachHole(do func(offset, length int64) error) error {
+	live, err := x.liveAtFloor()
+	if err != nil {
+		return err
+	}
+	beingRead, rows := x.v.BeingRead(), x.from.Read(0)
+	for rows.Next() && rows.Row.At() < x.read {
+		e := rows.Row.Entry
+		atFloor, _ := live.Get(e.Key)
+		served, _ := x.from.Index.Get(e.Key) // a second witness: a hole can't be undone
+		if e.Size < vfs.HoleBytes || atFloor.Offset == e.Offset || served.Offset == e.Offset {
+			continue
+		}
+		h, err := record.ReadHeader(x.from.Dat, e.At())
+		if err != nil || !e.Matches(h) {
+			continue // damage in a deleted blob does not stop a compaction
+		}
+		l, err := record.ReadLayout(x.from.Dat, x.from.Super.Version, e.At(), h)
+		if err != nil || beingRead[l.DataOffset] {
+			continue
+		}
+		from := (l.DataOffset + vfs.HoleBytes - 1) / vfs.HoleBytes * vfs.HoleBytes
+		if to := (l.DataOffset + l.DataLength) / vfs.HoleBytes * vfs.HoleBytes; to > from {
+			if err := do(from, to-from); err != nil {
+				return err
+			}
+		}
+	}
+	return rows.Err
+}
