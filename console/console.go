@@ -205,7 +205,7 @@ func (v *visit) fromElsewhere() bool {
 		return false
 	case "": // browsers send that field only to loopback and over TLS
 		origin := string(h.Peek(fasthttp.HeaderOrigin))
-		return origin != "" && !strings.HasSuffix(origin, "://"+string(h.Host()))
+		return origin != "" && !strings.HasSuffix(origin, "://"+httpx.Host(v.http))
 	}
 	return !v.http.IsGet() || string(h.Peek("Sec-Fetch-Mode")) != "navigate"
 }

@@ -151,7 +151,7 @@ func (v *visit) logIn() error {
 	httpx.SetCaller(v.http, httpx.Caller{Proof: httpx.ByKey, Name: who, Key: s.accessKey})
 	httpx.Concerns(v.http, "login")
 	field := v.cookieName() + "=" + cookie + "; Path=/ui/; HttpOnly; SameSite=Lax"
-	if v.cfg.Guard.TLS != nil {
+	if httpx.ClientOf(v.http).HTTPS {
 		field += "; Secure"
 	}
 	v.http.Response.Header.Set(fasthttp.HeaderSetCookie, field)

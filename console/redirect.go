@@ -27,7 +27,7 @@ func Redirect(ctx context.Context, masters *client.Client, secure bool) fasthttp
 			to.Scheme = "https"
 		}
 		// A master on loopback is on this machine, which the visitor may know by another name, as with a container.
-		if here := (&url.URL{Host: string(r.Host())}).Hostname(); here != "" && net.ParseIP(to.Hostname()).IsLoopback() {
+		if here := (&url.URL{Host: httpx.Host(r)}).Hostname(); here != "" && net.ParseIP(to.Hostname()).IsLoopback() {
 			to.Host = net.JoinHostPort(here, to.Port())
 		}
 		httpx.Redirect(r, fasthttp.StatusFound, []byte(to.String()))

@@ -38,7 +38,7 @@ func (s *Server) audit(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	who := g.Caller(ctx)
-	event := audit.Event{Time: time.Now().UTC(), Server: s.cfg.Name, Who: who.Name, From: peerOf(ctx).String(), Method: string(ctx.Method()),
+	event := audit.Event{Time: time.Now().UTC(), Server: s.cfg.Name, Who: who.Name, From: addressOf(ctx).String(), Method: string(ctx.Method()),
 		Path: string(ctx.Path()), Params: publicParams(ctx.QueryArgs()), Names: e.names, Status: ctx.Response.StatusCode()}
 	if who.Proof == ByKey {
 		event.AccessKey = who.Key

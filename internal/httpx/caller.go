@@ -107,7 +107,7 @@ func (g *Guard) identify(ctx *fasthttp.RequestCtx) Caller {
 // secrets into the wrong field.
 func (g *Guard) WrongLogin(ctx *fasthttp.RequestCtx) Caller {
 	if g != nil && g.Brake != nil {
-		time.Sleep(g.Brake.Failed(peerOf(ctx), time.Now()))
+		time.Sleep(g.Brake.Failed(addressOf(ctx), time.Now()))
 	}
 	return Caller{Name: wrongLogin, Err: auth.ErrLogin}
 }

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/audit"
 	"weed/internal/auth"
-	"weed/internal/plaintext"
 	"weed/internal/trust"
 )
 
@@ -20,9 +18,10 @@ import (
 // for what an Access says. A nil *Guard lets everyone. It judges the address of the TCP peer, never a header, which anybody
 // may write. Who has proved to have the secret may do everything.
 type Guard struct {
-	prefixes []netip.Prefix // none = every address is listed
-	Origins  *Origins       // nil = pages of all sites may change things, but read nothing
-	Trust    *trust.Trust   // nil = there is no secret
+	prefixes Networks     // none = every address is listed
+	Proxies  Networks     // whose X-Forwarded headers count: see ClientOf
+	Origins  *Origins     // nil = pages of all sites may change things, but read nothing
+	Trust    *trust.Trust // nil = there is no secret
 	// ReadTokens says that with a secret blobs are read with tokens, too.
 	ReadTokens bool
 	// ListBinds says that a key or a token is not enough to change things from an address that is not listed.
@@ -37,48 +36,21 @@ type Guard struct {
 // guardedPaths need a listed address with any method.
 var guardedPaths = [][]byte{[]byte("/admin"), []byte("/internal"), []byte("/debug")}
 
-// ParseGuard reads a -whiteList: IP addresses and CIDR ranges with commas or line ends between them, as
-// -whiteList="$(cat FILE)" gives them. An empty list is a nil Guard.
+// ParseGuard reads a -whiteList, as ParseNetworks does. An empty list is a nil Guard.
 func ParseGuard(text string) (*Guard, error) {
-	var g Guard
-	lines := string(plaintext.Decode([]byte(text)))
-	for item := range strings.FieldsFuncSeq(lines, func(r rune) bool { return r == ',' || r == '\n' }) {
-		item = strings.TrimSpace(item)
-		if item == "" {
-			continue
-		}
-		if addr, err := netip.ParseAddr(item); err == nil {
-			addr = addr.Unmap().WithZone("")
-			g.prefixes = append(g.prefixes, netip.PrefixFrom(addr, addr.BitLen()))
-			continue
-		}
-		p, err := netip.ParsePrefix(item)
-		if err != nil {
-			return nil, fmt.Errorf("-whiteList: %q is neither an IP address nor a range like 10.0.0.0/8", item)
-		}
-		if p.Addr().Is4In6() && p.Bits() >= 96 {
-			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
-		}
-		g.prefixes = append(g.prefixes, p.Masked())
+	listed, err := ParseNetworks(text)
+	if err != nil {
+		return nil, fmt.Errorf("-whiteList: %w", err)
 	}
-	if len(g.prefixes) == 0 {
+	if len(listed) == 0 {
 		return nil, nil
 	}
-	return &g, nil
+	return &Guard{prefixes: listed}, nil
 }
 
 // Listed reports whether addr may change things.
 func (g *Guard) Listed(addr netip.Addr) bool {
-	if g == nil || len(g.prefixes) == 0 {
-		return true
-	}
-	addr = addr.Unmap().WithZone("")
-	for _, p := range g.prefixes {
-		if p.Contains(addr) {
-			return true
-		}
-	}
-	return false
+	return g == nil || len(g.prefixes) == 0 || g.prefixes.Contain(addr)
 }
 
 // Permit reports whether the request may change things, and otherwise answers 403. Server asks it for every request
@@ -90,7 +62,7 @@ func (g *Guard) Permit(ctx *fasthttp.RequestCtx) bool {
 	}
 	if h := &ctx.Request.Header; g.Origins != nil {
 		site, origin := h.Peek("Sec-Fetch-Site"), h.Peek(fasthttp.HeaderOrigin)
-		if len(site)+len(origin) > 0 && g.Origins.Check(string(h.Host()), string(site), string(origin)) != nil {
+		if len(site)+len(origin) > 0 && g.Origins.Check(Host(ctx), string(site), string(origin)) != nil {
 			Error(ctx, fasthttp.StatusForbidden, ErrForeign.Error())
 			return false
 		}

@@ -60,6 +60,7 @@ func FuzzParseGuard(f *testing.F) {
 
 func TestGuard(t *testing.T) {
 	foreign, _ := ParseGuard("192.0.2.0/24")
+	foreign.Proxies, _ = ParseNetworks("127.0.0.1") // what a trusted proxy says counts no more
 	s := start(t, Config{Handler: echoSize(NewBudget(0, 0), 1<<20), Guard: foreign})
 	for request, status := range map[string]int{
 		"GET /x":                  200,

@@ -3,7 +3,9 @@ package httpx
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -44,6 +46,17 @@ func ParseOrigins(text string) (*Origins, error) {
 		o.allowed[item] = true
 	}
 	return o, nil
+}
+
+// List returns the allowed origins, or a star for all.
+func (o *Origins) List() []string {
+	switch {
+	case o == nil:
+		return nil
+	case o.all:
+		return []string{"*"}
+	}
+	return slices.Sorted(maps.Keys(o.allowed))
 }
 
 // ErrForeign says that a page of another site wants to change something.
