@@ -154,7 +154,7 @@ func TestPolicyErrors(t *testing.T) {
 		swap(`"Allow"`, `"allow"`), swap(`"Principal"`, `"NotPrincipal"`), swap(`"*"`, `{"AWS": "arn:aws:iam::1:user/a"}`), swap(`"*"`, `{"AWS": ["*", "1"]}`),
 		swap(`"*"`, `{"Service": "x"}`), swap(`"*"`, `{"AWS": "*", "Federated": "x"}`), swap(`"*"`, `[]`), swap(`"*"`, `null`),
 		swap(`s3:GetObject`, `s3:GetObjekt`), swap(`s3:GetObject`, `GetObject`), swap(`s3:GetObject`, `ec2:*`), swap(`s3:GetObject`, `s3:ListBucket`),
-		swap(`"s3:GetObject"`, `["s3:GetObject", "s3:PutObjectRetention"]`), swap(`"s3:GetObject"`, `7`), swap(`"s3:GetObject"`, `[]`),
+		swap(`"s3:GetObject"`, `["s3:GetObject", "s3:PutObjectRetentions"]`), swap(`"s3:GetObject"`, `7`), swap(`"s3:GetObject"`, `[]`),
 		swap(`photos/*`, `photos`), swap(`photos/*`, `other/*`), swap(`photos/*`, `photos/${aws:username}`), swap(`arn:aws:s3:::`, ``), swap(`photos/*`, `photos/`+strings.Repeat("a", maxResourceBytes)),
 	} {
 		if p, err := ReadPolicy([]byte(`{"Version": "2012-10-17", "Statement": [{`+s+`}]}`), "photos"); !errors.Is(err, s3err.MalformedPolicy) {

@@ -57,20 +57,21 @@ var (
 // conditionKeys are those that requests are asked for, with the only actions that have them, or nil.
 var conditionKeys = map[string]struct {
 	kind    keyKind
-	actions []string
+	actions []action
 }{
 	"aws:sourceip":        {addressKey, nil},
 	"aws:securetransport": {boolKey, nil},
 	"aws:referer":         {textKey, nil},
 	"aws:useragent":       {textKey, nil},
-	"s3:prefix":           {textKey, []string{"ListBucket", "ListBucketVersions"}},
-	"s3:delimiter":        {textKey, []string{"ListBucket", "ListBucketVersions"}},
-	"s3:x-amz-acl":        {textKey, []string{"PutObject", "PutObjectAcl", "PutBucketAcl"}},
-	"s3:versionid":        {textKey, []string{}}, // of actions on versions, which this server does not have
+	"s3:prefix":           {textKey, named("ListBucket ListBucketVersions")},
+	"s3:delimiter":        {textKey, named("ListBucket ListBucketVersions")},
+	"s3:x-amz-acl":        {textKey, named("PutObject PutObjectAcl PutObjectVersionAcl PutBucketAcl CreateBucket")},
+	"s3:versionid": {textKey, named(`GetObjectVersion GetObjectVersionAcl GetObjectVersionAttributes GetObjectVersionTagging
+		PutObjectVersionAcl PutObjectVersionTagging DeleteObjectVersion DeleteObjectVersionTagging`)},
 }
 
-// readConditions reads Condition: {operator: {key: value or values}}. Actions are those of the statement, apart for each pattern.
-func readConditions(value json.RawMessage, actions [][]string) (list []condition, err error) {
+// readConditions reads Condition: {operator: {key: value or values}}. Covered are the actions of the statement, apart for each pattern.
+func readConditions(value json.RawMessage, covered [][]action) (list []condition, err error) {
 	byOperator, err := object(value)
 	if err != nil {
 		return nil, err
@@ -93,7 +94,7 @@ func readConditions(value json.RawMessage, actions [][]string) (list []condition
 		evaluated = evaluated && !forAll && !forAny // which are about lists, and no key here is one
 		for key, raw := range byKey {
 			c := condition{operator: op, key: strings.ToLower(key), ifExists: ifExists}
-			if err := c.read(raw, actions); err != nil {
+			if err := c.read(raw, covered); err != nil {
 				return nil, err
 			}
 			if !evaluated || conditionKeys[c.key].kind != op.kind {
@@ -106,13 +107,13 @@ func readConditions(value json.RawMessage, actions [][]string) (list []condition
 }
 
 // read checks the key and its values.
-func (c *condition) read(raw json.RawMessage, actions [][]string) (err error) {
+func (c *condition) read(raw json.RawMessage, covered [][]action) (err error) {
 	key, known := conditionKeys[c.key]
 	if !known {
-		return invalid("Policy has an invalid condition key").With("Reason", "this server does not evaluate "+c.key)
+		return malformed("Policy has an invalid condition key", "this server does not evaluate %.80s", c.key)
 	}
-	for _, some := range actions {
-		if key.actions != nil && !slices.ContainsFunc(some, func(a string) bool { return slices.Contains(key.actions, a) }) {
+	for _, some := range covered {
+		if key.actions != nil && !slices.ContainsFunc(some, func(a action) bool { return slices.Contains(key.actions, a) }) {
 			return invalid("Conditions do not apply to combination of actions and resources in statement")
 		}
 	}

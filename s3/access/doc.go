@@ -5,4 +5,5 @@
 //
 // Allowed joins them. A policy's Deny binds everybody, then a policy's Allow or an action of the identity is enough. Nothing
 // else is. Only the policy itself stays in the hands of a bucket's admins, so that nobody locks a bucket for ever.
+// A public access block takes away what a policy or the anonymous identity gives to everybody.
 package access

@@ -30,7 +30,7 @@ func object(text []byte) (map[string]json.RawMessage, error) {
 		if errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		return invalid("This policy contains invalid Json").With("Reason", fmt.Sprint(err))
+		return invalid("This policy contains invalid Json").With("Detail", fmt.Sprint(err))
 	}
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return nil, invalid("Policies must be valid JSON and the first byte must be '{'")

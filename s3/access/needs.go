@@ -1,6 +1,10 @@
 package access
 
-import "weed/s3/request"
+import (
+	"slices"
+
+	"weed/s3/request"
+)
 
 // A right is an action of an identity.
 type right uint16
@@ -20,109 +24,176 @@ const (
 var rightNames = map[string]right{"Admin": admin, "Read": read, "Write": write, "List": list, "Tagging": tagging, "ReadAcp": noOp, "WriteAcp": noOp,
 	"Blobs": blobs, "ReadBlobs": readBlobs, "Monitor": monitor}
 
-// A need is what an operation takes: one of these rights, or all of these actions of a bucket policy.
+// A need is what an operation takes: one of these rights, or all actions of one of these ways.
 type need struct {
-	rights   right
-	actions  []string // without "s3:"
-	onBucket bool     // the resource is the bucket, and not a key in it
-	anyKey   bool     // a right for some keys of the bucket is enough
+	rights right
+	ways   [][]action // only the first one can be given to everybody
+	reach  reach
+	anyKey bool // a right for some keys of the bucket is enough
+}
+
+// A reach is what the policy of a bucket decides about an operation.
+type reach byte
+
+const (
+	allowsAndDenies reach = iota
+	onlyDenies            // the operation is never given to everybody
+	nothing               // the operation is not about one bucket that exists
+	onlyAdmins            // it is about the policy itself: see need.allows
+)
+
+func needOf(rights right, r reach, ways ...string) *need {
+	n := &need{rights: rights, reach: r}
+	for _, way := range ways {
+		n.ways = append(n.ways, named(way))
+	}
+	return n
+}
+
+// visible is the need of an operation that any right in the bucket allows.
+func visible(r reach, way string) *need {
+	n := needOf(read|write|list|tagging, r, way)
+	n.anyKey = true
+	return n
 }
 
 // needs holds every operation that may be allowed. Admins may do all of them.
-var needs = map[request.Operation]need{
-	request.ListBuckets:    {rights: read | write | list | tagging, onBucket: true, anyKey: true}, // each bucket is shown to those who may see it
-	request.CreateBucket:   {rights: admin, onBucket: true},
-	request.DeleteBucket:   {rights: admin, actions: []string{"DeleteBucket"}, onBucket: true},
-	request.HeadBucket:     {rights: read | write | list | tagging, actions: []string{"ListBucket"}, onBucket: true, anyKey: true},
-	"GetBucketLocation":    {rights: read | write | list | tagging, actions: []string{"GetBucketLocation"}, onBucket: true, anyKey: true},
-	"GetBucketTagging":     {rights: read | tagging, actions: []string{"GetBucketTagging"}, onBucket: true},
-	"PutBucketTagging":     {rights: tagging, actions: []string{"PutBucketTagging"}, onBucket: true},
-	"DeleteBucketTagging":  {rights: tagging, actions: []string{"PutBucketTagging"}, onBucket: true},
-	"GetBucketCors":        {rights: read, actions: []string{"GetBucketCORS"}, onBucket: true},
-	"PutBucketCors":        {rights: admin, actions: []string{"PutBucketCORS"}, onBucket: true},
-	"DeleteBucketCors":     {rights: admin, actions: []string{"PutBucketCORS"}, onBucket: true},
-	"GetBucketPolicy":      {rights: admin, actions: []string{"GetBucketPolicy"}, onBucket: true},
-	"PutBucketPolicy":      {rights: admin, actions: []string{"PutBucketPolicy"}, onBucket: true},
-	"DeleteBucketPolicy":   {rights: admin, actions: []string{"DeleteBucketPolicy"}, onBucket: true},
-	"GetBucketVersioning":  {rights: read, actions: []string{"GetBucketVersioning"}, onBucket: true},
-	"GetBucketAcl":         {rights: read, actions: []string{"GetBucketAcl"}, onBucket: true},
-	"PutBucketAcl":         {rights: admin, actions: []string{"PutBucketAcl"}, onBucket: true},
-	request.ListObjects:    {rights: list, actions: []string{"ListBucket"}, onBucket: true},
-	request.ListObjectsV2:  {rights: list, actions: []string{"ListBucket"}, onBucket: true},
-	"ListObjectVersions":   {rights: list, actions: []string{"ListBucketVersions"}, onBucket: true},
-	"ListMultipartUploads": {rights: list | write, actions: []string{"ListBucketMultipartUploads"}, onBucket: true},
+var needs = map[request.Operation]*need{
+	request.ListBuckets:    visible(nothing, "ListAllMyBuckets"), // each bucket is shown to those who may see it
+	request.CreateBucket:   needOf(admin, nothing, "CreateBucket"),
+	request.DeleteBucket:   needOf(admin, allowsAndDenies, "DeleteBucket"),
+	request.HeadBucket:     visible(allowsAndDenies, "ListBucket"),
+	"GetBucketLocation":    visible(allowsAndDenies, "GetBucketLocation"),
+	"GetBucketTagging":     needOf(read|tagging, allowsAndDenies, "GetBucketTagging"),
+	"PutBucketTagging":     needOf(tagging, allowsAndDenies, "PutBucketTagging"),
+	"DeleteBucketTagging":  needOf(tagging, allowsAndDenies, "PutBucketTagging"),
+	"GetBucketCors":        needOf(read, allowsAndDenies, "GetBucketCORS"),
+	"PutBucketCors":        needOf(admin, allowsAndDenies, "PutBucketCORS"),
+	"DeleteBucketCors":     needOf(admin, allowsAndDenies, "PutBucketCORS"),
+	"GetBucketPolicy":      needOf(admin, onlyAdmins, "GetBucketPolicy"),
+	"PutBucketPolicy":      needOf(admin, onlyAdmins, "PutBucketPolicy"),
+	"DeleteBucketPolicy":   needOf(admin, onlyAdmins, "DeleteBucketPolicy"),
+	"GetBucketVersioning":  needOf(read, allowsAndDenies, "GetBucketVersioning"),
+	"GetBucketAcl":         needOf(read, allowsAndDenies, "GetBucketAcl"),
+	"PutBucketAcl":         needOf(admin, allowsAndDenies, "PutBucketAcl"),
+	request.ListObjects:    needOf(list, allowsAndDenies, "ListBucket"),
+	request.ListObjectsV2:  needOf(list, allowsAndDenies, "ListBucket"),
+	"ListObjectVersions":   needOf(list, allowsAndDenies, "ListBucketVersions"),
+	"ListMultipartUploads": needOf(list|write, allowsAndDenies, "ListBucketMultipartUploads"),
 
-	request.GetObject:               {rights: read, actions: []string{"GetObject"}},
-	request.HeadObject:              {rights: read, actions: []string{"GetObject"}},
-	"GetObjectAttributes":           {rights: read, actions: []string{"GetObject", "GetObjectAttributes"}},
-	request.PutObject:               {rights: write, actions: []string{"PutObject"}},
-	request.PostObject:              {rights: write, actions: []string{"PutObject"}},
-	request.CopyObject:              {rights: write, actions: []string{"PutObject"}},
-	request.DeleteObject:            {rights: write, actions: []string{"DeleteObject"}},
-	"DeleteObjects":                 {rights: write, actions: []string{"DeleteObject"}},
-	"CreateMultipartUpload":         {rights: write, actions: []string{"PutObject"}},
-	request.UploadPart:              {rights: write, actions: []string{"PutObject"}},
-	request.UploadPartCopy:          {rights: write, actions: []string{"PutObject"}},
-	request.CompleteMultipartUpload: {rights: write, actions: []string{"PutObject"}},
-	request.AbortMultipartUpload:    {rights: write, actions: []string{"AbortMultipartUpload"}},
-	request.ListParts:               {rights: read | write, actions: []string{"ListMultipartUploadParts"}},
-	"GetObjectAcl":                  {rights: read, actions: []string{"GetObjectAcl"}},
-	"PutObjectAcl":                  {rights: write, actions: []string{"PutObjectAcl"}},
-	"GetObjectTagging":              {rights: read | tagging, actions: []string{"GetObjectTagging"}},
-	"PutObjectTagging":              {rights: tagging, actions: []string{"PutObjectTagging"}},
-	"DeleteObjectTagging":           {rights: tagging, actions: []string{"DeleteObjectTagging"}},
+	request.GetObject:               needOf(read, allowsAndDenies, "GetObject"),
+	request.HeadObject:              needOf(read, allowsAndDenies, "GetObject"),
+	"GetObjectAttributes":           needOf(read, allowsAndDenies, "GetObject GetObjectAttributes"),
+	request.PutObject:               needOf(write, allowsAndDenies, "PutObject"),
+	request.PostObject:              needOf(write, allowsAndDenies, "PutObject"),
+	request.CopyObject:              needOf(write, allowsAndDenies, "PutObject"),
+	request.DeleteObject:            needOf(write, allowsAndDenies, "DeleteObject"),
+	"DeleteObjects":                 needOf(write, allowsAndDenies, "DeleteObject"),
+	"CreateMultipartUpload":         needOf(write, allowsAndDenies, "PutObject"),
+	request.UploadPart:              needOf(write, allowsAndDenies, "PutObject"),
+	request.UploadPartCopy:          needOf(write, allowsAndDenies, "PutObject"),
+	request.CompleteMultipartUpload: needOf(write, allowsAndDenies, "PutObject"),
+	request.AbortMultipartUpload:    needOf(write, allowsAndDenies, "AbortMultipartUpload"),
+	request.ListParts:               needOf(read|write, allowsAndDenies, "ListMultipartUploadParts"),
+	"GetObjectAcl":                  needOf(read, allowsAndDenies, "GetObjectAcl"),
+	"PutObjectAcl":                  needOf(write, allowsAndDenies, "PutObjectAcl"),
+	"GetObjectTagging":              needOf(read|tagging, allowsAndDenies, "GetObjectTagging"),
+	"PutObjectTagging":              needOf(tagging, allowsAndDenies, "PutObjectTagging"),
+	"DeleteObjectTagging":           needOf(tagging, allowsAndDenies, "DeleteObjectTagging"),
+
+	"GetBucketAccelerateConfiguration":           needOf(read, onlyDenies, "GetAccelerateConfiguration", "GetBucketAccelerateConfiguration"),
+	"GetBucketAnalyticsConfiguration":            needOf(read, onlyDenies, "GetAnalyticsConfiguration", "GetBucketAnalyticsConfiguration"),
+	"GetBucketEncryption":                        needOf(read, onlyDenies, "GetEncryptionConfiguration", "GetBucketEncryption"),
+	"GetBucketIntelligentTieringConfiguration":   needOf(read, onlyDenies, "GetIntelligentTieringConfiguration", "GetBucketIntelligentTieringConfiguration"),
+	"GetBucketInventoryConfiguration":            needOf(read, onlyDenies, "GetInventoryConfiguration", "GetBucketInventoryConfiguration"),
+	"GetBucketLifecycleConfiguration":            needOf(read, onlyDenies, "GetLifecycleConfiguration", "GetBucketLifecycleConfiguration"),
+	"GetBucketLogging":                           needOf(read, onlyDenies, "GetBucketLogging"),
+	"GetBucketMetricsConfiguration":              needOf(read, onlyDenies, "GetMetricsConfiguration", "GetBucketMetricsConfiguration"),
+	"GetBucketNotificationConfiguration":         needOf(read, onlyDenies, "GetBucketNotification", "GetBucketNotificationConfiguration"),
+	"GetBucketOwnershipControls":                 needOf(read, onlyDenies, "GetBucketOwnershipControls"),
+	"GetBucketPolicyStatus":                      needOf(read, onlyDenies, "GetBucketPolicyStatus"),
+	"GetBucketReplication":                       needOf(read, onlyDenies, "GetReplicationConfiguration", "GetBucketReplication"),
+	"GetBucketRequestPayment":                    needOf(read, onlyDenies, "GetBucketRequestPayment"),
+	"GetBucketWebsite":                           needOf(read, onlyDenies, "GetBucketWebsite"),
+	"GetObjectLockConfiguration":                 needOf(read, onlyDenies, "GetBucketObjectLockConfiguration", "GetObjectLockConfiguration"),
+	"GetPublicAccessBlock":                       needOf(read, onlyDenies, "GetBucketPublicAccessBlock", "GetPublicAccessBlock"),
+	"ListBucketAnalyticsConfigurations":          needOf(read, onlyDenies, "GetAnalyticsConfiguration", "ListBucketAnalyticsConfigurations"),
+	"ListBucketIntelligentTieringConfigurations": needOf(read, onlyDenies, "GetIntelligentTieringConfiguration", "ListBucketIntelligentTieringConfigurations"),
+	"ListBucketInventoryConfigurations":          needOf(read, onlyDenies, "GetInventoryConfiguration", "ListBucketInventoryConfigurations"),
+	"ListBucketMetricsConfigurations":            needOf(read, onlyDenies, "GetMetricsConfiguration", "ListBucketMetricsConfigurations"),
+
+	"DeleteBucketEncryption":        needOf(admin, onlyDenies, "PutEncryptionConfiguration", "DeleteBucketEncryption"),
+	"DeleteBucketLifecycle":         needOf(admin, onlyDenies, "PutLifecycleConfiguration", "DeleteBucketLifecycle"),
+	"DeleteBucketOwnershipControls": needOf(admin, onlyDenies, "PutBucketOwnershipControls", "DeleteBucketOwnershipControls"),
+	"DeleteBucketReplication":       needOf(admin, onlyDenies, "PutReplicationConfiguration", "DeleteBucketReplication"),
+	"DeleteBucketWebsite":           needOf(admin, onlyDenies, "DeleteBucketWebsite"),
+	"DeletePublicAccessBlock":       needOf(admin, onlyDenies, "PutBucketPublicAccessBlock", "DeletePublicAccessBlock"),
+	"PutBucketOwnershipControls":    needOf(admin, onlyDenies, "PutBucketOwnershipControls"),
+	"PutPublicAccessBlock":          needOf(admin, onlyDenies, "PutBucketPublicAccessBlock", "PutPublicAccessBlock"),
 }
 
-// Configurations that this server does not do, but answers for. No policy gives them to everybody.
-func init() {
-	for _, op := range []request.Operation{"GetBucketAccelerateConfiguration", "GetBucketLogging", "GetBucketNotificationConfiguration",
-		"GetBucketRequestPayment", "GetBucketOwnershipControls", "GetBucketPolicyStatus", "GetBucketLifecycleConfiguration", "GetBucketEncryption",
-		"GetBucketReplication", "GetBucketWebsite", "GetObjectLockConfiguration", "GetPublicAccessBlock",
-		"GetBucketAnalyticsConfiguration", "GetBucketIntelligentTieringConfiguration", "GetBucketInventoryConfiguration", "GetBucketMetricsConfiguration",
-		"ListBucketAnalyticsConfigurations", "ListBucketIntelligentTieringConfigurations", "ListBucketInventoryConfigurations", "ListBucketMetricsConfigurations"} {
-		needs[op] = need{rights: read, onBucket: true}
+// versionNeeds are for requests that name a version. AWS has actions of their own for those. The only version here is the object
+// itself, so the plain action counts, too.
+var versionNeeds = func() map[request.Operation]*need {
+	all := map[request.Operation]*need{}
+	for op, way := range map[request.Operation]string{
+		request.GetObject: "GetObjectVersion", request.HeadObject: "GetObjectVersion", request.DeleteObject: "DeleteObjectVersion",
+		"GetObjectAttributes": "GetObjectVersion GetObjectVersionAttributes", "GetObjectAcl": "GetObjectVersionAcl", "PutObjectAcl": "PutObjectVersionAcl",
+		"GetObjectTagging": "GetObjectVersionTagging", "PutObjectTagging": "PutObjectVersionTagging", "DeleteObjectTagging": "DeleteObjectVersionTagging",
+	} {
+		n := *needs[op]
+		n.ways = [][]action{n.ways[0], named(way)}
+		all[op] = &n
 	}
-	for _, op := range []request.Operation{"DeleteBucketEncryption", "DeleteBucketLifecycle", "DeleteBucketReplication", "DeleteBucketWebsite",
-		"DeletePublicAccessBlock", "PutPublicAccessBlock", "PutBucketOwnershipControls", "DeleteBucketOwnershipControls"} {
-		needs[op] = need{rights: admin, onBucket: true}
-	}
-	for op, n := range needs {
-		for _, action := range n.ofUser(op).actions {
-			policyActions[action] = actionKind{n.onBucket, n.actions == nil}
-		}
-	}
-}
+	return all
+}()
 
 // Allowed reports whether who may do op. Policy is the bucket's, or nil. Key is that of the object; for a listing it is the
 // prefix that is asked for. A copy also needs GetObject on its source, and DeleteObjects asks for each of its keys.
 func Allowed(who *Identity, policy *Policy, op request.Operation, bucket, key string) bool {
-	n, known := needs[op]
-	if !known {
+	n := needs[op]
+	return n != nil && n.allows(who, policy, bucket, key)
+}
+
+// AllowedVersion is Allowed for a request that names a version of the object.
+func AllowedVersion(who *Identity, policy *Policy, op request.Operation, bucket, key string) bool {
+	if n := versionNeeds[op]; n != nil {
+		return n.allows(who, policy, bucket, key)
+	}
+	return Allowed(who, policy, op, bucket, key)
+}
+
+// AllowedSomewhere reports whether who might do op with any key of the bucket. If not, a request that names its keys in its body
+// can be refused before the body is read.
+func AllowedSomewhere(who *Identity, policy *Policy, op request.Operation, bucket string) bool {
+	n := needs[op]
+	if n == nil {
 		return false
 	}
-	own := silent
-	if who.policy != nil {
-		own = who.policy.judge(n.ofUser(op), bucket, key)
-	}
-	if op == "GetBucketPolicy" || op == "PutBucketPolicy" || op == "DeleteBucketPolicy" { // with which a user could raise its own rights
+	who = policy.bind(who)
+	gives := func(s statement) bool { return !s.deny && s.actions[n.ways[0][0]] && s.reaches(bucket) }
+	return who.may(n.rights|admin, bucket, "", true) || who.policy != nil && slices.ContainsFunc(who.policy.statements, gives) ||
+		policy != nil && n.reach == allowsAndDenies && slices.ContainsFunc(policy.statements, gives)
+}
+
+func (n *need) allows(who *Identity, policy *Policy, bucket, key string) bool {
+	who = policy.bind(who)
+	own := who.policy.judge(n.ways, len(n.ways), bucket, key)
+	var common verdict
+	switch n.reach {
+	case allowsAndDenies:
+		common = policy.judge(n.ways, 1, bucket, key)
+	case onlyDenies:
+		common = policy.judge(n.ways, 0, bucket, key)
+	case onlyAdmins:
+		// No Allow counts, or a user could raise its own rights. The bucket's Deny does not count, or it would last for ever.
 		return own != denied && who.may(admin, bucket, key, false)
 	}
-	switch max(own, policy.judge(&n, bucket, key)) {
+	switch max(own, common) {
 	case allowed:
 		return true
 	case denied:
 		return false
 	}
 	return who.may(n.rights|admin, bucket, key, n.anyKey)
-}
-
-// ofUser returns the need as the policy of a user meets it. That can also name the operations that no bucket gives to everybody.
-func (n need) ofUser(op request.Operation) *need {
-	switch {
-	case op == request.ListBuckets:
-		n.actions = []string{"ListAllMyBuckets"}
-	case n.actions == nil:
-		n.actions = []string{string(op)}
-	}
-	return &n
 }

@@ -17,11 +17,12 @@ const maxResourceBytes = 2 << 10 // a bucket, a key and some stars
 type Policy struct {
 	statements []statement
 	facts      Facts // nil where they are not known: then conditions let nobody in, and keep everybody out
+	restricted bool  // by the public access block
 }
 
 type statement struct {
 	deny       bool
-	actions    []string // known ones, without "s3:"
+	actions    *actionSet
 	resources  []string // patterns of bucket or bucket/key, in which a star reaches over slashes
 	conditions []condition
 }
@@ -31,12 +32,24 @@ func (p *Policy) For(facts Facts) *Policy {
 	if p == nil || !slices.ContainsFunc(p.statements, func(s statement) bool { return len(s.conditions) > 0 }) {
 		return p
 	}
-	return &Policy{p.statements, facts}
+	return &Policy{p.statements, facts, p.restricted}
 }
 
-// Restricted returns what is left of the policy where nothing may be given to everybody.
+// Restricted returns what is left of the policy where nothing may be given to everybody. It also takes the rights of the
+// anonymous identity away, so a bucket without a policy needs one, too: p may be nil.
 func (p *Policy) Restricted() *Policy {
-	return &Policy{statements: slices.DeleteFunc(slices.Clone(p.statements), statement.isPublic)}
+	if p == nil {
+		return &Policy{restricted: true}
+	}
+	return &Policy{slices.DeleteFunc(slices.Clone(p.statements), statement.isPublic), p.facts, true}
+}
+
+// bind returns the identity as it counts in the policy's bucket.
+func (p *Policy) bind(who *Identity) *Identity {
+	if p == nil || !p.restricted || who.Name != Anonymous {
+		return who
+	}
+	return &Identity{Name: who.Name, Account: who.Account, policy: who.policy.Restricted()}
 }
 
 // IsPublic reports whether the policy lets everybody do something.
@@ -57,32 +70,37 @@ const (
 	denied
 )
 
-// judge evaluates the policy for everybody. All actions of a need must be allowed, and none denied.
-func (p *Policy) judge(n *need, bucket, key string) verdict {
-	if p == nil || len(n.actions) == 0 {
+// judge evaluates the policy. A denied action of any way denies. One of the first few ways allows if all its actions are allowed.
+func (p *Policy) judge(ways [][]action, few int, bucket, key string) verdict {
+	if p == nil {
 		return silent
 	}
 	resource := bucket
-	if !n.onBucket {
+	if actions[ways[0][0]].scope == ofObject {
 		resource += "/" + key
 	}
-	all := allowed
-	for _, action := range n.actions {
-		switch p.judgeAction(action, resource) {
-		case denied:
-			return denied
-		case silent:
-			all = silent
+	result := silent
+	for i, way := range ways {
+		all := i < few
+		for _, a := range way {
+			v := p.judgeAction(a, resource)
+			if v == denied {
+				return denied
+			}
+			all = all && v == allowed
+		}
+		if all {
+			result = allowed
 		}
 	}
-	return all
+	return result
 }
 
-func (p *Policy) judgeAction(action, resource string) verdict {
+func (p *Policy) judgeAction(a action, resource string) verdict {
 	v := silent
 	for i := range p.statements {
 		s := &p.statements[i]
-		if !slices.Contains(s.actions, action) || !s.covers(resource) || !s.appliesTo(p.facts) {
+		if !s.actions[a] || !s.covers(resource) || !s.appliesTo(p.facts) {
 			continue
 		}
 		if s.deny {
@@ -110,12 +128,19 @@ func (s *statement) covers(resource string) bool {
 	return slices.ContainsFunc(s.resources, func(pattern string) bool { return match(pattern, resource, true) })
 }
 
-// policyActions are those that a policy may name.
-var policyActions = map[string]actionKind{}
+// reaches reports whether the statement may cover a key of the bucket. A star may stand for slashes, so only the text before it is sure.
+func (s *statement) reaches(bucket string) bool {
+	return slices.ContainsFunc(s.resources, func(pattern string) bool {
+		if i := strings.IndexAny(pattern, "*?"); i >= 0 {
+			pattern = pattern[:i]
+		}
+		return strings.HasPrefix(pattern, bucket+"/") || strings.HasPrefix(bucket+"/", pattern)
+	})
+}
 
-type actionKind struct {
-	onBucket  bool // it is about the bucket, and not a key
-	usersOnly bool // no bucket's policy has it
+// malformed is invalid with the message of S3, and what is wrong after it.
+func malformed(message, format string, args ...any) *s3err.Error {
+	return invalid("%s", message).For(format, args...)
 }
 
 func invalid(format string, args ...any) *s3err.Error {
@@ -137,7 +162,7 @@ func ReadPolicy(text []byte, bucket string) (*Policy, error) {
 		switch name {
 		case "Version":
 			if v := string(value); v != `"2012-10-17"` && v != `"2008-10-17"` {
-				return nil, invalid("The policy must contain a valid version string").With("Reason", "it is 2012-10-17")
+				return nil, malformed("The policy must contain a valid version string", "it is 2012-10-17")
 			}
 		case "Id":
 		case "Statement":
@@ -201,7 +226,7 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 			return s, invalid("Missing required field %s", name)
 		}
 	}
-	var actions [][]string
+	var covered [][]action
 	for name, value := range members {
 		switch name {
 		case "Sid", "Condition": // which needs the actions
@@ -212,7 +237,7 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 		case "Principal":
 			err = checkPrincipal(value)
 		case "Action":
-			actions, err = readActions(value, bucket)
+			covered, err = readActions(value, bucket)
 		case "Resource":
 			err = s.readResources(value, bucket)
 		default:
@@ -222,9 +247,14 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 			return s, err
 		}
 	}
-	s.actions = slices.Concat(actions...)
+	s.actions = new(actionSet)
+	for _, some := range covered {
+		for _, a := range some {
+			s.actions[a] = true
+		}
+	}
 	if value := members["Condition"]; value != nil {
-		if s.conditions, err = readConditions(value, actions); err != nil {
+		if s.conditions, err = readConditions(value, covered); err != nil {
 			return s, err
 		}
 	}
@@ -237,12 +267,14 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 // applies reports whether one of the actions is about one of the resources: s3:GetObject needs bucket/*, and s3:ListBucket
 // needs the bucket.
 func (s *statement) applies(bucket string) bool {
-	for _, a := range s.actions {
-		for _, r := range s.resources {
-			isBucket := match(r, bucket, true) || bucket == ofUser && !strings.Contains(r, "/")
-			if onBucket := policyActions[a].onBucket; onBucket && isBucket || !onBucket && strings.ContainsAny(r, "/*") {
-				return true
-			}
+	var scopes [ofAccount + 1]bool
+	for i := range actions {
+		scopes[actions[i].scope] = scopes[actions[i].scope] || s.actions[i]
+	}
+	for _, r := range s.resources {
+		isBucket := match(r, bucket, true) || bucket == ofUser && !strings.Contains(r, "/")
+		if isBucket && (scopes[ofBucket] || scopes[ofAccount] && bucket == ofUser) || scopes[ofObject] && strings.ContainsAny(r, "/*") {
+			return true
 		}
 	}
 	return false
@@ -253,39 +285,14 @@ func checkPrincipal(value json.RawMessage) error {
 	if value[0] == '{' {
 		members, err := object(value)
 		if err != nil || len(members) != 1 || members["AWS"] == nil {
-			return invalid("Invalid principal in policy").With("Reason", `this server evaluates "*" only`)
+			return malformed("Invalid principal in policy", `this server evaluates "*" only`)
 		}
 		value = members["AWS"]
 	}
 	if names, err := texts(value); err != nil || len(names) != 1 || names[0] != "*" {
-		return invalid("Invalid principal in policy").With("Reason", `this server evaluates "*" only`)
+		return malformed("Invalid principal in policy", `this server evaluates "*" only`)
 	}
 	return nil
-}
-
-// readActions returns the actions that each pattern covers.
-func readActions(value json.RawMessage, bucket string) (all [][]string, err error) {
-	patterns, err := texts(value)
-	if err != nil {
-		return nil, invalid("Policy has invalid action")
-	}
-	for _, p := range patterns {
-		name, isS3 := strings.CutPrefix(strings.ToLower(p), "s3:")
-		if p == "*" {
-			name, isS3 = "*", true
-		}
-		var some []string
-		for a, kind := range policyActions {
-			if isS3 && (bucket == ofUser || !kind.usersOnly) && match(name, strings.ToLower(a), true) {
-				some = append(some, a)
-			}
-		}
-		if some == nil {
-			return nil, invalid("Policy has invalid action").With("Reason", p)
-		}
-		all = append(all, some)
-	}
-	return all, nil
 }
 
 func (s *statement) readResources(value json.RawMessage, bucket string) error {
@@ -300,7 +307,7 @@ func (s *statement) readResources(value json.RawMessage, bucket string) error {
 		}
 		name, _, _ := strings.Cut(resource, "/")
 		if !isS3 || len(resource) > maxResourceBytes || strings.Contains(resource, "${") || bucket != ofUser && !match(name, bucket, true) {
-			return invalid("Policy has invalid resource").With("Reason", arn)
+			return malformed("Policy has invalid resource", "%.200q is no bucket or key that this policy may name", arn)
 		}
 		s.resources = append(s.resources, resource)
 	}

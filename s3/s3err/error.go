@@ -42,7 +42,7 @@ type Field struct{ Name, Value string }
 func (e *Error) Error() string {
 	text := string(e.Code) + ": " + e.Message
 	for _, f := range e.Fields {
-		if f.Name == reason {
+		if f.Name == reason || f.Name == detail {
 			text += " (" + f.Value + ")"
 		}
 	}
@@ -52,12 +52,36 @@ func (e *Error) Error() string {
 // Unwrap makes errors.Is(err, code) true.
 func (e *Error) Unwrap() error { return e.Code }
 
-// reason is the field of For.
-const reason = "Reason"
+// The fields of For and Detail.
+const (
+	reason = "Reason"
+	detail = "Detail"
+)
 
-// For returns an error of this code with its usual message, which some clients compare, and the reason in a field.
+// Detail returns an error of this code whose message stays the usual one, which some clients compare. It is for what only the
+// author of a client gets to see, such as broken frames: the detail is in a field.
+func (c Code) Detail(format string, args ...any) *Error {
+	return c.With(detail, fmt.Sprintf(format, args...))
+}
+
+// For returns an error of this code with its usual message, and the rule that was broken.
 func (c Code) For(format string, args ...any) *Error {
 	return c.With(reason, fmt.Sprintf(format, args...))
+}
+
+// For adds the rule that was broken to e and returns it.
+func (e *Error) For(format string, args ...any) *Error {
+	return e.With(reason, fmt.Sprintf(format, args...))
+}
+
+// Text returns the message that a client gets. It includes the rule, since SDKs show no other field.
+func (e *Error) Text() string {
+	for _, f := range e.Fields {
+		if f.Name == reason {
+			return strings.TrimSuffix(e.Message, ".") + ": " + f.Value + "."
+		}
+	}
+	return e.Message
 }
 
 // With adds a field to e and returns it.
@@ -95,7 +119,7 @@ func (e *Error) AppendXML(dst []byte, resource, requestID string) []byte {
 	b := bytes.NewBuffer(dst)
 	b.WriteString("<Error>")
 	element(b, "Code", string(e.Code))
-	element(b, "Message", e.Message)
+	element(b, "Message", e.Text())
 	for _, f := range e.Fields {
 		element(b, f.Name, f.Value)
 	}
