@@ -159,7 +159,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	}
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
 	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")
-	g.cfg.Guard.Origins = nil // buckets have their own rules for that
+	g.cfg.Origins, g.cfg.Guard.Origins = g.cfg.Guard.Origins.List(), nil // a bucket's own rules come first
 	keys, err := g.openKeys(!alone, out, logger)
 	if err != nil {
 		return errors.Join(err, s.Close())

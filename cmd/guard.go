@@ -29,6 +29,7 @@ import (
 type guardFlags struct {
 	tls      serverFiles
 	auditLog string
+	proxies  string
 }
 
 func (f *guardFlags) register(flags *pflag.FlagSet) {
@@ -38,6 +39,8 @@ func (f *guardFlags) register(flags *pflag.FlagSet) {
 		"and the rights of the user with its common name.")
 	flags.BoolVar(&f.tls.requireClient, "tls.requireClient", false, "Refuse clients without a certificate of -tls.clientCA. A cluster without a secret always does.")
 	flags.StringVar(&f.auditLog, "auditLog", "", "Append a line of JSON to this `file` for each request that changes something: who sent it, and from where.")
+	flags.StringVar(&f.proxies, "trustedProxies", "", "A comma `list` of the IP addresses and ranges (10.0.0.0/8) of your proxies. Their X-Forwarded-For, "+
+		"-Proto, -Host and -Prefix count for policies, signatures, links and the audit log, but never for -whiteList.")
 }
 
 // protection is what the servers of one process have in common. Each gets a Guard of its own from it.
@@ -70,8 +73,12 @@ func (f *nodeFlags) protection(roles []string) (*protection, error) {
 	g.ListBinds = listed != nil && settings.WhiteList+settings.Closes != "" // SeaweedFS wants the address and the token
 	var originsErr error
 	g.Origins, originsErr = httpx.ParseOrigins(f.origins)
+	var proxiesErr error
+	if g.Proxies, proxiesErr = httpx.ParseNetworks(f.guard.proxies); proxiesErr != nil {
+		proxiesErr = &flagValueError{"trustedProxies", proxiesErr}
+	}
 	g.Trust, err = f.secret.trust()
-	if err = errors.Join(listErr, originsErr, err); err == nil {
+	if err = errors.Join(listErr, originsErr, proxiesErr, err); err == nil {
 		err = p.readCertificates(roles)
 	}
 	if err == nil && (g.Trust != nil || !f.wholeStore) { // which has a secret of its own: see adopt

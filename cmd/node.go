@@ -42,6 +42,8 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 		"all interfaces.")
 	flags.IntVar(&f.pulseSeconds, "pulseSeconds", 5, "The `seconds` between two heartbeats; the same on all servers.")
 	flags.IntVar(&f.idleSeconds, "idleTimeout", 30, "Close a connection after so many `seconds` in which its client sends nothing. Slow readers are served to the end.")
+	flags.StringVar(&f.origins, "allowedOrigins", "", "A comma `list` of sites (https://app.example.com) whose pages may use this "+
+		"server from a browser; * for all. Without it no page of another site may change anything. At the S3 port it counts for buckets without CORS rules.")
 	f.consul.register(flags)
 	f.profiles.register(flags)
 	f.secret.register(flags)
@@ -52,8 +54,6 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 func (f *nodeFlags) registerHTTP(flags *pflag.FlagSet) {
 	flags.StringVar(&f.whiteList, "whiteList", "", "A comma `list` of IP addresses and ranges (10.0.0.0/8) that may "+
 		"write and administrate, which the other masters and volume servers must; everybody may by default. With a secret they only get tokens, status and metrics without a key.")
-	flags.StringVar(&f.origins, "allowedOrigins", "", "A comma `list` of sites (https://app.example.com) whose pages may use this "+
-		"server from a browser; * for all. Without it no page of another site may change anything.")
 	flags.BoolVar(&f.readTokens, "readTokens", false, "In a cluster with a secret: ask for a token also where a blob is read. The same on all servers.")
 	flags.BoolVar(&f.seaweed, "seaweedAnswers", false, "Answer as SeaweedFS 4 does where that differs, for programs that insist on it.")
 }

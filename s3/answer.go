@@ -8,15 +8,19 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/field"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
-	"weed/s3/cors"
+	"weed/s3/request"
 	"weed/s3/s3err"
 )
 
-// set adds a field to the answer, with the name as it is: SDKs show those of x-amz-meta- as they come.
+// set adds a field to the answer, with the name as it is: SDKs show those of x-amz-meta- as they come. It leaves out
+// what is no valid header: the store may hold anything, and the HTTP library does not check names.
 func (c *call) set(name, value string) {
-	c.http.Response.Header.SetCanonical(bytesOf(name), bytesOf(value))
+	if field.Valid(name, value) {
+		c.http.Response.Header.SetCanonical(bytesOf(name), bytesOf(value))
+	}
 }
 
 // bytesOf is s as bytes that nobody may change.
@@ -47,6 +51,9 @@ func (c *call) nothing(status int) error {
 // fail answers with an error. Fields of the answer that describe an object go.
 func (c *call) fail(err error) {
 	known := kindOf(err)
+	if known == error(s3err.NoSuchBucket) && c.in == nil {
+		known = s3err.NoSuchBucket.With("BucketName", c.Bucket)
+	}
 	r := &c.http.Response
 	r.Reset()
 	r.Header.SetNoDefaultContentType(true)
@@ -61,9 +68,15 @@ func (c *call) fail(err error) {
 		case http.StatusNotModified, http.StatusPreconditionFailed:
 			c.setETag(c.found.ETag)
 			c.setTime("Last-Modified", c.found.Modified)
+			if status == http.StatusNotModified { // a cache renews its entry with these
+				c.showStored(c.found, "Cache-Control", "Expires")
+			}
 		case http.StatusRequestedRangeNotSatisfiable:
 			c.set("Content-Range", string(httprange.AppendUnsatisfied(nil, c.found.Size)))
 		}
+	}
+	if c.Op == request.HeadBucket && c.in != nil { // SDKs ask without a key where a bucket is
+		c.set("x-amz-bucket-region", c.in.region())
 	}
 	if status == http.StatusServiceUnavailable {
 		c.set("Retry-After", "1")
@@ -90,28 +103,6 @@ func (c *call) path() string {
 	return text(c.http.Request.Header.RequestURI())
 }
 
-// answerOrigin tells a browser whether a page of another origin may see the answer, whatever that is.
-func (c *call) answerOrigin() {
-	origin := c.Get("origin")
-	if origin == "" || c.Bucket == "" || c.http.Response.Header.Peek("Access-Control-Allow-Origin") != nil {
-		return
-	}
-	in := c.in
-	if in == nil { // it was refused before
-		var err error
-		if in, err = c.server.settings.of(c.ctx, c.Bucket); err != nil {
-			return
-		}
-	}
-	c.setAll(cors.Answer(in.cors, origin, c.Method))
-}
-
-func (c *call) setAll(fields []cors.Field) {
-	for _, f := range fields {
-		c.set(f.Name, f.Value)
-	}
-}
-
 // refuse answers what never became a call: malformed HTTP, a head that is too long, a body that never begins, a panic.
 func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	code := s3err.InvalidRequest
@@ -129,7 +120,9 @@ func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	case why == httpx.EndedEarlyText:
 		code = s3err.IncompleteBody
 	}
-	_, body := s3err.Answer(code.Because("%s", why), "", "", "")
+	id := httpx.Trace(ctx)
+	_, body := s3err.Answer(code.Because("%s", why), "", "", id)
+	ctx.Response.Header.Set("x-amz-request-id", id)
 	ctx.SetStatusCode(status)
 	ctx.Response.Header.SetContentType("application/xml")
 	ctx.Response.SetBodyRaw(body)

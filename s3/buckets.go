@@ -93,14 +93,14 @@ func (c *call) createBucket() error {
 	if err := request.CheckBucketName(c.Bucket); err != nil {
 		return err
 	}
-	config, err := xmlbody.ReadBucketConfig(c.reader())
+	config, err := parse(c, xmlbody.ReadBucketConfig)
 	if err != nil {
 		return err
 	}
 	next := objects.Bucket{Owner: c.who.Account, Settings: map[string]string{}}
 	if config.Region != "" {
 		if !isRegion(config.Region) {
-			return s3err.InvalidLocationConstraint.With("LocationConstraint", config.Region)
+			return s3err.InvalidLocationConstraint.For("a region has at most 64 letters, digits and hyphens").With("LocationConstraint", config.Region)
 		}
 		next.Settings[settingRegion] = config.Region
 	}
@@ -111,7 +111,9 @@ func (c *call) createBucket() error {
 	there, err := c.server.buckets.Create(c.ctx, c.Bucket, next)
 	switch {
 	case errors.Is(err, objects.ErrBucketExists) && there.Owner == c.who.Account:
-		return s3err.BucketAlreadyOwnedByYou.With("BucketName", c.Bucket)
+		if !isRepeated(&bucket{Bucket: next}, &bucket{Bucket: *there}) {
+			return s3err.BucketAlreadyOwnedByYou.With("BucketName", c.Bucket)
+		}
 	case errors.Is(err, objects.ErrBucketExists):
 		return s3err.BucketAlreadyExists.With("BucketName", c.Bucket)
 	case errors.Is(err, objects.ErrInTree):
@@ -119,9 +121,16 @@ func (c *call) createBucket() error {
 	case err != nil:
 		return err
 	}
-	c.set("Location", "/"+c.Bucket)
+	c.set("Location", c.Prefix+"/"+c.Bucket)
 	c.set("x-amz-bucket-arn", arnPrefix+c.Bucket)
 	return nil
+}
+
+// isRepeated reports whether the owner's request for a bucket that exists succeeds. In AWS it does in us-east-1 only, and programs
+// rely on that. The bucket stays as it is, so the request must not ask for other tags.
+func isRepeated(asked, there *bucket) bool {
+	tags := asked.Settings[settingTags]
+	return asked.region() == defaultRegion && there.region() == defaultRegion && (tags == "" || tags == there.Settings[settingTags])
 }
 
 // isRegion accepts what can stand in a field of an answer.

@@ -2,25 +2,58 @@ package s3
 
 import (
 	"errors"
+	"net/http"
 
 	"weed/internal/httpx"
+	"weed/s3/access"
+	"weed/s3/request"
 	"weed/s3/s3err"
+	"weed/s3/signature"
 )
 
-// identify notes who has signed the request; accessKey is "" if nobody has.
-func (c *call) identify(accessKey string) {
-	c.who = c.server.keys.Of(accessKey).For(c)
-	if !c.server.cfg.Guard.Audits() || httpx.IsRead(c.http) {
-		return
-	}
-	httpx.SetCaller(c.http, httpx.Caller{Proof: httpx.ByKey, Name: c.who.Name, Key: accessKey})
-	httpx.Concerns(c.http, string(c.Op)+" "+c.Bucket+"/"+c.Key) // the bucket may be in the host, and the key in a form
-}
+// identify finds the identity of the signer, or the anonymous one.
+func (c *call) identify() { c.who = c.server.keys.Of(c.signer).For(c) }
 
 // unidentified returns the error of a signature, after it has counted one that was made without the right key.
 func (c *call) unidentified(err error) error {
 	if errors.Is(err, s3err.SignatureDoesNotMatch) || errors.Is(err, s3err.InvalidAccessKeyID) {
-		httpx.SetCaller(c.http, c.server.cfg.Guard.WrongLogin(c.http))
+		c.wrongLogin = c.server.cfg.Guard.WrongLogin(c.http)
 	}
 	return err
+}
+
+// unverified is the name in the audit log of a caller that was refused before its signature was checked, as with an expired link.
+const unverified = "an unverified signature"
+
+// audit tells the audit log who has sent the request, and what it was about. The log takes a read only if it was refused.
+func (c *call) audit() {
+	if !c.server.cfg.Guard.Audits() || httpx.IsRead(c.http) && c.http.Response.StatusCode() != http.StatusForbidden {
+		return
+	}
+	who := httpx.Caller{Name: access.Anonymous}
+	switch _, hasPolicy := c.Lookup("policy"); {
+	case c.wrongLogin.Err != nil:
+		who = c.wrongLogin
+	case c.signer != "":
+		who = httpx.Caller{Proof: httpx.ByKey, Name: c.server.keys.Of(c.signer).Name, Key: c.signer}
+	case signature.Signed(&c.Call), c.Op == request.PostObject && hasPolicy:
+		who.Name = unverified
+	}
+	httpx.SetCaller(c.http, who)
+	if c.Op == "" { // it was not understood
+		return
+	}
+	httpx.Concerns(c.http, string(c.Op)+" "+c.Bucket+"/"+c.Key) // the bucket may be in the host, and the key in a form
+	if c.Op == request.CopyObject || c.Op == request.UploadPartCopy {
+		if from, err := request.CopySource(c.Get("x-amz-copy-source")); err == nil {
+			httpx.Concerns(c.http, "from "+from.Bucket+"/"+from.Key)
+		}
+	}
+	for _, o := range c.deleted {
+		outcome := "deleted "
+		if o.Err != nil {
+			outcome = "refused "
+		}
+		httpx.Concerns(c.http, outcome+o.Key)
+	}
 }

@@ -19,7 +19,7 @@ func (c *call) completeUpload() error {
 	if err != nil {
 		return err
 	}
-	list, err := xmlbody.ReadComplete(c.reader())
+	list, err := parse(c, xmlbody.ReadComplete)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (c *call) completeUpload() error {
 	if err != nil {
 		return err
 	}
-	answer := xmlbody.Completed{Location: c.location(), Bucket: c.Bucket, Key: c.Key, ETag: o.ETag, Checksum: checksumIn(o)}
+	answer := xmlbody.Completed{Location: c.location(c.Path), Bucket: c.Bucket, Key: c.Key, ETag: o.ETag, Checksum: checksumIn(o)}
 	return c.xml(answer.AppendXML(nil))
 }
 
@@ -48,7 +48,8 @@ func sealUpload(o *objects.Object, parts []objects.Part, list []xmlbody.Complete
 	for i := range parts {
 		p := &parts[i]
 		if i < len(parts)-1 && p.Size < minPartBytes {
-			return s3err.EntityTooSmall.With("ProposedSize", itoa(p.Size)).With("MinSizeAllowed", itoa(minPartBytes)).With("PartNumber", itoa(int64(p.Number)))
+			return s3err.EntityTooSmall.For("every part but the last has at least 5 MiB, and part %d has %d bytes", p.Number, p.Size).
+				With("ProposedSize", itoa(p.Size)).With("MinSizeAllowed", itoa(minPartBytes)).With("PartNumber", itoa(int64(p.Number)))
 		}
 		switch claimed := list[i]; {
 		case claimed.Algorithm != 0 && claimed.Algorithm != kind.Algorithm && claimed.Checksum != sumOf(p, claimed.Algorithm):
@@ -135,15 +136,6 @@ func (m *claims) check(size int64, sum xmlbody.Checksum) error {
 		return s3err.BadDigest.Because("The %s you specified did not match the calculated checksum.", m.algorithm.Name())
 	}
 	return nil
-}
-
-// location is the address of the object.
-func (c *call) location() string {
-	scheme := "http://"
-	if c.server.cfg.TLS != nil {
-		scheme = "https://"
-	}
-	return scheme + c.Host + c.Path
 }
 
 // sumOf returns a part's checksum of an algorithm, "" if there is none.

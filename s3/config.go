@@ -18,9 +18,10 @@ import (
 type Config struct {
 	Bind    string       // host:port to listen on
 	TLS     *tls.Config  // nil: plain HTTP
-	Guard   *httpx.Guard // for metrics, wrong logins and the audit log; may be nil
+	Guard   *httpx.Guard // for metrics, proxies, wrong logins and the audit log; may be nil
 	Domains []string     // under which a bucket may be a host: bucket.domain; in lower case, without ports
 	Buckets []string     // that are made at the start unless they are there
+	Origins []string     // whose pages may use a bucket that has no CORS rules; * for all
 
 	IdleTimeout  time.Duration // how long a client may send nothing; 30 s
 	DrainTimeout time.Duration // how long requests may go on after the end; 10 s

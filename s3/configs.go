@@ -2,24 +2,13 @@ package s3
 
 import (
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
-	"strconv"
 
 	"weed/s3/access"
-	"weed/s3/cors"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
 )
-
-// reader is the body for those who read XML or JSON from it. They bound what they take.
-func (c *call) reader() io.Reader {
-	if c.body == nil {
-		return http.NoBody
-	}
-	return c.body
-}
 
 // encode writes a setting.
 func encode(v any) string {
@@ -48,7 +37,7 @@ func (c *call) getBucketTagging() error {
 }
 
 func (c *call) putBucketTagging() error {
-	tags, err := xmlbody.ReadTagging(c.reader(), xmlbody.MaxBucketTags)
+	tags, err := c.parseTags(xmlbody.MaxBucketTags)
 	if err != nil {
 		return err
 	}
@@ -69,7 +58,7 @@ func (c *call) getBucketCORS() error {
 }
 
 func (c *call) putBucketCORS() error {
-	rules, err := xmlbody.ReadCORS(c.reader())
+	rules, err := parse(c, xmlbody.ReadCORS)
 	if err != nil {
 		return err
 	}
@@ -79,7 +68,7 @@ func (c *call) putBucketCORS() error {
 func (c *call) deleteBucketCORS() error { return c.configure(settingCORS, "", http.StatusNoContent) }
 
 func (c *call) getBucketPolicy() error {
-	if c.in.policy == nil {
+	if c.in.Settings[settingPolicy] == "" {
 		return s3err.NoSuchBucketPolicy.With("BucketName", c.Bucket)
 	}
 	c.http.Response.Header.SetContentType("application/json")
@@ -88,11 +77,8 @@ func (c *call) getBucketPolicy() error {
 }
 
 func (c *call) putBucketPolicy() error {
-	text, err := io.ReadAll(io.LimitReader(c.reader(), access.MaxPolicyBytes+1))
-	if err != nil {
-		return err
-	}
-	policy, err := access.ReadPolicy(text, c.Bucket)
+	text := c.document.body.Bytes
+	policy, err := parse(c, func(io.Reader) (*access.Policy, error) { return access.ReadPolicy(text, c.Bucket) })
 	if err != nil {
 		return err
 	}
@@ -104,42 +90,4 @@ func (c *call) putBucketPolicy() error {
 
 func (c *call) deleteBucketPolicy() error {
 	return c.configure(settingPolicy, "", http.StatusNoContent)
-}
-
-// Fact implements access.Facts. Only what the connection itself shows counts: anybody may send the fields of a proxy.
-func (c *call) Fact(key string) (value string, found bool) {
-	switch key {
-	case "aws:sourceip":
-		return c.http.RemoteIP().String(), true
-	case "aws:securetransport":
-		return strconv.FormatBool(c.server.cfg.TLS != nil), true
-	case "aws:referer":
-		return c.Lookup("referer")
-	case "aws:useragent":
-		return c.Lookup("user-agent")
-	case "s3:prefix":
-		return c.Params.Lookup("prefix")
-	case "s3:delimiter":
-		return c.Params.Lookup("delimiter")
-	case "s3:x-amz-acl":
-		return c.Lookup("x-amz-acl")
-	}
-	return "", false
-}
-
-// preflight answers a browser that asks whether a page may send a request. It is not signed and needs no right.
-func (c *call) preflight() error {
-	if c.Bucket == "" { // proxies ask so whether the gateway is there
-		return c.nothing(http.StatusNoContent)
-	}
-	in, err := c.server.settings.of(c.ctx, c.Bucket)
-	if err != nil {
-		return err
-	}
-	fields, err := cors.Preflight(in.cors, c.Get("origin"), c.Get("access-control-request-method"), c.Get("access-control-request-headers"))
-	if len(in.cors) == 0 && errors.Is(err, s3err.AccessForbidden) {
-		return s3err.AccessForbidden.Because("CORSResponse: CORS is not enabled for this bucket.")
-	}
-	c.setAll(fields)
-	return err
 }

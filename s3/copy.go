@@ -14,13 +14,18 @@ import (
 	"weed/s3/xmlbody"
 )
 
+// A source is what a copy reads.
+type source struct {
+	request.Source
+	showsTags bool // the client may read them
+}
+
 // source finds what a copy reads, and checks that the client may read it.
-func (c *call) source() (request.Source, error) {
+func (c *call) source() (from source, err error) {
 	if a := c.body.Algorithm(); a != 0 { // S3 has no such field for copies, and the client must not take the copy for checked
-		return request.Source{}, s3err.InvalidRequest.Because("A copy takes no %s. Ask for its checksum with x-amz-checksum-algorithm.", a.Header())
+		return from, s3err.InvalidRequest.Because("A copy takes no %s. Ask for its checksum with x-amz-checksum-algorithm.", a.Header())
 	}
-	from, err := request.CopySource(c.Get("x-amz-copy-source"))
-	if err != nil {
+	if from.Source, err = request.CopySource(c.Get("x-amz-copy-source")); err != nil {
 		return from, err
 	}
 	from.Bucket, from.Key = strings.Clone(from.Bucket), strings.Clone(from.Key) // as own does
@@ -28,14 +33,15 @@ func (c *call) source() (request.Source, error) {
 	if err != nil {
 		return from, err
 	}
-	if owner := c.Get("x-amz-source-expected-bucket-owner"); owner != "" && owner != in.Owner || !c.mayRead(in, from.Key) {
+	if owner := c.Get("x-amz-source-expected-bucket-owner"); owner != "" && owner != in.Owner || !c.allowedIn(in, request.GetObject, from.Key, from.VersionID) {
 		return from, s3err.AccessDenied
 	}
+	from.showsTags = c.allowedIn(in, "GetObjectTagging", from.Key, from.VersionID)
 	return from, c.checkVersion(from.VersionID)
 }
 
 // open opens the source of a copy, and returns the object and how many bytes are read.
-func (c *call) open(ctx context.Context, from request.Source) (*objects.Object, io.ReadCloser, int64, error) {
+func (c *call) open(ctx context.Context, from source) (*objects.Object, io.ReadCloser, int64, error) {
 	wanted := c.readConditions("x-amz-copy-source-")
 	size := int64(0)
 	o, body, err := c.server.buckets.Get(ctx, from.Bucket, from.Key, func(o *objects.Object) (start, length int64, err error) {
@@ -134,12 +140,15 @@ func (c *call) copyObject() error {
 }
 
 // copyContent writes what it reads, under the new description.
-func (c *call) copyContent(ctx context.Context, from request.Source, describe func(*objects.Object) *objects.Object) ([]byte, error) {
+func (c *call) copyContent(ctx context.Context, from source, describe func(*objects.Object) *objects.Object) ([]byte, error) {
 	o, body, size, err := c.open(ctx, from)
 	if err != nil {
 		return nil, err
 	}
 	defer body.Close()
+	if len(o.Tags) > 0 && !from.showsTags && c.Get("x-amz-tagging-directive") != "REPLACE" { // or a copy in an own bucket would show them
+		return nil, s3err.AccessDenied.For("copying the source's tags needs the right to read them; x-amz-tagging-directive: REPLACE leaves them out")
+	}
 	algorithm, err := c.copiedAlgorithm(o)
 	if err != nil {
 		return nil, err
@@ -217,7 +226,7 @@ func (c *call) uploadPartCopy() error {
 }
 
 // copyPart writes what it reads as a part.
-func (c *call) copyPart(ctx context.Context, from request.Source, id string, number int, upload *objects.Object) ([]byte, error) {
+func (c *call) copyPart(ctx context.Context, from source, id string, number int, upload *objects.Object) ([]byte, error) {
 	_, body, size, err := c.open(ctx, from)
 	if err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"weed/filer/objects"
-	"weed/internal/httpx"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -40,11 +39,11 @@ func ifMatch(list string) func(now *objects.Object) error {
 const deletesAtOnce = 32
 
 func (c *call) deleteObjects() error {
-	list, err := xmlbody.ReadDelete(c.reader())
+	list, err := parse(c, xmlbody.ReadDelete)
 	if err != nil {
 		return err
 	}
-	mayDelete := func(o xmlbody.Doomed) bool { return c.allowed(request.DeleteObject, o.Key) }
+	mayDelete := func(o xmlbody.Doomed) bool { return c.allowedVersion(request.DeleteObject, o.Key, o.VersionID) }
 	if c.who.Name == access.Anonymous && !slices.ContainsFunc(list.Objects, mayDelete) {
 		return s3err.AccessDenied
 	}
@@ -59,21 +58,12 @@ func (c *call) deleteObjects() error {
 		})
 	}
 	group.Wait()
-	for _, o := range outcomes {
-		if !c.server.cfg.Guard.Audits() {
-			break
-		}
-		outcome := "deleted "
-		if o.Err != nil {
-			outcome = "refused "
-		}
-		httpx.Concerns(c.http, outcome+o.Key)
-	}
+	c.deleted = outcomes
 	return c.xml(xmlbody.AppendDeleted(nil, outcomes, list.Quiet))
 }
 
 func (c *call) deleteOne(doomed *xmlbody.Doomed) error {
-	if !c.allowed(request.DeleteObject, doomed.Key) || doomed.ETag != "" && !c.allowed(request.GetObject, doomed.Key) {
+	if !c.allowedVersion(request.DeleteObject, doomed.Key, doomed.VersionID) || doomed.ETag != "" && !c.allowed(request.GetObject, doomed.Key) {
 		return s3err.AccessDenied
 	}
 	if err := request.CheckKey(doomed.Key); err != nil {

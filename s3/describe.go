@@ -1,10 +1,14 @@
 package s3
 
 import (
-	"cmp"
+	"mime"
 	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"weed/filer/objects"
+	"weed/internal/field"
 	"weed/s3/access"
 	"weed/s3/checksum"
 	"weed/s3/request"
@@ -41,15 +45,16 @@ func (c *call) describe() (*objects.Object, error) {
 		size += len(name) + len(value)
 	}
 	if size > maxMetadataBytes {
-		return nil, s3err.MetadataTooLarge.With("Size", itoa(int64(size))).With("MaxSizeAllowed", itoa(maxMetadataBytes))
+		return nil, s3err.MetadataTooLarge.For("names and values together have at most %d bytes", maxMetadataBytes).
+			With("Size", itoa(int64(size))).With("MaxSizeAllowed", itoa(maxMetadataBytes))
 	}
 	return o, nil
 }
 
 func (c *call) describeField(o *objects.Object, f *request.Field) error {
 	if len(f.Name) > len(metaPrefix) && strings.EqualFold(f.Name[:len(metaPrefix)], metaPrefix) {
-		if !isFieldText(f.Value) {
-			return badFieldText(f.Name)
+		if !field.Valid(f.Name, f.Value) {
+			return badField(f.Name)
 		}
 		if o.Metadata == nil {
 			o.Metadata = make(map[string]string)
@@ -63,6 +68,8 @@ func (c *call) describeField(o *objects.Object, f *request.Field) error {
 		return nil
 	}
 	switch {
+	case f.Value == "": // as if it were absent
+		return nil
 	case strings.EqualFold(f.Name, "x-amz-tagging"):
 		tags, err := c.readTags(f.Value)
 		o.Tags = tags
@@ -73,7 +80,7 @@ func (c *call) describeField(o *objects.Object, f *request.Field) error {
 		}
 		return nil
 	case strings.EqualFold(f.Name, redirectField):
-		if !strings.HasPrefix(f.Value, "/") && !strings.HasPrefix(f.Value, "http://") && !strings.HasPrefix(f.Value, "https://") || !isFieldText(f.Value) {
+		if !strings.HasPrefix(f.Value, "/") && !strings.HasPrefix(f.Value, "http://") && !strings.HasPrefix(f.Value, "https://") || !field.ValidValue(f.Value) {
 			return s3err.InvalidRedirectLocation
 		}
 		o.Headers[redirectField] = f.Value
@@ -87,8 +94,8 @@ func (c *call) describeField(o *objects.Object, f *request.Field) error {
 		if name == "Content-Encoding" {
 			value = signature.StoredEncoding(value)
 		}
-		if !isFieldText(value) {
-			return badFieldText(name)
+		if !field.ValidValue(value) {
+			return badField(name)
 		}
 		if value != "" {
 			o.Headers[name] = value
@@ -97,28 +104,19 @@ func (c *call) describeField(o *objects.Object, f *request.Field) error {
 	return nil
 }
 
-// isFieldText refuses what would end a line of an answer's head. Links and forms can carry it, header fields can't.
-func isFieldText(value string) bool {
-	for i := range len(value) {
-		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
-			return false
-		}
-	}
-	return true
-}
-
-func badFieldText(name string) error {
-	return s3err.InvalidArgument.Because("%s has a control character", name).With("ArgumentName", name)
+// badField refuses what can't be a header of a response. Links and forms can carry any bytes.
+func badField(name string) error {
+	return s3err.InvalidArgument.Because("%.100q can't be a header: %s.", name, field.Rule).With("ArgumentName", name)
 }
 
 // readTags reads x-amz-tagging, which is written like a query. Tags take a right of their own.
 func (c *call) readTags(value string) (map[string]string, error) {
-	if !c.allowed("PutObjectTagging", c.Key) {
-		return nil, s3err.AccessDenied
-	}
 	params, err := request.ParseQuery(value)
 	if err != nil {
 		return nil, badTagging()
+	}
+	if len(params) > 0 && !c.allowed("PutObjectTagging", c.Key) {
+		return nil, s3err.AccessDenied
 	}
 	tags := make([]xmlbody.Tag, len(params))
 	for i, p := range params {
@@ -153,20 +151,55 @@ func (c *call) show(o *objects.Object, whole bool) error {
 	c.setETag(o.ETag)
 	c.setTime("Last-Modified", o.Modified)
 	c.set("Accept-Ranges", "bytes")
-	for name, value := range o.Headers {
-		c.set(name, value)
+	c.showStored(o, storedFields[:]...)
+	c.showStored(o, redirectField)
+	c.showMetadata(o)
+	if o.StorageClass != "" && o.StorageClass != standard {
+		c.set("x-amz-storage-class", o.StorageClass)
 	}
-	for name, value := range o.Metadata {
-		c.set(metaPrefix+name, value)
-	}
-	c.set("x-amz-storage-class", cmp.Or(o.StorageClass, standard))
-	if len(o.Tags) > 0 {
+	if len(o.Tags) > 0 && c.allowed("GetObjectTagging", c.Key) {
 		c.set("x-amz-tagging-count", itoa(int64(len(o.Tags))))
 	}
 	if whole && c.wantsChecksum() {
 		c.showChecksum(o)
 	}
 	return c.override()
+}
+
+// showStored answers with those of the named headers that the object has. An imported object may have others, such as Set-Cookie.
+func (c *call) showStored(o *objects.Object, names ...string) {
+	for _, name := range names {
+		if value := o.Headers[name]; value != "" {
+			c.set(name, value)
+		}
+	}
+}
+
+// showMetadata answers with the user's metadata. As S3 does, it counts the entries that can't be headers.
+func (c *call) showMetadata(o *objects.Object) {
+	var missing int64
+	for name, value := range o.Metadata {
+		if field.Valid(name, value) {
+			c.set(metaPrefix+name, asASCII(value))
+		} else {
+			missing++
+		}
+	}
+	if missing > 0 {
+		c.set("x-amz-missing-meta", itoa(missing))
+	}
+}
+
+// asASCII encodes a value with other characters by RFC 2047, as S3 does: some clients refuse a response that has them.
+func asASCII(value string) string {
+	if !utf8.ValidString(value) { // HTTP's old character set, which Python and browsers send
+		value, _ = charmap.ISO8859_1.NewDecoder().String(value) // it has a character for every byte
+	}
+	encoded := mime.QEncoding.Encode("UTF-8", value)
+	if encoded == value {
+		return value
+	}
+	return strings.ReplaceAll(encoded, "=?UTF-8?q?", "=?UTF-8?Q?")
 }
 
 func (c *call) wantsChecksum() bool {
@@ -189,8 +222,8 @@ func (c *call) override() error {
 		if c.who.Name == access.Anonymous { // a link of a stranger could make a page of a download
 			return s3err.InvalidRequest.Because("Request specific response headers cannot be used for anonymous GET requests.")
 		}
-		if !isFieldText(p.Value) {
-			return badFieldText(p.Name)
+		if !field.ValidValue(p.Value) {
+			return badField(p.Name)
 		}
 		c.set(name, p.Value)
 	}

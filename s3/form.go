@@ -3,8 +3,10 @@ package s3
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
+	"weed/internal/field"
 	"weed/s3/postform"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -13,20 +15,13 @@ import (
 
 // postObject stores the file of an HTML form. Who signed its policy is the one who writes.
 func (c *call) postObject() error {
-	form, err := postform.Open(c.server.verifier, &c.Call, c.stream(), stored, c.now)
-	if err != nil {
+	if err := c.openForm(); err != nil {
 		return c.unidentified(err)
 	}
-	head := []request.Field{{Name: "origin", Value: c.Get("origin")}} // answerOrigin looks for it, and policies for the others
-	for _, name := range []string{"referer", "user-agent"} {
-		if value, found := c.Lookup(name); found {
-			head = append(head, request.Field{Name: name, Value: value})
-		}
+	c.identify()
+	if c.mustBeSigned && c.signer == "" {
+		return s3err.AccessDenied.For("X-Forwarded-Host counts for a form without a policy only from an address of -trustedProxies")
 	}
-	path, host := c.Path, c.Host
-	c.Call, c.body = form.Call, form.Body
-	c.identify(form.AccessKey)
-	c.Fields = append(c.Fields, head...)
 	if err := c.enter(); err != nil {
 		return err
 	}
@@ -42,7 +37,7 @@ func (c *call) postObject() error {
 		if err != nil {
 			return err
 		}
-		if !c.allowed("PutObjectTagging", c.Key) {
+		if len(tags) > 0 && !c.allowed("PutObjectTagging", c.Key) {
 			return s3err.AccessDenied
 		}
 		next.Tags = tagsOf(tags)
@@ -51,19 +46,35 @@ func (c *call) postObject() error {
 	if err != nil {
 		return err
 	}
-	c.Path, c.Host = strings.TrimSuffix(path, "/")+"/"+(&url.URL{Path: c.Key}).EscapedPath(), host
+	location := c.location(strings.TrimSuffix(c.Path, "/") + "/" + (&url.URL{Path: c.Key}).EscapedPath())
 	c.setETag(o.ETag)
-	c.set("Location", c.location())
-	return c.answerForm(o.ETag)
+	c.set("Location", location)
+	c.showChecksum(o)
+	return c.answerForm(location, o.ETag)
+}
+
+// openForm reads a form up to its file. From then on the fields of the call are those of the form.
+func (c *call) openForm() error {
+	form, err := postform.Open(c.server.verifier, &c.Call, c.stream(), stored, c.now)
+	if form == nil {
+		return err
+	}
+	for _, name := range []string{"origin", "referer", "user-agent"} { // answerOrigin looks for the first, and policies for the others
+		if value, found := c.Lookup(name); found {
+			form.Call.Fields = slices.Insert(form.Call.Fields, 0, request.Field{Name: name, Value: value})
+		}
+	}
+	c.Call, c.body, c.signer = form.Call, form.Body, form.AccessKey
+	return err
 }
 
 // answerForm answers as the form wants it: with a redirect, or a status.
-func (c *call) answerForm(etag string) error {
+func (c *call) answerForm(location, etag string) error {
 	target := c.Get("success_action_redirect")
 	if target == "" {
 		target = c.Get("redirect")
 	}
-	if u, err := url.Parse(target); target != "" && err == nil && (u.Scheme == "http" || u.Scheme == "https") && isFieldText(target) {
+	if u, err := url.Parse(target); target != "" && err == nil && (u.Scheme == "http" || u.Scheme == "https") && field.ValidValue(target) {
 		q := u.Query()
 		q.Set("bucket", c.Bucket)
 		q.Set("key", c.Key)
@@ -77,7 +88,7 @@ func (c *call) answerForm(etag string) error {
 		return nil
 	case "201":
 		c.http.SetStatusCode(http.StatusCreated)
-		return c.xml(xmlbody.AppendPosted(nil, c.location(), c.Bucket, c.Key, etag))
+		return c.xml(xmlbody.AppendPosted(nil, location, c.Bucket, c.Key, etag))
 	}
 	return c.nothing(http.StatusNoContent)
 }

@@ -7,7 +7,6 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/httprange"
-	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"
 )
@@ -124,13 +123,16 @@ func (c *call) showChecksumAt(o *objects.Object, part int) {
 	// There is none if the object has been replaced in the meantime. The client then checks nothing, and has the right content.
 	if parts, err := c.server.buckets.PartsOf(c.ctx, c.Bucket, o, part-1, 1); err == nil && len(parts) == 1 {
 		c.showPartChecksum(&parts[0])
+		if kind := checksumIn(o).Type; kind != "" {
+			c.set("x-amz-checksum-type", string(kind))
+		}
 	}
 }
 
-// hide answers AccessDenied for an object that is not there to those who may not list its bucket: they could try names.
+// hide answers AccessDenied for an object that is not there to those who may not list its key: they could try names.
 func (c *call) hide(err error) error {
 	if kindOf(err) == error(s3err.NoSuchKey) {
-		if !c.allowed(request.ListObjectsV2, "") {
+		if !c.mayList(c.Key) {
 			return s3err.AccessDenied
 		}
 		return s3err.NoSuchKey.With("Key", c.Key)
@@ -144,9 +146,4 @@ func (c *call) checkVersion(id string) error {
 		return nil
 	}
 	return s3err.NoSuchVersion.With("Key", c.Key).With("VersionId", id)
-}
-
-// mayRead reports whether the client may read an object in another bucket.
-func (c *call) mayRead(in *bucket, key string) bool {
-	return access.Allowed(c.who, in.policy.For(c), request.GetObject, in.Name, key)
 }

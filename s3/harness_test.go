@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/md5" //nolint:gosec // S3's ETags
@@ -8,8 +9,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -80,12 +83,15 @@ func (b *blobs) Show(context.Context) error { return nil }
 // identities of every gateway that start starts, besides the root key.
 const identities = `{"identities": [
 	{"name": "reader", "credentials": [{"accessKey": "READER", "secretKey": "reader's"}], "actions": ["Read:bkt", "List:bkt"]},
-	{"name": "writer", "credentials": [{"accessKey": "WRITER", "secretKey": "writer's"}], "actions": ["Write:bkt/own/*"]}]}`
+	{"name": "writer", "credentials": [{"accessKey": "WRITER", "secretKey": "writer's"}], "actions": ["Write:bkt/own/*"]},
+	{"name": "al", "credentials": [{"accessKey": "AL", "secretKey": "al's"}], "actions": ["Read:bkt/home/al/*", "List:bkt/home/al/*", "Write:bkt/home/al/*", "Read:bkt/shared/*"]},
+	{"name": "anonymous", "actions": ["Read:open", "Write:open"]}]}`
 
 var (
 	rootKey = signature.Signer{AccessKey: "ROOT", Secret: "root's", Region: "us-east-1"}
 	reader  = signature.Signer{AccessKey: "READER", Secret: "reader's", Region: "eu-central-1"}
 	writer  = signature.Signer{AccessKey: "WRITER", Secret: "writer's", Region: "x"}
+	al      = signature.Signer{AccessKey: "AL", Secret: "al's", Region: "x"}
 	nobody  = signature.Signer{}
 )
 
@@ -104,6 +110,12 @@ type gateway struct {
 }
 
 func start(t *testing.T, cfg Config) *gateway {
+	t.Helper()
+	return startWith(t, cfg, func(*Server) {})
+}
+
+// startWith is start that changes the server before it runs.
+func startWith(t *testing.T, cfg Config, prepare func(*Server)) *gateway {
 	t.Helper()
 	g := &gateway{t: t, now: time.Now(), store: memory.New(store.Options{FIDs: func([]byte) ([]string, error) { return nil, nil }})}
 	rows, err := g.store.Buckets()
@@ -127,6 +139,7 @@ func start(t *testing.T, cfg Config) *gateway {
 	if g.server, err = New(cfg, Deps{Buckets: g.buckets, Keys: keys, Listener: ln, Now: g.time, Registry: prometheus.NewRegistry()}); err != nil {
 		t.Fatal(err)
 	}
+	prepare(g.server)
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- g.server.Run(ctx) }()
@@ -229,4 +242,73 @@ func (g *gateway) holds(target, content string) {
 	} else if a := g.as(rootKey, "GET", target, ""); a.status != 200 || a.body != content {
 		g.t.Errorf("%s holds %.200q (%d), want %.200q", target, a.body, a.status, content)
 	}
+}
+
+// has fails the test unless the response has these headers, each as "name: value". An empty value is an absent header.
+func (a *answer) has(fields ...string) *answer {
+	a.t.Helper()
+	for _, f := range fields {
+		name, want, _ := strings.Cut(f, ": ")
+		if got := a.header.Get(name); got != want {
+			a.t.Errorf("%s: %s is %q, want %q", a.asked, name, got, want)
+		}
+	}
+	return a
+}
+
+// dial sends a head byte for byte, which Go's client does not. The caller sends the body, and reads with next.
+func (g *gateway) dial(h *request.Head) (conn net.Conn, next func() *answer) {
+	g.t.Helper()
+	conn, err := net.Dial("tcp", g.host)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.t.Cleanup(func() { _ = conn.Close() })
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	head := h.Method + " " + strings.TrimSuffix(h.Path+"?"+h.Query, "?") + " HTTP/1.1\r\nHost: " + h.Host + "\r\n"
+	for _, f := range h.Fields {
+		head += f.Name + ": " + f.Value + "\r\n"
+	}
+	fmt.Fprint(conn, head+"\r\n")
+	in := bufio.NewReader(conn)
+	return conn, func() *answer {
+		g.t.Helper()
+		resp, err := http.ReadResponse(in, nil)
+		if err != nil {
+			g.t.Fatalf("%s: %v", head, err)
+		}
+		text, _ := io.ReadAll(resp.Body)
+		return &answer{t: g.t, asked: head, status: resp.StatusCode, header: resp.Header, body: string(text)}
+	}
+}
+
+// with returns the head with more fields, which no signature covers.
+func with(h *request.Head, fields ...string) *request.Head {
+	more := *h
+	more.Fields = slices.Clone(h.Fields)
+	for _, f := range fields {
+		name, value, _ := strings.Cut(f, ": ")
+		more.Fields = append(more.Fields, request.Field{Name: name, Value: value})
+	}
+	return &more
+}
+
+// link returns a presigned request of the root key.
+func (g *gateway) link(method, target string) *request.Head {
+	g.t.Helper()
+	h := g.sign(nobody, method, target, "")
+	if err := rootKey.Presign(h, time.Hour, g.time()); err != nil {
+		g.t.Fatal(err)
+	}
+	return h
+}
+
+// setPolicy gives "bkt" a policy for everybody. Each statement is its effect, action, resource and what follows, with spaces between.
+func (g *gateway) setPolicy(statements ...string) {
+	g.t.Helper()
+	for i, s := range statements {
+		p := strings.SplitN(s+" ", " ", 4)
+		statements[i] = fmt.Sprintf(`{"Effect": %q, "Principal": "*", "Action": %q, "Resource": "arn:aws:s3:::%s"%s}`, p[0], p[1], p[2], p[3])
+	}
+	g.as(rootKey, "PUT", "/bkt?policy", `{"Statement": [`+strings.Join(statements, ",")+`]}`).want(204, "")
 }

@@ -33,6 +33,7 @@ func (c *call) listObjects() error {
 	if err != nil {
 		return err
 	}
+	c.set("x-amz-bucket-region", c.in.region())
 	l.Prefixes, l.Objects = page.Prefixes, entries(page.Objects, !l.V2 || c.Params.Get("fetch-owner") == "true")
 	if l.Truncated = page.Next != ""; l.Truncated {
 		if l.V2 {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/auth"
 	"weed/s3/s3err"
 
 	"github.com/valyala/fasthttp"
@@ -39,11 +38,7 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx) bool {
 	return true
 }
 
-func (s *Server) serveMetrics(ctx *fasthttp.RequestCtx) {
-	if s.cfg.Guard.Demand(ctx, auth.Monitor) {
-		s.scrape(ctx)
-	}
-}
+func (s *Server) serveMetrics(ctx *fasthttp.RequestCtx) { s.scrape(ctx) }
 
 // leadToConsole answers a request for the list of buckets that has no key. From a browser that is a person who looks for a page.
 func (c *call) leadToConsole() error {

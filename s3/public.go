@@ -8,8 +8,8 @@ import (
 	"weed/s3/xmlbody"
 )
 
-// getPublicAccess, putPublicAccess and deletePublicAccess serve the public access block, which limits what a bucket policy may
-// give to everybody. Its two parts about access control lists hold in any case.
+// getPublicAccess, putPublicAccess and deletePublicAccess serve the public access block, which limits what a bucket policy and the
+// anonymous identity give to everybody. Its two parts about access control lists hold in any case.
 func (c *call) getPublicAccess() error {
 	text := c.in.Settings[settingPublic]
 	if text == "" {
@@ -23,7 +23,7 @@ func (c *call) getPublicAccess() error {
 }
 
 func (c *call) putPublicAccess() error {
-	block, err := xmlbody.ReadPublicAccess(c.reader())
+	block, err := parse(c, xmlbody.ReadPublicAccess)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (c *call) getOwnership() error {
 }
 
 func (c *call) putOwnership() error {
-	ownership, err := xmlbody.ReadOwnership(c.reader())
+	ownership, err := parse(c, xmlbody.ReadOwnership)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package s3
 
 import (
+	"cmp"
+
 	"weed/filer/objects"
 	"weed/s3/s3err"
 	"weed/s3/signature"
@@ -16,9 +18,20 @@ func (c *call) bodySize() (int64, error) {
 	case size < 0:
 		return 0, s3err.MissingContentLength
 	case size > maxPutBytes:
-		return 0, s3err.EntityTooLarge.With("ProposedSize", itoa(size)).With("MaxSizeAllowed", itoa(maxPutBytes))
+		return 0, s3err.EntityTooLarge.For("one upload or part has at most 5 GiB, and a larger object goes in parts").
+			With("ProposedSize", itoa(size)).With("MaxSizeAllowed", itoa(maxPutBytes))
 	}
 	return size, nil
+}
+
+func (c *call) checkSize() error {
+	_, err := c.bodySize()
+	return err
+}
+
+func (c *call) checkPut() error {
+	_, err := c.describe() // tags take a right of their own
+	return cmp.Or(c.checkSize(), err)
 }
 
 func (c *call) putObject() error {

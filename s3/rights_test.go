@@ -147,21 +147,27 @@ func TestCORS(t *testing.T) {
 	}
 }
 
+// formOf returns the body of an upload by a form, and its Content-Type as a header.
+func formOf(key, content string, fields ...string) (body, kind string) {
+	var text bytes.Buffer
+	w := multipart.NewWriter(&text)
+	for _, f := range append([]string{"key: " + key}, fields...) {
+		name, value, _ := strings.Cut(f, ": ")
+		_ = w.WriteField(name, value)
+	}
+	part, _ := w.CreateFormFile("file", "photo.jpg")
+	_, _ = part.Write([]byte(content))
+	_ = w.Close()
+	return text.String(), "Content-Type: " + w.FormDataContentType()
+}
+
 // TestForm uploads as an HTML form does, with a policy that is signed.
 func TestForm(t *testing.T) {
 	g := start(t, Config{})
 	post := func(key, content string, fields ...string) *answer {
 		t.Helper()
-		var body bytes.Buffer
-		w := multipart.NewWriter(&body)
-		for _, f := range append([]string{"key: " + key}, fields...) {
-			name, value, _ := strings.Cut(f, ": ")
-			_ = w.WriteField(name, value)
-		}
-		part, _ := w.CreateFormFile("file", "photo.jpg")
-		_, _ = part.Write([]byte(content))
-		_ = w.Close()
-		return g.as(nobody, "POST", "/bkt", body.String(), "Content-Type: "+w.FormDataContentType())
+		body, kind := formOf(key, content, fields...)
+		return g.as(nobody, "POST", "/bkt", body, kind)
 	}
 	post("up/x", "data").want(403, "AccessDenied")
 	policy := base64.StdEncoding.EncodeToString([]byte(fmt.Sprintf(`{"expiration": %q, "conditions": [{"bucket": "bkt"}, ["starts-with", "$key", "up/"],

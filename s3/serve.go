@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -15,10 +16,10 @@ import (
 	"weed/internal/httpx"
 	"weed/internal/trace"
 	"weed/s3/access"
-	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/signature"
+	"weed/s3/xmlbody"
 )
 
 // A call is a request on its way through the gateway. It is used again when it is answered; what is read or kept longer
@@ -36,9 +37,15 @@ type call struct {
 	counts *bucketCounts   // nil unless the bucket is there
 	found  *objects.Object // by a read, also if its conditions fail
 
+	deleted      []xmlbody.Deleted // by DeleteObjects, for the audit log
+	wrongLogin   httpx.Caller      // has an Err if the signature is not right
+	signer       string            // the access key of a signature that was found right
+	mustBeSigned bool              // a form whose bucket only an untrusted X-Forwarded-Host names
+	document     document
+
 	working bool // after the handler has returned: see slowly
 
-	fields [48]request.Field // room for Call.Fields
+	fields [48]request.Field // the usual space for Call.Fields
 }
 
 var calls = sync.Pool{New: func() any { return new(call) }}
@@ -48,79 +55,123 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	if s.servePage(ctx) {
 		return
 	}
+	c := s.newCall(ctx)
+	defer c.release()
+	c.finish(c.serve())
+}
+
+// expect tells a client that waits with its body whether to send it, and answers the request if not. handle checks everything again.
+func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
+	c := s.newCall(ctx)
+	defer c.release()
+	if c.length() == 0 { // there is nothing to save, and a refusal here closes the connection
+		return true
+	}
+	op, err := c.admit()
+	if err == nil && op.check != nil {
+		err = op.check(c)
+	}
+	if err != nil {
+		c.finish(err)
+	}
+	return err == nil
+}
+
+func (s *Server) newCall(ctx *fasthttp.RequestCtx) *call {
 	c := calls.Get().(*call)
 	c.id = httpx.Trace(ctx)
 	c.server, c.http, c.ctx, c.now = s, ctx, trace.With(s.life, c.id), s.now()
-	err := c.serve()
-	c.body.Close()
+	return c
+}
+
+// finish completes the response. err is what the client gets, or nil.
+func (c *call) finish(err error) {
 	if err != nil {
 		c.fail(err)
 	}
 	c.answerOrigin()
 	c.set("x-amz-request-id", c.id)
-	s.metrics.count(c.Method, ctx.Response.StatusCode())
-	c.counts.count(ctx)
-	if c.working {
-		return // and still needs the call
-	}
-	clear(c.fields[:len(c.Fields)])
-	*c = call{}
-	calls.Put(c)
+	c.audit()
+	c.server.metrics.count(c.Method, c.http.Response.StatusCode())
+	c.counts.count(c.http)
 }
 
-// serve is what happens to every request, in this order. Its error is what the client is told.
+func (c *call) release() {
+	c.body.Close()
+	c.document.release()
+	if !c.working { // or it still needs the call
+		*c = call{}
+		calls.Put(c)
+	}
+}
+
+// serve is what happens to every request.
 func (c *call) serve() error {
-	head := c.readHead()
-	var err error
-	c.Call, err = request.Parse(head, c.server.cfg.Domains)
-	c.own()
+	op, err := c.admit()
+	if err == nil && op.document > 0 {
+		err = c.receiveDocument(op.document)
+	}
 	if err != nil {
-		return err
-	}
-	switch c.Op {
-	case request.Preflight: // browsers don't sign it
-		return c.preflight()
-	case request.PostObject: // the signature is in the form
-		return c.postObject()
-	}
-	op := operations[c.Op]
-	opened, err := c.server.verifier.Open(&c.Call, c.stream(), c.length(), op.sums, c.now)
-	if err != nil {
-		return c.unidentified(err)
-	}
-	c.body = opened.Body
-	c.identify(opened.AccessKey)
-	if op.serve == nil && opened.AccessKey == "" {
-		return c.denied()
-	}
-	if err := c.enter(); err != nil {
-		return err
-	}
-	if op.serve == nil {
-		return s3err.NotImplemented.Because("%s is not implemented", c.Op)
-	}
-	if !op.judges && !c.allowed(c.Op, c.Key) {
-		return c.denied()
-	}
-	if err := c.CheckFields(); err != nil {
-		return err
-	}
-	if err := c.checkNarrowing(); err != nil {
 		return err
 	}
 	return op.serve(c)
 }
 
+// admit checks, in this order, all that the head of a request decides. It reads no body and changes nothing.
+func (c *call) admit() (operation, error) {
+	if err := c.authenticate(); err != nil {
+		return operation{}, c.unidentified(err)
+	}
+	op := operations[c.Op]
+	if op.unsigned {
+		return op, nil
+	}
+	c.identify()
+	if op.serve == nil && c.signer == "" {
+		return op, c.denied()
+	}
+	if err := c.enter(); err != nil {
+		return op, err
+	}
+	switch {
+	case op.serve == nil:
+		return op, s3err.NotImplemented.Because("%s is not implemented", c.Op)
+	case !op.judges && !c.allowedVersion(c.Op, c.Key, c.Params.Get("versionId")):
+		return op, c.denied()
+	case c.Op == "DeleteObjects" && c.signer == "" && !access.AllowedSomewhere(c.who, c.in.policy, c.Op, c.Bucket):
+		return op, c.denied() // a user gets an error for each key, as in S3
+	case op.document > 0 && c.length() > op.document:
+		return op, documentTooLarge(op.document)
+	}
+	if err := c.CheckFields(); err != nil {
+		return op, err
+	}
+	return op, c.checkNarrowing()
+}
+
+// openAs finds out what a head asks for, and checks its signature.
+func (c *call) openAs(head request.Head) (err error) {
+	c.Call, err = request.Parse(head, c.server.cfg.Domains)
+	c.own()
+	op := operations[c.Op]
+	if err != nil || op.unsigned {
+		return err
+	}
+	var body io.Reader = &c.document.text // which receiveDocument fills
+	if op.document == 0 {
+		body = c.stream()
+	}
+	opened, err := c.server.verifier.Open(&c.Call, body, c.length(), op.sums, c.now)
+	c.signer, c.body = opened.AccessKey, opened.Body
+	return err
+}
+
 // readHead takes the head of the request as it was sent, without copying it.
 func (c *call) readHead() request.Head {
 	h := &c.http.Request.Header
-	head := request.Head{Method: text(h.Method()), Host: text(h.Host()), Fields: c.fields[:0],
-		// Whoever sends it: a host that is not the signed one gives nobody a right, and proxies need no list.
-		Forwarded: true}
+	head := request.Head{Method: text(h.Method()), Host: text(h.Host()), Fields: c.fields[:0]}
 	head.SetTarget(text(h.RequestURI()))
-	for name, value := range h.All() {
-		head.Fields = append(head.Fields, request.Field{Name: text(name), Value: text(value)})
-	}
+	head.SetFields(text(h.RawHeaders()))
 	return head
 }
 
@@ -140,20 +191,23 @@ func (c *call) stream() io.Reader {
 
 // length is the body's, -1 if it comes in chunks of HTTP.
 func (c *call) length() int64 {
-	if !c.http.Request.IsBodyStream() {
-		return 0
+	if n := c.http.Request.Header.ContentLength(); n >= -1 {
+		return int64(n)
 	}
-	return int64(max(c.http.Request.Header.ContentLength(), -1))
+	return 0 // none is declared
 }
 
 // enter finds the bucket that the request is about. That of a new one is not there.
 func (c *call) enter() error {
 	if c.Bucket == "" || c.Op == request.CreateBucket {
-		c.in = &bucket{}
+		c.in = &bucket{Bucket: objects.Bucket{Name: c.Bucket}}
 		return nil
 	}
 	var err error
-	if c.in, err = c.server.settings.of(c.ctx, c.Bucket); err != nil {
+	c.in, err = c.server.settings.of(c.ctx, c.Bucket)
+	// A policy that can't be read keeps everybody out, but for the admin who comes to replace it.
+	aboutPolicy := c.Op == "GetBucketPolicy" || c.Op == "PutBucketPolicy" || c.Op == "DeleteBucketPolicy"
+	if err != nil && (!aboutPolicy || !errors.Is(err, errPolicy)) {
 		return err
 	}
 	c.counts = c.server.metrics.ofBucket(c.Bucket)
@@ -161,82 +215,4 @@ func (c *call) enter() error {
 		return s3err.AccessDenied
 	}
 	return nil
-}
-
-// allowed reports whether the client may do op in this bucket. For listings key is their prefix.
-func (c *call) allowed(op request.Operation, key string) bool {
-	return access.Allowed(c.who, c.in.policy.For(c), op, c.Bucket, key)
-}
-
-// An operation is how one is served.
-type operation struct {
-	serve  func(*call) error
-	judges bool         // the handler asks for rights itself, because they depend on more than bucket and key
-	sums   checksum.Set // that its body computes in any case
-}
-
-// operations are those that this server does. Everything else that the service model knows is refused by name.
-var operations map[request.Operation]operation
-
-func init() { // handlers look at it, too
-	operations = map[request.Operation]operation{
-		request.ListBuckets:   {serve: (*call).listBuckets, judges: true},
-		request.CreateBucket:  {serve: (*call).createBucket},
-		request.HeadBucket:    {serve: (*call).headBucket},
-		request.DeleteBucket:  {serve: (*call).deleteBucket},
-		"GetBucketLocation":   {serve: (*call).getBucketLocation},
-		"GetBucketTagging":    {serve: (*call).getBucketTagging},
-		"PutBucketTagging":    {serve: (*call).putBucketTagging},
-		"DeleteBucketTagging": {serve: (*call).deleteBucketTagging},
-		"GetBucketCors":       {serve: (*call).getBucketCORS},
-		"PutBucketCors":       {serve: (*call).putBucketCORS},
-		"DeleteBucketCors":    {serve: (*call).deleteBucketCORS},
-		"GetBucketPolicy":     {serve: (*call).getBucketPolicy},
-		"PutBucketPolicy":     {serve: (*call).putBucketPolicy},
-		"DeleteBucketPolicy":  {serve: (*call).deleteBucketPolicy},
-
-		request.ListObjects:   {serve: (*call).listObjects, judges: true},
-		request.ListObjectsV2: {serve: (*call).listObjects, judges: true},
-		"ListObjectVersions":  {serve: (*call).listVersions, judges: true},
-
-		request.PutObject:     {serve: (*call).putObject, sums: stored},
-		request.CopyObject:    {serve: (*call).copyObject},
-		request.GetObject:     {serve: (*call).getObject},
-		request.HeadObject:    {serve: (*call).getObject},
-		"GetObjectAttributes": {serve: (*call).getObjectAttributes},
-		request.DeleteObject:  {serve: (*call).deleteObject},
-		"DeleteObjects":       {serve: (*call).deleteObjects, judges: true},
-		"GetObjectTagging":    {serve: (*call).getObjectTagging},
-		"PutObjectTagging":    {serve: (*call).putObjectTagging},
-		"DeleteObjectTagging": {serve: (*call).deleteObjectTagging},
-
-		"CreateMultipartUpload":         {serve: (*call).createUpload},
-		request.UploadPart:              {serve: (*call).uploadPart},
-		request.UploadPartCopy:          {serve: (*call).uploadPartCopy},
-		request.ListParts:               {serve: (*call).listParts},
-		request.CompleteMultipartUpload: {serve: (*call).completeUpload},
-		request.AbortMultipartUpload:    {serve: (*call).abortUpload},
-		"ListMultipartUploads":          {serve: (*call).listUploads, judges: true},
-
-		"GetBucketAcl":          {serve: (*call).getACL},
-		"PutBucketAcl":          {serve: (*call).putACL},
-		"GetObjectAcl":          {serve: (*call).getACL},
-		"PutObjectAcl":          {serve: (*call).putACL},
-		"GetBucketPolicyStatus": {serve: (*call).getPolicyStatus},
-
-		"GetPublicAccessBlock":          {serve: (*call).getPublicAccess},
-		"PutPublicAccessBlock":          {serve: (*call).putPublicAccess},
-		"DeletePublicAccessBlock":       {serve: (*call).deletePublicAccess},
-		"GetBucketOwnershipControls":    {serve: (*call).getOwnership},
-		"PutBucketOwnershipControls":    {serve: (*call).putOwnership},
-		"DeleteBucketOwnershipControls": {serve: (*call).deleteOwnership},
-
-		"DeleteBucketEncryption":  {serve: (*call).removeUnset},
-		"DeleteBucketLifecycle":   {serve: (*call).removeUnset},
-		"DeleteBucketReplication": {serve: (*call).removeUnset},
-		"DeleteBucketWebsite":     {serve: (*call).removeUnset},
-	}
-	for op := range unsets {
-		operations[op] = operation{serve: (*call).getUnset}
-	}
 }

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -8,12 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/objects"
+	"weed/internal/auth"
 	"weed/internal/httpx"
 	"weed/s3/access"
+	"weed/s3/cors"
 	"weed/s3/request"
 	"weed/s3/signature"
 )
@@ -34,6 +36,10 @@ type Server struct {
 	scrape   fasthttp.RequestHandler
 	console  fasthttp.RequestHandler // may be nil
 	listener net.Listener
+
+	defaultCORS []cors.Rule // of buckets that have none
+	documents   *httpx.Budget
+	parsers     chan struct{} // one for each document that is being parsed
 
 	life context.Context // of requests, and what they read
 	end  context.CancelFunc
@@ -57,13 +63,19 @@ func New(cfg Config, deps Deps) (*Server, error) {
 			return nil, err
 		}
 	}
+	guard := *cmp.Or(cfg.Guard, &httpx.Guard{})
+	if users, ok := deps.Keys.(auth.Users); ok && guard.Users == nil { // an open cluster has none, and metrics of buckets need a key
+		guard.Users = users
+	}
+	cfg.Guard = &guard
 	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, keys: deps.Keys, listener: deps.Listener,
-		verifier: signature.New(deps.Keys), ready: make(chan struct{})}
+		verifier: signature.New(deps.Keys), ready: make(chan struct{}),
+		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.settings.init(deps.Buckets, deps.Now)
 	s.life, s.end = context.WithCancel(context.Background())
 	cfg.Guard.Register(deps.Registry)
 	s.metrics = newMetrics(deps.Registry)
-	s.scrape = httpx.Std(promhttp.HandlerFor(deps.Registry, promhttp.HandlerOpts{}))
+	s.scrape = scrapeHandler(cfg.Guard, deps.Registry)
 	return s, nil
 }
 
@@ -84,7 +96,7 @@ func (s *Server) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() { s.makeBuckets(beside) })
 	err := httpx.New(httpx.Config{
-		Name: "s3", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
+		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Refuse: refuse, Logger: s.log,
 		Registry: s.metrics.registry,
 	}).Serve(ctx, ln)

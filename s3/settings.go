@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -29,28 +30,35 @@ const (
 type bucket struct {
 	objects.Bucket
 	cors   []cors.Rule
-	policy *access.Policy // as it counts
+	policy *access.Policy // as it counts; nil without a policy or a block
 	public xmlbody.PublicAccess
 }
 
+// errPolicy says that the stored policy of a bucket can't be read, such as one that a later release has written.
+var errPolicy = errors.New("its policy can't be read: an admin can replace or delete it")
+
+// readBucket reads the settings of a bucket. With errPolicy it returns the bucket without its policy.
 func readBucket(record *objects.Bucket) (*bucket, error) {
 	b := &bucket{Bucket: *record}
 	var err error
 	if text := record.Settings[settingCORS]; text != "" {
 		err = json.Unmarshal([]byte(text), &b.cors)
 	}
-	if text := record.Settings[settingPolicy]; text != "" && err == nil {
-		b.policy, err = access.ReadPolicy([]byte(text), record.Name)
-	}
 	if text := record.Settings[settingPublic]; text != "" && err == nil {
-		if err = json.Unmarshal([]byte(text), &b.public); b.public.RestrictBuckets && b.policy != nil {
-			b.policy = b.policy.Restricted()
-		}
+		err = json.Unmarshal([]byte(text), &b.public)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("settings of bucket %s: %w", record.Name, err)
 	}
-	return b, nil
+	if text := record.Settings[settingPolicy]; text != "" {
+		if b.policy, err = access.ReadPolicy([]byte(text), record.Name); err != nil {
+			err = fmt.Errorf("bucket %s: %w: %v", record.Name, errPolicy, err) // not as an S3 error: this request is not at fault
+		}
+	}
+	if b.public.RestrictBuckets {
+		b.policy = b.policy.Restricted()
+	}
+	return b, err
 }
 
 // settingsLife is how long a change that another gateway makes may go unseen.
@@ -74,7 +82,7 @@ func (s *settings) init(buckets *objects.Buckets, now func() time.Time) {
 	s.buckets, s.now = buckets, now
 }
 
-// of returns a bucket. Errors: objects.ErrNoBucket.
+// of returns a bucket. Errors: objects.ErrNoBucket, and errPolicy as from readBucket.
 func (s *settings) of(ctx context.Context, name string) (*bucket, error) {
 	changes := s.changes.Load() // before the store is read: a change that comes meanwhile outdates what is found
 	if found, ok := s.known.Load(name); ok {
@@ -89,7 +97,7 @@ func (s *settings) of(ctx context.Context, name string) (*bucket, error) {
 	}
 	b, err := readBucket(record)
 	if err != nil {
-		return nil, err
+		return b, err
 	}
 	s.known.Store(name, &remembered{bucket: b, until: s.now().Add(settingsLife), changes: changes})
 	return b, nil

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,6 +9,11 @@ import (
 	"weed/filer/objects"
 	"weed/s3/xmlbody"
 )
+
+// parseTags reads a document with so many tags at most.
+func (c *call) parseTags(most int) ([]xmlbody.Tag, error) {
+	return parse(c, func(r io.Reader) ([]xmlbody.Tag, error) { return xmlbody.ReadTagging(r, most) })
+}
 
 func (c *call) getObjectTagging() error {
 	if err := c.checkVersion(c.Params.Get("versionId")); err != nil {
@@ -29,7 +35,7 @@ func (c *call) putObjectTagging() error {
 	if err := c.checkVersion(c.Params.Get("versionId")); err != nil {
 		return err
 	}
-	tags, err := xmlbody.ReadTagging(c.reader(), xmlbody.MaxObjectTags)
+	tags, err := c.parseTags(xmlbody.MaxObjectTags)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"io"
 	"net/http"
 
 	"weed/s3/request"
@@ -65,7 +66,8 @@ func (c *call) getACL() error {
 
 // putACL takes only the list that an object has: s3cmd writes it back after each copy.
 func (c *call) putACL() error {
-	if c.Key == "" || !xmlbody.IsOwnersACL(c.reader(), ownerOf(c.in.Owner)) {
+	same, _ := parse(c, func(r io.Reader) (bool, error) { return xmlbody.IsOwnersACL(r, ownerOf(c.in.Owner)), nil })
+	if c.Key == "" || !same {
 		return s3err.AccessControlListNotSupported
 	}
 	_, err := c.server.buckets.Head(c.ctx, c.Bucket, c.Key)
@@ -74,7 +76,7 @@ func (c *call) putACL() error {
 
 // getPolicyStatus says whether a bucket's policy lets everybody in.
 func (c *call) getPolicyStatus() error {
-	if c.in.policy == nil {
+	if c.in.Settings[settingPolicy] == "" {
 		return s3err.NoSuchBucketPolicy.With("BucketName", c.Bucket)
 	}
 	public := "false"

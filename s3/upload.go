@@ -148,7 +148,7 @@ func (c *call) listParts() error {
 	if err != nil {
 		return err
 	}
-	answer.Owner, answer.Checksum = ownerOf(upload.Owner), checksumIn(upload)
+	answer.Owner, answer.Checksum, answer.StorageClass = ownerOf(upload.Owner), checksumIn(upload), upload.StorageClass
 	var parts []objects.Part
 	if answer.MaxParts > 0 {
 		if parts, answer.Truncated, err = c.server.buckets.Parts(c.ctx, c.Bucket, answer.UploadID, answer.Marker, answer.MaxParts); err != nil {

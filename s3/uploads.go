@@ -34,7 +34,8 @@ func (c *call) listUploads() error {
 	}
 	for i := range page.Uploads {
 		u := &page.Uploads[i]
-		answer.List = append(answer.List, xmlbody.Upload{Key: u.Key, ID: u.ID, Initiated: u.Modified, Owner: ownerOf(u.Owner), Checksum: checksumIn(&u.Object)})
+		answer.List = append(answer.List, xmlbody.Upload{Key: u.Key, ID: u.ID, Initiated: u.Modified, Owner: ownerOf(u.Owner),
+			Checksum: checksumIn(&u.Object), StorageClass: u.StorageClass})
 		answer.NextKey, answer.NextUploadID = u.Key, u.ID
 	}
 	answer.Prefixes, answer.Truncated = page.Prefixes, page.More

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weed/internal/field"
 	"weed/s3/s3err"
 )
 
@@ -56,7 +57,7 @@ func Check(rules []Rule) error {
 			if strings.Count(h, "*") > 1 {
 				return s3err.InvalidRequest.Because("AllowedHeader \"%s\" can not have more than one wildcard.", h)
 			}
-			if h == "" || strings.ContainsFunc(h, notInNames) {
+			if !field.ValidName(h) {
 				return s3err.InvalidRequest.Because(badHeader, h)
 			}
 		}
@@ -64,7 +65,7 @@ func Check(rules []Rule) error {
 			if strings.Contains(h, "*") {
 				return s3err.InvalidRequest.Because("ExposeHeader %q contains wildcard. We currently do not support wildcard for ExposeHeader.", h)
 			}
-			if h == "" || strings.ContainsFunc(h, notInNames) {
+			if !field.ValidName(h) {
 				return s3err.InvalidRequest.Because(badHeader, h)
 			}
 		}
@@ -72,9 +73,13 @@ func Check(rules []Rule) error {
 	return nil
 }
 
-// notInNames finds what no name of a header field has.
-func notInNames(r rune) bool {
-	return r <= ' ' || r >= 0x7f || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
+// Default returns the rules that let the pages of some origins send every request, and read every header of the response.
+func Default(origins []string) []Rule {
+	if len(origins) == 0 {
+		return nil
+	}
+	// Browsers ignore the star for requests with cookies, and uploads in parts need the ETag.
+	return []Rule{{Origins: origins, Methods: methods, Headers: []string{"*"}, Expose: []string{"ETag", "*"}, MaxAgeSeconds: 600}}
 }
 
 // A Field is a header field of an answer.
@@ -89,7 +94,7 @@ func Preflight(rules []Rule, origin, method, headers string) ([]Field, error) {
 		return nil, s3err.BadRequest.Because("Invalid Access-Control-Request-Method: %s", method)
 	}
 	for name := range strings.SplitSeq(headers, ",") {
-		if strings.ContainsFunc(strings.TrimSpace(name), notInNames) {
+		if trimmed := strings.TrimSpace(name); trimmed != "" && !field.ValidName(trimmed) {
 			return nil, s3err.BadRequest.Because("Access-Control-Request-Headers \"%s\" contains invalid character.", name)
 		}
 	}

@@ -34,7 +34,8 @@ type Form struct {
 	Call request.Call
 }
 
-// Open reads a form up to its file. C is the request, and body what it sends. The file computes the checksums of want.
+// Open reads a form up to its file. C is the request, and body what it sends. The file computes the checksums of want. If a
+// policy with a right signature refuses the form, the error comes with the Form, which names the signer.
 func Open(v *signature.Verifier, c *request.Call, body io.Reader, want checksum.Set, now time.Time) (*Form, error) {
 	kind, params, err := mime.ParseMediaType(c.Get("content-type"))
 	if err != nil || kind != "multipart/form-data" {
@@ -60,7 +61,7 @@ func Open(v *signature.Verifier, c *request.Call, body io.Reader, want checksum.
 	}
 	limits, err := Check(f.Call.Get("policy"), f.conditionValues(), now)
 	if err != nil {
-		return nil, err
+		return f, err
 	}
 	if limits.Most > 0 {
 		f.Body.Limit(limits.Least, limits.Most)

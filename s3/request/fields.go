@@ -51,12 +51,21 @@ func (c *Call) CheckFields() error {
 			continue
 		}
 		for _, r := range refusals[len(f.Name)] {
-			if strings.EqualFold(f.Name, r.name) && !contains(r.but, f.Value) {
+			if strings.EqualFold(f.Name, r.name) && r.refuses(f.Value) {
 				return r.answer(f, c.Op)
 			}
 		}
 	}
 	return nil
+}
+
+// refuses reports whether a value asks for something. Clients send empty headers for settings that nobody has made. An empty
+// condition or offset is different: a write without it could destroy what the client meant to keep.
+func (r *refusal) refuses(value string) bool {
+	if value == "" {
+		return strings.HasPrefix(r.name, "x-amz-if-") || r.name == "x-amz-write-offset-bytes"
+	}
+	return !contains(r.but, value)
 }
 
 func contains(list []string, s string) bool {
@@ -86,7 +95,7 @@ func (r *refusal) answer(f *Field, op Operation) error {
 	case r.code == s3err.NotImplemented:
 		e = r.code.Because("the header %s implies functionality that is not implemented", r.name)
 	case r.name == "x-amz-storage-class":
-		e = e.With("StorageClassRequested", f.Value)
+		e = e.For("this server takes %s", strings.Join(r.but, ", ")).With("StorageClassRequested", f.Value)
 	}
 	return e.With("Header", r.name)
 }

@@ -10,8 +10,11 @@ type Head struct {
 	Query  string // as sent, without the question mark
 	Fields []Field
 
-	// Forwarded says that X-Forwarded-Host and X-Forwarded-Port are from a proxy that is trusted.
+	// Forwarded says that X-Forwarded-Host and X-Forwarded-Port count: they are from a trusted proxy, or the caller accepts the
+	// request only if its signature covers them.
 	Forwarded bool
+	// Prefix is what a trusted proxy has removed from the beginning of Path. The client may have signed it.
+	Prefix string
 }
 
 // A Field is a line of the header.
@@ -34,6 +37,20 @@ func (h *Head) SetTarget(target string) {
 	h.Path, h.Query, _ = strings.Cut(target, "?")
 	if h.Path == "" {
 		h.Path = "/"
+	}
+}
+
+// SetFields takes apart the header lines of a request that the HTTP server has accepted, and appends them to Fields. Signatures
+// cover headers as they arrived: a library's view joins, drops and rewrites some.
+func (h *Head) SetFields(lines string) {
+	for line := range strings.Lines(lines) {
+		folded := line[0] == ' ' || line[0] == '\t'
+		if line = strings.Trim(line, " \t\r\n"); folded && len(h.Fields) > 0 {
+			last := &h.Fields[len(h.Fields)-1]
+			last.Value = strings.Trim(last.Value+" "+line, " ")
+		} else if name, value, found := strings.Cut(line, ":"); found {
+			h.Fields = append(h.Fields, Field{Name: name, Value: strings.TrimLeft(value, " \t")})
+		}
 	}
 }
 
@@ -62,18 +79,38 @@ func (h *Head) forwardedHost() string {
 	return strings.TrimSpace(first)
 }
 
-// SignedHosts yields what the client may have signed as its host. Proxies lose ports, so that there are several, but all of
-// them have the name by which Parse looks for the bucket.
+// SignedHosts yields what the client may have signed as its host. Proxies lose ports, and clients disagree on whether a default
+// port is signed, so that there are several. All of them have the name by which Parse looks for the bucket.
 func (h *Head) SignedHosts(yield func(string) bool) {
-	if !yield(h.Host) || !h.Forwarded {
+	if !yield(h.Host) {
 		return
 	}
 	name := hostOnly(h.Host)
+	switch h.Host[len(name):] {
+	case "":
+		if !yield(name+":443") || !yield(name+":80") {
+			return
+		}
+	case ":443", ":80":
+		if !yield(name) {
+			return
+		}
+	}
+	if !h.Forwarded {
+		return
+	}
 	if other := h.forwardedHost(); other != h.Host && hostOnly(other) == name && !yield(other) {
 		return
 	}
 	if port := h.Get("x-forwarded-port"); port != "" {
 		yield(name + ":" + port)
+	}
+}
+
+// SignedPaths yields what the client may have signed as its path.
+func (h *Head) SignedPaths(yield func(string) bool) {
+	if h.Prefix == "" || yield(h.Prefix+h.Path) {
+		yield(h.Path)
 	}
 }
 

@@ -3,7 +3,9 @@ package request
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"weed/s3/s3err"
@@ -74,7 +76,7 @@ func (c *Call) locate(domains []string) error {
 			return s3err.InvalidBucketName.Because("the path begins with two slashes: it must begin with the name of a bucket")
 		}
 		if strings.IndexByte(c.Bucket, '/') >= 0 {
-			return s3err.InvalidBucketName.With("BucketName", c.Bucket)
+			return s3err.InvalidBucketName.For("a name has no slash").With("BucketName", c.Bucket)
 		}
 	}
 	if c.Key, ok = Unescape(path, false); !ok {
@@ -86,7 +88,7 @@ func (c *Call) locate(domains []string) error {
 // CheckKey accepts up to 1,024 bytes of UTF-8.
 func CheckKey(key string) error {
 	if len(key) > MaxKeyBytes {
-		return s3err.KeyTooLong.With("MaxSizeAllowed", "1024")
+		return s3err.KeyTooLong.For("a key has at most %d bytes", MaxKeyBytes).With("Size", strconv.Itoa(len(key))).With("MaxSizeAllowed", "1024")
 	}
 	if !utf8.ValidString(key) {
 		return s3err.InvalidURI.Because("a key must be UTF-8")
@@ -173,19 +175,19 @@ func (c *Call) operation() (Operation, error) {
 	return "", s3err.MethodNotAllowed.With("Method", c.Method).With("ResourceType", sub)
 }
 
-// checkParam decides about a parameter that names no subresource of the model. Reads ignore what is not theirs, as S3
-// does: pages add such parameters against caches. Anything else might change what a request means.
+// checkParam decides about a parameter that names no subresource of the model. It is ignored, as S3 does, unless it might change
+// what the request means.
 func (c *Call) checkParam(p Param) error {
-	if parameters[p.Name] {
-		return nil
+	isRead := c.Method == http.MethodGet || c.Method == http.MethodHead
+	switch {
+	case parameters[p.Name]:
+	case len(p.Name) > 2 && (p.Name[0] == 'x' || p.Name[0] == 'X') && p.Name[1] == '-': // part of a signature or of a client's own logs
+	case p.Name == "" || !unicode.IsLetter(rune(p.Name[0])): // such as a timestamp: every subresource is a word
+	case isRead && (p.Value != "" || c.Key != ""): // pages add parameters against caches
+	default: // a write, or a listing where the client may expect the document of a subresource that is newer than this server
+		return s3err.NotImplemented.Because("the subresource or parameter %.100q is not implemented", p.Name)
 	}
-	if len(p.Name) > 2 && (p.Name[0] == 'x' || p.Name[0] == 'X') && p.Name[1] == '-' {
-		return nil // part of a signature or of a client's own logs
-	}
-	if p.Value != "" && (c.Method == http.MethodGet || c.Method == http.MethodHead) {
-		return nil
-	}
-	return s3err.NotImplemented.Because("the subresource or parameter %.100q is not implemented", p.Name)
+	return nil
 }
 
 func (c *Call) has(param string) bool {

@@ -156,7 +156,7 @@ func TestForwarded(t *testing.T) {
 		h.Forwarded = trusted
 		c, err := Parse(h, []string{"s3.example.com"})
 		hosts := strings.Join(slices.Collect(c.SignedHosts), " ")
-		if err != nil || c.ByHost != trusted || (c.Bucket == "photos") != trusted || (hosts == "photos.s3.example.com photos.s3.example.com:8443") != trusted {
+		if err != nil || c.ByHost != trusted || (c.Bucket == "photos") != trusted || (hosts == "photos.s3.example.com photos.s3.example.com:443 photos.s3.example.com:80 photos.s3.example.com:8443") != trusted {
 			t.Errorf("trusted %v: %q %q %s %v", trusted, c.Bucket, c.Key, hosts, err)
 		}
 	}

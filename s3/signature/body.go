@@ -113,7 +113,7 @@ func (b *Body) Read(p []byte) (int, error) {
 		return 0, b.err
 	}
 	if b.read > b.most {
-		b.err = s3err.EntityTooLarge.With("MaxSizeAllowed", strconv.FormatInt(b.most, 10))
+		b.err = s3err.EntityTooLarge.For("the limit is %d bytes", b.most).With("MaxSizeAllowed", strconv.FormatInt(b.most, 10))
 		return 0, b.err
 	}
 	_, _ = b.digest.Write(p[:n])
@@ -141,7 +141,7 @@ func (b *Body) check() error {
 		return wrongLength()
 	}
 	if b.read < b.least {
-		return s3err.EntityTooSmall.With("ProposedSize", strconv.FormatInt(b.read, 10)).With("MinSizeAllowed", strconv.FormatInt(b.least, 10))
+		return s3err.EntityTooSmall.For("the least is %d bytes", b.least).With("ProposedSize", strconv.FormatInt(b.read, 10)).With("MinSizeAllowed", strconv.FormatInt(b.least, 10))
 	}
 	if b.deferred == nil {
 		if err := b.checkDigests(b.digest.Sum(checksum.SHA256)); err != nil {

@@ -26,11 +26,11 @@ type span struct{ from, mid, end int }
 var buffers = sync.Pool{New: func() any { return &buffer{request: make([]byte, 0, 1024), toSign: make([]byte, 0, 256)} }}
 
 // canonicalRequest writes the request as its signer wrote it.
-func (b *buffer) canonicalRequest(c *request.Call, m *claim, host string) {
+func (b *buffer) canonicalRequest(c *request.Call, m *claim, host, path string) {
 	r := b.request[:0]
 	r = append(r, c.Method...)
 	r = append(r, '\n')
-	r = appendPath(r, c.Path)
+	r = appendPath(r, path)
 	r = append(r, '\n')
 	if len(c.Params) > 0 {
 		r = b.appendQuery(r, c.Params, m.inLink)
@@ -75,8 +75,14 @@ func appendValues(dst []byte, h *request.Head, name string) []byte {
 		found = true
 		dst = appendSingleSpaced(dst, f.Value)
 	}
+	if !found {
+		return append(dst, consumed[name]...)
+	}
 	return dst
 }
+
+// consumed are headers that a proxy acts on and removes, with the only value that a client can have signed.
+var consumed = map[string]string{"expect": "100-continue", "transfer-encoding": "chunked", "content-length": "0"}
 
 func appendSingleSpaced(dst []byte, value string) []byte {
 	value = strings.Trim(value, " \t")

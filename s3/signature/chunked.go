@@ -66,7 +66,7 @@ func (c *chunks) release() {
 }
 
 func malformed(why string) error {
-	return s3err.IncompleteBody.For("the aws-chunked frames are malformed: %s", why)
+	return s3err.IncompleteBody.Detail("the aws-chunked frames are malformed: %s", why)
 }
 
 // Read reads content up to the end of a chunk at most.
@@ -221,7 +221,7 @@ func (c *chunks) end() error {
 	case err != nil:
 		return broken(err)
 	case len(text) > maxTrailerBytes:
-		return s3err.MalformedTrailer.For("the trailer is longer than %d bytes", maxTrailerBytes)
+		return s3err.MalformedTrailer.Detail("the trailer is longer than %d bytes", maxTrailerBytes)
 	case !bytes.HasSuffix(text, []byte("\r\n")):
 		return incomplete()
 	}
@@ -251,7 +251,7 @@ func (c *chunks) readTrailer(text []byte) error {
 				return s3err.MalformedTrailer
 			}
 		case a == 0 || a != c.claims.algorithm || !c.claims.trailer || c.claims.sum != nil:
-			return s3err.MalformedTrailer.For("the trailer has a field that x-amz-trailer does not announce")
+			return s3err.MalformedTrailer.Detail("the trailer has a field that x-amz-trailer does not announce")
 		default:
 			var err error
 			if c.claims.sum, err = a.Decode(string(value)); err != nil {
@@ -261,7 +261,7 @@ func (c *chunks) readTrailer(text []byte) error {
 		}
 	}
 	if c.claims.algorithm != 0 && c.claims.sum == nil || c.claims.signed && c.claims.trailer != hasSignature {
-		return s3err.MalformedTrailer.For("the trailer lacks what x-amz-trailer and x-amz-content-sha256 announce")
+		return s3err.MalformedTrailer.Detail("the trailer lacks what x-amz-trailer and x-amz-content-sha256 announce")
 	}
 	if !hasSignature {
 		return nil

@@ -72,7 +72,7 @@ func readClaims(c *request.Call, s *seal, length int64) (claims, error) {
 		}
 		var err error
 		if m.size, err = strconv.ParseInt(c.Get("x-amz-decoded-content-length"), 10, 64); err != nil || m.size < 0 {
-			return m, s3err.MissingContentLength.For("aws-chunked bodies need x-amz-decoded-content-length, the length of their content")
+			return m, s3err.MissingContentLength.Detail("aws-chunked bodies need x-amz-decoded-content-length, the length of their content")
 		}
 	}
 	if text, found := c.Lookup("content-md5"); found {

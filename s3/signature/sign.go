@@ -74,7 +74,7 @@ func (s Signer) seal(h *request.Head, m *claim) (*seal, error) {
 	}
 	own := &seal{key: newSigningKey(s.Secret, m.date[:8], s.Region), date: m.date, scope: m.scope}
 	var b buffer
-	b.canonicalRequest(&request.Call{Head: *h, Params: params}, m, h.Host)
+	b.canonicalRequest(&request.Call{Head: *h, Params: params}, m, h.Host, h.Path)
 	b.stringToSign(m)
 	own.key.sign(b.toSign, &own.signature)
 	return own, nil

@@ -5,7 +5,6 @@ import (
 	"crypto/sha1"
 	"crypto/subtle"
 	"encoding/base64"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,16 +50,18 @@ func (v *Verifier) verifyV2(c *request.Call, s *seal, inLink bool, now time.Time
 		return err
 	}
 	if c.Get("x-amz-security-token") != "" {
-		return s3err.InvalidToken.For("session tokens are not supported: use an access key without one")
+		return s3err.InvalidToken.For("this server has no session tokens, so use an access key without one")
 	}
-	matches := func(toSign []byte) bool {
-		return subtle.ConstantTimeCompare([]byte(signV2(secret, toSign)), []byte(signature)) == 1
+	matches := func(path string) bool {
+		return subtle.ConstantTimeCompare([]byte(signV2(secret, stringToSignV2(c, date, path))), []byte(signature)) == 1
 	}
-	toSign := stringToSignV2(c, date, "")
-	// Some clients send /bucket and sign /bucket/.
-	if !matches(toSign) && (c.Key != "" || strings.HasSuffix(c.Path, "/") || !matches(stringToSignV2(c, date, "/"))) {
+	right := false
+	for path := range c.SignedPaths {
+		right = right || matches(path) || c.Key == "" && !strings.HasSuffix(path, "/") && matches(path+"/") // some clients send /bucket and sign /bucket/
+	}
+	if !right {
 		return s3err.SignatureDoesNotMatch.With("AWSAccessKeyId", strings.Clone(accessKey)).
-			With("SignatureProvided", strings.Clone(signature)).With("StringToSign", string(toSign))
+			With("SignatureProvided", strings.Clone(signature)).With("StringToSign", string(stringToSignV2(c, date, c.Prefix+c.Path)))
 	}
 	s.accessKey, s.payload = accessKey, c.Get(contentSHA256)
 	return nil
@@ -86,15 +87,9 @@ func dateV2(c *request.Call, now time.Time) (string, error) {
 	if !inAmz {
 		text = c.Get("date")
 	}
-	signed, err := http.ParseTime(text)
+	signed, err := parseDate(text)
 	if err != nil {
-		signed, err = time.Parse(time.RFC1123Z, text)
-	}
-	if err != nil && inAmz {
-		signed, err = time.Parse(shortTime, text)
-	}
-	if err != nil {
-		return "", s3err.AccessDenied.Because("AWS authentication requires a valid Date or x-amz-date header.")
+		return "", err
 	}
 	if inAmz {
 		text = ""
@@ -108,8 +103,8 @@ func signV2(secret string, text []byte) string {
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// stringToSignV2 writes the request as its signer wrote it, with end behind its path.
-func stringToSignV2(c *request.Call, date, end string) []byte {
+// stringToSignV2 writes the request as its signer wrote it.
+func stringToSignV2(c *request.Call, date, path string) []byte {
 	t := append(make([]byte, 0, 256), c.Method...)
 	for _, line := range []string{c.Get("content-md5"), c.Get("content-type"), date} {
 		t = append(append(t, '\n'), line...)
@@ -119,7 +114,7 @@ func stringToSignV2(c *request.Call, date, end string) []byte {
 	if c.ByHost {
 		t = append(append(t, '/'), c.Bucket...)
 	}
-	t = append(append(t, c.Path...), end...)
+	t = append(t, path...)
 	return appendSignedParams(t, c.Head.Query)
 }
 

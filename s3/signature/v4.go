@@ -1,9 +1,10 @@
 package signature
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"encoding/hex"
-	"net/http"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -124,15 +125,13 @@ func (m *claim) readAuthorization(fields string) error {
 
 // readDate finds the time of a signature in the header.
 func (m *claim) readDate(c *request.Call) (time.Time, error) {
-	var signed time.Time
-	var err error
-	if m.date = c.Get("x-amz-date"); m.date != "" {
-		signed, err = time.Parse(shortTime, m.date)
-	} else if signed, err = http.ParseTime(c.Get("date")); err == nil {
-		m.date = signed.UTC().Format(shortTime)
-	}
+	m.date = c.Get("x-amz-date")
+	signed, err := time.Parse(shortTime, m.date)
 	if err != nil {
-		return signed, s3err.AccessDenied.Because("AWS authentication requires a valid Date or x-amz-date header.")
+		if signed, err = parseDate(cmp.Or(m.date, c.Get("date"))); err != nil {
+			return signed, err
+		}
+		m.date = signed.UTC().Format(shortTime)
 	}
 	if !strings.HasPrefix(m.date, m.day) {
 		return signed, s3err.AuthorizationHeaderMalformed.Because(inHeader + "Invalid credential date. Date is not the same as X-Amz-Date.")
@@ -179,10 +178,18 @@ func (v *Verifier) verifyLink(c *request.Call, s *seal, now time.Time) error {
 	if end := signed.Add(time.Duration(seconds) * time.Second); now.After(end) {
 		return expired(end, now).With("X-Amz-Expires", expires)
 	}
-	if m.payload == "" {
+	sent := m.payload
+	m.payload = cmp.Or(sent, unsignedPayload)
+	err = v.verifyClaim(c, &m, s)
+	if m.payload != unsignedPayload && errors.Is(err, s3err.SignatureDoesNotMatch) {
+		// The link was made before the body was known, and its user has added the hash. The body is checked against it.
 		m.payload = unsignedPayload
+		if v.verifyClaim(c, &m, s) == nil {
+			s.payload = sent
+			return nil
+		}
 	}
-	return v.verifyClaim(c, &m, s)
+	return err
 }
 
 func expired(end, now time.Time) *s3err.Error {
@@ -197,7 +204,7 @@ func (v *Verifier) verifyClaim(c *request.Call, m *claim, s *seal) error {
 		return err
 	}
 	if c.Get("x-amz-security-token") != "" {
-		return s3err.InvalidToken.For("session tokens are not supported: use an access key without one")
+		return s3err.InvalidToken.For("this server has no session tokens, so use an access key without one")
 	}
 	if err := checkSigned(c, m); err != nil {
 		return err
@@ -208,17 +215,9 @@ func (v *Verifier) verifyClaim(c *request.Call, m *claim, s *seal) error {
 	key, cached := v.cache.find(m.accessKey, secret, m.day, m.region)
 	b := buffers.Get().(*buffer)
 	defer buffers.Put(b)
-	right := false
-	for host := range c.SignedHosts {
-		b.canonicalRequest(c, m, host)
+	if !b.matches(c, m, key, &s.signature) {
+		b.canonicalRequest(c, m, c.Host, c.Prefix+c.Path) // the error shows the likeliest form
 		b.stringToSign(m)
-		var sum [sumBytes]byte
-		key.sign(b.toSign, &sum)
-		if right = subtle.ConstantTimeCompare(sum[:], s.signature[:]) == 1; right {
-			break
-		}
-	}
-	if !right {
 		return s3err.SignatureDoesNotMatch.With("AWSAccessKeyId", strings.Clone(m.accessKey)).
 			With("SignatureProvided", strings.Clone(m.signature)).
 			With("StringToSign", string(b.toSign)).With("CanonicalRequest", string(b.request))
@@ -228,6 +227,22 @@ func (v *Verifier) verifyClaim(c *request.Call, m *claim, s *seal) error {
 	}
 	s.accessKey, s.payload, s.key, s.date, s.scope = m.accessKey, m.payload, key, m.date, m.scope
 	return nil
+}
+
+// matches reports whether the signature is right for one of the forms that the request may have had before a proxy.
+func (b *buffer) matches(c *request.Call, m *claim, key *signingKey, signature *[sumBytes]byte) bool {
+	for host := range c.SignedHosts {
+		for path := range c.SignedPaths {
+			b.canonicalRequest(c, m, host, path)
+			b.stringToSign(m)
+			var sum [sumBytes]byte
+			key.sign(b.toSign, &sum)
+			if subtle.ConstantTimeCompare(sum[:], signature[:]) == 1 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkSigned wants the host and every x-amz- field to be signed: others could be changed on the way.
@@ -242,7 +257,8 @@ func checkSigned(c *request.Call, m *claim) error {
 		if f.InQuery || len(f.Name) <= len(prefix) || !strings.EqualFold(f.Name[:len(prefix)], prefix) || isSigned(m.signedHeaders, f.Name) {
 			continue
 		}
-		if name := strings.ToLower(f.Name); name != "x-amz-cf-id" { // which CloudFront adds
+		// CloudFront adds the first. The signature covers the second in any case, as the last line of the canonical request.
+		if name := strings.ToLower(f.Name); name != "x-amz-cf-id" && name != contentSHA256 {
 			missing = append(missing, name)
 		}
 	}

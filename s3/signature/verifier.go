@@ -2,6 +2,8 @@ package signature
 
 import (
 	"io"
+	"net/http"
+	"net/mail"
 	"strings"
 	"time"
 
@@ -34,7 +36,8 @@ type Opened struct {
 }
 
 // Open checks the signature of c and returns its signer and its body. Length is the body's as HTTP declares it, or -1.
-// The body computes the checksums of want, besides those that it is checked against.
+// The body computes the checksums of want, besides those that it is checked against. An error after the signature was
+// found right comes with the signer.
 func (v *Verifier) Open(c *request.Call, body io.Reader, length int64, want checksum.Set, now time.Time) (Opened, error) {
 	if err := checkPayload(c.Get(contentSHA256)); err != nil {
 		return Opened{}, err
@@ -116,7 +119,7 @@ const (
 
 func mechanism(c *request.Call) mechanismKind {
 	kind := anonymous
-	if auth, found := c.Lookup("authorization"); found {
+	if auth := c.Get("authorization"); auth != "" {
 		switch {
 		case strings.HasPrefix(auth, algorithmV4):
 			kind = headerV4
@@ -142,6 +145,26 @@ func mechanism(c *request.Call) mechanismKind {
 		kind = in
 	}
 	return kind
+}
+
+// Signed reports whether a request claims to have a signature, in its header or its query.
+func Signed(c *request.Call) bool { return mechanism(c) != anonymous }
+
+// CoversHost reports whether the signature of a request, if it is right, proves the host from which the bucket is taken. Version 4
+// signs the host. Version 2 signs the bucket.
+func CoversHost(c *request.Call) bool {
+	kind := mechanism(c)
+	return kind == headerV4 || kind == queryV4 || c.ByHost && (kind == headerV2 || kind == queryV2)
+}
+
+// parseDate reads the time of a signature in any form that clients send: those of HTTP, of mail (with -0000) and of x-amz-date.
+func parseDate(text string) (time.Time, error) {
+	for _, parse := range []func(string) (time.Time, error){http.ParseTime, mail.ParseDate, func(s string) (time.Time, error) { return time.Parse(shortTime, s) }} {
+		if t, err := parse(text); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, s3err.AccessDenied.Because("AWS authentication requires a valid Date or x-amz-date header.")
 }
 
 // checkSkew compares the time of a signature with the server's.

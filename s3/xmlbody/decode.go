@@ -1,6 +1,7 @@
 package xmlbody
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/xml"
 	"errors"
@@ -11,9 +12,25 @@ import (
 )
 
 const (
-	maxDepth    = 8
-	maxElements = 100_000
+	maxDepth      = 8
+	maxElements   = 100_000
+	maxAttributes = 8 // of one element; clients send namespaces and xsi:type
 )
+
+// A document is a kind of request body, with its limits.
+type document struct {
+	root     string
+	maxBytes int64
+	item     string // an element of which the root holds 1 to maxItems; "" for no such rule
+	maxItems int
+}
+
+// config returns the kind of a small document.
+func config(root string) *document { return &document{root: root, maxBytes: MaxConfigBytes} }
+
+func (d *document) wrongCount() error {
+	return s3err.MalformedXML.For("%s holds 1 to %d %s elements", d.root, d.maxItems, d.item)
+}
 
 // An element is a piece of a request's XML.
 type element struct {
@@ -22,30 +39,46 @@ type element struct {
 	children []element
 }
 
-// decode reads a document of limit bytes at most, whose root has that name.
-func decode(r io.Reader, limit int64, root string) (element, error) {
-	text, err := io.ReadAll(io.LimitReader(r, limit+1))
+// decode reads a document, and stops at the first thing that is beyond a limit.
+func decode(r io.Reader, kind *document) (element, error) {
+	p := parser{gate: gate{src: bufio.NewReader(r), kind: kind}}
+	p.decoder = xml.NewDecoder(&p.gate)
+	root, err := p.root()
 	switch {
-	case err != nil:
-		return element{}, err
-	case int64(len(text)) > limit:
-		return element{}, s3err.MaxMessageLengthExceeded.Because("Your request was too big: %s may have %d bytes.", root, limit)
-	case len(text) == 0:
+	case p.gate.err != nil: // the decoder has seen only that its input has ended
+		return element{}, p.gate.err
+	case p.gate.read == 0:
 		return element{}, s3err.MissingRequestBody
+	case err == nil && kind.item != "" && p.items == 0:
+		return element{}, kind.wrongCount()
 	}
-	d := xml.NewDecoder(bytes.NewReader(text))
-	p := parser{decoder: d}
+	return root, err
+}
+
+type parser struct {
+	gate        gate
+	decoder     *xml.Decoder
+	seen, items int
+}
+
+func (p *parser) token() (xml.Token, error) {
+	p.gate.nextToken()
+	return p.decoder.Token()
+}
+
+// root reads the whole document.
+func (p *parser) root() (element, error) {
 	for {
-		token, err := d.Token()
+		token, err := p.token()
 		if err != nil {
-			return element{}, invalid("it has no element")
+			return element{}, notXML("it has no element")
 		}
 		switch t := token.(type) {
 		case xml.Directive:
 			return element{}, invalid("it has a document type")
 		case xml.StartElement:
-			if t.Name.Local != root {
-				return element{}, invalid("it begins with " + t.Name.Local + " where " + root + " belongs")
+			if name := p.gate.kind.root; t.Name.Local != name {
+				return element{}, invalid("it begins with " + t.Name.Local + " where " + name + " belongs")
 			}
 			e, err := p.element(t, 1)
 			if err == nil {
@@ -56,20 +89,34 @@ func decode(r io.Reader, limit int64, root string) (element, error) {
 	}
 }
 
-type parser struct {
-	decoder *xml.Decoder
-	seen    int
+// count checks the limits for an element that has begun.
+func (p *parser) count(start *xml.StartElement, depth int) error {
+	kind := p.gate.kind
+	if p.seen++; depth == 2 && start.Name.Local == kind.item {
+		p.items++
+	}
+	switch {
+	case p.items > kind.maxItems:
+		return kind.wrongCount()
+	case len(start.Attr) > maxAttributes:
+		return s3err.MalformedXML.For("an element has at most %d attributes", maxAttributes)
+	case depth > maxDepth:
+		return s3err.MalformedXML.For("at most %d elements are inside each other", maxDepth)
+	case p.seen > maxElements:
+		return s3err.MalformedXML.For("it has too many elements, more than %d", maxElements)
+	}
+	return nil
 }
 
 // element reads up to the end of an element that has begun.
 func (p *parser) element(start xml.StartElement, depth int) (element, error) {
 	e := element{name: start.Name.Local}
-	if p.seen++; depth > maxDepth || p.seen > maxElements {
-		return e, invalid("it has too many elements, or too many inside each other")
+	if err := p.count(&start, depth); err != nil {
+		return e, err
 	}
 	var text strings.Builder
 	for {
-		token, err := p.decoder.Token()
+		token, err := p.token()
 		if err != nil {
 			return e, malformed(err)
 		}
@@ -99,7 +146,7 @@ func (p *parser) element(start xml.StartElement, depth int) (element, error) {
 // end accepts nothing but space and comments after the root.
 func (p *parser) end() error {
 	for {
-		token, err := p.decoder.Token()
+		token, err := p.token()
 		if err == io.EOF {
 			return nil
 		}
@@ -121,10 +168,13 @@ func (p *parser) end() error {
 func malformed(err error) error {
 	var syntax *xml.SyntaxError
 	if errors.As(err, &syntax) {
-		return invalid(syntax.Msg)
+		return notXML(syntax.Msg)
 	}
-	return invalid("it ends too early")
+	return notXML("it ends too early")
 }
+
+// notXML is for a document that is not well-formed. The usual message names that rule.
+func notXML(why string) error { return s3err.MalformedXML.Detail("%.200s", why) }
 
 func invalid(why string) error { return s3err.MalformedXML.For("%.200s", why) }
 

@@ -1,6 +1,7 @@
 package xmlbody
 
 import (
+	"cmp"
 	"time"
 )
 
@@ -88,18 +89,16 @@ func (w *writer) entry(o *Object, more func()) {
 	}
 	w.num("Size", o.Size)
 	w.owner("Owner", o.Owner)
-	class := o.StorageClass
-	if class == "" {
-		class = "STANDARD"
-	}
-	w.str("StorageClass", class)
+	w.storageClass(o.StorageClass)
 }
+
+func (w *writer) storageClass(class string) { w.str("StorageClass", cmp.Or(class, "STANDARD")) }
 
 // Uploads is the answer to ListMultipartUploads.
 type Uploads struct {
 	Bucket, Prefix, Delimiter string
 	KeyMarker, UploadIDMarker string
-	NextKey, NextUploadID     string // when Truncated
+	NextKey, NextUploadID     string // of the last entry
 	MaxUploads                int
 	URL, Truncated            bool
 	List                      []Upload
@@ -112,6 +111,8 @@ type Upload struct {
 	Initiated time.Time
 	Owner     Owner
 	Checksum  Checksum // only its kind is shown
+
+	StorageClass string // "" is STANDARD
 }
 
 // AppendXML appends the answer.
@@ -121,10 +122,8 @@ func (u *Uploads) AppendXML(dst []byte) []byte {
 	w.str("Bucket", u.Bucket)
 	w.key("KeyMarker", u.KeyMarker)
 	w.str("UploadIdMarker", u.UploadIDMarker)
-	if u.Truncated {
-		w.key("NextKeyMarker", u.NextKey)
-		w.str("NextUploadIdMarker", u.NextUploadID)
-	}
+	w.key("NextKeyMarker", u.NextKey)
+	w.str("NextUploadIdMarker", u.NextUploadID)
 	w.key("Prefix", u.Prefix)
 	w.optionalKey("Delimiter", u.Delimiter)
 	w.encoding()
@@ -137,7 +136,7 @@ func (u *Uploads) AppendXML(dst []byte) []byte {
 		w.str("UploadId", one.ID)
 		w.owner("Initiator", one.Owner)
 		w.owner("Owner", one.Owner)
-		w.str("StorageClass", "STANDARD")
+		w.storageClass(one.StorageClass)
 		w.time("Initiated", one.Initiated)
 		w.checksumKind(one.Checksum)
 		w.close("Upload")
@@ -158,11 +157,12 @@ func (w *writer) checksumKind(c Checksum) {
 type Parts struct {
 	Bucket, Key, UploadID string
 	Owner                 Owner
-	Marker, Next          int // numbers of parts; Next when Truncated
+	Marker, Next          int // numbers of parts; Next is the last one of the page
 	MaxParts              int
 	Truncated             bool
 	Checksum              Checksum // of the upload: only its kind is shown
 	List                  []Part
+	StorageClass          string // "" is STANDARD
 }
 
 // A Part is one that was uploaded.
@@ -182,11 +182,9 @@ func (p *Parts) AppendXML(dst []byte) []byte {
 	w.str("UploadId", p.UploadID)
 	w.owner("Initiator", p.Owner)
 	w.owner("Owner", p.Owner)
-	w.str("StorageClass", "STANDARD")
+	w.storageClass(p.StorageClass)
 	w.num("PartNumberMarker", int64(p.Marker))
-	if p.Truncated {
-		w.num("NextPartNumberMarker", int64(p.Next))
-	}
+	w.num("NextPartNumberMarker", int64(p.Next))
 	w.num("MaxParts", int64(p.MaxParts))
 	w.truncated(p.Truncated)
 	w.checksumKind(p.Checksum)

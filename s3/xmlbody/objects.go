@@ -91,7 +91,7 @@ func AppendDeleted(dst []byte, list []Deleted, quiet bool) []byte {
 		if d.Err != nil {
 			e := s3err.From(d.Err)
 			w.str("Code", string(e.Code))
-			w.str("Message", e.Message)
+			w.str("Message", e.Text())
 		}
 		w.close(name)
 	}

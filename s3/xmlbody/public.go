@@ -27,7 +27,7 @@ func (p *PublicAccess) parts() []struct {
 
 // ReadPublicAccess reads PublicAccessBlockConfiguration.
 func ReadPublicAccess(r io.Reader) (p PublicAccess, err error) {
-	root, err := decode(r, maxConfigBytes, "PublicAccessBlockConfiguration")
+	root, err := decode(r, config("PublicAccessBlockConfiguration"))
 	if err != nil {
 		return p, err
 	}
@@ -61,7 +61,7 @@ func (p *PublicAccess) AppendXML(dst []byte) []byte {
 
 // ReadOwnership reads OwnershipControls, which has one rule.
 func ReadOwnership(r io.Reader) (string, error) {
-	root, err := decode(r, maxConfigBytes, "OwnershipControls")
+	root, err := decode(r, config("OwnershipControls"))
 	if err != nil {
 		return "", err
 	}

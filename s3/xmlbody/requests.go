@@ -19,10 +19,12 @@ const (
 	MaxParts      = 10_000
 	MaxObjectTags = 10
 	MaxBucketTags = 50
+)
 
-	maxConfigBytes   = 64 << 10
-	maxDeleteBytes   = 8 << 20 // keys of 1,024 bytes that are all escaped
-	maxCompleteBytes = 8 << 20
+// Sizes of documents.
+const (
+	MaxConfigBytes = 64 << 10
+	MaxListBytes   = 8 << 20 // of Delete and CompleteMultipartUpload: 1,000 keys of 1,024 bytes that are all escaped
 )
 
 // A BucketConfig is what CreateBucket may ask for.
@@ -34,7 +36,7 @@ type BucketConfig struct {
 // ReadBucketConfig reads CreateBucketConfiguration, which may be missing.
 func ReadBucketConfig(r io.Reader) (BucketConfig, error) {
 	var c BucketConfig
-	root, err := decode(r, maxConfigBytes, "CreateBucketConfiguration")
+	root, err := decode(r, config("CreateBucketConfiguration"))
 	if errors.Is(err, s3err.MissingRequestBody) {
 		return c, nil
 	}
@@ -63,7 +65,7 @@ type Tag struct{ Key, Value string }
 
 // ReadTagging reads Tagging, with so many tags at most.
 func ReadTagging(r io.Reader, most int) ([]Tag, error) {
-	root, err := decode(r, maxConfigBytes, "Tagging")
+	root, err := decode(r, config("Tagging"))
 	if err != nil {
 		return nil, err
 	}
@@ -108,9 +110,9 @@ func CheckTags(tags []Tag, most int) error {
 	for _, t := range tags {
 		switch {
 		case t.Key == "" || utf8.RuneCountInString(t.Key) > 128 || strings.ContainsFunc(t.Key, notInTags):
-			return s3err.InvalidTag.Because("The TagKey you have provided is invalid").With("TagKey", t.Key)
+			return s3err.InvalidTag.Because("The TagKey you have provided is invalid").For("it has 1 to 128 %s", inTags).With("TagKey", t.Key)
 		case utf8.RuneCountInString(t.Value) > 256 || strings.ContainsFunc(t.Value, notInTags):
-			return s3err.InvalidTag.Because("The TagValue you have provided is invalid").With("TagKey", t.Key)
+			return s3err.InvalidTag.Because("The TagValue you have provided is invalid").For("it has at most 256 %s", inTags).With("TagKey", t.Key)
 		case seen[t.Key]:
 			return s3err.InvalidTag.Because("Cannot provide multiple Tags with the same key").With("TagKey", t.Key)
 		}
@@ -118,6 +120,8 @@ func CheckTags(tags []Tag, most int) error {
 	}
 	return nil
 }
+
+const inTags = "letters, digits, spaces and signs of +-=._:/@"
 
 // notInTags finds what is no letter, digit or space, and none of the signs that S3 takes.
 func notInTags(r rune) bool {
@@ -136,7 +140,7 @@ type Doomed struct{ Key, VersionID, ETag string }
 // ReadDelete reads Delete.
 func ReadDelete(r io.Reader) (Delete, error) {
 	var d Delete
-	root, err := decode(r, maxDeleteBytes, "Delete")
+	root, err := decode(r, &document{"Delete", MaxListBytes, "Object", MaxDeletes})
 	if err != nil {
 		return d, err
 	}
@@ -155,9 +159,6 @@ func ReadDelete(r io.Reader) (Delete, error) {
 		default:
 			return d, unknown(&root, e)
 		}
-	}
-	if len(d.Objects) == 0 || len(d.Objects) > MaxDeletes {
-		return d, invalid("it has 1 to 1000 objects")
 	}
 	return d, nil
 }
@@ -195,12 +196,9 @@ type CompletedPart struct {
 
 // ReadComplete reads CompleteMultipartUpload. The parts are in ascending order.
 func ReadComplete(r io.Reader) ([]CompletedPart, error) {
-	root, err := decode(r, maxCompleteBytes, "CompleteMultipartUpload")
+	root, err := decode(r, &document{"CompleteMultipartUpload", MaxListBytes, "Part", MaxParts})
 	if err != nil {
 		return nil, err
-	}
-	if len(root.children) == 0 || len(root.children) > MaxParts {
-		return nil, invalid("it has 1 to 10000 parts")
 	}
 	parts := make([]CompletedPart, 0, len(root.children))
 	for i := range root.children {
@@ -252,7 +250,7 @@ func readPart(e *element) (p CompletedPart, err error) {
 
 // ReadCORS reads CORSConfiguration.
 func ReadCORS(r io.Reader) ([]cors.Rule, error) {
-	root, err := decode(r, maxConfigBytes, "CORSConfiguration")
+	root, err := decode(r, config("CORSConfiguration"))
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func AppendACL(dst []byte, owner Owner) []byte {
 
 // IsOwnersACL reports whether a body is the list of AppendACL.
 func IsOwnersACL(r io.Reader, owner Owner) bool {
-	root, err := decode(r, maxConfigBytes, "AccessControlPolicy")
+	root, err := decode(r, config("AccessControlPolicy"))
 	if err != nil {
 		return false
 	}

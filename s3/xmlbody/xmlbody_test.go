@@ -150,11 +150,14 @@ func TestRefused(t *testing.T) {
 		{"delete", "<Delete><Object><Key>a</Key><Size>1</Size></Object></Delete>", s3err.NotImplemented, "Size"},
 		{"delete", "<Delete><Object><Key>a</Key><Unless>1</Unless></Object></Delete>", s3err.MalformedXML, "Unless"},
 		{"delete", "<Delete>" + strings.Repeat("<Object><Key>a</Key></Object>", MaxDeletes+1) + "</Delete>", s3err.MalformedXML, "1000"},
-		{"delete", strings.Repeat(" ", maxDeleteBytes+1), s3err.MaxMessageLengthExceeded, ""},
+		{"delete", strings.Repeat(" ", MaxListBytes+1), s3err.MaxMessageLengthExceeded, ""},
 		{"delete", `<!DOCTYPE Delete [<!ENTITY a SYSTEM "file:///etc/passwd">]><Delete><Object><Key>&a;</Key></Object></Delete>`, s3err.MalformedXML, "document type"},
 		{"delete", `<Delete><Object><Key>&a;</Key></Object></Delete>`, s3err.MalformedXML, "entity"},
 		{"delete", "<Delete>" + strings.Repeat("<a>", 100), s3err.MalformedXML, "inside each other"},
 		{"delete", "<Delete>" + strings.Repeat("<a/>", maxElements), s3err.MalformedXML, "too many"},
+		{"delete", "<Delete" + strings.Repeat(` a=""`, maxAttributes+1) + ">", s3err.MalformedXML, "at most 8 attributes"},
+		{"delete", "<Delete> <Object" + strings.Repeat(` a=">"`, 1000) + ">", s3err.MalformedXML, "a tag with its attributes"},
+		{"delete", "<Delete>" + strings.Repeat("<!-- -->", MaxListBytes/8), s3err.MaxMessageLengthExceeded, "Delete may have"},
 		{"complete", parts(), s3err.MalformedXML, ""},
 		{"complete", parts("2", "1"), s3err.InvalidPartOrder, ""},
 		{"complete", parts("1", "1"), s3err.InvalidPartOrder, ""},
@@ -177,6 +180,19 @@ func TestRefused(t *testing.T) {
 	} {
 		if err := reads[c.kind](strings.NewReader(c.text)); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.why) {
 			t.Errorf("%s %.80s: %v, want %v %s", c.kind, c.text, err, c.want, c.why)
+		}
+	}
+}
+
+// TestRefusedEarly: the reader is left alone as soon as a limit is broken, so that no large document is built.
+func TestRefusedEarly(t *testing.T) {
+	for text, most := range map[string]int{
+		"<Delete" + strings.Repeat(` a=""`, 1_500_000) + ">":                  16 << 10,
+		"<Delete>" + strings.Repeat("<Object><Key>a</Key></Object>", 200_000): 48 << 10,
+	} {
+		r := strings.NewReader(text)
+		if _, err := ReadDelete(r); !errors.Is(err, s3err.MalformedXML) || len(text)-r.Len() > most {
+			t.Errorf("%.40s: %v after %d bytes", text, err, len(text)-r.Len())
 		}
 	}
 }

@@ -24,7 +24,7 @@ def code(call, **fields):
 
 
 s3.create_bucket(Bucket=bucket)
-assert code(s3.create_bucket, Bucket=bucket) == "BucketAlreadyOwnedByYou"
+s3.create_bucket(Bucket=bucket)  # the owner may repeat it in us-east-1
 assert code(s3.get_object, Bucket=bucket, Key="none") == "NoSuchKey"
 
 keys = ["a", "a/", "a/b", "a//b", "./a", "a/../b", "ключ и +%20?#&", "foo+1/x", "foo/x"]

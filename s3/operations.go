@@ -1,0 +1,86 @@
+package s3
+
+import (
+	"weed/s3/checksum"
+	"weed/s3/request"
+	"weed/s3/xmlbody"
+)
+
+// An operation is how one is served.
+type operation struct {
+	serve    func(*call) error
+	check    func(*call) error // what serve refuses before it reads the content, for clients that ask first; may be nil
+	document int64             // how many bytes of XML or JSON the body may have; 0 if it is no document
+	unsigned bool              // the header has no signature: serve finds out who asks
+	judges   bool              // the handler asks for rights itself, because they depend on more than bucket and key
+	sums     checksum.Set      // that its body computes in any case
+}
+
+// operations are those that this server does. Everything else that the service model knows is refused by name.
+var operations map[request.Operation]operation
+
+func init() { // handlers look at it, too
+	operations = map[request.Operation]operation{
+		request.Preflight:  {serve: (*call).preflight, unsigned: true},
+		request.PostObject: {serve: (*call).postObject, unsigned: true},
+
+		request.ListBuckets:   {serve: (*call).listBuckets, judges: true},
+		request.CreateBucket:  {serve: (*call).createBucket, document: xmlbody.MaxConfigBytes},
+		request.HeadBucket:    {serve: (*call).headBucket},
+		request.DeleteBucket:  {serve: (*call).deleteBucket},
+		"GetBucketLocation":   {serve: (*call).getBucketLocation},
+		"GetBucketTagging":    {serve: (*call).getBucketTagging},
+		"PutBucketTagging":    {serve: (*call).putBucketTagging, document: xmlbody.MaxConfigBytes},
+		"DeleteBucketTagging": {serve: (*call).deleteBucketTagging},
+		"GetBucketCors":       {serve: (*call).getBucketCORS},
+		"PutBucketCors":       {serve: (*call).putBucketCORS, document: xmlbody.MaxConfigBytes},
+		"DeleteBucketCors":    {serve: (*call).deleteBucketCORS},
+		"GetBucketPolicy":     {serve: (*call).getBucketPolicy},
+		"PutBucketPolicy":     {serve: (*call).putBucketPolicy, document: xmlbody.MaxConfigBytes},
+		"DeleteBucketPolicy":  {serve: (*call).deleteBucketPolicy},
+
+		request.ListObjects:   {serve: (*call).listObjects, judges: true},
+		request.ListObjectsV2: {serve: (*call).listObjects, judges: true},
+		"ListObjectVersions":  {serve: (*call).listVersions, judges: true},
+
+		request.PutObject:     {serve: (*call).putObject, check: (*call).checkPut, sums: stored},
+		request.CopyObject:    {serve: (*call).copyObject},
+		request.GetObject:     {serve: (*call).getObject},
+		request.HeadObject:    {serve: (*call).getObject},
+		"GetObjectAttributes": {serve: (*call).getObjectAttributes},
+		request.DeleteObject:  {serve: (*call).deleteObject},
+		"DeleteObjects":       {serve: (*call).deleteObjects, judges: true, document: xmlbody.MaxListBytes},
+		"GetObjectTagging":    {serve: (*call).getObjectTagging},
+		"PutObjectTagging":    {serve: (*call).putObjectTagging, document: xmlbody.MaxConfigBytes},
+		"DeleteObjectTagging": {serve: (*call).deleteObjectTagging},
+
+		"CreateMultipartUpload":         {serve: (*call).createUpload},
+		request.UploadPart:              {serve: (*call).uploadPart, check: (*call).checkSize},
+		request.UploadPartCopy:          {serve: (*call).uploadPartCopy},
+		request.ListParts:               {serve: (*call).listParts},
+		request.CompleteMultipartUpload: {serve: (*call).completeUpload, document: xmlbody.MaxListBytes},
+		request.AbortMultipartUpload:    {serve: (*call).abortUpload},
+		"ListMultipartUploads":          {serve: (*call).listUploads, judges: true},
+
+		"GetBucketAcl":          {serve: (*call).getACL},
+		"PutBucketAcl":          {serve: (*call).putACL, document: xmlbody.MaxConfigBytes},
+		"GetObjectAcl":          {serve: (*call).getACL},
+		"PutObjectAcl":          {serve: (*call).putACL, document: xmlbody.MaxConfigBytes},
+		"GetBucketPolicyStatus": {serve: (*call).getPolicyStatus},
+
+		"GetPublicAccessBlock":          {serve: (*call).getPublicAccess},
+		"PutPublicAccessBlock":          {serve: (*call).putPublicAccess, document: xmlbody.MaxConfigBytes},
+		"DeletePublicAccessBlock":       {serve: (*call).deletePublicAccess},
+		"GetBucketOwnershipControls":    {serve: (*call).getOwnership},
+		"PutBucketOwnershipControls":    {serve: (*call).putOwnership, document: xmlbody.MaxConfigBytes},
+		"DeleteBucketOwnershipControls": {serve: (*call).deleteOwnership},
+
+		"DeleteBucketEncryption":  {serve: (*call).removeUnset},
+		"DeleteBucketLifecycle":   {serve: (*call).removeUnset},
+		"DeleteBucketReplication": {serve: (*call).removeUnset},
+		"DeleteBucketWebsite":     {serve: (*call).removeUnset},
+	}
+	for op := range unsets {
+		operations[op] = operation{serve: (*call).getUnset}
+	}
+}
