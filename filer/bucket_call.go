@@ -34,7 +34,8 @@ type bucketCall struct {
 	key     string // "" is the bucket itself
 	dir     bool   // the path ended in a slash
 
-	hidesTree bool // the client may not see the ordinary directories beside the buckets
+	tree      walker // of the ordinary directories beside the buckets
+	hidesTree bool   // the client may not see those directories
 }
 
 // serveBucket answers a request about S3 buckets, and reports whether it is one.
@@ -116,7 +117,7 @@ func (c *bucketCall) openAll() (func() error, error) {
 	case isRead && c.query.Get("metadata") == "true":
 		return nil, nil
 	case isRead:
-		c.hidesTree = c.f.may(c.call, auth.List, c.path) != nil
+		c.tree, c.hidesTree = c.f.treeFor(c.call, c.path), c.f.may(c.call, auth.List, c.path) != nil
 		return func() error { return c.f.list(c.call, c.path, c.walkAll) }, nil
 	}
 	return func() error { return errHasBuckets }, c.f.permit(c.call, c.path)

@@ -3,6 +3,7 @@ package filer
 import (
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 
 	"weed/client"
@@ -97,7 +98,7 @@ func (c *bucketCall) getObject() error {
 	if c.query.Get("metadata") == "true" {
 		o, err := c.buckets.Head(ctx, c.in.Name, c.key)
 		if err == nil {
-			answerJSON(c.call, http.StatusOK, entryOf(o).appendJSON(nil, c.path))
+			answerJSON(c.call, http.StatusOK, c.read(o).appendJSON(nil, c.path))
 		}
 		return err
 	}
@@ -110,7 +111,7 @@ func (c *bucketCall) getObject() error {
 	var e *Entry
 	var modified int64
 	choose := func(o *objects.Object) (start, length int64, err error) {
-		e = entryOf(o)
+		e = c.read(o)
 		modified = unixSeconds(e.Mtime, c.f.now())
 		return want.choose(c.call, o, modified)
 	}
@@ -158,6 +159,15 @@ func (c *bucketCall) getObject() error {
 	return nil
 }
 
+// read returns an object as its reader sees it. A public policy may allow the content and not the tags.
+func (c *bucketCall) read(o *objects.Object) *Entry {
+	e := entryOf(o)
+	if len(o.Tags) > 0 && c.who.may(c.in, opGetTags, o.Key) != nil {
+		maps.DeleteFunc(e.Extended, func(name, _ string) bool { return isTag(name) })
+	}
+	return e
+}
+
 // sandbox is for objects that a browser may show while it knows a password.
 func (c *bucketCall) sandbox() {
 	if c.who.accessKey != "" || c.f.cfg.Guard.Closed() {
@@ -172,7 +182,7 @@ func (c *bucketCall) getResized() (bool, error) {
 	if err != nil || len(o.Chunks()) == 0 {
 		return false, err
 	}
-	e := entryOf(o)
+	e := c.read(o)
 	e.Chunks, e.ObjectBytes = o.Chunks(), 0
 	c.sandbox()
 	done, err := c.f.sendResized(c.call, c.path, e)

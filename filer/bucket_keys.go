@@ -24,6 +24,7 @@ const (
 	opDelete       = "DeleteObject"
 	opDeleteBucket = "DeleteBucket"
 	opGet          = "GetObject"
+	opGetTags      = "GetObjectTagging"
 	opList         = "ListObjectsV2"
 	opListBuckets  = "ListBuckets"
 	opPut          = "PutObject"
@@ -55,7 +56,7 @@ func (f *Filer) whoAsks(r *call) (who keyHolder, err error) {
 	if who.keys == nil {
 		return who, errNoKeys
 	}
-	asked := http.Request{Method: r.method, Host: string(r.http.Host()), Header: http.Header{
+	asked := http.Request{Method: r.method, Host: httpx.Host(r.http), Header: http.Header{
 		"Origin": {r.header("Origin")}, "Sec-Fetch-Site": {r.header("Sec-Fetch-Site")}}}
 	if sites.Check(&asked) != nil {
 		return who, errForeign

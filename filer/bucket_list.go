@@ -32,7 +32,7 @@ func (c *bucketCall) walk(ctx context.Context, l listing, visit func(name string
 			var key string
 			e := dirEntry(c.in)
 			if len(page.Prefixes) == 0 || len(page.Objects) > 0 && page.Objects[0].Key < page.Prefixes[0] {
-				key, e = page.Objects[0].Key, entryOf(&page.Objects[0])
+				key, e = page.Objects[0].Key, c.listed(&page.Objects[0])
 				page.Objects = page.Objects[1:]
 			} else {
 				key, page.Prefixes = page.Prefixes[0], page.Prefixes[1:]
@@ -58,6 +58,15 @@ func (c *bucketCall) walk(ctx context.Context, l listing, visit func(name string
 			return last, false, nil
 		}
 	}
+}
+
+// listed returns an object as a listing shows it. The right to list is not the right to read tags.
+func (c *bucketCall) listed(o *objects.Object) *Entry {
+	e := entryOf(o)
+	if len(e.Extended) > 0 && c.who.may(c.in, opGetTags, o.Key) != nil {
+		return e.withoutFields()
+	}
+	return e
 }
 
 // behind returns the first key that may be on the page after a name. A name without a slash is that of an object, or if there
@@ -109,7 +118,7 @@ func (c *bucketCall) walkAll(ctx context.Context, l listing, visit func(name str
 	if c.hidesTree {
 		l.limit = noLimit // what is left out does not count
 	}
-	_, more, err = c.f.walkTree(ctx, l, func(name string, e *Entry) error {
+	_, more, err = c.tree(ctx, l, func(name string, e *Entry) error {
 		if err := takeUpTo(name); err != nil || last == name || c.hidesTree { // a bucket hides a directory
 			return err
 		}

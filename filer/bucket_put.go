@@ -139,7 +139,8 @@ func (c *bucketCall) delete() error {
 		if err != nil {
 			return err
 		}
-		if old != nil { // a directory beside it stays
+		// A directory beside the object stays. So does one that the client may not delete, and must not learn of.
+		if old != nil || c.who.may(c.in, opDelete, c.prefix()) != nil {
 			c.f.answerRemoved(c.call)
 			return nil
 		}
@@ -153,10 +154,12 @@ func (c *bucketCall) delete() error {
 
 func (c *bucketCall) deleteDir(recursive bool) error {
 	ctx, prefix := c.ctx, c.prefix()
+	op := opDelete
 	if c.key == "" {
-		if err := c.who.may(c.in, opDeleteBucket, ""); err != nil {
-			return err
-		}
+		op = opDeleteBucket
+	}
+	if err := c.who.may(c.in, op, prefix); err != nil { // first, or the response would say whether the directory is empty
+		return err
 	}
 	may := func(key string) error {
 		if !recursive && key != prefix { // but for the object that makes an empty directory

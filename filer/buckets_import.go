@@ -6,9 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 
 	"weed/filer/objects"
+	"weed/internal/field"
 	"weed/internal/wire"
 )
 
@@ -22,6 +24,9 @@ func (l *loader) addImportLine(ctx context.Context, text []byte) {
 	in := &line.S3Import
 	if err == nil && !bucketNames.MatchString(in.Bucket) {
 		err = errBucketName
+	}
+	if err == nil {
+		err = checkImported(in)
 	}
 	buckets, noBuckets := l.f.Buckets()
 	switch {
@@ -41,4 +46,16 @@ func (l *loader) addImportLine(ctx context.Context, text []byte) {
 			<-l.room
 		})
 	}
+}
+
+// checkImported refuses an object with something that can't be a header of a response.
+func checkImported(in *wire.Imported) error {
+	for _, fields := range []map[string]string{in.Headers, in.Metadata, {"ETag": in.ETag}} {
+		for name, value := range fields {
+			if !field.Valid(name, value) {
+				return fmt.Errorf("%w: %.100q can't be a header: %s", errParameter, name, field.Rule)
+			}
+		}
+	}
+	return nil
 }

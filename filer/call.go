@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/store"
+	"weed/internal/field"
 	"weed/internal/httpx"
 	"weed/internal/trace"
 	"weed/internal/unserved"
@@ -111,12 +112,11 @@ type unsent struct{}
 
 func (unsent) Read([]byte) (int, error) { return 0, errAsked }
 
-// set sets a field of the answer, with its name as it is.
+// set sets a field of the answer, with its name as it is. It leaves out what is no valid header: a loaded entry may hold anything.
 func (r *call) set(name, value string) {
-	if strings.IndexByte(value, '\n') >= 0 || strings.IndexByte(value, '\r') >= 0 {
-		value = strings.NewReplacer("\n", " ", "\r", " ").Replace(value)
+	if field.Valid(name, value) {
+		r.http.Response.Header.SetCanonical([]byte(name), []byte(value))
 	}
-	r.http.Response.Header.SetCanonical([]byte(name), []byte(value))
 }
 
 // status answers without a body, unless one is set.

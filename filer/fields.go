@@ -24,27 +24,23 @@ func keptOf(r *call) (map[string]string, error) {
 	})
 }
 
-// setKept sets what was kept as fields of an answer. A loaded entry may hold anything: only what is safe is sent.
+// setKept sets what was kept as fields of an answer. A loaded entry may hold other names.
 func (r *call) setKept(kept map[string]string) {
 	for name, value := range kept {
-		if safeField(name, value) {
+		if isTag(name) || isKept(name) {
 			r.set(name, value)
 		}
 	}
 }
 
-func safeField(name, value string) bool {
-	for i := range len(name) {
-		if c := name[i]; !('a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_') {
-			return false
-		}
+// withoutFields returns the entry without its tags and the other headers of its upload. The target of a link stays.
+func (e *Entry) withoutFields() *Entry {
+	shown := *e
+	shown.Extended = nil
+	if e.isLink() {
+		shown.Extended = map[string]string{linkTag: e.Extended[linkTag]}
 	}
-	for i := range len(value) {
-		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
-			return false
-		}
-	}
-	return isTag(name) || isKept(name)
+	return &shown
 }
 
 // disposition returns a Content-Disposition (RFC 6266). A name that is not plain ASCII is given twice: with the odd

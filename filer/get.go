@@ -60,11 +60,14 @@ func (f *Filer) tryGet(r *call, path store.Path, dir bool) error {
 		if !f.showsFIDs(r) {
 			e = e.withoutFIDs()
 		}
+		if !f.showsFields(r, path) {
+			e = e.withoutFields()
+		}
 		answerJSON(r, http.StatusOK, e.appendJSON(nil, path))
 		return nil
 	}
 	if e.IsDir() {
-		return f.list(r, path, f.walkTree)
+		return f.list(r, path, f.treeFor(r, path))
 	}
 	if dir {
 		return fmt.Errorf("%w: %s is a file", errNothing, path)

@@ -45,6 +45,7 @@ type listing struct {
 	seaweed bool // Path is as SeaweedFS writes it
 	fids    bool // are shown
 	walk    walker
+	prefix  string // of links: what a proxy removes from paths
 }
 
 // walker calls visit for up to limit entries of a directory that are there. last is what the next page comes after.
@@ -98,6 +99,16 @@ func (f *Filer) walkTree(ctx context.Context, l listing, visit func(name string,
 	}
 }
 
+// treeFor returns the walker of a directory of the tree that shows only what the client may see.
+func (f *Filer) treeFor(r *call, dir store.Path) walker {
+	if f.showsFields(r, dir) {
+		return f.walkTree
+	}
+	return func(ctx context.Context, l listing, visit func(name string, e *Entry) error) (string, bool, error) {
+		return f.walkTree(ctx, l, func(name string, e *Entry) error { return visit(name, e.withoutFields()) })
+	}
+}
+
 // literalPrefix returns what all names that fit a pattern begin with.
 func literalPrefix(pattern string) string {
 	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
@@ -115,6 +126,7 @@ func (f *Filer) list(r *call, dir store.Path, walk walker) error {
 	l := listing{dir: dir, limit: min(defaultListLimit, f.cfg.DirListLimit), after: query.Get("lastFileName"), pattern: query.Get("namePattern"), walk: walk, seaweed: f.likeSeaweed(r), fids: f.showsFIDs(r)}
 	asPage := wantsPage(r)
 	if asPage {
+		l.prefix = httpx.ClientOf(r.http).Prefix
 		l.limit = noLimit // programs that follow links take what they see for all
 	}
 	if text := query.Get("limit"); text != "" {

@@ -47,14 +47,17 @@ type dirPage struct {
 // Path returns the directory.
 func (p *dirPage) Path() store.Path { return p.asked.dir }
 
+// Prefix returns what every link begins with.
+func (p *dirPage) Prefix() string { return p.asked.prefix }
+
 // Above returns links to the directory and those that it is in.
 func (p *dirPage) Above() []pageLink {
-	links := []pageLink{{"/", "/"}}
+	links := []pageLink{{"/", p.Prefix() + "/"}}
 	if p.asked.dir != "/" {
 		var at store.Path = "/"
 		for name := range strings.SplitSeq(string(p.asked.dir[1:]), "/") {
 			at = join(at, name)
-			links = append(links, pageLink{name + "/", linkTo(at, true)})
+			links = append(links, pageLink{name + "/", p.Prefix() + linkTo(at, true)})
 		}
 	}
 	return links
@@ -67,7 +70,7 @@ var errPageEnds = errors.New("the page takes no more rows")
 func (p *dirPage) Rows() iter.Seq[pageRow] {
 	return func(yield func(pageRow) bool) {
 		p.last, p.more, p.err = p.asked.walk(p.ctx, p.asked, func(name string, e *Entry) error {
-			row := pageRow{Name: name, Link: linkTo(join(p.asked.dir, name), e.IsDir()), Time: e.Mtime.UTC().Format(time.DateTime)}
+			row := pageRow{Name: name, Link: p.Prefix() + linkTo(join(p.asked.dir, name), e.IsDir()), Time: e.Mtime.UTC().Format(time.DateTime)}
 			if e.IsDir() {
 				row.Name += "/"
 			} else {
@@ -108,7 +111,7 @@ func (p *dirPage) link(after string) string {
 	if p.asked.pattern != "" {
 		q.Set("namePattern", p.asked.pattern)
 	}
-	return linkTo(p.asked.dir, true) + "?" + q.Encode()
+	return p.Prefix() + linkTo(p.asked.dir, true) + "?" + q.Encode()
 }
 
 // writePage writes a directory as a page.

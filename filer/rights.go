@@ -83,13 +83,18 @@ func (f *Filer) permit(r *call, path store.Path) error {
 
 // mayShow checks the right to what a read has found, perhaps at the end of a link.
 func (f *Filer) mayShow(r *call, path store.Path, e *Entry, metadata bool) error {
-	if path == r.granted || metadata && f.may(r, auth.List, path) == nil { // a listing says as much
+	if path == r.granted || metadata && f.may(r, auth.List, path) == nil { // a listing says as much: see showsFields
 		return nil
 	}
 	if e.IsDir() && !metadata {
 		return f.may(r, auth.List, path)
 	}
 	return f.may(r, auth.Read, path)
+}
+
+// showsFields reports whether the client may see the tags of what is at a path, and below it. List alone shows only names, sizes and times.
+func (f *Filer) showsFields(r *call, path store.Path) bool {
+	return path == r.granted || f.may(r, auth.Read, path) == nil || f.may(r, auth.Tag, path) == nil
 }
 
 // showsFIDs reports whether the client may see the fids of chunks. Those of files that were written one after the other differ only

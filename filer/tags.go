@@ -3,6 +3,8 @@ package filer
 import (
 	"fmt"
 	"maps"
+
+	"weed/internal/field"
 )
 
 const (
@@ -21,6 +23,9 @@ func (r *call) pickFields(wanted func(name string) bool) (map[string]string, err
 	for name, value := range r.http.Request.Header.All() {
 		if !wanted(string(name)) {
 			continue
+		}
+		if !field.Valid(string(name), string(value)) { // the HTTP library lets a space in a name pass
+			return nil, fmt.Errorf("%w: %.100q can't be a header: %s", errParameter, name, field.Rule)
 		}
 		if tags == nil {
 			tags = make(map[string]string)

@@ -150,7 +150,7 @@ func (f *Filer) tusCreate(r *call, text string) error {
 	if err != nil {
 		return err
 	}
-	r.set("Location", tusRoot+tusUploads+up.id)
+	r.set("Location", httpx.ClientOf(r.http).Prefix+tusRoot+tusUploads+up.id)
 	r.tellUpload(up)
 	r.status(http.StatusCreated)
 	return nil

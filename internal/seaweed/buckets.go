@@ -5,12 +5,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"strings"
 
 	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"weed/internal/field"
 	"weed/internal/wire"
 )
 
@@ -142,6 +144,10 @@ func (c *converter) object(ctx context.Context, e *entry, bucket, key string) (*
 			o.Headers[name] = string(value)
 		}
 	}
+	// The filer refuses an object with something that can't be a header. The object matters more than such a field.
+	invalid := func(name, value string) bool { return !field.Valid(name, value) }
+	maps.DeleteFunc(o.Headers, invalid)
+	maps.DeleteFunc(o.Metadata, invalid)
 	l, err := c.line(ctx, e)
 	switch {
 	case err != nil:
