@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,9 +23,9 @@ import (
 var proxies = httpx.Networks{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/8")}
 
 // through returns a request that a client has signed for one URL, as a proxy passes it on to the gateway.
-func (g *gateway) through(who signature.Signer, method, url, target string, fields ...string) *request.Head {
+func (g *gateway) through(who signature.Signer, method, signed, target string, fields ...string) *request.Head {
 	h := request.Head{Method: method}
-	h.SetTarget(url)
+	h.SetTarget(signed)
 	if _, err := who.Sign(&h, "UNSIGNED-PAYLOAD", g.time()); err != nil {
 		g.t.Fatal(err)
 	}
@@ -70,6 +71,9 @@ func TestForwardedByAProxy(t *testing.T) {
 	g.send(g.through(rootKey, "GET", "https://example.com/s3/bkt/k", "/bkt/k", under...), "").want(200, "x")
 	g.send(g.through(rootKey, "GET", "https://example.com/other/bkt/k", "/bkt/k", under...), "").want(403, "SignatureDoesNotMatch")
 	g.send(g.through(rootKey, "PUT", "https://example.com/s3/open", "/open", under...), "").want(200, "").has("Location: /s3/open")
+	expires := fmt.Sprint(g.time().Unix() + 60)
+	v2 := url.Values{"AWSAccessKeyId": {rootKey.AccessKey}, "Expires": {expires}, "Signature": {signV2(rootKey.Secret, "GET\n\n\n"+expires+"\n/s3/bkt/a%2Bb")}}
+	g.as(nobody, "GET", "/bkt/a+b?"+v2.Encode(), "", under...).want(404, "NoSuchKey")
 	body, kind := formOf("a b", "x")
 	g.as(nobody, "POST", "/open", body, append(under, kind)...).want(204, "").has("Location: https://example.com/s3/open/a%20b")
 }

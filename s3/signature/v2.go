@@ -57,7 +57,9 @@ func (v *Verifier) verifyV2(c *request.Call, s *seal, inLink bool, now time.Time
 	}
 	right := false
 	for path := range c.SignedPaths {
-		right = right || matches(path) || c.Key == "" && !strings.HasSuffix(path, "/") && matches(path+"/") // some clients send /bucket and sign /bucket/
+		right = right || matches(path) ||
+			c.Key == "" && !strings.HasSuffix(path, "/") && matches(path+"/") || // some clients send /bucket and sign /bucket/
+			matches(string(appendPath(nil, path))) // a proxy that removes a prefix encodes the rest in its own way
 	}
 	if !right {
 		return s3err.SignatureDoesNotMatch.With("AWSAccessKeyId", strings.Clone(accessKey)).
