@@ -7,6 +7,7 @@ import (
 	"weed/internal/httpx"
 	"weed/s3/access"
 	"weed/s3/request"
+	"weed/s3/s3err"
 )
 
 // allowed reports whether the client may do op in this bucket. For listings key is their prefix.
@@ -29,6 +30,17 @@ func (c *call) allowedIn(in *bucket, op request.Operation, key, version string) 
 		return access.Allowed(c.who.For(facts), in.policy.For(facts), op, in.Name, key)
 	}
 	return access.AllowedVersion(c.who.For(facts), in.policy.For(facts), op, in.Name, key)
+}
+
+// refusal returns the error for an operation that the client may not do. rclone and others create the bucket before each upload, and
+// go on only if they hear that it exists. A key that may write into the bucket knows that anyway.
+func (c *call) refusal() error {
+	if c.Op == request.CreateBucket && c.signer != "" {
+		if in, err := c.server.settings.of(c.ctx, c.Bucket); err == nil && access.AllowedSomewhere(c.who, in.policy, request.PutObject, c.Bucket) {
+			return s3err.BucketAlreadyOwnedByYou.Because("The bucket exists, and this key may write into it.").With("BucketName", c.Bucket)
+		}
+	}
+	return c.denied()
 }
 
 // mayList reports whether some listing that the client may ask for would show the key.

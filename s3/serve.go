@@ -137,7 +137,7 @@ func (c *call) admit() (operation, error) {
 	case op.serve == nil:
 		return op, s3err.NotImplemented.Because("%s is not implemented", c.Op)
 	case !op.judges && !c.allowedVersion(c.Op, c.Key, c.Params.Get("versionId")):
-		return op, c.denied()
+		return op, c.refusal()
 	case c.Op == "DeleteObjects" && c.signer == "" && !access.AllowedSomewhere(c.who, c.in.policy, c.Op, c.Bucket):
 		return op, c.denied() // a user gets an error for each key, as in S3
 	case op.document > 0 && c.length() > op.document:

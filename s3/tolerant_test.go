@@ -95,6 +95,9 @@ func TestRepeatedCreateBucket(t *testing.T) {
 	g.setPolicy("Allow s3:GetObject bkt/*")
 	g.as(rootKey, "PUT", "/bkt", "").want(200, "").has("Location: /bkt")
 	g.as(nobody, "GET", "/bkt/k", "").want(200, "x")
+	g.as(al, "PUT", "/bkt", "").want(409, "BucketAlreadyOwnedByYou") // after which rclone uploads
+	g.as(al, "PUT", "/new", "").want(403, "AccessDenied")
+	g.as(reader, "PUT", "/bkt", "").want(403, "AccessDenied")
 	g.as(rootKey, "PUT", "/bkt", europe).want(409, "BucketAlreadyOwnedByYou")
 	g.as(rootKey, "PUT", "/bkt", fmt.Sprintf(in, "<Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags>")).want(409, "BucketAlreadyOwnedByYou")
 	g.as(rootKey, "PUT", "/far", europe).want(200, "")

@@ -13,8 +13,8 @@ import (
 
 const (
 	maxDepth      = 8
-	maxElements   = 100_000
-	maxAttributes = 8 // of one element; clients send namespaces and xsi:type
+	maxPerItem    = 16 // elements of a long list, for each of its items; the size bounds those of other documents
+	maxAttributes = 8  // of one element; clients send namespaces and xsi:type
 )
 
 // A document is a kind of request body, with its limits.
@@ -102,8 +102,8 @@ func (p *parser) count(start *xml.StartElement, depth int) error {
 		return s3err.MalformedXML.For("an element has at most %d attributes", maxAttributes)
 	case depth > maxDepth:
 		return s3err.MalformedXML.For("at most %d elements are inside each other", maxDepth)
-	case p.seen > maxElements:
-		return s3err.MalformedXML.For("it has too many elements, more than %d", maxElements)
+	case kind.item != "" && p.seen > (p.items+1)*maxPerItem:
+		return s3err.MalformedXML.For("it has too many elements: at most %d for each %s", maxPerItem, kind.item)
 	}
 	return nil
 }

@@ -154,7 +154,7 @@ func TestRefused(t *testing.T) {
 		{"delete", `<!DOCTYPE Delete [<!ENTITY a SYSTEM "file:///etc/passwd">]><Delete><Object><Key>&a;</Key></Object></Delete>`, s3err.MalformedXML, "document type"},
 		{"delete", `<Delete><Object><Key>&a;</Key></Object></Delete>`, s3err.MalformedXML, "entity"},
 		{"delete", "<Delete>" + strings.Repeat("<a>", 100), s3err.MalformedXML, "inside each other"},
-		{"delete", "<Delete>" + strings.Repeat("<a/>", maxElements), s3err.MalformedXML, "too many"},
+		{"delete", "<Delete>" + strings.Repeat("<a/>", maxPerItem), s3err.MalformedXML, "too many"},
 		{"delete", "<Delete" + strings.Repeat(` a=""`, maxAttributes+1) + ">", s3err.MalformedXML, "at most 8 attributes"},
 		{"delete", "<Delete> <Object" + strings.Repeat(` a=">"`, 1000) + ">", s3err.MalformedXML, "a tag with its attributes"},
 		{"delete", "<Delete>" + strings.Repeat("<!-- -->", MaxListBytes/8), s3err.MaxMessageLengthExceeded, "Delete may have"},
@@ -188,6 +188,7 @@ func TestRefused(t *testing.T) {
 func TestRefusedEarly(t *testing.T) {
 	for text, most := range map[string]int{
 		"<Delete" + strings.Repeat(` a=""`, 1_500_000) + ">":                  16 << 10,
+		"<Delete>" + strings.Repeat("<a/>", 1_900_000):                        16 << 10,
 		"<Delete>" + strings.Repeat("<Object><Key>a</Key></Object>", 200_000): 48 << 10,
 	} {
 		r := strings.NewReader(text)
