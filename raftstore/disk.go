@@ -16,6 +16,9 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"weed/internal/reserve"
+	"weed/internal/vfs"
 )
 
 const (
@@ -39,7 +42,7 @@ var (
 
 // disk is what lies under a Store's directory.
 type disk struct {
-	bolt      *raftboltdb.BoltStore
+	bolt      reservedBolt
 	logs      raft.LogStore
 	watched   *watchedLogs // under logs
 	snapshots raft.SnapshotStore
@@ -53,14 +56,18 @@ func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, err
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create raft directory: %w", err)
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(dir, logName),
-		BoltOptions: &bbolt.Options{
-			Timeout:        lockWait,
-			NoFreelistSync: true,
-			FreelistType:   bbolt.FreelistMapType,
-		},
-		MsgpackUseNewTimeFormat: true,
+	bolt := reservedBolt{reserve: reserve.New(vfs.OS, filepath.Join(dir, reserveName), reserveBytes)}
+	err := bolt.reserve.Spend(func() (err error) { // opening writes, too
+		bolt.BoltStore, err = raftboltdb.New(raftboltdb.Options{
+			Path: filepath.Join(dir, logName),
+			BoltOptions: &bbolt.Options{
+				Timeout:        lockWait,
+				NoFreelistSync: true,
+				FreelistType:   bbolt.FreelistMapType,
+			},
+			MsgpackUseNewTimeFormat: true,
+		})
+		return err
 	})
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, ErrInUse)
