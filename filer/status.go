@@ -23,7 +23,7 @@ func (f *Filer) serveReady(r *call) {
 	defer cancel()
 	text := ""
 	if err := f.store.Ping(ctx); err != nil {
-		text = "the filer's store does not answer"
+		text = "the filer's store does not answer, or refuses writes"
 	} else if err := f.findLeader(ctx); err != nil {
 		text = "no master answers, or none leads"
 	}

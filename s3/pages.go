@@ -59,12 +59,12 @@ func alive(_ *Server, ctx *fasthttp.RequestCtx) {
 func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
 	limited, cancel := context.WithTimeout(s.life, 2*time.Second)
 	defer cancel()
-	if _, err := s.buckets.Buckets(limited, "", "", 1); err != nil {
+	if err := s.buckets.Ping(limited); err != nil {
 		s.log.Debug("not ready", "error", err)
 		ctx.Response.Header.Set("Retry-After", "2")
 		ctx.Response.Header.SetContentType("application/json")
 		ctx.SetStatusCode(http.StatusServiceUnavailable)
-		ctx.Response.SetBodyString(`{"error":"the store of the buckets does not answer"}`)
+		ctx.Response.SetBodyString(`{"error":"the store of the buckets does not answer, or refuses writes"}`)
 		return
 	}
 	alive(s, ctx)

@@ -134,6 +134,15 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 	}
 }
 
+// Ping returns nil if the store answers and takes writes.
+func (b *Buckets) Ping(ctx context.Context) error {
+	if s, ok := b.rows.(interface{ Ping(context.Context) error }); ok {
+		return s.Ping(ctx)
+	}
+	_, err := b.Buckets(ctx, "", "", 1)
+	return err
+}
+
 // Buckets returns up to limit buckets whose names have a prefix and are behind after.
 func (b *Buckets) Buckets(ctx context.Context, prefix, after string, limit int) ([]Bucket, error) {
 	recs, err := b.rows.Buckets(ctx, store.ListOptions{Prefix: prefix, After: after, Limit: limit})

@@ -21,22 +21,27 @@ const (
 
 	// idleTrusted is how long a connection may be idle and still carry a call without a look whether it is open.
 	idleTrusted = time.Second
+	// connLifetime bounds how long a former primary that was never told of a failover is used.
+	connLifetime = time.Minute
 )
 
 // connect sets up the connections. They are made when calls need them.
 func (s *Store) connect(cfg Config) {
 	n := 10 * runtime.GOMAXPROCS(0)
-	s.pool = redis.Pool{MaxIdle: n, MaxActive: n, Wait: true, TestOnBorrowContext: s.isOpen}
-	s.pool.DialContext = func(ctx context.Context) (redis.Conn, error) { return dial(ctx, cfg) }
+	s.pool = redis.Pool{MaxIdle: n, MaxActive: n, Wait: true, MaxConnLifetime: connLifetime, TestOnBorrowContext: s.isOpen}
+	s.pool.DialContext = func(ctx context.Context) (redis.Conn, error) { return s.dial(ctx, cfg) }
 }
 
 // conn is a connection whose calls end with their context. Those of the library do so too, but take a goroutine each.
 type conn struct {
 	redis.ConnWithContext
 	socket net.Conn
+	store  *Store
+	epoch  uint64 // of the store, before the connection was made
 }
 
-func dial(ctx context.Context, cfg Config) (redis.Conn, error) {
+func (s *Store) dial(ctx context.Context, cfg Config) (redis.Conn, error) {
+	epoch := s.epoch.Load()
 	var dialer interface {
 		DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 	} = &net.Dialer{Timeout: dialTimeout}
@@ -52,26 +57,57 @@ func dial(ctx context.Context, cfg Config) (redis.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{ConnWithContext: c.(redis.ConnWithContext), socket: socket}, nil
+	return &conn{ConnWithContext: c.(redis.ConnWithContext), socket: socket, store: s, epoch: epoch}, nil
 }
 
 // DoContext implements redis.ConnWithContext.
 func (c *conn) DoContext(ctx context.Context, command string, args ...any) (any, error) {
 	stop := context.AfterFunc(ctx, func() { _ = c.socket.Close() })
-	answer, err := c.Do(command, args...)
+	answer, err := c.doOnPrimary(command, args)
 	if !stop() {
 		_ = c.Close() // even if the answer came first: the pool must not take it back
 	}
 	return answer, err
 }
 
+// doOnPrimary sends a command, and in the same round trip a write that changes nothing. A failover leaves the connections to the former
+// primary open. That server still answers reads, with stale data, and only a write shows that it is a replica now.
+func (c *conn) doOnPrimary(command string, args []any) (any, error) {
+	if err := errors.Join(c.Send(command, args...), c.Send("DEL", c.store.noKey()), c.Flush()); err != nil {
+		return nil, err
+	}
+	answer, err := c.Receive()
+	if c.Err() != nil {
+		return nil, err
+	}
+	_, probeErr := c.Receive()
+	var refusal redis.Error
+	if !errors.As(probeErr, &refusal) {
+		return answer, err // the command was answered, even if the connection has broken since
+	}
+	switch code, _, _ := strings.Cut(string(refusal), " "); code {
+	case "READONLY":
+		answer, err = nil, refusal
+		fallthrough
+	case "MASTERDOWN", "LOADING", "NOREPLICAS", "MISCONF":
+		// The address may lead to another server by now. Only a new connection gets there.
+		c.store.epoch.CompareAndSwap(c.epoch, c.epoch+1)
+	}
+	return answer, err
+}
+
+var errRetired = errors.New("the connection may lead to a former primary")
+
 // isOpen tries a connection that was idle for long, or when another one broke: the server may have been restarted, and a
 // call that is sent to nobody has an unknown outcome.
-func (s *Store) isOpen(ctx context.Context, conn redis.Conn, used time.Time) error {
+func (s *Store) isOpen(ctx context.Context, pooled redis.Conn, used time.Time) error {
+	if pooled.(*conn).epoch != s.epoch.Load() {
+		return errRetired
+	}
 	if time.Since(used) < idleTrusted && used.UnixNano() > s.broke.Load() {
 		return nil
 	}
-	_, err := redis.DoContext(conn, ctx, "PING")
+	_, err := redis.DoContext(pooled, ctx, "PING")
 	return err
 }
 

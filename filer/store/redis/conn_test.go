@@ -45,6 +45,8 @@ func TestCallsAreSentOnce(t *testing.T) {
 						_, _ = io.WriteString(conn, "$1\r\n1\r\n")
 					case command[0] == "PING":
 						_, _ = io.WriteString(conn, "+PONG\r\n")
+					case command[0] == "DEL":
+						_, _ = io.WriteString(conn, ":0\r\n")
 					default:
 						changes.Add(1)
 						return

@@ -82,8 +82,9 @@ type Store struct {
 	prefix string
 	opts   store.Options
 	pool   redis.Pool
-	broke  atomic.Int64 // when a connection last broke, in Unix nanoseconds
-	mu     sync.RWMutex // held for reading by calls, for writing by Close
+	broke  atomic.Int64  // when a connection last broke, in Unix nanoseconds
+	epoch  atomic.Uint64 // grows when a server refuses writes; connections of earlier epochs are closed
+	mu     sync.RWMutex  // held for reading by calls, for writing by Close
 	closed bool
 }
 
@@ -155,11 +156,14 @@ func (s *Store) runScript(ctx context.Context, script *redis.Script, op, subject
 	return answer[1:], nil
 }
 
-// Ping implements store.Store.
+// Ping implements store.Store. It writes, because a server that refuses writes still answers PING.
 func (s *Store) Ping(ctx context.Context) error {
-	_, err := s.do(ctx, "PING")
+	_, err := s.do(ctx, "DEL", s.noKey())
 	return err
 }
+
+// noKey returns a key that never exists. Deleting it counts as a write, but is neither logged nor sent to replicas.
+func (s *Store) noKey() string { return s.prefix + "none" }
 
 // Close implements store.Store.
 func (s *Store) Close() error {
