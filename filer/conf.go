@@ -1,6 +1,7 @@
 package filer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,6 +35,8 @@ type rule struct {
 type rules struct {
 	Version store.Version `json:"version"`
 	Rules   []rule        `json:"rules"`
+	// Warnings are in answers only. Requests may repeat them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // of returns the rule of the longest prefix of a path, the zero rule if there is none.
@@ -103,9 +106,10 @@ func (f *Filer) followRules(ctx context.Context) {
 
 // serveConf answers /.weed/conf: it tells the rules, or replaces those of the version that the body names.
 func (f *Filer) serveConf(r *call) {
-	err := error(nil)
+	var err error
+	var warnings []string
 	if r.method == http.MethodPost {
-		err = f.setRules(r)
+		warnings, err = f.setRules(r)
 	} else {
 		err = f.readRules(r.ctx)
 	}
@@ -117,35 +121,58 @@ func (f *Filer) serveConf(r *call) {
 	if now.Rules == nil {
 		now.Rules = []rule{}
 	}
+	now.Warnings = append(warnings, f.idleRules(r.ctx, &now)...)
 	httpx.JSON(r.http, http.StatusOK, &now)
 }
 
-func (f *Filer) setRules(r *call) error {
-	text, err := io.ReadAll(io.LimitReader(r.body(), maxConfBytes+1))
+// setRules replaces the rules, and returns warnings about what has changed.
+func (f *Filer) setRules(r *call) (warnings []string, err error) {
+	wanted, err := parseRules(r.body())
 	if err != nil {
-		return fmt.Errorf("%w: %w", errSource, err)
+		return nil, err
+	}
+	if err := f.readRules(r.ctx); err != nil && !errors.Is(err, errValue) { // damaged rules may be replaced
+		return nil, err
+	}
+	old := f.rules.Load()
+	if err := f.checkEffect(r.ctx, old, wanted); err != nil {
+		return nil, err
+	}
+	value, err := json.Marshal(wanted.Rules)
+	if err != nil {
+		return nil, err
+	}
+	version, err := f.store.SetSetting(r.ctx, settingConf, wanted.Version, value)
+	if errors.Is(err, store.ErrConflict) {
+		return nil, errChanged
+	}
+	if err != nil {
+		return nil, err
+	}
+	f.rules.Store(&rules{Version: version, Rules: wanted.Rules})
+	return f.surprises(old, wanted), nil
+}
+
+func parseRules(body io.Reader) (*rules, error) {
+	text, err := io.ReadAll(io.LimitReader(body, maxConfBytes+1))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errSource, err)
+	}
+	const usage = `send {"version":n,"rules":[{"prefix":"/a/","collection":"","replication":"","ttl":""}]}`
+	if len(text) > maxConfBytes {
+		return nil, fmt.Errorf("%w: more than %d bytes: %s", errBody, maxConfBytes, usage)
+	}
+	if text = plaintext.Decode(text); !json.Valid(text) {
+		return nil, fmt.Errorf("%w: %s", errBody, usage)
 	}
 	var wanted rules
-	if err := json.Unmarshal(plaintext.Decode(text), &wanted); err != nil || len(text) > maxConfBytes {
-		return fmt.Errorf(`%w: send {"version":n,"rules":[{"prefix":"/a/","collection":"","replication":"","ttl":""}]}`, errBody)
-	}
-	if err := wanted.check(); err != nil {
-		return err
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields() // such a setting would have no effect
+	if err := decoder.Decode(&wanted); err != nil {
+		return nil, fmt.Errorf("%w: %.200v: %s", errBody, err, usage)
 	}
 	if wanted.Rules == nil {
 		wanted.Rules = []rule{}
 	}
-	value, err := json.Marshal(wanted.Rules)
-	if err != nil {
-		return err
-	}
-	version, err := f.store.SetSetting(r.ctx, settingConf, wanted.Version, value)
-	if errors.Is(err, store.ErrConflict) {
-		return errChanged
-	}
-	if err != nil {
-		return err
-	}
-	f.rules.Store(&rules{Version: version, Rules: wanted.Rules})
-	return nil
+	return &wanted, wanted.check()
 }

@@ -48,6 +48,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: errReserved, Status: http.StatusBadRequest},
 	{Kind: errParameter, Status: http.StatusBadRequest},
 	{Kind: unserved.ErrParameter, Status: http.StatusBadRequest},
+	{Kind: errNoEffect, Status: http.StatusBadRequest},
 	{Kind: errDigest, Status: http.StatusBadRequest},
 	{Kind: errBody, Status: http.StatusBadRequest},
 	{Kind: errNoName, Status: http.StatusBadRequest},

@@ -55,7 +55,8 @@ var fsCommands = []Spec{
 	{
 		Name: "fs.configure", Short: "List, set or delete the collection, replication and ttl of new files by path.",
 		Long: "Without flags it lists the rules. With -prefix it sets what the other flags say for paths that begin so, " +
-			"or deletes that rule. The longest prefix counts. Files that are there stay as they are.",
+			"or deletes that rule. The longest prefix counts, and its rule inherits nothing from shorter ones. " +
+			"A setting that would have no effect, such as -ttl for S3 buckets, is refused. Files that are there stay as they are.",
 		Example: "fs.configure -prefix=/pictures/ -collection=pics -replication=001",
 		New:     func() Command { return new(fsConfigure) },
 	},

@@ -158,6 +158,9 @@ func (c *fsConfigure) Run(ctx context.Context, e *Env) error {
 			return err
 		}
 	}
+	for _, warning := range now.Warnings {
+		fmt.Fprintf(e.Err, "Warning: %s.\n", strings.Map(shownRune, warning))
+	}
 	return c.print(e, now.Rules, func(w io.Writer) {
 		t := newTable("PREFIX", "COLLECTION", "REPLICATION", "TTL")
 		for _, r := range now.Rules {

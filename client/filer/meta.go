@@ -21,6 +21,8 @@ type Rule struct {
 type Rules struct {
 	Version uint64 `json:"version"`
 	Rules   []Rule `json:"rules"`
+	// Warnings come from the filer: about stored rules that have no effect, and about changes that lower the number of copies.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 const (
@@ -36,7 +38,7 @@ func (c *Client) Rules(ctx context.Context) (Rules, error) {
 }
 
 // SetRules replaces the rules, if their version is still the one that r names, and returns what there is now. When
-// somebody else was faster, the error is a *client.StatusError with 409.
+// somebody else was faster, the error is a *client.StatusError with 409. A new setting that would have no effect is refused with 400.
 func (c *Client) SetRules(ctx context.Context, r Rules) (Rules, error) {
 	text, err := json.Marshal(r)
 	if err != nil {
