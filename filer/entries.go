@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/http"
 	"sync"
+	"time"
 
 	"weed/filer/objects"
 	"weed/filer/store"
@@ -15,7 +16,10 @@ import (
 	"weed/internal/plaintext"
 )
 
-const maxEntryLine = 64 << 20 // bytes of one entry as JSON
+const (
+	maxEntryLine  = 64 << 20 // bytes of one entry as JSON
+	dumpCheckTime = 5 * time.Minute
+)
 
 // serveEntries answers /.weed/entries: all entries below a path as lines of JSON, or takes such lines in.
 func (f *Filer) serveEntries(r *call) {
@@ -62,6 +66,14 @@ func (f *Filer) dump(r *call, path store.Path) error {
 	if r.method == http.MethodHead {
 		return nil
 	}
+	if e.IsDir() {
+		// Clients wait only so long for an answer. A store that is too large for that is still checked page by page, by the walk.
+		ctx, cancel := context.WithTimeout(r.ctx, dumpCheckTime)
+		defer cancel()
+		if err := f.checkStore(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	}
 	return f.produce(r, path, func(out *bufio.Writer) error {
 		var line []byte
 		emit := func(path store.Path, e *Entry) error {
@@ -82,6 +94,14 @@ func (f *Filer) dump(r *call, path store.Path) error {
 		}
 		return err
 	})
+}
+
+// checkStore looks for damage that would hide entries from a walk, if the store can do that.
+func (f *Filer) checkStore(ctx context.Context) error {
+	if s, ok := f.store.(store.Checker); ok {
+		return s.Check(ctx)
+	}
+	return nil
 }
 
 // visitTree calls visit for all entries below a directory that have not expired.
@@ -153,7 +173,7 @@ type loader struct {
 
 	mu     sync.Mutex
 	result loaded
-	fatal  error // the store is away
+	fatal  error // the store is away, full or damaged
 }
 
 // add writes an entry in the background, unless err says that there is none.
@@ -174,7 +194,8 @@ func (l *loader) count(e *Entry, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case errors.Is(err, store.ErrUnavailable), errors.Is(err, store.ErrClosed), errors.Is(err, context.Canceled):
+	case errors.Is(err, store.ErrUnavailable), errors.Is(err, store.ErrClosed), errors.Is(err, context.Canceled),
+		errors.Is(err, store.ErrFull), errors.Is(err, store.ErrDamaged):
 		l.fatal = err
 	case err != nil:
 		if l.result.Failed++; l.result.Failed == 1 {

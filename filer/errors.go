@@ -40,6 +40,8 @@ var (
 	errNoMaster     = errors.New("this is a filer, not a master: name the masters instead")
 )
 
+const diskFull = "the disk with the filer's directory tree (-dir) is full: delete files or free space there, and writes resume by themselves"
+
 // errorTable maps errors to answers; the first row that fits counts.
 var errorTable = httpx.ErrorTable{
 	{Kind: errPrecondition, Status: http.StatusPreconditionFailed},
@@ -109,7 +111,9 @@ var errorTable = httpx.ErrorTable{
 	{Kind: store.ErrConflict, Status: http.StatusConflict, Text: "others change this path all the time: try again"},
 	{Kind: store.ErrIntoItself, Status: http.StatusConflict},
 	{Kind: store.ErrClaimLost, Status: http.StatusServiceUnavailable, Text: "the upload took too long: try again", RetryAfterSeconds: 1},
-	{Kind: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Text: "the disk with the filer's directory tree (-dir) is full: free some room there, and it goes on by itself"},
+	{Kind: store.ErrDamaged, Status: http.StatusInternalServerError, Text: store.DamageAdvice, Logged: true},
+	{Kind: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Text: diskFull},
+	{Kind: syscall.EDQUOT, Status: http.StatusInsufficientStorage, Text: diskFull},
 	{Kind: store.ErrFull, Status: http.StatusInsufficientStorage, Text: "the memory of the filer's store is full: delete something, or give Redis more (maxmemory)"},
 	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not answer: try again", RetryAfterSeconds: 2},
 	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer ends: try again", RetryAfterSeconds: 2},
@@ -122,7 +126,10 @@ var errorTable = httpx.ErrorTable{
 	{Kind: context.DeadlineExceeded, Status: http.StatusServiceUnavailable, Text: "this took too long: try again", RetryAfterSeconds: 2},
 }
 
-var requestFailed = outage.Kind{Began: "request failed", Level: slog.LevelError}
+var (
+	requestFailed = outage.Kind{Began: "request failed", Level: slog.LevelError}
+	storeFull     = outage.Kind{Began: "the store is full: writes are refused", Level: slog.LevelError}
+)
 
 // failure tells apart those that deserve a line each: whoever reads a damaged file reads it again.
 type failure struct {
@@ -141,6 +148,8 @@ func (f *Filer) fail(r *call, err error) {
 	row := errorTable.Find(err)
 	if row.Logged {
 		f.troubles.Note(&requestFailed, failure{r.method, r.path, row}, err, "method", r.method, "path", r.path)
+	} else if errors.Is(err, store.ErrFull) {
+		f.troubles.Note(&storeFull, nil, err)
 	} else if errors.Is(err, store.ErrUnavailable) {
 		f.storeless.Note(err, "method", r.method, "path", r.path)
 	} else if row.Status >= 500 {

@@ -13,7 +13,7 @@ import (
 func TestFullStoreSaysSo(t *testing.T) {
 	x := start(t)
 	x.store.Fail(fmt.Errorf("%w: write the log: %w", store.ErrUnavailable, syscall.ENOSPC))
-	if got := x.want(507, "GET", "/a", ""); !strings.Contains(got.body, "is full: free some room there") {
+	if got := x.want(507, "GET", "/a", ""); !strings.Contains(got.body, "(-dir) is full") {
 		t.Error(got.body)
 	}
 	x.store.Fail(nil)

@@ -22,6 +22,8 @@ const (
 	verifyKeys     = 8 << 20 // 16 bytes each
 	maxCandidates  = 2 << 20 // leaks that one run looks at
 	maxDangling    = 100_000 // files that miss chunks and are remembered
+	// A fix deletes one chunk in smallShare without a confirmation. More leaks suggest that the store has lost entries.
+	smallShare = 20
 )
 
 // errVerifying says that a verification is under way already.
@@ -40,7 +42,8 @@ type verifier struct {
 	f      *Filer
 	grace  time.Duration
 	fix    bool
-	move   bool // files that miss chunks aside
+	move   bool  // files that miss chunks aside
+	most   int64 // leaks that the caller has agreed to delete, beyond a small share
 	began  time.Time
 	emit   func(*wire.VerifyEvent)
 	result wire.VerifyResult // for the goroutine of run
@@ -99,13 +102,20 @@ func (f *Filer) serveVerify(r *call) {
 func (f *Filer) newVerifier(q url.Values) (*verifier, error) {
 	v := &verifier{f: f, grace: defaultGrace, fix: isTrue(q.Get("fix")), move: isTrue(q.Get("moveDangling")), began: time.Now(),
 		volumes: make(map[blob.VolumeID]*volumeState), dangling: make(map[store.Path]danglingFile), candidates: make(map[blob.VolumeID][]needle)}
-	v.phase.Store("list")
+	v.phase.Store("check")
 	if text := q.Get("graceSeconds"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 31)
 		if err != nil {
 			return nil, fmt.Errorf("%w graceSeconds %.40q: give a number of seconds", errParameter, text)
 		}
 		v.grace = time.Duration(n) * time.Second
+	}
+	if text := q.Get("maxDelete"); text != "" {
+		n, err := strconv.ParseUint(text, 10, 63)
+		if err != nil || !v.fix {
+			return nil, fmt.Errorf("%w maxDelete %.40q: give a number of chunks, and fix=true", errParameter, text)
+		}
+		v.most = int64(n)
 	}
 	if v.move && !v.fix {
 		return nil, fmt.Errorf("%w moveDangling: it goes with fix=true", errParameter)
@@ -130,17 +140,24 @@ func (v *verifier) fail(format string, args ...any) {
 
 // run does it all. What is wrong goes into the result.
 func (v *verifier) run(ctx context.Context) {
-	err := v.look(ctx)
+	err := v.f.checkStore(ctx)
+	if err == nil {
+		err = v.look(ctx)
+	}
 	if err == nil {
 		err = v.confirm(ctx)
 	}
 	if err == nil && v.move && v.result.Failures == 0 {
 		err = v.moveAside(ctx)
 	}
-	if err != nil && ctx.Err() == nil {
-		v.fail("%v", err)
-	} else if ctx.Err() != nil {
+	switch {
+	case ctx.Err() != nil:
 		v.fail("it was broken off")
+	case errors.Is(err, store.ErrDamaged):
+		v.f.log.Error("the store was not verified", "error", err)
+		v.fail("%v. %s", err, store.DamageAdvice)
+	case err != nil:
+		v.fail("%v", err)
 	}
 	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
 }

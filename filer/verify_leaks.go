@@ -57,6 +57,10 @@ func (v *verifier) confirm(ctx context.Context) error {
 	if !v.fix || v.result.Failures > 0 || len(leaks) == 0 {
 		return nil
 	}
+	if v.result.Leaks > max(1, v.result.Chunks/smallShare, v.most) {
+		v.result.Unconfirmed = true
+		return nil
+	}
 	v.phase.Store("fix")
 	for batch := range slices.Chunk(leaks, dropBatch) {
 		if err := v.f.store.AddDrops(ctx, batch); err != nil {
@@ -124,7 +128,7 @@ func (v *verifier) sweep(ctx context.Context) error {
 			return err
 		})
 		switch {
-		case errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrClosed) || ctx.Err() != nil:
+		case errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrClosed) || errors.Is(err, store.ErrDamaged) || ctx.Err() != nil:
 			return err
 		case err != nil:
 			v.f.log.Warn("a removed directory held records that can't be read: what they referred to has leaked", "error", err)

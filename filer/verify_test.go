@@ -87,8 +87,14 @@ func TestVerifyGroups(t *testing.T) {
 					break
 				}
 			}
-			x.cluster.each(func(v *volumeServer) { v.compact = 2; delete(v.blobs, lost) })
-			r, events := x.verify("fix=true&graceSeconds=60")
+			x.cluster.each(func(v *volumeServer) { delete(v.blobs, lost) })
+			for _, query := range []string{"", "&maxDelete=8"} { // 9 of 45 are no small share
+				if r, _ := x.verify("fix=true&graceSeconds=60" + query); !r.Unconfirmed || r.Leaks != 9 || r.Queued != 0 || r.Clean() {
+					t.Errorf("%q: %+v", query, r)
+				}
+			}
+			x.cluster.each(func(v *volumeServer) { v.compact = 2 })
+			r, events := x.verify("fix=true&graceSeconds=60&maxDelete=9")
 			if r.Failures > 0 || r.Leaks != 9 || r.Queued != 9 || r.LeakBytes != 36 || r.Young != 1 || r.Dangling != 1 || r.Files != 32 ||
 				r.Directories != 3 || r.Volumes != 4 || r.Chunks != 45 || r.Blobs != 45 {
 				t.Errorf("%+v", r)

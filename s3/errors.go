@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"syscall"
 
 	"weed/client"
 	"weed/filer/objects"
@@ -14,6 +15,8 @@ import (
 	"weed/s3/request"
 	"weed/s3/s3err"
 )
+
+const diskFull = "the disk with filer.db (-dir) is full: delete objects or free space there, and writes resume by themselves"
 
 // kinds says which S3 error each failure below the gateway is; the first row that fits counts. What is not here is an
 // InternalError, whose text goes into the log.
@@ -37,6 +40,9 @@ var kinds = []struct {
 	{httprange.ErrUnsatisfiable, s3err.InvalidRange, ""},
 	{store.ErrConflict, s3err.OperationAborted, ""},
 	{store.ErrClaimLost, s3err.ServiceUnavailable, "the upload took too long: try again"},
+	{store.ErrDamaged, s3err.InternalError, store.DamageAdvice},
+	{syscall.ENOSPC, s3err.ServiceUnavailable, diskFull},
+	{syscall.EDQUOT, s3err.ServiceUnavailable, diskFull},
 	{store.ErrFull, s3err.ServiceUnavailable, "the memory of the store is full: delete something, or give Redis more (maxmemory)"},
 	{store.ErrUnavailable, s3err.ServiceUnavailable, "the store of the buckets does not answer: try again"},
 	{store.ErrClosed, s3err.ServiceUnavailable, "the server ends: try again"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -22,7 +23,8 @@ var verifyCommands = []Spec{{
 	Long: "It finds files that miss chunks, and chunks of this filer's that no file refers to, and fails if there are any.\n" +
 		"-fix deletes the latter if they are older than the grace time, and nothing at all if a volume could not be looked\n" +
 		"at. Files that miss chunks stay as they are: upload them again, or delete them. With -moveDangling they are moved\n" +
-		"to /lost+found, under their whole paths, with what is left of them.",
+		"to /lost+found, under their whole paths, with what is left of them.\n" +
+		"-fix asks before it deletes more than a twentieth of the filer's chunks.",
 	Example: "fs.verify -fix -grace=1h", New: func() Command { return &fsVerify{opts: filer.VerifyOptions{Grace: verifyGrace}} },
 }}
 
@@ -30,6 +32,7 @@ var verifyCommands = []Spec{{
 type fsVerify struct {
 	noArgs
 	output
+	consent
 	grace string
 	opts  filer.VerifyOptions
 
@@ -43,6 +46,7 @@ func (c *fsVerify) Flags(f *Flags) {
 	f.Switch(&c.opts.Fix, "fix", "Delete chunks that no file refers to.")
 	f.Switch(&c.opts.MoveDangling, "moveDangling", "With -fix: move files that miss chunks to /lost+found.")
 	f.String(&c.grace, "grace", "time", "Leave younger chunks alone; 10m by default.", nil)
+	f.Switch(&c.yes, "yes", "With -fix: do not ask, however many chunks are deleted.")
 	c.output.Flags(f)
 }
 
@@ -54,6 +58,12 @@ func (c *fsVerify) Check(args []string) (err error) {
 	}
 	if c.opts.MoveDangling && !c.opts.Fix {
 		return usageErrorf("-moveDangling goes with -fix")
+	}
+	if c.yes && !c.opts.Fix {
+		return usageErrorf("-yes goes with -fix")
+	}
+	if c.yes {
+		c.opts.MaxDelete = math.MaxInt64
 	}
 	return c.noArgs.Check(args)
 }
@@ -68,19 +78,41 @@ type verifyReport struct {
 }
 
 func (c *fsVerify) Run(ctx context.Context, e *Env) error {
-	c.report = verifyReport{Files: []filer.DanglingFile{}, Chunks: []filer.LeakedChunk{}, Problems: []string{}}
-	result, err := e.Filer.Verify(ctx, c.opts, func(event *filer.VerifyEvent) error { return c.hear(e, event) })
-	if err != nil {
+	if err := c.verify(ctx, e); err != nil {
 		return err
 	}
-	c.report.VerifyResult, c.report.Clean = result, result.Clean()
+	result := &c.report.VerifyResult
+	var refused error
+	if result.Unconfirmed {
+		plan := fmt.Sprintf("This deletes %d of the filer's %s, %s. So many leaks can mean that the filer's store has lost entries, or is an "+
+			"old backup", result.Leaks, count(int(result.Chunks), "chunk"), size(uint64(result.LeakBytes)))
+		if refused = c.obtain(ctx, e, plan); refused == nil {
+			// The answer may have taken long, so everything is compared again. The consent covers no more than was shown.
+			c.opts.MaxDelete = result.Leaks
+			if err := c.verify(ctx, e); err != nil {
+				return err
+			}
+		}
+	}
 	if err := c.print(e, &c.report, c.summary); err != nil {
 		return err
 	}
-	if !result.Clean() {
-		return fmt.Errorf("not clean: %s", strings.Join(findings(&result), ", "))
+	switch {
+	case refused != nil:
+		return refused
+	case !result.Clean():
+		return fmt.Errorf("not clean: %s", strings.Join(findings(result), ", "))
 	}
 	return nil
+}
+
+// verify has the filer verify once, and fills the report.
+func (c *fsVerify) verify(ctx context.Context, e *Env) error {
+	c.report = verifyReport{Files: []filer.DanglingFile{}, Chunks: []filer.LeakedChunk{}, Problems: []string{}}
+	c.leaksTold = 0
+	result, err := e.Filer.Verify(ctx, c.opts, func(event *filer.VerifyEvent) error { return c.hear(e, event) })
+	c.report.VerifyResult, c.report.Clean = result, result.Clean()
+	return err
 }
 
 // hear shows an event, to people as it comes.
@@ -118,6 +150,8 @@ func (c *fsVerify) hear(e *Env, event *filer.VerifyEvent) (err error) {
 
 func progressText(p *filer.VerifyProgress) string {
 	switch p.Phase {
+	case "check":
+		return "checking the filer's store"
 	case "list":
 		return fmt.Sprintf("%d of %d volumes listed, %d chunks", p.Volumes, p.Of, p.Blobs)
 	case "fix":

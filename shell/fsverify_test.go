@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -11,6 +12,33 @@ import (
 
 	"weed/client/filer"
 )
+
+const many = `{"result":{"chunks":200,"leaks":177,"unconfirmed":true}}`
+
+// TestVerifyAsks: a yes covers as many chunks as were shown.
+func TestVerifyAsks(t *testing.T) {
+	for answer, want := range map[string]string{"yes": ",177,", "no": ","} {
+		limits := ""
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if limits += r.URL.Query().Get("maxDelete") + ","; limits == "," {
+				fmt.Fprint(w, many)
+			} else {
+				fmt.Fprint(w, `{"result":{"chunks":200,"leaks":177,"queued":177}}`)
+			}
+		}))
+		f, err := filer.New(filer.Config{Address: strings.TrimPrefix(server.URL, "http://")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ask := func(string) (string, error) { return answer, nil }
+		err = New(Config{Filer: f, Out: io.Discard, Err: io.Discard, Ask: ask}).Run(t.Context(), "fs.verify -fix")
+		_ = f.Close()
+		server.Close()
+		if limits != want || (err == nil) != (answer == "yes") {
+			t.Errorf("%s: limits %q, %v", answer, limits, err)
+		}
+	}
+}
 
 // TestVerifySession shows what fs.verify makes of what a filer tells.
 func TestVerifySession(t *testing.T) {
@@ -34,6 +62,9 @@ func TestVerifySession(t *testing.T) {
 		{"json", "fs.verify -fix -moveDangling -json", `{"dangling":{"path":"/a","missing":1,"chunks":1,"fid":"3,02","reason":"r","movedTo":"/b"}}` + clean,
 			"fix=true&graceSeconds=600&moveDangling=true", []string{`{"clean":true,"namespace":"","volumes":1,`,
 				`"danglingFiles":[{"path":"/a","missing":1,"chunks":1,"fid":"3,02","reason":"r","movedTo":"/b"}],"leakedChunks":[],"problems":[]}`}, nil, ""},
+		{"many", "fs.verify -fix", many, "fix=true&graceSeconds=600", []string{"0 of them are being deleted"},
+			[]string{"This deletes 177 of the filer's 200 chunks"}, "add -yes"},
+		{"yes", "fs.verify -fix -yes", clean, "fix=true&graceSeconds=600&maxDelete=9223372036854775807", nil, nil, ""},
 		{"broken off", "fs.verify", `{"progress":{"phase":"list"}}`, "graceSeconds=600", nil, nil, "has broken off"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -68,7 +99,7 @@ func TestVerifySession(t *testing.T) {
 			}
 		})
 	}
-	for _, line := range []string{"fs.verify -grace=x", "fs.verify -grace=-1s", "fs.verify -moveDangling", "fs.verify /x"} {
+	for _, line := range []string{"fs.verify -grace=x", "fs.verify -grace=-1s", "fs.verify -moveDangling", "fs.verify /x", "fs.verify -yes"} {
 		if err := New(Config{}).Run(t.Context(), line); !errors.Is(err, ErrUsage) {
 			t.Errorf("%s: %v", line, err)
 		}

@@ -37,6 +37,9 @@ type VerifyOptions struct {
 	Grace time.Duration
 	// Fix has chunks that nothing refers to deleted, if all could be looked at.
 	Fix bool
+	// MaxDelete lets Fix delete up to so many chunks, even if they are more than a twentieth of the filer's. Otherwise Fix deletes none
+	// of so many: see VerifyResult.Unconfirmed.
+	MaxDelete int64
 	// MoveDangling moves files that miss chunks aside, below /lost+found. It goes with Fix.
 	MoveDangling bool
 }
@@ -49,6 +52,9 @@ func (c *Client) Verify(ctx context.Context, opts VerifyOptions, event func(*Ver
 	q := url.Values{"graceSeconds": {strconv.FormatInt(int64((opts.Grace+time.Second-1)/time.Second), 10)}}
 	if opts.Fix {
 		q.Set("fix", "true")
+	}
+	if opts.MaxDelete > 0 {
+		q.Set("maxDelete", strconv.FormatInt(opts.MaxDelete, 10))
 	}
 	if opts.MoveDangling {
 		q.Set("moveDangling", "true")

@@ -59,6 +59,8 @@ var (
 	ErrUnavailable = errors.New("store is unavailable")
 	// ErrFull says that the store has no room left. Nothing has changed; removals still work.
 	ErrFull = errors.New("store is full")
+	// ErrDamaged says that the store's own data is damaged. Nothing has changed, and asking again does not help.
+	ErrDamaged = errors.New("store is damaged")
 	// ErrClosed says that the store was closed here.
 	ErrClosed = errors.New("store is closed")
 )
@@ -142,6 +144,16 @@ type ContentStore interface {
 	TakesContents() bool
 }
 
+// DamageAdvice is what users are told about ErrDamaged.
+const DamageAdvice = "filer.db is damaged and takes no changes: restore the filer's directory from a backup, or start with an empty " +
+	"directory and run fs.meta.load (the server's log names the damage)"
+
+// Checker is a store that can find damage in its own data.
+type Checker interface {
+	// Check reads the whole store, which keeps working meanwhile. Errors: ErrDamaged.
+	Check(ctx context.Context) error
+}
+
 // Store keeps one tree. All methods may be called from several goroutines and, but for an embedded store, by several
 // filers. They return when ctx ends; a change that was under way then is ErrUnavailable or ctx's error, with an
 // unknown outcome.
@@ -212,7 +224,7 @@ type Store interface {
 	// Buckets returns the S3 buckets of the store, or ErrNoBuckets.
 	Buckets() (Buckets, error)
 
-	// Ping returns nil when the store answers.
+	// Ping returns nil when the store answers, and is no read-only replica.
 	Ping(ctx context.Context) error
 	// Close waits for what is under way. It is idempotent; later calls of the others fail with ErrClosed.
 	Close() error

@@ -42,6 +42,18 @@ func (a *Appender) End() int64 { return a.end }
 // Rewind begins the log anew at the first byte of the file.
 func (a *Appender) Rewind() { a.end = 0 }
 
+// Resume continues a log that ends at this offset of the file.
+func (a *Appender) Resume(end int64) error {
+	a.resize(blockBytes, 0)
+	if kept := end % blockBytes; kept > 0 {
+		if _, err := a.file.ReadAt(a.buf[:kept], end-kept); err != nil {
+			return err
+		}
+	}
+	a.end = end
+	return nil
+}
+
 // Append makes p durable at the end of the log, and zeros after it up to the offset zerosTo at least. After an error the end
 // has not moved, and any of these bytes may be in the file.
 func (a *Appender) Append(p []byte, zerosTo int64) error {

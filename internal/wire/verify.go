@@ -1,6 +1,6 @@
 package wire
 
-// PathFilerVerify compares a filer's tree with the blobs on the volume servers: POST ?fix=&moveDangling=&graceSeconds= ->
+// PathFilerVerify compares a filer's tree with the blobs on the volume servers: POST ?fix=&maxDelete=&moveDangling=&graceSeconds= ->
 // lines of VerifyEvent as it goes on, the last of which has a Result. An answer that ends without one was broken off.
 const PathFilerVerify = "/.weed/verify"
 
@@ -15,7 +15,7 @@ type VerifyEvent struct {
 
 // VerifyProgress says how far it is.
 type VerifyProgress struct {
-	Phase   string `json:"phase"` // list, tree, confirm or fix
+	Phase   string `json:"phase"` // check, list, tree, confirm or fix
 	Volumes int64  `json:"volumes"`
 	Of      int64  `json:"of"`      // volumes that there are to list
 	Blobs   int64  `json:"blobs"`   // that were listed
@@ -60,6 +60,8 @@ type VerifyResult struct {
 
 	Failures int64 `json:"failures"` // that were told: nothing was fixed if there are any
 	More     bool  `json:"more"`     // there are more leaks than one run looks at
+	// Unconfirmed says that a fix has deleted nothing, because the leaks are more than a small share of Chunks and more than maxDelete.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 // Clean reports whether all was looked at, and nothing is left to be repaired.

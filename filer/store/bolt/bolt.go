@@ -11,6 +11,9 @@
 // transaction that was torn by the crash ends them; one that is damaged with later ones behind it is an error, and
 // nothing is touched then.
 //
+// The store opens on a full disk and serves reads and deletions (space.go). A damaged file opens if it can, serves what is sound,
+// and takes no changes (check.go).
+//
 // FORMAT.md tells the buckets of the file and the records of the logs. A rename moves one key, whatever is below it.
 //
 //	s, err := bolt.Open(dir, store.Options{FIDs: filer.FIDs})
@@ -19,7 +22,6 @@ package bolt
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -29,10 +31,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/bbolt"
-	boltErrors "go.etcd.io/bbolt/errors"
-
 	"weed/filer/store"
+	"weed/internal/reserve"
 	"weed/internal/vfs"
 )
 
@@ -68,6 +68,9 @@ type Store struct {
 	once    sync.Once
 	group   sync.WaitGroup
 	closing error
+	reserve *reserve.File
+
+	checking chan struct{} // holds a token while Check runs
 
 	raising sync.Mutex
 	raised  bool // the file is marked with formatS3
@@ -84,24 +87,29 @@ type Store struct {
 	// Used by the committer alone.
 	journal  *journal
 	flushing bool // frozen is being written; its outcome comes by flushed
+	space    space
 }
 
-var _ store.ContentStore = (*Store)(nil)
+var (
+	_ store.ContentStore = (*Store)(nil)
+	_ store.Checker      = (*Store)(nil)
+)
 
 // config is what tests and yardsticks change.
 type config struct {
-	disk     vfs.FS // of the logs
-	logBytes int64
-	listed   int                     // free pages of the file, up to which every transaction writes the list of them
-	plain    bool                    // without logs: each change is a transaction of the file
-	noSync   bool                    // the file's transactions need not survive a crash of the machine
-	fault    func(*generation) error // called before a generation is written into the file
+	disk         vfs.FS // of the logs
+	logBytes     int64
+	reserveBytes int64                   // 0: no reserve, and additions are tried however full the disk is
+	listed       int                     // free pages of the file, up to which every transaction writes the list of them
+	plain        bool                    // without logs: each change is a transaction of the file
+	noSync       bool                    // the file's transactions need not survive a crash of the machine
+	fault        func(*generation) error // called before a generation is written into the file
 }
 
 // Open opens the store in a directory, which is made if it is not there. One that another process uses is an error, and
 // so are logs that have lost something that was durable.
 func Open(dir string, opts store.Options) (*Store, error) {
-	return openWith(dir, opts, config{disk: vfs.OS, logBytes: logBytes, listed: listedPages})
+	return openWith(dir, opts, config{disk: vfs.OS, logBytes: logBytes, reserveBytes: reserveBytes, listed: listedPages})
 }
 
 // OpenPlain opens a store that makes each change one transaction of the file, without its logs. It is a yardstick: as
@@ -114,29 +122,31 @@ func openWith(dir string, opts store.Options, cfg config) (*Store, error) {
 	if err := makeDir(cfg.disk, dir); err != nil {
 		return nil, fmt.Errorf("make the store's directory: %w", err)
 	}
-	path := filepath.Join(dir, fileName)
-	db, err := bbolt.Open(path, 0o644, &bbolt.Options{Timeout: lockWait, NoSync: cfg.noSync,
-		FreelistType: bbolt.FreelistMapType, InitialMmapSize: mappedBytes})
-	if errors.Is(err, boltErrors.ErrTimeout) {
-		return nil, fmt.Errorf("open %s: %w", path, ErrInUse)
+	db, err := openFile(filepath.Join(dir, fileName), cfg.noSync)
+	if err != nil {
+		return nil, withAdvice(err)
+	}
+	s := &Store{cfg: cfg, dir: dir, db: db, opts: opts, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
+		quit: make(chan struct{}), checking: make(chan struct{}, 1),
+		reserve: reserve.New(cfg.disk, filepath.Join(dir, reserveName), cfg.reserveBytes)}
+	done, salt, err := s.prepare()
+	if err == nil {
+		err = s.recover(done, salt)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
+		return nil, withAdvice(errors.Join(err, db.Close()))
 	}
-	s := &Store{cfg: cfg, dir: dir, db: &file{DB: db}, opts: opts, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
-		quit: make(chan struct{})}
-	var done, salt uint64
-	if err = db.Update(func(tx *bbolt.Tx) (err error) { done, salt, err = prepare(tx); return err }); err != nil {
-		err = fmt.Errorf("prepare %s: %w", path, err)
-	} else {
-		err = s.recover(dir, done, salt)
-	}
-	if err != nil {
-		return nil, errors.Join(err, db.Close())
-	}
-	s.lookForRoom()
+	s.lookAtSpace()
 	s.group.Go(s.commit)
 	return s, nil
+}
+
+// withAdvice adds what to do about a file that is too damaged to open.
+func withAdvice(err error) error {
+	if !errors.Is(err, store.ErrDamaged) {
+		return err
+	}
+	return fmt.Errorf("%w: restore the directory from a backup, or start with an empty directory and run fs.meta.load", err)
 }
 
 // makeDir makes a directory and those above it durably: what is in it can't outlive its name.
@@ -160,82 +170,6 @@ func makeDir(disk vfs.FS, dir string) error {
 	return nil
 }
 
-// prepare makes what a file needs. It returns the number of the last transaction that is in the file, and the salt of
-// the logs.
-func prepare(tx *bbolt.Tx) (done, salt uint64, err error) {
-	if err := checkFormat(tx); err != nil {
-		return 0, 0, err
-	}
-	for _, name := range bucketNames {
-		if _, err := tx.CreateBucketIfNotExists(name); err != nil {
-			return 0, 0, err
-		}
-	}
-	if tree := tx.Bucket(bucketNames[treeBucket]); tree.Sequence() < rootID {
-		if err := tree.SetSequence(rootID); err != nil {
-			return 0, 0, err
-		}
-	}
-	meta := tx.Bucket(metaBucket)
-	if b := meta.Get(doneKey); len(b) == 8 {
-		done = binary.BigEndian.Uint64(b)
-	}
-	b := meta.Get(saltKey)
-	if len(b) != 8 {
-		b = make([]byte, 8)
-		_, _ = rand.Read(b) // never fails
-		if err := meta.Put(saltKey, b); err != nil {
-			return 0, 0, err
-		}
-	}
-	return done, binary.BigEndian.Uint64(b), nil
-}
-
-// recover puts what the logs hold into the file, whose last transaction is number done.
-func (s *Store) recover(dir string, done, salt uint64) error {
-	j, err := openJournal(s.cfg.disk, dir, s.cfg.logBytes)
-	if err != nil {
-		return err
-	}
-	j.salt = salt
-	g, err := j.replay(done)
-	if err == nil && g.last > done {
-		err = s.flush(g)
-	}
-	if err == nil {
-		s.journal, s.active = j, &generation{last: g.last}
-		err = s.db.View(func(tx *bbolt.Tx) error {
-			s.active.ids, s.active.drops = tx.Bucket(bucketNames[treeBucket]).Sequence(), tx.Bucket(bucketNames[dropsBucket]).Sequence()
-			return nil
-		})
-	}
-	if err != nil {
-		return errors.Join(err, j.close())
-	}
-	return nil
-}
-
-// checkFormat refuses a file of a later layout and marks one that is new or older.
-func checkFormat(tx *bbolt.Tx) error {
-	meta, err := tx.CreateBucketIfNotExists(metaBucket)
-	if err != nil {
-		return err
-	}
-	b := meta.Get(formatKey)
-	switch {
-	case b == nil:
-	case len(b) != 8:
-		return fmt.Errorf("its format is marked with %x, which is no number", b)
-	case binary.BigEndian.Uint64(b) == format, binary.BigEndian.Uint64(b) == formatS3:
-		return nil
-	case binary.BigEndian.Uint64(b) == 3:
-		return meta.Put(formatKey, key64(formatS3))
-	case binary.BigEndian.Uint64(b) != 1:
-		return fmt.Errorf("its format is %d, this version of weed knows 1 to %d only", binary.BigEndian.Uint64(b), formatS3)
-	}
-	return meta.Put(formatKey, key64(format))
-}
-
 // checkKey refuses what bbolt would fail on in the middle of a transaction.
 func checkKey(what, key string) error {
 	if key == "" || len(key) > maxKeyBytes {
@@ -244,12 +178,22 @@ func checkKey(what, key string) error {
 	return nil
 }
 
-// change waits until do has been carried out and is durable.
+// add makes a change that needs space.
+func (s *Store) add(ctx context.Context, size int, do func(*txn) error) error {
+	return s.submit(ctx, size, true, do)
+}
+
+// change makes a change that frees space or leads to that. It works on a full disk, too.
 func (s *Store) change(ctx context.Context, size int, do func(*txn) error) error {
+	return s.submit(ctx, size, false, do)
+}
+
+// submit waits until do has been carried out and is durable.
+func (s *Store) submit(ctx context.Context, size int, adds bool, do func(*txn) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	c := &change{do: do, size: size, done: make(chan struct{})}
+	c := &change{do: do, size: size, adds: adds, done: make(chan struct{})}
 	select {
 	case <-s.quit:
 		return store.ErrClosed
@@ -313,7 +257,7 @@ func (s *Store) SetSetting(ctx context.Context, name string, was store.Version, 
 		return 0, err
 	}
 	value = bytes.Clone(value)
-	err := s.change(ctx, len(value), func(t *txn) error {
+	err := s.add(ctx, len(value), func(t *txn) error {
 		var now uint64
 		if v := t.get(settingsBucket, []byte(name)); v != nil {
 			now = binary.BigEndian.Uint64(v)

@@ -69,20 +69,22 @@ func (s *Store) Drops(ctx context.Context, after string, limit int) (list []stor
 			return nil, fmt.Errorf("%q is the ID of no drop", after)
 		}
 	}
-	r, err := s.read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
-	first := max(string(key64(from+1)), s.floors.keys[dropsBucket])
-	for c := r.page(dropsBucket, "", first, limit); len(list) < limit; {
-		k, v, ok := c.next()
-		if !ok {
-			break
+	err = s.view(ctx, func(r *reader) error {
+		// The file will be replaced by a backup, which may still refer to these chunks.
+		if err := s.db.knownDamage(); err != nil {
+			return err
 		}
-		list = append(list, store.Drop{ID: fmt.Sprintf("%016x", binary.BigEndian.Uint64([]byte(k))), FID: string(v)})
-	}
-	return list, r.failure()
+		first := max(string(key64(from+1)), s.floors.keys[dropsBucket])
+		for c := r.page(dropsBucket, "", first, limit); len(list) < limit; {
+			k, v, ok := c.next()
+			if !ok {
+				break
+			}
+			list = append(list, store.Drop{ID: fmt.Sprintf("%016x", binary.BigEndian.Uint64([]byte(k))), FID: string(v)})
+		}
+		return nil
+	})
+	return list, err
 }
 
 // AddDrops implements store.Store.
@@ -123,7 +125,7 @@ func (s *Store) AddClaim(ctx context.Context, claim store.Claim) error {
 	for i := claim.Count; i < 8*len(bits); i++ {
 		set(bits, i) // there is no such fid
 	}
-	return s.change(ctx, len(text), func(t *txn) error {
+	return s.add(ctx, len(text), func(t *txn) error {
 		if t.get(claimsBucket, []byte(claim.ID)) != nil {
 			return errors.New("a claim of this ID is there already")
 		}
@@ -176,15 +178,9 @@ func (s *Store) RenewClaims(ctx context.Context, owner string, until time.Time) 
 
 // Claims implements store.Store.
 func (s *Store) Claims(ctx context.Context) (list []store.Claim, err error) {
-	r, err := s.read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
-	err = eachClaim(r.page(claimsBucket, "", "", unlimited), func(c store.Claim) { list = append(list, c) })
-	if r.err != nil {
-		err = r.failure()
-	}
+	err = s.view(ctx, func(r *reader) error {
+		return eachClaim(r.page(claimsBucket, "", "", unlimited), func(c store.Claim) { list = append(list, c) })
+	})
 	return list, err
 }
 

@@ -1,14 +1,17 @@
 package bolt
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"go.etcd.io/bbolt"
 
 	"weed/filer/store"
+	"weed/internal/reserve"
 )
 
 const (
@@ -24,6 +27,7 @@ const (
 type change struct {
 	do   func(*txn) error // changes nothing if it fails
 	size int              // bytes that it writes, roughly
+	adds bool             // it needs space, and is refused on a full disk
 	err  error
 	done chan struct{}
 }
@@ -89,7 +93,9 @@ func (s *Store) commit() {
 			case c := <-s.changes:
 				batch = append(batch, c)
 			default:
-				s.closing = s.settle()
+				if err := s.settle(); err != nil {
+					s.closing = fmt.Errorf("the last changes stay in filer.log.0 and filer.log.1, and the next start reads them: %w", err)
+				}
 				return
 			}
 		}
@@ -135,13 +141,22 @@ func (s *Store) gather(batch []*change, expected int, over <-chan time.Time) []*
 
 // apply makes a batch one transaction and answers its callers.
 func (s *Store) apply(batch []*change) {
+	var noSpace error
+	if slices.ContainsFunc(batch, func(c *change) bool { return c.adds }) {
+		noSpace = s.admit()
+	}
 	g := &generation{last: s.active.last + 1, ids: s.active.ids, drops: s.active.drops}
 	t := &txn{reader: reader{layers: [3]*generation{g, s.active, s.frozen}, db: s.db}, changed: g, floors: s.floors}
-	for _, c := range batch {
-		c.err = c.do(t)
-	}
+	err := s.db.guard(func() error {
+		for _, c := range batch {
+			if c.err = noSpace; !c.adds || noSpace == nil {
+				c.err = c.do(t)
+			}
+		}
+		return nil
+	})
 	t.close() // before anything waits for the file, which may wait for its readers
-	err := t.err
+	err = cmp.Or(t.err, err)
 	if err == nil && !g.isEmpty() {
 		err = s.keep(g)
 	}
@@ -154,14 +169,25 @@ func (s *Store) apply(batch []*change) {
 	s.active.ids, s.active.drops = max(s.active.ids, g.ids), max(s.active.drops, g.drops)
 	for _, c := range batch {
 		if err != nil {
-			c.err = fmt.Errorf("%w: %w", store.ErrUnavailable, err)
+			c.err = writeFailure(err)
 		}
 		close(c.done)
 	}
 }
 
+// writeFailure returns the error of changes that were not made durable.
+func writeFailure(err error) error {
+	if errors.Is(err, store.ErrDamaged) { // found before anything was written
+		return err
+	}
+	return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
+}
+
 // keep makes a transaction durable and lets readers see it.
 func (s *Store) keep(g *generation) error {
+	if err := s.db.knownDamage(); err != nil {
+		return err
+	}
 	if s.cfg.plain {
 		if err := s.flush(g); err != nil {
 			return err
@@ -169,14 +195,14 @@ func (s *Store) keep(g *generation) error {
 		s.active.last = g.last
 		return nil
 	}
-	if err := s.journal.cut(); err != nil {
+	if err := s.cutLog(); err != nil {
 		return err
 	}
 	record := s.journal.encode(g)
 	if err := s.makeRoom(len(record)); err != nil {
 		return err
 	}
-	if err := s.journal.append(record); err != nil {
+	if err := s.appendLog(record); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -188,14 +214,28 @@ func (s *Store) keep(g *generation) error {
 // makeRoom goes to the other log if a record of n bytes does not fit into this one. It waits until that log's changes
 // are in the file.
 func (s *Store) makeRoom(n int) error {
-	if s.journal.fits(n) {
+	if s.space.tight || s.space.stuck != nil {
+		if s.journal.fits(n, tightLogBytes) {
+			return nil
+		}
+		// While the file has no space, deletions go on in this log, up to twice its usual length.
+		if err := s.drain(); !reserve.IsNoSpace(err) || !s.journal.fits(n, 2*s.cfg.logBytes) {
+			return err
+		}
+		return nil
+	}
+	if s.journal.fits(n, s.cfg.logBytes) {
 		return nil
 	}
 	if s.frozen != nil {
 		if !s.flushing { // it has failed
 			s.beginFlush()
 		}
-		if err := s.thaw(<-s.flushed); err != nil {
+		err := s.thaw(<-s.flushed)
+		if reserve.IsNoSpace(err) {
+			return s.makeRoom(n) // the store is stuck now
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -205,7 +245,7 @@ func (s *Store) makeRoom(n int) error {
 	s.mu.Unlock()
 	s.journal.turn()
 	s.beginFlush()
-	s.lookForRoom()
+	s.lookAtSpace()
 	return nil
 }
 
@@ -219,6 +259,9 @@ func (s *Store) beginFlush() {
 // thaw takes the outcome of a flush.
 func (s *Store) thaw(err error) error {
 	s.flushing = false
+	if reserve.IsNoSpace(err) {
+		s.space.stuck = err
+	}
 	if err != nil {
 		return err
 	}
@@ -234,7 +277,7 @@ func (s *Store) settle() error {
 		_ = s.thaw(<-s.flushed) // if that has failed it is tried again
 	}
 	if s.frozen != nil {
-		if err := s.flush(s.frozen); err != nil {
+		if err := s.thaw(s.flush(s.frozen)); err != nil {
 			return err
 		}
 	}
@@ -251,7 +294,18 @@ func (s *Store) flush(g *generation) error {
 			return err
 		}
 	}
-	err := s.db.Update(func(tx *bbolt.Tx) error {
+	if err := cmp.Or(s.db.knownDamage(), s.db.inspect(func(snap *snapshot) error { return snap.checkPaths(g) })); err != nil {
+		return err
+	}
+	// Half of the reserve stays for the log: the generation may not fit anyway, and deletions have to go on.
+	if err := s.reserve.SpendHalf(func() error { return s.update(g) }); err != nil {
+		return fmt.Errorf("write %s: %w", s.db.path, err)
+	}
+	return nil
+}
+
+func (s *Store) update(g *generation) error {
+	return s.db.Update(func(tx *bbolt.Tx) error {
 		s.choosePages(s.cfg.listed)
 		for i := range g.tables {
 			b := tx.Bucket(bucketNames[i])
@@ -265,10 +319,6 @@ func (s *Store) flush(g *generation) error {
 		return errors.Join(tx.Bucket(bucketNames[treeBucket]).SetSequence(g.ids), tx.Bucket(bucketNames[dropsBucket]).SetSequence(g.drops),
 			tx.Bucket(metaBucket).Put(doneKey, key64(g.last)))
 	})
-	if err != nil {
-		return fmt.Errorf("write %s: %w", s.db.Path(), err)
-	}
-	return nil
 }
 
 func flushTable(b *bbolt.Bucket, t *table) error {

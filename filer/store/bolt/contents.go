@@ -1,6 +1,10 @@
 package bolt
 
-import "strconv"
+import (
+	"strconv"
+
+	"weed/internal/vfs"
+)
 
 // What is left free for records: a fiftieth of the disk, and so many bytes at least. Volumes that share the disk take files until a
 // hundredth is left, and what is short goes to them from then on.
@@ -12,9 +16,8 @@ const (
 // TakesContents implements store.ContentStore.
 func (s *Store) TakesContents() bool { return s.roomy.Load() }
 
-// lookForRoom is called for every log that was written: no more than that is taken while the disk fills up. Where addresses have 32
-// bits the file ends at 2 GiB, all of which is for records.
-func (s *Store) lookForRoom() {
-	u, err := s.cfg.disk.Usage(s.dir)
-	s.roomy.Store(err == nil && strconv.IntSize == 64 && u.FreeBytes > max(u.TotalBytes/leastFreeShare, leastFreeBytes))
+// takesContents reports whether a disk has space for contents. Where addresses have 32 bits the file ends at 2 GiB, all of which is
+// for records.
+func takesContents(u vfs.Usage) bool {
+	return strconv.IntSize == 64 && u.FreeBytes > max(u.TotalBytes/leastFreeShare, leastFreeBytes)
 }

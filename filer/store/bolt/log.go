@@ -30,7 +30,6 @@ type journal struct {
 	files [logs]vfs.File
 	ends  [logs]*vfs.Appender // of what counts in them
 	sizes [logs]int64         // of the files
-	limit int64               // logBytes
 	salt  uint64              // of the checksums
 	now   int                 // the log that is written to
 	uncut bool                // a record that failed may be after its end
@@ -38,8 +37,8 @@ type journal struct {
 }
 
 // openJournal opens the logs, which are made if they are not there.
-func openJournal(disk vfs.FS, dir string, limit int64) (*journal, error) {
-	j := &journal{limit: limit}
+func openJournal(disk vfs.FS, dir string) (*journal, error) {
+	j := &journal{}
 	for i := range j.files {
 		name := path.Join(dir, fmt.Sprintf("filer.log.%d", i))
 		f, err := disk.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
@@ -58,16 +57,19 @@ func openJournal(disk vfs.FS, dir string, limit int64) (*journal, error) {
 }
 
 // fits says whether a record of n bytes may go into the log that is written to. An empty one takes any.
-func (j *journal) fits(n int) bool {
+func (j *journal) fits(n int, limit int64) bool {
 	end := j.ends[j.now].End()
-	return end == 0 || end+int64(n) <= j.limit
+	return end == 0 || end+int64(n) <= limit
 }
 
 // turn goes to the other log, of which nothing is needed any more.
 func (j *journal) turn() {
 	j.now = 1 - j.now
-	j.ends[j.now].Rewind()
+	j.rewind()
 }
+
+// rewind starts the current log again at its first byte. All its changes must be in the file.
+func (j *journal) rewind() { j.ends[j.now].Rewind() }
 
 // append makes a record durable. After an error it is not known whether it is there, until cut has succeeded.
 func (j *journal) append(record []byte) error {

@@ -20,7 +20,7 @@ func (s *Store) choosePages(most int) {
 
 // listPages writes the list of free pages before the end, however long it is, if the last transaction has not.
 func (s *Store) listPages() error {
-	if !s.unlisted.Load() {
+	if !s.unlisted.Load() || s.db.knownDamage() != nil {
 		return nil
 	}
 	err := s.db.Update(func(*bbolt.Tx) error { s.choosePages(math.MaxInt); return nil })

@@ -1,13 +1,14 @@
 package bolt
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"sync"
 
-	"go.etcd.io/bbolt"
 	boltErrors "go.etcd.io/bbolt/errors"
 
 	"weed/filer/store"
@@ -42,44 +43,33 @@ type reader struct {
 	layers [3]*generation // nil where there is none
 	db     *file
 	snap   *snapshot     // borrowed when it is needed
-	err    error         // of borrowing it; what was read since is worth nothing
+	err    error         // of borrowing or reading it; what was read since is worth nothing
 	locked *sync.RWMutex // keeps the committer waiting; nil if it does not
 }
 
-// read begins to read what is durable. Until the reader is closed, or has turned to a page, nothing changes, so that
-// is to be soon.
-func (s *Store) read(ctx context.Context) (*reader, error) {
+// view lets do read what is durable. Nothing changes until do returns or turns to a page, so that is to be soon.
+func (s *Store) view(ctx context.Context, do func(*reader) error) error {
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return err
 	}
 	select {
 	case <-s.quit:
-		return nil, store.ErrClosed
+		return store.ErrClosed
 	default:
 	}
 	s.mu.RLock()
-	return &reader{layers: [3]*generation{s.active, s.frozen}, db: s.db, locked: &s.mu}, nil
-}
-
-// view lets do read what is durable. do is quick.
-func (s *Store) view(ctx context.Context, do func(*reader) error) error {
-	r, err := s.read(ctx)
-	if err != nil {
-		return err
-	}
+	r := &reader{layers: [3]*generation{s.active, s.frozen}, db: s.db, locked: &s.mu}
 	defer r.close()
-	if err := do(r); r.err == nil {
-		return err
-	}
-	return r.failure()
+	err := s.db.guard(func() error { return do(r) })
+	return closedOr(cmp.Or(r.err, err))
 }
 
-// failure says why the file could not be read, nil if it could.
-func (r *reader) failure() error {
-	if errors.Is(r.err, boltErrors.ErrDatabaseNotOpen) {
+// closedOr returns store.ErrClosed if err says that the file is closed, and otherwise err.
+func closedOr(err error) error {
+	if errors.Is(err, boltErrors.ErrDatabaseNotOpen) {
 		return store.ErrClosed
 	}
-	return r.err
+	return err
 }
 
 func (r *reader) close() {
@@ -105,16 +95,8 @@ func (r *reader) begin() bool {
 	return r.err == nil
 }
 
-// file returns a bucket of the file, nil if that can't be read.
-func (r *reader) file(b bucket) *bbolt.Bucket {
-	if !r.begin() {
-		return nil
-	}
-	return r.snap.cursor(b).Bucket()
-}
-
 // get returns a value, nil if there is none. It is valid while the reader is open, and must not be changed.
-func (r *reader) get(b bucket, key []byte) []byte {
+func (r *reader) get(b bucket, key []byte) (value []byte) {
 	for _, g := range r.layers {
 		if g == nil {
 			continue
@@ -127,9 +109,18 @@ func (r *reader) get(b bucket, key []byte) []byte {
 		}
 	}
 	if r.begin() {
-		return r.snap.get(b, key)
+		value, r.err = r.snap.find(b, key)
 	}
-	return nil
+	return value
+}
+
+// body returns the body that a row refers to.
+func (r *reader) body(key string) []byte {
+	value := r.get(s3Bodies, []byte(key))
+	if value == nil && r.err == nil {
+		r.err = r.db.damaged(fmt.Sprintf("body %.80q of a row is missing", key))
+	}
+	return value
 }
 
 func (r *reader) merge(b bucket, from string) (m merge) {
@@ -142,22 +133,42 @@ func (r *reader) merge(b bucket, from string) (m merge) {
 }
 
 // cursor goes through the entries with a prefix, in order of their keys. It is valid while the reader is open and the
-// bucket is not changed.
+// bucket is not changed. Damage ends it, and becomes the reader's error.
 type cursor struct {
+	r      *reader
+	bucket bucket
 	prefix string
 	merge  merge
-	file   *bbolt.Cursor
-	k, v   []byte // the file's next entry
+	file   *treeCursor // nil if the file can't be read
+	taken  bool        // the file's current entry is used up
 }
 
 // seek returns a cursor at the first key that is not less than from.
 func (r *reader) seek(b bucket, prefix, from string) *cursor {
-	c := &cursor{prefix: prefix, merge: r.merge(b, from)}
-	if file := r.file(b); file != nil {
-		c.file = file.Cursor()
-		c.k, c.v = c.file.Seek([]byte(from))
-	}
+	c := &cursor{r: r, bucket: b, prefix: prefix}
+	c.seek(from, r.merge(b, from))
 	return c
+}
+
+// seek moves to the first key that is not less than from. m holds the changes from there on.
+func (c *cursor) seek(from string, m merge) {
+	c.merge, c.taken = m, true
+	if !c.r.begin() {
+		return
+	}
+	if c.file == nil {
+		c.file = c.r.snap.walk(c.bucket)
+	}
+	// The key before the walk is checked like the key after it: a flipped bit may have moved either out of the prefix.
+	c.file.seekBefore(from)
+	c.check()
+}
+
+// check checks the file's current entry.
+func (c *cursor) check() {
+	if c.r.err = c.file.err; c.file.key != nil {
+		c.r.err = c.r.snap.checkRow(c.bucket, c.file.key, c.file.value)
+	}
 }
 
 // page is seek for up to limit entries, and lets changes go on meanwhile, which the page does not show. Nothing else
@@ -173,27 +184,31 @@ func (r *reader) page(b bucket, prefix, from string, limit int) *cursor {
 	return c
 }
 
-// next returns the next entry.
+// next returns the next entry. The value is valid until the cursor moves.
 func (c *cursor) next() (key string, value []byte, ok bool) {
-	for {
-		n := c.merge.peek()
-		if c.k != nil && (n == nil || string(c.k) < n.key) {
-			if len(c.k) < len(c.prefix) || string(c.k[:len(c.prefix)]) != c.prefix {
-				return "", nil, false
+	for c.r.err == nil {
+		if c.taken {
+			c.file.next()
+			c.check()
+			c.taken = false
+			continue
+		}
+		n, k := c.merge.peek(), c.file.key
+		if k != nil && (n == nil || string(k) < n.key) {
+			if len(k) < len(c.prefix) || string(k[:len(c.prefix)]) != c.prefix {
+				break
 			}
-			key, value = string(c.k), c.v
-			c.k, c.v = c.file.Next()
-			return key, value, true
+			c.taken = true
+			return string(k), c.file.value, true
 		}
 		if n == nil || !strings.HasPrefix(n.key, c.prefix) {
-			return "", nil, false
+			break
 		}
-		if c.k != nil && string(c.k) == n.key {
-			c.k, c.v = c.file.Next()
-		}
+		c.taken = k != nil && string(k) == n.key
 		c.merge.skip(n.key)
 		if !n.gone {
 			return n.key, n.value, true
 		}
 	}
+	return "", nil, false
 }

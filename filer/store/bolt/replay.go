@@ -32,7 +32,8 @@ func (l *logged) first() uint64 {
 }
 
 // replay returns the changes behind number done that the logs hold. A record that was torn by a crash ends them. Each
-// record was written when the one before was durable, so when there is a later one behind a gap, it is damage.
+// record was written when the one before was durable, so when there is a later one behind a gap, it is damage. The journal
+// continues after the last change, until it is rewound.
 func (j *journal) replay(done uint64) (*generation, error) {
 	var all [logs]*logged
 	for i, f := range j.files {
@@ -55,11 +56,17 @@ func (j *journal) replay(done uint64) (*generation, error) {
 			if err := g.decode(number, l.records[k]); err != nil {
 				return nil, fmt.Errorf("%s: %w", l.file.Name(), err)
 			}
+			j.now = slices.Index(all[:], l)
 		}
 	}
 	for _, l := range all {
 		if l.stray > g.last {
 			return nil, damage(l, g.last+1, l.stray)
+		}
+	}
+	if g.last > done {
+		if err := j.ends[j.now].Resume(all[j.now].end); err != nil {
+			return nil, fmt.Errorf("read the log: %w", err)
 		}
 	}
 	return g, nil

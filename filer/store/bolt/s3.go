@@ -28,6 +28,9 @@ func (s s3) protect() error {
 	if s.raised {
 		return nil
 	}
+	if err := s.db.knownDamage(); err != nil {
+		return err
+	}
 	err := s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Put(formatKey, key64(formatS3)) })
 	switch {
 	case errors.Is(err, boltErrors.ErrDatabaseNotOpen):
@@ -122,23 +125,21 @@ func (s s3) Bucket(ctx context.Context, name string) (rec store.Record, err erro
 
 // Buckets implements store.Buckets.
 func (s s3) Buckets(ctx context.Context, opts store.ListOptions) (list []store.Record, err error) {
-	r, err := s.read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
 	from := opts.After
 	if !opts.Inclusive && from != "" {
 		from += "\x00"
 	}
-	for c := r.page(s3Buckets, opts.Prefix, max(from, opts.Prefix), opts.Limit); len(list) < opts.Limit; {
-		k, v, ok := c.next()
-		if !ok {
-			break
+	err = s.view(ctx, func(r *reader) error {
+		for c := r.page(s3Buckets, opts.Prefix, max(from, opts.Prefix), opts.Limit); len(list) < opts.Limit; {
+			k, v, ok := c.next()
+			if !ok {
+				break
+			}
+			list = append(list, parseS3Bucket(v).record(k))
 		}
-		list = append(list, parseS3Bucket(v).record(k))
-	}
-	return list, r.failure()
+		return nil
+	})
+	return list, err
 }
 
 // PutBucket implements store.Buckets.
@@ -151,7 +152,7 @@ func (s s3) PutBucket(ctx context.Context, name string, was store.Version, value
 	}
 	value = bytes.Clone(value)
 	var made uint64 // written by the committer, which may outlive this call
-	err = s.change(ctx, len(value)+64, func(t *txn) error {
+	err = s.add(ctx, len(value)+64, func(t *txn) error {
 		var b s3Bucket
 		if old := t.get(s3Buckets, []byte(name)); old != nil {
 			b = parseS3Bucket(old)
@@ -224,7 +225,7 @@ func (s s3) Row(ctx context.Context, bucket string, set store.Set, name store.Na
 		found := parseS3Row(key, v)
 		row = store.Row{Name: name, Version: store.Version(found.version), Head: bytes.Clone(found.head)}
 		if found.body != "" {
-			row.Body = bytes.Clone(r.get(s3Bodies, []byte(found.body)))
+			row.Body = bytes.Clone(r.body(found.body))
 		}
 		return nil
 	})
@@ -235,12 +236,14 @@ func (s s3) Row(ctx context.Context, bucket string, set store.Set, name store.Na
 func (s s3) Change(ctx context.Context, bucket string, c store.Change) (store.Version, error) {
 	c.Edits, c.Detach, c.Takes, c.Effects = slices.Clone(c.Edits), slices.Clone(c.Detach), slices.Clone(c.Takes), own(c.Effects)
 	size := 64 * (len(c.Edits) + len(c.Detach) + len(c.Takes) + len(c.Drops))
+	adds := false
 	for i := range c.Edits {
 		e := &c.Edits[i]
 		size += len(e.Name.Key) + len(e.Head) + len(e.Body)
+		adds = adds || e.Do == store.Write
 	}
 	var version uint64 // written by the committer, which may outlive this call
-	err := s.change(ctx, size, func(t *txn) error {
+	err := s.submit(ctx, size, adds, func(t *txn) error {
 		b, err := t.bucket(bucket)
 		if err != nil {
 			return err

@@ -21,8 +21,7 @@ const (
 type scan struct {
 	*reader // which holds no lock, but its layers
 	s       *Store
-	prefix  string
-	now     *cursor
+	now     cursor
 	piece   int // rows that the next piece has
 	left    int // of this one
 	last    string
@@ -37,13 +36,10 @@ func (c *scan) seek(from string) {
 func (c *scan) take(from string) {
 	c.s.mu.RLock()
 	m := c.merge(s3Rows, from)
-	chain := m.copy(c.prefix, c.piece)
+	chain := m.copy(c.now.prefix, c.piece)
 	c.s.mu.RUnlock()
-	c.now, c.left = &cursor{prefix: c.prefix, merge: merge{chain}}, c.piece
-	if file := c.file(s3Rows); file != nil {
-		c.now.file = file.Cursor()
-		c.now.k, c.now.v = c.now.file.Seek([]byte(from))
-	}
+	c.left = c.piece
+	c.now.seek(from, merge{chain})
 }
 
 // next returns the next row.
@@ -66,30 +62,30 @@ func (c *scan) whole(key string) (row s3Row, body []byte, ok bool) {
 		return row, nil, false
 	}
 	if row = parseS3Row(key, value); row.body != "" {
-		body = bytes.Clone(c.get(s3Bodies, []byte(row.body)))
+		body = bytes.Clone(c.body(row.body))
 	}
 	return row, body, true
 }
 
 // Rows implements store.Buckets.
 func (s s3) Rows(ctx context.Context, bucket string, set store.Set, opts store.PageOptions) (page store.Page, err error) {
-	r, err := s.read(ctx)
-	if err != nil {
-		return page, err
-	}
-	defer r.close()
+	err = s.view(ctx, func(r *reader) (err error) {
+		page, err = s.rows(r, bucket, set, opts)
+		return err
+	})
+	return page, err
+}
+
+func (s s3) rows(r *reader, bucket string, set store.Set, opts store.PageOptions) (page store.Page, err error) {
 	b, err := r.bucket(bucket)
 	r.begin() // together with the layers the snapshot has all that there is now
 	r.release()
-	if r.err != nil {
-		return page, r.failure()
-	}
 	if err != nil {
 		return page, err
 	}
 	all := b.setKey(set)
-	rows := &scan{reader: r, s: s.Store, prefix: all + store.PrefixText(opts.Prefix)}
-	from := rows.prefix
+	rows := &scan{reader: r, s: s.Store, now: cursor{r: r, bucket: s3Rows, prefix: all + store.PrefixText(opts.Prefix)}}
+	from := rows.now.prefix
 	if opts.From.Key != "" {
 		from = max(from, all+opts.From.Text())
 	}
@@ -99,7 +95,7 @@ func (s s3) Rows(ctx context.Context, bucket string, set store.Set, opts store.P
 		key, value, ok := rows.next()
 		if !ok {
 			page.Next = store.Name{}
-			return page, r.failure()
+			return page, nil
 		}
 		if len(page.Rows)+len(page.Prefixes) == opts.Limit || size > store.MaxPageBytes {
 			page.More = true
@@ -107,7 +103,7 @@ func (s s3) Rows(ctx context.Context, bucket string, set store.Set, opts store.P
 		}
 		name, ok := store.ParseName(key[len(all):])
 		if !ok {
-			return page, fmt.Errorf("bucket %s: key %x is damaged", bucket, key)
+			return page, r.snap.stray(s3Rows, []byte(key))
 		}
 		if common, ok := store.CommonPrefix(name.Key, opts.Prefix, opts.Delimiter); ok {
 			page.Prefixes = append(page.Prefixes, common)
@@ -161,7 +157,7 @@ func decodeRun(b []byte) (from, to string) {
 // sweepRows takes up to limit detached rows away, and returns how many there were. unread names those whose chunks are
 // unknown.
 func (s *Store) sweepRows(t *txn, limit int) (n int, unread error) {
-	for chunks := 0; n < limit && chunks < sweepFIDs; {
+	for chunks := 0; n < limit && chunks < sweepFIDs && t.err == nil; {
 		id, ok := t.first(s3Removed)
 		if !ok {
 			break
@@ -203,7 +199,7 @@ func (s *Store) rowFIDs(t *txn, row s3Row) ([]string, error) {
 	fids, err := s.opts.FIDs(row.head)
 	if err == nil && row.body != "" {
 		var more []string
-		more, err = s.opts.FIDs(t.get(s3Bodies, []byte(row.body)))
+		more, err = s.opts.FIDs(t.body(row.body))
 		fids = append(fids, more...)
 	}
 	return fids, err

@@ -135,17 +135,18 @@ func (s *Store) Find(ctx context.Context, path store.Path) (rec store.Record, er
 
 // List implements store.Store.
 func (s *Store) List(ctx context.Context, path store.Path, opts store.ListOptions) (list []store.Record, err error) {
-	r, err := s.read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
+	err = s.view(ctx, func(r *reader) (err error) {
+		list, err = r.list(path, opts)
+		return err
+	})
+	return list, err
+}
+
+func (r *reader) list(path store.Path, opts store.ListOptions) (list []store.Record, err error) {
 	id := uint64(rootID)
 	if path != "/" {
 		d, _, ok := r.look(path)
 		switch {
-		case r.err != nil:
-			return nil, r.failure()
 		case !ok:
 			return nil, pathError{path, store.ErrNotFound}
 		case !d.dir:
@@ -166,14 +167,14 @@ func (s *Store) List(ctx context.Context, path store.Path, opts store.ListOption
 		}
 		list = append(list, parseRow(v).record(k[8:]))
 	}
-	return list, r.failure()
+	return list, nil
 }
 
 // Put implements store.Store.
 func (s *Store) Put(ctx context.Context, path store.Path, was store.Version, record store.Record, effects store.Effects) (store.Version, error) {
 	var version store.Version
 	record.Value, effects = bytes.Clone(record.Value), own(effects)
-	err := s.change(ctx, len(record.Value)+len(path)+32*len(effects.Drops), func(t *txn) error {
+	err := s.add(ctx, len(record.Value)+len(path)+32*len(effects.Drops), func(t *txn) error {
 		dir, name, err := t.placeOf(path)
 		if err != nil {
 			return err
@@ -246,7 +247,7 @@ func (s *Store) RemoveTree(ctx context.Context, path store.Path, was store.Versi
 func (s *Store) Rename(ctx context.Context, from store.Path, was store.Version, to store.Path, target store.Version, value []byte, effects store.Effects) (store.Version, error) {
 	var version store.Version
 	value, effects = bytes.Clone(value), own(effects)
-	err := s.change(ctx, len(value)+len(to)+64+32*len(effects.Drops), func(t *txn) error {
+	err := s.add(ctx, len(value)+len(to)+64+32*len(effects.Drops), func(t *txn) error {
 		r, key, ok := t.look(from)
 		switch {
 		case !ok:
@@ -305,7 +306,7 @@ func (s *Store) Sweep(ctx context.Context, limit int) (store.Swept, error) {
 	var done store.Swept // written by the committer, which may outlive this call
 	var unread error
 	err := s.change(ctx, 64*limit, func(t *txn) error {
-		for done.Records < limit {
+		for done.Records < limit && t.err == nil {
 			id, ok := t.first(removedBucket)
 			if !ok {
 				break
