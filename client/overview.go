@@ -13,7 +13,7 @@ func (c *Client) Overview(ctx context.Context) (o wire.Overview, err error) {
 	return o, err
 }
 
-// Announce tells the masters of a filer or a gateway once a pulse, until ctx ends. Only the console depends on that, so a
+// Announce tells the masters of a filer or a gateway once a pulse, until ctx ends. Only console and shell depend on that, so a
 // failure is not reported.
 func (c *Client) Announce(ctx context.Context, front wire.Front, pulse time.Duration) {
 	const moment = 200 * time.Millisecond

@@ -177,7 +177,11 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	switch {
 	case err != nil:
 	case g.serves:
-		err = g.run(ctx, server, keys, s3.Deps{Logger: logger, Registry: registry, Console: toConsole})
+		deps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
+		if cfg.Headless {
+			deps.Filer = server.GatewayPort()
+		}
+		err = g.run(ctx, server, keys, deps)
 	default:
 		err = keys.serve(ctx, server.Run)
 	}

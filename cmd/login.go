@@ -83,7 +83,7 @@ func (f *loginFlags) tlsConfig() (config *tls.Config, err error) {
 
 // keyOfEnvironment is a filer.Config's Login. A filer that asks for a key also gets one that is set as clients of S3 have it.
 func keyOfEnvironment(context.Context) (accessKey, secret string, err error) {
-	for _, names := range [][2]string{{accessKeyVariable, secretKeyVariable}, keyVariables[0]} {
+	for _, names := range [][2]string{{accessKeyVariable, secretKeyVariable}, keyVariables[0], keyVariables[1]} {
 		if accessKey, secret = os.Getenv(names[0]), os.Getenv(names[1]); accessKey != "" && secret != "" {
 			return accessKey, secret, nil
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"weed/client"
-	"weed/client/filer"
 	"weed/shell"
 )
 
@@ -53,22 +52,11 @@ func newShell() *cobra.Command {
 			if err := checkHostPort("filer", filerAddress); err != nil {
 				return err
 			}
-			login := shell.Login(c, ofCluster.find)
-			fs, err := filer.New(filer.Config{Address: filerAddress, Trust: known.Trust, TLS: known.TLS, Login: func(ctx context.Context) (string, string, error) {
-				key, secret, err := login(ctx)
-				if err != nil { // the filer may know other keys than the masters
-					if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
-						return own, secret, nil
-					}
-				}
-				return key, secret, err
-			}})
-			if err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, fs.Close()) }()
-			cfg := shell.Config{Client: c, Filer: fs, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), Nearest: nearest,
-				Gateway: gateway, Trust: known.Trust, TLS: known.TLS, Secret: ofCluster.find}
+			servers := &shellServers{masters: c, known: known, secret: ofCluster.find, filer: filerAddress, gateway: gateway,
+				filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3")}
+			defer func() { err = errors.Join(err, servers.close()) }()
+			cfg := shell.Config{Client: c, FindFiler: servers.findFiler, FindGateway: servers.findGateway, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
+				Nearest: nearest, Trust: known.Trust, TLS: known.TLS, Secret: ofCluster.find, Key: keyOfEnvironment}
 			if cmd.Flags().Changed("c") {
 				err = runScript(cmd.Context(), cfg, script)
 			} else if shell.IsTerminal() {
@@ -84,8 +72,10 @@ func newShell() *cobra.Command {
 	}
 	flags := command.Flags()
 	flags.StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")
-	flags.StringVar(&filerAddress, "filer", "localhost:8888", "The `host:port` of the filer whose tree the fs commands are about.")
-	flags.StringVar(&gateway, "s3", "localhost:8333", "The `address` of the S3 gateway for the s3.bucket commands, as host:port or https://host:port.")
+	flags.StringVar(&filerAddress, "filer", "localhost:8888", "The `host:port` of the filer whose tree the fs commands are about. "+
+		"Without this flag the shell asks the masters for a filer, or else for an S3 gateway.")
+	flags.StringVar(&gateway, "s3", "localhost:8333", "The `address` of the S3 gateway for the s3.bucket commands, as host:port or https://host:port. "+
+		"Without this flag the shell asks the masters for one.")
 	ofCluster.register(flags)
 	flags.StringVar(&script, "c", "", "Run these `commands`, separated by semicolons, instead of reading any.")
 	return command

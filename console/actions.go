@@ -106,7 +106,7 @@ func (a *action) line(value func(name string) string) string {
 }
 
 func (c *Console) shellConfig(out *job) shell.Config {
-	return shell.Config{Client: c.cfg.Client, Trust: c.cfg.Trust, Out: out, Err: out, Secret: func() (*secret.Secret, error) {
+	return shell.Config{Client: c.cfg.Client, Trust: c.cfg.Trust, Out: out, Err: out, Key: c.givenKey, Secret: func() (*secret.Secret, error) {
 		if c.cfg.Trust == nil {
 			return nil, &refusal{fasthttp.StatusConflict, `Users and keys need a secret: make one with "weed secret", and give it to all servers with -secretFile.`}
 		}

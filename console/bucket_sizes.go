@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weed/client/filer"
 	"weed/internal/wire"
 )
 
@@ -88,8 +87,9 @@ func (c *Console) recordBuckets() {
 func (c *Console) countBuckets(ctx context.Context) census {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	counted := census{cmp.Or(c.running(ctx, wire.RoleFiler)...), map[string]bucketSize{}}
-	f, err := filer.New(filer.Config{Address: counted.filer, Trust: c.cfg.Trust})
+	filers, _ := c.filers(ctx)
+	counted := census{cmp.Or(filers...), map[string]bucketSize{}}
+	f, err := c.connect(ctx, counted.filer)
 	if err != nil {
 		return counted
 	}

@@ -69,6 +69,9 @@ func (v *visit) showBuckets() error {
 		return err
 	}
 	defer func() { _ = f.Close() }()
+	if v.cfg.Trust == nil && v.key.Load() == nil { // the listing may need no key yet, but the actions do
+		v.KeyFor = f.Address()
+	}
 	v.offer("makeBucket")
 	v.offer("dropBucket")
 	buckets, err := bucketsOf(v.asking, f)

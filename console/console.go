@@ -13,6 +13,7 @@ import (
 	"html/template"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -45,6 +46,7 @@ type Console struct {
 	jobs     jobs
 	history  history
 	sizes    bucketSizes
+	key      atomic.Pointer[serverKey] // nil until an administrator gives one
 	overview cached[wire.Overview]
 	volumes  cached[[]client.Volume]
 }
@@ -93,6 +95,7 @@ var routes = map[string]route{
 	"GET /ui/files":       {admin, (*visit).showFiles},
 	"GET /ui/content":     {admin, (*visit).download},
 	"PUT /ui/content":     {admin, (*visit).upload},
+	"POST /ui/key":        {admin, (*visit).takeKey},
 	"GET /ui/users":       {admin, (*visit).showUsers},
 	"POST /ui/actions":    {admin, (*visit).startJob},
 	"GET /ui/actions":     {admin, (*visit).showJobs},
@@ -126,6 +129,7 @@ type visit struct {
 	http     *fasthttp.RequestCtx
 	asking   context.Context // bounds what a page waits for
 	session  *session        // nil without a login
+	filer    string          // the address that openFiler has chosen
 	answered bool            // not with the page
 }
 
@@ -219,6 +223,9 @@ func (v *visit) fail(err error) {
 	if v.answered = v.http.IsPut(); v.answered { // the script asks
 		httpx.Error(v.http, r.status, r.text)
 		return
+	}
+	if r.status == fasthttp.StatusUnauthorized && v.filer != "" && v.http.IsGet() {
+		v.KeyFor, v.Live, v.Forms, r.status = v.filer, false, nil, fasthttp.StatusForbidden
 	}
 	v.http.SetStatusCode(r.status)
 	v.Findings = append(v.Findings, finding{Level: bad, What: r.text})

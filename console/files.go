@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"io"
 	"mime"
@@ -15,33 +14,10 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/httpx"
-	"weed/internal/wire"
 )
 
 // maxEntries bounds those of a directory that are sorted at a time.
 const maxEntries = 2000
-
-// running returns the addresses of the servers of a role that are up.
-func (c *Console) running(ctx context.Context, role string) (addresses []string) {
-	o, _ := c.overview.get(ctx) // without a leader none is known
-	for i := range o.Servers {
-		if s := &o.Servers[i]; s.Role == role && s.DownSince == 0 {
-			addresses = append(addresses, s.Address)
-		}
-	}
-	return addresses
-}
-
-// openFiler returns the filer that the request names, or the first. It must be one that the masters know. It gets no key: in an
-// open cluster anybody can claim to be a filer.
-func (v *visit) openFiler() (*filer.Client, error) {
-	for _, address := range v.running(v.asking, wire.RoleFiler) {
-		if wanted := v.param("filer"); wanted == "" || wanted == address {
-			return filer.New(filer.Config{Address: address, Trust: v.cfg.Trust})
-		}
-	}
-	return nil, &refusal{fasthttp.StatusServiceUnavailable, `This needs a filer that runs. Start "weed filer", or give "weed server" the flag -filer.`}
-}
 
 // isPicture reports whether a type may be shown. SVG is none: it can have scripts.
 func isPicture(kind string) bool {
@@ -233,6 +209,9 @@ func (v *visit) upload() error {
 	defer func() { _ = f.Close() }()
 	at, h := v.param("path"), &v.http.Request.Header
 	httpx.Concerns(v.http, at)
+	if v.key.Load() != nil {
+		v.inBucket(f, at) // makes the filer ask for the key now: the body can't be sent twice
+	}
 	// The transport may go on reading after a refusal, when the request is no longer ours. So it gets a pipe.
 	content, w := io.Pipe()
 	done := make(chan error, 1)

@@ -30,6 +30,7 @@ type page struct {
 	Job      *jobState
 	Forms    []form
 	Login    string // the file with the password
+	KeyFor   string // the server that asks for a key
 }
 
 // Menu returns the sections.

@@ -114,7 +114,8 @@ func (v *visit) showServer() error {
 		v.offer("lead", "name", name)
 		return nil
 	}
-	if v.Findings = v.history.serverFindings(s, time.Now()); s.Role == wire.RoleFiler {
+	v.Findings = v.history.serverFindings(s, time.Now())
+	if filers, _ := v.filers(v.asking); slices.Contains(filers, name) {
 		v.Links = []cell{{Text: "Its files", Link: link("files", "filer", name)}}
 	}
 	if s.Role != wire.RoleVolume {

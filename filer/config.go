@@ -35,7 +35,7 @@ type Config struct {
 	SeaweedAnswers    bool          // answer as SeaweedFS 4 does where that differs, but for this project's own programs
 	MaxConns          int           // open connections; what the limit of open files allows by default
 
-	// Headless filers have no port: only Buckets works, for a gateway in the same process.
+	// Headless filers have no port: only Buckets and GatewayPort work, for a gateway in the same process.
 	Headless bool
 
 	// Alone says that nobody else uses the store: claims of earlier lives are released at once.

@@ -69,6 +69,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: errNoMaster, Status: http.StatusConflict}, // by which volume servers know that they are refused
 	{Kind: errKeyNeeded, Status: http.StatusUnauthorized},
 	{Kind: auth.ErrLogin, Status: http.StatusUnauthorized},
+	{Kind: errAdminNeeded, Status: http.StatusUnauthorized},
 	{Kind: errLoginNeeded, Status: http.StatusUnauthorized},
 	{Kind: errDenied, Status: http.StatusForbidden},
 	{Kind: errForeign, Status: http.StatusForbidden},

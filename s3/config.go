@@ -38,6 +38,7 @@ type Deps struct {
 	Now      func() time.Time        // nil: time.Now
 	Listener net.Listener            // nil: one on Config.Bind; Run closes it
 	Console  fasthttp.RequestHandler // sends a browser to the console; nil: there is none
+	Filer    Filer                   // nil: the port serves S3 only
 }
 
 func (d Deps) withDefaults() (Deps, error) {

@@ -35,6 +35,7 @@ type Server struct {
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler
 	console  fasthttp.RequestHandler // may be nil
+	filer    Filer                   // may be nil
 	listener net.Listener
 
 	defaultCORS []cors.Rule // of buckets that have none
@@ -68,7 +69,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		guard.Users = users
 	}
 	cfg.Guard = &guard
-	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, keys: deps.Keys, listener: deps.Listener,
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{}),
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.settings.init(deps.Buckets, deps.Now)
@@ -95,11 +96,11 @@ func (s *Server) Run(ctx context.Context) error {
 	beside, stop := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	group.Go(func() { s.makeBuckets(beside) })
-	err := httpx.New(httpx.Config{
+	err := httpx.New(s.withFiler(httpx.Config{
 		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Refuse: refuse, Logger: s.log,
 		Registry: s.metrics.registry,
-	}).Serve(ctx, ln)
+	})).Serve(ctx, ln)
 	stop()
 	group.Wait()
 	return err

@@ -52,7 +52,7 @@ func (s *Shell) candidates(ctx context.Context, words []word, typed string) (pre
 	if last := words[len(words)-1].text; len(words) > 1 { // a flag that waits for its value
 		if name, _, hasValue, ok := cutFlag(last); ok && !hasValue {
 			if def := flags.find(name); def != nil && def.value != "" {
-				return "", s.list(ctx, def.complete)
+				return "", s.list(ctx, spec, def.complete)
 			}
 		}
 	}
@@ -61,7 +61,7 @@ func (s *Shell) candidates(ctx context.Context, words []word, typed string) (pre
 	case hasValue:
 		prefix = typed[:strings.IndexByte(typed, '=')+1]
 		if def := flags.find(name); def != nil && def.value != "" {
-			found = s.list(ctx, def.complete)
+			found = s.list(ctx, spec, def.complete)
 		}
 		return prefix, found
 	case strings.HasPrefix(typed, "-"):
@@ -77,12 +77,12 @@ func (s *Shell) candidates(ctx context.Context, words []word, typed string) (pre
 		}
 		return prefix, found
 	}
-	return "", s.list(ctx, spec.Complete)
+	return "", s.list(ctx, spec, spec.Complete)
 }
 
 // list returns what a source lists, each with a blank behind it.
-func (s *Shell) list(ctx context.Context, source Source) []string {
-	if source == nil {
+func (s *Shell) list(ctx context.Context, spec *Spec, source Source) []string {
+	if source == nil || s.findServer(ctx, spec.Name) != nil {
 		return nil
 	}
 	names, err := source(ctx, &s.env)

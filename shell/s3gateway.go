@@ -44,19 +44,21 @@ func (e *gatewayError) Error() string {
 
 // callGateway sends a request without a body to the S3 gateway and decodes the XML of the answer, unless out is nil.
 func (e *Env) callGateway(ctx context.Context, method, target string, out any) error {
-	signer, err := e.gatewaySigner(ctx)
+	keys, err := e.gatewayKeys(ctx)
 	if err != nil {
 		return err
 	}
 	for begun := time.Now(); ; {
-		err := e.askGateway(ctx, signer, method, target, out)
-		var refused *gatewayError
-		if !errors.As(err, &refused) || refused.Code != "InvalidAccessKeyId" {
-			return err
+		for _, key := range keys {
+			err := e.askGateway(ctx, signature.Signer{AccessKey: key.AccessKey, Secret: key.Secret, Region: "us-east-1"}, method, target, out)
+			var refused *gatewayError
+			if !errors.As(err, &refused) || refused.Code != "InvalidAccessKeyId" {
+				return err
+			}
 		}
 		if time.Since(begun) > newKeyPatience {
-			return fmt.Errorf("the gateway at %s does not know the key %s: start it with the same -secretFile as this shell, and the same masters",
-				e.shell.gateway, signer.AccessKey)
+			return fmt.Errorf("the gateway at %s does not know the key %s: start it with the same -secretFile as this shell, and the same masters, "+
+				"or set one of its keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", e.shell.gateway, keys[0].AccessKey)
 		}
 		select {
 		case <-time.After(e.shell.pollEvery):
@@ -66,15 +68,31 @@ func (e *Env) callGateway(ctx context.Context, method, target string, out any) e
 	}
 }
 
-// gatewaySigner signs with the first key that may do everything.
-func (e *Env) gatewaySigner(ctx context.Context) (signature.Signer, error) {
+// gatewayKeys returns the keys to sign with, the best first: one that the secret of the cluster gives, and the shell's own.
+func (e *Env) gatewayKeys(ctx context.Context) (keys []keyring.Key, err error) {
 	records, err := e.s3Keys(true)
-	if err != nil {
-		return signature.Signer{}, err
+	if err == nil {
+		var key keyring.Key
+		// A stored key comes first, because gateways of older releases know no other.
+		if key, err = firstAdmin(ctx, &records); errors.Is(err, errNoAdmin) {
+			key, err = keyring.ClusterKey(records.Secret), nil
+		}
+		if err == nil {
+			keys = append(keys, key)
+		}
 	}
-	key, err := firstAdmin(ctx, &records)
-	return signature.Signer{AccessKey: key.AccessKey, Secret: key.Secret, Region: "us-east-1"}, err
+	if e.shell.key != nil {
+		if accessKey, secret, missing := e.shell.key(ctx); missing == nil {
+			return append(keys, keyring.Key{AccessKey: accessKey, Secret: secret}), nil
+		}
+	}
+	if errors.Is(err, errNoClusterSecret) {
+		err = fmt.Errorf("%w. AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY may also hold a key", err)
+	}
+	return keys, err
 }
+
+var errNoAdmin = errors.New("there is no key that may do everything: make one with s3.key.create")
 
 // firstAdmin returns the first key that may do everything.
 func firstAdmin(ctx context.Context, records *keyring.Records) (keyring.Key, error) {
@@ -93,7 +111,7 @@ func firstAdmin(ctx context.Context, records *keyring.Records) (keyring.Key, err
 	if closed != nil {
 		return keyring.Key{}, fmt.Errorf("the secret of this shell opens no key that may do everything: %w", closed)
 	}
-	return keyring.Key{}, errors.New("there is no key that may do everything: make one with s3.key.create")
+	return keyring.Key{}, errNoAdmin
 }
 
 // Login returns what finds a key for filers that ask for one: the first that may do everything.

@@ -39,6 +39,12 @@ type Config struct {
 	TLS   *tls.Config
 	// Secret finds the secret of the cluster, nil if there is none; for the s3 commands.
 	Secret func() (*secret.Secret, error)
+	// Key finds a key for the s3.bucket commands, for gateways that lack that secret; nil has none.
+	Key func(context.Context) (accessKey, secret string, err error)
+	// FindFiler and FindGateway replace Filer and Gateway, unless they are nil. They are called before each command that needs
+	// such a server. The caller closes what FindFiler returns.
+	FindFiler   func(context.Context) (*filer.Client, error)
+	FindGateway func(context.Context) string
 }
 
 // Shell runs commands. It is used by one caller at a time.
@@ -52,6 +58,10 @@ type Shell struct {
 	trust     *trust.Trust
 	tls       *tls.Config
 	secret    func() (*secret.Secret, error)
+	key       func(context.Context) (accessKey, secret string, err error)
+
+	findFiler   func(context.Context) (*filer.Client, error)
+	findGateway func(context.Context) string
 }
 
 // ErrInterrupted is what a line reader returns when the person has dropped the line.
@@ -63,7 +73,7 @@ var errExit = errors.New("exit")
 // New returns a Shell with all commands. It makes no connection.
 func New(cfg Config) *Shell {
 	s := &Shell{specs: catalogue(), nearest: cfg.Nearest, pollEvery: cmp.Or(cfg.PollEvery, pollEvery),
-		gateway: cfg.Gateway, trust: cfg.Trust, tls: cfg.TLS, secret: cfg.Secret}
+		gateway: cfg.Gateway, trust: cfg.Trust, tls: cfg.TLS, secret: cfg.Secret, key: cfg.Key, findFiler: cfg.FindFiler, findGateway: cfg.FindGateway}
 	s.env = Env{Client: cfg.Client, Filer: cfg.Filer, Out: cfg.Out, Err: cfg.Err, shell: s}
 	if cfg.Ask != nil {
 		s.env.Ask = func(ctx context.Context, question string) (string, error) {
@@ -156,13 +166,30 @@ func (s *Shell) runLine(ctx context.Context, line string) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := c.command.Run(ctx, &s.env); err == errExit {
+		err := s.findServer(ctx, c.name)
+		if err == nil {
+			err = c.command.Run(ctx, &s.env)
+		}
+		if err == errExit {
 			return err
 		} else if err != nil {
 			return fmt.Errorf("%s: %w", c.name, explain(s.checkMaster(ctx, c.name, err)))
 		}
 	}
 	return nil
+}
+
+// findServer finds the filer or the gateway that a command needs.
+func (s *Shell) findServer(ctx context.Context, command string) (err error) {
+	switch {
+	case strings.HasPrefix(command, "fs.") || command == "s3.bucket.convert":
+		if s.findFiler != nil {
+			s.env.Filer, err = s.findFiler(ctx)
+		}
+	case strings.HasPrefix(command, "s3.bucket.") && s.findGateway != nil:
+		s.gateway = s.findGateway(ctx)
+	}
+	return err
 }
 
 // checkMaster returns what is wrong with the masters if that is why they know nothing of what was asked.

@@ -17,6 +17,7 @@ import (
 
 	"weed/client"
 	"weed/internal/trust"
+	"weed/internal/wire"
 )
 
 // Config tells how a Client works. The zero value of every field but Address means its default.
@@ -96,6 +97,20 @@ func (c *Client) Close() error {
 	return nil
 }
 
+// ErrOnlyS3 says that an S3 gateway serves no filer on its port.
+var ErrOnlyS3 = errors.New("this S3 gateway serves no files on its port: it is of an older release, or its filer has a port of its own")
+
+// CheckGateway is the first call to make if Address is an S3 gateway. A gateway that serves no filer would take other calls for
+// requests of S3. Errors: ErrOnlyS3, and those of Rules.
+func (c *Client) CheckGateway(ctx context.Context) error {
+	_, err := c.Rules(ctx) // to S3 its path is in a bucket with an invalid name
+	var refused *client.StatusError
+	if errors.As(err, &refused) && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
+		return ErrOnlyS3
+	}
+	return err
+}
+
 // request is one exchange.
 type request struct {
 	method string
@@ -162,6 +177,7 @@ func (c *Client) exchange(ctx context.Context, q request) (*http.Response, error
 	if q.header != nil {
 		r.Header = q.header
 	}
+	r.Header.Set(wire.HeaderForFiler, "1")
 	if body != nil {
 		r.ContentLength = q.size
 	}

@@ -7,13 +7,16 @@ const (
 	PathFronts   = "/internal/fronts"  // GET, by the other masters: []ServerOverview
 )
 
+// HeaderForFiler marks a request for a filer. An S3 gateway whose filer has no port passes such a request to that filer.
+const HeaderForFiler = "Weed-For-Filer"
+
 // The roles of a Front.
 const (
 	RoleFiler   = "filer"
 	RoleGateway = "S3 gateway"
 )
 
-// A Front is a filer or an S3 gateway. Each tells the leader of itself once a pulse, only so that it can be shown.
+// A Front is a filer or an S3 gateway. Each tells the leader of itself once a pulse, so that the console and the shell find it.
 type Front struct {
 	Role    string `json:"role"`
 	Address string `json:"address"`
@@ -75,4 +78,14 @@ type Trouble struct {
 type Copying struct {
 	Volume uint32 `json:"volume"`
 	Doing  string `json:"doing"`
+}
+
+// Running returns the addresses of the servers of a role that are up.
+func (o *Overview) Running(role string) (addresses []string) {
+	for i := range o.Servers {
+		if s := &o.Servers[i]; s.Role == role && s.DownSince == 0 {
+			addresses = append(addresses, s.Address)
+		}
+	}
+	return addresses
 }

@@ -67,6 +67,9 @@ func New(cfg Config) *Ring {
 // Secret implements signature.Keys. What the masters say of a key counts for one of the configuration, too: a server that is
 // started where a client's key is in the environment does not give that client more rights, nor a disabled key back.
 func (r *Ring) Secret(accessKey string) (secret string, found bool) {
+	if secret, found = r.clusterSecret(accessKey); found {
+		return secret, true
+	}
 	if c, kept := r.now.Load().keys[accessKey]; kept {
 		return c.secret, c.secret != ""
 	}
@@ -78,6 +81,9 @@ func (r *Ring) Secret(accessKey string) (secret string, found bool) {
 
 // Of returns the identity of an access key, and for "", a disabled and an unknown one that of everybody.
 func (r *Ring) Of(accessKey string) *access.Identity {
+	if _, found := r.clusterSecret(accessKey); found {
+		return clusterAdmin
+	}
 	keys := r.now.Load().keys
 	c, kept := keys[accessKey]
 	if c.who != nil {
@@ -177,6 +183,14 @@ func (r *Ring) pause(ctx context.Context) bool {
 	}
 }
 
+// secret returns the secret of the cluster as it is now.
+func (r *Ring) secret() *secret.Secret {
+	if r.cfg.Current != nil {
+		return r.cfg.Current()
+	}
+	return r.cfg.Secret
+}
+
 // refresh asks the masters whether anything has changed, and opens the records if so.
 func (r *Ring) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -184,9 +198,7 @@ func (r *Ring) refresh(ctx context.Context) error {
 	before := r.now.Load()
 	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
 	opener := r.cfg.Records
-	if r.cfg.Current != nil {
-		opener.Secret = r.cfg.Current()
-	}
+	opener.Secret = r.secret()
 	if err != nil || before.keys != nil && records.Same(&before.records) && before.with == opener.Secret {
 		return err
 	}

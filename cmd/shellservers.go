@@ -1,0 +1,123 @@
+package cmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/client/filer"
+	"weed/internal/secret"
+	"weed/internal/wire"
+	"weed/shell"
+)
+
+// findPatience is how long the shell waits for one answer while it looks for a filer or a gateway.
+const findPatience = 2 * time.Second
+
+// shellServers finds the filer and the gateway of a shell. An address from a flag is taken as it is. Without the flag the masters
+// are asked.
+type shellServers struct {
+	masters                  *client.Client
+	known                    client.Config
+	secret                   func() (*secret.Secret, error)
+	filer, gateway           string // of the flags
+	filerNamed, gatewayNamed bool
+
+	found *filer.Client
+}
+
+// overview returns what the masters know, and nothing if they do not say.
+func (s *shellServers) overview(ctx context.Context) *wire.Overview {
+	ctx, cancel := context.WithTimeout(ctx, findPatience)
+	defer cancel()
+	o, _ := s.masters.Overview(ctx)
+	return &o
+}
+
+// choose returns the first running server that takes a connection. If none does it returns the flag's default, which may be a
+// forwarded port.
+func choose(ctx context.Context, running []string, usual string) string {
+	if len(running) > 1 { // they may have different stores, and the default says which one is meant
+		running = append([]string{usual}, running...)
+	}
+	for _, address := range running {
+		if conn, err := (&net.Dialer{Timeout: findPatience}).DialContext(ctx, "tcp", address); err == nil {
+			_ = conn.Close()
+			return address
+		}
+	}
+	return usual
+}
+
+// findGateway is shell.Config.FindGateway.
+func (s *shellServers) findGateway(ctx context.Context) string {
+	if s.gatewayNamed {
+		return s.gateway
+	}
+	return choose(ctx, s.overview(ctx).Running(wire.RoleGateway), s.gateway)
+}
+
+// findFiler is shell.Config.FindFiler. The shell keeps the first filer that it finds, so that all commands see one store.
+func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err error) {
+	if s.found != nil {
+		return s.found, nil
+	}
+	address := s.filer
+	if !s.filerNamed {
+		o := s.overview(ctx)
+		filers := o.Running(wire.RoleFiler)
+		if len(filers) == 0 && len(o.Running(wire.RoleGateway)) > 0 {
+			s.found, err = s.openGateway(ctx)
+			return s.found, err
+		}
+		address = choose(ctx, filers, s.filer)
+	}
+	s.found, err = s.open(address, s.filerNamed)
+	return s.found, err
+}
+
+// openGateway returns a client of the filer that a gateway serves on its own port.
+func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
+	address := s.findGateway(ctx)
+	if _, rest, isURL := strings.Cut(address, "://"); isURL {
+		address = strings.TrimSuffix(rest, "/")
+	}
+	f, err := s.open(address, s.gatewayNamed)
+	if err != nil {
+		return nil, err
+	}
+	if err = f.CheckGateway(ctx); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// open returns a client of the filer at an address. named says that a person has chosen the address.
+func (s *shellServers) open(address string, named bool) (*filer.Client, error) {
+	login := shell.Login(s.masters, s.secret)
+	return filer.New(filer.Config{Address: address, Trust: s.known.Trust, TLS: s.known.TLS, Login: func(ctx context.Context) (string, string, error) {
+		// In an open cluster anybody can claim to be a filer, and the key is sent as it is.
+		if host, _, _ := net.SplitHostPort(address); !named && !isLoopback(host) {
+			return "", "", errors.New("the server at " + address + " asks for a key: if you trust it, name it with -filer=" + address)
+		}
+		key, secret, err := login(ctx)
+		if err != nil { // the filer may know other keys than the masters
+			if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
+				return own, secret, nil
+			}
+			err = fmt.Errorf("%w. %s and %s may also hold a key", err, keyVariables[0][0], keyVariables[0][1])
+		}
+		return key, secret, err
+	}})
+}
+
+func (s *shellServers) close() error {
+	if s.found == nil {
+		return nil
+	}
+	return s.found.Close()
+}
