@@ -105,7 +105,7 @@ var ErrOnlyS3 = errors.New("this S3 gateway serves no files on its port: it is o
 func (c *Client) CheckGateway(ctx context.Context) error {
 	_, err := c.Rules(ctx) // to S3 its path is in a bucket with an invalid name
 	var refused *client.StatusError
-	if errors.As(err, &refused) && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
+	if errors.As(err, &refused) && refused.Message == http.StatusText(refused.Status) { // the error was not JSON
 		return ErrOnlyS3
 	}
 	return err
