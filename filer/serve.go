@@ -24,7 +24,7 @@ func (f *Filer) serve(ctx context.Context, ln net.Listener) error {
 	return httpx.New(httpx.Config{
 		Name: "filer", Handler: f.handle, Expect: f.expect, IdleTimeout: f.cfg.IdleTimeout, DrainTimeout: f.cfg.DrainTimeout,
 		MaxConns: f.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: f.cfg.Guard, NamesAreFree: true, Access: f.access, Logger: f.log,
-		Registry: f.deps.Registry,
+		Registry: f.deps.Registry, Unhandled: func(ctx *fasthttp.RequestCtx) { f.metrics.count(string(ctx.Method()), ctx.Response.StatusCode()) },
 	}).Serve(ctx, ln)
 }
 

@@ -106,6 +106,7 @@ func (t *term) putBlob(w wish, request *client.Request, args *fasthttp.Args) (su
 			if t.troubles.Any() {
 				t.troubles.Note(&blobRefused, request.Host, nil, "server", request.Host)
 			}
+			t.metrics.submitted.Inc() // here, so that a chunk counts once whichever master cuts the file
 			return submissionOf(&a, answer)
 		case err == nil && !mayElsewhere(status):
 			return submission{}, &otherAnswer{status, answer}
@@ -300,7 +301,6 @@ func (m *Master) answerSubmit(ctx *fasthttp.RequestCtx, s *submission, err error
 		m.fail(ctx, err)
 		return
 	}
-	m.metrics.submitted.Inc()
 	if httpx.Pretty(ctx) {
 		httpx.JSON(ctx, fasthttp.StatusCreated, s)
 		return

@@ -101,7 +101,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	for i := range m.requests {
 		for class := range m.requests[i] {
-			if n := m.requests[i][class].Load(); n > 0 {
+			if n := m.requests[i][class].Load(); n > 0 || class == 5 { // rate() misses the first errors of a series that begins with them
 				ch <- prometheus.MustNewConstMetric(requestsDesc, prometheus.CounterValue, float64(n), methods[i], strconv.Itoa(class)+"xx")
 			}
 		}

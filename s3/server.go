@@ -99,7 +99,7 @@ func (s *Server) Run(ctx context.Context) error {
 	err := httpx.New(s.withFiler(httpx.Config{
 		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Refuse: refuse, Logger: s.log,
-		Registry: s.metrics.registry,
+		Registry: s.metrics.registry, Unhandled: func(ctx *fasthttp.RequestCtx) { s.metrics.count(string(ctx.Method()), ctx.Response.StatusCode()) },
 	})).Serve(ctx, ln)
 	stop()
 	group.Wait()

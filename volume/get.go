@@ -66,7 +66,9 @@ func (s *Server) get(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	if err != nil {
 		if offset, there := v.OffsetOf(p.Key); there && isDamage(err) {
-			s.scrub.noteDamaged(v.ID(), offset)
+			if s.scrub.noteDamaged(v.ID(), offset) && copied == nil { // with other copies heal has counted it
+				s.scrub.found.Add(1)
+			}
 		}
 		s.fail(ctx, err)
 		return

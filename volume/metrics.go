@@ -28,6 +28,19 @@ func (c *requestCounter) countStatus(status int) {
 	}
 }
 
+// countUnhandled counts a request for a blob that was refused before the handler, or that has made it panic.
+func (m *metrics) countUnhandled(ctx *fasthttp.RequestCtx) {
+	switch {
+	case !isBlob(ctx.Path()):
+	case ctx.IsGet(), ctx.IsHead():
+		m.get.count(ctx)
+	case ctx.IsPut(), ctx.IsPost():
+		m.put.count(ctx)
+	case ctx.IsDelete():
+		m.delete.count(ctx)
+	}
+}
+
 var (
 	requestsDesc = prometheus.NewDesc("weed_volume_requests_total",
 		"Requests answered, by operation and class of status.", []string{"operation", "class"}, nil)
@@ -71,7 +84,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	for name, c := range map[string]*requestCounter{"get": &m.get, "put": &m.put, "delete": &m.delete} {
 		for class := range c.byClass {
-			if n := c.byClass[class].Load(); n > 0 {
+			if n := c.byClass[class].Load(); n > 0 || class == 5 { // rate() misses the first errors of a series that begins with them
 				ch <- prometheus.MustNewConstMetric(requestsDesc, prometheus.CounterValue, float64(n),
 					name, strconv.Itoa(class)+"xx")
 			}

@@ -112,13 +112,17 @@ func (s *scrubber) isDamaged(id blob.VolumeID) bool {
 	return s.volumes[id] != nil && len(s.volumes[id].damaged) > 0
 }
 
-// noteDamaged remembers where a read has failed, until the next pass.
-func (s *scrubber) noteDamaged(id blob.VolumeID, offset int64) {
+// noteDamaged remembers where a read has failed, until the next pass. It reports whether that place is new.
+func (s *scrubber) noteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if state := s.state(id); len(state.damaged) == 0 {
-		state.damaged = []wire.DamagedRange{{Offset: offset, Reason: "a read has failed here"}}
+	state := s.state(id)
+	covers := func(d wire.DamagedRange) bool { return d.Offset <= offset && offset < d.Offset+max(d.Length, 1) }
+	if len(state.damaged) >= maxDamagedListed || slices.ContainsFunc(state.damaged, covers) {
+		return false
 	}
+	state.damaged = append(slices.Clip(state.damaged), wire.DamagedRange{Offset: offset, Reason: "a read has failed here"})
+	return true
 }
 
 // run scrubs until ctx ends.

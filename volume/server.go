@@ -142,6 +142,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
 		MaxBodyBytes: s.cfg.FileSizeLimitBytes + formOverheadBytes,
 		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access, Changes: changes, Registry: s.cfg.Registry,
+		Unhandled: s.metrics.countUnhandled,
 	})
 	ctx, s.beat.end = context.WithCancel(ctx)
 	defer s.beat.end()

@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus. See whether it runs."
       - alert: WeedNoLeader
-        expr: max(weed_master_leading) == 0
+        expr: absent(weed_master_leading == 1) # also when no master answers
         for: 30s
         labels: {severity: critical}
         annotations:

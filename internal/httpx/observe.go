@@ -48,7 +48,7 @@ type observer struct {
 
 func newObserver(server string, registry *prometheus.Registry) *observer {
 	all := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "weed_request_seconds", ConstLabels: prometheus.Labels{"server": server},
-		Help: "Time from the head of a request to the beginning of its answer.", Buckets: prometheus.ExponentialBuckets(125e-6, 2, 18)}, []string{"kind"})
+		Help: "Time from the first byte of a request to the beginning of its response.", Buckets: prometheus.ExponentialBuckets(125e-6, 2, 18)}, []string{"kind"})
 	if registry != nil {
 		registry.Unregister(all) // a volume server that gets another name serves a second time
 		registry.MustRegister(all)

@@ -3,6 +3,7 @@ package httpx
 import (
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -60,10 +61,15 @@ func TestRequestsAreTimed(t *testing.T) {
 			if name == "the body never begins" {
 				cfg.IdleTimeout = 10 * delay
 			}
+			var unhandled atomic.Int32
+			cfg.Unhandled = func(ctx *fasthttp.RequestCtx) { unhandled.Add(int32(ctx.Response.StatusCode())) }
 			c := dial(t, start(t, cfg).addr)
 			sent := time.Now()
 			c.send(request).read("GET")
 			waited := time.Since(sent)
+			if want := map[string]int32{"panicked": 500, "the body never begins": 408}[name]; unhandled.Load() != want {
+				t.Errorf("Unhandled got %d, want %d", unhandled.Load(), want)
+			}
 			families, err := registry.Gather()
 			if err != nil {
 				t.Fatal(err)

@@ -23,6 +23,8 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	defer s.recovered(ctx)
 	if s.refuse(ctx) == 0 && !s.cfg.Guard.preflight(ctx) {
 		s.cfg.Handler(ctx)
+	} else {
+		s.cfg.Unhandled(ctx)
 	}
 	s.cfg.Guard.share(ctx)
 	s.audit(ctx)
@@ -103,7 +105,9 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 // mayContinue answers the request, or returns true.
 func (s *Server) mayContinue(ctx *fasthttp.RequestCtx) (may bool) {
 	defer s.recovered(ctx)
-	if s.refuse(ctx) == 0 && (s.cfg.Expect == nil || s.cfg.Expect(ctx)) {
+	if s.refuse(ctx) != 0 {
+		s.cfg.Unhandled(ctx)
+	} else if s.cfg.Expect == nil || s.cfg.Expect(ctx) {
 		return true
 	}
 	s.cfg.Guard.share(ctx)
@@ -122,6 +126,7 @@ func (s *Server) panicked(ctx *fasthttp.RequestCtx, r any) {
 	}
 	ctx.SetConnectionClose()
 	s.cfg.Refuse(ctx, fasthttp.StatusInternalServerError, "the server failed on this request: see its log")
+	s.cfg.Unhandled(ctx)
 }
 
 // EndedEarlyText is what a client is told whose request ends before the handler can be called: that waits for the body's first byte.
@@ -156,6 +161,7 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 	}
 	ctx.Response.SkipBody = ctx.IsHead()
 	s.cfg.Refuse(ctx, status, text)
+	s.cfg.Unhandled(ctx)
 	s.observe(ctx)
 }
 

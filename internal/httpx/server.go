@@ -64,6 +64,9 @@ type Config struct {
 	Raft func(net.Conn)
 	// Access says who may send a request if there is a secret; nil = AccessSecret for all. An error refuses it, and says why.
 	Access func(ctx *fasthttp.RequestCtx) (Access, error)
+	// Unhandled gets each response that this package has made in place of Handler and Expect, also after a panic, so that the
+	// server can count it. Default: nothing is done.
+	Unhandled func(ctx *fasthttp.RequestCtx)
 	// Refuse answers what this package refuses by itself, such as a malformed request line. Default: Error, which is JSON.
 	Refuse   func(ctx *fasthttp.RequestCtx, status int, text string)
 	Guard    *Guard               // nil = everyone may write
@@ -108,6 +111,9 @@ func New(cfg Config) *Server {
 	}
 	if cfg.Changes == nil {
 		cfg.Changes = func(ctx *fasthttp.RequestCtx) bool { return !IsRead(ctx) }
+	}
+	if cfg.Unhandled == nil {
+		cfg.Unhandled = func(*fasthttp.RequestCtx) {}
 	}
 	if cfg.Refuse == nil {
 		cfg.Refuse = Error

@@ -129,4 +129,7 @@ func TestMonitoring(t *testing.T) {
 	if fire("WeedMasterMissing", "WeedNoLeader"); len(untried) > 0 {
 		t.Errorf("no fault for %v", untried)
 	}
+	c.Masters[2].Kill()
+	WaitFor(t, "no master is scraped", func() error { return query("absent(weed_master_leading)") })
+	WaitFor(t, "the rule holds without any master", func() error { return query(namesIn(rules, `WeedNoLeader\s+expr: (.*)`)[0]) })
 }
