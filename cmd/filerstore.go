@@ -171,8 +171,14 @@ func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.S
 	if err = checkForeignTree(f.dir); err != nil {
 		return nil, false, err
 	}
-	s, err = bolt.Open(f.dir, opts)
-	return s, true, err
+	embedded, err := bolt.Open(f.dir, opts)
+	if err != nil {
+		return nil, false, err
+	}
+	if err := embedded.Damage(); err != nil {
+		log.Error(filerstore.DamageAdvice, "error", err)
+	}
+	return embedded, true, nil
 }
 
 // checkForeignTree refuses to begin an empty tree where a filer of SeaweedFS has one: its users would miss all their files.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -121,7 +122,7 @@ func (f *Filer) serveConf(r *call) {
 	if now.Rules == nil {
 		now.Rules = []rule{}
 	}
-	now.Warnings = append(warnings, f.idleRules(r.ctx, &now)...)
+	now.Warnings = slices.Concat(warnings, f.idleRules(r.ctx, &now))
 	httpx.JSON(r.http, http.StatusOK, &now)
 }
 

@@ -58,7 +58,7 @@ func (f *Filer) effectOf(ctx context.Context, one rule) error {
 	}
 	switch ttl, _ := blob.ParseTTL(one.TTL); {
 	case err != nil:
-		return fmt.Errorf("the rule for %.100q has %w: no path begins so (%v)", one.Prefix, errNoEffect, err) //nolint:errorlint // only the text
+		return fmt.Errorf("the rule for %.100q has %w: no path begins so (%v)", one.Prefix, errNoEffect, err)
 	case isReserved(path):
 		return fmt.Errorf("the rule for %.100q has %w: the path is the filer's own", one.Prefix, errNoEffect)
 	case inBuckets && !ttl.IsZero():
@@ -105,8 +105,7 @@ func (f *Filer) surprises(old, now *rules) (warnings []string) {
 		if before == one {
 			continue
 		}
-		if ttl, _ := blob.ParseTTL(one.TTL); !ttl.IsZero() && noBuckets == nil && len(one.Prefix) < len(bucketsDir) &&
-			strings.HasPrefix(string(bucketsDir), one.Prefix) {
+		if ttl, _ := blob.ParseTTL(one.TTL); !ttl.IsZero() && noBuckets == nil && now.of(bucketsDir) == one {
 			warnings = append(warnings, fmt.Sprintf("the ttl for %s is for files only: S3 objects below %s/ do not expire", one.Prefix, bucketsDir))
 		}
 		if strings.ContainsAny(one.Prefix, "*?") {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -56,8 +57,8 @@ func (f *file) inspect(do func(*snapshot) error) error {
 	return f.guard(func() error { return do(s) })
 }
 
-// checkPages reads all pages until the deadline, and checks that each is either in use or free. Nothing may write meanwhile.
-func (s *snapshot) checkPages(deadline time.Time) error {
+// checkPages reads all pages until ctx ends, and checks that each is either in use or free. Nothing may write meanwhile.
+func (s *snapshot) checkPages(ctx context.Context) error {
 	pages := s.pages()
 	used := map[uint64]bool{0: true, 1: true}
 	note := func(p *treePage) {
@@ -77,13 +78,13 @@ func (s *snapshot) checkPages(deadline time.Time) error {
 			return err
 		}
 		note(root)
-		c, late := newTreeCursor(pages, root), false
-		c.visit = func(p *treePage) { note(p); late = time.Now().After(deadline) }
-		for c.seek(""); c.key != nil && !late; {
+		c := newTreeCursor(pages, root)
+		c.visit = note
+		for c.seek(""); c.key != nil && ctx.Err() == nil; {
 			c.next()
 		}
-		if c.err != nil || late {
-			return c.err
+		if err := cmp.Or(c.err, ctx.Err()); err != nil {
+			return err
 		}
 	}
 	if tables.err != nil {
@@ -115,7 +116,7 @@ func (s *snapshot) checkRow(b bucket, key, value []byte) error {
 	ok := true
 	switch b {
 	case treeBucket:
-		ok = s.isOwned(key, value) && !bytes.ContainsAny(key[8:], "/\x00")
+		ok = s.isOwned(key, value) && !bytes.ContainsAny(key[8:], "/\x00") && binary.BigEndian.Uint64(key) != s.db.orphan.Load()
 	case s3Rows:
 		if ok = s.isOwned(key, value) && store.Set(key[8]) >= store.Objects && store.Set(key[8]) <= store.Parts; ok {
 			var err error
@@ -194,18 +195,42 @@ func (s *Store) Check(ctx context.Context) error {
 	if err := s.db.knownDamage(); err != nil {
 		return err
 	}
-	var dirs directories
-	err := s.db.inspect(dirs.begin)
-	for b := bucket(0); b < buckets && err == nil; b++ {
-		err = s.checkBucket(ctx, b, &dirs)
-	}
-	if err == nil {
-		err = s.db.inspect(dirs.findOrphan)
+	err := s.checkTree(ctx)
+	for b := treeBucket + 1; b < buckets && err == nil; b++ {
+		err = s.checkBucket(ctx, b, func(_, _ []byte) {})
 	}
 	return closedOr(err)
 }
 
-func (s *Store) checkBucket(ctx context.Context, b bucket, dirs *directories) (err error) {
+// Damage returns the first damage that the store has found in its file, or nil.
+func (s *Store) Damage() error { return s.db.knownDamage() }
+
+// checkAtStart checks as much as it can in a short time. The file remembers damage, and what is sound is still served.
+func (s *Store) checkAtStart() error {
+	ctx, cancel := context.WithTimeout(context.Background(), startCheckTime)
+	defer cancel()
+	err := s.db.inspect(func(snap *snapshot) error { return snap.checkPages(ctx) })
+	if err == nil {
+		err = s.checkTree(ctx)
+	}
+	if errors.Is(err, store.ErrDamaged) || errors.Is(err, context.DeadlineExceeded) {
+		return nil
+	}
+	return err
+}
+
+func (s *Store) checkTree(ctx context.Context) error {
+	var dirs directories
+	if err := s.db.inspect(dirs.begin); err != nil {
+		return err
+	}
+	if err := s.checkBucket(ctx, treeBucket, dirs.note); err != nil {
+		return err
+	}
+	return s.db.inspect(dirs.findOrphan)
+}
+
+func (s *Store) checkBucket(ctx context.Context, b bucket, visit func(key, value []byte)) (err error) {
 	for from, more := "", true; more && err == nil; err = cmp.Or(err, ctx.Err()) {
 		err = s.db.inspect(func(snap *snapshot) error {
 			c := snap.walk(b)
@@ -214,9 +239,7 @@ func (s *Store) checkBucket(ctx context.Context, b bucket, dirs *directories) (e
 				if err := snap.checkRow(b, c.key, c.value); err != nil {
 					return err
 				}
-				if b == treeBucket {
-					dirs.note(c.key, c.value)
-				}
+				visit(c.key, c.value)
 				c.next()
 			}
 			from, more = string(c.key), c.key != nil
@@ -267,6 +290,7 @@ func (d *directories) findOrphan(s *snapshot) error {
 			return err
 		}
 		if bytes.HasPrefix(rows.key, prefix) && !bytes.Equal(removed.key, prefix) {
+			s.db.orphan.Store(id) // the listing that has lost this row is next to it, and fails from now on
 			return s.stray(treeBucket, rows.key)
 		}
 	}

@@ -27,6 +27,7 @@ type file struct {
 	pageBytes uint64
 
 	damage    atomic.Pointer[error] // the first that was found
+	orphan    atomic.Uint64         // the id of a directory that has rows but does not exist; 0 if none is known
 	misplaced error                 // damage that no walk can find; set before the store opens
 
 	mu      sync.Mutex

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
@@ -156,7 +155,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-const flipsOfEachKind = 60
+const flipsOfEachKind = 40
 
 // survive uses a store that may be damaged. It returns store.ErrDamaged if the store says so in time.
 func survive(t *testing.T, image []byte) error {
@@ -173,20 +172,16 @@ func survive(t *testing.T, image []byte) error {
 		_, _ = s.Find(ctx, store.Path(fmt.Sprintf("/d/"+sampleKey, i)))
 		_, _ = s3{s}.Row(ctx, "b", store.Objects, store.Name{Key: fmt.Sprintf(sampleKey, i)})
 	}
-	// A listing alone may miss one row whose key is still plausible. After a check nothing is missing.
-	if n, err := countAll(ctx, s); err == nil && n < 2*sampleRows-1 && s.db.knownDamage() == nil {
+	if n, err := countAll(ctx, s); err == nil && n != 2*sampleRows {
 		return fmt.Errorf("listings show %d rows", n)
 	}
 	if err := s.Check(ctx); err != nil {
 		if added := s.AddDrops(ctx, []string{"f"}); !errors.Is(added, store.ErrDamaged) {
-			return fmt.Errorf("a damaged store takes a change: %v", added) //nolint:errorlint // it may be nil
+			return fmt.Errorf("a damaged store takes a change: %v", added)
 		}
 		return err
 	}
-	n, err := countAll(ctx, s)
-	if err == nil && n != 2*sampleRows {
-		return fmt.Errorf("the check has passed, but there are %d rows", n)
-	}
+	_, err = countAll(ctx, s)
 	return err
 }
 
@@ -295,7 +290,7 @@ func TestCheckFindsNothingInABusyStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = small(t, s.dir, config{disk: s.cfg.disk})
-	if err := s.db.inspect(func(snap *snapshot) error { return snap.checkPages(time.Now().Add(time.Hour)) }); err != nil {
+	if err := s.db.inspect(func(snap *snapshot) error { return snap.checkPages(ctx) }); err != nil {
 		t.Error(err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -18,11 +17,6 @@ import (
 // prepare checks the file and completes a new or older one. It returns the number of the last transaction that is in the file, and
 // the salt of the logs. A complete file is not written to, so it opens on a full disk.
 func (s *Store) prepare() (done, salt uint64, err error) {
-	// The file remembers damage. What is sound is still served.
-	err = s.db.inspect(func(snap *snapshot) error { return snap.checkPages(time.Now().Add(startCheckTime)) })
-	if err != nil && !errors.Is(err, store.ErrDamaged) {
-		return 0, 0, err
-	}
 	var meta map[string]uint64
 	err = s.db.inspect(func(snap *snapshot) (err error) { meta, err = snap.readMeta(); return err })
 	if err != nil {
@@ -30,15 +24,12 @@ func (s *Store) prepare() (done, salt uint64, err error) {
 	}
 	if found := meta[string(formatKey)]; found == format || found == formatS3 {
 		s.raised = found == formatS3
-		return meta[string(doneKey)], meta[string(saltKey)], nil
-	}
-	if err := s.db.knownDamage(); err != nil {
-		return 0, 0, err
+		return meta[string(doneKey)], meta[string(saltKey)], s.checkAtStart()
 	}
 	if err = s.db.Update(func(tx *bbolt.Tx) (err error) { done, salt, err = prepare(tx); return err }); err != nil {
 		return 0, 0, fmt.Errorf("prepare %s: %w", s.db.path, err)
 	}
-	return done, salt, nil
+	return done, salt, s.checkAtStart()
 }
 
 // readMeta returns the numbers of the bucket meta, or nil if the file lacks a bucket or the salt. An unknown name is damage: the
