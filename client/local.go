@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"weed/internal/blob"
+	"weed/internal/zerocopy"
 )
 
 // Local is a volume server in the process of the client, which needs no connection to it: see Config.Local. Where it
@@ -90,7 +91,7 @@ func (d *Download) readLocal(p []byte) (int, error) {
 // relayLocal is Relay for such a blob. The system copies from a file by itself (sendfile).
 func (d *Download) relayLocal(to *net.TCPConn, n int64) (int64, error) {
 	n = min(n, d.left)
-	sent, err := to.ReadFrom(&io.LimitedReader{R: d.local, N: n})
+	sent, err := zerocopy.Send(to, &io.LimitedReader{R: d.local, N: n})
 	d.left -= sent
 	switch {
 	case err == nil && d.left == 0:

@@ -7,6 +7,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"weed/internal/zerocopy"
 )
 
 // relayBytes pass through memory where a relay can't do without.
@@ -42,7 +44,7 @@ func (d *Download) Relay(to *net.TCPConn, n int64) (int64, error) {
 		return 0, d.fail(err)
 	}
 	n = min(n, d.left)
-	sent, err := to.ReadFrom(&io.LimitedReader{R: from, N: n})
+	sent, err := zerocopy.Send(to, &io.LimitedReader{R: from, N: n})
 	d.left -= sent
 	switch {
 	case d.left == 0 && err == nil:

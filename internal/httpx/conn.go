@@ -14,6 +14,7 @@ import (
 
 	"weed/internal/tcpwatch"
 	"weed/internal/trust"
+	"weed/internal/zerocopy"
 )
 
 // phase is what a read on a connection waits for.
@@ -272,7 +273,7 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	}
 	c.out.Begin()
 	defer c.out.End()
-	return c.TCPConn.ReadFrom(lr)
+	return zerocopy.Send(c.TCPConn, lr)
 }
 
 // A Relay is a body that sends itself, past the memory of this process as far as the system can.

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package zerocopy
+
+func probe() bool { return true }
