@@ -82,17 +82,19 @@ packages: $(NFPM) ## build deb, rpm, tar and container image for amd64 and arm64
 $(NFPM):
 	GOBIN=$(dir $(NFPM)) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 
-# The last release, from which the packages upgrade. Without the history: make packages-test RELEASED=/path/to/its/weed
-RELEASE := d0622e626747f65da7611ae758602b6e6a60d8d3
-RELEASE_BUILD := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/weed-$(RELEASE)/weed
-RELEASED ?= $(if $(wildcard $(RELEASE_BUILD))$(shell git rev-parse -q --verify '$(RELEASE)^{commit}' 2>/dev/null),$(RELEASE_BUILD))
+# The releases from which the packages upgrade. Without the history: make packages-test RELEASED=/path/to/its/weed
+RELEASE_BUILDS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/weed-%/weed
+release_build = $(subst %,$1,$(RELEASE_BUILDS))
+release = $(if $(wildcard $(release_build))$(shell git rev-parse -q --verify '$1^{commit}' 2>/dev/null),$(release_build))
+RELEASED ?= $(call release,6260e50f23031d883936943a80a88f4e30648866)
+FIRST_RELEASED ?= $(call release,d0622e626747f65da7611ae758602b6e6a60d8d3)
 
 .PHONY: packages-test
-packages-test: packages $(RELEASED) ## try the deb in a bare Debian, the upgrade from the last release, the image and the compose file; needs root, mmdebstrap, jq and python3-yaml
-	deploy/test.sh dist $(RELEASED)
+packages-test: packages $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
+	deploy/test.sh dist "$(RELEASED)" "$(FIRST_RELEASED)"
 
-$(RELEASE_BUILD):
-	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE) | tar -C "$$source" -x; \
+$(RELEASE_BUILDS):
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -C "$$source" -x; \
 	$(GO) build -C "$$source" -buildvcs=false -o $@ ./cmd/weed
 
 .PHONY: test

@@ -9,6 +9,8 @@ x-server: &server
     WEED_SECRET: ${WEED_SECRET:?make one with the command secret of the image}
   restart: unless-stopped
   stop_grace_period: 90s # running requests may finish
+  # The image has the same check, but not every container engine reads it from there.
+  healthcheck: {test: [CMD, weed, health], interval: 10s, timeout: 5s, start_period: 1m}
 
 # Servers know each other by name, because a container may get another address at each start.
 services:

@@ -72,7 +72,9 @@ func (o *options) write() error {
 			Volumes:    map[string]struct{}{"/data": {}},
 			Entrypoint: []string{"/usr/bin/weed"},
 			// -readTokens closes all ports with the secret that the first start makes.
-			Cmd:          []string{"server", "-dir=/data", "-filer", "-s3", "-ip.bind=0.0.0.0", "-readTokens"},
+			Cmd: []string{"server", "-dir=/data", "-filer", "-s3", "-ip.bind=0.0.0.0", "-readTokens"},
+			Healthcheck: &v1.HealthConfig{Test: []string{"CMD", "/usr/bin/weed", "health"},
+				Interval: 10 * time.Second, Timeout: 5 * time.Second, StartPeriod: time.Minute, Retries: 3},
 			Env:          []string{"PATH=/usr/bin"},
 			ExposedPorts: map[string]struct{}{"8333/tcp": {}, "8888/tcp": {}, "9333/tcp": {}},
 			Labels:       map[string]string{"org.opencontainers.image.version": o.version, "org.opencontainers.image.licenses": "Apache-2.0"},

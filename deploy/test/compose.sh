@@ -4,7 +4,7 @@
 . "${0%/*}/lib.sh"
 
 image=$root user=$(jq -r .config.User "$2") entrypoint=$(jq -r '.config.Entrypoint[]' "$2")
-compose=$(/usr/bin/python3 -c 'import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)' <"${0%/*}/../compose.yaml")
+compose=$(yaml_to_json <"${0%/*}/../compose.yaml")
 ask() { jq -er "$@" <<<"$compose"; }
 ask '[.services[].volumes[]] | sort == unique' >/dev/null || fail "services share a volume"
 secret=$(run "$entrypoint" secret) starts=0
@@ -48,6 +48,11 @@ put() {
 
 services=$(ask '.services | keys[]')
 for service in $services; do up "$service"; done
+for service in $services; do
+	mapfile -t check < <(ask ".services.$service.healthcheck.test" | health_command)
+	root=$scratch/$service await health "$service" "${check[@]}"
+	[[ $said == *" at $service:"* ]] || fail "the health check of $service has checked something else: $said"
+done
 for published in $(ask '.services | to_entries[] | "\(.key):\(.value.ports[]?)"'); do
 	at=${addresses[${published%%:*}]}:${published##*:}
 	await http "$at/readyz"

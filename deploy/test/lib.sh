@@ -8,7 +8,10 @@ declare -A pids
 
 finish() {
 	local status=$?
-	kill -KILL "${pids[@]}" 2>/dev/null || true
+	for name in "${!pids[@]}"; do
+		kill -KILL "${pids[$name]}" 2>/dev/null || true
+		wait "${pids[$name]}" 2>/dev/null || (($? != 128 + 31)) || echo "$name made a system call that the unit does not allow" >&2
+	done
 	wait 2>/dev/null
 	((status == 0)) || tail -n 12 "$scratch"/logs/* >&2 || true
 	rm -rf "$scratch"
@@ -34,7 +37,7 @@ stop() {
 	local pid=${pids[$1]}
 	unset "pids[$1]"
 	kill "$pid"
-	wait "$pid" || fail "$1 did not end in order"
+	wait "$pid" || fail "$1 did not end in order: exit code $?"
 }
 
 crash() {
@@ -43,14 +46,29 @@ crash() {
 	unset "pids[$1]"
 }
 
-# start_unit ROLE starts the command of weed@ROLE, with the flags of its file.
+# start_unit ROLE starts the command of weed@ROLE, with the flags of its file and under its system call filter.
 start_unit() {
 	local command WEED_FLAGS
 	. "$root/etc/weed/$1.conf"
 	command=$(sed -n "s/%i/$1/; s/^ExecStart=//p" "$root/usr/lib/systemd/system/weed@.service")
 	# shellcheck disable=SC2086 # systemd splits it at spaces as well
-	start "$1" ${command/\$WEED_FLAGS/$WEED_FLAGS}
+	env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" unshare --mount-proc="$root/proc" \
+		/usr/bin/python3 "${0%/*}/sandbox.py" "$root" ${command/\$WEED_FLAGS/$WEED_FLAGS} &>>"$scratch/logs/$1" &
+	pids[$1]=$!
 }
+
+# health NAME COMMAND... runs the command as in the container of a server: /proc shows that process and no other.
+health() {
+	mkdir -p "$root/proc/1"
+	# shellcheck disable=SC2016 # for the inner shell
+	unshare --mount sh -c 'mount --bind "$1" "$2" && shift 2 && exec "$@"' sh "/proc/${pids[$1]}" "$root/proc/1" \
+		env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" chroot --userspec="$user:$user" "$root" "${@:2}"
+}
+
+# health_command turns the test of a health check, in JSON, into the words of its command. Any other form than CMD needs a shell.
+health_command() { jq -r 'if .[0] == "CMD" then .[1:][] else error("the image has no shell") end'; }
+
+yaml_to_json() { /usr/bin/python3 -c 'import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)'; }
 
 # await COMMAND... repeats it until it succeeds, for a minute at most, and leaves its output in $said.
 await() {

@@ -1,9 +1,9 @@
-# A cluster of the last release, /opt/weed, gets the installed one server by server, in the order of docs/operate.md. Then it goes
+# A cluster of an earlier release gets the installed one server by server, in the order of docs/operate.md. Then it goes
 # back. After each step it takes writes, and has all earlier ones.
-# Usage: rolling.sh ROOT
+# Usage: rolling.sh ROOT OLD_BINARY
 . "${0%/*}/lib.sh"
 
-masters=127.0.0.1:9333,127.0.0.1:9334,127.0.0.1:9335
+old=$2 masters=127.0.0.1:9333,127.0.0.1:9334,127.0.0.1:9335
 declare -A flags=([master]="-peers=$masters -defaultReplication=001" [volume]="-mserver=$masters" [filer]="-master=$masters")
 servers=(master:{9333..9335} volume:{8081,8082} filer:8888)
 
@@ -25,8 +25,8 @@ replace() {
 }
 
 step=0
-for server in "${servers[@]}"; do launch /opt/weed "$server"; done
+for server in "${servers[@]}"; do launch "$old" "$server"; done
 store first
 for server in "${servers[@]}"; do replace /usr/bin/weed "$server"; done
 # The same order again, so that old masters meet new volume servers, too: a package upgrades all servers of a machine.
-for server in "${servers[@]}"; do replace /opt/weed "$server"; done
+for server in "${servers[@]}"; do replace "$old" "$server"; done

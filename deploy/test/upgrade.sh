@@ -1,9 +1,9 @@
-# The package takes over a store of the last release, /opt/weed, and gives it back: what docs/operate.md says of both.
+# The package takes over a store of the release d0622e6, and gives it back: what docs/operate.md says of both.
 # Usage: upgrade.sh ROOT
 . "${0%/*}/lib.sh"
 
 data=/var/lib/weed
-old() { start server /opt/weed server -dir=$data -filer; }
+old() { start server /opt/weed-d0622e6 server -dir=$data -filer; }
 new() { start server weed server -dir=$data -filer "$@"; }
 
 # Each open counts a transaction in raft.db, so that file is judged by what the new release finds in it afterwards.
@@ -18,7 +18,7 @@ vacuum_below() { http "$master/vol/vacuum?garbageThreshold=0.000000001" && (($(s
 refuses() {
 	local before output status=0
 	before=$(checksums)
-	output=$(run timeout 20 /opt/weed "${@:2}" 2>&1) || status=$?
+	output=$(run timeout 20 /opt/weed-d0622e6 "${@:2}" 2>&1) || status=$?
 	[[ $status == 1 && $output == *"$1"* ]] || fail "the old release has not refused '${*:2}' (exit code $status): $output"
 	diff <(echo "$before") <(checksums) || fail "the old release has changed what it refuses"
 }
