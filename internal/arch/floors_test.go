@@ -36,7 +36,7 @@ var floors = []floor{
 
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
-	{packages: "raftstore/...", may: []string{"raftstore/..."}},
+	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/reserve", "internal/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},

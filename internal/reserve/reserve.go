@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	stepBytes = 64 << 10
+	stepBytes = 16 << 10
 	// diskShare bounds a reserve to one part in so many of its disk.
 	diskShare = 32
 	// marginBytes stay free after a refill: other servers on the disk need them to free more.
@@ -40,7 +40,7 @@ type File struct {
 func New(disk vfs.FS, name string, want int64) *File {
 	r := &File{disk: disk, name: name, want: want}
 	if u, err := disk.Usage(path.Dir(name)); err == nil {
-		r.want = min(want, max(int64(u.TotalBytes/diskShare), stepBytes))
+		r.want = min(want, int64(u.TotalBytes/diskShare))
 	}
 	if info, err := disk.Stat(name); err == nil {
 		r.size = info.Size()

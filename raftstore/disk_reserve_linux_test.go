@@ -1,0 +1,45 @@
+package raftstore
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+// TestStartsOnFullDisk: commands have filled the disk, and several starts still store their term and their first entry.
+func TestStartsOnFullDisk(t *testing.T) {
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16m"); err != nil {
+		t.Skipf("a small disk can't be mounted here (root is needed): %v", err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	index := uint64(0)
+	for start := range uint64(6) {
+		d, err := openDisk(dir, new(journal), hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(start, err)
+		}
+		index++
+		err = errors.Join(d.bolt.SetUint64([]byte("CurrentTerm"), start), d.bolt.StoreLog(&raft.Log{Index: index, Type: raft.LogNoop, Data: make([]byte, 1000)}))
+		if err != nil {
+			t.Fatal(start, err)
+		}
+		if start == 0 {
+			_ = os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 16<<20), 0o600) // as much as fits
+		}
+		for ; err == nil; index++ {
+			err = d.bolt.StoreLog(&raft.Log{Index: index + 1, Type: raft.LogCommand, Data: make([]byte, 1000)})
+		}
+		if index--; !errors.Is(err, syscall.ENOSPC) {
+			t.Fatal(start, err)
+		}
+		if err := d.close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
