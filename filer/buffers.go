@@ -66,7 +66,23 @@ func (p *buffers) share(ctx context.Context, want int64) ([]byte, error) {
 	if n < want {
 		p.shortages.Add(1)
 	}
+	if p.crowded(0) {
+		n = p.reusable(n)
+	}
 	return p.get(ctx, int(n))
+}
+
+// reusable returns n, or the size of a somewhat smaller spare buffer if a new one would push spare ones out. Under load the sizes change all
+// the time, and that garbage would double the memory of the process.
+func (p *buffers) reusable(n int64) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for size := n; size >= n/4 && size >= windowBytes && p.allocated+n > p.total+p.total/4; size /= 2 {
+		if len(p.spare[int(size)]) > 0 {
+			return size
+		}
+	}
+	return n
 }
 
 // fair returns how much of want an upload gets now: at most half of the free memory, but no less than a window. So some memory is

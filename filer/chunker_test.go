@@ -104,3 +104,27 @@ func TestUploadWithoutMemoryIsBusy(t *testing.T) {
 		}
 	})
 }
+
+// Each upload gets half of the free memory at most. In a crowd it takes a smaller spare buffer before memory is allocated in vain.
+func TestSharesOfBuffers(t *testing.T) {
+	const mb = 1 << 20
+	p := newBuffers(16 * mb)
+	var held [][]byte
+	for _, want := range []int{4 * mb, 4 * mb, 4 * mb, 2 * mb, mb} {
+		b, err := p.share(t.Context(), 4*mb)
+		if held = append(held, b); err != nil || len(b) != want {
+			t.Fatalf("buffer %d has %d bytes, want %d; %v", len(held), len(b), want, err)
+		}
+	}
+	p.put(held[3])
+	p.put(held[4])
+	p.put(p.try(3 * mb))
+	p.put(p.try(3 * mb / 2))
+	p.try(2 * mb)
+	p.try(mb)
+	p.put(p.try(mb / 8))
+	p.put(p.try(3 * mb / 8))
+	if b, err := p.share(t.Context(), 4*mb); err != nil || len(b) != mb/8 {
+		t.Errorf("%d bytes, want the spare buffer of %d; %v", len(b), mb/8, err)
+	}
+}

@@ -363,7 +363,7 @@ func (m meter) masters() {
 	m.shows(leader, figures{"master_leading": exactly(1), "master_member_votes": exactly(3), "master_member_missing_seconds": exactly(0)})
 	m.shows(stays, figures{"master_leading": exactly(0)})
 	gone.Kill()
-	missing := `master_member_missing_seconds{master="`+gone.Addr+`"}`
+	missing := `master_member_missing_seconds{master="` + gone.Addr + `"}`
 	m.shows(leader, figures{missing: {2, Patience.Seconds()}, `master_member_missing_seconds{master="` + stays.Addr + `"}`: exactly(0)})
 	if got, most := m.read(leader, missing), time.Since(began).Seconds(); got > most {
 		m.Errorf("missing for %g s, want %g at most", got, most)
