@@ -270,7 +270,7 @@ func FuzzRequest(f *testing.F) {
 			return // would have to reach a volume server
 		}
 		ctx := request(method, uri)
-		m.route(ctx)
+		m.api.Route(ctx)
 		body, status := ctx.Response.Body(), ctx.Response.StatusCode()
 		if status < 200 || status >= 500 && status != 503 && status != 500 || status >= 400 && !json.Valid(body) {
 			t.Fatalf("%s %q: %d %q", method, uri, status, body)

@@ -3,6 +3,7 @@ package master
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weed/master/internal/leadership"
 	"weed/raftstore"
 )
 
@@ -24,7 +25,7 @@ func (a attendance) Describe(to chan<- *prometheus.Desc) {
 
 // Collect sends the metrics of each master.
 func (a attendance) Collect(to chan<- prometheus.Metric) {
-	for _, m := range reportMembers(a.store) {
+	for _, m := range leadership.ReportMembers(a.store) {
 		votes := 0.0
 		if m.Voter {
 			votes = 1

@@ -2,7 +2,6 @@ package master
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,7 +11,9 @@ import (
 	"weed/internal/blob"
 	"weed/internal/clusterid"
 	"weed/internal/wire"
-	"weed/master/state"
+	"weed/master/internal/reconcile"
+	"weed/master/internal/recovery"
+	"weed/master/internal/term"
 )
 
 // A master that has lost its records waits for the servers that others remember, over its own restarts, and says so. It takes
@@ -42,10 +43,10 @@ func TestAwaitedServers(t *testing.T) {
 	f.get("/1,01637037d6").want(t, 503, "server.giveup")
 	f.stop()
 	f.run()
-	a.hb.Memory.Cluster = f.m.clusterID().String() // of this master, which has it on record
+	a.hb.Memory.Cluster = f.m.node.ClusterID().String() // of this master, which has it on record
 	a.beat(true)
 	f.get("/readyz").want(t, 200, "wait for 2 volume servers")
-	if fid, err := blob.ParseFileID(f.assign("").FID); err != nil || fid.Key < skippedKeys/2 || fid.Volume < skippedVolumes/2 {
+	if fid, err := blob.ParseFileID(f.assign("").FID); err != nil || fid.Key < recovery.SkippedKeys/2 || fid.Volume < recovery.SkippedVolumes/2 {
 		t.Errorf("%v may be what a missing server has, %v", fid, err)
 	}
 
@@ -54,7 +55,7 @@ func TestAwaitedServers(t *testing.T) {
 	f.eventually("a server that has gone again to be waited for", func() bool {
 		return strings.Contains(f.get("/readyz").body, "wait for 3 volume servers")
 	})
-	f.m.term.Load().forgetServers() // as at every pulse
+	f.m.leadership.Latest().Registry.ForgetServers() // as at every pulse
 	f.post("/server/giveup?server="+brief.url).want(t, 200, gone.url)
 
 	b.beat(true)
@@ -66,7 +67,7 @@ func TestAwaitedServers(t *testing.T) {
 	f.post("/server/giveup?server="+a.url).want(t, 409, "nobody waits")
 	f.post("/server/giveup?server=127.0.0.1:1").want(t, 404, "not found")
 	f.post("/server/giveup?server="+gone.url).want(t, 200, `"awaited":[]`)
-	f.pass(unknownPulses*f.cfg.Pulse, a, b)
+	f.pass(reconcile.UnknownPulses*f.cfg.Pulse, a, b)
 	f.eventually("the rest to be the volume", func() bool { a.beat(true); return slices.Contains(f.membersOf(2), a.url) })
 	if r := f.record(2); r.Epoch < 1<<32 {
 		t.Errorf("the epoch may be one of the server that was given up: %+v", r)
@@ -87,7 +88,7 @@ func TestHostileMemory(t *testing.T) {
 	}
 	a.hb.Memory = &wire.Memory{Cluster: "nonsense", Servers: []string{"b:1"}}
 	a.beat(true)
-	if f.m.machine.View().ServerCount() != 1 {
+	if f.m.node.Machine.View().ServerCount() != 1 {
 		t.Error("it has put servers on record")
 	}
 }
@@ -110,45 +111,12 @@ func TestConfigureByMembers(t *testing.T) {
 	}
 }
 
-func TestFellows(t *testing.T) {
-	t.Parallel()
-	m := state.New()
-	put := func(name, dataCenter, rack string) {
-		m.Apply(state.PutServer(state.Server{ID: state.ServerID(name), DataCenter: dataCenter, Rack: rack}).Bytes())
-	}
-	now := time.Unix(1_700_000_000, 0)
-	var f fellows
-	put("s00:1", "dc", "r")
-	first := f.of("s00:1", 0, m.View(), now)
-	if first == nil || len(first.Servers) != 0 || f.of("s00:1", first.Hash, m.View(), now) != nil {
-		t.Fatalf("%+v", first)
-	}
-	for i := range 50 {
-		put(fmt.Sprintf("s%02d:1", i), "dc", "r")
-	}
-	put("s01:1", "", givenUp)
-	put("s02:1", "", "")
-	now = now.Add(time.Second)
-	told := f.of("s00:1", first.Hash, m.View(), now)
-	if told == nil || len(told.Servers) != wire.FellowCount || told.Servers[0] != "s02:1" || told.Servers[wire.FellowCount-1] != "s33:1" {
-		t.Fatalf("%+v", told)
-	}
-	last := f.of("s49:1", 0, m.View(), now)
-	if last == nil || len(last.Servers) != wire.FellowCount || last.Servers[0] != "s00:1" {
-		t.Fatalf("%+v", last)
-	}
-	put("s40:1", "dc2", "r") // far away
-	if again := f.of("s00:1", told.Hash, m.View(), now.Add(time.Second)); again != nil {
-		t.Errorf("it is told again: %+v", again)
-	}
-}
-
 // The first server that reports to a master without records may be as empty as that. Others get the time to report theirs.
 func TestFirstVolumesWaitForReports(t *testing.T) {
 	f := start(t, func(c *Config) { c.Pulse = time.Minute })
 	f.joined("dc1", "r1", 7)
 	f.assign("")
-	if waited := time.Since(f.m.leading().began); waited < firstReportsTime {
+	if waited := time.Since(f.m.leadership.Leading().Term.Lease.Began); waited < term.FirstReportsTime {
 		t.Errorf("volumes were made %v after the start, before servers try again", waited)
 	}
 }

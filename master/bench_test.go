@@ -44,10 +44,10 @@ func TestAssignAllocatesNothing(t *testing.T) {
 	for _, uri := range assignURIs {
 		ctx := request("GET", uri)
 		reset(ctx, uri)
-		m.route(ctx)
+		m.api.Route(ctx)
 		if n := testing.AllocsPerRun(200, func() {
 			reset(ctx, uri)
-			m.route(ctx)
+			m.api.Route(ctx)
 		}); n > 0 || ctx.Response.StatusCode() != 200 {
 			t.Errorf("%s: %v allocations, status %d", uri, n, ctx.Response.StatusCode())
 		}
@@ -62,7 +62,7 @@ func BenchmarkAssign(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				reset(ctx, uri)
-				m.route(ctx)
+				m.api.Route(ctx)
 			}
 			if ctx.Response.StatusCode() != 200 {
 				b.Fatal(string(ctx.Response.Body()))
@@ -80,7 +80,7 @@ func BenchmarkLookup(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				reset(ctx, uri)
-				m.route(ctx)
+				m.api.Route(ctx)
 			}
 			if status := ctx.Response.StatusCode(); status != 200 && status != 301 {
 				b.Fatal(string(ctx.Response.Body()))

@@ -7,6 +7,8 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/reconcile"
+	"weed/master/internal/term"
 	"weed/master/state"
 )
 
@@ -48,7 +50,7 @@ func TestFilesOfOneCopyMovedByHand(t *testing.T) {
 		restart(f)
 		v1.clone(v2)
 		v2.comeBack()
-		f.pass(silencePulses*f.cfg.Pulse, v2) // for a master that has not heard the goodbye of v1
+		f.pass(term.SilencePulses*f.cfg.Pulse, v2) // for a master that has not heard the goodbye of v1
 		for id := range v1.copies() {
 			f.awaits(id, []*volumeServer{v2})
 		}
@@ -196,15 +198,15 @@ func TestWipedMasterKeepsToEpochs(t *testing.T) {
 	if got := f.holdersOf(6); len(got) != 0 {
 		t.Fatal(got)
 	}
-	f.pass(unknownPulses*f.cfg.Pulse, c)
+	f.pass(reconcile.UnknownPulses*f.cfg.Pulse, c)
 	f.awaits(6, []*volumeServer{c})
 	// One of a later epoch comes too late: it is left alone, for somebody to decide.
 	info.CopyEpoch, info.WholeIn = 20, 20
 	b.set(info)
 	b.beat(true)
 	f.pass(3*f.cfg.Pulse, b, c)
-	f.m.term.Load().settleStrays() // also after it was told of the new epoch
-	if r := f.record(6); len(r.Members) != 1 || f.m.term.Load().copies.of(6) != nil {
+	f.m.leadership.Latest().Reconcile.SettleStrays() // also after it was told of the new epoch
+	if r := f.record(6); len(r.Members) != 1 || f.m.leadership.Latest().Repair.Copies.Of(6) != nil {
 		t.Fatalf("%+v", r)
 	}
 }

@@ -235,7 +235,7 @@ func TestCollectionDelete(t *testing.T) {
 	f.get("/dir/lookup?volumeId=1&collection=x").want(t, 404, "not found")
 	b.answers(wire.PathVolumeDelete, 0)
 	f.eventually("the copies that were left to be deleted", func() bool { return a.holds()+b.holds() == others })
-	f.eventually("the records to go", func() bool { return f.m.machine.View().VolumeCount() == others })
+	f.eventually("the records to go", func() bool { return f.m.node.Machine.View().VolumeCount() == others })
 	f.assign("?collection=x&replication=001")
 	f.post("/col/delete?collection=x").want(t, 200, `{}`)
 	if a.holds()+b.holds() != others {

@@ -2,10 +2,8 @@ package master
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"weed/internal/blob"
@@ -80,42 +78,6 @@ func TestConfigureIsACompareAndSwap(t *testing.T) {
 	masters[2].stop()
 	leader.eventually("the masters to have no leader", func() bool { return leader.get("/readyz").status == 503 })
 	leader.configure(wire.VolumeConfig{ID: 1, Epoch: 4, Primary: other, Members: []string{other}}).want(t, 503, "leader")
-}
-
-// What is asked for while an entry of the Raft log is on its way shares the next one.
-func TestConfiguresShareEntries(t *testing.T) {
-	f := start(t, nil)
-	a, b := f.joined("dc1", "r1", 400), f.joined("dc1", "r1", 400)
-	const volumes = 200
-	f.get(fmt.Sprintf("/vol/grow?replication=001&count=%d", volumes)).want(t, 200, fmt.Sprint(`"count":`, volumes))
-	a.beat(true)
-	b.beat(true)
-	term := f.m.term.Load()
-	term.swaps.proposing.Lock() // as while an entry is on its way
-	goOn := sync.OnceFunc(term.swaps.proposing.Unlock)
-	defer goOn()
-	before := f.m.machine.Revision()
-	var wg sync.WaitGroup
-	for id := uint32(1); id <= volumes; id++ {
-		for _, only := range []string{a.url, b.url} { // one of which is late
-			wg.Go(func() {
-				got, err := term.awaitSwap(term.configure(&wire.VolumeConfig{ID: id, Epoch: 2, Primary: only, Members: []string{only}}))
-				if err != nil || got.Epoch != 2 || f.record(blob.VolumeID(id)).Primary != got.Primary {
-					t.Errorf("%+v, %v; on record %+v", got, err, f.record(blob.VolumeID(id)))
-				}
-			})
-		}
-	}
-	f.eventually("all to wait", func() bool {
-		term.swaps.mu.Lock()
-		defer term.swaps.mu.Unlock()
-		return len(term.swaps.waiting) >= volumes // those of the first entry have been taken
-	})
-	goOn()
-	wg.Wait()
-	if entries := f.m.machine.Revision() - before; entries > 3 {
-		t.Fatalf("%d entries for %d changes", entries, volumes)
-	}
 }
 
 func TestGrowthSaysWhoLeads(t *testing.T) {
@@ -193,12 +155,8 @@ func TestWritableInSync(t *testing.T) {
 	}
 	answered := make(chan assigned)
 	go func() { answered <- f.assign("?replication=001") }()
-	term := f.m.term.Load()
-	f.eventually("the request to wait", func() bool {
-		term.growths.mu.Lock()
-		defer term.growths.mu.Unlock()
-		return len(term.growths.open) > 0
-	})
+	lead := f.m.leadership.Latest()
+	f.eventually("the request to wait", func() bool { return lead.Allocate.Growths.Len() > 0 })
 	inSync(b, true)
 	if got := <-answered; !strings.HasPrefix(got.FID, "1,") || a.holds() != 1 {
 		t.Fatalf("%+v, %d volumes", got, a.holds())

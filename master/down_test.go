@@ -52,7 +52,7 @@ func (f *fixture) wantDown(v *volumeServer, volumes int, since time.Time, earlie
 }
 
 func (f *fixture) onRecord(v *volumeServer) bool {
-	_, known := f.m.machine.Server(state.ServerID(v.url))
+	_, known := f.m.node.Machine.Server(state.ServerID(v.url))
 	return known
 }
 

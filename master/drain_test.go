@@ -61,7 +61,7 @@ func TestDrainOutlivesARestart(t *testing.T) {
 	f.post("/server/drain?server="+a.url).want(t, 200, `"draining":true`)
 	f.stop()
 	f.run()
-	if got := f.m.machine.View().Draining(); !slices.Equal(got, []state.ServerID{state.ServerID(a.url)}) {
+	if got := f.m.node.Machine.View().Draining(); !slices.Equal(got, []state.ServerID{state.ServerID(a.url)}) {
 		t.Fatal(got)
 	}
 	a.beat(true)

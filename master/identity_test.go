@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weed/internal/wire"
+	"weed/master/internal/registry"
 )
 
 // twins are two servers of one address: the first has a volume, the second has none.
@@ -116,7 +117,7 @@ func TestTwoServersAndANewLeader(t *testing.T) {
 func TestQuickRestarts(t *testing.T) {
 	f := startTwins(t)
 	f.beat(f.a, true).want(t, 200, "")
-	for range 3 * maxFormer {
+	for range 3 * registry.MaxFormer {
 		before := *f.a
 		f.a.Incarnation, f.a.Sequence = f.a.Incarnation+1, 0
 		f.beat(f.a, true).want(t, 200, "")

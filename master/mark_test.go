@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/internal/wire"
+	"weed/master/internal/httpapi"
 )
 
 // markable makes a volume server carry out marks, which it reports at its next heartbeat. While refused is
@@ -71,7 +72,7 @@ func TestMark(t *testing.T) {
 	}
 	a.beat(true)
 	r := (<-answered).want(t, 200, `{"volumeId":2,"readonly":true,"servers":[`)
-	var m marked
+	var m httpapi.Marked
 	r.into(t, &m)
 	slices.Sort(urls)
 	if slices.Sort(m.Servers); !slices.Equal(m.Servers, urls) || writable() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,28 +15,16 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
-	"weed/internal/outage"
 	"weed/internal/trust"
-	"weed/internal/wire"
-	"weed/master/state"
+	"weed/master/internal/httpapi"
+	"weed/master/internal/leadership"
+	"weed/master/internal/node"
+	"weed/master/internal/submit"
 	"weed/raftstore"
 )
 
 // ErrConfig is the kind of every complaint about a Config.
 var ErrConfig = errors.New("invalid configuration")
-
-// Bounds that no one needs to set.
-const (
-	maxCount        = 1_000_000 // fids in one assign
-	submitBudget    = 256 << 20 // bytes of the bodies of /submit in flight, but for those that are cut into chunks
-	chunkBudget     = 128 << 20 // bytes of such chunks
-	heartbeatLimit  = 64 << 20  // bytes of one heartbeat: more than 100,000 volumes
-	heartbeatBudget = 128 << 20 // bytes of heartbeats in flight
-	formLimit       = 1 << 20   // bytes of a form
-
-	raftTimeout  = 5 * time.Second  // of one proposal
-	orderTimeout = 15 * time.Second // of one order to a volume server
-)
 
 // Config says what a Master is. The zero value of a field means its default.
 type Config struct {
@@ -76,7 +63,7 @@ type Config struct {
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
 	OnLead func(leads bool)
 
-	cut cut // of large files
+	cut httpapi.Cut // of large files
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -110,8 +97,8 @@ func (c Config) withDefaults() (Config, error) {
 	if c.IdleTimeout == 0 {
 		c.IdleTimeout = 30 * time.Second
 	}
-	if c.cut == (cut{}) {
-		c.cut = cut{blobBytes: 64 << 20, chunkBytes: 8 << 20}
+	if c.cut == (httpapi.Cut{}) {
+		c.cut = httpapi.Cut{BlobBytes: 64 << 20, ChunkBytes: 8 << 20}
 	}
 	for _, address := range []string{c.Address, c.Bind} {
 		if _, _, err := net.SplitHostPort(address); err != nil {
@@ -137,34 +124,11 @@ type Deps struct {
 
 // Master is one master server.
 type Master struct {
-	cfg     Config
-	deps    Deps
-	log     *slog.Logger
-	metrics *metrics
-	machine *state.Machine
-	submits *httpx.Budget
-	chunks  *httpx.Budget
-	beats   *httpx.Budget
-	// decoding has room for those that decode a long heartbeat.
-	decoding chan struct{}
-	// troubles are those that requests and pulses meet again and again.
-	troubles *outage.Set
-	client   *client.Client
-	orders   *client.Client // for orders to volume servers
-	// leftovers are what puts have left that were given up.
-	leftovers leftovers
-	// knowledge is which commands the other masters know.
-	knowledge  knowledge
-	lastFronts atomic.Pointer[[]wire.ServerOverview] // see followFronts
-	store      *raftstore.Store                      // from Run on
-	calls      context.Context                       // of calls to volume servers; ends when Run has drained
-
-	cookies    cookies
-	turn       atomic.Uint32              // rotates redirects over the replicas
-	allegiance atomic.Pointer[allegiance] // nil before Run
-	objection  atomic.Pointer[objection]  // to this master's deciding anything
-	term       atomic.Pointer[term]       // nil while this master does not lead or has not caught up
-	filling    atomic.Pointer[term]       // one that is about to be that, and knows enough volumes to assign: see fill
+	cfg        Config
+	deps       Deps
+	node       *node.Node
+	leadership *leadership.Watcher
+	api        *httpapi.Server
 	addr       atomic.Pointer[string]
 }
 
@@ -183,25 +147,17 @@ func New(cfg Config, deps Deps) (*Master, error) {
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}
-	m := &Master{
-		cfg: cfg, deps: deps, log: deps.Logger, machine: state.New(),
-		submits: httpx.NewBudget(submitBudget, 0), chunks: httpx.NewBudget(chunkBudget, 0), beats: httpx.NewBudget(heartbeatBudget, 0),
-		troubles: outage.NewSet(deps.Logger), decoding: make(chan struct{}, 2),
-	}
+	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
+		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold}, deps.Logger, deps.Now)
+	abandoned := submit.NewLeftovers(n)
+	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
+	m.api = httpapi.New(httpapi.Config{DefaultReplication: cfg.DefaultReplication, SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
+		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Cut: cfg.cut}, n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
-	m.metrics, err = newMetrics(deps.Registry, m)
-	if err != nil {
+	if n.Metrics, err = newMetrics(deps.Registry, m.leadership); err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)
 	}
 	return m, nil
-}
-
-// Addr returns the address that Run listens on, "" before it does.
-func (m *Master) Addr() string {
-	if addr := m.addr.Load(); addr != nil {
-		return *addr
-	}
-	return ""
 }
 
 // Run serves until ctx ends, then answers the requests under way, ends what it has started and returns nil.
@@ -215,32 +171,32 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	}
 	addr := ln.Addr().String()
 	m.addr.Store(&addr)
-	mux := httpx.SplitRaft(ln, m.cfg.IdleTimeout, m.cfg.Guard, m.log)
+	mux := httpx.SplitRaft(ln, m.cfg.IdleTimeout, m.cfg.Guard, m.node.Log)
 	defer func() { err = errors.Join(err, mux.Close()) }()
 
 	calls, endCalls := context.WithCancel(context.Background())
 	defer endCalls()
-	m.calls = calls
-	if m.client, err = client.New(client.Config{MaxConnsPerHost: 1024, Trust: m.cfg.Guard.Peers()}); err != nil {
+	m.node.Calls = calls
+	if m.node.Client, err = client.New(client.Config{MaxConnsPerHost: 1024, Trust: m.cfg.Guard.Peers()}); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, m.client.Close()) }()
+	defer func() { err = errors.Join(err, m.node.Client.Close()) }()
 	// A repair gives orders to thousands of servers, few to each: their connections must not stay.
-	if m.orders, err = client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers()}); err != nil {
+	if m.node.Orders, err = client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers()}); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, m.orders.Close()) }()
+	defer func() { err = errors.Join(err, m.node.Orders.Close()) }()
 
-	m.store, err = raftstore.Open(raftstore.Config{
+	m.node.Store, err = raftstore.Open(raftstore.Config{
 		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,
-		Logger:  m.log,
-		Cluster: func() string { return m.clusterID().String() }, Meet: m.meet, Claimed: m.claimed, Admit: m.admit,
-	}, m.machine)
+		Logger:  m.node.Log,
+		Cluster: func() string { return m.node.ClusterID().String() }, Meet: m.node.Lineage.Meet, Claimed: m.node.Lineage.Claimed, Admit: m.node.Lineage.Admit,
+	}, m.node.Machine)
 	if err != nil {
 		return fmt.Errorf("open the master's state in %s: %w", m.cfg.MetaDir, err)
 	}
-	defer func() { err = errors.Join(err, m.store.Close()) }()
-	if err := m.deps.Registry.Register(attendance{m.store}); err != nil {
+	defer func() { err = errors.Join(err, m.node.Store.Close()) }()
+	if err := m.deps.Registry.Register(attendance{m.node.Store}); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 
@@ -248,12 +204,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	followed := make(chan struct{})
 	go func() {
 		defer close(followed)
-		var watch sync.WaitGroup
-		watch.Go(func() { m.followLeader(leading) })
-		watch.Go(func() { m.deleteLeftovers(leading) })
-		watch.Go(func() { m.followFronts(leading) })
-		m.followLeadership(leading)
-		watch.Wait()
+		m.leadership.Run(leading)
 	}()
 	defer func() {
 		stopLeading()
@@ -261,12 +212,18 @@ func (m *Master) Run(ctx context.Context) (err error) {
 		<-followed
 	}()
 
-	m.log.Info("master listens", "address", addr, "advertised", m.cfg.Address, "metaDir", m.cfg.MetaDir)
-	server := httpx.New(withConsole(httpx.Config{
-		Name: "master", Handler: m.route, IdleTimeout: m.cfg.IdleTimeout, MaxConns: m.cfg.MaxConns, Guard: m.cfg.Guard, Logger: m.log,
-		Raft: mux.Offer, Access: accessOf, Changes: changes, Registry: m.deps.Registry,
-	}, m.cfg.Console))
-	return server.Serve(ctx, mux.HTTP())
+	m.node.Log.Info("master listens", "address", addr, "advertised", m.cfg.Address, "metaDir", m.cfg.MetaDir)
+	return httpx.New(m.api.Routes(httpx.Config{
+		Name: "master", IdleTimeout: m.cfg.IdleTimeout, MaxConns: m.cfg.MaxConns, Guard: m.cfg.Guard, Logger: m.node.Log, Raft: mux.Offer, Registry: m.deps.Registry,
+	})).Serve(ctx, mux.HTTP())
+}
+
+// Addr returns the address that Run listens on, "" before it does.
+func (m *Master) Addr() string {
+	if addr := m.addr.Load(); addr != nil {
+		return *addr
+	}
+	return ""
 }
 
 // dialRaft connects to another master's Raft.

@@ -11,14 +11,16 @@ import (
 	"weed/client"
 	"weed/internal/freeport"
 	"weed/internal/httpx"
+	"weed/master/internal/leadership"
+	"weed/master/internal/node"
 )
 
 // members are the masters as one of them reports them, by address.
-func (f *fixture) members() map[string]memberReport {
+func (f *fixture) members() map[string]leadership.MemberReport {
 	f.Helper()
-	var status struct{ Members []memberReport }
+	var status struct{ Members []leadership.MemberReport }
 	f.get("/cluster/status").want(f, 200, "").into(f, &status)
-	byAddress := map[string]memberReport{}
+	byAddress := map[string]leadership.MemberReport{}
 	for _, m := range status.Members {
 		byAddress[m.Address] = m
 	}
@@ -46,7 +48,7 @@ func TestClusterTransferAndRemove(t *testing.T) {
 	// A follower passes it on; parameters may stand in a form.
 	contentType, body := form(map[string][]string{"peer": {heir.cfg.Address}})
 	third.do("POST", "/cluster/transfer", contentType, body).want(t, 200, fmt.Sprintf(`{"leader":"%s"}`, heir.cfg.Address))
-	if heir.m.leading() == nil || leader.m.leading() != nil || third.m.leading() != nil {
+	if heir.m.leadership.Leading() == nil || leader.m.leadership.Leading() != nil || third.m.leadership.Leading() != nil {
 		t.Fatal("the heir is said to lead, and does not, or not alone")
 	}
 	leaderFirst(masters)
@@ -66,7 +68,7 @@ func TestClusterTransferAndRemove(t *testing.T) {
 	// A leader that takes itself out leaves the rest with another.
 	heir.insist("/cluster/remove?peer="+heir.cfg.Address).want(t, 200, fmt.Sprintf(`{"removed":"%s"}`, heir.cfg.Address))
 	last := masters[1]
-	if last.m.leading() == nil {
+	if last.m.leadership.Leading() == nil {
 		t.Fatal("the last master does not lead")
 	}
 	last.post("/cluster/remove?peer="+last.cfg.Address).want(t, 409, "only master")
@@ -107,17 +109,17 @@ func TestHandOverThatFails(t *testing.T) {
 		leader.assign("")
 		follower.assign("")
 	}
-	term := leader.m.term.Load()
-	term.yielding.Store(true)
+	lead := leader.m.leadership.Latest()
+	lead.Term.Lease.Yield()
 	for _, f := range masters[:2] {
 		if r := f.get("/dir/assign").want(t, 503, "leader"); r.header.Get("Retry-After") == "" {
 			t.Error("no Retry-After")
 		}
 	}
-	if _, err := term.handOver(t.Context(), ""); !errors.Is(err, errNoLeader) {
+	if _, err := leader.m.leadership.HandOver(t.Context(), lead, ""); !errors.Is(err, node.ErrNoLeader) {
 		t.Error("handed over twice at a time:", err)
 	}
-	term.yielding.Store(false)
+	lead.Term.Lease.Resume()
 	leader.assign("")
 	if v.made() != 7 {
 		t.Errorf("%d volumes were made", v.made())

@@ -4,18 +4,14 @@ import (
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/valyala/fasthttp"
 
+	"weed/master/internal/leadership"
+	"weed/master/internal/node"
 	"weed/topology"
 )
 
-// metrics are what /metrics shows of a master.
-type metrics struct {
-	assigned, refused, submitted, grown, heartbeats, readBytes, reports prometheus.Counter
-	page                                                                fasthttp.RequestHandler
-}
-
-func newMetrics(registry *prometheus.Registry, m *Master) (*metrics, error) {
+// newMetrics registers what /metrics shows of a master, and returns the counters among that.
+func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher) (node.Counters, error) {
 	var errs []error
 	add := func(c prometheus.Collector) { errs = append(errs, registry.Register(c)) }
 	counter := func(name, help string) prometheus.Counter {
@@ -28,28 +24,28 @@ func newMetrics(registry *prometheus.Registry, m *Master) (*metrics, error) {
 	}
 	sum := func(name, help string, field func(topology.Counts) int) {
 		gauge(name, help, func() float64 {
-			if t := m.term.Load(); t != nil {
-				return float64(field(t.tree.Counts()))
+			if t := ls.Latest(); t != nil {
+				return float64(field(t.Term.Tree.Counts()))
 			}
 			return 0
 		})
 	}
 	gauge("leading", "1 while this master leads, else 0.", func() float64 {
-		if m.term.Load() != nil {
+		if ls.Latest() != nil {
 			return 1
 		}
 		return 0
 	})
 	sum("servers", "Volume servers that report to this leader.", func(c topology.Counts) int { return c.Servers })
 	gauge("down_servers", "Volume servers that are down and have copies of volumes that were not made elsewhere.", func() float64 {
-		if t := m.term.Load(); t != nil {
-			return float64(len(t.down()))
+		if t := ls.Latest(); t != nil {
+			return float64(len(t.Registry.Down()))
 		}
 		return 0
 	})
 	gauge("copyings", "Copies of volumes that are being made or brought to the log of the others.", func() float64 {
-		if t := m.term.Load(); t != nil {
-			return float64(t.copies.count())
+		if t := ls.Latest(); t != nil {
+			return float64(len(t.Repair.InProgress()))
 		}
 		return 0
 	})
@@ -61,21 +57,20 @@ func newMetrics(registry *prometheus.Registry, m *Master) (*metrics, error) {
 		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_troubled_volumes",
 			Help:        "Volumes that are not served as they should; of those that are away or unsynced nothing can be read.",
 			ConstLabels: prometheus.Labels{"trouble": name}}, func() float64 {
-			if t := m.term.Load(); t != nil {
-				return float64(t.tree.CountTroubles()[trouble])
+			if t := ls.Latest(); t != nil {
+				return float64(t.Term.Tree.CountTroubles()[trouble])
 			}
 			return 0
 		}))
 	}
-	s := &metrics{
-		assigned:   counter("assigned_fids_total", "Fids handed out."),
-		refused:    counter("refused_assigns_total", "Assigns answered with an error."),
-		submitted:  counter("submitted_blobs_total", "Blobs stored by way of /submit."),
-		grown:      counter("made_volumes_total", "Volumes made."),
-		heartbeats: counter("heartbeats_total", "Heartbeats taken from volume servers."),
-		reports:    counter("full_heartbeats_total", "Heartbeats that told of everything a volume server holds."),
-		readBytes:  counter("heartbeat_bytes_total", "Bytes of heartbeats that were decoded."),
-		page:       metricsPage(m),
+	s := node.Counters{
+		Assigned:   counter("assigned_fids_total", "Fids handed out."),
+		Refused:    counter("refused_assigns_total", "Assigns answered with an error."),
+		Submitted:  counter("submitted_blobs_total", "Blobs stored by way of /submit."),
+		Grown:      counter("made_volumes_total", "Volumes made."),
+		Heartbeats: counter("heartbeats_total", "Heartbeats taken from volume servers."),
+		Reports:    counter("full_heartbeats_total", "Heartbeats that told of everything a volume server holds."),
+		ReadBytes:  counter("heartbeat_bytes_total", "Bytes of heartbeats that were decoded."),
 	}
 	return s, errors.Join(errs...)
 }

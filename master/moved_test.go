@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weed/internal/wire"
+	"weed/master/internal/term"
 	"weed/master/state"
 )
 
@@ -159,7 +160,7 @@ func TestMovedFromAHostThatIsOff(t *testing.T) {
 	second := first.elsewhere()
 	second.try().want(t, 409, "is taken in when that address has been silent for 3s")
 	f.get("/dir/status").want(t, 200, first.hb.URL)
-	f.clock.advance(silentPulses * f.cfg.Pulse)
+	f.clock.advance(term.SilentPulses * f.cfg.Pulse)
 	f.eventually("the former address to expire", func() bool { return !strings.Contains(f.get("/dir/status").body, first.hb.URL) })
 	second.try().want(t, 200, "")
 	f.get("/dir/status").want(t, 200, second.url)
@@ -186,7 +187,7 @@ func TestServersSwapAddresses(t *testing.T) {
 	})
 	b.try().want(t, 200, "")
 	f.get("/dir/lookup?volumeId=1").want(t, 200, `"url":"`+b.url+`"`)
-	if at := f.m.machine.Places().AddressOf(state.ServerID(names[1].URL)); at != state.Nowhere {
+	if at := f.m.node.Machine.Places().AddressOf(state.ServerID(names[1].URL)); at != state.Nowhere {
 		t.Errorf("the other server is said to be at %s too", at)
 	}
 	a.try().want(t, 200, "")
@@ -251,7 +252,7 @@ func TestMovesWaitForAllMasters(t *testing.T) {
 	away.run()
 	leader.eventually("the server to be taken in", func() bool { return second.try().status == 200 })
 	for _, f := range masters {
-		f.eventually("all masters to know", func() bool { return f.m.addressOf(state.ServerID(first.url)) == second.url })
+		f.eventually("all masters to know", func() bool { return f.m.node.AddressOf(state.ServerID(first.url)) == second.url })
 	}
 	third := second.elsewhere()
 	second.http.Close()
@@ -261,23 +262,11 @@ func TestMovesWaitForAllMasters(t *testing.T) {
 
 func TestWhatMastersKnow(t *testing.T) {
 	f := start(t, nil)
-	if known := f.m.askCommands(f.cfg.Address); known != state.KnownKinds {
+	if known := f.m.node.AskCommands(f.cfg.Address); known != state.KnownKinds {
 		t.Errorf("a master of this version knows %d commands, not %d", known, state.KnownKinds)
 	}
-	if known := f.m.askCommands(f.volumeServer("", "", 1).url); known != 0 { // whoever does not know the question
+	if known := f.m.node.AskCommands(f.volumeServer("", "", 1).url); known != 0 { // whoever does not know the question
 		t.Errorf("%d", known)
-	}
-	asked := 0
-	var k knowledge
-	for range 3 {
-		if k.of("a:1", func(string) int { asked++; return 13 }) != 13 {
-			t.Error("forgotten")
-		}
-	}
-	k.of("a:1", func(string) int { asked++; return state.KnownKinds })
-	k.of("a:1", func(string) int { asked++; return 0 })
-	if asked != 4 || k.of("a:1", nil) != state.KnownKinds {
-		t.Errorf("asked %d times", asked)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/freeport"
 	"weed/internal/wire"
+	"weed/master/internal/leadership"
 )
 
 // trio starts three masters and returns the leader first.
@@ -101,9 +102,9 @@ func TestFollowersPassOn(t *testing.T) {
 func TestReadyWhenRequestsArePassedOn(t *testing.T) {
 	follower := trio(t)[1]
 	follower.eventually("the follower to be ready", func() bool { return follower.get("/readyz").status == 200 })
-	to := follower.m.allegiance.Swap(&allegiance{end: func() {}})
+	to := follower.m.leadership.Allegiance.Swap(&leadership.Allegiance{End: func() {}})
 	ready, lookup := follower.get("/readyz"), follower.get("/dir/lookup?volumeId=1")
-	follower.m.allegiance.Store(to)
+	follower.m.leadership.Allegiance.Store(to)
 	ready.want(t, 503, "no leader")
 	lookup.want(t, 503, "no leader")
 	follower.get("/readyz").want(t, 200, "")

@@ -5,37 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/blob"
 	"weed/internal/wire"
 )
-
-func TestSpreadKeepsPlacement(t *testing.T) {
-	for _, c := range []struct {
-		placement string
-		at        spread
-		want      bool
-	}{
-		{"000", spread{1, 1, 1}, true},
-		{"001", spread{1, 1, 2}, true},
-		{"001", spread{2, 2, 2}, true}, // further apart than asked for
-		{"001", spread{1, 1, 1}, false},
-		{"010", spread{1, 2, 2}, true},
-		{"010", spread{1, 1, 2}, false},
-		{"100", spread{2, 2, 2}, true},
-		{"100", spread{1, 2, 2}, false},
-		{"110", spread{2, 3, 3}, true},
-		{"110", spread{2, 2, 3}, false},
-		{"200", spread{2, 3, 3}, false},
-	} {
-		p, err := blob.ParsePlacement(c.placement)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := c.at.keeps(p); got != c.want {
-			t.Errorf("%s in %+v: %v", c.placement, c.at, got)
-		}
-	}
-}
 
 // Files of placement 100 are moved from one server to another. Inside a data center that keeps the placement; when
 // both copies come to be in one, the log says so.

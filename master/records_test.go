@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/httpapi"
 	"weed/master/state"
 )
 
@@ -33,7 +34,7 @@ func (f *fixture) at(servers ...*volumeServer) {
 func (f *fixture) holdersOf(id blob.VolumeID) []string {
 	f.Helper()
 	r := f.get(fmt.Sprintf("/dir/lookup?volumeId=%d", id))
-	var answer found
+	var answer httpapi.Found
 	r.into(f, &answer)
 	var urls []string
 	for _, l := range answer.Locations {
@@ -43,7 +44,7 @@ func (f *fixture) holdersOf(id blob.VolumeID) []string {
 }
 
 func (f *fixture) record(id blob.VolumeID) state.Volume {
-	if v, ok := f.m.machine.Volume(id); ok {
+	if v, ok := f.m.node.Machine.Volume(id); ok {
 		return *v
 	}
 	return state.Volume{}
@@ -54,17 +55,17 @@ func TestHeartbeatsThatChangeNothingAreNotRecorded(t *testing.T) {
 	v := f.joined("dc1", "r1", 28)
 	f.assign("")
 	v.beat(true)
-	before := f.m.machine.Revision()
+	before := f.m.node.Machine.Revision()
 	for i := range 5 {
 		v.hb.Max = 28 + i%4 // as the space on its disks goes up and down
 		v.beat(i%2 == 0)
 	}
-	if now := f.m.machine.Revision(); now != before {
+	if now := f.m.node.Machine.Revision(); now != before {
 		t.Fatalf("%d changes of the records", now-before)
 	}
 	v.hb.Rack = "r2"
 	v.beat(true)
-	if s, _ := f.m.machine.Server(state.ServerID(v.url)); s == nil || s.Rack != "r2" || s.Slots != 28 {
+	if s, _ := f.m.node.Machine.Server(state.ServerID(v.url)); s == nil || s.Rack != "r2" || s.Slots != 28 {
 		t.Fatalf("%+v", s)
 	}
 }
@@ -230,7 +231,7 @@ func TestLeaderLostInMidGrowth(t *testing.T) {
 	b.answers(wire.PathVolumeCreate, 500)
 	b.set(a.copies()[2])
 	close(b.gate)
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leading() != nil })
+	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	if len(rest[0].holdersOf(2)) != 0 {
 		t.Fatal("a volume is found that is still being made")
 	}
@@ -238,7 +239,7 @@ func TestLeaderLostInMidGrowth(t *testing.T) {
 	rest[0].eventually("the volume that was made, alone", func() bool { return a.holds() == 1 && b.holds() == 1 })
 	for _, f := range rest {
 		f.eventually("the records", func() bool {
-			return f.m.machine.View().VolumeCount() == 1 && f.record(2).State == state.Writable
+			return f.m.node.Machine.View().VolumeCount() == 1 && f.record(2).State == state.Writable
 		})
 		if got := f.holdersOf(2); len(got) != 2 {
 			t.Fatal(got)
@@ -259,11 +260,11 @@ func TestDeletionGoesOnUnderTheNextLeader(t *testing.T) {
 	leader.post("/col/delete?collection=x").want(t, 200, `"left":6`)
 	leader.stop()
 	rest = leaderFirst(rest)
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leading() != nil })
+	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	b.answers(wire.PathVolumeDelete, 0)
 	rest[0].at(a, b)
 	rest[0].eventually("the copies that were left to be deleted", func() bool { return b.holds() == 0 })
-	rest[1].eventually("the records to go", func() bool { return rest[1].m.machine.View().VolumeCount() == 0 })
+	rest[1].eventually("the records to go", func() bool { return rest[1].m.node.Machine.View().VolumeCount() == 0 })
 }
 
 // All masters say the same of all volumes, and the servers' deaths change nothing of it. A new leader assigns
@@ -277,7 +278,7 @@ func TestMastersAgree(t *testing.T) {
 	leader.assign("?collection=c")
 	agree := func(masters []*fixture) {
 		t.Helper()
-		last := masters[0].m.machine.LastVolumeID()
+		last := masters[0].m.node.Machine.LastVolumeID()
 		for id := blob.VolumeID(1); id <= last; id++ {
 			want := masters[0].get(fmt.Sprintf("/dir/lookup?volumeId=%d", id)).want(t, 200, "locations")
 			for _, f := range masters[1:] {
@@ -314,7 +315,7 @@ func TestMastersAgree(t *testing.T) {
 
 	leader.stop()
 	rest := leaderFirst(masters[1:])
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leading() != nil })
+	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	rest[0].assign("?replication=100") // the one that left is assumed to be back
 	rest[1].assign("?collection=c")
 	agree(rest)
@@ -334,7 +335,9 @@ func TestAssignsWhileTheTopologyIsFilled(t *testing.T) {
 	v := f.joined("dc1", "r1", 28)
 	f.assign("")
 	made := v.made()
-	f.m.filling.Store(f.m.term.Swap(nil))
+	lead := f.m.leadership.Term.Swap(nil)
+	lead.Term.Filling.Store(true)
+	f.m.leadership.Filling.Store(lead)
 	f.assign("")
 	f.get("/dir/assign?collection=other").want(t, 503, "leader")
 	f.get("/dir/status").want(t, 503, "leader")

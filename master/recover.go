@@ -4,23 +4,13 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"math/rand/v2"
 	"path/filepath"
 
 	"weed/internal/blob"
 	"weed/internal/clusterid"
+	"weed/master/internal/recovery"
 	"weed/master/state"
 	"weed/raftstore"
-)
-
-// What the lost majority may have given out, and the survivor never heard of, is skipped. The length is drawn at random, so
-// that two clusters that were both made of survivors of one, which only one should have been, do not give the same either.
-const (
-	// skippedKeys is far more than masters lease in a day, and half of what volume servers accept above the last key
-	// that they have heard of.
-	skippedKeys = 1 << 39
-	// skippedVolumes leaves room for thousands of recoveries.
-	skippedVolumes = 1 << 17
 )
 
 // Survivor is what a master's directory has of a cluster that lost its majority.
@@ -56,10 +46,10 @@ func raftDir(mdir string) string { return filepath.Join(mdir, "raft") }
 // renew prepares the records of a survivor for a new cluster.
 func renew(machine *state.Machine) error {
 	key, id := machine.LastKey(), machine.LastVolumeID()
-	if _, err := apply(machine, state.RaiseKeys(key+blob.Key(skip(skippedKeys, uint64(state.MaxKey-key))))); err != nil {
+	if _, err := apply(machine, state.RaiseKeys(key+blob.Key(recovery.Skip(recovery.SkippedKeys, uint64(state.MaxKey-key))))); err != nil {
 		return err
 	}
-	if _, err := apply(machine, state.RaiseVolumeID(id+blob.VolumeID(skip(skippedVolumes, uint64(math.MaxUint32-id))))); err != nil {
+	if _, err := apply(machine, state.RaiseVolumeID(id+blob.VolumeID(recovery.Skip(recovery.SkippedVolumes, uint64(math.MaxUint32-id))))); err != nil {
 		return err
 	}
 	// A volume that was being made may have been finished, and written to, since. It counts as made, so that no copy is
@@ -78,12 +68,6 @@ func renew(machine *state.Machine) error {
 		made = made[n:]
 	}
 	return nil
-}
-
-// skip draws how many of a sequence are skipped: at least half of most, and never more than half of what is left.
-func skip(most, left uint64) uint64 {
-	most = min(most, left/2)
-	return most/2 + rand.Uint64N(most/2+1)
 }
 
 // apply has a command take effect on a state that no log stands for.

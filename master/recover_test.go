@@ -10,6 +10,9 @@ import (
 	"weed/internal/blob"
 	"weed/internal/clusterid"
 	"weed/internal/wire"
+	"weed/master/internal/keylease"
+	"weed/master/internal/node"
+	"weed/master/internal/recovery"
 	"weed/master/state"
 )
 
@@ -18,8 +21,8 @@ func TestRecover(t *testing.T) {
 	f := start(t, nil)
 	v := f.joined("dc1", "r1", 28)
 	before := f.assign("")
-	old := f.m.clusterID()
-	lastKey, lastID, volumes := f.m.machine.LastKey(), f.m.machine.LastVolumeID(), f.m.machine.View().VolumeCount()
+	old := f.m.node.ClusterID()
+	lastKey, lastID, volumes := f.m.node.Machine.LastKey(), f.m.node.Machine.LastVolumeID(), f.m.node.Machine.View().VolumeCount()
 	if old.IsZero() || old.Generation() != 0 {
 		t.Fatalf("the cluster's id is %v", old)
 	}
@@ -36,11 +39,11 @@ func TestRecover(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.run()
-	if r := f.m.clusterID().Compare(old); r != clusterid.Supersedes {
+	if r := f.m.node.ClusterID().Compare(old); r != clusterid.Supersedes {
 		t.Errorf("the new id stands to the old one as %v", r)
 	}
-	key, id := f.m.machine.LastKey(), f.m.machine.LastVolumeID()
-	if key < lastKey+skippedKeys/2 || key > lastKey+skippedKeys+keyBlock || id < lastID+skippedVolumes/2 || id > lastID+skippedVolumes {
+	key, id := f.m.node.Machine.LastKey(), f.m.node.Machine.LastVolumeID()
+	if key < lastKey+recovery.SkippedKeys/2 || key > lastKey+recovery.SkippedKeys+keylease.KeyBlock || id < lastID+recovery.SkippedVolumes/2 || id > lastID+recovery.SkippedVolumes {
 		t.Errorf("it goes on after key %d and volume %d, and left off at %d and %d", key, id, lastKey, lastID)
 	}
 	v.beat(true)
@@ -51,20 +54,20 @@ func TestRecover(t *testing.T) {
 	}
 
 	// It is caught up when the server has had the time to report.
-	if !f.m.catchingUp() {
+	if !f.m.node.CatchingUp() {
 		t.Error("caught up before anybody could report")
 	}
-	f.clock.advance(catchUpPulses * f.cfg.Pulse)
+	f.clock.advance(recovery.CatchUpPulses * f.cfg.Pulse)
 	f.eventually("the recovery to be over", func() bool {
 		v.beat(true)
-		return !f.m.catchingUp()
+		return !f.m.node.CatchingUp()
 	})
 
 	// Masters of the first release can't join, later ones can.
-	if err := f.m.admit(0); !errors.Is(err, errFirstRelease) {
+	if err := f.m.node.Lineage.Admit(0); !errors.Is(err, node.ErrFirstRelease) {
 		t.Error(err)
 	}
-	if err := f.m.admit(1); err != nil {
+	if err := f.m.node.Lineage.Admit(1); err != nil {
 		t.Error(err)
 	}
 }
@@ -105,17 +108,17 @@ func TestSupersededMasterDecidesNothing(t *testing.T) {
 			body, _ := json.Marshal(wire.Heartbeat{URL: "a:1", Cluster: id.String()})
 			f.do("POST", wire.PathHeartbeat, "application/json", string(body)).want(f, 503, "was given up")
 		},
-		"a former master": func(f *fixture, id clusterid.ID) { f.m.meet("127.0.0.1:1", id.String()) },
+		"a former master": func(f *fixture, id clusterid.ID) { f.m.node.Lineage.Meet("127.0.0.1:1", id.String()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := start(t, nil)
 			f.joined("dc1", "r1", 7)
 			f.assign("")
-			for _, other := range []clusterid.ID{{}, clusterid.New(), f.m.clusterID()} {
-				f.m.meet("127.0.0.1:1", other.String())
+			for _, other := range []clusterid.ID{{}, clusterid.New(), f.m.node.ClusterID()} {
+				f.m.node.Lineage.Meet("127.0.0.1:1", other.String())
 			}
 			f.assign("")
-			tell(f, f.m.clusterID().Next())
+			tell(f, f.m.node.ClusterID().Next())
 			f.get("/dir/assign").want(t, 503, "empty its -mdir")
 			f.get("/cluster/status").want(t, 200, "empty its -mdir")
 		})
@@ -125,11 +128,11 @@ func TestSupersededMasterDecidesNothing(t *testing.T) {
 // One that has founded a cluster of its own lets itself be told that it is another one's, until something is stored there.
 func TestClaimedMaster(t *testing.T) {
 	f := start(t, nil)
-	f.m.claimed("127.0.0.1:1", clusterid.New().String())
+	f.m.node.Lineage.Claimed("127.0.0.1:1", clusterid.New().String())
 	f.get("/dir/assign").want(t, 503, "-peers=127.0.0.1:1")
-	f.m.objection.Store(nil)
+	f.m.node.Lineage.Objection.Store(nil)
 	f.joined("dc1", "r1", 7)
 	f.assign("")
-	f.m.claimed("127.0.0.1:1", clusterid.New().String())
+	f.m.node.Lineage.Claimed("127.0.0.1:1", clusterid.New().String())
 	f.assign("")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/httpapi"
 )
 
 // TestCopiesMissing: a volume without all of its copies takes nothing, /vol/status says why beside what its
@@ -23,7 +24,7 @@ func TestCopiesMissing(t *testing.T) {
 		t.Helper()
 		var r struct {
 			Volumes struct {
-				DataCenters map[string]map[string]map[string][]copyReport
+				DataCenters map[string]map[string]map[string][]httpapi.CopyReport
 			}
 		}
 		f.get("/vol/status").want(t, 200, "").into(t, &r)

@@ -7,6 +7,7 @@ import (
 
 	"weed/client"
 	"weed/internal/wire"
+	"weed/master/internal/node"
 )
 
 func clientOf(t *testing.T, masters ...string) *client.Client {
@@ -70,21 +71,21 @@ func TestS3KeysNeedAllMasters(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), masters[2].cfg.Address) || !strings.Contains(err.Error(), "upgrade") {
 		t.Fatal(err)
 	}
-	if revision := masters[0].m.machine.S3Keys().Revision; revision != 0 {
+	if revision := masters[0].m.node.Machine.S3Keys().Revision; revision != 0 {
 		t.Errorf("revision %d", revision)
 	}
 }
 
 func TestFirstReleaseJoinsUntilTheFirstKey(t *testing.T) {
 	leader := trio(t)[0]
-	if err := leader.m.admit(0); err != nil {
+	if err := leader.m.node.Lineage.Admit(0); err != nil {
 		t.Error(err)
 	}
 	key := wire.S3Key{AccessKey: "AK", Identity: "alice", Secret: []byte("sealed")}
 	if err := clientOf(t, leader.cfg.Address).PutS3Key(t.Context(), 0, key); err != nil {
 		t.Fatal(err)
 	}
-	if err := leader.m.admit(0); !errors.Is(err, errLaterFormat) || leader.m.admit(1) != nil {
+	if err := leader.m.node.Lineage.Admit(0); !errors.Is(err, node.ErrLaterFormat) || leader.m.node.Lineage.Admit(1) != nil {
 		t.Error(err)
 	}
 }

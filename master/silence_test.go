@@ -64,7 +64,7 @@ func TestNewLeaderNoticesDeadServers(t *testing.T) {
 		}
 		return !slices.Contains(got, 3)
 	})
-	if f.m.term.Load().warming() {
+	if f.m.leadership.Latest().Term.Warming() {
 		t.Error("a server that stands still for a moment has not had the time to report")
 	}
 	t.Logf("noticed the dead one after %v, the one that stands still after %v", noticed, time.Since(began))
@@ -94,12 +94,12 @@ func TestGivingUpLosesToAReport(t *testing.T) {
 	f.stop()
 	f.run()
 	f.at(v)
-	f.m.term.Load().giveUp(v.url)
+	f.m.leadership.Latest().Registry.GiveUp(v.url)
 	if got := f.writables(); !slices.Equal(got, []uint32{1}) {
 		t.Fatal(got)
 	}
-	f.m.term.Load().giveUp("127.0.0.1:1") // nobody's
-	if p := f.m.term.Load().tree.Presence(1, v.url); !p.Here || !p.Heard || !p.Holds {
+	f.m.leadership.Latest().Registry.GiveUp("127.0.0.1:1") // nobody's
+	if p := f.m.leadership.Latest().Term.Tree.Presence(1, v.url); !p.Here || !p.Heard || !p.Holds {
 		t.Fatalf("%+v", p)
 	}
 }

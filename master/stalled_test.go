@@ -57,17 +57,13 @@ func TestGrowthWaitsForAMuteServer(t *testing.T) {
 	f := start(t, nil)
 	busy := f.joined("dc1", "r1", 28)
 	a := f.assign("")
-	f.eventually("the term to be warm", func() bool { return !f.m.leading().warming() })
+	f.eventually("the term to be warm", func() bool { return !f.m.leadership.Leading().Term.Warming() })
 	goOn := busy.standStill()
 	f.post(stalledPath(a)).want(t, 200, `"elsewhere":false`)
 	answer := make(chan reply, 1)
 	go func() { answer <- f.get("/dir/assign?collection=new") }()
-	growths := &f.m.leading().growths
-	f.eventually("the growth", func() bool {
-		growths.mu.Lock()
-		defer growths.mu.Unlock()
-		return len(growths.open) > 0 || len(answer) > 0
-	})
+	growths := &f.m.leadership.Leading().Allocate.Growths
+	f.eventually("the growth", func() bool { return growths.Len() > 0 || len(answer) > 0 })
 	goOn()
 	(<-answer).want(t, 200, busy.url)
 }

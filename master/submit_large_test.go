@@ -16,10 +16,11 @@ import (
 
 	"weed/internal/testfiles"
 	"weed/internal/wire"
+	"weed/master/internal/httpapi"
 )
 
 // smallCut has files cut that a test can afford.
-func smallCut(c *Config) { c.cut = cut{blobBytes: 100_000, chunkBytes: 40_000} }
+func smallCut(c *Config) { c.cut = httpapi.Cut{BlobBytes: 100_000, ChunkBytes: 40_000} }
 
 // file returns what a manifest describes, and the manifest.
 func (v *volumeServer) file(t *testing.T, fid string) (content string, m wire.Manifest) {
@@ -132,7 +133,7 @@ func TestSubmitLarge(t *testing.T) {
 				}
 			}
 		}
-		if f.m.chunks.InUse()+f.m.submits.InUse() != 0 {
+		if f.m.api.Chunks.InUse()+f.m.api.Submits.InUse() != 0 {
 			t.Error("memory is still held")
 		}
 	}
@@ -200,7 +201,7 @@ func TestSubmitLargeFails(t *testing.T) {
 		}},
 		{name: "the client goes", body: content, then: func(f *fixture) error {
 			f.eventually("the first chunks", stored(2))
-			if held := f.m.chunks.InUse(); held != 40_000 {
+			if held := f.m.api.Chunks.InUse(); held != 40_000 {
 				t.Errorf("%d bytes are held", held)
 			}
 			return errors.New("gone")
@@ -230,7 +231,7 @@ func TestSubmitLargeFails(t *testing.T) {
 				f.send(req).want(t, row.status, row.text)
 			}
 			v.answers("puts", 0)
-			f.eventually("no chunks to be left after "+row.name, func() bool { return !stored(1)() && f.m.chunks.InUse() == 0 })
+			f.eventually("no chunks to be left after "+row.name, func() bool { return !stored(1)() && f.m.api.Chunks.InUse() == 0 })
 		}
 	}
 }
@@ -251,7 +252,7 @@ func TestSubmitLargeOutlivesLeader(t *testing.T) {
 			})
 			third.insist("/cluster/transfer?peer="+heir.cfg.Address).want(t, 200, heir.cfg.Address)
 			v.f = heir
-			heir.eventually("the heir to lead", func() bool { return heir.m.leading() != nil })
+			heir.eventually("the heir to lead", func() bool { return heir.m.leadership.Leading() != nil })
 			v.beat(true)
 			return nil
 		}}

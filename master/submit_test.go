@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/topology"
+	"weed/master/internal/allocate"
 )
 
 type submitted struct {
@@ -124,12 +124,12 @@ func TestSubmitTriesOtherVolumes(t *testing.T) {
 	}
 	for id := range full.copies() { // other requests may take the turns of the volume that has room
 		for range 8 {
-			term := f.m.term.Load()
-			target, err := term.pick(wish{}, true)
+			lead := f.m.leadership.Latest()
+			target, err := lead.Allocate.Pick(allocate.Wish{}, true)
 			if err != nil {
 				t.Fatal(err)
 			}
-			target = term.best(wish{}, target, &attempts{volumes: []blob.VolumeID{blob.VolumeID(id)}, full: []string{full.url}})
+			target = lead.Allocate.Best(allocate.Wish{}, target, &allocate.Attempts{Volumes: []blob.VolumeID{blob.VolumeID(id)}, Full: []string{full.url}})
 			if target.Locations[0].URL != roomy.url {
 				t.Fatal(target)
 			}
@@ -141,18 +141,6 @@ func TestSubmitTriesOtherVolumes(t *testing.T) {
 		f.post("/submit").want(t, 503, "no volume server took the blob")
 	}
 	f.post("/submit?dataCenter=dc1").want(t, 507, "that were tried are full")
-}
-
-func TestRegret(t *testing.T) {
-	at := func(id blob.VolumeID, server string) *topology.Target {
-		return &topology.Target{ID: id, Locations: []*topology.Location{{URL: server}}}
-	}
-	tried := attempts{volumes: []blob.VolumeID{1, 2}, full: []string{"a:1"}}
-	for want, target := range []*topology.Target{at(3, "b:1"), at(3, "a:1"), at(2, "b:1")} {
-		if got := tried.regret(target); got != want {
-			t.Errorf("volume %d on %s: %d, want %d", target.ID, target.Locations[0].URL, got, want)
-		}
-	}
 }
 
 // A server that stands still holds up one put for a moment: the blob goes elsewhere, as do those that follow. What it stores when

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/vacuum"
 )
 
 const mb = 1 << 20
@@ -24,14 +25,14 @@ func sized(id uint32, sizeMB, deletedMB uint64, change func(*wire.VolumeInfo)) w
 	})
 }
 
-func (f *fixture) vacuum(query string) (skipped map[uint32]skippedVolume) {
+func (f *fixture) vacuum(query string) (skipped map[uint32]vacuum.SkippedVolume) {
 	f.Helper()
 	r := f.get("/vol/vacuum"+query).want(f, 200, `{"Version":"test","Topology":{"Max":`)
-	var answer struct{ Skipped []skippedVolume }
+	var answer struct{ Skipped []vacuum.SkippedVolume }
 	if err := json.Unmarshal([]byte(r.body), &answer); err != nil {
 		f.Fatal(err)
 	}
-	skipped = map[uint32]skippedVolume{}
+	skipped = map[uint32]vacuum.SkippedVolume{}
 	for _, s := range answer.Skipped {
 		skipped[uint32(s.VolumeID)] = s
 	}
@@ -85,7 +86,7 @@ func TestVacuumWithoutRoom(t *testing.T) {
 	b.set(sized(2, 20, 2, nil))
 	b.beat(true)
 	skipped := f.vacuum("")
-	want := skippedVolume{VolumeID: 1, NeedBytes: 50 * mb, RoomBytes: 40 * mb, Server: b.url, Directory: "/data",
+	want := vacuum.SkippedVolume{VolumeID: 1, NeedBytes: 50 * mb, RoomBytes: 40 * mb, Server: b.url, Directory: "/data",
 		Reason: "no room on " + b.url + " in /data: its copy takes 50 MB there, and may take 40 MB: free some room"}
 	if skipped[1] != want || skipped[2].Reason != "10% of it is garbage, less than the threshold of 30%" {
 		t.Errorf("%+v", skipped)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/internal/wire"
+	"weed/master/internal/vacuum"
 )
 
 // vacuumable makes a volume server carry out vacuums, which it says to go on at first, and reports at its next
@@ -167,6 +168,6 @@ func TestVacuumByItself(t *testing.T) {
 	if held := a.copies(); held[5].CompactRevision != 1 || held[1].CompactRevision != 0 || held[2].CompactRevision != 0 {
 		t.Errorf("%+v", held)
 	}
-	f.clock.advance(vacuumRetry)
+	f.clock.advance(vacuum.VacuumRetry)
 	f.eventually("another try", func() bool { a.beat(true); return a.copies()[2].CompactRevision == 1 })
 }

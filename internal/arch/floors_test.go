@@ -47,12 +47,44 @@ var floors = []floor{
 	{packages: "console", may: []string{"client/...", "shell", "internal/..."}},
 	{packages: "benchmark/...", may: []string{"benchmark/...", "client/...", "internal/..."}},
 
+	// The parts of a master, from the bottom up.
+	masterPart("async"),
+	masterPart("node"),
+	masterPart("keylease", "async", "node"),
+	masterPart("term/...", "async", "node", "term"),
+	controller("recovery", "keylease"),
+	controller("cleanup"),
+	controller("groups"),
+	controller("vacuum"),
+	controller("health", "recovery"),
+	controller("repair", "groups"),
+	controller("reconcile", "recovery", "cleanup", "repair"),
+	controller("allocate", "keylease", "recovery", "cleanup"),
+	controller("submit", "allocate"),
+	controller("registry", "keylease", "recovery", "groups", "repair", "reconcile", "allocate"),
+	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry"),
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
 	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
 	{packages: "filer/...", may: []string{"filer/...", "client/...", "internal/..."}},
 	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
 	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
 	{packages: "cmd/...", may: []string{"..."}},
+}
+
+// masterPart is the floor of a package below master/internal that may use these others.
+func masterPart(name string, uses ...string) floor {
+	f := floor{packages: "master/internal/" + name, may: []string{"master/state", "topology/...", "raftstore", "client", "internal/..."}}
+	for _, other := range uses {
+		f.may = append(f.may, "master/internal/"+other)
+	}
+	return f
+}
+
+// controller is masterPart for a package that works within a term.
+func controller(name string, uses ...string) floor {
+	f := masterPart(name, append(uses, "async", "node", "term")...)
+	f.tests = []string{"master/internal/term/termtest"}
+	return f
 }
 
 // A reserve keeps imports to the packages that match one of the patterns in only, or away from those that
@@ -173,6 +205,10 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"replication/a.go", "weed/storage", "may not import"},
 		{"replication/a.go", "net", "pure code"},
 		{"replica/a.go", "weed/storage", ""},
+		{"master/internal/repair/a.go", "weed/master/internal/groups", ""},
+		{"master/internal/repair/a.go", "weed/master/internal/reconcile", "may not import"},
+		{"master/internal/term/a.go", "weed/master/internal/vacuum", "may not import"},
+		{"master/internal/vacuum/a_test.go", "weed/master/internal/httpapi", "may not import"},
 		{"replica/a.go", "weed/volume", "may not import"},
 		{"replica/a.go", "net/http", "transport"},
 		{"master/a.go", "weed/raftstore", ""},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttpadaptor"
@@ -127,3 +128,6 @@ func printable(b []byte) string {
 
 // Std serves a cold page (metrics, profiles) with a handler of the standard library.
 func Std(h http.Handler) fasthttp.RequestHandler { return fasthttpadaptor.NewFastHTTPHandler(h) }
+
+// View gives bytes of a request the type string without a copy. The result lives as long as the request: clone it to keep it.
+func View(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

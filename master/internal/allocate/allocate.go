@@ -1,0 +1,30 @@
+package allocate
+
+import (
+	"weed/master/internal/async"
+	"weed/master/internal/cleanup"
+	"weed/master/internal/keylease"
+	"weed/master/internal/recovery"
+	"weed/master/internal/term"
+)
+
+// Controller hands out fids, and creates volumes when none takes blobs.
+type Controller struct {
+	term     *term.Term
+	keys     *keylease.Lease
+	recovery *recovery.Controller
+	cleanup  *cleanup.Controller
+
+	cookies     cookies
+	mute        muteServers
+	Growths     async.Flights[growthKey]
+	detours     async.Flights[growthKey] // growths around mute servers, which do not wait for them as the others do
+	idleGrowths idleGrowths
+}
+
+// New returns the controller of a term.
+func New(t *term.Term, keys *keylease.Lease, recovery *recovery.Controller, cleanup *cleanup.Controller) *Controller {
+	al := &Controller{term: t, keys: keys, recovery: recovery, cleanup: cleanup}
+	al.Growths.Jobs, al.detours.Jobs = &t.Jobs, &t.Jobs
+	return al
+}

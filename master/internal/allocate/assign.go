@@ -1,0 +1,87 @@
+package allocate
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/master/internal/node"
+	"weed/topology"
+)
+
+// RenderTarget makes the part of an assign's answer that follows the fid and is the same for every fid of
+// the volume; the count and the closing brace follow.
+func RenderTarget(t *topology.Target) []byte {
+	b := httpx.AppendString([]byte(`","url":`), t.Locations[0].URL)
+	b = httpx.AppendString(append(b, `,"publicUrl":`...), t.Locations[0].PublicURL)
+	return append(b, `,"count":`...)
+}
+
+// Assignment is a place for blobs: the fids of the volume from first on, count of them, with one cookie.
+type Assignment struct {
+	Target *topology.Target
+	first  blob.Key
+	cookie blob.Cookie
+	Count  uint64
+}
+
+// FID returns the first fid.
+func (a *Assignment) FID() blob.FileID {
+	return blob.FileID{Volume: a.Target.ID, Key: a.first, Cookie: a.cookie}
+}
+
+// AssignTo takes keys for blobs in a volume that was picked before: whatever keys the volume holds, those
+// taken after it became known are higher.
+func (al *Controller) AssignTo(target *topology.Target, count uint64) (Assignment, error) {
+	if err := al.recovery.StayClear(); err != nil {
+		return Assignment{}, err
+	}
+	first, err := al.keys.Take(count)
+	if err != nil {
+		return Assignment{}, err
+	}
+	al.term.Metrics.Assigned.Add(float64(count))
+	return Assignment{Target: target, first: first, cookie: al.cookies.next(), Count: count}, nil
+}
+
+// Pick returns a volume for the wish; it makes volumes when there is none. Unless grow is false, then
+// ErrNoWritable.
+func (al *Controller) Pick(w Wish, grow bool) (*topology.Target, error) {
+	target, err := al.term.Tree.Pick(w.Key, w.Pref)
+	if err != nil && al.term.Filling.Load() { // its volumes may be among those that are still to come
+		return nil, node.ErrNoLeader
+	}
+	if err == nil || !grow || !errors.Is(err, topology.ErrNoWritable) && !al.term.Warming() {
+		return target, err
+	}
+	return al.pickGrown(w.Clone())
+}
+
+// Wish is what a request wants of the volume for its blobs. The strings are views of the request.
+type Wish struct {
+	Count uint64
+	Key   topology.LayoutKey
+	Pref  topology.Preference
+}
+
+// Clone makes the wish outlive its request.
+func (w Wish) Clone() Wish {
+	for _, s := range []*string{&w.Key.Collection, &w.Pref.DataCenter, &w.Pref.Rack, &w.Pref.DataNode} {
+		*s = strings.Clone(*s)
+	}
+	return w
+}
+
+// GoesElsewhere reports whether a put to a volume at a server is better given up for a new assign.
+func (al *Controller) GoesElsewhere(w Wish, id blob.VolumeID, server string) bool {
+	members, _, _ := al.term.Tree.Lookup(id, nil)
+	if !slices.ContainsFunc(members, func(at *topology.Location) bool { return at.URL == server }) {
+		// The client has kept its fids for a while, and the server has been left out since.
+		_, err := al.Pick(w, true)
+		return err == nil
+	}
+	al.Listen(members)
+	return al.HasBetter(w, members)
+}

@@ -1,0 +1,80 @@
+package allocate
+
+import (
+	"sync"
+	"time"
+
+	"weed/topology"
+)
+
+// growOnce makes volumes for a wish and waits until one can be used. After volumes that could not, no more are made
+// for a while: they would be no better.
+func (al *Controller) growOnce(w Wish) (made int, err error) {
+	key := growthKey{w.Key, w.Pref}
+	if al.idleGrowths.has(key) {
+		return 0, topology.ErrNoWritable
+	}
+	if made, err = al.Grow(w.Key, w.Pref, 0); err != nil {
+		return 0, err
+	}
+	if !al.awaitSync(w) && al.term.Tree.Syncing(w.Key, w.Pref) {
+		al.idleGrowths.add(key)
+		al.term.Log.Error("new volumes do not come in sync: can their servers reach each other?", "layout", w.Key.String(), "volumes", made)
+		return 0, topology.ErrNoWritable
+	}
+	return made, nil
+}
+
+// idleGrowths remembers growths of the last minute whose volumes could not be used.
+type idleGrowths struct {
+	mu sync.Mutex
+	at map[growthKey]time.Time
+}
+
+func (g *idleGrowths) has(key growthKey) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for k, at := range g.at {
+		if time.Since(at) > time.Minute {
+			delete(g.at, k)
+		}
+	}
+	_, has := g.at[key]
+	return has
+}
+
+func (g *idleGrowths) add(key growthKey) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.at == nil {
+		g.at = map[growthKey]time.Time{}
+	}
+	g.at[key] = time.Now()
+}
+
+// syncTimeout is how long volumes are waited for whose copies are all there, but not known to be in sync in a new
+// epoch.
+const syncTimeout = 5 * time.Second
+
+// awaitSync waits, while there are volumes for a wish that are about to be in sync, until one is. It is false when
+// there are none, or when it takes them too long: more volumes are needed then.
+func (al *Controller) awaitSync(w Wish) bool {
+	timer := time.NewTimer(syncTimeout)
+	defer timer.Stop()
+	for {
+		heard := al.term.News.Wait()
+		if _, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil {
+			return true
+		}
+		if !al.term.Tree.Syncing(w.Key, w.Pref) {
+			return false
+		}
+		select {
+		case <-heard:
+		case <-timer.C:
+			return false
+		case <-al.term.Ctx.Done():
+			return false
+		}
+	}
+}

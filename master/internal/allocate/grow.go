@@ -1,0 +1,281 @@
+package allocate
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/raftstore"
+	"weed/topology"
+)
+
+// growthKey names a growth: those who want volumes of the same kind at the same place share one.
+type growthKey struct {
+	layout topology.LayoutKey
+	pref   topology.Preference
+}
+
+// pickTries is how often a request looks again after volumes were made for it.
+const pickTries = 3
+
+// maxCreated is how many records of volumes are made in one go.
+const maxCreated = 1024
+
+// growTries is how often new volumes are proposed while the outcome is unknown.
+const growTries = 3
+
+// pickGrown makes volumes for a wish that found none, or waits for those who do, and picks again. The wish
+// must outlive the request.
+func (al *Controller) pickGrown(w Wish) (*topology.Target, error) {
+	if err := blob.CheckCollection(w.Key.Collection); err != nil {
+		return nil, err
+	}
+	for range pickTries {
+		growth := al.Growths.Start(growthKey{w.Key, w.Pref}, func() error { return al.growIfNeeded(w) })
+		if err := growth.Wait(al.term.Ctx); err != nil {
+			return nil, err
+		}
+		if target, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil {
+			return target, nil
+		}
+	}
+	return nil, topology.ErrNoWritable
+}
+
+// growIfNeeded makes volumes unless some have turned up meanwhile. Early in a term it waits for as many
+// servers to report as the placement takes. It waits a little for mute ones, too: they may only be busy.
+func (al *Controller) growIfNeeded(w Wish) error {
+	al.recovery.AwaitFirstReports() // which may bring volumes
+	timer, muteEnd := time.NewTimer(time.Until(al.term.WarmUpEnd)), time.After(muteWait)
+	defer timer.Stop()
+	for {
+		heard := al.term.News.Wait()
+		if _, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil || al.awaitSync(w) {
+			return nil
+		}
+		expected := al.term.Warming() || muteEnd != nil && al.mute.some.Load()
+		if _, err := al.growOnce(w); err == nil || !expected || !lacksServers(err) {
+			return al.Explain(err, w.Key.Placement, w.Pref)
+		}
+		select {
+		case <-heard:
+		case <-timer.C:
+		case <-muteEnd:
+			muteEnd = nil
+		case <-al.term.Ctx.Done():
+			return al.term.Ctx.Err()
+		}
+	}
+}
+
+// lacksServers reports whether a growth failed for want of servers, or of room on them.
+func lacksServers(err error) bool {
+	return errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace) ||
+		errors.Is(err, topology.ErrUnknownDataCenter) || errors.Is(err, topology.ErrUnknownRack) ||
+		errors.Is(err, topology.ErrUnknownNode)
+}
+
+var (
+	noGrowth   = outage.Kind{Began: "volumes are nearly full and no more can be made"}
+	halfGrowth = outage.Kind{Began: "could not make all volumes", Over: "all volumes can be made again", Level: slog.LevelError}
+)
+
+// GrowAhead makes volumes of a layout in the background, because those that it has are nearly full.
+func (al *Controller) GrowAhead(key topology.LayoutKey) {
+	al.Growths.Start(growthKey{layout: key}, func() error {
+		made, err := al.Grow(key, topology.Preference{}, 0)
+		if al.term.Ctx.Err() == nil {
+			al.term.Troubles.Note(&noGrowth, key, err, "layout", key.String())
+		}
+		if err == nil {
+			al.term.Log.Info("made volumes ahead of need", "layout", key.String(), "volumes", made)
+		}
+		return err
+	})
+}
+
+// Grow makes count volumes, or as many as growth does for 0, and returns how many; at least one, or an error
+// of topology.Reserve, of Raft, or ErrOrder.
+func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, count int) (made int, err error) {
+	al.recovery.AwaitFirstReports()
+	plans, err := al.term.Tree.Reserve(key, pref, count)
+	if err != nil {
+		return 0, err
+	}
+	defer func() {
+		for _, plan := range plans {
+			al.term.Tree.Release(plan)
+		}
+	}()
+	var ids []blob.VolumeID
+	for some := range slices.Chunk(plans, maxCreated) {
+		r, err := al.createRecords(key, pref, some)
+		if err != nil && len(ids) == 0 {
+			return 0, fmt.Errorf("create %d volumes: %w", len(some), err)
+		} else if err != nil {
+			al.term.Troubles.Note(&halfGrowth, key, err, "layout", key.String(), "planned", len(plans))
+			break
+		}
+		for i := range r.Len() {
+			ids = append(ids, r.First+blob.VolumeID(i))
+		}
+	}
+	errs := make([]error, len(ids))
+	async.Each(len(ids), func(i int) { errs[i] = al.makeVolume(plans[i], ids[i]) })
+	for _, err := range errs {
+		if err == nil {
+			made++
+		}
+	}
+	al.term.Metrics.Grown.Add(float64(made))
+	failed := errors.Join(errs...)
+	if failed != nil || made == len(plans) {
+		al.term.Troubles.Note(&halfGrowth, key, failed, "layout", key.String(), "made", made, "planned", len(plans))
+	}
+	if failed != nil && made == 0 {
+		return 0, fmt.Errorf("%w: %w", node.ErrOrder, failed)
+	}
+	return made, nil
+}
+
+// createRecords makes the records of planned volumes, in state creating, and claims them.
+func (al *Controller) createRecords(key topology.LayoutKey, pref topology.Preference, plans []*topology.Reservation) (ids state.VolumeIDRange, err error) {
+	if err := al.recovery.StayClear(); err != nil {
+		return ids, err
+	}
+	groups := make([]state.Group, len(plans))
+	leads := al.countPrimaries(plans)
+	for i, plan := range plans {
+		primary := plan.Servers[0]
+		for _, at := range plan.Servers[1:] {
+			if pref.IsZero() && leads[at.Name] < leads[primary.Name] {
+				primary = at
+			}
+		}
+		leads[primary.Name]++
+		groups[i].Primary = state.ServerID(primary.Name)
+		for _, at := range plan.Servers {
+			groups[i].Members = append(groups[i].Members, state.ServerID(at.Name))
+		}
+	}
+	var token state.Token
+	_, _ = rand.Read(token[:]) // never fails: it ends the process instead
+	layout := state.Layout{Collection: key.Collection, Placement: key.Placement, TTL: key.TTL, DiskVersion: diskVersion}
+	opened := al.cleanup.Claims.Open()
+	ids = state.VolumeIDRange{First: 1, Last: 0} // none
+	defer func() { opened(ids) }()
+	for range growTries {
+		made, err := node.Propose(al.term.Ctx, al.term.Store, state.CreateVolumes(token, layout, groups))
+		if err == nil {
+			ids = made
+			for i := range ids.Len() {
+				al.term.Records.Sync(ids.First + blob.VolumeID(i))
+			}
+			return ids, nil
+		}
+		if !errors.Is(err, raftstore.ErrOutcomeUnknown) || al.term.Ctx.Err() != nil {
+			return ids, err
+		}
+	}
+	return ids, raftstore.ErrOutcomeUnknown // if there are records after all, SettleOrphans finds them
+}
+
+// countPrimaries counts the volumes of which the servers of plans are primaries.
+func (al *Controller) countPrimaries(plans []*topology.Reservation) map[string]int {
+	leads := map[string]int{}
+	view := al.term.Machine.View()
+	for _, plan := range plans {
+		for _, at := range plan.Servers {
+			if _, counted := leads[at.Name]; !counted && len(plan.Servers) > 1 {
+				leads[at.Name] = al.primariesOn(view, state.ServerID(at.Name))
+			}
+		}
+	}
+	return leads
+}
+
+func (al *Controller) primariesOn(view *state.View, server state.ServerID) (n int) {
+	for v := range view.VolumesOn(server) {
+		if v.Primary == server {
+			n++
+		}
+	}
+	return n
+}
+
+// makeVolume has every server of a plan make its copy, and makes the volume writable. When one cannot, the
+// volume is deleted.
+func (al *Controller) makeVolume(plan *topology.Reservation, id blob.VolumeID) error {
+	err := al.orderCopies(plan, id)
+	v, ok := al.term.Machine.Volume(id)
+	if !ok || v.State != state.Creating { // its collection is being deleted, or another leader has decided
+		al.cleanup.Claims.Drop(id)
+		async.Kick(al.term.DeletionsDue)
+		return errors.Join(err, fmt.Errorf("volume %d was given up meanwhile", id))
+	}
+	to := state.Writable
+	if err != nil {
+		to = state.Deleting
+	}
+	failed := al.term.Records.SetState(v, to)
+	al.cleanup.Claims.Drop(id)
+	if err == nil || failed != nil {
+		return errors.Join(err, failed)
+	}
+	if left := al.cleanup.DeleteVolume(id); left != nil {
+		al.term.Log.Warn("copies of a volume that failed to come about are deleted later", "volume", uint32(id), "err", left)
+	}
+	return fmt.Errorf("volume %d: %w", id, err)
+}
+
+// orderCopies has every server of a plan make its copy. Copies that have been reported are made, also when
+// the answer was lost.
+func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) error {
+	order := wire.CreateVolume{ID: uint32(id), Collection: plan.Key.Collection,
+		Replication: plan.Key.Placement.String(), TTL: plan.Key.TTL.String()}
+	if v, ok := al.term.Machine.Volume(id); ok {
+		order.Config = node.ConfigOf(v)
+	}
+	infos := make([]wire.VolumeInfo, len(plan.Servers))
+	errs := make([]error, len(plan.Servers))
+	async.Each(len(plan.Servers), func(i int) {
+		server := plan.Servers[i]
+		errs[i] = al.term.Order(server.Name, wire.PathVolumeCreate, order, &infos[i])
+		if errs[i] == nil && infos[i].ID != uint32(id) {
+			errs[i] = fmt.Errorf("%s made volume %d instead of %d", server.URL, infos[i].ID, id)
+		}
+		var refused *client.StatusError
+		if errors.As(errs[i], &refused) {
+			al.cleanup.Gone.Add(id, state.ServerID(server.Name)) // what it may hold under this id is not ours
+		} else if errs[i] != nil && al.term.Tree.Presence(id, server.Name).Holds {
+			errs[i], infos[i] = nil, emptyCopy(plan, id) // as the report may say no more in a moment
+		}
+	})
+	failed := errors.Join(errs...)
+	if failed == nil {
+		al.term.Tree.Settle(al.term.Now(), plan, infos)
+	}
+	return failed
+}
+
+// emptyCopy is what a server says of a copy that it has just made.
+func emptyCopy(plan *topology.Reservation, id blob.VolumeID) wire.VolumeInfo {
+	p := plan.Key.Placement
+	return wire.VolumeInfo{ID: uint32(id), Collection: plan.Key.Collection, TTL: plan.Key.TTL.String(), Version: diskVersion,
+		ReplicaPlacement: wire.ReplicaPlacement{
+			DiffDataCenterCount: int(p.DataCenters), DiffRackCount: int(p.Racks), SameRackCount: int(p.Servers),
+		}}
+}
+
+// diskVersion is that of the needles in new volumes.
+const diskVersion = 3

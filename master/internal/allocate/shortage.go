@@ -1,0 +1,124 @@
+package allocate
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"weed/internal/blob"
+	"weed/master/internal/node"
+	"weed/topology"
+)
+
+// Explain adds the cause to an error of a growth for a placement.
+func (al *Controller) Explain(err error, placement blob.Placement, pref topology.Preference) error {
+	switch {
+	case errors.Is(err, topology.ErrNoFreeSlots):
+		return node.WithDetail(err, al.surveySlots(pref).whyNone())
+	case errors.Is(err, topology.ErrCannotPlace):
+		return node.WithDetail(err, al.surveySlots(pref).whyNotPlaced(placement))
+	case errors.Is(err, node.ErrOrder):
+		return node.WithDetail(err, firstLine(err))
+	}
+	return err
+}
+
+// firstLine returns the first reason of several that were joined.
+func firstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
+}
+
+// slotSurvey is what keeps new volumes from the servers of a place.
+type slotSurvey struct {
+	servers, slots int
+	taken          int      // servers whose slots all have a volume
+	draining       int      // servers that are being emptied
+	full           []string // disks without room
+	open           []string // racks with free slots
+}
+
+func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
+	s := &slotSurvey{}
+	rack, inRack := "", 0 // the last one with free slots
+	al.term.Tree.WalkServers(func(at topology.ServerStatus) {
+		if pref.DataCenter != "" && pref.DataCenter != at.DataCenter || pref.Rack != "" && pref.Rack != at.Rack ||
+			pref.DataNode != "" && pref.DataNode != at.URL {
+			return
+		}
+		s.servers++
+		s.slots += at.Max
+		switch {
+		case al.term.Tree.Draining(at.Name):
+			s.draining++
+		case at.Free > 0:
+			if here := at.DataCenter + "/" + at.Rack; here != rack {
+				s.open, rack, inRack = append(s.open, ""), here, 0
+			}
+			inRack++
+			s.open[len(s.open)-1] = fmt.Sprintf("%d in %s", inRack, rack)
+		case at.Copies >= at.Max:
+			s.taken++
+		}
+		for _, d := range at.Disks {
+			if d.ShortBytes > 0 {
+				s.full = append(s.full, fmt.Sprintf("%s in %s (%s more must be free)", at.URL, d.Dir, node.Megabytes(d.ShortBytes)))
+			}
+		}
+	})
+	return s
+}
+
+// mostNamed bounds the places that a message names.
+const mostNamed = 5
+
+// some lists a few of many.
+func some(all []string) string {
+	if len(all) > mostNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:mostNamed], ", "), len(all)-mostNamed)
+	}
+	return strings.Join(all, ", ")
+}
+
+// whyNone says why there is no free slot.
+func (s *slotSurvey) whyNone() string {
+	if s.servers == 0 {
+		return "No volume server has reported: start one with -mserver=host:port of a master."
+	}
+	var causes []string
+	if len(s.full) > 0 {
+		causes = append(causes, "The disk is full on "+some(s.full)+": delete files or free some room there, or add a volume server.")
+	}
+	if s.taken > 0 {
+		causes = append(causes, fmt.Sprintf("All slots are taken on %d of %d volume servers, which have %d: start them with a higher -max, "+
+			"add a volume server, or delete a collection.", s.taken, s.servers, s.slots))
+	}
+	if s.draining > 0 {
+		causes = append(causes, fmt.Sprintf("%d of %d volume servers are being emptied (server.drain).", s.draining, s.servers))
+	}
+	return strings.Join(causes, " ")
+}
+
+// whyNotPlaced says which servers a placement lacks.
+func (s *slotSurvey) whyNotPlaced(p blob.Placement) string {
+	var needs []string
+	if p.DataCenters > 0 {
+		needs = append(needs, fmt.Sprintf("in %d data centers", p.DataCenters+1))
+	}
+	if p.Racks > 0 {
+		needs = append(needs, fmt.Sprintf("in %d racks of one data center", p.Racks+1))
+	}
+	if p.Servers > 0 {
+		needs = append(needs, fmt.Sprintf("on %d servers of one rack", p.Servers+1))
+	}
+	text := fmt.Sprintf("Replication %s takes free slots %s. Volume servers that have some: %s. Add servers where they are missing (-dataCenter, -rack)",
+		p, strings.Join(needs, " and "), some(s.open))
+	if s.taken > 0 {
+		text += fmt.Sprintf(", or start the %d without a free slot with a higher -max", s.taken)
+	}
+	text += "."
+	if len(s.full) > 0 {
+		text += " The disk is full on " + some(s.full) + "."
+	}
+	return text
+}

@@ -1,0 +1,228 @@
+package cleanup
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// Claims are the volumes that a growth of this term makes: nobody else decides what becomes of them.
+type Claims struct {
+	mu      sync.Mutex
+	opening int // proposals of new volumes under way, whose ids are not known yet
+	ids     map[blob.VolumeID]struct{}
+}
+
+// Open announces a proposal of new volumes. The function that it returns names those that it made.
+func (c *Claims) Open() (opened func(state.VolumeIDRange)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.opening++
+	return func(r state.VolumeIDRange) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.opening--
+		if c.ids == nil {
+			c.ids = map[blob.VolumeID]struct{}{}
+		}
+		for i := range r.Len() {
+			c.ids[r.First+blob.VolumeID(i)] = struct{}{}
+		}
+	}
+}
+
+// Drop gives a volume up, made or not.
+func (c *Claims) Drop(id blob.VolumeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.ids, id)
+}
+
+// mayHave reports whether a volume is claimed, or may be for all that is known.
+func (c *Claims) mayHave(id blob.VolumeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, has := c.ids[id]
+	return has || c.opening > 0
+}
+
+// Gone remembers which copies of volumes in deletion are known not to be there any more.
+type Gone struct {
+	mu      sync.Mutex
+	members map[blob.VolumeID][]state.ServerID
+}
+
+func (g *Gone) has(id blob.VolumeID, member state.ServerID) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Contains(g.members[id], member)
+}
+
+// Add notes that a server has no copy of a volume to delete.
+func (g *Gone) Add(id blob.VolumeID, member state.ServerID) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.members == nil {
+		g.members = map[blob.VolumeID][]state.ServerID{}
+	}
+	g.members[id] = append(g.members[id], member)
+}
+
+func (g *Gone) forget(id blob.VolumeID) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.members, id)
+}
+
+// finishDeletions goes on with the deletion of volumes that are not wholly deleted.
+func (cl *Controller) finishDeletions() {
+	var ids []blob.VolumeID
+	for _, id := range cl.term.Records.Pending() {
+		if v, ok := cl.term.Machine.Volume(id); ok && v.State == state.Deleting {
+			ids = append(ids, id)
+		}
+	}
+	async.Each(len(ids), func(i int) { _ = cl.DeleteVolume(ids[i]) }) // the next pulse tries again
+}
+
+// copyLeft is of a volume on a server.
+var copyLeft = outage.Kind{Began: "a copy of a deleted volume is left", Over: "a copy of a deleted volume that was left is gone"}
+
+// errLeft says that some copies of a volume in deletion are left.
+var errLeft = errors.New("copies are left")
+
+// DeleteVolume has the members of a volume in deletion delete their copies, and removes its record when all
+// have. It fails with errLeft while some have not: their servers are away, or can't. Callers at one time share
+// the work.
+func (cl *Controller) DeleteVolume(id blob.VolumeID) error {
+	return cl.deletions.Start(id, func() error { return cl.tryDelete(id) }).Wait(cl.term.Ctx)
+}
+
+func (cl *Controller) tryDelete(id blob.VolumeID) error {
+	v, ok := cl.term.Machine.Volume(id)
+	if !ok || v.State != state.Deleting {
+		return nil
+	}
+	if cl.Claims.mayHave(id) {
+		return errLeft // orders to make copies are under way
+	}
+	left := 0
+	for _, member := range v.Members {
+		if cl.Gone.has(id, member) {
+			continue
+		}
+		server := string(member)
+		if !cl.term.Tree.Serves(server) {
+			left++
+			continue
+		}
+		err := cl.term.DeleteCopy(server, id, v.Collection)
+		if cl.term.Ctx.Err() == nil {
+			cl.term.Troubles.Note(&copyLeft, term.CopyKey{Volume: id, Server: member}, err, "server", cl.term.AddressOf(member), "volume", uint32(id))
+		}
+		if err != nil {
+			left++
+			continue
+		}
+		cl.Gone.Add(id, member)
+		cl.term.Tree.Forget(id, server)
+	}
+	if left > 0 {
+		return fmt.Errorf("volume %d: %d %w", id, left, errLeft)
+	}
+	_, err := state.Only(node.Propose(cl.term.Ctx, cl.term.Store, state.RemoveVolumes([]blob.VolumeID{id})))
+	if err != nil {
+		return fmt.Errorf("remove volume %d: %w", id, err)
+	}
+	cl.Gone.forget(id)
+	cl.term.Records.Sync(id)
+	return nil
+}
+
+var unsettled = outage.Kind{Began: "could not settle a volume that was being made"}
+
+// SettleOrphans decides what becomes of volumes whose making an earlier leader left unfinished, or this one
+// without learning of it: those of which every member reports a copy come about, the others are undone once
+// the servers have had the time to report.
+func (cl *Controller) SettleOrphans() {
+	for _, id := range cl.term.Records.Pending() {
+		v, ok := cl.term.Machine.Volume(id)
+		if !ok || v.State != state.Creating || cl.Claims.mayHave(id) {
+			continue
+		}
+		whole, open := true, false
+		for _, member := range v.Members {
+			p := cl.term.Tree.Presence(id, string(member))
+			whole = whole && p.Heard && p.Holds
+			open = open || p.Here && !p.Heard
+		}
+		to := state.Deleting
+		if whole {
+			to = state.Writable
+		} else if open || cl.term.Warming() {
+			continue
+		}
+		err := cl.term.Records.SetState(v, to)
+		cl.term.Troubles.Note(&unsettled, id, err, "volume", uint32(id))
+		if err != nil {
+			continue
+		}
+		cl.term.Log.Info("settled a volume that was being made when the leader changed", "volume", uint32(id), "state", to.String())
+		if to == state.Deleting {
+			async.Kick(cl.term.DeletionsDue)
+		}
+	}
+}
+
+// Retire makes all volumes of a collection ones in deletion and returns them. From then on nobody finds them,
+// and their copies are deleted whatever happens to this master.
+func (cl *Controller) Retire(collection string) (ids []blob.VolumeID, err error) {
+	for {
+		var changes []state.StateChange
+		for v := range cl.term.Machine.View().VolumesIn(collection) {
+			if v.State != state.Deleting {
+				changes = append(changes, state.StateChange{ID: v.ID, Epoch: v.Epoch, From: v.State, To: state.Deleting})
+			}
+		}
+		if len(changes) == 0 {
+			return ids, nil
+		}
+		outcomes, err := term.ProposeBatch(cl.term, changes, state.SetStates)
+		for i := range outcomes {
+			cl.term.Records.Sync(changes[i].ID)
+			if outcomes[i].Err == nil { // else it has changed meanwhile: once more
+				ids = append(ids, changes[i].ID)
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("delete collection %s: %w", collection, err)
+		}
+	}
+}
+
+// DeleteRemains deletes empty copies of a volume that was deleted, which servers bring back that were away.
+// Copies that hold something are listed as strays and left to the operator.
+func (cl *Controller) DeleteRemains(id blob.VolumeID, strays []topology.Stray) {
+	cl.deletions.Start(id, func() error {
+		for _, s := range strays {
+			if s.Info.FileCount+s.Info.DeleteCount > 0 {
+				continue
+			}
+			if err := cl.term.DeleteCopy(s.At.Name, id, s.Info.Collection); err != nil {
+				return err // the next pulse tries again
+			}
+			cl.term.Log.Info("deleted an empty copy of a volume that was deleted", "server", s.At.URL, "volume", uint32(id))
+			cl.term.Tree.Forget(id, s.At.Name)
+		}
+		return nil
+	})
+}

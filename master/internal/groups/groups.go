@@ -1,0 +1,31 @@
+package groups
+
+import (
+	"iter"
+	"sync"
+
+	"weed/internal/blob"
+	"weed/master/internal/term"
+	"weed/master/state"
+)
+
+// Controller puts the changes of members that volume servers ask for through Raft.
+type Controller struct {
+	term    *term.Term
+	swaps   swaps
+	changed func(iter.Seq[blob.VolumeID]) // see start
+
+	mu     sync.Mutex
+	vetoed map[blob.VolumeID]state.ServerID
+}
+
+// New returns the controller of a term.
+func New(t *term.Term) *Controller {
+	return &Controller{term: t, swaps: swaps{due: make(chan struct{}, 1)}, vetoed: map[blob.VolumeID]state.ServerID{}}
+}
+
+// Start carries out changes until the term ends. It calls changed with the volumes of each proposal.
+func (g *Controller) Start(changed func(iter.Seq[blob.VolumeID])) {
+	g.changed = changed
+	g.term.Jobs.Start(g.carryOutSwaps)
+}

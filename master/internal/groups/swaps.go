@@ -1,0 +1,182 @@
+package groups
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// maxSwaps bounds the changes of groups in one entry of the Raft log.
+const maxSwaps = 1024
+
+// swaps collects the changes of groups that volume servers ask for one by one: those that come while an entry is on
+// its way share the next. After the death of a server there are hundreds at once.
+type swaps struct {
+	due chan struct{} // a send says that some wait
+
+	proposing sync.Mutex // held while an entry is on its way
+
+	mu      sync.Mutex
+	waiting []*Swap
+}
+
+// settle waits for what is on its way.
+func (s *swaps) settle() {
+	s.proposing.Lock()
+	defer s.proposing.Unlock()
+}
+
+// Swap is one change on its way.
+type Swap struct {
+	change  state.GroupChange
+	done    chan struct{}
+	outcome state.Outcome // set before done is closed, as is err
+	err     error
+}
+
+// add has a change carried out together with what else is waiting.
+func (s *swaps) add(one *Swap) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = append(s.waiting, one)
+	async.Kick(s.due)
+}
+
+// take returns the changes of the next entry, which names each volume once. What is left waits on.
+func (s *swaps) take() (some []*Swap) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	named := map[blob.VolumeID]bool{}
+	s.waiting = slices.DeleteFunc(s.waiting, func(w *Swap) bool {
+		if named[w.change.ID] || len(some) == maxSwaps {
+			return false
+		}
+		named[w.change.ID] = true
+		some = append(some, w)
+		return true
+	})
+	if len(s.waiting) > 0 {
+		async.Kick(s.due)
+	}
+	return some
+}
+
+// carryOutSwaps puts the changes that wait through Raft, until the term ends.
+func (g *Controller) carryOutSwaps() {
+	for {
+		select {
+		case <-g.term.Ctx.Done():
+			return
+		case <-g.swaps.due:
+		}
+		if some := g.swaps.take(); len(some) > 0 {
+			began := time.Now()
+			g.proposeSwaps(some)
+			g.term.Lag.Note(time.Since(began)) // the heartbeats of these servers wait for the same connections
+			async.Kick(g.term.SettlingDue)
+		}
+	}
+}
+
+var notSwapped = outage.Kind{Began: "could not change who holds volumes", Over: "who holds volumes can be changed again"}
+
+// proposeSwaps puts changes through Raft as one entry.
+func (g *Controller) proposeSwaps(some []*Swap) {
+	g.swaps.proposing.Lock()
+	defer g.swaps.proposing.Unlock()
+	var sent []*Swap
+	var changes []state.GroupChange
+	var ids []blob.VolumeID
+	for _, s := range some {
+		if v, ok := g.term.Machine.Volume(s.change.ID); ok && g.vetoes(v, &s.change.Group) {
+			s.outcome.Volume = v
+			close(s.done)
+			continue
+		}
+		sent, changes, ids = append(sent, s), append(changes, s.change), append(ids, s.change.ID)
+	}
+	if len(sent) == 0 {
+		return
+	}
+	outcomes, err := node.Propose(g.term.Ctx, g.term.Store, state.Reconfigure(changes))
+	g.term.Records.Sync(ids...)
+	g.changed(slices.Values(ids))
+	won := 0
+	for i, s := range sent {
+		if s.err = err; err == nil {
+			s.outcome = outcomes[i]
+			if s.outcome.Err == nil {
+				won++
+				g.term.WarnOfPlacement(s.outcome.Volume)
+			}
+		}
+		close(s.done)
+	}
+	g.term.Troubles.Note(&notSwapped, nil, err, "volumes", len(sent))
+	if err != nil {
+		return
+	}
+	g.term.Log.Info("volume servers have changed who holds volumes", "asked", len(sent), "done", won)
+}
+
+// AwaitSwap waits for a change and returns the record in force. The error is why configure has refused it, ErrNotFound,
+// ErrNoServer, or that of a proposal.
+func (g *Controller) AwaitSwap(s *Swap) (*state.Volume, error) {
+	select {
+	case <-s.done:
+	case <-g.term.Ctx.Done():
+		return nil, g.term.Ctx.Err()
+	}
+	switch {
+	case s.err != nil:
+		return nil, s.err
+	case s.outcome.Volume == nil:
+		return nil, fmt.Errorf("volume %d %w", s.change.ID, node.ErrNotFound)
+	case s.outcome.Err != nil && !node.IsConflict(s.outcome.Err):
+		return nil, s.outcome.Err
+	}
+	return s.outcome.Volume, nil
+}
+
+// Configure begins to replace a volume's configuration by the one that is asked for, if that is the next. Only a change
+// that can succeed goes through Raft.
+func (g *Controller) Configure(order *wire.VolumeConfig) *Swap {
+	s := &Swap{change: node.ChangeOf(order), done: make(chan struct{})}
+	v, ok := g.term.Machine.Volume(s.change.ID)
+	switch s.err = s.change.Check(); {
+	case s.err != nil:
+	case g.term.CatchingUp():
+		s.err = node.ErrCatchingUp
+	case !ok: // an outcome without a volume says so
+	case v.Epoch != s.change.Epoch: // it has been done, or another has
+		s.outcome.Volume = v
+	case order.By != "" && !slices.Contains(v.Members, state.ServerID(order.By)):
+		s.err = fmt.Errorf("volume %d: %w: server %s is none of its members", v.ID, node.ErrRefused, g.term.AddressOf(state.ServerID(order.By)))
+	default:
+		g.swaps.add(s)
+		return s
+	}
+	close(s.done)
+	return s
+}
+
+// maxConfigs bounds the configurations in the answer to one heartbeat.
+const maxConfigs = 4096
+
+// ConfigsFor returns the configurations of volumes of which a server has reported an older epoch.
+func (g *Controller) ConfigsFor(server string) (configs []wire.VolumeConfig) {
+	for _, id := range g.term.Tree.Outdated(server, maxConfigs) {
+		if v, ok := g.term.Machine.Volume(id); ok && (v.Copies() == 1 || !g.term.CatchingUp()) {
+			configs = append(configs, *node.ConfigOf(v))
+		}
+	}
+	return configs
+}

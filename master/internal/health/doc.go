@@ -1,0 +1,2 @@
+// Package health explains to operators why a volume is not served well, and what helps. It changes nothing.
+package health

@@ -1,0 +1,237 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// waysOut says what an operator does about a copy that takes no blobs, by the reason that its server gives.
+var waysOut = map[string]string{
+	"marked by the operator":            "volume.mark -writable takes the mark away",
+	"no space left on the disk":         "free some room on it, or volume.move",
+	"its files can't be written":        "check the owner and the mode of its files, and restart the server. For a volume from SeaweedFS, run weed takeover",
+	"its version 1 keeps no attributes": "it can be read and deleted from; new blobs go to other volumes",
+}
+
+// ReasonOf says in one line why a volume is not served as it should, and what helps; "" if it is. It does not name the
+// volume, so that those of one server have one reason. What the masters do about it by themselves is said by outlook.
+func (h *Controller) ReasonOf(v *state.Volume) string {
+	if !node.Served(v) {
+		return ""
+	}
+	trouble := h.term.Tree.TroubleOf(v.ID)
+	if trouble != topology.Healthy && len(h.term.LostEnds(v)) > 0 { // the cause of whatever else is the matter
+		return h.whyBlocked(v)
+	}
+	switch trouble {
+	case topology.Away:
+		return h.whyAway(v)
+	case topology.Unsynced:
+		return fmt.Sprintf("the copy on %s does not know yet whether it has everything: if that lasts, check that the volume servers reach "+
+			"each other and the masters", strings.Join(h.term.AddressesOf(v.Members), ", "))
+	case topology.Incomplete:
+		return h.whyIncomplete(v)
+	case topology.Older:
+		at := h.term.AddressOf(v.Primary)
+		return fmt.Sprintf("the copy on %s is older than one that was there before: files written since are missing, and those deleted since "+
+			"are back. Stop that server and bring the newer files back, or volume.adopt -volume=ID -server=%s makes do with it", at, at)
+	case topology.Blocked:
+		return h.whyBlocked(v)
+	}
+	return ""
+}
+
+// missing returns the members of a volume that are away, and those that are here without its files.
+func (h *Controller) missing(v *state.Volume) (away, without []string) {
+	for _, member := range v.Members {
+		switch p := h.term.Tree.Presence(v.ID, string(member)); {
+		case !p.Here:
+			away = append(away, h.term.LastAddressOf(member))
+		case p.Heard && !p.Holds:
+			without = append(without, h.term.AddressOf(member))
+		}
+	}
+	return away, without
+}
+
+func (h *Controller) whyAway(v *state.Volume) string {
+	away, without := h.missing(v)
+	var parts []string
+	if len(away) > 0 {
+		parts = append(parts, fmt.Sprintf("the volume server %s is away: start it again with its directories, at any address",
+			strings.Join(away, ", ")))
+	}
+	if len(without) > 0 {
+		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it", strings.Join(without, ", ")))
+	}
+	if strays := term.Fitting(v.Layout, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
+		at := term.Best(strays).At.URL
+		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volume=ID -server=%s makes do with it", at, at))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (h *Controller) whyIncomplete(v *state.Volume) string {
+	away, without := h.missing(v)
+	switch gone := slices.Concat(away, without); {
+	case len(gone) > 0:
+		return fmt.Sprintf("the copy on %s is missing, so it takes no new blobs: start that server again, or "+
+			"volume.replicate", strings.Join(gone, ", "))
+	case len(v.Members) < v.Copies():
+		return fmt.Sprintf("it has %d of %d copies, so it takes no new blobs: volume.replicate makes the others now", len(v.Members), v.Copies())
+	}
+	return "a copy catches up with the others: it takes new blobs when it has"
+}
+
+func (h *Controller) whyBlocked(v *state.Volume) string {
+	var parts []string
+	withLostEnd := h.helpWithLostEnd(v) // not under the lock that Blocks holds
+	h.term.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
+		for cause := range strings.SplitSeq(reason, ", ") {
+			help := waysOut[cause]
+			switch {
+			case cause == wire.ReasonLostEnd:
+				help = withLostEnd
+			case cause == "damaged" && v.Copies() > 1:
+				help = "volume.check -scrub mends it from another copy"
+			case cause == "damaged":
+				help = "volume.export saves what is good in it"
+			}
+			part := fmt.Sprintf("the copy on %s is read-only, %s", at.URL, cause)
+			if help != "" {
+				part += ": " + help
+			}
+			parts = append(parts, part)
+		}
+	})
+	return strings.Join(parts, "; ")
+}
+
+// helpWithLostEnd says what to do when a member of a volume has lost the end of its log.
+func (h *Controller) helpWithLostEnd(v *state.Volume) string {
+	cut := h.term.LostEnds(v)
+	_, without := h.missing(v)
+	whole := slices.DeleteFunc(slices.Clone(v.Members), func(m state.ServerID) bool {
+		return slices.Contains(cut, m) || slices.Contains(without, h.term.AddressOf(m))
+	})
+	switch {
+	case len(whole) > 0:
+		return "it is fetched anew as soon as " + strings.Join(h.term.AddressesOf(whole), " or ") + " runs with a whole copy"
+	case len(v.Members) > 1:
+		return "no copy is whole, so none is served. Stop the server with the longest one, and weed export saves its blobs"
+	}
+	const lost = "blobs that were written there are answered with an error. "
+	if strays := term.Fitting(v.Layout, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
+		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + term.Best(strays).At.URL +
+			" makes do with a copy that may be older"
+	}
+	return lost + "Bring its files back from a backup, or volume.export saves the others"
+}
+
+// removeStray has a condition, because masters know a volume by its id alone.
+const removeStray = "if it is an old copy of that volume, remove its files when the server is stopped. If it comes from another cluster, " +
+	"or from before the masters lost their records, it has blobs of its own: weed export saves them"
+
+// WhyStray says why a copy is none of its volume's, whose record is nil if there is none.
+func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server string) string {
+	layout, ok := term.RecordLayout(info)
+	if v != nil {
+		layout.DiskVersion = v.DiskVersion
+	}
+	switch {
+	case v == nil && h.term.Machine.View().Removed(blob.VolumeID(info.ID)):
+		return "its volume was deleted: " + removeStray
+	case v == nil && h.recovery.Waits():
+		return "no master knows its volume: " + h.recovery.WhatIsAwaited()
+	case v == nil:
+		return "no master knows its volume yet: it is taken in within a few pulses"
+	case !ok || layout != v.Layout:
+		return "another volume has its id: give its files an id that is free, and restart the server"
+	case term.Newer(info, v):
+		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volume=ID -server=%s if they have lost their state", server)
+	case len(v.Members) < v.Copies():
+		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volume=ID -server=%s makes it one", server)
+	case v.Copies() > 1 && info.CopyEpoch == 0 && term.NeverMember(info):
+		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
+			"volume.move -volume=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeStray)
+	}
+	return "its volume has all its copies elsewhere: " + removeStray
+}
+
+// Complaint is a reason that some volumes share.
+type Complaint struct {
+	Reason  string          `json:"reason"`
+	Volumes int             `json:"volumes"`
+	First   []blob.VolumeID `json:"first"` // some of them
+	Pulses  int             `json:"-"`     // of the volume that has it longest
+}
+
+const (
+	maxComplaints = 50 // that are told at a time
+	maxNamed      = 10 // volumes of one
+	// patientPulses is the number of pulses for which a volume may be in trouble before anybody is told: most are over by then.
+	patientPulses = 2
+)
+
+// complaints are the reasons why volumes have not been served as they should for longer than a moment.
+type complaints struct {
+	now atomic.Pointer[[]Complaint]
+	// Owned by noteTroubles.
+	since  map[blob.VolumeID]int // pulses
+	logged map[string]bool
+}
+
+// noteTroubles works out the complaints, and logs those that are new.
+func (h *Controller) noteTroubles() {
+	c := &h.complaints
+	since := map[blob.VolumeID]int{}
+	byReason := map[string]*Complaint{}
+	for _, one := range h.term.Tree.Troubled() {
+		since[one.ID] = c.since[one.ID] + 1
+		v, ok := h.term.Machine.Volume(one.ID)
+		if !ok || since[one.ID] <= patientPulses || h.term.Warming() {
+			continue
+		}
+		reason := h.ReasonOf(v)
+		if reason == "" {
+			continue // it is over
+		}
+		about := byReason[reason]
+		if about == nil {
+			if len(byReason) == maxComplaints {
+				continue
+			}
+			about = &Complaint{Reason: reason}
+			byReason[reason] = about
+		}
+		about.Pulses = max(about.Pulses, since[one.ID])
+		if about.Volumes++; len(about.First) < maxNamed {
+			about.First = append(about.First, v.ID)
+		}
+	}
+	all := []Complaint{}
+	logged := map[string]bool{}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		about := byReason[reason]
+		all, logged[reason] = append(all, *about), true
+		if !c.logged[reason] {
+			h.term.Log.Warn("volumes are not served as they should", "volumes", about.Volumes, "first", about.First, "reason", reason)
+		}
+	}
+	c.since, c.logged = since, logged
+	c.now.Store(&all)
+}
+
+// Current returns why volumes have not been served well for longer than a moment.
+func (h *Controller) Current() []Complaint { return *cmp.Or(h.complaints.now.Load(), new([]Complaint)) }

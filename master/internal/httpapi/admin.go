@@ -1,0 +1,143 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// decides lets a request through that changes something, its form read; it is false when the request is
+// answered.
+func (api *Server) decides(ctx *fasthttp.RequestCtx) bool {
+	if !api.cfg.Guard.Permit(ctx) {
+		return false
+	}
+	if err := api.readForm(ctx); err != nil {
+		api.fail(ctx, err)
+		return false
+	}
+	return true
+}
+
+// serveGrow answers /vol/grow: it makes as many volumes as asked for.
+func (h adminRoutes) serveGrow(ctx *fasthttp.RequestCtx) {
+	w, err := h.api.readWish(ctx, false)
+	if err == nil {
+		err = blob.CheckCollection(w.Key.Collection)
+	}
+	if err == nil && param(ctx, "count") == "" {
+		err = fmt.Errorf("%w count: say how many volumes to make", node.ErrMalformed)
+	}
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	w = w.Clone()
+	h.Term.AwaitServers()
+	free, err := h.Term.Tree.Free(w.Pref)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	if room := free / w.Key.Placement.Copies(); int(w.Count) > room {
+		httpx.Error(ctx, fasthttp.StatusNotAcceptable, fmt.Sprintf("Only %d volumes left! Not enough for %d", room, w.Count))
+		return
+	}
+	made, err := h.Allocate.Grow(w.Key, w.Pref, int(w.Count))
+	if err != nil {
+		h.api.fail(ctx, h.Allocate.Explain(err, w.Key.Placement, w.Pref))
+		return
+	}
+	h.Term.Log.Info("made volumes as asked", "layout", w.Key.String(), "volumes", made, "asked", w.Count)
+	httpx.JSON(ctx, fasthttp.StatusOK, map[string]int{"count": made})
+}
+
+// serveCollectionDelete answers /col/delete.
+func (h adminRoutes) serveCollectionDelete(ctx *fasthttp.RequestCtx) {
+	name := param(ctx, "collection")
+	if name == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter collection is missing: name the collection to delete")
+		return
+	}
+	ids, err := h.Cleanup.Retire(name)
+	switch {
+	case err != nil:
+		h.api.fail(ctx, err)
+		return
+	case len(ids) == 0:
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "collection "+name+" does not exist")
+		return
+	}
+	var left atomic.Int64
+	async.Each(len(ids), func(i int) {
+		if h.Cleanup.DeleteVolume(ids[i]) != nil {
+			left.Add(1)
+		}
+	})
+	h.Term.Log.Info("collection deleted", "collection", name, "volumes", len(ids), "left", left.Load())
+	httpx.JSON(ctx, fasthttp.StatusOK, struct {
+		Left int64 `json:"left,omitempty"` // volumes of which copies are deleted when their servers are back
+	}{left.Load()})
+}
+
+// deleted is what became of one fid of /delete.
+type deleted struct {
+	FID    string `json:"fid"`
+	Size   int64  `json:"size"`
+	Status int    `json:"status"`
+	Error  string `json:"error,omitempty"`
+}
+
+// serveDelete answers POST /delete: it has the blobs of all fids deleted, each by its volume's primary.
+func (h blobRoutes) serveDelete(ctx *fasthttp.RequestCtx) {
+	fids := params(ctx, "fid")
+	results := make([]deleted, len(fids))
+	async.Each(len(fids), func(i int) { results[i] = h.deleteBlob(fids[i]) })
+	httpx.JSON(ctx, fasthttp.StatusAccepted, results)
+}
+
+func (h blobRoutes) deleteBlob(text string) deleted {
+	d := deleted{FID: text}
+	fid, err := blob.ParseFileID(text)
+	if err != nil {
+		d.Status, d.Error = fasthttp.StatusBadRequest, err.Error()
+		return d
+	}
+	var room [8]*state.Server
+	at, err := h.api.holders(fid.Volume, "", room[:0])
+	if err != nil {
+		d.Status, d.Error = fasthttp.StatusNotFound, err.Error()
+		if errors.Is(err, node.ErrNoLeader) {
+			d.Status = fasthttp.StatusServiceUnavailable
+		}
+		return d
+	}
+	request := client.Request{Method: fasthttp.MethodDelete, Host: h.Term.AddressOf(at[0].ID), Path: "/" + fid.String(), Idempotent: true}
+	status, body, err := h.Term.Client.Forward(h.Term.Calls, &request, nil)
+	if err != nil {
+		d.Status, d.Error = fasthttp.StatusServiceUnavailable, "the volume server can't be reached: try again"
+		return d
+	}
+	var answer struct {
+		Size  int64  `json:"size"`
+		Error string `json:"error"`
+	}
+	if err := json.Unmarshal(body, &answer); err != nil && status < 300 {
+		answer.Error = "the volume server's answer makes no sense"
+	}
+	d.Status, d.Size, d.Error = status, answer.Size, answer.Error
+	if status >= 300 && d.Error == "" {
+		d.Error = fasthttp.StatusMessage(status)
+	}
+	return d
+}

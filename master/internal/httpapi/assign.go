@@ -1,0 +1,92 @@
+package httpapi
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/master/internal/allocate"
+	"weed/master/internal/node"
+)
+
+// serveAssign answers /dir/assign.
+func (h blobRoutes) serveAssign(ctx *fasthttp.RequestCtx) {
+	if !h.api.cfg.Guard.Permit(ctx) {
+		return
+	}
+	a, err := h.assign(ctx)
+	if err != nil {
+		h.Term.Metrics.Refused.Inc()
+		h.api.fail(ctx, err)
+		return
+	}
+	h.api.grant(ctx, writeUse(ctx), a.FID(), a.Count)
+	if httpx.Pretty(ctx) {
+		at := a.Target.Locations[0]
+		httpx.JSON(ctx, fasthttp.StatusOK, struct {
+			FID       string `json:"fid"`
+			URL       string `json:"url"`
+			PublicURL string `json:"publicUrl"`
+			Count     uint64 `json:"count"`
+		}{a.FID().String(), at.URL, at.PublicURL, a.Count})
+		return
+	}
+	var room [256]byte
+	b := append(room[:0], `{"fid":"`...)
+	b = a.FID().AppendText(b)
+	b = append(b, a.Target.Rendered...)
+	b = strconv.AppendUint(b, a.Count, 10)
+	httpx.RawJSON(ctx, fasthttp.StatusOK, append(b, '}'))
+}
+
+func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error) {
+	w, err := h.api.readWish(ctx, false)
+	if err != nil {
+		return allocate.Assignment{}, err
+	}
+	target, err := h.Allocate.Pick(w, !ctx.IsHead()) // HEAD changes nothing
+	if err != nil {
+		return allocate.Assignment{}, err
+	}
+	return h.Allocate.AssignTo(h.Allocate.Best(w, target, &allocate.Attempts{}), w.Count)
+}
+
+// serveStalled answers wire.PathStalled, which has the parameters of an assign, and the volume and server that were assigned.
+// The leader finds out by itself which servers answer: a client's word takes none out.
+func (h blobRoutes) serveStalled(ctx *fasthttp.RequestCtx) {
+	if !h.api.cfg.Guard.Permit(ctx) {
+		return
+	}
+	w, err := h.api.readWish(ctx, false)
+	if err == nil {
+		err = blob.CheckCollection(w.Key.Collection)
+	}
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	id, err := blob.ParseVolumeID(param(ctx, "volumeId"))
+	if err != nil {
+		h.api.fail(ctx, fmt.Errorf("%w volumeId: %w", node.ErrMalformed, err))
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, wire.Stalled{Elsewhere: h.Allocate.GoesElsewhere(w.Clone(), id, param(ctx, "server"))})
+}
+
+// serveAbandon answers wire.PathAbandon. It gives a client no new right: one that may ask for it may get a token to delete.
+func (h blobRoutes) serveAbandon(ctx *fasthttp.RequestCtx) {
+	if !h.api.decides(ctx) {
+		return
+	}
+	fid, err := blob.ParseFileID(param(ctx, "fid"))
+	if err != nil {
+		h.api.fail(ctx, fmt.Errorf("%w fid: %w", node.ErrMalformed, err))
+		return
+	}
+	h.api.leftovers.Abandon(fid)
+	httpx.JSON(ctx, fasthttp.StatusAccepted, struct{}{})
+}

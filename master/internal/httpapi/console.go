@@ -1,0 +1,52 @@
+package httpapi
+
+import (
+	"bytes"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+)
+
+var consolePath = []byte("/ui/")
+
+// looksForConsole reports whether a browser asks for a path that leads to the console. SeaweedFS has its page at the last one.
+func looksForConsole(ctx *fasthttp.RequestCtx) bool {
+	switch string(ctx.Path()) {
+	case "/":
+		// Java's own client asks for text/html unless it is told otherwise.
+		accept := ctx.Request.Header.Peek(fasthttp.HeaderAccept)
+		return bytes.HasPrefix(accept, []byte("text/html")) && !bytes.HasPrefix(ctx.UserAgent(), []byte("Java"))
+	case "/ui", "/ui/index.html":
+		return true
+	}
+	return false
+}
+
+// withConsole puts the console before the routes of a server. It has its own logins.
+func withConsole(cfg httpx.Config, console fasthttp.RequestHandler) httpx.Config {
+	if console == nil {
+		return cfg
+	}
+	route, access := cfg.Handler, cfg.Access
+	cfg.Handler = func(ctx *fasthttp.RequestCtx) {
+		switch {
+		case looksForConsole(ctx):
+			httpx.Redirect(ctx, fasthttp.StatusFound, consolePath)
+		case bytes.HasPrefix(ctx.Path(), consolePath):
+			console(ctx)
+		default:
+			route(ctx)
+		}
+	}
+	cfg.Access = func(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
+		if !looksForConsole(ctx) && !bytes.HasPrefix(ctx.Path(), consolePath) {
+			return access(ctx)
+		}
+		if !httpx.IsRead(ctx) { // as a key does, the form token stands in for a listed address
+			httpx.SetCaller(ctx, httpx.Caller{Proof: httpx.ByToken, Name: "a visitor of the console"})
+		}
+		return httpx.AccessOpen, nil
+	}
+	return cfg
+}

@@ -1,0 +1,102 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/unserved"
+	"weed/internal/upload"
+	"weed/internal/vfs"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/raftstore"
+	"weed/topology"
+)
+
+// errorTable maps failures to answers.
+var errorTable = httpx.ErrorTable{
+	{Kind: blob.ErrMalformed, Status: fasthttp.StatusNotAcceptable},
+	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
+	{Kind: node.ErrMalformed, Status: fasthttp.StatusNotAcceptable},
+	{Kind: node.ErrNotFound, Status: fasthttp.StatusNotFound},
+	{Kind: node.ErrNoRoom, Status: fasthttp.StatusConflict},
+	{Kind: node.ErrRefused, Status: fasthttp.StatusConflict},
+	{Kind: node.ErrBusy, Status: fasthttp.StatusConflict},
+	{Kind: node.ErrTwoServers, Status: fasthttp.StatusConflict},
+	{Kind: node.ErrCatchingUp, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: node.ErrClaimed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: node.ErrSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: node.ErrNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: state.ErrConflict, Status: fasthttp.StatusServiceUnavailable, Text: "who holds the volume has just changed: try again", RetryAfterSeconds: 1},
+	{Kind: node.ErrUnreachable, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: topology.ErrUnknownDataCenter, Status: fasthttp.StatusBadRequest, Text: "unknown data center: name one that /dir/status shows"},
+	{Kind: topology.ErrUnknownRack, Status: fasthttp.StatusBadRequest, Text: "unknown rack: name one that /dir/status shows in the data center"},
+	{Kind: topology.ErrUnknownNode, Status: fasthttp.StatusBadRequest, Text: "unknown data node: name the url of one that /dir/status shows"},
+	{Kind: topology.ErrBadHeartbeat, Status: fasthttp.StatusBadRequest},
+	{Kind: topology.ErrNoFreeSlots, Status: fasthttp.StatusNotFound, Text: "No free volumes left!"},
+	{Kind: topology.ErrCannotPlace, Status: fasthttp.StatusInternalServerError, Text: "Cannot grow volume group! Not enough data node found!"},
+	{Kind: node.ErrOrder, Status: fasthttp.StatusInternalServerError, Text: "Cannot grow volume group! The volume servers did not carry out the order: see the master's log"},
+	{Kind: topology.ErrNoWritable, Status: fasthttp.StatusServiceUnavailable, Text: "no volume is writable for longer than a moment: try again", RetryAfterSeconds: 1},
+	{Kind: state.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: state.ErrS3KeysChanged, Status: fasthttp.StatusPreconditionFailed},
+	{Kind: state.ErrNoServer, Status: fasthttp.StatusBadRequest},
+	{Kind: state.ErrExhausted, Status: fasthttp.StatusInternalServerError, Text: "the cluster has run out of keys or of volume ids"},
+	{Kind: upload.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrTruncated, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrNoPart, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrManyFiles, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrDigest, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrNotGzip, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrCoding, Status: fasthttp.StatusUnsupportedMediaType},
+	{Kind: errOutlived, Status: fasthttp.StatusBadRequest},
+	{Kind: node.ErrDiskFull, Status: fasthttp.StatusInsufficientStorage},
+	{Kind: node.ErrNotWritten, Status: fasthttp.StatusServiceUnavailable, Text: "no volume server took the blob: try again in a moment", RetryAfterSeconds: 1},
+	{Kind: client.ErrUnavailable, Status: fasthttp.StatusServiceUnavailable, Text: "a volume server can't be reached: try again in a moment", RetryAfterSeconds: 1},
+	{Kind: node.ErrNoLeader, Status: fasthttp.StatusServiceUnavailable, Text: noLeaderText, RetryAfterSeconds: 1},
+	{Kind: raftstore.ErrNotLeader, Status: fasthttp.StatusServiceUnavailable, Text: noLeaderText, RetryAfterSeconds: 1},
+	{Kind: raftstore.ErrNoLeader, Status: fasthttp.StatusServiceUnavailable, Text: noLeaderText, RetryAfterSeconds: 1},
+	{Kind: raftstore.ErrOutcomeUnknown, Status: fasthttp.StatusServiceUnavailable, Text: noLeaderText, RetryAfterSeconds: 1},
+	{Kind: raftstore.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Text: noLeaderText, RetryAfterSeconds: 1},
+	{Kind: context.Canceled, Status: fasthttp.StatusServiceUnavailable, Text: noLeaderText, RetryAfterSeconds: 1},
+}
+
+const noLeaderText = "the masters have no leader at the moment: try again"
+
+func (api *Server) fail(ctx *fasthttp.RequestCtx, err error) {
+	if why := api.node.Lineage.Objected(); why != nil && errors.Is(err, node.ErrNoLeader) {
+		err = why
+	}
+	if withoutLeader(err) {
+		if full := fullDisk(vfs.OS, api.node.Cfg.MetaDir); full != "" {
+			err = node.WithDetail(err, full)
+		}
+	}
+	errorTable.Fail(ctx, api.node.Log, err)
+}
+
+// withoutLeader reports whether an error is answered by noLeaderText.
+func withoutLeader(err error) bool {
+	for i := range errorTable {
+		if errors.Is(err, errorTable[i].Kind) {
+			return errorTable[i].Text == noLeaderText
+		}
+	}
+	return false
+}
+
+// fewestFreeBytes is the room below which a master's state may not take another record.
+const fewestFreeBytes = 256 << 10
+
+// fullDisk says what to do about the disk of a master's state if it is full, which looks like a cluster without a leader.
+func fullDisk(fsys vfs.FS, dir string) string {
+	usage, err := fsys.Usage(dir)
+	if err != nil || usage.TotalBytes == 0 || usage.FreeBytes >= fewestFreeBytes {
+		return ""
+	}
+	return "The disk with this master's -mdir is full, so it can't lead: free some room there, and it goes on by itself."
+}

@@ -1,0 +1,116 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/httpx"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/master/internal/leadership"
+	"weed/master/internal/node"
+)
+
+// passOn answers for the leader by asking it.
+func (api *Server) passOn(ctx *fasthttp.RequestCtx, how *passing) {
+	to, ok := api.leadership.OtherLeader()
+	if !ok || len(ctx.Request.Header.Peek(wire.HeaderForwarded)) > 0 {
+		api.fail(ctx, node.ErrNoLeader)
+		return
+	}
+	if how.by != nil {
+		how.by(api, ctx, to)
+		return
+	}
+	if !how.open && !api.cfg.Guard.Permit(ctx) {
+		return
+	}
+	body, err := httpx.ReadBody(ctx, api.beats, formLimit)
+	if err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	call, cancel := to.ForThis(how.grace)
+	defer cancel()
+	api.askLeader(call, ctx, leaderRequest(to, ctx, body.Bytes))
+}
+
+// passSubmitOn has the leader store a blob. A larger file is cut here, so that the leader gets chunks.
+func (api *Server) passSubmitOn(ctx *fasthttp.RequestCtx, to *leadership.Allegiance) {
+	if !api.cfg.Guard.Permit(ctx) {
+		return
+	}
+	body, large, err := httpx.ReadOrStream(ctx, api.Submits, api.cfg.Cut.BlobBytes)
+	switch {
+	case err != nil:
+		api.fail(ctx, err)
+	case large != nil:
+		api.submitLarge(ctx, large)
+	default:
+		defer body.Release()
+		api.askLeader(to.Ctx, ctx, leaderRequest(to, ctx, body.Bytes))
+	}
+}
+
+// leaderRequest returns the request that ctx is about, with its body, as it goes to the leader.
+func leaderRequest(a *leadership.Allegiance, ctx *fasthttp.RequestCtx, body []byte) *client.Request {
+	return &client.Request{
+		Method: httpx.View(ctx.Method()), Host: a.Leader, Path: httpx.View(ctx.URI().RequestURI()),
+		ContentType: httpx.View(ctx.Request.Header.ContentType()), Body: body, Header: putHeaders(ctx, nil),
+	}
+}
+
+var leaderSilent = outage.Kind{Began: "the leader did not answer", Over: "the leader answers again"}
+
+// askLeader answers a request by what the leader, which is the request's Host, says to it.
+func (api *Server) askLeader(within context.Context, ctx *fasthttp.RequestCtx, request *client.Request) {
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderForwarded, Value: "1"})
+	api.takeGrant(ctx, request)
+	status, answer, err := api.node.Client.Forward(within, request, nil)
+	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volumes of a large cluster: the leader can send them itself
+		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte(httpx.Scheme(ctx)+request.Host+request.Path))
+		return
+	}
+	if err != nil {
+		api.node.Troubles.Note(&leaderSilent, request.Host, err, "leader", request.Host, "path", string(ctx.Path()))
+		api.fail(ctx, node.ErrNoLeader)
+		return
+	}
+	if api.node.Troubles.Any() {
+		api.node.Troubles.Note(&leaderSilent, request.Host, nil, "leader", request.Host)
+	}
+	if status == fasthttp.StatusServiceUnavailable {
+		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
+	}
+	httpx.RawJSON(ctx, status, answer)
+}
+
+// redirectByLeader redirects a request for a blob by what the leader knows.
+func (api *Server) redirectByLeader(ctx *fasthttp.RequestCtx, to *leadership.Allegiance) {
+	id, ok := blobPath(ctx)
+	if !ok {
+		return
+	}
+	var answer Found
+	err := api.node.Client.GetJSON(to.Ctx, to.Leader, "/dir/lookup?volumeId="+id.String(), &answer)
+	switch {
+	case errors.Is(err, client.ErrNotFound):
+		err = fmt.Errorf("volume %d %w", id, node.ErrNotFound)
+	case err != nil || len(answer.Locations) == 0:
+		if err == nil {
+			err = errors.New("it names no server of the volume")
+		}
+		api.node.Troubles.Note(&leaderSilent, to.Leader, err, "leader", to.Leader, "path", string(ctx.Path()))
+		err = node.ErrNoLeader
+	}
+	if err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	api.redirect(ctx, len(answer.Locations), func(i int) string { return answer.Locations[i].PublicURL })
+}

@@ -1,0 +1,91 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// serveHeartbeat answers POST /internal/heartbeat and /internal/heartbeat/packed. A master that does not lead names the one that
+// does.
+func (api *Server) serveHeartbeat(ctx *fasthttp.RequestCtx) {
+	if !httpx.Allow(ctx, fasthttp.MethodPost) {
+		return
+	}
+	var hb wire.Heartbeat
+	var err error
+	// Older volume servers that have lost their leader tell all masters everything, again and again. Only a leader reads that.
+	heard := !isLong(ctx) || api.leadership.Leading() != nil
+	if heard {
+		err = api.readHeartbeat(ctx, &hb)
+	}
+	if err == nil {
+		err = api.node.Lineage.CheckServer(&hb)
+	}
+	if err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	reply := wire.HeartbeatReply{Cluster: api.node.ClusterID().String(), VolumeSizeLimitBytes: api.node.Cfg.VolumeSizeLimitBytes,
+		PulseMillis: api.node.Cfg.Pulse.Milliseconds(), Packed: true}
+	if _, known := api.node.Machine.Server(state.ServerID(hb.URL)); !known {
+		reply.Stranger = api.node.Machine.LastVolumeID() > 0
+	}
+	for _, member := range api.node.Store.Members() {
+		reply.Masters = append(reply.Masters, member.ID)
+	}
+	if t := api.leadership.Leading(); t != nil && heard {
+		reply.Leader = api.node.Cfg.Address
+		err = t.Registry.AnswerHeartbeat(&hb, &reply)
+	} else if leader, ok := api.node.Store.Leader(); ok && leader != api.node.Cfg.Address {
+		reply.Leader = leader
+	} else {
+		if t := api.leadership.Latest(); t != nil {
+			t.Term.Lag.Refused.Store(true)
+		}
+		err = node.ErrNoLeader
+	}
+	if err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &reply)
+}
+
+// longBytes is the length from which heartbeats are read a few at a time, and by a leader only. One that tells of no volumes
+// is far below.
+const longBytes = 16 << 10
+
+func isLong(ctx *fasthttp.RequestCtx) bool { return ctx.Request.Header.ContentLength() > longBytes }
+
+// readHeartbeat reads and decodes the body of a request. Errors: those of httpx.ReadBody, ErrBadHeartbeat.
+func (api *Server) readHeartbeat(ctx *fasthttp.RequestCtx, hb *wire.Heartbeat) error {
+	body, err := httpx.ReadBody(ctx, api.beats, heartbeatLimit)
+	if err != nil {
+		return err
+	}
+	defer body.Release()
+	if len(body.Bytes) > longBytes {
+		api.decoding <- struct{}{} // those that wait go on in the order in which they came
+		defer func() { <-api.decoding }()
+	}
+	api.node.Metrics.ReadBytes.Add(float64(len(body.Bytes)))
+	if err := json.Unmarshal(body.Bytes, hb); err != nil {
+		return fmt.Errorf("%w: %w", topology.ErrBadHeartbeat, err)
+	}
+	if string(ctx.Path()) != wire.PathHeartbeatPacked {
+		return nil
+	}
+	if hb.Volumes, err = wire.UnpackVolumes(hb.Packed); err != nil {
+		return fmt.Errorf("%w: %w", topology.ErrBadHeartbeat, err)
+	}
+	hb.Packed = nil
+	return nil
+}

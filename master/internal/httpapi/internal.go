@@ -1,0 +1,103 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/master/internal/groups"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// serveCommands answers GET /internal/commands.
+func (api *Server) serveCommands(ctx *fasthttp.RequestCtx) {
+	if httpx.Allow(ctx, fasthttp.MethodGet) {
+		httpx.JSON(ctx, fasthttp.StatusOK, wire.KnownCommands{Kinds: state.KnownKinds})
+	}
+}
+
+// serveConfigure answers POST /internal/volume/configure: a volume server asks for the next configuration of a
+// volume, and learns which one is in force.
+func (h internalRoutes) serveConfigure(ctx *fasthttp.RequestCtx) {
+	var order wire.VolumeConfig
+	if !h.readConfigurations(ctx, &order) {
+		return
+	}
+	v, err := h.Groups.AwaitSwap(h.Groups.Configure(&order))
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, node.ConfigOf(v))
+}
+
+// serveConfigureMany is serveConfigure for several volumes, each of which succeeds or fails by itself.
+func (h internalRoutes) serveConfigureMany(ctx *fasthttp.RequestCtx) {
+	var orders []wire.VolumeConfig
+	if !h.readConfigurations(ctx, &orders) {
+		return
+	}
+	if len(orders) > wire.MaxConfigured {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("%d configurations: send %d at most", len(orders), wire.MaxConfigured))
+		return
+	}
+	// All are queued before the first is waited for, so that they share an entry of the log.
+	queued := make([]*groups.Swap, len(orders))
+	for i := range orders {
+		queued[i] = h.Groups.Configure(&orders[i])
+	}
+	outcomes := make([]wire.Configured, len(orders))
+	for i, s := range queued {
+		if v, err := h.Groups.AwaitSwap(s); err != nil {
+			outcomes[i].Error = err.Error()
+		} else {
+			outcomes[i].InForce = node.ConfigOf(v)
+		}
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, outcomes)
+}
+
+// readConfigurations decodes the body of a request. It returns false if it has answered the request.
+func (h internalRoutes) readConfigurations(ctx *fasthttp.RequestCtx, into any) bool {
+	body, err := httpx.ReadBody(ctx, h.api.beats, formLimit)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return false
+	}
+	defer body.Release()
+	if err := json.Unmarshal(body.Bytes, into); err != nil {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed configuration: "+err.Error())
+		return false
+	}
+	return true
+}
+
+// serveFront answers wire.PathFront.
+func (h internalRoutes) serveFront(ctx *fasthttp.RequestCtx) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, 512)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	var f wire.Front
+	if err = json.Unmarshal(body.Bytes, &f); err == nil {
+		_, _, err = net.SplitHostPort(f.Address)
+	}
+	if err != nil || f.Role != wire.RoleFiler && f.Role != wire.RoleGateway {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "this is not the report of a filer or a gateway")
+		return
+	}
+	h.Registry.Fronts.Note(f, h.Term.Now())
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
+// serveFronts answers wire.PathFronts.
+func (h internalRoutes) serveFronts(ctx *fasthttp.RequestCtx) {
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse))
+}

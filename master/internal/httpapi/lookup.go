@@ -1,0 +1,268 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// A Location is a server in the response to a lookup.
+type Location struct {
+	URL        string `json:"url"`
+	PublicURL  string `json:"publicUrl"`
+	DataCenter string `json:"dataCenter"`
+}
+
+// Found is the answer to one lookup.
+type Found struct {
+	VolumeID       string     `json:"volumeId"`
+	VolumeOrFileID string     `json:"volumeOrFileId"`
+	Locations      []Location `json:"locations,omitempty"`
+	Error          string     `json:"error,omitempty"`
+}
+
+// maxLookups bounds the volumes of one /vol/lookup.
+const maxLookups = 10_000
+
+// holders appends the servers of a volume to dst, the primary first, whether they are up or not: all masters
+// say the same. It takes no lock. Errors: ErrNotFound, also for a volume that is being made or deleted; ErrUnreachable.
+func (api *Server) holders(id blob.VolumeID, collection string, dst []*state.Server) ([]*state.Server, error) {
+	v, ok := api.node.Machine.Volume(id)
+	if t := api.leadership.Latest(); !ok && t != nil {
+		if err := t.Reconcile.Withholds(id); err != nil {
+			return nil, err
+		}
+	}
+	if !ok || !node.Served(v) || collection != "" && collection != v.Collection {
+		return nil, fmt.Errorf("volume %d %w", id, node.ErrNotFound)
+	}
+	places := api.node.Machine.Places()
+	for _, member := range v.Members {
+		if s, ok := api.node.Machine.Server(member); ok && places.AddressOf(member) != state.Nowhere {
+			dst = append(dst, s)
+		}
+	}
+	if len(dst) == 0 { // others have got the addresses of its servers
+		return nil, fmt.Errorf("volume %d %w", id, node.ErrUnreachable)
+	}
+	return dst, nil
+}
+
+// locate is holders in the terms of the topology.
+func (h adminRoutes) locate(id blob.VolumeID, collection string, dst []*topology.Location) ([]*topology.Location, error) {
+	var room [8]*state.Server
+	servers, err := h.api.holders(id, collection, room[:0])
+	for _, s := range servers {
+		at := h.Term.LocationOf(s)
+		dst = append(dst, &at)
+	}
+	return dst, err
+}
+
+// lookUp answers for a volume id, or for the volume of a fid.
+func (api *Server) lookUp(asked, collection string) (Found, error) {
+	text, _, _ := strings.Cut(asked, ",")
+	answer := Found{VolumeID: text, VolumeOrFileID: asked}
+	id, err := blob.ParseVolumeID(text)
+	if err != nil {
+		answer.Error = err.Error()
+		return answer, err
+	}
+	var room [8]*state.Server
+	at, err := api.holders(id, collection, room[:0])
+	if err != nil {
+		answer.Error = err.Error()
+		return answer, err
+	}
+	for _, s := range at {
+		answer.Locations = append(answer.Locations, Location{api.node.AddressOf(s.ID), s.PublicURL, s.DataCenter})
+	}
+	return answer, nil
+}
+
+// misses reports whether what was not found here may be found by the leader, and has it answer then: this
+// master may be behind by a moment. Without a leader nobody can say that something does not exist.
+func (api *Server) misses(ctx *fasthttp.RequestCtx, err error, how *passing) bool {
+	if !errors.Is(err, node.ErrNotFound) || api.leadership.Leading() != nil {
+		return false
+	}
+	api.passOn(ctx, how)
+	return true
+}
+
+// asks lets a lookup through, its form read; it is false when the request is answered.
+func (api *Server) asks(ctx *fasthttp.RequestCtx) bool {
+	if !httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPost) {
+		return false
+	}
+	if err := api.readForm(ctx); err != nil {
+		api.fail(ctx, err)
+		return false
+	}
+	return true
+}
+
+// serveLookup answers /dir/lookup.
+func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
+	if !api.asks(ctx) {
+		return
+	}
+	asked := param(ctx, "volumeId")
+	if asked == "" {
+		asked = param(ctx, "fileId")
+	}
+	if asked == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter volumeId is missing: give a volume id or a fid")
+		return
+	}
+	answer, err := api.lookUp(asked, param(ctx, "collection"))
+	if api.misses(ctx, err, &asIs) {
+		return
+	}
+	if err == nil {
+		api.grantAgain(ctx)
+	}
+	if t := api.leadership.Latest(); t != nil && err == nil && !t.Term.Tree.AllReadable() {
+		blobRoutes{api, t}.giveReason(ctx, answer.VolumeID)
+	}
+	httpx.JSON(ctx, lookupStatus(err), &answer)
+}
+
+// reasonHeader says in the answer to a lookup why nothing of the volume can be read now. It is a header because only the
+// leader knows, and all masters answer the same.
+const reasonHeader = "Weed-Reason"
+
+func (h blobRoutes) giveReason(ctx *fasthttp.RequestCtx, volume string) {
+	id, err := blob.ParseVolumeID(volume)
+	if err != nil || !h.Term.Tree.Unreadable(id) {
+		return
+	}
+	if v, ok := h.Term.Machine.Volume(id); ok {
+		ctx.Response.Header.Set(reasonHeader, h.Health.ReasonOf(v))
+	}
+}
+
+// lookupStatus returns the status for the outcome of a lookup.
+func lookupStatus(err error) int {
+	switch {
+	case err == nil:
+		return fasthttp.StatusOK
+	case errors.Is(err, blob.ErrMalformed):
+		return fasthttp.StatusBadRequest
+	case errors.Is(err, node.ErrUnreachable):
+		return fasthttp.StatusServiceUnavailable
+	}
+	return fasthttp.StatusNotFound
+}
+
+// serveVolumeLookup answers /vol/lookup: a map from what was asked to what a lookup answers.
+func (api *Server) serveVolumeLookup(ctx *fasthttp.RequestCtx) {
+	if !api.asks(ctx) {
+		return
+	}
+	asked := params(ctx, "volumeId")
+	if len(asked) == 0 || len(asked) > maxLookups {
+		httpx.Error(ctx, fasthttp.StatusBadRequest,
+			fmt.Sprintf("give the parameter volumeId, at least once and at most %d times", maxLookups))
+		return
+	}
+	collection := param(ctx, "collection")
+	answers := make(map[string]Found, len(asked))
+	for _, id := range asked {
+		answer, err := api.lookUp(id, collection)
+		if api.misses(ctx, err, &asIs) {
+			return
+		}
+		answers[id] = answer // which tells the error
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, answers)
+}
+
+// serveRedirect sends a request for a blob to a server that has it.
+func (api *Server) serveRedirect(ctx *fasthttp.RequestCtx) {
+	id, ok := blobPath(ctx)
+	if !ok {
+		return
+	}
+	var room [8]*state.Server
+	at, err := api.holders(id, "", room[:0])
+	if api.misses(ctx, err, &passing{by: (*Server).redirectByLeader}) {
+		return
+	}
+	if err == nil {
+		at, err = api.reachable(id, at)
+	}
+	if err != nil {
+		api.fail(ctx, api.explain(id, err))
+		return
+	}
+	api.redirect(ctx, len(at), func(i int) string { return at[i].PublicURL })
+}
+
+// explain adds to an ErrUnreachable why nothing of a volume can be read, if this master leads and so knows.
+func (api *Server) explain(id blob.VolumeID, err error) error {
+	t := api.leadership.Latest()
+	v, known := api.node.Machine.Volume(id)
+	if t == nil || !known || !errors.Is(err, node.ErrUnreachable) || !t.Term.Tree.Unreadable(id) {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, t.Health.ReasonOf(v))
+}
+
+// reachable keeps those of a volume's servers that are known to be up: the leader knows, others leave it to
+// the client. The error is ErrUnreachable.
+func (api *Server) reachable(id blob.VolumeID, at []*state.Server) ([]*state.Server, error) {
+	t := api.leadership.Leading()
+	if t == nil {
+		return at, nil
+	}
+	up := at[:0]
+	for _, s := range at {
+		if t.Term.Tree.Serves(string(s.ID)) {
+			up = append(up, s)
+		}
+	}
+	if len(up) == 0 {
+		return nil, fmt.Errorf("volume %d %w", id, node.ErrUnreachable)
+	}
+	return up, nil
+}
+
+// blobPath returns the volume of a request for a blob; it is false when the request is answered.
+func blobPath(ctx *fasthttp.RequestCtx) (blob.VolumeID, bool) {
+	path, err := blob.ParsePath(ctx.Path())
+	if err != nil {
+		httpx.Error(ctx, fasthttp.StatusNotFound, "there is nothing at this path: it is no fid and no path of the master")
+		return 0, false
+	}
+	return path.Volume, httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodDelete)
+}
+
+// redirect sends a client to one of n servers, of which the first is the primary: reads to all in turn, the
+// rest to the primary.
+func (api *Server) redirect(ctx *fasthttp.RequestCtx, n int, publicURL func(i int) string) {
+	to, status := 0, fasthttp.StatusTemporaryRedirect
+	if ctx.IsGet() || ctx.IsHead() {
+		to, status = int(api.turn.Add(1)%uint32(n)), fasthttp.StatusMovedPermanently
+	}
+	uri := ctx.URI()
+	b := append(make([]byte, 0, 128), httpx.Scheme(ctx)...)
+	b = append(b, publicURL(to)...)
+	b = append(b, uri.PathOriginal()...)
+	sep := byte('?')
+	if query := uri.QueryString(); len(query) > 0 {
+		b, sep = append(append(b, '?'), query...), '&'
+	}
+	if token := api.readToken(ctx); token != "" {
+		b = append(append(append(b, sep), "jwt="...), token...)
+	}
+	httpx.Redirect(ctx, status, b)
+}

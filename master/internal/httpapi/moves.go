@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/master/internal/node"
+	"weed/master/internal/repair"
+	"weed/master/state"
+)
+
+// These orders take time. Whoever gives one gives it again until the answer says that it is done, or an error: that
+// holds no connection, and a new leader goes on where the last one was.
+
+// serveMove answers POST /vol/move: a copy of a volume is to be on another server.
+func (h adminRoutes) serveMove(ctx *fasthttp.RequestCtx) {
+	from, to := h.api.serverParam(ctx, "from"), h.api.serverParam(ctx, "to")
+	v, ok := h.namedVolume(ctx)
+	if !ok {
+		return
+	}
+	if from == "" || to == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters from and to are needed: the host:port of two servers")
+		return
+	}
+	h.answerCopying(ctx, v.ID, from, to, func() (bool, error) { return h.Repair.Move(v, from, to) })
+}
+
+// serveReplicate answers POST /vol/replicate: a missing copy of a volume is to be made now.
+func (h adminRoutes) serveReplicate(ctx *fasthttp.RequestCtx) {
+	v, ok := h.namedVolume(ctx)
+	if !ok {
+		return
+	}
+	to := h.api.serverParam(ctx, "to")
+	h.answerCopying(ctx, v.ID, "", to, func() (bool, error) { return h.Repair.Replicate(v, to) })
+}
+
+// serveAdopt answers POST /vol/adopt: a stray is to become the volume's copy.
+func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
+	v, ok := h.namedVolume(ctx)
+	if !ok {
+		return
+	}
+	server := h.api.serverParam(ctx, "server")
+	if server == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter server is missing: give the host:port of the server with the copy")
+		return
+	}
+	h.answerCopying(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
+}
+
+// namedVolume returns the volume that a request names; it is false when the request is answered.
+func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool) {
+	id, err := blob.ParseVolumeID(param(ctx, "volumeId"))
+	if err != nil {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "volumeId: "+err.Error())
+		return nil, false
+	}
+	v, ok := h.Term.Machine.Volume(id)
+	if !ok || !node.Served(v) {
+		h.api.fail(ctx, fmt.Errorf("volume %d %w", id, node.ErrNotFound))
+		return nil, false
+	}
+	return v, true
+}
+
+// answerCopying answers how far the copying of a volume is; it is begun unless it is under way. to may be "" for any
+// server. An end with an error is told once.
+func (h adminRoutes) answerCopying(ctx *fasthttp.RequestCtx, id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) {
+	p, err := h.Repair.Follow(id, from, to, begin)
+	var failed *repair.CopyError
+	switch {
+	case errors.As(err, &failed):
+		httpx.Error(ctx, fasthttp.StatusInternalServerError, err.Error())
+	case err != nil:
+		h.api.fail(ctx, err)
+	default:
+		httpx.JSON(ctx, fasthttp.StatusOK, p)
+	}
+}
+
+// maxMoves bounds the moves of one plan.
+const maxMoves = 10_000
+
+// PlannedMove is a move that /vol/balance recommends.
+type PlannedMove struct {
+	VolumeID blob.VolumeID `json:"volumeId"`
+	From     string        `json:"from"`
+	To       string        `json:"to"`
+}
+
+// serveBalance answers GET /vol/balance: the moves that would even out the slots. They are not begun.
+func (h statusRoutes) serveBalance(ctx *fasthttp.RequestCtx) {
+	h.Term.AwaitServers()
+	moves := []PlannedMove{}
+	for _, m := range h.Term.Tree.Balance(maxMoves) {
+		moves = append(moves, PlannedMove{m.ID, m.From, m.To})
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, map[string][]PlannedMove{"moves": moves})
+}

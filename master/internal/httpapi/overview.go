@@ -1,0 +1,50 @@
+package httpapi
+
+import (
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/topology"
+)
+
+// serveOverview answers wire.PathOverview.
+func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
+	o := wire.Overview{Collections: map[string]wire.Usage{}, Awaits: h.Recovery.WhatIsAwaited(), GarbageThreshold: h.Term.Cfg.GarbageThreshold}
+	counted := map[uint32]bool{}
+	h.Term.Tree.Walk(func(s topology.ServerStatus) {
+		server := wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
+			Disks: s.Disks, Draining: h.Term.Tree.Draining(s.Name)}
+		for i := range s.Volumes {
+			v := &s.Volumes[i]
+			if server.Add(v); float64(v.DeletedByteCount) >= o.GarbageThreshold*float64(v.SizeBytes) {
+				o.DueBytes += v.DeletedByteCount
+			}
+			if sum := o.Collections[v.Collection]; !counted[v.ID] {
+				sum.Add(v)
+				o.Collections[v.Collection], counted[v.ID] = sum, true
+			}
+		}
+		o.Servers = append(o.Servers, server)
+	})
+	for _, s := range h.Registry.Down() {
+		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,
+			DownSince: s.DownSinceSecond, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
+	}
+	h.Registry.Fronts.DropListed(o.Servers)
+	o.Servers = append(o.Servers, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
+	for _, c := range h.Health.Current() {
+		trouble := wire.Trouble{Reason: c.Reason, Volumes: c.Volumes, Outlook: h.Repair.Outlook(c.First[0]),
+			Since: h.Term.Now().Add(-time.Duration(c.Pulses) * h.Term.Cfg.Pulse).Unix()}
+		for _, id := range c.First {
+			trouble.First = append(trouble.First, uint32(id))
+		}
+		o.Troubles = append(o.Troubles, trouble)
+	}
+	for _, c := range h.Repair.InProgress() {
+		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing})
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &o)
+}

@@ -1,0 +1,75 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// serveS3Keys answers GET /internal/s3/keys. Gateways ask every second: those that know the revision get two words.
+func (h internalRoutes) serveS3Keys(ctx *fasthttp.RequestCtx) {
+	now := h.Term.Machine.S3Keys()
+	answer := wire.S3Keys{Cluster: h.Term.ClusterID().String(), Revision: now.Revision}
+	args := ctx.QueryArgs()
+	if string(args.Peek("cluster")) != answer.Cluster || string(args.Peek("revision")) != strconv.FormatUint(now.Revision, 10) {
+		answer.Keys = make([]wire.S3Key, len(now.Keys))
+		for i, k := range now.Keys {
+			answer.Keys[i] = wire.S3Key(*k)
+		}
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, answer)
+}
+
+// serveS3KeyPut answers POST /internal/s3/keys/put.
+func (h internalRoutes) serveS3KeyPut(ctx *fasthttp.RequestCtx) {
+	h.changeS3Keys(ctx, func(c *wire.S3KeyChange) state.Command[uint64] { return state.PutS3Key(c.Revision, state.S3Key(c.Key)) })
+}
+
+// serveS3KeyRemove answers POST /internal/s3/keys/remove.
+func (h internalRoutes) serveS3KeyRemove(ctx *fasthttp.RequestCtx) {
+	h.changeS3Keys(ctx, func(c *wire.S3KeyChange) state.Command[uint64] { return state.RemoveS3Key(c.Revision, c.Key.AccessKey) })
+}
+
+func (h internalRoutes) changeS3Keys(ctx *fasthttp.RequestCtx, command func(*wire.S3KeyChange) state.Command[uint64]) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, formLimit)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	var change wire.S3KeyChange
+	err = json.Unmarshal(body.Bytes, &change)
+	body.Release()
+	if err != nil {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed change of S3 keys: "+err.Error())
+		return
+	}
+	httpx.Concerns(ctx, change.Key.AccessKey)
+	if k := &change.Key; k.Identity != "" {
+		httpx.Concerns(ctx, fmt.Sprintf("name=%s actions=%s disabled=%v", k.Identity, strings.Join(k.Actions, ","), k.Disabled))
+	}
+	if h.Term.Machine.S3Keys().Revision == 0 { // else all masters knew the command when it was first used
+		if lacking := h.Term.MastersLacking(state.S3KeyKind); len(lacking) > 0 {
+			h.api.fail(ctx, fmt.Errorf("%w yet: the masters %s don't know keys of S3 clients: upgrade them, or take them out with "+
+				"cluster.remove if they are gone", node.ErrRefused, strings.Join(lacking, ", ")))
+			return
+		}
+	}
+	revision, err := node.Propose(h.Term.Ctx, h.Term.Store, command(&change))
+	if errors.Is(err, state.ErrExhausted) {
+		err = fmt.Errorf("%w for another key: there are %d, so delete one first", node.ErrNoRoom, state.MaxS3Keys)
+	}
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, wire.S3Keys{Cluster: h.Term.ClusterID().String(), Revision: revision})
+}

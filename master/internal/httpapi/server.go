@@ -1,0 +1,84 @@
+package httpapi
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/master/internal/leadership"
+	"weed/master/internal/node"
+	"weed/master/internal/submit"
+)
+
+// Bounds that no one needs to set.
+const (
+	maxCount        = 1_000_000 // fids in one assign
+	submitBudget    = 256 << 20 // bytes of the bodies of /submit in flight, but for those that are cut into chunks
+	chunkBudget     = 128 << 20 // bytes of such chunks
+	heartbeatLimit  = 64 << 20  // bytes of one heartbeat: more than 100,000 volumes
+	heartbeatBudget = 128 << 20 // bytes of heartbeats in flight
+	formLimit       = 1 << 20   // bytes of a form
+)
+
+// Config has the settings of master.Config that concern HTTP, with their defaults filled in.
+type Config struct {
+	DefaultReplication blob.Placement
+	SeaweedAnswers     bool
+	Guard              *httpx.Guard
+	TokenLife          time.Duration
+	Version            string
+	Console            fasthttp.RequestHandler
+	Cut                Cut // of large files
+}
+
+// A Server answers the requests to one master.
+type Server struct {
+	cfg        Config
+	node       *node.Node
+	leadership *leadership.Watcher
+	leftovers  *submit.Leftovers
+	scrape     fasthttp.RequestHandler
+
+	Submits, Chunks, beats *httpx.Budget
+	decoding               chan struct{} // one for each long heartbeat that is being decoded
+	turn                   atomic.Uint32 // rotates redirects over the replicas
+}
+
+// New returns a server that shows these metrics.
+func New(cfg Config, n *node.Node, ls *leadership.Watcher, leftovers *submit.Leftovers, metrics prometheus.Gatherer) *Server {
+	return &Server{
+		cfg: cfg, node: n, leadership: ls, leftovers: leftovers, scrape: httpx.Std(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{})),
+		Submits: httpx.NewBudget(submitBudget, 0), Chunks: httpx.NewBudget(chunkBudget, 0), beats: httpx.NewBudget(heartbeatBudget, 0),
+		decoding: make(chan struct{}, 2),
+	}
+}
+
+// Routes returns cfg with the handlers of the master and of its console.
+func (api *Server) Routes(cfg httpx.Config) httpx.Config {
+	cfg.Handler, cfg.Access, cfg.Changes = api.Route, accessOf, changes
+	return withConsole(cfg, api.cfg.Console)
+}
+
+// A session is a request that the leader answers.
+type session struct {
+	api *Server
+	*leadership.Leader
+}
+
+// The leader's routes, by who asks.
+type (
+	blobRoutes     session // clients that store and delete
+	statusRoutes   session // operators who look
+	adminRoutes    session // operators who change something
+	internalRoutes session // other servers
+)
+
+// by returns a handler of one of these for the table of routes.
+func by[R blobRoutes | statusRoutes | adminRoutes | internalRoutes](serve func(R, *fasthttp.RequestCtx)) func(session, *fasthttp.RequestCtx) {
+	return func(s session, ctx *fasthttp.RequestCtx) { serve(R(s), ctx) }
+}

@@ -1,0 +1,60 @@
+package httpapi
+
+import (
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/master/internal/node"
+)
+
+// serveGiveUp answers POST /server/giveup: a server that is waited for is gone for good.
+func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
+	server := h.api.serverParam(ctx, "server")
+	s, known := h.Term.Machine.Server(server)
+	switch {
+	case !known:
+		h.api.fail(ctx, fmt.Errorf("server %s %w: server.list lists the servers", h.Term.AddressOf(server), node.ErrNotFound))
+		return
+	case node.HasReported(s):
+		h.api.fail(ctx, fmt.Errorf("%w: nobody waits for server %s. Its copies are made elsewhere by themselves when it is down for long",
+			node.ErrRefused, h.Term.AddressOf(server)))
+		return
+	}
+	if err := h.Recovery.RecordUnheard(string(server), node.GivenUp); err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	h.Term.Log.Warn("a volume server that was waited for is given up", "server", h.Term.AddressOf(server))
+	httpx.JSON(ctx, fasthttp.StatusOK, struct {
+		Server  string   `json:"server"`
+		Awaited []string `json:"awaited"` // the others that are waited for
+	}{h.Term.AddressOf(server), h.Recovery.Awaited()})
+}
+
+// serveDrain answers POST /server/drain: a server is to be emptied, or no longer with undo=true.
+func (h adminRoutes) serveDrain(ctx *fasthttp.RequestCtx) {
+	server := h.api.serverParam(ctx, "server")
+	if _, known := h.Term.Machine.Server(server); !known {
+		h.api.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", h.Term.AddressOf(server), node.ErrNotFound))
+		return
+	}
+	switch undo := param(ctx, "undo"); undo {
+	case "true":
+		if err := h.Repair.EndDrain(server); err != nil {
+			h.api.fail(ctx, err)
+			return
+		}
+	case "", "false":
+		h.Term.AwaitServers()
+		if err := h.Repair.Drain(server); err != nil {
+			h.api.fail(ctx, err)
+			return
+		}
+	default:
+		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("undo: %.32q is neither true nor false", undo))
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Repair.DrainReport(server))
+}

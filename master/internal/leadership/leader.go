@@ -1,0 +1,62 @@
+package leadership
+
+import (
+	"weed/master/internal/allocate"
+	"weed/master/internal/cleanup"
+	"weed/master/internal/groups"
+	"weed/master/internal/health"
+	"weed/master/internal/keylease"
+	"weed/master/internal/reconcile"
+	"weed/master/internal/recovery"
+	"weed/master/internal/registry"
+	"weed/master/internal/repair"
+	"weed/master/internal/submit"
+	"weed/master/internal/term"
+	"weed/master/internal/vacuum"
+	"weed/master/state"
+)
+
+// A Leader is the controllers of one term.
+type Leader struct {
+	Term      *term.Term
+	Recovery  *recovery.Controller
+	Cleanup   *cleanup.Controller
+	Groups    *groups.Controller
+	Repair    *repair.Controller
+	Reconcile *reconcile.Controller
+	Health    *health.Controller
+	Allocate  *allocate.Controller
+	Vacuum    *vacuum.Controller
+	Registry  *registry.Controller
+	Submit    *submit.Controller
+}
+
+// newLeader wires the controllers of a term. Each gets only controllers that were built before it.
+func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers) *Leader {
+	keys := keylease.New(t.Ctx, &t.Jobs, t.Machine, t.Store)
+	l := &Leader{Term: t, Recovery: recovery.New(t, keys, view), Cleanup: cleanup.New(t), Groups: groups.New(t)}
+	l.Repair = repair.New(t, l.Groups)
+	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Repair)
+	l.Health = health.New(t, l.Recovery)
+	l.Allocate = allocate.New(t, keys, l.Recovery, l.Cleanup)
+	l.Vacuum = vacuum.New(t, l.Repair)
+	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate})
+	l.Submit = submit.New(t, l.Allocate, leftovers)
+	return l
+}
+
+// start fills the topology from the view, and starts the controllers. It calls enough as soon as assigns can be served.
+func (l *Leader) start(view *state.View, enough func()) {
+	t := l.Term
+	l.Repair.SyncDrains()
+	t.Records.Fill(view, enough)
+	l.Reconcile.Start()
+	l.Registry.Start()
+	l.Groups.Start(l.Repair.Touch)
+	l.Repair.Start(l.Reconcile.SettleStrays)
+	t.Jobs.Start(func() { t.Records.Follow(view, l.Repair.SyncDrains) })
+	l.Vacuum.Start()
+	l.Cleanup.Start()
+	l.Recovery.Start()
+	l.Health.Start()
+}

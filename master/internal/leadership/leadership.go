@@ -1,0 +1,118 @@
+package leadership
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/wire"
+	"weed/master/internal/allocate"
+	"weed/master/internal/node"
+	"weed/master/internal/submit"
+	"weed/master/internal/term"
+)
+
+// Watcher follows who leads, and keeps a leader for as long as this master does.
+type Watcher struct {
+	node      *node.Node
+	leftovers *submit.Leftovers
+	onLead    func(leads bool)
+
+	Term       atomic.Pointer[Leader]                // nil while this master does not lead or has not caught up
+	Filling    atomic.Pointer[Leader]                // one that is about to be that, and knows enough volumes to assign
+	Allegiance atomic.Pointer[Allegiance]            // nil before run
+	lastFronts atomic.Pointer[[]wire.ServerOverview] // see followFronts
+}
+
+// New returns one that calls onLead whenever this master begins or stops to lead.
+func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Watcher {
+	return &Watcher{node: n, leftovers: leftovers, onLead: onLead}
+}
+
+// Run follows leadership until ctx ends, and then ends the term.
+func (ls *Watcher) Run(ctx context.Context) {
+	var watch sync.WaitGroup
+	watch.Go(func() { ls.followLeader(ctx) })
+	watch.Go(func() { ls.leftovers.DeleteLeftovers(ctx) })
+	watch.Go(func() { ls.followFronts(ctx) })
+	ls.followLeadership(ctx)
+	watch.Wait()
+}
+
+// open begins the term with Raft's number.
+func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
+	view := ls.node.Machine.View()
+	t := term.Begin(ctx, ls.node, number, view, allocate.RenderTarget)
+	l := newLeader(t, view, ls.leftovers)
+	if last := ls.lastFronts.Load(); last != nil {
+		l.Registry.Fronts.Inherit(*last, t.Started)
+	}
+	l.start(view, func() { ls.Filling.Store(l) })
+	t.Filling.Store(false)
+	ls.Term.Store(l)
+	ls.Filling.Store(nil)
+	return l
+}
+
+// Latest returns the leader of this master, or nil. It may have lost its lease: it is for reading, not for decisions.
+func (ls *Watcher) Latest() *Leader { return ls.Term.Load() }
+
+// Beginning is leading for a leader that still fills its topology, and may only assign.
+func (ls *Watcher) Beginning() *Leader { return ls.inForce(ls.Filling.Load()) }
+
+// followLeadership opens a term when this master leads and has caught up, and closes it when it no longer
+// does, until ctx ends.
+func (ls *Watcher) followLeadership(ctx context.Context) {
+	var current *Leader
+	stop := func() {
+		if current != nil {
+			ls.Term.Store(nil)
+			current.Term.Close()
+			current = nil
+			ls.node.Log.Info("this master leads no more")
+			ls.onLead(false)
+		}
+	}
+	defer stop()
+	retry := time.NewTimer(0)
+	defer retry.Stop()
+	for {
+		changes := ls.node.Store.LeaderChanges()
+		if current != nil && !current.Term.Lease.Lasts() {
+			stop()
+		}
+		if current == nil && ls.node.Store.IsLeader() {
+			number := ls.node.Store.Term()
+			err := ls.node.Store.Ready(ctx)
+			if err == nil {
+				err = ls.node.Lineage.NameCluster(ctx)
+			}
+			if err == nil {
+				current = ls.open(ctx, number)
+				ls.node.Log.Info("this master leads", "lastKey", uint64(ls.node.Machine.LastKey()),
+					"lastVolume", uint32(ls.node.Machine.LastVolumeID()))
+				ls.onLead(true)
+				continue // leadership may have changed meanwhile
+			}
+			retry.Reset(100 * time.Millisecond)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changes:
+		case <-retry.C:
+		}
+	}
+}
+
+// Leading returns the term if this master may decide, else nil.
+func (ls *Watcher) Leading() *Leader { return ls.inForce(ls.Term.Load()) }
+
+// inForce returns a term, which may be nil, if this master may decide in it.
+func (ls *Watcher) inForce(t *Leader) *Leader {
+	if t == nil || ls.node.Lineage.Objected() != nil || !t.Term.Lease.Held() {
+		return nil
+	}
+	return t
+}

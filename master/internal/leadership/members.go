@@ -1,0 +1,160 @@
+package leadership
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"weed/internal/address"
+	"weed/master/internal/node"
+	"weed/raftstore"
+)
+
+// MemberReport is one master of the cluster.
+type MemberReport struct {
+	Address string
+	Voter   bool
+	Leader  bool // as far as the master knows that answers
+	// MissingSeconds is for how long the master that answers has missed this one, 0 if it is there; Reason says what is
+	// wrong with it.
+	MissingSeconds int64  `json:",omitempty"`
+	Reason         string `json:",omitempty"`
+}
+
+// Members lists the masters in the order in which they joined; it is empty before there is a cluster.
+func (ls *Watcher) Members() []MemberReport { return ReportMembers(ls.node.Store) }
+
+// ReportMembers is Watcher.Members for a store.
+func ReportMembers(store *raftstore.Store) []MemberReport {
+	reports := []MemberReport{}
+	for _, member := range store.Members() {
+		r := MemberReport{Address: member.ID, Voter: member.Voter, Leader: member.Leader, Reason: member.Reason}
+		if !member.MissingSince.IsZero() {
+			r.MissingSeconds = max(1, int64(time.Since(member.MissingSince).Seconds()))
+		}
+		reports = append(reports, r)
+	}
+	return reports
+}
+
+// Advise says what to do about masters that are missing, nothing while all is well.
+func Advise(members []MemberReport, led bool) (advice []string) {
+	voters, missing, orElse := 0, 0, ""
+	if led {
+		orElse = ", or take it out with cluster.remove if it is gone for good"
+	}
+	for _, m := range members {
+		if m.Voter {
+			voters++
+		}
+		if m.MissingSeconds == 0 {
+			continue
+		}
+		what := m.Address + " " + m.Reason + " for " + (time.Duration(m.MissingSeconds) * time.Second).String() + ": "
+		if m.Reason == raftstore.ReasonStranger {
+			what += "stop it, empty its -mdir, and start it with the -peers of the others"
+		} else {
+			what += "start it again" + orElse
+		}
+		advice = append(advice, what)
+		if m.Voter {
+			missing++
+		}
+	}
+	if !led && voters-missing <= voters/2 {
+		advice = append(advice, fmt.Sprintf("%d of the %d masters that vote must be up: if too many are lost for good, "+
+			"weed master.recover makes a new cluster of one that is left", voters/2+1, voters))
+	}
+	return advice
+}
+
+// HandOver makes the master to lead, or any other one for "", and returns who leads then. From the moment on when
+// the other one may win, this master decides nothing, unless it still leads when all is over.
+func (ls *Watcher) HandOver(ctx context.Context, t *Leader, to string) (heir string, err error) {
+	if to != "" {
+		peer, err := ls.FindMember(ctx, to)
+		if err != nil {
+			return "", err
+		}
+		if to = peer.Address; to == ls.node.Cfg.Address {
+			return to, nil
+		}
+	}
+	if !t.Term.Lease.Yield() {
+		return "", node.ErrNoLeader // to whom another request hands over
+	}
+	if to, err = ls.heir(ctx, to); err == nil {
+		err = ls.node.Store.TransferLeadership(ctx, to)
+	}
+	if t.Term.Lease.Lasts() {
+		t.Term.Lease.Resume()
+		return "", cmp.Or(err, node.ErrNoLeader)
+	}
+	// It may have been given up by Raft and have come about a moment later: what counts is who leads.
+	if heir, err = ls.awaitOther(ctx); err != nil {
+		return "", err
+	}
+	ls.node.Log.Info("leadership handed over", "to", heir)
+	return heir, nil
+}
+
+// heir returns a master that can take over now: to, or for "" any one that answers. One that stands still would
+// read when it goes on that it is to lead, and do so, whatever has become of the cluster by then. It is ErrNoLeader
+// when nobody answers, and to when nobody is eligible, which Raft has the words for.
+func (ls *Watcher) heir(ctx context.Context, to string) (string, error) {
+	eligible := false
+	for _, address := range ls.node.Store.Heirs() {
+		if to != "" && address != to {
+			continue
+		}
+		eligible = true
+		ctx, cancel := context.WithTimeout(ctx, ls.node.Store.Lease())
+		err := ls.node.Client.GetJSON(ctx, address, "/cluster/status", nil)
+		cancel()
+		if err == nil {
+			return address, nil
+		}
+	}
+	if eligible {
+		return "", node.ErrNoLeader
+	}
+	return to, nil
+}
+
+// awaitOther waits until another master says that it leads and has caught up. The error is ErrNoLeader.
+func (ls *Watcher) awaitOther(ctx context.Context) (leader string, err error) {
+	look := time.NewTicker(10 * time.Millisecond)
+	defer look.Stop()
+	for {
+		changes := ls.node.Store.LeaderChanges()
+		if to, ok := ls.OtherLeader(); ok {
+			var status struct{ IsLeader bool }
+			if err := ls.node.Client.GetJSON(ctx, to.Leader, "/cluster/status", &status); err == nil && status.IsLeader {
+				return to.Leader, nil
+			}
+		}
+		select {
+		case <-changes:
+		case <-look.C:
+		case <-ctx.Done():
+			return "", node.ErrNoLeader
+		}
+	}
+}
+
+// FindMember returns the master that an address leads to. The error is ErrNotFound.
+func (ls *Watcher) FindMember(ctx context.Context, typed string) (MemberReport, error) {
+	members := ls.Members()
+	var known []string
+	for _, r := range members {
+		known = append(known, r.Address)
+	}
+	meant, ok := address.Find(ctx, net.DefaultResolver.LookupHost, typed, known)
+	if !ok {
+		return MemberReport{}, fmt.Errorf("master %s %w: /cluster/status lists the masters", typed, node.ErrNotFound)
+	}
+	return members[slices.Index(known, meant)], nil
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"net"
+	"net/url"
+
+	"weed/internal/address"
+	"weed/internal/wire"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// Records, the topology and orders call a volume server by its name, which it keeps. Clients and operators know it by its
+// address. The two are translated where a request comes in, where an answer or a message goes out, and at the socket.
+
+// AddressOf returns the host:port at which a volume server is. It takes no lock.
+func (n *Node) AddressOf(server state.ServerID) string { return n.Machine.Places().AddressOf(server) }
+
+// AddressesOf is AddressOf for several servers.
+func (n *Node) AddressesOf(servers []state.ServerID) []string {
+	addresses := make([]string, len(servers))
+	for i, s := range servers {
+		addresses[i] = n.AddressOf(s)
+	}
+	return addresses
+}
+
+// LocationOf returns where a volume server is, as the records say. One whose address others have got is nowhere.
+func (n *Node) LocationOf(s *state.Server) topology.Location {
+	at := topology.Location{Name: string(s.ID), URL: n.AddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack}
+	if at.URL == state.Nowhere {
+		at.URL = ""
+	}
+	return at
+}
+
+// MeantAddress returns the address of the volume server that somebody means who types localhost:8080 for 127.0.0.1:8080.
+// One that leads to none stays as it is.
+func (n *Node) MeantAddress(typed string) string {
+	if _, known := n.Machine.Server(n.Machine.Places().ServerAt(typed)); known {
+		return typed
+	}
+	var known []string
+	for s := range n.Machine.View().Servers() {
+		known = append(known, n.AddressOf(s.ID))
+	}
+	meant, _ := address.Find(n.Calls, net.DefaultResolver.LookupHost, typed, known)
+	return meant
+}
+
+// Tell posts an order to a volume server. Whoever else has got its address meanwhile refuses it, and so does the server
+// itself once it belongs to another cluster.
+func (n *Node) Tell(ctx context.Context, server, path string, order, answer any) error {
+	path += "?" + wire.ServerParam + "=" + url.QueryEscape(server) + "&" + wire.ClusterParam + "=" + n.ClusterID().String()
+	return n.Orders.PostJSON(ctx, n.AddressOf(state.ServerID(server)), path, order, answer)
+}
+
+// LastAddressOf is AddressOf for people: where others have got the address of a server, its name says more.
+func (n *Node) LastAddressOf(server state.ServerID) string {
+	if at := n.AddressOf(server); at != state.Nowhere {
+		return at
+	}
+	return "once " + string(server)
+}
+
+// PlacesOf returns where the members of a volume are but one, as the records say.
+func (n *Node) PlacesOf(v *state.Volume, without state.ServerID) (places []topology.Location) {
+	for _, member := range v.Members {
+		if s, ok := n.Machine.Server(member); ok && member != without {
+			places = append(places, n.LocationOf(s))
+		}
+	}
+	return places
+}

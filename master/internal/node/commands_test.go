@@ -1,0 +1,22 @@
+package node
+
+import (
+	"testing"
+
+	"weed/master/state"
+)
+
+func TestMastersAreAskedUntilTheyKnowAll(t *testing.T) {
+	asked := 0
+	var k knowledge
+	for range 3 {
+		if k.of("a:1", func(string) int { asked++; return 13 }) != 13 {
+			t.Error("forgotten")
+		}
+	}
+	k.of("a:1", func(string) int { asked++; return state.KnownKinds })
+	k.of("a:1", func(string) int { asked++; return 0 })
+	if asked != 4 || k.of("a:1", nil) != state.KnownKinds {
+		t.Errorf("asked %d times", asked)
+	}
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"weed/master/state"
+)
+
+// Kinds of failure of this package; errorTable says what they are to a client.
+var (
+	ErrMalformed   = errors.New("malformed parameter")
+	ErrOrder       = errors.New("a volume server did not carry out an order")
+	ErrNotFound    = errors.New("not found")
+	ErrDiskFull    = errors.New("the disks of the volume servers that were tried are full: free some room or add a server")
+	ErrNotWritten  = errors.New("no volume server took the blob")
+	ErrNoRoom      = errors.New("no room")
+	ErrRefused     = errors.New("that can't be done")
+	ErrBusy        = errors.New("is being copied")
+	ErrLostEnd     = fmt.Errorf("%w: its log has lost its end, and is not copied: volume.list says what helps", ErrRefused)
+	ErrNoPrimary   = errors.New("its primary does not answer")
+	ErrCatchingUp  = errors.New("the masters were recovered, and wait for the volume servers to report who holds what: try again")
+	ErrTwoServers  = errors.New("another volume server reports as")
+	ErrUnreachable = errors.New("is on servers that do not answer at the moment: try again")
+)
+
+// ErrNoLeader says that this master may not decide now.
+var ErrNoLeader = errors.New("no leader at the moment")
+
+// IsConflict reports whether a command found that somebody else was faster.
+func IsConflict(err error) bool { return errors.Is(err, state.ErrConflict) }
+
+// shortageError adds to an error what is in the way and what to do. The texts of the errors themselves stay as
+// they are in the answer, as clients compare them, some as a whole: see httpx.Detailed.
+type shortageError struct {
+	error
+	detail string
+}
+
+func (e *shortageError) Unwrap() error { return e.error }
+
+func (e *shortageError) Detail() string { return e.detail }
+
+// Megabytes writes a number of bytes for people.
+func Megabytes(n uint64) string {
+	const mb = 1 << 20
+	switch {
+	case n > 0 && n < mb/10:
+		return "less than 0.1 MB"
+	case n < 10*mb:
+		return fmt.Sprintf("%.1f MB", float64(n)/mb)
+	}
+	return fmt.Sprintf("%d MB", n/mb)
+}
+
+// WithDetail returns err with a text that says what to do.
+func WithDetail(err error, detail string) error { return &shortageError{err, detail} }

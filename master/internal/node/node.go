@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weed/client"
+	"weed/internal/clusterid"
+	"weed/internal/outage"
+	"weed/master/state"
+	"weed/raftstore"
+)
+
+// Bounds that no one needs to set.
+const (
+	RaftTimeout  = 5 * time.Second  // of one proposal
+	OrderTimeout = 15 * time.Second // of one order to a volume server
+)
+
+// Config are those of master.Config that the controllers need, with their defaults filled in.
+type Config struct {
+	Address              string
+	MetaDir              string
+	VolumeSizeLimitBytes uint64
+	Pulse                time.Duration
+	RepairDelay          time.Duration
+	GarbageThreshold     float64
+}
+
+// Counters are the metrics that controllers count.
+type Counters struct {
+	Assigned, Refused, Submitted, Grown, Heartbeats, ReadBytes, Reports prometheus.Counter
+}
+
+// A Node is what every master has, whether it leads or not.
+type Node struct {
+	Cfg     Config
+	Log     *slog.Logger
+	Now     func() time.Time // the clock by which servers expire
+	Machine *state.Machine
+	Lineage *Lineage
+	Metrics Counters
+	// Troubles logs the failures that requests and heartbeats meet again and again.
+	Troubles *outage.Set
+
+	// The owner sets these before anything runs.
+	Store  *raftstore.Store
+	Client *client.Client
+	Orders *client.Client  // for orders to volume servers
+	Calls  context.Context // of calls to other servers; ends when the master has drained
+
+	knowledge knowledge
+}
+
+// New returns a node with an empty state.
+func New(cfg Config, log *slog.Logger, now func() time.Time) *Node {
+	n := &Node{Cfg: cfg, Log: log, Now: now, Machine: state.New(), Troubles: outage.NewSet(log)}
+	n.Lineage = &Lineage{node: n}
+	return n
+}
+
+// Propose puts a command through Raft, within the term and a time limit.
+func Propose[R any](ctx context.Context, to *raftstore.Store, command state.Command[R]) (R, error) {
+	ctx, cancel := context.WithTimeout(ctx, RaftTimeout)
+	defer cancel()
+	return state.Do(ctx, to, command)
+}
+
+// CatchingUp reports whether the records may be older than the copies.
+func (n *Node) CatchingUp() bool { return n.Store.Recovered() }
+
+// ClusterID returns the id of this master's cluster, the zero one while it has none.
+func (n *Node) ClusterID() clusterid.ID {
+	id, _ := n.Machine.ClusterID()
+	return clusterid.ID(id)
+}

@@ -1,0 +1,41 @@
+package reconcile
+
+import (
+	"sync"
+
+	"weed/master/internal/cleanup"
+	"weed/master/internal/recovery"
+	"weed/master/internal/repair"
+	"weed/master/internal/term"
+)
+
+// Controller decides what becomes of copies that the records do not name.
+type Controller struct {
+	term     *term.Term
+	recovery *recovery.Controller
+	cleanup  *cleanup.Controller
+	repair   *repair.Controller
+
+	unknown  unknown
+	straying sync.Mutex // held while it is decided what becomes of strays
+	noting   sync.Mutex // held while what servers report goes into the states of records
+}
+
+// New returns the controller of a term.
+func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controller, repair *repair.Controller) *Controller {
+	return &Controller{term: t, recovery: recovery, cleanup: cleanup, repair: repair, unknown: newUnknown()}
+}
+
+// Start settles orphans and strays until the term ends. The topology must be filled.
+func (rc *Controller) Start() {
+	t := rc.term
+	rc.recallExtents()
+	t.Jobs.Start(rc.keepExtents)
+	t.Jobs.Start(func() { t.EveryPulse(rc.unknown.due, rc.learnConfigurations) })
+	t.Jobs.Start(func() {
+		t.EveryPulse(t.SettlingDue, func() {
+			rc.cleanup.SettleOrphans()
+			rc.SettleStrays()
+		})
+	})
+}

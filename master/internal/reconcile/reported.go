@@ -1,0 +1,72 @@
+package reconcile
+
+import (
+	"fmt"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// TakeStrays decides at once on copies that turn out to be strays, and tells the log of those that stay so.
+func (rc *Controller) TakeStrays(found []topology.Conflict) {
+	if len(found) == 0 {
+		return
+	}
+	ids := make([]blob.VolumeID, len(found))
+	for i := range found {
+		ids[i] = found[i].ID
+	}
+	rc.SettleStrays(ids...)
+	for _, c := range found {
+		if !rc.term.Tree.Presence(c.ID, c.Server).Holds && !rc.takesBack(c) && !rc.waitsForReturn(c) {
+			rc.term.Log.Warn("a copy of a volume is a stray: it is not served", "volume", uint32(c.ID), "server", c.URL, "reason", c.Reason)
+		}
+	}
+}
+
+// takesBack reports whether a stray is about to become its volume's copy.
+func (rc *Controller) takesBack(c topology.Conflict) bool {
+	if to, _ := rc.repair.Target(c.ID); to == state.ServerID(c.Server) {
+		return true
+	}
+	return rc.unknown.has(c.ID)
+}
+
+// waitsForReturn reports whether a stray is of a volume that lacks a copy, and waits for room in the load. Servers that come back
+// bring thousands.
+func (rc *Controller) waitsForReturn(c topology.Conflict) bool {
+	v, ok := rc.term.Machine.Volume(c.ID)
+	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(term.Fitting(v.Layout, rc.term.Tree.Strays(c.ID)), func(s topology.Stray) bool {
+		return s.At.Name == c.Server && !term.Newer(&s.Info, v)
+	})
+}
+
+// AdoptStray makes a server with a copy member of the volume: the only one, if no member is left holding it.
+func (rc *Controller) AdoptStray(v *state.Volume, server string) (done bool, err error) {
+	strays := slices.DeleteFunc(term.Fitting(v.Layout, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
+	switch {
+	case slices.Contains(v.Members, state.ServerID(server)):
+		rc.term.Tree.MakeDo(v.ID)
+		return true, nil
+	case len(strays) == 0:
+		return false, fmt.Errorf("%w: %s has reported no copy of it of the same collection, replication and ttl", node.ErrRefused, rc.term.AddressOf(state.ServerID(server)))
+	case rc.term.Deserted(v):
+		rc.straying.Lock()
+		defer rc.straying.Unlock()
+		change := term.SoleMember(v, server)
+		_, err := state.Only(term.ProposeBatch(rc.term, []state.GroupChange{change}, state.Reconfigure))
+		rc.term.Records.Sync(v.ID)
+		if err == nil {
+			rc.term.Log.Info("an operator has given a volume to a server", "volume", uint32(v.ID), "server", rc.term.AddressOf(state.ServerID(server)))
+		}
+		return err == nil, err
+	case len(v.Members) >= v.Copies():
+		return false, fmt.Errorf("%w: it has all its copies", node.ErrRefused)
+	}
+	rc.repair.BringIn(v, state.ServerID(server))
+	return false, nil
+}

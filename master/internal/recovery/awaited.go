@@ -1,0 +1,219 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/clusterid"
+	"weed/internal/outage"
+	"weed/internal/remains"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// Masters that have lost their records, all of them, begin with what volume servers report. The first ones that do need not
+// know all: a volume may have gone on elsewhere while they were down. So the masters wait for the servers that others
+// remember: until all have reported, or an operator has given up those that are missing, a volume is taken in only if its
+// members are all here, and what is assigned lies far above what anybody may have been given.
+//
+// A server that only others have told of has a record without a data center, which one that has reported always has. So all
+// masters know of it, of every version. One that was given up has GivenUp in the place of its rack.
+
+// awaited are the servers that others remember and that have not reported.
+type awaited struct {
+	some    atomic.Bool // there are any: assignments look at it
+	noted   atomic.Bool // there are any, or any that were given up
+	cleared atomic.Bool // the sequences go on above all that those may have
+	clears  async.Flights[struct{}]
+
+	mu      sync.Mutex
+	servers map[state.ServerID]struct{}
+	givenUp map[state.ServerID]struct{}
+}
+
+// missing is what package remains asks for.
+func (a *awaited) missing() remains.Missing {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return remains.Missing{Awaited: len(a.servers) > 0, GivenUp: len(a.givenUp) > 0}
+}
+
+// note takes over the record of a server. It reports whether that ends the wait.
+func (a *awaited) note(s *state.Server) (over bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.servers == nil {
+		a.servers, a.givenUp = map[state.ServerID]struct{}{}, map[state.ServerID]struct{}{}
+	}
+	before := len(a.servers)
+	delete(a.servers, s.ID)
+	delete(a.givenUp, s.ID)
+	if node.IsGivenUp(s) {
+		a.givenUp[s.ID] = struct{}{}
+	} else if !node.HasReported(s) {
+		a.servers[s.ID] = struct{}{}
+	}
+	a.some.Store(len(a.servers) > 0)
+	a.noted.Store(len(a.servers)+len(a.givenUp) > 0)
+	return before > 0 && len(a.servers) == 0
+}
+
+// Awaited returns the addresses of those that are waited for, in order.
+func (rc *Controller) Awaited() []string {
+	rc.awaited.mu.Lock()
+	ids := slices.Sorted(maps.Keys(rc.awaited.servers))
+	rc.awaited.mu.Unlock()
+	return rc.term.AddressesOf(ids)
+}
+
+// WhatIsAwaited says what is missing and what to do about it, "" if nothing is.
+func (rc *Controller) WhatIsAwaited() string {
+	servers := rc.Awaited()
+	if len(servers) == 0 {
+		return ""
+	}
+	some := strings.Join(servers[:min(len(servers), maxListed)], " ")
+	return fmt.Sprintf("the masters have lost their records, and wait for %d volume servers that others remember: %s. Start them, or say "+
+		"server.giveup in weed shell for each that is gone for good", len(servers), some)
+}
+
+// Remember takes in what a server remembers that comes from a cluster whose records this one does not have.
+func (rc *Controller) Remember(hb *wire.Heartbeat) error {
+	if hb.Memory == nil || hb.Leaving {
+		return nil
+	}
+	of, err := clusterid.Parse(hb.Memory.Cluster)
+	own := rc.term.ClusterID()
+	if err != nil || of.IsZero() || of == own || own.Compare(of) == clusterid.Supersedes && !rc.term.CatchingUp() {
+		return nil
+	}
+	if len(hb.Memory.Servers) > 4*wire.FellowCount {
+		return fmt.Errorf("%w: it remembers %d servers", topology.ErrBadHeartbeat, len(hb.Memory.Servers))
+	}
+	if err := rc.ExpectServers(hb.Memory.Servers); errors.Is(err, state.ErrMalformed) {
+		return fmt.Errorf("%w: %w", topology.ErrBadHeartbeat, err)
+	} else if err != nil {
+		return err
+	}
+	return rc.keys.Raise(blob.Key(hb.Memory.LastKey))
+}
+
+// ExpectServers has those servers waited for that are not on record.
+func (rc *Controller) ExpectServers(names []string) error {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, known := rc.term.Machine.Server(state.ServerID(name))
+		return known
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	errs := make([]error, len(names))
+	async.Each(len(names), func(i int) { errs[i] = rc.RecordUnheard(names[i], "") })
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("record servers that others remember: %w", err)
+	}
+	rc.term.Log.Warn(rc.WhatIsAwaited())
+	return nil
+}
+
+// RecordUnheard puts a server on record that has not reported.
+func (rc *Controller) RecordUnheard(name, rack string) error {
+	s, err := node.Propose(rc.term.Ctx, rc.term.Store, state.PutServer(state.Server{ID: state.ServerID(name), PublicURL: name, Rack: rack}))
+	if err == nil {
+		rc.NoteServer(s)
+	}
+	return err
+}
+
+// NoteServer ends the wait for a server that has reported, or was given up.
+func (rc *Controller) NoteServer(s *state.Server) {
+	if !rc.awaited.note(s) {
+		return
+	}
+	rc.term.Log.Info("all volume servers that others remember have reported, or were given up: the masters know all volumes again")
+	async.Kick(rc.term.SettlingDue)
+}
+
+// LoseSight has a server waited for again that goes while others are waited for: what it has reported goes with it.
+func (rc *Controller) LoseSight(server string) {
+	if rc.awaited.some.Load() {
+		rc.term.Jobs.Start(func() {
+			rc.term.Troubles.Note(&notExpected, server, rc.RecordUnheard(server, ""), "server", rc.term.AddressOf(state.ServerID(server)))
+		})
+	}
+}
+
+var notExpected = outage.Kind{Began: "could not record that a volume server is waited for"}
+
+// WhoIsMissing says which servers have not reported. Those that were there before this term are about to.
+func (rc *Controller) WhoIsMissing() remains.Missing {
+	m := rc.awaited.missing()
+	m.Awaited = m.Awaited || rc.term.Tree.Unheard() > 0
+	return m
+}
+
+// AwaitFirstReports keeps a master without records from making volumes at once. The first server that reports may have an
+// empty directory, too, as when the disk of `weed server` was lost, and can't tell that others have volumes.
+func (rc *Controller) AwaitFirstReports() {
+	if wait := time.Until(rc.term.FirstReportsEnd); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-rc.term.Ctx.Done():
+		}
+	}
+}
+
+// StayClear makes sure that what is given out is nothing that a server may have that is waited for. If all are up they
+// report within a moment; otherwise the sequences go on as those of a master that was recovered do.
+func (rc *Controller) StayClear() error {
+	if !rc.awaited.some.Load() || rc.awaited.cleared.Load() {
+		return nil
+	}
+	return rc.awaited.clears.Start(struct{}{}, func() error {
+		timer := time.NewTimer(time.Until(rc.term.WarmUpEnd))
+		defer timer.Stop()
+		for over := false; !over; {
+			heard := rc.term.News.Wait()
+			if !rc.awaited.some.Load() || rc.awaited.cleared.Load() {
+				return nil
+			}
+			select {
+			case <-heard:
+			case <-timer.C:
+				over = true
+			case <-rc.term.Ctx.Done():
+				return rc.term.Ctx.Err()
+			}
+		}
+		key, id := rc.term.Machine.LastKey(), rc.term.Machine.LastVolumeID()
+		if err := rc.keys.Raise(key + blob.Key(Skip(SkippedKeys, uint64(state.MaxKey-key)))); err != nil {
+			return err
+		}
+		above := id + blob.VolumeID(Skip(SkippedVolumes, uint64(math.MaxUint32-id)))
+		if _, err := node.Propose(rc.term.Ctx, rc.term.Store, state.RaiseVolumeID(above)); err != nil {
+			return err
+		}
+		rc.awaited.cleared.Store(true)
+		return nil
+	}).Wait(rc.term.Ctx)
+}
+
+// Waits reports whether any volume server is waited for.
+func (rc *Controller) Waits() bool { return rc.awaited.some.Load() }
+
+// KnowsOthers reports whether any volume server is waited for, or was given up.
+func (rc *Controller) KnowsOthers() bool { return rc.awaited.noted.Load() }
+
+// maxListed bounds the servers that a message names.
+const maxListed = 10

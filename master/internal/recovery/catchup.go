@@ -1,0 +1,138 @@
+package recovery
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/remains"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// The records of a master that was recovered may be older than the copies of the volumes: the masters that were lost have
+// changed who holds a volume since, as the copies know. The newest epoch among the copies is right, and those of older ones
+// may not become members by an old record. So until the volume servers have had the time to report, nobody is made a member
+// of a volume of several copies, no server hears of its configuration, and the records are brought to what the copies know.
+
+// CatchUpPulses is the number of pulses for which volume servers are waited for that the records do not know.
+const CatchUpPulses = 3
+
+var (
+	notLearned = outage.Kind{Began: "could not bring the records to what the volume servers know", Over: "the records are brought to what the volume servers know"}
+	notOver    = outage.Kind{Began: "could not end the recovery"}
+)
+
+// catchUp brings the records to the newest epoch that copies know, and ends the time of that when all volume servers on
+// record have reported, or for as long as a missing copy is waited for.
+func (rc *Controller) catchUp() {
+	if !rc.term.CatchingUp() {
+		return
+	}
+	behind, err := rc.learnConfigs()
+	rc.term.Troubles.Note(&notLearned, nil, err)
+	age, unheard := rc.term.Now().Sub(rc.term.Started), 0
+	for s := range rc.term.Machine.View().Servers() {
+		if !rc.term.Tree.Presence(0, string(s.ID)).Heard && !node.IsGivenUp(s) {
+			unheard++
+		}
+	}
+	waits := behind > 0 || err != nil || unheard > 0
+	if age < CatchUpPulses*rc.term.Cfg.Pulse || waits && age < rc.term.Cfg.RepairDelay {
+		return
+	}
+	err = rc.term.Store.CaughtUp()
+	rc.term.Troubles.Note(&notOver, nil, err)
+	if err != nil {
+		return
+	}
+	rc.term.Log.Info("the recovery is over: volumes may change hands again", "missingServers", unheard)
+	async.Kick(rc.term.SettlingDue)
+}
+
+// learnConfigs asks for the configurations of volumes of which a copy knows a later epoch than the records, and takes them
+// over. It returns how many it did not get.
+func (rc *Controller) learnConfigs() (behind int, err error) {
+	newest := map[blob.VolumeID]wire.VolumeConfig{} // Primary is the server to ask, until it has answered
+	rc.term.Tree.Walk(func(s topology.ServerStatus) {
+		for i := range s.Volumes {
+			info := &s.Volumes[i]
+			id := blob.VolumeID(info.ID)
+			v, known := rc.term.Machine.Volume(id)
+			layout, sound := term.RecordLayout(info)
+			layout.DiskVersion = 0
+			if !known || !sound || v.State == state.Deleting || info.CopyEpoch <= max(v.Epoch, newest[id].Epoch) {
+				continue
+			}
+			if of := v.Layout; of.Collection == layout.Collection && of.Placement == layout.Placement && of.TTL == layout.TTL {
+				if !remains.SameLine(info.CopyEpoch, v.Epoch) { // too far to go: the copy stays a stray, for an operator to adopt
+					behind++
+					continue
+				}
+				newest[id] = wire.VolumeConfig{ID: info.ID, Epoch: info.CopyEpoch, Primary: s.URL}
+			}
+		}
+	})
+	asked := slices.Collect(maps.Values(newest))
+	told := make([]wire.ReplicationStatus, len(asked))
+	async.Each(len(asked), func(i int) {
+		path := fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, asked[i].ID)
+		if err := rc.term.Client.GetJSON(rc.term.Ctx, asked[i].Primary, path, &told[i]); err != nil {
+			told[i] = wire.ReplicationStatus{} // the next pulse asks again
+		}
+	})
+	var next []state.GroupChange
+	for i := range told {
+		change := node.ChangeOf(&told[i].VolumeConfig)
+		if told[i].ID != asked[i].ID || told[i].Epoch < asked[i].Epoch || change.Check() != nil {
+			behind++
+			continue
+		}
+		next = append(next, change)
+	}
+	return behind, rc.overtake(next)
+}
+
+// overtake brings records to later epochs, one by one: that is how epochs grow. Nobody hears of those between.
+func (rc *Controller) overtake(next []state.GroupChange) error {
+	for _, c := range next {
+		for _, member := range c.Members {
+			if _, known := rc.term.Machine.Server(member); known {
+				continue
+			}
+			// It has joined since. What else there is to know of it, it reports itself.
+			s := state.Server{ID: member, PublicURL: string(member), DataCenter: topology.DefaultDataCenter, Rack: topology.DefaultRack}
+			if _, err := node.Propose(rc.term.Ctx, rc.term.Store, state.PutServer(s)); err != nil {
+				return err
+			}
+		}
+	}
+	for {
+		var changes []state.GroupChange
+		for _, c := range next {
+			if v, ok := rc.term.Machine.Volume(c.ID); ok && v.Epoch <= c.Epoch && v.State != state.Deleting {
+				c.Epoch, c.Members = v.Epoch, slices.Clone(c.Members)
+				changes = append(changes, c)
+			}
+		}
+		if len(changes) == 0 {
+			return nil
+		}
+		outcomes, err := term.ProposeBatch(rc.term, changes, state.Reconfigure)
+		if err != nil {
+			return err
+		}
+		for i, o := range outcomes {
+			rc.term.Records.Sync(changes[i].ID)
+			if o.Err != nil {
+				return fmt.Errorf("volume %d: %w", changes[i].ID, o.Err)
+			}
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package registry
+
+import (
+	"slices"
+
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// DownServer is a volume server that is away and has copies of volumes which have not been made elsewhere.
+type DownServer struct {
+	URL        string `json:"Url"`
+	PublicURL  string `json:"PublicUrl"`
+	DataCenter string
+	Rack       string
+	Volumes    int // of which it has such copies, as far as the leader knows
+	Down       bool
+	// DownSinceSecond is in unix seconds. DownEarlier says that this leader has never heard of the server: it found it down
+	// then.
+	DownSinceSecond int64
+	DownEarlier     bool `json:",omitempty"`
+	// Awaited says that only others know of the server, and that masters without records wait for it.
+	Awaited bool `json:",omitempty"`
+}
+
+// Down returns the servers that are down, in the order of their names. The others that are away have nothing that anybody
+// misses, and their records go.
+func (rg *Controller) Down() (servers []DownServer) {
+	for s := range rg.term.Machine.View().Servers() {
+		if !node.HasReported(s) && !node.IsGivenUp(s) {
+			servers = append(servers, DownServer{URL: rg.term.AddressOf(s.ID), Down: true, Awaited: true, DownEarlier: true, DownSinceSecond: rg.term.Started.Unix()})
+			continue
+		}
+		absence, away := rg.term.Tree.AbsenceOf(string(s.ID))
+		if !away {
+			continue
+		}
+		if volumes, missed := rg.missedOf(s.ID, &absence); missed {
+			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack,
+				Volumes: volumes, Down: true, DownSinceSecond: absence.Since.Unix(), DownEarlier: absence.Earlier})
+		}
+	}
+	return servers
+}
+
+// missedOf counts the volumes that have too few copies while a server is away. The primary of a replicated one soon leaves
+// the server out of its members, long before there is another copy.
+func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence) (volumes int, missed bool) {
+	view := rg.term.Machine.View()
+	for v := range view.VolumesOn(server) {
+		if v.State != state.Deleting {
+			volumes++
+		}
+	}
+	for _, id := range absence.Held {
+		if v, ok := view.Volume(id); ok && node.Served(v) && len(v.Members) < v.Copies() && !slices.Contains(v.Members, server) {
+			volumes++
+		}
+	}
+	if volumes > 0 || !absence.Earlier || rg.term.Tree.Draining(string(server)) {
+		return volumes, volumes > 0
+	}
+	// Nobody has told this leader what the server had. As long as a copy of any volume is missing it may be there.
+	return 0, rg.term.Records.AnyLacking()
+}
+
+var notForgotten = outage.Kind{Began: "could not take the record of a volume server out that is gone"}
+
+// ForgetServers takes out the records of servers that are away and have nothing that anybody misses, so that the next leader
+// does not wait for them. One that comes back is put on record again. Those that are marked as emptied keep the mark, and
+// those that have moved their name.
+func (rg *Controller) ForgetServers() {
+	// A server that is waited for needs its record, or nobody could give it up.
+	if rg.term.Warming() || rg.term.CatchingUp() || rg.to.Recovery.Waits() {
+		return
+	}
+	view, places := rg.term.Machine.View(), rg.term.Machine.Places()
+	for s := range view.Servers() {
+		absence, away := rg.term.Tree.AbsenceOf(string(s.ID))
+		if _, moved := places.Of[s.ID]; !away || moved || rg.term.Tree.Draining(string(s.ID)) || view.VolumeCountOn(s.ID) > 0 {
+			continue
+		}
+		if _, missed := rg.missedOf(s.ID, &absence); missed {
+			continue
+		}
+		if node.HasReported(s) && len(absence.Held) == 0 { // one that had copies was shown until they were made again
+			rg.Fronts.Note(wire.Front{Role: wire.RoleVolume, Address: rg.term.AddressOf(s.ID)}, absence.Since)
+		}
+		_, err := node.Propose(rg.term.Ctx, rg.term.Store, state.RemoveServer(s.ID))
+		rg.term.Troubles.Note(&notForgotten, s.ID, err, "server", rg.term.AddressOf(s.ID))
+	}
+}

@@ -1,0 +1,60 @@
+package registry
+
+import (
+	"hash/fnv"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// Volume servers remember each other, for masters that have lost their records: see package recovery. Each remembers those that come
+// after it in the order of names. So a change concerns few of many servers, and who hears of one learns of the next from it.
+
+// fellowPause is how long a list is used for each server in it, whatever changes: to make it costs as much.
+const fellowPause = 100 * time.Microsecond
+
+// fellows are the names of the volume servers in order, as they are or were a moment ago.
+type fellows struct {
+	mu    sync.Mutex
+	view  *state.View
+	until time.Time // when they are looked at again
+	names []string
+}
+
+// of returns what a server is to remember that has heard of servers with a hash, nil if it does.
+func (f *fellows) of(server string, heard uint64, view *state.View, now time.Time) *wire.Fellows {
+	f.mu.Lock()
+	if f.view == nil || !now.Before(f.until) && !f.view.SameServers(view) {
+		f.view, f.names = view, make([]string, 0, view.ServerCount())
+		f.until = now.Add(time.Duration(view.ServerCount()) * fellowPause)
+		for s := range view.Servers() {
+			if !node.IsGivenUp(s) {
+				f.names = append(f.names, string(s.ID))
+			}
+		}
+	}
+	names := f.names
+	f.mu.Unlock()
+	at, _ := slices.BinarySearch(names, server)
+	hash := fnv.New64a()
+	next := func(yield func(string) bool) {
+		for i := range names {
+			name := names[(at+i)%len(names)]
+			if i > wire.FellowCount || name != server && !yield(name) {
+				return
+			}
+		}
+	}
+	for name := range next {
+		_, _ = hash.Write([]byte(name))
+		_, _ = hash.Write([]byte{0})
+	}
+	if hash.Sum64() == heard {
+		return nil
+	}
+	return &wire.Fellows{Hash: hash.Sum64(), Servers: slices.Collect(next)}
+}

@@ -1,0 +1,73 @@
+package registry
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/wire"
+)
+
+const (
+	maxFronts = 4096
+	// frontMemory is for how long one that has died is shown. It holds no blobs, and may have been replaced.
+	frontMemory = time.Hour
+)
+
+// Fronts are the filers and gateways, with when each was last heard of. Among them are volume servers that have gone
+// without a copy that is missed: they have no record either, and an operator wants to know all the same.
+type Fronts struct {
+	mu    sync.Mutex
+	heard map[wire.Front]time.Time
+}
+
+// Note takes the report of a filer or gateway.
+func (f *Fronts) Note(front wire.Front, now time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.heard == nil {
+		f.heard = map[wire.Front]time.Time{}
+	}
+	key := wire.Front{Role: front.Role, Address: front.Address}
+	if delete(f.heard, key); !front.Leaves && len(f.heard) < maxFronts {
+		f.heard[key] = now
+	}
+}
+
+// Inherit takes the list of an earlier leader. Those that were up get the full time to find this one.
+func (f *Fronts) Inherit(all []wire.ServerOverview, now time.Time) {
+	for i := range all {
+		heard := now
+		if all[i].DownSince != 0 {
+			heard = time.Unix(all[i].DownSince, 0)
+		}
+		f.Note(wire.Front{Role: all[i].Role, Address: all[i].Address}, heard)
+	}
+}
+
+// DropListed forgets the volume servers that are back.
+func (f *Fronts) DropListed(servers []wire.ServerOverview) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range servers {
+		delete(f.heard, wire.Front{Role: wire.RoleVolume, Address: servers[i].Address})
+	}
+}
+
+// List returns all by their addresses. One that was silent for three pulses is down.
+func (f *Fronts) List(now time.Time, pulse time.Duration) (all []wire.ServerOverview) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.heard, func(_ wire.Front, at time.Time) bool { return now.Sub(at) > frontMemory })
+	for front, at := range f.heard {
+		s := wire.ServerOverview{Role: front.Role, Address: front.Address, Empty: true}
+		if now.Sub(at) > 3*pulse || front.Role == wire.RoleVolume {
+			s.DownSince = at.Unix()
+		}
+		all = append(all, s)
+	}
+	slices.SortFunc(all, func(a, b wire.ServerOverview) int { return cmp.Compare(a.Address, b.Address) })
+	return all
+}

@@ -1,0 +1,185 @@
+package registry
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// maxReportedID is the highest volume id that raises the ids given out. A higher one, of a file that somebody
+// has named so, would use them up; they never get there.
+const maxReportedID blob.VolumeID = 1 << 31
+
+// AnswerHeartbeat takes in what a volume server reports, and tells it what it has to know.
+func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatReply) error {
+	began := time.Now()
+	resend, err := rg.takeHeartbeat(hb)
+	rg.term.Lag.Note(time.Since(began))
+	if hb.Full {
+		rg.turns.end(hb.URL)
+	}
+	var taken *nameTaken
+	var copied copied
+	switch {
+	case errors.As(err, &taken):
+		reply.Name = taken.instead
+		return nil
+	case errors.As(err, &copied):
+		reply.CopyOf = copied.of
+		return nil
+	case err != nil:
+		return err
+	}
+	reply.Resend = resend
+	reply.Later = resend && !rg.turns.begin(hb.URL, hb.Held, time.Now())
+	reply.Configs, reply.LastKey = rg.to.Groups.ConfigsFor(hb.URL), uint64(max(rg.term.Machine.LastKey(), 1))
+	reply.Places = rg.places.since(hb.Places, rg.term.Machine.Places())
+	if !resend { // else it may remember others that this master has yet to hear of
+		reply.Fellows = rg.fellows.of(hb.URL, hb.Fellows, rg.term.Machine.View(), rg.term.Now())
+	}
+	return nil
+}
+
+// takeHeartbeat takes in what a volume server reports. Before anything can be assigned to its volumes, the
+// keys and volume ids that they use are out of reach.
+func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error) {
+	rg.term.Metrics.Heartbeats.Inc()
+	if hb.Full {
+		rg.term.Metrics.Reports.Inc()
+	}
+	if resend, err := rg.settlePlace(hb); err != nil || resend {
+		return resend, err
+	}
+	if v, err := rg.identify(hb); err != nil || v == asked {
+		return v == asked, err
+	}
+	if err := rg.to.Recovery.Remember(hb); err != nil {
+		return false, err
+	}
+	if err := rg.raise(hb.Volumes, hb.Unserved); err != nil {
+		return false, fmt.Errorf("raise the sequences above those of %s: %w", hb.URL, err)
+	}
+	if err := rg.record(hb); err != nil {
+		return false, err
+	}
+	out, err := rg.term.Tree.Heartbeat(rg.term.Now(), hb)
+	if err != nil {
+		return false, err
+	}
+	if err := rg.to.Reconcile.NoteStates(hb); err != nil {
+		return false, fmt.Errorf("record the states of the volumes on %s: %w", hb.URL, err)
+	}
+	if out.Joined {
+		rg.term.Log.Info("volume server joined", "server", out.At.URL, "publicUrl", out.At.PublicURL,
+			"dataCenter", out.At.DataCenter, "rack", out.At.Rack, "slots", hb.Max, "volumes", len(hb.Volumes))
+		rg.warnOfSharing(out.At)
+	}
+	if out.Left {
+		rg.term.Log.Info("volume server left", "server", out.At.URL, "dataCenter", out.At.DataCenter, "rack", out.At.Rack)
+		rg.to.Recovery.LoseSight(out.At.Name)
+	}
+	rg.to.Reconcile.TakeStrays(out.Conflicts)
+	rg.to.Repair.Touch(func(yield func(blob.VolumeID) bool) {
+		for i := range hb.Volumes {
+			if !yield(blob.VolumeID(hb.Volumes[i].ID)) {
+				return
+			}
+		}
+	})
+	if out.Joined || out.Left || len(hb.Gone) > 0 {
+		async.Kick(rg.term.SettlingDue)
+	}
+	if out.Joined || rg.bringsBack(hb) {
+		async.Kick(rg.term.DeletionsDue)
+	}
+	for _, key := range out.Crowded {
+		rg.to.Allocate.GrowAhead(key)
+	}
+	if s, ok := rg.term.Machine.Server(state.ServerID(hb.URL)); ok && rg.to.Recovery.KnowsOthers() {
+		rg.to.Recovery.NoteServer(s)
+	}
+	rg.term.News.Tell()
+	return out.Resend, nil
+}
+
+// record makes what a server reports known to all masters, as far as it is new.
+func (rg *Controller) record(hb *wire.Heartbeat) error {
+	if hb.Leaving || hb.URL == "" || hb.Max < 0 {
+		return nil // nothing new, or nothing that can be recorded
+	}
+	if s, ok := rg.term.Machine.Server(state.ServerID(hb.URL)); !hb.Full && (!ok || !node.HasReported(s)) {
+		return nil // its record is to say that it has told what it holds
+	}
+	if err := rg.putServer(hb); err != nil {
+		return err
+	}
+	if err := rg.to.Reconcile.Adopt(hb); err != nil {
+		return fmt.Errorf("record the volumes on %s: %w", hb.URL, err)
+	}
+	return nil
+}
+
+// bringsBack reports whether a server reports a copy of a volume in deletion.
+func (rg *Controller) bringsBack(hb *wire.Heartbeat) bool {
+	for i := range hb.Volumes {
+		if v, ok := rg.term.Machine.Volume(blob.VolumeID(hb.Volumes[i].ID)); ok && v.State == state.Deleting {
+			return true
+		}
+	}
+	return false
+}
+
+// raise lifts the sequences above all keys and ids that are reported.
+func (rg *Controller) raise(volumes []wire.VolumeInfo, unserved []uint32) error {
+	var maxKey blob.Key
+	var maxID blob.VolumeID
+	for i := range volumes {
+		if key := blob.Key(volumes[i].MaxKey); key <= blob.MaxKey {
+			maxKey = max(maxKey, key)
+		}
+		if id := blob.VolumeID(volumes[i].ID); id <= maxReportedID {
+			maxID = max(maxID, id)
+		}
+	}
+	for _, id := range unserved {
+		if blob.VolumeID(id) <= maxReportedID {
+			maxID = max(maxID, blob.VolumeID(id))
+		}
+	}
+	if maxID > rg.term.Machine.LastVolumeID() {
+		if _, err := node.Propose(rg.term.Ctx, rg.term.Store, state.RaiseVolumeID(maxID)); err != nil {
+			return err
+		}
+	}
+	return rg.keys.Raise(maxKey)
+}
+
+// putServer makes a volume server known to all masters, if anything about it is new. The number of its
+// slots may go up and down with the space on its disks: only a change by more than an eighth counts.
+func (rg *Controller) putServer(hb *wire.Heartbeat) error {
+	at := topology.LocationOf(hb)
+	s := state.Server{ID: state.ServerID(at.Name), PublicURL: at.PublicURL, DataCenter: at.DataCenter, Rack: at.Rack,
+		Slots: uint32(min(hb.Max, topology.MaxSlots))}
+	if known, ok := rg.term.Machine.Server(s.ID); ok {
+		same := s
+		same.Slots = known.Slots
+		if *known == same && max(known.Slots, s.Slots)-min(known.Slots, s.Slots) <= known.Slots/8 {
+			return nil
+		}
+	}
+	_, err := node.Propose(rg.term.Ctx, rg.term.Store, state.PutServer(s))
+	if errors.Is(err, state.ErrMalformed) {
+		return fmt.Errorf("%w: %w", topology.ErrBadHeartbeat, err)
+	}
+	if err != nil {
+		return fmt.Errorf("record server %s: %w", at.URL, err)
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"syscall"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// refusal is why a volume server is not taken in: what its operator reads.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// Is makes it the same answer as that to two servers of one address.
+func (refusal) Is(target error) bool { return target == node.ErrTwoServers }
+
+// nameTaken says that the name of a volume server is that of another one, which lives elsewhere.
+type nameTaken struct{ instead string }
+
+func (nameTaken) Error() string { return "the name of this volume server is that of another one" }
+
+// copied says that the directories of a volume server are a copy of those of one that runs.
+type copied struct{ of string }
+
+func (copied) Error() string {
+	return "the directories of this volume server are a copy of those of another one"
+}
+
+// settlePlace settles where a server is, before anything that it reports is taken in. Unless it has moved, or another one is on
+// record at its address, that is a look at the records. Errors: refusal, *nameTaken, copied, that of a proposal.
+func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
+	name, at := state.ServerID(hb.URL), cmp.Or(hb.Address, hb.URL)
+	if name == "" || hb.Leaving {
+		return false, nil
+	}
+	if _, _, err := net.SplitHostPort(hb.Address); err != nil && hb.Address != "" {
+		return false, fmt.Errorf("%w: address %.300q: %w", topology.ErrBadHeartbeat, hb.Address, err)
+	}
+	places := rg.term.Machine.Places()
+	if owner := places.Of[name].Identity; owner != "" && owner != hb.Identity {
+		return false, otherName(hb, at, places.AddressOf(name))
+	}
+	_, known := rg.term.Machine.Server(name)
+	before := places.AddressOf(name)
+	other := places.ServerAt(at)
+	_, occupied := rg.term.Machine.Server(other)
+	occupied = occupied && other != name && places.AddressOf(other) == at
+	if before == at && !occupied {
+		return false, nil
+	}
+	if !hb.Full {
+		return true, nil // what it holds counts below
+	}
+	if occupied {
+		if err := rg.checkPresent(hb, at, other); err != nil {
+			return false, err
+		}
+	}
+	if before == at {
+		return false, nil // the record of the new server takes the address
+	}
+	if known {
+		if err := rg.checkMoved(hb, at, before); err != nil {
+			return false, err
+		}
+	}
+	if len(places.Of) == 0 { // else all masters knew the command when it was first used
+		if lacking := rg.term.MastersLacking(state.SetPlaceKind); len(lacking) > 0 {
+			return false, refusal(fmt.Sprintf("this volume server was at %s before, and its new address can't be recorded yet: upgrade "+
+				"the masters %s, or take them out with cluster.remove if they are gone", before, strings.Join(lacking, ", ")))
+		}
+	}
+	return false, rg.recordPlace(hb, before, at)
+}
+
+// recordPlace puts it on record that a server is at another address.
+func (rg *Controller) recordPlace(hb *wire.Heartbeat, before, at string) error {
+	name := state.ServerID(hb.URL)
+	err := state.ErrNoServer
+	for tries := 0; tries < 3 && errors.Is(err, state.ErrNoServer); tries++ { // ForgetServers may take the record out in between
+		if err := rg.putServer(hb); err != nil {
+			return err
+		}
+		_, err = node.Propose(rg.term.Ctx, rg.term.Store, state.SetPlace(name, state.Place{Address: at, Identity: hb.Identity}))
+	}
+	if err != nil {
+		return fmt.Errorf("record that server %s is at %s: %w", before, at, err)
+	}
+	view := rg.term.Machine.View()
+	rg.term.Log.Info("a volume server has moved", "from", before, "to", at, "volumes", view.VolumeCountOn(name))
+	peers := map[state.ServerID]bool{}
+	for v := range view.VolumesOn(name) {
+		for _, member := range v.Members {
+			if member != name && rg.term.Tree.Serves(string(member)) {
+				peers[member] = true
+			}
+		}
+	}
+	for peer := range peers { // they hear of it in the answer to their next heartbeat, which is now
+		rg.term.Jobs.Start(func() { _ = rg.term.Order(string(peer), wire.PathVolumeReport, struct{}{}, nil) })
+	}
+	return nil
+}
+
+// checkPresent refuses a server at whose address another one is on record, unless it is the one that answers there.
+func (rg *Controller) checkPresent(hb *wire.Heartbeat, at string, other state.ServerID) error {
+	who, answered, _ := rg.whoIsAt(at)
+	switch {
+	case answered && who.Identity == hb.Identity && (hb.Identity == "" || who.Incarnation == hb.Incarnation):
+		return nil
+	case !answered && !rg.term.Tree.Serves(string(other)):
+		return nil
+	}
+	return fmt.Errorf("%w %s: give each volume server its own -ip and -port", node.ErrTwoServers, at)
+}
+
+// checkMoved finds out whether a server has left its former address. If the same directories answer there, those of the
+// sender are a copy. If another server does, or none can, it has moved. If there is no answer at all, the former address
+// counts until it has been silent for as long as others may be.
+func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
+	who, answered, refused := rg.whoIsAt(before)
+	rival := answered && who.Name == hb.URL && who.Identity != hb.Identity ||
+		rg.identities.hasRival(hb, rg.term.Now(), term.SilentPulses*rg.term.Cfg.Pulse)
+	switch {
+	case answered && who.Identity != "" && who.Identity == hb.Identity && who.Incarnation != hb.Incarnation:
+		return copied{of: before}
+	case rival && rg.term.Machine.View().VolumeCountOn(state.ServerID(hb.URL)) >= 2*rg.holdsOnRecord(hb):
+		// Two servers have begun under one address. Who holds most of what is on record keeps the name.
+		return otherName(hb, at, before)
+	case rival, answered, refused, before == state.Nowhere, !rg.term.Tree.Serves(hb.URL):
+		return nil
+	}
+	return refusal(fmt.Sprintf("this volume server was at %s before, where nothing answers: it is taken in when that address "+
+		"has been silent for %s", before, term.SilentPulses*rg.term.Cfg.Pulse))
+}
+
+// otherName has a server take another name, since its own belongs to the one at an address.
+func otherName(hb *wire.Heartbeat, at, owner string) error {
+	if hb.Identity == "" {
+		return refusal(fmt.Sprintf("the address of this volume server is the name of another one, which is at %s now: upgrade this one, "+
+			"then it takes a name of its own", owner))
+	}
+	_, port, _ := net.SplitHostPort(at)
+	id := strings.ToLower(hb.Identity[:min(len(hb.Identity), 12)])
+	return &nameTaken{net.JoinHostPort("server-"+id, port)}
+}
+
+// whoIsAt asks an address which volume server is there. answered is true for whatever answers, also if it is none or does
+// not say; refused, if nobody listens there.
+func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered, refused bool) {
+	if address == state.Nowhere {
+		return who, false, false
+	}
+	ctx, cancel := context.WithTimeout(rg.term.Ctx, min(max(rg.term.Cfg.Pulse/2, 100*time.Millisecond), time.Second))
+	defer cancel()
+	err := rg.term.Client.GetJSON(ctx, address, wire.PathIdentity, &who)
+	var status *client.StatusError
+	return who, err == nil || errors.As(err, &status), errors.Is(err, syscall.ECONNREFUSED)
+}

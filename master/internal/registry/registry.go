@@ -1,0 +1,46 @@
+package registry
+
+import (
+	"weed/master/internal/allocate"
+	"weed/master/internal/groups"
+	"weed/master/internal/keylease"
+	"weed/master/internal/reconcile"
+	"weed/master/internal/recovery"
+	"weed/master/internal/repair"
+	"weed/master/internal/term"
+)
+
+// Listeners are the controllers that act on what heartbeats report.
+type Listeners struct {
+	Recovery  *recovery.Controller
+	Groups    *groups.Controller
+	Repair    *repair.Controller
+	Reconcile *reconcile.Controller
+	Allocate  *allocate.Controller
+}
+
+// Controller takes in heartbeats, and knows which servers are up.
+type Controller struct {
+	term *term.Term
+	keys *keylease.Lease
+	to   Listeners
+
+	identities identities
+	turns      turns
+	places     places
+	fellows    fellows
+	Fronts     Fronts
+}
+
+// New returns the controller of a term.
+func New(t *term.Term, keys *keylease.Lease, to Listeners) *Controller {
+	return &Controller{term: t, keys: keys, to: to}
+}
+
+// Start looks for servers that are silent or gone, until the term ends.
+func (rg *Controller) Start() {
+	t := rg.term
+	t.Jobs.Start(rg.expireServers)
+	t.Jobs.Start(rg.askUnheard)
+	t.Jobs.Start(func() { t.EveryPulse(nil, rg.ForgetServers) })
+}

@@ -1,0 +1,115 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"syscall"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/term"
+	"weed/master/state"
+)
+
+// expireServers takes servers out that have fallen silent. A tick that comes late says that this process
+// stood still, not that the servers did: they get the time to be heard. So do they after heartbeats were turned away.
+func (rg *Controller) expireServers() {
+	every := max(rg.term.Cfg.Pulse/4, time.Millisecond)
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	last := time.Now()
+	var patienceUntil time.Time
+	for {
+		select {
+		case <-rg.term.Ctx.Done():
+			return
+		case <-tick.C:
+		}
+		now := time.Now()
+		if rg.term.Lag.Refused.Swap(false) || now.Sub(last) > rg.term.Cfg.Pulse+every {
+			patienceUntil = now.Add(2 * rg.term.Cfg.Pulse)
+		}
+		if last = now; now.Before(patienceUntil) {
+			continue
+		}
+		for _, at := range rg.term.Tree.Expire(rg.term.Now().Add(-rg.term.Lag.Allowance(rg.term.Cfg.Pulse))) {
+			rg.term.Log.Warn("volume server is silent: its volumes are not assigned to", "server", at.URL,
+				"dataCenter", at.DataCenter, "rack", at.Rack)
+			rg.to.Recovery.LoseSight(at.Name)
+		}
+	}
+}
+
+// maxAsked bounds the servers that askUnheard asks in one round. A new leader of thousands has their reports to read first.
+const maxAsked = 128
+
+// askUnheard asks the servers that were there before this term, and that have not reported in it, whether they
+// are up, until there are none. The term before may have been about to find one silent: waiting for three pulses
+// once more, at each change of leadership, would have clients sent to it for long.
+func (rg *Controller) askUnheard() {
+	pause := time.NewTicker(max(rg.term.Cfg.Pulse/4, time.Millisecond))
+	defer pause.Stop()
+	for rg.term.Tree.Unheard() > 0 {
+		var urls []string
+		for s := range rg.term.Machine.View().Servers() {
+			if rg.unheard(string(s.ID)) {
+				urls = append(urls, string(s.ID))
+			}
+		}
+		rand.Shuffle(len(urls), func(i, j int) { urls[i], urls[j] = urls[j], urls[i] })
+		async.Each(min(len(urls), maxAsked), func(i int) {
+			if rg.unheard(urls[i]) && !rg.mayBeUp(urls[i]) {
+				rg.GiveUp(urls[i])
+			}
+		})
+		select {
+		case <-rg.term.Ctx.Done():
+			return
+		case <-pause.C:
+		}
+	}
+}
+
+// unheard reports whether a server is only assumed to be there.
+func (rg *Controller) unheard(server string) bool {
+	p := rg.term.Tree.Presence(0, server)
+	return p.Here && !p.Hailed
+}
+
+// mayBeUp asks a server whether it is up. One that answers is, whatever it says. One whose port nobody listens
+// on is not, and one that does not answer is not when it has had a pulse and a half to report: those that are
+// well do so within one.
+func (rg *Controller) mayBeUp(server string) bool {
+	ctx, cancel := context.WithTimeout(rg.term.Ctx, max(rg.term.Cfg.Pulse/2, 100*time.Millisecond))
+	defer cancel()
+	err := rg.term.Orders.GetJSON(ctx, rg.term.AddressOf(state.ServerID(server)), "/healthz", nil)
+	var answered *client.StatusError
+	switch {
+	case err == nil, errors.As(err, &answered), rg.term.Ctx.Err() != nil:
+		return true
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return false
+	}
+	return rg.term.Warming()
+}
+
+// GiveUp has a server expire that is only assumed to be there. One that has reported meanwhile stays.
+func (rg *Controller) GiveUp(server string) {
+	known, ok := rg.term.Machine.Server(state.ServerID(server))
+	if !ok {
+		return
+	}
+	// A goodbye in its name takes its copies away, unless it has been heard. What is left is a server that
+	// was seen last so long ago that it expires.
+	out, err := rg.term.Tree.Heartbeat(rg.term.Now(), &wire.Heartbeat{URL: server, Leaving: true})
+	if err != nil || !out.Left {
+		return
+	}
+	at := rg.term.LocationOf(known)
+	rg.term.Tree.Assume(rg.term.Now().Add(-term.SilentPulses*rg.term.Cfg.Pulse), at, 0)
+	rg.term.Log.Info("volume server has not reported to this leader and does not answer", "server", at.URL)
+	rg.to.Recovery.LoseSight(server)
+}

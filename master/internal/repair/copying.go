@@ -1,0 +1,407 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+const (
+	// StallTimeout is how long a copy may make no progress before it is tried elsewhere.
+	StallTimeout = 2 * time.Minute
+	// avoidTime is how long a server gets no copy of a volume again with which it has failed.
+	avoidTime = 10 * time.Minute
+)
+
+// Purpose is why a copy is made.
+type Purpose string
+
+const (
+	ForRepair  Purpose = "repair"  // a copy has been missing for too long
+	ForReturn  Purpose = "return"  // a server holds a copy that is missing
+	forAdopt   Purpose = "adopt"   // the same, as an operator wants it
+	forMove    Purpose = "move"    // an operator wants it elsewhere
+	forDrain   Purpose = "drain"   // a server is to be emptied
+	forReplica Purpose = "replica" // an operator does not want to wait for the repair
+)
+
+// limited reports whether a copy waits for room in the load. What an operator orders does not, but it counts.
+func (p Purpose) limited() bool { return p == ForRepair || p == forDrain || p == ForReturn }
+
+// needless reports whether there is no reason for a copy any more, because the volume has enough members.
+func (p Purpose) needless(v *state.Volume) bool {
+	return p != forMove && p != forDrain && len(v.Members) >= v.Copies()
+}
+
+// Copying makes a server member of a volume, and then takes another one out if it is to take its place. It is
+// driven by what the records and the reports say, so each step may be done again, also by the next leader.
+type Copying struct {
+	ID   blob.VolumeID
+	To   state.ServerID // becomes a member
+	from state.ServerID // is left out then, and its copy is deleted; "" for none
+	Why  Purpose
+
+	reads     state.ServerID // the primary when it began
+	units     int            // of the load
+	began     time.Time
+	addressOf func(state.ServerID) string // for people
+
+	mu        sync.Mutex            // guards what follows
+	plan      *topology.Reservation // the slot for the copy until it is made; nil where there is one already
+	made      bool                  // the copy was made for this
+	tried     bool                  // the server has been asked for its part
+	given     bool                  // up: a better copy has turned up
+	bytes, of int64                 // of the log that have arrived
+	moved     time.Time             // when it last came forward
+	doing     string
+}
+
+// Progress is a copying as reports show it.
+type Progress struct {
+	VolumeID blob.VolumeID `json:"volumeId"`
+	From     string        `json:"from,omitempty"` // host:port, as is To
+	To       string        `json:"to,omitempty"`
+	Why      Purpose       `json:"why,omitempty"`
+	Doing    string        `json:"doing,omitempty"`
+	Bytes    int64         `json:"bytes"` // of the log that have arrived
+	Of       int64         `json:"of"`
+	Done     bool          `json:"done"`
+}
+
+// Progress returns how far the copy is.
+func (c *Copying) Progress() Progress {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Progress{VolumeID: c.ID, From: c.addressOf(c.from), To: c.addressOf(c.To), Why: c.Why, Doing: c.doing, Bytes: c.bytes, Of: c.of}
+}
+
+// does says what the copying waits for. It names servers by their addresses.
+func (c *Copying) does(format string, args ...any) {
+	for i, arg := range args {
+		if server, is := arg.(state.ServerID); is {
+			args[i] = c.addressOf(server)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.doing = fmt.Sprintf(format, args...)
+}
+
+func (c *Copying) isMade() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.made
+}
+
+// give is for copyings.give.
+func (c *Copying) give() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.given = true
+}
+
+// came notes how far the copy is.
+func (c *Copying) came(bytes, of int64, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if bytes > c.bytes {
+		c.moved = now
+	}
+	c.bytes, c.of, c.tried = bytes, of, true
+	c.doing = fmt.Sprintf("%s: %s has %d of %d bytes", c.Why, c.addressOf(c.To), bytes, of)
+}
+
+func (c *Copying) stalled(now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return now.Sub(c.moved) > StallTimeout
+}
+
+// startCopying begins a copying. If the volume has one already, its plan is released, and nothing else happens.
+func (rp *Controller) startCopying(c *Copying) {
+	now := rp.term.Now()
+	c.addressOf = rp.term.AddressOf
+	if v, ok := rp.term.Machine.Volume(c.ID); ok {
+		c.reads, c.units = v.Primary, rp.unitsOf(v, c.To)
+	}
+	c.began, c.moved, c.doing = now, now, string(c.Why)+": begins"
+	rp.Copies.mu.Lock()
+	_, busy := rp.Copies.open[c.ID]
+	if !busy {
+		rp.Copies.open[c.ID] = c
+		rp.Copies.touched[c.ID] = struct{}{}
+		rp.Copies.load.add(c, 1)
+		delete(rp.Copies.failed, c.ID)
+		delete(rp.Copies.refused, c.ID)
+	}
+	rp.Copies.mu.Unlock()
+	if busy {
+		if c.plan != nil {
+			rp.term.Tree.Release(c.plan)
+		}
+		return
+	}
+	rp.term.Log.Info("a copy of a volume is being made", "volume", uint32(c.ID), "why", string(c.Why), "to", rp.term.AddressOf(c.To), "from", rp.term.AddressOf(c.from))
+	async.Kick(rp.Copies.Due)
+}
+
+// goOnCopying starts what is due and takes the next step of each copying about which something is new, and once in a pulse of
+// all.
+func (rp *Controller) goOnCopying(pulse bool) {
+	rp.startDrains()
+	rp.startRepairs()
+	rp.dropSurplus()
+	for _, c := range rp.Copies.next(pulse) {
+		rp.Copies.steps.Start(c.ID, func() error {
+			over, err := rp.advance(c)
+			if over || err != nil {
+				rp.endCopying(c, err)
+			}
+			return err
+		})
+	}
+}
+
+var notCopied = outage.Kind{Began: "a copy of a volume could not be made"}
+
+// endCopying closes a copying, which has failed if err is not nil.
+func (rp *Controller) endCopying(c *Copying, err error) {
+	c.mu.Lock()
+	plan, tried := c.plan, c.tried
+	c.plan = nil
+	c.mu.Unlock()
+	if plan != nil {
+		rp.term.Tree.Release(plan)
+	}
+	rp.Copies.mu.Lock()
+	delete(rp.Copies.open, c.ID)
+	rp.Copies.load.add(c, -1)
+	if err != nil {
+		rp.Copies.failed[c.ID] = failedCopying{c.from, c.To, err}
+		if tried {
+			rp.Copies.avoid[term.CopyKey{Volume: c.ID, Server: c.To}] = rp.term.Now()
+		}
+	}
+	rp.Copies.mu.Unlock()
+	rp.term.Troubles.Note(&notCopied, term.CopyKey{Volume: c.ID, Server: c.To}, err, "volume", uint32(c.ID), "why", string(c.Why), "to", rp.term.AddressOf(c.To))
+	if err == nil {
+		rp.term.Log.Info("the copies of a volume are as they should be", "volume", uint32(c.ID), "why", string(c.Why), "to", rp.term.AddressOf(c.To),
+			"from", rp.term.AddressOf(c.from), "seconds", int(rp.term.Now().Sub(c.began).Seconds()))
+	}
+	async.Kick(rp.Copies.Due)
+	async.Kick(rp.term.SettlingDue)
+}
+
+// advance takes the steps that can be taken now. It is over when there is nothing left to do; an error ends it too.
+func (rp *Controller) advance(c *Copying) (over bool, err error) {
+	var epoch uint64
+	for { // each step may be followed by the next at once, when it has changed the record
+		v, ok := rp.term.Machine.Volume(c.ID)
+		if !ok || !node.Served(v) {
+			return true, nil
+		}
+		if v.Epoch == epoch {
+			return false, nil
+		}
+		epoch = v.Epoch
+		c.mu.Lock()
+		given := c.given
+		c.mu.Unlock()
+		isMember := slices.Contains(v.Members, c.To)
+		switch {
+		case !isMember && (given || c.Why.needless(v) || rp.isGone(c) || c.Why == ForReturn && rp.term.Deserted(v)):
+			rp.abandon(c)
+			return true, nil
+		case !isMember:
+			err = rp.bring(c, v)
+		case c.from == "":
+			return true, nil
+		case slices.Contains(v.Members, c.from):
+			rp.takeOut(c, v)
+		case rp.removeLeft(c, v):
+			return true, nil
+		}
+		if err != nil {
+			rp.abandon(c) // the primary may have begun already
+			return false, err
+		}
+		if c.stalled(rp.term.Now()) {
+			if !isMember {
+				rp.abandon(c)
+			}
+			return true, fmt.Errorf("there is no progress: %s", c.Progress().Doing)
+		}
+	}
+}
+
+// isGone reports whether the copy that a copying is about is not there any more, as when a heartbeat from before its
+// deletion was late: it is not made anew, since another server may be the better one then. A copy that was about to come
+// back is gone with its server, too, or no other would be made while it is waited for. When the server is back, the copy is
+// taken up again.
+func (rp *Controller) isGone(c *Copying) bool {
+	switch {
+	case c.Why != ForReturn && c.Why != forAdopt:
+		return false
+	case !rp.term.Tree.Serves(string(c.To)):
+		return c.Why == ForReturn
+	}
+	return !rp.term.HasCopy(c.ID, string(c.To))
+}
+
+// bring has the primary bring a server to its log, after an empty copy has been made there. What fails for now is
+// tried again until the copying stalls.
+func (rp *Controller) bring(c *Copying, v *state.Volume) error {
+	to, primary := string(c.To), string(v.Primary)
+	for _, server := range []state.ServerID{v.Primary, c.To} {
+		if !rp.term.Tree.Serves(string(server)) {
+			c.does("%s: %s does not answer", c.Why, server)
+			return nil
+		}
+	}
+	if rp.term.LostEnd(v) && len(v.Members) == 1 {
+		return node.ErrLostEnd
+	}
+	if !rp.term.HasCopy(v.ID, to) {
+		if there, err := rp.makeCopy(c, v); err != nil || !there {
+			return err
+		}
+	}
+	var status wire.ReplicationStatus
+	c.mu.Lock()
+	found := !c.made
+	c.mu.Unlock()
+	compare := found && slices.ContainsFunc(rp.term.Tree.Strays(v.ID), func(s topology.Stray) bool { return s.At.Name == to && term.NeverMember(&s.Info) })
+	if err := rp.term.Order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Add: to, Compare: compare}, &status); err != nil {
+		c.does("%s: the primary %s does not copy yet: %s", c.Why, v.Primary, reasonOf(err))
+		return nil
+	}
+	if slices.Contains(status.Members, to) {
+		c.came(status.Length, status.Length, rp.term.Now())
+	} else {
+		c.came(status.Learners[to], status.Length, rp.term.Now())
+	}
+	return nil
+}
+
+// makeCopy orders the empty copy that is to be filled. It is there when the server has made it; a copy that the server
+// has already, and has yet to tell of, is waited for: it was not made for this, and may be a good one.
+func (rp *Controller) makeCopy(c *Copying, v *state.Volume) (there bool, err error) {
+	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
+		Bytes: rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes}
+	var info wire.VolumeInfo
+	err = rp.term.Order(string(c.To), wire.PathVolumeCreate, order, &info)
+	var refused *client.StatusError
+	if errors.As(err, &refused) && refused.Status == http.StatusConflict {
+		c.does("%s: %s has a copy that it has yet to report", c.Why, c.To)
+		return false, nil
+	}
+	if refused != nil {
+		c.came(0, 0, rp.term.Now())
+		return false, fmt.Errorf("%s makes no copy: %s", rp.term.AddressOf(c.To), refused.Message)
+	}
+	if err != nil {
+		c.does("%s: %s does not answer", c.Why, c.To)
+		return false, nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.made = true
+	if c.plan != nil {
+		rp.term.Tree.Settle(rp.term.Now(), c.plan, []wire.VolumeInfo{info})
+		c.plan = nil
+	}
+	return true, nil
+}
+
+// takeOut has a member left out whose place another has taken, once all others have all that is committed.
+func (rp *Controller) takeOut(c *Copying, v *state.Volume) {
+	if waits := rp.notInSync(v, c.from); waits != "" {
+		c.does("%s: %s is not in sync yet", c.Why, waits)
+		return
+	}
+	order := wire.ChangeCopies{ID: uint32(v.ID), Drop: string(c.from)}
+	if v.Primary == c.from {
+		order = wire.ChangeCopies{ID: uint32(v.ID), Lead: string(c.To)}
+	}
+	c.does("%s: %s is being taken out", c.Why, c.from)
+	if err := rp.term.Order(string(v.Primary), wire.PathVolumeCopies, order, nil); err != nil {
+		c.does("%s: the primary %s does not take %s out yet: %s", c.Why, v.Primary, c.from, reasonOf(err))
+	}
+}
+
+// notInSync returns a member that has not said, in the present epoch, that it has all that is committed; "" when
+// all have. One of them does not count.
+func (rp *Controller) notInSync(v *state.Volume, but state.ServerID) state.ServerID {
+	for _, member := range v.Members {
+		if p := rp.term.Tree.Presence(v.ID, string(member)); member != but && (!p.Heard || !p.InSync) {
+			return member
+		}
+	}
+	return ""
+}
+
+// removeLeft deletes the copy that a volume was moved away from; it is true when there is none left.
+func (rp *Controller) removeLeft(c *Copying, v *state.Volume) (over bool) {
+	from := string(c.from)
+	if !rp.term.Tree.Serves(from) || !rp.term.HasCopy(v.ID, from) {
+		return true
+	}
+	if waits := rp.notInSync(v, ""); waits != "" || len(v.Members) == 0 {
+		c.does("%s: %s is not in sync yet", c.Why, waits)
+		return false
+	}
+	if err := rp.term.DeleteCopy(from, v.ID, v.Collection); err != nil {
+		c.does("%s: %s does not delete its copy: %s", c.Why, c.from, reasonOf(err))
+		return false
+	}
+	rp.term.Tree.Forget(v.ID, from)
+	return true
+}
+
+// abandon takes an order to make a server a member back. A copy that was made for it goes, unless the server has
+// become a member in the last moment, or the volume might need it.
+func (rp *Controller) abandon(c *Copying) {
+	defer rp.groups.Veto(c.ID, c.To)()
+	v, ok := rp.term.Machine.Volume(c.ID)
+	if !ok || slices.Contains(v.Members, c.To) {
+		return
+	}
+	primary, to := string(v.Primary), string(c.To)
+	if err := rp.term.Order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Forget: to}, nil); err != nil {
+		rp.term.Log.Warn("a primary goes on copying in vain", "volume", uint32(v.ID), "primary", rp.term.AddressOf(v.Primary), "to", rp.term.AddressOf(c.To), "err", err)
+		return
+	}
+	c.mu.Lock()
+	made := c.made
+	c.mu.Unlock()
+	if !made || !rp.term.Tree.Presence(v.ID, primary).Holds {
+		return
+	}
+	if err := rp.term.DeleteCopy(to, v.ID, v.Collection); err != nil {
+		rp.term.Log.Warn("a copy that was begun is left as a stray", "volume", uint32(v.ID), "server", rp.term.AddressOf(c.To), "err", err)
+		return
+	}
+	rp.term.Tree.Forget(v.ID, to)
+}
+
+// ReasonOf returns what a server said, or that it said nothing.
+func reasonOf(err error) string {
+	var refused *client.StatusError
+	if errors.As(err, &refused) {
+		return refused.Message
+	}
+	return "it can't be reached"
+}

@@ -1,0 +1,63 @@
+package repair
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/groups"
+	"weed/master/internal/term/termtest"
+)
+
+// A server that has a copy, and has not reported it, has not failed. When the move is given up, its copy stays and it is not avoided.
+func TestUnreportedCopyOutlastsTheMove(t *testing.T) {
+	servers := func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case wire.PathVolumeCreate:
+			w.WriteHeader(http.StatusConflict)
+		case wire.PathVolumeDelete:
+			t.Error("a copy is deleted")
+		}
+	}
+	f := termtest.New(t)
+	primary, other := httptest.NewServer(http.HandlerFunc(servers)), httptest.NewServer(http.HandlerFunc(servers))
+	defer primary.Close()
+	defer other.Close()
+	from, to := f.Join(primary.Listener.Addr().String()), f.Join(other.Listener.Addr().String())
+	f.Volumes(1, from)
+	rp := New(f.Term, groups.New(f.Term))
+	rp.Start(func(...blob.VolumeID) {})
+	v, _ := f.Machine.Volume(1)
+	follow := func() (Progress, error) {
+		return rp.Follow(1, from, to, func() (bool, error) { return rp.Move(v, from, to) })
+	}
+	const waits = "has a copy that it has yet to report"
+	f.Eventually("the answer that the copy exists", func() bool {
+		p, err := follow()
+		return err == nil && strings.Contains(p.Doing, waits)
+	})
+	open := rp.Copies.Of(1)
+	open.mu.Lock()
+	made, tried := open.made, open.tried
+	open.mu.Unlock()
+	if made || tried {
+		t.Fatalf("made %v, tried %v", made, tried)
+	}
+	f.Pass(StallTimeout + time.Second)
+	f.Eventually("the move to be given up", func() bool { return !rp.IsCopying(1) })
+	if rp.Copies.Avoids(1, to, f.Now()) {
+		t.Error("the server is avoided")
+	}
+	var failed *CopyError
+	if _, err := follow(); !errors.As(err, &failed) || !strings.Contains(err.Error(), waits) {
+		t.Errorf("the move has ended with %v", err)
+	}
+	if _, err := follow(); err != nil { // the error is reported once
+		t.Error(err)
+	}
+}

@@ -1,0 +1,246 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"weed/internal/blob"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// drains are the servers that are being emptied, those of the records: a new leader goes on with them.
+type drains struct {
+	changing sync.Mutex // held while it is decided whether a server is one of them
+
+	mu      sync.Mutex
+	servers map[state.ServerID]map[blob.VolumeID]string // why volumes can't be moved now
+}
+
+func (d *drains) set(server state.ServerID, on bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.servers == nil {
+		d.servers = map[state.ServerID]map[blob.VolumeID]string{}
+	}
+	if !on {
+		delete(d.servers, server)
+	} else if d.servers[server] == nil {
+		d.servers[server] = map[blob.VolumeID]string{}
+	}
+}
+
+// all returns the servers in order.
+func (d *drains) all() (servers []state.ServerID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for server := range d.servers {
+		servers = append(servers, server)
+	}
+	slices.Sort(servers)
+	return servers
+}
+
+func (d *drains) note(server state.ServerID, id blob.VolumeID, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	stuck := d.servers[server]
+	if err == nil {
+		delete(stuck, id)
+	} else if stuck != nil {
+		stuck[id] = err.Error()
+	}
+}
+
+// stuck returns why volumes of a server can't be moved.
+func (d *drains) stuck(server state.ServerID, id blob.VolumeID) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.servers[server][id]
+}
+
+// startDrains begins to move volumes off the servers that are being emptied, as many at a time as bounds allow.
+func (rp *Controller) startDrains() {
+	for _, server := range rp.drains.all() {
+		for v := range rp.term.Machine.View().VolumesOn(server) {
+			if !rp.room(CopyUnits) {
+				return
+			}
+			if !node.Served(v) || rp.Copies.Of(v.ID) != nil || rp.Copies.Busy(v.Primary, CopyUnits) {
+				continue
+			}
+			plan, err := rp.reserveMove(v, server, true)
+			rp.drains.note(server, v.ID, err)
+			if err == nil {
+				rp.startCopying(&Copying{ID: v.ID, To: state.ServerID(plan.Servers[0].Name), from: server, Why: forDrain, plan: plan})
+			}
+		}
+	}
+}
+
+// reserveMove is reserveCopy for a volume that is to leave a server. Best is one that holds a copy which is no member's,
+// such as one that the leader before has begun.
+func (rp *Controller) reserveMove(v *state.Volume, from state.ServerID, bounded bool) (*topology.Reservation, error) {
+	now := rp.term.Now()
+	copies := slices.DeleteFunc(term.Fitting(v.Layout, rp.term.Tree.Strays(v.ID)), func(s topology.Stray) bool {
+		server := state.ServerID(s.At.Name)
+		return term.Newer(&s.Info, v) || slices.Contains(v.Members, server) || rp.Copies.Avoids(v.ID, server, now) ||
+			bounded && rp.Copies.Busy(server, CopyUnits)
+	})
+	if len(copies) > 0 {
+		plan, err := rp.term.Tree.ReserveCopy(node.GroupOf(v).Key, rp.term.PlacesOf(v, from), 0, func(server string) bool {
+			return !slices.ContainsFunc(copies, func(s topology.Stray) bool { return s.At.Name == server })
+		})
+		if err == nil {
+			return plan, nil
+		}
+	}
+	return rp.reserveCopy(v, from, bounded, "")
+}
+
+// Drain begins to empty a server. It fails with ErrNoRoom when not all of its volumes have a place elsewhere.
+func (rp *Controller) Drain(server state.ServerID) error {
+	rp.drains.changing.Lock()
+	defer rp.drains.changing.Unlock()
+	if rp.term.Tree.Draining(string(server)) {
+		return nil
+	}
+	rp.term.Tree.Drain(string(server), true)
+	err := rp.checkRoom(server)
+	if err == nil {
+		err = rp.recordDrain(server, true)
+	}
+	if err != nil {
+		rp.term.Tree.Drain(string(server), false)
+	}
+	rp.followDrains()
+	return err
+}
+
+// EndDrain takes it back that a server is to be emptied. What has been moved stays where it is.
+func (rp *Controller) EndDrain(server state.ServerID) error {
+	rp.drains.changing.Lock()
+	defer rp.drains.changing.Unlock()
+	err := rp.recordDrain(server, false)
+	rp.followDrains()
+	return err
+}
+
+func (rp *Controller) recordDrain(server state.ServerID, on bool) error {
+	if _, err := node.Propose(rp.term.Ctx, rp.term.Store, state.SetDraining(server, on)); err != nil {
+		return fmt.Errorf("record whether server %s is to be emptied: %w", rp.term.AddressOf(server), err)
+	}
+	return nil
+}
+
+// SyncDrains has those servers emptied, and no others, of which the records say so.
+func (rp *Controller) SyncDrains() {
+	rp.drains.changing.Lock()
+	defer rp.drains.changing.Unlock()
+	rp.followDrains()
+}
+
+// followDrains is SyncDrains for who holds rp.drains.changing.
+func (rp *Controller) followDrains() {
+	view := rp.term.Machine.View()
+	wanted, known := view.Draining(), rp.drains.all()
+	for _, server := range wanted {
+		if _, is := slices.BinarySearch(known, server); !is {
+			rp.term.Tree.Drain(string(server), true)
+			rp.drains.set(server, true)
+			rp.term.Log.Info("a server is being emptied", "server", rp.term.AddressOf(server), "volumes", view.VolumeCountOn(server))
+			async.Kick(rp.Copies.Due)
+		}
+	}
+	for _, server := range known {
+		if _, is := slices.BinarySearch(wanted, server); is {
+			continue
+		}
+		rp.drains.set(server, false)
+		rp.term.Tree.Drain(string(server), false)
+		for _, c := range rp.Copies.All() {
+			if c.Why == forDrain && c.from == server {
+				rp.Copies.give(c)
+			}
+		}
+		rp.term.Log.Info("a server is no longer being emptied", "server", rp.term.AddressOf(server))
+	}
+}
+
+// checkRoom tries whether all volumes of a server have a place elsewhere.
+func (rp *Controller) checkRoom(server state.ServerID) error {
+	var plans []*topology.Reservation
+	defer func() {
+		for _, plan := range plans {
+			rp.term.Tree.Release(plan)
+		}
+	}()
+	var homeless *state.Volume
+	n, all := 0, 0
+	for v := range rp.term.Machine.View().VolumesOn(server) {
+		if !node.Served(v) {
+			continue
+		}
+		all++
+		plan, err := rp.reserveMove(v, server, false)
+		if err == nil {
+			plans = append(plans, plan)
+			continue
+		}
+		if n++; homeless == nil {
+			homeless = v
+		}
+	}
+	if homeless == nil {
+		return nil
+	}
+	return fmt.Errorf("%w for %d of the %d volumes on %s, such as volume %d of replication %s: add servers or slots", node.ErrNoRoom,
+		n, all, rp.term.AddressOf(server), homeless.ID, homeless.Placement)
+}
+
+// DrainReport is how far the emptying of a server is.
+type DrainReport struct {
+	Server   string        `json:"server"`
+	Draining bool          `json:"draining"`
+	Left     int           `json:"left"`   // volumes that it is a member of
+	Strays   int           `json:"strays"` // copies that are none of a volume's, and stay
+	Moving   []Progress    `json:"moving"`
+	Stuck    []stuckVolume `json:"stuck"` // the first ones that have no place now
+}
+
+type stuckVolume struct {
+	VolumeID blob.VolumeID `json:"volumeId"`
+	Reason   string        `json:"reason"`
+}
+
+// maxStuck bounds the volumes that a report names.
+const maxStuck = 20
+
+// DrainReport returns how far a server is emptied.
+func (rp *Controller) DrainReport(server state.ServerID) DrainReport {
+	view := rp.term.Machine.View()
+	r := DrainReport{Server: rp.term.AddressOf(server), Draining: rp.term.Tree.Draining(string(server)), Left: view.VolumeCountOn(server),
+		Moving: []Progress{}, Stuck: []stuckVolume{}}
+	moving := map[blob.VolumeID]bool{}
+	for _, c := range rp.Copies.All() {
+		if c.from == server {
+			r.Moving = append(r.Moving, c.Progress())
+			moving[c.ID] = true
+		}
+	}
+	for v := range view.VolumesOn(server) {
+		if reason := rp.drains.stuck(server, v.ID); reason != "" && !moving[v.ID] && len(r.Stuck) < maxStuck {
+			r.Stuck = append(r.Stuck, stuckVolume{v.ID, reason})
+		}
+	}
+	for _, s := range rp.term.Tree.Strays(0) {
+		if s.At.Name == string(server) {
+			r.Strays++
+		}
+	}
+	return r
+}

@@ -1,0 +1,192 @@
+package repair
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// lack is a volume with too few members.
+type lack struct {
+	v     *state.Volume
+	since time.Time
+}
+
+// lacks returns the volumes that have had too few members for a time, the most endangered ones first: those with
+// the fewest members left, then those that lack the most, then those that have for longest.
+func (rp *Controller) lacks(before time.Time) []lack {
+	var all []lack
+	for id, at := range rp.term.Records.AllLacking() {
+		if v, ok := rp.term.Machine.Volume(id); ok && node.Served(v) && len(v.Members) < v.Copies() && !at.After(before) {
+			all = append(all, lack{v, at})
+		}
+	}
+	slices.SortFunc(all, func(a, b lack) int {
+		return cmp.Or(cmp.Compare(len(a.v.Members), len(b.v.Members)), -cmp.Compare(a.v.Copies(), b.v.Copies()),
+			a.since.Compare(b.since), cmp.Compare(a.v.ID, b.v.ID))
+	})
+	return all
+}
+
+// startRepairs begins to make the copies again that have been missing for too long, as many at a time as bounds
+// allow.
+func (rp *Controller) startRepairs() {
+	if !rp.room(CopyUnits) || rp.term.Warming() {
+		return
+	}
+	for _, l := range rp.lacks(rp.term.Now().Add(-rp.term.Cfg.RepairDelay)) {
+		if !rp.room(CopyUnits) {
+			return
+		}
+		if rp.Copies.Of(l.v.ID) != nil {
+			continue
+		}
+		rp.reuse(l.v.ID) // a copy that is there already comes before one that has to be made
+		if rp.Copies.Of(l.v.ID) == nil && !rp.Copies.Busy(l.v.Primary, CopyUnits) {
+			rp.refuseRepair(l.v, rp.repair(l.v, ForRepair, ""))
+		}
+	}
+}
+
+// refuseRepair notes why a volume can't be repaired, or that it can, and says so once.
+func (rp *Controller) refuseRepair(v *state.Volume, err error) {
+	rp.Copies.mu.Lock()
+	defer rp.Copies.mu.Unlock()
+	if err == nil {
+		delete(rp.Copies.refused, v.ID)
+		return
+	}
+	reason := err.Error()
+	if rp.Copies.refused[v.ID] != reason {
+		rp.term.Log.Warn("a missing copy of a volume can't be made again", "volume", uint32(v.ID), "members", rp.term.AddressesOf(v.Members), "err", err)
+	}
+	rp.Copies.refused[v.ID] = reason
+}
+
+// repair begins to make a missing copy of a volume, on a server of the choice of the placement, or on the one that
+// is named. The error is ErrNoPrimary, ErrLostEnd or one of topology.ReserveCopy.
+func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
+	if p := rp.term.Tree.Presence(v.ID, string(v.Primary)); !p.Heard || !p.Holds {
+		return node.ErrNoPrimary
+	}
+	if rp.term.LostEnd(v) {
+		return node.ErrLostEnd
+	}
+	plan, err := rp.reserveCopy(v, "", why.limited(), on)
+	if err != nil {
+		return err
+	}
+	rp.startCopying(&Copying{ID: v.ID, To: state.ServerID(plan.Servers[0].Name), Why: why, plan: plan})
+	return nil
+}
+
+// reserveCopy chooses a server for one more copy of a volume, of which one member may be about to go, and keeps a
+// slot there. It passes over servers that hold a copy of that id already, have failed with it lately, or, for what
+// is bounded, have enough to do.
+func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bounded bool, on string) (*topology.Reservation, error) {
+	now := rp.term.Now()
+	strays := rp.term.Tree.Strays(v.ID)
+	size := rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes
+	plan, err := rp.term.Tree.ReserveCopy(node.GroupOf(v).Key, rp.term.PlacesOf(v, without), size, func(name string) bool {
+		server := state.ServerID(name)
+		return on != "" && name != on || slices.Contains(v.Members, server) || on == "" && rp.Copies.Avoids(v.ID, server, now) ||
+			bounded && rp.Copies.Busy(server, CopyUnits) ||
+			slices.ContainsFunc(strays, func(s topology.Stray) bool { return s.At.Name == name })
+	})
+	if errors.Is(err, topology.ErrNoRoom) {
+		return nil, rp.noRoomForCopy(size, on)
+	}
+	return plan, err
+}
+
+// Outlook says what is being done about the members of a volume, "" if there is nothing to do.
+func (rp *Controller) Outlook(id blob.VolumeID) string {
+	if c := rp.Copies.Of(id); c != nil {
+		return c.Progress().Doing
+	}
+	since, lacking := rp.term.Records.LackingSince(id)
+	if !lacking {
+		return ""
+	}
+	rp.Copies.mu.Lock()
+	reason := rp.Copies.refused[id]
+	rp.Copies.mu.Unlock()
+	if reason != "" {
+		return "repair: not possible now: " + reason
+	}
+	wait := since.Add(rp.term.Cfg.RepairDelay).Sub(rp.term.Now()).Round(time.Second)
+	return "repair: begins in " + max(wait, 0).String()
+}
+
+var surplusKept = outage.Kind{Began: "a volume keeps more members than copies"}
+
+// dropSurplus has members left out of volumes that have more of them than copies: a copy was made again while the old
+// one came back, or a move was not finished before the leader changed.
+func (rp *Controller) dropSurplus() {
+	for _, id := range rp.term.Records.WithSurplus() {
+		v, ok := rp.term.Machine.Volume(id)
+		if !ok || !node.Served(v) || len(v.Members) <= v.Copies() || rp.Copies.Of(id) != nil || rp.notInSync(v, "") != "" {
+			continue
+		}
+		drop := rp.surplusOf(v)
+		err := rp.term.Order(string(v.Primary), wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(id), Drop: string(drop)}, nil)
+		rp.term.Troubles.Note(&surplusKept, id, err, "volume", uint32(id), "members", rp.term.AddressesOf(v.Members))
+	}
+}
+
+// surplusOf returns the member that can be left out best: not the primary, and one without which the placement is kept.
+func (rp *Controller) surplusOf(v *state.Volume) state.ServerID {
+	for _, member := range slices.Backward(v.Members[1:]) {
+		rest := slices.DeleteFunc(slices.Clone(v.Members), func(m state.ServerID) bool { return m == member })
+		if rp.term.SpreadOf(rest).Keeps(v.Placement) {
+			return member
+		}
+	}
+	return v.Members[len(v.Members)-1]
+}
+
+// noRoomForCopy says that no disk can take a copy of a volume, or not that of the server that is named.
+func (rp *Controller) noRoomForCopy(bytes uint64, on string) error {
+	where := "any volume server that may hold it"
+	if on != "" {
+		where = rp.term.AddressOf(state.ServerID(on))
+	}
+	return fmt.Errorf("%w on %s: a copy takes %s beside what is kept free: free some room there or add a volume server", node.ErrNoRoom, where, node.Megabytes(bytes))
+}
+
+// TakeBack has the primary of a volume that lacks a member bring a server to its log that holds a copy. One that is
+// being made elsewhere is given up for it. One whose server was not heard of since it was left out has died, for all that is
+// known: others would wait for it. A copy of an epoch that the record has not come to yet stays a stray: it
+// knows more than the masters, which have lost their records.
+func (rp *Controller) TakeBack(v *state.Volume, strays []topology.Stray) {
+	if len(v.Members) >= v.Copies() || rp.term.LostEnd(v) {
+		return
+	}
+	now := rp.term.Now()
+	open := rp.Copies.Of(v.ID)
+	copies := slices.DeleteFunc(term.Fitting(v.Layout, strays), func(s topology.Stray) bool {
+		server := state.ServerID(s.At.Name)
+		return s.Silent || term.Newer(&s.Info, v) || open != nil && open.To == server || rp.Copies.Avoids(v.ID, server, now) ||
+			rp.term.Tree.Draining(s.At.Name)
+	})
+	switch {
+	case len(copies) == 0:
+	case open == nil:
+		to := state.ServerID(term.Best(copies).At.Name)
+		if units := rp.unitsOf(v, to); rp.room(units) && !rp.Copies.Busy(v.Primary, units) && !rp.Copies.Busy(to, units) {
+			rp.startCopying(&Copying{ID: v.ID, To: to, Why: ForReturn})
+		}
+	case open.isMade():
+		rp.Copies.give(open)
+	}
+}

@@ -1,0 +1,54 @@
+package repair
+
+import (
+	"iter"
+
+	"weed/internal/blob"
+	"weed/master/internal/groups"
+	"weed/master/internal/term"
+	"weed/master/state"
+)
+
+// Controller makes and moves the copies of volumes.
+type Controller struct {
+	term   *term.Term
+	groups *groups.Controller
+	Copies Copyings
+	drains drains
+	reuse  func(...blob.VolumeID) // see start
+}
+
+// New returns the controller of a term.
+func New(t *term.Term, g *groups.Controller) *Controller {
+	rp := &Controller{term: t, groups: g, Copies: newCopyings()}
+	rp.Copies.steps.Jobs = &t.Jobs
+	return rp
+}
+
+// Start drives repairs and drains until the term ends. Before a repair it calls reuse, which may find a copy that exists already.
+func (rp *Controller) Start(reuse func(...blob.VolumeID)) {
+	rp.reuse = reuse
+	rp.term.Jobs.Start(func() { rp.term.EveryPulseOr(rp.Copies.Due, rp.goOnCopying) })
+}
+
+// Touch says that there is news about some volumes. Those that are being copied go on at once.
+func (rp *Controller) Touch(ids iter.Seq[blob.VolumeID]) { rp.Copies.touch(ids) }
+
+// IsCopying reports whether a copy of the volume is being made.
+func (rp *Controller) IsCopying(id blob.VolumeID) bool { return rp.Copies.Of(id) != nil }
+
+// Target returns the server that is becoming a member of a volume, "" if none is. fresh says that its copy was created for this.
+func (rp *Controller) Target(id blob.VolumeID) (to state.ServerID, fresh bool) {
+	if c := rp.Copies.Of(id); c != nil {
+		return c.To, c.isMade()
+	}
+	return "", false
+}
+
+// InProgress returns the copies that are being made, in the order in which they began.
+func (rp *Controller) InProgress() (all []Progress) {
+	for _, c := range rp.Copies.All() {
+		all = append(all, c.Progress())
+	}
+	return all
+}

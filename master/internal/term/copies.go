@@ -1,0 +1,121 @@
+package term
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"weed/internal/blob"
+	"weed/internal/remains"
+	"weed/internal/wire"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// WarnOfPlacement tells the log of a volume that has all its copies, but not where its placement wants them,
+// because somebody has moved files.
+func (t *Term) WarnOfPlacement(v *state.Volume) {
+	at := t.SpreadOf(v.Members)
+	if at.Servers < v.Copies() || at.Keeps(v.Placement) {
+		return
+	}
+	t.Log.Warn("the copies of a volume break its placement: its files were moved", "volume", uint32(v.ID),
+		"replication", v.Placement.String(), "dataCenters", at.DataCenters, "racks", at.Racks, "members", t.AddressesOf(v.Members))
+}
+
+// HasCopy reports whether a server has told of a copy of a volume, be it a member or not.
+func (t *Term) HasCopy(id blob.VolumeID, server string) bool {
+	return t.Tree.Presence(id, server).Holds ||
+		slices.ContainsFunc(t.Tree.Strays(id), func(s topology.Stray) bool { return s.At.Name == server })
+}
+
+// Deserted reports whether no member has a volume any more, nor is about to come back with it.
+func (t *Term) Deserted(v *state.Volume) bool {
+	for _, member := range v.Members {
+		p := t.Tree.Presence(v.ID, string(member))
+		switch {
+		case p.Here && (p.Holds || !p.Heard):
+			return false
+		case !p.Here && !p.LastSeen.IsZero() && t.Now().Sub(p.LastSeen) < SilencePulses*t.Cfg.Pulse:
+			return false
+		}
+	}
+	return true
+}
+
+// SilencePulses is the number of pulses after which a member that nobody has heard of, and that did not say
+// goodbye, is taken not to come back with its copy when another server has one.
+const SilencePulses = 6
+
+// LostEnd reports whether the primary of a volume has lost the end of its log. It refuses to make copies then.
+func (t *Term) LostEnd(v *state.Volume) bool { return slices.Contains(t.LostEnds(v), v.Primary) }
+
+// LostEnds returns the members that have.
+func (t *Term) LostEnds(v *state.Volume) (members []state.ServerID) {
+	t.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
+		if strings.Contains(reason, wire.ReasonLostEnd) {
+			members = append(members, state.ServerID(at.Name))
+		}
+	})
+	return members
+}
+
+// RecordLayout reads the layout of a copy; it is false when no record can have it.
+func RecordLayout(info *wire.VolumeInfo) (state.Layout, bool) {
+	key, err := topology.KeyOf(info)
+	ok := err == nil && info.Version >= 1 && info.Version <= 3 &&
+		key.Placement == blob.PlacementFromByte(key.Placement.Byte())
+	return state.Layout{Collection: key.Collection, Placement: key.Placement, TTL: key.TTL, DiskVersion: uint8(info.Version)}, ok
+}
+
+// Fitting keeps the copies that are of a volume's layout.
+func Fitting(layout state.Layout, strays []topology.Stray) (copies []topology.Stray) {
+	for _, s := range strays {
+		of, ok := RecordLayout(&s.Info)
+		of.DiskVersion = layout.DiskVersion // which is a copy's own affair
+		if ok && of == layout {
+			copies = append(copies, s)
+		}
+	}
+	return copies
+}
+
+// Newer reports whether a copy is of a configuration to which the record has not come. After the volume has begun anew, that is
+// what the copy was whole in, since it is told of the new epoch.
+func Newer(info *wire.VolumeInfo, v *state.Volume) bool {
+	return remains.Later(info.CopyEpoch, v.Epoch) || remains.Later(info.WholeIn, v.Epoch)
+}
+
+// NeverMember reports whether a copy has had blobs without having been whole in a group.
+func NeverMember(info *wire.VolumeInfo) bool { return info.WholeIn == 0 && info.MaxKey > 0 }
+
+// betterCopy orders copies: the one that was whole in a later epoch first, then that of the later epoch, then the one
+// whose log goes further.
+// The last tie is broken by a turn among servers, so that all masters choose the same and spread what they choose.
+func betterCopy(a, b *wire.VolumeInfo) int {
+	return -cmp.Or(cmp.Compare(a.WholeIn, b.WholeIn), cmp.Compare(a.CopyEpoch, b.CopyEpoch),
+		topology.ExtentOf(a).Compare(topology.ExtentOf(b)))
+}
+
+// Best returns the best of some copies, which are in order of their servers.
+func Best(copies []topology.Stray) topology.Stray {
+	copies = slices.Clone(copies)
+	slices.SortStableFunc(copies, func(a, b topology.Stray) int { return betterCopy(&a.Info, &b.Info) })
+	equals := 1
+	for equals < len(copies) && betterCopy(&copies[0].Info, &copies[equals].Info) == 0 {
+		equals++
+	}
+	return copies[int(copies[0].Info.ID)%equals]
+}
+
+// SoleMember makes one server all that a volume has.
+func SoleMember(v *state.Volume, server string) state.GroupChange {
+	only := state.ServerID(server)
+	return state.GroupChange{ID: v.ID, Epoch: v.Epoch, Group: state.Group{Primary: only, Members: []state.ServerID{only}}}
+}
+
+// A CopyKey names the copy of a volume on a server.
+type CopyKey struct {
+	Volume blob.VolumeID
+	Server state.ServerID
+}

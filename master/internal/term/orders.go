@@ -1,0 +1,36 @@
+package term
+
+import (
+	"context"
+	"errors"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/topology"
+)
+
+// Order sends an order to a volume server, which is given by its name, and waits for its answer.
+func (t *Term) Order(server, path string, order, answer any) error {
+	ctx, cancel := context.WithTimeout(t.Ctx, node.OrderTimeout)
+	defer cancel()
+	return t.Tell(ctx, server, path, order, answer)
+}
+
+// DeleteCopy orders one copy of a volume away; one that is not there is as good.
+func (t *Term) DeleteCopy(server string, id blob.VolumeID, collection string) error {
+	err := t.Order(server, wire.PathVolumeDelete, wire.DeleteVolume{ID: uint32(id), Collection: collection}, nil)
+	if errors.Is(err, client.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// Walk goes over servers and their copies, as topology.Tree.Walk does.
+type Walk func(func(topology.ServerStatus))
+
+// Among returns the walk over the copies of some volumes.
+func (t *Term) Among(ids []blob.VolumeID) Walk {
+	return func(f func(topology.ServerStatus)) { t.Tree.WalkSome(ids, f) }
+}

@@ -1,0 +1,172 @@
+package term
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/blob"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// Records keeps the topology of a term in line with the replicated records.
+type Records struct {
+	term *Term
+
+	mu        sync.Mutex // held while a record goes into the topology, so that the newest one stays
+	unsettled map[blob.VolumeID]struct{}
+	lacking   map[blob.VolumeID]time.Time // volumes with too few members, and since when in this term
+	surplus   map[blob.VolumeID]struct{}  // volumes with more members than copies
+}
+
+// Sync brings the topology in line with the records of volumes.
+func (r *Records) Sync(ids ...blob.VolumeID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range ids {
+		v, ok := r.term.Machine.Volume(id)
+		if !ok {
+			delete(r.unsettled, id)
+			delete(r.lacking, id)
+			delete(r.surplus, id)
+			r.term.Tree.Unbind(id)
+			continue
+		}
+		if node.Served(v) {
+			delete(r.unsettled, id)
+		} else {
+			r.unsettled[id] = struct{}{}
+		}
+		if !node.Served(v) || len(v.Members) >= v.Copies() {
+			delete(r.lacking, id)
+		} else if _, known := r.lacking[id]; !known {
+			r.lacking[id] = r.term.Now()
+		}
+		if node.Served(v) && len(v.Members) > v.Copies() {
+			r.surplus[id] = struct{}{}
+		} else {
+			delete(r.surplus, id)
+		}
+		r.term.Tree.Bind(id, node.GroupOf(v))
+	}
+}
+
+// Fill makes the topology of what the records say, at the beginning of a term: servers are taken to be there
+// until they have been silent for as long as others may be. It calls enough as soon as an assign is likely to find a volume.
+func (r *Records) Fill(view *state.View, enough func()) {
+	now := r.term.Now()
+	for s := range view.Servers() {
+		if !node.HasReported(s) && view.VolumeCountOn(s.ID) == 0 {
+			continue
+		}
+		seen := now
+		at := r.term.LocationOf(s)
+		if at.URL == "" {
+			seen = now.Add(-SilentPulses * r.term.Cfg.Pulse)
+		}
+		r.term.Tree.Assume(seen, at, int(s.Slots))
+	}
+	r.term.Tree.Expire(now) // those that are nowhere
+	bound := 0
+	for v := range view.Volumes() {
+		r.Sync(v.ID)
+		// A million copies take seconds. An assign needs one volume, so it does not wait for all.
+		if bound++; bound == enoughToAssign {
+			enough()
+		}
+	}
+}
+
+const enoughToAssign = 1024 // volumes
+
+// Follow takes over changes of records that nobody in this term has waited for, such as those of a
+// proposal whose outcome was unknown. It calls then after each change.
+func (r *Records) Follow(seen *state.View, then func()) {
+	for {
+		changed := r.term.Machine.Changed()
+		view := r.term.Machine.View()
+		for before, after := range view.ChangesSince(seen) {
+			if after == nil {
+				after = before
+			}
+			r.Sync(after.ID)
+		}
+		then()
+		seen = view
+		select {
+		case <-changed:
+		case <-r.term.Ctx.Done():
+			return
+		}
+	}
+}
+
+// Pending returns the volumes that are being made or deleted.
+func (r *Records) Pending() []blob.VolumeID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	ids := make([]blob.VolumeID, 0, len(r.unsettled))
+	for id := range maps.Keys(r.unsettled) {
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// SetState moves one volume, of a record just seen, to another state.
+func (r *Records) SetState(v *state.Volume, to state.VolumeState) error {
+	change := state.StateChange{ID: v.ID, Epoch: v.Epoch, From: v.State, To: to}
+	_, err := state.Only(node.Propose(r.term.Ctx, r.term.Store, state.SetStates([]state.StateChange{change})))
+	r.Sync(v.ID)
+	if err != nil {
+		return fmt.Errorf("make volume %d %s: %w", v.ID, to, err)
+	}
+	return nil
+}
+
+// ProposeBatch puts elements of one kind through Raft, so many at a time that they fit, and returns what came
+// of each up to the first failure of a proposal.
+func ProposeBatch[E any](t *Term, all []E, command func([]E) state.Command[[]state.Outcome]) ([]state.Outcome, error) {
+	const atOnce = 1024
+	outcomes := make([]state.Outcome, 0, len(all))
+	for len(all) > 0 {
+		n := min(len(all), atOnce)
+		some, err := node.Propose(t.Ctx, t.Store, command(all[:n]))
+		if err != nil {
+			return outcomes, err
+		}
+		outcomes, all = append(outcomes, some...), all[n:]
+	}
+	return outcomes, nil
+}
+
+// AllLacking returns the volumes with too few members, and since when each has had too few in this term.
+func (r *Records) AllLacking() map[blob.VolumeID]time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.lacking)
+}
+
+// LackingSince is AllLacking for one volume.
+func (r *Records) LackingSince(id blob.VolumeID) (since time.Time, lacks bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	since, lacks = r.lacking[id]
+	return since, lacks
+}
+
+// AnyLacking reports whether any volume has too few members.
+func (r *Records) AnyLacking() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.lacking) > 0
+}
+
+// WithSurplus returns the volumes with more members than copies, in order.
+func (r *Records) WithSurplus() []blob.VolumeID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Keys(r.surplus))
+}

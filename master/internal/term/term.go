@@ -1,0 +1,78 @@
+package term
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/blob"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// A Term is one term of leadership, with the soft state that all controllers share.
+type Term struct {
+	*node.Node
+	Tree    *topology.Tree
+	Records *Records
+	Lease   *Lease
+	News    async.News // of heartbeats
+	Lag     Lag
+	// Filling says that the topology lacks some volumes on record.
+	Filling atomic.Bool
+	// A send asks at once for the deletions that are open, and for decisions on orphans and strays.
+	DeletionsDue, SettlingDue chan struct{}
+
+	Started time.Time // by the clock by which servers expire
+	// WarmUpEnd is when the volume servers have all had the time to report.
+	WarmUpEnd time.Time
+	// FirstReportsEnd is zero unless the term began without records. No volume is created before it.
+	FirstReportsEnd time.Time
+
+	Ctx  context.Context // ends with the term
+	end  context.CancelFunc
+	Jobs async.Jobs // what the term has started
+}
+
+// freshWarmUp is how long the first leader of a cluster waits for its first volume servers, which are started
+// together with it more often than not and try again every half second.
+const freshWarmUp = 3 * time.Second
+
+// Begin begins the term with Raft's number, on a view of the records. Its topology is empty until the caller fills it from that
+// view. render is for topology.Config.
+func Begin(parent context.Context, n *node.Node, number uint64, view *state.View, render func(*topology.Target) []byte) *Term {
+	t := &Term{
+		Node: n, Started: n.Now(),
+		Tree: topology.New(topology.Config{
+			SizeLimitBytes: n.Cfg.VolumeSizeLimitBytes, Pulse: n.Cfg.Pulse, Seed: rand.Uint64(),
+			Render: render, BoundOnly: true, GarbageShare: n.Cfg.GarbageThreshold, Volumes: view.VolumeCount(),
+		}),
+		DeletionsDue: make(chan struct{}, 1), SettlingDue: make(chan struct{}, 1),
+	}
+	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, surplus: map[blob.VolumeID]struct{}{}}
+	t.Lease = &Lease{term: t, number: number, Began: time.Now()}
+	t.Lease.renewals.Jobs = &t.Jobs
+	t.Filling.Store(true)
+	warmUp := n.Cfg.Pulse * 3 / 2
+	if view.ServerCount() == 0 && n.Machine.LastVolumeID() == 0 {
+		warmUp = min(warmUp, freshWarmUp)
+		t.FirstReportsEnd = t.Lease.Began.Add(min(n.Cfg.Pulse, FirstReportsTime))
+	}
+	t.WarmUpEnd = t.Lease.Began.Add(warmUp)
+	t.Ctx, t.end = context.WithCancel(parent)
+	t.Jobs.Start(t.Lease.keepLease)
+	return t
+}
+
+// Close ends the term and waits for what it has started.
+func (t *Term) Close() {
+	t.end()
+	t.Jobs.Close()
+}
+
+// FirstReportsTime is a little longer than the servers of a small cluster wait between two attempts to report. Of a large one
+// some report in that time, and these remember the others.
+const FirstReportsTime = 600 * time.Millisecond

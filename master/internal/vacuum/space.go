@@ -1,0 +1,103 @@
+package vacuum
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// noRoomError says that a disk can't take what a vacuum writes beside the old log.
+type noRoomError struct {
+	server    string
+	disk      wire.Disk
+	needBytes uint64
+}
+
+func (e *noRoomError) Error() string {
+	return fmt.Sprintf("%s: its copy takes %s there, and may take %s: free some room", e.place(), node.Megabytes(e.needBytes), node.Megabytes(e.disk.CopyBytes))
+}
+
+func (e *noRoomError) place() string { return fmt.Sprintf("no room on %s in %s", e.server, e.disk.Dir) }
+
+// vacuumIfRoom vacuums a volume whose copy fits, if need be with the help of holes. Only its servers know what holes
+// really free. So if they fail, the error is a *noRoomError, too.
+func (vc *Controller) vacuumIfRoom(at garbage) error {
+	if err := vc.roomFor(at, at.holeBytes); err != nil {
+		return err
+	}
+	if err := vc.vacuumVolume(at); err != nil {
+		return errors.Join(vc.roomFor(at, 0), err)
+	}
+	return nil
+}
+
+// roomFor returns a *noRoomError unless each copy of a volume can be compacted on its disk, as far as the servers tell.
+// All of them are asked before the first one begins: else some copies would be compacted and others not.
+func (vc *Controller) roomFor(at garbage, holeBytes uint64) error {
+	for _, server := range at.servers() {
+		disk := vc.term.Tree.Presence(at.id, server).Disk
+		if disk != nil && disk.CopyBytes < at.copyBytes && (!disk.Punches || disk.CopyBytes+holeBytes < at.copyBytes) {
+			return &noRoomError{server: vc.term.AddressOf(state.ServerID(server)), disk: *disk, needBytes: at.copyBytes}
+		}
+	}
+	return nil
+}
+
+// urgent returns the volumes that must be vacuumed, however little of them is garbage, for disks to take blobs again that
+// are full: of each disk the smallest copies that free enough together. A disk that can't get there so is left alone, or
+// every deleted blob would have a volume copied.
+func (vc *Controller) urgent(all []garbage) map[blob.VolumeID]bool {
+	urgent := map[blob.VolumeID]bool{}
+	held := map[string][]garbage{}
+	for _, at := range all {
+		for _, server := range at.servers() {
+			held[server] = append(held[server], at)
+		}
+	}
+	vc.term.Tree.WalkServers(func(s topology.ServerStatus) {
+		for i := range s.Disks {
+			if s.Disks[i].ShortBytes > 0 {
+				for _, at := range vc.wayOut(held[s.Name], s.Name, &s.Disks[i]) {
+					urgent[at.id] = true
+				}
+			}
+		}
+	})
+	return urgent
+}
+
+// wayOut returns the volumes to be vacuumed, in this order, for a full disk to take blobs again. Where not even the
+// smallest copy fits, that is returned, so that somebody hears what it needs.
+func (vc *Controller) wayOut(all []garbage, server string, disk *wire.Disk) []garbage {
+	var here []garbage
+	for _, at := range all {
+		p := vc.term.Tree.Presence(at.id, server)
+		if at.complete && at.deletedBytes > 0 && p.Disk != nil && p.Disk.Dir == disk.Dir {
+			here = append(here, at)
+		}
+	}
+	slices.SortFunc(here, func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
+	freed, total := uint64(0), uint64(0)
+	for _, at := range here {
+		total += at.deletedBytes
+	}
+	if total < disk.ShortBytes {
+		return nil
+	}
+	for i, at := range here {
+		if disk.CopyBytes+freed < at.copyBytes {
+			return here[:i+1]
+		}
+		if freed += at.deletedBytes; freed >= disk.ShortBytes {
+			return here[:i+1]
+		}
+	}
+	return nil
+}
