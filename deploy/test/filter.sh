@@ -33,6 +33,7 @@ launch() {
 	await health server weed health
 }
 
+sed -i 's/^WEED_FLAGS="/&-volume.scrubMBps=1000 /' "$root/etc/weed/server.conf" # at the default rate the scrub takes most of the time
 for refuse in "" "EPERM:$optional" "ENOSYS:$optional"; do
 	echo "refused: ${refuse:-nothing}"
 	rm -rf "${root:?}"/var/lib/weed/{*,.weed.*}

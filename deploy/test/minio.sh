@@ -14,7 +14,7 @@ at=192.0.2.1:$(ask '.ports[0] | split(":")[-1]') key=$(ask '.environment | "\(.M
 start s3 "$(jq -r '.config.Entrypoint[]' "$2")" $(ask .command)
 await health s3 "${check[@]}"
 # A service that waits for the health check does not try twice.
-http "$at/minio/health/live"
+http -o /dev/null "$at/minio/health/live"
 s3 "$key" -X PUT "$at/photos"
 s3 "$key" -X PUT -d 'an object' "$at/photos/a"
 [[ $(s3 "$key" "$at/photos/a") == 'an object' ]] || fail "the object is not what was stored"
