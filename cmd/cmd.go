@@ -87,7 +87,7 @@ func newRoot() *cobra.Command {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
 	root.SetHelpCommand(newHelp())
 	root.AddCommand(newMaster(), newMasterRecover(), newVolume(), newFiler(), newS3(), newServer(), newBenchmark(),
-		newUpload(), newDownload(), newDelete(), newBackup(), newCompact(), newExport(), newFix(), newShell(), newFilerCopy(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
+		newUpload(), newDownload(), newDelete(), newBackup(), newCompact(), newExport(), newFix(), newShell(), newFilerCopy(), newFilerCheck(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
 	root.InitDefaultHelpCmd()
 	return root
 }

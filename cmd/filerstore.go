@@ -153,7 +153,8 @@ func (f *storeFlags) orphan(group string) (err error) {
 
 // open opens the store. alone says that no other filer can use it meanwhile.
 func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.Store, alone bool, err error) {
-	opts := filerstore.Options{FIDs: filer.FIDs}
+	opts := filer.StoreOptions()
+	opts.Log = log
 	switch {
 	case f.cassandraServers != "":
 		s, err = cassandra.Open(ctx, f.cassandra, opts)

@@ -9,13 +9,13 @@ import (
 	"weed/internal/wire"
 )
 
-// The next count waits so long for each bucket and object of the last one. That is some fifty times what they cost the filer.
+// The next count waits so long for each bucket and listed object of the last one. That is some fifty times what they cost the filer.
 const (
 	restPerBucket = 10 * time.Millisecond
 	restPerObject = 250 * time.Microsecond
 )
 
-// bucketSizes are counted in the background, because a count lists all objects.
+// bucketSizes are counted in the background, because some stores have to list all objects for a count.
 type bucketSizes struct {
 	count  func(context.Context) census
 	wanted chan struct{} // a page shows them
@@ -74,7 +74,9 @@ func (c *Console) recordBuckets() {
 		}
 		rest := time.Second
 		for _, b := range counted.buckets {
-			rest += restPerBucket + time.Duration(b.Objects)*restPerObject
+			if rest += restPerBucket; !b.Kept {
+				rest += time.Duration(b.Objects) * restPerObject
+			}
 		}
 		select {
 		case <-c.ctx.Done():

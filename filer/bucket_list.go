@@ -22,6 +22,7 @@ func (c *bucketCall) walk(ctx context.Context, l listing, visit func(name string
 		return "", false, err
 	}
 	opts := objects.ListOptions{Prefix: prefix + literalPrefix(l.pattern), Delimiter: "/", From: from}
+	counts := isTrue(c.query.Get("countChunks")) && (c.who.accessKey != "" || c.who.hasSecret) // strangers must not cause this work
 	for left := l.limit; ; {
 		opts.Limit = min(left+1, maxBatch)
 		page, err := c.buckets.List(ctx, c.in.Name, opts)
@@ -33,6 +34,11 @@ func (c *bucketCall) walk(ctx context.Context, l listing, visit func(name string
 			e := dirEntry(c.in)
 			if len(page.Prefixes) == 0 || len(page.Objects) > 0 && page.Objects[0].Key < page.Prefixes[0] {
 				key, e = page.Objects[0].Key, c.listed(&page.Objects[0])
+				if counts {
+					if e.ObjectChunks, err = c.buckets.CountChunks(ctx, c.in.Name, &page.Objects[0]); err != nil {
+						return last, false, err
+					}
+				}
 				page.Objects = page.Objects[1:]
 			} else {
 				key, page.Prefixes = page.Prefixes[0], page.Prefixes[1:]

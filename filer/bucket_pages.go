@@ -8,7 +8,7 @@ import (
 	"weed/internal/wire"
 )
 
-// maxCounted bounds the objects that one request counts. No store keeps sums, so each is listed: some seconds for all.
+// maxCounted bounds the objects that one request counts. It applies where the store keeps no count.
 const maxCounted = 1_000_000
 
 // inBucket makes a page of what serves the bucket that the query names.
@@ -73,18 +73,10 @@ func (c *bucketCall) count() error {
 	if err := c.f.wantsAdmin(c.call, c.in); err != nil { // a public bucket must not let everybody cause this work
 		return err
 	}
-	sum := wire.BucketSize{More: true}
-	for opts := (objects.ListOptions{Limit: maxBatch, Brief: true}); sum.More && sum.Objects < maxCounted; {
-		page, err := c.buckets.List(c.ctx, c.in.Name, opts)
-		if err != nil {
-			return err
-		}
-		for i := range page.Objects {
-			sum.Objects++
-			sum.Bytes += uint64(page.Objects[i].Size)
-		}
-		opts.From, sum.More = page.Next, page.Next != ""
+	sum, err := c.buckets.Usage(c.ctx, c.in.Name, maxCounted)
+	if err != nil {
+		return err
 	}
-	httpx.JSON(c.http, http.StatusOK, &sum)
+	httpx.JSON(c.http, http.StatusOK, &wire.BucketSize{Objects: uint64(sum.Objects), Bytes: uint64(sum.Bytes), More: sum.More, Kept: !sum.Listed})
 	return nil
 }

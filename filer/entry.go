@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/objects"
+	"weed/filer/store"
 	"weed/internal/blob"
 )
 
@@ -28,6 +29,7 @@ type Entry struct {
 	Extended      map[string]string // "Seaweed-…" tags
 	Chunks        []Chunk           // one after the other, without gaps
 	ObjectBytes   int64             // of an S3 object, which is shown without its chunks; never kept
+	ObjectChunks  int               // of such an object, if a listing was asked to count them; never kept
 }
 
 // Chunk is a run of a file's bytes that is one blob.
@@ -105,4 +107,12 @@ func ttlOf(seconds int64) (blob.TTL, error) {
 		}
 	}
 	return blob.TTL{}, fmt.Errorf("%w: a ttl of %s seconds is no count of one unit", errParameter, strconv.FormatInt(seconds, 10))
+}
+
+// StoreOptions returns what the store of a filer is opened with.
+func StoreOptions() store.Options { return store.Options{FIDs: FIDs, Size: objects.SizeOf} }
+
+// Placeholders returns the stored values of a plain directory and of a private bucket. They replace lost ones.
+func Placeholders(now time.Time) (directory, bucket []byte) {
+	return (&Entry{Mtime: now, Crtime: now, Mode: fs.ModeDir | defaultDirMode}).encode(), objects.PlainBucket(bucketOwner, now)
 }

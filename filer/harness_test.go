@@ -68,7 +68,7 @@ type faulty struct {
 
 func newStore(t *testing.T) *faulty {
 	t.Helper()
-	s, err := bolt.Open(t.TempDir(), store.Options{FIDs: FIDs})
+	s, err := bolt.Open(t.TempDir(), StoreOptions())
 	if err != nil {
 		t.Fatal(err)
 	}

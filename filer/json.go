@@ -63,6 +63,9 @@ func (e *Entry) appendJSON(b []byte, path store.Path) []byte {
 	if e.IsDir() { // clients tell directories by the field that is missing
 		return append(b, '}')
 	}
+	if e.ObjectChunks > 0 {
+		b = strconv.AppendInt(append(b, `,"ObjectChunks":`...), int64(e.ObjectChunks), 10)
+	}
 	b = append(b, `,"chunks":[`...)
 	var offset int64
 	for i := range e.Chunks {

@@ -2,6 +2,7 @@ package filer
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weed/filer/store"
 	"weed/internal/httpx"
 )
 
@@ -22,7 +24,9 @@ func (f *Filer) serveReady(r *call) {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
 	defer cancel()
 	text := ""
-	if err := f.store.Ping(ctx); err != nil {
+	if err := f.store.Ping(ctx); errors.Is(err, store.ErrDamaged) {
+		text = store.DamageAdvice
+	} else if err != nil {
 		text = "the filer's store does not answer, or refuses writes"
 	} else if err := f.findLeader(ctx); err != nil {
 		text = "no master answers, or none leads"
@@ -117,6 +121,7 @@ var (
 	deletedDesc  = prometheus.NewDesc("weed_filer_chunks_deleted_total", "Chunks that were deleted.", nil, nil)
 	waitingDesc  = prometheus.NewDesc("weed_filer_chunks_to_delete", "Chunks that the last pass could not delete.", nil, nil)
 	expiredDesc  = prometheus.NewDesc("weed_filer_expired_total", "Entries that were removed because their time was over.", nil, nil)
+	damagedDesc  = prometheus.NewDesc("weed_filer_store_damaged", "1 if the store has found damage in its own data, otherwise 0.", nil, nil)
 	sweptDesc    = prometheus.NewDesc("weed_filer_swept_total", "Entries of removed directories that are gone.", nil, nil)
 )
 
@@ -128,7 +133,7 @@ func newMetrics(f *Filer) *metrics {
 
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{requestsDesc, putBytesDesc, getBytesDesc, deletedDesc, waitingDesc, sweptDesc, expiredDesc} {
+	for _, d := range []*prometheus.Desc{requestsDesc, putBytesDesc, getBytesDesc, deletedDesc, waitingDesc, sweptDesc, expiredDesc, damagedDesc} {
 		ch <- d
 	}
 }
@@ -151,4 +156,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	counter(expiredDesc, float64(m.f.expired.Load()))
 	counter(sweptDesc, float64(m.f.drops.swept.Load()))
 	ch <- prometheus.MustNewConstMetric(waitingDesc, prometheus.GaugeValue, float64(m.f.drops.waiting.Load()))
+	damaged := 0.0
+	if s, ok := m.f.store.(store.Checker); ok && s.Damage() != nil {
+		damaged = 1
+	}
+	ch <- prometheus.MustNewConstMetric(damagedDesc, prometheus.GaugeValue, damaged)
 }

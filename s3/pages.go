@@ -3,13 +3,15 @@ package s3
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
 
-	"weed/s3/s3err"
-
 	"github.com/valyala/fasthttp"
+
+	"weed/filer/store"
+	"weed/s3/s3err"
 )
 
 // pages are the server's own, by path. The names are valid ones of buckets: a request that is signed or has a query is
@@ -64,7 +66,11 @@ func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
 		ctx.Response.Header.Set("Retry-After", "2")
 		ctx.Response.Header.SetContentType("application/json")
 		ctx.SetStatusCode(http.StatusServiceUnavailable)
-		ctx.Response.SetBodyString(`{"error":"the store of the buckets does not answer, or refuses writes"}`)
+		text := "the store of the buckets does not answer, or refuses writes"
+		if errors.Is(err, store.ErrDamaged) {
+			text = store.DamageAdvice
+		}
+		ctx.Response.SetBodyString(`{"error":"` + text + `"}`)
 		return
 	}
 	alive(s, ctx)

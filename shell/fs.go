@@ -79,7 +79,8 @@ func onePath(args []string, def string) (string, error) {
 
 // walkTree calls visit for all entries below a directory, each directory before what it holds. last says that no
 // other entry follows in the same directory. Memory: a page for each level.
-func walkTree(ctx context.Context, e *Env, dir string, depth int, visit func(entry *filer.Entry, depth int, last bool) error) error {
+func walkTree(ctx context.Context, e *Env, dir string, opts filer.ListOptions, depth int,
+	visit func(entry *filer.Entry, depth int, last bool) error) error {
 	var held *filer.Entry
 	step := func(last bool) error {
 		if held == nil {
@@ -89,13 +90,13 @@ func walkTree(ctx context.Context, e *Env, dir string, depth int, visit func(ent
 		if err := visit(&entry, depth, last); err != nil || !entry.IsDir() {
 			return err
 		}
-		err := walkTree(ctx, e, entry.FullPath, depth+1, visit)
+		err := walkTree(ctx, e, entry.FullPath, opts, depth+1, visit)
 		if errors.Is(err, client.ErrNotFound) {
 			return nil // it was deleted meanwhile
 		}
 		return err
 	}
-	for entry, err := range e.Filer.List(ctx, dir, filer.ListOptions{}) {
+	for entry, err := range e.Filer.List(ctx, dir, opts) {
 		if err != nil {
 			return err
 		}
@@ -234,7 +235,7 @@ func (u *fsUsage) add(entry *filer.Entry) {
 	}
 	u.Files++
 	u.Bytes += entry.FileSize
-	u.Chunks += len(entry.Chunks)
+	u.Chunks += len(entry.Chunks) + entry.ObjectChunks
 }
 
 // Run sums up the tree, and for people each directory of the first level by itself.
@@ -246,7 +247,7 @@ func (c *fsDu) Run(ctx context.Context, e *Env) error {
 	total := fsUsage{Path: path.Clean(c.path)}
 	var parts []*fsUsage
 	if at.IsDir() {
-		err = walkTree(ctx, e, total.Path, 0, func(entry *filer.Entry, depth int, _ bool) error {
+		err = walkTree(ctx, e, total.Path, filer.ListOptions{CountChunks: true}, 0, func(entry *filer.Entry, depth int, _ bool) error {
 			total.add(entry)
 			switch {
 			case depth == 0 && entry.IsDir():
@@ -293,7 +294,7 @@ func (c *fsTree) Run(ctx context.Context, e *Env) error {
 		u.add(&at)
 	} else {
 		var stems []string // what stands left of the names of each level
-		err = walkTree(ctx, e, path.Clean(c.path), 0, func(entry *filer.Entry, depth int, last bool) error {
+		err = walkTree(ctx, e, path.Clean(c.path), filer.ListOptions{}, 0, func(entry *filer.Entry, depth int, last bool) error {
 			u.add(entry)
 			branch, stem := "├── ", "│   "
 			if last {

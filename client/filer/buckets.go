@@ -18,7 +18,7 @@ func (c *Client) Keys(ctx context.Context, bucket, prefix, from string) (page wi
 	return page, err
 }
 
-// BucketSize has the filer count the objects of a bucket, up to a million.
+// BucketSize returns the objects and bytes of a bucket. If its store keeps no count, the filer lists up to a million objects.
 func (c *Client) BucketSize(ctx context.Context, bucket string) (sum wire.BucketSize, err error) {
 	_, err = c.call(ctx, request{method: http.MethodGet, path: wire.PathBucketSize, query: url.Values{"bucket": {bucket}}}, &sum)
 	return sum, err

@@ -30,6 +30,12 @@ const (
 	entriesPath = "/.weed/entries"
 )
 
+// Ready returns nil if the filer's store and the masters work. Otherwise a *client.StatusError has the filer's reason.
+func (c *Client) Ready(ctx context.Context) error {
+	_, err := c.call(ctx, request{method: http.MethodGet, path: "/readyz"}, &struct{}{})
+	return err
+}
+
 // Rules returns the filer's rules.
 func (c *Client) Rules(ctx context.Context) (Rules, error) {
 	var r Rules

@@ -32,6 +32,8 @@ type Entry struct {
 	FileSize    int64             // bytes
 	Extended    map[string][]byte // tags
 	Chunks      []Chunk           `json:"chunks"`
+	// ObjectChunks is the number of chunks of an S3 object, which has no Chunks. See ListOptions.
+	ObjectChunks int `json:",omitempty"`
 }
 
 // Chunk is a blob that holds a piece of a file.
@@ -205,6 +207,8 @@ type ListOptions struct {
 	After   string // names behind this one
 	Pattern string // of names, with * and ?; "" for all
 	Page    int    // entries that are asked for at once; 0 means 1000
+	// CountChunks fills ObjectChunks. That costs the filer a read for each large object.
+	CountChunks bool
 }
 
 // List yields the entries of a directory in byte order of their names, page by page. After an error it ends.
@@ -216,6 +220,9 @@ func (c *Client) List(ctx context.Context, dir string, opts ListOptions) iter.Se
 		q := url.Values{"limit": {strconv.Itoa(opts.Page)}}
 		if opts.Pattern != "" {
 			q.Set("namePattern", opts.Pattern)
+		}
+		if opts.CountChunks {
+			q.Set("countChunks", "true")
 		}
 		for after := opts.After; ; {
 			if after != "" {

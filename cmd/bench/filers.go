@@ -41,7 +41,7 @@ func servePlainFiler(setting string) error {
 	if len(args) != 3 {
 		return fmt.Errorf("odd %s", plainFilerEnv)
 	}
-	s, err := bolt.OpenPlain(args[2], filerstore.Options{FIDs: filer.FIDs})
+	s, err := bolt.OpenPlain(args[2], filer.StoreOptions())
 	if err != nil {
 		return err
 	}
@@ -279,7 +279,7 @@ func (b *bench) largeDirectory() error {
 
 // fillDirectory multiplies the file /many/file of a store that nobody uses.
 func fillDirectory(dir string, count int) (err error) {
-	s, err := bolt.Open(dir, filerstore.Options{FIDs: filer.FIDs})
+	s, err := bolt.Open(dir, filer.StoreOptions())
 	if err != nil {
 		return err
 	}

@@ -234,7 +234,7 @@ func manyKey(i int) string { return fmt.Sprintf("many/%02d/%08d", i%manyPrefixes
 
 // fillBucket multiplies the object "ready" of a store that nobody uses.
 func fillBucket(dir string, count int) (err error) {
-	s, err := bolt.Open(dir, filerstore.Options{FIDs: filer.FIDs})
+	s, err := bolt.Open(dir, filer.StoreOptions())
 	if err != nil {
 		return err
 	}

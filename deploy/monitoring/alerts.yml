@@ -56,6 +56,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has damaged blobs that no other copy has mended. volume.fsck lists them."
+      - alert: WeedStoreDamaged
+        expr: weed_filer_store_damaged > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "filer.db of {{ $labels.instance }} is damaged and takes no changes. Restore it, or run weed filer.check."
       - alert: WeedServerErrors
         expr: rate(weed_volume_requests_total{class="5xx"}[5m]) > 0 or rate(weed_filer_requests_total{class="5xx"}[5m]) > 0 or rate(weed_s3_requests_total{class="5xx"}[5m]) > 0
         for: 10m

@@ -18,6 +18,7 @@ launch() {
 replace() {
 	echo "$2 becomes $1"
 	stop "$2"
+	[[ $1 != "$old" || $2 != filer:* ]] || run weed filer.check "-dir=/tmp/${2#*:}" -downgrade
 	launch "$1" "$2"
 	await http "127.0.0.1:${2#*:}/readyz"
 	store "step-$((++step))"

@@ -24,6 +24,7 @@ for end in crash stop; do
 	start_unit server
 	step "new-$end"
 	$end server
+	run weed filer.check -dir=/var/lib/weed/filer -downgrade
 	old
 	step "old-$end"
 done

@@ -4,6 +4,7 @@
 
 data=/var/lib/weed
 old() { start server /opt/weed-d0622e6 server -dir=$data -filer; }
+downgrade() { run weed filer.check -dir=$data/filer -downgrade; }
 new() { start server weed server -dir=$data -filer "$@"; }
 
 # Each open counts a transaction in raft.db, so that file is judged by what the new release finds in it afterwards.
@@ -42,6 +43,8 @@ for end in stop crash; do
 	await http -X DELETE "$(jq -r .fileUrl <<<"$said")"
 	await vacuum_below "$before"
 	$end server
+	refuses 'its format is 5' filer -dir=$data/filer
+	downgrade
 	old
 	store "old-$end"
 	all_is_there
@@ -54,6 +57,7 @@ new
 await http -X PUT -d 'some text' "$filer/patched/a"
 await http -X PUT -d 'n' "$filer/patched/a?offset=5"
 stop server
+downgrade
 old
 all_is_there
 await says 'error: 500' http "$filer/patched/a"
@@ -81,6 +85,7 @@ refuses 'sealed by a later release' master -mdir=$data/master -port=9334
 start_unit server
 try_s3 "$key" 127.0.0.1
 stop server
+downgrade
 refuses 'its format is 4' filer -dir=$data/filer
 refuses 'weed server: ' server -dir=$data -filer
 

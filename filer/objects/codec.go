@@ -258,3 +258,13 @@ func FIDs(value []byte) ([]string, error) {
 }
 
 func (c *content) fids() []string { return codec.FIDs(c.chunks) }
+
+// SizeOf returns the size of an object from the head of its row, or 0 if the head can't be read.
+func SizeOf(head []byte) int64 {
+	if len(head) < 2 || head[0] != headLayout {
+		return 0
+	}
+	d := codec.NewDecoder(head[2:])
+	d.Varint() // the time
+	return d.Size()
+}

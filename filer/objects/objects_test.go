@@ -13,7 +13,6 @@ import (
 	"weed/filer"
 	"weed/filer/objects"
 	"weed/filer/objects/objectstest"
-	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
 )
 
@@ -29,7 +28,7 @@ type fixture struct {
 
 func start(t *testing.T) *fixture {
 	t.Helper()
-	x := &fixture{t: t, disk: objectstest.NewDisk(), store: memory.New(store.Options{FIDs: filer.FIDs})}
+	x := &fixture{t: t, disk: objectstest.NewDisk(), store: memory.New(filer.StoreOptions())}
 	var err error
 	if x.Buckets, err = objectstest.Open(x.disk, x.store); err == nil {
 		_, err = x.Create(ctx, "b", objects.Bucket{Owner: "me"})

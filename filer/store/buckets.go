@@ -164,3 +164,15 @@ type Buckets interface {
 	// ErrClaimLost, ErrUnavailable.
 	Change(ctx context.Context, bucket string, change Change) (Version, error)
 }
+
+// ErrNotCounted says that the store keeps no count of a bucket. A listing gives the figures.
+var ErrNotCounted = errors.New("the store does not count this bucket")
+
+// Usage sums up the current objects of a bucket.
+type Usage struct{ Objects, Bytes int64 }
+
+// Counter is a Buckets that updates the usage of a bucket in the transaction that changes an object.
+type Counter interface {
+	// Usage returns the usage of a bucket. Errors: ErrNoBucket, ErrNotCounted, ErrUnavailable.
+	Usage(ctx context.Context, bucket string) (Usage, error)
+}

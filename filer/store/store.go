@@ -34,6 +34,7 @@ package store
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 )
 
@@ -135,6 +136,10 @@ type Options struct {
 	// FIDs returns the chunks that a value of the tree refers to, or the head or the body of a row of a bucket. It may be
 	// called from several goroutines.
 	FIDs func(value []byte) ([]string, error)
+	// Size returns the size of an object from the head of its row, 0 if the head can't be read. Without it no store counts buckets.
+	Size func(head []byte) int64
+	// Log is told about migrations. It may be nil.
+	Log *slog.Logger
 }
 
 // ContentStore is a store that may keep small contents in its records: they lie on a disk, once, as blobs of one copy do.
@@ -145,13 +150,15 @@ type ContentStore interface {
 }
 
 // DamageAdvice is what users are told about ErrDamaged.
-const DamageAdvice = "filer.db is damaged and takes no changes: restore the filer's directory from a backup, or start with an empty " +
-	"directory and run fs.meta.load (the server's log names the damage)"
+const DamageAdvice = "filer.db is damaged and takes no changes: stop the filer, and restore its directory from a backup or run " +
+	"weed filer.check (the server's log names the damage)"
 
 // Checker is a store that can find damage in its own data.
 type Checker interface {
 	// Check reads the whole store, which keeps working meanwhile. Errors: ErrDamaged.
 	Check(ctx context.Context) error
+	// Damage returns the first damage that the store has found so far, or nil.
+	Damage() error
 }
 
 // Store keeps one tree. All methods may be called from several goroutines and, but for an embedded store, by several

@@ -32,6 +32,10 @@ var floors = []floor{
 	{packages: "internal/testcluster", may: []string{"..."}},
 	{packages: "internal/voltest", may: []string{"..."}},
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature"}},
+	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
+	{packages: "internal/kv", may: []string{"filer/store"}},
+	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/kvstore", may: []string{"internal/kv", "filer/store"}},
 	{packages: "internal/...", may: []string{"internal/..."}},
 
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/vfs"}, tests: []string{"replica", "replication"}},

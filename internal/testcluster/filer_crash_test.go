@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"weed/filer"
-	"weed/filer/store"
 	"weed/filer/store/bolt"
 	"weed/internal/testcluster"
 )
@@ -63,7 +62,7 @@ func TestFilerKilled(t *testing.T) {
 	if code := f.Term(); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
-	s, err := bolt.Open(f.Dir, store.Options{FIDs: filer.FIDs})
+	s, err := bolt.Open(f.Dir, filer.StoreOptions())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -274,7 +274,12 @@ func (m meter) files() {
 		return Do("GET", f.URL("/old"), "").Want(200)
 	})
 	WaitFor(m, "the entry expires", func() error { return Do("GET", f.URL("/old"), "").Want(404) })
-	m.shows(f, figures{"filer_expired_total": {1, float64(loads)}})
+	m.shows(f, figures{"filer_expired_total": {1, float64(loads)}, "filer_store_damaged": exactly(0)})
+
+	f.Term()
+	spoilStore(m, f, "namespace")
+	f.Restart()
+	m.shows(f, figures{"filer_store_damaged": exactly(1)})
 }
 
 func (m meter) buckets() {

@@ -27,5 +27,6 @@ type KeyInfo struct {
 type BucketSize struct {
 	Objects uint64 `json:"objects"`
 	Bytes   uint64 `json:"bytes"`
-	More    bool   `json:"more"` // the count has stopped before the end
+	More    bool   `json:"more"`           // the count has stopped before the end
+	Kept    bool   `json:"kept,omitempty"` // the store keeps the count, so no object was listed
 }

@@ -1,0 +1,212 @@
+package boltkv
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/bbolt"
+	boltErrors "go.etcd.io/bbolt/errors"
+
+	"weed/filer/store"
+)
+
+const (
+	lockWait    = 2 * time.Second // a filer that ends frees its port first, and then writes the logs into the file
+	mappedBytes = 256 << 20       // address space for the file to grow into: a new mapping makes bbolt copy its transaction
+	// maxIdleSnapshots bounds the pool. A read is short, so there are about as many at once as processors.
+	maxIdleSnapshots = 64
+)
+
+// file is the bbolt file. It changes only when a log is full, so readers share its read transactions through a pool.
+type file struct {
+	*bbolt.DB
+	path      string
+	raw       *os.File // the descriptor that bbolt uses
+	mapping   mapping
+	pageBytes uint64
+	legacy    bool // of a format without checksums
+	listed    int  // see config
+
+	layout    atomic.Pointer[layout] // the newest that was read
+	damage    atomic.Pointer[error]  // the first that was found
+	misplaced atomic.Pointer[error]  // damage after which a sound row may still be the wrong one
+	orphan    atomic.Uint64          // in a legacy file, the id of a directory that has rows but does not exist
+	checking  chan struct{}          // holds a token while check runs
+	urgent    atomic.Int32           // calls of check that must not rest
+	scrub     scrub
+
+	mu      sync.Mutex
+	idle    []*snapshot
+	writers int    // calls of Update and Close in flight
+	writes  uint64 // such calls that have ended
+}
+
+// openFile opens the file for writing. A new file begins with the given header.
+func openFile(path string, cfg config, first header) (*file, error) {
+	f, err := openBolt(path, bbolt.Options{NoSync: cfg.noSync, FreelistType: bbolt.FreelistMapType, InitialMmapSize: mappedBytes})
+	if err != nil {
+		return nil, err
+	}
+	f.listed, f.legacy = cfg.listed, cfg.oldFormat
+	if err := f.prepare(first); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func openBolt(path string, opts bbolt.Options) (*file, error) {
+	f := &file{path: path, checking: make(chan struct{}, 1)}
+	opts.Timeout = lockWait
+	opts.OpenFile = func(name string, flag int, perm os.FileMode) (_ *os.File, err error) {
+		f.raw, err = os.OpenFile(name, flag, perm)
+		return f.raw, err
+	}
+	err := f.guard(func() (err error) {
+		f.DB, err = bbolt.Open(path, 0o644, &opts)
+		return err
+	})
+	switch {
+	case errors.Is(err, boltErrors.ErrTimeout):
+		return nil, fmt.Errorf("open %s: %w", path, ErrInUse)
+	case errors.Is(err, store.ErrDamaged):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("open %s: %w", path, err)
+	}
+	// The process that held the lock may have replaced the file by a migrated one.
+	opened, err := f.raw.Stat()
+	if named, _ := os.Stat(path); err != nil || !os.SameFile(opened, named) {
+		return nil, errors.Join(fmt.Errorf("open %s: %w", path, ErrInUse), err, f.Close())
+	}
+	f.pageBytes = uint64(f.Info().PageSize)
+	return f, nil
+}
+
+// damaged returns the error for damage. After the first one the file takes no changes.
+func (f *file) damaged(what string) error {
+	return f.note(fmt.Errorf("%w: %s: %s", store.ErrDamaged, f.path, what))
+}
+
+// note returns err, and remembers it if it is the first damage.
+func (f *file) note(err error) error {
+	if err != nil && errors.Is(err, store.ErrDamaged) {
+		first := err
+		f.damage.CompareAndSwap(nil, &first)
+	}
+	return err
+}
+
+// distrust is damaged for rows that are sound in themselves, but may be outdated. From then on no row is served.
+func (f *file) distrust(what string) error {
+	err := f.damaged(what)
+	f.misplaced.CompareAndSwap(nil, &err)
+	return err
+}
+
+func (f *file) knownDamage() error { return errorIn(&f.damage) }
+
+func errorIn(p *atomic.Pointer[error]) error {
+	if err := p.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// guard runs do, which reads the file's mapping or parses its values. Damage makes such code panic or fault.
+func (f *file) guard(do func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = f.damaged(fmt.Sprintf("a page or a row can't be read (%v)", reason))
+		}
+	}()
+	return do()
+}
+
+// inspect lets do read a snapshot of the file, without the changes that are only in the logs.
+func (f *file) inspect(do func(*snapshot) error) error {
+	s, err := f.borrow()
+	if err != nil {
+		return err
+	}
+	defer f.giveBack(s)
+	return f.guard(func() error { return do(s) })
+}
+
+func (f *file) header() (h header, err error) {
+	err = f.inspect(func(s *snapshot) error {
+		h = s.header
+		return nil
+	})
+	return h, err
+}
+
+// borrow returns a snapshot that shows every Update that has ended.
+func (f *file) borrow() (*snapshot, error) {
+	f.mu.Lock()
+	if last := len(f.idle) - 1; last >= 0 {
+		s := f.idle[last]
+		f.idle = f.idle[:last]
+		f.mu.Unlock()
+		return s, nil
+	}
+	writes := f.writes
+	f.mu.Unlock()
+	tx, err := f.Begin(false)
+	if err != nil {
+		return nil, err
+	}
+	s := &snapshot{db: f, tx: tx, writes: writes, layout: f.layout.Load()}
+	if s.layout == nil || s.txid != tx.ID() {
+		if s.layout, err = f.readLayout(tx); err != nil {
+			s.end()
+			return nil, err
+		}
+		f.layout.Store(s.layout)
+	}
+	return s, nil
+}
+
+// giveBack ends the use of a snapshot and of all values that it has returned.
+func (f *file) giveBack(s *snapshot) {
+	f.mu.Lock()
+	keep := f.writers == 0 && s.writes == f.writes && len(f.idle) < maxIdleSnapshots
+	if keep {
+		f.idle = append(f.idle, s)
+	}
+	f.mu.Unlock()
+	if !keep {
+		s.end()
+	}
+}
+
+// Update runs a transaction of bbolt.
+func (f *file) Update(do func(*bbolt.Tx) error) error {
+	return f.write(func() error { return f.guard(func() error { return f.DB.Update(do) }) })
+}
+
+// Close waits for all snapshots, and closes the file.
+func (f *file) Close() error { return errors.Join(f.write(f.DB.Close), f.mapping.close()) }
+
+// write keeps no idle snapshot while do runs: bbolt waits for all transactions before it maps a longer file, or closes it.
+func (f *file) write(do func() error) error {
+	f.mu.Lock()
+	f.writers++
+	idle := f.idle
+	f.idle = nil
+	f.mu.Unlock()
+	for _, s := range idle {
+		s.end()
+	}
+	err := do()
+	f.mu.Lock()
+	f.writers--
+	f.writes++
+	f.mu.Unlock()
+	return err
+}

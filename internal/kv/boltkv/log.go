@@ -1,0 +1,205 @@
+package boltkv
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path"
+	"slices"
+
+	"weed/internal/kv"
+	"weed/internal/vfs"
+)
+
+const (
+	logs       = 2
+	logBytes   = 8 << 20  // of one log, unless a single transaction is longer
+	aheadBytes = 64 << 10 // a log grows in steps of so many: a sync is quicker where the file is long enough already
+	// A record is its payload's length (4 bytes), checksum (4), number (8), and the payload.
+	headBytes = 16
+	// maxBufferBytes is what is kept for the next record.
+	maxBufferBytes = 1 << 20
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// journal is the two logs, which alternate: while one is written to, the changes of the other go into the file. Only
+// the committer uses it.
+type journal struct {
+	files [logs]vfs.File
+	ends  [logs]*vfs.Appender // of what counts in them
+	sizes [logs]int64         // of the files
+	salt  uint64              // of the checksums
+	now   int                 // the log that is written to
+	uncut bool                // a record that failed may be after its end
+	buf   []byte
+}
+
+func logName(i int) string { return fmt.Sprintf("filer.log.%d", i) }
+
+// openJournal opens the logs, which are made if they are not there.
+func openJournal(disk vfs.FS, dir string, salt uint64) (*journal, error) {
+	j := &journal{salt: salt}
+	for i := range j.files {
+		name := path.Join(dir, logName(i))
+		f, err := disk.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("open the log: %w", err), j.close())
+		}
+		j.files[i], j.ends[i] = f, vfs.NewAppender(f)
+		if j.sizes[i], err = f.Size(); err != nil {
+			return nil, errors.Join(fmt.Errorf("open the log: %w", err), j.close())
+		}
+	}
+	if err := disk.SyncDir(dir); err != nil {
+		return nil, errors.Join(fmt.Errorf("open the log: %w", err), j.close())
+	}
+	return j, nil
+}
+
+// fits says whether a record of n bytes may go into the log that is written to. An empty one takes any.
+func (j *journal) fits(n int, limit int64) bool {
+	end := j.ends[j.now].End()
+	return end == 0 || end+int64(n) <= limit
+}
+
+// rotate goes to the other log, of which nothing is needed any more.
+func (j *journal) rotate() {
+	j.now = 1 - j.now
+	j.rewind()
+}
+
+// rewind starts the current log again at its first byte. All its changes must be in the file.
+func (j *journal) rewind() { j.ends[j.now].Rewind() }
+
+// append makes a record durable. After an error it is not known whether it is there, until cut has succeeded.
+func (j *journal) append(record []byte) error {
+	log := j.ends[j.now]
+	end := log.End() + int64(len(record))
+	if end > j.sizes[j.now] {
+		end = (end + aheadBytes - 1) / aheadBytes * aheadBytes
+	}
+	j.uncut = true
+	if err := log.Append(record, end); err != nil {
+		return fmt.Errorf("write the log: %w", err)
+	}
+	j.uncut = false
+	j.sizes[j.now] = max(j.sizes[j.now], end)
+	if cap(j.buf) > maxBufferBytes {
+		j.buf = nil
+	}
+	return nil
+}
+
+// cut sees to it that a record that failed does not come to life after a crash.
+func (j *journal) cut() error {
+	if !j.uncut {
+		return nil
+	}
+	log := j.ends[j.now]
+	if err := log.Append(nil, log.End()+headBytes); err != nil {
+		return fmt.Errorf("cut the log: %w", err)
+	}
+	j.uncut = false
+	return nil
+}
+
+func (j *journal) close() error {
+	var errs []error
+	for i, f := range j.files {
+		if f != nil {
+			errs = append(errs, j.ends[i].Close(), f.Close())
+			j.files[i] = nil
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// encode returns the record of a commit, in memory that is valid until the next call.
+func (j *journal) encode(c kv.Commit) []byte {
+	b := slices.Grow(j.buf[:0], headBytes)[:headBytes] // the head is filled in at the end
+	// Older releases number drops apart from everything else.
+	b = binary.AppendUvarint(binary.AppendUvarint(b, c.LastID), c.LastID)
+	for _, w := range c.Writes {
+		kind := byte(w.Table)
+		if w.Value == nil {
+			kind |= goneBit
+		}
+		b = append(binary.AppendUvarint(append(b, kind), uint64(len(w.Key))), w.Key...)
+		if w.Value != nil {
+			b = append(binary.AppendUvarint(b, uint64(len(w.Value))), w.Value...)
+		}
+	}
+	binary.BigEndian.PutUint32(b, uint32(len(b)-headBytes))
+	binary.BigEndian.PutUint64(b[8:], c.Position)
+	binary.BigEndian.PutUint32(b[4:], checksum(j.salt, b[8:]))
+	j.buf = b
+	return b
+}
+
+// goneBit of a change's first byte says that its key is gone; the others are the table's number.
+const goneBit = 0x80
+
+// checksum is the CRC32-C of the salt and a record from its number on. The salt, which nobody outside knows, keeps a
+// value that looks like a record from being taken for one.
+func checksum(salt uint64, b []byte) uint32 {
+	var s [8]byte
+	binary.BigEndian.PutUint64(s[:], salt)
+	return crc32.Update(crc32.Checksum(s[:], castagnoli), castagnoli, b)
+}
+
+// parseRecord returns the number and payload of the record that b begins with; ok is false if there is none.
+func parseRecord(salt uint64, b []byte) (number uint64, payload []byte, ok bool) {
+	if len(b) < headBytes {
+		return 0, nil, false
+	}
+	n := int64(binary.BigEndian.Uint32(b))
+	if n < 2 || n > int64(len(b)-headBytes) {
+		return 0, nil, false
+	}
+	if checksum(salt, b[8:headBytes+n]) != binary.BigEndian.Uint32(b[4:]) {
+		return 0, nil, false
+	}
+	return binary.BigEndian.Uint64(b[8:]), b[headBytes : headBytes+n], true
+}
+
+var errPayload = errors.New("a record of the log can't be read, though its checksum is right")
+
+// decode adds the changes of a record to a generation. Values are parts of the payload.
+func (g *generation) decode(number uint64, payload []byte) error {
+	uvarint := func() uint64 {
+		v, n := binary.Uvarint(payload)
+		if n <= 0 {
+			payload = nil
+			return 1 << 63 // more than is left
+		}
+		payload = payload[n:]
+		return v
+	}
+	take := func() ([]byte, bool) {
+		n := uvarint()
+		if n > uint64(len(payload)) {
+			return nil, false
+		}
+		b := payload[:n:n]
+		payload = payload[n:]
+		return b, true
+	}
+	g.Position, g.LastID = number, max(uvarint(), uvarint())
+	for len(payload) > 0 {
+		kind := payload[0]
+		payload = payload[1:]
+		key, ok := take()
+		var value []byte
+		if ok && kind&goneBit == 0 {
+			value, ok = take()
+		}
+		if !ok || kind&^goneBit >= kv.Tables {
+			return fmt.Errorf("%w: number %d", errPayload, number)
+		}
+		g.tables[kind&^goneBit].set(string(key), value, number)
+	}
+	return nil
+}

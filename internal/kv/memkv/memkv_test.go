@@ -1,0 +1,10 @@
+package memkv
+
+import (
+	"testing"
+
+	"weed/internal/kv"
+	"weed/internal/kv/kvtest"
+)
+
+func TestEngine(t *testing.T) { kvtest.Run(t, func(*testing.T) kv.Engine { return New() }) }
