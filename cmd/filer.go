@@ -147,7 +147,7 @@ func newFiler() *cobra.Command {
 // more and smaller chunks.
 const gatewayBufferBytes = 80 << 20
 
-// runFiler opens the store and runs a filer on it until ctx ends, with an S3 gateway if g serves one.
+// runFiler opens the store and runs a filer, an S3 gateway or both on it, until ctx ends.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
 	s, alone, err := stores.open(ctx, logger)
 	if err != nil {
@@ -165,7 +165,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	own := wire.Front{Role: wire.RoleFiler}
-	if _, port, _ := net.SplitHostPort(cfg.Bind); !cfg.Headless {
+	if _, port, _ := net.SplitHostPort(cfg.Bind); !g.alone {
 		own.Address = net.JoinHostPort(n.ip, port)
 	}
 	toConsole, leave, err := n.announce(ctx, cfg.Masters, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
@@ -173,16 +173,20 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	registry := prometheus.NewRegistry()
-	server, err := filer.New(cfg, filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Console: toConsole})
-	switch {
-	case err != nil:
-	case g.serves:
-		deps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
-		if cfg.Headless {
-			deps.Filer = server.GatewayPort()
+	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Console: toConsole}
+	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
+	if g.alone {
+		var b *filer.Backend
+		if b, err = filer.NewBackend(cfg, deps); err == nil {
+			gatewayDeps.Filer = b.GatewayPort()
+			err = g.run(ctx, b, keys, gatewayDeps)
 		}
-		err = g.run(ctx, server, keys, deps)
-	default:
+		return errors.Join(err, leave(), s.Close())
+	}
+	server, err := filer.New(cfg, deps)
+	if err == nil && g.serves {
+		err = g.run(ctx, server, keys, gatewayDeps)
+	} else if err == nil {
 		err = keys.serve(ctx, server.Run)
 	}
 	return errors.Join(err, leave(), s.Close())

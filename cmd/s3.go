@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weed/filer"
+	"weed/filer/objects"
 	filerstore "weed/filer/store"
 	"weed/internal/secret"
 	"weed/internal/trust"
@@ -59,6 +59,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 
 // gateway is what s3Flags mean. A filer without one has its keys all the same: it asks for them below buckets.
 type gateway struct {
+	alone   bool // the process has no filer
 	serves  bool
 	address string // that others are told
 	cfg     s3.Config
@@ -198,8 +199,14 @@ func reachable(bind string) string {
 	return bind
 }
 
-// run runs a filer and a gateway on it until ctx ends or one of them fails. The gateway drains first.
-func (g *gateway) run(ctx context.Context, core *filer.Filer, keys *gatewayKeys, deps s3.Deps) error {
+// backend is a filer.Backend, or a filer.Filer that shares its backend with the gateway.
+type backend interface {
+	Buckets() (*objects.Buckets, error)
+	Run(context.Context) error
+}
+
+// run runs a backend and a gateway on it until ctx ends or one of them fails. The gateway drains first.
+func (g *gateway) run(ctx context.Context, core backend, keys *gatewayKeys, deps s3.Deps) error {
 	buckets, err := core.Buckets()
 	if err != nil {
 		return err
@@ -247,7 +254,7 @@ func newS3() *cobra.Command {
 			if err := errors.Join(nodeErr, mastersErr, err, filerErr, stores.check()); err != nil {
 				return err
 			}
-			cfg.Headless, g.dir = true, stores.dir
+			g.alone, g.dir = true, stores.dir
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 				if err := n.join(ctx, list, g.keys, logger); err != nil {
 					return err

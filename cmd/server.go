@@ -65,7 +65,7 @@ func newServer() *cobra.Command {
 			}
 			m.MaxConns = httpx.DefaultMaxConns() / len(parts)
 			v.MaxConns, f.MaxConns = m.MaxConns, m.MaxConns
-			f.Headless = !isFiler
+			g.alone = !isFiler
 			f.MastersReplication = m.DefaultReplication.String()
 			g.cfg.MaxConns, g.dir = m.MaxConns, paths[0]
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {

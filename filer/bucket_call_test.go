@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"weed/filer/internal/dump"
+	"weed/filer/internal/fakecluster"
 	"weed/filer/objects"
 	"weed/filer/store"
 )
@@ -52,7 +54,7 @@ func withBucket(t *testing.T) (*fixture, *objects.Buckets, func(status int, meth
 
 func withBucketIn(t *testing.T, s *faulty) (*fixture, *objects.Buckets, func(status int, method, path, body string, header ...string) reply) {
 	t.Helper()
-	x := startOn(t, newCluster(t, 2), s)
+	x := startOn(t, fakecluster.New(t, 2), s)
 	b, err := x.filer.Buckets()
 	if err == nil {
 		_, err = b.Create(t.Context(), "b", objects.Bucket{})
@@ -114,7 +116,7 @@ func TestObjectsAsFiles(t *testing.T) {
 	if head := as(200, "HEAD", "/buckets/b/d/a.txt", ""); head.header.Get("Content-Length") != "10" {
 		t.Errorf("head %+v", head)
 	}
-	var e entryJSON
+	var e dump.EntryJSON
 	if err := json.Unmarshal([]byte(as(200, "GET", "/buckets/b/d/a.txt?metadata=true", "").body), &e); err != nil ||
 		e.FileSize != 10 || e.Mode != 0o600 || e.FullPath != "/buckets/b/d/a.txt" || !e.Mtime.Equal(time.Unix(1700000000, 250_000_000)) {
 		t.Errorf("entry %+v, %v", e, err)
@@ -215,7 +217,7 @@ func TestBucketDirectories(t *testing.T) {
 	list := func(path string, limit int, byName bool) (names string) {
 		for after := ""; ; {
 			var page struct {
-				Entries               []entryJSON
+				Entries               []dump.EntryJSON
 				LastFileName          string
 				ShouldDisplayLoadMore bool
 			}
@@ -301,7 +303,7 @@ func TestBucketKeys(t *testing.T) {
 	}
 	x.want(403, "PUT", "/buckets/public/a", "x", append(key("admin"), "Sec-Fetch-Site", "cross-site")...)
 
-	y := startWith(t, newCluster(t, 1), newStore(t), func(*Deps) {}) // without keys
+	y := startWith(t, fakecluster.New(t, 1), newStore(t), func(*Deps) {}) // without keys
 	b, err := y.filer.Buckets()
 	if err == nil {
 		_, err = b.Create(t.Context(), "b", objects.Bucket{})
@@ -336,7 +338,7 @@ func TestToolsNeedKeys(t *testing.T) {
 	x.want(200, "GET", "/.weed/entries?path=/dir", "")
 	other := start(t)
 	other.want(401, "POST", "/.weed/entries", saved)
-	if some, err := other.filer.hasBuckets(t.Context()); some || err != nil {
+	if some, err := other.parts.Buckets.HasBuckets(t.Context()); some || err != nil {
 		t.Errorf("a bucket was taken in without a key: %v", err)
 	}
 }

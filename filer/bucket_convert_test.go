@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/fakecluster"
+	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
@@ -86,16 +89,16 @@ func TestConvertGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, "the upload is under way", func() error { // a chunk is there
-		return wantBlobs(x.cluster, 4)()
+		return fakecluster.WantBlobs(x.cluster, 4)()
 	})
 	a, err := x.store.Find(t.Context(), "/buckets/old/a")
 	if err == nil {
-		err = b.BeginConversion(t.Context(), "old", bucketOwner)
+		err = b.BeginConversion(t.Context(), "old", buckets.BucketOwner)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, _ := decodeEntry(a.Value)
+	e, _ := tree.Decode(a.Value)
 	file := objects.File{TreeFile: store.TreeFile{Path: "/buckets/old/a", Was: a.Version}, Object: objects.Object{Key: "a", ETag: "x"}, Chunks: e.Chunks}
 	if err := b.Adopt(t.Context(), "old", []objects.File{file}); err != nil {
 		t.Fatal(err)
@@ -114,7 +117,7 @@ func TestConvertGoesOn(t *testing.T) {
 		t.Errorf("an upload that was begun before: %d %s", got.status, got.body)
 	}
 	_, err = b.Create(t.Context(), "bkt", objects.Bucket{})
-	if err = errors.Join(err, b.BeginConversion(t.Context(), "bkt", bucketOwner)); err != nil { // as if only the end of that were missing
+	if err = errors.Join(err, b.BeginConversion(t.Context(), "bkt", buckets.BucketOwner)); err != nil { // as if only the end of that were missing
 		t.Fatal(err)
 	}
 	as(503, "GET", "/buckets/bkt/", "")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/filer/internal/fakecluster"
 	"weed/filer/objects"
 	"weed/internal/httpx"
 	"weed/internal/wire"
@@ -68,17 +69,17 @@ func TestBuckets(t *testing.T) {
 	if got := readObject(t, b, "large", 3<<20-1); len(got) != 5 || got[2:] != "end" {
 		t.Errorf("read %q", got)
 	}
-	m, err := x.filer.marksOf(t.Context())
+	m, err := x.parts.Chunks.Marks(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	marked := map[string]int{}
-	x.cluster.each(func(v *volumeServer) {
-		for _, one := range v.blobs {
-			marked[one.pairs.Get("Seaweed-Filer")]++
+	x.cluster.Each(func(v *fakecluster.VolumeServer) {
+		for _, one := range v.Blobs {
+			marked[one.Pairs.Get("Seaweed-Filer")]++
 		}
 	})
-	if marked[m.namespace] != 1 || marked[m.namespace+"-s3"] != 7 {
+	if marked[m.Namespace] != 1 || marked[m.Namespace+"-s3"] != 7 {
 		t.Errorf("chunks by namespace: %v", marked)
 	}
 	for _, key := range []string{"../a//\xff", "large"} {
@@ -177,7 +178,7 @@ func TestVerifyBuckets(t *testing.T) {
 	b := bucketOf(t, x)
 	x.clock.pass(time.Hour)
 	x.settled(8)
-	x.filer.claims.giveUpAll(x.clock.now()) // all that is left is what records refer to
+	x.parts.Chunks.CloseClaims() // all that is left is what records refer to
 	waitFor(t, "claims are released", func() error {
 		list, err := x.store.Claims(context.Background())
 		if len(list) > 0 {
@@ -194,13 +195,13 @@ func TestVerifyBuckets(t *testing.T) {
 		t.Errorf("read %q", got)
 	}
 	leak := x.plant("1,ff0000000001", time.Now().Add(-time.Hour))
-	x.cluster.each(func(v *volumeServer) {
-		if one, ok := v.blobs[leak]; ok {
-			one.pairs.Set("Seaweed-Filer", one.pairs.Get("Seaweed-Filer")+"-s3")
+	x.cluster.Each(func(v *fakecluster.VolumeServer) {
+		if one, ok := v.Blobs[leak]; ok {
+			one.Pairs.Set("Seaweed-Filer", one.Pairs.Get("Seaweed-Filer")+"-s3")
 		}
-		for fid, one := range v.blobs {
-			if string(one.data) == "small" {
-				delete(v.blobs, fid)
+		for fid, one := range v.Blobs {
+			if string(one.Data) == "small" {
+				delete(v.Blobs, fid)
 			}
 		}
 	})
@@ -219,10 +220,10 @@ func TestVerifyBuckets(t *testing.T) {
 func TestVerifyNamesKeysOfParts(t *testing.T) {
 	x := start(t)
 	bucketOf(t, x)
-	x.cluster.each(func(v *volumeServer) {
-		for fid, one := range v.blobs {
-			if text := string(one.data); text == "end" || text == "part" {
-				delete(v.blobs, fid)
+	x.cluster.Each(func(v *fakecluster.VolumeServer) {
+		for fid, one := range v.Blobs {
+			if text := string(one.Data); text == "end" || text == "part" {
+				delete(v.Blobs, fid)
 			}
 		}
 	})
@@ -290,7 +291,7 @@ func TestForgottenUploads(t *testing.T) {
 	x.settled(7)
 	x.clock.pass(8 * 24 * time.Hour)
 	x.settled(6)
-	up, err := bucketBlobs{x.filer}.Upload(t.Context(), "b", "lost", strings.NewReader("lost"), 4)
+	up, err := x.parts.Buckets.Blobs().Upload(t.Context(), "b", "lost", strings.NewReader("lost"), 4)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weed/filer/internal/buffers"
+	"weed/filer/internal/httpapi"
 	"weed/filer/objects"
+	"weed/filer/store/storetest/memory"
 )
 
 // stall sends the first bytes of a body, and the rest when resume is closed.
@@ -56,7 +59,7 @@ func TestStalledUploadsStarveNobody(t *testing.T) {
 				})
 			}
 			waitFor(t, "all uploads have begun", func() error {
-				if n := x.filer.windows.inUse() / windowBytes; n < clients {
+				if n := x.parts.Windows.InUse() / buffers.WindowBytes; n < clients {
 					return fmt.Errorf("%d have", n)
 				}
 				return nil
@@ -76,7 +79,7 @@ func TestStalledUploadsStarveNobody(t *testing.T) {
 					t.Errorf("file %d comes back changed", i)
 				}
 			}
-			if !x.filer.buffers.idle() || !x.filer.windows.idle() {
+			if !x.filer.backend.buffers.Idle() || !x.parts.Windows.Idle() {
 				t.Error("buffers were not given back")
 			}
 		})
@@ -87,7 +90,7 @@ func TestStalledUploadsStarveNobody(t *testing.T) {
 func TestSmallReadsWithoutMemory(t *testing.T) {
 	x := start(t)
 	x.want(201, "PUT", "/small", "read me")
-	defer x.filer.small.put(x.filer.small.try(smallReadsBytes))
+	defer x.parts.Small.Put(x.parts.Small.Try(smallReadsBytes))
 	if got := x.want(200, "GET", "/small", ""); got.body != "read me" {
 		t.Errorf("%q", got.body)
 	}
@@ -95,11 +98,14 @@ func TestSmallReadsWithoutMemory(t *testing.T) {
 
 func TestUploadWithoutMemoryIsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &Filer{windows: newBuffers(windowBytes)}
-		f.rules.Store(&rules{})
-		f.windows.try(windowBytes)
-		_, err := bucketBlobs{f}.Upload(t.Context(), "photos", "a", strings.NewReader("a"), 1)
-		if row := errorTable.Find(err); !errors.Is(err, objects.ErrBusy) || row.Status != 503 || row.RetryAfterSeconds == 0 {
+		b, err := NewBackend(Config{Masters: []string{"127.0.0.1:1"}}, Deps{Store: memory.New(StoreOptions())})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer b.close()
+		b.parts.Windows.Try(buffers.WindowsBytes)
+		_, err = b.parts.Buckets.Blobs().Upload(t.Context(), "photos", "a", strings.NewReader("a"), 1)
+		if row := httpapi.ErrorTable.Find(err); !errors.Is(err, objects.ErrBusy) || row.Status != 503 || row.RetryAfterSeconds == 0 {
 			t.Errorf("%v: %+v", err, row)
 		}
 	})
@@ -108,23 +114,23 @@ func TestUploadWithoutMemoryIsBusy(t *testing.T) {
 // Each upload gets half of the free memory at most. In a crowd it takes a smaller spare buffer before memory is allocated in vain.
 func TestSharesOfBuffers(t *testing.T) {
 	const mb = 1 << 20
-	p := newBuffers(16 * mb)
+	p := buffers.New(16 * mb)
 	var held [][]byte
 	for _, want := range []int{4 * mb, 4 * mb, 4 * mb, 2 * mb, mb} {
-		b, err := p.share(t.Context(), 4*mb)
+		b, err := p.Share(t.Context(), 4*mb)
 		if held = append(held, b); err != nil || len(b) != want {
 			t.Fatalf("buffer %d has %d bytes, want %d; %v", len(held), len(b), want, err)
 		}
 	}
-	p.put(held[3])
-	p.put(held[4])
-	p.put(p.try(3 * mb))
-	p.put(p.try(3 * mb / 2))
-	p.try(2 * mb)
-	p.try(mb)
-	p.put(p.try(mb / 8))
-	p.put(p.try(3 * mb / 8))
-	if b, err := p.share(t.Context(), 4*mb); err != nil || len(b) != mb/8 {
+	p.Put(held[3])
+	p.Put(held[4])
+	p.Put(p.Try(3 * mb))
+	p.Put(p.Try(3 * mb / 2))
+	p.Try(2 * mb)
+	p.Try(mb)
+	p.Put(p.Try(mb / 8))
+	p.Put(p.Try(3 * mb / 8))
+	if b, err := p.Share(t.Context(), 4*mb); err != nil || len(b) != mb/8 {
 		t.Errorf("%d bytes, want the spare buffer of %d; %v", len(b), mb/8, err)
 	}
 }

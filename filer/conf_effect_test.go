@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"weed/filer/internal/rules"
 )
 
 // configure replaces the rules, and returns the answer's body.
 func (x *fixture) configure(status int, list string) string {
 	x.t.Helper()
-	var now rules
+	var now rules.Set
 	if err := json.Unmarshal([]byte(x.want(200, "GET", "/.weed/conf", "").body), &now); err != nil {
 		x.t.Fatal(err)
 	}

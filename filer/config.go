@@ -11,7 +11,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/auth"
 	"weed/internal/blob"
 	"weed/internal/httpx"
 )
@@ -35,7 +37,9 @@ type Config struct {
 	SeaweedAnswers    bool          // answer as SeaweedFS 4 does where that differs, but for this project's own programs
 	MaxConns          int           // open connections; what the limit of open files allows by default
 
-	// Headless filers have no port: only Buckets and GatewayPort work, for a gateway in the same process.
+	// Headless filers have no port: only Buckets works.
+	//
+	// Deprecated: use NewBackend.
 	Headless bool
 
 	// Alone says that nobody else uses the store: claims of earlier lives are released at once.
@@ -129,4 +133,12 @@ func setDefault[T comparable](field *T, value T) {
 	if *field == zero {
 		*field = value
 	}
+}
+
+// Keys are the users, and what they may do with S3 buckets: what a filer asks of the gateway's rights.
+type Keys interface {
+	auth.Users
+	// May reports whether the holder of an access key may do an operation of S3; "" is everybody. key is the key of an
+	// object, or the prefix of a listing.
+	May(accessKey string, bucket *objects.Bucket, operation, key string) (bool, error)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weed/filer/internal/fakecluster"
 )
 
 func TestCopy(t *testing.T) {
@@ -70,7 +72,7 @@ func TestCopyOfOddFiles(t *testing.T) {
 	x.want(404, "GET", "/copy/short", "")
 
 	// A source that can't be read is no fault of the client's, and is no copy.
-	x.cluster.each(func(v *volumeServer) { clear(v.blobs) })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { clear(v.Blobs) })
 	x.want(500, "POST", "/broken?cp.from=/parts", "")
 	x.want(404, "GET", "/broken", "")
 }

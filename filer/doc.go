@@ -1,9 +1,8 @@
 // Package filer gives blobs names: a tree of directories and files over HTTP, on a store of records (filer/store)
 // and the volume servers of a cluster.
 //
-// It owns what a record's value means (FORMAT.md), how files are cut into chunks, and the work behind the answers:
-// claims of fids, chunks that are to be deleted, trees that were removed. It refuses to keep state of its own
-// besides: two filers on one store see one tree.
+// This package only connects the parts below filer/internal; ARCHITECTURE.md has their order. A filer keeps no state of its own:
+// two filers on one store see one tree.
 //
 // Invariants:
 //   - Chunks first, entry second. A fid is claimed in the store before it is uploaded to, and the change that writes

@@ -2,19 +2,18 @@ package filer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/blob"
 )
 
 // count returns the records of the tree, those that nobody sees any more among them.
 func (x *fixture) count() (n int, err error) {
-	err = visitRecords(context.Background(), x.store.Store.List, "/", func(store.Path, *store.Record) error {
+	err = tree.WalkRecords(context.Background(), x.store.Store.List, "/", func(store.Path, *store.Record) error {
 		n++
 		return nil
 	})
@@ -77,18 +76,4 @@ func TestExpireWaits(t *testing.T) {
 	}
 	x.store.Fail(nil)
 	x.settled(0)
-}
-
-// TestExpiredOnArrival makes sure that nobody is told of a file that was gone before all of it had come.
-func TestExpiredOnArrival(t *testing.T) {
-	x := start(t)
-	q := request{ttl: blob.TTL{Count: 5, Unit: blob.TTLMinute}, started: x.clock.now()}
-	x.clock.pass(4 * time.Minute)
-	if e, _, err := x.filer.compose(&q, "", &ingested{}, nil); err != nil || e.Expires != q.started.Add(5*time.Minute).Unix() {
-		t.Errorf("%+v, %v", e, err)
-	}
-	x.clock.pass(time.Minute)
-	if _, _, err := x.filer.compose(&q, "", &ingested{}, nil); !errors.Is(err, errParameter) {
-		t.Error(err)
-	}
 }

@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/fakecluster"
+	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/httpx"
 )
@@ -22,10 +25,10 @@ import (
 func TestVolumesThatRefuse(t *testing.T) {
 	x := start(t)
 	content := random(3<<20 + 1)
-	bad := x.cluster.servers[0]
-	bad.mu.Lock()
-	bad.refuse = true
-	bad.mu.Unlock()
+	bad := x.cluster.Servers[0]
+	bad.Mu.Lock()
+	bad.Refuse = true
+	bad.Mu.Unlock()
 	for i := range 4 {
 		x.want(201, "PUT", fmt.Sprintf("/small%d", i), "x")
 	}
@@ -34,11 +37,11 @@ func TestVolumesThatRefuse(t *testing.T) {
 		t.Error("a file on the volumes that are left comes back changed")
 	}
 	x.settled(8)
-	x.cluster.each(func(v *volumeServer) { v.refuse = true })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Refuse = true })
 	if got := x.want(503, "PUT", "/none", content); got.header.Get("Retry-After") == "" {
 		t.Error("503 without Retry-After")
 	}
-	x.cluster.each(func(v *volumeServer) { v.refuse = false })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Refuse = false })
 	x.want(404, "GET", "/none", "")
 	x.want(201, "PUT", "/none", content)
 	x.settled(12)
@@ -67,17 +70,17 @@ func TestStoreThatIsAway(t *testing.T) {
 func TestCrash(t *testing.T) {
 	x := start(t)
 	x.want(201, "PUT", "/kept", "x")
-	in, err := x.filer.ingest(context.Background(), strings.NewReader(random(3<<20)), -1, place{}, 1<<20, "")
+	in, err := x.parts.Chunks.Write(context.Background(), strings.NewReader(random(3<<20)), -1, chunks.Placement{}, 1<<20, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(x.cluster.blobs()); n != 4 {
+	if n := len(x.cluster.Blobs()); n != 4 {
 		t.Fatalf("%d blobs before the crash", n)
 	}
 	// What the dead one still holds is lost to it as soon as the next one begins.
 	y := startOn(t, x.cluster, x.store)
 	y.settled(1)
-	err = x.filer.keep(context.Background(), &request{path: "/late"}, "PUT", "", &in, nil, 0)
+	_, err = x.parts.Files.Keep(context.Background(), &tree.Write{Path: "/late"}, "", &in, nil, 0)
 	if !errors.Is(err, store.ErrClaimLost) {
 		t.Errorf("an entry with chunks that are being deleted: %v", err)
 	}
@@ -86,7 +89,7 @@ func TestCrash(t *testing.T) {
 	waitFor(t, "only the claims of the living are left", func() error {
 		list, err := x.store.Claims(context.Background())
 		for _, c := range list {
-			if c.Owner != x.filer.claims.owner && c.Owner != y.filer.claims.owner {
+			if c.Owner != x.parts.Chunks.Stats().Owner && c.Owner != y.parts.Chunks.Stats().Owner {
 				err = errors.Join(err, fmt.Errorf("claim of %s", c.Owner))
 			}
 		}
@@ -109,7 +112,7 @@ func TestStopReleasesClaims(t *testing.T) {
 
 // TestClaimsExpire: a filer on a shared store releases claims of those that are gone, when their time is over.
 func TestClaimsExpire(t *testing.T) {
-	s, c := newStore(t), newCluster(t, 1)
+	s, c := newStore(t), fakecluster.New(t, 1)
 	for i, until := range []time.Duration{-time.Second, time.Hour} {
 		err := s.AddClaim(context.Background(), store.Claim{ID: fmt.Sprint(i), Owner: "gone", FID: "1,0100000001", Count: 3, Until: time.Now().Add(until)})
 		if err != nil {
@@ -132,18 +135,18 @@ func TestDeletesAreRepeated(t *testing.T) {
 	for i := range 10 {
 		x.want(201, "PUT", fmt.Sprintf("/d/%d", i), "x")
 	}
-	x.cluster.each(func(v *volumeServer) { v.deaf = true })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Deaf = true })
 	x.want(202, "DELETE", "/d?recursive=true", "")
 	waitFor(t, "a try has failed", func() error {
-		if x.filer.drops.failed.Load() == 0 {
+		if x.parts.Chunks.Stats().Failed == 0 {
 			return errors.New("none has")
 		}
 		return nil
 	})
-	if n := len(x.cluster.blobs()); n != 10 {
+	if n := len(x.cluster.Blobs()); n != 10 {
 		t.Errorf("%d blobs are left", n)
 	}
-	x.cluster.each(func(v *volumeServer) { v.deaf = false })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Deaf = false })
 	x.settled(0)
 }
 
@@ -167,7 +170,7 @@ func TestReadersKeepChunks(t *testing.T) {
 		x.want(201, "PUT", "/f", "new")
 		x.want(201, "PUT", "/g", "other")
 		x.want(202, "DELETE", "/g", "")
-		waitFor(t, "what nobody reads is deleted", wantBlobs(x.cluster, 25))
+		waitFor(t, "what nobody reads is deleted", fakecluster.WantBlobs(x.cluster, 25))
 		rest, err := io.ReadAll(resp.Body)
 		all := string(head) + string(rest)
 		if err != nil || ranges == "" && all != content || !strings.Contains(all, content[:12000001]) || !strings.Contains(all, content[12000001:]) {
@@ -219,7 +222,7 @@ func TestRaces(t *testing.T) {
 		t.Errorf("%d created one file", winners)
 	}
 	chunks := 0
-	err := x.filer.visitTree(context.Background(), "/", func(_ store.Path, e *Entry) error {
+	err := x.parts.Files.Walk(context.Background(), "/", func(_ store.Path, e *tree.Entry) error {
 		chunks += len(e.Chunks)
 		return nil
 	})
@@ -356,7 +359,7 @@ func TestOrigins(t *testing.T) {
 // While others hold most of the memory, an upload uses its own buffer again, and does not read ahead into small ones.
 func TestChunksStayLargeInACrowd(t *testing.T) {
 	x := start(t, func(c *Config) { c.ChunkBytes, c.BufferBytes = 1<<20, 6<<20 })
-	defer x.filer.buffers.put(x.filer.buffers.try(7 << 19))
+	defer x.filer.backend.buffers.Put(x.filer.backend.buffers.Try(7 << 19))
 	x.want(201, "PUT", "/large", random(6<<20))
 	x.settled(6)
 }
@@ -379,7 +382,7 @@ func TestMemory(t *testing.T) {
 			t.Errorf("file %d comes back changed", i)
 		}
 	}
-	if !x.filer.buffers.room.TryAcquire(x.filer.buffers.total) {
+	if !x.filer.backend.buffers.Idle() {
 		t.Error("buffers were not given back")
 	}
 }

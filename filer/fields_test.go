@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/valyala/fasthttp"
+	"weed/filer/internal/httpapi"
 )
 
 func TestFieldsThatAreKept(t *testing.T) {
@@ -41,7 +41,7 @@ func TestFieldsThatAreKept(t *testing.T) {
 func TestNamesSurviveInFields(t *testing.T) {
 	x := start(t)
 	for _, name := range []string{"é@b=c.txt", "plain.txt", `q"uote é;x.txt`, "日本&$+'*%41.txt"} {
-		x.want(201, "PUT", "/up/", name, "Content-Disposition", "attachment; filename*="+string(appendExtValue(nil, name)))
+		x.want(201, "PUT", "/up/", name, "Content-Disposition", "attachment; filename*="+string(httpapi.AppendExtValue(nil, name)))
 		x.want(202, "DELETE", "/up/"+url.PathEscape(name), "")
 		body, kind := form(name, name)
 		x.want(201, "POST", "/form/", strings.ReplaceAll(body, "\r\nContent-Type: application/octet-stream", ""), "Content-Type", kind)
@@ -80,14 +80,5 @@ func TestRequestsThatWouldBeMisread(t *testing.T) {
 	}
 	if got := x.want(200, "GET", "/f", ""); got.body != "content" || got.header.Get("Seaweed-A") != "1" {
 		t.Errorf("%q with %v", got.body, got.header)
-	}
-}
-
-func TestListFieldsKeepAllLines(t *testing.T) {
-	r := &call{http: &fasthttp.RequestCtx{}}
-	r.http.Request.Header.Add("Cache-Control", "max-age=60")
-	r.http.Request.Header.Add("Cache-Control", "private")
-	if kept, err := keptOf(r); err != nil || kept["Cache-Control"] != "max-age=60, private" {
-		t.Errorf("%v, %v", kept, err)
 	}
 }

@@ -3,7 +3,6 @@ package filer
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +17,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"weed/filer/internal/dump"
+	"weed/filer/internal/fakecluster"
+	"weed/filer/internal/httpapi"
 	"weed/filer/store"
 	"weed/filer/store/bolt"
 )
@@ -31,9 +33,10 @@ func TestMain(m *testing.M) {
 // fixture is a filer that serves, with what stands behind it.
 type fixture struct {
 	t       *testing.T
-	cluster *cluster
+	cluster *fakecluster.Cluster
 	store   *faulty
 	filer   *Filer
+	parts   *httpapi.Parts
 	url     string
 	clock   *clock
 	stop    func() error
@@ -145,27 +148,27 @@ func (s *faulty) Ping(ctx context.Context) error { return errors.Join(s.failure(
 
 // start runs a filer over a cluster and a store of its own, until the test ends.
 func start(t *testing.T, change ...func(*Config)) *fixture {
-	return startOn(t, newCluster(t, 2), newStore(t), change...)
+	return startOn(t, fakecluster.New(t, 2), newStore(t), change...)
 }
 
-func startOn(t *testing.T, c *cluster, s *faulty, change ...func(*Config)) *fixture {
+func startOn(t *testing.T, c *fakecluster.Cluster, s *faulty, change ...func(*Config)) *fixture {
 	t.Helper()
 	return startWith(t, c, s, func(d *Deps) { d.Keys = testKeys{} }, change...)
 }
 
-func startWith(t *testing.T, c *cluster, s *faulty, with func(*Deps), change ...func(*Config)) *fixture {
+func startWith(t *testing.T, c *fakecluster.Cluster, s *faulty, with func(*Deps), change ...func(*Config)) *fixture {
 	t.Helper()
 	return startPrepared(t, c, s, with, func(*Filer) {}, change...)
 }
 
 // startPrepared calls prepare between New and Run.
-func startPrepared(t *testing.T, c *cluster, s *faulty, with func(*Deps), prepare func(*Filer), change ...func(*Config)) *fixture {
+func startPrepared(t *testing.T, c *fakecluster.Cluster, s *faulty, with func(*Deps), prepare func(*Filer), change ...func(*Config)) *fixture {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Masters: []string{host(c.master)}, Alone: true, MissingGrace: time.Millisecond, ChunkBytes: 1 << 20}
+	cfg := Config{Masters: []string{fakecluster.Host(c.Master)}, Alone: true, MissingGrace: time.Millisecond, ChunkBytes: 1 << 20}
 	for _, do := range change {
 		do(&cfg)
 	}
@@ -176,6 +179,7 @@ func startPrepared(t *testing.T, c *cluster, s *faulty, with func(*Deps), prepar
 	if err != nil {
 		t.Fatal(err)
 	}
+	x.parts = &x.filer.backend.parts
 	prepare(x.filer)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -254,16 +258,10 @@ func form(name, content string) (body, kind string) {
 	return b.String(), w.FormDataContentType()
 }
 
-func random(n int) string {
-	b := make([]byte, n)
-	_, _ = rand.Read(b)
-	return string(b)
-}
-
 // entry returns the metadata of a path.
-func (x *fixture) entry(path string) entryJSON {
+func (x *fixture) entry(path string) dump.EntryJSON {
 	x.t.Helper()
-	var e entryJSON
+	var e dump.EntryJSON
 	if err := json.Unmarshal([]byte(x.want(200, "GET", path+"?metadata=true", "").body), &e); err != nil {
 		x.t.Fatal(err)
 	}
@@ -278,6 +276,27 @@ func (x *fixture) settled(blobs int) {
 		if len(drops) > 0 {
 			err = fmt.Errorf("%d drops are left", len(drops))
 		}
-		return errors.Join(err, wantBlobs(x.cluster, blobs)())
+		return errors.Join(err, fakecluster.WantBlobs(x.cluster, blobs)())
 	})
 }
+
+var (
+	random  = fakecluster.RandomText
+	waitFor = fakecluster.WaitFor
+)
+
+// Values of protocols and stored formats. The tests have their own copy, so that a change fails them.
+const (
+	tusType        = "application/offset+octet-stream"
+	tusVersion     = "1.0.0"
+	tusRoot        = "/.tus"
+	uploadsDir     = store.Path("/.weed/uploads")
+	opGet          = "GetObject"
+	opList         = "ListObjectsV2"
+	opListBuckets  = "ListBuckets"
+	linkTag        = "Seaweed-Link"
+	maxMimeBytes   = 255
+	maxRecordBytes = 4 << 10
+	codecVersion   = 1
+	settingConf    = "conf"
+)

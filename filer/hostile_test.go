@@ -1,7 +1,6 @@
 package filer
 
 import (
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
@@ -13,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"weed/filer/internal/buffers"
+	"weed/filer/internal/httpapi"
+	"weed/filer/internal/tree"
 	"weed/internal/upload"
 )
 
@@ -88,7 +90,7 @@ func TestManySmallForms(t *testing.T) {
 			t.Errorf("file %s comes back changed", name)
 		}
 	}
-	if !x.filer.buffers.room.TryAcquire(x.filer.buffers.total) {
+	if !x.filer.backend.buffers.Idle() {
 		t.Error("buffers were not given back")
 	}
 }
@@ -97,20 +99,20 @@ func TestManySmallForms(t *testing.T) {
 func TestSlowUpload(t *testing.T) {
 	x := start(t, func(c *Config) { c.FillTime = time.Millisecond })
 	puts := func() (n int) {
-		for _, v := range x.cluster.servers {
-			v.mu.Lock()
-			n += v.puts
-			v.mu.Unlock()
+		for _, v := range x.cluster.Servers {
+			v.Mu.Lock()
+			n += v.Puts
+			v.Mu.Unlock()
 		}
 		return n
 	}
-	content := random(windowBytes + 5)
+	content := random(buffers.WindowBytes + 5)
 	r, w := io.Pipe()
 	done := make(chan reply, 1)
 	go func() { done <- x.do("PUT", "/slow", r) }()
 	_, _ = io.WriteString(w, content)
 	waitFor(t, "a chunk is stored before it is full, and its memory is free", func() error {
-		if puts() == 0 || !x.filer.buffers.idle() {
+		if puts() == 0 || !x.filer.backend.buffers.Idle() {
 			return errors.New("not yet")
 		}
 		return nil
@@ -132,7 +134,7 @@ func TestAppendTellsTheTag(t *testing.T) {
 	if now := x.want(200, "GET", "/a", ""); now.header.Get("Etag") != got.header.Get("Etag") {
 		t.Errorf("%s was told, it is %s", got.header.Get("Etag"), now.header.Get("Etag"))
 	}
-	long := strings.Repeat("x", maxTagBytes/2)
+	long := strings.Repeat("x", tree.MaxTagBytes/2)
 	x.want(201, "PUT", "/a?op=append", "three", "Seaweed-A", long)
 	x.want(400, "PUT", "/a?op=append", "four", "Seaweed-B", long)
 	if got := x.want(200, "GET", "/a", ""); got.body != "onetwothree" || got.header.Get("Seaweed-B") != "" {
@@ -146,7 +148,7 @@ func TestLoadedEntriesAreBounded(t *testing.T) {
 	for what, rest := range map[string]string{
 		"sizes that overflow": `"FileSize":-2,"chunks":[{"file_id":"1,0112345678","offset":0,"size":9223372036854775807},` +
 			`{"file_id":"1,0212345678","offset":9223372036854775807,"size":9223372036854775807}]`,
-		"tags":         `"FileSize":0,"chunks":[],"Extended":{"Seaweed-A":"` + strings.Repeat("YWFh", maxTagBytes) + `"}`,
+		"tags":         `"FileSize":0,"chunks":[],"Extended":{"Seaweed-A":"` + strings.Repeat("YWFh", tree.MaxTagBytes) + `"}`,
 		"a mime":       `"FileSize":0,"chunks":[],"Mime":"` + strings.Repeat("m", maxMimeBytes+1) + `"`,
 		"a collection": `"FileSize":0,"chunks":[],"Collection":"../x"`,
 		"an etag of a chunk": `"FileSize":1,"chunks":[{"file_id":"1,0112345678","offset":0,"size":1,"e_tag":"` +
@@ -163,7 +165,7 @@ func TestLoadedEntriesAreBounded(t *testing.T) {
 // A name that is too long is refused, not cut: it would take the place of another file.
 func TestLongNamesOfForms(t *testing.T) {
 	x := start(t)
-	name := strings.Repeat("n", maxNameBytes)
+	name := strings.Repeat("n", tree.MaxNameBytes)
 	for _, c := range []struct {
 		name    string
 		content string
@@ -200,29 +202,7 @@ func TestIndentedListing(t *testing.T) {
 			t.Errorf("%s: %s, want %s", path, got.body, want.String())
 		}
 	}
-	if !x.filer.listings.TryAcquire(listedAtOnce) {
+	if !x.parts.Listings.TryAcquire(httpapi.ListedAtOnce) {
 		t.Error("a listing has not left")
 	}
-}
-
-func FuzzIndent(f *testing.F) {
-	for _, text := range []string{`{}`, `[]`, `[{},[],"\\\"{",null,-1.5e3]`, `{"a":{"b":[1,2]},"c":""}`, `"x"`, `[[[[]]]]`} {
-		f.Add(text, 3)
-	}
-	f.Fuzz(func(t *testing.T, text string, cut int) {
-		var plain, want bytes.Buffer
-		if json.Compact(&plain, []byte(text)) != nil || json.Indent(&want, plain.Bytes(), "", "  ") != nil {
-			return
-		}
-		var got bytes.Buffer
-		out := bufio.NewWriter(&got)
-		i := &indenter{out: out}
-		cut = max(0, min(cut, plain.Len()))
-		_, _ = i.Write(plain.Bytes()[:cut])
-		_, _ = i.Write(plain.Bytes()[cut:])
-		_ = out.Flush()
-		if got.String() != want.String() {
-			t.Errorf("%q, want %q", got.String(), want.String())
-		}
-	})
 }

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"weed/filer/internal/dump"
+	"weed/filer/internal/fakecluster"
+	"weed/filer/internal/httpapi"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -111,7 +114,7 @@ func TestLargeFiles(t *testing.T) {
 	x.want(400, "PUT", "/maxMB?maxMB=1000", content)
 
 	// Replicas that break off in the middle.
-	x.cluster.each(func(v *volumeServer) { v.cut = 3 })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Cut = 3 })
 	if got := x.want(200, "GET", "/big", ""); got.body != content {
 		t.Error("a file whose volume servers break off comes back changed")
 	}
@@ -119,12 +122,12 @@ func TestLargeFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x.cluster.each(func(v *volumeServer) { v.cut = 0; delete(v.blobs, last) })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Cut = 0; delete(v.Blobs, last) })
 	got = x.do("GET", "/big", nil)
 	if got.err == nil {
 		t.Errorf("a read that can't be completed ends well, with %d bytes", len(got.body))
 	}
-	x.cluster.each(func(v *volumeServer) { clear(v.blobs) })
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { clear(v.Blobs) })
 	x.want(500, "GET", "/big", "")
 }
 
@@ -195,7 +198,7 @@ func TestHostilePaths(t *testing.T) {
 	x.want(400, "POST", "/y?mv.from=/../f", "")
 	x.want(404, "GET", "/.weed/x", "")
 	for _, name := range []string{"ä ö", "☃", "a%b", "a?b#c", "<script>", "q\"uote", "back\\slash", "...", "new\nline"} {
-		path := "/names" + linkTo(store.Path("/"+name), false)
+		path := "/names" + httpapi.LinkTo(store.Path("/"+name), false)
 		x.want(201, "PUT", path, name)
 		if got := x.want(200, "GET", path, ""); got.body != name {
 			t.Errorf("%q holds %q", name, got.body)
@@ -228,7 +231,7 @@ func TestDirectories(t *testing.T) {
 	}
 	type listing struct {
 		Path, LastFileName, Directory string
-		Entries                       []entryJSON
+		Entries                       []dump.EntryJSON
 		Files                         []struct{ Name, FID string }
 		Subdirectories                []string
 		Limit                         int
@@ -473,29 +476,17 @@ func TestAppendTTL(t *testing.T) {
 	x.want(201, "POST", "/new?op=append&ttl=3m", "first")
 	for path, want := range map[string]string{"/short/ever": "", "/hour": "1h", "/new": "3m"} {
 		e := x.entry(path)
-		if ttl, err := ttlOf(e.TTLSec); err != nil || ttl.String() != want {
+		if ttl, err := dump.TtlOf(e.TTLSec); err != nil || ttl.String() != want {
 			t.Errorf("%s: ttl %s, %v, want %q", path, ttl, err, want)
 		}
 		for _, c := range e.Chunks {
 			fid, _ := blob.ParseFileID(c.FID)
-			x.cluster.each(func(v *volumeServer) {
-				if b, ok := v.blobs[fid]; ok && b.ttl != want {
-					t.Errorf("%s: a chunk has ttl %q, want %q", path, b.ttl, want)
+			x.cluster.Each(func(v *fakecluster.VolumeServer) {
+				if b, ok := v.Blobs[fid]; ok && b.Ttl != want {
+					t.Errorf("%s: a chunk has ttl %q, want %q", path, b.Ttl, want)
 				}
 			})
 		}
-	}
-}
-
-// TestAppendToAnother is an append during which the file is replaced by one that lives longer.
-func TestAppendToAnother(t *testing.T) {
-	x := start(t)
-	q := request{kind: appends, ttl: blob.TTL{Count: 3, Unit: blob.TTLMinute}}
-	if _, _, err := x.filer.compose(&q, "", &ingested{}, &Entry{}); !errors.Is(err, errLifetime) {
-		t.Error(err)
-	}
-	if _, _, err := x.filer.compose(&q, "", &ingested{}, &Entry{TTL: q.ttl}); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -525,7 +516,7 @@ func TestConf(t *testing.T) {
 	}
 	other := startOn(t, x.cluster, x.store, func(c *Config) { c.Alone = false })
 	waitFor(t, "another filer knows the rules", func() error {
-		if other.filer.rules.Load().Version == 0 {
+		if other.parts.Rules.Current().Version == 0 {
 			return errors.New("it has none")
 		}
 		return nil

@@ -45,7 +45,7 @@ func TestResize(t *testing.T) {
 	if got := x.want(200, "GET", "/a.txt?width=x&mode=y", ""); got.body != "text" {
 		t.Errorf("%q", got.body)
 	}
-	if held := x.filer.images.Claimed(); held != 0 {
+	if held := x.parts.Images.Claimed(); held != 0 {
 		t.Errorf("%d bytes are still claimed", held)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"weed/filer/internal/buckets"
 )
 
 func TestLinks(t *testing.T) {
@@ -48,9 +50,9 @@ func TestLinksIntoBuckets(t *testing.T) {
 	for _, path := range paths {
 		x.want(200, "GET", path, "")
 	}
-	buckets, err := x.filer.Buckets()
+	s3, err := x.filer.Buckets()
 	if err == nil {
-		err = buckets.BeginConversion(t.Context(), "b", bucketOwner)
+		err = s3.BeginConversion(t.Context(), "b", buckets.BucketOwner)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -1,17 +1,12 @@
 package filer
 
 import (
-	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"runtime"
 	"strings"
 	"sync"
 	"testing"
-	"time"
-
-	"weed/internal/blob"
 )
 
 func TestWriteAtAnOffset(t *testing.T) {
@@ -84,7 +79,7 @@ func TestPartsAtTheSameTime(t *testing.T) {
 				}
 				body := &told{text: strings.NewReader(data), begun: func() {
 					if i == 0 && older != "" {
-						for !x.filer.windows.busy() { // so far the request may only lie in the socket
+						for x.parts.Windows.Idle() { // so far the request may only lie in the socket
 							runtime.Gosched()
 						}
 						close(begun)
@@ -106,17 +101,6 @@ func TestPartsAtTheSameTime(t *testing.T) {
 	x.settled(9)
 }
 
-// busy reports whether a request holds a buffer.
-func (p *buffers) busy() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	held := p.allocated
-	for size, list := range p.spare {
-		held -= int64(size * len(list))
-	}
-	return held > 0
-}
-
 // told calls begun when the request has been under way for a while: the server reads its second half.
 type told struct {
 	text  *strings.Reader
@@ -129,50 +113,4 @@ func (r *told) Read(b []byte) (int, error) {
 		r.once.Do(r.begun)
 	}
 	return r.text.Read(b)
-}
-
-// Any row of writes leaves what the same writes leave in memory, and refers to no byte twice.
-func TestOverlay(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	rnd := rand.New(rand.NewPCG(seed, 0))
-	for range 200 {
-		var chunks []Chunk
-		var want []byte
-		blobs := map[blob.Key][]byte{}
-		for n := range blob.Key(12) {
-			data := bytes.Repeat([]byte{byte('a' + n)}, 1+rnd.IntN(9))
-			for i := range data {
-				data[i] += byte(i) * 16
-			}
-			blobs[n] = data
-			at := rnd.IntN(30)
-			chunks = overlay(chunks, int64(at), []Chunk{{FID: blob.FileID{Volume: 1, Key: n}, Size: int64(len(data))}})
-			want = append(want, make([]byte, max(0, at+len(data)-len(want)))...)
-			copy(want[at:], data)
-
-			e := &Entry{Mtime: time.Unix(0, 0), Crtime: time.Unix(0, 0), Chunks: chunks}
-			back, err := decodeEntry(e.encode())
-			if err != nil {
-				t.Fatalf("seed %d: %v", seed, err)
-			}
-			if _, loaded, err := parseEntry(e.appendJSON(nil, "/x")); err != nil || string(loaded.encode()) != string(e.encode()) {
-				t.Fatalf("seed %d: as JSON %+v became %+v, %v", seed, e, loaded, err)
-			}
-			var got []byte
-			for _, c := range back.Chunks {
-				if c.IsGap() {
-					got = append(got, make([]byte, c.Size)...)
-					continue
-				}
-				data := blobs[c.FID.Key]
-				if int(c.BlobSize()) != len(data) {
-					t.Fatalf("seed %d: %+v of a blob of %d bytes", seed, c, len(data))
-				}
-				got = append(got, data[c.Skip:c.Skip+c.Size]...)
-			}
-			if !bytes.Equal(got, want) {
-				t.Fatalf("seed %d: %q, want %q", seed, got, want)
-			}
-		}
-	}
 }

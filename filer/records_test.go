@@ -15,7 +15,7 @@ func withRecords(t *testing.T) (*fixture, *objects.Buckets, func(status int, met
 	s := newStore(t)
 	s.roomy = true
 	x, b, ask := withBucketIn(t, s)
-	x.filer.cfg.MastersReplication = "000"
+	x.parts.Rules.Defaults.MastersReplication = "000"
 	return x, b, ask
 }
 
@@ -104,11 +104,11 @@ func TestSmallObjectsInVolumes(t *testing.T) {
 	x.store.roomy = false
 	inVolume("no room")
 	x.store.roomy = true
-	x.filer.cfg.MastersReplication = ""
+	x.parts.Rules.Defaults.MastersReplication = ""
 	inVolume("unknown copies")
-	x.filer.cfg.MastersReplication = "001"
+	x.parts.Rules.Defaults.MastersReplication = "001"
 	inVolume("two copies")
-	x.filer.cfg.Replication = "000"
+	x.parts.Rules.Defaults.Replication = "000"
 	putObject(t, b, "b", "one copy", "x")
 	x.settled(blobs)
 	x.want(200, "POST", "/.weed/conf", `{"version":0,"rules":[{"prefix":"/buckets/b/cold/","collection":"nowhere"}]}`)

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"weed/filer/internal/dump"
+	"weed/filer/internal/fakecluster"
+	"weed/filer/internal/tree"
 	"weed/internal/auth"
 	"weed/internal/httpx"
 	"weed/internal/secret"
@@ -36,14 +39,14 @@ func (u testUser) May(right auth.Right, path string) bool {
 // TestRights tries every way to a file with and without the right to it.
 func TestRights(t *testing.T) {
 	t.Parallel()
-	x := startPrepared(t, newCluster(t, 2), newStore(t), func(d *Deps) { d.Keys = testKeys{} }, func(f *Filer) {
-		f.cfg.Guard.Trust = trust.New(secret.New(), trust.Required) // only now: the cluster of the tests speaks no TLS
+	x := startPrepared(t, fakecluster.New(t, 2), newStore(t), func(d *Deps) { d.Keys = testKeys{} }, func(f *Filer) {
+		f.backend.cfg.Guard.Trust = trust.New(secret.New(), trust.Required) // only now: the cluster of the tests speaks no TLS
 	}, func(c *Config) { c.Guard, c.RedirectOnRead = &httpx.Guard{}, true })
 	for _, path := range []string{"/public/a", "/own/a", "/owner/a", "/shared/a", "/drop/a"} {
 		x.want(201, "PUT", path, "content", key("admin")...)
 	}
-	link := Entry{Mode: fs.ModeSymlink | 0o777, Mtime: x.clock.now(), Crtime: x.clock.now(), Extended: map[string]string{linkTag: "/owner"}}
-	x.want(200, "POST", "/.weed/entries", string(link.appendJSON(nil, "/own/link"))+"\n", key("admin")...)
+	link := tree.Entry{Mode: fs.ModeSymlink | 0o777, Mtime: x.clock.now(), Crtime: x.clock.now(), Extended: map[string]string{linkTag: "/owner"}}
+	x.want(200, "POST", "/.weed/entries", string(dump.AppendEntry(nil, "/own/link", &link))+"\n", key("admin")...)
 	tus := []string{"Tus-Resumable", tusVersion, "Upload-Length", "9"}
 	upload := x.want(201, "POST", "/.tus/owner/b", "", append(key("admin"), tus...)...).header.Get("Location")
 

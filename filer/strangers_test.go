@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/filer/internal/fakecluster"
 	"weed/filer/objects"
 	"weed/internal/auth"
 	"weed/internal/httpx"
@@ -53,8 +54,8 @@ func (u untagging) May(right auth.Right, path string) bool {
 
 func TestListAloneShowsNoTags(t *testing.T) {
 	t.Parallel()
-	x := startPrepared(t, newCluster(t, 2), newStore(t), func(d *Deps) { d.Keys = listOnly{} }, func(f *Filer) {
-		f.cfg.Guard.Trust = trust.New(secret.New(), trust.Required)
+	x := startPrepared(t, fakecluster.New(t, 2), newStore(t), func(d *Deps) { d.Keys = listOnly{} }, func(f *Filer) {
+		f.backend.cfg.Guard.Trust = trust.New(secret.New(), trust.Required)
 	}, func(c *Config) { c.Guard = &httpx.Guard{} })
 	x.want(201, "PUT", "/own/a", "x", append(key("admin"), "Seaweed-Project", "hidden")...)
 	for _, path := range []string{"/own/", "/own/a?metadata=true"} {

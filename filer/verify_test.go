@@ -1,7 +1,6 @@
 package filer
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/client"
+	"weed/filer/internal/fakecluster"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -45,7 +44,7 @@ func (x *fixture) verify(query string) (r wire.VerifyResult, events []wire.Verif
 // plant puts a blob of the filer's namespace where nothing refers to it.
 func (x *fixture) plant(fid string, at time.Time) blob.FileID {
 	x.t.Helper()
-	m, err := x.filer.marksOf(context.Background())
+	m, err := x.parts.Chunks.Marks(context.Background())
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -53,11 +52,11 @@ func (x *fixture) plant(fid string, at time.Time) blob.FileID {
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	for _, v := range x.cluster.servers {
-		if slices.Contains(v.volumes, id.Volume) {
-			v.mu.Lock()
-			v.blobs[id] = stored{[]byte("leak"), http.Header{"Seaweed-Filer": {m.namespace}}, at, ""}
-			v.mu.Unlock()
+	for _, v := range x.cluster.Servers {
+		if slices.Contains(v.Volumes, id.Volume) {
+			v.Mu.Lock()
+			v.Blobs[id] = fakecluster.Stored{Data: []byte("leak"), Pairs: http.Header{"Seaweed-Filer": {m.Namespace}}, At: at}
+			v.Mu.Unlock()
 		}
 	}
 	return id
@@ -69,7 +68,7 @@ func TestVerifyGroups(t *testing.T) {
 		t.Run(fmt.Sprint(keys), func(t *testing.T) {
 			t.Parallel()
 			x := start(t)
-			x.filer.verifyKeys = keys
+			x.parts.Checker.KeysAtOnce = keys
 			for i := range 30 {
 				x.want(201, "PUT", fmt.Sprintf("/d%d/f%d?collection=c%d", i%3, i, i%7), fmt.Sprint(i))
 			}
@@ -81,19 +80,19 @@ func TestVerifyGroups(t *testing.T) {
 			}
 			x.plant("1,fe0000000001", time.Now())
 			var lost blob.FileID
-			for id := range x.cluster.blobs() {
+			for id := range x.cluster.Blobs() {
 				lost = id
 				if id.Key < 0xfe00 {
 					break
 				}
 			}
-			x.cluster.each(func(v *volumeServer) { delete(v.blobs, lost) })
+			x.cluster.Each(func(v *fakecluster.VolumeServer) { delete(v.Blobs, lost) })
 			for _, query := range []string{"", "&maxDelete=8"} { // 9 of 45 are no small share
 				if r, _ := x.verify("fix=true&graceSeconds=60" + query); !r.Unconfirmed || r.Leaks != 9 || r.Queued != 0 || r.Clean() {
 					t.Errorf("%q: %+v", query, r)
 				}
 			}
-			x.cluster.each(func(v *volumeServer) { v.compact = 2 })
+			x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Compact = 2 })
 			r, events := x.verify("fix=true&graceSeconds=60&maxDelete=9")
 			if r.Failures > 0 || r.Leaks != 9 || r.Queued != 9 || r.LeakBytes != 36 || r.Young != 1 || r.Dangling != 1 || r.Files != 32 ||
 				r.Directories != 3 || r.Volumes != 4 || r.Chunks != 45 || r.Blobs != 45 {
@@ -141,7 +140,7 @@ func TestVerifyMoved(t *testing.T) {
 				x.want(201, "PUT", "/m/f", "in the middle")
 				x.want(201, "PUT", "/z/f", "last")
 				leak := x.plant("1,ff0000000001", time.Now())
-				x.filer.claims.giveUpAll(time.Now()) // all that is left is what records refer to
+				x.parts.Chunks.CloseClaims() // all that is left is what records refer to
 				waitFor(t, "claims are released", func() error {
 					list, err := x.store.Claims(context.Background())
 					if len(list) > 0 {
@@ -172,7 +171,7 @@ func TestVerifyMoved(t *testing.T) {
 					t.Errorf("the tree was read %d times, want %d", n, want)
 				}
 				x.settled(3)
-				if _, ok := x.cluster.blobs()[leak]; ok {
+				if _, ok := x.cluster.Blobs()[leak]; ok {
 					t.Error("the leak is still there")
 				}
 				n = 100
@@ -202,17 +201,17 @@ func TestVerifyFails(t *testing.T) {
 			}
 		},
 		"a store that is closed":     func(x *fixture) { x.store.Fail(store.ErrClosed) },
-		"a server that is away":      func(x *fixture) { x.cluster.servers[0].http.Close() },
-		"a volume that is compacted": func(x *fixture) { x.cluster.each(func(v *volumeServer) { v.compact = 1000 }) },
-		"masters that are away":      func(x *fixture) { x.cluster.master.Close() },
+		"a server that is away":      func(x *fixture) { x.cluster.Servers[0].HTTP.Close() },
+		"a volume that is compacted": func(x *fixture) { x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Compact = 1000 }) },
+		"masters that are away":      func(x *fixture) { x.cluster.Master.Close() },
 		"a server that goes afterwards": func(x *fixture) {
-			x.cluster.servers[0].listed = sync.OnceFunc(func() { go x.cluster.servers[0].http.Close() })
+			x.cluster.Servers[0].Listed = sync.OnceFunc(func() { go x.cluster.Servers[0].HTTP.Close() })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			x := start(t)
-			x.filer.verifyPause = time.Millisecond
+			x.parts.Checker.RetryPause = time.Millisecond
 			for i := range 20 {
 				x.want(201, "PUT", fmt.Sprintf("/f%d?collection=c%d", i, i), "content")
 			}
@@ -223,7 +222,7 @@ func TestVerifyFails(t *testing.T) {
 				t.Errorf("%+v", r)
 			}
 			for _, leak := range leaks {
-				if _, ok := x.cluster.blobs()[leak]; !ok {
+				if _, ok := x.cluster.Blobs()[leak]; !ok {
 					t.Errorf("%s was deleted", leak)
 				}
 			}
@@ -257,7 +256,7 @@ func TestVerifyRequests(t *testing.T) {
 	x.store.mu.Unlock()
 	stopped := make(chan error)
 	go func() { stopped <- x.stop() }()
-	<-x.filer.serving.Done()
+	<-x.parts.Serving.Done()
 	close(on)
 	if r := <-done; r.Failures == 0 {
 		t.Errorf("a filer that ends: %+v", r)
@@ -277,7 +276,7 @@ func TestVerifyWhileBusy(t *testing.T) {
 func testVerifyBusy(t *testing.T, shared bool) {
 	small := func(c *Config) { c.ChunkBytes, c.Alone = 1<<10, !shared }
 	x := start(t, small)
-	x.filer.verifyKeys = 40
+	x.parts.Checker.KeysAtOnce = 40
 	other := x
 	if shared {
 		other = startOn(t, x.cluster, x.store, small)
@@ -300,7 +299,7 @@ func testVerifyBusy(t *testing.T, shared bool) {
 	}
 	for done() < 1000 {
 		r, events := x.verify("fix=true&moveDangling=true&graceSeconds=0")
-		gaveUp := shared && strings.Contains(fmt.Sprint(events), errMoving.Error())
+		gaveUp := shared && strings.Contains(fmt.Sprint(events), "other filers move files about all the time: try again when they don't")
 		if !r.Clean() && !gaveUp || r.Leaks+r.Dangling+r.Aside > 0 {
 			t.Errorf("%+v, %+v", r, events)
 			break
@@ -360,27 +359,6 @@ func (x *fixture) busy(ctx context.Context, w int, want map[string]string, ops *
 	}
 }
 
-// TestGroupVolumes cuts volumes into groups.
-func TestGroupVolumes(t *testing.T) {
-	var volumes []client.Volume
-	for i, n := range []uint64{5, 5, 25, 0, 9, 10} {
-		volumes = append(volumes, client.Volume{ID: uint32(i + 1), Copies: []client.VolumeCopy{{FileCount: n}, {FileCount: 99, Stray: true}}})
-	}
-	var b bytes.Buffer
-	for _, g := range groupVolumes(volumes, 10) {
-		for _, v := range g.volumes {
-			fmt.Fprintf(&b, "%d ", v.ID)
-		}
-		fmt.Fprintf(&b, "%d/%d;", g.part, g.parts)
-	}
-	if got := b.String(); got != "1 2 4 0/1;5 0/1;6 0/1;3 0/3;3 1/3;3 2/3;" {
-		t.Error(got)
-	}
-	if g := groupVolumes(nil, 10); len(g) != 1 {
-		t.Errorf("%+v", g)
-	}
-}
-
 // TestVerifyMissing tells which files miss chunks and why, and moves them aside, also twice from one path.
 func TestVerifyMissing(t *testing.T) {
 	x := start(t)
@@ -388,7 +366,7 @@ func TestVerifyMissing(t *testing.T) {
 		t.Helper()
 		for _, c := range x.entry(path).Chunks {
 			fid, _ := blob.ParseFileID(c.FID)
-			x.cluster.each(func(v *volumeServer) { delete(v.blobs, fid) })
+			x.cluster.Each(func(v *fakecluster.VolumeServer) { delete(v.Blobs, fid) })
 		}
 	}
 	entry := func(path, fid, more string) {

@@ -2,12 +2,13 @@ package filer
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync"
 	"time"
 
+	"weed/filer/internal/httpapi"
 	"weed/internal/outage"
+	"weed/internal/pause"
 )
 
 const (
@@ -15,29 +16,19 @@ const (
 	watchTime  = 2 * time.Second // that it may take to answer
 )
 
-var errNoLeader = errors.New("the masters have no leader")
-
-// findLeader returns nil if a master answers that knows a leader: without one nothing can be stored.
-func (f *Filer) findLeader(ctx context.Context) error {
-	s, err := f.client.ClusterStatus(ctx)
-	if err == nil && s.Leader == "" {
-		return errNoLeader
-	}
-	return err
-}
-
 // watch tells the log when masters or the store are away, and when they are back, until ctx ends.
-func (f *Filer) watch(ctx context.Context) {
-	masterless := outage.New(f.log, outage.Grace, "no master answers: files are soon not taken any more", "a master answers: files are taken")
+func (b *Backend) watch(ctx context.Context) {
+	masterless := outage.New(b.deps.Logger, outage.Grace, "no master answers: files are soon not taken any more", "a master answers: files are taken")
+	hasLeader := func(ctx context.Context) error { return httpapi.FindLeader(ctx, b.parts.Client) }
 	var group sync.WaitGroup
-	group.Go(func() { watchOver(ctx, f.findLeader, masterless, "masters", strings.Join(f.cfg.Masters, ",")) })
-	group.Go(func() { watchOver(ctx, f.store.Ping, f.storeless) })
+	group.Go(func() { watchOver(ctx, hasLeader, masterless, "masters", strings.Join(b.cfg.Masters, ",")) })
+	group.Go(func() { watchOver(ctx, b.deps.Store.Ping, b.parts.Storeless) })
 	group.Wait()
 }
 
 // watchOver notes again and again whether something answers.
 func watchOver(ctx context.Context, ask func(context.Context) error, o *outage.Outage, attrs ...any) {
-	for pause(ctx, watchEvery) {
+	for pause.For(ctx, watchEvery) {
 		within, cancel := context.WithTimeout(ctx, watchTime)
 		err := ask(within)
 		cancel()

@@ -2,6 +2,7 @@ package filer
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ func TestWatchOver(t *testing.T) {
 		watchOver(ctx, func(ctx context.Context) error {
 			switch now := time.Since(start); {
 			case now < 8*time.Second, now > time.Minute && now < 3*time.Minute:
-				return errNoLeader
+				return errors.New("the masters have no leader")
 			case now > 5*time.Minute && now < 7*time.Minute:
 				<-ctx.Done()
 				return ctx.Err()

@@ -14,6 +14,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/auth"
 	"weed/internal/httpx"
+	"weed/internal/pause"
 	"weed/s3/access"
 	"weed/s3/cors"
 	"weed/s3/request"
@@ -125,21 +126,9 @@ func (s *Server) makeBuckets(ctx context.Context) {
 				break
 			}
 			s.log.Warn("a bucket was not made: trying again", "bucket", name, "error", err)
-			if !pause(ctx, wait) {
+			if !pause.For(ctx, wait) {
 				return
 			}
 		}
-	}
-}
-
-// pause waits and reports whether ctx goes on.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

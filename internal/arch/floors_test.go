@@ -34,7 +34,7 @@ var floors = []floor{
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
 	{packages: "internal/kv", may: []string{"filer/store"}},
-	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "internal/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/kvstore", may: []string{"internal/kv", "filer/store"}},
 	{packages: "internal/...", may: []string{"internal/..."}},
 
@@ -69,6 +69,16 @@ var floors = []floor{
 	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry"),
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
 	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
+
+	// The parts of a filer, from the bottom up. Only httpapi and the wiring in filer may use all.
+	filerPart("buffers"),
+	filerPart("chunks", "buffers"),
+	filerPart("tree", "chunks"),
+	filerPart("rules", "chunks", "tree"),
+	filerPart("buckets", "buffers", "chunks", "tree", "rules"),
+	filerPart("fsck", "chunks", "tree", "buckets"),
+	filerPart("dump", "chunks", "tree", "buckets"),
+	{packages: "filer/objects/...", may: []string{"filer/objects/...", "filer/codec", "filer/store", "internal/..."}, tests: []string{"filer/..."}},
 	{packages: "filer/...", may: []string{"filer/...", "client/...", "internal/..."}},
 	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
 	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
@@ -80,6 +90,18 @@ func masterPart(name string, uses ...string) floor {
 	f := floor{packages: "master/internal/" + name, may: []string{"master/state", "topology/...", "raftstore", "client", "internal/..."}}
 	for _, other := range uses {
 		f.may = append(f.may, "master/internal/"+other)
+	}
+	return f
+}
+
+// filerPart is the floor of a package below filer/internal that may use these others.
+func filerPart(name string, uses ...string) floor {
+	f := floor{packages: "filer/internal/" + name, may: []string{"filer/codec", "filer/store", "client", "internal/..."},
+		tests: []string{"filer/internal/fakecluster", "filer/store/storetest/..."}}
+	for _, other := range uses {
+		if f.may = append(f.may, "filer/internal/"+other); other == "tree" {
+			f.may = append(f.may, "filer/objects")
+		}
 	}
 	return f
 }
@@ -114,6 +136,11 @@ var reserves = []reserve{
 		imports: []string{"net/http/...", "github.com/valyala/fasthttp/..."},
 		never:   []string{"replica/...", "replication/...", "raftstore/..."},
 		why:     "the transport of the servers is the servers' choice",
+	},
+	{
+		imports: []string{"net/http/...", "github.com/valyala/fasthttp/...", "weed/internal/httpx"},
+		never:   []string{"filer/internal/chunks", "filer/internal/tree", "filer/internal/rules", "filer/internal/buckets", "filer/internal/fsck"},
+		why:     "the gateway and the filer's HTTP API both use these parts",
 	},
 	{
 		imports: []string{"weed/internal/testcluster"},
@@ -221,6 +248,9 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"volume/a.go", "weed/topology", "may not import"},
 		{"volume/a.go", "weed/storage", ""},
 		{"filer/store/bolt/a.go", "weed/filer/store", ""},
+		{"filer/internal/chunks/a.go", "weed/filer/internal/tree", "may not import"},
+		{"filer/internal/tree/a.go", "weed/internal/httpx", "both use these parts"},
+		{"internal/kvstore/a.go", "weed/internal/kv/boltkv", "may not import"},
 		{"filer/a.go", "weed/storage", "may not import"},
 		{"client/a.go", "weed/internal/blob", ""},
 		{"client/a.go", "weed/volume", "may not import"},

@@ -37,7 +37,7 @@ func TestDamagedStoreIsSaved(t *testing.T) {
 		}
 	}
 	want(201, "", Do("PUT", f.URL("/holidays/beach"), "sand"))
-	want(201, "", Do("PUT", f.URL("/work/plan"), "text"))
+	want(201, "", Do("PUT", f.URL("/office/plan"), "text"))
 	f.Term()
 	spoilStore(t, f, "holidays")
 	f.Restart()
@@ -45,7 +45,7 @@ func TestDamagedStoreIsSaved(t *testing.T) {
 		want(500, "weed filer.check", Do("GET", f.URL(path), ""))
 	}
 	want(503, "filer.db is damaged", Do("GET", f.URL("/readyz"), ""))
-	want(200, "text", Do("GET", f.URL("/work/plan"), ""))
+	want(200, "text", Do("GET", f.URL("/office/plan"), ""))
 	waitShown(t, master, "/ui/", "filer.db is damaged")
 	f.Term()
 
@@ -68,5 +68,5 @@ func TestDamagedStoreIsSaved(t *testing.T) {
 	}
 	f.Restart()
 	want(200, "sand", Do("GET", f.URL(found+"/beach"), ""))
-	want(201, "", Do("PUT", f.URL("/work/next"), "more"))
+	want(201, "", Do("PUT", f.URL("/office/next"), "more"))
 }

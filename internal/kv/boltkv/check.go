@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/kv"
+	"weed/internal/pause"
 )
 
 const (
@@ -39,20 +40,10 @@ func (e *Engine) Damage() error { return e.db.knownDamage() }
 // scrubRegularly finds damage in rows that nobody reads, while backups still have them.
 func (e *Engine) scrubRegularly() {
 	// The first scrub comes early, so that a server which restarts every day is scrubbed, too.
-	for wait := e.cfg.scrubEvery / 100; pause(e.life, wait); wait = e.cfg.scrubEvery {
+	for wait := e.cfg.scrubEvery / 100; pause.For(e.life, wait); wait = e.cfg.scrubEvery {
 		if err := e.db.check(e.life, scrubRest); err != nil && e.life.Err() == nil && !errors.Is(err, store.ErrDamaged) {
 			e.cfg.log.Warn("the scrub of the store failed", "error", err)
 		}
-	}
-}
-
-// pause waits, and reports whether ctx is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 
@@ -91,7 +82,7 @@ func (f *file) check(ctx context.Context, rest time.Duration) error {
 		for first, more := true, true; more && err == nil; first = false {
 			begun := time.Now()
 			if more, err = f.checkStep(t, first, &dirs); f.urgent.Load() == 0 {
-				pause(ctx, rest*time.Since(begun))
+				pause.For(ctx, rest*time.Since(begun))
 			}
 			err = cmp.Or(err, ctx.Err())
 		}

@@ -1,0 +1,124 @@
+package filer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/valyala/fasthttp"
+	"golang.org/x/sync/semaphore"
+
+	"weed/client"
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/buffers"
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/dump"
+	"weed/filer/internal/fsck"
+	"weed/filer/internal/httpapi"
+	"weed/filer/internal/rules"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/internal/httpx"
+	"weed/internal/imaging"
+	"weed/internal/outage"
+)
+
+// Backend is what a filer and an S3 gateway both work with: chunks, tree, rules and buckets, and their background work. It has no port.
+type Backend struct {
+	parts            httpapi.Parts
+	cfg              Config
+	deps             Deps
+	api              *httpapi.Server
+	uploads          *client.Client
+	buffers          *buffers.Pool
+	end, stopServing context.CancelFunc
+}
+
+// NewBackend checks the configuration, of which it ignores Bind. It touches nothing before Run.
+func NewBackend(cfg Config, deps Deps) (_ *Backend, err error) {
+	if cfg, err = cfg.withDefaults(); err != nil {
+		return nil, err
+	}
+	if deps, err = deps.withDefaults(); err != nil {
+		return nil, err
+	}
+	guard := *cmp.Or(cfg.Guard, &httpx.Guard{})
+	guard.Users, cfg.Guard = deps.Keys, &guard
+	guard.Register(deps.Registry)
+	b := &Backend{cfg: cfg, deps: deps}
+	if b.parts.Client, err = client.New(client.Config{Masters: cfg.Masters, MaxGetBytes: httpapi.SmallReadBytes, Local: cfg.Local, Trust: guard.Peers()}); err != nil {
+		return nil, err
+	}
+	if b.uploads, err = client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Local: cfg.Local, Trust: guard.Peers()}); err != nil {
+		return nil, errors.Join(err, b.parts.Client.Close())
+	}
+	b.parts.Life, b.end = context.WithCancel(context.Background())
+	b.parts.Serving, b.stopServing = context.WithCancel(b.parts.Life)
+	b.connect()
+	return b, nil
+}
+
+// connect creates the parts, from the bottom up.
+func (b *Backend) connect() {
+	p, cfg, s, log, now := &b.parts, &b.cfg, b.deps.Store, b.deps.Logger, b.deps.Now
+	p.Store, p.Log, p.Now = s, log, now
+	p.Troubles, p.Storeless = outage.NewSet(log), outage.New(log, 0, "the store fails", "the store answers again")
+	b.buffers, p.Windows, p.Small = buffers.New(cfg.BufferBytes), buffers.New(buffers.WindowsBytes), buffers.New(smallReadsBytes)
+	p.Listings, p.Images = semaphore.NewWeighted(httpapi.ListedAtOnce), imaging.NewWorkers()
+
+	p.Chunks = chunks.New(chunks.Config{Store: s, Client: p.Client, Uploads: b.uploads, Buffers: b.buffers, Windows: p.Windows, Log: log,
+		Troubles: p.Troubles, Now: now, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone})
+	p.Files = tree.New(s, p.Chunks, log, now)
+	p.Rules = rules.NewBook(s, rules.Defaults{Collection: cfg.Collection, Replication: cfg.Replication, MastersReplication: cfg.MastersReplication}, log, now)
+	p.Buckets = &buckets.Service{Store: s, Chunks: p.Chunks, Files: p.Files, Rules: p.Rules, Log: log, Now: now, ChunkBytes: cfg.ChunkBytes}
+	p.Checker = &fsck.Checker{Store: s, Client: p.Client, Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets, Log: log, Now: now}
+	p.Dumper = &dump.Dumper{Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets}
+	b.api = httpapi.New(httpapi.Config{ChunkBytes: cfg.ChunkBytes, BufferBytes: cfg.BufferBytes, DirListLimit: cfg.DirListLimit, MaxConns: cfg.MaxConns,
+		IdleTimeout: cfg.IdleTimeout, FillTime: cfg.FillTime, DrainTimeout: cfg.DrainTimeout, RedirectOnRead: cfg.RedirectOnRead,
+		DisableDirListing: cfg.DisableDirListing, SeaweedAnswers: cfg.SeaweedAnswers, Version: cfg.Version, Guard: cfg.Guard,
+		Keys: b.deps.Keys, Console: b.deps.Console, Registry: b.deps.Registry}, b.parts)
+}
+
+// Run does the background work until ctx ends, and then releases the claims. It does not close the store.
+func (b *Backend) Run(ctx context.Context) error {
+	var group sync.WaitGroup
+	group.Go(func() { b.parts.Rules.Follow(b.parts.Life) })
+	group.Go(func() { b.parts.Files.Run(b.parts.Life, b.cfg.ExpireEvery) })
+	group.Go(func() { b.watch(b.parts.Life) })
+	if b.cfg.UploadTime != 0 {
+		group.Go(func() { b.parts.Buckets.AbortIdleUploads(b.parts.Life, b.cfg.UploadTime, b.cfg.ExpireEvery) })
+	}
+	defer context.AfterFunc(ctx, b.stopServing)()
+	b.parts.Chunks.Run(ctx)
+	b.end()
+	group.Wait()
+	return b.close()
+}
+
+func (b *Backend) close() error {
+	b.end()
+	return errors.Join(b.parts.Client.Close(), b.uploads.Close())
+}
+
+// Buckets returns the S3 buckets of the store. They work while the backend runs. Errors: store.ErrNoBuckets.
+func (b *Backend) Buckets() (*objects.Buckets, error) { return b.parts.Buckets.Objects() }
+
+// GatewayPort returns the handlers for administrators. They work while the backend runs.
+func (b *Backend) GatewayPort() GatewayPort { return GatewayPort{b.api} }
+
+// GatewayPort serves the filer's HTTP API on the port of an S3 gateway that has no filer beside it, for the console and the shell.
+// Strangers can reach that port, so it serves only administrators, also in an open cluster.
+type GatewayPort struct{ api *httpapi.Server }
+
+// Handle answers one request.
+func (p GatewayPort) Handle(ctx *fasthttp.RequestCtx) {
+	if p.api.AdmitAdmin(ctx) {
+		p.api.Handle(ctx)
+	}
+}
+
+// Expect answers a request that is refused before its body is sent, and returns true for others.
+func (p GatewayPort) Expect(ctx *fasthttp.RequestCtx) (wanted bool) {
+	return p.api.AdmitAdmin(ctx) && p.api.Expect(ctx)
+}

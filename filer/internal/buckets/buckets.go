@@ -1,0 +1,119 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/rules"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/pause"
+)
+
+// Service joins the S3 buckets of a store with the chunks, the rules and the tree that they share with files.
+type Service struct {
+	Store      store.Store
+	Chunks     *chunks.Store
+	Files      *tree.Tree
+	Rules      *rules.Book
+	Log        *slog.Logger
+	Now        func() time.Time
+	ChunkBytes int64
+}
+
+// Objects returns the buckets. Errors: store.ErrNoBuckets.
+func (b *Service) Objects() (*objects.Buckets, error) {
+	rows, err := b.Store.Buckets()
+	if err != nil {
+		return nil, err
+	}
+	return objects.New(rows, b.Blobs(), b.Now), nil
+}
+
+// Blobs returns what keeps the contents of objects.
+func (b *Service) Blobs() objects.Blobs { return bucketBlobs{b} }
+
+// BucketsDir is the directory in which buckets are shown, beside ordinary directories.
+const BucketsDir = store.BucketsDir
+
+// BucketAt returns the bucket that a path lies in, and the key that it has there; nil if there is none. Errors:
+// objects.ErrConverting, with the bucket.
+func (b *Service) BucketAt(ctx context.Context, path store.Path) (in *objects.Bucket, key string, err error) {
+	rest, below := strings.CutPrefix(string(path), string(BucketsDir)+"/")
+	buckets, err := b.Objects()
+	if !below || err != nil {
+		return nil, "", nil //nolint:nilerr // a store that keeps no buckets
+	}
+	name, key, _ := strings.Cut(rest, "/")
+	in, err = buckets.Bucket(ctx, name)
+	if errors.Is(err, objects.ErrNoBucket) {
+		return nil, "", nil
+	}
+	return in, key, err
+}
+
+// HasBuckets reports whether there is any bucket.
+func (b *Service) HasBuckets(ctx context.Context) (bool, error) {
+	buckets, err := b.Objects()
+	if err != nil {
+		return false, nil //nolint:nilerr // a store that keeps no buckets
+	}
+	list, err := buckets.Buckets(ctx, "", "", 1)
+	return len(list) > 0, err
+}
+
+// NeedsKey reports whether a path is that of S3 buckets. A link leads to none: nobody has asked its reader for a key, and files
+// are in the tree while a directory becomes a bucket.
+func (b *Service) NeedsKey(ctx context.Context, path store.Path) (bool, error) {
+	if path == BucketsDir {
+		return b.HasBuckets(ctx)
+	}
+	in, _, err := b.BucketAt(ctx, path)
+	if errors.Is(err, objects.ErrConverting) {
+		return true, nil
+	}
+	return in != nil, err
+}
+
+// NoneConverts returns objects.ErrConverting if a directory is becoming a bucket.
+func (b *Service) NoneConverts(ctx context.Context) error {
+	buckets, err := b.Objects()
+	if errors.Is(err, store.ErrNoBuckets) {
+		return nil
+	}
+	for after := ""; err == nil; {
+		var list []objects.Bucket
+		list, err = buckets.Buckets(ctx, "", after, tree.MaxBatch)
+		for i := range list {
+			if after = list[i].Name; list[i].IsConverting() {
+				return fmt.Errorf("%s: %w", after, objects.ErrConverting)
+			}
+		}
+		if len(list) < tree.MaxBatch {
+			break
+		}
+	}
+	return err
+}
+
+// AbortIdleUploads aborts multipart uploads to which no part has come for a time. It looks once in each interval, until ctx ends.
+func (b *Service) AbortIdleUploads(ctx context.Context, idle, interval time.Duration) {
+	all, err := b.Objects()
+	if err != nil { // this store keeps no buckets
+		return
+	}
+	for wait := min(time.Minute, interval); pause.For(ctx, wait); wait = interval {
+		err := all.AbortIdle(ctx, b.Now().Add(-idle), func(bucket string, u *objects.OpenUpload) {
+			b.Log.Info("an upload to which no part came was aborted", "bucket", bucket, "key", u.Key, "upload", u.ID, "begun", u.Modified)
+		})
+		if err != nil && ctx.Err() == nil {
+			b.Log.Warn("not all S3 buckets were searched for uploads that were forgotten", "error", err)
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package buffers
+
+import (
+	"context"
+	"errors"
+	"math/bits"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// ErrBusy says that there was no memory for a transfer in time.
+var ErrBusy = errors.New("too many transfers are in flight: try again in a moment")
+
+const (
+	// WindowBytes of a body are read at a time, into a buffer that the upload keeps to its end. It is all that a slow client holds
+	// when memory is short.
+	WindowBytes = 64 << 10
+	// WindowsBytes is the memory of all windows: enough for 2,048 large uploads.
+	WindowsBytes = 128 << 20
+	BufferWait   = 10 * time.Second
+)
+
+// Pool is a bounded amount of memory. Requests wait for it in order. A request must not wait while it holds a buffer that only
+// it can give back. Returned buffers are kept for reuse. Those and the buffers in use never exceed 1.25 times the total.
+type Pool struct {
+	room  *semaphore.Weighted
+	total int64
+
+	Shortages atomic.Uint64 // counts the calls of share that got less than they wanted
+	waiting   atomic.Int32  // calls of get that wait
+
+	mu        sync.Mutex
+	spare     map[int][][]byte // by capacity
+	used      int64            // bytes in use
+	allocated int64            // bytes in use and in spare
+}
+
+func New(total int64) *Pool {
+	return &Pool{room: semaphore.NewWeighted(total), total: total, spare: make(map[int][][]byte)}
+}
+
+// Get waits for a buffer of n bytes, for BufferWait at most. Only who holds none may ask.
+func (p *Pool) Get(ctx context.Context, n int) ([]byte, error) {
+	if b := p.Try(n); b != nil {
+		return b, nil
+	}
+	p.waiting.Add(1)
+	defer p.waiting.Add(-1)
+	limited, cancel := context.WithTimeout(ctx, BufferWait)
+	defer cancel()
+	if err := p.room.Acquire(limited, int64(n)); err != nil {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return nil, ErrBusy
+	}
+	return p.make(n), nil
+}
+
+// Share is get for a buffer of up to want bytes.
+func (p *Pool) Share(ctx context.Context, want int64) ([]byte, error) {
+	n := p.Fair(want)
+	if n < want {
+		p.Shortages.Add(1)
+	}
+	if p.Crowded(0) {
+		n = p.reusable(n)
+	}
+	return p.Get(ctx, int(n))
+}
+
+// reusable returns n, or the size of a somewhat smaller spare buffer if a new one would push spare ones out. Under load the sizes change all
+// the time, and that garbage would double the memory of the process.
+func (p *Pool) reusable(n int64) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for size := n; size >= n/4 && size >= WindowBytes && p.allocated+n > p.total+p.total/4; size /= 2 {
+		if len(p.spare[int(size)]) > 0 {
+			return size
+		}
+	}
+	return n
+}
+
+// Fair returns how much of want an upload gets now: at most half of the free memory, but no less than a window. So some memory is
+// always left for the next upload, and uploads that ask again and again end up with about equal shares.
+func (p *Pool) Fair(want int64) int64 {
+	for free := p.total - p.InUse(); want > WindowBytes && want > free/2; {
+		want = PowerOfTwo(want) / 2
+	}
+	return want
+}
+
+// ShortSince reports whether a request waits for memory, or has got too little since shortages had this count.
+func (p *Pool) ShortSince(count uint64) bool {
+	return p.waiting.Load() > 0 || p.Shortages.Load() != count
+}
+
+// Try returns a buffer of n bytes if there is room for it, else nil.
+func (p *Pool) Try(n int) []byte {
+	if !p.room.TryAcquire(int64(n)) {
+		return nil
+	}
+	return p.make(n)
+}
+
+func (p *Pool) make(n int) []byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.used += int64(n)
+	if list := p.spare[n]; len(list) > 0 {
+		p.spare[n] = list[:len(list)-1]
+		return list[len(list)-1]
+	}
+	p.allocated += int64(n)
+	for size, list := range p.spare { // any of another size makes room
+		for len(list) > 0 && p.allocated > p.total+p.total/4 {
+			list[len(list)-1] = nil
+			list = list[:len(list)-1]
+			p.allocated -= int64(size)
+		}
+		p.spare[size] = list
+	}
+	return make([]byte, n)
+}
+
+// Put gives a buffer back, whole as get or try returned it.
+func (p *Pool) Put(b []byte) {
+	b = b[:cap(b)]
+	p.mu.Lock()
+	p.used -= int64(len(b))
+	p.spare[len(b)] = append(p.spare[len(b)], b)
+	p.mu.Unlock()
+	p.room.Release(int64(len(b)))
+}
+
+// InUse returns the bytes of the buffers that were not given back.
+func (p *Pool) InUse() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.used
+}
+
+// Idle reports whether no memory is in use.
+func (p *Pool) Idle() bool { return p.InUse() == 0 }
+
+// Crowded reports whether more than half of the memory is in use, besides the caller's own bytes.
+func (p *Pool) Crowded(own int64) bool { return p.InUse()-own > p.total/2 }
+
+// ClassOf returns the size of the buffer for n bytes: a few sizes, so that they can be used again.
+func ClassOf(n int64) int {
+	size := int64(4 << 10)
+	for size < n {
+		size <<= 2
+	}
+	return int(size)
+}
+
+// PowerOfTwo returns the smallest one that is at least n, and at least a window.
+func PowerOfTwo(n int64) int64 { return 1 << bits.Len64(uint64(max(n, WindowBytes)-1)) }

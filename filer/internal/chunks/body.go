@@ -1,0 +1,134 @@
+package chunks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"strings"
+
+	"weed/client"
+	"weed/filer/codec"
+	"weed/internal/outage"
+)
+
+// relayFromBytes is the length from which on content goes from the volume server's connection to the client's without being
+// copied by this process, as far as the system can.
+const relayFromBytes = 256 << 10
+
+// contentBody is a run of a content's bytes as the body of an answer. Until it is closed nobody deletes the chunks.
+type contentBody struct {
+	*Reader
+	reading *Reading // nil when it is closed
+	name    string   // for the log, "" if others say what went wrong
+	left    int64
+	gone    error // a *client.ReceiverError: nobody takes the rest
+}
+
+// Open opens the bytes from start on. On success the first of them are on their way. With a name, a later failure is logged.
+func (s *Store) Open(ctx context.Context, name string, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
+	if len(chunks) == 1 && chunks[0].Data != "" { // no blob to ask for, or to keep from being deleted
+		s.CountRead(int(length))
+		return recorded{strings.NewReader(chunks[0].Data[start : start+length])}, nil
+	}
+	reading := s.Hold(chunks)
+	content, err := s.OpenReader(ctx, chunks, start, length)
+	if err != nil {
+		reading.Release()
+		return nil, err
+	}
+	return &contentBody{Reader: content, reading: reading, name: name, left: length}, nil
+}
+
+// Read implements io.Reader.
+func (b *contentBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	b.moved(int64(n), err)
+	return n, err
+}
+
+// RelayTo implements httpx.Relay.
+func (b *contentBody) RelayTo(tcp *net.TCPConn, n int64) (int64, error) {
+	if b.gone != nil {
+		return 0, b.gone
+	}
+	sent, err := b.move(func(d source, most int64) (int64, error) {
+		n, err := d.Relay(tcp, min(most, n))
+		if receiver := (*client.ReceiverError)(nil); errors.As(err, &receiver) {
+			b.gone = err // move does not tell when bytes have moved before it
+		}
+		return n, err
+	})
+	b.moved(sent, err)
+	return sent, err
+}
+
+var brokenOff = outage.Kind{Began: "an answer was broken off", Level: slog.LevelError}
+
+// moved counts what has gone to the client, and logs what keeps it from the rest.
+func (b *contentBody) moved(n int64, err error) {
+	b.left -= n
+	b.owner.getBytes.Add(uint64(n))
+	if err != nil && err != io.EOF && b.gone == nil && b.name != "" && b.ctx.Err() == nil {
+		b.owner.cfg.Troubles.Note(&brokenOff, b.name, err, "path", b.name)
+	}
+}
+
+// WriteTo implements io.WriterTo. Much goes past the memory of this process if w can do that, else through buffers that are
+// wider than those of io.Copy.
+func (b *contentBody) WriteTo(w io.Writer) (sent int64, err error) {
+	if to, ok := w.(io.ReaderFrom); ok && b.left >= relayFromBytes {
+		return to.ReadFrom(b)
+	}
+	buf, release := b.owner.copies.get(b.left)
+	defer release()
+	for {
+		n, err := b.Read(buf)
+		if n > 0 {
+			m, bad := w.Write(buf[:n])
+			if sent += int64(m); bad != nil {
+				return sent, bad
+			}
+		}
+		if err == io.EOF {
+			return sent, nil
+		}
+		if err != nil {
+			return sent, err
+		}
+	}
+}
+
+// Close implements io.Closer.
+func (b *contentBody) Close() error {
+	if b.reading != nil {
+		b.Reader.Close()
+		b.reading.Release()
+		b.reading = nil
+	}
+	return nil
+}
+
+// NameBody has later failures of a body from Open logged with a name.
+func NameBody(body io.ReadCloser, name string) {
+	if b, ok := body.(*contentBody); ok {
+		b.name = name
+	}
+}
+
+// ReadSmall reads a chunk that is a whole blob into buf.
+func (s *Store) ReadSmall(ctx context.Context, chunks []codec.Chunk, buf []byte) ([]byte, error) {
+	defer s.Hold(chunks).Release()
+	c := &chunks[0]
+	data, err := s.cfg.Client.GetBytes(ctx, c.FID.String(), buf)
+	if err != nil {
+		return nil, err
+	}
+	if int64(len(data)) != c.Size {
+		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", ErrMismatch, c.FID, len(data), c.Size)
+	}
+	s.CountRead(len(data))
+	return data, nil
+}

@@ -1,0 +1,81 @@
+package chunks
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+
+	"weed/filer/codec"
+)
+
+// Copy uploads a content once more, a run of blobs after the other, through as much memory as any upload has.
+// Gaps stay gaps, and the MD5 has to be sum, if that is given. On an error nothing is left to settle.
+func (s *Store) Copy(ctx context.Context, chunks []codec.Chunk, sum []byte, at Placement, chunkBytes int64, mime string) (all Pending, err error) {
+	all.claims = s.claims
+	defer func() {
+		if err != nil {
+			s.claims.abandon(all.slots...)
+		}
+	}()
+	for i := 0; i < len(chunks); {
+		if chunks[i].IsGap() {
+			all.Chunks = append(all.Chunks, chunks[i])
+			all.Size += chunks[i].Size
+			i++
+			continue
+		}
+		run := i
+		for i < len(chunks) && !chunks[i].IsGap() {
+			i++
+		}
+		in, err := s.copyRun(ctx, chunks[run:i], at, chunkBytes, mime)
+		if err != nil {
+			return all, err
+		}
+		all.Chunks, all.slots = append(all.Chunks, in.Chunks...), append(all.slots, in.slots...)
+		all.Size += in.Size
+		all.MD5 = in.MD5 // of the whole content, if that has no gaps
+	}
+	if len(sum) > 0 && len(chunks) > 0 && !bytes.Equal(sum, all.MD5[:]) {
+		return all, fmt.Errorf("%w: the MD5 of what was read is %x instead of %x", ErrMismatch, all.MD5, sum)
+	}
+	return all, nil
+}
+
+func (s *Store) copyRun(ctx context.Context, chunks []codec.Chunk, at Placement, chunkBytes int64, mime string) (Pending, error) {
+	size := SizeOf(chunks)
+	body, err := s.OpenReader(ctx, chunks, 0, size)
+	if err != nil {
+		return Pending{}, err
+	}
+	defer body.Close()
+	r := &notedReader{r: body}
+	in, err := s.Write(ctx, r, size, at, chunkBytes, mime)
+	if err != nil && r.err != nil { // no fault of the client's, as it would be in a body
+		err = r.err
+	}
+	in.Mime = ""
+	return in, err
+}
+
+// notedReader keeps the error that reading ended with.
+type notedReader struct {
+	r   io.Reader
+	err error
+}
+
+func (n *notedReader) Read(b []byte) (int, error) {
+	m, err := n.r.Read(b)
+	if err != nil && err != io.EOF {
+		n.err = err
+	}
+	return m, err
+}
+
+func SizeOf(chunks []codec.Chunk) (n int64) {
+	for i := range chunks {
+		n += chunks[i].Size
+	}
+	return n
+}

@@ -1,0 +1,86 @@
+package chunks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weed/client"
+	"weed/filer/codec"
+	"weed/internal/blob"
+	"weed/internal/outage"
+)
+
+var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks go to others", Over: "a volume server takes chunks again"}
+
+// uploadChunk makes data a blob. When a volume does not take it, its claim is given up, and another volume is tried.
+func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime string) (codec.Chunk, slot, error) {
+	m, err := s.Marks(ctx)
+	if err != nil {
+		return codec.Chunk{}, slot{}, err
+	}
+	pairs := m.file
+	if at.Bucket {
+		pairs = m.object
+	}
+	b := client.Blob{Data: data, Mime: mime, TTL: at.TTL, Pairs: pairs}
+	if at.Inline = false; at.large { // claims do not depend on it
+		at.stripe = s.largeChunks.Add(1) % stripes
+	}
+	var avoid blob.VolumeID
+	var last error
+	for attempt := range uploadAttempts {
+		taken, err := s.claims.take(ctx, at, avoid)
+		if err != nil {
+			if last != nil && ctx.Err() == nil {
+				err = fmt.Errorf("%w (after: %w)", err, last)
+			}
+			return codec.Chunk{}, slot{}, err
+		}
+		var done client.UploadResult
+		if attempt < uploadAttempts-1 {
+			done, err = s.cfg.Uploads.UploadNew(ctx, at.options(), taken.claim.host, taken.fid.String(), &b)
+		} else { // no other attempt follows, so this one waits
+			done, err = s.cfg.Uploads.UploadTo(ctx, taken.claim.host, taken.fid.String(), &b)
+		}
+		if err == nil && done.Size != int64(len(data)) {
+			err = fmt.Errorf("%w: the volume server kept %d bytes of %d", client.ErrUnavailable, done.Size, len(data))
+		}
+		if err == nil {
+			s.putBytes.Add(uint64(len(data)))
+			if s.cfg.Troubles.Any() {
+				s.cfg.Troubles.Note(&serverSilent, taken.claim.host, nil, "server", taken.claim.host)
+			}
+			return codec.Chunk{FID: taken.fid, Size: int64(len(data)), Mtime: s.cfg.Now().UnixNano(), ETag: unquote(done.ETag)}, taken, nil
+		}
+		s.claims.abandon(taken)
+		if ctx.Err() != nil {
+			return codec.Chunk{}, slot{}, ctx.Err()
+		}
+		if !refused(err) {
+			return codec.Chunk{}, slot{}, err
+		}
+		if errors.Is(err, client.ErrNotReached) {
+			s.cfg.Troubles.Note(&serverSilent, taken.claim.host, err, "server", taken.claim.host, "fid", taken.fid.String())
+		} else { // once for each volume: no more is put there
+			s.cfg.Log.Info("a volume does not take a chunk: trying another one", "fid", taken.fid.String(), "error", err)
+		}
+		s.claims.giveUp(taken.claim)
+		avoid, last = taken.fid.Volume, err
+	}
+	return codec.Chunk{}, slot{}, last
+}
+
+// refused reports whether another volume may take what this one did not.
+func refused(err error) bool {
+	var status *client.StatusError
+	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrNoSpace) ||
+		errors.As(err, &status) && status.Status >= 500
+}
+
+func unquote(etag string) string {
+	if len(etag) >= 2 && etag[0] == '"' && etag[len(etag)-1] == '"' {
+		return etag[1 : len(etag)-1]
+	}
+	return etag
+}

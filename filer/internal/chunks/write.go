@@ -1,0 +1,250 @@
+package chunks
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"weed/filer/codec"
+	"weed/filer/internal/buffers"
+	"weed/internal/lanes"
+	"weed/internal/upload"
+)
+
+const (
+	uploadsAtOnce  = 4 // chunks of one request that are on their way
+	uploadAttempts = 4 // volumes that are tried for one chunk
+)
+
+// ErrSource marks a failure of the client's body, as opposed to one of the volume servers.
+var ErrSource = errors.New("the body broke off: send it again")
+
+// Write cuts what r yields into chunks and uploads them. On an error nothing is left to settle: what had been
+// uploaded is abandoned. declared is the length that is expected, -1 if it is not known; it only chooses sizes.
+func (s *Store) Write(ctx context.Context, r io.Reader, declared int64, at Placement, chunkBytes int64, mime string) (Pending, error) {
+	if held, ok := r.(*heldBody); ok {
+		guessed := guess(mime, held.data)
+		in, err := s.ingestOne(ctx, held.data, nil, at, mime+guessed)
+		in.Mime, in.claims = guessed, s.claims
+		return in, err
+	}
+	sha256 := s.takeSHA256(r, declared)
+	buf, err := s.cfg.Windows.Get(ctx, windowFor(declared))
+	if err != nil {
+		return Pending{}, err
+	}
+	defer s.cfg.Windows.Put(buf)
+	w := &window{r: r, data: buf}
+	if err := w.fill(); err != nil {
+		return Pending{}, err
+	}
+	guessed := guess(mime, w.data)
+	var in Pending
+	if w.ended && int64(len(w.data)) <= chunkBytes {
+		in, err = s.ingestOne(ctx, w.data, sha256, at, mime+guessed)
+	} else {
+		in, err = s.ingestLarge(ctx, w, declared, sha256, at, chunkBytes, mime+guessed)
+	}
+	in.Mime, in.claims = guessed, s.claims
+	return in, err
+}
+
+// DefaultMime is the type of what is not known.
+const DefaultMime = "application/octet-stream"
+
+// guess returns what a content looks like from its beginning, "" if that says nothing or its type is known.
+func guess(mime string, head []byte) string {
+	if mime != "" || len(head) == 0 {
+		return ""
+	}
+	if guessed := upload.Sniff(head); guessed != DefaultMime {
+		return guessed
+	}
+	return ""
+}
+
+// A window is the piece of a body that was read last.
+type window struct {
+	r     io.Reader
+	data  []byte
+	ended bool // nothing follows data
+}
+
+// windowFor returns the size of the window for a body of a declared length.
+func windowFor(declared int64) int {
+	if declared >= 0 && declared < buffers.WindowBytes {
+		return buffers.ClassOf(declared + 1) // one more, to see the end
+	}
+	return buffers.WindowBytes
+}
+
+// fill reads the next piece: until the window is full, or the body ends.
+func (w *window) fill() error {
+	for w.data = w.data[:0]; len(w.data) < cap(w.data) && !w.ended; {
+		n, err := w.r.Read(w.data[len(w.data):cap(w.data)])
+		w.data = w.data[:len(w.data)+n]
+		if w.ended = err == io.EOF; err != nil && !w.ended {
+			return fmt.Errorf("%w: %w", ErrSource, err)
+		}
+	}
+	return nil
+}
+
+// ingestOne uploads a content that is a single chunk, or none if it is empty.
+func (s *Store) ingestOne(ctx context.Context, data []byte, sha256 *lanes.Stream, at Placement, mime string) (in Pending, err error) {
+	in.Size = int64(len(data))
+	if len(data) < lanes.MinBytes && sha256 == nil {
+		in.MD5 = md5.Sum(data) //nolint:gosec // see the import
+		in.Chunks, in.slots, err = s.storeOne(ctx, data, at, mime)
+		return in, err
+	}
+	sums := digests{s.md5s.New(), sha256}
+	hashed := sums.add(data)
+	in.Chunks, in.slots, err = s.storeOne(ctx, data, at, mime)
+	hashed()
+	in.MD5 = sums.sumMD5()
+	return in, err
+}
+
+// storeOne gives such a content its place: none, its record, or a blob.
+func (s *Store) storeOne(ctx context.Context, data []byte, at Placement, mime string) ([]codec.Chunk, []slot, error) {
+	if len(data) == 0 {
+		return nil, nil, nil
+	}
+	if at.Inline && len(data) <= maxRecordBytes {
+		s.putBytes.Add(uint64(len(data)))
+		return []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
+	}
+	at.large = len(data) >= largeFromBytes
+	c, taken, err := s.uploadChunk(ctx, data, at, mime)
+	if err != nil {
+		return nil, nil, err
+	}
+	return []codec.Chunk{c}, []slot{taken}, nil
+}
+
+// conveyor is the upload of a content of several chunks.
+type conveyor struct {
+	owner  *Store
+	at     Placement
+	cancel context.CancelFunc
+	group  sync.WaitGroup
+	tokens chan struct{} // uploadsAtOnce
+	sums   digests
+
+	mu     sync.Mutex
+	chunks []codec.Chunk
+	slots  []slot
+	err    error // the first failure
+}
+
+// ingestLarge uploads what the window holds, and the rest of its body.
+func (s *Store) ingestLarge(ctx context.Context, w *window, declared int64, sha256 *lanes.Stream, at Placement, chunkBytes int64, mime string) (Pending, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	v := &conveyor{owner: s, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sums: digests{s.md5s.New(), sha256}}
+	v.at.large = true
+	c := &chunker{conveyor: v, buffers: s.cfg.Buffers, chunkBytes: chunkBytes, want: chunkBytes, declared: declared, fillTime: s.cfg.FillTime}
+	err := c.write(ctx, w.data)
+	for err == nil && !w.ended {
+		if err = w.fill(); err == nil {
+			err = c.write(ctx, w.data)
+		}
+	}
+	switch last := c.finish(); {
+	case last == nil:
+	case err != nil:
+		s.cfg.Buffers.Put(last)
+	case int64(len(last)) == c.size:
+		defer s.cfg.Buffers.Put(last)
+		return s.ingestOne(ctx, last, sha256, at, mime)
+	default:
+		v.send(ctx, last)
+	}
+	if err != nil {
+		cancel()
+	}
+	v.group.Wait()
+	if v.err != nil && (err == nil || ctx.Err() != nil && !errors.Is(err, ErrSource)) {
+		err = v.err
+	}
+	if err != nil {
+		s.claims.abandon(used(v.slots)...)
+		return Pending{}, err
+	}
+	return Pending{Chunks: v.chunks, slots: v.slots, Size: c.size, MD5: v.sums.sumMD5()}, nil
+}
+
+// nextBuffer waits until fewer than uploadsAtOnce chunks are on their way, and returns memory for the next one, want bytes at
+// most. This request holds no other buffer of a chunk that is not on its way and freed by itself.
+func (v *conveyor) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
+	select {
+	case v.tokens <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	<-v.tokens // send takes it again
+	buffers := v.owner.cfg.Buffers
+	if buffers.Crowded(int64(len(v.tokens))*want) || buffers.Fair(want) < want {
+		// Reading ahead would leave only small buffers for this upload and others. Each becomes a chunk, with a sync now and a
+		// look-up at every read.
+		v.group.Wait()
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return buffers.Share(ctx, want)
+}
+
+// send uploads a chunk in the background, and gives its buffer back.
+func (v *conveyor) send(ctx context.Context, buf []byte) {
+	v.tokens <- struct{}{}
+	hashed := v.sums.add(buf)
+	i := len(v.chunks)
+	v.mu.Lock()
+	v.chunks, v.slots = append(v.chunks, codec.Chunk{}), append(v.slots, slot{})
+	v.mu.Unlock()
+	v.group.Go(func() {
+		defer func() {
+			hashed() // as late as can be: chunks of other uploads share the work
+			v.owner.cfg.Buffers.Put(buf)
+			<-v.tokens
+		}()
+		c, s, err := v.owner.uploadChunk(ctx, buf, v.at, "")
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.chunks[i], v.slots[i] = c, s
+		if err != nil && v.err == nil {
+			v.err = err
+			v.cancel()
+		}
+	})
+}
+
+// used drops the slots that were never filled.
+func used(slots []slot) []slot {
+	var list []slot
+	for _, s := range slots {
+		if s.claim != nil {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// heldBody is a content that is in memory as a whole, and no larger than a chunk.
+type heldBody struct {
+	io.Reader
+	data []byte
+}
+
+// maxRecordBytes is how long a content may be that lies in its record: a page of the embedded store. Longer ones would be written
+// several times there, and once in a volume.
+const maxRecordBytes = 4 << 10
+
+// Held returns a reader of a content that is in memory and no larger than a chunk. Write needs no buffer for it.
+func Held(data []byte) io.Reader { return &heldBody{bytes.NewReader(data), data} }

@@ -1,0 +1,71 @@
+package dump
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+)
+
+// bucketLine is an S3 bucket, or a row of one, among the lines of entries. Key and ID are percent-encoded, because they may
+// hold any bytes, and readable all the same.
+type bucketLine struct {
+	Bucket string `json:"S3Bucket"`
+	Value  []byte `json:",omitempty"` // of the bucket itself, which has no Set
+	Set    string `json:",omitempty"`
+	Key    string `json:",omitempty"`
+	ID     string `json:",omitempty"`
+	Head   []byte `json:",omitempty"`
+	Body   []byte `json:",omitempty"`
+}
+
+func isBucketLine(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"S3Bucket":`)) }
+
+// addBucketLine takes an S3 bucket in, or in the background a row.
+func (l *loader) addBucketLine(ctx context.Context, text []byte) {
+	if err := l.admin(); err != nil {
+		l.end(err)
+		return
+	}
+	var line bucketLine
+	err := json.Unmarshal(text, &line)
+	buckets, noBuckets := l.dumper.Buckets.Objects()
+	if err = errors.Join(err, noBuckets); err != nil {
+		l.count(nil, fmt.Errorf("%w: an S3 bucket: %w", tree.ErrBody, err))
+		return
+	}
+	if line.Set == "" { // before its rows
+		l.count(&tree.Entry{Mode: fs.ModeDir}, buckets.LoadBucket(ctx, line.Bucket, line.Value))
+		return
+	}
+	l.room <- struct{}{}
+	l.group.Go(func() {
+		set, row, err := line.row()
+		if err == nil {
+			err = buckets.LoadRow(ctx, line.Bucket, set, row)
+		}
+		l.count(&tree.Entry{}, err)
+		<-l.room
+	})
+}
+
+func (l *bucketLine) row() (set store.Set, row *store.Row, err error) {
+	for _, s := range buckets.BucketSets {
+		if s.Name == l.Set {
+			set = s.Set
+		}
+	}
+	key, err1 := url.PathUnescape(l.Key)
+	id, err2 := url.PathUnescape(l.ID)
+	if err = errors.Join(err1, err2); err != nil || set == 0 {
+		return 0, nil, fmt.Errorf("%w: S3 bucket %.100q, set %.20q, key %.100q", tree.ErrBody, l.Bucket, l.Set, l.Key)
+	}
+	return set, &store.Row{Name: store.Name{Key: key, ID: id}, Head: l.Head, Body: l.Body}, nil
+}

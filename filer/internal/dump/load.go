@@ -1,0 +1,116 @@
+package dump
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/plaintext"
+)
+
+const (
+	maxEntryLine = 64 << 20 // bytes of one entry as JSON
+)
+
+// Result is the answer to entries that were taken in.
+type Result struct {
+	Files       int    `json:"files"`
+	Directories int    `json:"directories"`
+	Failed      int    `json:"failed"`
+	FirstError  string `json:"firstError,omitempty"`
+}
+
+// loadersAtOnce entries of one request are written at the same time: they share the store's syncs.
+const loadersAtOnce = 32
+
+// loader writes the entries of one request.
+type loader struct {
+	dumper *Dumper
+	admin  func() error // refuses buckets of who may not do everything
+	group  sync.WaitGroup
+	room   chan struct{} // loadersAtOnce
+
+	mu     sync.Mutex
+	result Result
+	fatal  error // the store is away, full or damaged
+}
+
+// add writes an entry in the background, unless err says that there is none.
+func (l *loader) add(ctx context.Context, path store.Path, e *tree.Entry, err error) {
+	if err != nil {
+		l.count(e, err)
+		return
+	}
+	l.room <- struct{}{}
+	l.group.Go(func() {
+		l.count(e, l.dumper.Files.Load(ctx, path, e))
+		<-l.room
+	})
+}
+
+// count notes the outcome of a line; e may be nil if that is an error.
+func (l *loader) count(e *tree.Entry, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case errors.Is(err, store.ErrUnavailable), errors.Is(err, store.ErrClosed), errors.Is(err, context.Canceled),
+		errors.Is(err, store.ErrFull), errors.Is(err, store.ErrDamaged):
+		l.fatal = err
+	case err != nil:
+		if l.result.Failed++; l.result.Failed == 1 {
+			l.result.FirstError = err.Error()
+		}
+	case e.IsDir():
+		l.result.Directories++
+	default:
+		l.result.Files++
+	}
+}
+
+// end has no more lines taken.
+func (l *loader) end(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.fatal = err
+}
+
+func (l *loader) failure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.fatal
+}
+
+// Load takes entries in, line by line: they replace what is at their paths, with the chunks that they name. A line
+// that does not fit is counted, and the others go on; a store that is away ends it. admin is asked before a bucket is loaded.
+func (d *Dumper) Load(ctx context.Context, body io.Reader, admin func() error) (Result, error) {
+	lines := bufio.NewScanner(plaintext.NewReader(body))
+	lines.Buffer(make([]byte, 64<<10), maxEntryLine)
+	l := loader{dumper: d, room: make(chan struct{}, loadersAtOnce), admin: sync.OnceValue(admin)}
+	for l.failure() == nil && lines.Scan() {
+		if isBucketLine(lines.Bytes()) {
+			l.addBucketLine(ctx, lines.Bytes())
+		} else if isImportLine(lines.Bytes()) {
+			l.addImportLine(ctx, lines.Bytes())
+		} else if len(lines.Bytes()) > 0 {
+			path, e, err := parseEntry(lines.Bytes())
+			l.add(ctx, path, e, err)
+		}
+	}
+	l.group.Wait()
+	d.Chunks.Collect()
+	switch err := lines.Err(); {
+	case l.fatal != nil:
+		return l.result, l.fatal
+	case errors.Is(err, bufio.ErrTooLong):
+		return l.result, fmt.Errorf("%w: a line is longer than %d bytes", tree.ErrBody, maxEntryLine)
+	case err != nil:
+		return l.result, fmt.Errorf("%w: %w", chunks.ErrSource, err)
+	}
+	return l.result, nil
+}

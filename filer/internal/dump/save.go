@@ -1,0 +1,50 @@
+package dump
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/url"
+
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+)
+
+// Dumper saves the names of a store as lines of JSON, and loads such lines.
+type Dumper struct {
+	Chunks  *chunks.Store
+	Files   *tree.Tree
+	Buckets *buckets.Service
+}
+
+// SaveTree writes the entry of a file, or all entries below a directory: each directory before its entries, names in byte order.
+func (d *Dumper) SaveTree(ctx context.Context, out io.Writer, path store.Path, e *tree.Entry) error {
+	var line []byte
+	emit := func(path store.Path, e *tree.Entry) error {
+		line = append(AppendEntry(line[:0], path, e), '\n')
+		_, err := out.Write(line)
+		return err
+	}
+	if e.IsDir() {
+		return d.Files.Walk(ctx, path, emit)
+	}
+	return emit(path, e)
+}
+
+// SaveBuckets writes all S3 buckets, or only one, each before its rows.
+func (d *Dumper) SaveBuckets(ctx context.Context, only string, out io.Writer) error {
+	lines := json.NewEncoder(out)
+	lines.SetEscapeHTML(false)
+	names := map[store.Set]string{}
+	for _, s := range buckets.BucketSets {
+		names[s.Set] = s.Name
+	}
+	return d.Buckets.VisitBuckets(ctx, only, buckets.Once, func(b *store.Record) error {
+		return lines.Encode(&bucketLine{Bucket: b.Name, Value: b.Value})
+	}, func(at buckets.BucketRow, row *store.Row) error {
+		return lines.Encode(&bucketLine{Bucket: at.Bucket, Set: names[at.Set], Key: url.PathEscape(row.Key), ID: url.PathEscape(row.ID),
+			Head: row.Head, Body: row.Body})
+	})
+}

@@ -1,0 +1,2 @@
+// Package fakecluster plays a master and volume servers in one process, for tests of the filer's packages.
+package fakecluster

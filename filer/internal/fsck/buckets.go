@@ -1,0 +1,107 @@
+package fsck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weed/filer/codec"
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/blob"
+)
+
+// readBuckets calls visit for all rows of S3 buckets, as entries without a path in the tree. One that can't be read is
+// told: nobody knows what it refers to.
+func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, buckets.BucketRow, *tree.Entry) error) error {
+	return v.checker.Buckets.VisitBuckets(ctx, "", again, func(*store.Record) error { return nil }, func(at buckets.BucketRow, row *store.Row) error {
+		v.looked.Add(1)
+		chunks, err := objects.Chunks(row)
+		if err != nil {
+			v.fail("%s: %v", at.Path(), err)
+			return nil
+		}
+		return visit(ctx, at, &tree.Entry{Chunks: chunks})
+	})
+}
+
+// visitRow marks what a row refers to, and notes what of it is not there.
+func (v *Run) visitRow(ctx context.Context, at buckets.BucketRow, e *tree.Entry) error {
+	if v.first && at.Set == store.Objects {
+		v.result.Files++
+	}
+	return v.match(ctx, suspect{path: at.Path(), row: &at}, e)
+}
+
+// lostPartsAtOnce is how many parts share one search for their keys.
+const lostPartsAtOnce = 16 << 10
+
+// notePart keeps a part that misses chunks for reportParts.
+func (v *Run) notePart(ctx context.Context, s suspect) (err error) {
+	if n := len(v.lostParts); n == lostPartsAtOnce || n > 0 && v.lostParts[0].row.Bucket != s.row.Bucket {
+		err = v.reportParts(ctx)
+	}
+	v.lostParts = append(v.lostParts, s)
+	return err
+}
+
+// reportParts reports the noted parts under the keys of their objects. A part knows only its upload, so the bucket is read again.
+func (v *Run) reportParts(ctx context.Context) error {
+	parts := v.lostParts
+	if v.lostParts = nil; len(parts) == 0 {
+		return nil
+	}
+	rows, err := v.checker.Store.Buckets()
+	if err != nil {
+		return err
+	}
+	byUpload := make(map[string][]*suspect)
+	for i, s := range parts {
+		byUpload[s.row.Name.Key] = append(byUpload[s.row.Name.Key], &parts[i])
+	}
+	name := func(owner buckets.BucketRow, row *store.Row) error {
+		for _, s := range byUpload[objects.UploadOf(owner.Set, row)] {
+			part := fmt.Sprintf("part %d", objects.PartNumber(s.row.Name.ID))
+			if owner.Set == store.Uploads {
+				part += " of the unfinished upload " + row.ID
+			}
+			s.path = owner.Path() + store.Path(" ("+part+")")
+		}
+		return nil
+	}
+	for _, set := range []store.Set{store.Uploads, store.Objects, store.History} { // parts change owners in this order
+		if err := buckets.VisitRows(ctx, rows, again, buckets.BucketRow{Bucket: parts[0].row.Bucket, Set: set}, name); err != nil {
+			return err
+		}
+	}
+	for _, s := range parts {
+		if err := v.complain(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rowRefers reports whether a row refers to a chunk now.
+func (v *Run) rowRefers(ctx context.Context, at *buckets.BucketRow, fid blob.FileID) (refers bool, err error) {
+	rows, err := v.checker.Store.Buckets()
+	if err != nil {
+		return false, err
+	}
+	var row store.Row
+	err = again(ctx, func() error {
+		row, err = rows.Row(ctx, at.Bucket, at.Set, at.Name)
+		return err
+	})
+	if tree.IsNotFound(err) || errors.Is(err, store.ErrNoBucket) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	chunks, err := objects.Chunks(&row)
+	return slices.ContainsFunc(chunks, func(c codec.Chunk) bool { return c.FID == fid }), err
+}

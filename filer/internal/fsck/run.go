@@ -1,0 +1,188 @@
+package fsck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"weed/client"
+	"weed/filer/internal/chunks"
+	"weed/filer/store"
+	"weed/internal/blob"
+	"weed/internal/pause"
+	"weed/internal/wire"
+)
+
+const (
+	verifyProgress = time.Second
+	verifyKeys     = 8 << 20 // 16 bytes each
+	maxCandidates  = 2 << 20 // leaks that one run looks at
+	maxDangling    = 100_000 // files that miss chunks and are remembered
+	// A fix deletes one chunk in smallShare without a confirmation. More leaks suggest that the store has lost entries.
+	smallShare = 20
+)
+
+// ErrRunning says that a verification is under way already.
+var ErrRunning = errors.New("the filer is being verified already: wait for the end of that")
+
+// Run compares the tree with the blobs on the volume servers, in both directions.
+//
+// Files that miss chunks: the blobs of a group of volumes are listed, so many at a time as fit into memory, then the tree
+// is read, and what refers to a blob that was not listed is asked for once more by itself: it may be new.
+//
+// Leaks: what is left of the listed blobs that carry the filer's namespace, are older than the grace time, and that no
+// record, claim or drop refers to. For those confirm reads all of that again, in the order in which a chunk goes through
+// it: claims, the tree and S3 buckets, what was removed of them, drops, and then the volumes. Whatever happens to a chunk
+// meanwhile, it is met in one of these, or it is gone. Records may change their place while the tree is read; see moves.
+type Run struct {
+	checker *Checker
+	opts    Options
+	began   time.Time
+	emit    func(*wire.VerifyEvent)
+	result  wire.VerifyResult // for the goroutine of run
+	marks   *chunks.Marks
+
+	volumes    map[blob.VolumeID]*volumeState
+	candidates map[blob.VolumeID][]needle // that may have leaked, maxCandidates in all
+	found      int                        // candidates
+	dangling   map[store.Path]danglingFile
+	suspects   []suspect
+	lostParts  []suspect // of one bucket, until their keys are looked up
+	pending    int       // chunks of suspects
+	first      bool
+	set        needleSet
+
+	phase                     atomic.Value // string
+	listed, of, blobs, looked atomic.Int64
+}
+
+// volumeState is what is known of a volume.
+type volumeState struct {
+	volume      *client.Volume // nil for one that no server has told of
+	gone        bool           // the masters know of no such volume
+	unreachable bool           // some server that holds it does not answer, which was told
+}
+
+// tell says how far it is until ctx ends, so that the connection is never silent.
+func (v *Run) tell(ctx context.Context) {
+	for pause.For(ctx, verifyProgress) {
+		phase, _ := v.phase.Load().(string)
+		v.emit(&wire.VerifyEvent{Progress: &wire.VerifyProgress{Phase: phase, Volumes: v.listed.Load(), Of: v.of.Load(),
+			Blobs: v.blobs.Load(), Entries: v.looked.Load()}})
+	}
+}
+
+// fail tells what could not be looked at. Nothing is fixed after that.
+func (v *Run) fail(format string, args ...any) {
+	v.result.Failures++
+	v.emit(&wire.VerifyEvent{Failure: fmt.Sprintf(format, args...)})
+}
+
+// run does it all. What is wrong goes into the result.
+func (v *Run) run(ctx context.Context) {
+	err := v.checker.Files.CheckStore(ctx)
+	if err == nil {
+		err = v.look(ctx)
+	}
+	if err == nil {
+		err = v.confirm(ctx)
+	}
+	if err == nil && v.opts.Move && v.result.Failures == 0 {
+		err = v.moveAside(ctx)
+	}
+	switch {
+	case ctx.Err() != nil:
+		v.fail("it was broken off")
+	case errors.Is(err, store.ErrDamaged):
+		v.checker.Log.Error("the store was not verified", "error", err)
+		v.fail("%v. %s", err, store.DamageAdvice)
+	case err != nil:
+		v.fail("%v", err)
+	}
+	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
+}
+
+// look lists all volumes, group by group, and reads the tree once for each group.
+func (v *Run) look(ctx context.Context) error {
+	var err error
+	if v.marks, err = v.checker.Chunks.Marks(ctx); err != nil {
+		return err
+	}
+	v.result.Namespace = v.marks.Namespace
+	volumes, err := v.checker.Client.VolumeList(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range volumes {
+		v.volumes[blob.VolumeID(volumes[i].ID)] = &volumeState{volume: &volumes[i]}
+	}
+	v.of.Store(int64(len(volumes)))
+	for i, g := range groupVolumes(volumes, cmp.Or(v.checker.KeysAtOnce, verifyKeys)) {
+		v.first = i == 0
+		if err := v.lookAtGroup(ctx, g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *Run) lookAtGroup(ctx context.Context, g group) error {
+	v.phase.Store("list")
+	v.set = needleSet{part: g.part, parts: g.parts, volumes: make(map[blob.VolumeID][]needle, len(g.volumes))}
+	for _, volume := range g.volumes {
+		if err := v.listVolume(ctx, volume); err != nil {
+			return err
+		}
+	}
+	v.phase.Store("tree")
+	v.looked.Store(0)
+	err := v.readTree(ctx, "/", v.visit)
+	if err == nil {
+		err = v.readBuckets(ctx, v.visitRow)
+	}
+	if err == nil {
+		err = v.flush(ctx)
+	}
+	if err == nil {
+		err = v.reportParts(ctx)
+	}
+	if err == nil {
+		err = v.markClaims(ctx, &v.set)
+	}
+	if err == nil {
+		err = v.markDrops(ctx, &v.set)
+	}
+	if err != nil {
+		return err
+	}
+	v.gather()
+	v.set = needleSet{}
+	return nil
+}
+
+// gather sums up a group, and keeps what may have leaked.
+func (v *Run) gather() {
+	for id, list := range v.set.volumes {
+		for _, n := range list {
+			if !n.is(ours) {
+				continue
+			}
+			v.result.Chunks++
+			switch {
+			case n.is(referred):
+			case n.is(claimed):
+				v.result.Pending++
+			case !n.is(old):
+				v.result.Young++
+			case v.found == maxCandidates:
+				v.result.More = true
+			default:
+				v.found++
+				v.candidates[id] = append(v.candidates[id], n)
+			}
+		}
+	}
+}

@@ -1,0 +1,289 @@
+package fsck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/client"
+	"weed/filer/codec"
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/blob"
+	"weed/internal/pause"
+	"weed/internal/wire"
+)
+
+const (
+	suspectsAtOnce = 1024 // chunks that are asked for together
+	asksAtOnce     = 16
+	storeTries     = 6 // of reads, while the store is away
+	// clockSkew is by how much a volume server's clock may be ahead: chunks with a time to live may go before their file.
+	clockSkew = time.Minute
+)
+
+// again does a read of the store until it answers, for about half a minute.
+func again(ctx context.Context, do func() error) error {
+	for try := 1; ; try++ {
+		err := do()
+		if !errors.Is(err, store.ErrUnavailable) || try == storeTries || !pause.For(ctx, 500*time.Millisecond<<try) {
+			return err
+		}
+	}
+}
+
+// readTree calls visit for the entries below a directory, those that have expired among them. One that can't be read is
+// told: nobody knows what it refers to.
+func (v *Run) readTree(ctx context.Context, dir store.Path, visit func(context.Context, store.Path, *tree.Entry) error) error {
+	lists := func(ctx context.Context, dir store.Path, opts store.ListOptions) (list []store.Record, err error) {
+		err = again(ctx, func() error {
+			list, err = v.checker.Store.List(ctx, dir, opts)
+			return err
+		})
+		return list, err
+	}
+	return tree.WalkRecords(ctx, lists, dir, func(path store.Path, rec *store.Record) error { return v.read(ctx, path, rec, visit) })
+}
+
+func (v *Run) read(ctx context.Context, path store.Path, rec *store.Record, visit func(context.Context, store.Path, *tree.Entry) error) error {
+	v.looked.Add(1)
+	e, err := tree.Decode(rec.Value)
+	if err != nil {
+		v.fail("%s: %v", path, err)
+		return nil
+	}
+	return visit(ctx, path, e)
+}
+
+// suspect is a file with chunks that were not listed.
+type suspect struct {
+	path   store.Path
+	row    *buckets.BucketRow // of a bucket; nil for a file
+	chunks int
+	fids   []blob.FileID
+}
+
+// visit marks what an entry refers to, and notes what of it is not there.
+func (v *Run) visit(ctx context.Context, path store.Path, e *tree.Entry) error {
+	if v.first && e.IsDir() {
+		v.result.Directories++
+	} else if v.first {
+		v.result.Files++
+	}
+	return v.match(ctx, suspect{path: path}, e)
+}
+
+// match compares the chunks of an entry with those that were listed.
+func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
+	s.chunks = len(e.Chunks)
+	for i := range e.Chunks {
+		fid := e.Chunks[i].FID
+		switch {
+		case e.Chunks[i].IsGap():
+			continue
+		case v.set.holds(fid.Volume, fid.Key):
+			if n := v.set.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) {
+				n.state |= referred
+				continue
+			}
+		case v.volumes[fid.Volume] != nil && v.volumes[fid.Volume].volume != nil || !v.first:
+			continue // another group has it
+		}
+		s.fids = append(s.fids, fid)
+	}
+	if len(s.fids) == 0 || e.Expired(v.checker.Now().Add(clockSkew)) {
+		return nil
+	}
+	v.suspects = append(v.suspects, s)
+	if v.pending += len(s.fids); v.pending >= suspectsAtOnce {
+		return v.flush(ctx)
+	}
+	return nil
+}
+
+// flush asks for the chunks of the suspects, and tells which files miss some.
+func (v *Run) flush(ctx context.Context) error {
+	var ask []blob.FileID
+	for _, s := range v.suspects {
+		for _, fid := range s.fids {
+			state := v.volumes[fid.Volume]
+			if state == nil {
+				state = &volumeState{}
+				v.volumes[fid.Volume] = state
+				if _, err := v.checker.Client.Lookup(ctx, uint32(fid.Volume)); errors.Is(err, client.ErrNotFound) {
+					state.gone = true
+				}
+			}
+			if !state.gone && !state.unreachable {
+				ask = append(ask, fid)
+			}
+		}
+	}
+	missing, unknown := v.ask(ctx, ask)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for fid, err := range unknown {
+		if state := v.volumes[fid.Volume]; !state.unreachable {
+			state.unreachable = true
+			v.fail("volume %d was not looked at: %v", fid.Volume, err)
+		}
+	}
+	for _, s := range v.suspects {
+		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool { return !missing[fid] && !v.volumes[fid.Volume].gone })
+		if len(s.fids) == 0 {
+			continue
+		}
+		report := v.complain
+		if s.row != nil && s.row.Set == store.Parts {
+			report = v.notePart
+		}
+		if err := report(ctx, s); err != nil {
+			return err
+		}
+	}
+	v.suspects, v.pending = nil, 0
+	return nil
+}
+
+// ask asks the volume servers for blobs, and returns those that are not there, and those of which nobody knows.
+func (v *Run) ask(ctx context.Context, fids []blob.FileID) (missing map[blob.FileID]bool, unknown map[blob.FileID]error) {
+	missing, unknown = make(map[blob.FileID]bool), make(map[blob.FileID]error)
+	var mu sync.Mutex // guards both
+	var group sync.WaitGroup
+	room := make(chan struct{}, asksAtOnce)
+	for _, fid := range fids {
+		mu.Lock()
+		failed := len(unknown) >= asksAtOnce // a server that is away is not asked a thousand times
+		mu.Unlock()
+		if failed {
+			break
+		}
+		room <- struct{}{}
+		group.Go(func() {
+			defer func() { <-room }()
+			found, err := v.checker.Client.Exists(ctx, fid.String())
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err != nil:
+				unknown[fid] = err
+			case !found:
+				missing[fid] = true
+			}
+		})
+	}
+	group.Wait()
+	return missing, unknown
+}
+
+// danglingFile is a file that misses chunks.
+type danglingFile struct {
+	told  wire.DanglingFile
+	fid   blob.FileID
+	aside bool
+	row   bool // of a bucket: it stays where it is
+}
+
+// complain tells that a file misses chunks, if it still refers to them.
+func (v *Run) complain(ctx context.Context, s suspect) error {
+	var refers bool
+	var err error
+	if s.row != nil {
+		refers, err = v.rowRefers(ctx, s.row, s.fids[0])
+	} else {
+		refers, err = v.refers(ctx, s.path, s.fids[0])
+	}
+	if err != nil || !refers {
+		return err
+	}
+	if _, told := v.dangling[s.path]; told {
+		return nil // by another group
+	}
+	fid := s.fids[0]
+	d := danglingFile{fid: fid, aside: tree.IsAside(s.path), row: s.row != nil}
+	d.told = wire.DanglingFile{Path: string(s.path), Missing: len(s.fids), Chunks: s.chunks, FID: fid.String(), Aside: d.aside,
+		Reason: "no server has the chunk"}
+	if v.volumes[fid.Volume].gone {
+		d.told.Reason = fmt.Sprintf("there is no volume %d", fid.Volume)
+	}
+	if d.aside {
+		v.result.Aside++
+	} else {
+		v.result.Dangling++
+	}
+	v.emit(&wire.VerifyEvent{Dangling: &d.told})
+	if len(v.dangling) < maxDangling {
+		v.dangling[s.path] = d
+	}
+	return nil
+}
+
+// refers reports whether the entry at a path refers to a chunk now.
+func (v *Run) refers(ctx context.Context, path store.Path, fid blob.FileID) (refers bool, err error) {
+	var e *tree.Entry
+	err = again(ctx, func() error {
+		e, _, err = v.checker.Files.Find(ctx, path)
+		return err
+	})
+	if tree.IsNotFound(err) {
+		return false, nil
+	}
+	return err == nil && slices.ContainsFunc(e.Chunks, func(c codec.Chunk) bool { return c.FID == fid }), err
+}
+
+// moveAside moves the files that miss chunks.
+func (v *Run) moveAside(ctx context.Context) error {
+	for path, d := range v.dangling {
+		if d.aside || d.row {
+			continue
+		}
+		to, err := v.moveOne(ctx, path, d.fid)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			v.fail("%s was not moved aside: %v", path, err)
+		case to != "":
+			d.told.MovedTo = string(to)
+			v.emit(&wire.VerifyEvent{Dangling: &d.told})
+			v.result.Aside++
+			v.result.Dangling--
+		default: // it is another file by now, or gone
+			v.result.Dangling--
+		}
+	}
+	return nil
+}
+
+// moveOne moves a file that still misses a chunk, and returns where it is then; "" if it does not refer to that any more.
+func (v *Run) moveOne(ctx context.Context, path store.Path, fid blob.FileID) (store.Path, error) {
+	for n := 0; n < tree.MaxAsideNames; {
+		e, version, err := v.checker.Files.Find(ctx, path)
+		if tree.IsNotFound(err) {
+			return "", nil
+		}
+		if err != nil {
+			return "", err
+		}
+		if !slices.ContainsFunc(e.Chunks, func(c codec.Chunk) bool { return c.FID == fid }) {
+			return "", nil
+		}
+		to := tree.AsideDir + path
+		if n > 0 {
+			to += store.Path(fmt.Sprintf("~%d", n))
+		}
+		if _, _, err := tree.ParsePath(string(to)); err != nil {
+			return "", err
+		}
+		if err = v.checker.Files.RenameTo(ctx, path, version, to, 0, nil, store.Effects{}); !tree.IsConflict(err) {
+			return to, err
+		}
+		n++ // something is there, or the file has changed
+	}
+	return "", store.ErrConflict
+}

@@ -1,0 +1,121 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/fsck"
+	"weed/filer/internal/rules"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/internal/httpx"
+	"weed/internal/pause"
+	"weed/internal/wire"
+)
+
+// serveConf answers /.weed/conf: it tells the rules, or replaces those of the version that the body names.
+func (a adminRoutes) serveConf(r *call) {
+	var err error
+	var warnings []string
+	if r.method == http.MethodPost {
+		warnings, err = a.Rules.Replace(r.ctx, r.body())
+	} else {
+		err = a.Rules.Read(r.ctx)
+	}
+	if err != nil {
+		a.fail(r, err)
+		return
+	}
+	now := *a.Rules.Current()
+	if now.Rules == nil {
+		now.Rules = []rules.Rule{}
+	}
+	now.Warnings = slices.Concat(warnings, a.Rules.Idle(r.ctx, &now))
+	httpx.JSON(r.http, http.StatusOK, &now)
+}
+
+// serveConvert answers POST /.weed/convert: see wire.PathFilerConvert.
+func (a adminRoutes) serveConvert(r *call) {
+	name := r.query.Get("bucket")
+	var c *buckets.Conversion
+	err := buckets.CheckBucketName(name)
+	if err == nil {
+		err = a.rights.wantsAdmin(r, &objects.Bucket{Name: name})
+	}
+	if err == nil {
+		c, err = a.Buckets.Convert(r.ctx, name)
+	}
+	if err != nil {
+		a.fail(r, err)
+		return
+	}
+	a.answerLines(r, func(ctx context.Context, tell teller) {
+		say := func(now wire.Conversion) {
+			now.Objects, now.Aside = c.Progress()
+			tell(&now, true)
+		}
+		var beside sync.WaitGroup
+		telling, stop := context.WithCancel(ctx)
+		beside.Go(func() {
+			for pause.For(telling, buckets.ConvertTell) {
+				say(wire.Conversion{})
+			}
+		})
+		err := c.Run(ctx)
+		stop()
+		beside.Wait()
+		if err != nil {
+			say(wire.Conversion{Failure: err.Error()})
+			return
+		}
+		say(wire.Conversion{Done: true})
+	})
+}
+
+// serveVerify answers POST /.weed/verify: see wire.PathFilerVerify.
+func (a adminRoutes) serveVerify(r *call) {
+	opts, err := parseVerify(r.query)
+	if err == nil {
+		err = a.rights.wantsAdmin(r, nil) // it names objects, and deletes chunks
+	}
+	var v *fsck.Run
+	if err == nil {
+		v, err = a.Checker.Begin(opts)
+	}
+	if err != nil {
+		a.fail(r, err)
+		return
+	}
+	a.answerLines(r, func(ctx context.Context, tell teller) {
+		v.Execute(ctx, a.Serving, func(e *wire.VerifyEvent) { tell(e, e.Progress != nil || e.Result != nil) })
+	})
+}
+
+func parseVerify(q url.Values) (fsck.Options, error) {
+	v := fsck.Options{Grace: 10 * time.Minute, Fix: isTrue(q.Get("fix")), Move: isTrue(q.Get("moveDangling"))}
+	if text := q.Get("graceSeconds"); text != "" {
+		n, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return v, fmt.Errorf("%w graceSeconds %.40q: give a number of seconds", tree.ErrParameter, text)
+		}
+		v.Grace = time.Duration(n) * time.Second
+	}
+	if text := q.Get("maxDelete"); text != "" {
+		n, err := strconv.ParseUint(text, 10, 63)
+		if err != nil || !v.Fix {
+			return v, fmt.Errorf("%w maxDelete %.40q: give a number of chunks, and fix=true", tree.ErrParameter, text)
+		}
+		v.Most = int64(n)
+	}
+	if v.Move && !v.Fix {
+		return v, fmt.Errorf("%w moveDangling: it goes with fix=true", tree.ErrParameter)
+	}
+	return v, nil
+}

@@ -1,0 +1,210 @@
+package httpapi
+
+import (
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+
+	"weed/client"
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/dump"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/httprange"
+)
+
+// get answers GET and HEAD. Where an object is beside a directory of its name, a slash at the end means the directory.
+func (c *bucketCall) get() error {
+	if c.key == "" || c.dir {
+		return c.getDir()
+	}
+	denied := c.who.may(c.in, opGet, c.key)
+	if denied == nil {
+		if err := c.getObject(); !errors.Is(err, objects.ErrNoKey) {
+			return err
+		}
+	}
+	err := c.getDir()
+	if denied != nil && (tree.IsNotFound(err) || errors.Is(err, errDenied)) {
+		return denied // there may be an object
+	}
+	return err
+}
+
+// getDir lists a directory, or shows its entry. To those who may not list, what is missing is denied: they could try names.
+func (c *bucketCall) getDir() error {
+	if err := c.who.may(c.in, opList, c.prefix()); err != nil {
+		return err
+	}
+	there, err := c.isDir(c.prefix())
+	if err != nil {
+		return err
+	}
+	if !there {
+		return store.ErrNotFound
+	}
+	if c.query.Get("metadata") == "true" {
+		answerJSON(c.call, http.StatusOK, dump.AppendEntry(nil, c.path, dirEntry(c.in)))
+		return nil
+	}
+	return readRoutes{c.api}.list(c.call, c.path, c.walk)
+}
+
+// isDir reports whether there is a key with a prefix.
+func (c *bucketCall) isDir(prefix string) (bool, error) {
+	if prefix == "" {
+		return true, nil
+	}
+	page, err := c.buckets.List(c.ctx, c.in.Name, objects.ListOptions{Prefix: prefix, Limit: 1})
+	return len(page.Objects) > 0, err
+}
+
+// reading is what a GET or HEAD wants of an object.
+type objectRead struct {
+	found   *objects.Object
+	outcome httprange.Outcome
+	part    *httprange.Range // nil for the whole
+}
+
+// choose judges the conditions, and says which bytes are wanted.
+func (q *objectRead) choose(r *call, o *objects.Object, modified int64) (start, length int64, err error) {
+	*q = objectRead{found: o}
+	conditions, some := readConditions(r)
+	if some {
+		q.outcome = httprange.Evaluate(r.method, conditions, objectETag(o), modified)
+	}
+	switch q.outcome {
+	case httprange.PreconditionFailed:
+		return 0, 0, tree.ErrPrecondition
+	case httprange.NotModified:
+		return 0, 0, errNotModified
+	case httprange.Partial:
+		ranges, err := httprange.Parse(conditions.Range, o.Size)
+		if err != nil {
+			return 0, 0, err
+		}
+		if len(ranges) == 1 { // several are answered with the whole, as S3 does
+			q.part = &ranges[0]
+			return q.part.Start, q.part.Length, nil
+		}
+	}
+	return 0, o.Size, nil
+}
+
+// errNotModified ends a read whose client has the object.
+var errNotModified = errors.New("not modified")
+
+func (c *bucketCall) getObject() error {
+	ctx := c.ctx
+	if c.query.Get("metadata") == "true" {
+		o, err := c.buckets.Head(ctx, c.in.Name, c.key)
+		if err == nil {
+			answerJSON(c.call, http.StatusOK, dump.AppendEntry(nil, c.path, c.read(o)))
+		}
+		return err
+	}
+	if c.query.Has("width") || c.query.Has("height") {
+		if done, err := c.getResized(); done || err != nil {
+			return err
+		}
+	}
+	var want objectRead
+	var e *tree.Entry
+	var modified int64
+	choose := func(o *objects.Object) (start, length int64, err error) {
+		e = c.read(o)
+		modified = unixSeconds(e.Mtime, c.api.Now())
+		return want.choose(c.call, o, modified)
+	}
+	var body io.ReadCloser
+	var err error
+	if c.method == http.MethodGet {
+		_, body, err = c.buckets.Get(ctx, c.in.Name, c.key, choose)
+	} else {
+		var o *objects.Object
+		if o, err = c.buckets.Head(ctx, c.in.Name, c.key); err == nil {
+			_, _, err = choose(o)
+		}
+	}
+	switch {
+	case errors.Is(err, errNotModified):
+		c.setValidators(objectETag(want.found), modified)
+		c.status(http.StatusNotModified)
+		return nil
+	case errors.Is(err, httprange.ErrUnsatisfiable):
+		c.set("Content-Range", string(httprange.AppendUnsatisfied(nil, want.found.Size)))
+		return err
+	case err != nil:
+		return err
+	}
+	c.describe(&shown{path: c.path, e: e, mime: tree.TypeOf(c.path, e), etag: objectETag(want.found), modified: modified})
+	if coding := want.found.Headers["Content-Encoding"]; coding != "" { // S3 keeps what is coded as it came
+		c.set("Content-Encoding", coding)
+	}
+	c.sandbox()
+	length := want.found.Size
+	if want.part != nil {
+		length = want.part.Length
+		c.status(http.StatusPartialContent)
+		c.set("Content-Range", string(httprange.AppendContentRange(nil, *want.part, want.found.Size)))
+	}
+	if body == nil {
+		c.http.Response.SkipBody = true
+		c.http.Response.Header.SetContentLength(int(length))
+		return nil
+	}
+	chunks.NameBody(body, string(c.path))
+	c.http.Response.SetBodyStream(body, int(length)) // which closes it
+	return nil
+}
+
+// read returns an object as its reader sees it. A public policy may allow the content and not the tags.
+func (c *bucketCall) read(o *objects.Object) *tree.Entry {
+	e := entryOf(o)
+	if len(o.Tags) > 0 && c.who.may(c.in, opGetTags, o.Key) != nil {
+		maps.DeleteFunc(e.Extended, func(name, _ string) bool { return tree.IsTag(name) })
+	}
+	return e
+}
+
+// sandbox is for objects that a browser may show while it knows a password.
+func (c *bucketCall) sandbox() {
+	if c.who.accessKey != "" || c.api.cfg.Guard.Closed() {
+		c.call.sandbox()
+	}
+}
+
+// getResized answers with a smaller picture, as for files. It returns false when there is nothing to do, as for one that was
+// uploaded in parts.
+func (c *bucketCall) getResized() (bool, error) {
+	o, err := c.buckets.Head(c.ctx, c.in.Name, c.key)
+	if err != nil || len(o.Chunks()) == 0 {
+		return false, err
+	}
+	e := c.read(o)
+	e.Chunks, e.ObjectBytes = o.Chunks(), 0
+	c.sandbox()
+	done, err := readRoutes{c.api}.sendResized(c.call, c.path, e)
+	if errors.Is(err, client.ErrNotFound) { // it was replaced: the whole is looked for once more
+		return false, nil
+	}
+	return done, err
+}
+
+// getEither reads a file of a directory that is becoming a bucket: in the tree, or when it is not there any more in the bucket.
+func (c *bucketCall) getEither() error {
+	if err := c.who.may(c.in, opGet, c.key); err != nil {
+		return err
+	}
+	if rec, err := c.api.Store.Find(c.ctx, c.path); err == nil && rec.Dir {
+		return objects.ErrConverting // a part of it may be in the bucket
+	}
+	c.granted = c.path
+	err := readRoutes{c.api}.tryGet(c.call, c.path, false)
+	if tree.IsNotFound(err) {
+		return c.getObject()
+	}
+	return err
+}

@@ -1,0 +1,83 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+)
+
+// maxCounted bounds the objects that one request counts. It applies where the store keeps no count.
+const maxCounted = 1_000_000
+
+// inBucket makes a page of what serves the bucket that the query names.
+func inBucket(serve func(*bucketCall) error) func(adminRoutes, *call) {
+	return func(a adminRoutes, r *call) {
+		c := &bucketCall{call: r, api: a.Server}
+		err := c.openByName(r.query.Get("bucket"))
+		if err == nil {
+			err = serve(c)
+		}
+		if err != nil {
+			a.fail(r, err)
+		}
+	}
+}
+
+func (c *bucketCall) openByName(name string) (err error) {
+	if c.buckets, err = c.api.Buckets.Objects(); err != nil {
+		return tree.ErrNothing // this store keeps none
+	}
+	if c.in, err = c.buckets.Bucket(c.ctx, name); err != nil {
+		return err
+	}
+	c.who, err = c.api.rights.whoAsks(c.call)
+	return err
+}
+
+// listKeys answers wire.PathKeys.
+func (c *bucketCall) listKeys() error {
+	prefix := c.query.Get("prefix")
+	if err := c.who.may(c.in, opList, prefix); err != nil {
+		return err
+	}
+	if c.api.cfg.DisableDirListing {
+		return errListing
+	}
+	page, err := c.buckets.List(c.ctx, c.in.Name, objects.ListOptions{Prefix: prefix, Delimiter: "/", From: c.query.Get("from"), Limit: tree.MaxBatch})
+	if err != nil {
+		return err
+	}
+	keys := wire.Keys{Prefixes: page.Prefixes, Next: page.Next}
+	for i := range page.Objects {
+		o := &page.Objects[i]
+		keys.Objects = append(keys.Objects, wire.KeyInfo{Key: o.Key, Bytes: o.Size, Modified: entryOf(o).Mtime})
+	}
+	httpx.JSON(c.http, http.StatusOK, &keys)
+	return nil
+}
+
+// getByKey answers wire.PathObject.
+func (c *bucketCall) getByKey() error {
+	c.key = c.query.Get("key")
+	c.path = pathIn(c.in, c.key)
+	if err := c.who.may(c.in, opGet, c.key); err != nil {
+		return err
+	}
+	return c.getObject()
+}
+
+// count answers wire.PathBucketSize.
+func (c *bucketCall) count() error {
+	if err := c.api.rights.wantsAdmin(c.call, c.in); err != nil { // a public bucket must not let everybody cause this work
+		return err
+	}
+	sum, err := c.buckets.Usage(c.ctx, c.in.Name, maxCounted)
+	if err != nil {
+		return err
+	}
+	httpx.JSON(c.http, http.StatusOK, &wire.BucketSize{Objects: uint64(sum.Objects), Bytes: uint64(sum.Bytes), More: sum.More, Kept: !sum.Listed})
+	return nil
+}

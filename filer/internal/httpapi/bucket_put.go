@@ -1,0 +1,223 @@
+package httpapi
+
+import (
+	"crypto/md5"
+	"encoding/hex"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/unserved"
+)
+
+// put stores an object, or makes a directory.
+func (c *bucketCall) put() error {
+	for name := range c.query {
+		if !slices.Contains([]string{"mode", "ts", "pretty", "fsync"}, name) {
+			return fmt.Errorf("%w: leave the parameter %.40s out", errNoMeaning, name)
+		}
+	}
+	if c.header("Tus-Resumable") != "" {
+		return fmt.Errorf("%w: S3 has uploads in parts that can be resumed, at the gateway", errNoMeaning)
+	}
+	q := &request{Write: tree.Write{Path: c.path}}
+	if err := c.api.parse(q, c.call); err != nil {
+		return err
+	}
+	if c.dir && c.length() == 0 && c.header("Content-Disposition") == "" {
+		return c.makeDir()
+	}
+	if !c.dir {
+		if c.key == "" {
+			return store.ErrIsDirectory
+		}
+		if err := c.mayPut(c.key, q.Tags); err != nil {
+			return err
+		}
+	}
+	body, err := writeRoutes{c.api}.open(c.call)
+	if err != nil {
+		return err
+	}
+	defer body.close()
+	if c.dir {
+		writeRoutes{c.api}.putInto(c.call, q, c.path, body, c.putObject)
+		return nil
+	}
+	if err := c.putObject(q, body, body.finish); err != nil {
+		return err
+	}
+	writeRoutes{c.api}.answerWritten(c.call, q)
+	return nil
+}
+
+// putObject is the putter of a bucket.
+func (c *bucketCall) putObject(q *request, body *content, whole func([md5.Size]byte) error) error {
+	key := strings.TrimPrefix(string(q.Path), string(pathIn(c.in, "")))
+	if err := c.mayPut(key, q.Tags); err != nil {
+		return err
+	}
+	mode := fs.FileMode(0)
+	if q.HasMode {
+		mode = q.Mode
+	}
+	o := &objects.Object{Key: key, Owner: c.in.Owner}
+	buckets.Describe(o, body.mime, q.Tags, q.Mtime, mode)
+	o, err := c.buckets.Put(c.ctx, c.in.Name, o, body.r, body.size, objects.PutOptions{
+		Check: objectCheck(c.method, writeConditions(c.call)),
+		Seal: func(o *objects.Object) error {
+			var sum [md5.Size]byte
+			_, _ = hex.Decode(sum[:], []byte(o.ETag)) // it is the content's
+			return whole(sum)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	q.kept, q.written = entryOf(o), entryWritten{name: tree.BaseName(q.Path), size: o.Size}
+	return nil
+}
+
+// mayPut checks the rights to write an object. Tags take one of their own.
+func (c *bucketCall) mayPut(key string, kept map[string]string) error {
+	err := c.who.may(c.in, opPut, key)
+	if tags := buckets.ObjectTags(kept); err == nil && len(tags) > 0 {
+		if err = c.who.may(c.in, opTag, key); err == nil {
+			err = checkObjectTags(tags)
+		}
+	}
+	return err
+}
+
+// checkObjectTags refuses what S3 does not take.
+func checkObjectTags(tags map[string]string) error {
+	if len(tags) > 10 {
+		return fmt.Errorf("%w: an S3 object has at most 10 tags", tree.ErrParameter)
+	}
+	for name, value := range tags {
+		if utf8.RuneCountInString(name) > 128 || utf8.RuneCountInString(value) > 256 || !utf8.ValidString(value) {
+			return fmt.Errorf("%w: a tag of an S3 object has at most 128 letters, and 256 in its value", tree.ErrParameter)
+		}
+	}
+	return nil
+}
+
+// makeDir makes a directory, if there is no key in it yet: an empty object whose key ends in a slash, as other tools do.
+func (c *bucketCall) makeDir() error {
+	key := c.prefix()
+	if err := c.who.may(c.in, opPut, key); err != nil {
+		return err
+	}
+	there, err := c.isDir(key)
+	if err == nil && !there {
+		o := &objects.Object{Key: key, Headers: map[string]string{"Content-Type": "application/x-directory"}}
+		_, err = c.buckets.Put(c.ctx, c.in.Name, o, http.NoBody, 0, objects.PutOptions{})
+	}
+	if err != nil {
+		return err
+	}
+	answerJSON(c.call, http.StatusCreated, entryWritten{name: tree.BaseName(c.path)}.json())
+	return nil
+}
+
+// delete deletes an object. A directory has to be empty, unless it is deleted with all that is in it.
+func (c *bucketCall) delete() error {
+	if err := serves(unserved.FilerDelete, c.query); err != nil {
+		return err
+	}
+	recursive := isTrue(c.query.Get("recursive"))
+	if c.key != "" && !c.dir {
+		if err := c.who.may(c.in, opDelete, c.key); err != nil {
+			return err
+		}
+		old, err := c.buckets.Delete(c.ctx, c.in.Name, c.key, objectCheck(c.method, writeConditions(c.call)))
+		if err != nil {
+			return err
+		}
+		// A directory beside the object stays. So does one that the client may not delete, and must not learn of.
+		if old != nil || c.who.may(c.in, opDelete, c.prefix()) != nil {
+			c.api.answerRemoved(c.call)
+			return nil
+		}
+	}
+	if err := c.deleteDir(recursive); err != nil {
+		return err
+	}
+	c.api.answerRemoved(c.call)
+	return nil
+}
+
+func (c *bucketCall) deleteDir(recursive bool) error {
+	ctx, prefix := c.ctx, c.prefix()
+	op := opDelete
+	if c.key == "" {
+		op = opDeleteBucket
+	}
+	if err := c.who.may(c.in, op, prefix); err != nil { // first, or the response would say whether the directory is empty
+		return err
+	}
+	may := func(key string) error {
+		if !recursive && key != prefix { // but for the object that makes an empty directory
+			return store.ErrNotEmpty
+		}
+		return c.who.may(c.in, opDelete, key)
+	}
+	if err := c.buckets.DeleteAll(ctx, c.in.Name, prefix, may); err != nil || c.key != "" {
+		return err
+	}
+	return c.buckets.RemoveBucket(ctx, c.in.Name)
+}
+
+// tag adds tags to an object.
+func (c *bucketCall) tag() error {
+	tags, err := tagsOf(c.call)
+	if err == nil && len(tags) == 0 {
+		err = fmt.Errorf("%w: give tags as header fields, %sName: value", tree.ErrParameter, tree.TagPrefix)
+	}
+	if err != nil {
+		return err
+	}
+	return c.changeTags(opTag, func(now map[string]string) map[string]string { return tree.Merge(now, buckets.ObjectTags(tags)) })
+}
+
+// untag removes tags of an object: those that are named, or all.
+func (c *bucketCall) untag() error {
+	return c.changeTags(opUntag, func(now map[string]string) map[string]string {
+		left := make(map[string]string)
+		for name, value := range now {
+			if !isNamed(c.query.Get("tagging"), tree.TagPrefix+name) {
+				left[name] = value
+			}
+		}
+		return left
+	})
+}
+
+func (c *bucketCall) changeTags(op string, change func(map[string]string) map[string]string) error {
+	if c.key == "" || c.dir {
+		return fmt.Errorf("%w: only objects have tags here, no directories", errNoMeaning)
+	}
+	if err := c.who.may(c.in, op, c.key); err != nil {
+		return err
+	}
+	_, err := c.buckets.Change(c.ctx, c.in.Name, c.key, func(o *objects.Object) error {
+		if check := objectCheck(c.method, writeConditions(c.call)); check != nil {
+			if err := check(o); err != nil {
+				return err
+			}
+		}
+		o.Tags = change(o.Tags)
+		return checkObjectTags(o.Tags)
+	})
+	if err == nil {
+		answerJSON(c.call, http.StatusAccepted, []byte(`{"error":""}`))
+	}
+	return err
+}

@@ -1,0 +1,46 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"weed/client"
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+)
+
+// copyTo answers POST /new?cp.from=/old: it makes a file with the same content and attributes, on chunks of its own.
+func (a writeRoutes) copyTo(r *call, path store.Path, dir bool, text string) {
+	from, to, err := fromTo(text, path, dir)
+	if err == nil {
+		err = a.copyOnce(r, from, to)
+		if errors.Is(err, client.ErrNotFound) { // it was replaced, and its chunks are gone: there is another one now
+			err = a.copyOnce(r, from, to)
+		}
+		if errors.Is(err, client.ErrNotFound) {
+			err = fmt.Errorf("%w: %s: %w", chunks.ErrMismatch, from, err)
+		}
+	}
+	if err != nil {
+		a.fail(r, err)
+		return
+	}
+	r.status(http.StatusNoContent)
+}
+
+func (a writeRoutes) copyOnce(r *call, from, to store.Path) error {
+	q := &request{Write: tree.Write{Path: to, Started: a.Now()}}
+	if err := a.parse(q, r); err != nil {
+		return err
+	}
+	if q.Kind != tree.Replaces {
+		return fmt.Errorf("%w: a copy is of a whole file, without op and offset", tree.ErrParameter)
+	}
+	if in, _, err := a.Buckets.BucketAt(r.ctx, from); in != nil || err != nil {
+		return errors.Join(err, fmt.Errorf("%w cp.from: S3 objects are copied at the S3 gateway", tree.ErrParameter))
+	}
+	a.Rules.Place(&q.Write, nil)
+	return a.Files.Copy(r.ctx, from, &q.Write)
+}

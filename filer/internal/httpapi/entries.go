@@ -1,0 +1,90 @@
+package httpapi
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"time"
+
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/httpx"
+)
+
+// dumpCheckTime is how long a save waits for the check of the store.
+const dumpCheckTime = 5 * time.Minute
+
+// serveEntries answers /.weed/entries: all entries below a path as lines of JSON, or takes such lines in.
+func (a adminRoutes) serveEntries(r *call) {
+	if r.method == http.MethodPost {
+		done, err := a.Dumper.Load(r.ctx, r.body(), func() error { return a.rights.wantsAdmin(r, &objects.Bucket{Name: "*"}) })
+		if err != nil {
+			a.fail(r, err)
+		} else {
+			httpx.JSON(r.http, http.StatusOK, &done)
+		}
+		return
+	}
+	text := r.query.Get("path")
+	if text == "" {
+		text = "/"
+	}
+	path, _, err := tree.ParsePath(text)
+	if err == nil {
+		err = a.dump(r, path)
+	}
+	if err != nil {
+		a.fail(r, err)
+	}
+}
+
+// dump sends the entry of a file, or all that is below a directory: each directory before what it holds, names in
+// byte order. After the tree come the S3 buckets that are below the directory, with all that they hold.
+func (a adminRoutes) dump(r *call, path store.Path) error {
+	in, key, err := a.Buckets.BucketAt(r.ctx, path)
+	withBuckets, only := in != nil || path == "/" || path == buckets.BucketsDir, ""
+	if err == nil && withBuckets {
+		if err = a.rights.wantsAdmin(r, in); err == nil && in == nil {
+			err = a.Buckets.NoneConverts(r.ctx) // its files would be told twice
+		}
+	}
+	e := &tree.Entry{Mode: fs.ModeDir}
+	if in == nil && err == nil {
+		e, _, err = a.Files.Find(r.ctx, path)
+	} else if in != nil {
+		only = in.Name
+	}
+	if err == nil && key != "" {
+		err = fmt.Errorf("%w: the entries of a bucket are told together: ask for %s/%s", errNoMeaning, buckets.BucketsDir, only)
+	}
+	if err != nil {
+		return err
+	}
+	r.set("Content-Type", mimeLines)
+	if r.method == http.MethodHead {
+		return nil
+	}
+	if e.IsDir() {
+		// Clients wait only so long for an answer. A store that is too large for that is still checked page by page, by the walk.
+		ctx, cancel := context.WithTimeout(r.ctx, dumpCheckTime)
+		defer cancel()
+		if err := a.Files.CheckStore(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	}
+	return a.produce(r, path, func(out *bufio.Writer) error {
+		var err error
+		if in == nil {
+			err = a.Dumper.SaveTree(r.ctx, out, path, e)
+		}
+		if withBuckets && err == nil {
+			err = a.Dumper.SaveBuckets(r.ctx, only, out)
+		}
+		return err
+	})
+}

@@ -1,0 +1,181 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"syscall"
+
+	"weed/client"
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/buffers"
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/fsck"
+	"weed/filer/internal/rules"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/auth"
+	"weed/internal/blob"
+	"weed/internal/httprange"
+	"weed/internal/httpx"
+	"weed/internal/imaging"
+	"weed/internal/outage"
+	"weed/internal/unserved"
+	"weed/internal/upload"
+	"weed/internal/wire"
+)
+
+var (
+	errDigest    = errors.New("Content-MD5 does not match the content: send it again")
+	errCoding    = errors.New("Content-Encoding is not known: send the content plain or with gzip")
+	errNoName    = errors.New("the path ends in a slash and the body names no file: name it in the path or the form")
+	errManyFiles = errors.New("the form has several files: post it to a directory, whose path ends in a slash")
+	errListing   = errors.New("directories are not listed here")
+	errNoMaster  = errors.New("this is a filer, not a master: name the masters instead")
+)
+
+const diskFull = "the disk with the filer's directory tree (-dir) is full: delete files or free space there, and writes resume by themselves"
+
+// ErrorTable maps errors to answers; the first row that fits counts.
+var ErrorTable = httpx.ErrorTable{
+	{Kind: tree.ErrPrecondition, Status: http.StatusPreconditionFailed},
+	{Kind: chunks.ErrSource, Status: http.StatusBadRequest, Text: chunks.ErrSource.Error()},
+	{Kind: tree.ErrPath, Status: http.StatusBadRequest},
+	{Kind: tree.ErrReserved, Status: http.StatusBadRequest},
+	{Kind: tree.ErrParameter, Status: http.StatusBadRequest},
+	{Kind: unserved.ErrParameter, Status: http.StatusBadRequest},
+	{Kind: rules.ErrNoEffect, Status: http.StatusBadRequest},
+	{Kind: errDigest, Status: http.StatusBadRequest},
+	{Kind: tree.ErrBody, Status: http.StatusBadRequest},
+	{Kind: errNoName, Status: http.StatusBadRequest},
+	{Kind: errManyFiles, Status: http.StatusBadRequest},
+	{Kind: errTusVersion, Status: http.StatusPreconditionFailed},
+	{Kind: errTusType, Status: http.StatusUnsupportedMediaType},
+	{Kind: errTusOffset, Status: http.StatusConflict},
+	{Kind: errTusLength, Status: http.StatusRequestEntityTooLarge},
+	{Kind: errTusMissing, Status: http.StatusNotFound},
+	{Kind: errChecksum, Status: statusChecksumMismatch},
+	{Kind: tree.ErrExists, Status: http.StatusConflict},
+	{Kind: tree.ErrRoot, Status: http.StatusConflict},
+	{Kind: rules.ErrChanged, Status: http.StatusConflict},
+	{Kind: tree.ErrLifetime, Status: http.StatusConflict},
+	{Kind: fsck.ErrRunning, Status: http.StatusConflict},
+	{Kind: errNoMaster, Status: http.StatusConflict}, // by which volume servers know that they are refused
+	{Kind: errKeyNeeded, Status: http.StatusUnauthorized},
+	{Kind: auth.ErrLogin, Status: http.StatusUnauthorized},
+	{Kind: errAdminNeeded, Status: http.StatusUnauthorized},
+	{Kind: errLoginNeeded, Status: http.StatusUnauthorized},
+	{Kind: errDenied, Status: http.StatusForbidden},
+	{Kind: errForeign, Status: http.StatusForbidden},
+	{Kind: errNoKeys, Status: http.StatusForbidden},
+	{Kind: errMove, Status: http.StatusConflict},
+	{Kind: errHasBuckets, Status: http.StatusConflict},
+	{Kind: errNoMeaning, Status: http.StatusBadRequest},
+	{Kind: objects.ErrKey, Status: http.StatusBadRequest},
+	{Kind: objects.ErrTooLarge, Status: http.StatusRequestEntityTooLarge},
+	{Kind: objects.ErrNoKey, Status: http.StatusNotFound, Text: "not found"},
+	{Kind: objects.ErrNoBucket, Status: http.StatusNotFound, Text: "the bucket does not exist any more"},
+	{Kind: objects.ErrConverting, Status: http.StatusServiceUnavailable, Text: "the directory is becoming an S3 bucket: try again when s3.bucket.convert is done", RetryAfterSeconds: 5},
+	{Kind: buckets.ErrNoDirectory, Status: http.StatusNotFound},
+	{Kind: buckets.ErrBucketName, Status: http.StatusBadRequest},
+	{Kind: buckets.ErrIsBucket, Status: http.StatusConflict},
+	{Kind: store.ErrInBucket, Status: http.StatusConflict, Text: "an S3 bucket is at this path: try again, with a key of S3 clients"},
+	{Kind: objects.ErrBucketNotEmpty, Status: http.StatusConflict, Text: "the bucket is not empty: empty it, or add ?recursive=true"},
+	{Kind: objects.ErrGone, Status: http.StatusInternalServerError, Text: "a part of the object is missing: the server's log names it", Logged: true},
+	{Kind: imaging.ErrRequest, Status: http.StatusBadRequest},
+	{Kind: imaging.ErrLarge, Status: http.StatusUnprocessableEntity},
+	{Kind: imaging.ErrSlow, Status: http.StatusUnprocessableEntity},
+	{Kind: imaging.ErrBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: errCoding, Status: http.StatusUnsupportedMediaType},
+	{Kind: errListing, Status: http.StatusForbidden},
+	{Kind: tree.ErrTooManyParts, Status: http.StatusRequestEntityTooLarge},
+	{Kind: buffers.ErrBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: tree.ErrNothing, Status: http.StatusNotFound},
+	{Kind: blob.ErrMalformed, Status: http.StatusBadRequest},
+	{Kind: upload.ErrMalformed, Status: http.StatusBadRequest},
+	{Kind: upload.ErrTruncated, Status: http.StatusBadRequest},
+	{Kind: upload.ErrNoPart, Status: http.StatusBadRequest},
+	{Kind: httprange.ErrUnsatisfiable, Status: http.StatusRequestedRangeNotSatisfiable},
+	{Kind: chunks.ErrMismatch, Status: http.StatusInternalServerError, Text: "a part of the file is missing or damaged: the server's log names it", Logged: true},
+	{Kind: tree.ErrDamaged, Status: http.StatusInternalServerError, Text: "the entry is damaged: the server's log says more", Logged: true},
+	{Kind: store.ErrNotFound, Status: http.StatusNotFound, Text: "not found"},
+	{Kind: store.ErrNoParent, Status: http.StatusNotFound, Text: "a directory above does not exist any more: try again"},
+	{Kind: store.ErrNotDirectory, Status: http.StatusConflict, Text: "something on the way to this path is a file, which can hold nothing"},
+	{Kind: store.ErrIsDirectory, Status: http.StatusConflict, Text: "a directory and a file can't take each other's place"},
+	{Kind: store.ErrNotEmpty, Status: http.StatusConflict, Text: "the directory is not empty: empty it, or add ?recursive=true"},
+	{Kind: store.ErrConflict, Status: http.StatusConflict, Text: "others change this path all the time: try again"},
+	{Kind: store.ErrIntoItself, Status: http.StatusConflict},
+	{Kind: store.ErrClaimLost, Status: http.StatusServiceUnavailable, Text: "the upload took too long: try again", RetryAfterSeconds: 1},
+	{Kind: store.ErrDamaged, Status: http.StatusInternalServerError, Text: store.DamageAdvice, Logged: true},
+	{Kind: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Text: diskFull},
+	{Kind: syscall.EDQUOT, Status: http.StatusInsufficientStorage, Text: diskFull},
+	{Kind: store.ErrFull, Status: http.StatusInsufficientStorage, Text: "the memory of the filer's store is full: delete something, or give Redis more (maxmemory)"},
+	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not answer: try again", RetryAfterSeconds: 2},
+	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer ends: try again", RetryAfterSeconds: 2},
+	{Kind: client.ErrNoFreeVolumes, Status: http.StatusInsufficientStorage, Text: "no volume takes the file: volume servers are down, or their disks or slots are full (weed shell -c volume.list says more)"},
+	{Kind: client.ErrNoSpace, Status: http.StatusInsufficientStorage, Text: "the disks of the volume servers are full"},
+	{Kind: client.ErrTooLarge, Status: http.StatusRequestEntityTooLarge, Text: "the volume servers take no chunk of this size: choose a smaller maxMB"},
+	{Kind: client.ErrInvalid, Status: http.StatusBadRequest, Text: "the masters do not know such a collection, replication, ttl or dataCenter"},
+	{Kind: client.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the masters or volume servers that this needs do not answer: try again", RetryAfterSeconds: 2},
+	{Kind: context.Canceled, Status: http.StatusServiceUnavailable, Text: "the request was cut off", RetryAfterSeconds: 1},
+	{Kind: context.DeadlineExceeded, Status: http.StatusServiceUnavailable, Text: "this took too long: try again", RetryAfterSeconds: 2},
+}
+
+var (
+	requestFailed = outage.Kind{Began: "request failed", Level: slog.LevelError}
+	storeFull     = outage.Kind{Began: "the store is full: writes are refused", Level: slog.LevelError}
+)
+
+// failure tells apart those that deserve a line each: whoever reads a damaged file reads it again.
+type failure struct {
+	method, path string
+	row          *httpx.ErrorRow
+}
+
+// fail answers a request that failed with err by the row that fits.
+func (a *Server) fail(r *call, err error) {
+	if errors.Is(err, errAsked) {
+		r.wanted = true
+		r.http.Response.Reset()
+		r.http.Response.Header.SetNoDefaultContentType(true)
+		return
+	}
+	row := ErrorTable.Find(err)
+	if row.Logged {
+		a.Troubles.Note(&requestFailed, failure{r.method, r.path, row}, err, "method", r.method, "path", r.path)
+	} else if errors.Is(err, store.ErrFull) {
+		a.Troubles.Note(&storeFull, nil, err)
+	} else if errors.Is(err, store.ErrUnavailable) {
+		a.Storeless.Note(err, "method", r.method, "path", r.path)
+	} else if row.Status >= 500 {
+		a.Log.Debug("request failed", "method", r.method, "path", r.path, "error", err)
+	}
+	if row.Status == http.StatusUnauthorized {
+		r.set("WWW-Authenticate", httpx.Challenge)
+	}
+	row.Answer(r.http, err)
+	var partly *partlyStored
+	switch {
+	case errors.As(err, &partly):
+		answerJSON(r, row.Status, partly.json(ErrorTable.Explain(err).Text))
+	case row.Status == http.StatusNotFound && isRead(r.method) && a.likeSeaweed(r):
+		r.http.Response.ResetBody()
+		r.http.Response.Header.SetContentType("")
+	}
+}
+
+// likeSeaweed reports whether the answer is to be that of SeaweedFS where it differs.
+func (a *Server) likeSeaweed(r *call) bool {
+	return a.cfg.SeaweedAnswers && r.header("User-Agent") != wire.UserAgent
+}
+
+// answerRemoved answers a DELETE that has left nothing.
+func (a *Server) answerRemoved(r *call) {
+	if a.likeSeaweed(r) {
+		r.status(http.StatusNoContent)
+		return
+	}
+	answerJSON(r, http.StatusAccepted, []byte(`{"error":""}`))
+}

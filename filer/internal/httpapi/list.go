@@ -1,0 +1,190 @@
+package httpapi
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	pathpkg "path"
+	"strconv"
+	"strings"
+
+	"weed/filer/internal/buffers"
+	"weed/filer/internal/dump"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/httpx"
+	"weed/internal/outage"
+)
+
+const (
+	defaultListLimit = 100
+
+	// ListedAtOnce is how many entries all listings that go on may be asked for.
+	ListedAtOnce = 1_000_000
+
+	// noLimit stands for all entries.
+	noLimit = math.MaxInt / 2
+)
+
+// listing is a page of a directory that is asked for.
+type listing struct {
+	tree.PageQuery
+	seaweed bool // Path is as SeaweedFS writes it
+	fids    bool // are shown
+	walk    walker
+	prefix  string // of links: what a proxy removes from paths
+}
+
+// walker calls visit for up to limit entries of a directory that are there. last is what the next page comes after.
+type walker func(ctx context.Context, l tree.PageQuery, visit func(name string, e *tree.Entry) error) (last string, more bool, err error)
+
+// treeFor returns the walker of a directory of the tree that shows only what the client may see.
+func (a readRoutes) treeFor(r *call, dir store.Path) walker {
+	if a.rights.showsFields(r, dir) {
+		return a.Files.List
+	}
+	return func(ctx context.Context, l tree.PageQuery, visit func(name string, e *tree.Entry) error) (string, bool, error) {
+		return a.Files.List(ctx, l, func(name string, e *tree.Entry) error { return visit(name, e.WithoutFields()) })
+	}
+}
+
+// list answers GET of a directory: a page for browsers, else JSON.
+func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
+	query := r.query
+	if a.cfg.DisableDirListing {
+		return errListing
+	}
+	l := listing{PageQuery: tree.PageQuery{Dir: dir, Limit: min(defaultListLimit, a.cfg.DirListLimit), After: query.Get("lastFileName"), Pattern: query.Get("namePattern")},
+		walk: walk, seaweed: a.likeSeaweed(r), fids: a.rights.showsFIDs(r)}
+	asPage := wantsPage(r)
+	if asPage {
+		l.prefix = httpx.ClientOf(r.http).Prefix
+		l.Limit = noLimit // programs that follow links take what they see for all
+	}
+	if text := query.Get("limit"); text != "" {
+		n, err := strconv.ParseUint(text, 10, 31)
+		if err != nil || n == 0 {
+			return fmt.Errorf("%w limit %.40q: give a number from 1 on", tree.ErrParameter, text)
+		}
+		l.Limit = int(min(n, uint64(a.cfg.DirListLimit)))
+	}
+	if _, err := pathpkg.Match(l.Pattern, ""); err != nil {
+		return fmt.Errorf("%w namePattern %.100q: * stands for any letters, ? for one, [a-z] for one of these, and what follows a \\ "+
+			"for itself", tree.ErrParameter, l.Pattern)
+	}
+	held := l.Limit
+	if asPage {
+		held = min(held, tree.MaxBatch)
+	}
+	leave, err := a.enterListing(r.ctx, held)
+	if err != nil {
+		return err
+	}
+	write := l.writePage
+	if !asPage {
+		write = l.writeJSON
+		if httpx.Pretty(r.http) {
+			write = func(ctx context.Context, out *bufio.Writer) error { return writeListing(ctx, &indenter{out: out}, l) }
+		}
+		r.set("Content-Type", mimeJSON)
+	} else {
+		r.set("Content-Type", "text/html; charset=utf-8")
+		r.set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
+	}
+	r.http.Response.Header.Add("Vary", "Accept")
+	return a.produce(r, dir, func(out *bufio.Writer) error {
+		defer leave()
+		return write(r.ctx, out)
+	})
+}
+
+// produce answers with what write writes, while it is written. On an error nothing is answered yet.
+func (a *Server) produce(r *call, path store.Path, write func(*bufio.Writer) error) error {
+	return httpx.Produce(r.http, write, func(err error) { a.Troubles.Note(&answerBroken, path, err, "path", string(path)) })
+}
+
+// enterListing waits for its turn among the listings that go on: each keeps something of its entries until the client
+// has taken it.
+func (a readRoutes) enterListing(ctx context.Context, entries int) (leave func(), err error) {
+	limited, cancel := context.WithTimeout(ctx, buffers.BufferWait)
+	defer cancel()
+	if a.Listings.Acquire(limited, int64(entries)) != nil {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return nil, buffers.ErrBusy
+	}
+	return func() { a.Listings.Release(int64(entries)) }, nil
+}
+
+func (l listing) writeJSON(ctx context.Context, out *bufio.Writer) error {
+	return writeListing(ctx, out, l)
+}
+
+// writeListing writes a page as JSON. What does not depend on the size of entries is gathered meanwhile.
+func writeListing(ctx context.Context, out interface{ Write([]byte) (int, error) }, l listing) error {
+	slashed := string(l.Dir)
+	if slashed != "/" {
+		slashed += "/"
+	}
+	shown := slashed
+	if l.seaweed {
+		shown = strings.TrimSuffix(slashed, "/")
+	}
+	b := append(make([]byte, 0, 1024), `{"Path":`...)
+	b = httpx.AppendString(b, shown)
+	b = append(b, `,"Entries":[`...)
+	var files, dirs []byte
+	count := 0
+	last, more, err := l.walk(ctx, l.PageQuery, func(name string, e *tree.Entry) error {
+		if count++; count > 1 {
+			b = append(b, ',')
+		}
+		if !l.fids {
+			e = e.WithoutFIDs()
+		}
+		b = dump.AppendEntry(b, tree.Join(l.Dir, name), e)
+		if e.IsDir() {
+			dirs = append(httpx.AppendString(dirs, name), ',')
+		} else {
+			files = append(files, `{"name":`...)
+			files = httpx.AppendString(files, name)
+			files = append(files, `,"fid":"`...)
+			if len(e.Chunks) > 0 && !e.Chunks[0].IsGap() {
+				files = e.Chunks[0].FID.AppendText(files)
+			}
+			files = append(files, `"},`...)
+		}
+		_, err := out.Write(b)
+		b = b[:0]
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if count == 0 && l.seaweed {
+		b = append(b[:len(b)-1], "null"...) // in place of the bracket
+	} else {
+		b = append(b, ']')
+	}
+	b = append(b, `,"Limit":`...)
+	b = strconv.AppendInt(b, int64(l.Limit), 10)
+	b = append(b, `,"LastFileName":`...)
+	b = httpx.AppendString(b, last)
+	b = append(b, `,"ShouldDisplayLoadMore":`...)
+	b = strconv.AppendBool(b, more)
+	b = append(b, `,"Directory":`...)
+	b = httpx.AppendString(b, slashed)
+	b = append(b, `,"Files":[`...)
+	b = append(b, trimComma(files)...)
+	b = append(b, `],"Subdirectories":[`...)
+	b = append(b, trimComma(dirs)...)
+	_, err = out.Write(append(b, "]}"...))
+	return err
+}
+
+func trimComma(list []byte) []byte { return list[:max(len(list)-1, 0)] }
+
+var answerBroken = outage.Kind{Began: "an answer was broken off", Level: slog.LevelError}

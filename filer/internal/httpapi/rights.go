@@ -1,0 +1,134 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/auth"
+	"weed/internal/httpx"
+)
+
+// rights decides what the client of a request may do.
+type rights struct {
+	guard   *httpx.Guard
+	keys    Keys
+	buckets *buckets.Service
+}
+
+// AdmitAdmin returns true for an administrator, and answers everybody else.
+func (a *Server) AdmitAdmin(ctx *fasthttp.RequestCtx) bool {
+	g := a.cfg.Guard
+	c := g.Caller(ctx)
+	if c.Proof == httpx.BySecret || c.Proof == httpx.ByKey && c.May(auth.Administer, "") {
+		return g.Permit(ctx) // the gateway does not check the -whiteList
+	}
+	err := c.Err
+	if err == nil {
+		err = errAdminNeeded
+	}
+	a.fail(newCall(a.Life, ctx), err)
+	return false
+}
+
+// In a cluster with a secret each path needs a right. Rights in buckets are S3's: see bucket_keys.go.
+
+var errLoginNeeded = errors.New("this filer needs the key of a user (curl -u ACCESS_KEY:SECRET_KEY): user.set and user.key of weed shell make one")
+
+// access is asked before a request is routed. It takes the token of a program that was written for SeaweedFS.
+func (g rights) access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
+	token := httpx.Token(ctx)
+	if token == "" || strings.Contains(token, ":") || ctx.IsOptions() { // with a colon it is a key
+		return httpx.AccessOpen, nil
+	}
+	user, err := g.guard.Secret().FilerUser(token, string(ctx.Method()))
+	if err != nil {
+		httpx.SetCaller(ctx, g.guard.WrongLogin(ctx))
+		return httpx.AccessOpen, err
+	}
+	httpx.SetCaller(ctx, httpx.Caller{Proof: httpx.ByToken, Name: user.Who(), User: user})
+	return httpx.AccessOpen, nil
+}
+
+// may returns nil if the client has a right at a path, and so below it.
+func (g rights) may(r *call, right auth.Right, path store.Path) error {
+	guard := g.guard
+	if !guard.Closed() {
+		return nil
+	}
+	switch c := guard.Caller(r.http); {
+	case c.Err != nil:
+		return c.Err
+	case c.May(right, string(path)), guard.Users != nil && guard.Users.User("").May(right, string(path)): // a login takes no right away
+		return nil
+	case c.Proof == httpx.NoProof:
+		return errLoginNeeded
+	}
+	return fmt.Errorf("%w: it needs the action %v:%s", errDenied, right, path)
+}
+
+// permit checks the rights of a request about the tree, before the tree is looked at or a body is read.
+func (g rights) permit(r *call, path store.Path) error {
+	if !g.guard.Closed() || r.method == http.MethodOptions {
+		return nil
+	}
+	if isRead(r.method) { // which of the two it takes is known when the path is found: see mayShow
+		if g.may(r, auth.List, path) == nil {
+			return nil
+		}
+		return g.may(r, auth.Read, path)
+	}
+	if r.query.Has("tagging") && r.method != http.MethodPost && g.may(r, auth.Tag, path) == nil {
+		return nil
+	}
+	for _, source := range [...]struct {
+		param string
+		right auth.Right
+	}{{"cp.from", auth.Read}, {"mv.from", auth.Read}, {"mv.from", auth.Write}} {
+		if !r.query.Has(source.param) {
+			continue
+		}
+		from, _, err := tree.ParsePath(tree.CleanPath(r.query.Get(source.param)))
+		if err == nil {
+			err = g.may(r, source.right, from)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return g.may(r, auth.Write, path)
+}
+
+// mayShow checks the right to what a read has found, perhaps at the end of a link.
+func (g rights) mayShow(r *call, path store.Path, e *tree.Entry, metadata bool) error {
+	if path == r.granted || metadata && g.may(r, auth.List, path) == nil { // a listing says as much: see showsFields
+		return nil
+	}
+	if e.IsDir() && !metadata {
+		return g.may(r, auth.List, path)
+	}
+	return g.may(r, auth.Read, path)
+}
+
+// showsFields reports whether the client may see the tags of what is at a path, and below it. List alone shows only names, sizes and times.
+func (g rights) showsFields(r *call, path store.Path) bool {
+	return path == r.granted || g.may(r, auth.Read, path) == nil || g.may(r, auth.Tag, path) == nil
+}
+
+// showsFIDs reports whether the client may see the fids of chunks. Those of files that were written one after the other differ only
+// by a count, so one fid leads to the files of other users.
+func (g rights) showsFIDs(r *call) bool { return g.guard.Has(r.http, auth.ReadBlobs) }
+
+// sandbox keeps scripts in a file from asking for other files: a browser would add the password.
+func (r *call) sandbox() {
+	r.set("Content-Security-Policy", "sandbox")
+	r.set("X-Content-Type-Options", "nosniff")
+}
+
+var errAdminNeeded = errors.New("on the port of an S3 gateway the filer needs the secret of the cluster (-secretFile), or the key of a user with the action Admin")

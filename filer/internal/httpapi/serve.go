@@ -1,0 +1,175 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/auth"
+	"weed/internal/httpx"
+	"weed/internal/unserved"
+	"weed/internal/wire"
+)
+
+// maxHeadBytes bounds a request's head; the longest path takes most of it.
+const maxHeadBytes = 256 << 10
+
+// Serve runs the HTTP server until ctx ends and running requests have been answered, or DrainTimeout is over.
+func (a *Server) Serve(ctx context.Context, ln net.Listener) error {
+	return httpx.New(httpx.Config{
+		Name: "filer", Handler: a.Handle, Expect: a.Expect, IdleTimeout: a.cfg.IdleTimeout, DrainTimeout: a.cfg.DrainTimeout,
+		MaxConns: a.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: a.cfg.Guard, NamesAreFree: true, Access: a.rights.access, Logger: a.Log,
+		Registry: a.cfg.Registry, Unhandled: func(ctx *fasthttp.RequestCtx) { a.metrics.count(string(ctx.Method()), ctx.Response.StatusCode()) },
+	}).Serve(ctx, ln)
+}
+
+// Handle answers one request.
+func (a *Server) Handle(ctx *fasthttp.RequestCtx) {
+	r := newCall(a.Life, ctx)
+	a.route(r)
+	a.metrics.count(r.method, ctx.Response.StatusCode())
+}
+
+// Expect answers a request that is refused before its body is sent, and returns true for others.
+func (a *Server) Expect(ctx *fasthttp.RequestCtx) (wanted bool) {
+	r := newCall(a.Life, ctx)
+	r.asks = true
+	a.route(r)
+	if !r.wanted {
+		a.metrics.count(r.method, ctx.Response.StatusCode())
+	}
+	return r.wanted
+}
+
+func (a *Server) route(r *call) {
+	if r.malformed != nil && (r.path == "" || !isRead(r.method)) {
+		a.fail(r, r.malformed)
+		return
+	}
+	if page, ok := pages[r.path]; ok {
+		if (page.open || a.cfg.Guard.Demand(r.http, page.right)) && httpx.AllowOnly(r.http, page.methods...) {
+			page.serve(adminRoutes{a}, r)
+		}
+		return
+	}
+	if r.method == http.MethodOptions && r.path == "*" {
+		httpx.AllowOnly(r.http, treeMethods...)
+		return
+	}
+	if isForMaster(r) {
+		a.fail(r, errNoMaster)
+		return
+	}
+	if (tusRoutes{a}).serveTus(r) {
+		return
+	}
+	path, dir, err := tree.ParsePath(tree.CleanPath(r.path))
+	if err == nil && tree.IsReserved(path) {
+		if err = tree.ErrNothing; !isRead(r.method) {
+			err = tree.ErrReserved
+		}
+	}
+	if err != nil {
+		a.fail(r, err)
+		return
+	}
+	if a.serveBucket(r, path, dir) {
+		return
+	}
+	if err := a.rights.permit(r, path); err != nil {
+		a.fail(r, err)
+		return
+	}
+	switch r.method {
+	case http.MethodGet, http.MethodHead:
+		readRoutes{a}.get(r, path, dir)
+	case http.MethodPut, http.MethodPost:
+		writeRoutes{a}.write(r, path, dir)
+	case http.MethodDelete:
+		writeRoutes{a}.delete(r, path)
+	default:
+		httpx.AllowOnly(r.http, treeMethods...)
+	}
+}
+
+func isRead(method string) bool {
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+}
+
+// isForMaster reports whether a server or a tool takes this filer for a master. What it says would become a file, a secret
+// of an S3 client for one.
+func isForMaster(r *call) bool {
+	if r.method != http.MethodPost || r.header("Content-Type") != mimeJSON {
+		return false
+	}
+	switch r.path {
+	case wire.PathHeartbeat, wire.PathConfigure, wire.PathConfigureMany, wire.PathS3KeyPut, wire.PathS3KeyRemove:
+		return true
+	}
+	return false
+}
+
+var treeMethods = []string{http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete}
+
+// page is a handler under a fixed path.
+type page struct {
+	methods []string
+	serve   func(adminRoutes, *call)
+	open    bool       // to everybody, also in a cluster with a secret
+	right   auth.Right // that it takes otherwise
+}
+
+var (
+	readOnly  = []string{http.MethodGet, http.MethodHead}
+	readWrite = []string{http.MethodGet, http.MethodHead, http.MethodPost}
+	pages     = map[string]page{
+		"/healthz":          {methods: readOnly, open: true, serve: adminRoutes.serveHealth},
+		"/readyz":           {methods: readOnly, open: true, serve: adminRoutes.serveReady},
+		"/metrics":          {methods: readOnly, right: auth.Monitor, serve: func(a adminRoutes, r *call) { a.scrape(r.http) }},
+		"/.weed/status":     {methods: readOnly, right: auth.Monitor, serve: adminRoutes.serveStatus},
+		"/.weed/conf":       {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveConf},
+		"/.weed/entries":    {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveEntries},
+		"/.weed/verify":     {methods: []string{http.MethodPost}, right: auth.Administer, serve: adminRoutes.serveVerify},
+		"/.weed/convert":    {methods: []string{http.MethodPost}, right: auth.Administer, serve: adminRoutes.serveConvert},
+		"/.weed/console":    {methods: readOnly, open: true, serve: adminRoutes.serveConsole},
+		wire.PathKeys:       {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).listKeys)},
+		wire.PathObject:     {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).getByKey)},
+		wire.PathBucketSize: {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).count)},
+	}
+)
+
+// write tells the kinds of PUT and POST apart.
+func (a writeRoutes) write(r *call, path store.Path, dir bool) {
+	var err error
+	switch q := r.query; {
+	case q == nil:
+		a.put(r, path, dir)
+		return
+	case serves(unserved.FilerWrite, q) != nil:
+		err = serves(unserved.FilerWrite, q)
+	case q.Has("mv.from") && r.method == http.MethodPost:
+		a.move(r, path, dir, q.Get("mv.from"))
+		return
+	case q.Has("mv.from"):
+		err = fmt.Errorf("%w: mv.from goes with POST", tree.ErrParameter)
+	case q.Has("cp.from") && r.method == http.MethodPost:
+		a.copyTo(r, path, dir, q.Get("cp.from"))
+		return
+	case q.Has("cp.from"):
+		err = fmt.Errorf("%w: cp.from goes with POST", tree.ErrParameter)
+	case q.Has("tagging") && r.method == http.MethodPut:
+		a.tag(r, path)
+		return
+	case q.Has("tagging"):
+		err = fmt.Errorf("%w: tagging goes with PUT and DELETE", tree.ErrParameter)
+	default:
+		a.put(r, path, dir)
+		return
+	}
+	a.fail(r, err)
+}

@@ -1,0 +1,93 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"weed/client"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/httpx"
+)
+
+// serveHealth says that the process is up.
+func (a adminRoutes) serveHealth(r *call) {
+	answerJSON(r, http.StatusOK, []byte(`{}`))
+}
+
+// serveReady says whether the store and a master answer.
+func (a adminRoutes) serveReady(r *call) {
+	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
+	defer cancel()
+	text := ""
+	if err := a.Store.Ping(ctx); errors.Is(err, store.ErrDamaged) {
+		text = store.DamageAdvice
+	} else if err != nil {
+		text = "the filer's store does not answer, or refuses writes"
+	} else if err := FindLeader(ctx, a.Client); err != nil {
+		text = "no master answers, or none leads"
+	}
+	if text != "" {
+		r.set("Retry-After", "2")
+		httpx.Error(r.http, http.StatusServiceUnavailable, text)
+		return
+	}
+	answerJSON(r, http.StatusOK, []byte(`{}`))
+}
+
+// serveConsole is where the pages of directories link to.
+func (a adminRoutes) serveConsole(r *call) {
+	if a.cfg.Console == nil {
+		a.fail(r, tree.ErrNothing)
+		return
+	}
+	a.cfg.Console(r.http)
+}
+
+// status is the answer of /.weed/status.
+type status struct {
+	Version   string
+	Namespace string // id that every chunk carries
+	Drops     struct {
+		Deleted int64 // chunks, since the start
+		Failed  int64 // tries that failed, since the start
+		Waiting int64 // after the last pass
+	}
+	Sweep struct {
+		Running bool
+		Records int64 // of removed directories that are gone, since the start
+	}
+	Claims struct {
+		Open    int
+		Pending int // fids that are being uploaded to
+	}
+}
+
+func (a adminRoutes) serveStatus(r *call) {
+	var s status
+	s.Version = a.cfg.Version
+	m, err := a.Chunks.Marks(r.ctx)
+	if err != nil {
+		a.fail(r, err)
+		return
+	}
+	s.Namespace = m.Namespace
+	now := a.Chunks.Stats()
+	s.Drops.Deleted, s.Drops.Failed, s.Drops.Waiting = now.Deleted, now.Failed, now.Waiting
+	s.Sweep.Running, s.Sweep.Records = now.Sweeping, now.Swept
+	s.Claims.Open, s.Claims.Pending = now.Claims, now.Pending
+	httpx.JSON(r.http, http.StatusOK, &s)
+}
+
+var errNoLeader = errors.New("the masters have no leader")
+
+// FindLeader returns nil if a master answers that knows a leader: without one nothing can be stored.
+func FindLeader(ctx context.Context, masters *client.Client) error {
+	s, err := masters.ClusterStatus(ctx)
+	if err == nil && s.Leader == "" {
+		return errNoLeader
+	}
+	return err
+}

@@ -1,0 +1,313 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"crypto/sha1"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weed/filer/internal/chunks"
+	"weed/filer/internal/tree"
+	"weed/filer/store"
+	"weed/internal/blob"
+)
+
+// uploadsDir holds the uploads that can be resumed. Each is a file like others, out of sight, that grows and in the end is
+// renamed to its path: so it is there for all filers on the store, its chunks are never lost or leaked, and it expires.
+const uploadsDir store.Path = "/.weed/uploads"
+
+// What an open upload's entry says besides that of a file.
+const (
+	tusPath     = "Tus-Path"
+	tusLength   = "Tus-Length"
+	tusQuery    = "Tus-Query"
+	tusMetadata = "Tus-Metadata"
+	tusDone     = "Tus-Done" // it was completed, and is kept for clients that have not heard of it
+)
+
+// resumeTime is how long an upload waits for its next part.
+const resumeTime = 7 * 24 * time.Hour
+
+// uploadStepBytes are added to an upload at a time: what a crash may take away.
+const uploadStepBytes = 64 << 20
+
+// openUpload is an upload that can be resumed.
+type openUpload struct {
+	id      string
+	path    store.Path // of its entry
+	entry   *tree.Entry
+	version store.Version
+	length  int64 // that it will have
+	done    bool
+}
+
+// size returns the bytes that are there.
+func (u *openUpload) size() int64 {
+	if u.done {
+		return u.length
+	}
+	return u.entry.Size()
+}
+
+func (u *openUpload) expires() time.Time { return time.Unix(u.entry.Expires, 0) }
+
+// beginUpload opens an upload for what q asks for.
+func (a tusRoutes) beginUpload(ctx context.Context, q *request, query, mime, metadata string, length int64) (*openUpload, error) {
+	if length/q.ChunkBytes*tree.ChunkValueBytes > store.MaxValueBytes-128<<10 {
+		return nil, tree.ErrTooManyParts
+	}
+	a.Rules.Place(&q.Write, nil)
+	e := &tree.Entry{Mtime: q.Started, Crtime: q.Started, Mode: q.Mode, Mime: mime, TTL: q.TTL, Expires: uploadExpires(q.Started, q.Started, q.TTL),
+		Extended: tree.Merge(q.Tags, map[string]string{tusPath: string(q.Path), tusLength: strconv.FormatInt(length, 10), tusQuery: query, tusMetadata: metadata})}
+	if err := tree.CheckTags(e.Extended); err != nil {
+		return nil, err
+	}
+	u := &openUpload{id: chunks.NewID() + chunks.NewID(), entry: e, length: length}
+	var err error
+	if u.path, err = uploadPath(u.id); err == nil {
+		u.version, err = a.Files.PutRecord(ctx, u.path, 0, store.Record{Value: e.Encode()}, store.Effects{})
+	}
+	return u, err
+}
+
+// findUpload returns an upload that has not expired.
+func (a tusRoutes) findUpload(ctx context.Context, id string) (*openUpload, error) {
+	u := &openUpload{id: id}
+	var err error
+	if u.path, err = uploadPath(id); err != nil {
+		return nil, err
+	}
+	if u.entry, u.version, err = a.Files.Find(ctx, u.path); err != nil {
+		if tree.IsNotFound(err) {
+			err = errTusMissing
+		}
+		return nil, err
+	}
+	_, u.done = u.entry.Extended[tusDone]
+	u.length, err = strconv.ParseInt(u.entry.Extended[tusLength], 10, 64)
+	return u, err
+}
+
+// endUpload gives an upload up, or forgets one that was completed.
+func (a tusRoutes) endUpload(ctx context.Context, id string) error {
+	for tries := 0; ; tries++ {
+		u, err := a.findUpload(ctx, id)
+		if err != nil {
+			return err
+		}
+		err = a.Store.Remove(ctx, u.path, u.version, store.Effects{Drops: u.entry.FIDs()})
+		if err == nil {
+			a.Chunks.Collect()
+		}
+		if !tree.IsConflict(err) || tries == tree.MaxConflicts {
+			return err
+		}
+	}
+}
+
+// uploadRequest returns what the upload was begun with.
+func (a tusRoutes) uploadRequest(u *openUpload) (*request, error) {
+	q := &request{Write: tree.Write{Path: store.Path(u.entry.Extended[tusPath]), Started: u.entry.Crtime}}
+	if err := a.parseQuery(q, u.entry.Extended[tusQuery]); err != nil {
+		return nil, err
+	}
+	for name, value := range u.entry.Extended {
+		if tree.IsTag(name) || tree.IsKept(name) {
+			q.Tags = tree.Merge(q.Tags, map[string]string{name: value})
+		}
+	}
+	a.Rules.Place(&q.Write, nil)
+	q.TTL, q.Place.TTL = u.entry.TTL, u.entry.TTL.String() // whatever the rules say now: no part may be gone before the file
+	return q, nil
+}
+
+// uploadExpires returns when an upload is given up whose last part came at a time. It waits for the next one, but not for
+// longer than the file has to live: that counts from the beginning, as its first part does.
+func uploadExpires(part, begun time.Time, ttl blob.TTL) int64 {
+	until := part.Add(resumeTime)
+	if end := begun.Add(ttl.Duration()); !ttl.IsZero() && end.Before(until) {
+		until = end
+	}
+	return until.Unix()
+}
+
+// receive adds a request's body to an upload, as far as it comes: when the connection breaks, what has arrived stays.
+func (a tusRoutes) receive(r *call, u *openUpload) (*openUpload, error) {
+	q, err := a.uploadRequest(u)
+	if err != nil {
+		return nil, err
+	}
+	sum, want, err := checksumOf(r.header("Upload-Checksum"))
+	if err != nil {
+		return nil, err
+	}
+	body := io.LimitReader(r.body(), u.length-u.size())
+	for {
+		step := &uploadStep{r: body, left: uploadStepBytes, until: time.Now().Add(a.cfg.FillTime)}
+		if sum != nil { // nothing counts before all of it is checked
+			step.r, step.left, step.until = io.TeeReader(body, sum), math.MaxInt64, time.Time{}
+		}
+		in, err := a.Chunks.Write(r.ctx, step, -1, q.Place, q.ChunkBytes, blobMime(u.entry.Mime, q))
+		if err != nil {
+			return nil, err
+		}
+		if sum != nil && !bytes.Equal(sum.Sum(nil), want) {
+			in.Abort()
+			return nil, errors.Join(step.err, errChecksum)
+		}
+		if u, err = a.extendUpload(r.ctx, u, &in); err != nil {
+			return nil, err
+		}
+		if step.err != nil {
+			return nil, fmt.Errorf("%w: %w", chunks.ErrSource, step.err)
+		}
+		if step.ended {
+			return u, nil
+		}
+	}
+}
+
+// extendUpload adds chunks to an upload, if it still ends where they begin.
+func (a tusRoutes) extendUpload(ctx context.Context, u *openUpload, in *chunks.Pending) (*openUpload, error) {
+	if in.Size == 0 {
+		return u, nil
+	}
+	offset := u.size()
+	_, err := a.Files.Commit(ctx, in, tree.Change{
+		Path: u.path,
+		Check: func(_ *tree.Entry, err error) error {
+			if tree.IsNotFound(err) {
+				return errTusMissing
+			}
+			return err
+		},
+		Compose: func(old *tree.Entry) (*tree.Entry, store.Effects, error) {
+			if old.Size() != offset || old.Extended[tusDone] != "" {
+				return nil, store.Effects{}, errTusOffset
+			}
+			e := *old
+			e.Chunks, e.MD5 = slices.Concat(old.Chunks, in.Chunks), nil
+			if offset == 0 {
+				e.MD5 = in.MD5[:]
+				e.Mime += in.Mime
+			}
+			e.Expires = uploadExpires(a.Now(), e.Crtime, e.TTL)
+			return &e, store.Effects{}, tree.TooLarge(&e)
+		},
+	}, u.entry, u.version)
+	if err != nil {
+		return nil, err
+	}
+	return a.findUpload(ctx, u.id)
+}
+
+// notInBucket refuses paths where an S3 bucket is.
+func (a tusRoutes) notInBucket(ctx context.Context, path store.Path) error {
+	in, _, err := a.Buckets.BucketAt(ctx, path)
+	if err == nil && in != nil {
+		err = fmt.Errorf("%w: S3 has uploads in parts that can be resumed, at the gateway", errNoMeaning)
+	}
+	return err
+}
+
+// complete makes a file of an upload that is whole, in one change, in place of a file that is there.
+func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
+	q, err := a.uploadRequest(u)
+	if err != nil {
+		return err
+	}
+	if err := a.notInBucket(ctx, q.Path); err != nil { // the directory may have become one
+		return err
+	}
+	for tries := 0; ; tries++ {
+		old, target, err := a.Files.Find(ctx, q.Path)
+		if err = q.Condition.CheckTarget(old, err); err != nil && !tree.IsNotFound(err) {
+			return err
+		}
+		e, effects, err := q.Compose(a.Now(), u.entry.Mime, &chunks.Pending{Chunks: u.entry.Chunks}, old)
+		if err != nil {
+			return err
+		}
+		if e.MD5 = u.entry.MD5; u.length == 0 {
+			empty := md5.Sum(nil) //nolint:gosec // see the import
+			e.MD5 = empty[:]
+		}
+		err = a.Files.RenameTo(ctx, u.path, u.version, q.Path, target, e.Encode(), effects)
+		if err == nil {
+			a.Chunks.Collect()
+			break
+		}
+		if !tree.IsConflict(err) && !tree.IsNotFound(err) || tries == tree.MaxConflicts {
+			return err
+		}
+		now, err := a.findUpload(ctx, u.id) // another request may have completed it
+		if err != nil || now.done {
+			return err
+		}
+		u.entry, u.version = now.entry, now.version
+	}
+	// A client that did not get the answer asks what is there. If this can't be told, it uploads the file once more.
+	left := *u.entry
+	left.Chunks, left.MD5, left.Extended = nil, nil, tree.Merge(u.entry.Extended, map[string]string{tusDone: "true"})
+	_, _ = a.Files.PutRecord(ctx, u.path, 0, store.Record{Value: left.Encode()}, store.Effects{})
+	u.done = true
+	return nil
+}
+
+// uploadStep is as much of a body as is added to an upload at once. A body that breaks off ends it like others.
+type uploadStep struct {
+	r     io.Reader
+	left  int64
+	until time.Time // zero for no limit
+	ended bool      // so has the body
+	err   error     // that the body broke off with
+}
+
+func (s *uploadStep) Read(b []byte) (int, error) {
+	if s.ended || s.left == 0 || !s.until.IsZero() && time.Now().After(s.until) {
+		return 0, io.EOF
+	}
+	n, err := s.r.Read(b[:min(int64(len(b)), s.left)])
+	s.left -= int64(n)
+	if err != nil {
+		s.ended = true
+		if err != io.EOF {
+			s.err = err
+		}
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+// checksumOf reads an Upload-Checksum: an algorithm, and the sum in base64. Without one there is nothing to compare.
+func checksumOf(text string) (sum hash.Hash, want []byte, err error) {
+	if text == "" {
+		return nil, nil, nil
+	}
+	name, coded, _ := strings.Cut(text, " ")
+	switch name {
+	case "md5":
+		sum = md5.New() //nolint:gosec // see the import
+	case "sha1":
+		sum = sha1.New() //nolint:gosec // see the import
+	case "sha256":
+		sum = sha256.New()
+	default:
+		return nil, nil, fmt.Errorf("%w: Upload-Checksum %.40q: md5, sha1 and sha256 are known", tree.ErrParameter, name)
+	}
+	if want, err = base64.StdEncoding.DecodeString(coded); err != nil || len(want) != sum.Size() {
+		return nil, nil, fmt.Errorf("%w: Upload-Checksum has no %s in base64", tree.ErrParameter, name)
+	}
+	return sum, want, nil
+}

@@ -1,0 +1,32 @@
+package tree
+
+import (
+	"context"
+	"fmt"
+
+	"weed/filer/store"
+)
+
+// Load puts a saved entry in place of the one at a path, with the chunks that it names.
+func (t *Tree) Load(ctx context.Context, path store.Path, e *Entry) error {
+	if path == "/" {
+		return nil
+	}
+	for tries := 0; ; tries++ {
+		old, version, err := t.Find(ctx, path)
+		if err != nil && !IsNotFound(err) {
+			return err
+		}
+		if old != nil && old.IsDir() != e.IsDir() {
+			return fmt.Errorf("%s: %w", path, store.ErrIsDirectory)
+		}
+		effects := store.Effects{Drops: without(old.FIDs(), e.FIDs())}
+		err = t.relocate(path, false, func() error {
+			_, err := t.PutRecord(ctx, path, version, store.Record{Dir: e.IsDir(), Value: e.Encode()}, effects)
+			return err
+		})
+		if !IsConflict(err) || tries == MaxConflicts {
+			return err
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package tree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weed/filer/store"
+)
+
+// Remove deletes what is at a path, if that fits the condition. What is not there is no error.
+func (t *Tree) Remove(ctx context.Context, path store.Path, recursive bool, c Condition) error {
+	if path == "/" {
+		return ErrRoot
+	}
+	if IsReserved(path) {
+		return ErrReserved
+	}
+	for tries := 0; ; tries++ {
+		e, version, err := t.Find(ctx, path)
+		if (err == nil || IsNotFound(err)) && c.check(e, err) != nil {
+			return ErrPrecondition
+		}
+		switch {
+		case e == nil && IsNotFound(err):
+			return nil
+		case e == nil:
+			return err
+		case e.IsDir() && recursive:
+			if err = t.store.RemoveTree(ctx, path, version); err == nil {
+				t.chunks.SweepSoon()
+			}
+		default:
+			err = t.store.Remove(ctx, path, version, store.Effects{Drops: e.FIDs()})
+			if err == nil {
+				t.chunks.Collect()
+			}
+		}
+		switch {
+		case err == nil || IsNotFound(err):
+			return nil
+		case IsConflict(err) && tries < MaxConflicts:
+		case errors.Is(err, store.ErrNotEmpty) && tries < MaxConflicts:
+			gone, e := t.removeExpired(ctx, path)
+			if e != nil || !gone {
+				return errors.Join(e, err)
+			}
+		default:
+			return err
+		}
+	}
+}
+
+// removeExpired takes the entries of a directory away that nobody sees any more, and reports whether those were all.
+func (t *Tree) removeExpired(ctx context.Context, dir store.Path) (all bool, err error) {
+	opts := store.ListOptions{Limit: 100}
+	for {
+		list, err := t.store.List(ctx, dir, opts)
+		if err != nil {
+			if IsNotFound(err) {
+				return true, nil
+			}
+			return false, err
+		}
+		for _, rec := range list {
+			e, err := Decode(rec.Value)
+			if err != nil {
+				return false, fmt.Errorf("%s: %w", Join(dir, rec.Name), err)
+			}
+			if !e.Expired(t.now()) {
+				return false, nil
+			}
+			err = t.store.Remove(ctx, Join(dir, rec.Name), rec.Version, store.Effects{Drops: e.FIDs()})
+			if err != nil && !IsNotFound(err) && !IsConflict(err) {
+				return false, err
+			}
+			opts.After = rec.Name
+		}
+		if len(list) < opts.Limit {
+			return true, nil
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package tree
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/filer/internal/chunks"
+	"weed/filer/store"
+)
+
+// Tree is the directory tree. It keeps no entries itself: two of them on one store see one tree.
+type Tree struct {
+	store   store.Store
+	chunks  *chunks.Store
+	log     *slog.Logger
+	now     func() time.Time
+	moves   moves
+	purge   chan purge
+	expired atomic.Int64
+}
+
+// New returns the tree in a store. now is the clock of entries.
+func New(s store.Store, contents *chunks.Store, log *slog.Logger, now func() time.Time) *Tree {
+	return &Tree{store: s, chunks: contents, log: log, now: now, purge: make(chan purge, 1024)}
+}
+
+// Run removes expired entries until ctx ends. It walks the tree once in each interval.
+func (t *Tree) Run(ctx context.Context, interval time.Duration) {
+	var group sync.WaitGroup
+	group.Go(func() { t.purgeExpired(ctx) })
+	t.expireAll(ctx, interval)
+	group.Wait()
+}
+
+// Expired returns how many entries were removed because their time was over.
+func (t *Tree) Expired() int64 { return t.expired.Load() }
+
+// NewDirectory returns the entry of a plain directory.
+func NewDirectory(now time.Time) *Entry {
+	return &Entry{Mtime: now, Crtime: now, Mode: fs.ModeDir | DefaultDirMode}
+}
+
+const (
+	DefaultFileMode = fs.FileMode(0o644)
+	DefaultDirMode  = fs.FileMode(0o755)
+
+	MaxConflicts = 1000 // changes of one path by others that a write lives through
+)
+
+// Find returns the entry at a path; one that has expired is not there, but has its version, and its chunks are
+// returned along with store.ErrNotFound.
+func (t *Tree) Find(ctx context.Context, path store.Path) (*Entry, store.Version, error) {
+	if path == "/" {
+		return &Entry{Mode: fs.ModeDir | DefaultDirMode}, 0, nil
+	}
+	rec, err := t.store.Find(ctx, path)
+	if err != nil {
+		return nil, 0, err
+	}
+	e, err := Decode(rec.Value)
+	if err != nil {
+		return nil, 0, fmt.Errorf("%s: %w", path, err)
+	}
+	if e.Expired(t.now()) {
+		return e, rec.Version, store.ErrNotFound
+	}
+	return e, rec.Version, nil
+}
+
+// CheckStore looks for damage that would hide entries from a walk, if the store can do that.
+func (t *Tree) CheckStore(ctx context.Context) error {
+	if s, ok := t.store.(store.Checker); ok {
+		return s.Check(ctx)
+	}
+	return nil
+}

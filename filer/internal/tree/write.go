@@ -1,0 +1,183 @@
+package tree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"weed/filer/codec"
+	"weed/filer/internal/chunks"
+	"weed/filer/store"
+	"weed/internal/blob"
+)
+
+// Write describes a write to a file, without its content.
+type Write struct {
+	Path       store.Path
+	Condition  Condition
+	Kind       WriteKind
+	Offset     int64 // of an overlay
+	Mode       fs.FileMode
+	HasMode    bool
+	Mtime      time.Time // zero: the time of the write
+	Place      chunks.Placement
+	TTL        blob.TTL
+	ChunkBytes int64
+	Tags       map[string]string
+	Started    time.Time // the time to live counts from here, as the first chunk's does
+}
+
+// Keep writes the entry of a content that was uploaded. old and version are what was at the path before the upload.
+func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pending, old *Entry, version store.Version) (*Entry, error) {
+	return t.Commit(ctx, in, Change{
+		Path:    q.Path,
+		Check:   q.Condition.CheckTarget,
+		Compose: func(old *Entry) (*Entry, store.Effects, error) { return q.Compose(t.now(), mime, in, old) },
+	}, old, version)
+}
+
+// Change is how uploaded chunks come into the tree.
+type Change struct {
+	Path store.Path
+	// Check refuses what is at the path by now, and what find said about it. That nothing is there is no refusal.
+	Check func(old *Entry, err error) error
+	// Compose makes the entry, in place of old, which may be nil or expired.
+	Compose func(old *Entry) (*Entry, store.Effects, error)
+}
+
+// Commit carries a change out, whatever others do to the path meanwhile, and settles the upload, whatever comes
+// of it. old and version are what was there when it was looked at.
+func (t *Tree) Commit(ctx context.Context, in *chunks.Pending, c Change, old *Entry, version store.Version) (*Entry, error) {
+	uses := in.Uses()
+	for tries := 0; ; tries++ {
+		e, effects, err := c.Compose(old)
+		if err == nil {
+			effects.Uses = uses
+			_, err = t.PutRecord(ctx, c.Path, version, store.Record{Value: e.Encode()}, effects)
+		}
+		switch {
+		case err == nil:
+			in.Settle(nil)
+			if len(effects.Drops) > 0 {
+				t.chunks.Collect()
+			}
+			return e, nil
+		case IsConflict(err) && tries < MaxConflicts:
+			old, version, err = t.Find(ctx, c.Path)
+			if err = c.Check(old, err); err == nil || IsNotFound(err) {
+				continue
+			}
+		}
+		in.Settle(err)
+		return nil, err
+	}
+}
+
+// Compose makes the entry that a write leaves behind, in place of old, which may be nil or expired.
+func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Entry) (*Entry, store.Effects, error) {
+	mtime := q.Mtime
+	if mtime.IsZero() {
+		mtime = now
+	}
+	var effects store.Effects
+	if old != nil && old.Expired(now) {
+		effects.Drops = old.FIDs()
+		old = nil
+	}
+	if old != nil && q.Keeps(old) {
+		e, err := q.extend(old, mime, in)
+		if err == nil {
+			e.Mtime = mtime
+			effects.Drops = append(effects.Drops, without(old.FIDs(), e.FIDs())...)
+		}
+		return e, effects, err
+	}
+	e := &Entry{Mtime: mtime, Crtime: now, Mode: q.Mode, Mime: mime + in.Mime, Replication: q.Place.Replication,
+		Collection: q.Place.Collection, TTL: q.TTL, MD5: in.MD5[:], Extended: q.Tags, Chunks: in.Chunks}
+	if d := q.TTL.Duration(); d > 0 {
+		if e.Expires = q.Started.Add(d).Unix(); e.Expired(now) {
+			return nil, store.Effects{}, fmt.Errorf("%w ttl: it was over before all of the file had come", ErrParameter)
+		}
+	}
+	if q.Kind == Overlays {
+		e.Chunks = overlay(nil, q.Offset, in.Chunks)
+		if q.Offset > 0 { // what the middle looks like says nothing
+			e.Mime = mime
+		}
+	}
+	if old != nil {
+		e.Crtime, e.UID, e.GID = old.Crtime, old.UID, old.GID
+		if !q.HasMode {
+			e.Mode = old.Mode
+		}
+		if q.Kind == Overlays { // parts that came at the same time stay
+			e.Chunks = overlay(since(old.Chunks, q.Started), 0, in.Chunks)
+		}
+		effects.Drops = append(effects.Drops, without(old.FIDs(), e.FIDs())...)
+	}
+	if len(e.Chunks) != len(in.Chunks) {
+		e.MD5 = nil
+	}
+	return e, effects, TooLarge(e)
+}
+
+// extend returns old with the request's bytes in it.
+func (q *Write) extend(old *Entry, mime string, in *chunks.Pending) (*Entry, error) {
+	if q.TTL != old.TTL { // it was replaced during the upload
+		return nil, ErrLifetime
+	}
+	e := *old
+	if q.Kind == Overlays {
+		e.Chunks = overlay(old.Chunks, q.Offset, in.Chunks)
+		if q.Offset == 0 && e.Mime == "" { // only the beginning says what it is
+			e.Mime = mime + in.Mime
+		}
+	} else {
+		e.Chunks = slices.Concat(old.Chunks, in.Chunks)
+	}
+	switch {
+	case len(in.Chunks) == 0:
+	case len(e.Chunks) == len(in.Chunks): // nothing else is left
+		e.MD5 = in.MD5[:]
+	default:
+		e.MD5 = nil
+	}
+	e.Extended = Merge(old.Extended, q.Tags)
+	return &e, errors.Join(CheckTags(e.Extended), TooLarge(&e))
+}
+
+// ChunkValueBytes is what a chunk that is a blob takes in a value, at most.
+const ChunkValueBytes = 48
+
+// TooLarge refuses an entry whose value may exceed what a store takes.
+func TooLarge(e *Entry) error {
+	chunkBytes := ChunkValueBytes
+	if slices.ContainsFunc(e.Chunks, func(c codec.Chunk) bool { return !c.IsBlob() }) {
+		chunkBytes = 64
+	}
+	if len(e.Chunks)*chunkBytes > store.MaxValueBytes-128<<10 {
+		return ErrTooManyParts
+	}
+	return nil
+}
+
+// without returns what of a list is not in another one.
+func without(list, kept []string) []string {
+	if len(list) == 0 {
+		return nil
+	}
+	in := make(map[string]bool, len(kept))
+	for _, k := range kept {
+		in[k] = true
+	}
+	var rest []string
+	for _, one := range list {
+		if !in[one] {
+			rest = append(rest, one)
+		}
+	}
+	return rest
+}

@@ -1,0 +1,82 @@
+package tree
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"weed/filer/codec"
+	"weed/filer/internal/chunks"
+	"weed/internal/blob"
+)
+
+// TestExpiredOnArrival makes sure that nobody is told of a file that was gone before all of it had come.
+func TestExpiredOnArrival(t *testing.T) {
+	now := time.Now()
+	q := Write{TTL: blob.TTL{Count: 5, Unit: blob.TTLMinute}, Started: now}
+	now = now.Add(4 * time.Minute)
+	if e, _, err := q.Compose(now, "", &chunks.Pending{}, nil); err != nil || e.Expires != q.Started.Add(5*time.Minute).Unix() {
+		t.Errorf("%+v, %v", e, err)
+	}
+	now = now.Add(time.Minute)
+	if _, _, err := q.Compose(now, "", &chunks.Pending{}, nil); !errors.Is(err, ErrParameter) {
+		t.Error(err)
+	}
+}
+
+// TestAppendToAnother is an append during which the file is replaced by one that lives longer.
+func TestAppendToAnother(t *testing.T) {
+	now := time.Now()
+	q := Write{Kind: Appends, TTL: blob.TTL{Count: 3, Unit: blob.TTLMinute}}
+	if _, _, err := q.Compose(now, "", &chunks.Pending{}, &Entry{}); !errors.Is(err, ErrLifetime) {
+		t.Error(err)
+	}
+	if _, _, err := q.Compose(now, "", &chunks.Pending{}, &Entry{TTL: q.TTL}); err != nil {
+		t.Error(err)
+	}
+}
+
+// Any row of writes leaves what the same writes leave in memory, and refers to no byte twice.
+func TestOverlay(t *testing.T) {
+	seed := uint64(time.Now().UnixNano())
+	rnd := rand.New(rand.NewPCG(seed, 0))
+	for range 200 {
+		var chunks []codec.Chunk
+		var want []byte
+		blobs := map[blob.Key][]byte{}
+		for n := range blob.Key(12) {
+			data := bytes.Repeat([]byte{byte('a' + n)}, 1+rnd.IntN(9))
+			for i := range data {
+				data[i] += byte(i) * 16
+			}
+			blobs[n] = data
+			at := rnd.IntN(30)
+			chunks = overlay(chunks, int64(at), []codec.Chunk{{FID: blob.FileID{Volume: 1, Key: n}, Size: int64(len(data))}})
+			want = append(want, make([]byte, max(0, at+len(data)-len(want)))...)
+			copy(want[at:], data)
+
+			e := &Entry{Mtime: time.Unix(0, 0), Crtime: time.Unix(0, 0), Chunks: chunks}
+			back, err := Decode(e.Encode())
+			if err != nil {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
+			var got []byte
+			for _, c := range back.Chunks {
+				if c.IsGap() {
+					got = append(got, make([]byte, c.Size)...)
+					continue
+				}
+				data := blobs[c.FID.Key]
+				if int(c.BlobSize()) != len(data) {
+					t.Fatalf("seed %d: %+v of a blob of %d bytes", seed, c, len(data))
+				}
+				got = append(got, data[c.Skip:c.Skip+c.Size]...)
+			}
+			if !bytes.Equal(got, want) {
+				t.Fatalf("seed %d: %q, want %q", seed, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package filer
+
+import (
+	"time"
+
+	"weed/filer/codec"
+	"weed/filer/internal/buckets"
+	"weed/filer/internal/tree"
+	"weed/filer/objects"
+	"weed/filer/store"
+)
+
+// Entry is a file or a directory: its attributes and, of a file, where its bytes are.
+type Entry = tree.Entry
+
+// Chunk is a run of a file's bytes that is one blob.
+type Chunk = codec.Chunk
+
+// FIDs returns the chunks that a value refers to, of the tree or of a bucket: what store.Options asks for.
+func FIDs(value []byte) ([]string, error) {
+	if objects.IsRow(value) {
+		return objects.FIDs(value)
+	}
+	e, err := tree.Decode(value)
+	if err != nil {
+		return nil, err
+	}
+	return e.FIDs(), nil
+}
+
+// StoreOptions returns what the store of a filer is opened with.
+func StoreOptions() store.Options { return store.Options{FIDs: FIDs, Size: objects.SizeOf} }
+
+// Placeholders returns the stored values of a plain directory and of a private bucket. They replace lost ones.
+func Placeholders(now time.Time) (directory, bucket []byte) {
+	return tree.NewDirectory(now).Encode(), objects.PlainBucket(buckets.BucketOwner, now)
+}
