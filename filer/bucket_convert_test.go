@@ -93,7 +93,7 @@ func TestConvertGoesOn(t *testing.T) {
 	})
 	a, err := x.store.Find(t.Context(), "/buckets/old/a")
 	if err == nil {
-		err = b.BeginConversion(t.Context(), "old", buckets.BucketOwner)
+		err = b.BeginConversion(t.Context(), "old", buckets.DefaultOwner)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +117,7 @@ func TestConvertGoesOn(t *testing.T) {
 		t.Errorf("an upload that was begun before: %d %s", got.status, got.body)
 	}
 	_, err = b.Create(t.Context(), "bkt", objects.Bucket{})
-	if err = errors.Join(err, b.BeginConversion(t.Context(), "bkt", buckets.BucketOwner)); err != nil { // as if only the end of that were missing
+	if err = errors.Join(err, b.BeginConversion(t.Context(), "bkt", buckets.DefaultOwner)); err != nil { // as if only the end of that were missing
 		t.Fatal(err)
 	}
 	as(503, "GET", "/buckets/bkt/", "")

@@ -476,7 +476,7 @@ func TestAppendTTL(t *testing.T) {
 	x.want(201, "POST", "/new?op=append&ttl=3m", "first")
 	for path, want := range map[string]string{"/short/ever": "", "/hour": "1h", "/new": "3m"} {
 		e := x.entry(path)
-		if ttl, err := dump.TtlOf(e.TTLSec); err != nil || ttl.String() != want {
+		if ttl, err := dump.TTLFromSeconds(e.TTLSec); err != nil || ttl.String() != want {
 			t.Errorf("%s: ttl %s, %v, want %q", path, ttl, err, want)
 		}
 		for _, c := range e.Chunks {

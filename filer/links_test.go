@@ -52,7 +52,7 @@ func TestLinksIntoBuckets(t *testing.T) {
 	}
 	s3, err := x.filer.Buckets()
 	if err == nil {
-		err = s3.BeginConversion(t.Context(), "b", buckets.BucketOwner)
+		err = s3.BeginConversion(t.Context(), "b", buckets.DefaultOwner)
 	}
 	if err != nil {
 		t.Fatal(err)

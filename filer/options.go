@@ -33,5 +33,5 @@ func StoreOptions() store.Options { return store.Options{FIDs: FIDs, Size: objec
 
 // Placeholders returns the stored values of a plain directory and of a private bucket. They replace lost ones.
 func Placeholders(now time.Time) (directory, bucket []byte) {
-	return tree.NewDirectory(now).Encode(), objects.PlainBucket(buckets.BucketOwner, now)
+	return tree.NewDirectory(now).Encode(), objects.PlainBucket(buckets.DefaultOwner, now)
 }

@@ -16,13 +16,13 @@ import (
 	"weed/internal/blob"
 )
 
-// bucketBlobs keeps the bytes of objects, in the same way as those of files.
-type bucketBlobs struct{ shelf *Service }
+// bucketBlobs stores the contents of objects in the same way as the contents of files.
+type bucketBlobs struct{ service *Service }
 
-// Upload implements objects.Blobs. The chunks go where the rule for the object's path sends those of files. Without one all
-// buckets share volumes: each collection has volumes of its own, and a store with many buckets would run out of slots.
+// Upload implements objects.Blobs. The rule for the object's path places the chunks, as it does for files. Without a rule all buckets share volumes.
+// A collection for each bucket would need its own volumes, and many buckets would use up the volume slots.
 func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader, size int64) (*objects.Upload, error) {
-	in, err := b.shelf.Chunks.Write(ctx, r, size, b.placeOf(bucket, key), b.shelf.ChunkBytes, chunks.DefaultMime)
+	in, err := b.service.Chunks.Write(ctx, r, size, b.placeOf(bucket, key), b.service.ChunkBytes, chunks.DefaultMime)
 	if errors.Is(err, buffers.ErrBusy) {
 		err = fmt.Errorf("%w: %w", objects.ErrBusy, err)
 	}
@@ -34,7 +34,7 @@ func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader
 
 // Open implements objects.Blobs.
 func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
-	body, err := b.shelf.Chunks.Open(ctx, "", chunks, start, length)
+	body, err := b.service.Chunks.Open(ctx, "", chunks, start, length)
 	if errors.Is(err, client.ErrNotFound) {
 		err = fmt.Errorf("%w: %w", objects.ErrGone, err)
 	}
@@ -44,27 +44,27 @@ func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, leng
 // Collect implements objects.Blobs.
 func (b bucketBlobs) Collect(detached bool) {
 	if detached {
-		b.shelf.Chunks.SweepSoon()
+		b.service.Chunks.SweepSoon()
 	}
-	b.shelf.Chunks.Collect()
+	b.service.Chunks.Collect()
 }
 
-// Show implements objects.Blobs. Where a file has that name, buckets are served all the same.
+// Show implements objects.Blobs. Buckets are served even if a file has the name of their directory.
 func (b bucketBlobs) Show(ctx context.Context) error {
-	if err := b.shelf.Files.EnsureDir(ctx, BucketsDir); !errors.Is(err, store.ErrNotDirectory) {
+	if err := b.service.Files.EnsureDir(ctx, Dir); !errors.Is(err, store.ErrNotDirectory) {
 		return err
 	}
 	return nil
 }
 
-// placeOf returns where the content of an object goes. A small one may lie in its record: writing it then takes one sync and no
-// volume server. That is for objects that have one copy anyway, unless a collection says which volumes they belong to.
+// placeOf returns the placement of an object's content. A small content may be stored in its record, which takes one sync and no volume server. This
+// applies only to objects that have a single copy and no collection.
 func (b bucketBlobs) placeOf(bucket, key string) chunks.Placement {
-	rule, defaults := b.shelf.Rules.Current().Of(BucketsDir+store.Path("/"+bucket+"/"+key)), &b.shelf.Rules.Defaults
+	rule, defaults := b.service.Rules.Current().Of(Dir+store.Path("/"+bucket+"/"+key)), &b.service.Rules.Defaults
 	at := chunks.Placement{Collection: cmp.Or(rule.Collection, defaults.Collection), Replication: cmp.Or(rule.Replication, defaults.Replication), Bucket: true}
 	if replication := cmp.Or(at.Replication, defaults.MastersReplication); replication != "" && at.Collection == "" {
 		p, err := blob.ParsePlacement(replication)
-		s, ok := b.shelf.Store.(store.ContentStore)
+		s, ok := b.service.Store.(store.ContentStore)
 		at.Inline = err == nil && p.Copies() == 1 && ok && s.TakesContents()
 	}
 	return at

@@ -27,7 +27,7 @@ type Service struct {
 	ChunkBytes int64
 }
 
-// Objects returns the buckets. Errors: store.ErrNoBuckets.
+// Objects returns the S3 buckets of the store. Errors: store.ErrNoBuckets.
 func (b *Service) Objects() (*objects.Buckets, error) {
 	rows, err := b.Store.Buckets()
 	if err != nil {
@@ -36,16 +36,16 @@ func (b *Service) Objects() (*objects.Buckets, error) {
 	return objects.New(rows, b.Blobs(), b.Now), nil
 }
 
-// Blobs returns what keeps the contents of objects.
+// Blobs returns the storage for the contents of objects.
 func (b *Service) Blobs() objects.Blobs { return bucketBlobs{b} }
 
-// BucketsDir is the directory in which buckets are shown, beside ordinary directories.
-const BucketsDir = store.BucketsDir
+// Dir is the directory in which buckets are shown, beside ordinary directories.
+const Dir = store.BucketsDir
 
-// BucketAt returns the bucket that a path lies in, and the key that it has there; nil if there is none. Errors:
-// objects.ErrConverting, with the bucket.
+// BucketAt returns the bucket that contains a path, and the path's key in that bucket. The bucket is nil if there is none. Errors:
+// objects.ErrConverting, together with the bucket.
 func (b *Service) BucketAt(ctx context.Context, path store.Path) (in *objects.Bucket, key string, err error) {
-	rest, below := strings.CutPrefix(string(path), string(BucketsDir)+"/")
+	rest, below := strings.CutPrefix(string(path), string(Dir)+"/")
 	buckets, err := b.Objects()
 	if !below || err != nil {
 		return nil, "", nil //nolint:nilerr // a store that keeps no buckets
@@ -68,10 +68,10 @@ func (b *Service) HasBuckets(ctx context.Context) (bool, error) {
 	return len(list) > 0, err
 }
 
-// NeedsKey reports whether a path is that of S3 buckets. A link leads to none: nobody has asked its reader for a key, and files
-// are in the tree while a directory becomes a bucket.
+// NeedsKey reports whether a path belongs to S3 buckets. Links must not lead to such a path: the reader's access key was not checked, and a bucket's
+// files are still in the tree during a conversion.
 func (b *Service) NeedsKey(ctx context.Context, path store.Path) (bool, error) {
-	if path == BucketsDir {
+	if path == Dir {
 		return b.HasBuckets(ctx)
 	}
 	in, _, err := b.BucketAt(ctx, path)
@@ -102,7 +102,7 @@ func (b *Service) NoneConverts(ctx context.Context) error {
 	return err
 }
 
-// AbortIdleUploads aborts multipart uploads to which no part has come for a time. It looks once in each interval, until ctx ends.
+// AbortIdleUploads aborts multipart uploads that have received no part for the idle time. It checks once in each interval, until ctx ends.
 func (b *Service) AbortIdleUploads(ctx context.Context, idle, interval time.Duration) {
 	all, err := b.Objects()
 	if err != nil { // this store keeps no buckets

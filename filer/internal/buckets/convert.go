@@ -17,12 +17,15 @@ import (
 
 const (
 	convertBatch      = 200     // files that become objects in one change
-	convertBatchBytes = 1 << 20 // of their entries
-	ConvertTell       = time.Second
-	convertPasses     = 100
-	BucketOwner       = "root" // of buckets that no client of S3 has made
+	convertBatchBytes = 1 << 20 // limit for the encoded entries of one batch
+	// ProgressInterval is the time between two progress reports of a conversion.
+	ProgressInterval = time.Second
+	convertPasses    = 100
+	// DefaultOwner is the owner of converted and imported buckets and objects that have no other owner.
+	DefaultOwner = "root"
 )
 
+// Errors of a conversion.
 var (
 	ErrNoDirectory = errors.New("there is no such directory")
 	ErrIsBucket    = errors.New("it is an S3 bucket already")
@@ -31,11 +34,11 @@ var (
 	bucketNames = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 )
 
-// Conversion makes a bucket of a directory. First the bucket is made over the directory, so that nothing is written there any
-// more. Then files become objects, some in each change of the store: whatever ends it, each file is in one of them, with its
-// chunks. When no file is left the directories go, and the bucket serves. One that was broken off goes on from there.
+// Conversion turns a directory into a bucket. First the bucket is created over the directory, which blocks further writes there. Then the files
+// become objects, one batch in each store change. After any interruption, each file is either in the tree or in the bucket, with its chunks. When no
+// file is left, the directories are removed and the bucket starts serving. An interrupted conversion can be resumed.
 type Conversion struct {
-	shelf   *Service
+	service *Service
 	buckets *objects.Buckets
 	bucket  string
 	dir     store.Path
@@ -47,13 +50,13 @@ type Conversion struct {
 	converted, aside atomic.Int64
 }
 
-// begin has the bucket take the directory's place.
+// begin creates the bucket in the directory's place.
 func (c *Conversion) begin(ctx context.Context) error {
-	there, err := c.shelf.Store.Find(ctx, c.dir)
+	there, err := c.service.Store.Find(ctx, c.dir)
 	if tree.IsNotFound(err) {
 		switch _, err := c.buckets.Bucket(ctx, c.bucket); {
 		case errors.Is(err, objects.ErrConverting):
-			return nil // all but its end was done
+			return nil // only the last step is missing
 		case err == nil:
 			return fmt.Errorf("%s: %w", c.bucket, ErrIsBucket)
 		case !errors.Is(err, objects.ErrNoBucket):
@@ -67,7 +70,7 @@ func (c *Conversion) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.buckets.BeginConversion(ctx, c.bucket, BucketOwner)
+	return c.buckets.BeginConversion(ctx, c.bucket, DefaultOwner)
 }
 
 // moveAll moves all files, then removes the directories that are left.
@@ -75,7 +78,7 @@ func (c *Conversion) moveAll(ctx context.Context) error {
 	for pass := 0; ; pass++ {
 		c.left = 0
 		before := c.converted.Load() + c.aside.Load()
-		err := tree.WalkRecords(ctx, c.shelf.Store.List, c.dir, func(path store.Path, rec *store.Record) error { return c.add(ctx, path, rec) })
+		err := tree.WalkRecords(ctx, c.service.Store.List, c.dir, func(path store.Path, rec *store.Record) error { return c.add(ctx, path, rec) })
 		if err == nil {
 			err = c.flush(ctx)
 		}
@@ -89,10 +92,10 @@ func (c *Conversion) moveAll(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", c.dir, store.ErrConflict)
 		}
 	}
-	dir, err := c.shelf.Store.Find(ctx, c.dir)
+	dir, err := c.service.Store.Find(ctx, c.dir)
 	if err == nil {
-		err = c.shelf.Store.RemoveTree(ctx, c.dir, dir.Version)
-		c.shelf.Chunks.SweepSoon()
+		err = c.service.Store.RemoveTree(ctx, c.dir, dir.Version)
+		c.service.Chunks.SweepSoon()
 	}
 	if err != nil && !tree.IsNotFound(err) {
 		return err
@@ -100,23 +103,23 @@ func (c *Conversion) moveAll(ctx context.Context) error {
 	return c.buckets.EndConversion(ctx, c.bucket)
 }
 
-// add takes a file into the next batch. What can't be an object is moved aside: a file with a time to live, since objects have
-// none and its chunks go, and an entry that is damaged.
+// add puts a file into the next batch. A file that can't become an object is moved aside, such as a damaged entry or a file with a time to live.
+// Objects do not expire, but the chunks of such a file would.
 func (c *Conversion) add(ctx context.Context, path store.Path, rec *store.Record) error {
 	if rec.Dir {
 		return nil
 	}
 	file := store.TreeFile{Path: path, Was: rec.Version}
 	e, err := tree.Decode(rec.Value)
-	if err == nil && e.Expired(c.shelf.Now()) {
-		return nil // it goes with the directory
+	if err == nil && e.Expired(c.service.Now()) {
+		return nil // it is removed with the directory
 	}
 	key := strings.TrimPrefix(string(path), string(c.dir)+"/")
 	if err != nil || e.Expires != 0 || !e.TTL.IsZero() || len(key) > store.MaxKeyBytes {
 		return c.setAside(ctx, file)
 	}
 	next := objects.File{TreeFile: file, Chunks: e.Chunks,
-		Object: objects.Object{Key: key, ETag: strings.Trim(e.ETag(), `"`), Modified: e.Mtime, Owner: BucketOwner}}
+		Object: objects.Object{Key: key, ETag: strings.Trim(e.ETag(), `"`), Modified: e.Mtime, Owner: DefaultOwner}}
 	mode := fs.FileMode(0)
 	if e.Mode != tree.DefaultFileMode {
 		mode = e.Mode
@@ -129,8 +132,7 @@ func (c *Conversion) add(ctx context.Context, path store.Path, rec *store.Record
 	return c.flush(ctx)
 }
 
-// flush makes objects of the batch. If others have changed one of the files, or there is an object of its key, each is tried by
-// itself.
+// flush turns the batch into objects. If a file has changed, or an object with its key exists, flush retries the files one by one.
 func (c *Conversion) flush(ctx context.Context) error {
 	batch := c.batch
 	c.batch, c.batchBytes = nil, 0
@@ -158,7 +160,7 @@ func (c *Conversion) flush(ctx context.Context) error {
 	return nil
 }
 
-// setAside moves a file to /lost+found, under its whole path. One that is another by now is left for the next pass.
+// setAside moves a file to /lost+found, under its full path. A file that has changed meanwhile is left for the next pass.
 func (c *Conversion) setAside(ctx context.Context, file store.TreeFile) error {
 	for n := range tree.MaxAsideNames {
 		to := tree.AsideDir + file.Path
@@ -168,7 +170,7 @@ func (c *Conversion) setAside(ctx context.Context, file store.TreeFile) error {
 		if _, _, err := tree.ParsePath(string(to)); err != nil {
 			return fmt.Errorf("%s can't be an object, nor be moved to %s: move it: %w", file.Path, tree.AsideDir, err)
 		}
-		err := c.shelf.Files.RenameTo(ctx, file.Path, file.Was, to, 0, nil, store.Effects{})
+		err := c.service.Files.RenameTo(ctx, file.Path, file.Was, to, 0, nil, store.Effects{})
 		if err == nil {
 			c.aside.Add(1)
 		}
@@ -183,17 +185,17 @@ func (c *Conversion) setAside(ctx context.Context, file store.TreeFile) error {
 	return nil
 }
 
-// CheckBucketName refuses a name that S3 clients can't use.
-func CheckBucketName(name string) error {
+// CheckName refuses a bucket name that S3 clients can't use.
+func CheckName(name string) error {
 	if !bucketNames.MatchString(name) || strings.Contains(name, "..") {
 		return fmt.Errorf("%.100q: %w", name, ErrBucketName)
 	}
 	return nil
 }
 
-// Convert puts a bucket in the place of a directory. Run of the result moves the files into the bucket.
+// Convert creates a bucket in the place of a directory. Call Run on the result to move the files into the bucket.
 func (b *Service) Convert(ctx context.Context, name string) (_ *Conversion, err error) {
-	c := &Conversion{shelf: b, bucket: name, dir: BucketsDir + "/" + store.Path(name)}
+	c := &Conversion{service: b, bucket: name, dir: Dir + "/" + store.Path(name)}
 	if c.buckets, err = b.Objects(); err != nil {
 		return nil, err
 	}
@@ -206,9 +208,9 @@ func (c *Conversion) Progress() (converted, aside int64) { return c.converted.Lo
 // Run completes the conversion, and logs the outcome.
 func (c *Conversion) Run(ctx context.Context) error {
 	if err := c.moveAll(ctx); err != nil {
-		c.shelf.Log.Warn("a directory has not become an S3 bucket yet", "bucket", c.bucket, "objects", c.converted.Load(), "error", err)
+		c.service.Log.Warn("a directory has not become an S3 bucket yet", "bucket", c.bucket, "objects", c.converted.Load(), "error", err)
 		return err
 	}
-	c.shelf.Log.Info("a directory has become an S3 bucket", "bucket", c.bucket, "objects", c.converted.Load(), "aside", c.aside.Load())
+	c.service.Log.Info("a directory has become an S3 bucket", "bucket", c.bucket, "objects", c.converted.Load(), "aside", c.aside.Load())
 	return nil
 }

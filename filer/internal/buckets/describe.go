@@ -12,14 +12,13 @@ import (
 	"weed/internal/upload"
 )
 
-// User metadata that tools such as rclone keep with objects, for what a file has and an object has not.
+// Keys of the user metadata in which tools such as rclone store file attributes that objects lack.
 const (
-	MetaMode  = "mode"  // octal, with the bits of a file's kind
+	MetaMode  = "mode"  // octal, including the file type bits
 	MetaMtime = "mtime" // unix seconds, with decimals
 )
 
-// Describe keeps with an object what a file has: its type, tags and other fields, and where they are said the time and the
-// permissions.
+// Describe stores a file's attributes in an object: the MIME type, tags and other headers. It also stores mtime and mode, unless they are zero.
 func Describe(o *objects.Object, mime string, kept map[string]string, mtime time.Time, mode fs.FileMode) {
 	if mime == "" {
 		mime = upload.TypeByName(o.Key[strings.LastIndexByte(o.Key, '/')+1:])
@@ -48,7 +47,7 @@ func fractionOf(t time.Time) string {
 	return "." + strings.TrimRight(strconv.Itoa(1_000_000_000 + t.Nanosecond())[1:], "0")
 }
 
-// ObjectTags returns the tags among what is kept with a file as those of an object.
+// ObjectTags picks the tags from a file's stored headers, and returns them as object tags.
 func ObjectTags(kept map[string]string) map[string]string {
 	tags := map[string]string{}
 	for name, value := range kept {

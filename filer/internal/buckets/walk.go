@@ -10,31 +10,31 @@ import (
 	"weed/filer/store"
 )
 
-// BucketSets are the sets of a bucket, by their names. Rows may move from objects to history, never back: those who look at
-// all chunks meet each.
-var BucketSets = []struct {
+// Sets lists the row sets of a bucket with their names. Rows may move from objects to history, but never back, so a scan in this order finds every
+// chunk.
+var Sets = []struct {
 	Set  store.Set
 	Name string
 }{{store.Objects, "objects"}, {store.History, "history"}, {store.Uploads, "uploads"}, {store.Parts, "parts"}}
 
-// BucketRow says where a row is.
-type BucketRow struct {
+// RowRef identifies a row of a bucket.
+type RowRef struct {
 	Bucket string
 	Set    store.Set
 	Name   store.Name
 }
 
-// Path tells people which object a row is of.
-func (r *BucketRow) Path() store.Path {
+// Path names the row's object in a form for messages.
+func (r *RowRef) Path() store.Path {
 	if r.Set == store.Parts {
 		return store.Path(fmt.Sprintf("s3://%s: part %d of upload %s", r.Bucket, objects.PartNumber(r.Name.ID), r.Name.Key))
 	}
 	return store.Path("s3://" + r.Bucket + "/" + r.Name.Key)
 }
 
-// VisitBuckets calls bucket for all S3 buckets of the store, or for only one unless that is "", and row for the rows of each,
-// with their bodies. What is removed meanwhile is left out. Reads go through try.
-func (b *Service) VisitBuckets(ctx context.Context, only string, try func(context.Context, func() error) error, bucket func(*store.Record) error, row func(BucketRow, *store.Row) error) error {
+// VisitBuckets calls bucket for each S3 bucket, and row for each row of the bucket, with the row's body. If only is not "", it visits just that
+// bucket. Rows that are removed meanwhile are skipped. Every read goes through try.
+func (b *Service) VisitBuckets(ctx context.Context, only string, try func(context.Context, func() error) error, bucket func(*store.Record) error, row func(RowRef, *store.Row) error) error {
 	rows, err := b.Store.Buckets()
 	if errors.Is(err, store.ErrNoBuckets) {
 		return nil
@@ -53,9 +53,9 @@ func (b *Service) VisitBuckets(ctx context.Context, only string, try func(contex
 				continue
 			}
 			err := bucket(&list[i])
-			for _, s := range BucketSets {
+			for _, s := range Sets {
 				if err == nil {
-					err = VisitRows(ctx, rows, try, BucketRow{Bucket: list[i].Name, Set: s.Set}, row)
+					err = VisitRows(ctx, rows, try, RowRef{Bucket: list[i].Name, Set: s.Set}, row)
 				}
 			}
 			if err != nil {
@@ -68,7 +68,8 @@ func (b *Service) VisitBuckets(ctx context.Context, only string, try func(contex
 	}
 }
 
-func VisitRows(ctx context.Context, rows store.Buckets, try func(context.Context, func() error) error, at BucketRow, visit func(BucketRow, *store.Row) error) error {
+// VisitRows calls visit for each row of one set of a bucket, with the row's body. Every read goes through try.
+func VisitRows(ctx context.Context, rows store.Buckets, try func(context.Context, func() error) error, at RowRef, visit func(RowRef, *store.Row) error) error {
 	opts := store.PageOptions{Limit: store.MaxListLimit / 10, Bodies: true}
 	for more := true; more; {
 		var page store.Page
@@ -90,5 +91,5 @@ func VisitRows(ctx context.Context, rows store.Buckets, try func(context.Context
 	return nil
 }
 
-// Once is a try of VisitBuckets that gives up at the first failure.
+// Once is a try function for VisitBuckets that never retries.
 func Once(_ context.Context, do func() error) error { return do() }

@@ -15,22 +15,23 @@ import (
 var ErrBusy = errors.New("too many transfers are in flight: try again in a moment")
 
 const (
-	// WindowBytes of a body are read at a time, into a buffer that the upload keeps to its end. It is all that a slow client holds
-	// when memory is short.
+	// WindowBytes is how much of a body is read at a time. An upload keeps this buffer, its window, until it ends. When memory is short, a slow
+	// client holds nothing else.
 	WindowBytes = 64 << 10
 	// WindowsBytes is the memory of all windows: enough for 2,048 large uploads.
 	WindowsBytes = 128 << 20
-	BufferWait   = 10 * time.Second
+	// MaxWait is how long a request waits for memory before it gets ErrBusy.
+	MaxWait = 10 * time.Second
 )
 
-// Pool is a bounded amount of memory. Requests wait for it in order. A request must not wait while it holds a buffer that only
-// it can give back. Returned buffers are kept for reuse. Those and the buffers in use never exceed 1.25 times the total.
+// Pool is a bounded amount of memory. Requests wait for it in order. A request must not wait while it holds a buffer that only it can return.
+// Returned buffers are kept for reuse. Spare buffers and buffers in use together never exceed 1.25 times the total.
 type Pool struct {
-	room  *semaphore.Weighted
-	total int64
+	available *semaphore.Weighted
+	total     int64
 
-	Shortages atomic.Uint64 // counts the calls of share that got less than they wanted
-	waiting   atomic.Int32  // calls of get that wait
+	Shortages atomic.Uint64 // counts the calls of Share that got less than they wanted
+	waiting   atomic.Int32  // calls of Get that are waiting
 
 	mu        sync.Mutex
 	spare     map[int][][]byte // by capacity
@@ -38,20 +39,21 @@ type Pool struct {
 	allocated int64            // bytes in use and in spare
 }
 
+// New returns a pool of total bytes.
 func New(total int64) *Pool {
-	return &Pool{room: semaphore.NewWeighted(total), total: total, spare: make(map[int][][]byte)}
+	return &Pool{available: semaphore.NewWeighted(total), total: total, spare: make(map[int][][]byte)}
 }
 
-// Get waits for a buffer of n bytes, for BufferWait at most. Only who holds none may ask.
+// Get waits up to MaxWait for a buffer of n bytes. The caller must not hold another buffer of this pool.
 func (p *Pool) Get(ctx context.Context, n int) ([]byte, error) {
 	if b := p.Try(n); b != nil {
 		return b, nil
 	}
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
-	limited, cancel := context.WithTimeout(ctx, BufferWait)
+	limited, cancel := context.WithTimeout(ctx, MaxWait)
 	defer cancel()
-	if err := p.room.Acquire(limited, int64(n)); err != nil {
+	if err := p.available.Acquire(limited, int64(n)); err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -60,7 +62,7 @@ func (p *Pool) Get(ctx context.Context, n int) ([]byte, error) {
 	return p.make(n), nil
 }
 
-// Share is get for a buffer of up to want bytes.
+// Share is like Get, but returns fewer than want bytes when memory is short.
 func (p *Pool) Share(ctx context.Context, want int64) ([]byte, error) {
 	n := p.Fair(want)
 	if n < want {
@@ -72,8 +74,8 @@ func (p *Pool) Share(ctx context.Context, want int64) ([]byte, error) {
 	return p.Get(ctx, int(n))
 }
 
-// reusable returns n, or the size of a somewhat smaller spare buffer if a new one would push spare ones out. Under load the sizes change all
-// the time, and that garbage would double the memory of the process.
+// reusable returns n, or the size of a somewhat smaller spare buffer if a new buffer would evict spare buffers. Under load the sizes change all the
+// time, and the resulting garbage would double the memory of the process.
 func (p *Pool) reusable(n int64) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,14 +96,14 @@ func (p *Pool) Fair(want int64) int64 {
 	return want
 }
 
-// ShortSince reports whether a request waits for memory, or has got too little since shortages had this count.
+// ShortSince reports whether a request is waiting for memory, or has got less than it wanted since Shortages had this count.
 func (p *Pool) ShortSince(count uint64) bool {
 	return p.waiting.Load() > 0 || p.Shortages.Load() != count
 }
 
-// Try returns a buffer of n bytes if there is room for it, else nil.
+// Try returns a buffer of n bytes, or nil if there is not enough free memory.
 func (p *Pool) Try(n int) []byte {
-	if !p.room.TryAcquire(int64(n)) {
+	if !p.available.TryAcquire(int64(n)) {
 		return nil
 	}
 	return p.make(n)
@@ -116,7 +118,7 @@ func (p *Pool) make(n int) []byte {
 		return list[len(list)-1]
 	}
 	p.allocated += int64(n)
-	for size, list := range p.spare { // any of another size makes room
+	for size, list := range p.spare { // evict spare buffers of other sizes to stay within the limit
 		for len(list) > 0 && p.allocated > p.total+p.total/4 {
 			list[len(list)-1] = nil
 			list = list[:len(list)-1]
@@ -127,14 +129,14 @@ func (p *Pool) make(n int) []byte {
 	return make([]byte, n)
 }
 
-// Put gives a buffer back, whole as get or try returned it.
+// Put returns a buffer to the pool. The buffer must have the capacity that it had from Get or Try.
 func (p *Pool) Put(b []byte) {
 	b = b[:cap(b)]
 	p.mu.Lock()
 	p.used -= int64(len(b))
 	p.spare[len(b)] = append(p.spare[len(b)], b)
 	p.mu.Unlock()
-	p.room.Release(int64(len(b)))
+	p.available.Release(int64(len(b)))
 }
 
 // InUse returns the bytes of the buffers that were not given back.
@@ -150,7 +152,7 @@ func (p *Pool) Idle() bool { return p.InUse() == 0 }
 // Crowded reports whether more than half of the memory is in use, besides the caller's own bytes.
 func (p *Pool) Crowded(own int64) bool { return p.InUse()-own > p.total/2 }
 
-// ClassOf returns the size of the buffer for n bytes: a few sizes, so that they can be used again.
+// ClassOf returns the buffer size for n bytes. There are only a few sizes, so that buffers can be reused.
 func ClassOf(n int64) int {
 	size := int64(4 << 10)
 	for size < n {
@@ -159,5 +161,5 @@ func ClassOf(n int64) int {
 	return int(size)
 }
 
-// PowerOfTwo returns the smallest one that is at least n, and at least a window.
+// PowerOfTwo returns the smallest power of two that is at least n and at least WindowBytes.
 func PowerOfTwo(n int64) int64 { return 1 << bits.Len64(uint64(max(n, WindowBytes)-1)) }

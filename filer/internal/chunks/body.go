@@ -14,22 +14,22 @@ import (
 	"weed/internal/outage"
 )
 
-// relayFromBytes is the length from which on content goes from the volume server's connection to the client's without being
-// copied by this process, as far as the system can.
+// relayFromBytes is the smallest length that is relayed. The kernel then moves the bytes from the volume server's connection to the client's
+// connection, where the system supports that.
 const relayFromBytes = 256 << 10
 
-// contentBody is a run of a content's bytes as the body of an answer. Until it is closed nobody deletes the chunks.
+// contentBody is a byte range of a content, used as a response body. This process does not delete the chunks until the body is closed.
 type contentBody struct {
 	*Reader
 	reading *Reading // nil when it is closed
-	name    string   // for the log, "" if others say what went wrong
+	name    string   // for the log; "" if the caller reports errors
 	left    int64
-	gone    error // a *client.ReceiverError: nobody takes the rest
+	gone    error // a *client.ReceiverError: the client has stopped reading
 }
 
-// Open opens the bytes from start on. On success the first of them are on their way. With a name, a later failure is logged.
+// Open opens length bytes from start. On success the first bytes are already in flight. If name is not empty, a later failure is logged.
 func (s *Store) Open(ctx context.Context, name string, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
-	if len(chunks) == 1 && chunks[0].Data != "" { // no blob to ask for, or to keep from being deleted
+	if len(chunks) == 1 && chunks[0].Data != "" { // inline content: there is no blob to fetch or to protect from deletion
 		s.CountRead(int(length))
 		return recorded{strings.NewReader(chunks[0].Data[start : start+length])}, nil
 	}
@@ -57,7 +57,7 @@ func (b *contentBody) RelayTo(tcp *net.TCPConn, n int64) (int64, error) {
 	sent, err := b.move(func(d source, most int64) (int64, error) {
 		n, err := d.Relay(tcp, min(most, n))
 		if receiver := (*client.ReceiverError)(nil); errors.As(err, &receiver) {
-			b.gone = err // move does not tell when bytes have moved before it
+			b.gone = err // move drops the error if some bytes were sent before it
 		}
 		return n, err
 	})
@@ -67,7 +67,7 @@ func (b *contentBody) RelayTo(tcp *net.TCPConn, n int64) (int64, error) {
 
 var brokenOff = outage.Kind{Began: "an answer was broken off", Level: slog.LevelError}
 
-// moved counts what has gone to the client, and logs what keeps it from the rest.
+// moved counts the bytes that were sent to the client, and logs an error that ends the read early.
 func (b *contentBody) moved(n int64, err error) {
 	b.left -= n
 	b.owner.getBytes.Add(uint64(n))
@@ -76,8 +76,8 @@ func (b *contentBody) moved(n int64, err error) {
 	}
 }
 
-// WriteTo implements io.WriterTo. Much goes past the memory of this process if w can do that, else through buffers that are
-// wider than those of io.Copy.
+// WriteTo implements io.WriterTo. A large body bypasses the memory of this process if w supports that. Otherwise WriteTo uses larger buffers than
+// io.Copy does.
 func (b *contentBody) WriteTo(w io.Writer) (sent int64, err error) {
 	if to, ok := w.(io.ReaderFrom); ok && b.left >= relayFromBytes {
 		return to.ReadFrom(b)
@@ -111,7 +111,7 @@ func (b *contentBody) Close() error {
 	return nil
 }
 
-// NameBody has later failures of a body from Open logged with a name.
+// NameBody sets the name under which later failures of a body from Open are logged.
 func NameBody(body io.ReadCloser, name string) {
 	if b, ok := body.(*contentBody); ok {
 		b.name = name

@@ -11,17 +11,17 @@ import (
 	"weed/internal/outage"
 )
 
-// maxChores bounds what waits for the store. Beyond it abandoned fids are left to the release of their claim, and
-// claims to their expiry.
-const maxChores = 100_000
+// maxCleanupTasks bounds each queue of the cleaner. Beyond this limit, abandoned fids wait for the release of their claim, and claims wait for their
+// expiry.
+const maxCleanupTasks = 100_000
 
-// chores are changes of the store that nobody waits for: they are tried until they succeed, or the filer's life ends.
-type chores struct {
+// cleaner makes the store changes that no request waits for. It retries each change until the change succeeds or the filer stops.
+type cleaner struct {
 	store store.Store
 	log   *slog.Logger
-	life  context.Context // of all background work
+	life  context.Context // ends all background work
 	group sync.WaitGroup
-	kick  func() // there may be drops
+	kick  func() // signals that there may be new drops
 
 	mu       sync.Mutex
 	uses     []store.Use
@@ -34,29 +34,29 @@ type release struct {
 	first int
 }
 
-func newChores(life context.Context, s store.Store, log *slog.Logger, kick func()) *chores {
-	return &chores{store: s, log: log, life: life, kick: kick, wake: make(chan struct{}, 1)}
+func newCleaner(life context.Context, s store.Store, log *slog.Logger, kick func()) *cleaner {
+	return &cleaner{store: s, log: log, life: life, kick: kick, wake: make(chan struct{}, 1)}
 }
 
-func (c *chores) abandon(uses []store.Use) {
+func (c *cleaner) abandon(uses []store.Use) {
 	c.mu.Lock()
-	if len(c.uses) < maxChores {
+	if len(c.uses) < maxCleanupTasks {
 		c.uses = append(c.uses, uses...)
 	}
 	c.mu.Unlock()
 	c.poke()
 }
 
-func (c *chores) release(claim string, first int) {
+func (c *cleaner) release(claim string, first int) {
 	c.mu.Lock()
-	if len(c.releases) < maxChores {
+	if len(c.releases) < maxCleanupTasks {
 		c.releases = append(c.releases, release{claim, first})
 	}
 	c.mu.Unlock()
 	c.poke()
 }
 
-func (c *chores) poke() {
+func (c *cleaner) poke() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -64,7 +64,7 @@ func (c *chores) poke() {
 }
 
 // run works until ctx ends.
-func (c *chores) run(ctx context.Context) {
+func (c *cleaner) run(ctx context.Context) {
 	wait := time.Duration(0)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -100,8 +100,8 @@ func (c *chores) run(ctx context.Context) {
 	}
 }
 
-// work does all that waits; what fails stays.
-func (c *chores) work(ctx context.Context) error {
+// work runs all queued tasks. Tasks that fail stay in the queue.
+func (c *cleaner) work(ctx context.Context) error {
 	c.mu.Lock()
 	uses, releases := c.uses, c.releases
 	c.uses, c.releases = nil, nil

@@ -11,23 +11,23 @@ import (
 // holdTime is how long a chunk may go on filling while other uploads are short of memory.
 const holdTime = 250 * time.Millisecond
 
-// A chunker collects the bytes of one upload into chunks, and gives them to its conveyor.
+// A chunker collects the bytes of one upload into chunks, and passes them to its pipeline.
 //
-// No read from the client ever points into a chunk's buffer. So a timer can store the chunk and free the buffer while the client
-// is slow or silent. Such a client then holds only its window.
+// A read from the client never writes directly into a chunk's buffer. So a timer can store the chunk and free the buffer while the client is slow or
+// silent. Such a client then holds only its window.
 type chunker struct {
-	conveyor   *conveyor
+	pipeline   *pipeline
 	buffers    *buffers.Pool
 	chunkBytes int64
 	declared   int64 // the expected length, -1 if it is not known
 	fillTime   time.Duration
 
-	mu        sync.Mutex // guards the rest, and the calls of the conveyor
+	mu        sync.Mutex // guards the fields below, and the calls to the pipeline
 	chunk     []byte     // nil between chunks; it is full at its capacity
 	size      int64      // bytes written
 	want      int64      // size of the next chunk; it follows the client's speed
-	begun     time.Time  // of chunk
-	shortages uint64     // of buffers, when chunk was begun
+	begun     time.Time  // when the current chunk was started
+	shortages uint64     // the pool's shortage count when the current chunk was started
 	timer     *time.Timer
 }
 
@@ -44,7 +44,7 @@ func (c *chunker) write(ctx context.Context, p []byte) error {
 		n := min(len(p), cap(c.chunk)-len(c.chunk))
 		c.chunk, p = append(c.chunk, p[:n]...), p[n:]
 		c.size += int64(n)
-		// The chunk at the declared end is left to finish: it may be the only one.
+		// The chunk at the declared end is left for finish, because it may be the only chunk.
 		if len(c.chunk) == cap(c.chunk) && (len(p) > 0 || c.size != c.declared) {
 			c.send(ctx, 2*c.want)
 		}
@@ -58,7 +58,7 @@ func (c *chunker) begin(ctx context.Context) error {
 	if left := c.declared - c.size; left > 0 {
 		want = min(want, left)
 	}
-	buf, err := c.conveyor.nextBuffer(ctx, min(buffers.PowerOfTwo(want), c.chunkBytes))
+	buf, err := c.pipeline.nextBuffer(ctx, min(buffers.PowerOfTwo(want), c.chunkBytes))
 	if err != nil {
 		return err
 	}
@@ -85,9 +85,9 @@ func (c *chunker) check(ctx context.Context) {
 	}
 }
 
-// send gives the chunk away, and notes how large the next one should be.
+// send passes the chunk to the pipeline, and sets the size of the next chunk.
 func (c *chunker) send(ctx context.Context, next int64) {
-	c.conveyor.send(ctx, c.chunk)
+	c.pipeline.send(ctx, c.chunk)
 	c.chunk, c.want = nil, min(next, c.chunkBytes)
 }
 

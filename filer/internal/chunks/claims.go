@@ -17,23 +17,23 @@ import (
 )
 
 const (
-	smallClaim = 256 // fids in a claim for files that are not large
-	largeClaim = 32  // and for chunks of several megabytes: they spread over volumes
-	// stripes is how many claims large chunks use in turn. A volume writes and syncs one batch after the other, so several
-	// volumes keep the disk and the processors busy together.
+	smallClaim = 256 // fids in a claim for small chunks
+	largeClaim = 32  // fids in a claim for large chunks: fewer, so that the chunks spread over volumes
+	// stripes is the number of claims that large chunks use round-robin. A volume writes and syncs one batch at a time, so it takes several volumes
+	// to keep the disk and the processors busy.
 	stripes        = 4
 	largeFromBytes = 512 << 10
-	claimIdle      = 5 * time.Minute // after which what nobody uses is released
+	claimIdle      = 5 * time.Minute // a claim that is unused for this long is released
 )
 
-// Placement is what decides where a chunk may go. The zero value leaves all to the masters.
+// Placement decides where a chunk may be stored. The zero value leaves the choice to the masters.
 type Placement struct {
 	Collection, Replication, TTL, DataCenter, Rack, DataNode string
 
 	large  bool
-	stripe uint32 // of large chunks, below stripes
-	Bucket bool   // of objects in S3 buckets
-	Inline bool   // a small content may lie in its record
+	stripe uint32 // for large chunks; less than stripes
+	Bucket bool   // the chunk belongs to an S3 object
+	Inline bool   // a small content may be stored in its record
 }
 
 func (at *Placement) options() client.AssignOptions {
@@ -50,7 +50,7 @@ type slot struct {
 
 func (s slot) use() store.Use { return store.Use{Claim: s.claim.id, Index: s.index} }
 
-// claim is a run of fids that the store knows about.
+// claim is a range of fids that is reserved in the store.
 type claim struct {
 	id    string
 	first blob.FileID
@@ -62,25 +62,25 @@ type claim struct {
 	next    int // the first fid that was not given out
 	pending int // slots that are not settled
 	closed  bool
-	spare   *claim // made ahead, takes its place
+	spare   *claim // created in advance, to replace this claim
 	touched time.Time
 }
 
-// claims hands out fids. It keeps at most one open claim for each place.
+// claims hands out fids. It keeps at most one open claim for each placement.
 type claims struct {
-	client *client.Client
-	store  store.Store
-	owner  string
-	life   time.Duration
-	chores *chores
-	now    func() time.Time
+	client   *client.Client
+	store    store.Store
+	owner    string
+	lifetime time.Duration
+	cleaner  *cleaner
+	now      func() time.Time
 
 	mu    sync.Mutex
 	open  map[Placement]*claim
 	fills map[Placement]*fill
 }
 
-// fill is a claim in the making; the other fields are final when done is closed.
+// fill is a claim that is being created. The other fields are final when done is closed.
 type fill struct {
 	done  chan struct{}
 	claim *claim
@@ -94,7 +94,7 @@ func NewID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// take returns a fid that is claimed durably, on another volume than avoid if there is one.
+// take returns a fid that is durably claimed. If possible, the fid is not on the volume avoid.
 func (c *claims) take(ctx context.Context, at Placement, avoid blob.VolumeID) (slot, error) {
 	for {
 		c.mu.Lock()
@@ -107,7 +107,7 @@ func (c *claims) take(ctx context.Context, at Placement, avoid blob.VolumeID) (s
 			if open.next == open.count {
 				c.closeLocked(open)
 			} else if open.next == open.count-open.count/4 {
-				c.fillLocked(at, avoid) // the next one, before anybody has to wait for it
+				c.fillLocked(at, avoid) // create the next claim before an upload has to wait for it
 			}
 			c.mu.Unlock()
 			return s, nil
@@ -123,20 +123,20 @@ func (c *claims) take(ctx context.Context, at Placement, avoid blob.VolumeID) (s
 			return slot{}, f.err
 		}
 		if f.claim.first.Volume == avoid {
-			avoid = 0 // there is no other
+			avoid = 0 // there is no other volume
 		}
 	}
 }
 
-// fillLocked begins to make a claim, or joins who does. Its result becomes the open claim when there is none.
+// fillLocked starts to create a claim, or returns the fill that is already in flight. The new claim becomes the open claim if there is none.
 func (c *claims) fillLocked(at Placement, avoid blob.VolumeID) *fill {
 	if f := c.fills[at]; f != nil {
 		return f
 	}
 	f := &fill{done: make(chan struct{})}
 	c.fills[at] = f
-	c.chores.group.Go(func() {
-		ctx, cancel := context.WithTimeout(c.chores.life, 30*time.Second)
+	c.cleaner.group.Go(func() {
+		ctx, cancel := context.WithTimeout(c.cleaner.life, 30*time.Second)
 		defer cancel()
 		f.claim, f.err = c.make(ctx, at, avoid)
 		c.mu.Lock()
@@ -157,7 +157,7 @@ func (c *claims) fillLocked(at Placement, avoid blob.VolumeID) *fill {
 	return f
 }
 
-// spareLocked keeps a claim that was made ahead until the open one is used up.
+// spareLocked keeps a claim that was created in advance until the open claim is used up.
 func (c *claims) spareLocked(n *claim) {
 	if old := c.open[n.key]; old.spare == nil {
 		old.spare = n
@@ -190,15 +190,15 @@ func (c *claims) make(ctx context.Context, at Placement, avoid blob.VolumeID) (*
 	}
 	n := &claim{id: NewID(), first: first, host: a.URL, count: min(max(a.Count, 1), count), key: at, touched: c.now()}
 	err := c.store.AddClaim(ctx, store.Claim{ID: n.id, Owner: c.owner, FID: first.String(), Count: n.count,
-		Until: c.now().Add(c.life)})
+		Until: c.now().Add(c.lifetime)})
 	if err != nil {
-		c.chores.release(n.id, 0) // it may have come about
+		c.cleaner.release(n.id, 0) // the failed call may still have taken effect
 		return nil, fmt.Errorf("claim fids: %w", err)
 	}
 	return n, nil
 }
 
-// settle says that a slot is done with: an entry refers to it, or it was abandoned.
+// settle marks slots as finished: an entry refers to them, or they were abandoned.
 func (c *claims) settle(slots ...slot) {
 	if len(slots) == 0 {
 		return
@@ -220,7 +220,7 @@ func (c *claims) abandon(slots ...slot) {
 	for i, s := range slots {
 		uses[i] = s.use()
 	}
-	c.chores.abandon(uses)
+	c.cleaner.abandon(uses)
 	c.settle(slots...)
 }
 
@@ -235,7 +235,7 @@ func (c *claims) giveUp(n *claim) {
 	c.closeLocked(n)
 }
 
-// giveUpAll takes no more fids from claims that nobody has taken one from since.
+// giveUpAll closes the claims that have not been used after idleSince.
 func (c *claims) giveUpAll(idleSince time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -265,16 +265,16 @@ func (c *claims) closeLocked(n *claim) {
 
 func (c *claims) releaseLocked(n *claim) {
 	if n.closed && n.pending == 0 {
-		c.chores.release(n.id, n.next)
+		c.cleaner.release(n.id, n.next)
 	}
 }
 
-// renew keeps the claims of this filer from those who clean up, until ctx ends.
+// renew extends this filer's claims until ctx ends, so that other filers do not release them.
 func (c *claims) renew(ctx context.Context) {
-	tick := time.NewTicker(c.life / 5)
+	tick := time.NewTicker(c.lifetime / 5)
 	defer tick.Stop()
 	renewed := c.now()
-	stuck := outage.New(c.chores.log, 0, "claims were not renewed: trying again", "claims are renewed")
+	stuck := outage.New(c.cleaner.log, 0, "claims were not renewed: trying again", "claims are renewed")
 	for {
 		select {
 		case <-ctx.Done():
@@ -282,21 +282,21 @@ func (c *claims) renew(ctx context.Context) {
 		case <-tick.C:
 		}
 		now := c.now()
-		err := c.store.RenewClaims(ctx, c.owner, now.Add(c.life))
+		err := c.store.RenewClaims(ctx, c.owner, now.Add(c.lifetime))
 		if err == nil {
 			renewed = now
 		}
 		if ctx.Err() == nil {
 			stuck.Note(err)
 		}
-		if c.now().Sub(renewed) > c.life/5*4 { // others may have released them
+		if c.now().Sub(renewed) > c.lifetime/5*4 { // other filers may have released the claims
 			c.giveUpAll(c.now())
 		}
 		c.giveUpAll(c.now().Add(-claimIdle))
 	}
 }
 
-// clean releases claims of filers that are gone: those that have expired, or with all those of any other owner.
+// clean releases the expired claims of other owners. If all is true, it also releases their claims that have not expired.
 func (c *claims) clean(ctx context.Context, all bool) error {
 	list, err := c.store.Claims(ctx)
 	if err != nil {
@@ -314,8 +314,8 @@ func (c *claims) clean(ctx context.Context, all bool) error {
 	return errors.Join(errs...)
 }
 
-// cleanClaims releases the claims of filers that are gone: of earlier lives at once if the store is this filer's
-// alone, of others when they have expired.
+// cleanClaims releases the claims of filers that have stopped. If only this filer uses the store, the claims of earlier processes are released at
+// once. Otherwise claims are released when they expire.
 func (s *Store) cleanClaims(ctx context.Context) {
 	wait := time.Duration(0)
 	stuck := outage.New(s.cfg.Log, 0, "claims of filers that are gone were not released: trying again", "claims of filers that are gone are released")
@@ -330,7 +330,7 @@ func (s *Store) cleanClaims(ctx context.Context) {
 		}
 		stuck.Note(nil)
 		s.Collect()
-		s.SweepSoon() // what those were about to sweep
+		s.SweepSoon() // finish the sweeps of the stopped filers
 		all, wait = false, s.cfg.ClaimTime/10
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"weed/filer/codec"
 )
 
-// Copy uploads a content once more, a run of blobs after the other, through as much memory as any upload has.
-// Gaps stay gaps, and the MD5 has to be sum, if that is given. On an error nothing is left to settle.
+// Copy uploads a copy of a content, one run of blobs at a time. It uses no more memory than any other upload. Gaps stay gaps. If sum is given, the
+// MD5 must match it. After an error there is nothing to settle.
 func (s *Store) Copy(ctx context.Context, chunks []codec.Chunk, sum []byte, at Placement, chunkBytes int64, mime string) (all Pending, err error) {
 	all.claims = s.claims
 	defer func() {
@@ -35,7 +35,7 @@ func (s *Store) Copy(ctx context.Context, chunks []codec.Chunk, sum []byte, at P
 		}
 		all.Chunks, all.slots = append(all.Chunks, in.Chunks...), append(all.slots, in.slots...)
 		all.Size += in.Size
-		all.MD5 = in.MD5 // of the whole content, if that has no gaps
+		all.MD5 = in.MD5 // covers the whole content if there are no gaps
 	}
 	if len(sum) > 0 && len(chunks) > 0 && !bytes.Equal(sum, all.MD5[:]) {
 		return all, fmt.Errorf("%w: the MD5 of what was read is %x instead of %x", ErrMismatch, all.MD5, sum)
@@ -50,22 +50,22 @@ func (s *Store) copyRun(ctx context.Context, chunks []codec.Chunk, at Placement,
 		return Pending{}, err
 	}
 	defer body.Close()
-	r := &notedReader{r: body}
+	r := &errorRecorder{r: body}
 	in, err := s.Write(ctx, r, size, at, chunkBytes, mime)
-	if err != nil && r.err != nil { // no fault of the client's, as it would be in a body
+	if err != nil && r.err != nil { // report the read error itself: ErrSource would blame the client
 		err = r.err
 	}
 	in.Mime = ""
 	return in, err
 }
 
-// notedReader keeps the error that reading ended with.
-type notedReader struct {
+// errorRecorder remembers the error that ended reading.
+type errorRecorder struct {
 	r   io.Reader
 	err error
 }
 
-func (n *notedReader) Read(b []byte) (int, error) {
+func (n *errorRecorder) Read(b []byte) (int, error) {
 	m, err := n.r.Read(b)
 	if err != nil && err != io.EOF {
 		n.err = err
@@ -73,6 +73,7 @@ func (n *notedReader) Read(b []byte) (int, error) {
 	return m, err
 }
 
+// SizeOf returns the total length of chunks in bytes.
 func SizeOf(chunks []codec.Chunk) (n int64) {
 	for i := range chunks {
 		n += chunks[i].Size

@@ -7,15 +7,16 @@ import (
 	"weed/internal/lanes"
 )
 
-// digests are those of one content. They are computed after each chunk is stored, so that chunks of other uploads share the work.
+// digests holds the hashes of one content. The caller waits for them only after each chunk is stored, so that chunks of several uploads are hashed
+// together.
 type digests struct {
 	md5    *lanes.Stream
-	sha256 *lanes.Stream // nil unless the content has left it to the filer
+	sha256 *lanes.Stream // nil unless the content's reader has left this hash to the filer
 }
 
-// takeSHA256 returns the stream for the SHA-256 of a signed content, or nil if that stays with its reader.
+// takeSHA256 returns the stream for the SHA-256 of a signed content, or nil if the reader computes the hash itself.
 //
-// A reader hashes while it waits for the network, so it is done sooner. The filer is cheaper only with a second upload in flight.
+// A reader hashes while it waits for the network, so it finishes sooner. The filer is cheaper only with a second upload in flight.
 func (s *Store) takeSHA256(r io.Reader, declared int64) *lanes.Stream {
 	signed, ok := r.(signedReader)
 	if !ok || declared < lanes.MinBytes || !lanes.SHA256.HasLanes() || s.cfg.Windows.Idle() {

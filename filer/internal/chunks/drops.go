@@ -18,11 +18,11 @@ import (
 const (
 	dropBatch  = 1000
 	sweepBatch = 1000
-	// dropDelay lies between a change and the deletion of what it let go of: a read that has just looked at the entry
-	// has said by then which chunks it needs.
+	// dropDelay is the time between a change and the deletion of the chunks that it freed. A read that has just found the old entry registers its
+	// chunks within this time.
 	dropDelay    = 500 * time.Millisecond
-	dropEvery    = time.Minute // between two looks without a reason
-	dropMaxDelay = time.Minute // between two tries of what fails
+	dropEvery    = time.Minute // between two passes if nothing wakes the dropper
+	dropMaxDelay = time.Minute // longest delay between two retries
 )
 
 // dropper deletes the chunks that nothing refers to any more, and sweeps removed trees.
@@ -34,26 +34,26 @@ type dropper struct {
 	deleted, failed, waiting, swept atomic.Int64
 	sweeping                        atomic.Bool
 
-	mu      sync.Mutex
-	missing map[blob.FileID]time.Time // when chunks were first seen not to be there
-	resting map[blob.VolumeID]rest    // volumes that did not delete
+	mu       sync.Mutex
+	missing  map[blob.FileID]time.Time // when each chunk was first found missing
+	backoffs map[blob.VolumeID]backoff // volumes on which a deletion failed
 }
 
-// rest is how long a volume is left alone.
-type rest struct {
+// backoff is the time during which a volume gets no delete requests.
+type backoff struct {
 	until time.Time
 	delay time.Duration
 }
 
 func newDropper(s *Store) *dropper {
 	return &dropper{owner: s, wake: make(chan struct{}, 1), sweep: make(chan struct{}, 1), missing: make(map[blob.FileID]time.Time),
-		resting: make(map[blob.VolumeID]rest)}
+		backoffs: make(map[blob.VolumeID]backoff)}
 }
 
-// poke says that there may be drops.
+// poke signals that there may be new drops.
 func (d *dropper) poke() { notify(d.wake) }
 
-// SweepSoon says that a tree was removed.
+// sweepSoon signals that a tree was removed.
 func (d *dropper) sweepSoon() { notify(d.sweep) }
 
 func notify(c chan struct{}) {
@@ -63,10 +63,10 @@ func notify(c chan struct{}) {
 	}
 }
 
-// run deletes until ctx ends. What fails is tried again for ever, ever more slowly.
+// run deletes chunks until ctx ends. It retries failures forever, with a growing delay.
 func (d *dropper) run(ctx context.Context) {
 	wait := time.Duration(0)
-	timer := time.NewTimer(0) // what an earlier life has left
+	timer := time.NewTimer(0) // start with the drops that an earlier process left
 	defer timer.Stop()
 	stuck := outage.New(d.owner.cfg.Log, 0, "chunks that nobody needs were not deleted: trying again", "chunks that nobody needs are deleted")
 	for {
@@ -74,7 +74,7 @@ func (d *dropper) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-d.wake:
-			// A backlog is not gone over for every new drop.
+			// Wait, so that a backlog is not scanned again for every new drop.
 			if !pause.For(ctx, max(dropDelay, min(wait, 5*time.Second))) {
 				return
 			}
@@ -125,7 +125,7 @@ func (d *dropper) pass(ctx context.Context) (left int, err error) {
 	return left, nil
 }
 
-// deleteBatch deletes what of a batch nobody reads, and confirms what is gone. It returns how many are left.
+// deleteBatch deletes the chunks of a batch that no read holds, and confirms the deletions to the store. It returns how many drops are left.
 func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int, err error) {
 	byFID := make(map[blob.FileID][]store.Drop, len(list))
 	var done []store.Drop
@@ -156,9 +156,9 @@ func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int,
 	var last error
 	for i, r := range d.owner.cfg.Client.DeleteMany(ctx, fids) {
 		missing := errors.Is(r.Err, client.ErrNotFound)
-		d.heard(ids[i].Volume, r.Err == nil || missing)
+		d.noteResult(ids[i].Volume, r.Err == nil || missing)
 		switch {
-		case r.Err == nil, missing && d.stayedAway(ids[i]):
+		case r.Err == nil, missing && d.stayedMissing(ids[i]):
 			done = append(done, byFID[ids[i]]...)
 			continue
 		case !missing:
@@ -181,35 +181,33 @@ func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int,
 
 const maxMissing = 100_000
 
-// mayAsk reports whether it is time to delete a chunk: its volume does not rest, and if it was missing, it has been so
-// for long enough.
+// mayAsk reports whether it is time to delete a chunk. The volume must not be in backoff. A missing chunk must have been missing for MissingGrace.
 func (d *dropper) mayAsk(id blob.FileID, now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if now.Before(d.resting[id.Volume].until) {
+	if now.Before(d.backoffs[id.Volume].until) {
 		return false
 	}
 	first, missing := d.missing[id]
 	return !missing || now.Sub(first) >= d.owner.cfg.MissingGrace
 }
 
-// heard notes whether a volume deletes: one that does not is left alone for longer and longer.
-func (d *dropper) heard(id blob.VolumeID, well bool) {
+// noteResult records whether a deletion on a volume succeeded. Each failure doubles the volume's backoff, up to dropMaxDelay.
+func (d *dropper) noteResult(id blob.VolumeID, succeeded bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	r, resting := d.resting[id]
+	r, known := d.backoffs[id]
 	switch now := time.Now(); {
-	case well:
-		delete(d.resting, id)
-	case !resting || !now.Before(r.until): // one failure of each pass counts
+	case succeeded:
+		delete(d.backoffs, id)
+	case !known || !now.Before(r.until): // count only one failure in each pass
 		delay := min(max(2*r.delay, time.Second), dropMaxDelay)
-		d.resting[id] = rest{now.Add(delay), delay}
+		d.backoffs[id] = backoff{now.Add(delay), delay}
 	}
 }
 
-// stayedAway reports whether a chunk has not been there for MissingGrace. Its upload may have been broken off, and
-// still be on its way.
-func (d *dropper) stayedAway(id blob.FileID) bool {
+// stayedMissing reports whether a chunk has been missing for MissingGrace. Before that, an interrupted upload of the chunk may still be in flight.
+func (d *dropper) stayedMissing(id blob.FileID) bool {
 	now := time.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -224,7 +222,7 @@ func (d *dropper) stayedAway(id blob.FileID) bool {
 	return d.owner.cfg.MissingGrace <= 0
 }
 
-// sweepAll takes removed trees apart, until ctx ends.
+// sweepAll deletes the records of removed trees, until ctx ends.
 func (s *Store) sweepAll(ctx context.Context) {
 	d := s.drops
 	wait := time.Duration(0)

@@ -9,17 +9,17 @@ import (
 	"weed/filer/store"
 )
 
-// settingNamespace is the setting of the store that holds the id.
+// settingNamespace is the store setting that holds the namespace id.
 const settingNamespace = "namespace"
 
-// Marks are the pairs that chunks carry: whose they are.
+// Marks are the name-value pairs that are stored with each chunk, to identify its owner.
 type Marks struct {
 	Namespace    string
 	file, object map[string]string
 }
 
-// objectMark makes a namespace of its own for the chunks of S3 objects. Filers that know nothing of buckets may share the
-// store: to them such a chunk is none of theirs, and not leaked.
+// objectMark gives the chunks of S3 objects a separate namespace. Filers without bucket support may share the store. They see such a chunk as
+// foreign, and so do not count it as leaked.
 const objectMark = "-s3"
 
 // Marks returns the pairs of this filer's chunks.
@@ -33,10 +33,10 @@ func (s *Store) Marks(ctx context.Context) (*Marks, error) {
 	return s.marks.Load(), nil
 }
 
-// Owns reports whether a chunk that carries a pair is one of this namespace.
+// Owns reports whether a chunk with this pair belongs to the namespace.
 func (m *Marks) Owns(pair string) bool { return pair == m.Namespace || pair == m.Namespace+objectMark }
 
-// loadNamespace reads the namespace's id from the store, and makes one if there is none.
+// loadNamespace reads the namespace id from the store, and creates the id if it is missing.
 func (s *Store) loadNamespace(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

@@ -8,14 +8,14 @@ import (
 	"weed/filer/store"
 )
 
-// Pending is a content that has become blobs. The caller has to call Settle or Abort.
+// Pending is an uploaded content that no record refers to yet. The caller must call Settle or Abort.
 type Pending struct {
 	Chunks []codec.Chunk
 	claims *claims
 	slots  []slot
 	MD5    [md5.Size]byte
 	Size   int64
-	Mime   string // guessed from the first bytes, "" if they say nothing
+	Mime   string // guessed from the first bytes; "" if there is no guess
 }
 
 // Uses returns the fids that the change of the store has to mark as used.
@@ -27,7 +27,7 @@ func (in *Pending) Uses() []store.Use {
 	return uses
 }
 
-// Settle takes the outcome of the change that refers to the chunks. After an error they are deleted, unless the change did come about.
+// Settle takes the outcome of the change that refers to the chunks. After an error the chunks are deleted, unless the change took effect anyway.
 func (in *Pending) Settle(err error) {
 	if err == nil {
 		in.claims.settle(in.slots...)

@@ -17,19 +17,19 @@ import (
 )
 
 const (
-	// What is not relayed is copied through few wide buffers, or if those are taken through one of many narrow ones.
+	// Bytes that are not relayed are copied through one of a few large buffers. If all large buffers are in use, a small buffer is used.
 	wideBytes, wideBuffers = 256 << 10, 16
 	narrowBytes            = 32 << 10
-	// aheadBytes before the end of a chunk the next one is asked for: its answer is on its way when it is needed. Its
-	// bytes wait in the kernel, bounded by the connection's window.
+	// aheadBytes is how far before the end of a chunk the next chunk is requested, so that the response is in flight when it is needed. The bytes
+	// wait in the kernel, bounded by the connection's window.
 	aheadBytes = 1 << 20
-	// readAttempts bounds the tries for one place in a chunk; every byte that arrives begins anew.
+	// readAttempts bounds the attempts at one position in a chunk. Any progress resets the count.
 	readAttempts = 5
 )
 
-// copyBuffers are what reads of large files copy through.
+// copyBuffers holds the buffers for reads of large files.
 type copyBuffers struct {
-	wide   chan []byte // those that are free, nil for one that was not made yet
+	wide   chan []byte // free buffers; nil stands for a buffer that is not allocated yet
 	narrow sync.Pool
 }
 
@@ -41,7 +41,7 @@ func newCopyBuffers() *copyBuffers {
 	return c
 }
 
-// get returns a buffer for a read of n bytes, and how to give it back.
+// get returns a buffer for a read of n bytes, and a function that releases it.
 func (c *copyBuffers) get(n int64) (b []byte, release func()) {
 	if n > narrowBytes {
 		select {
@@ -64,14 +64,14 @@ type piece struct {
 	length int64
 }
 
-// Reader reads a run of a file's bytes, chunk by chunk. It never ends early without an error.
+// Reader reads a byte range of a file, chunk by chunk. It never ends early without an error.
 type Reader struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	owner  *Store
-	pieces []piece // that are left, the first is being read
+	pieces []piece // the remaining pieces; the first is being read
 	now    source
-	next   chan opened // of pieces[1], nil if it was not asked for
+	next   chan opened // delivers pieces[1]; nil if that piece was not requested yet
 }
 
 type opened struct {
@@ -85,7 +85,7 @@ type source interface {
 	Relay(to *net.TCPConn, n int64) (int64, error)
 }
 
-// OpenReader opens the bytes from start on. On success the first of them are on their way.
+// OpenReader opens length bytes from start. On success the first bytes are already in flight.
 func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, length int64) (*Reader, error) {
 	r := &Reader{owner: s}
 	r.ctx, r.cancel = context.WithCancel(ctx)
@@ -141,8 +141,8 @@ func (r *Reader) Read(b []byte) (int, error) {
 	return int(n), err
 }
 
-// move has take take bytes out of a download, most at most, and returns how many it took. A connection that breaks is
-// replaced, to another replica if there is one.
+// move calls take to consume up to most bytes of the current source, and returns the number of bytes consumed. If a connection breaks, move
+// reconnects, to another replica if there is one.
 func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, error) {
 	for failures := 0; ; {
 		if len(r.pieces) == 0 {
@@ -167,7 +167,7 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 		}
 		if n > 0 {
 			if p.length <= aheadBytes {
-				r.ask()
+				r.prefetch()
 			}
 			return n, nil
 		}
@@ -184,8 +184,8 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 	}
 }
 
-// ask opens the next piece in the background.
-func (r *Reader) ask() {
+// prefetch opens the next piece in the background.
+func (r *Reader) prefetch() {
 	if r.next != nil || len(r.pieces) < 2 {
 		return
 	}
@@ -206,7 +206,7 @@ func (r *Reader) advance() {
 		return // Read opens it
 	}
 	o := <-next
-	r.now = o.d // nil if that failed: Read tries again, and says why
+	r.now = o.d // nil if opening failed: Read retries, and reports the error
 }
 
 func (r *Reader) closeNow() {

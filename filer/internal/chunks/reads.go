@@ -7,14 +7,14 @@ import (
 	"weed/filer/codec"
 )
 
-// reads are the reads that go on, with the chunks that they need.
+// reads tracks the reads in flight and the chunks that they need.
 type reads struct {
 	shards [16]struct {
 		mu   sync.Mutex
 		open map[*Reading]struct{}
 		_    [40]byte // its own cache line
 	}
-	turn atomic.Uint32
+	nextShard atomic.Uint32
 }
 
 // held calls found for every chunk that a read still needs.
@@ -44,7 +44,7 @@ type Reading struct {
 
 // Hold keeps chunks until the result is released.
 func (s *Store) Hold(chunks []codec.Chunk) *Reading {
-	g := &Reading{all: &s.reads, shard: int(s.reads.turn.Add(1) % uint32(len(s.reads.shards))), chunks: chunks}
+	g := &Reading{all: &s.reads, shard: int(s.reads.nextShard.Add(1) % uint32(len(s.reads.shards))), chunks: chunks}
 	shard := &s.reads.shards[g.shard]
 	shard.mu.Lock()
 	defer shard.mu.Unlock()

@@ -34,13 +34,13 @@ func (zeros) Relay(to *net.TCPConn, n int64) (sent int64, err error) {
 // Close implements io.Closer.
 func (zeros) Close() error { return nil }
 
-// recorded yields a content that lies in its record.
+// recorded yields a content that is stored in its record.
 type recorded struct{ *strings.Reader }
 
 // Relay implements source.
 func (r recorded) Relay(to *net.TCPConn, n int64) (int64, error) {
 	b := make([]byte, min(n, int64(r.Len())))
-	_, _ = r.Read(b) // there are as many
+	_, _ = r.Read(b) // b is no longer than the remaining bytes
 	sent, err := to.Write(b)
 	if err != nil {
 		err = &client.ReceiverError{Err: err}

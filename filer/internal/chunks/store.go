@@ -22,44 +22,44 @@ var ErrMismatch = errors.New("a part of the file is not what was stored")
 type Config struct {
 	Store    store.Store
 	Client   *client.Client // reads, assigns and deletes
-	Uploads  *client.Client // does not wait for a volume that refuses, because there are others
-	Buffers  *buffers.Pool  // of chunks
-	Windows  *buffers.Pool  // that contents are read into
+	Uploads  *client.Client // does not wait for a volume that refuses a write, because another volume can take it
+	Buffers  *buffers.Pool  // memory for chunks
+	Windows  *buffers.Pool  // memory that request bodies are read into
 	Log      *slog.Logger
 	Troubles *outage.Set
 	Now      func() time.Time
 
-	FillTime     time.Duration // after which a chunk is stored as far as it has come
-	ClaimTime    time.Duration // how long the claims of a process that is gone are left alone
+	FillTime     time.Duration // after this time a partly filled chunk is stored
+	ClaimTime    time.Duration // how long the claims of a stopped process stay valid
 	MissingGrace time.Duration // how long a chunk has to be missing until its deletion counts as done
-	Alone        bool          // nobody else uses the store, so the claims of earlier processes are released at once
+	Alone        bool          // no other filer uses the store, so the claims of earlier processes are released at once
 }
 
 // Store writes contents as chunks, reads them, and deletes the chunks that nothing refers to.
 type Store struct {
 	cfg  Config
-	life context.Context // of the background work
+	life context.Context // ends the background work
 	end  context.CancelFunc
 
 	md5s, sha256s *lanes.Pool
 	copies        *copyBuffers
 	claims        *claims
-	chores        *chores
+	cleaner       *cleaner
 	drops         *dropper
 	reads         reads
 	marks         atomic.Pointer[Marks]
 
-	largeChunks        atomic.Uint32 // that were begun; chooses their stripe
+	largeChunks        atomic.Uint32 // counts the large chunks, to choose their stripe
 	putBytes, getBytes atomic.Uint64
 }
 
-// New returns a store. It works while Run runs.
+// New returns a Store. The Store works only while Run is running.
 func New(cfg Config) *Store {
 	s := &Store{cfg: cfg, md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers()}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.drops = newDropper(s)
-	s.chores = newChores(s.life, cfg.Store, cfg.Log, s.drops.poke)
-	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), life: cfg.ClaimTime, chores: s.chores,
+	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
+	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), lifetime: cfg.ClaimTime, cleaner: s.cleaner,
 		now: cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
 	return s
 }
@@ -70,18 +70,18 @@ func (s *Store) Run(ctx context.Context) {
 	for _, work := range []func(context.Context){s.claims.renew, s.drops.run, s.sweepAll, s.cleanClaims} {
 		group.Go(func() { work(s.life) })
 	}
-	s.chores.run(ctx)
+	s.cleaner.run(ctx)
 
-	// What the store does not take in a moment is released after the next start, or by others when it has expired.
+	// Claims that can't be released quickly are released after the next start, or by other filers when the claims expire.
 	last, cancel := context.WithTimeout(s.life, 3*time.Second)
 	defer cancel()
 	s.CloseClaims()
-	if err := s.chores.work(last); err != nil {
+	if err := s.cleaner.work(last); err != nil {
 		s.cfg.Log.Info("claims are released later", "error", err)
 	}
 	s.end()
 	group.Wait()
-	s.chores.group.Wait()
+	s.cleaner.group.Wait()
 }
 
 // CloseClaims takes no more fids from the open claims. Each is released when its uploads are settled.
@@ -93,18 +93,18 @@ func (s *Store) Collect() { s.drops.poke() }
 // SweepSoon says that a change has removed a directory or a bucket, or has detached rows.
 func (s *Store) SweepSoon() { s.drops.sweepSoon() }
 
-// CountRead counts content that was made from chunks, such as a resized picture.
+// CountRead counts bytes that were served without Open, such as a resized picture.
 func (s *Store) CountRead(bytes int) { s.getBytes.Add(uint64(bytes)) }
 
 // Stats are the figures of a Store. Counts are since the start.
 type Stats struct {
 	PutBytes, GetBytes uint64
-	Deleted, Failed    int64 // chunks, and attempts to delete one
+	Deleted, Failed    int64 // deleted chunks, and failed attempts
 	Waiting            int64 // chunks that the last pass could not delete
 	Swept              int64 // rows of removed directories and buckets
 	Sweeping           bool
-	Owner              string // of this process's claims
-	Claims             int    // that are open
+	Owner              string // the owner id in this process's claims
+	Claims             int    // open claims
 	Pending            int    // fids of open claims that are being uploaded to
 }
 

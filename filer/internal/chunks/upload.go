@@ -13,7 +13,7 @@ import (
 
 var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks go to others", Over: "a volume server takes chunks again"}
 
-// uploadChunk makes data a blob. When a volume does not take it, its claim is given up, and another volume is tried.
+// uploadChunk stores data as a blob. If a volume refuses the blob, uploadChunk gives up the claim and tries another volume.
 func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime string) (codec.Chunk, slot, error) {
 	m, err := s.Marks(ctx)
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime
 		pairs = m.object
 	}
 	b := client.Blob{Data: data, Mime: mime, TTL: at.TTL, Pairs: pairs}
-	if at.Inline = false; at.large { // claims do not depend on it
+	if at.Inline = false; at.large { // Inline must not be part of the claim's key
 		at.stripe = s.largeChunks.Add(1) % stripes
 	}
 	var avoid blob.VolumeID
@@ -40,7 +40,7 @@ func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime
 		var done client.UploadResult
 		if attempt < uploadAttempts-1 {
 			done, err = s.cfg.Uploads.UploadNew(ctx, at.options(), taken.claim.host, taken.fid.String(), &b)
-		} else { // no other attempt follows, so this one waits
+		} else { // the last attempt waits for the volume
 			done, err = s.cfg.Uploads.UploadTo(ctx, taken.claim.host, taken.fid.String(), &b)
 		}
 		if err == nil && done.Size != int64(len(data)) {
@@ -62,7 +62,7 @@ func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime
 		}
 		if errors.Is(err, client.ErrNotReached) {
 			s.cfg.Troubles.Note(&serverSilent, taken.claim.host, err, "server", taken.claim.host, "fid", taken.fid.String())
-		} else { // once for each volume: no more is put there
+		} else { // logged once for each volume, because its claim is given up
 			s.cfg.Log.Info("a volume does not take a chunk: trying another one", "fid", taken.fid.String(), "error", err)
 		}
 		s.claims.giveUp(taken.claim)
@@ -71,7 +71,7 @@ func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime
 	return codec.Chunk{}, slot{}, last
 }
 
-// refused reports whether another volume may take what this one did not.
+// refused reports whether another volume may accept the write that failed with err.
 func refused(err error) bool {
 	var status *client.StatusError
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrNoSpace) ||

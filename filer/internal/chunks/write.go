@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	uploadsAtOnce  = 4 // chunks of one request that are on their way
+	uploadsAtOnce  = 4 // chunks of one request in flight
 	uploadAttempts = 4 // volumes that are tried for one chunk
 )
 
 // ErrSource marks a failure of the client's body, as opposed to one of the volume servers.
 var ErrSource = errors.New("the body broke off: send it again")
 
-// Write cuts what r yields into chunks and uploads them. On an error nothing is left to settle: what had been
-// uploaded is abandoned. declared is the length that is expected, -1 if it is not known; it only chooses sizes.
+// Write cuts the bytes of r into chunks and uploads them. After an error there is nothing to settle: the uploaded chunks are abandoned. declared is
+// the expected length, or -1 if it is unknown. It affects only the sizes of buffers and chunks.
 func (s *Store) Write(ctx context.Context, r io.Reader, declared int64, at Placement, chunkBytes int64, mime string) (Pending, error) {
 	if held, ok := r.(*heldBody); ok {
 		guessed := guess(mime, held.data)
-		in, err := s.ingestOne(ctx, held.data, nil, at, mime+guessed)
+		in, err := s.writeOne(ctx, held.data, nil, at, mime+guessed)
 		in.Mime, in.claims = guessed, s.claims
 		return in, err
 	}
@@ -45,18 +45,18 @@ func (s *Store) Write(ctx context.Context, r io.Reader, declared int64, at Place
 	guessed := guess(mime, w.data)
 	var in Pending
 	if w.ended && int64(len(w.data)) <= chunkBytes {
-		in, err = s.ingestOne(ctx, w.data, sha256, at, mime+guessed)
+		in, err = s.writeOne(ctx, w.data, sha256, at, mime+guessed)
 	} else {
-		in, err = s.ingestLarge(ctx, w, declared, sha256, at, chunkBytes, mime+guessed)
+		in, err = s.writeLarge(ctx, w, declared, sha256, at, chunkBytes, mime+guessed)
 	}
 	in.Mime, in.claims = guessed, s.claims
 	return in, err
 }
 
-// DefaultMime is the type of what is not known.
+// DefaultMime is the MIME type of unknown content.
 const DefaultMime = "application/octet-stream"
 
-// guess returns what a content looks like from its beginning, "" if that says nothing or its type is known.
+// guess returns the MIME type that the first bytes suggest. It returns "" if they suggest none, or if mime is already set.
 func guess(mime string, head []byte) string {
 	if mime != "" || len(head) == 0 {
 		return ""
@@ -77,7 +77,7 @@ type window struct {
 // windowFor returns the size of the window for a body of a declared length.
 func windowFor(declared int64) int {
 	if declared >= 0 && declared < buffers.WindowBytes {
-		return buffers.ClassOf(declared + 1) // one more, to see the end
+		return buffers.ClassOf(declared + 1) // one more byte, to detect the end
 	}
 	return buffers.WindowBytes
 }
@@ -94,8 +94,8 @@ func (w *window) fill() error {
 	return nil
 }
 
-// ingestOne uploads a content that is a single chunk, or none if it is empty.
-func (s *Store) ingestOne(ctx context.Context, data []byte, sha256 *lanes.Stream, at Placement, mime string) (in Pending, err error) {
+// writeOne uploads a content that fits into one chunk. An empty content gets no chunk.
+func (s *Store) writeOne(ctx context.Context, data []byte, sha256 *lanes.Stream, at Placement, mime string) (in Pending, err error) {
 	in.Size = int64(len(data))
 	if len(data) < lanes.MinBytes && sha256 == nil {
 		in.MD5 = md5.Sum(data) //nolint:gosec // see the import
@@ -110,7 +110,7 @@ func (s *Store) ingestOne(ctx context.Context, data []byte, sha256 *lanes.Stream
 	return in, err
 }
 
-// storeOne gives such a content its place: none, its record, or a blob.
+// storeOne stores a content of at most one chunk, either in its record or as a blob. An empty content needs no storage.
 func (s *Store) storeOne(ctx context.Context, data []byte, at Placement, mime string) ([]codec.Chunk, []slot, error) {
 	if len(data) == 0 {
 		return nil, nil, nil
@@ -127,13 +127,13 @@ func (s *Store) storeOne(ctx context.Context, data []byte, at Placement, mime st
 	return []codec.Chunk{c}, []slot{taken}, nil
 }
 
-// conveyor is the upload of a content of several chunks.
-type conveyor struct {
+// pipeline uploads the chunks of one large content concurrently.
+type pipeline struct {
 	owner  *Store
 	at     Placement
 	cancel context.CancelFunc
 	group  sync.WaitGroup
-	tokens chan struct{} // uploadsAtOnce
+	tokens chan struct{} // one token for each chunk in flight, up to uploadsAtOnce
 	sums   digests
 
 	mu     sync.Mutex
@@ -142,13 +142,13 @@ type conveyor struct {
 	err    error // the first failure
 }
 
-// ingestLarge uploads what the window holds, and the rest of its body.
-func (s *Store) ingestLarge(ctx context.Context, w *window, declared int64, sha256 *lanes.Stream, at Placement, chunkBytes int64, mime string) (Pending, error) {
+// writeLarge uploads the bytes in the window, and then the rest of the body.
+func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, sha256 *lanes.Stream, at Placement, chunkBytes int64, mime string) (Pending, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	v := &conveyor{owner: s, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sums: digests{s.md5s.New(), sha256}}
+	v := &pipeline{owner: s, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sums: digests{s.md5s.New(), sha256}}
 	v.at.large = true
-	c := &chunker{conveyor: v, buffers: s.cfg.Buffers, chunkBytes: chunkBytes, want: chunkBytes, declared: declared, fillTime: s.cfg.FillTime}
+	c := &chunker{pipeline: v, buffers: s.cfg.Buffers, chunkBytes: chunkBytes, want: chunkBytes, declared: declared, fillTime: s.cfg.FillTime}
 	err := c.write(ctx, w.data)
 	for err == nil && !w.ended {
 		if err = w.fill(); err == nil {
@@ -161,7 +161,7 @@ func (s *Store) ingestLarge(ctx context.Context, w *window, declared int64, sha2
 		s.cfg.Buffers.Put(last)
 	case int64(len(last)) == c.size:
 		defer s.cfg.Buffers.Put(last)
-		return s.ingestOne(ctx, last, sha256, at, mime)
+		return s.writeOne(ctx, last, sha256, at, mime)
 	default:
 		v.send(ctx, last)
 	}
@@ -179,9 +179,9 @@ func (s *Store) ingestLarge(ctx context.Context, w *window, declared int64, sha2
 	return Pending{Chunks: v.chunks, slots: v.slots, Size: c.size, MD5: v.sums.sumMD5()}, nil
 }
 
-// nextBuffer waits until fewer than uploadsAtOnce chunks are on their way, and returns memory for the next one, want bytes at
-// most. This request holds no other buffer of a chunk that is not on its way and freed by itself.
-func (v *conveyor) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
+// nextBuffer waits until fewer than uploadsAtOnce chunks are in flight, and returns a buffer of at most want bytes for the next chunk. All other
+// chunk buffers of this request are in flight, and are freed without its help.
+func (v *pipeline) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 	select {
 	case v.tokens <- struct{}{}:
 	case <-ctx.Done():
@@ -190,8 +190,8 @@ func (v *conveyor) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 	<-v.tokens // send takes it again
 	buffers := v.owner.cfg.Buffers
 	if buffers.Crowded(int64(len(v.tokens))*want) || buffers.Fair(want) < want {
-		// Reading ahead would leave only small buffers for this upload and others. Each becomes a chunk, with a sync now and a
-		// look-up at every read.
+		// Reading ahead would leave only small buffers for this upload and others. Each buffer becomes a chunk, which costs a sync now and a lookup
+		// on every read.
 		v.group.Wait()
 	}
 	if ctx.Err() != nil {
@@ -201,7 +201,7 @@ func (v *conveyor) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 }
 
 // send uploads a chunk in the background, and gives its buffer back.
-func (v *conveyor) send(ctx context.Context, buf []byte) {
+func (v *pipeline) send(ctx context.Context, buf []byte) {
 	v.tokens <- struct{}{}
 	hashed := v.sums.add(buf)
 	i := len(v.chunks)
@@ -210,7 +210,7 @@ func (v *conveyor) send(ctx context.Context, buf []byte) {
 	v.mu.Unlock()
 	v.group.Go(func() {
 		defer func() {
-			hashed() // as late as can be: chunks of other uploads share the work
+			hashed() // as late as possible, so that chunks of other uploads are hashed along
 			v.owner.cfg.Buffers.Put(buf)
 			<-v.tokens
 		}()
@@ -242,8 +242,8 @@ type heldBody struct {
 	data []byte
 }
 
-// maxRecordBytes is how long a content may be that lies in its record: a page of the embedded store. Longer ones would be written
-// several times there, and once in a volume.
+// maxRecordBytes is the largest content that is stored in its record: one page of the embedded store. A longer content would be written several times
+// in the store, but only once in a volume.
 const maxRecordBytes = 4 << 10
 
 // Held returns a reader of a content that is in memory and no larger than a chunk. Write needs no buffer for it.

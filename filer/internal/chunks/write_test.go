@@ -20,7 +20,7 @@ import (
 	"weed/internal/outage"
 )
 
-// signedBody leaves its SHA-256 to whoever asks.
+// signedBody lets the caller compute its SHA-256.
 type signedBody struct {
 	io.Reader
 	sha256 *lanes.Stream

@@ -14,11 +14,11 @@ import (
 	"weed/filer/store"
 )
 
-// bucketLine is an S3 bucket, or a row of one, among the lines of entries. Key and ID are percent-encoded, because they may
-// hold any bytes, and readable all the same.
+// bucketLine is the line of a dump for an S3 bucket or for one of its rows. Key and ID may hold any bytes. They are percent-encoded, which keeps them
+// readable.
 type bucketLine struct {
 	Bucket string `json:"S3Bucket"`
-	Value  []byte `json:",omitempty"` // of the bucket itself, which has no Set
+	Value  []byte `json:",omitempty"` // the bucket's own record; Set is empty then
 	Set    string `json:",omitempty"`
 	Key    string `json:",omitempty"`
 	ID     string `json:",omitempty"`
@@ -28,7 +28,7 @@ type bucketLine struct {
 
 func isBucketLine(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"S3Bucket":`)) }
 
-// addBucketLine takes an S3 bucket in, or in the background a row.
+// addBucketLine loads an S3 bucket at once, or a row in the background.
 func (l *loader) addBucketLine(ctx context.Context, text []byte) {
 	if err := l.admin(); err != nil {
 		l.end(err)
@@ -41,23 +41,23 @@ func (l *loader) addBucketLine(ctx context.Context, text []byte) {
 		l.count(nil, fmt.Errorf("%w: an S3 bucket: %w", tree.ErrBody, err))
 		return
 	}
-	if line.Set == "" { // before its rows
+	if line.Set == "" { // the bucket must exist before its rows are loaded
 		l.count(&tree.Entry{Mode: fs.ModeDir}, buckets.LoadBucket(ctx, line.Bucket, line.Value))
 		return
 	}
-	l.room <- struct{}{}
+	l.slots <- struct{}{}
 	l.group.Go(func() {
 		set, row, err := line.row()
 		if err == nil {
 			err = buckets.LoadRow(ctx, line.Bucket, set, row)
 		}
 		l.count(&tree.Entry{}, err)
-		<-l.room
+		<-l.slots
 	})
 }
 
 func (l *bucketLine) row() (set store.Set, row *store.Row, err error) {
-	for _, s := range buckets.BucketSets {
+	for _, s := range buckets.Sets {
 		if s.Name == l.Set {
 			set = s.Set
 		}

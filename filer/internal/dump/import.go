@@ -18,34 +18,34 @@ import (
 
 func isImportLine(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"S3Import":`)) }
 
-// addImportLine takes in a bucket of SeaweedFS, or in the background an object: see wire.Imported.
+// addImportLine imports a SeaweedFS bucket at once, or an object in the background. See wire.Imported.
 func (l *loader) addImportLine(ctx context.Context, text []byte) {
 	var line struct{ S3Import wire.Imported }
 	path, e, err := parseEntry(text)
 	err = errors.Join(err, json.Unmarshal(text, &line))
 	in := &line.S3Import
 	if err == nil {
-		err = buckets.CheckBucketName(in.Bucket)
+		err = buckets.CheckName(in.Bucket)
 	}
 	if err == nil {
 		err = checkImported(in)
 	}
 	s3, noBuckets := l.dumper.Buckets.Objects()
 	switch {
-	case noBuckets != nil && strings.HasSuffix(in.Key, "/"): // the files in it make the directory
-	case err != nil || noBuckets != nil: // in such a store it stays a directory
+	case noBuckets != nil && strings.HasSuffix(in.Key, "/"): // the directory is created with its files
+	case err != nil || noBuckets != nil: // in a store without buckets, a bucket stays a directory
 		l.add(ctx, path, e, err)
 	case l.admin() != nil:
 		l.end(l.admin())
 	case in.Key == "":
-		l.count(e, s3.ImportBucket(ctx, &objects.Bucket{Name: in.Bucket, Created: e.Crtime, Owner: cmp.Or(in.Owner, buckets.BucketOwner), Settings: in.Settings}))
+		l.count(e, s3.ImportBucket(ctx, &objects.Bucket{Name: in.Bucket, Created: e.Crtime, Owner: cmp.Or(in.Owner, buckets.DefaultOwner), Settings: in.Settings}))
 	default:
-		o := objects.Object{Key: in.Key, ETag: cmp.Or(in.ETag, strings.Trim(e.ETag(), `"`)), Modified: e.Mtime, Owner: cmp.Or(in.Owner, buckets.BucketOwner),
+		o := objects.Object{Key: in.Key, ETag: cmp.Or(in.ETag, strings.Trim(e.ETag(), `"`)), Modified: e.Mtime, Owner: cmp.Or(in.Owner, buckets.DefaultOwner),
 			Size: e.Size(), Headers: in.Headers, Metadata: in.Metadata, Tags: in.Tags}
-		l.room <- struct{}{}
+		l.slots <- struct{}{}
 		l.group.Go(func() {
 			l.count(e, s3.Import(ctx, in.Bucket, o, e.Chunks))
-			<-l.room
+			<-l.slots
 		})
 	}
 }

@@ -62,7 +62,7 @@ func AppendEntry(b []byte, path store.Path, e *tree.Entry) []byte {
 		}
 		b = append(b, '}')
 	}
-	if e.IsDir() { // clients tell directories by the field that is missing
+	if e.IsDir() { // clients recognize a directory by the missing chunks field
 		return append(b, '}')
 	}
 	if e.ObjectChunks > 0 {
@@ -133,9 +133,9 @@ type EntryJSON struct {
 	} `json:"chunks"`
 }
 
-const maxMimeBytes = 255 // as package upload bounds it
+const maxMimeBytes = 255 // the same limit as in package upload
 
-// parseEntry reads what AppendEntry writes, and refuses what makes no sense.
+// parseEntry parses the output of AppendEntry, and refuses invalid entries.
 func parseEntry(text []byte) (store.Path, *tree.Entry, error) {
 	var j EntryJSON
 	if err := json.Unmarshal(text, &j); err != nil {
@@ -150,7 +150,7 @@ func parseEntry(text []byte) (store.Path, *tree.Entry, error) {
 	}
 	e := &tree.Entry{Mtime: j.Mtime, Crtime: j.Crtime, Mode: fs.FileMode(j.Mode), UID: j.UID, GID: j.GID, Mime: j.Mime,
 		Replication: j.Replication, Collection: j.Collection, Expires: j.Expires, MD5: j.MD5}
-	if e.TTL, err = TtlOf(j.TTLSec); err != nil {
+	if e.TTL, err = TTLFromSeconds(j.TTLSec); err != nil {
 		return "", nil, err
 	}
 	if len(j.Extended) > 0 {
@@ -173,7 +173,7 @@ func parseEntry(text []byte) (store.Path, *tree.Entry, error) {
 	}
 	var offset int64
 	for _, c := range j.Chunks {
-		var fid blob.FileID // none of a gap
+		var fid blob.FileID // zero for a gap
 		if c.FID != "" {
 			if fid, err = blob.ParseFileID(c.FID); err != nil {
 				return "", nil, err
@@ -194,11 +194,11 @@ func parseEntry(text []byte) (store.Path, *tree.Entry, error) {
 	if len(e.Encode()) > store.MaxValueBytes {
 		return "", nil, tree.ErrTooManyParts
 	}
-	return path, e, tree.TooLarge(e)
+	return path, e, tree.CheckSize(e)
 }
 
-// TtlOf returns seconds as a time to live, in the largest unit that fits.
-func TtlOf(seconds int64) (blob.TTL, error) {
+// TTLFromSeconds converts seconds to a time to live, in the largest unit that fits.
+func TTLFromSeconds(seconds int64) (blob.TTL, error) {
 	if seconds == 0 {
 		return blob.TTL{}, nil
 	}

@@ -46,7 +46,7 @@ func TestEntryJSON(t *testing.T) {
 	}
 }
 
-// FuzzEntry feeds the decoder anything: it refuses, or encoding what it read yields an entry that reads the same.
+// FuzzEntry checks that the decoder either refuses its input, or returns an entry that survives a round trip.
 func FuzzEntry(f *testing.F) {
 	f.Add(savedEntry().Encode())
 	f.Add(savedEntry().Encode())

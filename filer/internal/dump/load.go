@@ -18,7 +18,7 @@ const (
 	maxEntryLine = 64 << 20 // bytes of one entry as JSON
 )
 
-// Result is the answer to entries that were taken in.
+// Result is the outcome of Load.
 type Result struct {
 	Files       int    `json:"files"`
 	Directories int    `json:"directories"`
@@ -26,35 +26,35 @@ type Result struct {
 	FirstError  string `json:"firstError,omitempty"`
 }
 
-// loadersAtOnce entries of one request are written at the same time: they share the store's syncs.
+// loadersAtOnce is how many entries of one request are written concurrently, so that they share the store's syncs.
 const loadersAtOnce = 32
 
 // loader writes the entries of one request.
 type loader struct {
 	dumper *Dumper
-	admin  func() error // refuses buckets of who may not do everything
+	admin  func() error // returns an error unless the client may administer buckets
 	group  sync.WaitGroup
-	room   chan struct{} // loadersAtOnce
+	slots  chan struct{} // semaphore of size loadersAtOnce
 
 	mu     sync.Mutex
 	result Result
-	fatal  error // the store is away, full or damaged
+	fatal  error // ends the load, for example if the store is unavailable, full or damaged
 }
 
-// add writes an entry in the background, unless err says that there is none.
+// add writes an entry in the background. If err is set, add only counts the failure.
 func (l *loader) add(ctx context.Context, path store.Path, e *tree.Entry, err error) {
 	if err != nil {
 		l.count(e, err)
 		return
 	}
-	l.room <- struct{}{}
+	l.slots <- struct{}{}
 	l.group.Go(func() {
 		l.count(e, l.dumper.Files.Load(ctx, path, e))
-		<-l.room
+		<-l.slots
 	})
 }
 
-// count notes the outcome of a line; e may be nil if that is an error.
+// count records the outcome of a line. e may be nil if err is set.
 func (l *loader) count(e *tree.Entry, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,7 +73,7 @@ func (l *loader) count(e *tree.Entry, err error) {
 	}
 }
 
-// end has no more lines taken.
+// end stops the load with an error.
 func (l *loader) end(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,12 +86,12 @@ func (l *loader) failure() error {
 	return l.fatal
 }
 
-// Load takes entries in, line by line: they replace what is at their paths, with the chunks that they name. A line
-// that does not fit is counted, and the others go on; a store that is away ends it. admin is asked before a bucket is loaded.
+// Load reads entries line by line. Each entry replaces the entry at its path, and keeps the chunks that it lists. An invalid line is counted and
+// skipped. An unavailable store ends the load. admin is called before a bucket is loaded.
 func (d *Dumper) Load(ctx context.Context, body io.Reader, admin func() error) (Result, error) {
 	lines := bufio.NewScanner(plaintext.NewReader(body))
 	lines.Buffer(make([]byte, 64<<10), maxEntryLine)
-	l := loader{dumper: d, room: make(chan struct{}, loadersAtOnce), admin: sync.OnceValue(admin)}
+	l := loader{dumper: d, slots: make(chan struct{}, loadersAtOnce), admin: sync.OnceValue(admin)}
 	for l.failure() == nil && lines.Scan() {
 		if isBucketLine(lines.Bytes()) {
 			l.addBucketLine(ctx, lines.Bytes())

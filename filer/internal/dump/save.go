@@ -12,7 +12,7 @@ import (
 	"weed/filer/store"
 )
 
-// Dumper saves the names of a store as lines of JSON, and loads such lines.
+// Dumper saves the metadata of a store as lines of JSON, and loads such lines.
 type Dumper struct {
 	Chunks  *chunks.Store
 	Files   *tree.Tree
@@ -33,17 +33,17 @@ func (d *Dumper) SaveTree(ctx context.Context, out io.Writer, path store.Path, e
 	return emit(path, e)
 }
 
-// SaveBuckets writes all S3 buckets, or only one, each before its rows.
+// SaveBuckets writes all S3 buckets, or just the bucket named by only. Each bucket comes before its rows.
 func (d *Dumper) SaveBuckets(ctx context.Context, only string, out io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	names := map[store.Set]string{}
-	for _, s := range buckets.BucketSets {
+	for _, s := range buckets.Sets {
 		names[s.Set] = s.Name
 	}
 	return d.Buckets.VisitBuckets(ctx, only, buckets.Once, func(b *store.Record) error {
 		return lines.Encode(&bucketLine{Bucket: b.Name, Value: b.Value})
-	}, func(at buckets.BucketRow, row *store.Row) error {
+	}, func(at buckets.RowRef, row *store.Row) error {
 		return lines.Encode(&bucketLine{Bucket: at.Bucket, Set: names[at.Set], Key: url.PathEscape(row.Key), ID: url.PathEscape(row.ID),
 			Head: row.Head, Body: row.Body})
 	})

@@ -16,8 +16,8 @@ import (
 
 // readBuckets calls visit for all rows of S3 buckets, as entries without a path in the tree. One that can't be read is
 // told: nobody knows what it refers to.
-func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, buckets.BucketRow, *tree.Entry) error) error {
-	return v.checker.Buckets.VisitBuckets(ctx, "", again, func(*store.Record) error { return nil }, func(at buckets.BucketRow, row *store.Row) error {
+func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, buckets.RowRef, *tree.Entry) error) error {
+	return v.checker.Buckets.VisitBuckets(ctx, "", again, func(*store.Record) error { return nil }, func(at buckets.RowRef, row *store.Row) error {
 		v.looked.Add(1)
 		chunks, err := objects.Chunks(row)
 		if err != nil {
@@ -29,7 +29,7 @@ func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, bucke
 }
 
 // visitRow marks what a row refers to, and notes what of it is not there.
-func (v *Run) visitRow(ctx context.Context, at buckets.BucketRow, e *tree.Entry) error {
+func (v *Run) visitRow(ctx context.Context, at buckets.RowRef, e *tree.Entry) error {
 	if v.first && at.Set == store.Objects {
 		v.result.Files++
 	}
@@ -62,7 +62,7 @@ func (v *Run) reportParts(ctx context.Context) error {
 	for i, s := range parts {
 		byUpload[s.row.Name.Key] = append(byUpload[s.row.Name.Key], &parts[i])
 	}
-	name := func(owner buckets.BucketRow, row *store.Row) error {
+	name := func(owner buckets.RowRef, row *store.Row) error {
 		for _, s := range byUpload[objects.UploadOf(owner.Set, row)] {
 			part := fmt.Sprintf("part %d", objects.PartNumber(s.row.Name.ID))
 			if owner.Set == store.Uploads {
@@ -73,7 +73,7 @@ func (v *Run) reportParts(ctx context.Context) error {
 		return nil
 	}
 	for _, set := range []store.Set{store.Uploads, store.Objects, store.History} { // parts change owners in this order
-		if err := buckets.VisitRows(ctx, rows, again, buckets.BucketRow{Bucket: parts[0].row.Bucket, Set: set}, name); err != nil {
+		if err := buckets.VisitRows(ctx, rows, again, buckets.RowRef{Bucket: parts[0].row.Bucket, Set: set}, name); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,7 @@ func (v *Run) reportParts(ctx context.Context) error {
 }
 
 // rowRefers reports whether a row refers to a chunk now.
-func (v *Run) rowRefers(ctx context.Context, at *buckets.BucketRow, fid blob.FileID) (refers bool, err error) {
+func (v *Run) rowRefers(ctx context.Context, at *buckets.RowRef, fid blob.FileID) (refers bool, err error) {
 	rows, err := v.checker.Store.Buckets()
 	if err != nil {
 		return false, err

@@ -38,7 +38,7 @@ func (v *Run) confirm(ctx context.Context) error {
 		err = v.markTree(ctx, &set)
 	}
 	if err == nil {
-		err = v.readBuckets(ctx, func(_ context.Context, _ buckets.BucketRow, e *tree.Entry) error { set.markAll(e); return nil })
+		err = v.readBuckets(ctx, func(_ context.Context, _ buckets.RowRef, e *tree.Entry) error { set.markAll(e); return nil })
 	}
 	if err == nil {
 		err = v.sweep(ctx)

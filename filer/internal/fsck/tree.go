@@ -62,7 +62,7 @@ func (v *Run) read(ctx context.Context, path store.Path, rec *store.Record, visi
 // suspect is a file with chunks that were not listed.
 type suspect struct {
 	path   store.Path
-	row    *buckets.BucketRow // of a bucket; nil for a file
+	row    *buckets.RowRef // of a bucket; nil for a file
 	chunks int
 	fids   []blob.FileID
 }

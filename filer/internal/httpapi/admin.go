@@ -45,7 +45,7 @@ func (a adminRoutes) serveConf(r *call) {
 func (a adminRoutes) serveConvert(r *call) {
 	name := r.query.Get("bucket")
 	var c *buckets.Conversion
-	err := buckets.CheckBucketName(name)
+	err := buckets.CheckName(name)
 	if err == nil {
 		err = a.rights.wantsAdmin(r, &objects.Bucket{Name: name})
 	}
@@ -64,7 +64,7 @@ func (a adminRoutes) serveConvert(r *call) {
 		var beside sync.WaitGroup
 		telling, stop := context.WithCancel(ctx)
 		beside.Go(func() {
-			for pause.For(telling, buckets.ConvertTell) {
+			for pause.For(telling, buckets.ProgressInterval) {
 				say(wire.Conversion{})
 			}
 		})

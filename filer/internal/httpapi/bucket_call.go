@@ -39,7 +39,7 @@ type bucketCall struct {
 // serveBucket answers a request about S3 buckets, and reports whether it is one.
 func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 	moves := !isRead(r.method) && r.query.Has("mv.from")
-	if !moves && path != buckets.BucketsDir && !strings.HasPrefix(string(path), string(buckets.BucketsDir)+"/") {
+	if !moves && path != buckets.Dir && !strings.HasPrefix(string(path), string(buckets.Dir)+"/") {
 		return false // most requests
 	}
 	c := &bucketCall{call: r, api: a, path: path, dir: dir}
@@ -51,7 +51,7 @@ func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 	switch {
 	case moves:
 		serve, err = c.openMove()
-	case path == buckets.BucketsDir:
+	case path == buckets.Dir:
 		serve, err = c.openAll()
 	default:
 		if c.in, c.key, err = a.Buckets.BucketAt(r.ctx, path); c.in != nil {
@@ -104,7 +104,7 @@ func (c *bucketCall) openMove() (func() error, error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // the tree complains
 	}
-	if from == buckets.BucketsDir {
+	if from == buckets.Dir {
 		some, err := c.api.Buckets.HasBuckets(c.ctx)
 		if !some {
 			return nil, err

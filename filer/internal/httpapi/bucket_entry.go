@@ -64,5 +64,5 @@ func isName(name string) bool { return tree.CheckName(name) == nil }
 
 // pathIn returns the path of a key.
 func pathIn(in *objects.Bucket, key string) store.Path {
-	return buckets.BucketsDir + "/" + store.Path(in.Name+"/"+key)
+	return buckets.Dir + "/" + store.Path(in.Name+"/"+key)
 }

@@ -47,7 +47,7 @@ func (a adminRoutes) serveEntries(r *call) {
 // byte order. After the tree come the S3 buckets that are below the directory, with all that they hold.
 func (a adminRoutes) dump(r *call, path store.Path) error {
 	in, key, err := a.Buckets.BucketAt(r.ctx, path)
-	withBuckets, only := in != nil || path == "/" || path == buckets.BucketsDir, ""
+	withBuckets, only := in != nil || path == "/" || path == buckets.Dir, ""
 	if err == nil && withBuckets {
 		if err = a.rights.wantsAdmin(r, in); err == nil && in == nil {
 			err = a.Buckets.NoneConverts(r.ctx) // its files would be told twice
@@ -60,7 +60,7 @@ func (a adminRoutes) dump(r *call, path store.Path) error {
 		only = in.Name
 	}
 	if err == nil && key != "" {
-		err = fmt.Errorf("%w: the entries of a bucket are told together: ask for %s/%s", errNoMeaning, buckets.BucketsDir, only)
+		err = fmt.Errorf("%w: the entries of a bucket are told together: ask for %s/%s", errNoMeaning, buckets.Dir, only)
 	}
 	if err != nil {
 		return err

@@ -108,7 +108,7 @@ func (a *Server) produce(r *call, path store.Path, write func(*bufio.Writer) err
 // enterListing waits for its turn among the listings that go on: each keeps something of its entries until the client
 // has taken it.
 func (a readRoutes) enterListing(ctx context.Context, entries int) (leave func(), err error) {
-	limited, cancel := context.WithTimeout(ctx, buffers.BufferWait)
+	limited, cancel := context.WithTimeout(ctx, buffers.MaxWait)
 	defer cancel()
 	if a.Listings.Acquire(limited, int64(entries)) != nil {
 		if ctx.Err() != nil {

@@ -203,7 +203,7 @@ func (a tusRoutes) extendUpload(ctx context.Context, u *openUpload, in *chunks.P
 				e.Mime += in.Mime
 			}
 			e.Expires = uploadExpires(a.Now(), e.Crtime, e.TTL)
-			return &e, store.Effects{}, tree.TooLarge(&e)
+			return &e, store.Effects{}, tree.CheckSize(&e)
 		},
 	}, u.entry, u.version)
 	if err != nil {

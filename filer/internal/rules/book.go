@@ -25,7 +25,7 @@ const settingConf = "conf"
 // Defaults apply where neither a request nor a rule says anything.
 type Defaults struct {
 	Collection, Replication string
-	MastersReplication      string // what "" as a replication means to the masters; "" if that is not known
+	MastersReplication      string // the masters' default replication; "" if it is unknown
 }
 
 // Book keeps the rules of a store, and applies them to writes.
@@ -44,10 +44,10 @@ func NewBook(s store.Store, defaults Defaults, log *slog.Logger, now func() time
 	return b
 }
 
-// Current returns the rules as they were read last. They must not be changed.
+// Current returns the rules that were last read. The caller must not change them.
 func (b *Book) Current() *Set { return b.known.Load() }
 
-// Read takes the rules over as they are in the store.
+// Read loads the rules from the store.
 func (b *Book) Read(ctx context.Context) error {
 	text, version, err := b.store.Setting(ctx, settingConf)
 	if err != nil {
@@ -64,7 +64,7 @@ func (b *Book) Read(ctx context.Context) error {
 	return nil
 }
 
-// Follow keeps up with what other filers set, until ctx ends.
+// Follow polls the store for rules that other filers set, until ctx ends.
 func (b *Book) Follow(ctx context.Context) {
 	failed := false
 	for {
@@ -107,8 +107,8 @@ func (b *Book) Replace(ctx context.Context, body io.Reader) (warnings []string, 
 	return b.surprises(old, wanted), nil
 }
 
-// Place fills in what the request leaves open: the rule of the longest prefix, then the filer's defaults. What is added
-// to old lives as long as that: a file never outlives a part of it.
+// Place fills in the settings that the request omits: first from the rule with the longest prefix, then from the filer's defaults. Bytes that are
+// added to old get old's time to live, so that a file never outlives any of its chunks.
 func (b *Book) Place(q *tree.Write, old *tree.Entry) {
 	rule := b.known.Load().Of(q.Path)
 	for _, d := range [...]struct {

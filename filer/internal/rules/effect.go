@@ -16,7 +16,7 @@ import (
 // ErrNoEffect says that a rule would not do what it says.
 var ErrNoEffect = errors.New("no effect")
 
-// checkEffect refuses new settings that would have no effect. Stored ones pass, so that the other rules can still be changed.
+// checkEffect refuses new settings that would have no effect. Settings that are already stored pass, so that the other rules can still be changed.
 func (b *Book) checkEffect(ctx context.Context, old, wanted *Set) error {
 	for _, one := range wanted.Rules {
 		if slices.Contains(old.Rules, one) {
@@ -48,14 +48,14 @@ func (b *Book) effectOf(ctx context.Context, one Rule) error {
 	if err != nil {
 		return err
 	}
-	// The prefix may end in the middle of a name, so it is tested as the beginning of a longer one.
+	// The prefix may end in the middle of a name, so test it as the start of a longer name.
 	paths := one.Prefix
 	if bucket := store.BucketPlace(store.Path(one.Prefix)); inBuckets && bucket != "" {
-		paths = string(store.BucketsDir) + "/" + bucket // keys may hold what paths may not
+		paths = string(store.BucketsDir) + "/" + bucket // keys may contain what is invalid in paths
 	}
 	path, _, err := tree.ParsePath(paths + "x")
 	if err != nil {
-		path, _, err = tree.ParsePath(paths) // its last name may have the full length
+		path, _, err = tree.ParsePath(paths) // the last name may already have the maximum length
 	}
 	switch ttl, _ := blob.ParseTTL(one.TTL); {
 	case err != nil:
@@ -116,7 +116,7 @@ func (b *Book) surprises(old, now *Set) (warnings []string) {
 	return warnings
 }
 
-// widerThan returns the rule that would count if this one did not exist, the zero rule if there is none.
+// widerThan returns the rule that would apply without the given rule, or the zero rule if there is none.
 func (r *Set) widerThan(one Rule) Rule { return r.Of(store.Path(one.Prefix[:len(one.Prefix)-1])) }
 
 // replicationOf returns the replication of a rule's files, "" if only the masters know it.
@@ -124,7 +124,7 @@ func (b *Book) replicationOf(one Rule) string {
 	return cmp.Or(one.Replication, b.Defaults.Replication, b.Defaults.MastersReplication)
 }
 
-// hasFewerCopies takes an unknown default of the masters for one copy.
+// hasFewerCopies reports whether the first rule keeps fewer copies than the second. An unknown default of the masters counts as one copy.
 func (b *Book) hasFewerCopies(one, other Rule) bool {
 	mine, _ := blob.ParsePlacement(b.replicationOf(one)) // both were checked when they were set
 	theirs, _ := blob.ParsePlacement(b.replicationOf(other))

@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	rulesEvery   = 2 * time.Second // between two looks at the rules
+	rulesEvery   = 2 * time.Second // polling interval
 	maxConfBytes = 1 << 20
 	maxRules     = 1000
 )
 
-// Rule says where files below a prefix go, as far as a request does not.
+// Rule says where files below a prefix are stored, unless a request says otherwise.
 type Rule struct {
 	Prefix      string `json:"prefix"`
 	Collection  string `json:"collection"`
@@ -29,15 +29,15 @@ type Rule struct {
 	TTL         string `json:"ttl"`
 }
 
-// Set are the per-path defaults, of one version of the setting.
+// Set is one version of all rules.
 type Set struct {
 	Version store.Version `json:"version"`
 	Rules   []Rule        `json:"rules"`
-	// Warnings are in answers only. Requests may repeat them.
+	// Warnings are set only in responses. A request may send them back.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Of returns the rule of the longest prefix of a path, the zero rule if there is none.
+// Of returns the rule with the longest prefix that matches a path, or the zero rule if there is none.
 func (r *Set) Of(path store.Path) (best Rule) {
 	for _, one := range r.Rules {
 		if len(one.Prefix) >= len(best.Prefix) && strings.HasPrefix(string(path), one.Prefix) {

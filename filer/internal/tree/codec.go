@@ -12,14 +12,14 @@ import (
 	"weed/internal/blob"
 )
 
-// The layouts of an entry, as its first byte (FORMAT.md). An entry gets the second one only while it needs that: programs
-// that don't know it go on reading all others.
+// The first byte of an entry names its layout (FORMAT.md). An entry uses the second layout only while it needs to, so that older programs can still
+// read all other entries.
 const (
 	CodecVersion = 1
 	codecPieces  = 2 // with chunks that are gaps, or parts of blobs
 )
 
-// ErrDamaged says that a record's value is none that this program writes.
+// ErrDamaged says that a record's value is not a valid entry.
 var ErrDamaged = errors.New("damaged entry")
 
 // Encode returns the value of an entry, as FORMAT.md describes it.
@@ -50,7 +50,7 @@ func (e *Entry) Encode() []byte {
 	return codec.AppendChunks(b, e.Chunks)
 }
 
-// Decode reads a value. Anything that encode does not write is ErrDamaged.
+// Decode parses a value. It returns ErrDamaged for anything that Encode does not write.
 func Decode(value []byte) (*Entry, error) {
 	if len(value) == 0 || value[0] != CodecVersion && value[0] != codecPieces {
 		return nil, fmt.Errorf("%w: unknown version", ErrDamaged)

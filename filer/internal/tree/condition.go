@@ -9,10 +9,10 @@ import (
 // Condition reports whether a change may replace an entry, which is nil if nothing is there. A nil condition always holds.
 type Condition func(current *Entry) bool
 
-// check takes what Find has returned, and refuses it if the condition does not hold.
+// check takes the results of Find, and returns ErrPrecondition if the condition does not hold.
 func (c Condition) check(e *Entry, findErr error) error {
 	if findErr != nil {
-		e = nil // it has expired
+		e = nil // an expired entry counts as missing
 	}
 	if c != nil && !c(e) {
 		return ErrPrecondition
@@ -20,7 +20,8 @@ func (c Condition) check(e *Entry, findErr error) error {
 	return nil
 }
 
-// CheckTarget is check for a file that is written. It returns findErr if the write may go on, even if that is store.ErrNotFound.
+// CheckTarget checks the condition for a file that is about to be written, and refuses a directory. If the write may proceed, it returns findErr,
+// which is then nil or store.ErrNotFound.
 func (c Condition) CheckTarget(old *Entry, findErr error) error {
 	switch {
 	case findErr != nil && !IsNotFound(findErr):

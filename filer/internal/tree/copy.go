@@ -9,7 +9,7 @@ import (
 	"weed/filer/store"
 )
 
-// Copy writes a new file with the content and the attributes of another one, on chunks of its own.
+// Copy writes a new file with the content and attributes of the file at from. The new file gets its own chunks.
 func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write) error {
 	e, _, err := t.Find(ctx, from)
 	if err != nil {
@@ -47,7 +47,7 @@ func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write) error {
 	return err
 }
 
-// describeAs takes what is said about another file over, but for what the request says.
+// describeAs copies the attributes of another file, except for the attributes that the request sets.
 func (e *Entry) describeAs(other *Entry, q *Write) {
 	if !q.HasMode {
 		e.Mode = other.Mode

@@ -19,37 +19,37 @@ import (
 	"weed/internal/upload"
 )
 
-// Entry is a file or a directory: its attributes and, of a file, where its bytes are.
+// Entry is a file or a directory. It holds the attributes and, for a file, the list of chunks.
 type Entry struct {
 	Mtime, Crtime time.Time
 	Mode          fs.FileMode // permissions, and fs.ModeDir for a directory
 	UID, GID      uint32
-	Mime          string // "" is found out from the name
-	Replication   string // as asked for, "" left it to the masters
+	Mime          string // if "", the type is derived from the name
+	Replication   string // as requested; "" means the masters' default
 	Collection    string
 	TTL           blob.TTL
-	Expires       int64 // unix seconds from which on it is not there any more, 0 for never
+	Expires       int64 // expiry time in unix seconds, 0 for never
 	MD5           []byte
 	Extended      map[string]string // "Seaweed-…" tags
-	Chunks        []codec.Chunk     // one after the other, without gaps
-	ObjectBytes   int64             // of an S3 object, which is shown without its chunks; never kept
-	ObjectChunks  int               // of such an object, if a listing was asked to count them; never kept
+	Chunks        []codec.Chunk     // in order; each chunk starts where the previous chunk ends
+	ObjectBytes   int64             // size of an S3 object, which is shown without its chunks; never stored
+	ObjectChunks  int               // chunk count of an S3 object, if a listing asked for it; never stored
 }
 
-// IsDir tells directories from files.
+// IsDir reports whether the entry is a directory.
 func (e *Entry) IsDir() bool { return e.Mode.IsDir() }
 
-// Size returns the bytes of a file.
+// Size returns the length of a file in bytes.
 func (e *Entry) Size() int64 { return e.ObjectBytes + chunks.SizeOf(e.Chunks) }
 
-// IsOneBlob reports whether the content is that of a blob.
+// IsOneBlob reports whether the content is exactly one whole blob.
 func (e *Entry) IsOneBlob() bool { return len(e.Chunks) == 1 && e.Chunks[0].IsBlob() }
 
-// Expired reports whether the entry is not to be seen any more.
+// Expired reports whether the entry's time to live is over.
 func (e *Entry) Expired(now time.Time) bool { return e.Expires != 0 && now.Unix() >= e.Expires }
 
-// ETag returns the entity tag of a file's content, quoted: its MD5, or for a content that was appended to what
-// its chunks make, whose fids never come again with other bytes.
+// ETag returns the quoted entity tag of a file's content. The tag is the MD5. If the MD5 is unknown, as after an append, the tag is a hash of the
+// chunk list. That is safe because a fid is never reused for other bytes.
 func (e *Entry) ETag() string {
 	if len(e.MD5) == md5.Size {
 		var text [2 + 2*md5.Size]byte
@@ -73,7 +73,7 @@ func (e *Entry) ETag() string {
 	return fmt.Sprintf(`"%x-%d"`, sum.Sum(nil), len(e.Chunks))
 }
 
-// FIDs returns the blobs of an entry, each once, as the store is to drop them.
+// FIDs returns the fids of an entry without duplicates, in the form that the store takes for drops.
 func (e *Entry) FIDs() []string {
 	if e == nil || len(e.Chunks) == 0 {
 		return nil
@@ -81,7 +81,7 @@ func (e *Entry) FIDs() []string {
 	return codec.FIDs(e.Chunks)
 }
 
-// TypeOf returns a file's type: as it was sent, or by its name. It does not look into the content.
+// TypeOf returns a file's MIME type: the stored type, or else the type that the name suggests. It does not read the content.
 func TypeOf(path store.Path, e *Entry) string {
 	if e.Mime != "" {
 		return e.Mime
@@ -102,7 +102,7 @@ func (e *Entry) WithoutFields() *Entry {
 	return &shown
 }
 
-// WithoutFIDs returns the entry with a gap in the place of its chunks.
+// WithoutFIDs returns a copy of the entry in which one gap replaces all chunks.
 func (e *Entry) WithoutFIDs() *Entry {
 	shown := *e
 	if len(e.Chunks) > 0 {
@@ -111,7 +111,7 @@ func (e *Entry) WithoutFIDs() *Entry {
 	return &shown
 }
 
-// maxUnixSeconds is the last second that a record can tell.
+// maxUnixSeconds is the latest time that a record can hold.
 const maxUnixSeconds = math.MaxInt64/1_000_000_000 - 1
 
 // ParseTime reads unix seconds, with or without decimals.

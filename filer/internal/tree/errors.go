@@ -6,7 +6,7 @@ import (
 	"weed/filer/store"
 )
 
-// Errors of the tree, besides those of the store.
+// Errors of the tree. The store's errors are returned, too.
 var (
 	ErrParameter    = errors.New("malformed parameter")
 	ErrBody         = errors.New("malformed body")
@@ -18,6 +18,8 @@ var (
 	ErrNothing      = errors.New("nothing is here")
 )
 
+// IsConflict reports whether err is store.ErrConflict.
 func IsConflict(err error) bool { return errors.Is(err, store.ErrConflict) }
 
+// IsNotFound reports whether err is store.ErrNotFound.
 func IsNotFound(err error) bool { return errors.Is(err, store.ErrNotFound) }

@@ -10,22 +10,21 @@ import (
 )
 
 const (
-	expireFirst   = time.Minute // after the start
-	expireRest    = 19          // times as long as it works the walk rests: it takes a twentieth of the time
+	expireFirst   = time.Minute // delay of the first walk after the start
+	expireRest    = 19          // the walk pauses 19 times as long as it works, so it is active a twentieth of the time
 	expireMaxRest = 5 * time.Second
-	expireAtOnce  = 32 // removals: they share the store's syncs
+	expireAtOnce  = 32 // concurrent removals, which share the store's syncs
 )
 
-// expiry is one walk over the tree that removes entries whose time is over.
+// expiry is one walk over the tree that removes expired entries.
 type expiry struct {
 	tree  *Tree
-	due   []purge // of the page that was read last
+	due   []purge // expired entries of the last page
 	since time.Time
 	gone  int64
 }
 
-// expireAll walks over the tree again and again, slowly, so that what has expired and is never asked for goes too. It
-// returns when ctx ends.
+// expireAll walks the tree slowly and repeatedly, to remove expired entries that no request touches. It returns when ctx ends.
 func (t *Tree) expireAll(ctx context.Context, interval time.Duration) {
 	for wait := min(expireFirst, interval); pause.For(ctx, wait); wait = interval {
 		x := expiry{tree: t, since: time.Now()}
@@ -43,7 +42,7 @@ func (t *Tree) expireAll(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// list removes what the page before has shown to be due, rests, and reads the next page.
+// list removes the expired entries of the previous page, pauses, and reads the next page.
 func (x *expiry) list(ctx context.Context, dir store.Path, opts store.ListOptions) ([]store.Record, error) {
 	if err := x.remove(ctx); err != nil {
 		return nil, err
@@ -67,23 +66,23 @@ func (x *expiry) visit(path store.Path, rec *store.Record) error {
 	return nil
 }
 
-// remove removes what is due. The error is the store's, that of being away.
+// remove removes the entries in due. It returns an error only if the store fails.
 func (x *expiry) remove(ctx context.Context) error {
 	var mu sync.Mutex // guards failed and x.gone
 	var failed error
 	var group sync.WaitGroup
-	room := make(chan struct{}, expireAtOnce)
+	slots := make(chan struct{}, expireAtOnce)
 	for _, p := range x.due {
-		room <- struct{}{}
+		slots <- struct{}{}
 		group.Go(func() {
-			defer func() { <-room }()
+			defer func() { <-slots }()
 			err := x.tree.removeExpiredEntry(ctx, p)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case err == nil:
 				x.gone++
-			case !IsNotFound(err) && !IsConflict(err): // else somebody was faster, or has replaced it
+			case !IsNotFound(err) && !IsConflict(err): // otherwise the entry was removed or replaced meanwhile
 				failed = err
 			}
 		})
@@ -93,7 +92,7 @@ func (x *expiry) remove(ctx context.Context) error {
 	return failed
 }
 
-// removeExpiredEntry removes an entry that has expired, if it is still as it was.
+// removeExpiredEntry removes an expired entry, unless the entry has changed.
 func (t *Tree) removeExpiredEntry(ctx context.Context, p purge) error {
 	err := t.store.Remove(ctx, p.path, p.version, store.Effects{Drops: p.drops})
 	if err == nil {
@@ -103,15 +102,14 @@ func (t *Tree) removeExpiredEntry(ctx context.Context, p purge) error {
 	return err
 }
 
-// purge is an expired entry that somebody came across.
+// purge is an expired entry that a request or a walk has found.
 type purge struct {
 	path    store.Path
 	version store.Version
 	drops   []string
 }
 
-// PurgeLater has an expired entry removed in the background. When there are too many, somebody else will come across
-// them.
+// PurgeLater queues an expired entry for removal in the background. If the queue is full, the entry stays until it is found again.
 func (t *Tree) PurgeLater(path store.Path, version store.Version, e *Entry) {
 	select {
 	case t.purge <- purge{path, version, e.FIDs()}:
@@ -119,14 +117,14 @@ func (t *Tree) PurgeLater(path store.Path, version store.Version, e *Entry) {
 	}
 }
 
-// purgeExpired removes what PurgeLater was told, until ctx ends.
+// purgeExpired removes the entries that PurgeLater has queued, until ctx ends.
 func (t *Tree) purgeExpired(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case p := <-t.purge:
-			_ = t.removeExpiredEntry(ctx, p) // if that fails it is there next time
+			_ = t.removeExpiredEntry(ctx, p) // after a failure the entry is found again later
 		}
 	}
 }

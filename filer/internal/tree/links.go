@@ -10,24 +10,25 @@ import (
 	"weed/filer/store"
 )
 
-// Symbolic links come with trees that other filers have saved. No request makes one, and only reads follow them: all else
-// is about the link itself.
+// Symbolic links come from trees that other filers have saved. No request creates a link. Only reads follow links: all other operations apply to the
+// link itself.
 
 const (
-	linkTag  = "Seaweed-Link" // the tag that holds what a link leads to
-	maxLinks = 40             // on the way to one file, as Linux has it
+	linkTag  = "Seaweed-Link" // the tag that holds the link's target
+	maxLinks = 40             // links followed for one path, as in Linux
 )
 
+// IsLink reports whether the entry is a symbolic link.
 func (e *Entry) IsLink() bool { return e.Mode&fs.ModeSymlink != 0 }
 
-// Follow finds what a path leads to that is itself a link, or not there and may lie below one. e and err are what was found
-// at the path. No link leads to a path for which isClosed is true.
+// Follow resolves a path that is a link, or that is missing and may be below a link. e and err are the results of Find for the path. A link to a path
+// for which isClosed is true yields store.ErrNotFound.
 func (t *Tree) Follow(ctx context.Context, path store.Path, e *Entry, err error,
 	isClosed func(context.Context, store.Path) (bool, error)) (store.Path, *Entry, error) {
 	asked := path
 	for range maxLinks {
 		link := path
-		for IsNotFound(err) && link != "/" { // the nearest that is there may be a link to a directory
+		for IsNotFound(err) && link != "/" { // the nearest existing ancestor may be a link to a directory
 			link = parent(link)
 			if e, _, err = t.Find(ctx, link); err == nil && !e.IsLink() {
 				return path, nil, store.ErrNotFound

@@ -10,7 +10,7 @@ import (
 	"weed/filer/store"
 )
 
-// Records that a walk has in memory at a time: few at first, then as many as make batchBytes.
+// The number of records that a walk holds in memory: few at first, then as many as fit into batchBytes.
 const (
 	FirstBatch, MaxBatch = 32, 1000
 	batchBytes           = 8 << 20
@@ -24,7 +24,7 @@ type PageQuery struct {
 	Pattern string // as path.Match takes it; "" for all names
 }
 
-// nextBatch returns how many records to ask for behind a batch.
+// nextBatch returns how many records to request after this batch.
 func nextBatch(list []store.Record) int {
 	size := 1
 	for i := range list {
@@ -53,7 +53,7 @@ func (t *Tree) List(ctx context.Context, l PageQuery, visit func(name string, e 
 				continue
 			}
 			if l.Pattern != "" {
-				if ok, _ := pathpkg.Match(l.Pattern, rec.Name); !ok { // checked before
+				if ok, _ := pathpkg.Match(l.Pattern, rec.Name); !ok { // the caller has validated the pattern
 					continue
 				}
 			}
@@ -81,7 +81,7 @@ func (t *Tree) List(ctx context.Context, l PageQuery, visit func(name string, e 
 	}
 }
 
-// LiteralPrefix returns what all names that fit a pattern begin with.
+// LiteralPrefix returns the prefix that all matches of a pattern share.
 func LiteralPrefix(pattern string) string {
 	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
 		return pattern[:i]
@@ -106,8 +106,8 @@ func (t *Tree) Walk(ctx context.Context, dir store.Path, visit func(store.Path, 
 // Lister is store.Store.List.
 type Lister func(context.Context, store.Path, store.ListOptions) ([]store.Record, error)
 
-// WalkRecords calls visit for all records below a directory, each directory before what it holds, names in byte order.
-// Memory: a page for each level. What is removed meanwhile is left out, and what is moved meanwhile may be.
+// WalkRecords calls visit for all records below a directory. A directory comes before its entries, and names are in byte order. The walk holds one
+// page for each level in memory. It skips records that are removed meanwhile, and may miss records that are moved meanwhile.
 func WalkRecords(ctx context.Context, lists Lister, dir store.Path, visit func(store.Path, *store.Record) error) error {
 	opts := store.ListOptions{Limit: FirstBatch}
 	for {

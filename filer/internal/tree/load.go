@@ -7,7 +7,7 @@ import (
 	"weed/filer/store"
 )
 
-// Load puts a saved entry in place of the one at a path, with the chunks that it names.
+// Load stores a saved entry at a path, replacing any entry there. The entry keeps the chunks that it lists.
 func (t *Tree) Load(ctx context.Context, path store.Path, e *Entry) error {
 	if path == "/" {
 		return nil

@@ -8,24 +8,24 @@ import (
 	"weed/filer/store"
 )
 
-// moves tells those who walk the tree what has changed its place meanwhile: they may have missed it.
+// moves reports to a walk of the tree which records were moved meanwhile, because the walk may have missed them.
 type moves struct {
-	// place is held for reading while a record changes its place, and for writing to look at the number of moves.
+	// place is locked for reading while a record is moved, and for writing while the number of moves is read.
 	place sync.RWMutex
-	watch *MoveWatch // guarded by place; nil while nobody walks
+	watch *MoveWatch // guarded by place; nil if no walk is watching
 }
 
 // maxMoved bounds the paths of one walk.
 const maxMoved = 100_000
 
-// MoveWatch is one walk that wants to know.
+// MoveWatch collects the moves that happen during one walk.
 type MoveWatch struct {
-	begun uint64 // store.Moves when it began
+	begun uint64 // the value of store.Moves when the watch began
 
 	mu      sync.Mutex
-	renames uint64 // through this filer since then, those of unknown outcome among them
+	renames uint64 // renames through this filer since then, including renames with an unknown outcome
 	paths   []store.Path
-	lost    bool // there were more than maxMoved
+	lost    bool // there were more than maxMoved paths
 }
 
 func (w *MoveWatch) note(path store.Path, rename bool) {
@@ -41,7 +41,8 @@ func (w *MoveWatch) note(path store.Path, rename bool) {
 	}
 }
 
-// relocate does what brings records to a path that were somewhere else before: a rename, or a load of entries.
+// relocate runs do, which brings existing records to a new path: a rename, or a load of entries. The current watch is notified, unless do has
+// certainly failed.
 func (t *Tree) relocate(to store.Path, rename bool, do func() error) error {
 	t.moves.place.RLock()
 	defer t.moves.place.RUnlock()
@@ -54,7 +55,7 @@ func (t *Tree) relocate(to store.Path, rename bool, do func() error) error {
 	return err
 }
 
-// WatchMoves begins to note what changes its place. One watches at a time.
+// WatchMoves starts to record moves. Only one watch may be active at a time.
 func (t *Tree) WatchMoves(ctx context.Context) (*MoveWatch, error) {
 	t.moves.place.Lock()
 	defer t.moves.place.Unlock()
@@ -66,14 +67,15 @@ func (t *Tree) WatchMoves(ctx context.Context) (*MoveWatch, error) {
 	return t.moves.watch, nil
 }
 
+// UnwatchMoves ends the watch that WatchMoves started.
 func (t *Tree) UnwatchMoves() {
 	t.moves.place.Lock()
 	defer t.moves.place.Unlock()
 	t.moves.watch = nil
 }
 
-// TakeMoved returns the paths that records have come to since the last call. unknown says that there were moves that
-// this filer does not know of: other filers', or too many.
+// TakeMoved returns the paths that records were moved to since the last call. unknown is true if the list is incomplete: other filers have moved
+// records, or there were too many moves.
 func (t *Tree) TakeMoved(ctx context.Context, w *MoveWatch) (paths []store.Path, unknown bool, err error) {
 	t.moves.place.Lock()
 	defer t.moves.place.Unlock()

@@ -7,19 +7,20 @@ import (
 	"weed/filer/internal/chunks"
 )
 
-// WriteKind says what becomes of the content that is there.
+// WriteKind says what a write does with the existing content.
 type WriteKind byte
 
+// The kinds of write.
 const (
 	Replaces WriteKind = iota
-	Appends            // the body goes behind it
-	Overlays           // the body goes to request.offset
+	Appends            // the body is added at the end
+	Overlays           // the body is written at Write.Offset
 )
 
-// Keeps reports whether old goes on as the file that it is, with the bytes of the request in it.
+// Keeps reports whether the write modifies old instead of replacing it.
 //
-// A write at offset 0 begins the file anew, as with SeaweedFS: clients upload a file in parts, the first one at 0, in
-// place of an older and perhaps longer one. Where the beginning is still missing, other parts were faster, and stay.
+// A write at offset 0 starts the file from scratch, as in SeaweedFS. Clients upload a file in parts, starting at 0, to replace an older file that may
+// be longer. If the beginning of old is still a gap, other parts of the same upload arrived first, and they are kept.
 func (q *Write) Keeps(old *Entry) bool {
 	switch q.Kind {
 	case Appends:
@@ -30,8 +31,8 @@ func (q *Write) Keeps(old *Entry) bool {
 	return false
 }
 
-// overlay returns a content with over in place of what is there from offset on. Chunks that are covered in part are not
-// copied: what is seen of them refers to the same blobs. A gap behind the end has no blob at all.
+// overlay returns the content list with over written at offset. Partly covered chunks are not copied: their visible parts refer to the same blobs. If
+// offset is past the end, the space in between becomes a gap, which has no blob.
 func overlay(list []codec.Chunk, offset int64, over []codec.Chunk) []codec.Chunk {
 	if len(over) == 0 {
 		return list
@@ -44,7 +45,7 @@ func overlay(list []codec.Chunk, offset int64, over []codec.Chunk) []codec.Chunk
 	return appendSlice(append(all, over...), list, end, size)
 }
 
-// appendSlice appends the chunks of the bytes from one to another one, as far as there are any.
+// appendSlice appends the parts of list that cover the byte range [from, until).
 func appendSlice(to, list []codec.Chunk, from, until int64) []codec.Chunk {
 	var at int64
 	for i := range list {
@@ -57,7 +58,7 @@ func appendSlice(to, list []codec.Chunk, from, until int64) []codec.Chunk {
 	return to
 }
 
-// since returns the content without what was stored before a time: gaps take its place.
+// since returns the content with gaps in place of the chunks that were stored before begun.
 func since(list []codec.Chunk, begun time.Time) []codec.Chunk {
 	var left []codec.Chunk
 	var at int64

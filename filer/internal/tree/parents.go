@@ -8,13 +8,13 @@ import (
 	"weed/filer/store"
 )
 
-// PutRecord is store.Put that makes the directories above.
+// PutRecord is like store.Put, but also creates missing parent directories.
 func (t *Tree) PutRecord(ctx context.Context, path store.Path, was store.Version, rec store.Record, effects store.Effects) (store.Version, error) {
 	return t.withParents(ctx, path, func() (store.Version, error) { return t.store.Put(ctx, path, was, rec, effects) })
 }
 
-// withParents does what needs the parent of path, and makes that when it is missing. Somebody who removes directories
-// as fast as they are made wins in the end.
+// withParents runs do, which needs the parent of path, and creates the parent if it is missing. It gives up after MaxConflicts retries if another
+// client keeps removing the parent.
 func (t *Tree) withParents(ctx context.Context, path store.Path, do func() (store.Version, error)) (store.Version, error) {
 	for tries := 0; ; tries++ {
 		version, err := do()
@@ -28,7 +28,7 @@ func (t *Tree) withParents(ctx context.Context, path store.Path, do func() (stor
 	}
 }
 
-// EnsureDir makes a directory and those above it. Errors: store.ErrNotDirectory if a file is in the way.
+// EnsureDir creates a directory and its parents. Errors: store.ErrNotDirectory if a file is in the way.
 func (t *Tree) EnsureDir(ctx context.Context, path store.Path) error {
 	for tries := 0; ; tries++ {
 		err := t.ensureOnce(ctx, path)

@@ -9,16 +9,20 @@ import (
 	"weed/filer/store"
 )
 
+// MaxNameBytes is the maximum length of a file or directory name.
 const MaxNameBytes = 255
 
-// ErrPath says that a path cannot name anything.
+// ErrPath says that a path is malformed.
 var ErrPath = errors.New("malformed path")
 
 // ErrReserved says that a path belongs to the filer itself.
 var ErrReserved = errors.New("the path is the filer's own: choose another name")
 
-// ParsePath reads a decoded path. dir says that it ends in a slash; "/" is the root. What is not absolute, has empty
-// segments, "." or "..", NUL or bytes that are no UTF-8, or is too long, is ErrPath.
+// ParsePath parses a decoded path. dir is true if the path ends in a slash; "/" is the root. It returns ErrPath if the path:
+//   - is not absolute,
+//   - has a segment that is empty, "." or "..",
+//   - contains NUL or invalid UTF-8, or
+//   - is too deep, or has a name that is too long.
 func ParsePath(text string) (path store.Path, dir bool, err error) {
 	if text == "/" {
 		return "/", true, nil
@@ -45,8 +49,8 @@ func ParsePath(text string) (path store.Path, dir bool, err error) {
 	}
 }
 
-// CleanPath takes empty segments and "." out of a path, as file systems do. ".." stays, and is refused: a proxy may have
-// looked at the path before it is resolved here.
+// CleanPath removes empty segments and "." from a path, as file systems do. ".." stays, so that ParsePath refuses it: a proxy may have checked the
+// unresolved path.
 func CleanPath(text string) string {
 	if !strings.Contains(text, "//") && !strings.Contains(text, "/.") {
 		return text
@@ -65,7 +69,7 @@ func CleanPath(text string) string {
 	return string(clean)
 }
 
-// CheckName refuses what is no name of a file or directory.
+// CheckName returns an error if name is not a valid name for a file or directory.
 func CheckName(name string) error {
 	switch {
 	case name == "":
@@ -82,7 +86,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-// IsReserved reports whether a path lies where the filer answers by itself.
+// IsReserved reports whether a path belongs to the filer's own routes.
 func IsReserved(path store.Path) bool {
 	first, _, _ := strings.Cut(string(path[1:]), "/")
 	switch first {
@@ -92,7 +96,7 @@ func IsReserved(path store.Path) bool {
 	return false
 }
 
-// BaseName returns the last segment, "" of the root.
+// BaseName returns the last segment of a path, or "" for the root.
 func BaseName(path store.Path) string {
 	return string(path[strings.LastIndexByte(string(path), '/')+1:])
 }

@@ -18,7 +18,7 @@ func TestCleanPath(t *testing.T) {
 	}
 }
 
-// TestCleanPathIsClean: what was cleaned stays as it is, and holds the same names.
+// TestCleanPathIsClean: cleaning a path twice changes nothing more, and keeps the names.
 func TestCleanPathIsClean(t *testing.T) {
 	names := func(path string) (names []string) {
 		for name := range strings.SplitSeq(path, "/") {

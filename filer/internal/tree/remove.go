@@ -8,7 +8,7 @@ import (
 	"weed/filer/store"
 )
 
-// Remove deletes what is at a path, if that fits the condition. What is not there is no error.
+// Remove deletes the entry at a path if the condition holds. A missing entry is not an error.
 func (t *Tree) Remove(ctx context.Context, path store.Path, recursive bool, c Condition) error {
 	if path == "/" {
 		return ErrRoot
@@ -51,7 +51,7 @@ func (t *Tree) Remove(ctx context.Context, path store.Path, recursive bool, c Co
 	}
 }
 
-// removeExpired takes the entries of a directory away that nobody sees any more, and reports whether those were all.
+// removeExpired removes expired entries from a directory, and reports whether the directory had no other entries.
 func (t *Tree) removeExpired(ctx context.Context, dir store.Path) (all bool, err error) {
 	opts := store.ListOptions{Limit: 100}
 	for {

@@ -8,7 +8,7 @@ import (
 	"weed/filer/store"
 )
 
-// Rename moves a file or a directory. The condition is about what is replaced.
+// Rename moves a file or a directory. The condition applies to the entry that is replaced.
 func (t *Tree) Rename(ctx context.Context, from, to store.Path, c Condition) error {
 	for tries := 0; ; tries++ {
 		e, version, err := t.Find(ctx, from)
@@ -47,7 +47,7 @@ func (t *Tree) renameOnce(ctx context.Context, from store.Path, version store.Ve
 	return err
 }
 
-// RenameTo is store.Rename that makes the directories above, and that is noted by who walks the tree.
+// RenameTo is like store.Rename, but also creates missing parent directories and notifies the current MoveWatch.
 func (t *Tree) RenameTo(ctx context.Context, from store.Path, version store.Version, to store.Path, target store.Version, value []byte, effects store.Effects) error {
 	_, err := t.withParents(ctx, to, func() (moved store.Version, err error) {
 		err = t.relocate(to, true, func() error {
@@ -59,9 +59,11 @@ func (t *Tree) RenameTo(ctx context.Context, from store.Path, version store.Vers
 	return err
 }
 
-// AsideDir is where files that miss chunks are moved to, under their whole paths.
+// AsideDir is the directory to which files with missing chunks are moved, under their full paths.
 const AsideDir = store.Path("/lost+found")
 
+// IsAside reports whether a path is below AsideDir.
 func IsAside(path store.Path) bool { return strings.HasPrefix(string(path), string(AsideDir)+"/") }
 
+// MaxAsideNames is how many names are tried for a file in AsideDir.
 const MaxAsideNames = 100

@@ -8,14 +8,16 @@ import (
 	"weed/filer/store"
 )
 
+// The prefix and the size limit of tags.
 const (
-	TagPrefix   = "Seaweed-" // header fields that are kept with a file
-	MaxTagBytes = 32 << 10   // of all tags of an entry
+	TagPrefix   = "Seaweed-" // prefix of the headers that are stored with a file as tags
+	MaxTagBytes = 32 << 10   // limit for all tags of an entry together
 )
 
+// IsTag reports whether a header name is a tag.
 func IsTag(name string) bool { return len(name) > len(TagPrefix) && name[:len(TagPrefix)] == TagPrefix }
 
-// IsKept reports whether a field of an upload's head is kept with the file and told to its readers, besides tags.
+// IsKept reports whether an upload header that is not a tag is stored with the file and sent to its readers.
 func IsKept(name string) bool {
 	switch name {
 	case "Cache-Control", "Content-Disposition", "Content-Language", "Expires":
@@ -24,7 +26,7 @@ func IsKept(name string) bool {
 	return false
 }
 
-// CheckTags refuses more than an answer's head can carry.
+// CheckTags refuses tags that are too large for the headers of a response.
 func CheckTags(tags map[string]string) error {
 	size := 0
 	for k, v := range tags {
@@ -36,6 +38,7 @@ func CheckTags(tags map[string]string) error {
 	return nil
 }
 
+// Merge returns the union of two sets of tags, in which more takes precedence. It changes neither map.
 func Merge(tags, more map[string]string) map[string]string {
 	if len(more) == 0 {
 		return tags
@@ -46,7 +49,7 @@ func Merge(tags, more map[string]string) map[string]string {
 	return all
 }
 
-// ChangeTags changes an entry's tags, whatever else happens to it meanwhile.
+// ChangeTags changes an entry's tags. It retries if the entry is changed concurrently.
 func (t *Tree) ChangeTags(ctx context.Context, path store.Path, c Condition, change func(*Entry)) error {
 	if path == "/" {
 		return ErrRoot

@@ -13,7 +13,7 @@ import (
 	"weed/filer/store"
 )
 
-// Tree is the directory tree. It keeps no entries itself: two of them on one store see one tree.
+// Tree is the directory tree. It caches no entries, so two Trees on one store see the same data.
 type Tree struct {
 	store   store.Store
 	chunks  *chunks.Store
@@ -24,7 +24,7 @@ type Tree struct {
 	expired atomic.Int64
 }
 
-// New returns the tree in a store. now is the clock of entries.
+// New returns the tree in a store. now is the clock for timestamps and expiry.
 func New(s store.Store, contents *chunks.Store, log *slog.Logger, now func() time.Time) *Tree {
 	return &Tree{store: s, chunks: contents, log: log, now: now, purge: make(chan purge, 1024)}
 }
@@ -37,7 +37,7 @@ func (t *Tree) Run(ctx context.Context, interval time.Duration) {
 	group.Wait()
 }
 
-// Expired returns how many entries were removed because their time was over.
+// Expired returns how many expired entries were removed.
 func (t *Tree) Expired() int64 { return t.expired.Load() }
 
 // NewDirectory returns the entry of a plain directory.
@@ -45,15 +45,16 @@ func NewDirectory(now time.Time) *Entry {
 	return &Entry{Mtime: now, Crtime: now, Mode: fs.ModeDir | DefaultDirMode}
 }
 
+// Default permissions, and the retry limit.
 const (
 	DefaultFileMode = fs.FileMode(0o644)
 	DefaultDirMode  = fs.FileMode(0o755)
 
-	MaxConflicts = 1000 // changes of one path by others that a write lives through
+	MaxConflicts = 1000 // retries of a write when other clients change the same path
 )
 
-// Find returns the entry at a path; one that has expired is not there, but has its version, and its chunks are
-// returned along with store.ErrNotFound.
+// Find returns the entry at a path. For an expired entry it returns store.ErrNotFound together with the entry and its version, so that the caller can
+// replace the entry and drop its chunks.
 func (t *Tree) Find(ctx context.Context, path store.Path) (*Entry, store.Version, error) {
 	if path == "/" {
 		return &Entry{Mode: fs.ModeDir | DefaultDirMode}, 0, nil

@@ -19,7 +19,7 @@ type Write struct {
 	Path       store.Path
 	Condition  Condition
 	Kind       WriteKind
-	Offset     int64 // of an overlay
+	Offset     int64 // used if Kind is Overlays
 	Mode       fs.FileMode
 	HasMode    bool
 	Mtime      time.Time // zero: the time of the write
@@ -27,10 +27,10 @@ type Write struct {
 	TTL        blob.TTL
 	ChunkBytes int64
 	Tags       map[string]string
-	Started    time.Time // the time to live counts from here, as the first chunk's does
+	Started    time.Time // the time to live counts from here, so that the file does not outlive its first chunk
 }
 
-// Keep writes the entry of a content that was uploaded. old and version are what was at the path before the upload.
+// Keep writes the entry for an uploaded content. old and version describe the entry at the path before the upload.
 func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pending, old *Entry, version store.Version) (*Entry, error) {
 	return t.Commit(ctx, in, Change{
 		Path:    q.Path,
@@ -39,17 +39,17 @@ func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pendi
 	}, old, version)
 }
 
-// Change is how uploaded chunks come into the tree.
+// Change describes how uploaded chunks are added to the tree.
 type Change struct {
 	Path store.Path
-	// Check refuses what is at the path by now, and what find said about it. That nothing is there is no refusal.
+	// Check gets the results of Find after a conflict, and returns an error to refuse the change. store.ErrNotFound is not a refusal.
 	Check func(old *Entry, err error) error
-	// Compose makes the entry, in place of old, which may be nil or expired.
+	// Compose builds the entry that replaces old. old may be nil or expired.
 	Compose func(old *Entry) (*Entry, store.Effects, error)
 }
 
-// Commit carries a change out, whatever others do to the path meanwhile, and settles the upload, whatever comes
-// of it. old and version are what was there when it was looked at.
+// Commit applies a change, and retries if other clients change the path meanwhile. It always settles the upload. old and version are the results of
+// the caller's last Find.
 func (t *Tree) Commit(ctx context.Context, in *chunks.Pending, c Change, old *Entry, version store.Version) (*Entry, error) {
 	uses := in.Uses()
 	for tries := 0; ; tries++ {
@@ -76,7 +76,7 @@ func (t *Tree) Commit(ctx context.Context, in *chunks.Pending, c Change, old *En
 	}
 }
 
-// Compose makes the entry that a write leaves behind, in place of old, which may be nil or expired.
+// Compose builds the entry that results from the write and replaces old. old may be nil or expired.
 func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Entry) (*Entry, store.Effects, error) {
 	mtime := q.Mtime
 	if mtime.IsZero() {
@@ -104,7 +104,7 @@ func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Ent
 	}
 	if q.Kind == Overlays {
 		e.Chunks = overlay(nil, q.Offset, in.Chunks)
-		if q.Offset > 0 { // what the middle looks like says nothing
+		if q.Offset > 0 { // the type can't be guessed from the middle of a file
 			e.Mime = mime
 		}
 	}
@@ -113,7 +113,7 @@ func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Ent
 		if !q.HasMode {
 			e.Mode = old.Mode
 		}
-		if q.Kind == Overlays { // parts that came at the same time stay
+		if q.Kind == Overlays { // keep the parts that were uploaded concurrently
 			e.Chunks = overlay(since(old.Chunks, q.Started), 0, in.Chunks)
 		}
 		effects.Drops = append(effects.Drops, without(old.FIDs(), e.FIDs())...)
@@ -121,18 +121,18 @@ func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Ent
 	if len(e.Chunks) != len(in.Chunks) {
 		e.MD5 = nil
 	}
-	return e, effects, TooLarge(e)
+	return e, effects, CheckSize(e)
 }
 
 // extend returns old with the request's bytes in it.
 func (q *Write) extend(old *Entry, mime string, in *chunks.Pending) (*Entry, error) {
-	if q.TTL != old.TTL { // it was replaced during the upload
+	if q.TTL != old.TTL { // the file was replaced during the upload
 		return nil, ErrLifetime
 	}
 	e := *old
 	if q.Kind == Overlays {
 		e.Chunks = overlay(old.Chunks, q.Offset, in.Chunks)
-		if q.Offset == 0 && e.Mime == "" { // only the beginning says what it is
+		if q.Offset == 0 && e.Mime == "" { // only the beginning shows the type
 			e.Mime = mime + in.Mime
 		}
 	} else {
@@ -140,20 +140,20 @@ func (q *Write) extend(old *Entry, mime string, in *chunks.Pending) (*Entry, err
 	}
 	switch {
 	case len(in.Chunks) == 0:
-	case len(e.Chunks) == len(in.Chunks): // nothing else is left
+	case len(e.Chunks) == len(in.Chunks): // no old chunk is left
 		e.MD5 = in.MD5[:]
 	default:
 		e.MD5 = nil
 	}
 	e.Extended = Merge(old.Extended, q.Tags)
-	return &e, errors.Join(CheckTags(e.Extended), TooLarge(&e))
+	return &e, errors.Join(CheckTags(e.Extended), CheckSize(&e))
 }
 
-// ChunkValueBytes is what a chunk that is a blob takes in a value, at most.
+// ChunkValueBytes is the most space that a whole-blob chunk takes in an encoded entry.
 const ChunkValueBytes = 48
 
-// TooLarge refuses an entry whose value may exceed what a store takes.
-func TooLarge(e *Entry) error {
+// CheckSize refuses an entry whose encoded value may exceed the store's limit.
+func CheckSize(e *Entry) error {
 	chunkBytes := ChunkValueBytes
 	if slices.ContainsFunc(e.Chunks, func(c codec.Chunk) bool { return !c.IsBlob() }) {
 		chunkBytes = 64
@@ -164,7 +164,7 @@ func TooLarge(e *Entry) error {
 	return nil
 }
 
-// without returns what of a list is not in another one.
+// without returns the elements of list that are not in kept.
 func without(list, kept []string) []string {
 	if len(list) == 0 {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"weed/internal/blob"
 )
 
-// TestExpiredOnArrival makes sure that nobody is told of a file that was gone before all of it had come.
+// TestExpiredOnArrival checks that a write fails if the file expires before its upload ends.
 func TestExpiredOnArrival(t *testing.T) {
 	now := time.Now()
 	q := Write{TTL: blob.TTL{Count: 5, Unit: blob.TTLMinute}, Started: now}
@@ -38,7 +38,7 @@ func TestAppendToAnother(t *testing.T) {
 	}
 }
 
-// Any row of writes leaves what the same writes leave in memory, and refers to no byte twice.
+// Any sequence of writes gives the same bytes as the same writes to a slice, and refers to no byte twice.
 func TestOverlay(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	rnd := rand.New(rand.NewPCG(seed, 0))
