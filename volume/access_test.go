@@ -17,16 +17,16 @@ func TestEveryPageIsDecided(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.client.Close()
+	defer s.node.Client.Close()
 	defer s.reporting.Close()
 	for path, p := range s.pages {
 		switch {
-		case p.access == httpx.AccessUndecided:
+		case p.Access == httpx.AccessUndecided:
 			t.Errorf("%s: say with Access who may call it in a cluster with a secret", path)
-		case strings.HasPrefix(path, "/internal/") && p.access != httpx.AccessSecret:
+		case strings.HasPrefix(path, "/internal/") && p.Access != httpx.AccessSecret:
 			t.Errorf("%s is for servers only", path)
-		case (p.access == httpx.AccessOpen) != (path == "/healthz" || path == "/readyz"):
-			t.Errorf("%s: open to everybody is %v", path, p.access == httpx.AccessOpen)
+		case (p.Access == httpx.AccessOpen) != (path == "/healthz" || path == "/readyz"):
+			t.Errorf("%s: open to everybody is %v", path, p.Access == httpx.AccessOpen)
 		}
 	}
 }

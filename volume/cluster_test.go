@@ -1,10 +1,8 @@
 package volume
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,43 +10,6 @@ import (
 	"weed/internal/wire"
 	"weed/storage"
 )
-
-func TestWhichMastersAreFollowed(t *testing.T) {
-	t.Parallel()
-	first := clusterid.New()
-	second, rival, other := first.Next(), first.Next(), clusterid.New()
-	three := []string{"a:1", "b:1", "c:1"}
-	for _, row := range []struct {
-		name    string
-		own     clusterid.ID
-		kept    []string // masters of the own cluster
-		asked   []string // configured
-		told    clusterid.ID
-		masters []string // of the cluster of a:1, which answers
-		want    string   // part of the refusal, "" for none
-	}{
-		{"the first", clusterid.ID{}, nil, three, first, three, ""},
-		{"the same", first, three, three, first, three, ""},
-		{"of the first release", first, three, three, clusterid.ID{}, three, ""},
-		{"of the first release, after a recovery", second, three, three, clusterid.ID{}, three, "upgrade it"},
-		{"recovered", first, three, three, second, []string{"a:1"}, ""},
-		{"given up", second, []string{"b:1"}, three, first, three, "empty its -mdir"},
-		{"recovered twice", second, []string{"b:1"}, three, rival, []string{"a:1"}, "only one may go on"},
-		{"the only master has lost its directory", first, []string{"a:1"}, three, other, []string{"a:1"}, ""},
-		{"all have", first, three, three, other, three, ""},
-		{"one of three has, and was started alone", first, three, three, other, []string{"a:1"}, "lost its directory"},
-		{"brought to another cluster", first, three, []string{"x:1"}, other, []string{"a:1"}, ""},
-	} {
-		t.Run(row.name, func(t *testing.T) {
-			s := &Server{cfg: Config{Masters: row.asked}}
-			m := &membership{loaded: true, id: row.own, kept: clusterFile{Masters: row.kept}}
-			err := m.judge(s, row.told, "a:1", &wire.HeartbeatReply{Masters: row.masters})
-			if row.want == "" && err != nil || row.want != "" && (!errors.Is(err, errOtherMasters) || !strings.Contains(err.Error(), row.want)) {
-				t.Errorf("got %v, want %q", err, row.want)
-			}
-		})
-	}
-}
 
 // A server that has heard of a recovered cluster remembers it, and takes neither answers nor orders of the old one.
 func TestSupersededMastersAreRefused(t *testing.T) {
@@ -84,7 +45,7 @@ func TestSupersededMastersAreRefused(t *testing.T) {
 	if beat.Cluster != recovered.String() || beat.Held != 2 {
 		t.Errorf("after a restart it reports %+v", beat)
 	}
-	if n.beat.registered.Load() || n.beat.lastKey.Load() != 0 {
+	if n.beat.Registered() || n.beat.LastKey() != 0 {
 		t.Error("the answer of a master was heard whose cluster was given up")
 	}
 	order(n, old, 3).want(409)

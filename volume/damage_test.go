@@ -15,6 +15,7 @@ import (
 	"weed/internal/vfs"
 	"weed/internal/wire"
 	"weed/storage"
+	"weed/volume/internal/blobapi"
 )
 
 // flip changes one byte of the volume's log in the middle of content, and waits until the file's time tells.
@@ -50,7 +51,7 @@ func flip(t *testing.T, path string, content string) {
 func TestDamagedBlobsAreNeverServed(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, func(c *Config) { c.Dirs = []storage.Directory{{Path: dir, MaxVolumes: 7}} })
-	for i, size := range []int{1, 1024, copyLimitBytes + 1, 3 << 20} {
+	for i, size := range []int{1, 1024, blobapi.CopyLimitBytes + 1, 3 << 20} {
 		for _, readBefore := range []bool{false, true} {
 			content := noise(size, uint32(i*2+1))
 			if size == 1 {
@@ -187,7 +188,7 @@ func TestUploadsInFlightAreBounded(t *testing.T) {
 	for i := range writers {
 		n.get(fmt.Sprintf("/3,%02x637037d6", i+1)).want(404)
 	}
-	if status := n.store.Volumes()[0]; status.Live != 1 || status.DeletedCount != 0 {
+	if status := n.node.Store.Volumes()[0]; status.Live != 1 || status.DeletedCount != 0 {
 		t.Errorf("the volume holds %+v", status)
 	}
 }
@@ -207,7 +208,7 @@ func TestReadersSeeNoMixture(t *testing.T) {
 	n := start(t, nil)
 	versions := map[string]bool{}
 	var contents []string
-	for i, size := range []int{10, 3000, copyLimitBytes + 100, 300 << 10} {
+	for i, size := range []int{10, 3000, blobapi.CopyLimitBytes + 100, 300 << 10} {
 		c := strings.Repeat(string(rune('a'+i)), size)
 		contents = append(contents, c)
 		versions[c] = true

@@ -1,11 +1,17 @@
 // Package volume is the volume server: HTTP over a storage.Store.
 //
-// It owns the translation between requests and needles (paths, conditions, ranges, types, compression,
-// chunk manifests), the limits on uploads, the heartbeat that tells the masters what is here, the HTTP side of
-// replication (replicate.go: writes go on to the primary, reads wait for a copy that is current), and the scrub
-// that re-reads logs and mends them from other copies (scrub.go, heal.go). It refuses to decide where a blob
-// belongs: masters do. How copies stay the same is package replication's. It serves a read from the index in
-// memory and one read of the disk.
+// It does not decide where a blob belongs: masters do. Package replication keeps copies the same. A read costs a look at
+// the index in memory and one read of the disk.
+//
+// This package opens the store and connects the parts, which are below internal. From the bottom up:
+//   - core: the store and the state that all parts share
+//   - httperr: the table from errors to responses
+//   - heartbeat: reports to the masters
+//   - scrub and heal: find damage, and repair it from other copies
+//   - vacuum: compaction
+//   - foreign: prepares volumes of SeaweedFS to be copied
+//   - blobapi: requests for blobs
+//   - adminapi: status, commands of masters, and requests of other volume servers
 //
 // Invariants:
 //   - A byte is only sent if its checksum was verified. An answer that can't be completed is cut off, never

@@ -16,10 +16,11 @@ import (
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage"
+	"weed/volume/internal/blobapi"
 )
 
 // sizes are lengths of blobs around which the server changes its ways: nothing, in memory, by sendfile.
-var sizes = []int{0, 1, 1023, copyLimitBytes - 200, copyLimitBytes - 20, copyLimitBytes - 1, copyLimitBytes, copyLimitBytes + 1, 1<<20 - 1, 1 << 20, 1<<20 + 1, 2<<20 + 7}
+var sizes = []int{0, 1, 1023, blobapi.CopyLimitBytes - 200, blobapi.CopyLimitBytes - 20, blobapi.CopyLimitBytes - 1, blobapi.CopyLimitBytes, blobapi.CopyLimitBytes + 1, 1<<20 - 1, 1 << 20, 1<<20 + 1, 2<<20 + 7}
 
 func TestBlobsOfEverySize(t *testing.T) {
 	for name, change := range map[string]func(*Config){"disk": nil, "memory": onDisk(vfs.NewMem())} {
@@ -42,7 +43,7 @@ func TestBlobsOfEverySize(t *testing.T) {
 // Blobs that are stored compressed, where ranges still count bytes of the content.
 func TestCompressedBlobsOfEverySize(t *testing.T) {
 	n := start(t, nil)
-	for i, size := range []int{0, 1, 1500, 2 * copyLimitBytes, 1<<20 - 1, 1 << 20, 1<<20 + 1, 1<<20 + 200_000} {
+	for i, size := range []int{0, 1, 1500, 2 * blobapi.CopyLimitBytes, 1<<20 - 1, 1 << 20, 1<<20 + 1, 1<<20 + 200_000} {
 		path := fmt.Sprintf("/3,%02x637037d6", i+1)
 		content := noise(size, uint32(size)) // incompressible, so that what is stored is as long
 		if i%2 == 0 {
@@ -236,22 +237,6 @@ func TestSeveralMembers(t *testing.T) {
 	}
 }
 
-// A head is found wherever it lies, also across the pieces that are read.
-func TestFindMembers(t *testing.T) {
-	head := "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03"
-	for at := range 25 {
-		text := head + strings.Repeat("\x1f\x8b\x08", 10)[:at] + head
-		if !hasMemberHead([]byte(text[memberHeadBytes:])) {
-			t.Errorf("not found at %d", at)
-		}
-	}
-	for _, none := range []string{"", head[:9], "\x1f\x8b\x08\x20\x00\x00\x00\x00\x00\x03", "\x1f\x8b\x08\x00\x00\x00\x00\x00\x01\x03"} {
-		if hasMemberHead([]byte(none)) {
-			t.Errorf("found in %q", none)
-		}
-	}
-}
-
 func TestTypes(t *testing.T) {
 	n := start(t, nil)
 	for _, c := range []struct{ path, mime, name, content, want string }{
@@ -266,8 +251,8 @@ func TestTypes(t *testing.T) {
 		{"/3,01637037d6", "", "", "\x00\x01", "application/octet-stream"},
 		{"/3,01637037d6", "", "", "\x89PNG\r\n\x1a\n", "image/png"},
 		{"/3,01637037d6", "", "noext", "%PDF-1.4", "application/pdf"},
-		{"/3,01637037d6", "", "", "%PDF-1.4" + noise(3*copyLimitBytes, 1), "application/pdf"},
-		{"/3,01637037d6", "", "", noise(3*copyLimitBytes, 1), "application/octet-stream"},
+		{"/3,01637037d6", "", "", "%PDF-1.4" + noise(3*blobapi.CopyLimitBytes, 1), "application/pdf"},
+		{"/3,01637037d6", "", "", noise(3*blobapi.CopyLimitBytes, 1), "application/octet-stream"},
 	} {
 		header := []string{"Content-Type", c.mime}
 		if c.name != "" {
@@ -309,17 +294,17 @@ func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 		err = s.serveVolumes(store)
 	}
 	if err == nil {
-		_, err = s.store.Create(3, "", blob.Placement{}, blob.TTL{})
+		_, err = s.node.Store.Create(3, "", blob.Placement{}, blob.TTL{})
 	}
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() {
-		_ = s.links.Close()
-		if err := s.store.Close(); err != nil {
+		_ = s.node.Links.Close()
+		if err := s.node.Store.Close(); err != nil {
 			tb.Error(err)
 		}
-		_ = s.client.Close()
+		_ = s.node.Client.Close()
 		_ = s.reporting.Close()
 	})
 	return s
@@ -338,10 +323,10 @@ func call(s *Server, method, uri, body string) (status int) {
 func TestExpiredBlobsAreGone(t *testing.T) {
 	now := time.Now()
 	s := prepared(t, Config{}, func() time.Time { return now })
-	if _, err := s.store.Create(4, "", blob.Placement{}, blob.TTL{Count: 1, Unit: blob.TTLHour}); err != nil {
+	if _, err := s.node.Store.Create(4, "", blob.Placement{}, blob.TTL{Count: 1, Unit: blob.TTLHour}); err != nil {
 		t.Fatal(err)
 	}
-	large := noise(2*copyLimitBytes, 1)
+	large := noise(2*blobapi.CopyLimitBytes, 1)
 	for uri, body := range map[string]string{
 		"/3,01637037d6": "stays", "/3,02637037d6?ttl=3m": "goes", "/3,03637037d6?ttl=3m": large, "/4,01637037d6": "hour", "/4,02637037d6?ttl=3m": "goes",
 	} {

@@ -14,6 +14,7 @@ import (
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/storage/record"
+	"weed/volume/internal/core"
 )
 
 // flipByte flips bits of a byte of a file.
@@ -254,7 +255,7 @@ func TestSumsOfRuns(t *testing.T) {
 	sum := func(run int) uint32 { return binary.BigEndian.Uint32(old[12+8*run:]) }
 	n := run(t, func(c *Config) { c.Dirs = []storage.Directory{{Path: dir, MaxVolumes: 7}} })
 	n.scrubNow(7)
-	of := "?volumeId=7&generation=" + generation(storage.Origin{})
+	of := "?volumeId=7&generation=" + core.Generation(storage.Origin{})
 	var all wire.RunSums
 	if n.get(wire.PathVolumeSums + of + "&from=1&runs=9").want(200).json(&all); !slices.Equal(all.Sums, []uint32{sum(1), sum(2)}) {
 		t.Errorf("%x, of %x", all.Sums, old)

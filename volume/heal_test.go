@@ -18,6 +18,7 @@ import (
 	"weed/internal/vfs"
 	"weed/internal/wire"
 	"weed/storage"
+	"weed/volume/internal/blobapi"
 )
 
 // decider is a master that decides on configurations.
@@ -135,7 +136,7 @@ func (p *twins) takePart() {
 	p.t.Helper()
 	eventually(p.t, "both copies take part", func() bool {
 		for _, n := range p.nodes {
-			if r := n.store.Member(3); r == nil || !r.Status().InSync || !r.Readable() {
+			if r := n.node.Store.Member(3); r == nil || !r.Status().InSync || !r.Readable() {
 				return false
 			}
 		}
@@ -183,7 +184,7 @@ func (n *node) scrubNow(id uint32) wire.VolumeScrub {
 
 func TestReadOfADamagedCopyIsMended(t *testing.T) {
 	p := pairUp(t, nil)
-	for i, size := range []int{1000, copyLimitBytes + 1, 3 << 20} {
+	for i, size := range []int{1000, blobapi.CopyLimitBytes + 1, 3 << 20} {
 		content := noise(size, uint32(i+1))
 		p.nodes[0].put(fid, content, "Seaweed-Owner", "me")
 		for _, request := range [][]string{{"GET"}, {"HEAD"}, {"GET", "Range", "bytes=5-9"}} {
@@ -379,7 +380,7 @@ func TestCopyThatOpensDamagedIsMended(t *testing.T) {
 	})
 	p.same()
 	eventually(t, "the copy takes part", func() bool { // it is opened first, then its replica
-		r := p.nodes[1].store.Member(3)
+		r := p.nodes[1].node.Store.Member(3)
 		if r == nil {
 			t.Fatal("who reads it can't know that it is one of several copies")
 		}

@@ -260,7 +260,7 @@ func TestKeysThatNobodyGaveOut(t *testing.T) {
 	const far, farther, near = "/3,7ffffffffffffff0637037d6", "/3,7ffffffffffffff1637037d6", "/3,0100000000637037d6"
 	n.put(far, "from another system").want(201)
 	last.Store(1000)
-	for _, at := master.await(t, 0, anyBeat); n.Server.beat.lastKey.Load() == 0; {
+	for _, at := master.await(t, 0, anyBeat); n.Server.beat.LastKey() == 0; {
 		_, at = master.await(t, at+1, anyBeat)
 	}
 	n.do("PUT", farther, "x").want(400).says("no master has given out this key")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weed/storage"
+	"weed/volume/internal/blobapi"
 )
 
 // exchange sends raw requests over one connection and reads as many answers.
@@ -44,7 +45,7 @@ func (n *node) exchange(text string, methods ...string) []*answer {
 
 func TestPipelinedRequests(t *testing.T) {
 	n := start(t, nil)
-	large := noise(3*copyLimitBytes, 1)
+	large := noise(3*blobapi.CopyLimitBytes, 1)
 	var text strings.Builder
 	var methods []string
 	add := func(method, path, header, body string) {
@@ -89,7 +90,7 @@ func TestHeadersThatAreTooLarge(t *testing.T) {
 // Whatever a foreign or hostile writer has put into a needle, the head of the answer stays in one piece.
 func TestNeedlesWithHostileFields(t *testing.T) {
 	n := start(t, nil)
-	v, _ := n.store.Volume(3)
+	v, _ := n.node.Store.Volume(3)
 	for _, needle := range []storage.Needle{
 		{Name: []byte("a\r\nX-Injected: 1\r\x01\nb.txt")},
 		{Mime: []byte("text/plain\r\nX-Injected: 1")},
@@ -121,12 +122,12 @@ func TestNeedlesWithHostileFields(t *testing.T) {
 // Content that claims to be compressed, by another writer.
 func TestForeignCompressedNeedles(t *testing.T) {
 	n := start(t, nil)
-	v, _ := n.store.Volume(3)
+	v, _ := n.node.Store.Volume(3)
 	long := strings.Repeat("0123456789", 300_000)
 	packed := deflate(long)
 	lies := packed[:len(packed)-4] + "\x40\x00\x20\x00" // 2 MiB and 64 bytes, it says
 	for name, data := range map[string]string{
-		"no gzip": "plain text, whatever the flag says", "no gzip, large": noise(2*copyLimitBytes, 1), "short": "\x1f\x8b",
+		"no gzip": "plain text, whatever the flag says", "no gzip, large": noise(2*blobapi.CopyLimitBytes, 1), "short": "\x1f\x8b",
 		"cut": packed[:len(packed)/2] + "\x00\x00\x01\x00", "lies about its length": lies,
 	} {
 		if err := v.Put(&storage.Needle{Key: 1, Cookie: 0x637037d6, Data: []byte(data), Gzipped: true}); err != nil {
@@ -225,7 +226,7 @@ func TestBrokenRequestsLeaveNothing(t *testing.T) {
 		}
 	}
 	n.get(fid).want(200).is("kept")
-	if status := n.store.Volumes()[0]; status.Live != 1 || status.DeletedCount != 0 {
+	if status := n.node.Store.Volumes()[0]; status.Live != 1 || status.DeletedCount != 0 {
 		t.Errorf("the volume holds %+v", status)
 	}
 	eventually(t, "the memory is given back", func() bool { return n.budget.InUse() == 0 })

@@ -55,7 +55,7 @@ func TestServerKeepsItsName(t *testing.T) {
 		return wire.HeartbeatReply{Places: &wire.Places{Hash: 77, Addresses: map[string]string{"other:1": "there:2"}}}, 200
 	})
 	master.await(t, last+1, func(b wire.Heartbeat) bool { return b.Places == 77 })
-	if there, here := n.addressOf("other:1"), n.addressOf("third:1"); there != "there:2" || here != "third:1" {
+	if there, here := n.node.AddressOf("other:1"), n.node.AddressOf("third:1"); there != "there:2" || here != "third:1" {
 		t.Errorf("%s, %s", there, here)
 	}
 }
@@ -79,7 +79,7 @@ func TestServerTakesAnotherName(t *testing.T) {
 	n.create(3, "")
 	n.put(fid, "content")
 	n.do("GET", fid, "").want(200).is("content")
-	if n.store.Member(3) != nil || !n.leads(3) {
+	if n.node.Store.Member(3) != nil || !n.node.Leads(3) {
 		t.Error("a volume of one copy has others")
 	}
 	n.stop()
@@ -106,7 +106,7 @@ func TestCopyOfARunningServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	select {
-	case <-s.beat.judged:
+	case <-s.beat.Judged():
 		t.Error("it may speak to other servers")
 	default:
 	}
@@ -196,12 +196,11 @@ func TestReplicationFollowsAServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.client.Close()
+	defer s.node.Client.Close()
 	defer s.reporting.Close()
-	close(s.beat.judged) // as if a master had taken it in
 	other := newFakeMaster(t)
-	s.places.Store(&wire.Places{Addresses: map[string]string{"name:1": other.addr()}})
-	conn, err := s.dial(t.Context(), string(replication.Server("name:1")))
+	s.node.Places.Store(&wire.Places{Addresses: map[string]string{"name:1": other.addr()}})
+	conn, err := s.node.Dial(t.Context(), string(replication.Server("name:1")))
 	if err != nil || conn.RemoteAddr().String() != other.addr() {
 		t.Fatal(err)
 	}

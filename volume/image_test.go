@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"weed/volume/internal/blobapi"
 )
 
 // picture is noise, so that its size in bytes goes with its pixels.
@@ -92,7 +94,7 @@ func TestResizedAnswersConditionsAndRanges(t *testing.T) {
 	path := fid + "?width=400"
 	a := n.get(path).want(200)
 	etag, modified := a.Header.Get("Etag"), a.Header.Get("Last-Modified")
-	if len(a.body) < copyLimitBytes {
+	if len(a.body) < blobapi.CopyLimitBytes {
 		t.Fatalf("only %d bytes", len(a.body))
 	}
 	n.get(path).want(200).is(a.body).has("Etag", etag)

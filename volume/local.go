@@ -1,21 +1,10 @@
 package volume
 
 import (
-	"errors"
 	"io"
-	"net/textproto"
-	"strings"
-	"time"
-	"unicode"
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httprange"
-	"weed/internal/httpx"
-	"weed/internal/upload"
-	"weed/replica"
-	"weed/replication"
-	"weed/storage"
 )
 
 // A filer or gateway in this process puts and reads blobs without a connection: below the handlers of HTTP both ways are
@@ -25,79 +14,11 @@ var _ client.Local = (*Server)(nil)
 
 // PutBlob implements client.Local.
 func (s *Server) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
-	if !isPlain(b) || !s.open.TryRLock() {
+	if !s.open.TryRLock() {
 		return res, false, nil
 	}
 	defer s.open.RUnlock()
-	v, ok := s.store.Volume(fid.Volume)
-	// A put with copies may wait for another server. Only over a connection can its caller give it up.
-	if !ok || v.Placement().Copies() > 1 || !s.leads(fid.Volume) {
-		return res, false, nil
-	}
-	w := writers.Get().(*writer)
-	defer s.release(w)
-	p := blob.Path{FileID: fid}
-	var size int64
-	if err = s.admit(v, &p); err == nil {
-		err = w.fillLocal(&p, b)
-	}
-	if err == nil {
-		size, err = s.keep(v, &p, w)
-	}
-	if errors.Is(err, replication.ErrNotPrimary) { // it was while this began
-		return res, false, nil
-	}
-	if err != nil {
-		return res, true, s.explain(fid, err)
-	}
-	s.metrics.put.countStatus(201)
-	return client.UploadResult{Size: size, ETag: string(appendHex32(nil, w.needle.Checksum)), Mime: string(w.needle.Mime)}, true, nil
-}
-
-// explain turns the failure of a put into what a client of the port gets.
-func (s *Server) explain(fid blob.FileID, err error) error {
-	row := errorTable.Explain(err)
-	if row.Logged {
-		s.cfg.Logger.Error("request failed", "method", "PUT", "path", "/"+fid.String(), "error", err)
-	}
-	s.metrics.put.countStatus(row.Status)
-	return &client.StatusError{Status: row.Status, Message: row.Text, URL: s.cfg.URL + "/" + fid.String(),
-		RetryAfter: time.Duration(row.RetryAfterSeconds) * time.Second}
-}
-
-// fillLocal makes w of a blob, as fill does of a request.
-func (w *writer) fillLocal(p *blob.Path, b *client.Blob) error {
-	part, err := upload.Parse([]byte(b.Mime), nil, b.Data)
-	if err != nil {
-		return err
-	}
-	n := &w.needle
-	*n = storage.Needle{Key: p.Key, Cookie: p.Cookie, Mime: part.Mime, Data: part.Data, LastModified: httpx.Date()}
-	if n.TTL, err = blob.ParseTTL(b.TTL); err != nil {
-		return err
-	}
-	for name, value := range b.Pairs {
-		n.Pairs = encodePair(name, value)
-	}
-	return nil
-}
-
-// isPlain says whether a blob is like those that filers put: bytes and a type, with a mark of one word. What else there is
-// goes the common way, and so does what a request can't say.
-func isPlain(b *client.Blob) bool {
-	if b.Name != "" || b.MD5 != nil || b.Gzipped || b.Manifest || !b.ModTime.IsZero() || len(b.Pairs) > 1 {
-		return false
-	}
-	const form = "multipart/"
-	if strings.IndexFunc(b.Mime, unicode.IsControl) >= 0 || len(b.Mime) >= len(form) && strings.EqualFold(b.Mime[:len(form)], form) {
-		return false
-	}
-	for name, value := range b.Pairs {
-		if !isWord(name) || !isWord(value) || textproto.CanonicalMIMEHeaderKey(name) != name {
-			return false
-		}
-	}
-	return true
+	return s.blobs.PutBlob(fid, b)
 }
 
 // OpenBlob implements client.Local.
@@ -106,57 +27,5 @@ func (s *Server) OpenBlob(fid blob.FileID, part string) (body io.ReadCloser, at 
 		return nil, at, false
 	}
 	defer s.open.RUnlock()
-	v, ok := s.sureOf(fid)
-	if !ok {
-		return nil, at, false
-	}
-	r := readers.Get().(*reader)
-	body, at, err := s.openLocal(r, v, &blob.Path{FileID: fid}, part)
-	if body != r {
-		r.release()
-	}
-	if err != nil {
-		return nil, at, false
-	}
-	s.metrics.get.countStatus(200)
-	return body, at, true
-}
-
-var errNotAlone = errors.New("the way over the network answers this")
-
-// openLocal finds a blob and opens a part of it. Small content is in r, which is the body then.
-func (s *Server) openLocal(r *reader, v *replica.Volume, p *blob.Path, part string) (body io.ReadCloser, at client.Extent, err error) {
-	c, ok, err := s.lookUp(r, s.store.Member(p.Volume), v, p)
-	if err == nil && (!ok || c.needle.Manifest) {
-		err = errNotAlone
-	}
-	if err == nil && c.needle.Gzipped {
-		err = c.inflate()
-	}
-	if err != nil {
-		return nil, at, err
-	}
-	at = client.Extent{Length: c.size, Total: c.size}
-	if part != "" {
-		ranges, err := httprange.Parse([]byte(part), c.size)
-		if err != nil || len(ranges) != 1 {
-			return nil, at, errNotAlone
-		}
-		at.Offset, at.Length = ranges[0].Start, ranges[0].Length
-	}
-	if c.open == nil && c.blob == nil {
-		r.lent.Reset(c.needle.Data[at.Offset : at.Offset+at.Length])
-		return r, at, nil
-	}
-	body, err = c.reader(at.Offset, at.Length)
-	return body, at, err
-}
-
-// Read and Close make a reader the body of a small blob.
-func (r *reader) Read(p []byte) (int, error) { return r.lent.Read(p) }
-
-// Close gives the memory back.
-func (r *reader) Close() error {
-	r.release()
-	return nil
+	return s.blobs.OpenBlob(fid, part)
 }

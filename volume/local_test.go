@@ -103,7 +103,7 @@ func TestPutIsTheSameWithoutAConnection(t *testing.T) {
 // puts returns the figures of /metrics by the first digit of the status.
 func (n *node) puts() (counts [6]uint64) {
 	for class := range counts {
-		counts[class] = n.metrics.put.byClass[class].Load()
+		counts[class] = n.metrics.Put.ByClass[class].Load()
 	}
 	return counts
 }
@@ -189,7 +189,7 @@ func TestEndWithoutAConnection(t *testing.T) {
 			id.Key++
 		}
 	}()
-	eventually(t, "a few puts", func() bool { return n.metrics.putBytes.Load() > 10 })
+	eventually(t, "a few puts", func() bool { return n.metrics.PutBytes.Load() > 10 })
 	n.stop()
 	var last blob.Key
 	select {

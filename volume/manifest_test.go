@@ -6,20 +6,30 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/blob"
 	"weed/storage"
+	"weed/volume/internal/blobapi"
 )
 
 // chunked stores content in pieces at the servers in turn, the i-th in volume 3+i%len(nodes), and returns the
 // manifest's text.
 func chunked(nodes []*node, content string, piece int, name, mime string) string {
-	m := manifest{Name: name, Mime: mime, Size: int64(len(content))}
+	type chunk struct {
+		FID    string `json:"fid"`
+		Offset int64  `json:"offset"`
+		Size   int64  `json:"size"`
+	}
+	m := struct {
+		Name   string  `json:"name"`
+		Mime   string  `json:"mime"`
+		Size   int64   `json:"size"`
+		Chunks []chunk `json:"chunks"`
+	}{Name: name, Mime: mime, Size: int64(len(content))}
 	for at, i := 0, 0; at < len(content); at, i = at+piece, i+1 {
 		part := content[at:min(at+piece, len(content))]
 		v := i % len(nodes)
 		path := fmt.Sprintf("/%d,%x637037d6", 3+v, 0x100+i)
 		nodes[v].put(path, part, "Content-Type", "text/plain") // some are stored compressed
-		m.Chunks = append(m.Chunks, manifestChunk{FID: path[1:], Offset: int64(at), Size: int64(len(part))})
+		m.Chunks = append(m.Chunks, chunk{FID: path[1:], Offset: int64(at), Size: int64(len(part))})
 	}
 	for i, j := 0, len(m.Chunks)-1; i < j; i, j = i+1, j-1 { // any order will do
 		m.Chunks[i], m.Chunks[j] = m.Chunks[j], m.Chunks[i]
@@ -61,7 +71,7 @@ func TestChunkManifest(t *testing.T) {
 		}
 		a.do("DELETE", fid, "").want(202).is(fmt.Sprintf(`{"size":%d}`, len(content)))
 		for i, n := range nodes {
-			if live := n.store.Volumes()[0].Live; live != 0 {
+			if live := n.node.Store.Volumes()[0].Live; live != 0 {
 				t.Fatalf("server %d still holds %d needles", i, live)
 			}
 		}
@@ -107,7 +117,7 @@ func TestMalformedManifests(t *testing.T) {
 		`{"size":5,"chunks":[` + chunk(a, 0, 3) + "," + chunk(b, 2, 3) + `]}`,
 		`{"size":7,"chunks":[` + chunk(a, 0, 3) + "," + chunk(b, 4, 3) + `]}`,
 		`{"size":-2,"chunks":[` + chunk(a, 0, 1<<62) + "," + chunk(b, 1<<62, 1<<62) + "," + chunk(b, -1<<63, 1<<62) + `]}`,
-		`{"chunks":[` + strings.Repeat("{},", maxManifestChunks) + `{}]}`,
+		`{"chunks":[` + strings.Repeat("{},", blobapi.MaxManifestChunks) + `{}]}`,
 		strings.Repeat(`{"chunks":[`, 100_000),
 		`{"x":` + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000) + "}",
 	} {
@@ -115,7 +125,7 @@ func TestMalformedManifests(t *testing.T) {
 			t.Errorf("%.80s: %d %.100s", text, got.StatusCode, got.body)
 		}
 	}
-	n.do("PUT", fid+"?cm=true", deflate(strings.Repeat(" ", maxManifestBytes+1)), "Content-Encoding", "gzip").want(400)
+	n.do("PUT", fid+"?cm=true", deflate(strings.Repeat(" ", blobapi.MaxManifestBytes+1)), "Content-Encoding", "gzip").want(400)
 	n.get(fid).is("kept")
 	n.put(fid+"?cm=true", "{}")
 	n.get(fid).want(200).is("").has("Content-Length", "0")
@@ -124,8 +134,8 @@ func TestMalformedManifests(t *testing.T) {
 // A manifest from elsewhere that makes no sense is not served, and can be deleted alone.
 func TestForeignManifests(t *testing.T) {
 	n := start(t, nil)
-	v, _ := n.store.Volume(3)
-	for i, text := range []string{"x", strings.Repeat("x", maxManifestBytes+1)} {
+	v, _ := n.node.Store.Volume(3)
+	for i, text := range []string{"x", strings.Repeat("x", blobapi.MaxManifestBytes+1)} {
 		if err := v.Put(&storage.Needle{Key: 1, Cookie: 0x637037d6, Data: []byte(text), Manifest: true}); err != nil {
 			t.Fatal(err)
 		}
@@ -198,38 +208,4 @@ func TestManifestsAreNotFollowedInCircles(t *testing.T) {
 	a.do("DELETE", "/3,02637037d6", "").want(202)
 	a.get("/3,02637037d6").want(404)
 	b.get("/4,02637037d6").want(404)
-}
-
-func FuzzManifest(f *testing.F) {
-	for _, seed := range []string{
-		"", "{}", "null", `{"name":"x","mime":"y","size":3,"chunks":[{"fid":"3,01637037d6","offset":0,"size":3}]}`,
-		`{"size":6,"chunks":[{"fid":"3/01637037d6","offset":3,"size":3},{"fid":"3,01637037d6_1","offset":0,"size":3}]}`,
-		`{"size":0,"chunks":[{"fid":"3,01637037d6","offset":0,"size":0}]}`, `{"chunks":null}`, `{"chunks":[null]}`, `{"chunks":[[[`,
-		`{"size":9223372036854775807,"chunks":[{"fid":"3,01637037d6","offset":0,"size":9223372036854775807}]}`,
-	} {
-		f.Add([]byte(seed))
-	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		m, err := parseManifest(text)
-		if err != nil {
-			return
-		}
-		end := int64(0)
-		for _, c := range m.Chunks {
-			if c.Offset != end || c.Size < 0 || c.end() < end || c.id == (blob.FileID{}) {
-				t.Fatalf("chunk %+v after byte %d", c, end)
-			}
-			end = c.end()
-		}
-		if end != m.Size {
-			t.Fatalf("size %d, chunks up to %d", m.Size, end)
-		}
-	})
-}
-
-func TestManifestWithByteOrderMark(t *testing.T) {
-	m, err := parseManifest([]byte("\ufeff" + `{"size":3,"chunks":[{"fid":"3,01637037d6","offset":0,"size":3}]}` + "\r\n"))
-	if err != nil || m.Size != 3 {
-		t.Errorf("%+v, %v", m, err)
-	}
 }

@@ -3,42 +3,16 @@ package volume
 import (
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/valyala/fasthttp"
+
+	"weed/volume/internal/blobapi"
 )
 
-// metrics are the figures of /metrics. Counting costs one atomic addition a request; the rest is worked
-// out when somebody asks.
+// metrics are the figures of /metrics. All but the counters are worked out when somebody asks.
 type metrics struct {
-	get, put, delete requestCounter
-	putBytes         atomic.Uint64
-	server           *Server
-}
-
-// requestCounter counts answers by the first digit of their status.
-type requestCounter struct{ byClass [6]atomic.Uint64 }
-
-func (c *requestCounter) count(ctx *fasthttp.RequestCtx) { c.countStatus(ctx.Response.StatusCode()) }
-
-func (c *requestCounter) countStatus(status int) {
-	if class := status / 100; class < len(c.byClass) {
-		c.byClass[class].Add(1)
-	}
-}
-
-// countUnhandled counts a request for a blob that was refused before the handler, or that has made it panic.
-func (m *metrics) countUnhandled(ctx *fasthttp.RequestCtx) {
-	switch {
-	case !isBlob(ctx.Path()):
-	case ctx.IsGet(), ctx.IsHead():
-		m.get.count(ctx)
-	case ctx.IsPut(), ctx.IsPost():
-		m.put.count(ctx)
-	case ctx.IsDelete():
-		m.delete.count(ctx)
-	}
+	blobapi.Counters
+	server *Server
 }
 
 var (
@@ -82,15 +56,15 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
-	for name, c := range map[string]*requestCounter{"get": &m.get, "put": &m.put, "delete": &m.delete} {
-		for class := range c.byClass {
-			if n := c.byClass[class].Load(); n > 0 || class == 5 { // rate() misses the first errors of a series that begins with them
+	for name, c := range map[string]*blobapi.RequestCounter{"get": &m.Get, "put": &m.Put, "delete": &m.Delete} {
+		for class := range c.ByClass {
+			if n := c.ByClass[class].Load(); n > 0 || class == 5 { // rate() misses the first errors of a series that begins with them
 				ch <- prometheus.MustNewConstMetric(requestsDesc, prometheus.CounterValue, float64(n),
 					name, strconv.Itoa(class)+"xx")
 			}
 		}
 	}
-	ch <- prometheus.MustNewConstMetric(putBytesDesc, prometheus.CounterValue, float64(m.putBytes.Load()))
+	ch <- prometheus.MustNewConstMetric(putBytesDesc, prometheus.CounterValue, float64(m.PutBytes.Load()))
 	select {
 	case <-m.server.ready:
 	default:
@@ -98,7 +72,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	var writable, readOnly, needles, logBytes, deletedBytes, indexBytes float64
 	bytesOf, needlesOf := map[string]float64{}, map[string]float64{}
-	for _, v := range m.server.store.Volumes() {
+	for _, v := range m.server.node.Store.Volumes() {
 		name := strings.ToValidUTF8(v.Collection, "?")
 		bytesOf[name] += float64(v.SizeBytes)
 		needlesOf[name] += float64(v.Live)
@@ -116,7 +90,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(collectionBytesDesc, prometheus.GaugeValue, bytesOf[name], name)
 		ch <- prometheus.MustNewConstMetric(collectionNeedlesDesc, prometheus.GaugeValue, needlesOf[name], name)
 	}
-	for _, d := range m.server.store.Directories() {
+	for _, d := range m.server.node.Store.Directories() {
 		ch <- prometheus.MustNewConstMetric(spareBytesDesc, prometheus.GaugeValue, float64(d.SpareBytes), strings.ToValidUTF8(d.Path, "?"))
 	}
 	ch <- prometheus.MustNewConstMetric(volumesDesc, prometheus.GaugeValue, writable, "writable")

@@ -28,7 +28,7 @@ func TestNeedles(t *testing.T) {
 	}
 	for _, verify := range []string{"", "&verify=true"} {
 		page := list(verify)
-		if len(page.Needles) != 3 || page.Next != 0 || page.Generation != "0" || page.End != n.store.Volumes()[0].SizeBytes {
+		if len(page.Needles) != 3 || page.Next != 0 || page.Generation != "0" || page.End != n.node.Store.Volumes()[0].SizeBytes {
 			t.Fatalf("%+v", page)
 		}
 		a, c := page.Needles[0], page.Needles[2]

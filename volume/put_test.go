@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"weed/storage"
+	"weed/volume/internal/blobapi"
 )
 
 // deflate returns the gzip form of text.
@@ -239,11 +240,13 @@ func TestCompressionOfWhatComesPlain(t *testing.T) {
 // Content of any length is stored and read alike; compressed content takes bounded memory meanwhile.
 func TestCompressionOfLargeContent(t *testing.T) {
 	t.Parallel()
-	n := start(t, func(c *Config) { c.FileSizeLimitBytes, c.UploadBudgetBytes = 2*maxCompressBytes, 4*maxCompressBytes })
+	n := start(t, func(c *Config) {
+		c.FileSizeLimitBytes, c.UploadBudgetBytes = 2*blobapi.MaxCompressBytes, 4*blobapi.MaxCompressBytes
+	})
 	for _, c := range []struct {
 		size int
 		want string
-	}{{maxPooledGzip + 1, "gzip"}, {maxCompressBytes + 1, ""}} {
+	}{{blobapi.MaxPooledGzip + 1, "gzip"}, {blobapi.MaxCompressBytes + 1, ""}} {
 		text := strings.Repeat("0123456789abcdef", c.size/16+1)[:c.size]
 		n.upload(fid, "a.txt", text).want(201)
 		n.do("HEAD", fid, "", "Accept-Encoding", "gzip").want(200).has("Content-Encoding", c.want)
@@ -260,7 +263,7 @@ func TestCompressionOfLargeContent(t *testing.T) {
 		})
 	}
 	uploads.Wait()
-	if !n.deflating.TryAcquire(deflatingBytes) {
+	if !n.deflating.TryAcquire(blobapi.DeflatingBytes) {
 		t.Error("memory for compressed content is not given back")
 	}
 	n.get("/3,14637037d6").want(200).is(text)

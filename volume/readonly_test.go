@@ -29,7 +29,7 @@ func TestFullVolume(t *testing.T) {
 	n := start(t, func(c *Config) {
 		c.FS, c.Dirs, c.Masters, c.Pulse = disk, dir, []string{master.addr()}, time.Hour
 	})
-	eventually(t, "the limit is known", func() bool { return n.store.SizeLimitBytes() == 10_000 })
+	eventually(t, "the limit is known", func() bool { return n.node.Store.SizeLimitBytes() == 10_000 })
 	_, at := master.await(t, 0, func(b wire.Heartbeat) bool { return len(b.Volumes) == 1 })
 	n.put(fid, noise(5000, 1))
 	n.put("/3,02637037d6", noise(5000, 2))
@@ -84,7 +84,7 @@ func TestRefusalsComeAfterTheMasterKnows(t *testing.T) {
 	eventually(t, "the server is ready", func() bool { return n.get("/readyz").StatusCode == 200 })
 	n.put(fid, "kept")
 	_, at := n.master.await(t, 0, func(b wire.Heartbeat) bool { return len(b.Volumes) == 1 })
-	eventually(t, "the answer has come", func() bool { return len(*n.beat.known.Load()) == 1 })
+	eventually(t, "the answer has come", func() bool { return len(n.beat.Known()) == 1 })
 	known := func() bool {
 		n.master.mu.Lock()
 		defer n.master.mu.Unlock()

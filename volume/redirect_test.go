@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/volume/internal/blobapi"
 )
 
 // talk sends raw bytes over a connection of its own and returns what comes back until the server closes.
@@ -117,7 +118,7 @@ func TestNotFoundLooksAlike(t *testing.T) {
 	n.put(fid, "secret")
 	n.put("/3,02637037d6", "deleted")
 	n.do("DELETE", "/3,02637037d6", "").want(202)
-	n.put("/3,03637037d6", noise(2*copyLimitBytes, 1))
+	n.put("/3,03637037d6", noise(2*blobapi.CopyLimitBytes, 1))
 	for _, method := range []string{"GET", "HEAD"} {
 		want := ""
 		for _, path := range []string{"/3,ff637037d6", "/3,01637037d7", "/3,02637037d6", "/3,02637037d7", "/3,03637037d7", "/77,01637037d6",

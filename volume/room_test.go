@@ -35,6 +35,6 @@ func TestMastersHearOfTheRoom(t *testing.T) {
 	disk.SetCapacity((usage.TotalBytes - usage.FreeBytes) * 100 / 95)
 	heard("the master hears of the full disk", func(b wire.Heartbeat) bool {
 		d := b.Disks[0]
-		return b.Max == 7 && b.Blocked == 7-len(n.store.Volumes()) && d.ShortBytes > 4000 && d.ShortBytes < 7000 && d.SpareBytes == 0
+		return b.Max == 7 && b.Blocked == 7-len(n.node.Store.Volumes()) && d.ShortBytes > 4000 && d.ShortBytes < 7000 && d.SpareBytes == 0
 	})
 }

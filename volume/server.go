@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/semaphore"
@@ -14,55 +13,42 @@ import (
 	"weed/client"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
-	"weed/internal/outage"
-	"weed/internal/unserved"
-	"weed/internal/wire"
 	"weed/replica"
-	"weed/replica/link"
 	"weed/storage"
+	"weed/volume/internal/adminapi"
+	"weed/volume/internal/blobapi"
+	"weed/volume/internal/core"
+	"weed/volume/internal/foreign"
+	"weed/volume/internal/heal"
+	"weed/volume/internal/heartbeat"
+	"weed/volume/internal/scrub"
+	"weed/volume/internal/vacuum"
 	"weed/volume/report"
 )
 
 // Server is one volume server.
 type Server struct {
-	preparations preparations
-
 	cfg       Config
-	store     *replica.Set
-	client    *client.Client
+	node      *core.Node
 	reporting *client.Client // for what masters are told and asked about volumes
-	budget    *httpx.Budget
 	metrics   *metrics
-	beat      *heartbeat
-	self      storage.Identity
-	places    atomic.Pointer[wire.Places] // of other servers, as the masters say
-	scrub     *scrubber
-	vacuum    *vacuumer
-	healing   [64]sync.Mutex // of damaged blobs, by their place: readers of one wait for each other
-	links     *link.Links
-	// cookiePace bounds healCookie.
-	cookiePace allowance
-	pages      map[string]page
-	keys       keyLocks
 
+	// Limits on the memory of all requests together.
+	budget    *httpx.Budget
 	deflating *semaphore.Weighted // bytes of content whose compressed form is in memory
+	images    *imaging.Workers
 
-	images *imaging.Workers
-
-	// troubles are those that requests meet again and again.
-	troubles *outage.Set
+	beat         *heartbeat.Reporter
+	scrub        *scrub.Scrubber
+	vacuum       *vacuum.Compactor
+	preparations *foreign.Preparations
+	blobs        *blobapi.Handler
+	pages        map[string]adminapi.Page
 
 	open  sync.RWMutex  // for clients in this process: held for writing while the store is not open
 	ready chan struct{} // closed when addr is known
 	once  sync.Once
 	addr  net.Addr
-}
-
-// page is a handler under a fixed path.
-type page struct {
-	access  httpx.Access // in a cluster with a secret
-	serve   fasthttp.RequestHandler
-	methods []string
 }
 
 // New checks the configuration. It touches nothing: Run opens the store and the port.
@@ -71,41 +57,61 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, ready: make(chan struct{}), troubles: outage.NewSet(cfg.Logger)}
-	s.budget = httpx.NewBudget(max(cfg.UploadBudgetBytes, cfg.FileSizeLimitBytes+formOverheadBytes), 0)
-	s.deflating = semaphore.NewWeighted(deflatingBytes)
+	s := &Server{cfg: cfg, ready: make(chan struct{})}
+	s.budget = httpx.NewBudget(max(cfg.UploadBudgetBytes, cfg.FileSizeLimitBytes+blobapi.FormOverheadBytes), 0)
+	s.deflating = semaphore.NewWeighted(blobapi.DeflatingBytes)
 	s.images = imaging.NewWorkers()
 	s.metrics = newMetrics(s)
-	if s.client, err = client.New(client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers()}); err != nil {
+	peers, err := client.New(client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers()})
+	if err != nil {
 		return nil, err
 	}
 	if s.reporting, err = client.New(client.Config{MaxConnsPerHost: report.Connections, Trust: cfg.Guard.Peers()}); err != nil {
-		return nil, errors.Join(err, s.client.Close())
+		return nil, errors.Join(err, peers.Close())
 	}
-	s.beat = newHeartbeat(s)
-	s.scrub = newScrubber(s, cfg.ScrubBytesPerSecond, cfg.ScrubEvery, cfg.Logger)
-	s.scrub.register(cfg.Registry)
+	s.node = core.New(cfg.Logger, cfg.Guard, peers)
+	s.assemble()
+	s.scrub.Register(cfg.Registry)
 	cfg.Guard.Register(cfg.Registry)
-	s.vacuum = newVacuumer(cfg.CompactBytesPerSecond)
-	s.places.Store(&wire.Places{})
-	s.pages = s.makePages()
 	s.open.Lock()
 	return s, nil
+}
+
+// assemble creates the parts of the server, from the bottom up.
+func (s *Server) assemble() {
+	cfg := s.cfg
+	healer, scrubber := heal.New(s.node, cfg.ScrubBytesPerSecond, cfg.ScrubEvery)
+	s.scrub = scrubber
+	s.beat = heartbeat.New(heartbeat.Config{
+		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
+	}, s.node, s.reporting, s.scrub.IsDamaged)
+	s.node.Changed = s.beat.Kick
+	s.vacuum = vacuum.New(vacuum.Config{BytesPerSecond: cfg.CompactBytesPerSecond, Pulse: cfg.Pulse, Now: cfg.Now}, s.node, healer)
+	s.preparations = foreign.New(s.node)
+	s.blobs = blobapi.New(blobapi.Config{
+		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, FixOrientation: cfg.FixOrientation,
+		Budget: s.budget, Deflating: s.deflating, Images: s.images,
+	}, s.node, s.beat, healer, &s.metrics.Counters)
+	s.pages = adminapi.Pages(adminapi.Config{
+		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,
+		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Preparations: s.preparations,
+	})
 }
 
 // Run opens the store, listens, serves and sends heartbeats until ctx ends. Then it tells the master that it
 // leaves, answers what is in flight, and closes the store. When the masters want the server to take another name, it begins
 // anew with that.
 func (s *Server) Run(ctx context.Context) error {
-	for name := s.cfg.URL; ; s.beat = newHeartbeat(s) {
+	for name := s.cfg.URL; ; s.beat.Reset() {
 		err := s.runAs(ctx, name)
-		if of := s.beat.copyOf; of != "" {
+		otherName, copyOf := s.beat.Outcome()
+		if copyOf != "" {
 			// It must not stay: to the other servers it has the name of the original, whose connections it would replace, and
 			// when the original is restarted it would take its place with what is old.
-			err = errors.Join(copyError(of), err)
+			err = errors.Join(copyError(copyOf), err)
 		}
-		if name = s.beat.otherName; name == "" || err != nil || ctx.Err() != nil {
-			return errors.Join(err, s.client.Close(), s.reporting.Close())
+		if name = otherName; name == "" || err != nil || ctx.Err() != nil {
+			return errors.Join(err, s.node.Client.Close(), s.reporting.Close())
 		}
 	}
 }
@@ -126,45 +132,45 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}
-	if s.self, err = store.Identify(s.cfg.URL); err != nil {
+	if s.node.Self, err = store.Identify(s.cfg.URL); err != nil {
 		return errors.Join(err, ln.Close(), store.Close())
 	}
 	if name != s.cfg.URL {
-		s.self = store.Rename(s.self, name)
+		s.node.Self = store.Rename(s.node.Self, name)
 	}
 	if err = s.serveVolumes(store); err != nil {
-		return errors.Join(err, ln.Close(), s.links.Close(), s.store.Close())
+		return errors.Join(err, ln.Close(), s.node.Links.Close(), s.node.Store.Close())
 	}
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
-	s.cfg.Logger.Info("volume server listens", "address", ln.Addr().String(), "volumes", len(s.store.Volumes()))
+	s.cfg.Logger.Info("volume server listens", "address", ln.Addr().String(), "volumes", len(s.node.Store.Volumes()))
 
 	server := httpx.New(httpx.Config{
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
-		MaxBodyBytes: s.cfg.FileSizeLimitBytes + formOverheadBytes,
-		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access, Changes: changes, Registry: s.cfg.Registry,
-		Unhandled: s.metrics.countUnhandled,
+		MaxBodyBytes: s.cfg.FileSizeLimitBytes + blobapi.FormOverheadBytes,
+		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access, Changes: blobapi.Changes, Registry: s.cfg.Registry,
+		Unhandled: s.metrics.CountUnhandled,
 	})
-	ctx, s.beat.end = context.WithCancel(ctx)
-	defer s.beat.end()
+	ctx, end := context.WithCancel(ctx)
+	defer end()
 	beside, stop := context.WithCancel(ctx)
-	s.preparations.ctx = beside
+	s.preparations.Start(beside)
 	var group sync.WaitGroup
-	group.Go(func() { s.beat.run(beside) })
-	group.Go(func() { s.watchSpace(beside) })
-	group.Go(func() { s.scrub.run(beside) })
-	group.Go(func() { s.runVacuum(beside) })
+	group.Go(func() { s.beat.Run(beside, end) })
+	group.Go(func() { s.beat.WatchSpace(beside) })
+	group.Go(func() { s.scrub.Run(beside) })
+	group.Go(func() { s.vacuum.Run(beside) })
 	live, halt := context.WithCancel(context.Background()) // longer than ctx: what is in flight is settled first
-	group.Go(func() { s.store.Run(live) })
+	group.Go(func() { s.node.Store.Run(live) })
 	s.open.Unlock()
 	err = server.Serve(ctx, ln)
 	s.open.Lock()
 	stop()
-	s.preparations.group.Wait()
-	s.store.Release()
+	s.preparations.Wait()
+	s.node.Store.Release()
 	halt()
 	group.Wait()
-	err = errors.Join(err, s.links.Close())
-	if e := s.store.Close(); e != nil {
+	err = errors.Join(err, s.node.Links.Close())
+	if e := s.node.Store.Close(); e != nil {
 		err = errors.Join(err, fmt.Errorf("close the store: %w", e))
 	}
 	return err
@@ -180,64 +186,35 @@ func (s *Server) Addr(ctx context.Context) (net.Addr, error) {
 	}
 }
 
-// isBlob reports whether a path is that of a blob: it begins with a digit.
-func isBlob(path []byte) bool { return len(path) > 1 && path[1] >= '0' && path[1] <= '9' }
-
 // handle routes a request.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	path := ctx.Path()
-	if isBlob(path) {
-		s.handleBlob(ctx, path)
+	if blobapi.IsBlob(path) {
+		s.blobs.Serve(ctx, path)
 		return
 	}
 	p, ok := s.pages[string(path)]
 	switch {
 	case !ok && ctx.IsOptions() && (string(ctx.RequestURI()) == "*" || string(path) == "/"): // the server as a whole
-		allowBlob(ctx)
+		blobapi.AllowBlob(ctx)
 		return
 	case !ok:
 		httpx.Error(ctx, fasthttp.StatusNotFound, "nothing is here: blobs are at /volume,key as in /3,01637037d6, figures at /status")
 		return
 	}
-	if httpx.Allow(ctx, p.methods...) {
-		p.serve(ctx)
+	if httpx.Allow(ctx, p.Methods...) {
+		p.Serve(ctx)
 	}
 }
 
-func (s *Server) handleBlob(ctx *fasthttp.RequestCtx, path []byte) {
-	switch string(ctx.Method()) {
-	case fasthttp.MethodGet, fasthttp.MethodHead:
-		s.get(ctx, path)
-		s.metrics.get.count(ctx)
-	case fasthttp.MethodPost, fasthttp.MethodPut:
-		if s.serves(ctx, unserved.BlobPut) {
-			s.put(ctx, path)
-		}
-		s.metrics.put.count(ctx)
-	case fasthttp.MethodDelete:
-		if s.serves(ctx, unserved.BlobDelete) {
-			s.delete(ctx, path)
-		}
-		s.metrics.delete.count(ctx)
-	default:
-		allowBlob(ctx)
+// access says who may send a request in a cluster with a secret.
+func (s *Server) access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
+	path := ctx.Path()
+	if blobapi.IsBlob(path) {
+		return s.blobs.Access(ctx)
 	}
-}
-
-// serves refuses parameters that have a meaning elsewhere and none here.
-func (s *Server) serves(ctx *fasthttp.RequestCtx, what unserved.Request) bool {
-	if len(ctx.URI().QueryString()) == 0 {
-		return true
+	if p, ok := s.pages[string(path)]; ok {
+		return p.Access, nil
 	}
-	args := ctx.QueryArgs()
-	err := unserved.Check(what, func(name string) (string, bool) { return string(args.Peek(name)), args.Has(name) })
-	if err != nil {
-		s.fail(ctx, err)
-	}
-	return err == nil
-}
-
-// allowBlob tells the methods of blobs, to those who ask and to those who use another one.
-func allowBlob(ctx *fasthttp.RequestCtx) {
-	httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete)
+	return httpx.AccessOpen, nil // nothing is there
 }

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/storage"
+	"weed/volume/internal/core"
 )
 
 // vacuumNow orders a vacuum and waits for its end.
@@ -33,7 +34,7 @@ func TestVacuum(t *testing.T) {
 	for i := 2; i <= 20; i += 2 {
 		n.do("DELETE", path(i), "").want(202)
 	}
-	v, _ := n.store.Volume(blob.VolumeID(3))
+	v, _ := n.node.Store.Volume(blob.VolumeID(3))
 	before := v.SizeBytes()
 	if status := n.vacuumNow(3, 0); status.Error != "" || status.Origin.Revision != 1 || v.SizeBytes() > before*6/10 {
 		t.Errorf("%+v, %d of %d bytes", status, v.SizeBytes(), before)
@@ -79,7 +80,7 @@ func TestVacuumOfSeveralCopies(t *testing.T) {
 	a.get(wire.PathVolumeVacuum + "?volumeId=4").want(404)
 	a.get(wire.PathVolumeVacuum + "?volumeId=x").want(400)
 	// The copies are in different files now, so bytes of one are none of the other.
-	b.get(fmt.Sprintf("%s?volumeId=3&generation=%s&offset=8&length=8", wire.PathVolumeLog, generation(storage.Origin(first.Origin)))).want(409)
+	b.get(fmt.Sprintf("%s?volumeId=3&generation=%s&offset=8&length=8", wire.PathVolumeLog, core.Generation(storage.Origin(first.Origin)))).want(409)
 	a.put(path(21), "written in between")
 	order, err := json.Marshal(wire.VacuumVolume{ID: 3, Follow: &first.Origin})
 	if err != nil {
@@ -233,12 +234,12 @@ func TestVacuumRenews(t *testing.T) {
 	eventually(t, "the copy begins anew", func() bool {
 		var status wire.VacuumStatus
 		b.do("POST", wire.PathVolumeVacuum, string(order)).want(200).json(&status)
-		v, ok := b.store.Volume(3)
+		v, ok := b.node.Store.Volume(3)
 		return ok && v.LogLength() == storage.SuperblockSize
 	})
 	a.do("POST", wire.PathVolumeCopies, fmt.Sprintf(`{"id":3,"add":%q}`, b.cfg.URL)).want(200)
 	eventually(t, "it is a member again", func() bool {
-		r := b.store.Member(3)
+		r := b.node.Store.Member(3)
 		return r.Status().InSync && r.Readable()
 	})
 	p.same()

@@ -68,6 +68,17 @@ var floors = []floor{
 	controller("registry", "keylease", "recovery", "groups", "repair", "reconcile", "allocate"),
 	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry"),
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
+
+	// The parts of a volume server, from the bottom up.
+	volumePart("core"),
+	volumePart("httperr", "core"),
+	volumePart("heartbeat", "core"),
+	volumePart("scrub", "core"),
+	volumePart("heal", "core", "scrub"),
+	volumePart("vacuum", "core"),
+	volumePart("foreign", "core"),
+	volumePart("blobapi", "core", "httperr"),
+	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "foreign", "blobapi"),
 	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
 
 	// The parts of a filer, from the bottom up. Only httpapi and the wiring in filer may use all.
@@ -110,6 +121,15 @@ func filerPart(name string, uses ...string) floor {
 func controller(name string, uses ...string) floor {
 	f := masterPart(name, append(uses, "async", "node", "term")...)
 	f.tests = []string{"master/internal/term/termtest"}
+	return f
+}
+
+// volumePart is the floor of a package below volume/internal that may use these others.
+func volumePart(name string, uses ...string) floor {
+	f := floor{packages: "volume/internal/" + name, may: []string{"volume/report", "replica/...", "replication", "storage/...", "client", "internal/..."}}
+	for _, other := range uses {
+		f.may = append(f.may, "volume/internal/"+other)
+	}
 	return f
 }
 
@@ -247,6 +267,7 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"master/a.go", "weed/internal/testcluster", "it starts every server"},
 		{"volume/a.go", "weed/topology", "may not import"},
 		{"volume/a.go", "weed/storage", ""},
+		{"volume/internal/scrub/a.go", "weed/volume/internal/blobapi", "may not import"},
 		{"filer/store/bolt/a.go", "weed/filer/store", ""},
 		{"filer/internal/chunks/a.go", "weed/filer/internal/tree", "may not import"},
 		{"filer/internal/tree/a.go", "weed/internal/httpx", "both use these parts"},

@@ -1,0 +1,103 @@
+package adminapi
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/volume/internal/core"
+	"weed/volume/internal/foreign"
+	"weed/volume/internal/heartbeat"
+	"weed/volume/internal/httperr"
+	"weed/volume/internal/scrub"
+	"weed/volume/internal/vacuum"
+)
+
+// Config holds the settings of an handler, and the parts of the server that it drives.
+type Config struct {
+	Version        string // of the program, for /status
+	SeaweedAnswers bool
+	Registry       *prometheus.Registry
+	Budget         *httpx.Budget // for the bodies of commands
+
+	Node         *core.Node
+	Heartbeat    *heartbeat.Reporter
+	Scrubber     *scrub.Scrubber
+	Vacuum       *vacuum.Compactor
+	Preparations *foreign.Preparations
+}
+
+// handler serves the fixed paths.
+type handler struct {
+	cfg  Config
+	node *core.Node
+}
+
+func (s *handler) fail(ctx *fasthttp.RequestCtx, err error) {
+	httperr.Table.Fail(ctx, s.node.Log, err)
+}
+
+// Page is a handler under a fixed path.
+type Page struct {
+	Access  httpx.Access // in a cluster with a secret
+	Serve   fasthttp.RequestHandler
+	Methods []string
+}
+
+// Pages lists what is served under fixed paths.
+func Pages(cfg Config) map[string]Page {
+	s := &handler{cfg: cfg, node: cfg.Node}
+	get, post := []string{fasthttp.MethodGet}, []string{fasthttp.MethodPost}
+	return map[string]Page{
+		"/status":  {httpx.AccessStatus, s.getStatus, get},
+		"/healthz": {httpx.AccessOpen, func(ctx *fasthttp.RequestCtx) { httpx.JSON(ctx, fasthttp.StatusOK, struct{}{}) }, get},
+		"/readyz":  {httpx.AccessOpen, s.getReady, get},
+		"/metrics": {httpx.AccessStatus, httpx.Std(promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{})), get},
+
+		wire.PathIdentity: {httpx.AccessSecret, s.getIdentity, get},
+
+		wire.PathVolumeCreate: {httpx.AccessSecret, s.postCreate, post},
+		wire.PathVolumeDelete: {httpx.AccessSecret, s.postDelete, post},
+		wire.PathVolumeMark:   {httpx.AccessSecret, s.postMark, post},
+		wire.PathVolumeReport: {httpx.AccessSecret, s.postReport, post},
+		wire.PathVolumeExpire: {httpx.AccessSecret, s.postExpire, post},
+		wire.PathVolumeVacuum: {httpx.AccessSecret, s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+
+		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
+		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},
+		wire.PathVolumeChecksum: {httpx.AccessSecret, s.getChecksum, get},
+		wire.PathVolumeRests:    {httpx.AccessSecret, s.getRun, get},
+		wire.PathVolumeSums:     {httpx.AccessSecret, s.getRuns, get},
+		wire.PathVolumeRecords:  {httpx.AccessSecret, s.getRecordSums, get},
+		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+
+		wire.PathVolumeUnmerged:    {httpx.AccessSecret, s.serveUnmerged, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+		wire.PathVolumeCopies:      {httpx.AccessSecret, s.postCopies, post},
+		wire.PathReplicationStatus: {httpx.AccessSecret, s.getReplication, get},
+		wire.PathReplicate:         {httpx.AccessSecret, s.getReplicate, get},
+	}
+}
+
+// queriedVolume returns the volume of ?volumeId=.
+func (s *handler) queriedVolume(args *fasthttp.Args) (*replica.Volume, error) {
+	id, err := unsigned(args, "volumeId", math.MaxUint32)
+	if err != nil {
+		return nil, err
+	}
+	return s.node.Volume(blob.VolumeID(id))
+}
+
+func unsigned(args *fasthttp.Args, name string, up int64) (int64, error) {
+	n, err := args.GetUint(name)
+	if err != nil || int64(n) > up {
+		return 0, fmt.Errorf("%w %s: give a number from 0 to %d", core.ErrParameter, name, up)
+	}
+	return int64(n), nil
+}

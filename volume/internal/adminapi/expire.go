@@ -1,0 +1,39 @@
+package adminapi
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/storage"
+)
+
+// postExpire answers a master that wants to know whether all blobs of a volume have expired: see wire.PathVolumeExpire.
+func (s *handler) postExpire(ctx *fasthttp.RequestCtx) {
+	var order wire.ExpireVolume
+	err := s.readOrder(ctx, &order)
+	if err == nil {
+		err = s.expire(order)
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	s.node.Log.Info("the time of a volume is over", "volume", order.ID, "collection", order.Collection)
+	s.answerVolume(ctx, blob.VolumeID(order.ID))
+}
+
+func (s *handler) expire(order wire.ExpireVolume) error {
+	id := blob.VolumeID(order.ID)
+	v, ok := s.node.Store.Volume(id)
+	if !ok || v.Collection() != order.Collection {
+		return fmt.Errorf("volume %d of collection %q: %w", order.ID, order.Collection, storage.ErrNoVolume)
+	}
+	if r := s.node.Store.Member(id); r != nil && (!s.node.Leads(id) || !r.Look().InSync) {
+		return fmt.Errorf("volume %d: %w: this server does not lead it", order.ID, storage.ErrAlive)
+	}
+	return v.Exclusive(func(l *storage.Log) error { return l.Expire(time.Unix(order.ModifiedAtSecond, 0)) })
+}

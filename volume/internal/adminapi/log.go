@@ -1,0 +1,148 @@
+package adminapi
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/storage"
+	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
+)
+
+// checksumTime bounds how long a server takes for one answer with a checksum.
+const checksumTime = 5 * time.Second
+
+// logRange is the part of a volume's log that a request names.
+type logRange struct {
+	v              *replica.Volume
+	offset, length int64
+}
+
+// readLogRange reads volumeId, offset and length, and checks that the copy here can answer for them.
+func (s *handler) readLogRange(args *fasthttp.Args) (r logRange, err error) {
+	id, err := unsigned(args, "volumeId", math.MaxUint32)
+	if err == nil {
+		r.offset, err = unsigned(args, "offset", math.MaxInt64/2)
+	}
+	if err == nil {
+		r.length, err = unsigned(args, "length", math.MaxInt64/2)
+	}
+	if err != nil {
+		return r, err
+	}
+	if r.v, err = s.node.Volume(blob.VolumeID(id)); err != nil {
+		return r, err
+	}
+	if r.v.LostEnd() {
+		return r, httperr.ErrLostEnd
+	}
+	if wanted := args.Peek("generation"); len(wanted) > 0 && string(wanted) != core.Generation(r.v.Origin()) {
+		return r, core.ErrGeneration
+	}
+	end, err := s.node.AwaitSettled(r.v, r.offset+r.length)
+	switch {
+	case err != nil:
+		return r, err
+	case r.length == 0:
+		return r, fmt.Errorf("%w length: at least 1", core.ErrParameter)
+	case r.offset+r.length > end:
+		return r, httperr.ErrBeyond
+	}
+	return r, nil
+}
+
+// getLog answers with bytes of a log that are what every copy has there.
+func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
+	args := ctx.QueryArgs()
+	r, err := s.readLogRange(args)
+	wanted := string(args.Peek("generation"))
+	switch {
+	case err != nil:
+	case r.length > wire.MaxLogBytes:
+		err = fmt.Errorf("%w length: at most %d", core.ErrParameter, wire.MaxLogBytes)
+	case wanted == "":
+		err = fmt.Errorf("%w generation: that of the answer to a request for a checksum", core.ErrParameter)
+	default:
+		err = s.cfg.Preparations.ReadyForBackup(r.v)
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	b := make([]byte, r.length)
+	_, err = r.v.ReadFile(r.offset, b)
+	if err == nil && wanted != core.Generation(r.v.Origin()) {
+		err = core.ErrGeneration // compacted just now
+	}
+	if copied := s.node.Store.Member(r.v.ID()); err == nil && copied != nil && !copied.Readable() {
+		err = storage.ErrWait
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	ctx.SetContentType("application/octet-stream")
+	ctx.Response.SetBodyRaw(b)
+}
+
+// getChecksum sums up bytes of a log as the disk has them.
+func (s *handler) getChecksum(ctx *fasthttp.RequestCtx) {
+	args := ctx.QueryArgs()
+	r, err := s.readLogRange(args)
+	crc := int64(0)
+	if err == nil && args.Has("crc") {
+		crc, err = unsigned(args, "crc", math.MaxUint32)
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	within, cancel := context.WithTimeout(context.Background(), checksumTime)
+	defer cancel()
+	first := true // one piece in any case, so that the caller gets on
+	of := core.Generation(r.v.Origin())
+	sum, n, err := r.v.ChecksumLog(r.offset, r.length, uint32(crc), func(n int) error {
+		ctx := within
+		if first {
+			ctx, first = context.Background(), false
+		}
+		return s.cfg.Scrubber.Throttle(ctx, n)
+	})
+	if err == nil && of != core.Generation(r.v.Origin()) {
+		err = storage.ErrWait // compacted just now
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &wire.LogChecksum{Length: n, CRC: sum, Generation: of})
+}
+
+// serveScrub tells what scrubs have found, and takes orders for them.
+func (s *handler) serveScrub(ctx *fasthttp.RequestCtx) {
+	id := int64(0)
+	if args := ctx.QueryArgs(); args.Has("volumeId") {
+		var err error
+		if id, err = unsigned(args, "volumeId", math.MaxUint32); err != nil {
+			s.fail(ctx, err)
+			return
+		}
+		if _, err := s.node.Volume(blob.VolumeID(id)); err != nil {
+			s.fail(ctx, err)
+			return
+		}
+	}
+	if ctx.IsPost() {
+		s.cfg.Scrubber.Order(blob.VolumeID(id))
+	}
+	status := s.cfg.Scrubber.Status(blob.VolumeID(id))
+	httpx.JSON(ctx, fasthttp.StatusOK, &status)
+}

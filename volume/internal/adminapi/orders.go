@@ -1,0 +1,130 @@
+package adminapi
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/storage"
+	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
+)
+
+// MaxOrderBytes bounds the body of an order.
+const MaxOrderBytes = 64 << 10
+
+// readOrder decodes a master's or an operator's order.
+func (s *handler) readOrder(ctx *fasthttp.RequestCtx, order any) error {
+	if to := ctx.QueryArgs().Peek(wire.ServerParam); len(to) > 0 && string(to) != s.node.Self.Name {
+		return fmt.Errorf("%w: it is for %.300s", httperr.ErrMisdirected, to)
+	}
+	if err := s.cfg.Heartbeat.CheckOrder(string(ctx.QueryArgs().Peek(wire.ClusterParam))); err != nil {
+		return err
+	}
+	body, err := httpx.ReadBody(ctx, s.cfg.Budget, MaxOrderBytes)
+	if err != nil {
+		return err
+	}
+	defer body.Release()
+	if err := json.Unmarshal(body.Bytes, order); err != nil {
+		return fmt.Errorf("%w: the order is not the JSON that is expected: %w", core.ErrParameter, err)
+	}
+	return nil
+}
+
+// postCreate makes a new, empty volume.
+func (s *handler) postCreate(ctx *fasthttp.RequestCtx) {
+	var order wire.CreateVolume
+	err := s.readOrder(ctx, &order)
+	if err == nil {
+		err = s.create(order)
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	s.node.Changed()
+	s.answerVolume(ctx, blob.VolumeID(order.ID))
+}
+
+func (s *handler) create(order wire.CreateVolume) error {
+	placement, err := blob.ParsePlacement(order.Replication)
+	if err != nil {
+		return err
+	}
+	ttl, err := blob.ParseTTL(order.TTL)
+	if err != nil {
+		return err
+	}
+	if order.ID == 0 {
+		return fmt.Errorf("%w: a volume's id is at least 1", core.ErrParameter)
+	}
+	v, err := s.node.Store.CreateCopy(blob.VolumeID(order.ID), order.Collection, placement, ttl, order.Revision, order.Bytes)
+	if err == nil {
+		err = s.group(v, order.Config)
+	}
+	if err == nil {
+		s.node.Log.Info("volume created", "volume", order.ID, "collection", order.Collection,
+			"replication", placement.String(), "ttl", ttl.String())
+	}
+	return err
+}
+
+// group makes a new volume one of a group: of the first configuration that is given, or of one that it is to join.
+func (s *handler) group(v *replica.Volume, first *wire.VolumeConfig) error {
+	if first == nil {
+		if v.Placement().Copies() == 1 {
+			return nil
+		}
+		_, err := s.node.Store.Join(v, nil)
+		return err
+	}
+	c := core.ConfigOf(*first)
+	if c.Copies <= 1 && len(c.Members) == 1 {
+		v.SetRecord(c)
+		return nil
+	}
+	_, err := s.node.Store.Join(v, &c)
+	return err
+}
+
+// postDelete removes a volume's files.
+func (s *handler) postDelete(ctx *fasthttp.RequestCtx) {
+	var order wire.DeleteVolume
+	err := s.readOrder(ctx, &order)
+	if err == nil {
+		err = s.node.Store.Delete(blob.VolumeID(order.ID), order.Collection)
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	s.node.Log.Info("volume deleted", "volume", order.ID, "collection", order.Collection)
+	s.node.Changed()
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
+// postMark sets or clears the operator's read-only mark.
+func (s *handler) postMark(ctx *fasthttp.RequestCtx) {
+	var order wire.MarkVolume
+	if err := s.readOrder(ctx, &order); err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	v, err := s.node.Volume(blob.VolumeID(order.ID))
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	if err := v.SetReadOnly(storage.CauseOperator, order.ReadOnly); err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	s.node.Changed()
+	s.answerVolume(ctx, v.ID())
+}

@@ -1,0 +1,119 @@
+package blobapi
+
+import (
+	"encoding/json"
+
+	"github.com/valyala/fasthttp"
+	"golang.org/x/sync/semaphore"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/imaging"
+	"weed/internal/unserved"
+	"weed/replica"
+	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
+)
+
+// Config holds the settings of a Handler, and the limits on its memory.
+type Config struct {
+	URL                string // of this server
+	FileSizeLimitBytes int64
+	ReadRedirect       bool
+	FixOrientation     bool
+
+	Budget    *httpx.Budget       // for the bodies of uploads
+	Deflating *semaphore.Weighted // of DeflatingBytes: content whose compressed form is in memory
+	Images    *imaging.Workers
+}
+
+// Masters is the contact of this server with the masters.
+type Masters interface {
+	// LastKey returns the highest key that masters give out, 0 if it is not known.
+	LastKey() uint64
+	// Tell reports that a volume takes no puts, without waiting.
+	Tell(id blob.VolumeID)
+	// AwaitKnown waits briefly until the leader knows that a volume takes no puts.
+	AwaitKnown(id blob.VolumeID)
+}
+
+// A Healer repairs the damage that requests meet.
+type Healer interface {
+	// Heal repairs a damaged blob. It reports whether to read the blob again.
+	Heal(v *replica.Volume, key blob.Key) bool
+	// HealAfter repairs the cause of err, if that is damage. It reports whether to retry the operation.
+	HealAfter(v *replica.Volume, p *blob.Path, err error) bool
+	// NoteFailedRead records damage that was not repaired.
+	NoteFailedRead(v *replica.Volume, key blob.Key, replicated bool)
+}
+
+// A Handler serves the blobs of one volume server.
+type Handler struct {
+	cfg     Config
+	node    *core.Node
+	masters Masters
+	healer  Healer
+	metrics *Counters
+	chunks  *chunkStore
+	keys    keyLocks
+}
+
+// New returns a handler that counts its requests in metrics.
+func New(cfg Config, node *core.Node, masters Masters, healer Healer, metrics *Counters) *Handler {
+	return &Handler{cfg: cfg, node: node, masters: masters, healer: healer, metrics: metrics, chunks: &chunkStore{node, healer}}
+}
+
+func (s *Handler) fail(ctx *fasthttp.RequestCtx, err error) {
+	httperr.Table.Fail(ctx, s.node.Log, err)
+}
+
+// IsBlob reports whether a path is that of a blob: it begins with a digit.
+func IsBlob(path []byte) bool { return len(path) > 1 && path[1] >= '0' && path[1] <= '9' }
+
+// Serve serves a request whose path names a blob.
+func (s *Handler) Serve(ctx *fasthttp.RequestCtx, path []byte) {
+	switch string(ctx.Method()) {
+	case fasthttp.MethodGet, fasthttp.MethodHead:
+		s.get(ctx, path)
+		s.metrics.Get.count(ctx)
+	case fasthttp.MethodPost, fasthttp.MethodPut:
+		if s.serves(ctx, unserved.BlobPut) {
+			s.put(ctx, path)
+		}
+		s.metrics.Put.count(ctx)
+	case fasthttp.MethodDelete:
+		if s.serves(ctx, unserved.BlobDelete) {
+			s.delete(ctx, path)
+		}
+		s.metrics.Delete.count(ctx)
+	default:
+		AllowBlob(ctx)
+	}
+}
+
+// serves refuses parameters that have a meaning elsewhere and none here.
+func (s *Handler) serves(ctx *fasthttp.RequestCtx, what unserved.Request) bool {
+	if len(ctx.URI().QueryString()) == 0 {
+		return true
+	}
+	args := ctx.QueryArgs()
+	err := unserved.Check(what, func(name string) (string, bool) { return string(args.Peek(name)), args.Has(name) })
+	if err != nil {
+		s.fail(ctx, err)
+	}
+	return err == nil
+}
+
+// AllowBlob tells the methods of blobs, to those who ask and to those who use another one.
+func AllowBlob(ctx *fasthttp.RequestCtx) {
+	httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete)
+}
+
+// answerJSON sends JSON that was made by hand, indented when the client asks for that.
+func answerJSON(ctx *fasthttp.RequestCtx, status int, text []byte) {
+	if httpx.Pretty(ctx) {
+		httpx.JSON(ctx, status, json.RawMessage(text))
+		return
+	}
+	httpx.RawJSON(ctx, status, text)
+}

@@ -1,0 +1,171 @@
+package blobapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/replication"
+	"weed/storage"
+	"weed/volume/internal/core"
+)
+
+// passTimeout bounds a write that is passed on, which the primary answers before.
+const passTimeout = 15 * time.Second
+
+// notPassedOn are the headers of a request that are not passed on: those of the connection.
+var notPassedOn = map[string]bool{
+	fasthttp.HeaderHost: true, fasthttp.HeaderConnection: true, fasthttp.HeaderContentLength: true,
+	fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderExpect: true, fasthttp.HeaderTE: true, fasthttp.HeaderUpgrade: true,
+	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true,
+}
+
+// passedOn returns a request as it goes on to another server, without body.
+func (s *Handler) passedOn(ctx *fasthttp.RequestCtx) client.Request {
+	r := client.Request{
+		Method: string(ctx.Method()), Path: string(ctx.RequestURI()), Header: []client.Field{{Name: wire.HeaderPassedOn, Value: "1"}},
+	}
+	for name, value := range ctx.Request.Header.All() {
+		if !notPassedOn[string(name)] {
+			r.Header = append(r.Header, client.Field{Name: string(name), Value: string(value)})
+		}
+	}
+	if g := s.node.Guard; g.Closed() && !httpx.IsRead(ctx) { // for the audit log of the other server, which sees only our secret
+		r.Header = append(r.Header, client.Field{Name: wire.HeaderCaller, Value: url.QueryEscape(g.Caller(ctx).Name)})
+	}
+	return r
+}
+
+var primarySilent = outage.Kind{Began: "the primary of a volume did not answer", Over: "the primary of a volume answers again"}
+
+// passOn has the primary of a volume answer a write. It returns false if that is this server.
+func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte) bool {
+	r := s.node.Store.Member(id)
+	if r == nil || s.node.Leads(id) {
+		return false
+	}
+	if r.Status().Config.Primary == "" || len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
+		s.fail(ctx, replication.ErrNotPrimary)
+		return true
+	}
+	request := s.passedOn(ctx)
+	request.Body, request.ContentType = body, string(ctx.Request.Header.ContentType())
+	request.AnswerField = func(name, value []byte) {
+		switch string(name) {
+		case fasthttp.HeaderETag, fasthttp.HeaderRetryAfter, fasthttp.HeaderAcceptEncoding:
+			ctx.Response.Header.SetBytesKV(name, value)
+		}
+	}
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderWhileConnected, Value: "1"})
+	within, cancel := context.WithTimeout(context.Background(), passTimeout)
+	defer cancel()
+	for {
+		status := r.Status()
+		request.Host = s.node.AddressOf(status.Config.Primary)
+		attempt, end := r.WhileMember(within, status.Config.Primary)
+		code, answer, err := s.node.Client.Forward(attempt, &request, nil)
+		end()
+		if err == nil {
+			if s.node.Troubles.Any() {
+				s.node.Troubles.Note(&primarySilent, request.Host, nil, "primary", request.Host)
+			}
+			answerJSON(ctx, code, answer)
+			return true
+		}
+		s.node.Troubles.Note(&primarySilent, request.Host, err, "primary", request.Host, "volume", id)
+		switch reached := !errors.Is(err, client.ErrNotReached); {
+		case reached:
+			// It is not sent again: it may be committed, and would then land on top of a newer write. A primary that stood
+			// still and reads it only now finds the connection closed, and appends nothing.
+			s.fail(ctx, storage.ErrOutcomeUnknown)
+			return true
+		case !r.AwaitEpoch(status.Config.Epoch+1, core.ReadPatience): // that it is dead is about to be noticed
+			s.fail(ctx, replication.ErrNotPrimary)
+			return true
+		case s.node.Leads(id):
+			return false
+		}
+	}
+}
+
+// copyPlace is a copy of a volume on a server.
+type copyPlace struct {
+	volume blob.VolumeID
+	server string
+}
+
+var otherSilent = outage.Kind{Began: "another copy does not answer a read either"}
+
+// notAnswered are the fields of another server's answer that are not this one's: those of the connection.
+var notAnswered = map[string]bool{
+	fasthttp.HeaderConnection: true, fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderDate: true, fasthttp.HeaderServer: true,
+	fasthttp.HeaderContentLength: true, "Keep-Alive": true,
+}
+
+// answerFromOther has another copy answer a read of a blob that is damaged here and can't be mended. It returns false,
+// and has answered nothing, if none does.
+func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) bool {
+	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
+		return false
+	}
+	request := s.passedOn(ctx)
+	request.Idempotent = true
+	for _, other := range s.node.OthersOf(r.Volume()) {
+		var fields []client.Field
+		length := -1
+		request.Host = other
+		request.AnswerField = func(name, value []byte) {
+			if string(name) == fasthttp.HeaderContentLength {
+				length, _ = fasthttp.ParseUint(value)
+			}
+			if !notAnswered[string(name)] {
+				fields = append(fields, client.Field{Name: string(name), Value: string(value)})
+			}
+		}
+		within, cancel := context.WithTimeout(context.Background(), passTimeout)
+		status, body, err := s.node.Client.Forward(within, &request, nil)
+		cancel()
+		if err != nil || !settlesRead(status) {
+			if err == nil {
+				err = fmt.Errorf("it answered %d", status)
+			}
+			s.node.Troubles.Note(&otherSilent, copyPlace{r.Volume(), other}, err, "volume", r.Volume(), "server", other)
+			continue
+		}
+		ctx.SetStatusCode(status)
+		ctx.Response.Header.SetNoDefaultContentType(true)
+		for _, f := range fields {
+			if status != fasthttp.StatusNotModified || f.Name != fasthttp.HeaderContentType { // which nobody has sent
+				ctx.Response.Header.Set(f.Name, f.Value)
+			}
+		}
+		if ctx.IsHead() {
+			ctx.Response.SkipBody = true
+			ctx.Response.Header.SetContentLength(length)
+		} else {
+			ctx.Response.SetBodyRaw(body)
+		}
+		return true
+	}
+	return false
+}
+
+// settlesRead reports whether an answer says what is to be said of a blob.
+func settlesRead(status int) bool {
+	switch status {
+	case fasthttp.StatusOK, fasthttp.StatusPartialContent, fasthttp.StatusNotModified, fasthttp.StatusNotFound,
+		fasthttp.StatusPreconditionFailed, fasthttp.StatusRequestedRangeNotSatisfiable:
+		return true
+	}
+	return false
+}

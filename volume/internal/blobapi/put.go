@@ -1,0 +1,324 @@
+package blobapi
+
+import (
+	"bytes"
+	"crypto/md5" //nolint:gosec // Content-MD5 is what RFC 1864 and the clients of this API use
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"strconv"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/upload"
+	"weed/replica"
+	"weed/replication"
+	"weed/storage"
+	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
+)
+
+// FormOverheadBytes is how much longer than the blob a multipart body may be.
+const FormOverheadBytes = 64 << 10
+
+// keySlack is how far above the last key that this server has heard of a new one may be. Masters may have leased more
+// since. Without a bound a put of one high key uses up the sequence of keys, which rises above all that are in use.
+const keySlack = 1 << 40
+
+// writer is the scratch memory of one PUT.
+type writer struct {
+	needle  storage.Needle
+	hashed  bool    // the client has a digest of the content, which must not change then
+	durable bool    // it is synced, whatever the policy
+	wanted  *wanted // nil without conditions
+
+	gzip  []byte // the content's compressed form
+	text  []byte
+	claim int64 // held of the server's deflating
+	// upright gives back the memory of a picture that was turned, if one was.
+	upright func()
+}
+
+var writers = sync.Pool{New: func() any { return new(writer) }}
+
+// release gives back what w holds.
+func (s *Handler) release(w *writer) {
+	w.needle, w.hashed, w.durable, w.wanted = storage.Needle{}, false, false, nil
+	s.dropGzip(w)
+	if w.upright != nil {
+		w.upright()
+		w.upright = nil
+	}
+	writers.Put(w)
+}
+
+// put answers PUT and POST of a blob: the body, a form's file or the body itself, becomes a needle.
+func (s *Handler) put(ctx *fasthttp.RequestCtx, path []byte) {
+	p, v, ok := s.find(ctx, path)
+	if !ok {
+		return
+	}
+	if err := s.admit(v, &p); err != nil { // before the body comes over the network for nothing
+		s.fail(ctx, err)
+		return
+	}
+	body, err := httpx.ReadBody(ctx, s.cfg.Budget, s.cfg.FileSizeLimitBytes+FormOverheadBytes)
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	if httpx.Abandoned(ctx) { // the blob has gone elsewhere, or a newer one was put meanwhile
+		s.fail(ctx, httperr.ErrAbandoned)
+		return
+	}
+	if s.passOn(ctx, p.Volume, body.Bytes) {
+		return
+	}
+	w := writers.Get().(*writer)
+	defer s.release(w)
+	var size int64
+	if err = s.fill(ctx, w, &p, body.Bytes); err == nil {
+		size, err = s.keep(v, &p, w)
+	}
+	if errors.Is(err, replication.ErrNotPrimary) && s.passOn(ctx, p.Volume, body.Bytes) {
+		return
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	w.answer(ctx, size)
+}
+
+// admit refuses a put that this volume can't take, whatever its content.
+func (s *Handler) admit(v *replica.Volume, p *blob.Path) error {
+	if last := s.masters.LastKey(); last > 0 && uint64(p.Key) > last+keySlack {
+		if _, there := v.SizeOf(p.Key); !there {
+			return httperr.ErrKey
+		}
+	}
+	if err := v.CheckPut(); err != nil && s.node.Leads(p.Volume) {
+		s.noteRefusal(v, err)
+		return err
+	}
+	return nil
+}
+
+// keep stores a blob, whose content is in w as the client sent it, and returns the length of that in bytes.
+func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, err error) {
+	size = int64(len(w.needle.Data))
+	if err = s.shape(w); err != nil {
+		return 0, err
+	}
+	if err = checkTTL(v, w.needle.TTL); err != nil {
+		return 0, err
+	}
+	err = s.write(w.wanted, v, p, func() error {
+		if w.durable {
+			return v.PutDurable(&w.needle)
+		}
+		return v.Put(&w.needle)
+	})
+	switch {
+	case errors.Is(err, replication.ErrNotPrimary): // another server may take it
+		return 0, err
+	case err != nil:
+		s.noteRefusal(v, err)
+		return 0, err
+	}
+	if v.ReadOnly() != 0 { // it has just grown to the size limit
+		s.masters.Tell(v.ID())
+	}
+	s.metrics.PutBytes.Add(uint64(size))
+	return size, nil
+}
+
+// find returns the blob that a path names, and its volume; ok is false when the request is answered.
+func (s *Handler) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *replica.Volume, ok bool) {
+	p, err := blob.ParsePath(path)
+	if err != nil {
+		s.fail(ctx, err)
+		return p, nil, false
+	}
+	if v, ok = s.node.Store.Volume(p.Volume); !ok {
+		s.fail(ctx, fmt.Errorf("volume %d: %w: ask a master for /dir/lookup?volumeId=%d", p.Volume, storage.ErrNoVolume, p.Volume))
+	}
+	return p, v, ok
+}
+
+// noteRefusal is called before a put is told to have failed. If the volume takes none any more, nor others on a disk
+// that is full, the master hears of it first.
+func (s *Handler) noteRefusal(v *replica.Volume, err error) {
+	if errors.Is(err, storage.ErrNoSpace) {
+		s.node.Store.CheckSpace()
+	}
+	if v.ReadOnly() != 0 {
+		s.masters.AwaitKnown(v.ID())
+	}
+}
+
+// fill makes w of a request.
+func (s *Handler) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body []byte) error {
+	h := &ctx.Request.Header
+	if len(h.PeekCanonical(headerContentRange)) > 0 {
+		return fmt.Errorf("%w: Content-Range: a blob is stored as a whole", core.ErrParameter) // RFC 9110 section 14.5
+	}
+	part, err := upload.Parse(h.ContentType(), h.PeekCanonical(headerDisposition), body)
+	if err == nil && part.More {
+		err = fmt.Errorf("%w: the form has several files, and a blob takes one: send each to a fid of its own", core.ErrParameter)
+	}
+	if err != nil {
+		return err
+	}
+	gzipped := part.Gzipped
+	if coding := h.ContentEncoding(); len(coding) > 0 && len(part.Data) == len(body) { // no form, so it is the content's
+		if gzipped, err = isGzipCoding(coding); err != nil {
+			ctx.Response.Header.Set(fasthttp.HeaderAcceptEncoding, "gzip")
+			return err
+		}
+	}
+	digest := h.PeekCanonical(headerContentMD5)
+	if err := checkDigests(digest, part.MD5, part.Data, gzipped, s.cfg.FileSizeLimitBytes); err != nil {
+		return err
+	}
+	n := &w.needle
+	*n = storage.Needle{Key: p.Key, Cookie: p.Cookie, Name: part.Name, Mime: part.Mime, Data: part.Data, Gzipped: gzipped}
+	if len(n.Name) == 0 {
+		n.Name = cleanName(p.Name)
+	}
+	n.LastModified = httpx.Date()
+	if err := setParameters(n, ctx.QueryArgs()); err != nil {
+		return err
+	}
+	w.hashed, w.durable, w.wanted = len(digest)+len(part.MD5) > 0, IsTrue(ctx.QueryArgs().Peek("fsync")), wantedBy(ctx)
+	n.Pairs, err = pairsOf(h)
+	return err
+}
+
+// shape checks the content of a blob and gives it the form in which it is stored.
+func (s *Handler) shape(w *writer) (err error) {
+	n, limit := &w.needle, s.cfg.FileSizeLimitBytes
+	if int64(len(n.Data)) > limit {
+		return fmt.Errorf("%w: %d bytes, at most %d", httperr.ErrTooLarge, len(n.Data), limit)
+	}
+	switch {
+	case n.Manifest:
+		_, err = manifestOf(n)
+	case n.Gzipped:
+		err = inflateTo(io.Discard, n.Data, limit) // what can't be read back is not kept
+	case s.cfg.FixOrientation && !w.hashed:
+		err = s.fixOrientation(w)
+		fallthrough
+	default:
+		s.compress(w)
+	}
+	return err
+}
+
+// isGzipCoding reads a Content-Encoding; one that this server can't undo is ErrCoding.
+func isGzipCoding(coding []byte) (bool, error) {
+	switch string(bytes.ToLower(coding)) {
+	case "identity":
+		return false, nil
+	case "gzip", "x-gzip":
+		return true, nil
+	}
+	return false, httperr.ErrCoding
+}
+
+// setParameters reads ts, ttl and cm.
+func setParameters(n *storage.Needle, args *fasthttp.Args) error {
+	if args.Len() == 0 {
+		return nil
+	}
+	if ts := args.Peek("ts"); len(ts) > 0 {
+		seconds, err := strconv.ParseInt(string(ts), 10, 64)
+		if err != nil || seconds < 0 || seconds >= 1<<40 {
+			return fmt.Errorf("%w ts %.40q: give unix seconds from 0 to %d", core.ErrParameter, ts, int64(1)<<40-1)
+		}
+		n.LastModified = seconds
+	}
+	ttl, err := blob.ParseTTL(string(args.Peek("ttl")))
+	if err != nil {
+		return err
+	}
+	n.TTL = ttl
+	n.Manifest = IsTrue(args.Peek("cm"))
+	return nil
+}
+
+// checkDigests compares the content with the Content-MD5 of the request and of the part, where given. Of
+// compressed content a client may mean the bytes that it sends (RFC 1864) or those that they stand for.
+func checkDigests(request, part, data []byte, gzipped bool, limit int64) error {
+	for _, want := range [][]byte{request, part} {
+		if len(want) == 0 {
+			continue
+		}
+		sum := md5.New() //nolint:gosec // see the import
+		_, _ = sum.Write(data)
+		if isDigest(want, sum) {
+			continue
+		}
+		if !gzipped {
+			return httperr.ErrDigest
+		}
+		sum.Reset()
+		if err := inflateTo(sum, data, limit); err != nil {
+			return err
+		}
+		if !isDigest(want, sum) {
+			return httperr.ErrDigest
+		}
+	}
+	return nil
+}
+
+func isDigest(want []byte, sum hash.Hash) bool {
+	return base64.StdEncoding.EncodeToString(sum.Sum(nil)) == string(bytes.TrimSpace(want))
+}
+
+// answer tells the client what was stored.
+func (w *writer) answer(ctx *fasthttp.RequestCtx, size int64) {
+	n := &w.needle
+	b := appendETag(w.text[:0], n.Checksum)
+	etag := len(b)
+	ctx.Response.Header.SetCanonical(headerETag, b)
+	b = append(b, `{"name":`...)
+	b = appendText(b, n.Name)
+	b = append(b, `,"size":`...)
+	b = strconv.AppendInt(b, size, 10)
+	b = append(b, `,"eTag":`...)
+	b = append(b, b[:etag]...)
+	if len(n.Mime) > 0 {
+		b = append(b, `,"mime":`...)
+		b = appendText(b, n.Mime)
+	}
+	b = append(b, '}')
+	w.text = b
+	answerJSON(ctx, fasthttp.StatusCreated, b[etag:])
+}
+
+// appendText appends text as a JSON string.
+func appendText(dst, text []byte) []byte {
+	for _, c := range text {
+		if isControl(c) || c == '"' || c == '\\' || c >= utf8.RuneSelf {
+			return httpx.AppendString(dst, string(text))
+		}
+	}
+	return append(append(append(dst, '"'), text...), '"')
+}
+
+// checkTTL refuses a blob that would have to outlive its volume, which is deleted as a whole.
+func checkTTL(v *replica.Volume, ttl blob.TTL) error {
+	if most := v.TTL(); !most.IsZero() && ttl.Duration() > most.Duration() {
+		return fmt.Errorf("%w ttl %s: what is in this volume lives for %s; ask the master for a fid with ttl=%s", core.ErrParameter, ttl, most, ttl)
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package blobapi
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/outage"
+	"weed/replica"
+	"weed/replication"
+	"weed/storage"
+	"weed/volume/internal/httperr"
+)
+
+// redirectLookupTimeout bounds how long a reader waits for a master that does not answer.
+const redirectLookupTimeout = 5 * time.Second
+
+var noLookup = outage.Kind{Began: "no master tells where a volume is", Over: "a master tells again where volumes are"}
+
+// separator returns what comes between a query and one more parameter.
+func separator(query []byte) string {
+	if len(query) == 0 {
+		return "?"
+	}
+	return "&"
+}
+
+// redirect sends a reader to a server that holds the volume.
+func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
+	if !s.cfg.ReadRedirect {
+		s.fail(ctx, storage.ErrNotFound)
+		return
+	}
+	lookup, cancel := context.WithTimeout(context.Background(), redirectLookupTimeout)
+	defer cancel()
+	locations, err := s.node.Client.Lookup(lookup, uint32(id))
+	holders := make([]string, 0, len(locations))
+	for _, l := range locations {
+		if l.URL != s.cfg.URL {
+			holders = append(holders, l.PublicURL)
+		}
+	}
+	silent := err != nil && !isNotFound(err)
+	if !silent {
+		s.node.Troubles.Note(&noLookup, nil, nil)
+	}
+	if len(holders) == 0 {
+		if silent {
+			s.node.Troubles.Note(&noLookup, nil, err, "volume", id)
+			ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
+			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "the volume is not here and no master says where it is: try again")
+			return
+		}
+		_, here := s.node.Store.Volume(id)
+		switch {
+		case err != nil || len(locations) == 0:
+			err = storage.ErrNotFound
+		case here:
+			err = httperr.ErrIdle
+		default:
+			err = httperr.ErrLeftOut
+		}
+		s.fail(ctx, err)
+		return
+	}
+	u := ctx.URI()
+	path := string(u.PathOriginal())
+	if path == "" || path[0] != '/' {
+		path = "/" + path
+	}
+	location := httpx.Scheme(ctx) + holders[rand.IntN(len(holders))] + path
+	if query := u.QueryString(); len(query) > 0 {
+		location += "?" + string(query)
+	}
+	if s.node.Guard.ClosedToReaders() && !ctx.QueryArgs().Has(httpx.TokenParam) { // clients do not send a header field on to another server
+		location += separator(u.QueryString()) + httpx.TokenParam + "=" + httpx.Token(ctx)
+	}
+	httpx.Redirect(ctx, fasthttp.StatusMovedPermanently, []byte(location))
+}
+
+// redirectUnsure answers a read of a copy that can't be served.
+func (s *Handler) redirectUnsure(ctx *fasthttp.RequestCtx, r *replica.Member) {
+	if r.Status().Role == replication.Outside {
+		s.redirect(ctx, r.Volume())
+		return
+	}
+	s.fail(ctx, storage.ErrWait)
+}

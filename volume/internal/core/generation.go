@@ -1,0 +1,43 @@
+package core
+
+import (
+	"fmt"
+	"strconv"
+
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/replication"
+	"weed/storage"
+)
+
+// Generation names the file that a compaction has made of a log. Offsets in files of one generation mean the same. The
+// revision alone would not do: two primaries, one after the other, may have made the same one at different offsets.
+func Generation(o storage.Origin) string {
+	if o.Floor == 0 {
+		return strconv.Itoa(int(o.Revision))
+	}
+	return fmt.Sprintf("%d-%x-%08x", o.Revision, o.Floor, o.Sum)
+}
+
+// LengthIn and CommittedIn return the lengths of a log's file.
+func LengthIn(s replication.Status) int64 { return s.Length - s.Origin.Skipped }
+
+func CommittedIn(s replication.Status) int64 { return s.Committed - s.Origin.Skipped }
+
+// ExtentOf returns the committed length of a log's file, and its generation. A compaction in between does not matter:
+// it changes no log offset.
+func ExtentOf(v *replica.Volume) (length int64, of string) {
+	o := v.Origin()
+	return v.LogLength() - o.Skipped, Generation(o)
+}
+
+// WireOrigin and OriginOf change between the forms of an Origin.
+func WireOrigin(o storage.Origin) *wire.Origin { w := wire.Origin(o); return &w }
+
+func OriginOf(w *wire.Origin) *storage.Origin {
+	if w == nil {
+		return nil
+	}
+	o := storage.Origin(*w)
+	return &o
+}

@@ -1,0 +1,107 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync/atomic"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/internal/outage"
+	"weed/internal/trust"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/replica/link"
+	"weed/replication"
+	"weed/storage"
+)
+
+// A Node is the state that all parts of a volume server share: its volumes, and the ways to other servers.
+type Node struct {
+	Log    *slog.Logger
+	Guard  *httpx.Guard
+	Client *client.Client
+	// Troubles logs the failures that requests meet again and again.
+	Troubles *outage.Set
+	// Changed asks for a heartbeat at once. The owner sets it before anything runs.
+	Changed func()
+
+	// The owner sets these each time that it opens the store, while no part runs.
+	Self  storage.Identity
+	Store *replica.Set
+	Links *link.Links
+
+	Places atomic.Pointer[wire.Places] // of other servers, as the masters say
+}
+
+// New returns a node without a store.
+func New(log *slog.Logger, guard *httpx.Guard, c *client.Client) *Node {
+	n := &Node{Log: log, Guard: guard, Client: c, Troubles: outage.NewSet(log)}
+	n.Places.Store(&wire.Places{})
+	return n
+}
+
+// Dial connects to another server by its name.
+func (n *Node) Dial(ctx context.Context, server string) (net.Conn, error) {
+	return n.Guard.Peers().Dial(ctx, &net.Dialer{}, n.AddressOf(replication.Server(server)), trust.HTTP)
+}
+
+// Volume returns a volume; the error is storage.ErrNoVolume.
+func (n *Node) Volume(id blob.VolumeID) (*replica.Volume, error) {
+	if v, ok := n.Store.Volume(id); ok {
+		return v, nil
+	}
+	return nil, fmt.Errorf("volume %d: %w", id, storage.ErrNoVolume)
+}
+
+// AddressOf returns the host:port of another server, which configurations call by its name.
+func (n *Node) AddressOf(server replication.Server) string {
+	if address, moved := n.Places.Load().Addresses[string(server)]; moved {
+		return address
+	}
+	return string(server)
+}
+
+// VolumeInfo puts a volume's status in the form that masters and clients read.
+func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
+	info := wire.VolumeInfo{
+		ID:         uint32(v.ID),
+		SizeBytes:  uint64(v.SizeBytes),
+		Collection: v.Collection,
+		ReplicaPlacement: wire.ReplicaPlacement{
+			SameRackCount:       int(v.Placement.Servers),
+			DiffRackCount:       int(v.Placement.Racks),
+			DiffDataCenterCount: int(v.Placement.DataCenters),
+		},
+		TTL:              v.TTL.String(),
+		Version:          int(v.Version),
+		FileCount:        uint64(v.Live),
+		DeleteCount:      v.DeletedCount,
+		DeletedByteCount: v.DeletedBytes,
+		ReadOnly:         v.ReadOnly != 0,
+		ReadOnlyReason:   readOnlyReason(v.ReadOnly, v.LostEnd),
+		CompactRevision:  v.Revision,
+		MaxKey:           uint64(v.MaxKey),
+		Disk:             v.Directory,
+	}
+	if !v.ModifiedAt.IsZero() {
+		info.ModifiedAtSecond = v.ModifiedAt.Unix()
+	}
+	if held, ok := n.Store.Volume(v.ID); ok {
+		info.CompactFloor, info.LogLength = held.Origin().Floor, uint64(held.LogLength())
+	}
+	info.CopyEpoch, info.WholeIn, info.InSync = n.epochOf(v.ID)
+	return info
+}
+
+// readOnlyReason lists why a copy takes no blobs. A lost end stands for the damage that it is: other things help against it.
+func readOnlyReason(causes storage.ReadOnlyCause, lostEnd bool) string {
+	if lostEnd {
+		return strings.Replace(causes.String(), storage.CauseDamaged.String(), wire.ReasonLostEnd, 1)
+	}
+	return causes.String()
+}

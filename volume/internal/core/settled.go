@@ -1,0 +1,72 @@
+package core
+
+import (
+	"time"
+
+	"weed/internal/blob"
+	"weed/replica"
+	"weed/storage"
+)
+
+// ReadPatience bounds how long a read waits for a copy to be sure of itself: a lease and what it takes to
+// leave a dead server out.
+const ReadPatience = 5 * time.Second
+
+// settleStep is how often AwaitSettled looks.
+const settleStep = 5 * time.Millisecond
+
+// Current waits until a look at a key that follows finds all that was acknowledged before: the copy is in touch with
+// the others, and what it does not know to be committed is settled. The order of the two matters. The error is
+// storage.ErrWait.
+func (n *Node) Current(r *replica.Member, v *replica.Volume, key blob.Key) error {
+	switch {
+	case r == nil:
+		return nil
+	case !r.Readable() && !r.Await(ReadPatience):
+		return storage.ErrWait
+	}
+	return v.Settled(key, ReadPatience)
+}
+
+// SureOf returns the volume of a blob if it is here and may be read at once.
+func (n *Node) SureOf(id blob.FileID) (*replica.Volume, bool) {
+	v, ok := n.Store.Volume(id.Volume)
+	if r := n.Store.Member(id.Volume); ok && r != nil {
+		ok = r.Readable() && v.Settled(id.Key, 0) == nil
+	}
+	return v, ok
+}
+
+// SettledEnd returns up to where a volume's log is known to be that of all copies. ErrUnsettled: this copy does not know.
+//
+// A copy that was damaged when it was opened takes no part in its group, and is not told what is committed. All of its
+// log may be compared with the others' nevertheless: what they have committed at an offset belongs there here,
+// too, and what is here and was never committed is cut before the copy serves again.
+func (n *Node) SettledEnd(v *replica.Volume) (int64, error) {
+	r := n.Store.Member(v.ID())
+	if r == nil {
+		length, _ := ExtentOf(v)
+		return length, nil
+	}
+	switch status := r.Look(); {
+	case status.InSync:
+		return min(CommittedIn(status), v.SizeBytes()), nil
+	case status.Failed && v.DamagedWhenOpened():
+		return v.SizeBytes(), nil
+	}
+	return 0, ErrUnsettled
+}
+
+// AwaitSettled is SettledEnd, after it has waited, not for long, for bytes that are here and about to be committed:
+// a member learns a little later than the primary that they are.
+func (n *Node) AwaitSettled(v *replica.Volume, offset int64) (int64, error) {
+	look := time.NewTicker(settleStep)
+	defer look.Stop()
+	for deadline := time.Now().Add(ReadPatience); ; <-look.C {
+		end, err := n.SettledEnd(v)
+		r := n.Store.Member(v.ID())
+		if err != nil || end >= offset || r == nil || LengthIn(r.Look()) < offset || time.Now().After(deadline) {
+			return end, err
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package heartbeat
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"weed/internal/clusterid"
+	"weed/internal/wire"
+	"weed/volume/internal/core"
+)
+
+// A server remembers in its directories which cluster of masters it belongs to. When a majority of masters is lost, a new
+// cluster is made of one that is left. Then the others may come back and have a majority of the old one: whoever has
+// heard of the new cluster has nothing to do with them any more.
+
+// clusterName is the file in each directory; clusterVersion is its layout.
+const (
+	clusterName    = ".weed.cluster"
+	clusterVersion = 1
+)
+
+// membership says which masters this server follows.
+type membership struct {
+	node    *core.Node
+	masters []string // as configured
+
+	mu        sync.Mutex
+	loaded    bool
+	id        clusterid.ID
+	kept      clusterFile
+	complaint string // the last that was logged
+}
+
+type clusterFile struct {
+	Version int    `json:"version"`
+	Cluster string `json:"cluster"`
+	// Masters are those that the cluster had last, Asked those that were configured then, which may be other names.
+	Masters []string `json:"masters"`
+	Asked   []string `json:"asked"`
+	// Memory is of the cluster whose leader has told other servers last: when masters have lost their records it may be
+	// another one than Cluster. Fellows is their hash.
+	Memory  *wire.Memory `json:"memory,omitempty"`
+	Fellows uint64       `json:"fellows,omitempty"`
+}
+
+// recall returns what the server remembers of its cluster, nil for nothing, and the hash of the servers that it was told of.
+func (m *membership) recall(lastKey uint64) (memory *wire.Memory, fellows uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load()
+	if m.kept.Memory == nil {
+		return nil, 0
+	}
+	now := *m.kept.Memory
+	now.LastKey = max(now.LastKey, lastKey)
+	return &now, m.kept.Fellows
+}
+
+// remember keeps what the leader has told of other servers. That changes when one near this one in their order joins or goes
+// for good, so little is written.
+func (m *membership) remember(told *wire.Fellows, lastKey uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load()
+	m.kept.Memory = &wire.Memory{Cluster: m.id.String(), Servers: told.Servers, LastKey: lastKey}
+	m.kept.Fellows = told.Hash
+	m.keep()
+}
+
+// keep writes the files of the directories.
+func (m *membership) keep() {
+	content, err := json.Marshal(m.kept)
+	if err == nil {
+		err = m.node.Store.KeepFile(clusterName, append(content, '\n'))
+	}
+	if err != nil {
+		m.node.Log.Error("which cluster of masters this server belongs to will not outlive a restart", "error", err)
+	}
+}
+
+// cluster returns the id of the cluster that the server belongs to, the zero one while it has heard of none.
+func (m *membership) cluster() clusterid.ID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load()
+	return m.id
+}
+
+// load reads the files of the directories once. Where they differ, say because a disk came from another server, that of
+// the cluster counts which supersedes the others, or else the first.
+func (m *membership) load() {
+	if m.loaded {
+		return
+	}
+	m.loaded = true
+	contents, err := m.node.Store.KeptFiles(clusterName)
+	for _, content := range contents {
+		var f clusterFile
+		id, e := clusterid.ID{}, json.Unmarshal(content, &f)
+		if e == nil && f.Version != clusterVersion {
+			e = fmt.Errorf("layout %d is not known", f.Version)
+		}
+		if e == nil {
+			id, e = clusterid.Parse(f.Cluster)
+		}
+		if e != nil {
+			err = errors.Join(err, e)
+		} else if m.id.IsZero() || id.Compare(m.id) == clusterid.Supersedes {
+			m.id, m.kept = id, f
+		}
+	}
+	if err != nil {
+		m.node.Log.Error("a directory does not tell which cluster of masters it belongs to", "error", err)
+	}
+}
+
+// follow decides whether a master that has answered a heartbeat is one to listen to. The error is ErrOtherMasters.
+func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load()
+	id, err := clusterid.Parse(reply.Cluster)
+	if err != nil {
+		return fmt.Errorf("%w: %s tells the %w %.40q", core.ErrOtherMasters, master, err, reply.Cluster)
+	}
+	if err := m.judge(id, master, reply); err != nil {
+		if text := err.Error(); text != m.complaint {
+			m.complaint = text
+			m.node.Log.Error("a master is not listened to", "master", master, "reason", text)
+		}
+		return err
+	}
+	next := clusterFile{Version: clusterVersion, Cluster: id.String(), Masters: reply.Masters, Asked: m.masters,
+		Memory: m.kept.Memory, Fellows: m.kept.Fellows}
+	if id.IsZero() || id == m.id && slices.Equal(next.Masters, m.kept.Masters) && slices.Equal(next.Asked, m.kept.Asked) {
+		return nil
+	}
+	if !m.id.IsZero() && id != m.id {
+		m.node.Log.Warn("this server goes over to another cluster of masters", "master", master, "cluster", id.String(), "before", m.id.String())
+	}
+	m.id, m.kept = id, next
+	m.keep()
+	return nil
+}
+
+// judge returns an error if a master of a cluster is not to be listened to.
+func (m *membership) judge(id clusterid.ID, master string, reply *wire.HeartbeatReply) error {
+	if m.id.IsZero() {
+		return nil
+	}
+	if id.IsZero() { // the first release tells none, and can't belong to a cluster that was recovered
+		if m.id.Generation() == 0 {
+			return nil
+		}
+		return fmt.Errorf("%w: %s does not say which one it is of: upgrade it, or stop it if it is one of the masters that were given up",
+			core.ErrOtherMasters, master)
+	}
+	switch id.Compare(m.id) {
+	case clusterid.Same, clusterid.Supersedes:
+		return nil
+	case clusterid.Superseded:
+		return fmt.Errorf("%w, which was recovered after the one of %s was given up: stop that master, empty its -mdir, and start it "+
+			"with the -peers of %v", core.ErrOtherMasters, master, m.kept.Masters)
+	case clusterid.Rival:
+		return fmt.Errorf("%w: %s and those of %v were both recovered from one cluster, of which only one may go on: stop either",
+			core.ErrOtherMasters, master, m.kept.Masters)
+	}
+	// A cluster of its own. It may have taken the place of one that lost all its directories, or the operator has brought
+	// this server to it. But it may also be one master of several that lost its directory and was started alone.
+	replaced := !slices.ContainsFunc(m.kept.Masters, func(old string) bool { return old != master && !slices.Contains(reply.Masters, old) })
+	brought := !slices.ContainsFunc(m.masters, func(asked string) bool {
+		return slices.Contains(m.kept.Masters, asked) || slices.Contains(m.kept.Asked, asked)
+	})
+	if !replaced && brought && reply.Stranger && len(m.node.Store.Volumes()) > 0 {
+		// Most likely a mistake. Those masters would take the volumes here for their own, and delete or overwrite some.
+		return fmt.Errorf("%w, of %v, and %s has volumes of its own, which may have the same ids: correct -mserver. To bring this server "+
+			"there all the same, stop it and delete %s in its directories", core.ErrOtherMasters, m.kept.Masters, master, clusterName)
+	}
+	if replaced || brought {
+		return nil
+	}
+	return fmt.Errorf("%w, of %v. If %s lost its directory, stop it and start it with the -peers of the others; to bring this server "+
+		"to the cluster of %s, start it with only those masters in -mserver", core.ErrOtherMasters, m.kept.Masters, master, master)
+}
+
+// CheckOrder refuses orders of masters that this server does not belong to. The error is ErrOtherMasters.
+func (m *membership) checkOrder(cluster string) error {
+	own := m.cluster()
+	id, err := clusterid.Parse(cluster)
+	if err != nil {
+		return fmt.Errorf("%w %s: %w", core.ErrParameter, wire.ClusterParam, err)
+	}
+	if own.IsZero() || id.IsZero() && own.Generation() == 0 {
+		return nil
+	}
+	if r := id.Compare(own); r == clusterid.Same || r == clusterid.Supersedes {
+		return nil
+	}
+	return core.ErrOtherMasters
+}

@@ -1,0 +1,336 @@
+package heartbeat
+
+import (
+	"context"
+	"errors"
+	"math"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/outage"
+	"weed/internal/wire"
+	"weed/volume/internal/core"
+	"weed/volume/report"
+)
+
+const (
+	// leaveTimeout bounds the last one, so that a dead master does not hold up the shutdown.
+	leaveTimeout = 2 * time.Second
+	// knownTimeout bounds how long a put that is refused waits for the master to hear why.
+	knownTimeout = time.Second
+	// hangUpInterval is how often a server looks whether its master has closed the connection.
+	hangUpInterval = 250 * time.Millisecond
+	// maxSpaceInterval bounds how long nobody looks at the room on the disks.
+	maxSpaceInterval = time.Second
+)
+
+// Reporter tells the leading master what is here, as package report decides. It owns the goroutine that run is called on.
+type Reporter struct {
+	cfg       Config
+	node      *core.Node
+	reporting *client.Client
+	isDamaged func(blob.VolumeID) bool
+	wake      chan struct{} // capacity 1: something changed that the master should hear of at once
+
+	away        *outage.Outage // of all masters
+	incarnation uint64
+	takenIn     atomic.Bool
+	current     atomic.Pointer[string]            // the master to turn to
+	taken       atomic.Pointer[[]wire.VolumeInfo] // what the leader has taken in, in order of ids; never changed
+	refused     atomic.Pointer[string]            // why no master takes this server in, nil if none says so
+	cluster     membership                        // of masters, that this server belongs to
+	highestKey  atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
+
+	mu      sync.Mutex    // guards learned
+	learned chan struct{} // closed and replaced when taken is
+
+	// Owned by run.
+	report   *report.Reporter
+	refusals []string        // that the log has since a leader took this server in
+	upgraded map[string]bool // masters that take in a server at another address than its name
+
+	// judgement is closed when a master has taken this server in, or none can say anything: before that it speaks to no other
+	// volume server, for whom a copy of one that runs would be that one's next life.
+	judgement chan struct{}
+	judging   sync.Once
+
+	end       context.CancelFunc // of the server, until it begins anew with otherName
+	otherName string             // that the masters have for this server; "" for none
+	copyOf    string             // where the server runs whose directories these are a copy of; "" for nowhere
+}
+
+// Config is what a server reports about itself, and to which masters.
+type Config struct {
+	URL, PublicURL   string
+	DataCenter, Rack string
+	Masters          []string
+	Pulse            time.Duration
+}
+
+// New returns a heartbeat that is not running yet. reporting is the client for calls to masters. IsDamaged reports
+// whether a volume has known damage.
+func New(cfg Config, node *core.Node, reporting *client.Client, isDamaged func(blob.VolumeID) bool) *Reporter {
+	h := &Reporter{cfg: cfg, node: node, reporting: reporting, isDamaged: isDamaged}
+	h.Reset()
+	return h
+}
+
+// Reset forgets all that masters have said, for a start under another name. Nothing else may use h meanwhile.
+func (h *Reporter) Reset() {
+	*h = Reporter{
+		cfg: h.cfg, node: h.node, reporting: h.reporting, isDamaged: h.isDamaged,
+		cluster:   membership{node: h.node, masters: h.cfg.Masters},
+		away:      outage.New(h.node.Log, outage.Grace, "no master takes this server in", "a master takes this server in"),
+		wake:      make(chan struct{}, 1),
+		report:    report.New(h.cfg.Masters, h.cfg.Pulse),
+		upgraded:  map[string]bool{},
+		learned:   make(chan struct{}),
+		judgement: make(chan struct{}),
+	}
+	h.incarnation = h.report.Incarnation()
+	h.taken.Store(&[]wire.VolumeInfo{})
+	h.current.Store(&h.cfg.Masters[0])
+}
+
+// Kick asks for a heartbeat at once.
+func (h *Reporter) Kick() {
+	select {
+	case h.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run beats until ctx ends, and says goodbye then. It calls end when the masters want the server to stop: see outcome.
+func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
+	h.end = end
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	look := time.NewTicker(hangUpInterval)
+	defer look.Stop()
+	refused := false // by a master, since all were tried
+	for {
+		wake := h.wake
+		if h.report.Lost() {
+			wake = nil // there is nobody to hear what is new
+		}
+		select {
+		case <-ctx.Done():
+			h.leave()
+			return
+		case <-timer.C:
+		case <-wake:
+		case <-look.C:
+			// A master that has lost its directory may be back before the next pulse. It waits only briefly for servers with
+			// volumes, and then gives their ids out again. In a large cluster some report in that time anyhow.
+			if h.report.Lost() || h.report.Large() || !h.reporting.HungUp(h.report.Master()) {
+				continue
+			}
+		}
+		master := h.report.Master()
+		err := h.beat(ctx, master)
+		if err != nil && ctx.Err() == nil {
+			refused = h.missed(master, err) || refused
+			var answer *client.StatusError
+			stays := errors.As(err, &answer) && answer.Status == http.StatusServiceUnavailable && h.report.Stays()
+			if !stays && h.report.Missed(errors.Is(err, context.DeadlineExceeded)) {
+				if !refused {
+					h.judging.Do(func() { close(h.judgement) }) // without masters what is stored is served all the same
+				}
+				refused = false
+			}
+		}
+		next := h.report.Master()
+		if next != master {
+			h.reporting.CloseIdle(master)
+		}
+		h.current.Store(&next)
+		timer.Reset(h.report.Wait())
+	}
+}
+
+// beat sends one heartbeat to a master.
+func (h *Reporter) beat(ctx context.Context, master string) error {
+	message := h.compose()
+	ctx, cancel := context.WithTimeout(ctx, h.report.Timeout())
+	defer cancel()
+	if err := h.checkMaster(ctx, master, message); err != nil {
+		return err
+	}
+	var reply wire.HeartbeatReply
+	if err := h.reporting.PostJSON(ctx, master, h.report.Path(), message, &reply); err != nil {
+		return err
+	}
+	if err := checkReply(&reply); err != nil {
+		return err
+	}
+	if err := h.cluster.follow(master, &reply); err != nil {
+		return err
+	}
+	h.answered(master, &reply)
+	return nil
+}
+
+// missed notes that a master did not take a heartbeat; it is true for one that has refused this server.
+func (h *Reporter) missed(master string, err error) (refused bool) {
+	h.missMaster(master, err)
+	refused = h.noteRefusal(master, err)
+	if h.takenIn.Swap(false) && !refused {
+		h.node.Log.Debug("master does not answer", "master", master, "error", err) // see missMaster
+	}
+	return refused
+}
+
+// noteRefusal reports whether a master has refused this server. It keeps the reason, and logs each once: only here there is
+// something to do about it.
+func (h *Reporter) noteRefusal(master string, err error) bool {
+	var refused *client.StatusError
+	if !errors.As(err, &refused) || refused.Status != http.StatusConflict {
+		return false
+	}
+	h.refused.Store(&refused.Message)
+	if !slices.Contains(h.refusals, refused.Message) {
+		h.refusals = append(h.refusals, refused.Message)
+		h.node.Log.Error("master refuses this server", "master", master, "reason", refused.Message)
+	}
+	return true
+}
+
+// checkMaster refuses to report to a master of a version that would send everybody to the address which is the name of
+// this server, if it is at another one.
+func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire.Heartbeat) error {
+	if message.Address == "" || h.upgraded[master] {
+		return nil
+	}
+	err := h.reporting.GetJSON(ctx, master, wire.PathCommands, nil)
+	if errors.Is(err, client.ErrNotFound) {
+		return &client.StatusError{Status: http.StatusConflict, Message: "this server was at " + message.URL + " before, and a master of this " +
+			"version does not take in one that has moved: upgrade the masters, " + master + " first, or start this server at its former address"}
+	}
+	h.upgraded[master] = err == nil
+	return err
+}
+
+// compose makes the next heartbeat.
+func (h *Reporter) compose() *wire.Heartbeat {
+	message := &wire.Heartbeat{
+		URL: h.node.Self.Name, Identity: h.node.Self.ID, PublicURL: h.cfg.PublicURL, DataCenter: h.cfg.DataCenter, Rack: h.cfg.Rack,
+		Places: h.node.Places.Load().Hash, Cluster: h.cluster.cluster().String(),
+	}
+	if h.cfg.URL != h.node.Self.Name {
+		message.Address = h.cfg.URL
+	}
+	for _, d := range h.node.Store.Directories() {
+		message.Max += d.MaxVolumes
+		message.Blocked += max(d.MaxVolumes-d.Volumes, 0) - d.FreeSlots
+		message.Disks = append(message.Disks, wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes,
+			Punches: true})
+	}
+	volumes := h.node.Store.Volumes()
+	now := make([]wire.VolumeInfo, len(volumes))
+	for i, v := range volumes {
+		if now[i] = h.node.VolumeInfo(v); h.isDamaged(v.ID) && now[i].Disk < len(message.Disks) {
+			message.Disks[now[i].Disk].Damaged++
+		}
+	}
+	h.report.Compose(message, now)
+	memory, fellows := h.cluster.recall(h.highestKey.Load())
+	if memory != nil {
+		h.report.Among(len(memory.Servers))
+	}
+	if message.Fellows = fellows; message.Full {
+		message.Memory = memory
+		for _, id := range h.node.Store.Unserved() {
+			message.Unserved = append(message.Unserved, uint32(id))
+		}
+	}
+	return message
+}
+
+// answered takes in what a master replied.
+func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
+	if reply.Name != "" {
+		h.node.Log.Warn("the address of this server is the name of another one: it takes a name of its own", "address", h.cfg.URL,
+			"name", reply.Name)
+		h.otherName = reply.Name
+		h.end()
+		return
+	}
+	if reply.Leader == "" || reply.Leader == master { // others take everybody in, and send them on
+		h.refused.Store(nil)
+		h.refusals = nil
+	}
+	if reply.CopyOf != "" {
+		h.copyOf = reply.CopyOf
+		h.end()
+		return
+	}
+	if reply.Places != nil {
+		h.node.Places.Store(h.node.Places.Load().After(reply.Places))
+	}
+	if limit := reply.VolumeSizeLimitBytes; limit > 0 {
+		if err := h.node.Store.SetSizeLimit(int64(min(limit, math.MaxInt64))); err != nil {
+			h.node.Log.Error("size limit of volumes will not outlive a restart", "error", err)
+		}
+	}
+	if reply.LastKey > h.highestKey.Load() { // only answered stores it
+		h.highestKey.Store(reply.LastKey)
+	}
+	if reply.Fellows != nil {
+		h.cluster.remember(reply.Fellows, reply.LastKey)
+	}
+	for _, c := range reply.Configs {
+		h.node.Configured(c)
+	}
+	if !h.report.Answered(reply) {
+		return
+	}
+	h.away.Note(nil)
+	h.judging.Do(func() { close(h.judgement) })
+	taken := h.report.Taken()
+	if !h.takenIn.Swap(true) {
+		h.node.Log.Info("registered", "master", master, "volumes", len(taken))
+	}
+	h.taken.Store(&taken)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	close(h.learned)
+	h.learned = make(chan struct{})
+}
+
+// WatchSpace looks at the room on the disks until ctx ends, whether masters answer or not.
+func (h *Reporter) WatchSpace(ctx context.Context) {
+	ticker := time.NewTicker(min(h.cfg.Pulse, maxSpaceInterval))
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if h.node.Store.CheckSpace() {
+			h.Kick()
+		}
+	}
+}
+
+// leave tells the master that this server stops, so that nobody is sent here any more.
+func (h *Reporter) leave() {
+	if !h.takenIn.Swap(false) {
+		return
+	}
+	message := h.compose()
+	message.Leaving = true
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+	defer cancel()
+	switch err := h.node.Client.PostJSON(ctx, h.report.Master(), h.report.Path(), message, nil); {
+	case errors.Is(err, syscall.ECONNREFUSED): // it has ended, as one of the same process does first: nobody is to be told
+	case err != nil:
+		h.node.Log.Info("master was not told that this server stops", "master", h.report.Master(), "error", err)
+	}
+}

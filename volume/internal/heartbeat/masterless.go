@@ -1,0 +1,33 @@
+package heartbeat
+
+import (
+	"errors"
+	"net"
+	"net/http"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+var errNoMaster = errors.New("what answers there is not a master")
+
+// checkReply refuses the answer of a filer, which takes a heartbeat for a file and tells the name of that. Names of servers
+// are host:port.
+func checkReply(reply *wire.HeartbeatReply) error {
+	if reply.Name == "" {
+		return nil
+	}
+	if _, _, err := net.SplitHostPort(reply.Name); err != nil {
+		return errNoMaster
+	}
+	return nil
+}
+
+// missMaster notes that a master did not take a heartbeat because it is away or has no leader. A refusal is said at once
+// and in its own words, see noteRefusal.
+func (h *Reporter) missMaster(master string, err error) {
+	var refused *client.StatusError
+	if !errors.As(err, &refused) || refused.Status != http.StatusConflict {
+		h.away.Note(err, "master", master, "do", "start the masters, or name them with -mserver")
+	}
+}

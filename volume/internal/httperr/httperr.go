@@ -1,0 +1,111 @@
+package httperr
+
+import (
+	"errors"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/httprange"
+	"weed/internal/httpx"
+	"weed/internal/imaging"
+	"weed/internal/unserved"
+	"weed/internal/upload"
+	"weed/replication"
+	"weed/storage"
+	"weed/volume/internal/core"
+)
+
+// Errors of uploads.
+var (
+	ErrDigest    = errors.New("Content-MD5 does not match the content: send it again")
+	ErrCoding    = errors.New("Content-Encoding is not known: send the content plain or with gzip")
+	ErrTooLarge  = errors.New("the file is larger than this server takes")
+	ErrAbandoned = errors.New("the client has closed the connection")
+	ErrKey       = errors.New("no master has given out this key: ask one for a fid with /dir/assign")
+)
+
+// ErrGzip is for an upload that is declared as gzip and cannot be decompressed.
+var ErrGzip = errors.New("Content-Encoding is gzip but the content is not a valid gzip stream")
+
+// ErrManifest is for a chunk manifest that cannot be used.
+var ErrManifest = errors.New("malformed chunk manifest")
+
+// ErrChunk: a manifest lists a chunk that is not there, or is not what the manifest says.
+var ErrChunk = errors.New("a chunk of this file is missing or damaged")
+
+// ErrPrecondition: RFC 9110 section 13.2 wants conditions evaluated by whoever knows them.
+var ErrPrecondition = errors.New("the blob is not as If-Match, If-None-Match or If-Unmodified-Since of the request wants it")
+
+// ErrIdle is for readers of a copy that the masters have on record here, and that has no part in its volume.
+var ErrIdle = errors.New("this copy of the volume is not in use, and there is no other: volume.list of weed shell says why")
+
+// ErrLeftOut is for readers of a volume that the masters have on record here and nowhere else, and that is not here. It is not
+// ErrNotFound, which would say that the blob was deleted.
+var ErrLeftOut = errors.New("the only copy of this volume was here, and is in none of the server's directories now: " +
+	"was one left out of -dir, or not mounted?")
+
+// ErrMisdirected is for orders to a server that was at this address before, or is to come.
+var ErrMisdirected = errors.New("another volume server answers at this address")
+
+// ErrBeyond: bytes are asked for that are not all committed.
+var ErrBeyond = errors.New("these bytes are not all committed here")
+
+// ErrLostEnd keeps a backup from being replaced by less than it has.
+var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: volume.list says what helps")
+
+// unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
+const unsureText = "this copy of the volume is not in touch with the others, or catches up with them: try again or ask a master for another one"
+
+// Table maps kinds of errors to answers.
+var Table = httpx.ErrorTable{
+	{Kind: blob.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
+	{Kind: core.ErrParameter, Status: fasthttp.StatusBadRequest},
+	{Kind: ErrKey, Status: fasthttp.StatusBadRequest},
+	{Kind: ErrAbandoned, Status: fasthttp.StatusRequestTimeout},
+	{Kind: ErrDigest, Status: fasthttp.StatusBadRequest},
+	{Kind: ErrGzip, Status: fasthttp.StatusBadRequest},
+	{Kind: ErrCoding, Status: fasthttp.StatusUnsupportedMediaType},
+	{Kind: ErrChunk, Status: fasthttp.StatusInternalServerError, Text: ErrChunk.Error(), Logged: true},
+	{Kind: storage.ErrCorrupt, Status: fasthttp.StatusInternalServerError, Text: "this copy of the blob is damaged and is not served", Logged: true},
+	{Kind: ErrPrecondition, Status: fasthttp.StatusPreconditionFailed},
+	{Kind: ErrManifest, Status: fasthttp.StatusBadRequest},
+	{Kind: imaging.ErrRequest, Status: fasthttp.StatusBadRequest},
+	{Kind: imaging.ErrLarge, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: imaging.ErrSlow, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: imaging.ErrBusy, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: ErrTooLarge, Status: fasthttp.StatusRequestEntityTooLarge},
+	{Kind: upload.ErrMalformed, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrTruncated, Status: fasthttp.StatusBadRequest},
+	{Kind: upload.ErrNoPart, Status: fasthttp.StatusBadRequest},
+	{Kind: httprange.ErrUnsatisfiable, Status: fasthttp.StatusRequestedRangeNotSatisfiable},
+	{Kind: storage.ErrNotFound, Status: fasthttp.StatusNotFound, Text: "not found"},
+	{Kind: storage.ErrNoVolume, Status: fasthttp.StatusNotFound},
+	{Kind: storage.ErrCookie, Status: fasthttp.StatusForbidden},
+	{Kind: storage.ErrTooLarge, Status: fasthttp.StatusRequestEntityTooLarge},
+	{Kind: storage.ErrNoSpace, Status: fasthttp.StatusInsufficientStorage, Text: "the disk is full: free some room or ask for another volume"},
+	{Kind: storage.ErrFull, Status: fasthttp.StatusServiceUnavailable, Text: "the volume is full: ask the master for another one", RetryAfterSeconds: 1},
+	{Kind: replication.ErrCopies, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: replication.ErrNotPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1,
+		Text: "another copy of the volume has just taken the lead: try again"},
+	{Kind: storage.ErrUnsettled, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: storage.ErrOutcomeUnknown, Status: fasthttp.StatusGatewayTimeout},
+	{Kind: storage.ErrWait, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1, Text: unsureText},
+	{Kind: storage.ErrReadOnly, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: storage.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Text: "the volume is being closed: try again", RetryAfterSeconds: 1},
+	{Kind: ErrIdle, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: ErrLeftOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: ErrMisdirected, Status: fasthttp.StatusMisdirectedRequest},
+	{Kind: core.ErrOtherMasters, Status: fasthttp.StatusConflict},
+	{Kind: core.ErrGeneration, Status: fasthttp.StatusConflict},
+	{Kind: storage.ErrCompacted, Status: fasthttp.StatusConflict},
+	{Kind: storage.ErrAlive, Status: fasthttp.StatusConflict},
+	{Kind: ErrLostEnd, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: ErrBeyond, Status: fasthttp.StatusRequestedRangeNotSatisfiable},
+	{Kind: storage.ErrVolumeExists, Status: fasthttp.StatusConflict},
+	{Kind: storage.ErrNoSlot, Status: fasthttp.StatusInsufficientStorage, Text: "no free volume slot: start the server with a higher -max"},
+	{Kind: client.ErrNotFound, Status: fasthttp.StatusNotFound, Text: "not found"},
+	{Kind: client.ErrUnavailable, Status: fasthttp.StatusServiceUnavailable, Text: "another server that this needs does not answer: try again", RetryAfterSeconds: 1},
+}

@@ -1,0 +1,272 @@
+package vacuum
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/storage"
+	"weed/storage/upkeep"
+	"weed/volume/internal/core"
+)
+
+// vacuumWait is how long an order to compact a volume waits for the end before it says that it goes on.
+const vacuumWait = 5 * time.Second
+
+// oldLogWait bounds how long a vacuum waits for the room of the old log.
+const oldLogWait = 500 * time.Millisecond
+
+// Compactor compacts the volumes that are ordered, one after the other.
+type Compactor struct {
+	cfg    Config
+	node   *core.Node
+	mender Mender
+	pace   *core.Pacer   // nil for no limit
+	wake   chan struct{} // capacity 1
+
+	mu    sync.Mutex // guards what follows
+	queue []*compaction
+	jobs  map[blob.VolumeID]*compaction // those that are queued, under way, or of which nobody knows the end yet
+}
+
+// compaction is the compaction of one volume.
+type compaction struct {
+	id      blob.VolumeID
+	follow  *storage.Origin // what another copy has become, nil for a compaction of this server's choice
+	survey  bool            // nothing is to be written
+	planned storage.Origin  // once done is closed, of a survey
+	freed   int64           // bytes that the new log is shorter
+	err     error           // once done is closed
+	done    chan struct{}   // closed at the end
+}
+
+// is reports whether a compaction is the one that is ordered.
+func (v *compaction) is(follow *storage.Origin, survey bool) bool {
+	return v.survey == survey && (v.follow == nil) == (follow == nil) && (follow == nil || *follow == *v.follow)
+}
+
+// Config are the settings of a vacuumer.
+type Config struct {
+	BytesPerSecond int64            // 0 for no limit
+	Pulse          time.Duration    // how often it looks for hollow logs
+	Now            func() time.Time // the clock by which blobs expire
+}
+
+// A Mender repairs the damage that a compaction meets.
+type Mender interface {
+	// Mend replaces the record where the damage begins with the record of another copy. The log is committed up to end.
+	Mend(v *replica.Volume, d storage.Damage, end int64) error
+}
+
+// New returns a vacuumer that is not running yet.
+func New(cfg Config, node *core.Node, mender Mender) *Compactor {
+	v := &Compactor{cfg: cfg, node: node, mender: mender, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
+	if cfg.BytesPerSecond > 0 {
+		v.pace = &core.Pacer{BytesPerSecond: cfg.BytesPerSecond}
+	}
+	return v
+}
+
+// order returns the compaction of a volume: the one that is known, be it another one, or a new one.
+func (c *Compactor) order(id blob.VolumeID, follow *storage.Origin, survey bool) *compaction {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	job := c.jobs[id]
+	if job == nil {
+		job = &compaction{id: id, follow: follow, survey: survey, done: make(chan struct{})}
+		c.jobs[id] = job
+		c.queue = append(c.queue, job)
+		select {
+		case c.wake <- struct{}{}:
+		default:
+		}
+	}
+	return job
+}
+
+// forget says that the end of a compaction was told.
+func (c *Compactor) forget(job *compaction) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.jobs[job.id] == job {
+		delete(c.jobs, job.id)
+	}
+}
+
+func (c *Compactor) next() *compaction {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.queue) == 0 {
+		return nil
+	}
+	job := c.queue[0]
+	c.queue = c.queue[1:]
+	return job
+}
+
+// Run compacts what is ordered until ctx ends.
+func (c *Compactor) Run(ctx context.Context) {
+	pace := func(n int) error {
+		if c.pace == nil {
+			return ctx.Err()
+		}
+		return c.pace.Wait(ctx, n)
+	}
+	tick := time.NewTicker(c.cfg.Pulse)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			c.compactHollow(ctx, pace)
+			if slices.ContainsFunc(c.node.Store.Directories(), func(d storage.DirectoryStatus) bool { return d.ShortBytes > 0 }) {
+				runtime.GC() // closes old logs that a scrub or a download was still reading when their compaction ended
+			}
+		case <-c.wake:
+		}
+		for job := c.next(); job != nil; job = c.next() {
+			c.runJob(ctx, job, pace)
+		}
+	}
+}
+
+func (c *Compactor) runJob(ctx context.Context, job *compaction, pace storage.Pace) {
+	job.err = c.compact(job, pace)
+	if job.err != nil {
+		c.node.Log.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
+	} else if !job.survey {
+		c.giveRoomBack(ctx, job.freed)
+	}
+	close(job.done)
+	c.node.Changed()
+}
+
+// compactHollow compacts the logs that an interrupted compaction has left hollow. It does not wait for a master: a master
+// vacuums no volume that lacks a copy, and no copy can be made of a hollow log.
+func (c *Compactor) compactHollow(ctx context.Context, pace storage.Pace) {
+	for _, status := range c.node.Store.Volumes() {
+		if v, ok := c.node.Store.Volume(status.ID); ok && v.HollowBelow() > 0 {
+			c.runJob(ctx, &compaction{id: v.ID(), done: make(chan struct{})}, pace)
+		}
+	}
+}
+
+// giveRoomBack has the collector close the old log, and waits until the disk has so many bytes more, though not for long:
+// somebody may be reading it still, and others write. So the next compaction finds that room, and the master hears of it with the
+// end of this one.
+func (c *Compactor) giveRoomBack(ctx context.Context, bytes int64) {
+	free := func() (sum uint64) {
+		for _, d := range c.node.Store.Directories() {
+			sum += d.Usage.FreeBytes
+		}
+		return sum
+	}
+	before := free()
+	runtime.GC()
+	tick := time.NewTicker(oldLogWait / 100)
+	defer tick.Stop()
+	for range 100 {
+		if free() >= before+uint64(bytes) {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+	c.node.Store.CheckSpace()
+}
+
+// maxMendsOfVacuum bounds how often a compaction begins anew after damage was mended.
+const maxMendsOfVacuum = 8
+
+// compact carries out an order. Damage that it meets is mended from another copy.
+func (c *Compactor) compact(job *compaction, pace storage.Pace) (err error) {
+	options := upkeep.CompactOptions{Pace: pace, AsOf: c.cfg.Now(), Follow: job.follow}
+	for range maxMendsOfVacuum {
+		v, missing := c.node.Volume(job.id)
+		switch {
+		case missing != nil:
+			return missing
+		case job.survey:
+			job.planned, err = v.Survey(options)
+		default:
+			var done upkeep.Compacted
+			done, err = c.node.Store.Compact(v, options)
+			job.freed = max(done.Before-done.After, 0)
+		}
+		var damage *storage.CorruptError
+		switch {
+		case errors.As(err, &damage):
+			end, unsettled := c.node.SettledEnd(v)
+			if unsettled != nil {
+				return err
+			}
+			failed := c.mender.Mend(v, storage.Damage{Offset: damage.Offset}, end)
+			if failed == nil {
+				continue
+			}
+			err = errors.Join(err, failed)
+		case !errors.Is(err, storage.ErrCopiesDiffer):
+			return err
+		}
+		if job.follow != nil {
+			c.renew(v, err)
+		}
+		return err
+	}
+	return err
+}
+
+// renew gives up a copy that can't be compacted as all others are, of which none can mend it: it is fetched anew. What the
+// others have was the same in two of them before the first one was compacted.
+func (c *Compactor) renew(v *replica.Volume, why error) {
+	r := c.node.Store.Member(v.ID())
+	others := c.node.OthersOf(v.ID())
+	if r == nil || len(others) == 0 {
+		return
+	}
+	for _, other := range others {
+		var b [storage.SuperblockSize]byte
+		if err := c.node.LogOf(other, v)(b[:], 0); !errors.Is(err, core.ErrGeneration) {
+			return
+		}
+	}
+	c.node.Log.Error("a copy of a volume is damaged, and no other one can mend it: it is fetched anew", "volume", v.ID(), "error", why)
+	r.Renew(why)
+}
+
+// Request queues a compaction of a volume unless it is done already, and waits up to vacuumWait for the result.
+func (c *Compactor) Request(v *replica.Volume, order wire.VacuumVolume) wire.VacuumStatus {
+	status := wire.VacuumStatus{}
+	follow := core.OriginOf(order.Follow)
+	if follow == nil && v.Revision() == order.Revision || follow != nil && v.Origin() != *follow {
+		job := c.order(v.ID(), follow, order.Survey)
+		timer := time.NewTimer(vacuumWait)
+		defer timer.Stop()
+		select {
+		case <-job.done:
+			c.forget(job)
+			switch {
+			case !job.is(follow, order.Survey): // another one was known, whose end was told by this
+				status.Running = true
+			case job.err != nil:
+				status.Error = job.err.Error()
+			case order.Survey:
+				status.Planned = core.WireOrigin(job.planned)
+			}
+		case <-timer.C:
+			status.Running = true
+		}
+	}
+	status.Origin = *core.WireOrigin(v.Origin())
+	return status
+}
