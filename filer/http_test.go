@@ -482,8 +482,8 @@ func TestAppendTTL(t *testing.T) {
 		for _, c := range e.Chunks {
 			fid, _ := blob.ParseFileID(c.FID)
 			x.cluster.Each(func(v *fakecluster.VolumeServer) {
-				if b, ok := v.Blobs[fid]; ok && b.Ttl != want {
-					t.Errorf("%s: a chunk has ttl %q, want %q", path, b.Ttl, want)
+				if b, ok := v.Blobs[fid]; ok && b.TTL != want {
+					t.Errorf("%s: a chunk has ttl %q, want %q", path, b.TTL, want)
 				}
 			})
 		}

@@ -20,7 +20,7 @@ import (
 	"weed/internal/wire"
 )
 
-// Cluster is a master and some volume servers in one process: two volumes to a server, each blob on one of them.
+// Cluster is a master and some volume servers in one process. Each server has two volumes, and each blob has one copy.
 type Cluster struct {
 	t       *testing.T
 	Master  *httptest.Server
@@ -39,19 +39,20 @@ type VolumeServer struct {
 	Blobs   map[blob.FileID]Stored
 	Refuse  bool // answers 503 to every write
 	Deaf    bool // answers 503 to every delete
-	Cut     int  // so many GETs break off in the middle
+	Cut     int  // number of GETs to break off in the middle
 	Puts    int
-	gate    chan struct{} // a put waits for it, if there is one
-	Compact int           // so many lists of needles break off, because the volume was compacted
-	Listed  func()        // is called after a list of needles, if there is one
+	gate    chan struct{} // if set, each PUT waits for it
+	Compact int           // number of needle listings to fail as if the volume was compacted
+	Listed  func()        // if set, called after each complete needle listing
 	deletes map[blob.FileID]int
 }
 
+// Stored is a blob as a VolumeServer keeps it.
 type Stored struct {
 	Data  []byte
 	Pairs http.Header
 	At    time.Time
-	Ttl   string
+	TTL   string
 }
 
 // New starts a cluster that ends with the test.
@@ -106,7 +107,7 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// volumes returns what /vol/status tells of each server.
+// volumes returns the part of /vol/status for each server.
 func (c *Cluster) volumes() map[string]any {
 	all := map[string]any{}
 	for _, v := range c.Servers {
@@ -133,7 +134,7 @@ func (v *VolumeServer) needles(id blob.VolumeID) (list []wire.LiveNeedle) {
 	return list
 }
 
-// list answers a list of needles, three on a page.
+// list serves a needle listing, three needles on a page.
 func (v *VolumeServer) list(w http.ResponseWriter, r *http.Request) {
 	id, _ := blob.ParseVolumeID(r.FormValue("volumeId"))
 	from, _ := strconv.ParseInt(r.FormValue("offset"), 10, 64)
@@ -244,7 +245,7 @@ func (v *VolumeServer) get(w http.ResponseWriter, r *http.Request, fid blob.File
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(b.Data))
 }
 
-// cutter breaks an answer off.
+// cutter breaks off a response.
 type cutter struct {
 	http.ResponseWriter
 	left int
@@ -273,7 +274,7 @@ func (c *Cluster) Blobs() map[blob.FileID][]byte {
 	return all
 }
 
-// Each does something to every volume server.
+// Each calls do for every volume server, with the server's lock held.
 func (c *Cluster) Each(do func(*VolumeServer)) {
 	for _, v := range c.Servers {
 		v.Mu.Lock()

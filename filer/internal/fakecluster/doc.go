@@ -1,2 +1,2 @@
-// Package fakecluster plays a master and volume servers in one process, for tests of the filer's packages.
+// Package fakecluster simulates a master and volume servers in one process, for tests of the filer's packages.
 package fakecluster

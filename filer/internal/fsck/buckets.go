@@ -14,10 +14,10 @@ import (
 	"weed/internal/blob"
 )
 
-// readBuckets calls visit for all rows of S3 buckets, as entries without a path in the tree. One that can't be read is
-// told: nobody knows what it refers to.
+// readBuckets calls visit for each row of the S3 buckets, as an entry without a path in the tree. An unreadable row is reported as a failure, because
+// its chunks are unknown.
 func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, buckets.RowRef, *tree.Entry) error) error {
-	return v.checker.Buckets.VisitBuckets(ctx, "", again, func(*store.Record) error { return nil }, func(at buckets.RowRef, row *store.Row) error {
+	return v.checker.Buckets.VisitBuckets(ctx, "", retry, func(*store.Record) error { return nil }, func(at buckets.RowRef, row *store.Row) error {
 		v.looked.Add(1)
 		chunks, err := objects.Chunks(row)
 		if err != nil {
@@ -28,7 +28,7 @@ func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, bucke
 	})
 }
 
-// visitRow marks what a row refers to, and notes what of it is not there.
+// visitRow marks the chunks of a row, and records the chunks that were not listed.
 func (v *Run) visitRow(ctx context.Context, at buckets.RowRef, e *tree.Entry) error {
 	if v.first && at.Set == store.Objects {
 		v.result.Files++
@@ -39,7 +39,7 @@ func (v *Run) visitRow(ctx context.Context, at buckets.RowRef, e *tree.Entry) er
 // lostPartsAtOnce is how many parts share one search for their keys.
 const lostPartsAtOnce = 16 << 10
 
-// notePart keeps a part that misses chunks for reportParts.
+// notePart saves a part with missing chunks for reportParts.
 func (v *Run) notePart(ctx context.Context, s suspect) (err error) {
 	if n := len(v.lostParts); n == lostPartsAtOnce || n > 0 && v.lostParts[0].row.Bucket != s.row.Bucket {
 		err = v.reportParts(ctx)
@@ -73,26 +73,26 @@ func (v *Run) reportParts(ctx context.Context) error {
 		return nil
 	}
 	for _, set := range []store.Set{store.Uploads, store.Objects, store.History} { // parts change owners in this order
-		if err := buckets.VisitRows(ctx, rows, again, buckets.RowRef{Bucket: parts[0].row.Bucket, Set: set}, name); err != nil {
+		if err := buckets.VisitRows(ctx, rows, retry, buckets.RowRef{Bucket: parts[0].row.Bucket, Set: set}, name); err != nil {
 			return err
 		}
 	}
 	for _, s := range parts {
-		if err := v.complain(ctx, s); err != nil {
+		if err := v.reportMissing(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// rowRefers reports whether a row refers to a chunk now.
+// rowRefers reports whether a row still refers to a chunk.
 func (v *Run) rowRefers(ctx context.Context, at *buckets.RowRef, fid blob.FileID) (refers bool, err error) {
 	rows, err := v.checker.Store.Buckets()
 	if err != nil {
 		return false, err
 	}
 	var row store.Row
-	err = again(ctx, func() error {
+	err = retry(ctx, func() error {
 		row, err = rows.Row(ctx, at.Bucket, at.Set, at.Name)
 		return err
 	})

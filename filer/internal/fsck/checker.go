@@ -15,7 +15,7 @@ import (
 	"weed/internal/wire"
 )
 
-// Checker compares the names in a store with the blobs on the volume servers, one run at a time.
+// Checker compares the metadata in a store with the blobs on the volume servers, one run at a time.
 type Checker struct {
 	Store   store.Store
 	Client  *client.Client
@@ -26,7 +26,7 @@ type Checker struct {
 	Now     func() time.Time
 
 	KeysAtOnce int64         // blobs that one walk of the tree is compared with; 0 means 8 million
-	RetryPause time.Duration // before the second attempt to list a volume, and doubled after each; 0 means a second
+	RetryPause time.Duration // delay before the second attempt to list a volume, doubled after each attempt; 0 means one second
 	running    sync.Mutex
 }
 
@@ -34,11 +34,11 @@ type Checker struct {
 type Options struct {
 	Grace time.Duration // a younger blob does not count as leaked
 	Fix   bool          // delete leaks
-	Move  bool          // move files that miss chunks aside
-	Most  int64         // leaks that the caller has agreed to delete, beyond a small share
+	Move  bool          // move files with missing chunks to /lost+found
+	Most  int64         // leaks that the caller has agreed to delete; a small share needs no agreement
 }
 
-// Begin returns a run, whose Run the caller has to call. Errors: ErrRunning.
+// Begin starts a run. The caller must call Execute on the result. Errors: ErrRunning.
 func (c *Checker) Begin(opts Options) (*Run, error) {
 	if !c.running.TryLock() {
 		return nil, ErrRunning
@@ -49,16 +49,17 @@ func (c *Checker) Begin(opts Options) (*Run, error) {
 	return v, nil
 }
 
-// Execute passes findings and progress to emit, and then the result. It fails if ctx ends, and says so if the filer's life ends.
+// Execute passes findings and progress to emit, and then the result. The run fails if ctx ends. If life has ended, too, Execute reports that the
+// filer is stopping.
 func (v *Run) Execute(ctx, life context.Context, emit func(*wire.VerifyEvent)) {
 	defer v.checker.running.Unlock()
 	v.emit = emit
-	var beside sync.WaitGroup
-	telling, stop := context.WithCancel(ctx)
-	beside.Go(func() { v.tell(telling) })
+	var background sync.WaitGroup
+	reporting, stop := context.WithCancel(ctx)
+	background.Go(func() { v.reportProgress(reporting) })
 	v.run(ctx)
 	stop()
-	beside.Wait()
+	background.Wait()
 	if life.Err() != nil {
 		v.fail("the filer ends")
 	}

@@ -1,2 +1,2 @@
-// Package fsck compares the names in a store with the blobs on the volume servers, and deletes leaked chunks.
+// Package fsck compares the metadata in a store with the blobs on the volume servers, and deletes leaked chunks.
 package fsck

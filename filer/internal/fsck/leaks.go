@@ -13,16 +13,16 @@ import (
 	"weed/internal/wire"
 )
 
-// errMoving says that the tree was not read as it was at any time.
+// errMoving says that no walk has seen the whole tree, because records kept moving.
 var errMoving = errors.New("other filers move files about all the time: try again when they don't")
 
 const (
 	storeBatch  = 1000 // rows in one call of the store
-	treeTries   = 5    // of the tree, while others move its records about
-	movedRounds = 20   // looks at what was moved during the one before
+	treeTries   = 5    // walks of the tree, while other filers move records
+	movedRounds = 20   // rounds that read what was moved during the previous round
 )
 
-// confirm tells which of the candidates have leaked, and has those deleted if that is wanted and all was looked at.
+// confirm reports which candidates have leaked. It queues them for deletion if the caller asked for a fix and the run had no failure.
 func (v *Run) confirm(ctx context.Context) error {
 	if v.found == 0 {
 		return nil
@@ -30,9 +30,9 @@ func (v *Run) confirm(ctx context.Context) error {
 	v.phase.Store("confirm")
 	set := needleSet{parts: 1, volumes: v.candidates}
 	for _, list := range set.volumes {
-		sortNeedles(list) // those of a large volume come in parts
+		sortNeedles(list) // the candidates of a large volume were collected in parts
 	}
-	// The order matters: see verifier.
+	// The order matters: see Run.
 	err := v.markClaims(ctx, &set)
 	if err == nil {
 		err = v.markTree(ctx, &set)
@@ -75,10 +75,10 @@ func (v *Run) confirm(ctx context.Context) error {
 	return nil
 }
 
-// markClaims marks what may be in the middle of an upload.
+// markClaims marks the fids of all claims, because uploads to them may be in flight.
 func (v *Run) markClaims(ctx context.Context, set *needleSet) error {
 	var list []store.Claim
-	err := again(ctx, func() (err error) {
+	err := retry(ctx, func() (err error) {
 		list, err = v.checker.Store.Claims(ctx)
 		return err
 	})
@@ -99,11 +99,11 @@ func (v *Run) markClaims(ctx context.Context, set *needleSet) error {
 	return nil
 }
 
-// markDrops marks what is going to be deleted anyway.
+// markDrops marks the chunks that are already queued for deletion.
 func (v *Run) markDrops(ctx context.Context, set *needleSet) error {
 	for after := ""; ; {
 		var list []store.Drop
-		err := again(ctx, func() (err error) {
+		err := retry(ctx, func() (err error) {
 			list, err = v.checker.Store.Drops(ctx, after, storeBatch)
 			return err
 		})
@@ -126,7 +126,7 @@ func (v *Run) markDrops(ctx context.Context, set *needleSet) error {
 func (v *Run) sweep(ctx context.Context) error {
 	for {
 		var swept store.Swept
-		err := again(ctx, func() (err error) {
+		err := retry(ctx, func() (err error) {
 			swept, err = v.checker.Store.Sweep(ctx, storeBatch)
 			return err
 		})
@@ -142,7 +142,7 @@ func (v *Run) sweep(ctx context.Context) error {
 	}
 }
 
-// markTree marks what records refer to, wherever they are moved meanwhile.
+// markTree marks the chunks of all records, including records that are moved during the walk.
 func (v *Run) markTree(ctx context.Context, set *needleSet) error {
 	mark := func(_ context.Context, _ store.Path, e *tree.Entry) error {
 		set.markAll(e)
@@ -157,10 +157,10 @@ func (v *Run) markTree(ctx context.Context, set *needleSet) error {
 	return errMoving
 }
 
-// markOnce reads the tree once, and then what has come to another place meanwhile. It reports whether that was all.
+// markOnce reads the tree once, and then the records that were moved meanwhile. It reports whether it has seen all records.
 func (v *Run) markOnce(ctx context.Context, mark func(context.Context, store.Path, *tree.Entry) error) (sure bool, err error) {
 	var w *tree.MoveWatch
-	err = again(ctx, func() (err error) {
+	err = retry(ctx, func() (err error) {
 		w, err = v.checker.Files.WatchMoves(ctx)
 		return err
 	})
@@ -188,10 +188,10 @@ func (v *Run) markOnce(ctx context.Context, mark func(context.Context, store.Pat
 	return false, nil
 }
 
-// readAt reads the record at a path and all below it. What is not there has been moved on, or is gone.
+// readAt reads the record at a path and all records below it. A missing record was moved again, or removed.
 func (v *Run) readAt(ctx context.Context, path store.Path, visit func(context.Context, store.Path, *tree.Entry) error) error {
 	var rec store.Record
-	err := again(ctx, func() (err error) {
+	err := retry(ctx, func() (err error) {
 		rec, err = v.checker.Store.Find(ctx, path)
 		return err
 	})
@@ -207,7 +207,7 @@ func (v *Run) readAt(ctx context.Context, path store.Path, visit func(context.Co
 	return err
 }
 
-// relist lists a volume again, and tells those of the candidates that are still there and that nothing refers to.
+// relist lists a volume again, and reports the candidates that still exist and have no reference.
 func (v *Run) relist(ctx context.Context, set *needleSet, id blob.VolumeID) (leaks []string, err error) {
 	list := set.volumes[id]
 	for i := range list {
@@ -219,20 +219,20 @@ func (v *Run) relist(ctx context.Context, set *needleSet, id blob.VolumeID) (lea
 	if !slices.ContainsFunc(list, func(n needle) bool { return !n.is(claimed | referred) }) {
 		return nil, nil
 	}
-	var told []wire.LeakedChunk
-	err = v.list(ctx, id, func() { told = nil }, func(fid blob.FileID, n *client.Needle) {
+	var reported []wire.LeakedChunk
+	err = v.list(ctx, id, func() { reported = nil }, func(fid blob.FileID, n *client.Needle) {
 		if c := set.find(fid.Volume, fid.Key); c != nil && !c.is(claimed|referred) && c.cookie == uint32(fid.Cookie) && n.Damage == "" {
-			told = append(told, wire.LeakedChunk{FID: n.FID, Size: n.Size, AppendedAt: n.AppendedAt})
+			reported = append(reported, wire.LeakedChunk{FID: n.FID, Size: n.Size, AppendedAt: n.AppendedAt})
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	for i := range told {
-		v.emit(&wire.VerifyEvent{Leak: &told[i]})
+	for i := range reported {
+		v.emit(&wire.VerifyEvent{Leak: &reported[i]})
 		v.result.Leaks++
-		v.result.LeakBytes += told[i].Size
-		leaks = append(leaks, told[i].FID)
+		v.result.LeakBytes += reported[i].Size
+		leaks = append(leaks, reported[i].FID)
 	}
 	return leaks, nil
 }

@@ -13,12 +13,12 @@ import (
 	"weed/internal/pause"
 )
 
-// What is known of a needle.
+// State bits of a needle.
 const (
 	ours     uint8 = 1 << iota // it carries the filer's namespace
 	old                        // it is older than the grace time
 	referred                   // a record refers to it
-	claimed                    // a claim or a drop does
+	claimed                    // a claim or a drop refers to it
 )
 
 // needle is a blob that was listed.
@@ -33,10 +33,10 @@ func (n *needle) is(state uint8) bool { return n.state&state != 0 }
 // needleSet holds the needles of some volumes, or a part of them.
 type needleSet struct {
 	part, parts uint64
-	volumes     map[blob.VolumeID][]needle // by key
+	volumes     map[blob.VolumeID][]needle // each list is sorted by key
 }
 
-// holds reports whether the set would have a needle, if that was there.
+// holds reports whether a key belongs to the set's volumes and part, whether or not its needle exists.
 func (s *needleSet) holds(id blob.VolumeID, key blob.Key) bool {
 	_, ok := s.volumes[id]
 	return ok && uint64(key)%s.parts == s.part
@@ -52,7 +52,7 @@ func (s *needleSet) find(id blob.VolumeID, key blob.Key) *needle {
 	return &list[i]
 }
 
-// mark notes something of a blob, if it is in the set.
+// mark adds state bits to a blob, if the blob is in the set.
 func (s *needleSet) mark(fid blob.FileID, state uint8) {
 	if n := s.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) {
 		n.state |= state
@@ -73,13 +73,13 @@ func sortNeedles(list []needle) {
 	}
 }
 
-// group is so many volumes as fit into memory, or one of the parts of a volume that alone does not.
+// group is a list of volumes whose keys fit into memory together, or one part of a volume that is too large.
 type group struct {
 	volumes     []*client.Volume
 	part, parts uint64
 }
 
-// filesOf returns how many blobs a volume has had when it was last heard of.
+// filesOf returns the last reported number of blobs in a volume.
 func filesOf(v *client.Volume) (n int64) {
 	for i := range v.Copies {
 		if !v.Copies[i].Stray {
@@ -89,10 +89,10 @@ func filesOf(v *client.Volume) (n int64) {
 	return n
 }
 
-// groupVolumes cuts volumes into groups of about limit keys; there is always one.
+// groupVolumes splits volumes into groups of about limit keys. It returns at least one group.
 func groupVolumes(volumes []client.Volume, limit int64) []group {
 	var groups, large []group
-	now, room := group{parts: 1}, limit
+	now, left := group{parts: 1}, limit
 	for i := range volumes {
 		v := &volumes[i]
 		keys := filesOf(v)
@@ -103,12 +103,12 @@ func groupVolumes(volumes []client.Volume, limit int64) []group {
 			}
 			continue
 		}
-		if keys > room && len(now.volumes) > 0 {
+		if keys > left && len(now.volumes) > 0 {
 			groups = append(groups, now)
-			now, room = group{parts: 1}, limit
+			now, left = group{parts: 1}, limit
 		}
 		now.volumes = append(now.volumes, v)
-		room -= keys
+		left -= keys
 	}
 	return append(append(groups, now), large...)
 }
@@ -127,7 +127,7 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 			size++
 		}
 		if n.Damage != "" || uint64(fid.Key)%v.set.parts != v.set.part {
-			return // of one that is damaged nothing is sure
+			return // skip other parts, and damaged needles, whose fields can't be trusted
 		}
 		one := needle{key: uint64(fid.Key), cookie: uint32(fid.Cookie)}
 		if v.marks.Owns(n.Pair) {
@@ -151,19 +151,19 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 
 const (
 	listRounds    = 4  // tries of all servers of a volume
-	listCompacted = 20 // tries of a volume that is compacted all the time
+	listCompacted = 20 // retries for a volume whose listing is interrupted by compaction
 )
 
-// list hands the needles of a volume to add, of any copy that is what the others are. begin is called before the first,
-// and again when the list has to begin anew. A volume that can't be listed is told, and marked as not reachable.
+// list passes the needles of a volume to add, from any replica that is not an orphan. begin is called before the first needle, and whenever the
+// listing restarts. A volume that can't be listed is reported and marked as unreachable.
 func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func(blob.FileID, *client.Needle)) error {
 	state := v.volumes[id]
 	var last error
 	for round, compacted := 0, 0; round < listRounds; {
-		again := false
+		restart := false
 		for i := range state.volume.Copies {
 			at := &state.volume.Copies[i]
-			if at.Stray || again {
+			if at.Stray || restart {
 				continue
 			}
 			begin()
@@ -181,10 +181,10 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 				return nil
 			case errors.Is(last, client.ErrCompacted) && compacted < listCompacted:
 				compacted++
-				again = true
+				restart = true
 			}
 		}
-		if again {
+		if restart {
 			continue
 		}
 		if round++; round < listRounds && !pause.For(ctx, cmp.Or(v.checker.RetryPause, time.Second)<<(round-1)) {
@@ -207,7 +207,7 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 	return nil
 }
 
-// refresh asks where a volume is by now.
+// refresh asks the masters for the current replicas of a volume.
 func (v *Run) refresh(ctx context.Context, id blob.VolumeID) error {
 	volumes, err := v.checker.Client.VolumeList(ctx)
 	if err != nil {

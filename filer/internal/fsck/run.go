@@ -18,40 +18,40 @@ import (
 
 const (
 	verifyProgress = time.Second
-	verifyKeys     = 8 << 20 // 16 bytes each
+	verifyKeys     = 8 << 20 // keys in memory, 16 bytes each
 	maxCandidates  = 2 << 20 // leaks that one run looks at
-	maxDangling    = 100_000 // files that miss chunks and are remembered
+	maxDangling    = 100_000 // files with missing chunks that one run remembers
 	// A fix deletes one chunk in smallShare without a confirmation. More leaks suggest that the store has lost entries.
 	smallShare = 20
 )
 
-// ErrRunning says that a verification is under way already.
+// ErrRunning says that a verification is already running.
 var ErrRunning = errors.New("the filer is being verified already: wait for the end of that")
 
 // Run compares the tree with the blobs on the volume servers, in both directions.
 //
-// Files that miss chunks: the blobs of a group of volumes are listed, so many at a time as fit into memory, then the tree
-// is read, and what refers to a blob that was not listed is asked for once more by itself: it may be new.
+// Missing chunks: the run lists the blobs of as many volumes as fit into memory, and then reads the tree. A chunk that was not listed may be new, so
+// the run asks the volume server for that chunk again.
 //
-// Leaks: what is left of the listed blobs that carry the filer's namespace, are older than the grace time, and that no
-// record, claim or drop refers to. For those confirm reads all of that again, in the order in which a chunk goes through
-// it: claims, the tree and S3 buckets, what was removed of them, drops, and then the volumes. Whatever happens to a chunk
-// meanwhile, it is met in one of these, or it is gone. Records may change their place while the tree is read; see moves.
+// Leaks: a listed blob is a candidate if it carries the filer's namespace, is older than the grace time, and has no record, claim or drop. confirm
+// then reads everything again, in the order in which a chunk passes through it: claims, the tree and S3 buckets, their removed rows, drops, and last
+// the volumes. So a chunk that changes state meanwhile is either found in one of these places, or is gone. Records may be moved while the tree is
+// read; see tree.MoveWatch.
 type Run struct {
 	checker *Checker
 	opts    Options
 	began   time.Time
 	emit    func(*wire.VerifyEvent)
-	result  wire.VerifyResult // for the goroutine of run
+	result  wire.VerifyResult // used only by the goroutine that calls run
 	marks   *chunks.Marks
 
 	volumes    map[blob.VolumeID]*volumeState
-	candidates map[blob.VolumeID][]needle // that may have leaked, maxCandidates in all
-	found      int                        // candidates
+	candidates map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
+	found      int                        // number of candidates
 	dangling   map[store.Path]danglingFile
 	suspects   []suspect
-	lostParts  []suspect // of one bucket, until their keys are looked up
-	pending    int       // chunks of suspects
+	lostParts  []suspect // all from one bucket; kept until their keys are looked up
+	pending    int       // number of unlisted chunks in suspects
 	first      bool
 	set        needleSet
 
@@ -61,13 +61,13 @@ type Run struct {
 
 // volumeState is what is known of a volume.
 type volumeState struct {
-	volume      *client.Volume // nil for one that no server has told of
+	volume      *client.Volume // nil if no server has reported the volume
 	gone        bool           // the masters know of no such volume
-	unreachable bool           // some server that holds it does not answer, which was told
+	unreachable bool           // a server with this volume does not respond; already reported
 }
 
-// tell says how far it is until ctx ends, so that the connection is never silent.
-func (v *Run) tell(ctx context.Context) {
+// reportProgress emits progress until ctx ends, so that the connection is never idle.
+func (v *Run) reportProgress(ctx context.Context) {
 	for pause.For(ctx, verifyProgress) {
 		phase, _ := v.phase.Load().(string)
 		v.emit(&wire.VerifyEvent{Progress: &wire.VerifyProgress{Phase: phase, Volumes: v.listed.Load(), Of: v.of.Load(),
@@ -75,13 +75,13 @@ func (v *Run) tell(ctx context.Context) {
 	}
 }
 
-// fail tells what could not be looked at. Nothing is fixed after that.
+// fail reports something that could not be checked. After a failure the run fixes nothing.
 func (v *Run) fail(format string, args ...any) {
 	v.result.Failures++
 	v.emit(&wire.VerifyEvent{Failure: fmt.Sprintf(format, args...)})
 }
 
-// run does it all. What is wrong goes into the result.
+// run runs all phases, and records failures in the result.
 func (v *Run) run(ctx context.Context) {
 	err := v.checker.Files.CheckStore(ctx)
 	if err == nil {
@@ -163,7 +163,7 @@ func (v *Run) lookAtGroup(ctx context.Context, g group) error {
 	return nil
 }
 
-// gather sums up a group, and keeps what may have leaked.
+// gather adds a group's counts to the result, and keeps the candidates for leaks.
 func (v *Run) gather() {
 	for id, list := range v.set.volumes {
 		for _, n := range list {

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	suspectsAtOnce = 1024 // chunks that are asked for together
+	suspectsAtOnce = 1024 // chunks that are checked in one batch
 	asksAtOnce     = 16
-	storeTries     = 6 // of reads, while the store is away
-	// clockSkew is by how much a volume server's clock may be ahead: chunks with a time to live may go before their file.
+	storeTries     = 6 // attempts of a read while the store is unavailable
+	// clockSkew is how far a volume server's clock may be ahead. Chunks with a time to live may expire that much earlier than their file.
 	clockSkew = time.Minute
 )
 
-// again does a read of the store until it answers, for about half a minute.
-func again(ctx context.Context, do func() error) error {
+// retry repeats a read while the store is unavailable, for about half a minute.
+func retry(ctx context.Context, do func() error) error {
 	for try := 1; ; try++ {
 		err := do()
 		if !errors.Is(err, store.ErrUnavailable) || try == storeTries || !pause.For(ctx, 500*time.Millisecond<<try) {
@@ -36,11 +36,11 @@ func again(ctx context.Context, do func() error) error {
 	}
 }
 
-// readTree calls visit for the entries below a directory, those that have expired among them. One that can't be read is
-// told: nobody knows what it refers to.
+// readTree calls visit for the entries below a directory, including expired entries. An unreadable entry is reported as a failure, because its chunks
+// are unknown.
 func (v *Run) readTree(ctx context.Context, dir store.Path, visit func(context.Context, store.Path, *tree.Entry) error) error {
 	lists := func(ctx context.Context, dir store.Path, opts store.ListOptions) (list []store.Record, err error) {
-		err = again(ctx, func() error {
+		err = retry(ctx, func() error {
 			list, err = v.checker.Store.List(ctx, dir, opts)
 			return err
 		})
@@ -62,12 +62,12 @@ func (v *Run) read(ctx context.Context, path store.Path, rec *store.Record, visi
 // suspect is a file with chunks that were not listed.
 type suspect struct {
 	path   store.Path
-	row    *buckets.RowRef // of a bucket; nil for a file
+	row    *buckets.RowRef // the row in a bucket; nil for a file
 	chunks int
 	fids   []blob.FileID
 }
 
-// visit marks what an entry refers to, and notes what of it is not there.
+// visit marks the chunks of an entry, and records the chunks that were not listed.
 func (v *Run) visit(ctx context.Context, path store.Path, e *tree.Entry) error {
 	if v.first && e.IsDir() {
 		v.result.Directories++
@@ -77,7 +77,7 @@ func (v *Run) visit(ctx context.Context, path store.Path, e *tree.Entry) error {
 	return v.match(ctx, suspect{path: path}, e)
 }
 
-// match compares the chunks of an entry with those that were listed.
+// match compares the chunks of an entry with the listed blobs.
 func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 	s.chunks = len(e.Chunks)
 	for i := range e.Chunks {
@@ -91,7 +91,7 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 				continue
 			}
 		case v.volumes[fid.Volume] != nil && v.volumes[fid.Volume].volume != nil || !v.first:
-			continue // another group has it
+			continue // another group checks this chunk
 		}
 		s.fids = append(s.fids, fid)
 	}
@@ -105,7 +105,7 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 	return nil
 }
 
-// flush asks for the chunks of the suspects, and tells which files miss some.
+// flush asks the volume servers for the chunks of the suspects, and reports the files with missing chunks.
 func (v *Run) flush(ctx context.Context) error {
 	var ask []blob.FileID
 	for _, s := range v.suspects {
@@ -138,7 +138,7 @@ func (v *Run) flush(ctx context.Context) error {
 		if len(s.fids) == 0 {
 			continue
 		}
-		report := v.complain
+		report := v.reportMissing
 		if s.row != nil && s.row.Set == store.Parts {
 			report = v.notePart
 		}
@@ -150,22 +150,22 @@ func (v *Run) flush(ctx context.Context) error {
 	return nil
 }
 
-// ask asks the volume servers for blobs, and returns those that are not there, and those of which nobody knows.
+// ask asks the volume servers for blobs. It returns the missing blobs, and the blobs whose check failed.
 func (v *Run) ask(ctx context.Context, fids []blob.FileID) (missing map[blob.FileID]bool, unknown map[blob.FileID]error) {
 	missing, unknown = make(map[blob.FileID]bool), make(map[blob.FileID]error)
-	var mu sync.Mutex // guards both
+	var mu sync.Mutex // guards both maps
 	var group sync.WaitGroup
-	room := make(chan struct{}, asksAtOnce)
+	slots := make(chan struct{}, asksAtOnce)
 	for _, fid := range fids {
 		mu.Lock()
-		failed := len(unknown) >= asksAtOnce // a server that is away is not asked a thousand times
+		failed := len(unknown) >= asksAtOnce // do not send a thousand requests to a server that is down
 		mu.Unlock()
 		if failed {
 			break
 		}
-		room <- struct{}{}
+		slots <- struct{}{}
 		group.Go(func() {
-			defer func() { <-room }()
+			defer func() { <-slots }()
 			found, err := v.checker.Client.Exists(ctx, fid.String())
 			mu.Lock()
 			defer mu.Unlock()
@@ -181,16 +181,16 @@ func (v *Run) ask(ctx context.Context, fids []blob.FileID) (missing map[blob.Fil
 	return missing, unknown
 }
 
-// danglingFile is a file that misses chunks.
+// danglingFile is a file with missing chunks.
 type danglingFile struct {
-	told  wire.DanglingFile
-	fid   blob.FileID
-	aside bool
-	row   bool // of a bucket: it stays where it is
+	reported wire.DanglingFile
+	fid      blob.FileID
+	aside    bool
+	row      bool // a row of a bucket, which is never moved aside
 }
 
-// complain tells that a file misses chunks, if it still refers to them.
-func (v *Run) complain(ctx context.Context, s suspect) error {
+// reportMissing reports a file with missing chunks, if the file still refers to them.
+func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	var refers bool
 	var err error
 	if s.row != nil {
@@ -201,32 +201,32 @@ func (v *Run) complain(ctx context.Context, s suspect) error {
 	if err != nil || !refers {
 		return err
 	}
-	if _, told := v.dangling[s.path]; told {
-		return nil // by another group
+	if _, reported := v.dangling[s.path]; reported {
+		return nil // already reported for another group
 	}
 	fid := s.fids[0]
 	d := danglingFile{fid: fid, aside: tree.IsAside(s.path), row: s.row != nil}
-	d.told = wire.DanglingFile{Path: string(s.path), Missing: len(s.fids), Chunks: s.chunks, FID: fid.String(), Aside: d.aside,
+	d.reported = wire.DanglingFile{Path: string(s.path), Missing: len(s.fids), Chunks: s.chunks, FID: fid.String(), Aside: d.aside,
 		Reason: "no server has the chunk"}
 	if v.volumes[fid.Volume].gone {
-		d.told.Reason = fmt.Sprintf("there is no volume %d", fid.Volume)
+		d.reported.Reason = fmt.Sprintf("there is no volume %d", fid.Volume)
 	}
 	if d.aside {
 		v.result.Aside++
 	} else {
 		v.result.Dangling++
 	}
-	v.emit(&wire.VerifyEvent{Dangling: &d.told})
+	v.emit(&wire.VerifyEvent{Dangling: &d.reported})
 	if len(v.dangling) < maxDangling {
 		v.dangling[s.path] = d
 	}
 	return nil
 }
 
-// refers reports whether the entry at a path refers to a chunk now.
+// refers reports whether the entry at a path still refers to a chunk.
 func (v *Run) refers(ctx context.Context, path store.Path, fid blob.FileID) (refers bool, err error) {
 	var e *tree.Entry
-	err = again(ctx, func() error {
+	err = retry(ctx, func() error {
 		e, _, err = v.checker.Files.Find(ctx, path)
 		return err
 	})
@@ -236,7 +236,7 @@ func (v *Run) refers(ctx context.Context, path store.Path, fid blob.FileID) (ref
 	return err == nil && slices.ContainsFunc(e.Chunks, func(c codec.Chunk) bool { return c.FID == fid }), err
 }
 
-// moveAside moves the files that miss chunks.
+// moveAside moves the files with missing chunks to /lost+found.
 func (v *Run) moveAside(ctx context.Context) error {
 	for path, d := range v.dangling {
 		if d.aside || d.row {
@@ -249,18 +249,18 @@ func (v *Run) moveAside(ctx context.Context) error {
 		case err != nil:
 			v.fail("%s was not moved aside: %v", path, err)
 		case to != "":
-			d.told.MovedTo = string(to)
-			v.emit(&wire.VerifyEvent{Dangling: &d.told})
+			d.reported.MovedTo = string(to)
+			v.emit(&wire.VerifyEvent{Dangling: &d.reported})
 			v.result.Aside++
 			v.result.Dangling--
-		default: // it is another file by now, or gone
+		default: // the file was replaced or removed meanwhile
 			v.result.Dangling--
 		}
 	}
 	return nil
 }
 
-// moveOne moves a file that still misses a chunk, and returns where it is then; "" if it does not refer to that any more.
+// moveOne moves a file aside, and returns its new path. It returns "" if the file no longer refers to the missing chunk.
 func (v *Run) moveOne(ctx context.Context, path store.Path, fid blob.FileID) (store.Path, error) {
 	for n := 0; n < tree.MaxAsideNames; {
 		e, version, err := v.checker.Files.Find(ctx, path)
@@ -283,7 +283,7 @@ func (v *Run) moveOne(ctx context.Context, path store.Path, fid blob.FileID) (st
 		if err = v.checker.Files.RenameTo(ctx, path, version, to, 0, nil, store.Effects{}); !tree.IsConflict(err) {
 			return to, err
 		}
-		n++ // something is there, or the file has changed
+		n++ // the target name is taken, or the file has changed
 	}
 	return "", store.ErrConflict
 }

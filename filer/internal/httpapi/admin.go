@@ -20,7 +20,7 @@ import (
 	"weed/internal/wire"
 )
 
-// serveConf answers /.weed/conf: it tells the rules, or replaces those of the version that the body names.
+// serveConf serves /.weed/conf. GET returns the rules. POST replaces them, if the body names their current version.
 func (a adminRoutes) serveConf(r *call) {
 	var err error
 	var warnings []string
@@ -47,7 +47,7 @@ func (a adminRoutes) serveConvert(r *call) {
 	var c *buckets.Conversion
 	err := buckets.CheckName(name)
 	if err == nil {
-		err = a.rights.wantsAdmin(r, &objects.Bucket{Name: name})
+		err = a.rights.requireAdmin(r, &objects.Bucket{Name: name})
 	}
 	if err == nil {
 		c, err = a.Buckets.Convert(r.ctx, name)
@@ -56,21 +56,21 @@ func (a adminRoutes) serveConvert(r *call) {
 		a.fail(r, err)
 		return
 	}
-	a.answerLines(r, func(ctx context.Context, tell teller) {
+	a.answerLines(r, func(ctx context.Context, emit emitter) {
 		say := func(now wire.Conversion) {
 			now.Objects, now.Aside = c.Progress()
-			tell(&now, true)
+			emit(&now, true)
 		}
-		var beside sync.WaitGroup
-		telling, stop := context.WithCancel(ctx)
-		beside.Go(func() {
-			for pause.For(telling, buckets.ProgressInterval) {
+		var background sync.WaitGroup
+		reporting, stop := context.WithCancel(ctx)
+		background.Go(func() {
+			for pause.For(reporting, buckets.ProgressInterval) {
 				say(wire.Conversion{})
 			}
 		})
 		err := c.Run(ctx)
 		stop()
-		beside.Wait()
+		background.Wait()
 		if err != nil {
 			say(wire.Conversion{Failure: err.Error()})
 			return
@@ -83,7 +83,7 @@ func (a adminRoutes) serveConvert(r *call) {
 func (a adminRoutes) serveVerify(r *call) {
 	opts, err := parseVerify(r.query)
 	if err == nil {
-		err = a.rights.wantsAdmin(r, nil) // it names objects, and deletes chunks
+		err = a.rights.requireAdmin(r, nil) // the output names objects, and a fix deletes chunks
 	}
 	var v *fsck.Run
 	if err == nil {
@@ -93,8 +93,8 @@ func (a adminRoutes) serveVerify(r *call) {
 		a.fail(r, err)
 		return
 	}
-	a.answerLines(r, func(ctx context.Context, tell teller) {
-		v.Execute(ctx, a.Serving, func(e *wire.VerifyEvent) { tell(e, e.Progress != nil || e.Result != nil) })
+	a.answerLines(r, func(ctx context.Context, emit emitter) {
+		v.Execute(ctx, a.Serving, func(e *wire.VerifyEvent) { emit(e, e.Progress != nil || e.Result != nil) })
 	})
 }
 

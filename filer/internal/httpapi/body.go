@@ -20,27 +20,27 @@ import (
 )
 
 const (
-	smallBodyBytes = 64 << 10 // forms up to this size are read as a whole
-	maxFieldBytes  = 64 << 10 // a form's field that is not the file
+	smallBodyBytes = 64 << 10 // forms up to this size are read into memory
+	maxFieldBytes  = 64 << 10 // limit for a form field that is not the file
 )
 
-// content is what a request's body holds: a file that is being read.
+// content is a file that is being read from a request body.
 type content struct {
-	name   string // base name, "" where none is told
-	cut    bool   // the name was longer
-	mime   string // as sent, "" where none or uninformative
+	name   string // base name; "" if the client sent none
+	cut    bool   // the name was truncated
+	mime   string // as sent; "" if missing or uninformative
 	r      io.Reader
 	size   int64 // -1 if it is not known
 	close  func()
 	digest []digest
 
-	forms *formReader // what r is a part of, nil of a raw body
+	forms *formReader // the form that r belongs to; nil for a raw body
 }
 
-// formReader finds the files of a form that is read as it comes.
+// formReader finds the files in a streamed form.
 type formReader struct{ *upload.FormReader }
 
-// nextFile returns the next part with a file name, nil if there is none. Fields before it are passed over.
+// nextFile returns the next part with a file name, or nil if there is none. It skips other fields.
 func (f *formReader) nextFile() (*content, error) {
 	for {
 		p, err := f.Next()
@@ -51,7 +51,7 @@ func (f *formReader) nextFile() (*content, error) {
 			return nil, err
 		}
 		c, err := partContent(p, f)
-		if err != nil || c.name != "" || p.FileName() != "" { // one that can't be kept is an error, not a field
+		if err != nil || c.name != "" || p.FileName() != "" { // an unusable file name is an error; the part is not skipped as a field
 			return c, err
 		}
 		if _, err := io.Copy(io.Discard, p); err != nil {
@@ -60,10 +60,10 @@ func (f *formReader) nextFile() (*content, error) {
 	}
 }
 
-// digest is a Content-MD5 that the content must have, and the bytes that it may be of: the content, or its coded form.
+// digest is a Content-MD5 to check. It may match either the content or its encoded form.
 type digest struct {
 	want  string
-	coded hash.Hash // nil where there is no coding
+	coded hash.Hash // hash of the encoded form; nil without a Content-Encoding
 }
 
 // open finds the file in a request's body. The caller closes it.
@@ -117,7 +117,7 @@ func (a writeRoutes) openSmallForm(r *call, body io.Reader) (*content, error) {
 		return openForm(whole, r.header("Content-Type"))
 	}
 	coding := ""
-	if part.Gzipped || int64(len(part.Data)) > a.cfg.ChunkBytes { // it takes other buffers: this one must not wait for them
+	if part.Gzipped || int64(len(part.Data)) > a.cfg.ChunkBytes { // the upload needs other buffers, and must not wait for them while it holds buf
 		part.Data = bytes.Clone(part.Data)
 		release()
 		release = func() {}
@@ -135,7 +135,7 @@ func (a writeRoutes) openSmallForm(r *call, body io.Reader) (*content, error) {
 	return c, err
 }
 
-// openForm finds the first part with a file name in a form that is read as it comes, or else takes the first part.
+// openForm finds the first part with a file name in a streamed form. If there is none, it takes the first part.
 func openForm(body io.Reader, kind string) (*content, error) {
 	r, err := upload.NewFormReader(body, kind)
 	if err != nil {
@@ -183,7 +183,7 @@ func partContent(p *multipart.Part, forms *formReader) (*content, error) {
 	return c, c.decode(p.Header.Get("Content-Encoding"), p.Header.Get("Content-Md5"))
 }
 
-// decode undoes a coding and notes a digest.
+// decode undoes a Content-Encoding, and records a Content-MD5 for the final check.
 func (c *content) decode(coding, want string) error {
 	d := digest{want: strings.TrimSpace(want)}
 	switch strings.ToLower(strings.TrimSpace(coding)) {
@@ -210,7 +210,7 @@ func (c *content) decode(coding, want string) error {
 	return nil
 }
 
-// gunzipper tells damage of a gzip stream from a body that broke off.
+// gunzipper distinguishes a damaged gzip stream from a truncated body.
 type gunzipper struct{ z *gzip.Reader }
 
 func (g gunzipper) Read(p []byte) (int, error) {
@@ -221,8 +221,7 @@ func (g gunzipper) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// finish checks, once all of the content was read, that the body is whole, what its digests say, and that there is no
-// other file in it.
+// finish is called after the content was read. It checks that the body is complete, matches its digests, and has no other file.
 func (c *content) finish(sum [md5.Size]byte) error {
 	other, err := c.next(sum)
 	if err == nil && other != nil {
@@ -231,7 +230,7 @@ func (c *content) finish(sum [md5.Size]byte) error {
 	return err
 }
 
-// next does the same, and returns the next file of the form, nil if there is none.
+// next is like finish, but allows more files. It returns the next file of the form, or nil if there is none.
 func (c *content) next(sum [md5.Size]byte) (other *content, err error) {
 	if c.forms != nil {
 		if other, err = c.forms.nextFile(); err != nil {

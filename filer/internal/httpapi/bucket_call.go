@@ -20,8 +20,8 @@ var (
 	errNoMeaning  = errors.New("this has no meaning for S3 objects")
 )
 
-// bucketCall is a request about a path at or below /buckets/NAME where an S3 bucket is. The rest of the path is the key
-// of an object, or with a slash what keys begin with: a directory. Keys that are no valid paths can't be named here.
+// bucketCall is a request for a path at or below /buckets/NAME, where NAME is an S3 bucket. The rest of the path is an object key. With a trailing
+// slash it is a key prefix, which is shown as a directory. Keys that are not valid paths can't be addressed here.
 type bucketCall struct {
 	*call
 	api     *Server
@@ -32,11 +32,11 @@ type bucketCall struct {
 	key     string // "" is the bucket itself
 	dir     bool   // the path ended in a slash
 
-	tree      walker // of the ordinary directories beside the buckets
+	tree      walker // lists the ordinary directories beside the buckets
 	hidesTree bool   // the client may not see those directories
 }
 
-// serveBucket answers a request about S3 buckets, and reports whether it is one.
+// serveBucket serves a request for S3 buckets. It returns false if the request is not for buckets.
 func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 	moves := !isRead(r.method) && r.query.Has("mv.from")
 	if !moves && path != buckets.Dir && !strings.HasPrefix(string(path), string(buckets.Dir)+"/") {
@@ -45,7 +45,7 @@ func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 	c := &bucketCall{call: r, api: a, path: path, dir: dir}
 	var err error
 	if c.buckets, err = a.Buckets.Objects(); err != nil {
-		return false // this store keeps none
+		return false // this store keeps no buckets
 	}
 	var serve func() error
 	switch {
@@ -65,7 +65,7 @@ func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 		return false
 	}
 	if err == nil {
-		c.who, err = a.rights.whoAsks(r)
+		c.who, err = a.rights.authenticate(r)
 	}
 	if err == nil {
 		err = serve()
@@ -76,7 +76,7 @@ func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 	return true
 }
 
-// openAll returns what answers a request about the directory of all buckets; nil if the tree does.
+// openAll returns the handler for a request for the directory of all buckets, or nil if the tree handles the request.
 func (c *bucketCall) openAll() (func() error, error) {
 	isRead := c.method == http.MethodGet || c.method == http.MethodHead
 	if !isRead && (c.method != http.MethodDelete || c.query.Has("tagging")) {
@@ -95,14 +95,14 @@ func (c *bucketCall) openAll() (func() error, error) {
 	return func() error { return errHasBuckets }, c.api.rights.permit(c.call, c.path)
 }
 
-// openMove returns what answers a move that has to do with buckets; nil if it has not.
+// openMove returns the handler for a move that involves buckets, or nil for any other move.
 func (c *bucketCall) openMove() (func() error, error) {
 	if err := c.api.rights.permit(c.call, c.path); err != nil {
 		return nil, err
 	}
 	from, to, err := fromTo(c.query.Get("mv.from"), c.path, c.dir)
 	if err != nil {
-		return nil, nil //nolint:nilerr // the tree complains
+		return nil, nil //nolint:nilerr // the tree's handler reports the error
 	}
 	if from == buckets.Dir {
 		some, err := c.api.Buckets.HasBuckets(c.ctx)
@@ -119,7 +119,7 @@ func (c *bucketCall) openMove() (func() error, error) {
 	return nil, nil
 }
 
-// serve answers a request about a bucket or what is in it.
+// serve serves a request for a bucket or its objects.
 func (c *bucketCall) serve() error {
 	tagging := c.query.Has("tagging")
 	switch c.method {
@@ -145,7 +145,7 @@ func (c *bucketCall) serve() error {
 	return nil
 }
 
-// prefix is what the keys in the directory of the path begin with.
+// prefix returns the key prefix of the directory at the path.
 func (c *bucketCall) prefix() string {
 	if c.key == "" {
 		return ""

@@ -15,11 +15,11 @@ import (
 // entryOf returns an object as the entry of a file, without its chunks.
 func entryOf(o *objects.Object) *tree.Entry {
 	e := &tree.Entry{Mtime: o.Modified, Crtime: o.Modified, Mode: tree.DefaultFileMode, Mime: o.Headers["Content-Type"], ObjectBytes: o.Size}
-	e.MD5, _ = hex.DecodeString(o.ETag) // that of an object in parts is none
+	e.MD5, _ = hex.DecodeString(o.ETag) // the ETag of a multipart object is not an MD5
 	if t, err := tree.ParseTime(o.Metadata[buckets.MetaMtime]); err == nil {
 		e.Mtime = t
 	}
-	if n, err := strconv.ParseUint(o.Metadata[buckets.MetaMode], 0, 32); err == nil { // some write it with decimal digits
+	if n, err := strconv.ParseUint(o.Metadata[buckets.MetaMode], 0, 32); err == nil { // some tools write the mode in decimal
 		e.Mode = fs.FileMode(n) & fs.ModePerm
 	}
 	e.Extended = make(map[string]string, len(o.Tags))
@@ -34,15 +34,15 @@ func entryOf(o *objects.Object) *tree.Entry {
 	return e
 }
 
-// dirEntry is that of a directory in a bucket, or of the bucket.
+// dirEntry returns the entry for a bucket, or for a directory in it.
 func dirEntry(in *objects.Bucket) *tree.Entry {
 	return &tree.Entry{Mtime: in.Created, Crtime: in.Created, Mode: fs.ModeDir | tree.DefaultDirMode}
 }
 
-// objectETag is an object's entity tag as its header field has it.
+// objectETag returns an object's entity tag in quotes, as the header needs it.
 func objectETag(o *objects.Object) string { return `"` + o.ETag + `"` }
 
-// objectCheck returns the conditions of a write as objects has them, nil if there are none.
+// objectCheck converts the conditions of a write into a check for package objects. It returns nil if there are no conditions.
 func objectCheck(method string, c httprange.Conditions) func(now *objects.Object) error {
 	if len(c.IfMatch)+len(c.IfNoneMatch)+len(c.IfUnmodifiedSince) == 0 {
 		return nil

@@ -15,7 +15,7 @@ import (
 	"weed/internal/httprange"
 )
 
-// get answers GET and HEAD. Where an object is beside a directory of its name, a slash at the end means the directory.
+// get serves GET and HEAD. If an object and a directory have the same name, a trailing slash selects the directory.
 func (c *bucketCall) get() error {
 	if c.key == "" || c.dir {
 		return c.getDir()
@@ -28,12 +28,13 @@ func (c *bucketCall) get() error {
 	}
 	err := c.getDir()
 	if denied != nil && (tree.IsNotFound(err) || errors.Is(err, errDenied)) {
-		return denied // there may be an object
+		return denied // do not reveal whether the object exists
 	}
 	return err
 }
 
-// getDir lists a directory, or shows its entry. To those who may not list, what is missing is denied: they could try names.
+// getDir lists a directory, or shows its entry. A client that may not list is denied even if the directory is missing, so that it can't probe for
+// names.
 func (c *bucketCall) getDir() error {
 	if err := c.who.may(c.in, opList, c.prefix()); err != nil {
 		return err
@@ -61,14 +62,14 @@ func (c *bucketCall) isDir(prefix string) (bool, error) {
 	return len(page.Objects) > 0, err
 }
 
-// reading is what a GET or HEAD wants of an object.
+// objectRead is the part of an object that a GET or HEAD asks for.
 type objectRead struct {
 	found   *objects.Object
 	outcome httprange.Outcome
-	part    *httprange.Range // nil for the whole
+	part    *httprange.Range // nil for the whole object
 }
 
-// choose judges the conditions, and says which bytes are wanted.
+// choose evaluates the conditions, and returns the byte range to send.
 func (q *objectRead) choose(r *call, o *objects.Object, modified int64) (start, length int64, err error) {
 	*q = objectRead{found: o}
 	conditions, some := readConditions(r)
@@ -85,7 +86,7 @@ func (q *objectRead) choose(r *call, o *objects.Object, modified int64) (start, 
 		if err != nil {
 			return 0, 0, err
 		}
-		if len(ranges) == 1 { // several are answered with the whole, as S3 does
+		if len(ranges) == 1 { // a request for several ranges gets the whole object, as in S3
 			q.part = &ranges[0]
 			return q.part.Start, q.part.Length, nil
 		}
@@ -93,7 +94,7 @@ func (q *objectRead) choose(r *call, o *objects.Object, modified int64) (start, 
 	return 0, o.Size, nil
 }
 
-// errNotModified ends a read whose client has the object.
+// errNotModified ends a read if the client's copy is current.
 var errNotModified = errors.New("not modified")
 
 func (c *bucketCall) getObject() error {
@@ -140,7 +141,7 @@ func (c *bucketCall) getObject() error {
 		return err
 	}
 	c.describe(&shown{path: c.path, e: e, mime: tree.TypeOf(c.path, e), etag: objectETag(want.found), modified: modified})
-	if coding := want.found.Headers["Content-Encoding"]; coding != "" { // S3 keeps what is coded as it came
+	if coding := want.found.Headers["Content-Encoding"]; coding != "" { // S3 stores encoded content as it was sent
 		c.set("Content-Encoding", coding)
 	}
 	c.sandbox()
@@ -156,7 +157,7 @@ func (c *bucketCall) getObject() error {
 		return nil
 	}
 	chunks.NameBody(body, string(c.path))
-	c.http.Response.SetBodyStream(body, int(length)) // which closes it
+	c.http.Response.SetBodyStream(body, int(length)) // the response closes body
 	return nil
 }
 
@@ -169,15 +170,14 @@ func (c *bucketCall) read(o *objects.Object) *tree.Entry {
 	return e
 }
 
-// sandbox is for objects that a browser may show while it knows a password.
+// sandbox blocks scripts in an object if the browser may have stored a password for this filer.
 func (c *bucketCall) sandbox() {
 	if c.who.accessKey != "" || c.api.cfg.Guard.Closed() {
 		c.call.sandbox()
 	}
 }
 
-// getResized answers with a smaller picture, as for files. It returns false when there is nothing to do, as for one that was
-// uploaded in parts.
+// getResized responds with a smaller picture, as for files. It returns false if there is nothing to resize, and for a multipart object.
 func (c *bucketCall) getResized() (bool, error) {
 	o, err := c.buckets.Head(c.ctx, c.in.Name, c.key)
 	if err != nil || len(o.Chunks()) == 0 {
@@ -187,19 +187,19 @@ func (c *bucketCall) getResized() (bool, error) {
 	e.Chunks, e.ObjectBytes = o.Chunks(), 0
 	c.sandbox()
 	done, err := readRoutes{c.api}.sendResized(c.call, c.path, e)
-	if errors.Is(err, client.ErrNotFound) { // it was replaced: the whole is looked for once more
+	if errors.Is(err, client.ErrNotFound) { // the object was replaced: the caller looks it up again and sends it whole
 		return false, nil
 	}
 	return done, err
 }
 
-// getEither reads a file of a directory that is becoming a bucket: in the tree, or when it is not there any more in the bucket.
+// getEither reads a file of a directory that is being converted to a bucket. It looks in the tree first, and then in the bucket.
 func (c *bucketCall) getEither() error {
 	if err := c.who.may(c.in, opGet, c.key); err != nil {
 		return err
 	}
 	if rec, err := c.api.Store.Find(c.ctx, c.path); err == nil && rec.Dir {
-		return objects.ErrConverting // a part of it may be in the bucket
+		return objects.ErrConverting // some of the directory's files may already be in the bucket
 	}
 	c.granted = c.path
 	err := readRoutes{c.api}.tryGet(c.call, c.path, false)

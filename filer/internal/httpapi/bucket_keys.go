@@ -10,15 +10,15 @@ import (
 	"weed/internal/httpx"
 )
 
-// Keys are the users, and what they may do with S3 buckets: what a filer asks of the gateway's rights.
+// Keys is the filer's view of the gateway's access control: the users, and what they may do with S3 buckets.
 type Keys interface {
 	auth.Users
-	// May reports whether who has an access key may do an operation of S3; "" is everybody. The key is that of an
-	// object, or what the keys of a listing begin with.
+	// May reports whether an access key allows an S3 operation. An empty access key is the anonymous user. key is an object key, or the prefix of a
+	// listing.
 	May(accessKey string, bucket *objects.Bucket, operation, key string) (bool, error)
 }
 
-// Operations of S3 that a filer asks for.
+// The S3 operations for which a filer checks rights.
 const (
 	opCreateBucket = "CreateBucket"
 	opDelete       = "DeleteObject"
@@ -39,18 +39,18 @@ var (
 	errForeign   = errors.New("a page of another site may not change buckets")
 )
 
-// keyHolder is who sends a request about buckets.
+// keyHolder is the client that sends a request for buckets.
 type keyHolder struct {
 	keys      Keys
-	accessKey string // "" is everybody
-	hasSecret bool   // of the cluster
+	accessKey string // "" for an anonymous client
+	hasSecret bool   // the client has the cluster's secret
 }
 
-// sites tells requests that pages of other sites make a browser send: it adds the password that it knows.
+// sites detects cross-site requests. A page of another site can make a browser send a request, and the browser adds its stored password.
 var sites = http.NewCrossOriginProtection()
 
-// whoAsks checks the key of a request. One without a key may do what everybody may.
-func (g rights) whoAsks(r *call) (who keyHolder, err error) {
+// authenticate checks the key of a request. A request without a key gets the rights of the anonymous user.
+func (g rights) authenticate(r *call) (who keyHolder, err error) {
 	caller := g.guard.Caller(r.http)
 	who = keyHolder{keys: g.keys, accessKey: caller.Key, hasSecret: caller.Proof == httpx.BySecret}
 	if who.keys == nil {
@@ -78,9 +78,9 @@ func (c *keyHolder) may(bucket *objects.Bucket, operation, key string) error {
 	return fmt.Errorf("%w: %s in the bucket %s", errDenied, operation, bucket.Name)
 }
 
-// wantsAdmin refuses a request about all buckets, or about one as a whole, of who may not do everything with them. It is
-// nobody's business if there are none.
-func (g rights) wantsAdmin(r *call, in *objects.Bucket) error {
+// requireAdmin refuses a request for a whole bucket unless the client has full rights to it. If in is nil, the request is for all buckets. Such a
+// request needs no right while no bucket exists.
+func (g rights) requireAdmin(r *call, in *objects.Bucket) error {
 	if in == nil {
 		some, err := g.buckets.HasBuckets(r.ctx)
 		if !some {
@@ -88,7 +88,7 @@ func (g rights) wantsAdmin(r *call, in *objects.Bucket) error {
 		}
 		in = &objects.Bucket{Name: "*"}
 	}
-	who, err := g.whoAsks(r)
+	who, err := g.authenticate(r)
 	if err == nil {
 		err = who.may(in, opCreateBucket, "")
 	}

@@ -11,19 +11,19 @@ import (
 	"weed/filer/store"
 )
 
-// walk is the walker of a directory in a bucket. Directories are in the order of their names with a slash at the end, as S3
-// lists them, and the page after one comes after that.
+// walk is the walker for a directory in a bucket. As in S3, a subdirectory sorts by its name with a trailing slash. The cursor of the next page
+// includes that slash.
 func (c *bucketCall) walk(ctx context.Context, l tree.PageQuery, visit func(name string, e *tree.Entry) error) (last string, more bool, err error) {
 	if strings.Count(string(c.path), "/") == store.MaxPathDepth {
-		return "", false, nil // no path leads deeper: a client that walks the tree would get an error for what it is shown
+		return "", false, nil // deeper paths are invalid, so a client would get an error for every listed name
 	}
 	prefix := c.prefix()
-	from, err := c.behind(ctx, prefix, l.After)
+	from, err := c.keyAfter(ctx, prefix, l.After)
 	if err != nil {
 		return "", false, err
 	}
 	opts := objects.ListOptions{Prefix: prefix + tree.LiteralPrefix(l.Pattern), Delimiter: "/", From: from}
-	counts := isTrue(c.query.Get("countChunks")) && (c.who.accessKey != "" || c.who.hasSecret) // strangers must not cause this work
+	counts := isTrue(c.query.Get("countChunks")) && (c.who.accessKey != "" || c.who.hasSecret) // anonymous clients must not cause this work
 	for left := l.Limit; ; {
 		opts.Limit = min(left+1, tree.MaxBatch)
 		page, err := c.buckets.List(ctx, c.in.Name, opts)
@@ -76,9 +76,9 @@ func (c *bucketCall) listed(o *objects.Object) *tree.Entry {
 	return e
 }
 
-// behind returns the first key that may be on the page after a name. A name without a slash is that of an object, or if there
-// is none that of a directory: clients may ask for what comes after the last name that they have seen.
-func (c *bucketCall) behind(ctx context.Context, prefix, after string) (from string, err error) {
+// keyAfter returns the first possible key of the page after a name. A name without a trailing slash means the object, or the directory if there is no
+// such object. So clients can continue from the last name that they have seen.
+func (c *bucketCall) keyAfter(ctx context.Context, prefix, after string) (from string, err error) {
 	if after == "" {
 		return "", nil
 	}
@@ -87,7 +87,7 @@ func (c *bucketCall) behind(ctx context.Context, prefix, after string) (from str
 		_, err = c.buckets.Head(ctx, c.in.Name, prefix+after)
 		if errors.Is(err, objects.ErrNoKey) {
 			isDir, err = c.isDir(prefix + after + "/")
-		} else if errors.Is(err, objects.ErrKey) { // it is too long, and still has its place
+		} else if errors.Is(err, objects.ErrKey) { // too long for a key, but still usable as a position
 			err = nil
 		}
 	}
@@ -100,7 +100,7 @@ func (c *bucketCall) behind(ctx context.Context, prefix, after string) (from str
 // errEnough ends a walk whose page is full.
 var errEnough = errors.New("the page is full")
 
-// walkAll is the walker of the directory of buckets: those that the client may see, and the directories of the tree.
+// walkAll is the walker for the directory of all buckets. It merges the buckets that the client may see with the tree's directories.
 func (c *bucketCall) walkAll(ctx context.Context, l tree.PageQuery, visit func(name string, e *tree.Entry) error) (last string, more bool, err error) {
 	names, err := c.visible(ctx, l)
 	if err != nil {
@@ -123,7 +123,7 @@ func (c *bucketCall) walkAll(ctx context.Context, l tree.PageQuery, visit func(n
 		return err
 	}
 	if c.hidesTree {
-		l.Limit = noLimit // what is left out does not count
+		l.Limit = noLimit // hidden directories do not count against the limit
 	}
 	_, more, err = c.tree(ctx, l, func(name string, e *tree.Entry) error {
 		if err := takeUpTo(name); err != nil || last == name || c.hidesTree { // a bucket hides a directory
@@ -140,7 +140,7 @@ func (c *bucketCall) walkAll(ctx context.Context, l tree.PageQuery, visit func(n
 	return last, more, err
 }
 
-// visible returns the buckets that may be on a page, and one more.
+// visible returns the buckets that the client may see, up to one more than the page's limit.
 func (c *bucketCall) visible(ctx context.Context, l tree.PageQuery) (list []objects.Bucket, err error) {
 	if c.who.accessKey == "" && !c.who.hasSecret {
 		return nil, errKeyNeeded

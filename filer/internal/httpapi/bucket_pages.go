@@ -12,7 +12,7 @@ import (
 // maxCounted bounds the objects that one request counts. It applies where the store keeps no count.
 const maxCounted = 1_000_000
 
-// inBucket makes a page of what serves the bucket that the query names.
+// inBucket turns a bucket handler into the handler of a fixed path. The query names the bucket.
 func inBucket(serve func(*bucketCall) error) func(adminRoutes, *call) {
 	return func(a adminRoutes, r *call) {
 		c := &bucketCall{call: r, api: a.Server}
@@ -28,12 +28,12 @@ func inBucket(serve func(*bucketCall) error) func(adminRoutes, *call) {
 
 func (c *bucketCall) openByName(name string) (err error) {
 	if c.buckets, err = c.api.Buckets.Objects(); err != nil {
-		return tree.ErrNothing // this store keeps none
+		return tree.ErrNothing // this store keeps no buckets
 	}
 	if c.in, err = c.buckets.Bucket(c.ctx, name); err != nil {
 		return err
 	}
-	c.who, err = c.api.rights.whoAsks(c.call)
+	c.who, err = c.api.rights.authenticate(c.call)
 	return err
 }
 
@@ -71,7 +71,7 @@ func (c *bucketCall) getByKey() error {
 
 // count answers wire.PathBucketSize.
 func (c *bucketCall) count() error {
-	if err := c.api.rights.wantsAdmin(c.call, c.in); err != nil { // a public bucket must not let everybody cause this work
+	if err := c.api.rights.requireAdmin(c.call, c.in); err != nil { // a public bucket must not let everybody cause this work
 		return err
 	}
 	sum, err := c.buckets.Usage(c.ctx, c.in.Name, maxCounted)

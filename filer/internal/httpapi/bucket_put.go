@@ -17,7 +17,7 @@ import (
 	"weed/internal/unserved"
 )
 
-// put stores an object, or makes a directory.
+// put stores an object, or creates a directory.
 func (c *bucketCall) put() error {
 	for name := range c.query {
 		if !slices.Contains([]string{"mode", "ts", "pretty", "fsync"}, name) {
@@ -74,7 +74,7 @@ func (c *bucketCall) putObject(q *request, body *content, whole func([md5.Size]b
 		Check: objectCheck(c.method, writeConditions(c.call)),
 		Seal: func(o *objects.Object) error {
 			var sum [md5.Size]byte
-			_, _ = hex.Decode(sum[:], []byte(o.ETag)) // it is the content's
+			_, _ = hex.Decode(sum[:], []byte(o.ETag)) // the ETag is the content's MD5
 			return whole(sum)
 		},
 	})
@@ -85,7 +85,7 @@ func (c *bucketCall) putObject(q *request, body *content, whole func([md5.Size]b
 	return nil
 }
 
-// mayPut checks the rights to write an object. Tags take one of their own.
+// mayPut checks the rights to write an object. Tags need an additional right.
 func (c *bucketCall) mayPut(key string, kept map[string]string) error {
 	err := c.who.may(c.in, opPut, key)
 	if tags := buckets.ObjectTags(kept); err == nil && len(tags) > 0 {
@@ -96,7 +96,7 @@ func (c *bucketCall) mayPut(key string, kept map[string]string) error {
 	return err
 }
 
-// checkObjectTags refuses what S3 does not take.
+// checkObjectTags refuses tags that exceed the limits of S3.
 func checkObjectTags(tags map[string]string) error {
 	if len(tags) > 10 {
 		return fmt.Errorf("%w: an S3 object has at most 10 tags", tree.ErrParameter)
@@ -109,7 +109,7 @@ func checkObjectTags(tags map[string]string) error {
 	return nil
 }
 
-// makeDir makes a directory, if there is no key in it yet: an empty object whose key ends in a slash, as other tools do.
+// makeDir creates a directory, unless a key with its prefix exists. Like other tools, it stores an empty object whose key ends in a slash.
 func (c *bucketCall) makeDir() error {
 	key := c.prefix()
 	if err := c.who.may(c.in, opPut, key); err != nil {
@@ -127,7 +127,7 @@ func (c *bucketCall) makeDir() error {
 	return nil
 }
 
-// delete deletes an object. A directory has to be empty, unless it is deleted with all that is in it.
+// delete deletes an object or a directory. A directory must be empty, unless the request is recursive.
 func (c *bucketCall) delete() error {
 	if err := serves(unserved.FilerDelete, c.query); err != nil {
 		return err
@@ -141,7 +141,8 @@ func (c *bucketCall) delete() error {
 		if err != nil {
 			return err
 		}
-		// A directory beside the object stays. So does one that the client may not delete, and must not learn of.
+		// If an object was deleted, a directory of the same name stays. A directory that the client may not delete also stays, and the response
+		// does not reveal it.
 		if old != nil || c.who.may(c.in, opDelete, c.prefix()) != nil {
 			c.api.answerRemoved(c.call)
 			return nil
@@ -160,11 +161,11 @@ func (c *bucketCall) deleteDir(recursive bool) error {
 	if c.key == "" {
 		op = opDeleteBucket
 	}
-	if err := c.who.may(c.in, op, prefix); err != nil { // first, or the response would say whether the directory is empty
+	if err := c.who.may(c.in, op, prefix); err != nil { // check first, or the response would reveal whether the directory is empty
 		return err
 	}
 	may := func(key string) error {
-		if !recursive && key != prefix { // but for the object that makes an empty directory
+		if !recursive && key != prefix { // the directory's own marker object does not count
 			return store.ErrNotEmpty
 		}
 		return c.who.may(c.in, opDelete, key)
@@ -187,7 +188,7 @@ func (c *bucketCall) tag() error {
 	return c.changeTags(opTag, func(now map[string]string) map[string]string { return tree.Merge(now, buckets.ObjectTags(tags)) })
 }
 
-// untag removes tags of an object: those that are named, or all.
+// untag removes the named tags of an object, or all tags if none is named.
 func (c *bucketCall) untag() error {
 	return c.changeTags(opUntag, func(now map[string]string) map[string]string {
 		left := make(map[string]string)

@@ -26,24 +26,24 @@ const mimeJSON = "application/json"
 // A call is a request that is being answered.
 type call struct {
 	http      *fasthttp.RequestCtx
-	ctx       context.Context // ends with the filer: a client that reads its answer may have closed its half of the connection
+	ctx       context.Context // ends with the filer, not with the connection: a client may half-close and still read the response
 	method    string
 	path      string     // decoded
 	rawQuery  string     // as it was sent
 	query     url.Values // nil if there is none
-	malformed error      // what can't be read of path and query
+	malformed error      // the error from parsing the path or the query
 
-	granted store.Path // that a right in a bucket lets the client read
+	granted store.Path // a path that the client may read because of a right in a bucket
 
-	asks   bool // the client waits for leave to send the body: see expect
-	wanted bool // it may
+	expectsContinue bool // the client waits for 100 Continue before it sends the body: see Expect
+	wanted          bool // the client may send the body
 }
 
-// newCall reads the first line of a request. What belongs to it ends with ctx.
+// newCall parses the request line. All work for the request ends with ctx.
 func newCall(ctx context.Context, req *fasthttp.RequestCtx) *call {
 	r := &call{http: req, ctx: trace.With(ctx, httpx.Trace(req)), method: methodOf(req.Method())}
 	path, query, _ := strings.Cut(string(req.Request.Header.RequestURI()), "?")
-	if _, rest, full := strings.Cut(path, "://"); full && path[0] != '/' { // as it is sent to proxies
+	if _, rest, full := strings.Cut(path, "://"); full && path[0] != '/' { // absolute form, as sent to proxies
 		_, path, _ = strings.Cut(rest, "/")
 		path = "/" + path
 	}
@@ -56,7 +56,7 @@ func newCall(ctx context.Context, req *fasthttp.RequestCtx) *call {
 	}
 	if r.rawQuery = query; query != "" {
 		var err error
-		// What can't be read is left out, which would make the deletion of a tag that of the file.
+		// ParseQuery skips parameters that it can't parse. That could turn the deletion of a tag into the deletion of the file.
 		if r.query, err = url.ParseQuery(query); err != nil {
 			r.malformed = fmt.Errorf("%w: the query can't be read: write %%25 for %%, %%3B for a semicolon", tree.ErrParameter)
 		}
@@ -64,7 +64,7 @@ func newCall(ctx context.Context, req *fasthttp.RequestCtx) *call {
 	return r
 }
 
-// methodOf returns a method as a string, which costs nothing for the usual ones.
+// methodOf returns a method as a string, without an allocation for the common methods.
 func methodOf(b []byte) string {
 	for _, m := range treeMethods {
 		if string(b) == m {
@@ -74,30 +74,30 @@ func methodOf(b []byte) string {
 	return string(b)
 }
 
-// header returns a field of the request, "" if it has none.
+// header returns a request header, or "" if it is missing.
 func (r *call) header(name string) string { return string(r.http.Request.Header.Peek(name)) }
 
-// length returns that of the request's body, -1 if it comes in chunks.
+// length returns the length of the request body, or -1 for a chunked body.
 func (r *call) length() int64 {
 	n := r.http.Request.Header.ContentLength()
-	if n < -1 { // none is told, so there is none
+	if n < -1 { // a request without a length has no body
 		n = 0
 	}
 	return int64(n)
 }
 
-// errAsked ends a call that wants its body, when the client only asks whether it may send that.
+// errAsked ends a call that needs the body while the client is still waiting for 100 Continue.
 var errAsked = errors.New("the body may come")
 
-// wantsBody returns errAsked if the body has not been sent yet. Nothing may change before.
+// wantsBody returns errAsked if the body has not been sent yet. A handler must not change anything before this check.
 func (r *call) wantsBody() error {
-	if r.asks && r.length() != 0 {
+	if r.expectsContinue && r.length() != 0 {
 		return errAsked
 	}
 	return nil
 }
 
-// body returns the request's body as it comes.
+// body returns the request body as a stream.
 func (r *call) body() io.Reader {
 	if r.wantsBody() != nil {
 		return unsent{}
@@ -113,17 +113,17 @@ type unsent struct{}
 
 func (unsent) Read([]byte) (int, error) { return 0, errAsked }
 
-// set sets a field of the answer, with its name as it is. It leaves out what is no valid header: a loaded entry may hold anything.
+// set sets a response header, without normalizing its name. It skips invalid headers, because a loaded entry may hold anything.
 func (r *call) set(name, value string) {
 	if field.Valid(name, value) {
 		r.http.Response.Header.SetCanonical([]byte(name), []byte(value))
 	}
 }
 
-// status answers without a body, unless one is set.
+// status sets the status code of the response.
 func (r *call) status(status int) { r.http.SetStatusCode(status) }
 
-// answerJSON answers with JSON that was made by hand, indented when the query says pretty=y.
+// answerJSON responds with JSON that is already encoded. It indents the JSON if the query has pretty=y.
 func answerJSON(r *call, status int, text []byte) {
 	if httpx.Pretty(r.http) {
 		var out bytes.Buffer
@@ -134,7 +134,7 @@ func answerJSON(r *call, status int, text []byte) {
 	httpx.RawJSON(r.http, status, text)
 }
 
-// serves refuses parameters that have a meaning elsewhere and none here.
+// serves refuses parameters that other servers support and this filer does not.
 func serves(what unserved.Request, q url.Values) error {
 	return unserved.Check(what, func(name string) (string, bool) { return q.Get(name), q.Has(name) })
 }

@@ -7,33 +7,33 @@ import (
 	"weed/internal/httprange"
 )
 
-// Names of conditional fields, as fasthttp finds them without another look at their letters.
+// Names of the conditional headers in canonical form, so that fasthttp need not normalize them.
 var (
 	ifMatch           = []byte("If-Match")
 	ifNoneMatch       = []byte("If-None-Match")
 	ifModifiedSince   = []byte("If-Modified-Since")
 	ifUnmodifiedSince = []byte("If-Unmodified-Since")
 	ifRange           = []byte("If-Range")
-	rangeField        = []byte("Range")
+	rangeHeader       = []byte("Range")
 )
 
 func writeConditions(r *call) httprange.Conditions {
 	return httprange.Conditions{
-		IfMatch:           r.listField(ifMatch),
-		IfNoneMatch:       r.listField(ifNoneMatch),
-		IfUnmodifiedSince: r.listField(ifUnmodifiedSince),
+		IfMatch:           r.listHeader(ifMatch),
+		IfNoneMatch:       r.listHeader(ifNoneMatch),
+		IfUnmodifiedSince: r.listHeader(ifUnmodifiedSince),
 	}
 }
 
-// readConditions gathers the conditional fields and Range; some is false when there are none, the common case.
+// readConditions collects the conditional headers and Range. some is false if there are none, which is the common case.
 func readConditions(r *call) (c httprange.Conditions, some bool) {
 	c = writeConditions(r)
-	c.IfModifiedSince, c.Range, c.IfRange = r.listField(ifModifiedSince), r.listField(rangeField), r.listField(ifRange)
+	c.IfModifiedSince, c.Range, c.IfRange = r.listHeader(ifModifiedSince), r.listHeader(rangeHeader), r.listHeader(ifRange)
 	return c, len(c.IfMatch)+len(c.IfNoneMatch)+len(c.IfModifiedSince)+len(c.IfUnmodifiedSince)+len(c.Range) > 0
 }
 
-// listField joins the lines of a field (RFC 9110 section 5.3). It is good as long as the call.
-func (r *call) listField(name []byte) []byte {
+// listHeader joins the lines of a header (RFC 9110 section 5.3). The result is valid until the call ends.
+func (r *call) listHeader(name []byte) []byte {
 	h := &r.http.Request.Header
 	first := h.PeekCanonical(name)
 	if len(first) == 0 {
@@ -45,7 +45,7 @@ func (r *call) listField(name []byte) []byte {
 	return first
 }
 
-// conditionOf returns the conditional fields of a change as a condition of the tree.
+// conditionOf converts the conditional headers of a write into a tree.Condition.
 func conditionOf(r *call) tree.Condition {
 	c := writeConditions(r)
 	if len(c.IfMatch)+len(c.IfNoneMatch)+len(c.IfUnmodifiedSince) == 0 {
@@ -62,5 +62,5 @@ func conditionOf(r *call) tree.Condition {
 	}
 }
 
-// directoryTag stands for the entity tag of a directory: it has none that a client could name, so only `*` matches.
+// directoryTag is the entity tag of every directory. No client can send it, so only `*` matches.
 const directoryTag = "\"\x00\""

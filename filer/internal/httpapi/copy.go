@@ -11,12 +11,12 @@ import (
 	"weed/filer/store"
 )
 
-// copyTo answers POST /new?cp.from=/old: it makes a file with the same content and attributes, on chunks of its own.
+// copyTo serves POST /new?cp.from=/old. The new file has the same content and attributes, and its own chunks.
 func (a writeRoutes) copyTo(r *call, path store.Path, dir bool, text string) {
 	from, to, err := fromTo(text, path, dir)
 	if err == nil {
 		err = a.copyOnce(r, from, to)
-		if errors.Is(err, client.ErrNotFound) { // it was replaced, and its chunks are gone: there is another one now
+		if errors.Is(err, client.ErrNotFound) { // the source was replaced and its chunks are gone: copy the new version
 			err = a.copyOnce(r, from, to)
 		}
 		if errors.Is(err, client.ErrNotFound) {

@@ -10,7 +10,7 @@ import (
 	"weed/internal/unserved"
 )
 
-// delete answers DELETE: of a file, a directory, or with ?tagging of tags.
+// delete serves DELETE for a file or a directory. With ?tagging it deletes only tags.
 func (a writeRoutes) delete(r *call, path store.Path) {
 	q := r.query
 	err := serves(unserved.FilerDelete, q)
@@ -39,7 +39,7 @@ func (a writeRoutes) delete(r *call, path store.Path) {
 	}
 }
 
-// isNamed reports whether a tag is one of a comma list of names, given with or without their prefix; "" means all.
+// isNamed reports whether a tag is in a comma-separated list of names. The names may omit the tag prefix. An empty list matches all tags.
 func isNamed(list, tag string) bool {
 	if list == "" {
 		return true

@@ -1,2 +1,2 @@
-// Package httpapi is the filer's HTTP API: routes, rights, the parsing of requests, and answers.
+// Package httpapi is the filer's HTTP API: routes, access checks, request parsing and responses.
 package httpapi

@@ -19,10 +19,10 @@ import (
 // dumpCheckTime is how long a save waits for the check of the store.
 const dumpCheckTime = 5 * time.Minute
 
-// serveEntries answers /.weed/entries: all entries below a path as lines of JSON, or takes such lines in.
+// serveEntries serves /.weed/entries. GET returns all entries below a path as lines of JSON. POST loads such lines.
 func (a adminRoutes) serveEntries(r *call) {
 	if r.method == http.MethodPost {
-		done, err := a.Dumper.Load(r.ctx, r.body(), func() error { return a.rights.wantsAdmin(r, &objects.Bucket{Name: "*"}) })
+		done, err := a.Dumper.Load(r.ctx, r.body(), func() error { return a.rights.requireAdmin(r, &objects.Bucket{Name: "*"}) })
 		if err != nil {
 			a.fail(r, err)
 		} else {
@@ -43,14 +43,14 @@ func (a adminRoutes) serveEntries(r *call) {
 	}
 }
 
-// dump sends the entry of a file, or all that is below a directory: each directory before what it holds, names in
-// byte order. After the tree come the S3 buckets that are below the directory, with all that they hold.
+// dump sends the entry of a file, or all entries below a directory. A directory comes before its entries, and names are in byte order. The S3 buckets
+// below the directory follow, with all their rows.
 func (a adminRoutes) dump(r *call, path store.Path) error {
 	in, key, err := a.Buckets.BucketAt(r.ctx, path)
 	withBuckets, only := in != nil || path == "/" || path == buckets.Dir, ""
 	if err == nil && withBuckets {
-		if err = a.rights.wantsAdmin(r, in); err == nil && in == nil {
-			err = a.Buckets.NoneConverts(r.ctx) // its files would be told twice
+		if err = a.rights.requireAdmin(r, in); err == nil && in == nil {
+			err = a.Buckets.NoneConverts(r.ctx) // a conversion would make its files appear twice
 		}
 	}
 	e := &tree.Entry{Mode: fs.ModeDir}
@@ -70,7 +70,7 @@ func (a adminRoutes) dump(r *call, path store.Path) error {
 		return nil
 	}
 	if e.IsDir() {
-		// Clients wait only so long for an answer. A store that is too large for that is still checked page by page, by the walk.
+		// Clients time out if the response takes too long. If the store is too large for this check, the walk still checks each page that it reads.
 		ctx, cancel := context.WithTimeout(r.ctx, dumpCheckTime)
 		defer cancel()
 		if err := a.Files.CheckStore(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {

@@ -38,7 +38,7 @@ var (
 
 const diskFull = "the disk with the filer's directory tree (-dir) is full: delete files or free space there, and writes resume by themselves"
 
-// ErrorTable maps errors to answers; the first row that fits counts.
+// ErrorTable maps errors to responses. The first matching row is used.
 var ErrorTable = httpx.ErrorTable{
 	{Kind: tree.ErrPrecondition, Status: http.StatusPreconditionFailed},
 	{Kind: chunks.ErrSource, Status: http.StatusBadRequest, Text: chunks.ErrSource.Error()},
@@ -62,7 +62,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: rules.ErrChanged, Status: http.StatusConflict},
 	{Kind: tree.ErrLifetime, Status: http.StatusConflict},
 	{Kind: fsck.ErrRunning, Status: http.StatusConflict},
-	{Kind: errNoMaster, Status: http.StatusConflict}, // by which volume servers know that they are refused
+	{Kind: errNoMaster, Status: http.StatusConflict}, // volume servers take this status as a refusal
 	{Kind: errKeyNeeded, Status: http.StatusUnauthorized},
 	{Kind: auth.ErrLogin, Status: http.StatusUnauthorized},
 	{Kind: errAdminNeeded, Status: http.StatusUnauthorized},
@@ -128,13 +128,13 @@ var (
 	storeFull     = outage.Kind{Began: "the store is full: writes are refused", Level: slog.LevelError}
 )
 
-// failure tells apart those that deserve a line each: whoever reads a damaged file reads it again.
+// failure is the key by which logged errors are deduplicated, because a client that reads a damaged file tends to retry.
 type failure struct {
 	method, path string
 	row          *httpx.ErrorRow
 }
 
-// fail answers a request that failed with err by the row that fits.
+// fail responds to a failed request with the matching row of ErrorTable.
 func (a *Server) fail(r *call, err error) {
 	if errors.Is(err, errAsked) {
 		r.wanted = true
@@ -166,12 +166,12 @@ func (a *Server) fail(r *call, err error) {
 	}
 }
 
-// likeSeaweed reports whether the answer is to be that of SeaweedFS where it differs.
+// likeSeaweed reports whether to respond as SeaweedFS does, where the two differ.
 func (a *Server) likeSeaweed(r *call) bool {
 	return a.cfg.SeaweedAnswers && r.header("User-Agent") != wire.UserAgent
 }
 
-// answerRemoved answers a DELETE that has left nothing.
+// answerRemoved responds to a successful DELETE.
 func (a *Server) answerRemoved(r *call) {
 	if a.likeSeaweed(r) {
 		r.status(http.StatusNoContent)

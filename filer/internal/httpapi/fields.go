@@ -7,17 +7,17 @@ import (
 	"weed/filer/internal/tree"
 )
 
-// keptOf gathers the fields of an upload's head that are kept with the file, tags among them.
+// keptOf collects the upload headers that are stored with the file, including tags.
 func keptOf(r *call) (map[string]string, error) {
-	return r.pickFields(func(name string) bool {
+	return r.pickHeaders(func(name string) bool {
 		if name == "Content-Disposition" && strings.HasPrefix(strings.ToLower(r.header(name)), "form-data") {
-			return false // some clients send that of a form's part: it says nothing about the file
+			return false // some clients send the header of a form part, which says nothing about the file
 		}
 		return tree.IsTag(name) || tree.IsKept(name)
 	})
 }
 
-// setKept sets what was kept as fields of an answer. A loaded entry may hold other names.
+// setKept sets the stored headers on the response. It skips other names, which a loaded entry may hold.
 func (r *call) setKept(kept map[string]string) {
 	for name, value := range kept {
 		if tree.IsTag(name) || tree.IsKept(name) {

@@ -10,7 +10,7 @@ import (
 	"weed/internal/httpx"
 )
 
-// putter stores a content at the path of q, and notes there what it has written. whole checks the body when it has been read.
+// putter stores a content at the path of q, and records the result in q. whole checks the body after it has been read.
 type putter func(q *request, c *content, whole func([md5.Size]byte) error) error
 
 // putFile returns the putter of the tree.
@@ -24,7 +24,7 @@ func (a writeRoutes) putFile(r *call) putter {
 	}
 }
 
-// putInto stores the files of a form in a directory, one after the other, or the one file that a body is.
+// putInto stores the files of a form in a directory, one at a time. A raw body counts as one file.
 func (a writeRoutes) putInto(r *call, q *request, dir store.Path, c *content, put putter) {
 	var done []entryWritten
 	for c != nil {
@@ -47,7 +47,7 @@ func (a writeRoutes) putInto(r *call, q *request, dir store.Path, c *content, pu
 	answerJSON(r, http.StatusCreated, append(appendFiles([]byte{'{'}, done), '}'))
 }
 
-// putOneOf stores a file of a form, and returns the next one.
+// putOneOf stores one file of a form, and returns the next file.
 func putOneOf(q *request, dir store.Path, c *content, done []entryWritten, put putter) (other *content, err error) {
 	if err = q.nameIn(dir, c); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func putOneOf(q *request, dir store.Path, c *content, done []entryWritten, put p
 	return other, err
 }
 
-// partlyStored is the failure of a form's file after others were stored.
+// partlyStored is the error for a file of a form that failed after earlier files were stored.
 type partlyStored struct {
 	name string
 	err  error
@@ -75,7 +75,7 @@ func (p *partlyStored) Error() string { return p.err.Error() }
 
 func (p *partlyStored) Unwrap() error { return p.err }
 
-// json tells which files are there.
+// json returns the error response, which lists the stored files.
 func (p *partlyStored) json(text string) []byte {
 	b := httpx.AppendString([]byte(`{"error":`), fmt.Sprintf("%s was not stored: %s", p.name, text))
 	return append(appendFiles(append(b, ','), p.done), '}')

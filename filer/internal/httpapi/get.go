@@ -24,7 +24,7 @@ import (
 const (
 	// SmallReadBytes is the size up to which a file of one chunk is read into memory and sent at once.
 	SmallReadBytes = 64 << 10
-	// copiedBytes are copied into the answer, so that the client can't hold up the memory that small reads share.
+	// copiedBytes is the size up to which a file is copied into the response, so that a slow client can't hold the memory that small reads share.
 	copiedBytes = 8 << 10
 )
 
@@ -32,7 +32,7 @@ const (
 func (a readRoutes) get(r *call, path store.Path, dir bool) {
 	err := a.tryGet(r, path, dir)
 	if errors.Is(err, client.ErrNotFound) {
-		// Its chunks may have gone because the file was replaced meanwhile: then there is another one.
+		// The chunks may be gone because the file was replaced meanwhile. Then the retry finds the new file.
 		err = a.tryGet(r, path, dir)
 		if errors.Is(err, client.ErrNotFound) {
 			err = fmt.Errorf("%w: %s: %w", chunks.ErrMismatch, path, err)
@@ -43,10 +43,10 @@ func (a readRoutes) get(r *call, path store.Path, dir bool) {
 	}
 }
 
-// tryGet answers, unless it returns an error.
+// tryGet sends the response, or else returns an error.
 func (a readRoutes) tryGet(r *call, path store.Path, dir bool) error {
 	e, version, err := a.Files.Find(r.ctx, path)
-	metadata := r.query.Get("metadata") == "true" // of a link it is about the link
+	metadata := r.query.Get("metadata") == "true" // a metadata request does not follow a link
 	switch {
 	case err != nil && e != nil:
 		a.Files.PurgeLater(path, version, e)
@@ -81,7 +81,7 @@ func (a readRoutes) tryGet(r *call, path store.Path, dir bool) error {
 	return a.sendFile(r, path, e)
 }
 
-// shown is a content that is answered with.
+// shown is a content to send in a response.
 type shown struct {
 	path     store.Path
 	e        *tree.Entry
@@ -90,7 +90,7 @@ type shown struct {
 	modified int64 // unix seconds
 	size     int64
 	open     func(start, length int64) (io.ReadCloser, error)
-	release  func() // is called when the answer is over, nil for nothing
+	release  func() // called when the response ends; may be nil
 }
 
 func (s *shown) end() {
@@ -104,7 +104,7 @@ func (a readRoutes) show(path store.Path, e *tree.Entry) *shown {
 	return &shown{path: path, e: e, mime: tree.TypeOf(path, e), etag: e.ETag(), modified: unixSeconds(e.Mtime, a.Now()), size: e.Size()}
 }
 
-// sendFile answers with a file's content: conditions first, then ranges, then the whole.
+// sendFile responds with a file's content. It evaluates the conditions first, and then the ranges.
 func (a readRoutes) sendFile(r *call, path store.Path, e *tree.Entry) error {
 	if r.query != nil {
 		if done, err := a.sendResized(r, path, e); done || err != nil {
@@ -112,7 +112,7 @@ func (a readRoutes) sendFile(r *call, path store.Path, e *tree.Entry) error {
 		}
 	}
 	s := a.show(path, e)
-	ranged, done, err := r.judge(s)
+	ranged, done, err := r.evaluate(s)
 	if done || err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (a readRoutes) sendFile(r *call, path store.Path, e *tree.Entry) error {
 		return err
 	}
 	if len(ranges) == 0 && r.method == http.MethodGet && e.IsOneBlob() {
-		// A volume server knows no tags and other fields of the file, so what has some is answered here.
+		// A volume server does not know the file's tags and other headers, so a file that has any is not redirected.
 		if a.cfg.RedirectOnRead && len(e.Extended) == 0 && !a.cfg.Guard.ClosedToReaders() && a.rights.showsFIDs(r) {
 			return a.redirect(r, path, e)
 		}
@@ -135,14 +135,15 @@ func (a readRoutes) sendFile(r *call, path store.Path, e *tree.Entry) error {
 	s.open = func(start, length int64) (io.ReadCloser, error) {
 		return a.Chunks.Open(r.ctx, string(path), e.Chunks, start, length)
 	}
-	if len(ranges) > 1 { // a body holds the chunks of its own range, and the others must stay, too
+	if len(ranges) > 1 { // each body holds the chunks only while it is open, so hold them between ranges, too
 		s.release = a.Chunks.Hold(e.Chunks).Release
 	}
 	return r.send(s, ranges)
 }
 
-// judge evaluates the conditions of a request, and returns the Range that counts, nil for the whole. done says that it is answered.
-func (r *call) judge(s *shown) (ranged []byte, done bool, err error) {
+// evaluate evaluates the conditions of a request. It returns the Range to serve, or nil for the whole content. done is true if the response is
+// already complete.
+func (r *call) evaluate(s *shown) (ranged []byte, done bool, err error) {
 	conditions, some := readConditions(r)
 	if !some {
 		return nil, false, nil
@@ -161,7 +162,7 @@ func (r *call) judge(s *shown) (ranged []byte, done bool, err error) {
 	return nil, false, nil
 }
 
-// ranges reads what judge has returned.
+// ranges parses the Range that evaluate has returned.
 func (r *call) ranges(ranged []byte, size int64) ([]httprange.Range, error) {
 	if ranged == nil {
 		return nil, nil
@@ -173,7 +174,7 @@ func (r *call) ranges(ranged []byte, size int64) ([]httprange.Range, error) {
 	return ranges, err
 }
 
-// send answers with ranges of a content, or with the whole.
+// send responds with ranges of a content, or with the whole content.
 func (r *call) send(s *shown, ranges []httprange.Range) error {
 	status, part := http.StatusPartialContent, httprange.Range{Length: s.size}
 	var several *rangesBody
@@ -217,7 +218,7 @@ func (r *call) send(s *shown, ranges []httprange.Range) error {
 	return nil
 }
 
-// sendSmall answers with a file that is one small blob. It gives buf back to f.small.
+// sendSmall responds with a file that is one small blob. It returns buf to the Small pool.
 func (a readRoutes) sendSmall(r *call, s *shown, buf []byte) error {
 	data, err := a.Chunks.ReadSmall(r.ctx, s.e.Chunks, buf)
 	if err != nil {
@@ -236,7 +237,7 @@ func (a readRoutes) sendSmall(r *call, s *shown, buf []byte) error {
 	return nil
 }
 
-// releasingBody is a body that holds something until it is closed.
+// releasingBody is a body that calls release when it is closed.
 type releasingBody struct {
 	io.ReadCloser
 	release func() // nil when it is closed
@@ -281,7 +282,7 @@ func (r *call) setValidators(etag string, modified int64) {
 	r.set("Last-Modified", string(httprange.AppendDate(date[:0], modified)))
 }
 
-// describe sets the fields that tell about a content.
+// describe sets the response headers that describe a content.
 func (r *call) describe(s *shown) {
 	download := isTrue(r.query.Get("dl"))
 	if !download {

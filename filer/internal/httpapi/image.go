@@ -13,8 +13,8 @@ import (
 	"weed/internal/imaging"
 )
 
-// sendResized answers a GET that wants a picture smaller than it is, as volume servers do. It returns false when there is
-// nothing to do: no such parameters, no picture, or one that is small enough.
+// sendResized serves a GET that asks for a smaller picture, as volume servers do. It returns false if the request has no resize parameters, the file
+// is not a picture, or the picture is small enough.
 func (a readRoutes) sendResized(r *call, path store.Path, e *tree.Entry) (bool, error) {
 	query := r.query
 	if !query.Has("width") && !query.Has("height") && !query.Has("mode") || e.Size() > imaging.MaxFileBytes {
@@ -23,7 +23,7 @@ func (a readRoutes) sendResized(r *call, path store.Path, e *tree.Entry) (bool, 
 	defer a.Chunks.Hold(e.Chunks).Release()
 	info, err := a.inspect(r.ctx, e)
 	if err != nil {
-		return false, nil //nolint:nilerr // it is no picture, or the answer with the whole file says what is wrong
+		return false, nil //nolint:nilerr // not a picture, or a read error that sending the whole file will report
 	}
 	request, err := imaging.ParseRequest(query.Get("width"), query.Get("height"), query.Get("mode"))
 	if err != nil {
@@ -35,7 +35,7 @@ func (a readRoutes) sendResized(r *call, path store.Path, e *tree.Entry) (bool, 
 	}
 	s := a.show(path, e)
 	s.etag, s.mime = strings.TrimSuffix(s.etag, `"`)+plan.Variant(request)+`"`, plan.Format().Mime()
-	ranged, done, err := r.judge(s)
+	ranged, done, err := r.evaluate(s)
 	if done || err != nil {
 		return done, err
 	}
@@ -65,7 +65,7 @@ func (a readRoutes) sendResized(r *call, path store.Path, e *tree.Entry) (bool, 
 	return true, r.send(s, ranges)
 }
 
-// inspect reads the head of a file as that of a picture.
+// inspect reads the start of a file as an image header.
 func (a readRoutes) inspect(ctx context.Context, e *tree.Entry) (imaging.Info, error) {
 	source, err := a.Chunks.OpenReader(ctx, e.Chunks, 0, e.Size())
 	if err != nil {

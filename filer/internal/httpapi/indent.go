@@ -2,14 +2,13 @@ package httpapi
 
 import "bufio"
 
-// indenter writes JSON that comes without blanks as json.Indent would, with two spaces for each level, and keeps
-// nothing of it.
+// indenter indents compact JSON as json.Indent does, with two spaces for each level, but as a stream.
 type indenter struct {
 	out      *bufio.Writer
 	depth    int
-	fresh    bool // behind the bracket that opens something
+	fresh    bool // right after an opening bracket
 	quoted   bool // inside a string
-	escaping bool // behind a backslash
+	escaping bool // right after a backslash
 }
 
 // Write takes the next bytes, which may end anywhere.

@@ -11,18 +11,17 @@ import (
 	"weed/internal/httpx"
 )
 
-// teller sends an event as a line of JSON. One that is urgent takes those before along at once.
-type teller func(event any, urgent bool)
+// emitter sends an event as a line of JSON. An urgent event flushes all buffered lines.
+type emitter func(event any, urgent bool)
 
-// answerLines answers with the events of work, while it goes on. Its context ends when nobody listens any more, or the
-// filer begins to end.
-func (a *Server) answerLines(r *call, work func(context.Context, teller)) {
+// answerLines streams the events of work as the response. The context of work ends when the client disconnects or the filer starts to shut down.
+func (a *Server) answerLines(r *call, work func(context.Context, emitter)) {
 	ctx, cancel := context.WithCancel(a.Serving)
 	body, out := io.Pipe()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		var mu sync.Mutex // around writes
+		var mu sync.Mutex // serializes writes
 		buffered := bufio.NewWriter(out)
 		lines := json.NewEncoder(buffered)
 		lines.SetEscapeHTML(false)
@@ -45,14 +44,14 @@ func (a *Server) answerLines(r *call, work func(context.Context, teller)) {
 
 const mimeLines = "application/x-ndjson"
 
-// liveLines is the body of such an answer.
+// liveLines is the response body of answerLines.
 type liveLines struct {
 	*io.PipeReader
 	cancel context.CancelFunc
 	done   chan struct{}
 }
 
-// Close ends the work.
+// Close cancels the work and waits for it.
 func (l *liveLines) Close() error {
 	_ = l.PipeReader.Close()
 	l.cancel()

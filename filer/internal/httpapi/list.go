@@ -21,26 +21,26 @@ import (
 const (
 	defaultListLimit = 100
 
-	// ListedAtOnce is how many entries all listings that go on may be asked for.
+	// ListedAtOnce bounds the entries that all running listings together may request.
 	ListedAtOnce = 1_000_000
 
 	// noLimit stands for all entries.
 	noLimit = math.MaxInt / 2
 )
 
-// listing is a page of a directory that is asked for.
+// listing is a request for one page of a directory.
 type listing struct {
 	tree.PageQuery
-	seaweed bool // Path is as SeaweedFS writes it
-	fids    bool // are shown
+	seaweed bool // write Path as SeaweedFS does
+	fids    bool // show the fids of chunks
 	walk    walker
-	prefix  string // of links: what a proxy removes from paths
+	prefix  string // the path prefix that a proxy strips; links start with it
 }
 
-// walker calls visit for up to limit entries of a directory that are there. last is what the next page comes after.
+// walker calls visit for up to l.Limit existing entries of a directory. The next page starts after last.
 type walker func(ctx context.Context, l tree.PageQuery, visit func(name string, e *tree.Entry) error) (last string, more bool, err error)
 
-// treeFor returns the walker of a directory of the tree that shows only what the client may see.
+// treeFor returns a walker for a directory of the tree. The walker shows only what the client may see.
 func (a readRoutes) treeFor(r *call, dir store.Path) walker {
 	if a.rights.showsFields(r, dir) {
 		return a.Files.List
@@ -50,7 +50,7 @@ func (a readRoutes) treeFor(r *call, dir store.Path) walker {
 	}
 }
 
-// list answers GET of a directory: a page for browsers, else JSON.
+// list serves GET for a directory: HTML for browsers, otherwise JSON.
 func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
 	query := r.query
 	if a.cfg.DisableDirListing {
@@ -61,7 +61,7 @@ func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
 	asPage := wantsPage(r)
 	if asPage {
 		l.prefix = httpx.ClientOf(r.http).Prefix
-		l.Limit = noLimit // programs that follow links take what they see for all
+		l.Limit = noLimit // programs that follow links assume that the page is complete
 	}
 	if text := query.Get("limit"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 31)
@@ -100,13 +100,13 @@ func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
 	})
 }
 
-// produce answers with what write writes, while it is written. On an error nothing is answered yet.
+// produce streams the output of write as the response. If it returns an error, nothing has been sent yet.
 func (a *Server) produce(r *call, path store.Path, write func(*bufio.Writer) error) error {
 	return httpx.Produce(r.http, write, func(err error) { a.Troubles.Note(&answerBroken, path, err, "path", string(path)) })
 }
 
-// enterListing waits for its turn among the listings that go on: each keeps something of its entries until the client
-// has taken it.
+// enterListing waits until a listing of this size may start. Listings are limited because each keeps data for its entries in memory until the client
+// has read the response.
 func (a readRoutes) enterListing(ctx context.Context, entries int) (leave func(), err error) {
 	limited, cancel := context.WithTimeout(ctx, buffers.MaxWait)
 	defer cancel()
@@ -123,7 +123,7 @@ func (l listing) writeJSON(ctx context.Context, out *bufio.Writer) error {
 	return writeListing(ctx, out, l)
 }
 
-// writeListing writes a page as JSON. What does not depend on the size of entries is gathered meanwhile.
+// writeListing writes a page as JSON. It streams the entries. It collects the short Files and Subdirectories lists, and writes them at the end.
 func writeListing(ctx context.Context, out interface{ Write([]byte) (int, error) }, l listing) error {
 	slashed := string(l.Dir)
 	if slashed != "/" {

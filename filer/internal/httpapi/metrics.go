@@ -57,7 +57,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	for i := range m.requests {
 		for class := range m.requests[i] {
-			if n := m.requests[i][class].Load(); n > 0 || class == 5 { // rate() misses the first errors of a series that begins with them
+			if n := m.requests[i][class].Load(); n > 0 || class == 5 { // always export 5xx: rate() misses the first errors of a series that starts with them
 				ch <- prometheus.MustNewConstMetric(requestsDesc, prometheus.CounterValue, float64(n), methodNames[i], strconv.Itoa(class)+"xx")
 			}
 		}

@@ -7,8 +7,7 @@ import (
 	"weed/filer/store"
 )
 
-// fromTo reads where a move or a copy comes from, and returns where it goes: a path that ends in a slash is the directory
-// to go into.
+// fromTo parses the source of a move or copy, and returns source and target. A target that ends in a slash is the directory that receives the source.
 func fromTo(text string, path store.Path, dir bool) (from, to store.Path, err error) {
 	if from, _, err = tree.ParsePath(tree.CleanPath(text)); err != nil {
 		return "", "", err

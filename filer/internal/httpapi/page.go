@@ -28,19 +28,19 @@ type pageRow struct {
 
 type pageLink struct{ Name, Link string }
 
-// wantsPage reports whether HTML is asked for, and no form of JSON. rclone reads pages only, and does not say so.
+// wantsPage reports whether the client asks for HTML and not for JSON. rclone reads only HTML, but sends no Accept header.
 func wantsPage(r *call) bool {
 	accept := r.header("Accept")
 	page := strings.Contains(accept, "text/html") || accept == "" && strings.HasPrefix(r.header("User-Agent"), "rclone/")
 	return page && !strings.Contains(accept, mimeJSON) && r.query.Get("pretty") != "y"
 }
 
-// dirPage is a directory for browsers, and for programs that follow links. Its rows are read from the store while they are
-// written, so that it holds all entries of any directory, unless a limit is given.
+// dirPage is the HTML listing of a directory, for browsers and for programs that follow links. Its rows are streamed from the store, so it can show
+// all entries of any directory unless a limit is given.
 type dirPage struct {
 	ctx   context.Context
 	asked listing
-	last  string // what the next page comes after
+	last  string // the next page starts after this name
 	more  bool
 	err   error
 }
@@ -51,7 +51,7 @@ func (p *dirPage) Path() store.Path { return p.asked.Dir }
 // Prefix returns what every link begins with.
 func (p *dirPage) Prefix() string { return p.asked.prefix }
 
-// Above returns links to the directory and those that it is in.
+// Above returns links to the directory and its ancestors.
 func (p *dirPage) Above() []pageLink {
 	links := []pageLink{{"/", p.Prefix() + "/"}}
 	if p.asked.Dir != "/" {
@@ -67,7 +67,7 @@ func (p *dirPage) Above() []pageLink {
 // errPageEnds says that the page takes no more rows: the client is gone.
 var errPageEnds = errors.New("the page takes no more rows")
 
-// Rows returns the entries, which are read meanwhile.
+// Rows returns the entries. They are read from the store during the iteration.
 func (p *dirPage) Rows() iter.Seq[pageRow] {
 	return func(yield func(pageRow) bool) {
 		p.last, p.more, p.err = p.asked.walk(p.ctx, p.asked.PageQuery, func(name string, e *tree.Entry) error {
@@ -125,7 +125,7 @@ func (l listing) writePage(ctx context.Context, out *bufio.Writer) error {
 	return err
 }
 
-// LinkTo returns a path with all that is special in URLs escaped.
+// LinkTo returns a path escaped for use in a URL.
 func LinkTo(path store.Path, dir bool) string {
 	names := strings.Split(string(path), "/")
 	for i := range names {
@@ -138,7 +138,7 @@ func LinkTo(path store.Path, dir bool) string {
 	return link
 }
 
-// sizeText returns a number of bytes for people.
+// sizeText formats a number of bytes in human-readable units.
 func sizeText(n int64) string {
 	const units = "KMGTP"
 	if n < 1024 {

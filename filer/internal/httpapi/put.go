@@ -13,7 +13,7 @@ import (
 	"weed/internal/httpx"
 )
 
-// put stores a file, appends to one, or makes a directory.
+// put stores a file, appends to a file, or creates a directory.
 func (a writeRoutes) put(r *call, path store.Path, dir bool) {
 	ctx := r.ctx
 	if dir && r.length() == 0 && r.header("Content-Disposition") == "" {
@@ -24,7 +24,7 @@ func (a writeRoutes) put(r *call, path store.Path, dir bool) {
 	err := a.parse(q, r)
 	var old *tree.Entry
 	var version store.Version
-	if err == nil && !dir { // what can be refused is refused before the body comes
+	if err == nil && !dir { // refuse as early as possible, before the body is sent
 		old, version, err = a.Files.Find(ctx, path)
 		if err = q.Condition.CheckTarget(old, err); errors.Is(err, store.ErrNotFound) {
 			err = nil
@@ -50,7 +50,7 @@ func (a writeRoutes) put(r *call, path store.Path, dir bool) {
 	a.answerWritten(r, q)
 }
 
-// putContent stores a content at the path of q, where old is. whole checks the body when it has been read.
+// putContent stores a content at the path of q. old is the current entry there. whole checks the body after it has been read.
 func (a writeRoutes) putContent(ctx context.Context, q *request, c *content, old *tree.Entry, version store.Version, whole func([md5.Size]byte) error) error {
 	a.Rules.Place(&q.Write, old)
 	in, err := a.Chunks.Write(ctx, c.r, c.size, q.Place, q.ChunkBytes, blobMime(c.mime, q))
@@ -71,7 +71,7 @@ func (a writeRoutes) answerWritten(r *call, q *request) {
 	answerJSON(r, http.StatusCreated, q.written.json())
 }
 
-// entryWritten is what a write answers.
+// entryWritten is the response to a write.
 type entryWritten struct {
 	name string
 	size int64
@@ -85,7 +85,7 @@ func (e entryWritten) json() []byte {
 	return append(b, '}')
 }
 
-// makeDir answers a request for a directory, which may be there.
+// makeDir creates a directory. An existing directory is not an error.
 func (a writeRoutes) makeDir(r *call, path store.Path) {
 	if err := a.Files.EnsureDir(r.ctx, path); err != nil {
 		a.fail(r, err)
@@ -94,5 +94,5 @@ func (a writeRoutes) makeDir(r *call, path store.Path) {
 	answerJSON(r, http.StatusCreated, entryWritten{name: tree.BaseName(path)}.json())
 }
 
-// unixSeconds is a time as Last-Modified tells it: not later than the answer's own date.
+// unixSeconds returns t for Last-Modified, which must not be later than the date of the response.
 func unixSeconds(t, now time.Time) int64 { return min(t.Unix(), now.Unix()) }

@@ -6,16 +6,16 @@ import (
 	"weed/internal/httprange"
 )
 
-// rangesBody is a multipart/byteranges body. It opens each range only when its turn comes.
+// rangesBody is a multipart/byteranges body. It opens each range only when that range is read.
 type rangesBody struct {
 	open   func(start, length int64) (io.ReadCloser, error)
 	layout httprange.Multipart
-	next   int    // range
-	text   []byte // is read before part
+	next   int    // index of the next range
+	text   []byte // boundary and part headers, which are read before part
 	part   io.ReadCloser
 }
 
-// begin goes to the next range, which part is.
+// begin starts the next range. part is the content of that range.
 func (b *rangesBody) begin(part io.ReadCloser) {
 	b.part, b.text = part, b.layout.AppendPartHeader(b.text[:0], b.next)
 	b.next++

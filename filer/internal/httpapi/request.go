@@ -17,11 +17,11 @@ import (
 // request is what a PUT or POST asks for.
 type request struct {
 	tree.Write
-	kept    *tree.Entry // what is there after the write
+	kept    *tree.Entry // the entry after the write
 	written entryWritten
 }
 
-// nameIn makes the path of a content that is put into a directory.
+// nameIn sets the path for a content that is uploaded into a directory.
 func (q *request) nameIn(dir store.Path, c *content) error {
 	if c.name == "" {
 		return errNoName
@@ -37,7 +37,7 @@ func (q *request) nameIn(dir store.Path, c *content) error {
 	return err
 }
 
-// parse reads the parameters and header fields of a write. Where a file goes is left to place.
+// parse reads the parameters and headers of a write. rules.Book.Place fills in the rest of the placement later.
 func (a *Server) parse(q *request, r *call) error {
 	q.Condition = conditionOf(r)
 	var err error
@@ -47,14 +47,14 @@ func (a *Server) parse(q *request, r *call) error {
 	return a.parseQuery(q, r.rawQuery)
 }
 
-// parseQuery reads the parameters alone.
+// parseQuery reads only the query parameters.
 func (a *Server) parseQuery(q *request, query string) error {
 	if q.ChunkBytes, q.Mode = a.cfg.ChunkBytes, tree.DefaultFileMode; query == "" {
 		return nil
 	}
 	v, err := url.ParseQuery(query)
 	if err != nil {
-		return tree.ErrParameter // route has looked
+		return tree.ErrParameter // route has already refused such a query
 	}
 	switch op := v.Get("op"); op {
 	case "":
@@ -103,8 +103,7 @@ func (a *Server) parseQuery(q *request, query string) error {
 	return blob.CheckCollection(q.Place.Collection)
 }
 
-// blobMime is the type that a file's only chunk is stored with, so that a volume server can serve it, and compress
-// what is worth it.
+// blobMime returns the MIME type for a file's only chunk. With it a volume server can serve the chunk, and decide whether to compress it.
 func blobMime(sent string, q *request) string {
 	if sent == "" {
 		sent = upload.TypeByName(tree.BaseName(q.Path))
@@ -115,7 +114,7 @@ func blobMime(sent string, q *request) string {
 	return sent
 }
 
-// maxOffset is where a write may begin at most: numbers up to here are exact in every JSON reader.
+// maxOffset is the largest offset of a write. Numbers up to this value are exact in every JSON parser.
 const maxOffset = 1 << 53
 
 func parseOffset(text string) (int64, error) {

@@ -22,7 +22,7 @@ type rights struct {
 	buckets *buckets.Service
 }
 
-// AdmitAdmin returns true for an administrator, and answers everybody else.
+// AdmitAdmin returns true for an administrator. Any other client gets an error response.
 func (a *Server) AdmitAdmin(ctx *fasthttp.RequestCtx) bool {
 	g := a.cfg.Guard
 	c := g.Caller(ctx)
@@ -37,14 +37,14 @@ func (a *Server) AdmitAdmin(ctx *fasthttp.RequestCtx) bool {
 	return false
 }
 
-// In a cluster with a secret each path needs a right. Rights in buckets are S3's: see bucket_keys.go.
+// In a cluster with a secret, each path needs a right. Buckets use the rights of S3: see Keys.
 
 var errLoginNeeded = errors.New("this filer needs the key of a user (curl -u ACCESS_KEY:SECRET_KEY): user.set and user.key of weed shell make one")
 
-// access is asked before a request is routed. It takes the token of a program that was written for SeaweedFS.
+// access runs before a request is routed. It accepts the tokens that programs written for SeaweedFS send.
 func (g rights) access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	token := httpx.Token(ctx)
-	if token == "" || strings.Contains(token, ":") || ctx.IsOptions() { // with a colon it is a key
+	if token == "" || strings.Contains(token, ":") || ctx.IsOptions() { // a token with a colon is an access key and its secret
 		return httpx.AccessOpen, nil
 	}
 	user, err := g.guard.Secret().FilerUser(token, string(ctx.Method()))
@@ -65,7 +65,7 @@ func (g rights) may(r *call, right auth.Right, path store.Path) error {
 	switch c := guard.Caller(r.http); {
 	case c.Err != nil:
 		return c.Err
-	case c.May(right, string(path)), guard.Users != nil && guard.Users.User("").May(right, string(path)): // a login takes no right away
+	case c.May(right, string(path)), guard.Users != nil && guard.Users.User("").May(right, string(path)): // a logged-in user keeps the anonymous rights
 		return nil
 	case c.Proof == httpx.NoProof:
 		return errLoginNeeded
@@ -78,7 +78,7 @@ func (g rights) permit(r *call, path store.Path) error {
 	if !g.guard.Closed() || r.method == http.MethodOptions {
 		return nil
 	}
-	if isRead(r.method) { // which of the two it takes is known when the path is found: see mayShow
+	if isRead(r.method) { // List or Read is enough here; mayShow checks the exact right when the entry is known
 		if g.may(r, auth.List, path) == nil {
 			return nil
 		}
@@ -105,9 +105,9 @@ func (g rights) permit(r *call, path store.Path) error {
 	return g.may(r, auth.Write, path)
 }
 
-// mayShow checks the right to what a read has found, perhaps at the end of a link.
+// mayShow checks the right to the entry that a read has found, which may be the target of a link.
 func (g rights) mayShow(r *call, path store.Path, e *tree.Entry, metadata bool) error {
-	if path == r.granted || metadata && g.may(r, auth.List, path) == nil { // a listing says as much: see showsFields
+	if path == r.granted || metadata && g.may(r, auth.List, path) == nil { // a listing shows the same data: see showsFields
 		return nil
 	}
 	if e.IsDir() && !metadata {
@@ -116,13 +116,13 @@ func (g rights) mayShow(r *call, path store.Path, e *tree.Entry, metadata bool) 
 	return g.may(r, auth.Read, path)
 }
 
-// showsFields reports whether the client may see the tags of what is at a path, and below it. List alone shows only names, sizes and times.
+// showsFields reports whether the client may see the tags of entries at or below a path. List alone shows only names, sizes and times.
 func (g rights) showsFields(r *call, path store.Path) bool {
 	return path == r.granted || g.may(r, auth.Read, path) == nil || g.may(r, auth.Tag, path) == nil
 }
 
-// showsFIDs reports whether the client may see the fids of chunks. Those of files that were written one after the other differ only
-// by a count, so one fid leads to the files of other users.
+// showsFIDs reports whether the client may see the fids of chunks. Files that are written in sequence get consecutive fids, so one fid leads to the
+// files of other users.
 func (g rights) showsFIDs(r *call) bool { return g.guard.Has(r.http, auth.ReadBlobs) }
 
 // sandbox keeps scripts in a file from asking for other files: a browser would add the password.

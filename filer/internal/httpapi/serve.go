@@ -16,7 +16,7 @@ import (
 	"weed/internal/wire"
 )
 
-// maxHeadBytes bounds a request's head; the longest path takes most of it.
+// maxHeadBytes bounds the request line and headers. The longest path needs most of it.
 const maxHeadBytes = 256 << 10
 
 // Serve runs the HTTP server until ctx ends and running requests have been answered, or DrainTimeout is over.
@@ -35,10 +35,10 @@ func (a *Server) Handle(ctx *fasthttp.RequestCtx) {
 	a.metrics.count(r.method, ctx.Response.StatusCode())
 }
 
-// Expect answers a request that is refused before its body is sent, and returns true for others.
+// Expect handles Expect: 100-continue. It returns true if the client may send the body. Otherwise it has set the response.
 func (a *Server) Expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 	r := newCall(a.Life, ctx)
-	r.asks = true
+	r.expectsContinue = true
 	a.route(r)
 	if !r.wanted {
 		a.metrics.count(r.method, ctx.Response.StatusCode())
@@ -101,8 +101,8 @@ func isRead(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }
 
-// isForMaster reports whether a server or a tool takes this filer for a master. What it says would become a file, a secret
-// of an S3 client for one.
+// isForMaster reports whether a server or a tool mistakes this filer for a master. The request body would otherwise become a file, and it may hold
+// the secret of an S3 client.
 func isForMaster(r *call) bool {
 	if r.method != http.MethodPost || r.header("Content-Type") != mimeJSON {
 		return false
@@ -120,8 +120,8 @@ var treeMethods = []string{http.MethodGet, http.MethodHead, http.MethodPut, http
 type page struct {
 	methods []string
 	serve   func(adminRoutes, *call)
-	open    bool       // to everybody, also in a cluster with a secret
-	right   auth.Right // that it takes otherwise
+	open    bool       // needs no login, even in a cluster with a secret
+	right   auth.Right // required unless open is set
 }
 
 var (
@@ -143,7 +143,7 @@ var (
 	}
 )
 
-// write tells the kinds of PUT and POST apart.
+// write dispatches the kinds of PUT and POST.
 func (a writeRoutes) write(r *call, path store.Path, dir bool) {
 	var err error
 	switch q := r.query; {

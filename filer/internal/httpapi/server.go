@@ -32,14 +32,14 @@ type Config struct {
 	RedirectOnRead, DisableDirListing, SeaweedAnswers bool
 	Version                                           string
 	Guard                                             *httpx.Guard
-	Keys                                              Keys                    // nil: nobody gets at buckets
-	Console                                           fasthttp.RequestHandler // nil: there is none
+	Keys                                              Keys                    // nil: all access to buckets is refused
+	Console                                           fasthttp.RequestHandler // nil: no console
 	Registry                                          *prometheus.Registry
 }
 
 // Parts are what the handlers work with.
 type Parts struct {
-	Store   store.Store // only its health is asked for
+	Store   store.Store // used for health checks, and for a few direct reads and removals
 	Client  *client.Client
 	Chunks  *chunks.Store
 	Files   *tree.Tree
@@ -48,17 +48,17 @@ type Parts struct {
 	Checker *fsck.Checker
 	Dumper  *dump.Dumper
 
-	Windows  *buffers.Pool       // that bodies are read into
-	Small    *buffers.Pool       // of reads of small files, which uploads can't hold up
-	Listings *semaphore.Weighted // ListedAtOnce entries
+	Windows  *buffers.Pool       // memory that request bodies are read into
+	Small    *buffers.Pool       // memory for reads of small files; separate, so that uploads can't block those reads
+	Listings *semaphore.Weighted // a budget of ListedAtOnce entries
 	Images   *imaging.Workers
 
 	Log       *slog.Logger
-	Troubles  *outage.Set    // failures that requests meet again and again
-	Storeless *outage.Outage // is told of the store's failures
+	Troubles  *outage.Set    // deduplicates the log lines of recurring failures
+	Storeless *outage.Outage // tracks the times when the store is unavailable
 	Now       func() time.Time
-	Life      context.Context // of requests; it ends after the last one
-	Serving   context.Context // of requests that take long; it ends when the process begins to stop
+	Life      context.Context // the context of requests; it ends after the last request
+	Serving   context.Context // the context of long requests; it ends when the process starts to shut down
 }
 
 // Server routes requests, and has what all groups of handlers share.

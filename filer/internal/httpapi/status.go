@@ -37,7 +37,7 @@ func (a adminRoutes) serveReady(r *call) {
 	answerJSON(r, http.StatusOK, []byte(`{}`))
 }
 
-// serveConsole is where the pages of directories link to.
+// serveConsole serves the console, to which the HTML listings link.
 func (a adminRoutes) serveConsole(r *call) {
 	if a.cfg.Console == nil {
 		a.fail(r, tree.ErrNothing)
@@ -46,7 +46,7 @@ func (a adminRoutes) serveConsole(r *call) {
 	a.cfg.Console(r.http)
 }
 
-// status is the answer of /.weed/status.
+// status is the response of /.weed/status.
 type status struct {
 	Version   string
 	Namespace string // id that every chunk carries
@@ -57,7 +57,7 @@ type status struct {
 	}
 	Sweep struct {
 		Running bool
-		Records int64 // of removed directories that are gone, since the start
+		Records int64 // records of removed directories that were swept since the start
 	}
 	Claims struct {
 		Open    int
@@ -83,7 +83,7 @@ func (a adminRoutes) serveStatus(r *call) {
 
 var errNoLeader = errors.New("the masters have no leader")
 
-// FindLeader returns nil if a master answers that knows a leader: without one nothing can be stored.
+// FindLeader returns nil if a master responds and knows a leader. Without a leader nothing can be stored.
 func FindLeader(ctx context.Context, masters *client.Client) error {
 	s, err := masters.ClusterStatus(ctx)
 	if err == nil && s.Leader == "" {

@@ -7,10 +7,10 @@ import (
 	"weed/internal/field"
 )
 
-// tagsOf gathers the Seaweed-* fields of a request's head.
-func tagsOf(r *call) (map[string]string, error) { return r.pickFields(tree.IsTag) }
+// tagsOf collects the Seaweed-* headers of a request.
+func tagsOf(r *call) (map[string]string, error) { return r.pickHeaders(tree.IsTag) }
 
-func (r *call) pickFields(wanted func(name string) bool) (map[string]string, error) {
+func (r *call) pickHeaders(wanted func(name string) bool) (map[string]string, error) {
 	var tags map[string]string
 	size := 0
 	for name, value := range r.http.Request.Header.All() {

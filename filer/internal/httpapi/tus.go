@@ -16,8 +16,8 @@ import (
 	"weed/internal/upload"
 )
 
-// The protocol of tus.io, version 1.0.0: uploads that go on after a connection broke. Requests with Tus-Resumable below
-// tusRoot are its; without that field these are paths like others.
+// The tus.io protocol, version 1.0.0, for uploads that resume after a broken connection. A request below tusRoot belongs to the protocol if it has
+// the Tus-Resumable header. Without that header the path is an ordinary path.
 const (
 	tusRoot       = "/.tus"
 	tusUploads    = "/.uploads/"
@@ -25,7 +25,7 @@ const (
 	tusExtensions = "creation,creation-with-upload,expiration,termination,checksum"
 	tusType       = "application/offset+octet-stream"
 
-	statusChecksumMismatch = 460 // the protocol's own
+	statusChecksumMismatch = 460 // defined by the protocol
 )
 
 var (
@@ -37,7 +37,7 @@ var (
 	errChecksum   = errors.New("Upload-Checksum does not match the content: send it again")
 )
 
-// serveTus answers requests of the tus protocol, and reports whether this is one.
+// serveTus serves a request of the tus protocol. It returns false for any other request.
 func (a tusRoutes) serveTus(r *call) bool {
 	rest, below := strings.CutPrefix(tree.CleanPath(r.path), tusRoot)
 	version := r.header("Tus-Resumable")
@@ -57,7 +57,7 @@ func (a tusRoutes) serveTus(r *call) bool {
 		return true
 	}
 	method := r.method
-	if other := r.header("X-Http-Method-Override"); other != "" && method == http.MethodPost { // of clients that know no PATCH
+	if other := r.header("X-Http-Method-Override"); other != "" && method == http.MethodPost { // for clients that can't send PATCH
 		method = other
 	}
 	id, open := strings.CutPrefix(rest, tusUploads)
@@ -91,9 +91,9 @@ func (a tusRoutes) serveTus(r *call) bool {
 	return true
 }
 
-// tusCreate begins an upload to the path behind tusRoot, and takes what the request brings of it.
+// tusCreate starts an upload to the path after tusRoot, and stores any content that the request carries.
 func (a tusRoutes) tusCreate(r *call, text string) error {
-	if r.header("Upload-Concat") != "" { // taken for a whole one, each part would become the file
+	if r.header("Upload-Concat") != "" { // if the header were ignored, each part would replace the whole file
 		return fmt.Errorf("%w: Upload-Concat is not supported: send the file as one upload, not in parallel ones", tree.ErrParameter)
 	}
 	length, err := r.tusNumber("Upload-Length")
@@ -152,13 +152,13 @@ func (a tusRoutes) tusCreate(r *call, text string) error {
 		return err
 	}
 	r.set("Location", httpx.ClientOf(r.http).Prefix+tusRoot+tusUploads+up.id)
-	r.tellUpload(up)
+	r.setUploadHeaders(up)
 	r.status(http.StatusCreated)
 	return nil
 }
 
-// tusHead tells how much of an upload is there. One that only its completion lacked is completed now: the client will ask
-// no more.
+// tusHead reports how much of an upload has arrived. If all bytes are there, it completes the upload now, because the client will send no further
+// request.
 func (a tusRoutes) tusHead(r *call, id string) error {
 	up, err := a.findUpload(r.ctx, id)
 	if err == nil && up.size() == up.length && !up.done {
@@ -172,12 +172,12 @@ func (a tusRoutes) tusHead(r *call, id string) error {
 	if meta := up.entry.Extended[tusMetadata]; meta != "" {
 		r.set("Upload-Metadata", meta)
 	}
-	r.tellUpload(up)
+	r.setUploadHeaders(up)
 	r.status(http.StatusOK)
 	return nil
 }
 
-// tusPatch adds the body to an upload, and makes that a file when it is whole.
+// tusPatch appends the body to an upload, and turns the upload into a file when all bytes are there.
 func (a tusRoutes) tusPatch(r *call, id string) error {
 	if r.header("Content-Type") != tusType {
 		return errTusType
@@ -204,20 +204,20 @@ func (a tusRoutes) tusPatch(r *call, id string) error {
 	if err != nil {
 		return err
 	}
-	r.tellUpload(up)
+	r.setUploadHeaders(up)
 	r.status(http.StatusNoContent)
 	return nil
 }
 
-// tellUpload sets what each answer about an upload says.
-func (r *call) tellUpload(u *openUpload) {
+// setUploadHeaders sets the headers that every response about an upload has.
+func (r *call) setUploadHeaders(u *openUpload) {
 	r.set("Upload-Offset", strconv.FormatInt(u.size(), 10))
 	if !u.done {
 		r.set("Upload-Expires", u.expires().UTC().Format(http.TimeFormat))
 	}
 }
 
-// tusNumber reads a field that counts bytes.
+// tusNumber parses a header that holds a number of bytes.
 func (r *call) tusNumber(name string) (int64, error) {
 	n, err := strconv.ParseInt(r.header(name), 10, 64)
 	if err != nil || n < 0 {
@@ -226,7 +226,7 @@ func (r *call) tusNumber(name string) (int64, error) {
 	return n, nil
 }
 
-// parseTusMetadata reads names, each with a value in base64 behind a blank, with commas between them.
+// parseTusMetadata parses a comma-separated list. Each element is a name, a space, and a value in base64.
 func parseTusMetadata(text string) (map[string]string, error) {
 	meta := make(map[string]string)
 	for pair := range strings.SplitSeq(text, ",") {

@@ -23,36 +23,36 @@ import (
 	"weed/internal/blob"
 )
 
-// uploadsDir holds the uploads that can be resumed. Each is a file like others, out of sight, that grows and in the end is
-// renamed to its path: so it is there for all filers on the store, its chunks are never lost or leaked, and it expires.
+// uploadsDir holds the resumable uploads. Each upload is a hidden, ordinary file that grows, and is finally renamed to its path. So all filers on the
+// store see the upload, its chunks are never lost or leaked, and it expires.
 const uploadsDir store.Path = "/.weed/uploads"
 
-// What an open upload's entry says besides that of a file.
+// Keys that an open upload stores in Entry.Extended, besides the file's own headers.
 const (
 	tusPath     = "Tus-Path"
 	tusLength   = "Tus-Length"
 	tusQuery    = "Tus-Query"
 	tusMetadata = "Tus-Metadata"
-	tusDone     = "Tus-Done" // it was completed, and is kept for clients that have not heard of it
+	tusDone     = "Tus-Done" // the upload is complete; its entry is kept for clients that missed the response
 )
 
 // resumeTime is how long an upload waits for its next part.
 const resumeTime = 7 * 24 * time.Hour
 
-// uploadStepBytes are added to an upload at a time: what a crash may take away.
+// uploadStepBytes is how much is added to an upload at a time, and so the most that a crash can lose.
 const uploadStepBytes = 64 << 20
 
 // openUpload is an upload that can be resumed.
 type openUpload struct {
 	id      string
-	path    store.Path // of its entry
+	path    store.Path // path of the upload's own entry
 	entry   *tree.Entry
 	version store.Version
-	length  int64 // that it will have
+	length  int64 // the final length
 	done    bool
 }
 
-// size returns the bytes that are there.
+// size returns the number of bytes received so far.
 func (u *openUpload) size() int64 {
 	if u.done {
 		return u.length
@@ -99,7 +99,7 @@ func (a tusRoutes) findUpload(ctx context.Context, id string) (*openUpload, erro
 	return u, err
 }
 
-// endUpload gives an upload up, or forgets one that was completed.
+// endUpload aborts an upload, or removes the entry of a completed upload.
 func (a tusRoutes) endUpload(ctx context.Context, id string) error {
 	for tries := 0; ; tries++ {
 		u, err := a.findUpload(ctx, id)
@@ -116,7 +116,7 @@ func (a tusRoutes) endUpload(ctx context.Context, id string) error {
 	}
 }
 
-// uploadRequest returns what the upload was begun with.
+// uploadRequest rebuilds the request that started the upload.
 func (a tusRoutes) uploadRequest(u *openUpload) (*request, error) {
 	q := &request{Write: tree.Write{Path: store.Path(u.entry.Extended[tusPath]), Started: u.entry.Crtime}}
 	if err := a.parseQuery(q, u.entry.Extended[tusQuery]); err != nil {
@@ -128,12 +128,12 @@ func (a tusRoutes) uploadRequest(u *openUpload) (*request, error) {
 		}
 	}
 	a.Rules.Place(&q.Write, nil)
-	q.TTL, q.Place.TTL = u.entry.TTL, u.entry.TTL.String() // whatever the rules say now: no part may be gone before the file
+	q.TTL, q.Place.TTL = u.entry.TTL, u.entry.TTL.String() // ignore later rule changes: no chunk may expire before the file
 	return q, nil
 }
 
-// uploadExpires returns when an upload is given up whose last part came at a time. It waits for the next one, but not for
-// longer than the file has to live: that counts from the beginning, as its first part does.
+// uploadExpires returns the expiry time of an upload whose last part arrived at the time part. The upload waits resumeTime for the next part, but not
+// beyond the file's time to live. That time counts from begun, as it does for the first chunk.
 func uploadExpires(part, begun time.Time, ttl blob.TTL) int64 {
 	until := part.Add(resumeTime)
 	if end := begun.Add(ttl.Duration()); !ttl.IsZero() && end.Before(until) {
@@ -142,7 +142,7 @@ func uploadExpires(part, begun time.Time, ttl blob.TTL) int64 {
 	return until.Unix()
 }
 
-// receive adds a request's body to an upload, as far as it comes: when the connection breaks, what has arrived stays.
+// receive appends a request's body to an upload. If the connection breaks, the bytes that have arrived are kept.
 func (a tusRoutes) receive(r *call, u *openUpload) (*openUpload, error) {
 	q, err := a.uploadRequest(u)
 	if err != nil {
@@ -155,7 +155,7 @@ func (a tusRoutes) receive(r *call, u *openUpload) (*openUpload, error) {
 	body := io.LimitReader(r.body(), u.length-u.size())
 	for {
 		step := &uploadStep{r: body, left: uploadStepBytes, until: time.Now().Add(a.cfg.FillTime)}
-		if sum != nil { // nothing counts before all of it is checked
+		if sum != nil { // with a checksum, nothing is committed until the whole body is verified
 			step.r, step.left, step.until = io.TeeReader(body, sum), math.MaxInt64, time.Time{}
 		}
 		in, err := a.Chunks.Write(r.ctx, step, -1, q.Place, q.ChunkBytes, blobMime(u.entry.Mime, q))
@@ -212,7 +212,7 @@ func (a tusRoutes) extendUpload(ctx context.Context, u *openUpload, in *chunks.P
 	return a.findUpload(ctx, u.id)
 }
 
-// notInBucket refuses paths where an S3 bucket is.
+// notInBucket refuses a path inside an S3 bucket.
 func (a tusRoutes) notInBucket(ctx context.Context, path store.Path) error {
 	in, _, err := a.Buckets.BucketAt(ctx, path)
 	if err == nil && in != nil {
@@ -221,13 +221,13 @@ func (a tusRoutes) notInBucket(ctx context.Context, path store.Path) error {
 	return err
 }
 
-// complete makes a file of an upload that is whole, in one change, in place of a file that is there.
+// complete turns a fully received upload into a file in one change. It replaces any existing file.
 func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
 	q, err := a.uploadRequest(u)
 	if err != nil {
 		return err
 	}
-	if err := a.notInBucket(ctx, q.Path); err != nil { // the directory may have become one
+	if err := a.notInBucket(ctx, q.Path); err != nil { // the directory may have become a bucket meanwhile
 		return err
 	}
 	for tries := 0; ; tries++ {
@@ -257,7 +257,7 @@ func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
 		}
 		u.entry, u.version = now.entry, now.version
 	}
-	// A client that did not get the answer asks what is there. If this can't be told, it uploads the file once more.
+	// Keep a marker for a client that missed the response and asks again. If the marker can't be written, that client uploads the file again.
 	left := *u.entry
 	left.Chunks, left.MD5, left.Extended = nil, nil, tree.Merge(u.entry.Extended, map[string]string{tusDone: "true"})
 	_, _ = a.Files.PutRecord(ctx, u.path, 0, store.Record{Value: left.Encode()}, store.Effects{})
@@ -265,13 +265,14 @@ func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
 	return nil
 }
 
-// uploadStep is as much of a body as is added to an upload at once. A body that breaks off ends it like others.
+// uploadStep reads the part of a body that is added to an upload in one change. A broken body ends the step with io.EOF, too, so that the received
+// bytes are kept.
 type uploadStep struct {
 	r     io.Reader
 	left  int64
 	until time.Time // zero for no limit
-	ended bool      // so has the body
-	err   error     // that the body broke off with
+	ended bool      // the body has ended
+	err   error     // the error that broke the body
 }
 
 func (s *uploadStep) Read(b []byte) (int, error) {
@@ -290,7 +291,7 @@ func (s *uploadStep) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// checksumOf reads an Upload-Checksum: an algorithm, and the sum in base64. Without one there is nothing to compare.
+// checksumOf parses an Upload-Checksum: an algorithm, and the sum in base64. It returns a nil hash if the header is empty.
 func checksumOf(text string) (sum hash.Hash, want []byte, err error) {
 	if text == "" {
 		return nil, nil, nil
