@@ -20,7 +20,7 @@ const (
 	checkRows, checkBytes = 2_000, 4 << 20
 
 	scrubInterval = 24 * time.Hour
-	scrubRest     = 19 // times the length of a step: the scrub takes a twentieth of one processor, or of the disk
+	scrubRest     = 19 // pause as a multiple of a step's duration: the scrub takes a twentieth of one processor, or of the disk
 )
 
 // scrub is the progress of a check. The check reads many snapshots, so each flush corrects the sum for the rows that it changes.
@@ -28,7 +28,7 @@ type scrub struct {
 	mu    sync.Mutex // held by a step and by a flush
 	table kv.Table
 	from  string // the next key to read
-	sum   uint64 // of the checksums of the table's rows below from
+	sum   uint64 // sum of the checksums of the table's rows below from
 }
 
 // Check reads the whole file while the engine keeps working. Errors: store.ErrDamaged.
@@ -47,7 +47,7 @@ func (e *Engine) scrubRegularly() {
 	}
 }
 
-// checkFor checks as much as it can in a given time. The file remembers damage. Nothing may write meanwhile.
+// checkFor checks as much as it can in a given time. Any damage is recorded in f. Nothing may write meanwhile.
 func (f *file) checkFor(limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -64,7 +64,7 @@ func (f *file) checkAll(ctx context.Context) error {
 	return f.check(ctx, 0)
 }
 
-// check verifies all rows. After each step it rests so many times as long as the step took, unless another check is waiting.
+// check verifies all rows. After each step it pauses for rest times the step's duration, unless another check is waiting.
 func (f *file) check(ctx context.Context, rest time.Duration) error {
 	if rest == 0 {
 		f.urgent.Add(1)

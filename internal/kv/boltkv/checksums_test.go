@@ -46,7 +46,7 @@ func mustOpenImage(t *testing.T, image []byte) *Store {
 	return s
 }
 
-// wrongAnswer asks for every row, for a missing key beside it, and for every table. Each answer is right, or names damage.
+// wrongAnswer reads every row, a missing key beside each row, and every table. Each result must be right, or report damage.
 func (want *contents) wrongAnswer(t *testing.T, e *Engine) error {
 	var wrong error
 	ask := func(what string, isRight func(kv.Reader) bool) {
@@ -114,9 +114,9 @@ func TestNoFlipGivesAWrongAnswer(t *testing.T) {
 	})
 }
 
-// A large file is not checked at its start, and bits flip while it is open. Then the checks of each read have to do.
+// A large file is not fully checked when it is opened, and bits can flip while it is open. Then the checks of each read must be enough.
 func TestNoFlipGivesAWrongAnswerBeforeAScrub(t *testing.T) {
-	// A fresh copy has no outdated pages. Only the check at the start and the scrub notice a reference to one of those.
+	// A fresh copy has no outdated pages. Only the check in Open and the scrub notice a reference to an outdated page.
 	dir := t.TempDir()
 	if _, err := Salvage(t.Context(), mustClose(t, mustOpenImage(t, sample(t, false))), dir, func(damage string) { t.Error(damage) }); err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func overwrite(t *testing.T, path string, b []byte, at int64) {
 	}
 }
 
-// One flipped bit costs one row at most, wherever it is, and Salvage makes no row up.
+// One flipped bit costs at most one row, wherever it is, and Salvage invents no row.
 func TestSalvageAfterAFlip(t *testing.T) {
 	image := sample(t, false)
 	want := contentsOf(t, mustOpenImage(t, image).Engine)

@@ -15,8 +15,8 @@ const (
 	// maxBatch and maxBatchBytes bound one transaction.
 	maxBatch, maxBatchBytes = 1024, 16 << 20
 	maxGather               = 5 * time.Millisecond
-	enough                  = 16 // changes that share a transaction: more of them save little
-	// quickCommit is about what the requests of so many changes cost the processor.
+	enough                  = 16 // changes in one transaction; a larger batch saves little more
+	// quickCommit is roughly the processor time that the requests for such a batch take.
 	quickCommit = time.Millisecond
 )
 
@@ -28,12 +28,12 @@ type change struct {
 	done  chan struct{}
 }
 
-// commit is the committer. It takes all changes that wait. Callers that write again and again tend to form groups that just miss
-// each other, each with a sync of its own. So the committer waits for as many callers as there were a moment ago, for two commits
-// at most, and the groups merge. A single caller never waits.
+// commit is the committer. It takes all waiting changes as one batch. Callers that write repeatedly tend to form groups that just miss each other,
+// and each group needs its own sync. So the committer waits for as many callers as the last batch had, for at most the time of two commits, and the
+// groups merge. A single caller never waits.
 func (e *Engine) commit() {
 	batch := make([]*change, 0, maxBatch)
-	var expected int // callers that are about to come
+	var expected int // callers that are expected to send a change soon
 	var took time.Duration
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -45,7 +45,7 @@ func (e *Engine) commit() {
 			_ = e.thaw(err) // rotate tries again
 			continue
 		case <-e.life.Done():
-			// What was accepted before the end is still done.
+			// Changes that were accepted before Close are still applied.
 			select {
 			case c := <-e.changes:
 				batch = append(batch, c)
@@ -63,7 +63,7 @@ func (e *Engine) commit() {
 		took = time.Since(begun)
 		expected = min(len(batch)+len(e.changes), enough)
 		if took < quickCommit {
-			// Here the processor is the limit. With two groups, it works for one while the disk writes the other.
+			// Here the processor is the limit. With two groups, it works for one group while the disk writes for the other.
 			expected = min(expected, enough/2)
 		}
 		clear(batch)
@@ -71,7 +71,7 @@ func (e *Engine) commit() {
 	}
 }
 
-// gather adds what waits to a batch, and waits until it has as many changes as are expected, or the time is over.
+// gather adds waiting changes to a batch. It waits until the batch has the expected number of changes, or until the timeout.
 func (e *Engine) gather(batch []*change, expected int, over <-chan time.Time) []*change {
 	size := batch[0].Bytes
 	for len(batch) < maxBatch && size < maxBatchBytes && !e.cfg.plain {
@@ -96,7 +96,7 @@ func (e *Engine) gather(batch []*change, expected int, over <-chan time.Time) []
 	return batch
 }
 
-// apply makes a batch one transaction and answers its callers.
+// apply commits a batch as one transaction, and notifies its callers.
 func (e *Engine) apply(batch []*change) {
 	var noSpace error
 	if slices.ContainsFunc(batch, func(c *change) bool { return c.Grows }) {
@@ -125,7 +125,7 @@ func (e *Engine) run(batch []*change, noSpace error) (t *txn, err error) {
 			}
 		}
 		t.raiseFloors()
-		e.lastID = t.changed.LastID // even if the commit fails: it may be there after a crash
+		e.lastID = t.changed.LastID // even if the commit fails, because its record may reappear after a crash
 		return t.err
 	})
 	return t, err
@@ -180,14 +180,13 @@ func (e *Engine) log(c kv.Commit) error {
 	return e.appendLog(record)
 }
 
-// rotate goes to the other log if a record of n bytes does not fit into this one. It waits until that log's changes
-// are in the file.
+// rotate switches to the other log if a record of n bytes does not fit into the current log. It waits until the other log's changes are in the file.
 func (e *Engine) rotate(n int) error {
 	if e.space.tight || e.space.stuck != nil {
 		if e.journal.fits(n, tightLogBytes) {
 			return nil
 		}
-		// While the file has no space, deletions go on in this log, up to twice its usual length.
+		// While the file has no space, deletions continue in this log, up to twice its usual length.
 		if err := e.drain(); !reserve.IsNoSpace(err) || !e.journal.fits(n, 2*e.cfg.logBytes) {
 			return err
 		}
@@ -197,7 +196,7 @@ func (e *Engine) rotate(n int) error {
 		return nil
 	}
 	if e.frozen != nil {
-		if !e.flushing { // it has failed
+		if !e.flushing { // the last flush has failed
 			e.beginFlush()
 		}
 		err := e.thaw(<-e.flushed)
@@ -225,7 +224,7 @@ func (e *Engine) beginFlush() {
 	e.group.Go(func() { e.flushed <- e.flush(g) })
 }
 
-// thaw takes the outcome of a flush.
+// thaw handles the outcome of a flush, and releases the frozen generation on success.
 func (e *Engine) thaw(err error) error {
 	e.flushing = false
 	if reserve.IsNoSpace(err) {
@@ -240,10 +239,10 @@ func (e *Engine) thaw(err error) error {
 	return nil
 }
 
-// settle puts all that is only in the logs into the file. What fails is still in the logs.
+// settle writes all changes that are only in the logs into the file. After a failure the changes are still in the logs.
 func (e *Engine) settle() error {
 	if e.flushing {
-		_ = e.thaw(<-e.flushed) // if that has failed it is tried again
+		_ = e.thaw(<-e.flushed) // a failed flush is retried below
 	}
 	if e.frozen != nil {
 		if err := e.thaw(e.flush(e.frozen)); err != nil {
@@ -256,7 +255,7 @@ func (e *Engine) settle() error {
 	return e.flush(e.active)
 }
 
-// flush makes a generation a transaction of the file.
+// flush writes a generation into the file as one transaction.
 func (e *Engine) flush(g *generation) error {
 	if e.cfg.fault != nil {
 		if err := e.cfg.fault(g); err != nil {

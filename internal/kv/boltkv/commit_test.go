@@ -20,7 +20,7 @@ func TestCallersShareSyncs(t *testing.T) {
 		least, most float64 // changes for each sync
 	}{
 		{8 * time.Millisecond, 14, 16}, // all wait for each other
-		{6 * request, 7, 9},            // two groups take turns
+		{6 * request, 7, 9},            // two groups alternate
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			disk := vfs.NewMem()

@@ -23,16 +23,16 @@ import (
 const (
 	crashWriters = 3
 	crashSteps   = 14
-	crashLog     = 300 // bytes of a log: it turns every few changes
+	crashLog     = 300 // bytes of a log: it rotates every few changes
 )
 
-// history is what writers know: of each writer's record the number of its last step that was answered with success.
-// Step k puts "vk" there, every third one removes the record, all add a drop, and those that put use a fid of a claim.
+// history holds the number of each writer's last acknowledged step. Step k puts "vk" into the writer's record, but every third step removes the
+// record. Every step adds a drop, and every put uses a fid of a claim.
 type history struct {
 	at    place
 	mu    sync.Mutex
 	acked [crashWriters]int
-	made  [crashWriters]bool // the claim
+	made  [crashWriters]bool // whether the writer's claim was created
 }
 
 func (h *history) copy() *history {
@@ -51,10 +51,10 @@ type place interface {
 	remove(s *Store, w int, was store.Version, e store.Effects) error
 }
 
-// places are those that every test of crashes is about.
+// places lists the places that every crash test covers.
 var places = map[string]place{"tree": inTree{}, "bucket": inBucket{}}
 
-// inTree is files.
+// inTree stores the records as files.
 type inTree struct{}
 
 func (inTree) path(w int) store.Path { return store.Path(fmt.Sprintf("/w%d", w)) }
@@ -73,7 +73,7 @@ func (p inTree) remove(s *Store, w int, was store.Version, e store.Effects) erro
 	return s.Remove(context.Background(), p.path(w), was, e)
 }
 
-// inBucket is objects. Each has a row beside it that changes along, and is never removed.
+// inBucket stores the records as objects. Each object has a second row that changes with it, and is never removed.
 type inBucket struct{}
 
 var errHalf = errors.New("half of a change is there")
@@ -117,14 +117,14 @@ func (p inBucket) remove(s *Store, w int, was store.Version, e store.Effects) er
 	return p.change(s, w, "", store.Edit{Was: was, Do: store.Remove}, e)
 }
 
-// write is a writer's life: each step is tried until it succeeds, at most so many times.
+// write runs one writer. Each step is retried until it succeeds, up to tries times.
 func (h *history) write(s *Store, w, tries int) {
 	ctx := context.Background()
 	claim := store.Claim{ID: crashClaim(w), FID: fmt.Sprintf("%d,01", w+1), Count: crashSteps + 1}
 	made := attempt(tries, func() error {
 		list, err := s.Claims(ctx)
 		for _, c := range list {
-			if c.ID == claim.ID { // an attempt that failed has come about
+			if c.ID == claim.ID { // a failed attempt has taken effect
 				return nil
 			}
 		}
@@ -178,8 +178,7 @@ func (h *history) run(s *Store, tries int) {
 	group.Wait()
 }
 
-// check opens what a crash has left: of each writer all steps up to the last one that was answered are there, whole,
-// and at most one more.
+// check opens the store after a crash. For each writer, all acknowledged steps must be complete, and at most one more step may be there.
 func (h *history) check(t *testing.T, dir string, disk vfs.FS, what string) {
 	t.Helper()
 	ctx := context.Background()
@@ -219,7 +218,7 @@ func (h *history) check(t *testing.T, dir string, disk vfs.FS, what string) {
 	}
 }
 
-// stepOf returns the step that a writer's file is at, -1 if that is none that may be.
+// stepOf returns the step that a writer's file is at, or -1 if the file is in no allowed state.
 func (h *history) stepOf(s *Store, w int) int {
 	_, value, err := h.at.find(s, w)
 	for k := h.acked[w]; k <= h.acked[w]+1; k++ {
@@ -243,7 +242,7 @@ func copyFile(t *testing.T, s *Store, disk *vfs.Mem, dir string) string {
 	if err == nil {
 		err = disk.MkdirAll(to, 0o755)
 	}
-	for i := range logs { // the logs move along
+	for i := range logs { // copy the logs, too
 		name := fmt.Sprintf("filer.log.%d", i)
 		if err == nil {
 			if err = disk.Rename(filepath.Join(dir, name), filepath.Join(to, name)); errors.Is(err, os.ErrNotExist) {
@@ -257,8 +256,8 @@ func copyFile(t *testing.T, s *Store, disk *vfs.Mem, dir string) string {
 	return to
 }
 
-// TestCrashAtEveryOperation pulls the plug before each operation on the logs. What was answered with success is there,
-// and what was in flight is there whole, with its drops and claims, or not at all.
+// TestCrashAtEveryOperation simulates a power loss before each operation on the logs. Acknowledged changes must survive. A change in flight is either
+// complete, with its drops and claims, or absent.
 func TestCrashAtEveryOperation(t *testing.T) {
 	for name, at := range places {
 		t.Run(name, func(t *testing.T) { crashAtEveryOperation(t, at) })
@@ -278,7 +277,7 @@ func crashAtEveryOperation(t *testing.T, at place) {
 		if s == nil || !op.Kind.Mutates() {
 			return nil
 		}
-		known := h.copy() // before the images: what is answered meanwhile is in them anyway
+		known := h.copy() // before the images, so that they contain every change that known has
 		for draw, loss := range []vfs.Loss{vfs.LoseNothing, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome} {
 			image := disk.Image(loss, rand.New(rand.NewPCG(uint64(op.Index), uint64(draw))))
 			moments = append(moments, moment{fmt.Sprintf("before %v, draw %d", op, draw), copyFile(t, s, image, dir), known, image})
@@ -304,8 +303,8 @@ func crashAtEveryOperation(t *testing.T, at place) {
 	}
 }
 
-// TestFailEveryOperation fails each operation on the logs in several ways. What was answered with success is there,
-// and what failed, in a store that goes on, has had no effect.
+// TestFailEveryOperation fails each operation on the logs in several ways. Acknowledged changes must survive. If the store keeps running, a failed
+// change must have no effect.
 func TestFailEveryOperation(t *testing.T) {
 	for name, fault := range map[string]func(n int, op vfs.Op) error{
 		"once EIO": func(n int, op vfs.Op) error {
@@ -344,7 +343,7 @@ func TestFailEveryOperation(t *testing.T) {
 	}
 }
 
-// failOperation lives through a fault of operation n, and reports whether there was one.
+// failOperation runs the store with a fault in operation n, and reports whether the fault was reached.
 func failOperation(t *testing.T, at place, n int, fault func(vfs.Op) error) bool {
 	dir, disk, h := t.TempDir(), vfs.NewMem(), &history{at: at}
 	disk.SetFault(fault)

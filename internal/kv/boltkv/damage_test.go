@@ -13,7 +13,7 @@ import (
 	"weed/internal/kv"
 )
 
-// TestDamageStaysAlone: what can't be read fails the operations that need it, and no others.
+// TestDamageStaysAlone: unreadable data fails only the operations that need it.
 func TestDamageStaysAlone(t *testing.T) {
 	ctx := context.Background()
 	unreadable := errors.New("unreadable")

@@ -25,14 +25,14 @@ const FileName = "filer.db"
 
 // Engine is a kv.Engine on one bbolt file and its logs.
 type Engine struct {
-	cfg     config
-	dir     string
-	db      *file
-	feed    *kv.Feed
-	reserve *reserve.File
-	changes chan *change
-	flushed chan error // the outcome of writing the frozen generation
-	roomy   atomic.Bool
+	cfg             config
+	dir             string
+	db              *file
+	feed            *kv.Feed
+	reserve         *reserve.File
+	changes         chan *change
+	flushed         chan error // the outcome of writing the frozen generation
+	hasContentSpace atomic.Bool
 
 	life    context.Context // ended by Close
 	end     context.CancelFunc
@@ -46,7 +46,7 @@ type Engine struct {
 
 	// Only the committer uses these.
 	journal  *journal
-	lastID   uint64 // may be higher than the durable one
+	lastID   uint64 // may be higher than the last durable id
 	flushing bool
 	space    space
 }
@@ -57,17 +57,17 @@ var _ kv.Engine = (*Engine)(nil)
 type state struct {
 	kv.Point             // of the last durable commit
 	active   *generation // the commits in the current log
-	frozen   *generation // the commits on their way into the file; nil if there are none
+	frozen   *generation // the commits that are being written into the file; nil if there are none
 	floors   *floors
 }
 
 // config is what tests and benchmarks change.
 type config struct {
-	disk         vfs.FS // of the logs
+	disk         vfs.FS // holds the logs
 	log          *slog.Logger
 	logBytes     int64
 	reserveBytes int64         // 0: no reserve, and additions are tried however full the disk is
-	listed       int           // up to so many free pages, every transaction of the file writes their list
+	listed       int           // with at most this many free pages, every transaction of the file writes the free list
 	startCheck   time.Duration // how long Open checks the file
 	scrubEvery   time.Duration // 0: no scrub
 	oldFormat    bool          // new files get no checksums, and old ones are not migrated
@@ -125,7 +125,7 @@ func (e *Engine) recover() (err error) {
 		return err
 	}
 	if e.active, err = e.journal.replay(h.Point); err == nil && e.active.Position > h.Position {
-		// A full or damaged file does not take the changes. They stay in the logs and in memory, where reads find them.
+		// A full or damaged file does not accept the changes. They stay in the logs and in memory, where reads find them.
 		if err = e.drain(); reserve.IsNoSpace(err) || errors.Is(err, store.ErrDamaged) {
 			err = nil
 		}
@@ -148,7 +148,7 @@ func withAdvice(err error) error {
 	return fmt.Errorf("%w: restore the directory from a backup, or save what is sound with weed filer.check", err)
 }
 
-// makeDir creates a directory and its parents durably, because a file can't outlive the name of its directory.
+// makeDir creates a directory and its parents durably, because a crash that loses a directory also loses its files.
 func makeDir(disk vfs.FS, dir string) error {
 	above := []string{filepath.Dir(dir)} // always: the process that created dir may have crashed before its sync
 	for at := dir; ; at = filepath.Dir(at) {

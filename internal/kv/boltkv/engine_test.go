@@ -50,7 +50,7 @@ func open(t *testing.T, dir string) *Store {
 func TestEngine(t *testing.T) {
 	for name, cfg := range map[string]config{"all in a log": {logBytes: 2 * logBytes}, "small logs": {}, "plain": {plain: true}, "legacy": {oldFormat: true}} {
 		t.Run(name, func(t *testing.T) {
-			if cfg.disk = vfs.NewMem(); cfg.oldFormat { // its rows have to be those of the rules
+			if cfg.disk = vfs.NewMem(); cfg.oldFormat { // the rows of a legacy file must come from the rules
 				storetest.RunBuckets(t, func(t *testing.T) store.Store { return small(t, t.TempDir(), cfg) })
 				return
 			}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	lockWait    = 2 * time.Second // a filer that ends frees its port first, and then writes the logs into the file
+	lockWait    = 2 * time.Second // a stopping filer frees its port first, and then writes the logs into the file
 	mappedBytes = 256 << 20       // address space for the file to grow into: a new mapping makes bbolt copy its transaction
 	// maxIdleSnapshots bounds the pool. A read is short, so there are about as many at once as processors.
 	maxIdleSnapshots = 64
@@ -29,15 +29,15 @@ type file struct {
 	raw       *os.File // the descriptor that bbolt uses
 	mapping   mapping
 	pageBytes uint64
-	legacy    bool // of a format without checksums
+	legacy    bool // the file's format has no checksums
 	listed    int  // see config
 
 	layout    atomic.Pointer[layout] // the newest that was read
-	damage    atomic.Pointer[error]  // the first that was found
-	misplaced atomic.Pointer[error]  // damage after which a sound row may still be the wrong one
+	damage    atomic.Pointer[error]  // the first damage that was found
+	misplaced atomic.Pointer[error]  // damage after which a row with right checksums may still be outdated
 	orphan    atomic.Uint64          // in a legacy file, the id of a directory that has rows but does not exist
 	checking  chan struct{}          // holds a token while check runs
-	urgent    atomic.Int32           // calls of check that must not rest
+	urgent    atomic.Int32           // calls of check that must not pause
 	scrub     scrub
 
 	mu      sync.Mutex
@@ -87,7 +87,7 @@ func openBolt(path string, opts bbolt.Options) (*file, error) {
 	return f, nil
 }
 
-// damaged returns the error for damage. After the first one the file takes no changes.
+// damaged records damage and returns its error. After the first damage the file accepts no changes.
 func (f *file) damaged(what string) error {
 	return f.note(fmt.Errorf("%w: %s: %s", store.ErrDamaged, f.path, what))
 }
@@ -101,7 +101,7 @@ func (f *file) note(err error) error {
 	return err
 }
 
-// distrust is damaged for rows that are sound in themselves, but may be outdated. From then on no row is served.
+// distrust is like damaged, for rows that have right checksums but may be outdated. From then on no row is served.
 func (f *file) distrust(what string) error {
 	err := f.damaged(what)
 	f.misplaced.CompareAndSwap(nil, &err)

@@ -52,7 +52,7 @@ func TestSnapshotsAreReusedButNeverStale(t *testing.T) {
 	f.giveBack(old)
 	f.giveBack(late)
 	f.giveBack(see(2))
-	put(4<<20, func() {}) // bbolt maps the file anew, and would wait for an idle snapshot
+	put(4<<20, func() {}) // bbolt maps the file again, and would wait for an idle snapshot
 	f.giveBack(see(4 << 20))
 	if err := f.Close(); err != nil {
 		t.Fatal(err)

@@ -57,7 +57,7 @@ func openImage(t *testing.T, image []byte) (*Store, error) {
 		oldFormat: true, startCheck: time.Minute})
 }
 
-// spots returns the offsets of a file's bytes in use, by what they are.
+// spots returns the offsets of a file's used bytes, grouped by kind.
 func spots(t *testing.T, image []byte) map[string][]int {
 	t.Helper()
 	s, err := openImage(t, image)
@@ -268,7 +268,7 @@ func TestDamagedPageIsNotRewritten(t *testing.T) {
 	}
 }
 
-// TestCheckFindsNothingInABusyStore: the check reads several snapshots, between which directories come, move and go.
+// TestCheckFindsNothingInABusyStore: directories are created, moved and removed between the snapshots that the check reads.
 func TestCheckFindsNothingInABusyStore(t *testing.T) {
 	t.Run("legacy", func(t *testing.T) { checkBusyStore(t, true) })
 	t.Run("checksums", func(t *testing.T) { checkBusyStore(t, false) })

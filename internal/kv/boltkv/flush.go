@@ -15,10 +15,10 @@ type flush struct {
 	header  header // after the transaction
 	seeds   [kv.Tables]seed
 	scanned uint64  // what the transaction adds to scrub.sum
-	fill    float64 // of the pages of a copy; otherwise 0
+	fill    float64 // page fill factor when a file is copied; otherwise 0
 }
 
-// apply writes rows into the file in one transaction. to is the point that the file has afterwards, or nil if that stays.
+// apply writes rows into the file in one transaction. to is the file's new point, or nil to keep the current point.
 func (f *file) apply(writes []kv.Write, to *kv.Point, fill float64) error {
 	if err := f.knownDamage(); err != nil {
 		return err
@@ -39,11 +39,11 @@ func (f *file) apply(writes []kv.Write, to *kv.Point, fill float64) error {
 	return err
 }
 
-// prepare checks the pages that bbolt is about to rewrite, because bbolt would turn a damaged page into a sound one that lacks rows.
-// It takes the replaced rows out of the summaries.
+// prepare checks the pages that bbolt is about to rewrite, because bbolt would turn a damaged page into a valid page that lacks rows. It also
+// subtracts the replaced rows from the summaries.
 func (w *flush) prepare(s *snapshot, writes []kv.Write) error {
 	if w.header, w.seeds = s.header, s.seeds; w.db.legacy && w.fill != 0 {
-		return nil // rows of an unfinished copy refer to rows that come later, which a legacy file takes for damage
+		return nil // rows of an unfinished copy refer to later rows, which the legacy checks would report as damage
 	}
 	pages := s.pages
 	pages.thorough = true
@@ -116,7 +116,7 @@ func (w *flush) writeRow(b *bbolt.Bucket, row kv.Write) error {
 
 // ends returns the first and the last value of a table, or nil twice.
 func ends(b *bbolt.Bucket) (first, last []byte) {
-	// First comes first: Last of bbolt does not return if the transaction has emptied all leaves.
+	// Call First before Last: bbolt's Last never returns if the transaction has emptied all leaves.
 	if _, first = b.Cursor().First(); first != nil {
 		_, last = b.Cursor().Last()
 	}

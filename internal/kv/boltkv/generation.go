@@ -103,7 +103,7 @@ func (c *layerCursor) stopAt(n *node) {
 	}
 }
 
-// merge walks generations side by side. Of several rows with one key, the first generation's counts.
+// merge walks several generations together. If a key is in more than one, the first generation wins.
 type merge [3]layerCursor
 
 // peek returns the next row. key is "" at the end, and value is nil for a deleted row.
@@ -116,7 +116,7 @@ func (m *merge) peek() (key string, value []byte) {
 	return key, value
 }
 
-// skip moves past a key, if that is the next one.
+// skip moves past key in every generation that is positioned at it.
 func (m *merge) skip(key string) {
 	for i := range m {
 		if c := &m[i]; c.node != nil && c.node.key == key {

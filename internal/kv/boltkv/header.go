@@ -12,13 +12,13 @@ import (
 // header describes the whole file. It is stored twice, because no row can be verified without it.
 type header struct {
 	kv.Point        // of the last commit that is in the file
-	salt     uint64 // of all checksums, so that a user's value that looks like a row or a record is not taken for one
+	salt     uint64 // part of all checksums, so that a user's value can't be mistaken for a row or a record
 	tables   [kv.Tables]summary
 }
 
-// summary shows that a table has lost rows, or has outdated ones.
+// summary detects that a table has lost rows, or has outdated rows.
 type summary struct {
-	sum         uint64 // of the checksums of all rows
+	sum         uint64 // sum of the checksums of all rows
 	first, last uint32 // the checksums of the first and the last key; 0 in an empty table
 }
 
@@ -41,8 +41,8 @@ func (h *header) encode() []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// findHeader returns the header in the file's root page, and the number of its sound copies. It searches the bytes, so that it
-// also works in a page whose structure is damaged.
+// findHeader returns the header in the file's root page, and the number of its intact copies. It searches the bytes, so that it also works in a page
+// whose structure is damaged.
 func findHeader(page []byte) (h header, copies int) {
 	be := binary.BigEndian
 	for _, key := range headerKeys {

@@ -13,8 +13,8 @@ import (
 	"weed/internal/vfs"
 )
 
-// lives is a store that is killed now and then, and opened again with what a crash has left.
-type lives struct {
+// incarnations is a store that is killed now and then, and reopened from what the crash has left.
+type incarnations struct {
 	t     *testing.T
 	blobs *objectstest.Disk
 
@@ -25,7 +25,7 @@ type lives struct {
 	buckets *objects.Buckets
 }
 
-func (l *lives) open() {
+func (l *incarnations) open() {
 	s, err := openStore(l.dir, store.Options{FIDs: objects.FIDs}, config{disk: l.disk, logBytes: 2000, noSync: true})
 	if err != nil {
 		l.t.Error(err)
@@ -37,8 +37,8 @@ func (l *lives) open() {
 	}
 }
 
-// kill loses what was not synced. What is in flight fails, or has been answered before.
-func (l *lives) kill() {
+// kill discards all data that was not synced. A call in flight either fails, or has already returned.
+func (l *incarnations) kill() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.disk.SetFault(func(op vfs.Op) error {
@@ -56,7 +56,7 @@ func (l *lives) kill() {
 
 // TestHistoryWithKills judges what clients see of conditional writes, deletes and completions while the store dies.
 func TestHistoryWithKills(t *testing.T) {
-	l := &lives{t: t, blobs: objectstest.NewDisk(), dir: t.TempDir(), disk: vfs.NewMem()}
+	l := &incarnations{t: t, blobs: objectstest.NewDisk(), dir: t.TempDir(), disk: vfs.NewMem()}
 	l.open()
 	if _, err := l.buckets.Create(context.Background(), "b", objects.Bucket{}); err != nil {
 		t.Fatal(err)

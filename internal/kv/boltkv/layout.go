@@ -15,8 +15,8 @@ import (
 const (
 	format   = 5 // with checksums
 	metaName = "meta"
-	// listedPages is the number of free pages, a GiB of them, up to which each transaction writes their list: 2 MiB. With the list
-	// the file opens at once. Without it bbolt reads all pages, which takes minutes for a large file on a slow disk.
+	// listedPages is the number of free pages (1 GiB) up to which each transaction writes the free list (2 MiB). With the list the file opens at
+	// once. Without it bbolt reads all pages, which takes minutes for a large file on a slow disk.
 	listedPages = 1 << 18
 )
 
@@ -32,7 +32,7 @@ type layout struct {
 	roots  [kv.Tables]*treePage
 	errs   [kv.Tables]error // why a root is nil
 	empty  bool             // there is no table yet
-	whole  bool             // nothing is missing that a release has added
+	whole  bool             // the file has all tables and keys that later releases have added
 }
 
 func key64(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
@@ -68,7 +68,7 @@ func (f *file) readLayout(tx *bbolt.Tx) (*layout, error) {
 	return l, f.guard(func() error { return l.read(tx) })
 }
 
-// read refuses an unknown name as damage. Otherwise the table that had the name would count as missing, and start empty.
+// read treats an unknown name as damage. Otherwise a table with a damaged name would count as missing, and start empty.
 func (l *layout) read(tx *bbolt.Tx) error {
 	pages, db := l.pages.forScrub(), l.pages.db
 	meta, found, unknown := map[string]uint64{}, 0, ""
@@ -113,7 +113,7 @@ func (l *layout) read(tx *bbolt.Tx) error {
 	case (l.format == format) != (copies > 0), l.format == format && !l.whole:
 		return db.damaged("its header does not fit its format")
 	case copies == 1:
-		_ = db.damaged("one of its two headers has a wrong checksum") // the other one serves
+		_ = db.damaged("one of its two headers has a wrong checksum") // the other header is used
 	}
 	return nil
 }
@@ -125,8 +125,8 @@ func (l *layout) setHeader(h header) {
 	}
 }
 
-// prepare creates the tables of a new file, and completes a file of an early format. It does not write to a complete file, so
-// that one opens on a full disk.
+// prepare creates the tables of a new file, and completes a file of an early format. It does not write to a complete file, so such a file opens on a
+// full disk.
 func (f *file) prepare(first header) error {
 	var l layout
 	if err := f.inspect(func(s *snapshot) error { l = *s.layout; return nil }); err != nil {
@@ -162,14 +162,14 @@ func putHeader(tx *bbolt.Tx, h *header) error {
 	return errors.Join(meta.Put([]byte(headerKeys[0]), value), meta.Put([]byte(headerKeys[1]), value))
 }
 
-// listPages lets the running transaction write the list of free pages, unless there are more than so many.
+// listPages lets the running transaction write the list of free pages, unless the list is longer than most.
 func (f *file) listPages(most int) {
 	now := f.Stats()
 	f.NoFreelistSync = now.FreePageN+now.PendingPageN > most
 }
 
-// finish writes an empty transaction with the whole list of free pages. After it both meta pages of bbolt lead to the same rows.
-// If one of them is damaged, bbolt silently takes the other, and no log would have the commits in between.
+// finish writes an empty transaction with the whole list of free pages. Afterwards both meta pages of bbolt lead to the same rows. That matters
+// because bbolt silently uses the other meta page if one is damaged, and no log would have the commits in between.
 func (f *file) finish() error {
 	if f.knownDamage() != nil {
 		return nil

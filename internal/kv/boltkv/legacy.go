@@ -14,8 +14,8 @@ import (
 	"weed/internal/kv"
 )
 
-// Files of formats 1 to 4 have no checksums. They are served as they are while they can't be migrated. What their rows mean is the
-// only way to find damage in them, so this file knows the rows of those formats.
+// Files of formats 1 to 4 have no checksums. They are served unchanged while they can't be migrated. Damage in them can only be found from the
+// meaning of their rows, so this source file knows the rows of those formats.
 const (
 	legacyTree = 2 // the same as 1, with logs
 	legacyS3   = 4 // the same as 2, with S3 buckets. In 3 the bodies of rows are under the rows' keys
@@ -45,8 +45,8 @@ func putLegacyHeader(tx *bbolt.Tx, p kv.Point) error {
 		tx.Bucket([]byte(metaName)).Put([]byte(legacyDone), key64(p.Position)))
 }
 
-// allowBuckets raises format 2 to 4 before the first S3 bucket is logged. Releases without buckets refuse the file from then on:
-// they would take the chunks of objects for leaked.
+// allowBuckets raises format 2 to 4 before the first S3 bucket is logged. Releases without buckets refuse the file from then on, because they would
+// count the chunks of objects as leaked.
 func (f *file) allowBuckets() error {
 	var found uint64
 	if err := f.inspect(func(s *snapshot) error { found = s.format; return nil }); err != nil || found != legacyTree {
@@ -55,7 +55,7 @@ func (f *file) allowBuckets() error {
 	return f.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte(metaName)).Put(formatKey, key64(legacyS3)) })
 }
 
-// legacyDirectory returns the id of the directory that a row of the tree is, or 0 for a file.
+// legacyDirectory returns the directory id in a row of the tree, or 0 for a file.
 func legacyDirectory(value []byte) uint64 {
 	if len(value) < 17 || value[8] != 1 {
 		return 0

@@ -16,30 +16,30 @@ import (
 const (
 	logs       = 2
 	logBytes   = 8 << 20  // of one log, unless a single transaction is longer
-	aheadBytes = 64 << 10 // a log grows in steps of so many: a sync is quicker where the file is long enough already
+	aheadBytes = 64 << 10 // a log grows in steps of this size, because a sync is faster if the file need not grow
 	// A record is its payload's length (4 bytes), checksum (4), number (8), and the payload.
 	headBytes = 16
-	// maxBufferBytes is what is kept for the next record.
+	// maxBufferBytes is the largest buffer that is reused for the next record.
 	maxBufferBytes = 1 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// journal is the two logs, which alternate: while one is written to, the changes of the other go into the file. Only
-// the committer uses it.
+// journal is the two logs, which alternate. While one log is written to, the changes of the other log are written into the file. Only the committer
+// uses the journal.
 type journal struct {
 	files [logs]vfs.File
-	ends  [logs]*vfs.Appender // of what counts in them
+	ends  [logs]*vfs.Appender // append after the valid records of each log
 	sizes [logs]int64         // of the files
 	salt  uint64              // of the checksums
 	now   int                 // the log that is written to
-	uncut bool                // a record that failed may be after its end
+	uncut bool                // a failed record may remain after the end of the current log
 	buf   []byte
 }
 
 func logName(i int) string { return fmt.Sprintf("filer.log.%d", i) }
 
-// openJournal opens the logs, which are made if they are not there.
+// openJournal opens the logs, and creates them if they are missing.
 func openJournal(disk vfs.FS, dir string, salt uint64) (*journal, error) {
 	j := &journal{salt: salt}
 	for i := range j.files {
@@ -59,13 +59,13 @@ func openJournal(disk vfs.FS, dir string, salt uint64) (*journal, error) {
 	return j, nil
 }
 
-// fits says whether a record of n bytes may go into the log that is written to. An empty one takes any.
+// fits reports whether a record of n bytes fits into the current log. An empty log accepts a record of any size.
 func (j *journal) fits(n int, limit int64) bool {
 	end := j.ends[j.now].End()
 	return end == 0 || end+int64(n) <= limit
 }
 
-// rotate goes to the other log, of which nothing is needed any more.
+// rotate switches to the other log. All changes of that log must be in the file.
 func (j *journal) rotate() {
 	j.now = 1 - j.now
 	j.rewind()
@@ -74,7 +74,7 @@ func (j *journal) rotate() {
 // rewind starts the current log again at its first byte. All its changes must be in the file.
 func (j *journal) rewind() { j.ends[j.now].Rewind() }
 
-// append makes a record durable. After an error it is not known whether it is there, until cut has succeeded.
+// append makes a record durable. After an error the record may or may not be in the log, until cut has succeeded.
 func (j *journal) append(record []byte) error {
 	log := j.ends[j.now]
 	end := log.End() + int64(len(record))
@@ -93,7 +93,7 @@ func (j *journal) append(record []byte) error {
 	return nil
 }
 
-// cut sees to it that a record that failed does not come to life after a crash.
+// cut erases a failed record, so that it is not replayed after a crash.
 func (j *journal) cut() error {
 	if !j.uncut {
 		return nil
@@ -119,8 +119,8 @@ func (j *journal) close() error {
 
 // encode returns the record of a commit, in memory that is valid until the next call.
 func (j *journal) encode(c kv.Commit) []byte {
-	b := slices.Grow(j.buf[:0], headBytes)[:headBytes] // the head is filled in at the end
-	// Older releases number drops apart from everything else.
+	b := slices.Grow(j.buf[:0], headBytes)[:headBytes] // the header is filled in at the end
+	// The id is written twice, because older releases have a separate counter for drops.
 	b = binary.AppendUvarint(binary.AppendUvarint(b, c.LastID), c.LastID)
 	for _, w := range c.Writes {
 		kind := byte(w.Table)
@@ -139,11 +139,11 @@ func (j *journal) encode(c kv.Commit) []byte {
 	return b
 }
 
-// goneBit of a change's first byte says that its key is gone; the others are the table's number.
+// goneBit is set in the first byte of a change that deletes its key. The other bits are the table's number.
 const goneBit = 0x80
 
-// checksum is the CRC32-C of the salt and a record from its number on. The salt, which nobody outside knows, keeps a
-// value that looks like a record from being taken for one.
+// checksum returns the CRC32-C of the salt and of a record from its number on. Clients do not know the salt, so a stored value can't be mistaken for
+// a record.
 func checksum(salt uint64, b []byte) uint32 {
 	var s [8]byte
 	binary.BigEndian.PutUint64(s[:], salt)

@@ -25,7 +25,7 @@ import (
 	"weed/internal/vfs"
 )
 
-// small opens a store whose logs turn every few changes.
+// small opens a store whose logs rotate every few changes.
 func small(t *testing.T, dir string, cfg config) *Store {
 	t.Helper()
 	cfg.noSync = true
@@ -43,7 +43,7 @@ func small(t *testing.T, dir string, cfg config) *Store {
 	return s
 }
 
-// TestStoreWithSmallLogs is what every store has to pass, while changes go from the logs into the file all the time.
+// TestStoreWithSmallLogs runs the suite for all stores while changes are constantly flushed from the logs into the file.
 func TestStoreWithSmallLogs(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) store.Store { return small(t, t.TempDir(), config{}) })
 }
@@ -102,7 +102,7 @@ func TestRecordBytes(t *testing.T) {
 	if err := back.decode(number, payload); !ok || err != nil || !reflect.DeepEqual(back.commit(), want) {
 		t.Fatal(ok, err, back.commit())
 	}
-	// The release that wrote it had a counter of its own for drops.
+	// The release that wrote this record had a separate counter for drops.
 	written := (&journal{salt: 5}).encode(want)
 	if _, got, ok := parseRecord(5, written); !ok || hex.EncodeToString(got) != "0909"+golden[2*headBytes+4:] {
 		t.Errorf("read and written it is %x", written)
@@ -115,7 +115,7 @@ func TestRecordBytes(t *testing.T) {
 	}
 }
 
-// logsOf runs changes that are only in the logs, twelve in each, and returns what a crash would leave of them.
+// logsOf makes changes that are only in the logs, twelve in each log, and returns the state that a crash would leave.
 func logsOf(t *testing.T) (dir string, disk *vfs.Mem) {
 	ctx := context.Background()
 	dir, disk = t.TempDir(), vfs.NewMem()
@@ -133,9 +133,9 @@ func logsOf(t *testing.T) (dir string, disk *vfs.Mem) {
 	return dir, left
 }
 
-// TestDamagedLogs: what is torn at the end is cut, and what is damaged before that is told, and nothing is touched.
+// TestDamagedLogs: a torn end is truncated. Damage before the end is reported, and nothing is changed.
 func TestDamagedLogs(t *testing.T) {
-	const record = 82 // bytes of each
+	const record = 82 // bytes of each record
 	flip := func(file int, at int64) func(*vfs.Mem, string) error {
 		return func(disk *vfs.Mem, dir string) error {
 			return edit(disk, dir, file, func(f vfs.File) error {
@@ -206,8 +206,7 @@ func edit(disk *vfs.Mem, dir string, file int, do func(vfs.File) error) error {
 	return errors.Join(do(f), f.Close())
 }
 
-// TestFailedRecordStaysDead: a change that was answered with an error, after which others were made, is not there after
-// a crash, though its bytes are in a log.
+// TestFailedRecordStaysDead: a failed change that was followed by other changes does not reappear after a crash, though its bytes are in a log.
 func TestFailedRecordStaysDead(t *testing.T) {
 	ctx := context.Background()
 	dir, disk := t.TempDir(), vfs.NewMem()
@@ -248,7 +247,7 @@ func TestFailedRecordStaysDead(t *testing.T) {
 	}
 }
 
-// TestFileFails: while the file can't be written, changes go on until both logs are full, and again when it can.
+// TestFileFails: while the file can't be written, changes succeed until both logs are full. They succeed again when the file is writable.
 func TestFileFails(t *testing.T) {
 	ctx := context.Background()
 	dir := t.TempDir()
@@ -310,8 +309,8 @@ func TestFileFails(t *testing.T) {
 	check()
 }
 
-// TestFreePages: a file with few free pages has the list of them after every flush, so that it opens at once after a crash, too. One
-// with many has it when it was closed.
+// TestFreePages: a file with few free pages gets its free list with every flush, so that it opens at once after a crash, too. A file with many free
+// pages gets the list when it is closed.
 func TestFreePages(t *testing.T) {
 	isListed := func(dir string) bool {
 		b, err := os.ReadFile(filepath.Join(dir, FileName))
@@ -332,7 +331,7 @@ func TestFreePages(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_ = s.db.Update(func(*bbolt.Tx) error { // while no flush goes on
+		_ = s.db.Update(func(*bbolt.Tx) error { // while no flush is running
 			if got := isListed(dir); got != want {
 				t.Errorf("up to %d pages: the list is there: %v", listed, got)
 			}
@@ -350,7 +349,7 @@ func TestFreePages(t *testing.T) {
 	}
 }
 
-// TestReadersSeeOneMoment moves a file to and fro among others while directories are listed: it is there once.
+// TestReadersSeeOneMoment moves a file back and forth among other files while directories are listed. Each listing must show the file once.
 func TestReadersSeeOneMoment(t *testing.T) {
 	ctx := context.Background()
 	s := small(t, t.TempDir(), config{})
@@ -418,8 +417,8 @@ func TestFormat1(t *testing.T) {
 	}
 }
 
-// TestSweepGoesOn removes trees while a sweep fails now and then: all is swept once, and drops are taken from the
-// beginning of their queue all the time.
+// TestSweepGoesOn removes trees while a sweep fails now and then. Every row must be swept once, while drops are constantly taken from the start of
+// their queue.
 func TestSweepGoesOn(t *testing.T) {
 	ctx := context.Background()
 	dir, disk := t.TempDir(), vfs.NewMem()
@@ -499,7 +498,7 @@ func TestSweepGoesOn(t *testing.T) {
 	}
 }
 
-// entries counts those of each bucket in the file of a store that is closed.
+// entries counts the rows of each table in the file of a closed store.
 func entries(t *testing.T, dir string) (n [kv.Tables]int) {
 	t.Helper()
 	db, err := bbolt.Open(filepath.Join(dir, FileName), 0o644, nil)

@@ -27,10 +27,10 @@ func (f pageFile) readLoosely(id uint64) *treePage {
 	return p
 }
 
-// maxPageBytes is more than a page has with its overflow pages. bbolt puts up to four values of any size into one leaf.
+// maxPageBytes is an upper bound for a page with its overflow pages. bbolt puts up to four values of any size into one leaf.
 const maxPageBytes = 64 << 20
 
-// looseCount returns the count in the header, or the one that the first element implies if that is higher.
+// looseCount returns the count in the header, or the count that the first element implies if that is higher.
 func (p *treePage) looseCount() int {
 	most := (len(p.data) - pageHeadBytes) / elementBytes
 	if most < 1 {
@@ -45,7 +45,7 @@ func (p *treePage) looseCount() int {
 	return min(count, most)
 }
 
-// isElement reports whether element i > 0 continues the one before it.
+// isElement reports whether element i > 0 starts where the previous element ends.
 func (p *treePage) isElement(i int) bool {
 	if i <= 0 {
 		return true
@@ -55,7 +55,7 @@ func (p *treePage) isElement(i int) bool {
 	return start == before+keyBytes+valueBytes
 }
 
-// looseRows yields the entries of a leaf. The key of an entry that lies outside the page is nil.
+// looseRows yields the entries of a leaf. An entry that points outside the page has a nil key.
 func (p *treePage) looseRows() iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for i := 0; i < p.count && p.leaf; i++ {
@@ -70,7 +70,7 @@ func (p *treePage) looseRows() iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// inlineLeaves returns the leaves of the small tables that lie in the root page.
+// inlineLeaves returns the leaves of the small tables that are stored in the root page.
 func (p *treePage) inlineLeaves() (leaves []*treePage) {
 	for _, value := range p.looseRows() {
 		if len(value) > bucketHeadBytes+pageHeadBytes {

@@ -10,7 +10,7 @@ import (
 // mapping is a read-only view of the file, in which reads check pages without a copy. bbolt does not hand out its own mapping.
 type mapping struct {
 	mu  sync.Mutex
-	all [][]byte // each twice as long as the last. Snapshots may still use the older ones
+	all [][]byte // each mapping is at least twice as long as the previous; snapshots may still use the older mappings
 }
 
 // covering returns the first size bytes of the file, or nil if pages have to be read one by one.

@@ -65,7 +65,7 @@ func (b *builder) publish(dir, path string) error {
 func (e *Engine) migrate() error {
 	old, begun := e.db, time.Now()
 	b, err := e.copyLegacy()
-	if b != nil && b.path == old.path { // the old file has lost its name
+	if b != nil && b.path == old.path { // the copy has replaced the old file
 		e.db = b.file
 		e.cfg.log.Info("the store has checksums now; older releases no longer open it", "file", b.path, "took", time.Since(begun).Round(time.Millisecond))
 		return errors.Join(err, old.Close())
@@ -146,7 +146,7 @@ func openPart(path string, cfg config, h header) (*file, error) {
 	return openFile(path, cfg, h)
 }
 
-// end returns the place after the last row.
+// end returns the table and key after the last row.
 func (b *builder) end() (t kv.Table, from string, err error) {
 	err = b.inspect(func(s *snapshot) error {
 		for i := range kv.Table(kv.Tables) {
@@ -159,7 +159,7 @@ func (b *builder) end() (t kv.Table, from string, err error) {
 	return t, from, err
 }
 
-// copyRows copies all rows from a place on.
+// copyRows copies all rows, starting at a table and key.
 func (s *snapshot) copyRows(t kv.Table, from string, b *builder) error {
 	for ; t < kv.Tables; t, from = t+1, "" {
 		c := s.walk(t, s.pages.forScrub())
@@ -199,7 +199,7 @@ func Downgrade(ctx context.Context, dir string, omit func(kv.Write) bool) (err e
 	}
 	defer func() {
 		if err = errors.Join(err, b.Close()); err != nil {
-			_ = os.Remove(path + partSuffix) // the first error says more
+			_ = os.Remove(path + partSuffix) // the first error is more useful
 		}
 	}()
 	hasBuckets := false

@@ -21,7 +21,7 @@ type reader struct {
 	err      error // the first failed read
 }
 
-// View implements kv.Engine. A view holds no update up.
+// View implements kv.Engine. A view does not block updates.
 func (e *Engine) View(ctx context.Context, read func(kv.Reader) error) error {
 	_, err := e.view(ctx, read)
 	return err

@@ -15,13 +15,13 @@ import (
 // errDamaged says that the log has lost changes that were durable.
 var errDamaged = errors.New("the log is damaged")
 
-// logged is what a log holds.
+// logged is the content of one log.
 type logged struct {
 	file    vfs.File
-	numbers []uint64 // of the records from its beginning on, one behind the other
+	numbers []uint64 // of the consecutive records at the start of the log
 	records [][]byte // their payloads
 	end     int64    // where they end
-	later   uint64   // number of a record behind that, 0 if there is none
+	later   uint64   // the number of a valid record after end; 0 if there is none
 }
 
 // first is the number with which the log begins.
@@ -32,9 +32,9 @@ func (l *logged) first() uint64 {
 	return l.later
 }
 
-// replay returns the changes after a point that the logs hold. A record that was torn by a crash ends them. Each
-// record was written when the one before was durable, so when there is a later one behind a gap, it is damage. The journal
-// continues after the last change, until it is rewound. With errDamaged, replay returns the changes before the damage.
+// replay returns the changes in the logs that come after a point. A record that a crash has torn ends the replay. Each record was written only after
+// the previous record was durable, so a later record after a gap means damage. The journal continues after the last change, until it is rewound. With
+// errDamaged, replay returns the changes before the damage.
 func (j *journal) replay(after kv.Point) (*generation, error) {
 	done := after.Position
 	var all [logs]*logged
@@ -52,7 +52,7 @@ func (j *journal) replay(after kv.Point) (*generation, error) {
 			switch {
 			case number <= done:
 				continue
-			case number > g.Position+1: // the log before has lost its end
+			case number > g.Position+1: // the previous log has lost its end
 				return g, damage(order[1-i], g.Position+1, number)
 			}
 			if err := g.decode(number, l.records[k]); err != nil {
@@ -80,7 +80,7 @@ func damage(l *logged, missing, found uint64) error {
 		l.file.Name(), l.end, errDamaged, missing, found)
 }
 
-// readLog reads a log. Numbers up to done are of no interest behind a gap: they are left from before a rotation.
+// readLog reads a log. After a gap it ignores records with numbers up to done, which are left from before a rotation.
 func readLog(f vfs.File, size int64, salt, done uint64) (*logged, error) {
 	b := make([]byte, size)
 	if _, err := f.ReadAt(b, 0); err != nil && (err != io.EOF || size > 0) {
@@ -95,7 +95,7 @@ func readLog(f vfs.File, size int64, salt, done uint64) (*logged, error) {
 		l.numbers, l.records = append(l.numbers, number), append(l.records, payload)
 		l.end += int64(headBytes + len(payload))
 	}
-	plausible := uint64(size) / headBytes * logs // records in the logs at most
+	plausible := uint64(size) / headBytes * logs // the most records that the logs can hold
 	for at := l.end; at+headBytes <= size; at++ {
 		number := binary.BigEndian.Uint64(b[at+8:])
 		if number <= done || number-done > plausible {

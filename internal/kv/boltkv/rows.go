@@ -11,8 +11,8 @@ import (
 	"weed/internal/kv"
 )
 
-// trailerBytes follow each value in the file: the checksum of the key, and that of key and value. A look-up that finds nothing has
-// to verify the keys on both sides of the gap. The first checksum spares it their values.
+// trailerBytes follow each value in the file: a checksum of the key, and a checksum of key and value. A lookup that finds nothing must verify the
+// keys on both sides of the gap. With the first checksum it need not read their values.
 const trailerBytes = 8
 
 // seed is the start of the checksums of one table. A row is not valid in another table or file.
@@ -33,7 +33,7 @@ func (s seed) isKey(key, stored []byte) bool {
 	return len(stored) >= trailerBytes && keySumOf(stored) == s.keySum(key)
 }
 
-// unseal returns the value of a row whose key is sound, or nil if the value is damaged.
+// unseal returns the value of a row whose key is intact, or nil if the value is damaged.
 func unseal(stored []byte) []byte {
 	value := stored[: len(stored)-trailerBytes : len(stored)-trailerBytes]
 	if crc32.Update(keySumOf(stored), castagnoli, value) != rowSumOf(stored) {
@@ -50,7 +50,7 @@ type snapshot struct {
 	*layout
 	db        *file
 	tx        *bbolt.Tx
-	writes    uint64                // of the file, before the transaction began
+	writes    uint64                // the file's write count before the transaction began
 	spare     [kv.Tables]*rowCursor // see take
 	bucketIDs map[uint64]bool       // see hasBucket
 }
@@ -66,7 +66,7 @@ func (s *snapshot) walk(t kv.Table, pages pageFile) *rowCursor {
 	return c
 }
 
-// take is walk for reads, which reuse their cursors by put.
+// take is like walk, but reuses a cursor that was returned with put.
 func (s *snapshot) take(t kv.Table) *rowCursor {
 	c := s.spare[t]
 	if s.spare[t] = nil; c != nil {

@@ -20,7 +20,7 @@ import (
 	"weed/internal/vfs"
 )
 
-// TestBuckets runs with logs that hold all, and with logs that turn every few changes.
+// TestBuckets runs with logs that hold all changes, and with logs that rotate every few changes.
 func TestBuckets(t *testing.T) {
 	for _, bytes := range []int64{logBytes, 512} {
 		t.Run(fmt.Sprint(bytes), func(t *testing.T) {
@@ -31,7 +31,7 @@ func TestBuckets(t *testing.T) {
 	}
 }
 
-// frozen puts a store that commit d0622e6 has written into a directory: some of it is only in the logs.
+// frozen copies a store that commit d0622e6 wrote into a directory. Some of its changes are only in the logs.
 func frozen(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -65,8 +65,8 @@ func formatOf(t *testing.T, s *Store) (format uint64) {
 	return format
 }
 
-// TestFrozenStore opens a store of format 2 whole. Without a migration the release that wrote it can open it, too, until there is a bucket:
-// from then on the format is one that it refuses.
+// TestFrozenStore opens a store of format 2 without loss. Without a migration, the release that wrote the store can still open it. The first bucket
+// raises the format, and that release then refuses the store.
 func TestFrozenStore(t *testing.T) {
 	t.Run("migrated", func(t *testing.T) { frozenStore(t, config{}, format, format) })
 	t.Run("as it is", func(t *testing.T) { frozenStore(t, config{oldFormat: true}, 2, 4) })
@@ -125,7 +125,7 @@ func frozenStore(t *testing.T, cfg config, before, withBucket uint64) {
 	}
 }
 
-// TestFormat3 opens a file whose bodies are under the names of their rows. One that is written, replaced or swept leaves nothing behind.
+// TestFormat3 opens a file whose bodies are stored under the names of their rows. Writing, replacing or sweeping a row leaves no old body.
 func TestFormat3(t *testing.T) {
 	ctx, dir := context.Background(), t.TempDir()
 	s := small(t, dir, config{oldFormat: true})
@@ -203,8 +203,7 @@ func TestFormat3(t *testing.T) {
 	}
 }
 
-// TestSweepIsBounded: what a bucket has left is swept in pieces, that of rows with many chunks, too. Nothing of it stays
-// in the file.
+// TestSweepIsBounded: the rows of a removed bucket are swept in batches, including rows with many chunks. Nothing stays in the file.
 func TestSweepIsBounded(t *testing.T) {
 	ctx, dir := context.Background(), t.TempDir()
 	s := small(t, dir, config{disk: vfs.NewMem(), logBytes: logBytes})

@@ -19,7 +19,7 @@ import (
 
 // Report is what Salvage has found.
 type Report struct {
-	Rows      int  // sound rows in the file
+	Rows      int  // intact rows in the file
 	Checksums bool // false for a file of an older release, in which most damage to values can't be found
 	Damaged   bool
 }
@@ -28,22 +28,22 @@ type Report struct {
 type salvage struct {
 	Report
 	*layout
-	ctx  context.Context
-	free []bool // by page; nil if the file has no readable list of free pages
-	tell func(damage string)
-	keep func(kv.Write) error
+	ctx    context.Context
+	free   []bool // by page; nil if the file has no readable list of free pages
+	report func(damage string)
+	keep   func(kv.Write) error
 }
 
-// Salvage checks the store in dir, which no process may use, and passes each finding to tell. It changes nothing there. If to is not
-// empty, Salvage writes all sound rows into a new, compact store in that directory, which must be empty.
-func Salvage(ctx context.Context, dir, to string, tell func(damage string)) (_ Report, err error) {
+// Salvage checks the store in dir, and passes each finding to report. No process may be using the store, and Salvage does not change it. If to is not
+// empty, Salvage writes all intact rows into a new, compact store in that directory, which must be empty.
+func Salvage(ctx context.Context, dir, to string, report func(damage string)) (_ Report, err error) {
 	f, err := openBolt(filepath.Join(dir, FileName), bbolt.Options{ReadOnly: true})
 	if err != nil {
 		return Report{}, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	s := &salvage{ctx: ctx, keep: func(kv.Write) error { return nil }}
-	s.tell = func(damage string) { s.Damaged = true; tell(damage) }
+	s.report = func(damage string) { s.Damaged = true; report(damage) }
 	err = f.View(func(tx *bbolt.Tx) error {
 		if err := f.guard(func() error { return s.readLayout(f, tx) }); err != nil {
 			return err
@@ -71,7 +71,7 @@ func (s *salvage) readLayout(f *file, tx *bbolt.Tx) (err error) {
 	case err != nil && (copies == 0 || s.format > format && !bytes.Contains(root.data, h.encode())):
 		return err
 	case cmp.Or(err, f.knownDamage()) != nil:
-		s.tell(cmp.Or(err, f.knownDamage()).Error())
+		s.report(cmp.Or(err, f.knownDamage()).Error())
 	}
 	if s.Checksums {
 		s.setHeader(h)
@@ -82,7 +82,7 @@ func (s *salvage) readLayout(f *file, tx *bbolt.Tx) (err error) {
 
 // readFreelist returns the free pages, or nil.
 func (s *salvage) readFreelist(tx *bbolt.Tx) (free []bool) {
-	const freelistAt, countInList = 48, 0xffff // in a meta page; the count that says that the list begins with its length
+	const freelistAt, countInList = 48, 0xffff // offset in a meta page; the count that means that the list starts with its length
 	_ = s.pages.db.guard(func() error {
 		id := native.Uint64(s.pages.readLoosely(uint64(tx.ID() % 2)).data[freelistAt:])
 		list := s.pages.readLoosely(id).data
@@ -124,7 +124,7 @@ func (s *salvage) readLogs(dir string) (*generation, error) {
 	}
 	g, err := j.replay(s.Point)
 	if errors.Is(err, errDamaged) {
-		s.tell(fmt.Sprintf("the logs are damaged: the changes after number %d are lost", g.Position))
+		s.report(fmt.Sprintf("the logs are damaged: the changes after number %d are lost", g.Position))
 		return g, nil
 	}
 	return g, err
@@ -143,7 +143,7 @@ func (s *salvage) saveTo(dir string, tx *bbolt.Tx, logged *generation) (err erro
 	}
 	defer func() {
 		if err = errors.Join(err, b.Close()); err != nil {
-			_ = os.Remove(path + partSuffix) // the first error says more
+			_ = os.Remove(path + partSuffix) // the first error is more useful
 		}
 	}()
 	s.keep = b.add
@@ -173,7 +173,7 @@ func (s *salvage) readTables(tx *bbolt.Tx) error {
 		if err == nil && damage == nil {
 			err = s.walkTable(snap, t, s.save)
 		} else if err == nil {
-			s.tell(damage.Error())
+			s.report(damage.Error())
 			err = s.gather(t, tx)
 		}
 		if err != nil {
@@ -212,9 +212,9 @@ func (s *salvage) walkTable(snap *snapshot, t kv.Table, visit func(kv.Write) err
 	})
 }
 
-// gather saves the sound rows of a damaged table, leaf by leaf.
+// gather saves the intact rows of a damaged table, leaf by leaf.
 func (s *salvage) gather(t kv.Table, tx *bbolt.Tx) error {
-	leaves := map[string]*treePage{} // by their first sound key; without their data, unless they lie in the root page
+	leaves := map[string]*treePage{} // by their first intact key; without their data, unless they are stored in the root page
 	note := func(p *treePage) {
 		for key := range s.soundRows(t, p) {
 			if p.id != 0 {
@@ -249,10 +249,10 @@ func (s *salvage) gather(t kv.Table, tx *bbolt.Tx) error {
 			}
 			sum += uint64(rowSumOf(s.seeds[t].seal([]byte(key), value)))
 		}
-		s.tellLosses(t, p)
+		s.reportLosses(t, p)
 	}
 	if s.Checksums && sum == s.tables[t].sum {
-		s.tell(fmt.Sprintf("all rows of table %s are sound nevertheless", t))
+		s.report(fmt.Sprintf("all rows of table %s are sound nevertheless", t))
 	}
 	return s.ctx.Err()
 }
@@ -293,10 +293,10 @@ func (s *salvage) soundRows(t kv.Table, p *treePage) func(yield func(string, []b
 	}
 }
 
-func (s *salvage) tellLosses(t kv.Table, p *treePage) {
+func (s *salvage) reportLosses(t kv.Table, p *treePage) {
 	for key, stored := range p.looseRows() {
 		if s.sound(t, key, stored) == nil {
-			s.tell(fmt.Sprintf("a row of table %s is lost; its key reads %.200q", t, key))
+			s.report(fmt.Sprintf("a row of table %s is lost; its key reads %.200q", t, key))
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"weed/internal/reserve"
 )
 
-// A deletion needs disk space before it frees any: for its record in a log, and for the pages that bbolt copies. So the store
-// refuses additions before the disk is full, and keeps a reserve for disks that others fill.
+// A deletion needs disk space before it frees any: for its record in a log, and for the pages that bbolt copies. So the store refuses additions
+// before the disk is full, and keeps a reserve in case other programs fill the disk.
 const (
 	reserveName  = "filer.reserve"
 	reserveBytes = 4 << 20
@@ -23,7 +23,7 @@ const (
 	tightLogBytes = 48 << 10
 	// Additions need spareBytes: on the disk, or in free pages of the file.
 	spareBytes = 256 << 10
-	// spaceInterval is the time between two looks at the free space.
+	// spaceInterval is the time between two checks of the free space.
 	spaceInterval = time.Second
 )
 
@@ -34,7 +34,7 @@ type space struct {
 	tight    bool // less than tightBytes are free
 	spare    bool // the reserve is complete, and spareBytes are free besides
 	lookedAt time.Time
-	stuck    error // why the file did not take the logs' changes; nil if it did
+	stuck    error // why the file did not accept the logs' changes; nil if it did
 	retryAt  time.Time
 }
 
@@ -42,7 +42,7 @@ type space struct {
 func (e *Engine) lookAtSpace() {
 	complete := e.reserve.Refill()
 	u, err := e.cfg.disk.Usage(e.dir)
-	e.roomy.Store(err == nil && takesContents(u))
+	e.hasContentSpace.Store(err == nil && takesContents(u))
 	known := err == nil && u.TotalBytes > 0 && e.cfg.reserveBytes > 0
 	e.space.tight = known && u.FreeBytes < tightBytes
 	e.space.spare = !e.space.tight || complete && u.FreeBytes >= spareBytes
@@ -77,7 +77,7 @@ func (e *Engine) hasSpace() bool {
 
 func (e *Engine) cutLog() error { return e.reserve.Spend(e.journal.cut) }
 
-// appendLog makes a record durable. A log that can't grow starts again, if the file takes its changes.
+// appendLog makes a record durable. If the log can't grow, it is drained into the file and rewound.
 func (e *Engine) appendLog(record []byte) error {
 	write := func() error { return e.journal.append(record) }
 	err := e.reserve.Spend(write)
@@ -131,14 +131,15 @@ func (e *Engine) deleteAhead(g *generation) error {
 			if err != nil {
 				return err
 			}
-			// Without the rest of its transaction, the check of a legacy file would take a deleted directory's rows for damage.
+			// The deletion of a directory must wait in a legacy file: without the rest of its transaction, the check would report the directory's
+			// rows as damage.
 			if value != nil && (!e.db.legacy || w.Table != kv.Tree || legacyDirectory(value) == 0) {
 				gone = append(gone, w)
 			}
 		}
 		return nil
 	})
-	slices.SortStableFunc(gone, func(a, b kv.Write) int { return cmp.Compare(b.Table, a.Table) }) // bodies free most
+	slices.SortStableFunc(gone, func(a, b kv.Write) int { return cmp.Compare(b.Table, a.Table) }) // bodies first, because they free the most space
 	for most := maxBatch; len(gone) > 0 && err == nil; {
 		piece := gone[:min(most, len(gone))]
 		if err = e.db.apply(piece, nil, 0); err == nil {

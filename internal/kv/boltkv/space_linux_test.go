@@ -36,7 +36,7 @@ func putFile(t *testing.T, s *Store, i int) error {
 	return err
 }
 
-// awaitPut waits until writes are back.
+// awaitPut waits until writes succeed again.
 func awaitPut(t *testing.T, s *Store, i int) {
 	t.Helper()
 	retry := time.NewTicker(10 * time.Millisecond)
@@ -95,7 +95,7 @@ func TestStoreFillsItsDisk(t *testing.T) {
 	}
 }
 
-// TestOthersFillTheDisk: the logs hold more than the file has space for. The store opens all the same, and continues the log.
+// TestOthersFillTheDisk: the logs hold more than the file has space for. The store still opens, and continues the log.
 func TestOthersFillTheDisk(t *testing.T) {
 	const files = 3000
 	dir := smallDisk(t, "80m")

@@ -56,7 +56,7 @@ func (t *table) seek(from string) *node {
 	return t.after(before, 0)
 }
 
-// last goes from a node along a level, and returns the last one whose key is less than key.
+// last follows a level from node n, and returns the last node whose key is less than key.
 func (t *table) last(n *node, level int, key string) *node {
 	for {
 		next := t.after(n, level)
@@ -74,7 +74,7 @@ func (t *table) after(n *node, level int) *node {
 	return n.at(level)
 }
 
-// set replaces the newest value of a row, and returns the one before.
+// set replaces the newest value of a row, and returns the previous value.
 func (t *table) set(key string, value []byte, position uint64) (old []byte, existed bool) {
 	if n := t.byKey[key]; n != nil {
 		old, n.value, n.position = n.value, value, position
@@ -126,5 +126,5 @@ func (t *table) link(n *node, level int, next *node) {
 	}
 }
 
-// drawHeight draws how high a node is: one in four of those of a height is higher.
+// drawHeight picks a random height for a node. Each further level has a probability of one in four.
 func drawHeight() int { return min(1+bits.TrailingZeros32(rand.Uint32())/2, maxHeight) }

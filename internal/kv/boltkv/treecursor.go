@@ -2,7 +2,7 @@ package boltkv
 
 import "bytes"
 
-// maxDepth is more than any B+tree has. A deeper one has a page that refers to its own ancestor.
+// maxDepth exceeds the depth of any valid B+tree. A deeper tree has a page that refers to its own ancestor.
 const maxDepth = 64
 
 // treeCursor walks a B+tree of the file in key order. It fails at the first damaged page, so it never skips a key.
@@ -11,7 +11,7 @@ type treeCursor struct {
 	path   []step          // from the root down; steps below depth are kept for the next seek
 	depth  int             // index of the current leaf in path
 	visit  func(*treePage) // called for each page below the root when it is read; may be nil
-	broken error           // of the root
+	broken error           // the error from reading the root
 	// The current entry. key is nil at the end and after an error.
 	key, value []byte
 	err        error
@@ -97,7 +97,7 @@ func (c *treeCursor) descend() {
 	if s.at, s.limit = 0, parent.limit; parent.at+1 < parent.count {
 		s.limit = parent.key(parent.at + 1)
 	}
-	// A seek nearby finds its page here already, and checked.
+	// After a nearby seek, the page is already loaded and checked.
 	if s.id == id && id != 0 && bytes.Equal(s.key(0), first) {
 		return
 	}

@@ -33,7 +33,7 @@ type pageFile struct {
 	thorough bool
 }
 
-// forScrub returns a thorough reader that leaves the mapping alone, so that the file does not count as the process's memory.
+// forScrub returns a thorough reader that does not use the mapping, so that the file does not count as the process's memory.
 func (f pageFile) forScrub() pageFile {
 	f.mapped, f.thorough = nil, true
 	return f

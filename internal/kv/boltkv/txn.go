@@ -6,7 +6,7 @@ import (
 	"weed/internal/kv"
 )
 
-// txn implements kv.Txn for all transactions of a batch, one after the other. Nobody else sees its writes before they are durable.
+// txn implements kv.Txn for all transactions of a batch, one after the other. Other readers do not see its writes before they are durable.
 type txn struct {
 	reader
 	changed *generation
@@ -19,8 +19,8 @@ type undo struct {
 	written bool // by an earlier write of the batch
 }
 
-// floors has for each queue a key below which the queue is empty. Deleted rows stay in memory until they have left the file.
-// Without a floor, each look at the start of a queue would pass over all of them.
+// floors has for each queue a key below which the queue is empty. Deleted rows stay in memory until they are deleted from the file. Without a floor,
+// each read from the start of a queue would have to skip all of them.
 type floors [kv.Tables]string
 
 // beyond is above all keys of a queue.
@@ -32,7 +32,7 @@ func newTxn(now state, lastID uint64, snap *snapshot) *txn {
 	return &txn{changed: g, reader: reader{layers: [3]*generation{g, now.active, now.frozen}, position: g.Position, floors: &floors, snap: snap}}
 }
 
-// run runs one transaction, and takes its writes back if it fails.
+// run runs one transaction, and rolls its writes back if it fails.
 func (t *txn) run(write func(kv.Txn) error) error {
 	t.undo = t.undo[:0]
 	err := write(t)
