@@ -224,19 +224,25 @@ func (c *content) setType(h *fasthttp.ResponseHeader, p *blob.Path) {
 	h.SetContentType(mime)
 }
 
+const (
+	sniffBytes  = 512 // all that upload.Sniff looks at
+	defaultMime = "application/octet-stream"
+)
+
+// sniff guesses the type from the first bytes of the content.
 func (c *content) sniff() string {
 	n := c.needle
 	if n.Gzipped {
-		return sniff(c.inflatedHead(sniffBytes))
+		return upload.Sniff(c.inflatedHead(sniffBytes))
 	}
 	if c.blob == nil {
-		return sniff(n.Data)
+		return upload.Sniff(n.Data)
 	}
 	b := make([]byte, min(c.blob.DataSize(), sniffBytes))
 	if _, err := c.blob.ReadAt(b, 0); err != nil {
 		return defaultMime
 	}
-	return sniff(b)
+	return upload.Sniff(b)
 }
 
 // appendName appends a Content-Disposition where the blob or the path has a name, or the client wants to
