@@ -88,7 +88,7 @@ func TestOrders(t *testing.T) {
 		`{"id":5,"replication":"000","collection":"../x"}`:              400,
 		`{"id":5,"replication":"000","collection":"a/b"}`:               400,
 		`{"id":5,"replication":"000","collection":"` + "\\u0000" + `"}`: 400,
-		`{"x":"` + strings.Repeat("x", adminapi.MaxOrderBytes) + `"}`:   413,
+		`{"x":"` + strings.Repeat("x", adminapi.MaxCommandBytes) + `"}`: 413,
 	} {
 		if got := n.do("POST", wire.PathVolumeCreate, body); got.StatusCode != status {
 			t.Errorf("%.60s: %d %s, want %d", body, got.StatusCode, got.body, status)

@@ -14,7 +14,7 @@ import (
 // postExpire answers a master that wants to know whether all blobs of a volume have expired: see wire.PathVolumeExpire.
 func (s *handler) postExpire(ctx *fasthttp.RequestCtx) {
 	var order wire.ExpireVolume
-	err := s.readOrder(ctx, &order)
+	err := s.readCommand(ctx, &order)
 	if err == nil {
 		err = s.expire(order)
 	}

@@ -126,7 +126,7 @@ func (s *handler) getChecksum(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &wire.LogChecksum{Length: n, CRC: sum, Generation: of})
 }
 
-// serveScrub tells what scrubs have found, and takes orders for them.
+// serveScrub reports what scrubs have found, and starts scrubs on request.
 func (s *handler) serveScrub(ctx *fasthttp.RequestCtx) {
 	id := int64(0)
 	if args := ctx.QueryArgs(); args.Has("volumeId") {

@@ -56,8 +56,8 @@ func (s *handler) needles(args *fasthttp.Args) (*wire.NeedlePage, error) {
 	return page, err
 }
 
-// fillPage adds needles from an offset on, at least one if there is any, and where to go on. pair names what they tell of
-// their pairs, "" for nothing.
+// fillPage adds needles from an offset on, at least one if there is any, and the offset of the next page. pair names the
+// pair to include, "" for none.
 func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64, verify bool, pair string) error {
 	within, cancel := context.WithTimeout(context.Background(), checksumTime)
 	defer cancel()

@@ -31,10 +31,10 @@ func (s *handler) getReplicate(ctx *fasthttp.RequestCtx) {
 	})
 }
 
-// postCopies carries out an order to change who holds a volume.
+// postCopies runs a command that changes which servers hold a volume.
 func (s *handler) postCopies(ctx *fasthttp.RequestCtx) {
 	var order wire.ChangeCopies
-	if err := s.readOrder(ctx, &order); err != nil {
+	if err := s.readCommand(ctx, &order); err != nil {
 		s.fail(ctx, err)
 		return
 	}
@@ -72,7 +72,7 @@ func (s *handler) postCopies(ctx *fasthttp.RequestCtx) {
 	s.answerReplication(ctx, id)
 }
 
-// getReplication tells how a copy stands.
+// getReplication reports the state of a copy.
 func (s *handler) getReplication(ctx *fasthttp.RequestCtx) {
 	id, err := ctx.QueryArgs().GetUint("volumeId")
 	if err != nil {

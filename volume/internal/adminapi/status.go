@@ -49,12 +49,12 @@ func (s *handler) getStatus(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, answer)
 }
 
-// getIdentity tells which server this is.
+// getIdentity reports which server this is.
 func (s *handler) getIdentity(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, s.cfg.Heartbeat.Identity())
 }
 
-// getReady tells whether a master knows this server.
+// getReady reports whether a master knows this server.
 func (s *handler) getReady(ctx *fasthttp.RequestCtx) {
 	if reason := s.cfg.Heartbeat.Refusal(); reason != nil {
 		httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "the masters refuse this server: "+*reason)
@@ -67,7 +67,7 @@ func (s *handler) getReady(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
 }
 
-// answerVolume sends what became of a volume, after an order that changed it.
+// answerVolume sends the state of a volume after a command has changed it.
 func (s *handler) answerVolume(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 	for _, v := range s.node.Store.Volumes() {
 		if v.ID == id {
@@ -78,7 +78,7 @@ func (s *handler) answerVolume(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 	s.fail(ctx, storage.ErrNoVolume)
 }
 
-// postReport tells the master what is here now.
+// postReport sends the master a heartbeat now.
 func (s *handler) postReport(ctx *fasthttp.RequestCtx) {
 	s.cfg.Heartbeat.Flush()
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})

@@ -9,7 +9,7 @@ import (
 	"weed/volume/internal/core"
 )
 
-// serveVacuum tells how a volume is compacted, and takes orders to compact it.
+// serveVacuum reports how a volume is compacted, and accepts commands to compact it.
 func (s *handler) serveVacuum(ctx *fasthttp.RequestCtx) {
 	if ctx.IsPost() {
 		s.postVacuum(ctx)
@@ -26,7 +26,7 @@ func (s *handler) serveVacuum(ctx *fasthttp.RequestCtx) {
 // postVacuum has a volume compacted.
 func (s *handler) postVacuum(ctx *fasthttp.RequestCtx) {
 	var order wire.VacuumVolume
-	if err := s.readOrder(ctx, &order); err != nil {
+	if err := s.readCommand(ctx, &order); err != nil {
 		s.fail(ctx, err)
 		return
 	}

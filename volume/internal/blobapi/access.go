@@ -12,8 +12,8 @@ import (
 	"weed/internal/trust"
 )
 
-// Access says who may send a request for a blob in a cluster with a secret. Who writes a blob needs a token for it, as the masters
-// give with the fid, and so may who reads it.
+// Access decides who may send a request for a blob in a cluster with a secret. A writer needs the token that the masters
+// return with the fid. A reader may need a token, too.
 func (s *Handler) Access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	path := ctx.Path()
 	use := trust.Write
@@ -43,5 +43,5 @@ func (s *Handler) Access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	return httpx.AccessOpen, err
 }
 
-// Changes reports whether a request belongs into the audit log. What masters order is in theirs.
+// Changes reports whether a request belongs in the audit log. Commands of masters are in the masters' audit log.
 func Changes(ctx *fasthttp.RequestCtx) bool { return IsBlob(ctx.Path()) && !httpx.IsRead(ctx) }

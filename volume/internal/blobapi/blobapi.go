@@ -31,8 +31,8 @@ type Config struct {
 type Masters interface {
 	// LastKey returns the highest key that masters give out, 0 if it is not known.
 	LastKey() uint64
-	// Tell reports that a volume takes no puts, without waiting.
-	Tell(id blob.VolumeID)
+	// ReportReadOnly reports that a volume takes no puts, without waiting.
+	ReportReadOnly(id blob.VolumeID)
 	// AwaitKnown waits briefly until the leader knows that a volume takes no puts.
 	AwaitKnown(id blob.VolumeID)
 }
@@ -67,7 +67,7 @@ func (s *Handler) fail(ctx *fasthttp.RequestCtx, err error) {
 	httperr.Table.Fail(ctx, s.node.Log, err)
 }
 
-// IsBlob reports whether a path is that of a blob: it begins with a digit.
+// IsBlob reports whether a path names a blob: it begins with a digit.
 func IsBlob(path []byte) bool { return len(path) > 1 && path[1] >= '0' && path[1] <= '9' }
 
 // Serve serves a request whose path names a blob.
@@ -104,7 +104,7 @@ func (s *Handler) serves(ctx *fasthttp.RequestCtx, what unserved.Request) bool {
 	return err == nil
 }
 
-// AllowBlob tells the methods of blobs, to those who ask and to those who use another one.
+// AllowBlob lists the methods of blobs, in response to OPTIONS or to an unsupported method.
 func AllowBlob(ctx *fasthttp.RequestCtx) {
 	httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete)
 }

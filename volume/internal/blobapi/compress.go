@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	// MaxPooledGzip bounds the compression buffers that are kept for reuse, and the content that is
-	// compressed without a claim: its compressed form is shorter than its body, which has one.
+	// MaxPooledGzip bounds the compression buffers that are kept for reuse. Content up to this size is compressed without a
+	// reservation: its compressed form is shorter than its body, which has a reservation.
 	MaxPooledGzip = 256 << 10
-	// MaxCompressBytes is the length up to which content is compressed at all. Whoever asks for a range of
-	// compressed content pays for all that lies before it.
+	// MaxCompressBytes is the length up to which content is compressed at all. A request for a range of compressed content must
+	// decompress everything before the range.
 	MaxCompressBytes = 32 << 20
 	// DeflatingBytes bounds the content whose compressed form waits to be written.
 	DeflatingBytes = 2 * MaxCompressBytes
@@ -25,11 +25,11 @@ func (s *Handler) compress(w *writer) {
 		return
 	}
 	if len(n.Data) > MaxPooledGzip {
-		// Whoever holds a claim only waits for the disk, so this ends.
+		// A request that holds a reservation only waits for the disk, so this wait ends.
 		if s.cfg.Deflating.Acquire(context.Background(), int64(len(n.Data))) != nil {
-			return // only a claim on more than there is fails
+			return // only a reservation above the limit fails
 		}
-		w.claim = int64(len(n.Data))
+		w.reserved = int64(len(n.Data))
 	}
 	var ok bool
 	if w.gzip, ok = upload.Gzip(w.gzip[:0], n.Data); ok {
@@ -42,8 +42,8 @@ func (s *Handler) dropGzip(w *writer) {
 	if cap(w.gzip) > MaxPooledGzip {
 		w.gzip = nil
 	}
-	if w.claim > 0 {
-		s.cfg.Deflating.Release(w.claim)
-		w.claim = 0
+	if w.reserved > 0 {
+		s.cfg.Deflating.Release(w.reserved)
+		w.reserved = 0
 	}
 }

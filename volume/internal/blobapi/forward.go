@@ -23,7 +23,7 @@ import (
 // passTimeout bounds a write that is passed on, which the primary answers before.
 const passTimeout = 15 * time.Second
 
-// notPassedOn are the headers of a request that are not passed on: those of the connection.
+// notPassedOn are the request headers that belong to the connection, and are not forwarded.
 var notPassedOn = map[string]bool{
 	fasthttp.HeaderHost: true, fasthttp.HeaderConnection: true, fasthttp.HeaderContentLength: true,
 	fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderExpect: true, fasthttp.HeaderTE: true, fasthttp.HeaderUpgrade: true,
@@ -106,14 +106,14 @@ type copyPlace struct {
 
 var otherSilent = outage.Kind{Began: "another copy does not answer a read either"}
 
-// notAnswered are the fields of another server's answer that are not this one's: those of the connection.
+// notAnswered are the headers of another server's response that belong to the connection, and are not copied.
 var notAnswered = map[string]bool{
 	fasthttp.HeaderConnection: true, fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderDate: true, fasthttp.HeaderServer: true,
 	fasthttp.HeaderContentLength: true, "Keep-Alive": true,
 }
 
-// answerFromOther has another copy answer a read of a blob that is damaged here and can't be mended. It returns false,
-// and has answered nothing, if none does.
+// answerFromOther has another copy answer a read of a blob that is damaged here and can't be repaired. It returns false, and
+// has answered nothing, if none does.
 func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) bool {
 	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		return false

@@ -82,14 +82,14 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	s.send(ctx, &p, &c, r)
 }
 
-// lookUp finds a blob for a read. It returns false if this copy can't tell whether that is the last word.
+// lookUp finds a blob for a read. It returns false if this copy may be stale.
 func (s *Handler) lookUp(r *reader, copied *replica.Member, v *replica.Volume, p *blob.Path) (c content, ok bool, err error) {
 	resets := v.Resets()
 	if err := s.node.Current(copied, v, p.Key); err != nil {
 		return c, false, err
 	}
 	c, err = r.find(v, p)
-	return c, v.Resets() == resets, err // else the log has begun anew meanwhile, and may lack anything
+	return c, v.Resets() == resets, err // else the log was reset meanwhile, and may lack anything
 }
 
 // find looks a blob up in a volume.

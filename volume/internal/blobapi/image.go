@@ -68,7 +68,7 @@ func (s *Handler) sendResized(ctx *fasthttp.RequestCtx, p *blob.Path, c *content
 	return true
 }
 
-// inspect reads the content's header as that of a picture.
+// inspect reads the content's header as a picture header.
 func (c *content) inspect() (imaging.Info, error) {
 	if c.size > imaging.MaxFileBytes {
 		return imaging.Info{}, imaging.ErrNotPicture
@@ -121,7 +121,7 @@ func (h *heldReader) Close() error {
 	return nil
 }
 
-// shownTime is the Last-Modified that is told of a time: never one that lies ahead.
+// shownTime is the Last-Modified that is sent for a time. It is never in the future.
 func shownTime(modified int64) int64 {
 	if modified >= time.Now().Unix()-1 {
 		return min(modified, httpx.Date())

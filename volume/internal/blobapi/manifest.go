@@ -152,7 +152,7 @@ func (s *Handler) getManifest(ctx *fasthttp.RequestCtx, p *blob.Path, c *content
 	if name := cleanName(m.Name); len(name) > 0 {
 		n.Name = name
 	}
-	// The stored type is that of the manifest, and the first bytes are far away.
+	// The stored type is the manifest's own, and the first bytes are far away.
 	n.Mime = []byte(cmp.Or(m.Mime, upload.TypeByName(cmp.Or(p.Name, string(n.Name))), upload.TypeByName(p.Ext), defaultMime))
 	s.send(ctx, p, &content{
 		needle: &n,

@@ -12,7 +12,7 @@ import (
 //	1f 8b 08 | flags | time, 4 bytes | what the compressor did | operating system
 const memberHeadBytes = 10
 
-// ownHead is that of what compress makes, which has one member.
+// ownHead is the gzip header that compress writes. Its output has one member.
 var ownHead = []byte{0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 255}
 
 // membersBuffers are what streams are searched in.

@@ -43,7 +43,7 @@ func (s *Handler) write(wanted *wanted, v *replica.Volume, p *blob.Path, do func
 	return s.doHealed(v, p, do)
 }
 
-// doHealed does something with a blob, once more if it has failed for damage that was mended then.
+// doHealed runs an operation on a blob. If it fails for damage that can be repaired, it runs once more.
 func (s *Handler) doHealed(v *replica.Volume, p *blob.Path, do func() error) error {
 	err := do()
 	if s.healer.HealAfter(v, p, err) {

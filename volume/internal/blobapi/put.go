@@ -38,9 +38,9 @@ type writer struct {
 	durable bool    // it is synced, whatever the policy
 	wanted  *wanted // nil without conditions
 
-	gzip  []byte // the content's compressed form
-	text  []byte
-	claim int64 // held of the server's deflating
+	gzip     []byte // the content's compressed form
+	text     []byte
+	reserved int64 // held of the server's deflating
 	// upright gives back the memory of a picture that was turned, if one was.
 	upright func()
 }
@@ -134,7 +134,7 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 		return 0, err
 	}
 	if v.ReadOnly() != 0 { // it has just grown to the size limit
-		s.masters.Tell(v.ID())
+		s.masters.ReportReadOnly(v.ID())
 	}
 	s.metrics.PutBytes.Add(uint64(size))
 	return size, nil
@@ -153,8 +153,8 @@ func (s *Handler) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *r
 	return p, v, ok
 }
 
-// noteRefusal is called before a put is told to have failed. If the volume takes none any more, nor others on a disk
-// that is full, the master hears of it first.
+// noteRefusal is called before the response to a failed put. If the volume or its disk accepts no more puts, the master
+// learns that first.
 func (s *Handler) noteRefusal(v *replica.Volume, err error) {
 	if errors.Is(err, storage.ErrNoSpace) {
 		s.node.Store.CheckSpace()

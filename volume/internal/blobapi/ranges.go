@@ -9,8 +9,7 @@ import (
 	"weed/internal/httprange"
 )
 
-// writeRanges makes several ranges the answer's body, as multipart/byteranges. Content-Type must be set to
-// that of the content.
+// writeRanges sends several ranges as multipart/byteranges. Content-Type must be set to the type of the content.
 func (c *content) writeRanges(ctx *fasthttp.RequestCtx, ranges []httprange.Range) {
 	h := &ctx.Response.Header
 	m := &httprange.Multipart{
@@ -23,7 +22,7 @@ func (c *content) writeRanges(ctx *fasthttp.RequestCtx, ranges []httprange.Range
 	ctx.Response.SetBodyStream(&rangesReader{content: c.detach(), layout: m}, int(m.Length()))
 }
 
-// ascending says whether each range lies behind the one before.
+// ascending reports whether each range begins after the previous range.
 func ascending(ranges []httprange.Range) bool {
 	for i := 1; i < len(ranges); i++ {
 		if ranges[i].Start < ranges[i-1].Start+ranges[i-1].Length {
@@ -33,8 +32,8 @@ func ascending(ranges []httprange.Range) bool {
 	return true
 }
 
-// rangesReader streams a multipart/byteranges body. It opens each range only when its turn comes; of a
-// content that can only be read forward it opens one stream, which the ranges share.
+// rangesReader streams a multipart/byteranges body. It opens each range only when it gets there. If the content can only be
+// read forward, the ranges share one stream.
 type rangesReader struct {
 	content *content
 	layout  *httprange.Multipart

@@ -20,11 +20,11 @@ type content struct {
 	blob   *storage.Blob
 	// open makes length of the content's bytes from start on, for what is neither in memory nor in one needle.
 	open func(start, length int64) (io.ReadCloser, error)
-	// forward says that open has to work through all that lies before start.
+	// forward says that open has to read everything before start.
 	forward bool
 	size    int64     // length in bytes as it is sent when no range is asked for
-	variant string    // what tells the entity tag from that of the blob, if the content was made of it
-	held    *heldData // the claim on needle.Data, if it has one
+	variant string    // distinguishes the entity tag from the blob's tag, if the content was derived from the blob
+	held    *heldData // the reservation for needle.Data, if there is one
 	// several says that the needle holds a gzip stream of more than one member.
 	several bool
 }
@@ -71,7 +71,7 @@ func (s *Handler) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *re
 	}
 	if outcome != httprange.NotModified {
 		if coded && outcome == httprange.Partial {
-			// Ranges count bytes of the plain form. If-Range has its tag, or a time, which is that of both forms.
+			// Ranges count bytes of the plain form. If-Range has the tag of the plain form, or a time, which both forms share.
 			if len(conditions.IfRange) > 0 && conditions.IfRange[0] != '"' {
 				outcome = httprange.Full
 			} else {
@@ -105,7 +105,7 @@ func (s *Handler) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *re
 	}
 }
 
-// gzipTagEnd ends the entity tag of the compressed form of a blob. Up to there it is that of the plain form.
+// gzipTagEnd ends the entity tag of the compressed form of a blob. The rest equals the tag of the plain form.
 const gzipTagEnd = `-gzip"`
 
 // goesCoded reports whether the client gets the content compressed, as it is stored, unless it asks for a range. Many
@@ -143,8 +143,8 @@ func conditionsOf(h *fasthttp.RequestHeader) (c httprange.Conditions, any bool) 
 	return c, true
 }
 
-// peekTags returns a list of entity tags, whose lines make one list together (RFC 9110 section 5.3). Both forms of a blob
-// count as the same: a tag of the compressed one becomes that of the plain one.
+// peekTags returns a list of entity tags, whose lines form one list (RFC 9110 section 5.3). Both forms of a blob count as
+// the same: a tag of the compressed form becomes the tag of the plain form.
 func peekTags(h *fasthttp.RequestHeader, name []byte) []byte {
 	tags := h.PeekCanonical(name)
 	if len(tags) == 0 {
@@ -299,7 +299,7 @@ func (c *content) reader(start, length int64) (io.ReadCloser, error) {
 	return io.NopCloser(io.NewSectionReader(c.blob, start, length)), nil
 }
 
-// limited is reader for those who do not stop by themselves.
+// limited is reader for callers that do not stop by themselves.
 func (c *content) limited(start, length int64) (io.ReadCloser, error) {
 	body, err := c.reader(start, length)
 	if err != nil {

@@ -38,7 +38,7 @@ func (n *Node) Configured(w wire.VolumeConfig) {
 	r.Configured(c)
 }
 
-// epochOf returns what the masters are told of a copy's standing.
+// epochOf returns the state of a copy, as it is reported to the masters.
 func (n *Node) epochOf(id blob.VolumeID) (epoch, wholeIn uint64, inSync bool) {
 	if r := n.Store.Member(id); r != nil {
 		status := r.Status()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Pacer keeps all who read through it together at a rate.
+// Pacer limits the combined rate of all its readers.
 type Pacer struct {
 	BytesPerSecond int64
 

@@ -37,11 +37,12 @@ func (n *Node) SureOf(id blob.FileID) (*replica.Volume, bool) {
 	return v, ok
 }
 
-// SettledEnd returns up to where a volume's log is known to be that of all copies. ErrUnsettled: this copy does not know.
+// SettledEnd returns up to where a volume's log is known to be the same on all copies. ErrUnsettled: this copy does not
+// know.
 //
-// A copy that was damaged when it was opened takes no part in its group, and is not told what is committed. All of its
-// log may be compared with the others' nevertheless: what they have committed at an offset belongs there here,
-// too, and what is here and was never committed is cut before the copy serves again.
+// A copy that was damaged when it was opened takes no part in its group, and does not learn what is committed. Its whole log
+// may still be compared with the other copies. What they have committed at an offset belongs at that offset here, too. What
+// was never committed is truncated before the copy serves again.
 func (n *Node) SettledEnd(v *replica.Volume) (int64, error) {
 	r := n.Store.Member(v.ID())
 	if r == nil {

@@ -19,8 +19,9 @@ import (
 	"weed/volume/internal/core"
 )
 
-// A volume that SeaweedFS has written is prepared before its log is copied. Its empty blobs get records of our form, and it takes
-// what is newer in a copy that the other server has from SeaweedFS. Masters repeat their order until that is done.
+// A volume that SeaweedFS has written is prepared before its log is copied. Its empty blobs get records in our format. It
+// also takes what is newer in a copy that the other server has from SeaweedFS. Masters repeat their command until that is
+// done.
 
 // Preparations are those that run, or have failed and were not asked for since.
 type Preparations struct {
@@ -51,8 +52,8 @@ func (p *Preparation) Progress() int64 { return p.steps.Load() }
 
 var errInPlace = fmt.Errorf(`%w: it is read where SeaweedFS left it, and is not copied: "weed takeover" says what can be done`, storage.ErrReadOnly)
 
-// Prepare returns what must end before a volume is copied to a server, or with "" into a backup. That is nil if it can be copied now.
-// compare is that of wire.ChangeCopies.
+// Prepare returns the work that must end before a volume is copied to a server, or with "" into a backup. It returns nil if
+// the volume can be copied now. For compare see wire.ChangeCopies.
 func (ps *Preparations) Prepare(v *replica.Volume, to replication.Server, compare bool) (*Preparation, error) {
 	if !v.Foreign() && !compare {
 		return nil, nil
@@ -91,8 +92,8 @@ func (ps *Preparations) Prepare(v *replica.Volume, to replication.Server, compar
 	return p, nil
 }
 
-// extend takes one step. The other copy, which may be nil, gives way only when a comparison finds nothing to add any more: what an
-// earlier one has added is on all members then.
+// extend takes one step. The other copy may be nil. It is replaced only when a comparison finds nothing more to add: by then
+// all members have what earlier comparisons added.
 func (ps *Preparations) extend(v *replica.Volume, other *otherCopy, progress *atomic.Int64) (err error) {
 	a, err := v.NewAdditions()
 	if err != nil {

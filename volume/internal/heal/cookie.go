@@ -10,8 +10,8 @@ import (
 	"weed/storage/record"
 )
 
-// cookieChecks bounds, per second, how often other servers are asked whether the cookie of a blob is right here: who
-// guesses cookies gets no more work done than that.
+// cookieChecks bounds how often per second other servers are asked whether a cookie is right here. A client that guesses
+// cookies can cause no more work than that.
 const cookieChecks = 100
 
 // allowance lets something happen so often per second, and so often at once after a pause.
@@ -36,8 +36,8 @@ func (a *allowance) take(perSecond int) bool {
 	return true
 }
 
-// healCookie mends the record of a blob that has another cookie here than a client says, if it is the client's in
-// another copy: no checksum covers the cookie, and nobody guesses one that differs by a bit.
+// healCookie repairs a record whose cookie differs from the client's, if another copy has the client's cookie. No checksum
+// covers the cookie, and a guess does not miss by one bit.
 func (h *Healer) healCookie(v *replica.Volume, p *blob.Path) bool {
 	offset, _ := v.OffsetOf(p.Key)
 	if cookie, live, err := v.CookieOf(p.Key); err != nil || !live || cookie == p.Cookie || !h.cookiePace.take(cookieChecks) {
@@ -54,8 +54,8 @@ func (h *Healer) healCookie(v *replica.Volume, p *blob.Path) bool {
 		if got := record.ParseHeader(head[:]); err != nil || got.Key != p.Key || got.Cookie != p.Cookie {
 			continue
 		}
-		mended, err := v.Mend(storage.Damage{Offset: offset}, end, from)
-		if err == nil && mended.Changed == 0 {
+		repaired, err := v.Mend(storage.Damage{Offset: offset}, end, from)
+		if err == nil && repaired.Changed == 0 {
 			return true // another request was faster
 		}
 		h.scrub.NoteFound()
@@ -63,9 +63,9 @@ func (h *Healer) healCookie(v *replica.Volume, p *blob.Path) bool {
 			h.node.Log.Error("the cookie of a blob is damaged, and is not mended", "volume", v.ID(), "offset", offset, "error", err)
 			continue
 		}
-		h.scrub.NoteMended(v.ID(), offset)
+		h.scrub.NoteRepaired(v.ID(), offset)
 		h.node.Log.Warn("a record with a damaged cookie was replaced by that of another copy", "volume", v.ID(), "offset", offset,
-			"bytes", mended.Length, "from", other)
+			"bytes", repaired.Length, "from", other)
 		return true
 	}
 	return false

@@ -54,23 +54,23 @@ func (h *Healer) Extent(id blob.VolumeID) (*replica.Volume, string, int64, error
 	return v, of, end, err
 }
 
-// Mend implements scrub.Target.
-func (h *Healer) Mend(v *replica.Volume, d storage.Damage, end int64) error {
+// Repair implements scrub.Target.
+func (h *Healer) Repair(v *replica.Volume, d storage.Damage, end int64) error {
 	others := h.node.OthersOf(v.ID())
 	if len(others) == 0 {
 		return errNoOtherCopy
 	}
 	var failures error
 	for _, other := range others {
-		mended, err := v.Mend(d, end, h.node.LogOf(other, v))
+		repaired, err := v.Mend(d, end, h.node.LogOf(other, v))
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("from %s: %w", other, err))
 			continue
 		}
-		if mended.Changed > 0 { // else somebody was faster
-			h.scrub.NoteMended(v.ID(), d.Offset)
+		if repaired.Changed > 0 { // else another caller was faster
+			h.scrub.NoteRepaired(v.ID(), d.Offset)
 			h.node.Log.Warn("a damaged record of a volume was replaced by that of another copy", "volume", v.ID(),
-				"offset", d.Offset, "bytes", mended.Length, "written", mended.Changed, "from", other)
+				"offset", d.Offset, "bytes", repaired.Length, "written", repaired.Changed, "from", other)
 		}
 		return nil
 	}

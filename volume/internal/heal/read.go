@@ -19,8 +19,8 @@ type damagedPlace struct {
 
 var notHealed = outage.Kind{Began: "a blob is damaged, and is not mended", Level: slog.LevelError}
 
-// HealAfter mends what an operation on a blob has failed for, if that was damage, be it one that looks like another
-// cookie than the blob's. It reports whether the operation is to be tried again.
+// HealAfter repairs the damage that made an operation on a blob fail. Damage may also look like a wrong cookie. It reports
+// whether to retry the operation.
 func (h *Healer) HealAfter(v *replica.Volume, p *blob.Path, err error) bool {
 	switch {
 	case err == nil || h.node.Store.Member(p.Volume) == nil:
@@ -33,7 +33,7 @@ func (h *Healer) HealAfter(v *replica.Volume, p *blob.Path, err error) bool {
 	return false
 }
 
-// Heal mends a blob that a read found damaged. It reports whether the blob is to be read again.
+// Heal repairs a blob that a read found damaged. It reports whether the blob is to be read again.
 func (h *Healer) Heal(v *replica.Volume, key blob.Key) bool {
 	offset, ok := v.OffsetOf(key)
 	if !ok || h.node.Store.Member(v.ID()) == nil {
@@ -51,7 +51,7 @@ func (h *Healer) Heal(v *replica.Volume, key blob.Key) bool {
 	h.scrub.NoteFound()
 	end, err := h.node.SettledEnd(v)
 	if err == nil {
-		err = h.Mend(v, storage.Damage{Offset: offset}, end)
+		err = h.Repair(v, storage.Damage{Offset: offset}, end)
 	}
 	h.node.Troubles.Note(&notHealed, damagedPlace{v.ID(), offset}, err, "volume", v.ID(), "offset", offset)
 	return err == nil

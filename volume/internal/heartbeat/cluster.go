@@ -12,9 +12,9 @@ import (
 	"weed/volume/internal/core"
 )
 
-// A server remembers in its directories which cluster of masters it belongs to. When a majority of masters is lost, a new
-// cluster is made of one that is left. Then the others may come back and have a majority of the old one: whoever has
-// heard of the new cluster has nothing to do with them any more.
+// A server records in its directories which cluster of masters it belongs to. When a majority of masters is lost, a new
+// cluster is created from a survivor. The lost masters may come back and form a majority of the old cluster. A server that
+// knows the new cluster ignores them.
 
 // clusterName is the file in each directory; clusterVersion is its layout.
 const (
@@ -40,14 +40,14 @@ type clusterFile struct {
 	// Masters are those that the cluster had last, Asked those that were configured then, which may be other names.
 	Masters []string `json:"masters"`
 	Asked   []string `json:"asked"`
-	// Memory is of the cluster whose leader has told other servers last: when masters have lost their records it may be
-	// another one than Cluster. Fellows is their hash.
+	// Memory belongs to the cluster whose leader last sent a list of peers. After masters have lost their records, that may not
+	// be Cluster. Fellows is the hash of the list.
 	Memory  *wire.Memory `json:"memory,omitempty"`
 	Fellows uint64       `json:"fellows,omitempty"`
 }
 
-// recall returns what the server remembers of its cluster, nil for nothing, and the hash of the servers that it was told of.
-func (m *membership) recall(lastKey uint64) (memory *wire.Memory, fellows uint64) {
+// recall returns what the server remembers of its cluster, nil for nothing, and the hash of its list of peers.
+func (m *membership) recall(lastKey uint64) (memory *wire.Memory, peers uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.load()
@@ -59,14 +59,14 @@ func (m *membership) recall(lastKey uint64) (memory *wire.Memory, fellows uint64
 	return &now, m.kept.Fellows
 }
 
-// remember keeps what the leader has told of other servers. That changes when one near this one in their order joins or goes
-// for good, so little is written.
-func (m *membership) remember(told *wire.Fellows, lastKey uint64) {
+// remember stores the leader's list of peers. The list changes only when a server with a nearby name joins or leaves for
+// good, so little is written.
+func (m *membership) remember(list *wire.Fellows, lastKey uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.load()
-	m.kept.Memory = &wire.Memory{Cluster: m.id.String(), Servers: told.Servers, LastKey: lastKey}
-	m.kept.Fellows = told.Hash
+	m.kept.Memory = &wire.Memory{Cluster: m.id.String(), Servers: list.Servers, LastKey: lastKey}
+	m.kept.Fellows = list.Hash
 	m.keep()
 }
 
@@ -89,8 +89,8 @@ func (m *membership) cluster() clusterid.ID {
 	return m.id
 }
 
-// load reads the files of the directories once. Where they differ, say because a disk came from another server, that of
-// the cluster counts which supersedes the others, or else the first.
+// load reads the files of the directories once. They may differ, for example when a disk came from another server. Then the
+// cluster that supersedes the others counts, or else the first.
 func (m *membership) load() {
 	if m.loaded {
 		return
@@ -151,7 +151,7 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 	if m.id.IsZero() {
 		return nil
 	}
-	if id.IsZero() { // the first release tells none, and can't belong to a cluster that was recovered
+	if id.IsZero() { // the first release sends no id, and can't belong to a cluster that was recovered
 		if m.id.Generation() == 0 {
 			return nil
 		}
@@ -186,7 +186,7 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 		"to the cluster of %s, start it with only those masters in -mserver", core.ErrOtherMasters, m.kept.Masters, master, master)
 }
 
-// CheckOrder refuses orders of masters that this server does not belong to. The error is ErrOtherMasters.
+// CheckCommand refuses commands of masters that this server does not belong to. The error is ErrOtherMasters.
 func (m *membership) checkOrder(cluster string) error {
 	own := m.cluster()
 	id, err := clusterid.Parse(cluster)

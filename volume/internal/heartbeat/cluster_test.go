@@ -20,7 +20,7 @@ func TestWhichMastersAreFollowed(t *testing.T) {
 		own     clusterid.ID
 		kept    []string // masters of the own cluster
 		asked   []string // configured
-		told    clusterid.ID
+		list    clusterid.ID
 		masters []string // of the cluster of a:1, which answers
 		want    string   // part of the refusal, "" for none
 	}{
@@ -38,7 +38,7 @@ func TestWhichMastersAreFollowed(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			m := &membership{masters: row.asked, loaded: true, id: row.own, kept: clusterFile{Masters: row.kept}}
-			err := m.judge(row.told, "a:1", &wire.HeartbeatReply{Masters: row.masters})
+			err := m.judge(row.list, "a:1", &wire.HeartbeatReply{Masters: row.masters})
 			if row.want == "" && err != nil || row.want != "" && (!errors.Is(err, core.ErrOtherMasters) || !strings.Contains(err.Error(), row.want)) {
 				t.Errorf("got %v, want %q", err, row.want)
 			}

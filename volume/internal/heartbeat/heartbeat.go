@@ -26,11 +26,11 @@ const (
 	knownTimeout = time.Second
 	// hangUpInterval is how often a server looks whether its master has closed the connection.
 	hangUpInterval = 250 * time.Millisecond
-	// maxSpaceInterval bounds how long nobody looks at the room on the disks.
+	// maxSpaceInterval bounds the time between two checks of free space.
 	maxSpaceInterval = time.Second
 )
 
-// Reporter tells the leading master what is here, as package report decides. It owns the goroutine that run is called on.
+// Reporter sends heartbeats to the leading master, as package report decides. It owns the goroutine that calls Run.
 type Reporter struct {
 	cfg       Config
 	node      *core.Node
@@ -40,9 +40,9 @@ type Reporter struct {
 
 	away        *outage.Outage // of all masters
 	incarnation uint64
-	takenIn     atomic.Bool
+	accepted    atomic.Bool
 	current     atomic.Pointer[string]            // the master to turn to
-	taken       atomic.Pointer[[]wire.VolumeInfo] // what the leader has taken in, in order of ids; never changed
+	taken       atomic.Pointer[[]wire.VolumeInfo] // what the leader has accepted, sorted by id; never changed
 	refused     atomic.Pointer[string]            // why no master takes this server in, nil if none says so
 	cluster     membership                        // of masters, that this server belongs to
 	highestKey  atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
@@ -53,14 +53,14 @@ type Reporter struct {
 	// Owned by run.
 	report   *report.Reporter
 	refusals []string        // that the log has since a leader took this server in
-	upgraded map[string]bool // masters that take in a server at another address than its name
+	upgraded map[string]bool // masters that accept a server at another address than its name
 
-	// judgement is closed when a master has taken this server in, or none can say anything: before that it speaks to no other
-	// volume server, for whom a copy of one that runs would be that one's next life.
+	// judgement is closed when a master has accepted this server, or when no master can decide. Before that it connects to no
+	// other volume server. Those would mistake a clone of a running server for that server's next incarnation.
 	judgement chan struct{}
 	judging   sync.Once
 
-	end       context.CancelFunc // of the server, until it begins anew with otherName
+	end       context.CancelFunc // stops the server, which may restart as otherName
 	otherName string             // that the masters have for this server; "" for none
 	copyOf    string             // where the server runs whose directories these are a copy of; "" for nowhere
 }
@@ -117,7 +117,7 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 	for {
 		wake := h.wake
 		if h.report.Lost() {
-			wake = nil // there is nobody to hear what is new
+			wake = nil // no master would receive the change
 		}
 		select {
 		case <-ctx.Done():
@@ -180,7 +180,7 @@ func (h *Reporter) beat(ctx context.Context, master string) error {
 func (h *Reporter) missed(master string, err error) (refused bool) {
 	h.missMaster(master, err)
 	refused = h.noteRefusal(master, err)
-	if h.takenIn.Swap(false) && !refused {
+	if h.accepted.Swap(false) && !refused {
 		h.node.Log.Debug("master does not answer", "master", master, "error", err) // see missMaster
 	}
 	return refused
@@ -201,8 +201,8 @@ func (h *Reporter) noteRefusal(master string, err error) bool {
 	return true
 }
 
-// checkMaster refuses to report to a master of a version that would send everybody to the address which is the name of
-// this server, if it is at another one.
+// checkMaster refuses to report to an older master if this server has moved. That master would send clients to the address
+// that is the server's name.
 func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire.Heartbeat) error {
 	if message.Address == "" || h.upgraded[master] {
 		return nil
@@ -239,11 +239,11 @@ func (h *Reporter) compose() *wire.Heartbeat {
 		}
 	}
 	h.report.Compose(message, now)
-	memory, fellows := h.cluster.recall(h.highestKey.Load())
+	memory, peers := h.cluster.recall(h.highestKey.Load())
 	if memory != nil {
 		h.report.Among(len(memory.Servers))
 	}
-	if message.Fellows = fellows; message.Full {
+	if message.Fellows = peers; message.Full {
 		message.Memory = memory
 		for _, id := range h.node.Store.Unserved() {
 			message.Unserved = append(message.Unserved, uint32(id))
@@ -252,7 +252,7 @@ func (h *Reporter) compose() *wire.Heartbeat {
 	return message
 }
 
-// answered takes in what a master replied.
+// answered applies the reply of a master.
 func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 	if reply.Name != "" {
 		h.node.Log.Warn("the address of this server is the name of another one: it takes a name of its own", "address", h.cfg.URL,
@@ -261,7 +261,7 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 		h.end()
 		return
 	}
-	if reply.Leader == "" || reply.Leader == master { // others take everybody in, and send them on
+	if reply.Leader == "" || reply.Leader == master { // followers accept every server, and name the leader
 		h.refused.Store(nil)
 		h.refusals = nil
 	}
@@ -293,7 +293,7 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 	h.away.Note(nil)
 	h.judging.Do(func() { close(h.judgement) })
 	taken := h.report.Taken()
-	if !h.takenIn.Swap(true) {
+	if !h.accepted.Swap(true) {
 		h.node.Log.Info("registered", "master", master, "volumes", len(taken))
 	}
 	h.taken.Store(&taken)
@@ -303,7 +303,7 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 	h.learned = make(chan struct{})
 }
 
-// WatchSpace looks at the room on the disks until ctx ends, whether masters answer or not.
+// WatchSpace checks the free space on the disks until ctx ends, whether masters answer or not.
 func (h *Reporter) WatchSpace(ctx context.Context) {
 	ticker := time.NewTicker(min(h.cfg.Pulse, maxSpaceInterval))
 	defer ticker.Stop()
@@ -319,9 +319,9 @@ func (h *Reporter) WatchSpace(ctx context.Context) {
 	}
 }
 
-// leave tells the master that this server stops, so that nobody is sent here any more.
+// leave reports to the master that this server stops, so that no more clients are sent here.
 func (h *Reporter) leave() {
-	if !h.takenIn.Swap(false) {
+	if !h.accepted.Swap(false) {
 		return
 	}
 	message := h.compose()
@@ -329,7 +329,7 @@ func (h *Reporter) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
 	switch err := h.node.Client.PostJSON(ctx, h.report.Master(), h.report.Path(), message, nil); {
-	case errors.Is(err, syscall.ECONNREFUSED): // it has ended, as one of the same process does first: nobody is to be told
+	case errors.Is(err, syscall.ECONNREFUSED): // the master has stopped, as a master in the same process does first
 	case err != nil:
 		h.node.Log.Info("master was not told that this server stops", "master", h.report.Master(), "error", err)
 	}

@@ -11,8 +11,8 @@ import (
 
 var errNoMaster = errors.New("what answers there is not a master")
 
-// checkReply refuses the answer of a filer, which takes a heartbeat for a file and tells the name of that. Names of servers
-// are host:port.
+// checkReply refuses the response of a filer, which stores a heartbeat as a file and returns the file's name. Names of
+// servers are host:port.
 func checkReply(reply *wire.HeartbeatReply) error {
 	if reply.Name == "" {
 		return nil

@@ -11,8 +11,8 @@ import (
 // Leader returns the master that answered last.
 func (h *Reporter) Leader() string { return *h.current.Load() }
 
-// Tell asks for a heartbeat unless the master knows already that a volume takes no puts.
-func (h *Reporter) Tell(id blob.VolumeID) {
+// ReportReadOnly asks for a heartbeat unless the master knows already that a volume takes no puts.
+func (h *Reporter) ReportReadOnly(id blob.VolumeID) {
 	if !h.knownReadOnly(id) {
 		h.Kick()
 	}
@@ -24,8 +24,8 @@ func (h *Reporter) knownReadOnly(id blob.VolumeID) bool {
 	return ok && info.ReadOnly
 }
 
-// AwaitKnown waits until the master knows that a volume takes no puts, so that whoever is refused one and asks
-// for another fid gets it elsewhere.
+// AwaitKnown waits until the master knows that a volume takes no puts. A refused client that asks for another fid then gets
+// another volume.
 func (h *Reporter) AwaitKnown(id blob.VolumeID) {
 	h.await(func() bool { return h.knownReadOnly(id) })
 }
@@ -39,7 +39,7 @@ func (h *Reporter) await(learnedIt func() bool) {
 		h.mu.Lock()
 		learned := h.learned
 		h.mu.Unlock()
-		if learnedIt() || !h.takenIn.Load() {
+		if learnedIt() || !h.accepted.Load() {
 			return
 		}
 		h.Kick()
@@ -61,7 +61,7 @@ func (h *Reporter) Known() []wire.VolumeInfo { return *h.taken.Load() }
 func (h *Reporter) LastKey() uint64 { return h.highestKey.Load() }
 
 // Registered reports whether a leader has accepted the last heartbeat.
-func (h *Reporter) Registered() bool { return h.takenIn.Load() }
+func (h *Reporter) Registered() bool { return h.accepted.Load() }
 
 // Refusal returns why the masters refuse this server, nil if none does.
 func (h *Reporter) Refusal() *string { return h.refused.Load() }
@@ -74,8 +74,8 @@ func (h *Reporter) Identity() wire.ServerIdentity {
 	return wire.ServerIdentity{Name: h.node.Self.Name, Identity: h.node.Self.ID, Incarnation: h.incarnation}
 }
 
-// CheckOrder refuses a command from masters of another cluster. The error is ErrOtherMasters.
-func (h *Reporter) CheckOrder(cluster string) error { return h.cluster.checkOrder(cluster) }
+// CheckCommand refuses a command from masters of another cluster. The error is ErrOtherMasters.
+func (h *Reporter) CheckCommand(cluster string) error { return h.cluster.checkOrder(cluster) }
 
 // Outcome returns why the masters have stopped the server, after run has returned. They have another name for it, or its
 // directories are a copy of the directories of the running server copyOf. Both are "" otherwise.

@@ -35,7 +35,7 @@ var ErrManifest = errors.New("malformed chunk manifest")
 // ErrChunk: a manifest lists a chunk that is not there, or is not what the manifest says.
 var ErrChunk = errors.New("a chunk of this file is missing or damaged")
 
-// ErrPrecondition: RFC 9110 section 13.2 wants conditions evaluated by whoever knows them.
+// ErrPrecondition: RFC 9110 section 13.2 requires a server that knows a condition to evaluate it.
 var ErrPrecondition = errors.New("the blob is not as If-Match, If-None-Match or If-Unmodified-Since of the request wants it")
 
 // ErrIdle is for readers of a copy that the masters have on record here, and that has no part in its volume.
@@ -46,7 +46,7 @@ var ErrIdle = errors.New("this copy of the volume is not in use, and there is no
 var ErrLeftOut = errors.New("the only copy of this volume was here, and is in none of the server's directories now: " +
 	"was one left out of -dir, or not mounted?")
 
-// ErrMisdirected is for orders to a server that was at this address before, or is to come.
+// ErrMisdirected is for commands to another server, which had this address before or will have it.
 var ErrMisdirected = errors.New("another volume server answers at this address")
 
 // ErrBeyond: bytes are asked for that are not all committed.

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// orderedScrubRate is that of scrubs that are ordered where none are made otherwise, in bytes per second.
+	// orderedScrubRate is the rate of requested scrubs when periodic scrubs are off, in bytes per second.
 	orderedScrubRate = 10 << 20
 	// scrubRetry is when a volume that could not be read to its end is tried again.
 	scrubRetry = 10 * time.Minute
@@ -31,17 +31,17 @@ const (
 	maxDamagedListed = 64
 )
 
-// Target is the server, as its scrubber sees it. An error says why a volume can't be read now, or not be mended.
+// Target is the server, as its scrubber sees it. An error says why a volume can't be read now, or not be repaired.
 type Target interface {
 	VolumeIDs() []blob.VolumeID
 	// Extent returns a volume and up to where its log is known to be what the other copies have. of is the
 	// generation of its file before that was found out.
 	Extent(id blob.VolumeID) (v *replica.Volume, of string, end int64, err error)
-	// Mend replaces the record where a damage begins by that of another copy.
-	Mend(v *replica.Volume, d storage.Damage, end int64) error
+	// Repair replaces the record where the damage begins with the record of another copy.
+	Repair(v *replica.Volume, d storage.Damage, end int64) error
 	// SumsOfOthers returns upkeep.ScrubOptions.Others for one pass.
 	SumsOfOthers(ctx context.Context, v *replica.Volume) func(first int64) []upkeep.Sums
-	// Healed is told that all of a volume is as it should be, after something of it was mended.
+	// Healed is called when a volume is intact after a repair.
 	Healed(v *replica.Volume, end int64)
 }
 
@@ -49,13 +49,13 @@ type Target interface {
 // before the last other copy does.
 type Scrubber struct {
 	target Target
-	rate   int64         // in bytes per second; 0: on order only
+	rate   int64         // in bytes per second; 0: on request only
 	every  time.Duration // the rest of a volume after a pass
 	pace   *core.Pacer
 	logger *slog.Logger
 	wake   chan struct{} // capacity 1
 
-	bytes, found, mended atomic.Uint64 // since the server was started
+	bytes, found, repaired atomic.Uint64 // since the server was started
 
 	mu      sync.Mutex // guards what follows
 	reading blob.VolumeID
@@ -68,11 +68,11 @@ type Scrubber struct {
 type scrubState struct {
 	due        time.Time // of the next pass; zero for at once
 	ordered    bool      // a pass is to begin, whatever is due
-	underWay   bool      // a pass that was ordered has begun
+	underWay   bool      // a requested pass has begun
 	finishedAt time.Time
 	bytes      int64
 	failure    string
-	mended     uint64
+	repaired   uint64
 	damaged    []wire.DamagedRange
 }
 
@@ -92,13 +92,13 @@ func (s *Scrubber) Register(registry *prometheus.Registry) {
 	registry.MustRegister(
 		counter("weed_volume_scrub_bytes_total", "Bytes of logs that were re-read and checked.", &s.bytes),
 		counter("weed_volume_damage_found_total", "Damaged ranges that scrubs and reads have met in logs.", &s.found),
-		counter("weed_volume_damage_mended_total", "Damaged records that were replaced by those of another copy.", &s.mended),
+		counter("weed_volume_damage_mended_total", "Damaged records that were replaced by those of another copy.", &s.repaired),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_volume_damaged_ranges",
-			Help: "Damaged ranges that are known and not mended."}, s.unmended),
+			Help: "Damaged ranges that are known and not mended."}, s.unrepaired),
 	)
 }
 
-func (s *Scrubber) unmended() (n float64) {
+func (s *Scrubber) unrepaired() (n float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, state := range s.volumes {
@@ -144,7 +144,7 @@ func (s *Scrubber) Run(ctx context.Context) {
 	}
 }
 
-// next returns the volume whose turn it is, 0 for none: those that were ordered first, then those that have waited
+// next returns the volume to scrub next, 0 for none. Requested volumes come first, then the volumes that have waited
 // longest. It forgets volumes that are gone.
 func (s *Scrubber) next() (next blob.VolumeID) {
 	ids := s.target.VolumeIDs()
@@ -189,11 +189,11 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID) {
 	s.reading, s.offset, s.length = id, 0, end
 	s.mu.Unlock()
 	var damaged []wire.DamagedRange
-	mended, entries := 0, 0
+	repaired, entries := 0, 0
 	found := func(d storage.Damage) bool {
 		ok := s.damage(v, end, d)
 		if ok {
-			mended++
+			repaired++
 		} else if len(damaged) < maxDamagedListed {
 			damaged = append(damaged, wire.DamagedRange{Offset: d.Offset, Length: d.Length, Reason: d.Reason})
 		}
@@ -204,12 +204,12 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID) {
 			Pace: func(n int) error { return s.pace.Wait(ctx, n) }})
 	}
 	s.found.Add(uint64(entries))
-	s.mended.Add(uint64(entries))
+	s.repaired.Add(uint64(entries))
 	if err == nil && core.Generation(v.Origin()) != of {
 		err = errors.New("the log was compacted meanwhile, and is read again")
 	}
 	s.finish(state, damaged, err)
-	if err == nil && mended+entries > 0 && len(damaged) == 0 {
+	if err == nil && repaired+entries > 0 && len(damaged) == 0 {
 		s.target.Healed(v, end)
 	}
 }
@@ -222,11 +222,11 @@ func (s *Scrubber) reached(offset int64) {
 }
 
 // damage deals with what a pass has found.
-func (s *Scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (mended bool) {
+func (s *Scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (repaired bool) {
 	var err error
 	if !d.InVain {
 		s.found.Add(1)
-		if err = s.target.Mend(v, d, end); err == nil {
+		if err = s.target.Repair(v, d, end); err == nil {
 			return true
 		}
 	}
@@ -251,17 +251,17 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err er
 	s.reading, s.offset, s.length = 0, 0, 0
 }
 
-// NoteMended takes down that a record was mended, for a pass or for a read.
-func (s *Scrubber) NoteMended(id blob.VolumeID, offset int64) {
-	s.mended.Add(1)
+// NoteRepaired counts a record that was repaired, for a pass or for a read.
+func (s *Scrubber) NoteRepaired(id blob.VolumeID, offset int64) {
+	s.repaired.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := s.state(id)
-	state.mended++
+	state.repaired++
 	state.damaged = slices.DeleteFunc(slices.Clone(state.damaged), func(d wire.DamagedRange) bool { return d.Offset == offset })
 }
 
-// Order has volumes read at once, all of them for id 0.
+// Order requests a scrub of a volume now, or of all volumes for id 0.
 func (s *Scrubber) Order(id blob.VolumeID) {
 	ids := []blob.VolumeID{id}
 	if id == 0 {
@@ -278,7 +278,7 @@ func (s *Scrubber) Order(id blob.VolumeID) {
 	}
 }
 
-// Status tells of one volume, or of all for id 0.
+// Status reports one volume, or of all for id 0.
 func (s *Scrubber) Status(id blob.VolumeID) wire.ScrubStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -289,7 +289,7 @@ func (s *Scrubber) Status(id blob.VolumeID) wire.ScrubStatus {
 			continue
 		}
 		v := wire.VolumeScrub{ID: uint32(of), Pending: state.ordered || state.underWay, Bytes: state.bytes, Error: state.failure,
-			Mended: state.mended, Damaged: state.damaged}
+			Mended: state.repaired, Damaged: state.damaged}
 		if !state.finishedAt.IsZero() {
 			v.FinishedAtSecond = state.finishedAt.Unix()
 		}

@@ -53,7 +53,7 @@ func (s *shelf) passes() []string {
 	return slices.Clone(s.seen)
 }
 
-func (s *shelf) Mend(*replica.Volume, storage.Damage, int64) error {
+func (s *shelf) Repair(*replica.Volume, storage.Damage, int64) error {
 	return errors.New("there is no other copy")
 }
 func (s *shelf) SumsOfOthers(context.Context, *replica.Volume) func(int64) []upkeep.Sums { return nil }

@@ -16,23 +16,23 @@ import (
 	"weed/volume/internal/core"
 )
 
-// vacuumWait is how long an order to compact a volume waits for the end before it says that it goes on.
+// vacuumWait is how long a command waits for the end of its compaction before it reports that the compaction still runs.
 const vacuumWait = 5 * time.Second
 
-// oldLogWait bounds how long a vacuum waits for the room of the old log.
+// oldLogWait bounds how long a vacuum waits for the space of the old log to be freed.
 const oldLogWait = 500 * time.Millisecond
 
-// Compactor compacts the volumes that are ordered, one after the other.
+// Compactor runs the requested compactions, one at a time.
 type Compactor struct {
-	cfg    Config
-	node   *core.Node
-	mender Mender
-	pace   *core.Pacer   // nil for no limit
-	wake   chan struct{} // capacity 1
+	cfg      Config
+	node     *core.Node
+	repairer Repairer
+	pace     *core.Pacer   // nil for no limit
+	wake     chan struct{} // capacity 1
 
 	mu    sync.Mutex // guards what follows
 	queue []*compaction
-	jobs  map[blob.VolumeID]*compaction // those that are queued, under way, or of which nobody knows the end yet
+	jobs  map[blob.VolumeID]*compaction // queued, running, or finished and not yet reported
 }
 
 // compaction is the compaction of one volume.
@@ -46,7 +46,7 @@ type compaction struct {
 	done    chan struct{}   // closed at the end
 }
 
-// is reports whether a compaction is the one that is ordered.
+// is reports whether a compaction is the requested one.
 func (v *compaction) is(follow *storage.Origin, survey bool) bool {
 	return v.survey == survey && (v.follow == nil) == (follow == nil) && (follow == nil || *follow == *v.follow)
 }
@@ -58,22 +58,22 @@ type Config struct {
 	Now            func() time.Time // the clock by which blobs expire
 }
 
-// A Mender repairs the damage that a compaction meets.
-type Mender interface {
-	// Mend replaces the record where the damage begins with the record of another copy. The log is committed up to end.
-	Mend(v *replica.Volume, d storage.Damage, end int64) error
+// A Repairer repairs the damage that a compaction meets.
+type Repairer interface {
+	// Repair replaces the record where the damage begins with the record of another copy. The log is committed up to end.
+	Repair(v *replica.Volume, d storage.Damage, end int64) error
 }
 
 // New returns a vacuumer that is not running yet.
-func New(cfg Config, node *core.Node, mender Mender) *Compactor {
-	v := &Compactor{cfg: cfg, node: node, mender: mender, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
+func New(cfg Config, node *core.Node, repairer Repairer) *Compactor {
+	v := &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
 	if cfg.BytesPerSecond > 0 {
 		v.pace = &core.Pacer{BytesPerSecond: cfg.BytesPerSecond}
 	}
 	return v
 }
 
-// order returns the compaction of a volume: the one that is known, be it another one, or a new one.
+// order returns the known compaction of a volume, even one with other options, or queues a new one.
 func (c *Compactor) order(id blob.VolumeID, follow *storage.Origin, survey bool) *compaction {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -90,7 +90,7 @@ func (c *Compactor) order(id blob.VolumeID, follow *storage.Origin, survey bool)
 	return job
 }
 
-// forget says that the end of a compaction was told.
+// forget drops a compaction whose result was reported.
 func (c *Compactor) forget(job *compaction) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,7 +110,7 @@ func (c *Compactor) next() *compaction {
 	return job
 }
 
-// Run compacts what is ordered until ctx ends.
+// Run compacts the requested volumes until ctx ends.
 func (c *Compactor) Run(ctx context.Context) {
 	pace := func(n int) error {
 		if c.pace == nil {
@@ -142,7 +142,7 @@ func (c *Compactor) runJob(ctx context.Context, job *compaction, pace storage.Pa
 	if job.err != nil {
 		c.node.Log.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
 	} else if !job.survey {
-		c.giveRoomBack(ctx, job.freed)
+		c.reclaimSpace(ctx, job.freed)
 	}
 	close(job.done)
 	c.node.Changed()
@@ -158,10 +158,10 @@ func (c *Compactor) compactHollow(ctx context.Context, pace storage.Pace) {
 	}
 }
 
-// giveRoomBack has the collector close the old log, and waits until the disk has so many bytes more, though not for long:
-// somebody may be reading it still, and others write. So the next compaction finds that room, and the master hears of it with the
-// end of this one.
-func (c *Compactor) giveRoomBack(ctx context.Context, bytes int64) {
+// reclaimSpace has the collector close the old log, and waits until the disk has so many more bytes free. The wait is short:
+// a reader may still hold the log, and others write. The next compaction then finds that space, and the master learns of it
+// with this result.
+func (c *Compactor) reclaimSpace(ctx context.Context, bytes int64) {
 	free := func() (sum uint64) {
 		for _, d := range c.node.Store.Directories() {
 			sum += d.Usage.FreeBytes
@@ -185,13 +185,13 @@ func (c *Compactor) giveRoomBack(ctx context.Context, bytes int64) {
 	c.node.Store.CheckSpace()
 }
 
-// maxMendsOfVacuum bounds how often a compaction begins anew after damage was mended.
-const maxMendsOfVacuum = 8
+// maxRepairs bounds how often a compaction begins again after damage was repaired.
+const maxRepairs = 8
 
-// compact carries out an order. Damage that it meets is mended from another copy.
+// compact runs a compaction. Damage that it meets is repaired from another copy.
 func (c *Compactor) compact(job *compaction, pace storage.Pace) (err error) {
 	options := upkeep.CompactOptions{Pace: pace, AsOf: c.cfg.Now(), Follow: job.follow}
-	for range maxMendsOfVacuum {
+	for range maxRepairs {
 		v, missing := c.node.Volume(job.id)
 		switch {
 		case missing != nil:
@@ -210,7 +210,7 @@ func (c *Compactor) compact(job *compaction, pace storage.Pace) (err error) {
 			if unsettled != nil {
 				return err
 			}
-			failed := c.mender.Mend(v, storage.Damage{Offset: damage.Offset}, end)
+			failed := c.repairer.Repair(v, storage.Damage{Offset: damage.Offset}, end)
 			if failed == nil {
 				continue
 			}
@@ -226,8 +226,8 @@ func (c *Compactor) compact(job *compaction, pace storage.Pace) (err error) {
 	return err
 }
 
-// renew gives up a copy that can't be compacted as all others are, of which none can mend it: it is fetched anew. What the
-// others have was the same in two of them before the first one was compacted.
+// renew discards a copy that can't be compacted like all others, and that none of them can repair. The copy is fetched from
+// scratch. Two of the other copies were equal before the first was compacted.
 func (c *Compactor) renew(v *replica.Volume, why error) {
 	r := c.node.Store.Member(v.ID())
 	others := c.node.OthersOf(v.ID())
@@ -256,7 +256,7 @@ func (c *Compactor) Request(v *replica.Volume, order wire.VacuumVolume) wire.Vac
 		case <-job.done:
 			c.forget(job)
 			switch {
-			case !job.is(follow, order.Survey): // another one was known, whose end was told by this
+			case !job.is(follow, order.Survey): // another compaction was known, and this request has consumed its result
 				status.Running = true
 			case job.err != nil:
 				status.Error = job.err.Error()

@@ -15,18 +15,18 @@ import (
 	"weed/volume/internal/httperr"
 )
 
-// MaxOrderBytes bounds the body of an order.
-const MaxOrderBytes = 64 << 10
+// MaxCommandBytes bounds the body of a command.
+const MaxCommandBytes = 64 << 10
 
-// readOrder decodes a master's or an operator's order.
-func (s *handler) readOrder(ctx *fasthttp.RequestCtx, order any) error {
+// readCommand decodes the command of a master or an operator.
+func (s *handler) readCommand(ctx *fasthttp.RequestCtx, order any) error {
 	if to := ctx.QueryArgs().Peek(wire.ServerParam); len(to) > 0 && string(to) != s.node.Self.Name {
 		return fmt.Errorf("%w: it is for %.300s", httperr.ErrMisdirected, to)
 	}
-	if err := s.cfg.Heartbeat.CheckOrder(string(ctx.QueryArgs().Peek(wire.ClusterParam))); err != nil {
+	if err := s.cfg.Heartbeat.CheckCommand(string(ctx.QueryArgs().Peek(wire.ClusterParam))); err != nil {
 		return err
 	}
-	body, err := httpx.ReadBody(ctx, s.cfg.Budget, MaxOrderBytes)
+	body, err := httpx.ReadBody(ctx, s.cfg.Budget, MaxCommandBytes)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (s *handler) readOrder(ctx *fasthttp.RequestCtx, order any) error {
 // postCreate makes a new, empty volume.
 func (s *handler) postCreate(ctx *fasthttp.RequestCtx) {
 	var order wire.CreateVolume
-	err := s.readOrder(ctx, &order)
+	err := s.readCommand(ctx, &order)
 	if err == nil {
 		err = s.create(order)
 	}
@@ -96,7 +96,7 @@ func (s *handler) group(v *replica.Volume, first *wire.VolumeConfig) error {
 // postDelete removes a volume's files.
 func (s *handler) postDelete(ctx *fasthttp.RequestCtx) {
 	var order wire.DeleteVolume
-	err := s.readOrder(ctx, &order)
+	err := s.readCommand(ctx, &order)
 	if err == nil {
 		err = s.node.Store.Delete(blob.VolumeID(order.ID), order.Collection)
 	}
@@ -112,7 +112,7 @@ func (s *handler) postDelete(ctx *fasthttp.RequestCtx) {
 // postMark sets or clears the operator's read-only mark.
 func (s *handler) postMark(ctx *fasthttp.RequestCtx) {
 	var order wire.MarkVolume
-	if err := s.readOrder(ctx, &order); err != nil {
+	if err := s.readCommand(ctx, &order); err != nil {
 		s.fail(ctx, err)
 		return
 	}
