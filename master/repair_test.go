@@ -318,7 +318,7 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 			t.Errorf("%s has more to do than it should", v.url)
 		}
 	}
-	if len(open) != repair.FewestUnits/repair.CopyUnits || !slices.ContainsFunc(open, func(c *repair.Copying) bool { return c.ID == 11 }) {
+	if len(open) != repair.FewestUnits/repair.CopyUnits || !slices.ContainsFunc(open, func(c *repair.Job) bool { return c.ID == 11 }) {
 		t.Fatalf("%d copyings, the most endangered volume not among them: %v", len(open), open)
 	}
 	for _, v := range up {

@@ -16,9 +16,9 @@ type Controller struct {
 	cleanup  *cleanup.Controller
 
 	cookies     cookies
-	mute        muteServers
+	suspects    suspectServers
 	Growths     async.Flights[growthKey]
-	detours     async.Flights[growthKey] // growths around mute servers, which do not wait for them as the others do
+	detours     async.Flights[growthKey] // growths around suspect servers, which do not wait for them as the others do
 	idleGrowths idleGrowths
 }
 

@@ -19,7 +19,7 @@ import (
 	"weed/topology"
 )
 
-// growthKey names a growth: those who want volumes of the same kind at the same place share one.
+// growthKey names a growth. Requests for volumes of the same kind at the same place share one growth.
 type growthKey struct {
 	layout topology.LayoutKey
 	pref   topology.Preference
@@ -34,8 +34,8 @@ const maxCreated = 1024
 // growTries is how often new volumes are proposed while the outcome is unknown.
 const growTries = 3
 
-// pickGrown makes volumes for a wish that found none, or waits for those who do, and picks again. The wish
-// must outlive the request.
+// pickGrown makes volumes for a wish that found none, or waits for callers that do, and picks again. The wish must outlive
+// the request.
 func (al *Controller) pickGrown(w Wish) (*topology.Target, error) {
 	if err := blob.CheckCollection(w.Key.Collection); err != nil {
 		return nil, err
@@ -52,33 +52,33 @@ func (al *Controller) pickGrown(w Wish) (*topology.Target, error) {
 	return nil, topology.ErrNoWritable
 }
 
-// growIfNeeded makes volumes unless some have turned up meanwhile. Early in a term it waits for as many
-// servers to report as the placement takes. It waits a little for mute ones, too: they may only be busy.
+// growIfNeeded creates volumes unless some have appeared meanwhile. Early in a term it waits for as many servers to report
+// as the placement needs. It also waits briefly for suspect servers: they may only be busy.
 func (al *Controller) growIfNeeded(w Wish) error {
 	al.recovery.AwaitFirstReports() // which may bring volumes
-	timer, muteEnd := time.NewTimer(time.Until(al.term.WarmUpEnd)), time.After(muteWait)
+	timer, suspectEnd := time.NewTimer(time.Until(al.term.WarmUpEnd)), time.After(suspectWait)
 	defer timer.Stop()
 	for {
 		heard := al.term.News.Wait()
 		if _, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil || al.awaitSync(w) {
 			return nil
 		}
-		expected := al.term.Warming() || muteEnd != nil && al.mute.some.Load()
+		expected := al.term.Warming() || suspectEnd != nil && al.suspects.some.Load()
 		if _, err := al.growOnce(w); err == nil || !expected || !lacksServers(err) {
 			return al.Explain(err, w.Key.Placement, w.Pref)
 		}
 		select {
 		case <-heard:
 		case <-timer.C:
-		case <-muteEnd:
-			muteEnd = nil
+		case <-suspectEnd:
+			suspectEnd = nil
 		case <-al.term.Ctx.Done():
 			return al.term.Ctx.Err()
 		}
 	}
 }
 
-// lacksServers reports whether a growth failed for want of servers, or of room on them.
+// lacksServers reports whether a growth failed for want of servers, or of free space on them.
 func lacksServers(err error) bool {
 	return errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace) ||
 		errors.Is(err, topology.ErrUnknownDataCenter) || errors.Is(err, topology.ErrUnknownRack) ||

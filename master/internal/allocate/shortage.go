@@ -34,7 +34,7 @@ type slotSurvey struct {
 	servers, slots int
 	taken          int      // servers whose slots all have a volume
 	draining       int      // servers that are being emptied
-	full           []string // disks without room
+	full           []string // disks without free space
 	open           []string // racks with free slots
 }
 

@@ -16,7 +16,7 @@ func Each(n int, do func(i int)) {
 	wg.Wait()
 }
 
-// ordersAtOnce bounds the orders of one growth or deletion that are under way.
+// ordersAtOnce bounds the commands in flight for one growth or deletion.
 const ordersAtOnce = 32
 
 // Kick asks for work; one that has been asked for and not begun is enough.
@@ -27,7 +27,7 @@ func Kick(ask chan<- struct{}) {
 	}
 }
 
-// News wakes those who wait for a heartbeat to change the topology.
+// News wakes callers that wait for a heartbeat to change the topology.
 type News struct {
 	mu   sync.Mutex
 	next chan struct{} // closed by the next one; nil while nobody waits

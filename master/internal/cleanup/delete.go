@@ -113,7 +113,7 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 		return nil
 	}
 	if cl.Claims.mayHave(id) {
-		return errLeft // orders to make copies are under way
+		return errLeft // commands to make copies are under way
 	}
 	left := 0
 	for _, member := range v.Members {
@@ -150,9 +150,8 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 
 var unsettled = outage.Kind{Began: "could not settle a volume that was being made"}
 
-// SettleOrphans decides what becomes of volumes whose making an earlier leader left unfinished, or this one
-// without learning of it: those of which every member reports a copy come about, the others are undone once
-// the servers have had the time to report.
+// SettleOrphans decides on volumes whose creation is unfinished, left by an earlier leader or unnoticed by this leader. A
+// volume takes effect if every member reports a copy. The others are undone once the servers have had time to report.
 func (cl *Controller) SettleOrphans() {
 	for _, id := range cl.term.Records.Pending() {
 		v, ok := cl.term.Machine.Volume(id)
@@ -209,9 +208,9 @@ func (cl *Controller) Retire(collection string) (ids []blob.VolumeID, err error)
 	}
 }
 
-// DeleteRemains deletes empty copies of a volume that was deleted, which servers bring back that were away.
-// Copies that hold something are listed as strays and left to the operator.
-func (cl *Controller) DeleteRemains(id blob.VolumeID, strays []topology.Stray) {
+// DeleteLeftovers deletes empty copies of a deleted volume, which returning servers bring back. Copies that hold data are
+// listed as orphan replicas and left to the operator.
+func (cl *Controller) DeleteLeftovers(id blob.VolumeID, strays []topology.Stray) {
 	cl.deletions.Start(id, func() error {
 		for _, s := range strays {
 			if s.Info.FileCount+s.Info.DeleteCount > 0 {

@@ -127,8 +127,8 @@ func (g *Controller) proposeSwaps(some []*Swap) {
 	g.term.Log.Info("volume servers have changed who holds volumes", "asked", len(sent), "done", won)
 }
 
-// AwaitSwap waits for a change and returns the record in force. The error is why configure has refused it, ErrNotFound,
-// ErrNoServer, or that of a proposal.
+// AwaitSwap waits for a change and returns the record in force. The error is why configure has refused the change,
+// ErrNotFound, ErrNoServer, or the error of a proposal.
 func (g *Controller) AwaitSwap(s *Swap) (*state.Volume, error) {
 	select {
 	case <-s.done:

@@ -180,7 +180,7 @@ type Complaint struct {
 const (
 	maxComplaints = 50 // that are told at a time
 	maxNamed      = 10 // volumes of one
-	// patientPulses is the number of pulses for which a volume may be in trouble before anybody is told: most are over by then.
+	// patientPulses is the number of pulses for which a volume may be degraded before that is reported: most recover by then.
 	patientPulses = 2
 )
 

@@ -24,7 +24,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
 	{Kind: node.ErrMalformed, Status: fasthttp.StatusNotAcceptable},
 	{Kind: node.ErrNotFound, Status: fasthttp.StatusNotFound},
-	{Kind: node.ErrNoRoom, Status: fasthttp.StatusConflict},
+	{Kind: node.ErrNoSpace, Status: fasthttp.StatusConflict},
 	{Kind: node.ErrRefused, Status: fasthttp.StatusConflict},
 	{Kind: node.ErrBusy, Status: fasthttp.StatusConflict},
 	{Kind: node.ErrTwoServers, Status: fasthttp.StatusConflict},
@@ -89,7 +89,7 @@ func withoutLeader(err error) bool {
 	return false
 }
 
-// fewestFreeBytes is the room below which a master's state may not take another record.
+// fewestFreeBytes is the free space below which a master's state may not take another record.
 const fewestFreeBytes = 256 << 10
 
 // fullDisk says what to do about the disk of a master's state if it is full, which looks like a cluster without a leader.

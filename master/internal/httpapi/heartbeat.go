@@ -59,7 +59,7 @@ func (api *Server) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &reply)
 }
 
-// longBytes is the length from which heartbeats are read a few at a time, and by a leader only. One that tells of no volumes
+// longBytes is the length from which heartbeats are read a few at a time, and by a leader only. One that reports no volumes
 // is far below.
 const longBytes = 16 << 10
 

@@ -88,9 +88,8 @@ func (h adminRoutes) mark(at []*topology.Location, order wire.MarkVolume) (faile
 	return failed
 }
 
-// awaitUnwritable waits for the heartbeats that make the volume leave the writables, and its record say so, so
-// that who has marked it is assigned none of its fids any more and finds it marked. They are under way; a pulse
-// is the longest that they can take.
+// awaitUnwritable waits for the heartbeats that make the volume and its record read-only. The caller then gets none of its
+// fids any more, and finds it marked. The heartbeats are in flight, and take a pulse at most.
 func (h adminRoutes) awaitUnwritable(id blob.VolumeID) {
 	ctx, cancel := context.WithTimeout(h.Term.Ctx, h.Term.Cfg.Pulse)
 	defer cancel()

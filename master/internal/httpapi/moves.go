@@ -13,8 +13,8 @@ import (
 	"weed/master/state"
 )
 
-// These orders take time. Whoever gives one gives it again until the answer says that it is done, or an error: that
-// holds no connection, and a new leader goes on where the last one was.
+// These commands take time. The client repeats a command until the response says that it is done or has failed. That holds
+// no connection, and a new leader continues where the last leader stopped.
 
 // serveMove answers POST /vol/move: a copy of a volume is to be on another server.
 func (h adminRoutes) serveMove(ctx *fasthttp.RequestCtx) {
@@ -27,7 +27,7 @@ func (h adminRoutes) serveMove(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters from and to are needed: the host:port of two servers")
 		return
 	}
-	h.answerCopying(ctx, v.ID, from, to, func() (bool, error) { return h.Repair.Move(v, from, to) })
+	h.answerJob(ctx, v.ID, from, to, func() (bool, error) { return h.Repair.Move(v, from, to) })
 }
 
 // serveReplicate answers POST /vol/replicate: a missing copy of a volume is to be made now.
@@ -37,10 +37,10 @@ func (h adminRoutes) serveReplicate(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	to := h.api.serverParam(ctx, "to")
-	h.answerCopying(ctx, v.ID, "", to, func() (bool, error) { return h.Repair.Replicate(v, to) })
+	h.answerJob(ctx, v.ID, "", to, func() (bool, error) { return h.Repair.Replicate(v, to) })
 }
 
-// serveAdopt answers POST /vol/adopt: a stray is to become the volume's copy.
+// serveAdopt answers POST /vol/adopt: an orphan replica is to become the volume's copy.
 func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 	v, ok := h.namedVolume(ctx)
 	if !ok {
@@ -51,7 +51,7 @@ func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter server is missing: give the host:port of the server with the copy")
 		return
 	}
-	h.answerCopying(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
+	h.answerJob(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
 }
 
 // namedVolume returns the volume that a request names; it is false when the request is answered.
@@ -69,9 +69,9 @@ func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool)
 	return v, true
 }
 
-// answerCopying answers how far the copying of a volume is; it is begun unless it is under way. to may be "" for any
-// server. An end with an error is told once.
-func (h adminRoutes) answerCopying(ctx *fasthttp.RequestCtx, id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) {
+// answerJob reports the progress of a volume's replication job, and starts the job unless it is running. to may be "" for
+// any server. A failure is reported once.
+func (h adminRoutes) answerJob(ctx *fasthttp.RequestCtx, id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) {
 	p, err := h.Repair.Follow(id, from, to, begin)
 	var failed *repair.CopyError
 	switch {

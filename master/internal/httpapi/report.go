@@ -98,8 +98,8 @@ func idRanges(volumes []wire.VolumeInfo) string {
 	return string(b)
 }
 
-// serveDirStatus answers /dir/status. Whom it names is up, and scripts look for that in its text: so the servers that are
-// down are there only for those who ask for them.
+// serveDirStatus answers /dir/status. Scripts take each server in its text for up, so servers that are down are listed only
+// on request.
 func (h statusRoutes) serveDirStatus(ctx *fasthttp.RequestCtx) {
 	answer := struct {
 		Version  string
@@ -117,8 +117,8 @@ func (h statusRoutes) serveDirStatus(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &answer)
 }
 
-// CopyReport is one copy of a volume, and what the masters have on record of the volume. A copy that is none
-// of the volume's is a stray.
+// CopyReport is one copy of a volume, and what the masters have on record of the volume. A copy that is none of the volume's
+// is an orphan replica.
 type CopyReport struct {
 	wire.VolumeInfo
 	Epoch   uint64
@@ -127,7 +127,7 @@ type CopyReport struct {
 	State   string   // "creating", "writable", "readonly", "deleting"; "stray"
 	Copies  int      // that there should be
 	Doing   string   `json:",omitempty"` // what is being done about its members
-	Reason  string   `json:",omitempty"` // why the volume, or a stray, is not served as it should, and what helps
+	Reason  string   `json:",omitempty"` // why the volume, or an orphan replica, is not served as it should, and what helps
 	Warns   bool     `json:",omitempty"` // Reason is a warning: the volume takes blobs all the same
 }
 

@@ -65,7 +65,7 @@ func (h internalRoutes) changeS3Keys(ctx *fasthttp.RequestCtx, command func(*wir
 	}
 	revision, err := node.Propose(h.Term.Ctx, h.Term.Store, command(&change))
 	if errors.Is(err, state.ErrExhausted) {
-		err = fmt.Errorf("%w for another key: there are %d, so delete one first", node.ErrNoRoom, state.MaxS3Keys)
+		err = fmt.Errorf("%w for another key: there are %d, so delete one first", node.ErrNoSpace, state.MaxS3Keys)
 	}
 	if err != nil {
 		h.api.fail(ctx, err)

@@ -13,8 +13,8 @@ import (
 	"weed/internal/wire"
 )
 
-// grant puts the token to write or read count blobs from fid on into an answer, where clients of SeaweedFS look for it. Who has the
-// secret makes its own, but for a master that asks for a client.
+// grant adds the token to write or read count blobs from fid on to a response, where clients of SeaweedFS look for it. A
+// caller with the secret creates its own token, unless it is a master that asks for a client.
 func (api *Server) grant(ctx *fasthttp.RequestCtx, use trust.Use, fid blob.FileID, count uint64) {
 	t := api.cfg.Guard.Peers()
 	if t == nil || httpx.Trusted(ctx) && len(ctx.Request.Header.Peek(wire.HeaderForwarded)) == 0 {

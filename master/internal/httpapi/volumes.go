@@ -23,7 +23,7 @@ import (
 const (
 	// maxPage bounds the volumes of one page of /vol/status.
 	maxPage = 10_000
-	// fewCopies are told of in an answer that is made in memory, so that its length is known.
+	// fewCopies are reported in an answer that is made in memory, so that its length is known.
 	fewCopies = 10_000
 )
 
@@ -55,7 +55,8 @@ func readPage(ctx *fasthttp.RequestCtx) (p volumePage, err error) {
 	return p, nil
 }
 
-// ids returns the volumes of a page, strays that nobody knows among them, and where the next page begins, 0 after the last.
+// ids returns the volumes of a page, orphan replicas that nobody knows among them, and where the next page begins, 0 after
+// the last.
 func (h statusRoutes) ids(p volumePage) (ids []blob.VolumeID, next blob.VolumeID) {
 	last := blob.VolumeID(math.MaxUint32)
 	for v := range h.Term.Machine.View().VolumesFrom(p.from) {
@@ -139,7 +140,7 @@ func (h statusRoutes) writeVolumes(w *jsonWriter, page volumePage, seaweed bool)
 		for _, info := range s.Volumes {
 			report := h.reportCopy(s.Name, info)
 			if seaweed {
-				ttl, _ := blob.ParseTTL(info.TTL) // the tree takes in no other
+				ttl, _ := blob.ParseTTL(info.TTL) // the tree accepts no other
 				copies = append(copies, seaweedCopy{report, ttl})
 				continue
 			}
@@ -162,7 +163,7 @@ func (h statusRoutes) writeVolumes(w *jsonWriter, page volumePage, seaweed bool)
 	w.close()
 }
 
-// reportsAway tells of volumes without any copy that is here: of those among some, or of all.
+// reportsAway reports volumes without any copy that is here: of those among some, or of all.
 func (h statusRoutes) reportsAway(ids []blob.VolumeID, all bool) (away []CopyReport) {
 	if all {
 		for _, one := range h.Term.Tree.Troubled() {

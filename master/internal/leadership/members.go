@@ -93,7 +93,7 @@ func (ls *Watcher) HandOver(ctx context.Context, t *Leader, to string) (heir str
 		t.Term.Lease.Resume()
 		return "", cmp.Or(err, node.ErrNoLeader)
 	}
-	// It may have been given up by Raft and have come about a moment later: what counts is who leads.
+	// Raft may have given up on the transfer, which then took effect a moment later. What counts is which master leads.
 	if heir, err = ls.awaitOther(ctx); err != nil {
 		return "", err
 	}

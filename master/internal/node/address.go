@@ -11,7 +11,7 @@ import (
 	"weed/topology"
 )
 
-// Records, the topology and orders call a volume server by its name, which it keeps. Clients and operators know it by its
+// Records, the topology and commands call a volume server by its name, which it keeps. Clients and operators know it by its
 // address. The two are translated where a request comes in, where an answer or a message goes out, and at the socket.
 
 // AddressOf returns the host:port at which a volume server is. It takes no lock.
@@ -49,8 +49,8 @@ func (n *Node) MeantAddress(typed string) string {
 	return meant
 }
 
-// Tell posts an order to a volume server. Whoever else has got its address meanwhile refuses it, and so does the server
-// itself once it belongs to another cluster.
+// Tell posts a command to a volume server. Another server that has taken over the address refuses the command. So does the
+// server itself once it belongs to another cluster.
 func (n *Node) Tell(ctx context.Context, server, path string, order, answer any) error {
 	path += "?" + wire.ServerParam + "=" + url.QueryEscape(server) + "&" + wire.ClusterParam + "=" + n.ClusterID().String()
 	return n.Orders.PostJSON(ctx, n.AddressOf(state.ServerID(server)), path, order, answer)

@@ -45,7 +45,7 @@ func (k *knowledge) of(master string, ask func(master string) int) int {
 	return k.kinds[master]
 }
 
-// AskCommands asks a master; 0 is no answer, or that of a master which does not know the question.
+// AskCommands asks a master. 0 means no response, or a master that does not know the question.
 func (n *Node) AskCommands(master string) int {
 	ctx, cancel := context.WithTimeout(n.Calls, knowledgeTimeout)
 	defer cancel()

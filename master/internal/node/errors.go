@@ -14,7 +14,7 @@ var (
 	ErrNotFound    = errors.New("not found")
 	ErrDiskFull    = errors.New("the disks of the volume servers that were tried are full: free some room or add a server")
 	ErrNotWritten  = errors.New("no volume server took the blob")
-	ErrNoRoom      = errors.New("no room")
+	ErrNoSpace     = errors.New("no room")
 	ErrRefused     = errors.New("that can't be done")
 	ErrBusy        = errors.New("is being copied")
 	ErrLostEnd     = fmt.Errorf("%w: its log has lost its end, and is not copied: volume.list says what helps", ErrRefused)

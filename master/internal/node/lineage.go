@@ -15,7 +15,7 @@ import (
 // A master that learns that its cluster was superseded, because a new one was made of a survivor, decides nothing any
 // more, whatever majority it has: volume servers may have gone over, and keys would be given by two clusters.
 
-// ErrSuperseded says so to whoever asks.
+// ErrSuperseded is the error that every caller gets then.
 var ErrSuperseded = errors.New("this master belongs to a cluster that was given up for one that was recovered: stop it, empty its -mdir, " +
 	"and start it with the -peers of the new one")
 

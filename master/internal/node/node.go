@@ -17,10 +17,10 @@ import (
 // Bounds that no one needs to set.
 const (
 	RaftTimeout  = 5 * time.Second  // of one proposal
-	OrderTimeout = 15 * time.Second // of one order to a volume server
+	OrderTimeout = 15 * time.Second // of one command to a volume server
 )
 
-// Config are those of master.Config that the controllers need, with their defaults filled in.
+// Config holds the settings of master.Config that the controllers need, with their defaults filled in.
 type Config struct {
 	Address              string
 	MetaDir              string
@@ -49,7 +49,7 @@ type Node struct {
 	// The owner sets these before anything runs.
 	Store  *raftstore.Store
 	Client *client.Client
-	Orders *client.Client  // for orders to volume servers
+	Orders *client.Client  // for commands to volume servers
 	Calls  context.Context // of calls to other servers; ends when the master has drained
 
 	knowledge knowledge

@@ -17,7 +17,7 @@ type Controller struct {
 	repair   *repair.Controller
 
 	unknown  unknown
-	straying sync.Mutex // held while it is decided what becomes of strays
+	straying sync.Mutex // held while it is decided what becomes of orphan replicas
 	noting   sync.Mutex // held while what servers report goes into the states of records
 }
 
@@ -26,7 +26,7 @@ func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controlle
 	return &Controller{term: t, recovery: recovery, cleanup: cleanup, repair: repair, unknown: newUnknown()}
 }
 
-// Start settles orphans and strays until the term ends. The topology must be filled.
+// Start settles orphans and orphan replicas until the term ends. The topology must be filled.
 func (rc *Controller) Start() {
 	t := rc.term
 	rc.recallExtents()

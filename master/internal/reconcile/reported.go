@@ -11,7 +11,7 @@ import (
 	"weed/topology"
 )
 
-// TakeStrays decides at once on copies that turn out to be strays, and tells the log of those that stay so.
+// TakeStrays decides at once on copies that turn out to be orphan replicas, and logs those that stay so.
 func (rc *Controller) TakeStrays(found []topology.Conflict) {
 	if len(found) == 0 {
 		return
@@ -28,7 +28,7 @@ func (rc *Controller) TakeStrays(found []topology.Conflict) {
 	}
 }
 
-// takesBack reports whether a stray is about to become its volume's copy.
+// takesBack reports whether an orphan replica is about to become its volume's copy.
 func (rc *Controller) takesBack(c topology.Conflict) bool {
 	if to, _ := rc.repair.Target(c.ID); to == state.ServerID(c.Server) {
 		return true
@@ -36,8 +36,8 @@ func (rc *Controller) takesBack(c topology.Conflict) bool {
 	return rc.unknown.has(c.ID)
 }
 
-// waitsForReturn reports whether a stray is of a volume that lacks a copy, and waits for room in the load. Servers that come back
-// bring thousands.
+// waitsForReturn reports whether an orphan replica belongs to a volume that lacks a copy, and waits for replication
+// capacity. Returning servers bring thousands.
 func (rc *Controller) waitsForReturn(c topology.Conflict) bool {
 	v, ok := rc.term.Machine.Volume(c.ID)
 	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(term.Fitting(v.Layout, rc.term.Tree.Strays(c.ID)), func(s topology.Stray) bool {

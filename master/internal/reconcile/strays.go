@@ -16,9 +16,9 @@ import (
 	"weed/topology"
 )
 
-// Adopt takes in volumes of one copy that are reported by a server and of which no record exists: files from
-// elsewhere, or from before the masters lost their data. Those of several copies wait as strays, and so do those that have
-// been moved once, since others may have them: see firstRecord.
+// Adopt accepts volumes of one copy that are reported by a server and of which no record exists: files from elsewhere, or
+// from before the masters lost their data. Those of several copies wait as orphan replicas, and so do those that have been
+// moved once, since others may have them: see firstRecord.
 func (rc *Controller) Adopt(hb *wire.Heartbeat) error {
 	var found []state.Volume
 	var view *state.View
@@ -112,7 +112,7 @@ func (rc *Controller) NoteStates(hb *wire.Heartbeat) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	_, err := term.ProposeBatch(rc.term, changes, state.SetStates) // who was faster knows better
+	_, err := term.ProposeBatch(rc.term, changes, state.SetStates) // the faster writer knows better
 	for _, c := range changes {
 		rc.term.Records.Sync(c.ID)
 	}
@@ -154,7 +154,7 @@ func (rc *Controller) SettleStrays(ids ...blob.VolumeID) {
 			rc.repair.TakeBack(v, strays[:n])
 		case known:
 		case rc.term.Machine.View().Removed(id):
-			rc.cleanup.DeleteRemains(id, strays[:n])
+			rc.cleanup.DeleteLeftovers(id, strays[:n])
 		default:
 			if v, ok := rc.firstRecord(strays[:n], missing()); ok {
 				found = append(found, v)
@@ -187,9 +187,9 @@ func (rc *Controller) succeed(changes []state.GroupChange) {
 	async.Kick(rc.term.SettlingDue) // other copies of them may be needed now
 }
 
-// successor returns the copy that takes the place of a deserted volume's: the best one of those that are no shorter
-// than what was seen last. Length says little about a log that was replicated, since its end may never have been
-// acknowledged: it must be one of the epoch in force, so not that of a server that was left out.
+// successor returns the copy that replaces the copy of a deserted volume: the best of the copies that are no shorter than
+// the length seen last. Length says little about a replicated log, since its end may never have been acknowledged. So the
+// copy must be of the epoch in force, and not on a server that was left out.
 func (rc *Controller) successor(v *state.Volume, strays []topology.Stray) (topology.Stray, bool) {
 	last := rc.term.Tree.LastExtent(v.ID)
 	copies := slices.DeleteFunc(term.Fitting(v.Layout, strays), func(s topology.Stray) bool {

@@ -24,10 +24,10 @@ import (
 
 // Masters that have lost their records, all of them, begin with what volume servers report. The first ones that do need not
 // know all: a volume may have gone on elsewhere while they were down. So the masters wait for the servers that others
-// remember: until all have reported, or an operator has given up those that are missing, a volume is taken in only if its
+// remember: until all have reported, or an operator has given up those that are missing, a volume is accepted only if its
 // members are all here, and what is assigned lies far above what anybody may have been given.
 //
-// A server that only others have told of has a record without a data center, which one that has reported always has. So all
+// A server that only others have reported has a record without a data center, which one that has reported always has. So all
 // masters know of it, of every version. One that was given up has GivenUp in the place of its rack.
 
 // awaited are the servers that others remember and that have not reported.
@@ -88,7 +88,7 @@ func (rc *Controller) WhatIsAwaited() string {
 		"server.giveup in weed shell for each that is gone for good", len(servers), some)
 }
 
-// Remember takes in what a server remembers that comes from a cluster whose records this one does not have.
+// Remember accepts what a server remembers that comes from a cluster whose records this one does not have.
 func (rc *Controller) Remember(hb *wire.Heartbeat) error {
 	if hb.Memory == nil || hb.Leaving {
 		return nil

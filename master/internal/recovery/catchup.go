@@ -71,7 +71,7 @@ func (rc *Controller) learnConfigs() (behind int, err error) {
 				continue
 			}
 			if of := v.Layout; of.Collection == layout.Collection && of.Placement == layout.Placement && of.TTL == layout.TTL {
-				if !remains.SameLine(info.CopyEpoch, v.Epoch) { // too far to go: the copy stays a stray, for an operator to adopt
+				if !remains.SameLine(info.CopyEpoch, v.Epoch) { // too far to go: the copy stays an orphan replica, for an operator to adopt
 					behind++
 					continue
 				}

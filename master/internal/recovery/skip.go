@@ -8,7 +8,7 @@ const (
 	// SkippedKeys is far more than masters lease in a day, and half of what volume servers accept above the last key
 	// that they have heard of.
 	SkippedKeys = 1 << 39
-	// SkippedVolumes leaves room for thousands of recoveries.
+	// SkippedVolumes leaves ids for thousands of recoveries.
 	SkippedVolumes = 1 << 17
 )
 

@@ -17,13 +17,13 @@ import (
 // has named so, would use them up; they never get there.
 const maxReportedID blob.VolumeID = 1 << 31
 
-// AnswerHeartbeat takes in what a volume server reports, and tells it what it has to know.
+// AnswerHeartbeat accepts what a volume server reports, and tells it what it has to know.
 func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatReply) error {
 	began := time.Now()
 	resend, err := rg.takeHeartbeat(hb)
 	rg.term.Lag.Note(time.Since(began))
 	if hb.Full {
-		rg.turns.end(hb.URL)
+		rg.reportSlots.end(hb.URL)
 	}
 	var taken *nameTaken
 	var copied copied
@@ -38,17 +38,17 @@ func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatR
 		return err
 	}
 	reply.Resend = resend
-	reply.Later = resend && !rg.turns.begin(hb.URL, hb.Held, time.Now())
+	reply.Later = resend && !rg.reportSlots.begin(hb.URL, hb.Held, time.Now())
 	reply.Configs, reply.LastKey = rg.to.Groups.ConfigsFor(hb.URL), uint64(max(rg.term.Machine.LastKey(), 1))
 	reply.Places = rg.places.since(hb.Places, rg.term.Machine.Places())
 	if !resend { // else it may remember others that this master has yet to hear of
-		reply.Fellows = rg.fellows.of(hb.URL, hb.Fellows, rg.term.Machine.View(), rg.term.Now())
+		reply.Fellows = rg.peers.of(hb.URL, hb.Fellows, rg.term.Machine.View(), rg.term.Now())
 	}
 	return nil
 }
 
-// takeHeartbeat takes in what a volume server reports. Before anything can be assigned to its volumes, the
-// keys and volume ids that they use are out of reach.
+// takeHeartbeat accepts what a volume server reports. Before anything can be assigned to its volumes, the keys and volume
+// ids that they use are out of reach.
 func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error) {
 	rg.term.Metrics.Heartbeats.Inc()
 	if hb.Full {

@@ -15,12 +15,12 @@ import (
 	"weed/topology"
 )
 
-// MaxFormer bounds the earlier lives of a server that are remembered.
+// MaxFormer bounds the earlier incarnations of a server that are remembered.
 const MaxFormer = 4
 
-// identities tell a server that was restarted from two servers that report as one address. After a restart the
-// earlier process is heard of no more, except for what was under way. Of two processes each goes on: the one that
-// was taken for an earlier life answers when it is asked to send everything.
+// identities tell a server that was restarted from two servers that report as one address. After a restart the earlier
+// process is heard of no more, except for what was under way. Of two processes each goes on: the one that was taken for an
+// earlier incarnation answers when it is asked to send everything.
 type identities struct {
 	mu     sync.Mutex
 	byName map[string]*identity
@@ -41,7 +41,7 @@ type life struct {
 	incarnation uint64
 	identity    string // of its directories
 	holds       int    // copies that the records name, in its last full heartbeat
-	asked       uint64 // the heartbeat on which a former life was asked for everything; 0 for none
+	asked       uint64 // the heartbeat on which a former incarnation was asked for everything; 0 for none
 }
 
 // verdict is what becomes of a heartbeat.
@@ -49,7 +49,7 @@ type verdict int
 
 const (
 	believed verdict = iota
-	asked            // it is not taken in: its sender has to send everything
+	asked            // it is not accepted: its sender has to send everything
 	refused          // another server has the address
 )
 

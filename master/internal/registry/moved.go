@@ -18,7 +18,7 @@ import (
 	"weed/topology"
 )
 
-// refusal is why a volume server is not taken in: what its operator reads.
+// refusal is why a volume server is not accepted: what its operator reads.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -26,20 +26,20 @@ func (r refusal) Error() string { return string(r) }
 // Is makes it the same answer as that to two servers of one address.
 func (refusal) Is(target error) bool { return target == node.ErrTwoServers }
 
-// nameTaken says that the name of a volume server is that of another one, which lives elsewhere.
+// nameTaken says that the name of a volume server belongs to another server, which runs elsewhere.
 type nameTaken struct{ instead string }
 
 func (nameTaken) Error() string { return "the name of this volume server is that of another one" }
 
-// copied says that the directories of a volume server are a copy of those of one that runs.
+// copied says that the directories of a volume server are a copy of the directories of a running server.
 type copied struct{ of string }
 
 func (copied) Error() string {
 	return "the directories of this volume server are a copy of those of another one"
 }
 
-// settlePlace settles where a server is, before anything that it reports is taken in. Unless it has moved, or another one is on
-// record at its address, that is a look at the records. Errors: refusal, *nameTaken, copied, that of a proposal.
+// settlePlace settles where a server is, before its report is accepted. That is only a look at the records, unless it has
+// moved or another server is on record at its address. Errors: refusal, *nameTaken, copied, and errors of a proposal.
 func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 	name, at := state.ServerID(hb.URL), cmp.Or(hb.Address, hb.URL)
 	if name == "" || hb.Leaving {
@@ -137,7 +137,7 @@ func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
 	case answered && who.Identity != "" && who.Identity == hb.Identity && who.Incarnation != hb.Incarnation:
 		return copied{of: before}
 	case rival && rg.term.Machine.View().VolumeCountOn(state.ServerID(hb.URL)) >= 2*rg.holdsOnRecord(hb):
-		// Two servers have begun under one address. Who holds most of what is on record keeps the name.
+		// Two servers have started under one address. The server that holds most of what is on record keeps the name.
 		return otherName(hb, at, before)
 	case rival, answered, refused, before == state.Nowhere, !rg.term.Tree.Serves(hb.URL):
 		return nil

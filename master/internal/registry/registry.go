@@ -19,17 +19,17 @@ type Listeners struct {
 	Allocate  *allocate.Controller
 }
 
-// Controller takes in heartbeats, and knows which servers are up.
+// Controller accepts heartbeats, and knows which servers are up.
 type Controller struct {
 	term *term.Term
 	keys *keylease.Lease
 	to   Listeners
 
-	identities identities
-	turns      turns
-	places     places
-	fellows    fellows
-	Fronts     Fronts
+	identities  identities
+	reportSlots reportSlots
+	places      places
+	peers       peers
+	Fronts      Fronts
 }
 
 // New returns the controller of a term.

@@ -67,7 +67,7 @@ func (d *drains) stuck(server state.ServerID, id blob.VolumeID) string {
 func (rp *Controller) startDrains() {
 	for _, server := range rp.drains.all() {
 		for v := range rp.term.Machine.View().VolumesOn(server) {
-			if !rp.room(CopyUnits) {
+			if !rp.hasCapacity(CopyUnits) {
 				return
 			}
 			if !node.Served(v) || rp.Copies.Of(v.ID) != nil || rp.Copies.Busy(v.Primary, CopyUnits) {
@@ -76,7 +76,7 @@ func (rp *Controller) startDrains() {
 			plan, err := rp.reserveMove(v, server, true)
 			rp.drains.note(server, v.ID, err)
 			if err == nil {
-				rp.startCopying(&Copying{ID: v.ID, To: state.ServerID(plan.Servers[0].Name), from: server, Why: forDrain, plan: plan})
+				rp.startJob(&Job{ID: v.ID, To: state.ServerID(plan.Servers[0].Name), from: server, Why: forDrain, plan: plan})
 			}
 		}
 	}
@@ -102,7 +102,7 @@ func (rp *Controller) reserveMove(v *state.Volume, from state.ServerID, bounded 
 	return rp.reserveCopy(v, from, bounded, "")
 }
 
-// Drain begins to empty a server. It fails with ErrNoRoom when not all of its volumes have a place elsewhere.
+// Drain begins to empty a server. It fails with ErrNoSpace when not all of its volumes have a place elsewhere.
 func (rp *Controller) Drain(server state.ServerID) error {
 	rp.drains.changing.Lock()
 	defer rp.drains.changing.Unlock()
@@ -110,7 +110,7 @@ func (rp *Controller) Drain(server state.ServerID) error {
 		return nil
 	}
 	rp.term.Tree.Drain(string(server), true)
-	err := rp.checkRoom(server)
+	err := rp.checkSpace(server)
 	if err == nil {
 		err = rp.recordDrain(server, true)
 	}
@@ -144,7 +144,7 @@ func (rp *Controller) SyncDrains() {
 	rp.followDrains()
 }
 
-// followDrains is SyncDrains for who holds rp.drains.changing.
+// followDrains is SyncDrains for a caller that holds rp.drains.changing.
 func (rp *Controller) followDrains() {
 	view := rp.term.Machine.View()
 	wanted, known := view.Draining(), rp.drains.all()
@@ -171,8 +171,8 @@ func (rp *Controller) followDrains() {
 	}
 }
 
-// checkRoom tries whether all volumes of a server have a place elsewhere.
-func (rp *Controller) checkRoom(server state.ServerID) error {
+// checkSpace tries whether all volumes of a server have a place elsewhere.
+func (rp *Controller) checkSpace(server state.ServerID) error {
 	var plans []*topology.Reservation
 	defer func() {
 		for _, plan := range plans {
@@ -198,7 +198,7 @@ func (rp *Controller) checkRoom(server state.ServerID) error {
 	if homeless == nil {
 		return nil
 	}
-	return fmt.Errorf("%w for %d of the %d volumes on %s, such as volume %d of replication %s: add servers or slots", node.ErrNoRoom,
+	return fmt.Errorf("%w for %d of the %d volumes on %s, such as volume %d of replication %s: add servers or slots", node.ErrNoSpace,
 		n, all, rp.term.AddressOf(server), homeless.ID, homeless.Placement)
 }
 

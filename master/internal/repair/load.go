@@ -15,16 +15,16 @@ const (
 	// FewestUnits bound the cluster, or as much as one copy for each twentieth server, if that is more.
 	FewestUnits     = 4 * CopyUnits
 	serversForACopy = 20
-	maxCopyings     = 512 // of any size: each is looked after at every pulse
+	maxJobs         = 512 // of any size: each is looked after at every pulse
 )
 
-// load is what open copyings take. copyings.mu guards it.
+// load is what open replication jobs take. copyings.mu guards it.
 type load struct {
 	units int
 	of    map[state.ServerID]int
 }
 
-func (l *load) add(c *Copying, sign int) {
+func (l *load) add(c *Job, sign int) {
 	l.units += sign * c.units
 	for _, server := range []state.ServerID{c.reads, c.To} {
 		if l.of[server] += sign * c.units; l.of[server] == 0 {
@@ -33,16 +33,16 @@ func (l *load) add(c *Copying, sign int) {
 	}
 }
 
-// room reports whether another copying may begin that takes so many units.
-func (rp *Controller) room(units int) bool {
+// hasCapacity reports whether another job may begin that takes so many units.
+func (rp *Controller) hasCapacity(units int) bool {
 	most := max(FewestUnits, rp.term.Tree.Counts().Servers/serversForACopy*CopyUnits)
 	rp.Copies.mu.Lock()
 	defer rp.Copies.mu.Unlock()
-	return rp.Copies.load.units+units <= most && len(rp.Copies.open) < maxCopyings
+	return rp.Copies.load.units+units <= most && len(rp.Copies.open) < maxJobs
 }
 
-// Busy reports whether a server has too much to do for another copying that takes so many units.
-func (c *Copyings) Busy(server state.ServerID, units int) bool {
+// Busy reports whether a server has too much to do for another replication job that takes so many units.
+func (c *Jobs) Busy(server state.ServerID, units int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.load.of[server]+units > serverUnits

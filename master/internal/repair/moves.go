@@ -12,7 +12,7 @@ import (
 // Move begins to move a copy, or tells that it is done. Errors: ErrRefused, those of topology.ReserveCopy.
 func (rp *Controller) Move(v *state.Volume, from, to state.ServerID) (done bool, err error) {
 	isFrom, isTo := slices.Contains(v.Members, from), slices.Contains(v.Members, to)
-	c := &Copying{ID: v.ID, from: from, To: to, Why: forMove}
+	c := &Job{ID: v.ID, from: from, To: to, Why: forMove}
 	switch {
 	case from == to:
 		return false, fmt.Errorf("%w: from and to are the same server", node.ErrRefused)
@@ -33,7 +33,7 @@ func (rp *Controller) Move(v *state.Volume, from, to state.ServerID) (done bool,
 			}
 		}
 	}
-	rp.startCopying(c)
+	rp.startJob(c)
 	return false, nil
 }
 
@@ -48,7 +48,7 @@ func (rp *Controller) mayTake(v *state.Volume, from state.ServerID, to string) e
 	case rp.term.Tree.Draining(to):
 		return fmt.Errorf("%w: %s is being emptied", node.ErrRefused, rp.term.AddressOf(state.ServerID(to)))
 	case !free && !rp.term.HasCopy(v.ID, to):
-		return fmt.Errorf("%w on %s", node.ErrNoRoom, rp.term.AddressOf(state.ServerID(to)))
+		return fmt.Errorf("%w on %s", node.ErrNoSpace, rp.term.AddressOf(state.ServerID(to)))
 	}
 	return nil
 }
@@ -95,5 +95,5 @@ func (rp *Controller) Replicate(v *state.Volume, to state.ServerID) (done bool, 
 
 // BringIn begins to make a server a member that holds a copy already, as an operator has asked.
 func (rp *Controller) BringIn(v *state.Volume, server state.ServerID) {
-	rp.startCopying(&Copying{ID: v.ID, To: server, Why: forAdopt})
+	rp.startJob(&Job{ID: v.ID, To: server, Why: forAdopt})
 }

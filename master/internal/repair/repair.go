@@ -41,11 +41,11 @@ func (rp *Controller) lacks(before time.Time) []lack {
 // startRepairs begins to make the copies again that have been missing for too long, as many at a time as bounds
 // allow.
 func (rp *Controller) startRepairs() {
-	if !rp.room(CopyUnits) || rp.term.Warming() {
+	if !rp.hasCapacity(CopyUnits) || rp.term.Warming() {
 		return
 	}
 	for _, l := range rp.lacks(rp.term.Now().Add(-rp.term.Cfg.RepairDelay)) {
-		if !rp.room(CopyUnits) {
+		if !rp.hasCapacity(CopyUnits) {
 			return
 		}
 		if rp.Copies.Of(l.v.ID) != nil {
@@ -86,7 +86,7 @@ func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
 	if err != nil {
 		return err
 	}
-	rp.startCopying(&Copying{ID: v.ID, To: state.ServerID(plan.Servers[0].Name), Why: why, plan: plan})
+	rp.startJob(&Job{ID: v.ID, To: state.ServerID(plan.Servers[0].Name), Why: why, plan: plan})
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bound
 			slices.ContainsFunc(strays, func(s topology.Stray) bool { return s.At.Name == name })
 	})
 	if errors.Is(err, topology.ErrNoRoom) {
-		return nil, rp.noRoomForCopy(size, on)
+		return nil, rp.noSpaceForCopy(size, on)
 	}
 	return plan, err
 }
@@ -155,19 +155,19 @@ func (rp *Controller) surplusOf(v *state.Volume) state.ServerID {
 	return v.Members[len(v.Members)-1]
 }
 
-// noRoomForCopy says that no disk can take a copy of a volume, or not that of the server that is named.
-func (rp *Controller) noRoomForCopy(bytes uint64, on string) error {
+// noSpaceForCopy says that no disk can take a copy of a volume, or no disk of the named server.
+func (rp *Controller) noSpaceForCopy(bytes uint64, on string) error {
 	where := "any volume server that may hold it"
 	if on != "" {
 		where = rp.term.AddressOf(state.ServerID(on))
 	}
-	return fmt.Errorf("%w on %s: a copy takes %s beside what is kept free: free some room there or add a volume server", node.ErrNoRoom, where, node.Megabytes(bytes))
+	return fmt.Errorf("%w on %s: a copy takes %s beside what is kept free: free some room there or add a volume server", node.ErrNoSpace, where, node.Megabytes(bytes))
 }
 
-// TakeBack has the primary of a volume that lacks a member bring a server to its log that holds a copy. One that is
-// being made elsewhere is given up for it. One whose server was not heard of since it was left out has died, for all that is
-// known: others would wait for it. A copy of an epoch that the record has not come to yet stays a stray: it
-// knows more than the masters, which have lost their records.
+// TakeBack has the primary of a volume that lacks a member bring a server to its log that holds a copy. One that is being
+// made elsewhere is given up for it. One whose server was not heard of since it was left out has died, for all that is
+// known: others would wait for it. A copy of an epoch that the record has not come to yet stays an orphan replica: it knows
+// more than the masters, which have lost their records.
 func (rp *Controller) TakeBack(v *state.Volume, strays []topology.Stray) {
 	if len(v.Members) >= v.Copies() || rp.term.LostEnd(v) {
 		return
@@ -183,8 +183,8 @@ func (rp *Controller) TakeBack(v *state.Volume, strays []topology.Stray) {
 	case len(copies) == 0:
 	case open == nil:
 		to := state.ServerID(term.Best(copies).At.Name)
-		if units := rp.unitsOf(v, to); rp.room(units) && !rp.Copies.Busy(v.Primary, units) && !rp.Copies.Busy(to, units) {
-			rp.startCopying(&Copying{ID: v.ID, To: to, Why: ForReturn})
+		if units := rp.unitsOf(v, to); rp.hasCapacity(units) && !rp.Copies.Busy(v.Primary, units) && !rp.Copies.Busy(to, units) {
+			rp.startJob(&Job{ID: v.ID, To: to, Why: ForReturn})
 		}
 	case open.isMade():
 		rp.Copies.give(open)

@@ -13,14 +13,14 @@ import (
 type Controller struct {
 	term   *term.Term
 	groups *groups.Controller
-	Copies Copyings
+	Copies Jobs
 	drains drains
 	reuse  func(...blob.VolumeID) // see start
 }
 
 // New returns the controller of a term.
 func New(t *term.Term, g *groups.Controller) *Controller {
-	rp := &Controller{term: t, groups: g, Copies: newCopyings()}
+	rp := &Controller{term: t, groups: g, Copies: newJobs()}
 	rp.Copies.steps.Jobs = &t.Jobs
 	return rp
 }
@@ -28,7 +28,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 // Start drives repairs and drains until the term ends. Before a repair it calls reuse, which may find a copy that exists already.
 func (rp *Controller) Start(reuse func(...blob.VolumeID)) {
 	rp.reuse = reuse
-	rp.term.Jobs.Start(func() { rp.term.EveryPulseOr(rp.Copies.Due, rp.goOnCopying) })
+	rp.term.Jobs.Start(func() { rp.term.EveryPulseOr(rp.Copies.Due, rp.advanceJobs) })
 }
 
 // Touch says that there is news about some volumes. Those that are being copied go on at once.

@@ -18,8 +18,8 @@ const (
 	leftoversTimeout = 2 * time.Second
 )
 
-// Leftovers are the fids of puts that were given up. Nobody was told of them, but their servers may have stored the blobs, or be
-// about to: they are deleted as soon as those answer. A master that ends forgets them.
+// Leftovers are the fids of puts that were given up. Nobody was reported them, but their servers may have stored the blobs,
+// or be about to: they are deleted as soon as those answer. A master that ends forgets them.
 type Leftovers struct {
 	node *node.Node
 

@@ -108,8 +108,8 @@ const (
 	elsewhereBytes = 8 << 20
 )
 
-// attempt puts a blob into a volume. It is given up when that takes long, a member of the volume is mute, and there is a volume
-// without one. Where all are slow it goes on.
+// attempt puts a blob into a volume. It is given up when that takes long, a member of the volume is suspect, and there is a
+// volume without one. Where all are slow it goes on.
 func (sb *Controller) attempt(w allocate.Wish, target *topology.Target, request *client.Request, answer []byte) (int, []byte, error) {
 	ctx, cancel := context.WithCancel(sb.term.Calls)
 	defer cancel()

@@ -12,8 +12,8 @@ import (
 	"weed/topology"
 )
 
-// WarnOfPlacement tells the log of a volume that has all its copies, but not where its placement wants them,
-// because somebody has moved files.
+// WarnOfPlacement logs a volume that has all its copies, but not where its placement wants them, because somebody has moved
+// files.
 func (t *Term) WarnOfPlacement(v *state.Volume) {
 	at := t.SpreadOf(v.Members)
 	if at.Servers < v.Copies() || at.Keeps(v.Placement) {
@@ -23,7 +23,7 @@ func (t *Term) WarnOfPlacement(v *state.Volume) {
 		"replication", v.Placement.String(), "dataCenters", at.DataCenters, "racks", at.Racks, "members", t.AddressesOf(v.Members))
 }
 
-// HasCopy reports whether a server has told of a copy of a volume, be it a member or not.
+// HasCopy reports whether a server has reported a copy of a volume, be it a member or not.
 func (t *Term) HasCopy(id blob.VolumeID, server string) bool {
 	return t.Tree.Presence(id, server).Holds ||
 		slices.ContainsFunc(t.Tree.Strays(id), func(s topology.Stray) bool { return s.At.Name == server })
@@ -80,8 +80,8 @@ func Fitting(layout state.Layout, strays []topology.Stray) (copies []topology.St
 	return copies
 }
 
-// Newer reports whether a copy is of a configuration to which the record has not come. After the volume has begun anew, that is
-// what the copy was whole in, since it is told of the new epoch.
+// Newer reports whether a copy is of a configuration to which the record has not come. After the volume has begun again,
+// that is what the copy was whole in, since it is reported the new epoch.
 func Newer(info *wire.VolumeInfo, v *state.Volume) bool {
 	return remains.Later(info.CopyEpoch, v.Epoch) || remains.Later(info.WholeIn, v.Epoch)
 }
@@ -89,9 +89,8 @@ func Newer(info *wire.VolumeInfo, v *state.Volume) bool {
 // NeverMember reports whether a copy has had blobs without having been whole in a group.
 func NeverMember(info *wire.VolumeInfo) bool { return info.WholeIn == 0 && info.MaxKey > 0 }
 
-// betterCopy orders copies: the one that was whole in a later epoch first, then that of the later epoch, then the one
-// whose log goes further.
-// The last tie is broken by a turn among servers, so that all masters choose the same and spread what they choose.
+// betterCopy orders copies: first by the epoch in which they were whole, then by their epoch, then by the length of their
+// logs. A rotation among servers breaks the last tie, so that all masters choose the same and spread their choices.
 func betterCopy(a, b *wire.VolumeInfo) int {
 	return -cmp.Or(cmp.Compare(a.WholeIn, b.WholeIn), cmp.Compare(a.CopyEpoch, b.CopyEpoch),
 		topology.ExtentOf(a).Compare(topology.ExtentOf(b)))

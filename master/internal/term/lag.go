@@ -18,7 +18,7 @@ const (
 type Lag struct {
 	slowest atomic.Int64  // since the last call of allowance
 	Refused atomic.Bool   // a heartbeat was turned away, because the lease was not renewed in time
-	recent  time.Duration // owned by who calls allowance
+	recent  time.Duration // owned by the caller of Allowance
 }
 
 // Note notes how long a heartbeat took.

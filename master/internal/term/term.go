@@ -23,7 +23,7 @@ type Term struct {
 	Lag     Lag
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool
-	// A send asks at once for the deletions that are open, and for decisions on orphans and strays.
+	// A send asks at once for the deletions that are open, and for decisions on orphans and orphan replicas.
 	DeletionsDue, SettlingDue chan struct{}
 
 	Started time.Time // by the clock by which servers expire

@@ -53,14 +53,14 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 type SkippedVolume struct {
 	VolumeID blob.VolumeID
 	Reason   string
-	// Where there is no room for the copy: how much it takes, and where.
+	// Where there is no free space for the copy: how much it takes, and where.
 	NeedBytes, RoomBytes uint64 `json:",omitempty"`
 	Server, Directory    string `json:",omitempty"`
 }
 
 func skippedOf(at garbage, err error) SkippedVolume {
 	s := SkippedVolume{VolumeID: at.id, Reason: err.Error()}
-	if room := new(noRoomError); errors.As(err, &room) {
+	if room := new(noSpaceError); errors.As(err, &room) {
 		s.NeedBytes, s.RoomBytes, s.Server, s.Directory = room.needBytes, room.disk.CopyBytes, room.server, room.disk.Dir
 	}
 	return s

@@ -13,38 +13,40 @@ import (
 	"weed/topology"
 )
 
-// noRoomError says that a disk can't take what a vacuum writes beside the old log.
-type noRoomError struct {
+// noSpaceError says that a disk can't take what a vacuum writes beside the old log.
+type noSpaceError struct {
 	server    string
 	disk      wire.Disk
 	needBytes uint64
 }
 
-func (e *noRoomError) Error() string {
+func (e *noSpaceError) Error() string {
 	return fmt.Sprintf("%s: its copy takes %s there, and may take %s: free some room", e.place(), node.Megabytes(e.needBytes), node.Megabytes(e.disk.CopyBytes))
 }
 
-func (e *noRoomError) place() string { return fmt.Sprintf("no room on %s in %s", e.server, e.disk.Dir) }
+func (e *noSpaceError) place() string {
+	return fmt.Sprintf("no room on %s in %s", e.server, e.disk.Dir)
+}
 
-// vacuumIfRoom vacuums a volume whose copy fits, if need be with the help of holes. Only its servers know what holes
-// really free. So if they fail, the error is a *noRoomError, too.
-func (vc *Controller) vacuumIfRoom(at garbage) error {
-	if err := vc.roomFor(at, at.holeBytes); err != nil {
+// vacuumIfSpace vacuums a volume whose copy fits, if need be with the help of holes. Only its servers know what holes
+// really free. So if they fail, the error is a *noSpaceError, too.
+func (vc *Controller) vacuumIfSpace(at garbage) error {
+	if err := vc.spaceFor(at, at.holeBytes); err != nil {
 		return err
 	}
 	if err := vc.vacuumVolume(at); err != nil {
-		return errors.Join(vc.roomFor(at, 0), err)
+		return errors.Join(vc.spaceFor(at, 0), err)
 	}
 	return nil
 }
 
-// roomFor returns a *noRoomError unless each copy of a volume can be compacted on its disk, as far as the servers tell.
+// spaceFor returns a *noSpaceError unless each copy of a volume can be compacted on its disk, as far as the servers tell.
 // All of them are asked before the first one begins: else some copies would be compacted and others not.
-func (vc *Controller) roomFor(at garbage, holeBytes uint64) error {
+func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 	for _, server := range at.servers() {
 		disk := vc.term.Tree.Presence(at.id, server).Disk
 		if disk != nil && disk.CopyBytes < at.copyBytes && (!disk.Punches || disk.CopyBytes+holeBytes < at.copyBytes) {
-			return &noRoomError{server: vc.term.AddressOf(state.ServerID(server)), disk: *disk, needBytes: at.copyBytes}
+			return &noSpaceError{server: vc.term.AddressOf(state.ServerID(server)), disk: *disk, needBytes: at.copyBytes}
 		}
 	}
 	return nil

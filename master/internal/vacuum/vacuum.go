@@ -23,8 +23,8 @@ import (
 const (
 	// VacuumRetry is when a volume that could not be vacuumed is tried again without being asked.
 	VacuumRetry = 10 * time.Minute
-	// followRetry is that for one of which some copies are compacted and others are not.
-	// That is also when one that had no room is tried again: somebody may have made some.
+	// followRetry is the same for a volume of which only some copies are compacted. A volume that lacked free space is also
+	// retried then: space may have been freed.
 	followRetry = 10 * time.Second
 	// indexEntryBytes is what a volume's index file takes for each blob.
 	indexEntryBytes = 16
@@ -41,7 +41,7 @@ type garbage struct {
 	server   string          // by whose copy the others go
 	extent   topology.Extent // of that copy
 	lags     bool            // that copy is compacted already, and others are to follow
-	others   []string        // who hold the other copies
+	others   []string        // the servers of the other copies
 	complete bool            // all copies are there and have everything
 
 	sizeBytes, deletedBytes uint64
@@ -64,11 +64,11 @@ func (e *littleGarbageError) Error() string {
 // errAway is why a volume is passed over: a server that comes back would have to be brought all of a compacted log.
 var errAway = errors.New("a copy of the volume is missing, or does not have everything yet: it is vacuumed when all are there")
 
-// vacuum has those of some volumes compacted of which so large a share is deleted, and those that give a full disk room
-// again: those that one server leads one after the other, servers at the same time. The smallest copies come
-// first, as each gives room for the next. Where the copies are not compacted alike, as after a server was away in the
-// middle of it, those that lag behind follow. It returns when that is done. passed is called, concurrently, for volumes
-// with garbage that are passed over.
+// vacuum has those of some volumes compacted of which so large a share is deleted, and those that give a full disk free
+// space again: those that one server leads one after the other, servers at the same time. The smallest copies come first, as
+// each gives free space for the next. Where the copies are not compacted alike, as after a server was away in the middle of
+// it, those that lag behind follow. It returns when that is done. passed is called, concurrently, for volumes with garbage
+// that are passed over.
 func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garbage, error)) {
 	urgent := vc.urgent(all)
 	var servers [][]garbage
@@ -91,7 +91,7 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 	async.Each(len(servers), func(i int) {
 		slices.SortStableFunc(servers[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
 		for _, at := range servers[i] {
-			if err := vc.vacuumIfRoom(at); err != nil {
+			if err := vc.vacuumIfSpace(at); err != nil {
 				passed(at, err)
 			}
 		}
@@ -146,7 +146,7 @@ func compactedLater(a, b topology.Extent) bool {
 }
 
 // vacuumVolume has the copies of a volume compacted in the same way, and waits for the reports of it. The primary's comes
-// last, but for the question what will come out: until then the others have it to be mended from.
+// last, but for the question what will come out: until then the others have it to be repaired from.
 func (vc *Controller) vacuumVolume(at garbage) error {
 	order := wire.VacuumVolume{ID: uint32(at.id), Revision: at.extent.Revision}
 	var done wire.Origin
@@ -213,7 +213,7 @@ func (vc *Controller) compact(server string, order wire.VacuumVolume) (status wi
 	return status, vc.term.Ctx.Err()
 }
 
-// awaitReports waits for the heartbeats that tell of a compaction; a pulse is the longest that these can take.
+// awaitReports waits for the heartbeats that report a compaction; a pulse is the longest that these can take.
 func (vc *Controller) awaitReports(at garbage, done topology.Extent) {
 	ctx, cancel := context.WithTimeout(vc.term.Ctx, vc.term.Cfg.Pulse)
 	defer cancel()
@@ -255,12 +255,12 @@ func (vc *Controller) vacuumByItself() {
 		refusals := map[blob.VolumeID]refusal{}
 		vc.vacuum(vc.term.Cfg.GarbageThreshold, due, func(at garbage, err error) {
 			reason, retry := err.Error(), VacuumRetry
-			little, noRoom := new(littleGarbageError), new(noRoomError)
+			little, noSpace := new(littleGarbageError), new(noSpaceError)
 			switch {
 			case errors.As(err, &little):
 				return // it is looked at again at the next pulse
-			case errors.As(err, &noRoom):
-				reason, retry = noRoom.place(), followRetry // the figures change all the time
+			case errors.As(err, &noSpace):
+				reason, retry = noSpace.place(), followRetry // the figures change all the time
 			case at.lags, errors.Is(err, errAway): // a full disk must not wait long after the copy is back
 				retry = followRetry
 			}

@@ -10,14 +10,14 @@ import (
 	"weed/master/state"
 )
 
-func TestFellows(t *testing.T) {
+func TestPeers(t *testing.T) {
 	t.Parallel()
 	m := state.New()
 	put := func(name, dataCenter, rack string) {
 		m.Apply(state.PutServer(state.Server{ID: state.ServerID(name), DataCenter: dataCenter, Rack: rack}).Bytes())
 	}
 	now := time.Unix(1_700_000_000, 0)
-	var f fellows
+	var f peers
 	put("s00:1", "dc", "r")
 	first := f.of("s00:1", 0, m.View(), now)
 	if first == nil || len(first.Servers) != 0 || f.of("s00:1", first.Hash, m.View(), now) != nil {

@@ -38,7 +38,7 @@ const (
 	forReplica Purpose = "replica" // an operator does not want to wait for the repair
 )
 
-// limited reports whether a copy waits for room in the load. What an operator orders does not, but it counts.
+// limited reports whether a copy waits for replication capacity. An operator's job does not wait, but it counts.
 func (p Purpose) limited() bool { return p == ForRepair || p == forDrain || p == ForReturn }
 
 // needless reports whether there is no reason for a copy any more, because the volume has enough members.
@@ -46,9 +46,9 @@ func (p Purpose) needless(v *state.Volume) bool {
 	return p != forMove && p != forDrain && len(v.Members) >= v.Copies()
 }
 
-// Copying makes a server member of a volume, and then takes another one out if it is to take its place. It is
-// driven by what the records and the reports say, so each step may be done again, also by the next leader.
-type Copying struct {
+// A Job makes a server a member of a volume, and then removes the member that it replaces, if any. Records and reports drive
+// it, so each step may be repeated, also by the next leader.
+type Job struct {
 	ID   blob.VolumeID
 	To   state.ServerID // becomes a member
 	from state.ServerID // is left out then, and its copy is deleted; "" for none
@@ -69,7 +69,7 @@ type Copying struct {
 	doing     string
 }
 
-// Progress is a copying as reports show it.
+// Progress is a replication job as reports show it.
 type Progress struct {
 	VolumeID blob.VolumeID `json:"volumeId"`
 	From     string        `json:"from,omitempty"` // host:port, as is To
@@ -82,14 +82,14 @@ type Progress struct {
 }
 
 // Progress returns how far the copy is.
-func (c *Copying) Progress() Progress {
+func (c *Job) Progress() Progress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return Progress{VolumeID: c.ID, From: c.addressOf(c.from), To: c.addressOf(c.To), Why: c.Why, Doing: c.doing, Bytes: c.bytes, Of: c.of}
 }
 
-// does says what the copying waits for. It names servers by their addresses.
-func (c *Copying) does(format string, args ...any) {
+// does says what the replication job waits for. It names servers by their addresses.
+func (c *Job) does(format string, args ...any) {
 	for i, arg := range args {
 		if server, is := arg.(state.ServerID); is {
 			args[i] = c.addressOf(server)
@@ -100,21 +100,21 @@ func (c *Copying) does(format string, args ...any) {
 	c.doing = fmt.Sprintf(format, args...)
 }
 
-func (c *Copying) isMade() bool {
+func (c *Job) isMade() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.made
 }
 
 // give is for copyings.give.
-func (c *Copying) give() {
+func (c *Job) give() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.given = true
 }
 
 // came notes how far the copy is.
-func (c *Copying) came(bytes, of int64, now time.Time) {
+func (c *Job) came(bytes, of int64, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if bytes > c.bytes {
@@ -124,14 +124,14 @@ func (c *Copying) came(bytes, of int64, now time.Time) {
 	c.doing = fmt.Sprintf("%s: %s has %d of %d bytes", c.Why, c.addressOf(c.To), bytes, of)
 }
 
-func (c *Copying) stalled(now time.Time) bool {
+func (c *Job) stalled(now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return now.Sub(c.moved) > StallTimeout
 }
 
-// startCopying begins a copying. If the volume has one already, its plan is released, and nothing else happens.
-func (rp *Controller) startCopying(c *Copying) {
+// startJob begins a replication job. If the volume has one already, its plan is released, and nothing else happens.
+func (rp *Controller) startJob(c *Job) {
 	now := rp.term.Now()
 	c.addressOf = rp.term.AddressOf
 	if v, ok := rp.term.Machine.Volume(c.ID); ok {
@@ -158,9 +158,9 @@ func (rp *Controller) startCopying(c *Copying) {
 	async.Kick(rp.Copies.Due)
 }
 
-// goOnCopying starts what is due and takes the next step of each copying about which something is new, and once in a pulse of
-// all.
-func (rp *Controller) goOnCopying(pulse bool) {
+// advanceJobs starts what is due and takes the next step of each replication job about which something is new, and once in a
+// pulse of all.
+func (rp *Controller) advanceJobs(pulse bool) {
 	rp.startDrains()
 	rp.startRepairs()
 	rp.dropSurplus()
@@ -168,7 +168,7 @@ func (rp *Controller) goOnCopying(pulse bool) {
 		rp.Copies.steps.Start(c.ID, func() error {
 			over, err := rp.advance(c)
 			if over || err != nil {
-				rp.endCopying(c, err)
+				rp.endJob(c, err)
 			}
 			return err
 		})
@@ -177,8 +177,8 @@ func (rp *Controller) goOnCopying(pulse bool) {
 
 var notCopied = outage.Kind{Began: "a copy of a volume could not be made"}
 
-// endCopying closes a copying, which has failed if err is not nil.
-func (rp *Controller) endCopying(c *Copying, err error) {
+// endJob closes a replication job, which has failed if err is not nil.
+func (rp *Controller) endJob(c *Job, err error) {
 	c.mu.Lock()
 	plan, tried := c.plan, c.tried
 	c.plan = nil
@@ -190,7 +190,7 @@ func (rp *Controller) endCopying(c *Copying, err error) {
 	delete(rp.Copies.open, c.ID)
 	rp.Copies.load.add(c, -1)
 	if err != nil {
-		rp.Copies.failed[c.ID] = failedCopying{c.from, c.To, err}
+		rp.Copies.failed[c.ID] = failedJob{c.from, c.To, err}
 		if tried {
 			rp.Copies.avoid[term.CopyKey{Volume: c.ID, Server: c.To}] = rp.term.Now()
 		}
@@ -206,7 +206,7 @@ func (rp *Controller) endCopying(c *Copying, err error) {
 }
 
 // advance takes the steps that can be taken now. It is over when there is nothing left to do; an error ends it too.
-func (rp *Controller) advance(c *Copying) (over bool, err error) {
+func (rp *Controller) advance(c *Job) (over bool, err error) {
 	var epoch uint64
 	for { // each step may be followed by the next at once, when it has changed the record
 		v, ok := rp.term.Machine.Volume(c.ID)
@@ -247,11 +247,11 @@ func (rp *Controller) advance(c *Copying) (over bool, err error) {
 	}
 }
 
-// isGone reports whether the copy that a copying is about is not there any more, as when a heartbeat from before its
-// deletion was late: it is not made anew, since another server may be the better one then. A copy that was about to come
+// isGone reports whether the copy that a replication job is about is not there any more, as when a heartbeat from before its
+// deletion was late: it is not made again, since another server may be the better one then. A copy that was about to come
 // back is gone with its server, too, or no other would be made while it is waited for. When the server is back, the copy is
 // taken up again.
-func (rp *Controller) isGone(c *Copying) bool {
+func (rp *Controller) isGone(c *Job) bool {
 	switch {
 	case c.Why != ForReturn && c.Why != forAdopt:
 		return false
@@ -261,9 +261,9 @@ func (rp *Controller) isGone(c *Copying) bool {
 	return !rp.term.HasCopy(c.ID, string(c.To))
 }
 
-// bring has the primary bring a server to its log, after an empty copy has been made there. What fails for now is
-// tried again until the copying stalls.
-func (rp *Controller) bring(c *Copying, v *state.Volume) error {
+// bring has the primary bring a server to its log, after an empty copy has been made there. What fails for now is tried
+// again until the replication job stalls.
+func (rp *Controller) bring(c *Job, v *state.Volume) error {
 	to, primary := string(c.To), string(v.Primary)
 	for _, server := range []state.ServerID{v.Primary, c.To} {
 		if !rp.term.Tree.Serves(string(server)) {
@@ -296,9 +296,9 @@ func (rp *Controller) bring(c *Copying, v *state.Volume) error {
 	return nil
 }
 
-// makeCopy orders the empty copy that is to be filled. It is there when the server has made it; a copy that the server
-// has already, and has yet to tell of, is waited for: it was not made for this, and may be a good one.
-func (rp *Controller) makeCopy(c *Copying, v *state.Volume) (there bool, err error) {
+// makeCopy orders the empty copy that is to be filled. It is there when the server has made it; a copy that the server has
+// already, and has yet to report, is waited for: it was not made for this, and may be a good one.
+func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) {
 	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
 		Bytes: rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes}
 	var info wire.VolumeInfo
@@ -327,7 +327,7 @@ func (rp *Controller) makeCopy(c *Copying, v *state.Volume) (there bool, err err
 }
 
 // takeOut has a member left out whose place another has taken, once all others have all that is committed.
-func (rp *Controller) takeOut(c *Copying, v *state.Volume) {
+func (rp *Controller) takeOut(c *Job, v *state.Volume) {
 	if waits := rp.notInSync(v, c.from); waits != "" {
 		c.does("%s: %s is not in sync yet", c.Why, waits)
 		return
@@ -354,7 +354,7 @@ func (rp *Controller) notInSync(v *state.Volume, but state.ServerID) state.Serve
 }
 
 // removeLeft deletes the copy that a volume was moved away from; it is true when there is none left.
-func (rp *Controller) removeLeft(c *Copying, v *state.Volume) (over bool) {
+func (rp *Controller) removeLeft(c *Job, v *state.Volume) (over bool) {
 	from := string(c.from)
 	if !rp.term.Tree.Serves(from) || !rp.term.HasCopy(v.ID, from) {
 		return true
@@ -371,9 +371,9 @@ func (rp *Controller) removeLeft(c *Copying, v *state.Volume) (over bool) {
 	return true
 }
 
-// abandon takes an order to make a server a member back. A copy that was made for it goes, unless the server has
-// become a member in the last moment, or the volume might need it.
-func (rp *Controller) abandon(c *Copying) {
+// abandon takes a command to make a server a member back. A copy that was made for it goes, unless the server has become a
+// member in the last moment, or the volume might need it.
+func (rp *Controller) abandon(c *Job) {
 	defer rp.groups.Veto(c.ID, c.To)()
 	v, ok := rp.term.Machine.Volume(c.ID)
 	if !ok || slices.Contains(v.Members, c.To) {

@@ -11,14 +11,15 @@ import (
 	"weed/master/state"
 )
 
-// Volume servers remember each other, for masters that have lost their records: see package recovery. Each remembers those that come
-// after it in the order of names. So a change concerns few of many servers, and who hears of one learns of the next from it.
+// Volume servers remember each other, for masters that have lost their records: see package recovery. Each remembers the
+// servers that follow it in the order of names. So a change concerns few servers, and a master that hears of one server
+// learns of the next from it.
 
-// fellowPause is how long a list is used for each server in it, whatever changes: to make it costs as much.
-const fellowPause = 100 * time.Microsecond
+// peerPause is how long a list is used for each server in it, whatever changes: to make it costs as much.
+const peerPause = 100 * time.Microsecond
 
-// fellows are the names of the volume servers in order, as they are or were a moment ago.
-type fellows struct {
+// peers are the names of the volume servers in order, as they are or were a moment ago.
+type peers struct {
 	mu    sync.Mutex
 	view  *state.View
 	until time.Time // when they are looked at again
@@ -26,11 +27,11 @@ type fellows struct {
 }
 
 // of returns what a server is to remember that has heard of servers with a hash, nil if it does.
-func (f *fellows) of(server string, heard uint64, view *state.View, now time.Time) *wire.Fellows {
+func (f *peers) of(server string, heard uint64, view *state.View, now time.Time) *wire.Fellows {
 	f.mu.Lock()
 	if f.view == nil || !now.Before(f.until) && !f.view.SameServers(view) {
 		f.view, f.names = view, make([]string, 0, view.ServerCount())
-		f.until = now.Add(time.Duration(view.ServerCount()) * fellowPause)
+		f.until = now.Add(time.Duration(view.ServerCount()) * peerPause)
 		for s := range view.Servers() {
 			if !node.IsGivenUp(s) {
 				f.names = append(f.names, string(s.ID))

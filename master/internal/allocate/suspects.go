@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	muteTimeout = 200 * time.Millisecond // for an answer of a server that may have failed
-	muteEvery   = 250 * time.Millisecond // how often one that did not answer is asked again
-	muteWait    = 3 * time.Second        // how long a growth that needs such a server waits for it
+	probeTimeout = 200 * time.Millisecond // for an answer of a server that may have failed
+	probeEvery   = 250 * time.Millisecond // how often one that did not answer is asked again
+	suspectWait  = 3 * time.Second        // how long a growth that needs such a server waits for it
 )
 
-// muteServers are servers that did not answer when a put took long. The topology takes them for well until they have missed their
+// suspectServers are servers that did not answer when a put took long. The topology takes them for well until they have missed their
 // heartbeats. Meanwhile new blobs and volumes go elsewhere, as far as there is a place.
-type muteServers struct {
+type suspectServers struct {
 	some atomic.Bool // there are some
 
 	mu    sync.Mutex
 	names map[string]bool
 }
 
-// among returns how many of the members of a volume are mute.
-func (m *muteServers) among(members []*topology.Location) (n int) {
+// among returns how many of the members of a volume are suspect.
+func (m *suspectServers) among(members []*topology.Location) (n int) {
 	if !m.some.Load() {
 		return 0
 	}
@@ -43,8 +43,8 @@ func (m *muteServers) among(members []*topology.Location) (n int) {
 	return n
 }
 
-// set notes whether a server is mute, and reports whether that is new.
-func (m *muteServers) set(server string, is bool) (changed bool) {
+// set notes whether a server is suspect, and reports whether that is new.
+func (m *suspectServers) set(server string, is bool) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	changed = m.names[server] != is
@@ -58,31 +58,31 @@ func (m *muteServers) set(server string, is bool) (changed bool) {
 	return changed
 }
 
-// Listen finds out which members of a volume are mute.
+// Listen finds out which members of a volume are suspect.
 func (al *Controller) Listen(members []*topology.Location) {
 	async.Each(len(members), func(i int) {
-		if al.mute.among(members[i:i+1]) == 0 && !al.answers(members[i]) {
+		if al.suspects.among(members[i:i+1]) == 0 && !al.answers(members[i]) {
 			al.Avoid(members[i])
 		}
 	})
 }
 
 func (al *Controller) answers(at *topology.Location) bool {
-	ctx, cancel := context.WithTimeout(al.term.Ctx, muteTimeout)
+	ctx, cancel := context.WithTimeout(al.term.Ctx, probeTimeout)
 	defer cancel()
 	err := al.term.Client.GetJSON(ctx, at.URL, wire.PathIdentity, nil)
 	var status *client.StatusError
 	return err == nil || errors.As(err, &status)
 }
 
-// Avoid takes a server for mute until it answers, or is out.
+// Avoid takes a server for suspect until it answers, or is out.
 func (al *Controller) Avoid(at *topology.Location) {
-	if !al.mute.set(at.Name, true) {
+	if !al.suspects.set(at.Name, true) {
 		return
 	}
 	al.term.Tree.Shun(at.Name, true)
 	listening := al.term.Jobs.Start(func() {
-		tick := time.NewTicker(muteEvery)
+		tick := time.NewTicker(probeEvery)
 		defer tick.Stop()
 		for al.term.Tree.Serves(at.Name) && !al.answers(at) {
 			select {
@@ -92,28 +92,28 @@ func (al *Controller) Avoid(at *topology.Location) {
 			}
 		}
 		al.term.Tree.Shun(at.Name, false)
-		al.mute.set(at.Name, false)
+		al.suspects.set(at.Name, false)
 		al.term.News.Tell()
 	})
 	if !listening { // the term ends
-		al.mute.set(at.Name, false)
+		al.suspects.set(at.Name, false)
 	}
 }
 
-// HasBetter reports whether fewer members of another volume are mute than of the one where a blob was to go. Pick knows that
-// volume then. If need be it is made. The wish must outlive its request.
+// HasBetter reports whether fewer members of another volume are suspect than of the one where a blob was to go. Pick knows
+// that volume then. If need be it is made. The wish must outlive its request.
 func (al *Controller) HasBetter(w Wish, than []*topology.Location) bool {
-	silent := al.mute.among(than)
+	silent := al.suspects.among(than)
 	if silent == 0 {
 		return false
 	}
 	known := func() bool {
 		for range maxPicks {
-			if other, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil && al.mute.among(other.Locations) < silent {
+			if other, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil && al.suspects.among(other.Locations) < silent {
 				return true
 			}
 		}
-		return al.term.Tree.Activate(w.Key, w.Pref, silent, al.mute.among)
+		return al.term.Tree.Activate(w.Key, w.Pref, silent, al.suspects.among)
 	}
 	if known() {
 		return true
