@@ -34,7 +34,8 @@ func (r *RowRef) Path() store.Path {
 
 // VisitBuckets calls bucket for each S3 bucket, and row for each row of the bucket, with the row's body. If only is not "", it visits just that
 // bucket. Rows that are removed meanwhile are skipped. Every read goes through try.
-func (b *Service) VisitBuckets(ctx context.Context, only string, try func(context.Context, func() error) error, bucket func(*store.Record) error, row func(RowRef, *store.Row) error) error {
+func (b *Service) VisitBuckets(ctx context.Context, only string, try func(context.Context, func() error) error,
+	bucket func(*store.Record) error, row func(RowRef, *store.Row) error) error {
 	rows, err := b.Store.Buckets()
 	if errors.Is(err, store.ErrNoBuckets) {
 		return nil

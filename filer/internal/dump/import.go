@@ -38,7 +38,8 @@ func (l *loader) addImportLine(ctx context.Context, text []byte) {
 	case l.admin() != nil:
 		l.end(l.admin())
 	case in.Key == "":
-		l.count(e, s3.ImportBucket(ctx, &objects.Bucket{Name: in.Bucket, Created: e.Crtime, Owner: cmp.Or(in.Owner, buckets.DefaultOwner), Settings: in.Settings}))
+		l.count(e, s3.ImportBucket(ctx, &objects.Bucket{Name: in.Bucket, Created: e.Crtime,
+			Owner: cmp.Or(in.Owner, buckets.DefaultOwner), Settings: in.Settings}))
 	default:
 		o := objects.Object{Key: in.Key, ETag: cmp.Or(in.ETag, strings.Trim(e.ETag(), `"`)), Modified: e.Mtime, Owner: cmp.Or(in.Owner, buckets.DefaultOwner),
 			Size: e.Size(), Headers: in.Headers, Metadata: in.Metadata, Tags: in.Tags}

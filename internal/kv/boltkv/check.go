@@ -65,7 +65,7 @@ func (f *file) checkAll(ctx context.Context) error {
 }
 
 // check verifies all rows. After each step it pauses for rest times the step's duration, unless another check is waiting.
-func (f *file) check(ctx context.Context, rest time.Duration) error {
+func (f *file) check(ctx context.Context, rest int) error {
 	if rest == 0 {
 		f.urgent.Add(1)
 		defer f.urgent.Add(-1)
@@ -82,7 +82,7 @@ func (f *file) check(ctx context.Context, rest time.Duration) error {
 		for first, more := true, true; more && err == nil; first = false {
 			begun := time.Now()
 			if more, err = f.checkStep(t, first, &dirs); f.urgent.Load() == 0 {
-				pause.For(ctx, rest*time.Since(begun))
+				pause.For(ctx, time.Duration(rest)*time.Since(begun))
 			}
 			err = cmp.Or(err, ctx.Err())
 		}

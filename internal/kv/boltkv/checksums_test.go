@@ -53,7 +53,7 @@ func (want *contents) wrongAnswer(t *testing.T, e *Engine) error {
 		right := false
 		err := e.View(t.Context(), func(r kv.Reader) error { right = isRight(r); return nil })
 		if err == nil && !right || err != nil && !errors.Is(err, store.ErrDamaged) {
-			wrong = fmt.Errorf("%q is answered wrongly: %v", what, err) //nolint:errorlint // it may be nil
+			wrong = fmt.Errorf("%q is answered wrongly: %v", what, err)
 		}
 	}
 	for i, rows := range want {
