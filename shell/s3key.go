@@ -58,7 +58,8 @@ func reportOf(k *keyring.Key) s3Key {
 
 // errNoClusterSecret is what a command says that can't do without the secret.
 var errNoClusterSecret = errors.New("this needs the secret of the cluster: \"weed server\" keeps it in the file cluster.secret of its first -dir; " +
-	"name that with -secretFile. For several machines \"weed secret\" makes one")
+	"name that with -secretFile. For several machines \"weed secret\" makes one. Without a secret, put the key of an administrator " +
+	"into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the commands about buckets: a gateway keeps its first key in s3.credentials of its -dir")
 
 // s3Keys returns the records of keys, which the secret of the cluster opens. Without it they can still be listed.
 func (e *Env) s3Keys(needSecret bool) (keyring.Records, error) {

@@ -209,3 +209,13 @@ func TestNeedsAreOperations(t *testing.T) {
 		}
 	}
 }
+
+func TestNegatedElementsAreRefusedByName(t *testing.T) {
+	const statement = `{"Statement": {"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/*"}}`
+	for _, name := range []string{"Principal", "Action", "Resource"} {
+		_, err := ReadPolicy([]byte(strings.Replace(statement, name, "Not"+name, 1)), "b")
+		if err == nil || !strings.Contains(err.Error(), "Not"+name+" is not evaluated") {
+			t.Errorf("Not%s: %v", name, err)
+		}
+	}
+}

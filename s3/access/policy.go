@@ -222,7 +222,7 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 			if members[name] != nil {
 				return s, invalid("The policy of a user has no Principal")
 			}
-		} else if members[name] == nil {
+		} else if members[name] == nil && members["Not"+name] == nil { // NotAction and the like are refused by name below
 			return s, invalid("Missing required field %s", name)
 		}
 	}

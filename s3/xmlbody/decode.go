@@ -43,6 +43,7 @@ type element struct {
 func decode(r io.Reader, kind *document) (element, error) {
 	p := parser{gate: gate{src: bufio.NewReader(r), kind: kind}}
 	p.decoder = xml.NewDecoder(&p.gate)
+	p.decoder.CharsetReader = p.gate.switchTo
 	root, err := p.root()
 	switch {
 	case p.gate.err != nil: // the decoder has seen only that its input has ended
@@ -70,8 +71,10 @@ func (p *parser) token() (xml.Token, error) {
 func (p *parser) root() (element, error) {
 	for {
 		token, err := p.token()
-		if err != nil {
+		if err == io.EOF {
 			return element{}, notXML("it has no element")
+		} else if err != nil {
+			return element{}, malformed(err)
 		}
 		switch t := token.(type) {
 		case xml.Directive:

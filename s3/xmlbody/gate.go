@@ -3,6 +3,8 @@ package xmlbody
 import (
 	"bufio"
 	"io"
+	"strings"
+	"unicode/utf8"
 
 	"weed/s3/s3err"
 )
@@ -22,6 +24,9 @@ type gate struct {
 	read int64 // of the document
 	err  error // why it has ended, if not by io.EOF
 
+	latin1 bool // the document is in ISO-8859-1
+	second byte // of a character that was converted to UTF-8; 0 if there is none
+
 	last     byte
 	inTag    bool
 	ofRecent int // bytes of the token that is being read
@@ -32,6 +37,10 @@ func (g *gate) nextToken() { g.inTag, g.ofRecent = g.last == '<', 0 }
 
 // ReadByte implements io.ByteReader, which keeps the decoder from reading ahead.
 func (g *gate) ReadByte() (byte, error) {
+	if b := g.second; b != 0 {
+		g.second = 0
+		return b, nil
+	}
 	b, err := g.src.ReadByte()
 	if err != nil {
 		if err != io.EOF {
@@ -49,7 +58,22 @@ func (g *gate) ReadByte() (byte, error) {
 	case g.ofRecent > maxTextBytes:
 		g.err = s3err.MaxMessageLengthExceeded.For("a text has at most %d bytes", maxTextBytes)
 	}
+	if g.latin1 && b >= utf8.RuneSelf {
+		b, g.second = 0xc0|b>>6, 0x80|b&0x3f
+	}
 	return b, g.err
+}
+
+// switchTo implements xml.Decoder.CharsetReader. The gate converts by itself: a reader in between would read ahead of the limits.
+func (g *gate) switchTo(encoding string, _ io.Reader) (io.Reader, error) {
+	switch strings.ToLower(encoding) {
+	case "utf8", "us-ascii", "ascii":
+	case "iso-8859-1", "latin1":
+		g.latin1 = true
+	default:
+		g.err = s3err.MalformedXML.For("the encoding %.40q is not supported: send UTF-8", encoding)
+	}
+	return g, g.err
 }
 
 // Read implements io.Reader. The decoder asks for one, but calls only ReadByte.

@@ -3,6 +3,7 @@ package xmlbody
 import (
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -165,6 +166,9 @@ func ReadDelete(r io.Reader) (Delete, error) {
 
 func readDoomed(e *element) (o Doomed, err error) {
 	for i := range e.children {
+		if name := e.children[i].name; slices.ContainsFunc(e.children[:i], func(c element) bool { return c.name == name }) {
+			return o, invalid("an object has more than one " + name) // either could be the wrong one to delete
+		}
 		switch c := &e.children[i]; c.name {
 		case "Key":
 			o.Key = c.text

@@ -245,3 +245,20 @@ func BenchmarkListing(b *testing.B) {
 		buf = l.AppendXML(buf[:0])
 	}
 }
+
+func TestEncodings(t *testing.T) {
+	read := func(encoding, object string) (Delete, error) {
+		return ReadDelete(strings.NewReader(`<?xml version="1.0" encoding="` + encoding + `"?><Delete><Object>` + object + `</Object></Delete>`))
+	}
+	for encoding, key := range map[string]string{"UTF-8": "café", "utf8": "café", "US-ASCII": "caf&#233;", "ISO-8859-1": "caf\xe9"} {
+		if d, err := read(encoding, "<Key>"+key+"</Key>"); err != nil || d.Objects[0].Key != "café" {
+			t.Errorf("%s: %+v, %v", encoding, d, err)
+		}
+	}
+	if _, err := read("Shift_JIS", "<Key>a</Key>"); err == nil || !strings.Contains(err.Error(), `"Shift_JIS" is not supported`) {
+		t.Errorf("an unknown encoding: %v", err)
+	}
+	if d, err := read("UTF-8", "<Key>a</Key><Key>b</Key>"); err == nil {
+		t.Errorf("two keys in one object: %+v", d)
+	}
+}
