@@ -101,6 +101,10 @@ $(RELEASE_BUILDS):
 test: go ## run all tests
 	$(GO) test -timeout=20m $(TESTFLAGS) ./...
 
+.PHONY: test-quick
+test-quick: go ## run the tests that start no other process
+	$(GO) test -short $(TESTFLAGS) ./...
+
 # The race detector needs C.
 .PHONY: race
 race: export CGO_ENABLED = 1

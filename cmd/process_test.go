@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"weed/internal/freeport"
+	"weed/internal/testproc"
 )
 
 // patience is how long a test waits for something that should be there at once, on a busy machine.
@@ -35,6 +36,7 @@ var binary struct {
 // build returns the path of a weed that is built once for all tests.
 func build(t *testing.T) string {
 	t.Helper()
+	testproc.SkipIfShort(t)
 	binary.once.Do(func() {
 		binary.path = filepath.Join(scratch, "weed")
 		command := exec.Command("go", "build", "-ldflags", "-X weed/cmd.version=v9.8.7-test", "-o", binary.path, "weed/cmd/weed")

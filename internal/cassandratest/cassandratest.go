@@ -21,6 +21,8 @@ import (
 	"os"
 	"sync"
 	"testing"
+
+	"weed/internal/testproc"
 )
 
 // shared is the server of the test binary.
@@ -34,6 +36,7 @@ var shared struct {
 // that fits, no mvn, or no server to be had with them, the test is skipped, but fails if the environment variable CI is set.
 func Shared(t testing.TB) *Server {
 	t.Helper()
+	testproc.SkipIfShort(t)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.server == nil && shared.err == nil {
@@ -55,6 +58,7 @@ func Start(t testing.TB) *Server {
 // StartCluster starts a cluster of so many nodes for one test. It is skipped as Shared is.
 func StartCluster(t testing.TB, nodes int) []*Server {
 	t.Helper()
+	testproc.SkipIfShort(t)
 	servers, err := start(nodes)
 	giveUp(t, err)
 	t.Cleanup(func() {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"weed/internal/freeport"
+	"weed/internal/testproc"
 )
 
 const root = "../.." // of the project
@@ -34,6 +35,7 @@ func TestMain(m *testing.M) {
 // needs skips a test where a tool is missing, and fails it if the environment variable CI is set.
 func needs(t *testing.T, tools ...string) {
 	t.Helper()
+	testproc.SkipIfShort(t)
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
 			if os.Getenv("CI") != "" {

@@ -34,6 +34,7 @@ type Server struct {
 // the test is skipped, but fails if the environment variable CI is set.
 func Start(t testing.TB, flags ...string) *Server {
 	t.Helper()
+	testproc.SkipIfShort(t)
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal("redis-server is not installed")

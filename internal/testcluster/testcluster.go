@@ -32,6 +32,7 @@ import (
 	"time"
 
 	"weed/internal/freeport"
+	"weed/internal/testproc"
 )
 
 // Patience is how long a test waits for something that should be there at once, on a busy machine.
@@ -64,6 +65,7 @@ func Main(m *testing.M) {
 // Binary returns the path of weed, which the first call builds from the source under test.
 func Binary(t testing.TB) string {
 	t.Helper()
+	testproc.SkipIfShort(t)
 	if binary.dir == "" {
 		t.Fatal("the package's TestMain does not call testcluster.Main")
 	}
