@@ -19,9 +19,10 @@ func Generation(o storage.Origin) string {
 	return fmt.Sprintf("%d-%x-%08x", o.Revision, o.Floor, o.Sum)
 }
 
-// LengthIn and CommittedIn return the lengths of a log's file.
+// LengthIn returns the length of a log's file.
 func LengthIn(s replication.Status) int64 { return s.Length - s.Origin.Skipped }
 
+// CommittedIn returns the committed length of a log's file.
 func CommittedIn(s replication.Status) int64 { return s.Committed - s.Origin.Skipped }
 
 // ExtentOf returns the committed length of a log's file, and its generation. A compaction in between does not matter:
@@ -31,9 +32,10 @@ func ExtentOf(v *replica.Volume) (length int64, of string) {
 	return v.LogLength() - o.Skipped, Generation(o)
 }
 
-// WireOrigin and OriginOf change between the forms of an Origin.
+// WireOrigin converts an Origin to its wire form.
 func WireOrigin(o storage.Origin) *wire.Origin { w := wire.Origin(o); return &w }
 
+// OriginOf is the inverse of WireOrigin. It returns nil for nil.
 func OriginOf(w *wire.Origin) *storage.Origin {
 	if w == nil {
 		return nil

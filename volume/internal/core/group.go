@@ -60,6 +60,7 @@ func (n *Node) Leads(id blob.VolumeID) bool {
 	return status.Role == replication.Primary || string(status.Config.Primary) == n.Self.Name
 }
 
+// WireConfig converts the configuration of a volume to its wire form.
 func WireConfig(id blob.VolumeID, c replication.Config) wire.VolumeConfig {
 	w := wire.VolumeConfig{ID: uint32(id), Epoch: c.Epoch, Primary: string(c.Primary), Copies: c.Copies}
 	for _, m := range c.Members {
@@ -68,6 +69,7 @@ func WireConfig(id blob.VolumeID, c replication.Config) wire.VolumeConfig {
 	return w
 }
 
+// ConfigOf is the inverse of WireConfig.
 func ConfigOf(w wire.VolumeConfig) replication.Config {
 	c := replication.Config{Epoch: w.Epoch, Primary: replication.Server(w.Primary), Copies: w.Copies}
 	for _, m := range w.Members {

@@ -76,6 +76,7 @@ type scrubState struct {
 	damaged    []wire.DamagedRange
 }
 
+// New returns a scrubber that is not running yet. With a rate of 0 it scrubs on request only.
 func New(target Target, bytesPerSecond int64, every time.Duration, logger *slog.Logger) *Scrubber {
 	return &Scrubber{
 		target: target, rate: bytesPerSecond, every: every, logger: logger,
@@ -107,6 +108,7 @@ func (s *Scrubber) unrepaired() (n float64) {
 	return n
 }
 
+// IsDamaged reports whether a volume has known damage that is not repaired.
 func (s *Scrubber) IsDamaged(id blob.VolumeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
