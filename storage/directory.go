@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/internal/blob"
+	"weed/internal/reserve"
 	"weed/internal/vfs"
 )
 
@@ -29,7 +30,9 @@ func (s *Store) openDirectories(dirs []Directory) error {
 		if err != nil {
 			return fmt.Errorf("directory %s can't be written: %w", d.Path, err)
 		}
-		s.dirs = append(s.dirs, &directory{Directory: d, lock: lock})
+		reserveFile := reserve.New(s.fs.FS, path.Join(d.Path, reserveFileName), reserveFileBytes)
+		s.fs.reserves[path.Clean(d.Path)] = reserveFile
+		s.dirs = append(s.dirs, &directory{Directory: d, lock: lock, reserveFile: reserveFile})
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package storage
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -58,7 +59,11 @@ func (l *Log) Append(batch []*Change, noPuts error) error {
 	end := l.end
 	if err == nil {
 		end = l.accept(batch, noPuts)
-		err = l.write()
+		if slices.ContainsFunc(l.accepted, func(c *Change) bool { return !c.Delete }) {
+			err = l.write()
+		} else {
+			err = l.v.writeTombstones(l.write)
+		}
 	}
 	if err != nil {
 		err = l.fail(batch, err)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 
+	"weed/internal/vfs"
 	"weed/storage/record"
 )
 
@@ -82,14 +83,13 @@ func (l *Log) install(s *Successor, published int64) error {
 		err = fmt.Errorf("%w: %w", ErrHalfSwapped, err)
 		v.turnReadOnly(CauseDamaged, err)
 	}
-	v.content.Store(s.content)
+	vfs.Abandon(v.content.Swap(s.content).dat) // reads that have begun go on in the old log
 	v.hollowBelow.Store(0)
 	v.setLength(published)
 	v.readOnly.noteFilled(v.cfg.Now)
 	l.syncMu.Lock()
 	l.dirty.Store(false)
 	l.syncMu.Unlock()
-	// The old log is closed when the last reader has let go of it, by the collector.
 	_ = l.idx.Idx.Close() // nobody needs what is in it
 	s.idx.CRCName = l.idx.CRCName
 	l.idx, l.end, l.uncut, s.phase = s.idx, s.end, false, installed

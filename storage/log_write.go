@@ -19,7 +19,15 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 	at := l.end
 	err := l.cut()
 	if err == nil {
-		_, err = l.v.dat().WriteAt(b, at)
+		write := func() error {
+			_, err := l.v.dat().WriteAt(b, at)
+			return err
+		}
+		if l.whole == at && onlyTombstones(b, l.v.superblock.Version) {
+			err = l.v.writeTombstones(write)
+		} else {
+			err = write()
+		}
 		l.dirty.Store(true) // not before the write: a sync in between would not cover it
 	}
 	whole, entries := l.whole, l.Pending()
@@ -38,6 +46,17 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 	}
 	l.takeBack()
 	return err
+}
+
+// onlyTombstones reports whether the records in b, which begins with one, have no body.
+func onlyTombstones(b []byte, version Version) bool {
+	length := int(record.LengthOf(version, 0))
+	for ; len(b) >= length; b = b[length:] {
+		if record.ParseHeader(b).Size != 0 {
+			return false
+		}
+	}
+	return len(b) == 0
 }
 
 // parse notes the records that are whole now; b are the file's bytes from at on, and old is that of Write.

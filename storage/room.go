@@ -128,6 +128,7 @@ func (s *Store) CheckSpace() (changed bool) {
 			d.roomAt.Store(noRoom.FreeBytes + max(1<<20, noRoom.TotalBytes>>10))
 		}
 	}
+	s.refillReserveFiles()
 	directories := s.Directories()
 	for i, d := range s.dirs {
 		if u := directories[i].Usage; u.TotalBytes > 0 && u.FreeBytes >= d.roomAt.Load() {

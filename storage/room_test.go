@@ -82,9 +82,9 @@ func TestSlotsByRoom(t *testing.T) {
 // TestReserveOutlivesABurst: what is kept free is not used up by those who write before anybody looks at the disk.
 func TestReserveOutlivesABurst(t *testing.T) {
 	disk := vfs.NewMem()
+	disk.SetCapacity(2 << 20)
 	s, v := createTestVolume(t, disk, Config{MinFreePercent: 50})
 	defer closeStore(t, s)
-	disk.SetCapacity(2 << 20)
 	s.CheckSpace()
 	const size = 64 << 10
 	puts := 0

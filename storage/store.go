@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/reserve"
 	"weed/internal/vfs"
 )
 
@@ -26,7 +27,7 @@ const lockName = ".weed.lock"
 
 // Store is the set of volumes in a server's directories.
 type Store struct {
-	fs   vfs.FS
+	fs   *reservedFS
 	cfg  Config
 	dirs []*directory
 
@@ -43,7 +44,8 @@ type Store struct {
 
 type directory struct {
 	Directory
-	lock io.Closer
+	lock        io.Closer
+	reserveFile *reserve.File
 	// roomAt is the number of free bytes at which the disk, which had no room for an append, has room again; 0 if it
 	// has.
 	roomAt atomic.Uint64
@@ -83,7 +85,7 @@ type Opening struct {
 
 // BeginOpen locks the directories and lists their volumes.
 func BeginOpen(fsys vfs.FS, dirs []Directory, cfg Config) (*Opening, error) {
-	s := &Store{fs: fsys, cfg: cfg.withDefaults()}
+	s := &Store{fs: &reservedFS{fsys, map[string]*reserve.File{}}, cfg: cfg.withDefaults()}
 	o := &Opening{s: s, volumes: map[blob.VolumeID]*placedVolume{}}
 	err := s.openDirectories(dirs)
 	if err == nil {

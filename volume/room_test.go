@@ -32,9 +32,10 @@ func TestMastersHearOfTheRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	disk.SetCapacity((usage.TotalBytes - usage.FreeBytes) * 100 / 95)
+	used := usage.TotalBytes - usage.FreeBytes
+	disk.SetCapacity(used * 100 / 95)
 	heard("the master hears of the full disk", func(b wire.Heartbeat) bool {
 		d := b.Disks[0]
-		return b.Max == 7 && b.Blocked == 7-len(n.node.Store.Volumes()) && d.ShortBytes > 4000 && d.ShortBytes < 7000 && d.SpareBytes == 0
+		return b.Max == 7 && b.Blocked == 7-len(n.node.Store.Volumes()) && d.ShortBytes > used*4/100 && d.ShortBytes < used*7/100 && d.SpareBytes == 0
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
@@ -126,9 +125,6 @@ func (c *Compactor) Run(ctx context.Context) {
 			return
 		case <-tick.C:
 			c.compactHollow(ctx, pace)
-			if slices.ContainsFunc(c.node.Store.Directories(), func(d storage.DirectoryStatus) bool { return d.ShortBytes > 0 }) {
-				runtime.GC() // closes old logs that a scrub or a download was still reading when their compaction ended
-			}
 		case <-c.wake:
 		}
 		for job := c.next(); job != nil; job = c.next() {

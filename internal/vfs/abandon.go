@@ -1,0 +1,44 @@
+package vfs
+
+import (
+	"runtime"
+	"runtime/metrics"
+	"time"
+	"weak"
+)
+
+const (
+	// collectEvery is the shortest pause between two collections for abandoned files.
+	collectEvery = time.Second
+	// pausePerCollection makes the pause longer where collections are slow, so that they take a twentieth of the time at most.
+	pausePerCollection = 20
+)
+
+// Abandon has a file of OS closed soon after the last reference to it is gone. It is for a removed file whose readers are not counted.
+// The garbage collector closes such a file, but an idle process collects only every two minutes, and the disk space stays taken so long.
+func Abandon(f File) {
+	if file, ok := f.(*osFile); ok {
+		collectUntilGone(weak.Make(file), collectEvery)
+	}
+}
+
+func collectUntilGone(file weak.Pointer[osFile], pause time.Duration) {
+	before := collections()
+	time.AfterFunc(pause, func() {
+		if file.Value() == nil {
+			return
+		}
+		if collections() == before { // any collection serves all abandoned files
+			began := time.Now()
+			runtime.GC()
+			pause = max(collectEvery, pausePerCollection*time.Since(began))
+		}
+		collectUntilGone(file, pause)
+	})
+}
+
+func collections() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}

@@ -1,0 +1,76 @@
+package storage
+
+import (
+	"io/fs"
+	"path"
+	"slices"
+
+	"weed/internal/reserve"
+	"weed/internal/vfs"
+)
+
+// Other programs can take the free space that a Store keeps. But deletions and compactions must write a few blocks before they free
+// any. So each directory holds some blocks in a file.
+const (
+	reserveFileName  = ".weed.reserve"
+	reserveFileBytes = 1 << 20
+)
+
+// reservedExtensions are those of index files, and of the files that writeFileAtomic writes.
+var reservedExtensions = []string{".idx", ".crc", ".cpx", ".cpc", ".tmp"}
+
+// reservedFS is the disk of a Store. When the disk is full, files with reservedExtensions get space from the reserve file
+// of their directory.
+type reservedFS struct {
+	vfs.FS
+	reserves map[string]*reserve.File // by the clean path of a directory; complete before a volume is opened
+}
+
+func (r *reservedFS) OpenFile(name string, flag int, perm fs.FileMode) (f vfs.File, err error) {
+	from := r.reserves[path.Dir(name)]
+	if from == nil || !slices.Contains(reservedExtensions, path.Ext(name)) {
+		return r.FS.OpenFile(name, flag, perm)
+	}
+	err = from.Spend(func() error {
+		f, err = r.FS.OpenFile(name, flag, perm)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return reservedFile{f, from}, nil
+}
+
+type reservedFile struct {
+	vfs.File
+	from *reserve.File
+}
+
+func (f reservedFile) WriteAt(p []byte, offset int64) (n int, err error) {
+	err = f.from.Spend(func() error {
+		n, err = f.File.WriteAt(p, offset)
+		return err
+	})
+	return n, err
+}
+
+// refillReserveFiles takes only space that blobs could take, so never the space that a compaction counts on.
+func (s *Store) refillReserveFiles() {
+	if s.cfg.MinFreePercent == 0 && !s.cfg.ReserveForCompaction {
+		return // the operator wants no reserve
+	}
+	for i, d := range s.Directories() {
+		if d.SpareBytes >= reserveFileBytes {
+			s.dirs[i].reserveFile.Refill()
+		}
+	}
+}
+
+// writeTombstones calls write, again if the reserve file can free space for it. Half of that file stays for the index entries of
+// the tombstones, and for the compaction.
+func (v *Volume) writeTombstones(write func() error) error {
+	if disk, ok := v.fs.(*reservedFS); ok {
+		return disk.reserves[path.Dir(v.base)].SpendHalf(write)
+	}
+	return write()
+}
