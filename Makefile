@@ -142,12 +142,12 @@ check: fmt vet lint api race ## everything that a change must pass: format, vet,
 
 .PHONY: bench
 bench: build ## measure CPU per request, rates and memory against the goals; prints the tables of docs/performance.md
-	$(GO) run ./cmd/bench $(BENCHFLAGS)
+	$(GO) run ./tools/bench $(BENCHFLAGS)
 
 # make scale SCALEFLAGS='-sizes=1000x100 -masters=1'
 .PHONY: scale
 scale: build ## measure masters with up to 10,000 played volume servers; prints the table of docs/performance.md
-	$(GO) run ./cmd/scale -weed $(BIN) $(SCALEFLAGS)
+	$(GO) run ./tools/scale -weed $(BIN) $(SCALEFLAGS)
 
 # make bench-compare OLD=../before/weed
 NEW ?= $(BIN)
@@ -155,7 +155,7 @@ NEW ?= $(BIN)
 .PHONY: bench-compare
 bench-compare: $(if $(filter $(BIN),$(NEW)),build) ## measure CPU per PUT and GET with one, two and three copies: the binaries OLD and NEW (what is built) in turns
 	@[[ -n "$(OLD)" ]] || { echo "say which binary to compare with: make bench-compare OLD=/tmp/weed-before" >&2; exit 1; }
-	$(GO) run ./cmd/bench -weed $(NEW) -against $(OLD) -duration=1s -rounds=9 $(BENCHFLAGS)
+	$(GO) run ./tools/bench -weed $(NEW) -against $(OLD) -duration=1s -rounds=9 $(BENCHFLAGS)
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME (60s) each
@@ -171,16 +171,16 @@ sim: ## run simulated clusters of the replication protocol under SIM_SEEDS (1000
 
 .PHONY: faults
 faults: ## fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
-	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/voltest -faults.all -model.seeds=100
+	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/test/voltest -faults.all -model.seeds=100
 
 .PHONY: chaos
 chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, replicated volumes, whose bits flip, and S3 gateways; root adds cuts and full disks
-	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects)' ./internal/testcluster \
+	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects)' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
 
 # Where the tests look for the clients, and what names them and their versions.
 S3_CLIENTS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/s3-clients
-S3_TESTS := internal/testcluster/testdata/s3
+S3_TESTS := internal/test/testcluster/testdata/s3
 
 .PHONY: s3-tools
 s3-tools: $(S3_CLIENTS)/installed ## install the S3 clients that tests use into a cache, with pip, npm, Maven and Go
@@ -201,7 +201,7 @@ BROWSER_TOOLS := $(dir $(S3_CLIENTS))browser
 .PHONY: browser-tools
 browser-tools: $(BROWSER_TOOLS)/installed ## install what drives Chromium in the test of the console into a cache
 
-$(BROWSER_TOOLS)/installed: internal/testcluster/testdata/console/package-lock.json | s3-tools
+$(BROWSER_TOOLS)/installed: internal/test/testcluster/testdata/console/package-lock.json | s3-tools
 	mkdir -p $(BROWSER_TOOLS)
 	cp $(dir $<)package*.json $(BROWSER_TOOLS)
 	$(S3_CLIENTS)/bin/npm ci --prefix $(BROWSER_TOOLS) --silent --ignore-scripts
@@ -209,11 +209,11 @@ $(BROWSER_TOOLS)/installed: internal/testcluster/testdata/console/package-lock.j
 
 .PHONY: s3-clients
 s3-clients: s3-tools ## let SDKs, the aws cli, rclone, s5cmd, s3cmd, restic, duplicity, Iceberg and Delta tables work with a server
-	CI=1 $(GO) test -count=1 -v -run='^TestS3Clients$$' ./internal/testcluster
+	CI=1 $(GO) test -count=1 -v -run='^TestS3Clients$$' ./internal/test/testcluster
 
 .PHONY: s3-clients-all
 s3-clients-all: s3-tools ## the same, and 10,000 files and one of 5 GB with those that copy trees: takes long, and 40 GB of the disk
-	CI=1 $(GO) test -count=1 -v -timeout=0 -run='^TestS3Clients$$' ./internal/testcluster -s3.all
+	CI=1 $(GO) test -count=1 -v -timeout=0 -run='^TestS3Clients$$' ./internal/test/testcluster -s3.all
 
 # A public suite of tests for S3 servers, with a server of its own that nobody starts here.
 S3_SUITE_VERSION := v1.8.0
@@ -221,7 +221,7 @@ S3_SUITE := $(dir $(S3_CLIENTS))versitygw-$(S3_SUITE_VERSION)/versitygw
 
 .PHONY: s3-suite
 s3-suite: $(S3_SUITE) ## run Versity's public S3 suite against a server; the first time this builds it into a cache
-	WEED_S3_SUITE=$(S3_SUITE) $(GO) test -count=1 -v -run='^TestS3Suite$$' ./internal/testcluster
+	WEED_S3_SUITE=$(S3_SUITE) $(GO) test -count=1 -v -run='^TestS3Suite$$' ./internal/test/testcluster
 
 $(S3_SUITE):
 	GOBIN=$(dir $(S3_SUITE)) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(S3_SUITE_VERSION)
@@ -233,7 +233,7 @@ CONSUL_TOOLS := $(dir $(S3_CLIENTS))consul-$(CONSUL_VERSION)-template-$(CONSUL_T
 
 .PHONY: consul-test
 consul-test: $(CONSUL_TOOLS)/consul $(CONSUL_TOOLS)/consul-template ## put a store behind nginx with Consul and consul-template, which the first run builds into a cache; needs nginx and redis-server
-	CI=1 WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test -count=1 -v -run='^TestConsul' ./internal/testcluster
+	CI=1 WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test -count=1 -v -run='^TestConsul' ./internal/test/testcluster
 
 # "go install" refuses Consul, whose go.mod replaces api and sdk. So a module that is made for the build names their versions.
 $(CONSUL_TOOLS)/consul:
@@ -246,7 +246,7 @@ $(CONSUL_TOOLS)/consul-template:
 
 .PHONY: clients
 clients: go ## let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store
-	internal/testcluster/compat/run.sh
+	internal/test/testcluster/compat/run.sh
 
 .PHONY: help
 help: ## list the targets

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/testfiles"
+	"weed/internal/test/testfiles"
 )
 
 // transferred is what upload, download and delete print of one file.

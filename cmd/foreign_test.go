@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/freeport"
-	"weed/internal/testfiles"
+	"weed/internal/test/freeport"
+	"weed/internal/test/testfiles"
 )
 
 // TestForeignVolumes serves, exports, repairs and compacts volumes as other programs write them: one of version 2, and one

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weed/internal/secret"
-	"weed/internal/testcert"
+	"weed/internal/test/testcert"
 )
 
 // A server does not start with protection that would not hold. `weed server` takes its own secret for it.

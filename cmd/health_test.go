@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/testfiles"
+	"weed/internal/test/testfiles"
 )
 
 func TestHealth(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/freeport"
-	"weed/internal/testfiles"
+	"weed/internal/test/freeport"
+	"weed/internal/test/testfiles"
 	"weed/internal/vfs"
 	"weed/replica"
 	"weed/storage"

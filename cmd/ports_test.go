@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/freeport"
+	"weed/internal/test/freeport"
 )
 
 // TestCheckPorts starts every kind of server on ports that are taken: the error has a flag that makes it start.

@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/freeport"
-	"weed/internal/testproc"
+	"weed/internal/test/freeport"
+	"weed/internal/test/testproc"
 )
 
 // patience is how long a test waits for something that should be there at once, on a busy machine.

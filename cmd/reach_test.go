@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/freeport"
-	"weed/internal/testfiles"
+	"weed/internal/test/freeport"
+	"weed/internal/test/testfiles"
 )
 
 // TestToolsWithoutServer runs each tool where nobody listens: one line says where it looked and which flag to use.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/freeport"
-	"weed/internal/testfiles"
+	"weed/internal/test/freeport"
+	"weed/internal/test/testfiles"
 	s3request "weed/s3/request"
 	"weed/s3/signature"
 )

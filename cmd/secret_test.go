@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weed/internal/secret"
-	"weed/internal/testfiles"
+	"weed/internal/test/testfiles"
 )
 
 func TestSecret(t *testing.T) {

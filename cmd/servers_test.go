@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/internal/httpx"
-	"weed/internal/testfiles"
+	"weed/internal/test/testfiles"
 	"weed/internal/vfs"
 	"weed/storage"
 	"weed/takeover/view"

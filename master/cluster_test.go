@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/freeport"
 	"weed/internal/httpx"
+	"weed/internal/test/freeport"
 	"weed/internal/wire"
 )
 

@@ -21,8 +21,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weed/internal/freeport"
 	"weed/internal/httpx"
+	"weed/internal/test/freeport"
 	"weed/internal/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"weed/client"
-	"weed/internal/freeport"
 	"weed/internal/httpx"
+	"weed/internal/test/freeport"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 )

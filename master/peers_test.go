@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/freeport"
+	"weed/internal/test/freeport"
 	"weed/internal/wire"
 	"weed/master/internal/leadership"
 )

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/testfiles"
+	"weed/internal/test/testfiles"
 	"weed/internal/wire"
 	"weed/master/internal/httpapi"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/freeport"
+	"weed/internal/test/freeport"
 )
 
 func TestThreeServersElectOneLeader(t *testing.T) {

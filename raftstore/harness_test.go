@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weed/internal/freeport"
+	"weed/internal/test/freeport"
 )
 
 func TestMain(m *testing.M) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/freeport"
+	"weed/internal/test/freeport"
 	"weed/internal/vfs"
 	"weed/internal/wire"
 	"weed/replication"

@@ -17,7 +17,7 @@ import (
 
 	"weed/client"
 	"weed/client/clienttest"
-	"weed/internal/testfiles"
+	"weed/internal/test/testfiles"
 	"weed/internal/wire"
 )
 

@@ -29,8 +29,8 @@ var floors = []floor{
 	{packages: "internal/vfs"},
 	{packages: "internal/wire"},
 	{packages: "internal/arch"},
-	{packages: "internal/testcluster", may: []string{"..."}},
-	{packages: "internal/voltest", may: []string{"..."}},
+	{packages: "internal/test/testcluster", may: []string{"..."}},
+	{packages: "internal/test/voltest", may: []string{"..."}},
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
 	{packages: "internal/kv", may: []string{"filer/store"}},
@@ -94,6 +94,7 @@ var floors = []floor{
 	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
 	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
 	{packages: "cmd/...", may: []string{"..."}},
+	{packages: "tools/...", may: []string{"..."}},
 }
 
 // masterPart is the floor of a package below master/internal that may use these others.
@@ -144,7 +145,7 @@ type reserve struct {
 var reserves = []reserve{
 	{
 		imports: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "flag", "github.com/golang/glog"},
-		only:    []string{"cmd/..."},
+		only:    []string{"cmd/...", "tools/..."},
 		why:     "flags and the global log belong to the command line; a Config and a logger are handed down",
 	},
 	{
@@ -163,8 +164,8 @@ var reserves = []reserve{
 		why:     "the gateway and the filer's HTTP API both use these parts",
 	},
 	{
-		imports: []string{"weed/internal/testcluster"},
-		only:    []string{"internal/testcluster"},
+		imports: []string{"weed/internal/test/testcluster"},
+		only:    []string{"internal/test/testcluster"},
 		why:     "it starts every server, for tests",
 	},
 }
@@ -242,13 +243,13 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"storage/a.go", "net/http", "pure code"},
 		{"storage/a.go", "net/http/httptest", "pure code"},
 		{"storage/a_test.go", "weed/volume", "may not import"},
-		{"storage/a_test.go", "weed/internal/testcluster", ""},
+		{"storage/a_test.go", "weed/internal/test/testcluster", ""},
 		{"storage/a_test.go", "flag", ""},
 		{"internal/vfs/a.go", "weed/internal/blob", "may not import"},
 		{"internal/wire/a.go", "github.com/valyala/fasthttp", "pure code"},
 		{"internal/httpx/a.go", "weed/internal/wire", ""},
 		{"internal/httpx/a.go", "weed/client", "may not import"},
-		{"internal/testcluster/a.go", "weed/master", ""},
+		{"internal/test/testcluster/a.go", "weed/master", ""},
 		{"topology/a.go", "weed/storage", "may not import"},
 		{"raftstore/a.go", "weed/internal/blob", "may not import"},
 		{"storage/a.go", "weed/replica", "may not import"},
@@ -264,7 +265,7 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"replica/a.go", "net/http", "transport"},
 		{"master/a.go", "weed/raftstore", ""},
 		{"master/a.go", "weed/volume", "may not import"},
-		{"master/a.go", "weed/internal/testcluster", "it starts every server"},
+		{"master/a.go", "weed/internal/test/testcluster", "it starts every server"},
 		{"volume/a.go", "weed/topology", "may not import"},
 		{"volume/a.go", "weed/storage", ""},
 		{"volume/internal/scrub/a.go", "weed/volume/internal/blobapi", "may not import"},

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/freeport"
-	"weed/internal/testproc"
+	"weed/internal/test/freeport"
+	"weed/internal/test/testproc"
 )
 
 const root = "../.." // of the project

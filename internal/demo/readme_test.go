@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/freeport"
+	"weed/internal/test/freeport"
 )
 
 // commands returns the lines of the blocks of shell commands in a page.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/testcert"
+	"weed/internal/test/testcert"
 	"weed/internal/wire"
 )
 

@@ -1,5 +1,5 @@
 // Package configure asks the masters to change who holds volumes. The volume server uses it, and so do the played ones of
-// cmd/scale.
+// tools/scale.
 //
 // When a server fails, all that share volumes with it ask at once, each for many volumes. So a server has one request under way to
 // a master, and the wishes that come meanwhile share the next. A connection for each wish would use up the master's files.

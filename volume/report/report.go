@@ -1,5 +1,5 @@
 // Package report decides what a volume server tells which master, and when. It knows no clock, no connection and no disk: the
-// volume server drives it, and so do the played ones of cmd/scale.
+// volume server drives it, and so do the played ones of tools/scale.
 //
 // A server tells a leader everything only when that asks for it, and then what has changed. A heartbeat that gets no answer is
 // followed by short ones that tell nothing of volumes, to each master in turn and ever more rarely, until a leader answers. So

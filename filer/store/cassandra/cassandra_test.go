@@ -12,7 +12,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/cassandratest"
+	"weed/internal/test/cassandratest"
 )
 
 func TestMain(m *testing.M) { os.Exit(cassandratest.Main(m)) }

@@ -12,7 +12,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/cassandratest"
+	"weed/internal/test/cassandratest"
 )
 
 // TestShared lets two filers change one tree, in few steps as TestStore does. When all is removed, no record is left.

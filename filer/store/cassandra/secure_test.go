@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weed/filer/store"
-	"weed/internal/cassandratest"
+	"weed/internal/test/cassandratest"
 )
 
 // TestEncryption keeps a tree over encrypted connections, and not with a server whose certificate nobody knows.

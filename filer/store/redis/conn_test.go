@@ -15,7 +15,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/redistest"
+	"weed/internal/test/redistest"
 )
 
 // TestCallsAreSentOnce: a server that reads a change and breaks the connection off may have applied it, so it never sees the

@@ -13,7 +13,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/redistest"
+	"weed/internal/test/redistest"
 )
 
 // proxy is one address for several servers. Like a DNS name, it leaves open connections where they are.

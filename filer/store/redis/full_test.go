@@ -8,7 +8,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/redistest"
+	"weed/internal/test/redistest"
 )
 
 // TestFull: at maxmemory changes that need room fail as a whole, and removals work and make room.

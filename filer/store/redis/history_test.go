@@ -10,7 +10,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/objects/objectstest"
 	"weed/filer/store"
-	"weed/internal/redistest"
+	"weed/internal/test/redistest"
 )
 
 // TestHistoryOfTwoFilers judges what clients of two handles on one server see of conditional writes, deletes and

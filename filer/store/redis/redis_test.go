@@ -8,7 +8,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/redistest"
+	"weed/internal/test/redistest"
 )
 
 // open opens the tree below a prefix, as soon as the server answers.

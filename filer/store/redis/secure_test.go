@@ -9,8 +9,8 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/redistest"
-	"weed/internal/testcert"
+	"weed/internal/test/redistest"
+	"weed/internal/test/testcert"
 )
 
 // TestUserAndEncryption: a user with no more rights than the handbook names keeps a tree over an encrypted connection, and

@@ -11,7 +11,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/redistest"
+	"weed/internal/test/redistest"
 )
 
 // TestShared lets two handles change one tree. When all is removed from it, the keys are gone that were made for it.

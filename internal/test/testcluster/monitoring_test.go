@@ -1,0 +1,139 @@
+//go:build !race
+
+package testcluster
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// projectFile returns the text of one, by its path from the root.
+func projectFile(t *testing.T, name string) string {
+	text, err := os.ReadFile(filepath.Join("..", "..", "..", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// namesIn returns what the group of a pattern matches, sorted, each once.
+func namesIn(text, pattern string) (names []string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		names = append(names, m[1])
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
+func startPrometheus(t *testing.T, binary, rules string, servers []*Server) (query func(string) error) {
+	dir, address, targets := t.TempDir(), FreeAddr(t), ""
+	for _, s := range servers {
+		targets += strconv.Quote(s.Addr) + ","
+	}
+	cmd := exec.CommandContext(t.Context(), binary, "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+address)
+	cmd.Dir = dir
+	if err := errors.Join(
+		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
+		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
+			"scrape_configs: [{job_name: weed, static_configs: [{targets: ["+targets+"]}]}]"), 0o600),
+		cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() })
+	return func(q string) error {
+		if a := Do("GET", "http://"+address+"/api/v1/query?query="+url.QueryEscape(q), ""); !bytes.Contains(a.Body, []byte(`"value"`)) {
+			return a.Err()
+		}
+		return nil
+	}
+}
+
+// Every metric has a line in the manual and a panel, every panel has data, and every alert fires with its fault.
+func TestMonitoring(t *testing.T) {
+	t.Parallel()
+	binary, rules, dashboard := program(t, "prometheus"), projectFile(t, "deploy/monitoring/alerts.yml"), projectFile(t, "deploy/monitoring/dashboard.json")
+	c, gateway := New(t), FreeAddr(t)
+	_, port, _ := net.SplitHostPort(gateway)
+	c.StartMasters(3)
+	v := c.StartVolume("-max=20")
+	f := c.StartFiler("-s3", "-s3.port="+port, "-s3.buckets=photos")
+	until := func(status int, method, url, body string) {
+		t.Helper()
+		WaitFor(t, method+" "+url, func() error { return Do(method, url, body).Want(status) })
+	}
+	until(201, "PUT", f.URL("/a"), "content to damage")
+	until(403, "GET", "http://"+gateway+"/photos/a", "")
+	other := c.StartVolume("-max=1")
+	until(200, "POST", c.Masters[0].URL("/vol/grow?count=1&replication=001"), "")
+	servers := append([]*Server{v, other, f}, c.Masters...)
+	query := startPrometheus(t, binary, rules, servers)
+
+	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
+		expr, _ := strconv.Unquote(quoted)
+		WaitFor(t, expr, func() error {
+			Do("GET", "http://"+gateway+"/photos/a", "") // the bucket is made in the background
+			return query(strings.ReplaceAll(expr, "$__rate_interval", "1m"))
+		})
+	}
+	pages := ""
+	for _, s := range servers {
+		pages += string(Do("GET", s.URL("/metrics"), "").Body)
+	}
+	metrics := namesIn(pages, `# TYPE (weed_\w+)`)
+	for _, text := range []string{projectFile(t, "docs/metrics.md"), dashboard} {
+		if named := namesIn(text, `(weed_\w+?)(?:_bucket)?\b`); !slices.Equal(named, metrics) {
+			t.Errorf("%.20s… has\n%v, and the servers\n%v", text, named, metrics)
+		}
+	}
+	// Other programs fill this disk, so WeedDiskFills may be right already. It is tried with a disk that is full.
+	WaitFor(t, "no alert fires", func() error { return query(`absent(ALERTS{alertname!~"WeedDiskFills|WeedServerErrors"})`) })
+
+	untried := namesIn(rules, `alert: (\w+)`)
+	fire := func(names ...string) {
+		t.Helper()
+		for _, name := range names {
+			WaitFor(t, name, func() error { return query(`ALERTS{alertstate="firing",alertname="` + name + `"}`) })
+			untried = slices.DeleteFunc(untried, func(n string) bool { return n == name })
+		}
+	}
+	logs, _ := filepath.Glob(filepath.Join(v.Dir, "*.dat"))
+	for _, name := range logs {
+		if text, _ := os.ReadFile(name); bytes.Contains(text, []byte("to damage")) {
+			_ = os.WriteFile(name, bytes.ReplaceAll(text, []byte("to damage"), []byte("is broken")), 0o600)
+		}
+	}
+	other.Kill()
+	WaitFor(t, "errors are counted", func() error {
+		Do("GET", f.URL("/a"), "")
+		return query(`rate(weed_volume_requests_total{class="5xx"}[1m]) > 0`)
+	})
+	fire("WeedDamage", "WeedServerErrors", "WeedNotScraped", "WeedVolumeServerDown", "WeedCopiesMissing")
+	waitShown(t, c.Masters[0], "/ui/", "has damage in 1 volume")
+	f.Term()
+	spoilStore(t, f, "namespace")
+	f.Restart()
+	fire("WeedStoreDamaged")
+	v.Kill()
+	other.Restart("-minFreeSpacePercent=99.99")
+	WaitFor(t, "the disk is full", func() error { return query("weed_volume_spare_bytes == 0") })
+	fire("WeedVolumesUnreadable", "WeedNoFreeSlots", "WeedDiskFills")
+	c.Masters[0].Kill()
+	c.Masters[1].Kill()
+	if fire("WeedMasterMissing", "WeedNoLeader"); len(untried) > 0 {
+		t.Errorf("no fault for %v", untried)
+	}
+	c.Masters[2].Kill()
+	WaitFor(t, "no master is scraped", func() error { return query("absent(weed_master_leading)") })
+	WaitFor(t, "the rule holds without any master", func() error { return query(namesIn(rules, `WeedNoLeader\s+expr: (.*)`)[0]) })
+}
