@@ -11,7 +11,13 @@ import (
 )
 
 // Entry is a file or a directory: its attributes and, of a file, where its bytes are.
-type Entry = tree.Entry
+type Entry tree.Entry
+
+// IsDir reports whether the entry is a directory.
+func (e *Entry) IsDir() bool { return (*tree.Entry)(e).IsDir() }
+
+// Size returns the bytes of a file.
+func (e *Entry) Size() int64 { return (*tree.Entry)(e).Size() }
 
 // Chunk is a run of a file's bytes that is one blob.
 type Chunk = codec.Chunk

@@ -141,7 +141,7 @@ func (a *consulAgent) startProxy() (filers, gateways, rendered string) {
 		return err
 	})
 	startDaemon(t, "env", "FILER_LISTEN="+filers, "S3_LISTEN="+gateways, filepath.Join(a.tools, "consul-template"), "-consul-addr="+a.http,
-		"-template=../../deploy/consul/nginx.conf.ctmpl:"+rendered+":"+strings.Join(nginx, " ")+" -s reload")
+		"-template=../../../deploy/consul/nginx.conf.ctmpl:"+rendered+":"+strings.Join(nginx, " ")+" -s reload")
 	return filers, gateways, rendered
 }
 
