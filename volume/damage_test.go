@@ -174,10 +174,17 @@ func TestUploadsInFlightAreBounded(t *testing.T) {
 	for i := range 9 {
 		writers = append(writers, stall(t, n, fmt.Sprintf("/3,%02x637037d6", i+1), 120<<10))
 	}
-	eventually(t, "an upload finds no room", func() bool { return n.budget.Waiting() > 0 })
-	a := n.do("PUT", "/3,ff637037d6", noise(100<<10, 1)).want(429)
-	if a.Header.Get("Retry-After") == "" {
-		t.Error("no Retry-After")
+	eventually(t, "the budget is used up", func() bool { return n.budget.InUse() >= 8*120<<10 })
+	// The next upload waits until a stalled body is evicted. On a busy machine its wait may end first.
+	eventually(t, "an upload gets the memory of a stalled one", func() bool {
+		a := n.do("PUT", "/3,fe637037d6", noise(100<<10, 1))
+		if a.StatusCode != 201 && a.want(429).Header.Get("Retry-After") == "" {
+			t.Error("no Retry-After")
+		}
+		return a.StatusCode == 201
+	})
+	if used := n.budget.InUse(); used > limit+blobapi.FormOverheadBytes {
+		t.Errorf("uploads hold %d bytes", used)
 	}
 	for _, w := range writers {
 		w.abort()
@@ -188,7 +195,7 @@ func TestUploadsInFlightAreBounded(t *testing.T) {
 	for i := range writers {
 		n.get(fmt.Sprintf("/3,%02x637037d6", i+1)).want(404)
 	}
-	if status := n.node.Store.Volumes()[0]; status.Live != 1 || status.DeletedCount != 0 {
+	if status := n.node.Store.Volumes()[0]; status.Live != 2 || status.DeletedCount != 0 {
 		t.Errorf("the volume holds %+v", status)
 	}
 }
