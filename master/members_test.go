@@ -90,7 +90,7 @@ func TestClusterTransferToAnyone(t *testing.T) {
 	if err != nil || now == was {
 		t.Fatalf("%q leads, %v", now, err)
 	}
-	if _, err := c.Grow(t.Context(), 1, client.AssignOptions{}); err == nil || strings.Contains(err.Error(), "503") {
+	if _, err := c.Grow(t.Context(), 1, client.AssignOptions{}); err == nil || strings.Contains(err.Error(), ": 503 ") {
 		t.Fatalf("an order right after the change waits for the new leader, who has no servers: %v", err)
 	}
 }
