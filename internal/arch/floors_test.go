@@ -38,7 +38,7 @@ var floors = []floor{
 	{packages: "internal/kvstore", may: []string{"internal/kv", "filer/store"}},
 	{packages: "internal/...", may: []string{"internal/..."}},
 
-	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/vfs"}, tests: []string{"replica", "replication"}},
+	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
 	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/reserve", "internal/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
