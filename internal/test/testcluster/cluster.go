@@ -2,10 +2,12 @@ package testcluster
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -152,6 +154,17 @@ func (c *Cluster) StartServer(flags ...string) (master, volume *Server) {
 	volume.Process = master.Process
 	master.waitUp()
 	volume.waitUp()
+	for _, flag := range flags { // these listen only when the store is open
+		if name, port, _ := strings.Cut(flag, ".port="); (name == "-filer" || name == "-s3") && port != "" && slices.Contains(flags, name) {
+			WaitFor(c.t, name[1:]+" listens", func() error {
+				conn, err := dial(context.Background(), "tcp", "127.0.0.1:"+port)
+				if err != nil {
+					return err
+				}
+				return conn.Close()
+			})
+		}
+	}
 	c.Masters, c.Volumes = append(c.Masters, master), append(c.Volumes, volume)
 	return master, volume
 }

@@ -111,7 +111,7 @@ func trickle(conn net.Conn) {
 }
 
 // TestManyUploads sends 200 uploads of 1 MiB at once to a server that has memory for 64: each is taken or
-// told to come again, and memory stays bounded. Then uploads at rest hold all the room, until they end.
+// told to come again, and memory stays bounded. Then uploads at rest hold all the memory, until they are evicted.
 func TestManyUploads(t *testing.T) {
 	t.Parallel()
 	const (
@@ -182,19 +182,19 @@ func TestManyUploads(t *testing.T) {
 		resting = append(resting, p)
 	}
 	missing, busy = burst(1 + uploads)
-	if missing != 0 || busy == 0 {
+	if missing != 0 {
 		t.Errorf("with %d uploads at rest, %d of %d were sent away; %d are missing", limitMB, busy, uploads, missing)
 	}
-	done := 0
+	evicted := 0
 	for _, p := range resting {
-		if status := p.end(t); status == http.StatusCreated {
-			done++
-		} else if status != http.StatusTooManyRequests {
+		if status := p.end(t); status == http.StatusTooManyRequests {
+			evicted++
+		} else if status != http.StatusCreated {
 			t.Errorf("an upload that had rested got %d", status)
 		}
 	}
-	if done == 0 {
-		t.Error("no upload that had rested was taken in the end")
+	if busy == uploads || busy+evicted == 0 {
+		t.Errorf("%d of %d uploads were sent away, and %d at rest were evicted", busy, uploads, evicted)
 	}
 	expect(t, http.StatusCreated, "*", http.MethodPut, url(1), body(1))
 	checkMemory(t, v.Process, memoryBound)

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 )
 
 // startS3 starts a server with a gateway that takes the key TESTER, and returns the gateway's address.
@@ -18,12 +17,5 @@ func startS3(t *testing.T, flags ...string) string {
 	addr := FreeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
 	New(t).StartServer(append(flags, "-s3", "-s3.port="+port, "-s3.config="+ids)...)
-	WaitFor(t, "the gateway listens", func() error {
-		conn, err := net.DialTimeout("tcp", addr, time.Second)
-		if err == nil {
-			err = conn.Close()
-		}
-		return err
-	})
 	return addr
 }
