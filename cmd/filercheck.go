@@ -61,7 +61,7 @@ func checkStore(ctx context.Context, out io.Writer, dir, to string) error {
 			return &flagValueError{"to", fmt.Errorf("%s is not empty: give a new directory", to)}
 		}
 		unfinished = filepath.Join(to, "unfinished")
-		defer os.RemoveAll(unfinished)
+		defer func() { _ = os.RemoveAll(unfinished) }() // it holds nothing of value
 	}
 	say := func(line string) { _, _ = fmt.Fprintln(out, line) } // the exit code tells the result, too
 	found, err := boltkv.Salvage(ctx, dir, unfinished, say)

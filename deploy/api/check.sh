@@ -3,12 +3,13 @@
 # names of a release. To add one, run in a checkout of that release: GOFLAGS=-trimpath apidiff -m -w RELEASE.zip weed
 # Usage: deploy/api/check.sh APIDIFF
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+# Not in the top folder: there apidiff would take the binary weed for the export data of the module weed.
+cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # Internal packages may change, except for what importable packages hand out: ids, and the types that client/filer has aliases for.
 handed_out='blob[.:]|wire\.\(?\*?(Verify(Event|Progress|Result)|DanglingFile|LeakedChunk|Conversion)\b'
 
-for release in deploy/api/*.zip; do
+for release in *.zip; do
 	# apidiff exits with 0 also when it finds something.
 	changes=$("$1" -m -incompatible -allow-internal "$release" weed)
 	breaks=$(grep -P "^- (?!(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
