@@ -9,10 +9,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 # Internal packages may change, except for what importable packages hand out: ids, and the types that client/filer has aliases for.
 handed_out='blob[.:]|wire\.\(?\*?(Verify(Event|Progress|Result)|DanglingFile|LeakedChunk|Conversion)\b'
 
+# These were programs, which nobody can import. They are in tools now.
+programs='package weed/cmd/(bench|scale): removed'
+
 for release in *.zip; do
 	# apidiff exits with 0 also when it finds something.
 	changes=$("$1" -m -incompatible -allow-internal "$release" weed)
-	breaks=$(grep -P "^- (?!(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
+	breaks=$(grep -P "^- (?!$programs|(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
 	if [[ -n $breaks ]]; then
 		printf 'These changes break programs that use the release %s. Keep the old names, and add new ones:\n%s\n' \
 			"$(basename "$release" .zip)" "$breaks" >&2
