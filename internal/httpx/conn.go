@@ -49,6 +49,8 @@ type conn struct {
 	raw  syscall.RawConn
 	out  *tcpwatch.Conn
 	idle atomic.Bool // between requests; read by drain
+	// interrupted says that a timeout ends the read of a body: see evictSlow.
+	interrupted atomic.Bool
 
 	phase  phase
 	parked bool // fasthttp was told EOF, but the connection lives
@@ -218,6 +220,7 @@ func (c *conn) readBody(p []byte) (int, error) {
 			c.windowBy = 0
 		}
 		switch {
+		case isTimeout(err) && c.interrupted.Load():
 		case isTimeout(err) && c.isEarly():
 			continue
 		case isTimeout(err) && c.srv.clock.late():

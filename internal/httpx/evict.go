@@ -68,6 +68,8 @@ func (a *arrival) Read(p []byte) (int, error) {
 	evicted := a.evicted
 	b.mu.Unlock()
 	if evicted {
+		a.src.conn.interrupted.Store(false)
+		a.src.conn.readBy = 0 // evictSlow has changed the deadline
 		return 0, errEvicted
 	}
 	if a.stepBytes += n; a.stepBytes >= growStepBytes {
@@ -97,7 +99,9 @@ func (b *Budget) evictSlow() {
 		// If input waits in the socket, the server is slow and not the client.
 		if now.Sub(a.stepBegan) >= slowStep && !a.src.conn.readable() {
 			a.evicted = true
-			_ = a.src.conn.CloseRead() // which ends the read; it fails only if that has ended already
+			// A deadline ends the read. CloseRead would reset the connection of a client that goes on sending, before it has the response.
+			a.src.conn.interrupted.Store(true)
+			_ = a.src.conn.TCPConn.SetReadDeadline(time.Unix(1, 0))
 			missing -= a.body.claim.held
 		}
 	}

@@ -39,3 +39,17 @@ func (b *Budget) slowBodies() (n int) {
 	}
 	return n
 }
+
+// A client that reads only after it has sent its whole body gets the response, too, and no reset.
+func TestEvictedClientMayFinishSending(t *testing.T) {
+	const size = 32 << 20 // more than the sockets buffer
+	budget := NewBudget(size, deadline)
+	s := start(t, Config{Handler: echoSize(budget, size)})
+	slow := dial(t, s.addr).send(put(size) + strings.Repeat("x", 2*growStepBytes))
+	eventually(t, "it counts as slow", func() bool { return budget.slowBodies() == 1 })
+	waiter := &claim{}
+	if err := budget.extend(waiter, size); err != nil {
+		t.Fatal(err)
+	}
+	slow.send(strings.Repeat("x", size-2*growStepBytes)).read("PUT").want(t, 429)
+}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -150,6 +151,10 @@ func TestManyUploads(t *testing.T) {
 					busy++
 					if a.Header.Get("Retry-After") == "" {
 						t.Error("429 without Retry-After")
+					}
+				case 0: // on a busy machine a client is evicted as slow, and may stay silent until its connection is closed
+					if busy++; !errors.Is(a.Err(), syscall.EPIPE) && !errors.Is(a.Err(), syscall.ECONNRESET) {
+						t.Errorf("upload %d: %v", i, a.Err())
 					}
 				default:
 					t.Errorf("upload %d: %v", i, a.Err())
