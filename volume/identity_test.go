@@ -34,7 +34,7 @@ func TestServerKeepsItsName(t *testing.T) {
 	n.stop()
 
 	n = at(t, disk, master, second)
-	moved, last := master.await(t, last+1, func(b wire.Heartbeat) bool { return !b.Leaving })
+	moved, last := master.await(t, last+1, func(b wire.Heartbeat) bool { return b.Incarnation != home.Incarnation })
 	if moved.URL != first || moved.Address != second || moved.PublicURL != second || moved.Identity != home.Identity {
 		t.Fatalf("%+v", moved)
 	}

@@ -26,19 +26,15 @@ func TestConfiguresShareEntries(t *testing.T) {
 	var wg sync.WaitGroup
 	for id := uint32(1); id <= volumes; id++ {
 		for _, only := range []state.ServerID{a, b} { // one of which is late
+			swap := g.Configure(&wire.VolumeConfig{ID: id, Epoch: 2, Primary: string(only), Members: []string{string(only)}})
 			wg.Go(func() {
-				got, err := g.AwaitSwap(g.Configure(&wire.VolumeConfig{ID: id, Epoch: 2, Primary: string(only), Members: []string{string(only)}}))
+				got, err := g.AwaitSwap(swap)
 				if record, _ := f.Machine.Volume(blob.VolumeID(id)); err != nil || got.Epoch != 2 || record.Primary != got.Primary {
 					t.Errorf("%+v, %v; on record %+v", got, err, record)
 				}
 			})
 		}
 	}
-	f.Eventually("all to wait", func() bool {
-		g.swaps.mu.Lock()
-		defer g.swaps.mu.Unlock()
-		return len(g.swaps.waiting) >= volumes // those of the first entry have been taken
-	})
 	goOn()
 	wg.Wait()
 	if entries := f.Machine.Revision() - before; entries > 3 {
