@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -46,7 +47,10 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		m.mu.Lock()
-		m.beats = append(m.beats, beat)
+		// A server that stops cancels its heartbeat in flight, which may still arrive after the farewell.
+		if !slices.ContainsFunc(m.beats, func(b wire.Heartbeat) bool { return b.Leaving && b.Incarnation == beat.Incarnation }) {
+			m.beats = append(m.beats, beat)
+		}
 		close(m.grown)
 		m.grown = make(chan struct{})
 		reply, status := wire.HeartbeatReply{Leader: m.addr()}, http.StatusOK
