@@ -79,7 +79,7 @@ func checkStore(ctx context.Context, out io.Writer, dir, to string) error {
 		if err := errors.Join(os.Rename(filepath.Join(unfinished, boltkv.FileName), filepath.Join(to, boltkv.FileName)), vfs.OS.SyncDir(to)); err != nil {
 			return err
 		}
-		say(fmt.Sprintf("The new store is in %s. Move %s aside, put the new directory in its place, and start the filer.", to, dir))
+		say(fmt.Sprintf("The new store is in %s. Keep a copy of %s, replace only filer.db there by the new one, and start the filer.", to, dir))
 	}
 	switch {
 	case !found.Damaged:
