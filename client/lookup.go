@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"weed/internal/blob"
 )
 
@@ -35,51 +37,52 @@ func (c *Client) lookup(ctx context.Context, volume uint32) ([]Location, time.Ti
 	if locs, at, ok := c.lookups.get(volume, c.clock.Now().Add(-c.cfg.LookupTTL)); ok {
 		return locs, at, nil
 	}
-	f, first := c.lookups.join(volume)
-	if first {
-		// The flight outlives its first caller: others wait for it too.
-		c.wg.Go(func() { c.fly(volume, f) })
-	}
-	select {
-	case <-f.done:
-	default:
-		select {
-		case <-f.done:
-		case <-ctx.Done():
-			return nil, time.Time{}, ctx.Err()
+	id := strconv.FormatUint(uint64(volume), 10)
+	shared := c.lookups.inFlight.DoChan(id, func() (any, error) {
+		e, err := c.askLocations(id)
+		if err != nil {
+			c.lookups.forget(volume, e.at)
+		} else {
+			c.lookups.put(volume, e)
 		}
+		return e, err
+	})
+	select {
+	case result := <-shared:
+		e := result.Val.(lookupEntry)
+		return e.locs, e.at, result.Err
+	case <-ctx.Done():
+		return nil, time.Time{}, ctx.Err()
 	}
-	return f.locs, f.at, f.err
 }
 
-// fly asks the masters once for all who wait for f.
-func (c *Client) fly(volume uint32, f *flight) {
+// askLocations asks the masters where a volume is. Several callers share the request, so it does not end with the context of any caller.
+func (c *Client) askLocations(volume string) (lookupEntry, error) {
 	ctx, cancel := context.WithTimeout(c.root, c.cfg.IOTimeout)
 	defer cancel()
 	var answer struct {
 		Locations []Location `json:"locations"`
 	}
-	f.at = c.clock.Now()
-	f.err = c.askMaster(ctx, "/dir/lookup?volumeId="+strconv.FormatUint(uint64(volume), 10), &answer)
+	at := c.clock.Now()
+	err := c.askMaster(ctx, "/dir/lookup?volumeId="+volume, &answer)
 	switch {
 	case c.root.Err() != nil:
-		f.err = ErrClosed
-	case f.err != nil && ctx.Err() != nil:
-		f.err = fmt.Errorf("%w: no master answered within %v", ErrUnavailable, c.cfg.IOTimeout)
-	case f.err == nil && len(answer.Locations) == 0:
-		f.err = fmt.Errorf("%w: no server holds the volume", ErrNotFound)
+		err = ErrClosed
+	case err != nil && ctx.Err() != nil:
+		err = fmt.Errorf("%w: no master answered within %v", ErrUnavailable, c.cfg.IOTimeout)
+	case err == nil && len(answer.Locations) == 0:
+		err = fmt.Errorf("%w: no server holds the volume", ErrNotFound)
 	}
-	f.locs = answer.Locations
-	c.lookups.land(volume, f)
+	return lookupEntry{locs: answer.Locations, at: at}, err
 }
 
 // lookupCache keeps the locations of a bounded number of volumes, and lets one question be asked once.
 type lookupCache struct {
-	max int
+	max      int
+	inFlight singleflight.Group // by volume id
 
 	mu      sync.RWMutex
 	entries map[uint32]lookupEntry
-	flights map[uint32]*flight
 }
 
 type lookupEntry struct {
@@ -87,18 +90,9 @@ type lookupEntry struct {
 	at   time.Time
 }
 
-// flight is a question under way. The other fields are final when done is closed.
-type flight struct {
-	done chan struct{}
-	locs []Location
-	at   time.Time
-	err  error
-}
-
 func (l *lookupCache) init(limit int) {
 	l.max = limit
 	l.entries = make(map[uint32]lookupEntry)
-	l.flights = make(map[uint32]*flight)
 }
 
 // get returns an answer that is not older than oldest.
@@ -109,33 +103,17 @@ func (l *lookupCache) get(volume uint32, oldest time.Time) ([]Location, time.Tim
 	return e.locs, e.at, ok && e.at.After(oldest)
 }
 
-func (l *lookupCache) join(volume uint32) (f *flight, first bool) {
+// put keeps an answer. A full cache evicts another volume.
+func (l *lookupCache) put(volume uint32, e lookupEntry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if f = l.flights[volume]; f != nil {
-		return f, false
-	}
-	f = &flight{done: make(chan struct{})}
-	l.flights[volume] = f
-	return f, true
-}
-
-func (l *lookupCache) land(volume uint32, f *flight) {
-	l.mu.Lock()
-	delete(l.flights, volume)
-	if f.err == nil {
-		for other := range l.entries { // any one: a map iterates from a random place
-			if len(l.entries) < l.max {
-				break
-			}
-			delete(l.entries, other)
+	for other := range l.entries { // any one: a map iterates from a random place
+		if len(l.entries) < l.max {
+			break
 		}
-		l.entries[volume] = lookupEntry{locs: f.locs, at: f.at}
-	} else {
-		delete(l.entries, volume)
+		delete(l.entries, other)
 	}
-	l.mu.Unlock()
-	close(f.done)
+	l.entries[volume] = e
 }
 
 // forget drops the answer that was got at the time given; a newer one stays.
