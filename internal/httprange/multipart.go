@@ -5,16 +5,7 @@ import (
 	"strconv"
 )
 
-// Multipart lays out a multipart/byteranges body (RFC 9110 section 14.6), so that its length is known before
-// and the content can be streamed between the pieces:
-//
-//	header.Set("Content-Type", string(m.AppendContentType(nil)))
-//	header.Set("Content-Length", m.Length())
-//	for i, r := range m.Ranges {
-//		write(m.AppendPartHeader(buf[:0], i))
-//		copy the r.Length bytes at r.Start
-//	}
-//	write(m.AppendEnd(buf[:0]))
+// Multipart lays out a multipart/byteranges body (RFC 9110 section 14.6). Its length is known in advance, and Body streams it.
 type Multipart struct {
 	Boundary    string  // 1 to 70 token characters that do not occur in the content: NewBoundary
 	ContentType string  // of the content; "" leaves the field out
@@ -55,8 +46,8 @@ func (m *Multipart) Length() int64 {
 	return total
 }
 
-// AppendPartHeader appends what stands before the bytes of the i-th range.
-func (m *Multipart) AppendPartHeader(dst []byte, i int) []byte {
+// appendPartHeader appends what stands before the bytes of the i-th range.
+func (m *Multipart) appendPartHeader(dst []byte, i int) []byte {
 	if i > 0 {
 		dst = append(dst, "\r\n"...)
 	}
@@ -71,8 +62,8 @@ func (m *Multipart) AppendPartHeader(dst []byte, i int) []byte {
 	return append(dst, "\r\n\r\n"...)
 }
 
-// AppendEnd appends what stands behind the bytes of the last range.
-func (m *Multipart) AppendEnd(dst []byte) []byte {
+// appendEnd appends what stands behind the bytes of the last range.
+func (m *Multipart) appendEnd(dst []byte) []byte {
 	dst = append(dst, "\r\n--"...)
 	dst = append(dst, m.Boundary...)
 	return append(dst, "--\r\n"...)

@@ -20,12 +20,12 @@ func TestMultipart(t *testing.T) {
 			{{0, size}},
 		} {
 			m := &Multipart{Boundary: NewBoundary(), ContentType: contentType, Size: size, Ranges: ranges}
-			var body []byte
-			for i, r := range m.Ranges {
-				body = m.AppendPartHeader(body, i)
-				body = append(body, content[r.Start:r.end()]...)
+			body, err := io.ReadAll(m.Body(func(start, length int64) (io.ReadCloser, error) {
+				return io.NopCloser(bytes.NewReader(content[start : start+length])), nil
+			}))
+			if err != nil {
+				t.Fatal(err)
 			}
-			body = m.AppendEnd(body)
 			if int64(len(body)) != m.Length() {
 				t.Errorf("%v: %d bytes, announced %d", ranges, len(body), m.Length())
 			}
@@ -57,8 +57,8 @@ func TestMultipartAllocates(t *testing.T) {
 	buf := make([]byte, 0, 512)
 	if n := testing.AllocsPerRun(100, func() {
 		m.Length()
-		m.AppendPartHeader(buf, 1)
-		m.AppendEnd(buf)
+		m.appendPartHeader(buf, 1)
+		m.appendEnd(buf)
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -177,7 +177,7 @@ func (r *call) ranges(ranged []byte, size int64) ([]httprange.Range, error) {
 // send responds with ranges of a content, or with the whole content.
 func (r *call) send(s *shown, ranges []httprange.Range) error {
 	status, part := http.StatusPartialContent, httprange.Range{Length: s.size}
-	var several *rangesBody
+	var several *httprange.Multipart
 	length := s.size
 	switch len(ranges) {
 	case 0:
@@ -186,22 +186,25 @@ func (r *call) send(s *shown, ranges []httprange.Range) error {
 		part = ranges[0]
 		length = part.Length
 	default:
-		several = &rangesBody{open: s.open, layout: httprange.Multipart{Boundary: httprange.NewBoundary(), ContentType: s.mime, Size: s.size, Ranges: ranges}}
-		part, length = ranges[0], several.layout.Length()
+		several = &httprange.Multipart{Boundary: httprange.NewBoundary(), ContentType: s.mime, Size: s.size, Ranges: ranges}
+		length = several.Length()
 	}
 	if r.method == http.MethodHead || length == 0 {
 		s.end()
 		r.http.Response.SkipBody = true
 		r.http.Response.Header.SetContentLength(int(length))
 	} else {
-		body, err := s.open(part.Start, part.Length)
+		var body io.ReadCloser
+		var err error
+		if several == nil {
+			body, err = s.open(part.Start, part.Length)
+		} else {
+			parts := several.Body(s.open)
+			body, err = parts, parts.Begin()
+		}
 		if err != nil {
 			s.end()
 			return err
-		}
-		if several != nil {
-			several.begin(body)
-			body = several
 		}
 		if s.release != nil {
 			body = &releasingBody{body, s.release}
@@ -211,7 +214,7 @@ func (r *call) send(s *shown, ranges []httprange.Range) error {
 	r.describe(s)
 	r.status(status)
 	if several != nil {
-		r.set("Content-Type", string(several.layout.AppendContentType(nil)))
+		r.set("Content-Type", string(several.AppendContentType(nil)))
 	} else if len(ranges) == 1 {
 		r.set("Content-Range", string(httprange.AppendContentRange(nil, part, s.size)))
 	}

@@ -19,7 +19,23 @@ func (c *content) writeRanges(ctx *fasthttp.RequestCtx, ranges []httprange.Range
 		Ranges:      ranges,
 	}
 	h.SetContentTypeBytes(m.AppendContentType(nil))
-	ctx.Response.SetBodyStream(&rangesReader{content: c.detach(), layout: m}, int(m.Length()))
+	ctx.Response.SetBodyStream(c.detach().rangesBody(m), int(m.Length()))
+}
+
+// rangesBody streams the ranges of m.
+func (c *content) rangesBody(m *httprange.Multipart) io.ReadCloser {
+	switch {
+	case c.blob == nil && c.open == nil:
+		return m.Body(func(start, length int64) (io.ReadCloser, error) {
+			return io.NopCloser(bytes.NewReader(c.needle.Data[start : start+length])), nil
+		})
+	case c.forward:
+		last := m.Ranges[len(m.Ranges)-1]
+		f := &forwardRanges{content: c, end: last.Start + last.Length}
+		f.Reader = m.Body(f.open)
+		return f
+	}
+	return m.Body(c.limited)
 }
 
 // ascending reports whether each range begins after the previous range.
@@ -32,88 +48,33 @@ func ascending(ranges []httprange.Range) bool {
 	return true
 }
 
-// rangesReader streams a multipart/byteranges body. It opens each range only when it gets there. If the content can only be
-// read forward, the ranges share one stream.
-type rangesReader struct {
+// forwardRanges is the body for a content that can only be read forward. Its ranges ascend, and share one stream.
+type forwardRanges struct {
+	io.Reader
 	content *content
-	layout  *httprange.Multipart
-	next    int       // the range to open next
-	part    io.Reader // what is being read, nil between pieces
-	ended   bool      // the end marker has been opened
-	source  io.ReadCloser
-	at      int64 // where in the content source stands
+	end     int64         // of the last range
+	source  io.ReadCloser // nil before the first range
+	at      int64         // the position of source after the current range
 }
 
-func (r *rangesReader) Read(b []byte) (int, error) {
-	for {
-		if r.part == nil {
-			if r.ended {
-				return 0, io.EOF
-			}
-			if err := r.advance(); err != nil {
-				return 0, err
-			}
-		}
-		n, err := r.part.Read(b)
-		if err == io.EOF {
-			r.part, err = nil, nil
-		}
-		if n > 0 || err != nil {
-			return n, err
-		}
+func (f *forwardRanges) open(start, length int64) (_ io.ReadCloser, err error) {
+	if f.source == nil {
+		f.source, err = f.content.reader(start, f.end-start)
+	} else {
+		err = skip(f.source, start-f.at)
 	}
-}
-
-// advance opens the next range behind its part header, or the end marker.
-func (r *rangesReader) advance() error {
-	if r.next == len(r.layout.Ranges) {
-		r.part, r.ended = bytes.NewReader(r.layout.AppendEnd(nil)), true
-		return r.closeSource()
+	if err != nil {
+		return nil, err
 	}
-	header := bytes.NewReader(r.layout.AppendPartHeader(nil, r.next))
-	at := r.layout.Ranges[r.next]
-	r.next++
-	if c := r.content; c.blob == nil && c.open == nil {
-		r.part = io.MultiReader(header, bytes.NewReader(c.needle.Data[at.Start:at.Start+at.Length]))
-		return nil
-	}
-	if err := r.seek(at); err != nil {
-		return err
-	}
-	r.part = io.MultiReader(header, io.LimitReader(r.source, at.Length))
-	r.at = at.Start + at.Length
-	return nil
-}
-
-// seek makes source stand at the beginning of a range.
-func (r *rangesReader) seek(to httprange.Range) error {
-	if r.source != nil && r.content.forward {
-		return skip(r.source, to.Start-r.at)
-	}
-	if err := r.closeSource(); err != nil {
-		return err
-	}
-	length := to.Length
-	if r.content.forward {
-		last := r.layout.Ranges[len(r.layout.Ranges)-1]
-		length = last.Start + last.Length - to.Start
-	}
-	var err error
-	r.source, err = r.content.reader(to.Start, length)
-	return err
-}
-
-func (r *rangesReader) closeSource() error {
-	if r.source == nil {
-		return nil
-	}
-	source := r.source
-	r.source = nil
-	return source.Close()
+	f.at = start + length
+	return io.NopCloser(io.LimitReader(f.source, length)), nil
 }
 
 // Close ends the stream, also in the middle.
-func (r *rangesReader) Close() error {
-	r.part, r.ended = nil, true
-	return r.closeSource()
+func (f *forwardRanges) Close() error {
+	source := f.source
+	if f.source = nil; source == nil {
+		return nil
+	}
+	return source.Close()
 }
