@@ -41,7 +41,7 @@
 // records; View.ChangesSince tells what differs between two at the cost of the difference. So a follower that
 // derives something from the state waits on Machine.Changed, takes a View, and looks at the changes only.
 //
-// The volumes lie in a radix table of ids, everything else in B+ trees. Both copy a node before they change
+// The volumes lie in a radix table of ids, everything else in B-trees. Both copy a node before they change
 // it for the first time after a View or Snapshot was taken, which makes taking one a matter of microseconds
 // and lets a snapshot be written while commands go on.
 //

@@ -43,7 +43,7 @@ func (x *index[K]) add(edit uint64, key K, id blob.VolumeID) K {
 // remove takes a volume from under a key.
 func (x *index[K]) remove(edit uint64, key K, id blob.VolumeID) {
 	s := x.own(edit, key)
-	if s.ids.delete(edit, id); s.ids.len == 0 {
+	if s.ids.delete(edit, id); s.ids.len() == 0 {
 		x.shelves.delete(edit, key)
 	}
 }

@@ -148,7 +148,7 @@ func TestCommandsBeyondLimitsAreRefused(t *testing.T) {
 func TestStateIsBounded(t *testing.T) {
 	m := populated(t)
 	one, alone := Layout{DiskVersion: 3}, Group{"a:1", []ServerID{"a:1"}}
-	count, servers := m.live.count, m.live.servers.len
+	count := m.live.count
 	m.live.count = MaxVolumes - 1
 	refused(t, m, CreateVolumes(Token{99}, one, []Group{alone, alone}), ErrExhausted)
 	m.live.count = MaxVolumes
@@ -156,10 +156,12 @@ func TestStateIsBounded(t *testing.T) {
 		m.Apply(AdoptVolumes([]Volume{{90, one, Writable, 1, alone}}).Bytes()))); !errors.Is(err, ErrExhausted) {
 		t.Errorf("one volume too many was adopted: %v", err)
 	}
-	m.live.count, m.live.servers.len = count, MaxServers
+	m.live.count = count
+	for i := m.live.servers.len(); i < MaxServers; i++ {
+		m.live.putServer(nil, Server{ID: ServerID(fmt.Sprint("s", i, ":1"))})
+	}
 	refused(t, m, PutServer(Server{ID: "new:1"}), ErrExhausted)
 	apply(t, m, PutServer(Server{ID: "a:1", Rack: "moved"}))
-	m.live.servers.len = servers
 	apply(t, m, RaiseVolumeID(1<<32-2))
 	refused(t, m, CreateVolumes(Token{99}, one, []Group{alone, alone}), ErrExhausted)
 }

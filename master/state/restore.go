@@ -312,7 +312,7 @@ func (r *restoration) finish() error {
 			return fmt.Errorf("%w: two servers at %s", ErrCorrupt, at)
 		}
 	}
-	if used := r.live.collections.shelves.len; used != len(r.collections) {
+	if used := r.live.collections.shelves.len(); used != len(r.collections) {
 		return fmt.Errorf("%w: %d collections for volumes of %d", ErrCorrupt, len(r.collections), used)
 	}
 	return nil

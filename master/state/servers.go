@@ -11,8 +11,8 @@ func (op putServer) apply(m *Machine) any {
 	if known != nil && *known.Server == op.server {
 		return known.Server
 	}
-	if known == nil && l.servers.len >= MaxServers {
-		return fmt.Errorf("%w: %d servers", ErrExhausted, l.servers.len)
+	if known == nil && l.servers.len() >= MaxServers {
+		return fmt.Errorf("%w: %d servers", ErrExhausted, l.servers.len())
 	}
 	m.touched = true
 	if known == nil && len(l.places.Of) > 0 { // it comes to its own address
@@ -47,7 +47,7 @@ func (op removeServer) apply(m *Machine) any {
 	if known == nil {
 		return false
 	}
-	if held := l.held.ids(known.number).len; held > 0 {
+	if held := l.held.ids(known.number).len(); held > 0 {
 		return fmt.Errorf("%w: %s is a member of %d", ErrServerInUse, op.id, held)
 	}
 	l.servers.delete(l.edit, op.id)

@@ -60,7 +60,7 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 		collections[name] = uint32(len(collections))
 		return w.record(appendText(w.block(sectionCollections), name))
 	})
-	servers := make(map[ServerID]uint32, r.servers.len)
+	servers := make(map[ServerID]uint32, r.servers.len())
 	r.servers.each(func(id ServerID, at *member) bool {
 		servers[id] = uint32(len(servers))
 		return w.record(appendServer(w.block(sectionServers), at.Server))

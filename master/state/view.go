@@ -77,13 +77,13 @@ func (v *View) these(ids *idSet) iter.Seq[*Volume] {
 }
 
 // VolumeCountOn returns the number of volumes that a server is a member of.
-func (v *View) VolumeCountOn(server ServerID) int { return v.heldBy(server).len }
+func (v *View) VolumeCountOn(server ServerID) int { return v.heldBy(server).len() }
 
 // Collections yields the collections that have volumes, in the order of their names, with the number of
 // their volumes.
 func (v *View) Collections() iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
-		v.records.collections.shelves.each(func(name string, s *shelf[string]) bool { return yield(name, s.ids.len) })
+		v.records.collections.shelves.each(func(name string, s *shelf[string]) bool { return yield(name, s.ids.len()) })
 	}
 }
 
@@ -96,7 +96,7 @@ func (v *View) Server(id ServerID) (*Server, bool) {
 }
 
 // ServerCount returns the number of servers.
-func (v *View) ServerCount() int { return v.records.servers.len }
+func (v *View) ServerCount() int { return v.records.servers.len() }
 
 // Servers yields all servers in the order of their addresses.
 func (v *View) Servers() iter.Seq[*Server] {
