@@ -2,7 +2,7 @@ package async
 
 import "sync"
 
-// Each calls do for 0 to n-1, in parallel within bounds, and waits.
+// Each calls do for 0 to n-1, with a bounded number of calls in parallel, and waits for all calls.
 func Each(n int, do func(i int)) {
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, ordersAtOnce)
@@ -19,7 +19,7 @@ func Each(n int, do func(i int)) {
 // ordersAtOnce bounds the commands in flight for one growth or deletion.
 const ordersAtOnce = 32
 
-// Kick asks for work; one that has been asked for and not begun is enough.
+// Kick requests work without blocking. It does nothing if a request is already pending.
 func Kick(ask chan<- struct{}) {
 	select {
 	case ask <- struct{}{}:
@@ -30,10 +30,10 @@ func Kick(ask chan<- struct{}) {
 // News wakes callers that wait for a heartbeat to change the topology.
 type News struct {
 	mu   sync.Mutex
-	next chan struct{} // closed by the next one; nil while nobody waits
+	next chan struct{} // closed by the next Tell; nil while nobody waits
 }
 
-// Wait returns a channel that is closed by the next tell.
+// Wait returns a channel that the next Tell closes.
 func (n *News) Wait() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -43,7 +43,7 @@ func (n *News) Wait() <-chan struct{} {
 	return n.next
 }
 
-// Tell wakes all that wait.
+// Tell wakes all waiters.
 func (n *News) Tell() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// Flights makes concurrent callers with one wish share one piece of work. jobs is set before use and counts
-// the work under way.
+// Flights lets concurrent callers with the same key share one piece of work. Unlike singleflight, it runs the work in Jobs, so that the
+// owner can wait for the work when it closes. Jobs must be set before use.
 type Flights[K comparable] struct {
 	Jobs *Jobs
 
@@ -14,14 +14,14 @@ type Flights[K comparable] struct {
 	open map[K]*Flight
 }
 
-// Flight is work under way.
+// Flight is work in progress.
 type Flight struct {
 	done chan struct{}
 	err  error // set before done is closed
 }
 
-// Start begins the work unless it is under way for this key, and returns it either way. It fails with
-// context.Canceled when jobs takes no more.
+// Start returns the work for a key, and begins that work unless it is in progress. After Jobs is closed, the work
+// fails with context.Canceled.
 func (f *Flights[K]) Start(key K, work func() error) *Flight {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,7 +48,7 @@ func (f *Flights[K]) Start(key K, work func() error) *Flight {
 	return fl
 }
 
-// Wait returns the outcome of the work, or the error of ctx when that ends first.
+// Wait returns the result of the work, or the error of ctx if ctx ends first.
 func (fl *Flight) Wait(ctx context.Context) error {
 	select {
 	case <-fl.done:
@@ -58,7 +58,7 @@ func (fl *Flight) Wait(ctx context.Context) error {
 	}
 }
 
-// Len returns how many pieces of work are under way.
+// Len returns how many pieces of work are in progress.
 func (f *Flights[K]) Len() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -2,7 +2,7 @@ package async
 
 import "sync"
 
-// Jobs are goroutines that end with their owner. The zero value takes some.
+// Jobs are goroutines that end with their owner. The zero value is ready to use.
 type Jobs struct {
 	wg sync.WaitGroup
 
@@ -10,7 +10,7 @@ type Jobs struct {
 	closed bool
 }
 
-// Start runs work in a goroutine of its own; it is false, and nothing runs, after close.
+// Start runs work in a new goroutine. After Close it runs nothing and returns false.
 func (j *Jobs) Start(work func()) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -21,7 +21,7 @@ func (j *Jobs) Start(work func()) bool {
 	return true
 }
 
-// Close takes no more jobs and waits for those that run.
+// Close refuses new jobs and waits for the running jobs.
 func (j *Jobs) Close() {
 	j.mu.Lock()
 	j.closed = true

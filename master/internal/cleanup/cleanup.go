@@ -6,7 +6,7 @@ import (
 	"weed/master/internal/term"
 )
 
-// Controller deletes volumes, and settles those that were left half created.
+// Controller deletes volumes, and completes or undoes volumes that were left half created.
 type Controller struct {
 	term      *term.Term
 	Claims    Claims
@@ -21,7 +21,7 @@ func New(t *term.Term) *Controller {
 	return cl
 }
 
-// Start goes on with deletions and expires volumes, until the term ends.
+// Start resumes deletions and expires volumes, until the term ends.
 func (cl *Controller) Start() {
 	t := cl.term
 	t.Jobs.Start(func() { t.EveryPulse(t.DeletionsDue, cl.finishDeletions) })

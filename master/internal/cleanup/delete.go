@@ -15,14 +15,14 @@ import (
 	"weed/topology"
 )
 
-// Claims are the volumes that a growth of this term makes: nobody else decides what becomes of them.
+// Claims are the volumes that this term is creating. No other controller may complete or delete these volumes.
 type Claims struct {
 	mu      sync.Mutex
-	opening int // proposals of new volumes under way, whose ids are not known yet
+	opening int // proposals of new volumes in flight, whose ids are not known yet
 	ids     map[blob.VolumeID]struct{}
 }
 
-// Open announces a proposal of new volumes. The function that it returns names those that it made.
+// Open announces a proposal of new volumes. The caller passes the ids of the created volumes to the returned function.
 func (c *Claims) Open() (opened func(state.VolumeIDRange)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,14 +40,14 @@ func (c *Claims) Open() (opened func(state.VolumeIDRange)) {
 	}
 }
 
-// Drop gives a volume up, made or not.
+// Drop releases a volume, whether it was created or not.
 func (c *Claims) Drop(id blob.VolumeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.ids, id)
 }
 
-// mayHave reports whether a volume is claimed, or may be for all that is known.
+// mayHave reports whether a volume is claimed, or may belong to a proposal in flight.
 func (c *Claims) mayHave(id blob.VolumeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -55,7 +55,7 @@ func (c *Claims) mayHave(id blob.VolumeID) bool {
 	return has || c.opening > 0
 }
 
-// Gone remembers which copies of volumes in deletion are known not to be there any more.
+// Gone remembers which members of a volume in deletion no longer have a copy.
 type Gone struct {
 	mu      sync.Mutex
 	members map[blob.VolumeID][]state.ServerID
@@ -83,7 +83,7 @@ func (g *Gone) forget(id blob.VolumeID) {
 	delete(g.members, id)
 }
 
-// finishDeletions goes on with the deletion of volumes that are not wholly deleted.
+// finishDeletions resumes the deletions that are unfinished.
 func (cl *Controller) finishDeletions() {
 	var ids []blob.VolumeID
 	for _, id := range cl.term.Records.Pending() {
@@ -94,15 +94,14 @@ func (cl *Controller) finishDeletions() {
 	async.Each(len(ids), func(i int) { _ = cl.DeleteVolume(ids[i]) }) // the next pulse tries again
 }
 
-// copyLeft is of a volume on a server.
+// copyLeft is logged for each volume and server.
 var copyLeft = outage.Kind{Began: "a copy of a deleted volume is left", Over: "a copy of a deleted volume that was left is gone"}
 
 // errLeft says that some copies of a volume in deletion are left.
 var errLeft = errors.New("copies are left")
 
-// DeleteVolume has the members of a volume in deletion delete their copies, and removes its record when all
-// have. It fails with errLeft while some have not: their servers are away, or can't. Callers at one time share
-// the work.
+// DeleteVolume tells the members of a volume in deletion to delete their copies, and then removes the volume's record. It fails with errLeft
+// while a member is down or can't delete its copy. Concurrent callers share the work.
 func (cl *Controller) DeleteVolume(id blob.VolumeID) error {
 	return cl.deletions.Start(id, func() error { return cl.tryDelete(id) }).Wait(cl.term.Ctx)
 }
@@ -113,7 +112,7 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 		return nil
 	}
 	if cl.Claims.mayHave(id) {
-		return errLeft // commands to make copies are under way
+		return errLeft // commands to create copies are in flight
 	}
 	left := 0
 	for _, member := range v.Members {
@@ -150,8 +149,8 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 
 var unsettled = outage.Kind{Began: "could not settle a volume that was being made"}
 
-// SettleOrphans decides on volumes whose creation is unfinished, left by an earlier leader or unnoticed by this leader. A
-// volume takes effect if every member reports a copy. The others are undone once the servers have had time to report.
+// SettleOrphans decides on volumes whose creation is unfinished: an earlier leader began it, or this leader never learned the outcome. A
+// volume becomes writable if every member reports a copy. Otherwise it is deleted, once the servers have had time to report.
 func (cl *Controller) SettleOrphans() {
 	for _, id := range cl.term.Records.Pending() {
 		v, ok := cl.term.Machine.Volume(id)
@@ -182,8 +181,8 @@ func (cl *Controller) SettleOrphans() {
 	}
 }
 
-// Retire makes all volumes of a collection ones in deletion and returns them. From then on nobody finds them,
-// and their copies are deleted whatever happens to this master.
+// Retire marks all volumes of a collection for deletion and returns their ids. From then on lookups don't find these volumes, and their
+// copies are deleted even if this master fails.
 func (cl *Controller) Retire(collection string) (ids []blob.VolumeID, err error) {
 	for {
 		var changes []state.StateChange
@@ -198,7 +197,7 @@ func (cl *Controller) Retire(collection string) (ids []blob.VolumeID, err error)
 		outcomes, err := term.ProposeBatch(cl.term, changes, state.SetStates)
 		for i := range outcomes {
 			cl.term.Records.Sync(changes[i].ID)
-			if outcomes[i].Err == nil { // else it has changed meanwhile: once more
+			if outcomes[i].Err == nil { // otherwise the volume has changed meanwhile, and the loop retries it
 				ids = append(ids, changes[i].ID)
 			}
 		}
@@ -210,9 +209,9 @@ func (cl *Controller) Retire(collection string) (ids []blob.VolumeID, err error)
 
 // DeleteLeftovers deletes empty copies of a deleted volume, which returning servers bring back. Copies that hold data are
 // listed as orphan replicas and left to the operator.
-func (cl *Controller) DeleteLeftovers(id blob.VolumeID, strays []topology.Stray) {
+func (cl *Controller) DeleteLeftovers(id blob.VolumeID, orphans []topology.Stray) {
 	cl.deletions.Start(id, func() error {
-		for _, s := range strays {
+		for _, s := range orphans {
 			if s.Info.FileCount+s.Info.DeleteCount > 0 {
 				continue
 			}

@@ -1,4 +1,4 @@
-// Package cleanup deletes volumes: those of a collection, those whose ttl is over, and those that were left half created.
+// Package cleanup deletes volumes: when their collection is deleted, when their ttl has expired, and when they were left half created.
 //
 // A volume's record is removed only after all its copies, so that any later leader can finish a deletion.
 package cleanup

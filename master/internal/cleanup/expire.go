@@ -16,11 +16,10 @@ import (
 
 var notExpired = outage.Kind{Began: "could not delete a volume whose time is over"}
 
-// expireVolumes deletes the volumes of a ttl in which every blob has expired, and takes those that are near that out of
-// the ones that blobs are assigned to.
+// expireVolumes deletes the volumes with a ttl in which every blob has expired. Volumes that are close to expiry get no new blobs.
 func (cl *Controller) expireVolumes() {
 	over := cl.term.Tree.Age(cl.term.Now())
-	if cl.term.Warming() { // copies that were written to later may not have been reported yet
+	if cl.term.Warming() { // a copy with later writes may not have been reported yet
 		return
 	}
 	async.Each(len(over), func(i int) {
@@ -28,9 +27,9 @@ func (cl *Controller) expireVolumes() {
 	})
 }
 
-// expireVolume has the primary take nothing more, provided that the volume is over by its clock, too, and was not written
-// to since it has reported: so nothing that was acknowledged and has not expired goes with it. Then the volume is
-// deleted as any other is. If another server has come to lead it meanwhile, its record is of a later epoch, and stays.
+// expireVolume first tells the primary to refuse writes, and then deletes the volume. The primary agrees only if the volume has expired by
+// its own clock too, and has had no write since its report. So no acknowledged blob is deleted before it expires. If the primary has changed
+// meanwhile, the record has a later epoch, and the volume stays.
 func (cl *Controller) expireVolume(aged topology.Aged) error {
 	v, ok := cl.term.Machine.Volume(aged.ID)
 	if !ok || !node.Served(v) || v.TTL.IsZero() || string(v.Primary) != aged.Primary {
@@ -40,7 +39,7 @@ func (cl *Controller) expireVolume(aged topology.Aged) error {
 	if err := cl.term.Order(aged.Primary, wire.PathVolumeExpire, order, nil); err != nil {
 		var refused *client.StatusError
 		if errors.As(err, &refused) && refused.Status == fasthttp.StatusConflict {
-			return nil // it is not over after all
+			return nil // the volume has not expired after all
 		}
 		return err
 	}

@@ -16,8 +16,7 @@ import (
 	"weed/master/state"
 )
 
-// decides lets a request through that changes something, its form read; it is false when the request is
-// answered.
+// decides checks that the caller may change something, and reads the form. It returns false if it has sent an error response.
 func (api *Server) decides(ctx *fasthttp.RequestCtx) bool {
 	if !api.cfg.Guard.Permit(ctx) {
 		return false
@@ -29,7 +28,7 @@ func (api *Server) decides(ctx *fasthttp.RequestCtx) bool {
 	return true
 }
 
-// serveGrow answers /vol/grow: it makes as many volumes as asked for.
+// serveGrow answers /vol/grow: it creates the requested number of volumes.
 func (h adminRoutes) serveGrow(ctx *fasthttp.RequestCtx) {
 	w, err := h.api.readWish(ctx, false)
 	if err == nil {
@@ -49,8 +48,8 @@ func (h adminRoutes) serveGrow(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, err)
 		return
 	}
-	if room := free / w.Key.Placement.Copies(); int(w.Count) > room {
-		httpx.Error(ctx, fasthttp.StatusNotAcceptable, fmt.Sprintf("Only %d volumes left! Not enough for %d", room, w.Count))
+	if fit := free / w.Key.Placement.Copies(); int(w.Count) > fit {
+		httpx.Error(ctx, fasthttp.StatusNotAcceptable, fmt.Sprintf("Only %d volumes left! Not enough for %d", fit, w.Count))
 		return
 	}
 	made, err := h.Allocate.Grow(w.Key, w.Pref, int(w.Count))
@@ -86,11 +85,11 @@ func (h adminRoutes) serveCollectionDelete(ctx *fasthttp.RequestCtx) {
 	})
 	h.Term.Log.Info("collection deleted", "collection", name, "volumes", len(ids), "left", left.Load())
 	httpx.JSON(ctx, fasthttp.StatusOK, struct {
-		Left int64 `json:"left,omitempty"` // volumes of which copies are deleted when their servers are back
+		Left int64 `json:"left,omitempty"` // volumes with copies that are deleted only when their servers return
 	}{left.Load()})
 }
 
-// deleted is what became of one fid of /delete.
+// deleted is the result for one fid of /delete.
 type deleted struct {
 	FID    string `json:"fid"`
 	Size   int64  `json:"size"`
@@ -98,7 +97,7 @@ type deleted struct {
 	Error  string `json:"error,omitempty"`
 }
 
-// serveDelete answers POST /delete: it has the blobs of all fids deleted, each by its volume's primary.
+// serveDelete answers POST /delete: it sends a delete for each fid to the primary of its volume.
 func (h blobRoutes) serveDelete(ctx *fasthttp.RequestCtx) {
 	fids := params(ctx, "fid")
 	results := make([]deleted, len(fids))
@@ -113,8 +112,8 @@ func (h blobRoutes) deleteBlob(text string) deleted {
 		d.Status, d.Error = fasthttp.StatusBadRequest, err.Error()
 		return d
 	}
-	var room [8]*state.Server
-	at, err := h.api.holders(fid.Volume, "", room[:0])
+	var buf [8]*state.Server
+	at, err := h.api.holders(fid.Volume, "", buf[:0])
 	if err != nil {
 		d.Status, d.Error = fasthttp.StatusNotFound, err.Error()
 		if errors.Is(err, node.ErrNoLeader) {

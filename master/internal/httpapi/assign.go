@@ -35,8 +35,8 @@ func (h blobRoutes) serveAssign(ctx *fasthttp.RequestCtx) {
 		}{a.FID().String(), at.URL, at.PublicURL, a.Count})
 		return
 	}
-	var room [256]byte
-	b := append(room[:0], `{"fid":"`...)
+	var buf [256]byte
+	b := append(buf[:0], `{"fid":"`...)
 	b = a.FID().AppendText(b)
 	b = append(b, a.Target.Rendered...)
 	b = strconv.AppendUint(b, a.Count, 10)
@@ -55,8 +55,8 @@ func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error
 	return h.Allocate.AssignTo(h.Allocate.Best(w, target, &allocate.Attempts{}), w.Count)
 }
 
-// serveStalled answers wire.PathStalled, which has the parameters of an assign, and the volume and server that were assigned.
-// The leader finds out by itself which servers answer: a client's word takes none out.
+// serveStalled answers wire.PathStalled. The request has the parameters of an assign, plus the assigned volume and server. The leader probes
+// the servers itself: a client's report alone never excludes a server.
 func (h blobRoutes) serveStalled(ctx *fasthttp.RequestCtx) {
 	if !h.api.cfg.Guard.Permit(ctx) {
 		return
@@ -77,7 +77,7 @@ func (h blobRoutes) serveStalled(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, wire.Stalled{Elsewhere: h.Allocate.GoesElsewhere(w.Clone(), id, param(ctx, "server"))})
 }
 
-// serveAbandon answers wire.PathAbandon. It gives a client no new right: one that may ask for it may get a token to delete.
+// serveAbandon answers wire.PathAbandon. It gives a client no new right: a client that may call it could also get a token to delete.
 func (h blobRoutes) serveAbandon(ctx *fasthttp.RequestCtx) {
 	if !h.api.decides(ctx) {
 		return

@@ -46,7 +46,7 @@ func (h adminRoutes) serveRemove(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter peer is missing: give the host:port of the master to take out")
 		return
 	}
-	// Not the context of the term, which ends when this master hands over to take itself out.
+	// The term's context would end when this master transfers leadership in order to remove itself.
 	within, cancel := context.WithTimeout(h.Term.Calls, node.RaftTimeout)
 	defer cancel()
 	peer, err := h.api.leadership.FindMember(within, asked)
@@ -65,8 +65,8 @@ func (h adminRoutes) serveRemove(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, map[string]string{"removed": peer.Address})
 }
 
-// removeSelf hands leadership over and has the next leader take this master out, so that the others are not
-// left without a leader until they miss it.
+// removeSelf transfers leadership, and asks the new leader to remove this master. Otherwise the others would have
+// no leader until their election timeout.
 func (h adminRoutes) removeSelf(within context.Context, ctx *fasthttp.RequestCtx) {
 	leader, err := h.api.leadership.HandOver(within, h.Leader, "")
 	switch {
@@ -79,8 +79,7 @@ func (h adminRoutes) removeSelf(within context.Context, ctx *fasthttp.RequestCtx
 	}
 }
 
-// serveTransfer answers POST /cluster/transfer: it hands leadership to another master, and answers when
-// that one leads.
+// serveTransfer answers POST /cluster/transfer: it transfers leadership, and responds when the other master leads.
 func (h adminRoutes) serveTransfer(ctx *fasthttp.RequestCtx) {
 	within, cancel := context.WithTimeout(h.Term.Calls, node.RaftTimeout)
 	defer cancel()

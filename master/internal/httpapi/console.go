@@ -10,11 +10,11 @@ import (
 
 var consolePath = []byte("/ui/")
 
-// looksForConsole reports whether a browser asks for a path that leads to the console. SeaweedFS has its page at the last one.
+// looksForConsole reports whether a browser asks for a path that redirects to the console. SeaweedFS has its page at /ui/index.html.
 func looksForConsole(ctx *fasthttp.RequestCtx) bool {
 	switch string(ctx.Path()) {
 	case "/":
-		// Java's own client asks for text/html unless it is told otherwise.
+		// Java's own client asks for text/html by default.
 		accept := ctx.Request.Header.Peek(fasthttp.HeaderAccept)
 		return bytes.HasPrefix(accept, []byte("text/html")) && !bytes.HasPrefix(ctx.UserAgent(), []byte("Java"))
 	case "/ui", "/ui/index.html":
@@ -23,7 +23,7 @@ func looksForConsole(ctx *fasthttp.RequestCtx) bool {
 	return false
 }
 
-// withConsole puts the console before the routes of a server. It has its own logins.
+// withConsole puts the console in front of a server's routes. The console has its own logins.
 func withConsole(cfg httpx.Config, console fasthttp.RequestHandler) httpx.Config {
 	if console == nil {
 		return cfg
@@ -43,7 +43,7 @@ func withConsole(cfg httpx.Config, console fasthttp.RequestHandler) httpx.Config
 		if !looksForConsole(ctx) && !bytes.HasPrefix(ctx.Path(), consolePath) {
 			return access(ctx)
 		}
-		if !httpx.IsRead(ctx) { // as a key does, the form token stands in for a listed address
+		if !httpx.IsRead(ctx) { // like a key, the form token replaces an address on the allow list
 			httpx.SetCaller(ctx, httpx.Caller{Proof: httpx.ByToken, Name: "a visitor of the console"})
 		}
 		return httpx.AccessOpen, nil

@@ -18,7 +18,7 @@ import (
 	"weed/topology"
 )
 
-// errorTable maps failures to answers.
+// errorTable maps failures to responses.
 var errorTable = httpx.ErrorTable{
 	{Kind: blob.ErrMalformed, Status: fasthttp.StatusNotAcceptable},
 	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
@@ -79,7 +79,7 @@ func (api *Server) fail(ctx *fasthttp.RequestCtx, err error) {
 	errorTable.Fail(ctx, api.node.Log, err)
 }
 
-// withoutLeader reports whether an error is answered by noLeaderText.
+// withoutLeader reports whether the response to an error is noLeaderText.
 func withoutLeader(err error) bool {
 	for i := range errorTable {
 		if errors.Is(err, errorTable[i].Kind) {
@@ -92,7 +92,7 @@ func withoutLeader(err error) bool {
 // fewestFreeBytes is the free space below which a master's state may not take another record.
 const fewestFreeBytes = 256 << 10
 
-// fullDisk says what to do about the disk of a master's state if it is full, which looks like a cluster without a leader.
+// fullDisk returns advice if the disk with the master's state is full. To clients, a full disk looks like a cluster without a leader.
 func fullDisk(fsys vfs.FS, dir string) string {
 	usage, err := fsys.Usage(dir)
 	if err != nil || usage.TotalBytes == 0 || usage.FreeBytes >= fewestFreeBytes {

@@ -15,7 +15,7 @@ import (
 	"weed/master/internal/node"
 )
 
-// passOn answers for the leader by asking it.
+// passOn forwards a request to the leader, and sends the leader's response.
 func (api *Server) passOn(ctx *fasthttp.RequestCtx, how *passing) {
 	to, ok := api.leadership.OtherLeader()
 	if !ok || len(ctx.Request.Header.Peek(wire.HeaderForwarded)) > 0 {
@@ -40,7 +40,7 @@ func (api *Server) passOn(ctx *fasthttp.RequestCtx, how *passing) {
 	api.askLeader(call, ctx, leaderRequest(to, ctx, body.Bytes))
 }
 
-// passSubmitOn has the leader store a blob. A larger file is cut here, so that the leader gets chunks.
+// passSubmitOn forwards /submit to the leader. A large file is cut here, so that the leader gets chunks.
 func (api *Server) passSubmitOn(ctx *fasthttp.RequestCtx, to *leadership.Allegiance) {
 	if !api.cfg.Guard.Permit(ctx) {
 		return
@@ -57,7 +57,7 @@ func (api *Server) passSubmitOn(ctx *fasthttp.RequestCtx, to *leadership.Allegia
 	}
 }
 
-// leaderRequest returns the request that ctx is about, with its body, as it goes to the leader.
+// leaderRequest returns the request of ctx with its body, addressed to the leader.
 func leaderRequest(a *leadership.Allegiance, ctx *fasthttp.RequestCtx, body []byte) *client.Request {
 	return &client.Request{
 		Method: httpx.View(ctx.Method()), Host: a.Leader, Path: httpx.View(ctx.URI().RequestURI()),
@@ -67,12 +67,12 @@ func leaderRequest(a *leadership.Allegiance, ctx *fasthttp.RequestCtx, body []by
 
 var leaderSilent = outage.Kind{Began: "the leader did not answer", Over: "the leader answers again"}
 
-// askLeader answers a request by what the leader, which is the request's Host, says to it.
+// askLeader sends a request to the leader, which is the request's Host, and passes the response on to the client.
 func (api *Server) askLeader(within context.Context, ctx *fasthttp.RequestCtx, request *client.Request) {
 	request.Header = append(request.Header, client.Field{Name: wire.HeaderForwarded, Value: "1"})
 	api.takeGrant(ctx, request)
 	status, answer, err := api.node.Client.Forward(within, request, nil)
-	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volumes of a large cluster: the leader can send them itself
+	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volume list of a large cluster, which the leader can send directly
 		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte(httpx.Scheme(ctx)+request.Host+request.Path))
 		return
 	}
@@ -90,7 +90,7 @@ func (api *Server) askLeader(within context.Context, ctx *fasthttp.RequestCtx, r
 	httpx.RawJSON(ctx, status, answer)
 }
 
-// redirectByLeader redirects a request for a blob by what the leader knows.
+// redirectByLeader redirects a request for a blob, after a lookup at the leader.
 func (api *Server) redirectByLeader(ctx *fasthttp.RequestCtx, to *leadership.Allegiance) {
 	id, ok := blobPath(ctx)
 	if !ok {

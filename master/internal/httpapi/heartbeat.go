@@ -13,15 +13,14 @@ import (
 	"weed/topology"
 )
 
-// serveHeartbeat answers POST /internal/heartbeat and /internal/heartbeat/packed. A master that does not lead names the one that
-// does.
+// serveHeartbeat answers POST /internal/heartbeat and /internal/heartbeat/packed. A follower responds with the leader's address.
 func (api *Server) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	if !httpx.Allow(ctx, fasthttp.MethodPost) {
 		return
 	}
 	var hb wire.Heartbeat
 	var err error
-	// Older volume servers that have lost their leader tell all masters everything, again and again. Only a leader reads that.
+	// Older volume servers that have lost their leader keep sending full reports to all masters. Only a leader reads such a report.
 	heard := !isLong(ctx) || api.leadership.Leading() != nil
 	if heard {
 		err = api.readHeartbeat(ctx, &hb)
@@ -59,13 +58,12 @@ func (api *Server) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &reply)
 }
 
-// longBytes is the length from which heartbeats are read a few at a time, and by a leader only. One that reports no volumes
-// is far below.
+// longBytes is the length above which only a leader reads a heartbeat, and only a few at a time. A heartbeat without volumes is far shorter.
 const longBytes = 16 << 10
 
 func isLong(ctx *fasthttp.RequestCtx) bool { return ctx.Request.Header.ContentLength() > longBytes }
 
-// readHeartbeat reads and decodes the body of a request. Errors: those of httpx.ReadBody, ErrBadHeartbeat.
+// readHeartbeat reads and decodes the body of a request. It returns ErrBadHeartbeat, or an error of httpx.ReadBody.
 func (api *Server) readHeartbeat(ctx *fasthttp.RequestCtx, hb *wire.Heartbeat) error {
 	body, err := httpx.ReadBody(ctx, api.beats, heartbeatLimit)
 	if err != nil {
@@ -73,7 +71,7 @@ func (api *Server) readHeartbeat(ctx *fasthttp.RequestCtx, hb *wire.Heartbeat) e
 	}
 	defer body.Release()
 	if len(body.Bytes) > longBytes {
-		api.decoding <- struct{}{} // those that wait go on in the order in which they came
+		api.decoding <- struct{}{} // waiters proceed in order of arrival
 		defer func() { <-api.decoding }()
 	}
 	api.node.Metrics.ReadBytes.Add(float64(len(body.Bytes)))

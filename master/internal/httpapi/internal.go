@@ -46,7 +46,7 @@ func (h internalRoutes) serveConfigureMany(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("%d configurations: send %d at most", len(orders), wire.MaxConfigured))
 		return
 	}
-	// All are queued before the first is waited for, so that they share an entry of the log.
+	// All swaps are queued before the first wait, so that they share an entry of the Raft log.
 	queued := make([]*groups.Swap, len(orders))
 	for i := range orders {
 		queued[i] = h.Groups.Configure(&orders[i])

@@ -21,7 +21,7 @@ type Location struct {
 	DataCenter string `json:"dataCenter"`
 }
 
-// Found is the answer to one lookup.
+// Found is the response to one lookup.
 type Found struct {
 	VolumeID       string     `json:"volumeId"`
 	VolumeOrFileID string     `json:"volumeOrFileId"`
@@ -32,8 +32,8 @@ type Found struct {
 // maxLookups bounds the volumes of one /vol/lookup.
 const maxLookups = 10_000
 
-// holders appends the servers of a volume to dst, the primary first, whether they are up or not: all masters
-// say the same. It takes no lock. Errors: ErrNotFound, also for a volume that is being made or deleted; ErrUnreachable.
+// holders appends the servers of a volume to dst, the primary first. It includes servers that are down, so that all masters return the same
+// list. It takes no lock. The errors are ErrUnreachable and ErrNotFound, also for a volume that is being created or deleted.
 func (api *Server) holders(id blob.VolumeID, collection string, dst []*state.Server) ([]*state.Server, error) {
 	v, ok := api.node.Machine.Volume(id)
 	if t := api.leadership.Latest(); !ok && t != nil {
@@ -50,16 +50,16 @@ func (api *Server) holders(id blob.VolumeID, collection string, dst []*state.Ser
 			dst = append(dst, s)
 		}
 	}
-	if len(dst) == 0 { // others have got the addresses of its servers
+	if len(dst) == 0 { // other servers have taken over the addresses of all members
 		return nil, fmt.Errorf("volume %d %w", id, node.ErrUnreachable)
 	}
 	return dst, nil
 }
 
-// locate is holders in the terms of the topology.
+// locate is like holders, but returns locations of the topology.
 func (h adminRoutes) locate(id blob.VolumeID, collection string, dst []*topology.Location) ([]*topology.Location, error) {
-	var room [8]*state.Server
-	servers, err := h.api.holders(id, collection, room[:0])
+	var buf [8]*state.Server
+	servers, err := h.api.holders(id, collection, buf[:0])
 	for _, s := range servers {
 		at := h.Term.LocationOf(s)
 		dst = append(dst, &at)
@@ -76,8 +76,8 @@ func (api *Server) lookUp(asked, collection string) (Found, error) {
 		answer.Error = err.Error()
 		return answer, err
 	}
-	var room [8]*state.Server
-	at, err := api.holders(id, collection, room[:0])
+	var buf [8]*state.Server
+	at, err := api.holders(id, collection, buf[:0])
 	if err != nil {
 		answer.Error = err.Error()
 		return answer, err
@@ -88,8 +88,8 @@ func (api *Server) lookUp(asked, collection string) (Found, error) {
 	return answer, nil
 }
 
-// misses reports whether what was not found here may be found by the leader, and has it answer then: this
-// master may be behind by a moment. Without a leader nobody can say that something does not exist.
+// misses forwards a lookup that failed with ErrNotFound to the leader, and then returns true. This master may lag by a moment, so only the
+// leader can say that something does not exist.
 func (api *Server) misses(ctx *fasthttp.RequestCtx, err error, how *passing) bool {
 	if !errors.Is(err, node.ErrNotFound) || api.leadership.Leading() != nil {
 		return false
@@ -98,7 +98,7 @@ func (api *Server) misses(ctx *fasthttp.RequestCtx, err error, how *passing) boo
 	return true
 }
 
-// asks lets a lookup through, its form read; it is false when the request is answered.
+// asks checks the method of a lookup, and reads the form. It returns false if it has sent an error response.
 func (api *Server) asks(ctx *fasthttp.RequestCtx) bool {
 	if !httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPost) {
 		return false
@@ -136,8 +136,8 @@ func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, lookupStatus(err), &answer)
 }
 
-// reasonHeader says in the answer to a lookup why nothing of the volume can be read now. It is a header because only the
-// leader knows, and all masters answer the same.
+// reasonHeader says why a volume can't be read now. Only the leader knows the reason. It is a header so that the body of a lookup's response
+// is the same from all masters.
 const reasonHeader = "Weed-Reason"
 
 func (h blobRoutes) giveReason(ctx *fasthttp.RequestCtx, volume string) {
@@ -163,7 +163,7 @@ func lookupStatus(err error) int {
 	return fasthttp.StatusNotFound
 }
 
-// serveVolumeLookup answers /vol/lookup: a map from what was asked to what a lookup answers.
+// serveVolumeLookup answers /vol/lookup with a map from each requested id to the result of its lookup.
 func (api *Server) serveVolumeLookup(ctx *fasthttp.RequestCtx) {
 	if !api.asks(ctx) {
 		return
@@ -181,7 +181,7 @@ func (api *Server) serveVolumeLookup(ctx *fasthttp.RequestCtx) {
 		if api.misses(ctx, err, &asIs) {
 			return
 		}
-		answers[id] = answer // which tells the error
+		answers[id] = answer // includes the error, if there is one
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, answers)
 }
@@ -192,8 +192,8 @@ func (api *Server) serveRedirect(ctx *fasthttp.RequestCtx) {
 	if !ok {
 		return
 	}
-	var room [8]*state.Server
-	at, err := api.holders(id, "", room[:0])
+	var buf [8]*state.Server
+	at, err := api.holders(id, "", buf[:0])
 	if api.misses(ctx, err, &passing{by: (*Server).redirectByLeader}) {
 		return
 	}
@@ -207,7 +207,7 @@ func (api *Server) serveRedirect(ctx *fasthttp.RequestCtx) {
 	api.redirect(ctx, len(at), func(i int) string { return at[i].PublicURL })
 }
 
-// explain adds to an ErrUnreachable why nothing of a volume can be read, if this master leads and so knows.
+// explain adds the reason to an ErrUnreachable. Only the leader knows that reason.
 func (api *Server) explain(id blob.VolumeID, err error) error {
 	t := api.leadership.Latest()
 	v, known := api.node.Machine.Volume(id)
@@ -217,8 +217,8 @@ func (api *Server) explain(id blob.VolumeID, err error) error {
 	return fmt.Errorf("%w; %s", err, t.Health.ReasonOf(v))
 }
 
-// reachable keeps those of a volume's servers that are known to be up: the leader knows, others leave it to
-// the client. The error is ErrUnreachable.
+// reachable filters a volume's servers down to the servers that are up. Only the leader knows that, so a follower
+// returns all servers. The error is ErrUnreachable.
 func (api *Server) reachable(id blob.VolumeID, at []*state.Server) ([]*state.Server, error) {
 	t := api.leadership.Leading()
 	if t == nil {
@@ -236,7 +236,7 @@ func (api *Server) reachable(id blob.VolumeID, at []*state.Server) ([]*state.Ser
 	return up, nil
 }
 
-// blobPath returns the volume of a request for a blob; it is false when the request is answered.
+// blobPath returns the volume of a request for a blob. It returns false if it has sent an error response.
 func blobPath(ctx *fasthttp.RequestCtx) (blob.VolumeID, bool) {
 	path, err := blob.ParsePath(ctx.Path())
 	if err != nil {
@@ -246,8 +246,8 @@ func blobPath(ctx *fasthttp.RequestCtx) (blob.VolumeID, bool) {
 	return path.Volume, httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodDelete)
 }
 
-// redirect sends a client to one of n servers, of which the first is the primary: reads to all in turn, the
-// rest to the primary.
+// redirect sends a client to one of n servers, of which the first is the primary. Reads go round robin, and all
+// other requests go to the primary.
 func (api *Server) redirect(ctx *fasthttp.RequestCtx, n int, publicURL func(i int) string) {
 	to, status := 0, fasthttp.StatusTemporaryRedirect
 	if ctx.IsGet() || ctx.IsHead() {

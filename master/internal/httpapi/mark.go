@@ -17,11 +17,11 @@ import (
 	"weed/topology"
 )
 
-// Marked is the answer to a mark.
+// Marked is the response to /vol/mark.
 type Marked struct {
 	VolumeID blob.VolumeID `json:"volumeId"`
 	ReadOnly bool          `json:"readonly"`
-	Servers  []string      `json:"servers"` // all that hold a copy, the primary first
+	Servers  []string      `json:"servers"` // all servers with a copy, the primary first
 }
 
 // serveMark answers POST /vol/mark: it sets or clears the operator's read-only mark on all copies of a
@@ -69,7 +69,7 @@ func readMark(ctx *fasthttp.RequestCtx) (wire.MarkVolume, error) {
 	}
 }
 
-// mark has every server mark its copy, and returns those that did not, each with the reason.
+// mark tells every server to mark its copy. It returns the servers that failed, each with the reason.
 func (h adminRoutes) mark(at []*topology.Location, order wire.MarkVolume) (failed []string) {
 	errs := make([]error, len(at))
 	async.Each(len(at), func(i int) { errs[i] = h.Term.Order(at[i].Name, wire.PathVolumeMark, order, nil) })
@@ -88,15 +88,15 @@ func (h adminRoutes) mark(at []*topology.Location, order wire.MarkVolume) (faile
 	return failed
 }
 
-// awaitUnwritable waits for the heartbeats that make the volume and its record read-only. The caller then gets none of its
-// fids any more, and finds it marked. The heartbeats are in flight, and take a pulse at most.
+// awaitUnwritable waits for the heartbeats that make the volume and its record read-only. After that, the caller is assigned no fid of the
+// volume, and sees the mark. The heartbeats are in flight, and take one interval at most.
 func (h adminRoutes) awaitUnwritable(id blob.VolumeID) {
 	ctx, cancel := context.WithTimeout(h.Term.Ctx, h.Term.Cfg.Pulse)
 	defer cancel()
-	var room [8]*topology.Location
+	var buf [8]*topology.Location
 	for {
 		heard := h.Term.News.Wait()
-		_, about, known := h.Term.Tree.Lookup(id, room[:0])
+		_, about, known := h.Term.Tree.Lookup(id, buf[:0])
 		recorded, ok := h.Term.Machine.Volume(id)
 		if (!known || !about.Writable) && (!ok || recorded.State != state.Writable) {
 			return

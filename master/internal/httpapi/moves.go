@@ -16,7 +16,7 @@ import (
 // These commands take time. The client repeats a command until the response says that it is done or has failed. That holds
 // no connection, and a new leader continues where the last leader stopped.
 
-// serveMove answers POST /vol/move: a copy of a volume is to be on another server.
+// serveMove answers POST /vol/move: it moves a copy of a volume to another server.
 func (h adminRoutes) serveMove(ctx *fasthttp.RequestCtx) {
 	from, to := h.api.serverParam(ctx, "from"), h.api.serverParam(ctx, "to")
 	v, ok := h.namedVolume(ctx)
@@ -30,7 +30,7 @@ func (h adminRoutes) serveMove(ctx *fasthttp.RequestCtx) {
 	h.answerJob(ctx, v.ID, from, to, func() (bool, error) { return h.Repair.Move(v, from, to) })
 }
 
-// serveReplicate answers POST /vol/replicate: a missing copy of a volume is to be made now.
+// serveReplicate answers POST /vol/replicate: it creates a missing copy of a volume now.
 func (h adminRoutes) serveReplicate(ctx *fasthttp.RequestCtx) {
 	v, ok := h.namedVolume(ctx)
 	if !ok {
@@ -40,7 +40,7 @@ func (h adminRoutes) serveReplicate(ctx *fasthttp.RequestCtx) {
 	h.answerJob(ctx, v.ID, "", to, func() (bool, error) { return h.Repair.Replicate(v, to) })
 }
 
-// serveAdopt answers POST /vol/adopt: an orphan replica is to become the volume's copy.
+// serveAdopt answers POST /vol/adopt: it turns an orphan replica into a member of its volume.
 func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 	v, ok := h.namedVolume(ctx)
 	if !ok {
@@ -54,7 +54,7 @@ func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 	h.answerJob(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
 }
 
-// namedVolume returns the volume that a request names; it is false when the request is answered.
+// namedVolume returns the volume that a request names. It returns false if it has sent an error response.
 func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool) {
 	id, err := blob.ParseVolumeID(param(ctx, "volumeId"))
 	if err != nil {
@@ -94,7 +94,7 @@ type PlannedMove struct {
 	To       string        `json:"to"`
 }
 
-// serveBalance answers GET /vol/balance: the moves that would even out the slots. They are not begun.
+// serveBalance answers GET /vol/balance with the moves that would even out the slots. It does not start the moves.
 func (h statusRoutes) serveBalance(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
 	moves := []PlannedMove{}

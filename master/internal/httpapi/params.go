@@ -39,12 +39,12 @@ func (api *Server) readWish(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (allocate
 	return w, nil
 }
 
-// readForm makes the fields of a form known to ctx.PostArgs.
+// readForm parses the form into ctx.PostArgs.
 func (api *Server) readForm(ctx *fasthttp.RequestCtx) error {
 	return httpx.ReadForm(ctx, api.beats, formLimit)
 }
 
-// readWishArgs overwrites what args name.
+// readWishArgs overwrites the fields of w for which args has a value.
 func readWishArgs(w *allocate.Wish, args *fasthttp.Args) (err error) {
 	if args.Len() == 0 {
 		return nil
@@ -100,7 +100,7 @@ func param(ctx *fasthttp.RequestCtx, name string) string {
 	return string(ctx.PostArgs().Peek(name))
 }
 
-// params returns all values of a parameter, those of the query first.
+// params returns all values of a parameter: first from the query, then from the form.
 func params(ctx *fasthttp.RequestCtx, name string) []string {
 	var values []string
 	for _, args := range []*fasthttp.Args{ctx.QueryArgs(), ctx.PostArgs()} {

@@ -45,7 +45,7 @@ type layoutReport struct {
 	Writables   []blob.VolumeID `json:"writables"`
 }
 
-// treeReport is the topology; layouts stand there under both names that clients know.
+// treeReport is the topology. The layouts appear twice, because clients know both spellings.
 type treeReport struct {
 	Max, Free   int
 	DataCenters []dataCenterReport
@@ -98,8 +98,8 @@ func idRanges(volumes []wire.VolumeInfo) string {
 	return string(b)
 }
 
-// serveDirStatus answers /dir/status. Scripts take each server in its text for up, so servers that are down are listed only
-// on request.
+// serveDirStatus answers /dir/status. Scripts assume that every server in the response is up, so servers that are
+// down are listed only on request.
 func (h statusRoutes) serveDirStatus(ctx *fasthttp.RequestCtx) {
 	answer := struct {
 		Version  string
@@ -117,21 +117,20 @@ func (h statusRoutes) serveDirStatus(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &answer)
 }
 
-// CopyReport is one copy of a volume, and what the masters have on record of the volume. A copy that is none of the volume's
-// is an orphan replica.
+// CopyReport is one copy of a volume, with the masters' record of that volume. A copy that is not a member is an orphan replica.
 type CopyReport struct {
 	wire.VolumeInfo
 	Epoch   uint64
 	Primary string
 	Members []string // the primary first
 	State   string   // "creating", "writable", "readonly", "deleting"; "stray"
-	Copies  int      // that there should be
-	Doing   string   `json:",omitempty"` // what is being done about its members
-	Reason  string   `json:",omitempty"` // why the volume, or an orphan replica, is not served as it should, and what helps
+	Copies  int      // the number that the placement requires
+	Doing   string   `json:",omitempty"` // the repair or move in progress
+	Reason  string   `json:",omitempty"` // why the volume is degraded or the copy is an orphan, and what helps
 	Warns   bool     `json:",omitempty"` // Reason is a warning: the volume takes blobs all the same
 }
 
-// seaweedCopy is a CopyReport for programs that expect what SeaweedFS answers.
+// seaweedCopy is a CopyReport in the form that SeaweedFS uses.
 type seaweedCopy struct {
 	CopyReport
 	TTL blob.TTL `json:"Ttl"` // as an object: Count, and Unit as in a volume's superblock
@@ -156,7 +155,7 @@ func (h statusRoutes) reportCopy(server string, info wire.VolumeInfo) CopyReport
 	return r
 }
 
-// reportAway is the report of a volume that no server here has a copy of.
+// reportAway returns the report of a volume that has no copy on any running server.
 func (h statusRoutes) reportAway(v *state.Volume) CopyReport {
 	p := v.Placement
 	return CopyReport{
@@ -169,11 +168,10 @@ func (h statusRoutes) reportAway(v *state.Volume) CopyReport {
 	}
 }
 
-// noteMissing adds what a server can't know of the copy that it has: that others are missing, so that nobody
-// writes to it.
+// noteMissing marks a copy as read-only if other copies of its volume are missing. The copy's own server can't know that.
 func (h statusRoutes) noteMissing(r *CopyReport, v *state.Volume) {
-	var room [8]*topology.Location
-	if at, _, _ := h.Term.Tree.Lookup(v.ID, room[:0]); len(at) >= max(len(v.Members), v.Placement.Copies()) {
+	var buf [8]*topology.Location
+	if at, _, _ := h.Term.Tree.Lookup(v.ID, buf[:0]); len(at) >= max(len(v.Members), v.Placement.Copies()) {
 		return
 	}
 	r.ReadOnly = true
@@ -192,7 +190,7 @@ func (api *Server) serveHealth(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// serveReady answers /readyz: this master leads and has caught up, or can pass requests on to the leader.
+// serveReady answers /readyz: this master leads and has caught up, or can forward requests to the leader.
 func (api *Server) serveReady(ctx *fasthttp.RequestCtx) {
 	if !httpx.Allow(ctx, fasthttp.MethodGet) {
 		return
@@ -205,7 +203,7 @@ func (api *Server) serveReady(ctx *fasthttp.RequestCtx) {
 	answer := struct {
 		versionReport
 		Troubles []health.Complaint `json:",omitempty"` // of volumes, as the leader sees them
-		Awaits   string             `json:",omitempty"` // volume servers that the leader waits for to know all volumes again
+		Awaits   string             `json:",omitempty"` // volume servers that must report before the leader knows all volumes again
 	}{versionReport: versionReport{api.cfg.Version}}
 	if t != nil {
 		answer.Awaits, answer.Troubles = t.Recovery.WhatIsAwaited(), t.Health.Current()

@@ -22,7 +22,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathHeartbeatPacked: {httpx.AccessSecret, (*Server).serveHeartbeat},
 	wire.PathCommands:        {httpx.AccessSecret, (*Server).serveCommands},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},
-	"/":                      {httpx.AccessStatus, (*Server).serveCluster}, // where clients see whether anyone is there
+	"/":                      {httpx.AccessStatus, (*Server).serveCluster}, // clients use it to see whether the master is up
 	"/healthz":               {httpx.AccessOpen, (*Server).serveHealth},
 	"/cluster/healthz":       {httpx.AccessOpen, (*Server).serveHealth},
 	"/stats/health":          {httpx.AccessOpen, (*Server).serveHealth},
@@ -32,7 +32,7 @@ var ownRoutes = map[string]ownRoute{
 	"/vol/lookup":            {httpx.AccessOpen, (*Server).serveVolumeLookup},
 }
 
-// Route hands a request to its handler: here what every master answers, the rest to the leader.
+// Route passes a request to its handler. Any master serves ownRoutes and redirects, and the leader serves leaderRoutes.
 func (api *Server) Route(ctx *fasthttp.RequestCtx) {
 	if r, ok := ownRoutes[string(ctx.Path())]; ok {
 		r.serve(api, ctx)
@@ -51,10 +51,10 @@ func accessOf(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	if r, ok := leaderRoutes[string(ctx.Path())]; ok {
 		return r.access, nil
 	}
-	return httpx.AccessOpen, nil // a redirect to a blob, whose server judges what comes
+	return httpx.AccessOpen, nil // a redirect to a blob; the volume server checks the rights
 }
 
-// changes reports whether a request belongs into the audit log. Some of them come by GET.
+// changes reports whether a request belongs in the audit log. Some of these requests use GET.
 func changes(ctx *fasthttp.RequestCtx) bool {
 	return leaderRoutes[string(ctx.Path())].decides || string(ctx.Path()) == "/submit"
 }
@@ -65,26 +65,26 @@ func (api *Server) serveMetrics(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// leaderRoute is a path on which only the leader answers, here or by one more hop.
+// leaderRoute is a path that only the leader serves. A follower forwards the request.
 type leaderRoute struct {
-	methods []string     // HEAD among them where GET changes nothing
+	methods []string     // includes HEAD if GET changes nothing
 	early   bool         // a new leader answers while it fills its topology
-	decides bool         // it changes something, by what the query or a form says
+	decides bool         // the route changes something, and reads its parameters from the query or a form
 	access  httpx.Access // in a cluster with a secret
 	serve   func(session, *fasthttp.RequestCtx)
 	passing
 }
 
-// passing is how another master has the leader answer. The leader sees the address of that master instead of the client's, so
-// its guard is asked before.
+// passing is how a follower forwards a request. The leader sees the follower's address instead of the client's, so
+// the follower checks its own guard first.
 type passing struct {
-	open  bool          // no guard is asked: everybody may ask, or the sender was judged before
-	grace time.Duration // see allegiance.ForThis
-	// by answers with the help of the leader, if it is not to get the same request.
+	open  bool          // skip the guard: the route is public, or the sender was checked before
+	grace time.Duration // see Allegiance.ForThis
+	// by handles the request if the leader needs a different request than the client has sent.
 	by func(*Server, *fasthttp.RequestCtx, *leadership.Allegiance)
 }
 
-// asIs is for what everybody may ask.
+// asIs forwards without asking the guard.
 var asIs = passing{open: true}
 
 var (
@@ -128,11 +128,11 @@ var leaderRoutes = map[string]leaderRoute{
 	wire.PathS3KeyRemove: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveS3KeyRemove), passing: asIs},
 }
 
-// byLeader has the leader answer. Which methods a path takes every master says by itself.
+// byLeader serves a request on the leader, or forwards it. Every master checks the method itself.
 func (api *Server) byLeader(ctx *fasthttp.RequestCtx, r *leaderRoute) {
 	if !httpx.AllowOnly(ctx, r.methods...) {
 		if string(ctx.Path()) == "/submit" && !ctx.IsOptions() {
-			httpx.Error(ctx, fasthttp.StatusMethodNotAllowed, "Only submit via POST!") // which clients know
+			httpx.Error(ctx, fasthttp.StatusMethodNotAllowed, "Only submit via POST!") // clients know this text
 		}
 		return
 	}

@@ -15,7 +15,7 @@ import (
 	"weed/master/state"
 )
 
-// serveS3Keys answers GET /internal/s3/keys. Gateways ask every second: those that know the revision get two words.
+// serveS3Keys answers GET /internal/s3/keys. Gateways poll every second, so a gateway that has the current revision gets no keys.
 func (h internalRoutes) serveS3Keys(ctx *fasthttp.RequestCtx) {
 	now := h.Term.Machine.S3Keys()
 	answer := wire.S3Keys{Cluster: h.Term.ClusterID().String(), Revision: now.Revision}

@@ -15,10 +15,10 @@ import (
 	"weed/master/internal/submit"
 )
 
-// Bounds that no one needs to set.
+// Fixed limits.
 const (
 	maxCount        = 1_000_000 // fids in one assign
-	submitBudget    = 256 << 20 // bytes of the bodies of /submit in flight, but for those that are cut into chunks
+	submitBudget    = 256 << 20 // bytes of the bodies of /submit in flight, except bodies that are cut into chunks
 	chunkBudget     = 128 << 20 // bytes of such chunks
 	heartbeatLimit  = 64 << 20  // bytes of one heartbeat: more than 100,000 volumes
 	heartbeatBudget = 128 << 20 // bytes of heartbeats in flight
@@ -45,7 +45,7 @@ type Server struct {
 	scrape     fasthttp.RequestHandler
 
 	Submits, Chunks, beats *httpx.Budget
-	decoding               chan struct{} // one for each long heartbeat that is being decoded
+	decoding               chan struct{} // one slot for each long heartbeat that is being decoded
 	turn                   atomic.Uint32 // rotates redirects over the replicas
 }
 
@@ -70,7 +70,7 @@ type session struct {
 	*leadership.Leader
 }
 
-// The leader's routes, by who asks.
+// The leader's routes, grouped by caller.
 type (
 	blobRoutes     session // clients that store and delete
 	statusRoutes   session // operators who look
@@ -78,7 +78,7 @@ type (
 	internalRoutes session // other servers
 )
 
-// by returns a handler of one of these for the table of routes.
+// by adapts a method of one of these groups for leaderRoutes.
 func by[R blobRoutes | statusRoutes | adminRoutes | internalRoutes](serve func(R, *fasthttp.RequestCtx)) func(session, *fasthttp.RequestCtx) {
 	return func(s session, ctx *fasthttp.RequestCtx) { serve(R(s), ctx) }
 }

@@ -9,7 +9,7 @@ import (
 	"weed/master/internal/node"
 )
 
-// serveGiveUp answers POST /server/giveup: a server that is waited for is gone for good.
+// serveGiveUp answers POST /server/giveup: the operator declares that an awaited server is gone for good.
 func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
 	server := h.api.serverParam(ctx, "server")
 	s, known := h.Term.Machine.Server(server)
@@ -29,11 +29,11 @@ func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
 	h.Term.Log.Warn("a volume server that was waited for is given up", "server", h.Term.AddressOf(server))
 	httpx.JSON(ctx, fasthttp.StatusOK, struct {
 		Server  string   `json:"server"`
-		Awaited []string `json:"awaited"` // the others that are waited for
+		Awaited []string `json:"awaited"` // the servers that are still awaited
 	}{h.Term.AddressOf(server), h.Recovery.Awaited()})
 }
 
-// serveDrain answers POST /server/drain: a server is to be emptied, or no longer with undo=true.
+// serveDrain answers POST /server/drain: it starts to empty a server, or stops with undo=true.
 func (h adminRoutes) serveDrain(ctx *fasthttp.RequestCtx) {
 	server := h.api.serverParam(ctx, "server")
 	if _, known := h.Term.Machine.Server(server); !known {

@@ -13,13 +13,13 @@ import (
 	"weed/master/internal/submit"
 )
 
-// passedHeaders are the headers of a put that /submit passes on, beside those that begin with pairPrefix.
+// passedHeaders are the headers that /submit passes on to the volume server, besides the headers that begin with pairPrefix.
 var passedHeaders = [...][]byte{[]byte("Content-Encoding"), []byte("Content-Disposition"), []byte("Content-Md5")}
 
 var pairPrefix = []byte("Seaweed-")
 
-// serveSubmit answers POST /submit: it assigns a fid and passes the body on, as it is, to a volume server. What is too
-// large for that is stored in chunks.
+// serveSubmit answers POST /submit: it assigns a fid and passes the body unchanged to a volume server. A body that
+// is too large for one blob is stored in chunks.
 func (h blobRoutes) serveSubmit(ctx *fasthttp.RequestCtx) {
 	w, err := h.api.readWish(ctx, true)
 	if err != nil {
@@ -36,9 +36,9 @@ func (h blobRoutes) serveSubmit(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	defer body.Release()
-	var room [8]client.Field
+	var buf [8]client.Field
 	request := client.Request{
-		ContentType: httpx.View(ctx.Request.Header.ContentType()), Header: putHeaders(ctx, room[:0]), Body: body.Bytes,
+		ContentType: httpx.View(ctx.Request.Header.ContentType()), Header: putHeaders(ctx, buf[:0]), Body: body.Bytes,
 	}
 	var args *fasthttp.Args
 	if len(ctx.URI().QueryString()) > 0 {
@@ -81,8 +81,8 @@ func (api *Server) answerSubmit(ctx *fasthttp.RequestCtx, s *submit.Submission, 
 		httpx.JSON(ctx, fasthttp.StatusCreated, s)
 		return
 	}
-	var room [512]byte
-	b := append(append(room[:0], `{"fid":"`...), s.FID...)
+	var buf [512]byte
+	b := append(append(buf[:0], `{"fid":"`...), s.FID...)
 	b = httpx.AppendString(append(b, `","fileName":`...), s.FileName)
 	b = httpx.AppendString(append(b, `,"fileUrl":`...), s.FileURL)
 	b = strconv.AppendInt(append(b, `,"size":`...), s.Size, 10)

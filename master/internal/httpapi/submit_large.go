@@ -27,14 +27,14 @@ import (
 
 // Cut says how large files are cut.
 type Cut struct {
-	BlobBytes  int64 // a body of up to so many is one blob, which volume servers can also resize, compress and turn
+	BlobBytes  int64 // the largest body that is stored as one blob, which volume servers can resize, compress and rotate
 	ChunkBytes int
 }
 
-// An upload does not end with a leader: what may pass, such as an election, is waited for.
+// An upload survives a change of leader: it retries after transient failures, such as an election.
 const (
-	passingWait  = 15 * time.Second
-	passingPause = 200 * time.Millisecond
+	retryWait  = 15 * time.Second
+	retryPause = 200 * time.Millisecond
 )
 
 // removesAtOnce is how many chunks one request to the leader removes: their fids fit in a form.
@@ -50,8 +50,8 @@ type largeFile struct {
 	manifest wire.Manifest
 }
 
-// submitLarge answers /submit of a body that is too large for one blob. Any master does that by itself, and has the leader
-// store chunk by chunk.
+// submitLarge answers /submit for a body that is too large for one blob. Any master cuts the body itself, and has
+// the leader store each chunk.
 func (api *Server) submitLarge(ctx *fasthttp.RequestCtx, body io.ReadCloser) {
 	defer body.Close()
 	s, err := api.storeLarge(ctx, body)
@@ -61,7 +61,7 @@ func (api *Server) submitLarge(ctx *fasthttp.RequestCtx, body io.ReadCloser) {
 	api.answerSubmit(ctx, &s, err)
 }
 
-// storeLarge finds the file in a large body and stores it, or leaves nothing of it.
+// storeLarge finds the file in a large body and stores it. After a failure it deletes the stored chunks.
 func (api *Server) storeLarge(ctx *fasthttp.RequestCtx, body io.Reader) (submit.Submission, error) {
 	f := &largeFile{api: api}
 	var err error
@@ -99,7 +99,7 @@ func (api *Server) storeLarge(ctx *fasthttp.RequestCtx, body io.Reader) (submit.
 	return s, err
 }
 
-// store stores a file, which is what body holds, through buf. After an error some of its chunks may be there.
+// store reads the file from body through buf, and stores it. After an error, some chunks may have been stored.
 func (f *largeFile) store(file *upload.File, body io.Reader, buf []byte, fields []client.Field) (submit.Submission, error) {
 	begun := f.api.node.Now()
 	if err := f.storeChunks(file, buf); err != nil {
@@ -108,7 +108,7 @@ func (f *largeFile) store(file *upload.File, body io.Reader, buf []byte, fields 
 	if err := file.Finish(); err != nil {
 		return submit.Submission{}, bodyError(err)
 	}
-	// What stands behind a form is of no use, but only its end proves that the request is whole.
+	// The bytes after the form are not used, but only the end of the body proves that the request is complete.
 	if _, err := io.Copy(io.Discard, body); err != nil {
 		return submit.Submission{}, bodyError(err)
 	}
@@ -139,7 +139,7 @@ func (f *largeFile) storeChunks(file *upload.File, buf []byte) error {
 		if f.manifest.Size == 0 && f.manifest.Mime == "" {
 			f.manifest.Mime = typeOf(file.Name, buf[:n])
 		}
-		s, err := f.insist(&client.Request{ContentType: "application/octet-stream", Body: buf[:n]})
+		s, err := f.putWithRetry(&client.Request{ContentType: "application/octet-stream", Body: buf[:n]})
 		if err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func (f *largeFile) storeChunks(file *upload.File, buf []byte) error {
 	return nil
 }
 
-// typeOf guesses a type: the server that answers with the file sees the manifest alone. "" leaves it to the URL.
+// typeOf guesses the MIME type, because the server that serves the file sees only the manifest. With "", the URL decides.
 func typeOf(name string, data []byte) string {
 	mime := upload.TypeByName(name)
 	if mime == "" {
@@ -161,7 +161,7 @@ func typeOf(name string, data []byte) string {
 	return mime
 }
 
-// storeManifest stores what makes a file of the chunks, with those fields of the client that are kept with a blob.
+// storeManifest stores the manifest of the chunks, with the client's headers that are kept with a blob.
 func (f *largeFile) storeManifest(fields []client.Field) (submit.Submission, error) {
 	text, err := json.Marshal(&f.manifest)
 	if err != nil {
@@ -178,17 +178,17 @@ func (f *largeFile) storeManifest(fields []client.Field) (submit.Submission, err
 		request.Header = append(slices.Clip(request.Header), client.Field{Name: fasthttp.HeaderContentDisposition, Value: named})
 	}
 	f.args.Set("cm", "true")
-	s, err := f.insist(request)
+	s, err := f.putWithRetry(request)
 	s.Size = f.manifest.Size
 	return s, err
 }
 
-// insist stores a blob, and tries again for a while after a failure that may pass. With the first chunk nothing is lost
-// yet, so the client hears of the failure at once.
-func (f *largeFile) insist(request *client.Request) (submit.Submission, error) {
-	for end := time.Now().Add(passingWait); ; {
+// putWithRetry stores a blob, and retries transient failures for a while. The first chunk is not retried: no work
+// is lost yet, so the client gets the error at once.
+func (f *largeFile) putWithRetry(request *client.Request) (submit.Submission, error) {
+	for end := time.Now().Add(retryWait); ; {
 		s, err := f.put(*request)
-		if err == nil || len(f.manifest.Chunks) == 0 || !mayPass(err) || time.Now().After(end) || !f.api.pause() {
+		if err == nil || len(f.manifest.Chunks) == 0 || !isTransient(err) || time.Now().After(end) || !f.api.pause() {
 			return s, err
 		}
 	}
@@ -197,15 +197,15 @@ func (f *largeFile) insist(request *client.Request) (submit.Submission, error) {
 // pause waits a moment. It reports false when this master ends.
 func (api *Server) pause() bool {
 	select {
-	case <-time.After(passingPause):
+	case <-time.After(retryPause):
 		return true
 	case <-api.node.Calls.Done():
 		return false
 	}
 }
 
-// mayPass reports whether a client would be told to try again.
-func mayPass(err error) bool {
+// isTransient reports whether a client would be told to retry.
+func isTransient(err error) bool {
 	var other *submit.OtherAnswer
 	if errors.As(err, &other) {
 		return other.Status == fasthttp.StatusServiceUnavailable || other.Status == fasthttp.StatusTooManyRequests
@@ -213,7 +213,7 @@ func mayPass(err error) bool {
 	return errorTable.Explain(err).RetryAfterSeconds > 0
 }
 
-// put stores a blob by the master that leads now, be it this one or another.
+// put stores a blob through the current leader, which may be this master.
 func (f *largeFile) put(request client.Request) (submit.Submission, error) {
 	if t := f.api.leadership.Leading(); t != nil {
 		return t.Submit.PutBlob(f.wish, &request, &f.args)
@@ -252,7 +252,7 @@ func (f *largeFile) callLeader(request client.Request) (status int, answer []byt
 // removeChunks removes what a failed upload has stored.
 func (f *largeFile) removeChunks() {
 	left := f.manifest.Chunks
-	for end := time.Now().Add(passingWait); len(left) > 0; {
+	for end := time.Now().Add(retryWait); len(left) > 0; {
 		some := left[:min(len(left), removesAtOnce)]
 		if f.remove(some) {
 			left = left[len(some):]
@@ -263,7 +263,7 @@ func (f *largeFile) removeChunks() {
 	}
 }
 
-// remove deletes chunks by the master that leads now, and reports whether all are gone.
+// remove deletes chunks through the current leader, and reports whether all are gone.
 func (f *largeFile) remove(chunks []wire.Chunk) bool {
 	results := make([]deleted, len(chunks))
 	if t := f.api.leadership.Leading(); t != nil {
@@ -283,7 +283,7 @@ func (f *largeFile) remove(chunks []wire.Chunk) bool {
 	return !slices.ContainsFunc(results, func(d deleted) bool { return d.Status >= 300 && d.Status != fasthttp.StatusNotFound })
 }
 
-// bodyError tells failures of the connection from those of the content.
+// bodyError distinguishes failures of the connection from errors in the content.
 func bodyError(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("%w: %w", httpx.ErrBodyTimeout, err)

@@ -13,8 +13,8 @@ import (
 	"weed/internal/wire"
 )
 
-// grant adds the token to write or read count blobs from fid on to a response, where clients of SeaweedFS look for it. A
-// caller with the secret creates its own token, unless it is a master that asks for a client.
+// grant adds a token for count blobs from fid on to the response, in the header where SeaweedFS clients look for it. A caller with the
+// secret signs its own tokens and gets none, unless it is a master that forwards a client's request.
 func (api *Server) grant(ctx *fasthttp.RequestCtx, use trust.Use, fid blob.FileID, count uint64) {
 	t := api.cfg.Guard.Peers()
 	if t == nil || httpx.Trusted(ctx) && len(ctx.Request.Header.Peek(wire.HeaderForwarded)) == 0 {
@@ -23,7 +23,7 @@ func (api *Server) grant(ctx *fasthttp.RequestCtx, use trust.Use, fid blob.FileI
 	ctx.Response.Header.Set(fasthttp.HeaderAuthorization, "BEARER "+t.SignFor(api.cfg.Guard.Caller(ctx).Name, use, fid, count, api.cfg.TokenLife))
 }
 
-// writeUse returns which token to write a client asks for.
+// writeUse returns the kind of write token that a client asks for.
 func writeUse(ctx *fasthttp.RequestCtx) trust.Use {
 	if ctx.QueryArgs().GetBool("cm") {
 		return trust.Manifest
@@ -31,7 +31,7 @@ func writeUse(ctx *fasthttp.RequestCtx) trust.Use {
 	return trust.Write
 }
 
-// wanted returns which token a lookup asks for, and the right that this takes.
+// wanted returns the kind of token that a lookup asks for, and the right that this token requires.
 func wanted(ctx *fasthttp.RequestCtx) (trust.Use, auth.Right) {
 	if string(ctx.QueryArgs().Peek("read")) == "yes" {
 		return trust.Read, auth.ReadBlobs
@@ -39,7 +39,7 @@ func wanted(ctx *fasthttp.RequestCtx) (trust.Use, auth.Right) {
 	return writeUse(ctx), auth.WriteBlobs
 }
 
-// grantAgain gives a client that looks a blob up the token that it wants, if it may have one.
+// grantAgain adds the requested token to the response to a lookup, if the client has the right.
 func (api *Server) grantAgain(ctx *fasthttp.RequestCtx) {
 	use, right := wanted(ctx)
 	if fid, err := blob.ParseFileID(param(ctx, "fileId")); err == nil && api.cfg.Guard.Has(ctx, right) {
@@ -47,7 +47,8 @@ func (api *Server) grantAgain(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// readToken returns the token that goes into the URL to which a reader of a blob is sent, "" if it needs none or may have none.
+// readToken returns the token for the URL to which a reader is redirected. It returns "" if the reader needs no
+// token or has no right to read.
 func (api *Server) readToken(ctx *fasthttp.RequestCtx) string {
 	if !api.cfg.Guard.ClosedToReaders() || !ctx.IsGet() && !ctx.IsHead() || !api.cfg.Guard.Has(ctx, auth.ReadBlobs) {
 		return ""
@@ -59,8 +60,8 @@ func (api *Server) readToken(ctx *fasthttp.RequestCtx) string {
 	return api.cfg.Guard.Peers().Sign(trust.Read, path.FileID, 1, api.cfg.TokenLife)
 }
 
-// takeGrant has the leader's answer give the token to the client as well. The leader knows only this master, so who may have
-// one is judged here.
+// takeGrant passes the token in the leader's response on to the client. The leader sees only this master, so the
+// client's right is checked here.
 func (api *Server) takeGrant(ctx *fasthttp.RequestCtx, request *client.Request) {
 	g := api.cfg.Guard
 	if g.Peers() == nil {

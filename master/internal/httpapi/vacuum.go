@@ -12,9 +12,8 @@ import (
 	"weed/master/internal/vacuum"
 )
 
-// serveVacuum answers /vol/vacuum: it has the volumes compacted whose share of deleted bytes has reached the
-// threshold, or that one of them which is named, and then answers as /dir/status, with those that were passed over and why;
-// or, of one that is named, why not.
+// serveVacuum answers /vol/vacuum. It compacts the volumes whose share of deleted bytes has reached the threshold, or only the named volume.
+// The response is like /dir/status, plus the skipped volumes with their reasons. If the named volume fails, the response is an error.
 func (h adminRoutes) serveVacuum(ctx *fasthttp.RequestCtx) {
 	threshold, id, err := h.readVacuum(ctx)
 	if err != nil {

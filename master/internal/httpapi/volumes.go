@@ -23,11 +23,11 @@ import (
 const (
 	// maxPage bounds the volumes of one page of /vol/status.
 	maxPage = 10_000
-	// fewCopies are reported in an answer that is made in memory, so that its length is known.
+	// fewCopies is the most copies for which the response is built in memory, so that its length is known.
 	fewCopies = 10_000
 )
 
-// volumePage is a part of all volumes: those from an id on, limit at most; all for a limit of 0.
+// volumePage selects up to limit volumes from an id on. A limit of 0 selects all volumes.
 type volumePage struct {
 	from  blob.VolumeID
 	limit int
@@ -55,8 +55,8 @@ func readPage(ctx *fasthttp.RequestCtx) (p volumePage, err error) {
 	return p, nil
 }
 
-// ids returns the volumes of a page, orphan replicas that nobody knows among them, and where the next page begins, 0 after
-// the last.
+// ids returns the volumes of a page, including orphan replicas without a record. next is the start of the next
+// page, or 0 after the last page.
 func (h statusRoutes) ids(p volumePage) (ids []blob.VolumeID, next blob.VolumeID) {
 	last := blob.VolumeID(math.MaxUint32)
 	for v := range h.Term.Machine.View().VolumesFrom(p.from) {
@@ -71,8 +71,8 @@ func (h statusRoutes) ids(p volumePage) (ids []blob.VolumeID, next blob.VolumeID
 	return slices.Compact(ids), next
 }
 
-// serveVolumeStatus answers /vol/status: every copy by data center, rack and server. It is written as it goes, since a large
-// cluster has more to tell than there is memory for.
+// serveVolumeStatus answers /vol/status: every copy by data center, rack and server. A large cluster's response is
+// streamed, because it may not fit in memory.
 func (h statusRoutes) serveVolumeStatus(ctx *fasthttp.RequestCtx) {
 	page, err := readPage(ctx)
 	if err != nil {
@@ -140,7 +140,7 @@ func (h statusRoutes) writeVolumes(w *jsonWriter, page volumePage, seaweed bool)
 		for _, info := range s.Volumes {
 			report := h.reportCopy(s.Name, info)
 			if seaweed {
-				ttl, _ := blob.ParseTTL(info.TTL) // the tree accepts no other
+				ttl, _ := blob.ParseTTL(info.TTL) // the topology accepts only valid ttls
 				copies = append(copies, seaweedCopy{report, ttl})
 				continue
 			}
@@ -163,7 +163,7 @@ func (h statusRoutes) writeVolumes(w *jsonWriter, page volumePage, seaweed bool)
 	w.close()
 }
 
-// reportsAway reports volumes without any copy that is here: of those among some, or of all.
+// reportsAway reports the volumes that have no copy on any running server. It looks at ids, or at all volumes.
 func (h statusRoutes) reportsAway(ids []blob.VolumeID, all bool) (away []CopyReport) {
 	if all {
 		for _, one := range h.Term.Tree.Troubled() {
@@ -183,7 +183,7 @@ type jsonWriter struct {
 	w      io.Writer
 	pretty bool
 	depth  int
-	more   bool // something comes before in the object that is open
+	more   bool // the open object already has a member
 	err    error
 }
 
@@ -230,7 +230,7 @@ func (w *jsonWriter) close() {
 	w.more = true
 }
 
-// value writes a member as encoding/json has it.
+// value writes a member with encoding/json.
 func (w *jsonWriter) value(name string, v any) {
 	w.name(name)
 	var text bytes.Buffer

@@ -15,7 +15,7 @@ import (
 // KeyBlock is the number of keys leased at once: at 100,000 assigns a second, Raft is asked less than twice.
 const KeyBlock = 1 << 16
 
-// block is a run of keys that this leader may hand out.
+// block is a range of keys that this leader may hand out.
 type block struct {
 	next atomic.Uint64 // the next key; above last when used up
 	last uint64
@@ -28,7 +28,7 @@ func newBlock(first, last uint64) *block {
 	return b
 }
 
-// take returns the first of n keys in a row; ok is false, and what was left is lost, when there are fewer.
+// take returns the first of n consecutive keys. If the block has fewer keys, ok is false and those keys are lost.
 func (b *block) take(n uint64) (first uint64, ok bool) {
 	end := b.next.Add(n)
 	return end - n, end-1 <= b.last
@@ -37,8 +37,8 @@ func (b *block) take(n uint64) (first uint64, ok bool) {
 // frontier returns the lowest key that may still be handed out, from this block or a later one.
 func (b *block) frontier() uint64 { return min(b.next.Load(), b.last+1) }
 
-// Lease hands out needle keys from blocks that are leased through Raft, so that each key is handed out
-// once whatever becomes of this process. Taking a key costs an atomic addition.
+// Lease hands out needle keys from blocks that are leased through Raft. So no key is handed out twice, even after a crash. Taking a key
+// costs an atomic addition.
 type Lease struct {
 	ctx     context.Context // of the term
 	machine *state.Machine
@@ -69,7 +69,7 @@ func New(ctx context.Context, jobs *async.Jobs, machine *state.Machine, store *r
 	return k
 }
 
-// Take returns the first of n keys in a row, n >= 1. It waits for Raft only when both blocks are used up.
+// Take returns the first of n consecutive keys, n >= 1. It waits for Raft only when both blocks are used up.
 func (k *Lease) Take(n uint64) (blob.Key, error) {
 	if n > KeyBlock/4 {
 		r, err := k.lease(k.ctx, n)
@@ -92,12 +92,12 @@ func (k *Lease) Take(n uint64) (blob.Key, error) {
 	}
 }
 
-// advance puts the spare in the place of a block that is used up. It is false when there is no spare.
+// advance replaces a used-up block with the spare block. It returns false if there is no spare.
 func (k *Lease) advance(used *block) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.current.Load() != used {
-		return true // someone else has
+		return true // another caller has replaced the block
 	}
 	if k.spare == nil {
 		return false
@@ -125,8 +125,8 @@ func (k *Lease) refill() error {
 	return nil
 }
 
-// Raise makes sure that no key up to above is handed out from its return on, because a volume server holds
-// it. Keys outside of the sequence are passed over.
+// Raise is called when a volume server holds the key above. After Raise returns, only higher keys are handed out.
+// A key outside the sequence is ignored.
 func (k *Lease) Raise(above blob.Key) error {
 	if above > state.MaxKey || uint64(above) < k.current.Load().frontier() {
 		return nil
@@ -136,7 +136,7 @@ func (k *Lease) Raise(above blob.Key) error {
 			return err
 		}
 	}
-	// A block leased before the sequence was lifted may still be on its way to spare.
+	// A refill that began before the sequence was raised may still be about to set spare.
 	if err := k.settleRefill(); err != nil {
 		return err
 	}
@@ -151,12 +151,12 @@ func (k *Lease) Raise(above blob.Key) error {
 	return nil
 }
 
-// settleRefill waits for a refill that is under way, or does one.
+// settleRefill waits for the refill in flight, or starts a refill and waits for it.
 func (k *Lease) settleRefill() error {
 	return k.refills.Start(struct{}{}, k.refill).Wait(k.ctx)
 }
 
-// above closes a block and returns what is left of it above a key.
+// above closes a block, and returns a new block with the remaining keys that are higher than key.
 func (b *block) above(key uint64) *block {
 	next := b.next.Swap(b.last + 1) // nobody takes from the old block any more
 	return newBlock(min(max(next, key+1), b.last+1), b.last)

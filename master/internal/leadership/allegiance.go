@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// OtherLeader returns the allegiance to the leader if that is another master. Readiness and the passing on of requests
-// both go by it, so that a master which says that it is ready can pass the next request on.
+// OtherLeader returns the current leader if that is another master. Readiness and forwarding both use it, so a master that reports ready can
+// forward the next request.
 func (ls *Watcher) OtherLeader() (to *Allegiance, ok bool) {
 	to = ls.Allegiance.Load()
 	return to, to != nil && to.Leader != "" && to.Leader != ls.node.Cfg.Address
 }
 
-// Allegiance is to a leader, "" for none, for as long as it leads.
+// Allegiance names the current leader, or "" if there is none. It is replaced when the leader changes.
 type Allegiance struct {
 	Leader string
-	Ctx    context.Context // of calls to it: a leader that hangs is left as soon as it is deposed
+	Ctx    context.Context // for calls to the leader; ends when the leader changes, so that no call hangs on a deposed leader
 	End    context.CancelFunc
 }
 
-// ForThis returns the context of a call to the leader. A call whose very purpose may be another leader goes on
-// for a grace when there is one.
+// ForThis returns the context for a call to the leader. A call that may itself change the leader needs a grace
+// period: its context ends that long after the change.
 func (a *Allegiance) ForThis(grace time.Duration) (context.Context, context.CancelFunc) {
 	if grace == 0 {
 		return a.Ctx, func() {}
@@ -33,7 +33,7 @@ func (a *Allegiance) ForThis(grace time.Duration) (context.Context, context.Canc
 	}
 }
 
-// followLeader keeps the allegiance until ctx ends.
+// followLeader keeps Allegiance up to date until ctx ends.
 func (ls *Watcher) followLeader(ctx context.Context) {
 	for {
 		changes := ls.node.Store.LeaderChanges()

@@ -7,8 +7,8 @@ import (
 	"weed/internal/wire"
 )
 
-// followFronts copies the leader's list once a pulse, until ctx ends. One that has died does not report to the next leader, and is
-// not worth a record in the log.
+// followFronts copies the leader's list of filers and gateways once per heartbeat interval, until ctx ends. A dead gateway does not report
+// to the next leader, so that leader needs the copy to show it. The list is not worth a record in the Raft log.
 func (ls *Watcher) followFronts(ctx context.Context) {
 	for {
 		select {

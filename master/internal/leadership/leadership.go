@@ -13,19 +13,19 @@ import (
 	"weed/master/internal/term"
 )
 
-// Watcher follows who leads, and keeps a leader for as long as this master does.
+// Watcher tracks which master leads, and keeps a Leader for as long as this master leads.
 type Watcher struct {
 	node      *node.Node
 	leftovers *submit.Leftovers
 	onLead    func(leads bool)
 
 	Term       atomic.Pointer[Leader]                // nil while this master does not lead or has not caught up
-	Filling    atomic.Pointer[Leader]                // one that is about to be that, and knows enough volumes to assign
-	Allegiance atomic.Pointer[Allegiance]            // nil before run
+	Filling    atomic.Pointer[Leader]                // the next Term, once it knows enough volumes to assign
+	Allegiance atomic.Pointer[Allegiance]            // nil before Run
 	lastFronts atomic.Pointer[[]wire.ServerOverview] // see followFronts
 }
 
-// New returns one that calls onLead whenever this master begins or stops to lead.
+// New returns a watcher that calls onLead whenever this master gains or loses leadership.
 func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Watcher {
 	return &Watcher{node: n, leftovers: leftovers, onLead: onLead}
 }
@@ -55,14 +55,14 @@ func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
 	return l
 }
 
-// Latest returns the leader of this master, or nil. It may have lost its lease: it is for reading, not for decisions.
+// Latest returns this master's Leader, or nil. The Leader may have lost its lease, so use it for reading, not for decisions.
 func (ls *Watcher) Latest() *Leader { return ls.Term.Load() }
 
-// Beginning is leading for a leader that still fills its topology, and may only assign.
+// Beginning is like Leading, but returns a leader that is still filling its topology. That leader may only assign.
 func (ls *Watcher) Beginning() *Leader { return ls.inForce(ls.Filling.Load()) }
 
-// followLeadership opens a term when this master leads and has caught up, and closes it when it no longer
-// does, until ctx ends.
+// followLeadership opens a term when this master leads and has caught up, and closes the term when leadership is
+// lost. It returns when ctx ends.
 func (ls *Watcher) followLeadership(ctx context.Context) {
 	var current *Leader
 	stop := func() {
@@ -106,10 +106,10 @@ func (ls *Watcher) followLeadership(ctx context.Context) {
 	}
 }
 
-// Leading returns the term if this master may decide, else nil.
+// Leading returns this master's Leader if this master may decide, else nil.
 func (ls *Watcher) Leading() *Leader { return ls.inForce(ls.Term.Load()) }
 
-// inForce returns a term, which may be nil, if this master may decide in it.
+// inForce returns t if this master may decide in t's term, else nil. t may be nil.
 func (ls *Watcher) inForce(t *Leader) *Leader {
 	if t == nil || ls.node.Lineage.Objected() != nil || !t.Term.Lease.Held() {
 		return nil

@@ -17,9 +17,9 @@ import (
 type MemberReport struct {
 	Address string
 	Voter   bool
-	Leader  bool // as far as the master knows that answers
-	// MissingSeconds is for how long the master that answers has missed this one, 0 if it is there; Reason says what is
-	// wrong with it.
+	Leader  bool // as far as the responding master knows
+	// MissingSeconds is how long the responding master has had no contact with this member, or 0 if it has contact.
+	// Reason says what is wrong with the member.
 	MissingSeconds int64  `json:",omitempty"`
 	Reason         string `json:",omitempty"`
 }
@@ -40,7 +40,7 @@ func ReportMembers(store *raftstore.Store) []MemberReport {
 	return reports
 }
 
-// Advise says what to do about masters that are missing, nothing while all is well.
+// Advise says what to do about missing masters. It returns nothing while all is well.
 func Advise(members []MemberReport, led bool) (advice []string) {
 	voters, missing, orElse := 0, 0, ""
 	if led {
@@ -71,8 +71,8 @@ func Advise(members []MemberReport, led bool) (advice []string) {
 	return advice
 }
 
-// HandOver makes the master to lead, or any other one for "", and returns who leads then. From the moment on when
-// the other one may win, this master decides nothing, unless it still leads when all is over.
+// HandOver transfers leadership to the master to, or to any other master if to is "". It returns the new leader. Once the other master may
+// win, this master stops deciding. It resumes only if it still leads after the transfer has failed.
 func (ls *Watcher) HandOver(ctx context.Context, t *Leader, to string) (heir string, err error) {
 	if to != "" {
 		peer, err := ls.FindMember(ctx, to)
@@ -84,7 +84,7 @@ func (ls *Watcher) HandOver(ctx context.Context, t *Leader, to string) (heir str
 		}
 	}
 	if !t.Term.Lease.Yield() {
-		return "", node.ErrNoLeader // to whom another request hands over
+		return "", node.ErrNoLeader // another request is already transferring leadership
 	}
 	if to, err = ls.heir(ctx, to); err == nil {
 		err = ls.node.Store.TransferLeadership(ctx, to)
@@ -101,9 +101,9 @@ func (ls *Watcher) HandOver(ctx context.Context, t *Leader, to string) (heir str
 	return heir, nil
 }
 
-// heir returns a master that can take over now: to, or for "" any one that answers. One that stands still would
-// read when it goes on that it is to lead, and do so, whatever has become of the cluster by then. It is ErrNoLeader
-// when nobody answers, and to when nobody is eligible, which Raft has the words for.
+// heir returns a master that responds and can take over now: to, or any master if to is "". A paused master must not be chosen: it would act
+// on the transfer when it resumes, however the cluster has changed by then. The error is ErrNoLeader if no eligible master responds. If no
+// master is eligible, heir returns to, so that Raft reports the reason.
 func (ls *Watcher) heir(ctx context.Context, to string) (string, error) {
 	eligible := false
 	for _, address := range ls.node.Store.Heirs() {
@@ -145,7 +145,7 @@ func (ls *Watcher) awaitOther(ctx context.Context) (leader string, err error) {
 	}
 }
 
-// FindMember returns the master that an address leads to. The error is ErrNotFound.
+// FindMember returns the master that an address resolves to. The error is ErrNotFound.
 func (ls *Watcher) FindMember(ctx context.Context, typed string) (MemberReport, error) {
 	members := ls.Members()
 	var known []string

@@ -11,10 +11,10 @@ import (
 	"weed/topology"
 )
 
-// Records, the topology and commands call a volume server by its name, which it keeps. Clients and operators know it by its
-// address. The two are translated where a request comes in, where an answer or a message goes out, and at the socket.
+// Records, the topology and commands identify a volume server by its name, which never changes. Clients and operators know the server by its
+// address. The two are translated where a request comes in, where a response or a message goes out, and at the socket.
 
-// AddressOf returns the host:port at which a volume server is. It takes no lock.
+// AddressOf returns the host:port of a volume server. It takes no lock.
 func (n *Node) AddressOf(server state.ServerID) string { return n.Machine.Places().AddressOf(server) }
 
 // AddressesOf is AddressOf for several servers.
@@ -26,7 +26,7 @@ func (n *Node) AddressesOf(servers []state.ServerID) []string {
 	return addresses
 }
 
-// LocationOf returns where a volume server is, as the records say. One whose address others have got is nowhere.
+// LocationOf returns where a volume server is, according to the records. URL is empty if another server has taken over its address.
 func (n *Node) LocationOf(s *state.Server) topology.Location {
 	at := topology.Location{Name: string(s.ID), URL: n.AddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack}
 	if at.URL == state.Nowhere {
@@ -35,8 +35,8 @@ func (n *Node) LocationOf(s *state.Server) topology.Location {
 	return at
 }
 
-// MeantAddress returns the address of the volume server that somebody means who types localhost:8080 for 127.0.0.1:8080.
-// One that leads to none stays as it is.
+// MeantAddress returns the recorded address of the volume server that a typed address resolves to: 127.0.0.1:8080 for localhost:8080. An
+// address that resolves to no server is returned unchanged.
 func (n *Node) MeantAddress(typed string) string {
 	if _, known := n.Machine.Server(n.Machine.Places().ServerAt(typed)); known {
 		return typed
@@ -56,7 +56,7 @@ func (n *Node) Tell(ctx context.Context, server, path string, order, answer any)
 	return n.Orders.PostJSON(ctx, n.AddressOf(state.ServerID(server)), path, order, answer)
 }
 
-// LastAddressOf is AddressOf for people: where others have got the address of a server, its name says more.
+// LastAddressOf is AddressOf for messages. If another server has taken over the address, it returns the server's name instead.
 func (n *Node) LastAddressOf(server state.ServerID) string {
 	if at := n.AddressOf(server); at != state.Nowhere {
 		return at
@@ -64,7 +64,7 @@ func (n *Node) LastAddressOf(server state.ServerID) string {
 	return "once " + string(server)
 }
 
-// PlacesOf returns where the members of a volume are but one, as the records say.
+// PlacesOf returns the recorded locations of a volume's members, except for the member without.
 func (n *Node) PlacesOf(v *state.Volume, without state.ServerID) (places []topology.Location) {
 	for _, member := range v.Members {
 		if s, ok := n.Machine.Server(member); ok && member != without {

@@ -9,20 +9,20 @@ import (
 	"weed/master/state"
 )
 
-// A master that does not know a kind of command skips it, and goes on with another state than the rest. So a kind that is
-// newer than the first release is proposed only once all masters have said that they know it.
+// A master skips a kind of command that it does not know, and its state then differs from the other masters' state. So a kind that is newer
+// than the first release is proposed only after all masters have reported that they know it.
 
-// knowledge is what the other masters have said. It only grows: an older program can't read the state any more once such
-// a command was used.
+// knowledge caches what the other masters have reported. The counts only grow: once a new kind of command was
+// used, an older program can't read the state any more.
 type knowledge struct {
 	mu    sync.Mutex
 	kinds map[string]int // how many kinds of commands a master knows, by address
 }
 
-// knowledgeTimeout bounds the question.
+// knowledgeTimeout bounds the request to a master.
 const knowledgeTimeout = time.Second
 
-// MastersLacking returns the masters that do not know a kind of command, or do not say so.
+// MastersLacking returns the masters that do not know a kind of command, or do not respond.
 func (n *Node) MastersLacking(kind int) (lacking []string) {
 	for _, member := range n.Store.Members() {
 		if member.ID != n.Cfg.Address && n.knowledge.of(member.ID, n.AskCommands) < kind {
@@ -32,7 +32,7 @@ func (n *Node) MastersLacking(kind int) (lacking []string) {
 	return lacking
 }
 
-// of returns how many kinds a master knows. One that was not asked yet, or knew less than there are, is asked.
+// of returns how many kinds a master knows. It asks the master unless the master has already reported all kinds.
 func (k *knowledge) of(master string, ask func(master string) int) int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -45,7 +45,7 @@ func (k *knowledge) of(master string, ask func(master string) int) int {
 	return k.kinds[master]
 }
 
-// AskCommands asks a master. 0 means no response, or a master that does not know the question.
+// AskCommands asks a master how many kinds of command it knows. 0 means no response, or a master that lacks this route.
 func (n *Node) AskCommands(master string) int {
 	ctx, cancel := context.WithTimeout(n.Calls, knowledgeTimeout)
 	defer cancel()

@@ -7,7 +7,7 @@ import (
 	"weed/master/state"
 )
 
-// Kinds of failure of this package; errorTable says what they are to a client.
+// Kinds of failure. The errorTable of httpapi maps them to responses.
 var (
 	ErrMalformed   = errors.New("malformed parameter")
 	ErrOrder       = errors.New("a volume server did not carry out an order")
@@ -27,11 +27,11 @@ var (
 // ErrNoLeader says that this master may not decide now.
 var ErrNoLeader = errors.New("no leader at the moment")
 
-// IsConflict reports whether a command found that somebody else was faster.
+// IsConflict reports whether a command failed because another command changed the record first.
 func IsConflict(err error) bool { return errors.Is(err, state.ErrConflict) }
 
-// shortageError adds to an error what is in the way and what to do. The texts of the errors themselves stay as
-// they are in the answer, as clients compare them, some as a whole: see httpx.Detailed.
+// shortageError adds the cause and the remedy to an error. The error's own text stays unchanged in the response, because clients compare
+// that text, some as a whole. See httpx.Detailed.
 type shortageError struct {
 	error
 	detail string
@@ -41,7 +41,7 @@ func (e *shortageError) Unwrap() error { return e.error }
 
 func (e *shortageError) Detail() string { return e.detail }
 
-// Megabytes writes a number of bytes for people.
+// Megabytes formats a number of bytes for a message.
 func Megabytes(n uint64) string {
 	const mb = 1 << 20
 	switch {

@@ -12,17 +12,17 @@ import (
 	"weed/master/state"
 )
 
-// A master that learns that its cluster was superseded, because a new one was made of a survivor, decides nothing any
-// more, whatever majority it has: volume servers may have gone over, and keys would be given by two clusters.
+// A cluster is superseded when a new cluster was recovered from one of its masters. A master that learns this stops deciding, even with a
+// quorum: volume servers may have joined the new cluster, and two clusters would hand out the same keys.
 
 // ErrSuperseded is the error that every caller gets then.
 var ErrSuperseded = errors.New("this master belongs to a cluster that was given up for one that was recovered: stop it, empty its -mdir, " +
 	"and start it with the -peers of the new one")
 
-// ErrClaimed is for a master with an empty directory that founded a cluster of its own, though it is one of another.
+// ErrClaimed is for a master that founded a new cluster in an empty directory, although it is a member of another cluster.
 var ErrClaimed = errors.New("this master has an empty -mdir and no -peers, but it is one of the masters of another cluster")
 
-// claimLasts is for how long a claim of another master counts, which repeats it every second or so.
+// claimLasts is how long another master's claim is valid. That master repeats its claim about once a second.
 const claimLasts = 10 * time.Second
 
 // Lineage decides which cluster a master belongs to, and whether that cluster still counts.
@@ -31,13 +31,13 @@ type Lineage struct {
 	Objection atomic.Pointer[objection]
 }
 
-// objection is a reason why this master may decide nothing, whatever Raft says.
+// objection is a reason why this master must not decide, even if Raft says that it leads.
 type objection struct {
 	err   error
-	until time.Time // zero for ever
+	until time.Time // zero if the objection never expires
 }
 
-// Objected returns the reason why this master decides nothing, nil if there is none.
+// Objected returns the reason why this master must not decide, or nil.
 func (l *Lineage) Objected() error {
 	o := l.Objection.Load()
 	if o == nil || !o.until.IsZero() && time.Now().After(o.until) {
@@ -46,10 +46,10 @@ func (l *Lineage) Objected() error {
 	return o.err
 }
 
-// ErrFirstRelease keeps those masters out that would send volume servers answers without the id of the cluster.
+// ErrFirstRelease refuses masters that would respond to volume servers without the cluster id.
 var ErrFirstRelease = errors.New("the cluster was recovered, and masters of this version know nothing of that: upgrade this master")
 
-// ErrLaterFormat keeps those masters out that would skip commands of the log.
+// ErrLaterFormat refuses masters that would skip commands of the log.
 var ErrLaterFormat = errors.New("the cluster has records that masters of this version can't read: upgrade this master")
 
 // NameCluster gives the cluster an id if it has none yet.
@@ -61,7 +61,7 @@ func (l *Lineage) NameCluster(ctx context.Context) error {
 	return err
 }
 
-// Admit decides on masters that want to join, by the version of what they know.
+// Admit decides whether a master of this version may join.
 func (l *Lineage) Admit(version int) error {
 	if version == 0 && l.node.ClusterID().Generation() > 0 {
 		return ErrFirstRelease
@@ -72,21 +72,21 @@ func (l *Lineage) Admit(version int) error {
 	return nil
 }
 
-// Meet hears of the cluster of a master that was a member of this one.
+// Meet checks the cluster id of a former member, and gives up if that member's cluster supersedes this cluster.
 func (l *Lineage) Meet(address, cluster string) {
 	other, err := clusterid.Parse(cluster)
 	if err != nil || other.IsZero() {
 		return
 	}
 	own := l.node.ClusterID()
-	// The old cluster may not have had an id yet when the new one was made of its member.
+	// The old cluster may not have had an id yet when the new cluster was recovered from its member.
 	recovered := other.Generation() > 0 && own.Generation() == 0
 	if r := other.Compare(own); r == clusterid.Supersedes || r == clusterid.Strange && recovered {
 		l.giveUp(address)
 	}
 }
 
-// CheckServer hears of the cluster that a volume server belongs to.
+// CheckServer checks the cluster id in a heartbeat, and gives up if that cluster supersedes this cluster.
 func (l *Lineage) CheckServer(hb *wire.Heartbeat) error {
 	other, err := clusterid.Parse(hb.Cluster)
 	if err == nil && other.Compare(l.node.ClusterID()) == clusterid.Supersedes {
@@ -95,8 +95,8 @@ func (l *Lineage) CheckServer(hb *wire.Heartbeat) error {
 	return l.Objected()
 }
 
-// Claimed hears of a master that counts this one among those of another cluster. If this one has founded a cluster in which
-// nothing was stored yet, it has lost its directory, and was started without the others.
+// Claimed is called when a master of another cluster reports that this master is a member there. If this master's own cluster has stored
+// nothing yet, this master has lost its directory and was restarted without its peers.
 func (l *Lineage) Claimed(by, cluster string) {
 	other, err := clusterid.Parse(cluster)
 	if r := other.Compare(l.node.ClusterID()); err != nil || r == clusterid.Superseded || r == clusterid.Rival ||
@@ -110,7 +110,7 @@ func (l *Lineage) Claimed(by, cluster string) {
 	l.Objection.Store(&objection{err: text, until: time.Now().Add(claimLasts)})
 }
 
-// GiveUp has this master decide nothing any more.
+// giveUp stops all decisions of this master for good.
 func (l *Lineage) giveUp(told string) {
 	if before := l.Objection.Swap(&objection{err: ErrSuperseded}); before == nil || before.err != ErrSuperseded {
 		l.node.Log.Error(ErrSuperseded.Error(), "toldBy", told)

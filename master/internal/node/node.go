@@ -14,7 +14,7 @@ import (
 	"weed/raftstore"
 )
 
-// Bounds that no one needs to set.
+// Fixed timeouts.
 const (
 	RaftTimeout  = 5 * time.Second  // of one proposal
 	OrderTimeout = 15 * time.Second // of one command to a volume server

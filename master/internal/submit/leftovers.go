@@ -18,8 +18,8 @@ const (
 	leftoversTimeout = 2 * time.Second
 )
 
-// Leftovers are the fids of puts that were given up. Nobody was reported them, but their servers may have stored the blobs,
-// or be about to: they are deleted as soon as those answer. A master that ends forgets them.
+// Leftovers are the fids of abandoned puts. No client has received these fids, but their servers may have stored the blobs, or be about to.
+// The blobs are deleted as soon as their servers respond. The list is lost when the master stops.
 type Leftovers struct {
 	node *node.Node
 
@@ -29,7 +29,7 @@ type Leftovers struct {
 
 type leftover struct {
 	fid    blob.FileID
-	absent bool // it was not there when it was first looked for
+	absent bool // an earlier delete did not find the blob
 }
 
 func (lo *Leftovers) add(some ...leftover) {
@@ -46,7 +46,7 @@ func (lo *Leftovers) take() []leftover {
 	return all
 }
 
-// DeleteLeftovers deletes what was given up, until ctx ends.
+// DeleteLeftovers deletes the blobs of abandoned puts, until ctx ends.
 func (lo *Leftovers) DeleteLeftovers(ctx context.Context) {
 	tick := time.NewTicker(leftoversEvery)
 	defer tick.Stop()
@@ -57,14 +57,14 @@ func (lo *Leftovers) DeleteLeftovers(ctx context.Context) {
 		case <-tick.C:
 		}
 		var rest []leftover
-		silent := map[blob.VolumeID]bool{} // these are asked once each time
+		silent := map[blob.VolumeID]bool{} // volumes that failed in this round, and are not asked again
 		for _, l := range lo.take() {
 			if !silent[l.fid.Volume] {
 				gone, err := lo.deleteLeftover(ctx, l.fid)
 				if err == nil && (gone || l.absent) {
 					continue
 				}
-				// A put that has just been taken up may still come after the delete.
+				// A put that the server has just received may still take effect after the delete.
 				silent[l.fid.Volume], l.absent = err != nil, err == nil
 			}
 			rest = append(rest, l)
@@ -73,7 +73,7 @@ func (lo *Leftovers) DeleteLeftovers(ctx context.Context) {
 	}
 }
 
-// deleteLeftover deletes a blob, and reports whether it, or its volume, was there to be deleted.
+// deleteLeftover deletes a blob. gone is true if the blob was deleted now, or if its volume no longer exists.
 func (lo *Leftovers) deleteLeftover(ctx context.Context, fid blob.FileID) (gone bool, err error) {
 	v, ok := lo.node.Machine.Volume(fid.Volume)
 	if !ok {
@@ -89,7 +89,7 @@ func (lo *Leftovers) deleteLeftover(ctx context.Context, fid blob.FileID) (gone 
 		return false, err
 	case status == fasthttp.StatusAccepted:
 		return true, nil
-	case status == fasthttp.StatusNotFound && len(v.Members) >= v.Copies(): // else a server that was left out may still bring the put
+	case status == fasthttp.StatusNotFound && len(v.Members) >= v.Copies(): // with fewer members, an excluded server may still bring the put
 		return false, nil
 	}
 	return false, &OtherAnswer{status, answer}
@@ -98,5 +98,5 @@ func (lo *Leftovers) deleteLeftover(ctx context.Context, fid blob.FileID) (gone 
 // NewLeftovers returns an empty list. It outlasts terms.
 func NewLeftovers(n *node.Node) *Leftovers { return &Leftovers{node: n} }
 
-// Abandon has a blob deleted if it was stored, or is about to be.
+// Abandon queues a blob for deletion, in case it was stored or is about to be.
 func (lo *Leftovers) Abandon(fid blob.FileID) { lo.add(leftover{fid: fid}) }

@@ -40,16 +40,16 @@ var passedParams = [...]string{"ts", "ttl", "cm", "fsync"}
 
 var blobRefused = outage.Kind{Began: "a volume server did not take a submitted blob", Over: "a volume server takes submitted blobs again"}
 
-// PutBlob puts a blob under a new fid. The request says what it is; PutBlob fills in where it goes. A volume that can't take
-// the blob is followed by another one; the fid that it had is told to nobody.
+// PutBlob stores a blob under a new fid. The request holds the blob, and PutBlob fills in its host and path. If a volume can't take the
+// blob, PutBlob tries another volume with another fid.
 func (sb *Controller) PutBlob(w allocate.Wish, request *client.Request, args *fasthttp.Args) (Submission, error) {
 	request.Idempotent = true // the same bytes under the same new fid
 	request.Header = append(request.Header, client.Field{Name: wire.HeaderWhileConnected, Value: "1"})
-	var pathRoom [256]byte
+	var pathBuf [256]byte
 	var answer []byte
 	var failed error
 	var tried allocate.Attempts
-	full := 0 // disks
+	full := 0 // attempts that met a full disk
 	for try := range submitTries {
 		target, err := sb.allocate.Pick(w, true)
 		if err != nil {
@@ -61,16 +61,17 @@ func (sb *Controller) PutBlob(w allocate.Wish, request *client.Request, args *fa
 			return Submission{}, err
 		}
 		request.Host = target.Locations[0].URL
-		path := appendPutPath(pathRoom[:0], args, &a)
+		path := appendPutPath(pathBuf[:0], args, &a)
 		request.Path = httpx.View(path)
 		var status int
 		if try < submitTries-1 {
 			status, answer, err = sb.attempt(w, target, request, answer)
-		} else { // no other attempt follows, so this one waits
+		} else { // the last attempt waits even for a slow server
 			status, answer, err = sb.term.Client.Forward(sb.term.Calls, request, answer)
 		}
 		if err != nil || status == fasthttp.StatusGatewayTimeout {
-			// It may be stored all the same. A refused connection, too, may be the second one, after the server died with the first.
+			// The blob may be stored all the same. Even a refused connection may be a retry, after the server died during the
+			// first connection.
 			sb.leftovers.Abandon(a.FID())
 		}
 		switch {
@@ -101,15 +102,15 @@ func (sb *Controller) PutBlob(w allocate.Wish, request *client.Request, args *fa
 	return Submission{}, fmt.Errorf("%w: %w", node.ErrNotWritten, failed)
 }
 
-// A volume has elsewhereAfter to store a new blob, and a second for each elsewhereBytes of it, before its servers are asked whether
-// they are there. So the client is answered within a second if there is another place.
+// A volume has elsewhereAfter to store a new blob, plus a second for each elsewhereBytes. After that its servers are probed. So the client
+// gets a response within a second if another volume is available.
 const (
 	elsewhereAfter = 300 * time.Millisecond
 	elsewhereBytes = 8 << 20
 )
 
-// attempt puts a blob into a volume. It is given up when that takes long, a member of the volume is suspect, and there is a
-// volume without one. Where all are slow it goes on.
+// attempt puts a blob into a volume. It gives up if the put takes long, a member of the volume is suspect, and another volume has fewer
+// suspect members. If all volumes are slow, it keeps waiting.
 func (sb *Controller) attempt(w allocate.Wish, target *topology.Target, request *client.Request, answer []byte) (int, []byte, error) {
 	ctx, cancel := context.WithCancel(sb.term.Calls)
 	defer cancel()
@@ -145,7 +146,7 @@ func (sb *Controller) attempt(w allocate.Wish, target *topology.Target, request 
 
 var errSlow = errors.New("it has not stored the blob in time")
 
-// OtherAnswer is another server's answer about a request, which is the client's to know.
+// OtherAnswer is another server's response, which is passed on to the client.
 type OtherAnswer struct {
 	Status int
 	Answer []byte
@@ -164,7 +165,7 @@ func mayElsewhere(status int) bool {
 	return status >= 500
 }
 
-// appendPutPath appends the path of a put, with those of the args, which may be nil, that concern it.
+// appendPutPath appends the path of a put, with the passedParams that args contains. args may be nil.
 func appendPutPath(b []byte, args *fasthttp.Args, a *allocate.Assignment) []byte {
 	b = a.FID().AppendText(append(b, '/'))
 	if args == nil {
@@ -181,7 +182,7 @@ func appendPutPath(b []byte, args *fasthttp.Args, a *allocate.Assignment) []byte
 	return b
 }
 
-// Submission is a file that was stored, as clients are told.
+// Submission describes a stored file to the client.
 type Submission struct {
 	FID      string `json:"fid"`
 	FileName string `json:"fileName"`
@@ -190,7 +191,7 @@ type Submission struct {
 	ETag     string `json:"eTag"`
 }
 
-// submissionOf makes a submission of a volume server's answer to the put.
+// submissionOf builds a submission from a volume server's response to the put.
 func submissionOf(a *allocate.Assignment, put []byte) (Submission, error) {
 	var stored struct {
 		Name string `json:"name"`

@@ -6,18 +6,17 @@ import (
 )
 
 const (
-	// lagFactor is how many times the time that a heartbeat takes is added to the silence that a server is allowed: it may
-	// have given up before it was answered, and tried again.
+	// lagFactor times the duration of a heartbeat is added to the silence that a server is allowed. The server may
+	// have timed out before the response, and retried.
 	lagFactor = 6
-	// maxLagPulses bounds that, so that dead servers are found by a master that is slow for good.
+	// maxLagPulses bounds the added time, so that a master that is always slow still detects dead servers.
 	maxLagPulses = 9
 )
 
-// Lag is how slow this master is with heartbeats. One that has too much to do must not take servers for silent that it has
-// not listened to.
+// Lag is how slowly this master handles heartbeats. An overloaded master must not declare a server dead whose heartbeats it has not read.
 type Lag struct {
-	slowest atomic.Int64  // since the last call of allowance
-	Refused atomic.Bool   // a heartbeat was turned away, because the lease was not renewed in time
+	slowest atomic.Int64  // since the last call of Allowance
+	Refused atomic.Bool   // a heartbeat was refused because the lease was not renewed in time
 	recent  time.Duration // owned by the caller of Allowance
 }
 
@@ -31,7 +30,7 @@ func (l *Lag) Note(took time.Duration) {
 	}
 }
 
-// Allowance returns for how much longer than usual servers may be silent. It is asked a few times in a pulse.
+// Allowance returns how much longer than usual servers may be silent. It is called a few times per heartbeat interval.
 func (l *Lag) Allowance(pulse time.Duration) time.Duration {
 	l.recent = max(time.Duration(l.slowest.Swap(0)), l.recent/2)
 	if l.recent < pulse/10 {

@@ -11,14 +11,14 @@ import (
 	"weed/topology"
 )
 
-// Order sends a command to a volume server, which is given by its name, and waits for the response.
+// Order sends a command to the volume server with this name, and waits for the response.
 func (t *Term) Order(server, path string, order, answer any) error {
 	ctx, cancel := context.WithTimeout(t.Ctx, node.OrderTimeout)
 	defer cancel()
 	return t.Tell(ctx, server, path, order, answer)
 }
 
-// DeleteCopy has a server delete one copy of a volume. A copy that is not there counts as deleted.
+// DeleteCopy tells a server to delete its copy of a volume. A missing copy counts as deleted.
 func (t *Term) DeleteCopy(server string, id blob.VolumeID, collection string) error {
 	err := t.Order(server, wire.PathVolumeDelete, wire.DeleteVolume{ID: uint32(id), Collection: collection}, nil)
 	if errors.Is(err, client.ErrNotFound) {

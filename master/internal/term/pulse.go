@@ -2,16 +2,16 @@ package term
 
 import "time"
 
-// EveryPulse does work at each pulse and when it is asked for, until the term ends.
+// EveryPulse calls work once per heartbeat interval and after each send on ask, until the term ends.
 func (t *Term) EveryPulse(ask <-chan struct{}, work func()) {
 	t.EveryPulseOr(ask, func(bool) { work() })
 }
 
-// quickly is how long work may take that is done again as soon as it is asked for.
+// quickly is the longest that work may take and still be repeated without a pause.
 const quickly = 5 * time.Millisecond
 
-// EveryPulseOr is EveryPulse for work that is told whether a pulse has passed. In a large cluster there is always somebody who
-// asks: what takes long is done in a fifth of the time at most, or once in a pulse.
+// EveryPulseOr is like EveryPulse, but tells work whether the interval has triggered the call. In a large cluster requests never stop. So
+// slow work is followed by a pause of four times its duration, or one interval at most.
 func (t *Term) EveryPulseOr(ask <-chan struct{}, work func(pulse bool)) {
 	every := max(t.Cfg.Pulse, time.Millisecond)
 	tick := time.NewTicker(every)
@@ -39,7 +39,7 @@ func (t *Term) EveryPulseOr(ask <-chan struct{}, work func(pulse bool)) {
 // Warming reports whether volume servers may not have reported yet in this term.
 func (t *Term) Warming() bool { return time.Now().Before(t.WarmUpEnd) }
 
-// AwaitServers waits until all servers have reported that were there before this term, or have had the time to.
+// AwaitServers waits until all servers that were known before this term have reported, or have had the time to report.
 func (t *Term) AwaitServers() {
 	timer := time.NewTimer(time.Until(t.WarmUpEnd))
 	defer timer.Stop()
@@ -57,5 +57,5 @@ func (t *Term) AwaitServers() {
 	}
 }
 
-// SilentPulses is the number of pulses after which topology takes a silent server out.
+// SilentPulses is the number of heartbeat intervals after which the topology drops a silent server.
 const SilentPulses = 3

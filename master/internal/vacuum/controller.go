@@ -10,7 +10,7 @@ type Copier interface {
 	IsCopying(blob.VolumeID) bool
 }
 
-// Controller has volume servers compact their volumes.
+// Controller tells volume servers to compact their volumes.
 type Controller struct {
 	term   *term.Term
 	copier Copier

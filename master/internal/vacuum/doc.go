@@ -1,4 +1,4 @@
-// Package vacuum decides which volumes are compacted, and has their servers compact all copies in the same way.
+// Package vacuum decides which volumes are compacted, and tells their servers to compact all copies in the same way.
 //
-// It leaves a volume alone while a copy is missing or being made, or if a disk has no space for the new log.
+// It skips a volume while a copy is missing or being created, or if a disk has no space for the new log.
 package vacuum

@@ -17,8 +17,8 @@ import (
 	"weed/topology"
 )
 
-// Now vacuums all volumes, or one for an id other than 0. It returns the volumes with garbage that it has passed over, and for
-// a named volume an error if that has failed.
+// Now vacuums the volume id, or all volumes if id is 0. It returns the volumes with garbage that it has skipped.
+// If a single volume fails, it returns the error.
 func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume, error) {
 	vc.term.AwaitServers()
 	volumes, servers := term.Walk(vc.term.Tree.Walk), term.Walk(vc.term.Tree.WalkServers)
@@ -27,7 +27,7 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 		servers = volumes
 	}
 	vc.askForReports(servers)
-	var refused error // of the volume that is named
+	var refused error // set only if id is not 0
 	var mu sync.Mutex // guards skipped
 	skipped := []SkippedVolume{}
 	vc.vacuum(threshold, vc.garbage(volumes), func(at garbage, err error) {
@@ -49,25 +49,25 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 	return skipped, nil
 }
 
-// SkippedVolume is one with garbage that a vacuum has passed over.
+// SkippedVolume is a volume with garbage that a vacuum has skipped.
 type SkippedVolume struct {
 	VolumeID blob.VolumeID
 	Reason   string
-	// Where there is no free space for the copy: how much it takes, and where.
+	// Set if a disk lacks space for the new log: the bytes needed and available, and the disk.
 	NeedBytes, RoomBytes uint64 `json:",omitempty"`
 	Server, Directory    string `json:",omitempty"`
 }
 
 func skippedOf(at garbage, err error) SkippedVolume {
 	s := SkippedVolume{VolumeID: at.id, Reason: err.Error()}
-	if room := new(noSpaceError); errors.As(err, &room) {
-		s.NeedBytes, s.RoomBytes, s.Server, s.Directory = room.needBytes, room.disk.CopyBytes, room.server, room.disk.Dir
+	if noSpace := new(noSpaceError); errors.As(err, &noSpace) {
+		s.NeedBytes, s.RoomBytes, s.Server, s.Directory = noSpace.needBytes, noSpace.disk.CopyBytes, noSpace.server, noSpace.disk.Dir
 	}
 	return s
 }
 
-// askForReports has some servers tell what they hold now: what was deleted a
-// moment ago may be what somebody wants to be rid of. One that does not answer is known by what it told before.
+// askForReports asks some servers for a heartbeat now, because the operator may want to reclaim blobs that were deleted a moment ago. If a
+// server does not respond, its last report is used.
 func (vc *Controller) askForReports(over term.Walk) {
 	var servers []string
 	over(func(s topology.ServerStatus) { servers = append(servers, s.Name) })

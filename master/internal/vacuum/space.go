@@ -28,8 +28,8 @@ func (e *noSpaceError) place() string {
 	return fmt.Sprintf("no room on %s in %s", e.server, e.disk.Dir)
 }
 
-// vacuumIfSpace vacuums a volume whose copy fits, if need be with the help of holes. Only its servers know what holes
-// really free. So if they fail, the error is a *noSpaceError, too.
+// vacuumIfSpace vacuums a volume if its new log fits, if necessary after punching holes in the old log. Only the servers know how much the
+// holes really free. So if a vacuum that relied on holes fails, the error is a *noSpaceError too.
 func (vc *Controller) vacuumIfSpace(at garbage) error {
 	if err := vc.spaceFor(at, at.holeBytes); err != nil {
 		return err
@@ -40,8 +40,8 @@ func (vc *Controller) vacuumIfSpace(at garbage) error {
 	return nil
 }
 
-// spaceFor returns a *noSpaceError unless each copy of a volume can be compacted on its disk, as far as the servers tell.
-// All of them are asked before the first one begins: else some copies would be compacted and others not.
+// spaceFor returns a *noSpaceError unless each copy of a volume can be compacted on its disk, according to the servers' reports. All copies
+// are checked before the first compaction begins. Otherwise some copies would be compacted and others not.
 func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 	for _, server := range at.servers() {
 		disk := vc.term.Tree.Presence(at.id, server).Disk
@@ -52,9 +52,9 @@ func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 	return nil
 }
 
-// urgent returns the volumes that must be vacuumed, however little of them is garbage, for disks to take blobs again that
-// are full: of each disk the smallest copies that free enough together. A disk that can't get there so is left alone, or
-// every deleted blob would have a volume copied.
+// urgent returns the volumes that must be vacuumed so that full disks take blobs again, however little garbage they have. For each disk,
+// these are the smallest copies that together free enough. A disk on which vacuums can't free enough is skipped. Otherwise every deleted
+// blob would cause a volume to be copied.
 func (vc *Controller) urgent(all []garbage) map[blob.VolumeID]bool {
 	urgent := map[blob.VolumeID]bool{}
 	held := map[string][]garbage{}
@@ -75,8 +75,8 @@ func (vc *Controller) urgent(all []garbage) map[blob.VolumeID]bool {
 	return urgent
 }
 
-// wayOut returns the volumes to be vacuumed, in this order, for a full disk to take blobs again. Where not even the
-// smallest copy fits, that is returned, so that somebody hears what it needs.
+// wayOut returns the volumes to vacuum, in order, so that a full disk takes blobs again. If not even the smallest copy fits, wayOut returns
+// that copy, so that the error tells the operator how much space is needed.
 func (vc *Controller) wayOut(all []garbage, server string, disk *wire.Disk) []garbage {
 	var here []garbage
 	for _, at := range all {

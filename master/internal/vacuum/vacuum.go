@@ -21,32 +21,32 @@ import (
 )
 
 const (
-	// VacuumRetry is when a volume that could not be vacuumed is tried again without being asked.
+	// VacuumRetry is the delay before a failed vacuum is retried automatically.
 	VacuumRetry = 10 * time.Minute
-	// followRetry is the same for a volume of which only some copies are compacted. A volume that lacked free space is also
-	// retried then: space may have been freed.
+	// followRetry is the delay for a volume of which only some copies are compacted. It also applies to a volume that lacked free space,
+	// because space may have been freed.
 	followRetry = 10 * time.Second
 	// indexEntryBytes is what a volume's index file takes for each blob.
 	indexEntryBytes = 16
 	// holeLossBytes is what a hole leaves of a deleted blob on average: the blocks that it shares with its neighbours.
 	holeLossBytes = 4 << 10
-	// reportTimeout bounds how long a vacuum that is asked for waits for reports.
+	// reportTimeout bounds how long a manual vacuum waits for reports.
 	reportTimeout = 3 * time.Second
 )
 
-// garbage is a volume of which something was deleted, or whose copies are not compacted alike.
+// garbage is a volume that has deleted blobs, or whose copies are not compacted alike.
 type garbage struct {
 	id       blob.VolumeID
 	primary  string
-	server   string          // by whose copy the others go
+	server   string          // has the copy that the other copies follow
 	extent   topology.Extent // of that copy
 	lags     bool            // that copy is compacted already, and others are to follow
 	others   []string        // the servers of the other copies
-	complete bool            // all copies are there and have everything
+	complete bool            // all copies are present and in sync
 
 	sizeBytes, deletedBytes uint64
-	copyBytes               uint64 // what the new log and its index take beside the old ones
-	holeBytes               uint64 // about what holes in the deleted blobs would free
+	copyBytes               uint64 // space for the new log and its index, beside the old files
+	holeBytes               uint64 // estimate of the space that holes in the deleted blobs would free
 }
 
 // share returns how much of the volume is garbage.
@@ -54,21 +54,23 @@ func (g *garbage) share() float64 { return float64(g.deletedBytes) / float64(max
 
 func (g *garbage) servers() []string { return append([]string{g.server}, g.others...) }
 
-// littleGarbageError says that a volume was left alone because little of it is garbage.
+// littleGarbageError says that a volume was skipped because it has little garbage.
 type littleGarbageError struct{ share, threshold float64 }
 
 func (e *littleGarbageError) Error() string {
 	return fmt.Sprintf("%.3g%% of it is garbage, less than the threshold of %.3g%%", 100*e.share, 100*e.threshold)
 }
 
-// errAway is why a volume is passed over: a server that comes back would have to be brought all of a compacted log.
+// errAway is why a volume with a missing copy is skipped: a server that returns would have to fetch the whole compacted log.
 var errAway = errors.New("a copy of the volume is missing, or does not have everything yet: it is vacuumed when all are there")
 
-// vacuum has those of some volumes compacted of which so large a share is deleted, and those that give a full disk free
-// space again: those that one server leads one after the other, servers at the same time. The smallest copies come first, as
-// each gives free space for the next. Where the copies are not compacted alike, as after a server was away in the middle of
-// it, those that lag behind follow. It returns when that is done. passed is called, concurrently, for volumes with garbage
-// that are passed over.
+// vacuum compacts these volumes among all, and returns when it is done:
+//   - volumes whose share of garbage has reached the threshold
+//   - volumes whose compaction gives a full disk free space again
+//   - volumes with copies that missed a compaction, for example because their server was down
+//
+// Primaries work in parallel, each on one volume at a time. The smallest copies come first, because each frees space for the next. passed is
+// called, concurrently, for each volume that is skipped or fails.
 func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garbage, error)) {
 	urgent := vc.urgent(all)
 	var servers [][]garbage
@@ -98,8 +100,7 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 	})
 }
 
-// garbage returns the volumes of a walk that a vacuum would make smaller, or that have copies which lag,
-// ordered by the servers that lead them.
+// garbage returns the volumes of a walk that a vacuum would shrink, or that have lagging copies. They are ordered by primary.
 func (vc *Controller) garbage(over term.Walk) (all []garbage) {
 	over(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
@@ -140,13 +141,13 @@ func (vc *Controller) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage 
 	return at
 }
 
-// compactedLater reports whether a copy was compacted after another one: what is committed only grows.
+// compactedLater reports whether copy a was compacted after copy b. The committed part of a log only grows.
 func compactedLater(a, b topology.Extent) bool {
 	return a.Floor > b.Floor || a.Floor == b.Floor && a.Revision > b.Revision
 }
 
-// vacuumVolume has the copies of a volume compacted in the same way, and waits for the reports of it. The primary's comes
-// last, but for the question what will come out: until then the others have it to be repaired from.
+// vacuumVolume compacts all copies of a volume in the same way, and waits for their reports. The primary plans the compaction, but compacts
+// its own copy last. Until then the other copies can be repaired from the primary.
 func (vc *Controller) vacuumVolume(at garbage) error {
 	order := wire.VacuumVolume{ID: uint32(at.id), Revision: at.extent.Revision}
 	var done wire.Origin
@@ -193,7 +194,7 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 	return nil
 }
 
-// compact orders a compaction until it is done, or has failed.
+// compact repeats the command to compact until the compaction is done or has failed.
 func (vc *Controller) compact(server string, order wire.VacuumVolume) (status wire.VacuumStatus, err error) {
 	for vc.term.Ctx.Err() == nil {
 		status = wire.VacuumStatus{}
@@ -213,7 +214,7 @@ func (vc *Controller) compact(server string, order wire.VacuumVolume) (status wi
 	return status, vc.term.Ctx.Err()
 }
 
-// awaitReports waits for the heartbeats that report a compaction; a pulse is the longest that these can take.
+// awaitReports waits for the heartbeats that report a compaction, for one heartbeat interval at most.
 func (vc *Controller) awaitReports(at garbage, done topology.Extent) {
 	ctx, cancel := context.WithTimeout(vc.term.Ctx, vc.term.Cfg.Pulse)
 	defer cancel()
@@ -258,7 +259,7 @@ func (vc *Controller) vacuumByItself() {
 			little, noSpace := new(littleGarbageError), new(noSpaceError)
 			switch {
 			case errors.As(err, &little):
-				return // it is looked at again at the next pulse
+				return // the volume is checked again in the next interval
 			case errors.As(err, &noSpace):
 				reason, retry = noSpace.place(), followRetry // the figures change all the time
 			case at.lags, errors.Is(err, errAway): // a full disk must not wait long after the copy is back

@@ -19,7 +19,7 @@ import (
 	"weed/topology"
 )
 
-// A Fixture is the term of a master that is alone.
+// A Fixture is the term of a single master.
 type Fixture struct {
 	*term.Term
 	t      *testing.T
