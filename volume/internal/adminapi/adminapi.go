@@ -20,7 +20,7 @@ import (
 	"weed/volume/internal/vacuum"
 )
 
-// Config holds the settings of an handler, and the parts of the server that it drives.
+// Config holds the settings of a handler, and the parts of the server that it drives.
 type Config struct {
 	Version        string // of the program, for /status
 	SeaweedAnswers bool

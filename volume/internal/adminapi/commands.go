@@ -75,7 +75,7 @@ func (s *handler) create(order wire.CreateVolume) error {
 	return err
 }
 
-// group makes a new volume one of a group: of the first configuration that is given, or of one that it is to join.
+// group puts a new volume into a group. With a first configuration it forms that group. Without one it waits to join an existing group.
 func (s *handler) group(v *replica.Volume, first *wire.VolumeConfig) error {
 	if first == nil {
 		if v.Placement().Copies() == 1 {

@@ -10,10 +10,10 @@ import (
 	"weed/storage"
 )
 
-// latestPage is how many records one answer describes. Each may cost a seek.
+// latestPage is how many records one response describes. Each may cost a seek.
 const latestPage = 1000
 
-// serveUnmerged is the other side: see wire.PathVolumeUnmerged.
+// serveUnmerged serves this server's unmerged copy to the server that compares it. See wire.PathVolumeUnmerged.
 func (s *handler) serveUnmerged(ctx *fasthttp.RequestCtx) {
 	if err := s.answerUnmerged(ctx, ctx.QueryArgs()); err != nil {
 		s.fail(ctx, err)

@@ -17,7 +17,7 @@ import (
 	"weed/volume/internal/httperr"
 )
 
-// checksumTime bounds how long a server takes for one answer with a checksum.
+// checksumTime bounds how long a server computes a checksum for one response.
 const checksumTime = 5 * time.Second
 
 // logRange is the part of a volume's log that a request names.
@@ -59,7 +59,7 @@ func (s *handler) readLogRange(args *fasthttp.Args) (r logRange, err error) {
 	return r, nil
 }
 
-// getLog answers with bytes of a log that are what every copy has there.
+// getLog responds with committed bytes of a log, which are the same in every copy.
 func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
 	args := ctx.QueryArgs()
 	r, err := s.readLogRange(args)
@@ -93,7 +93,7 @@ func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
 	ctx.Response.SetBodyRaw(b)
 }
 
-// getChecksum sums up bytes of a log as the disk has them.
+// getChecksum computes the checksum of a range of a log, read from the disk.
 func (s *handler) getChecksum(ctx *fasthttp.RequestCtx) {
 	args := ctx.QueryArgs()
 	r, err := s.readLogRange(args)
@@ -107,7 +107,7 @@ func (s *handler) getChecksum(ctx *fasthttp.RequestCtx) {
 	}
 	within, cancel := context.WithTimeout(context.Background(), checksumTime)
 	defer cancel()
-	first := true // one piece in any case, so that the caller gets on
+	first := true // the first piece is always read, so that the caller makes progress
 	of := core.Generation(r.v.Origin())
 	sum, n, err := r.v.ChecksumLog(r.offset, r.length, uint32(crc), func(n int) error {
 		ctx := within

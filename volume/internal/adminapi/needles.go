@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxPageNeedles and maxPageBytes bound one answer of getNeedles: the second the texts in it.
+	// maxPageNeedles and maxPageBytes bound one response of getNeedles. maxPageBytes counts the strings in it.
 	maxPageNeedles = 32 << 10
 	maxPageBytes   = 8 << 20
 )
@@ -63,7 +63,7 @@ func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64,
 	defer cancel()
 	pace := func(n int) error {
 		ctx := within
-		if len(page.Needles) == 0 { // one in any case, so that the caller gets on
+		if len(page.Needles) == 0 { // the first needle is always read, so that the caller makes progress
 			ctx = context.Background()
 		}
 		return s.cfg.Scrubber.Throttle(ctx, n)

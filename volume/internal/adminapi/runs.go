@@ -15,7 +15,7 @@ import (
 
 // Servers of the first release keep one sum for each run of 64 records. They ask for ours while a cluster is being upgraded.
 
-// getRun reports the sum of a run, and what it is by the bytes that are here.
+// getRun reports the stored sum of a run, and the sum computed from the bytes on this server.
 func (s *handler) getRun(ctx *fasthttp.RequestCtx) {
 	s.answerAboutSums(ctx, "number", func(v *replica.Volume, number int64) (any, error) {
 		records, recordsErr := unsigned(ctx.QueryArgs(), "records", idxfile.RunRecords)

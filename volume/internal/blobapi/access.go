@@ -32,7 +32,7 @@ func (s *Handler) Access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 	}
 	who, err := s.node.Guard.CheckToken(ctx, use, p.FileID)
 	if use == trust.Write && !ctx.IsDelete() && IsTrue(ctx.QueryArgs().Peek("cm")) && (err != nil || !s.node.Guard.Has(ctx, auth.WriteBlobs)) {
-		// A manifest reaches other blobs. The usual token will do only from a client that could get theirs, too.
+		// A manifest gives access to other blobs. The usual token is enough only from a client that could also get tokens for those blobs.
 		if who, err = s.node.Guard.CheckToken(ctx, trust.Manifest, p.FileID); err != nil {
 			err = fmt.Errorf("%w. For a chunk manifest ask the master with cm=true", err)
 		}

@@ -109,7 +109,7 @@ func AllowBlob(ctx *fasthttp.RequestCtx) {
 	httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete)
 }
 
-// answerJSON sends JSON that was made by hand, indented when the client asks for that.
+// answerJSON sends JSON that is already encoded. It indents the JSON if the client asks for that.
 func answerJSON(ctx *fasthttp.RequestCtx, status int, text []byte) {
 	if httpx.Pretty(ctx) {
 		httpx.JSON(ctx, status, json.RawMessage(text))

@@ -25,7 +25,7 @@ import (
 const (
 	// deleteChunksTimeout bounds what a delete of a manifest does at other servers.
 	deleteChunksTimeout = 30 * time.Second
-	// deletesAtOnce bounds the requests that one delete of a manifest has under way.
+	// deletesAtOnce bounds the requests that one delete of a manifest has in flight.
 	deletesAtOnce = 8
 )
 
@@ -38,8 +38,8 @@ type chunkStore struct {
 // chunksReader streams the bytes from at to end of a file in chunks, one chunk at a time: from this server's
 // store, else by a download.
 //
-// A chunk is a plain blob. One that is a manifest itself is refused, and never followed: manifests that list
-// each other would have servers ask each other without end.
+// A chunk must be a plain blob. A chunk that is itself a manifest is refused: manifests that list each other would
+// make servers call each other forever.
 type chunksReader struct {
 	store   *chunkStore
 	chunks  []manifestChunk // in order of their offsets
@@ -78,10 +78,10 @@ func (r *chunksReader) Read(b []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// open opens what is wanted of the chunk that holds r.at.
+// open opens the requested part of the chunk that contains r.at.
 func (r *chunksReader) open() error {
 	i, _ := slices.BinarySearchFunc(r.chunks, r.at, func(c manifestChunk, at int64) int {
-		return cmp.Compare(c.end(), at+1) // the first chunk that ends behind at
+		return cmp.Compare(c.end(), at+1) // the first chunk that ends after at
 	})
 	if i == len(r.chunks) {
 		return io.ErrUnexpectedEOF

@@ -17,8 +17,7 @@ const (
 	DeflatingBytes = 2 * MaxCompressBytes
 )
 
-// compress replaces the content by its gzip form where its type promises and its bytes prove that this
-// saves at least a tenth.
+// compress replaces the content with its gzip form if its type is compressible and compression saves at least a tenth.
 func (s *Handler) compress(w *writer) {
 	n := &w.needle
 	if len(n.Data) > MaxCompressBytes || !upload.Compressible(n.Mime, upload.Ext(n.Name)) {
@@ -37,7 +36,7 @@ func (s *Handler) compress(w *writer) {
 	}
 }
 
-// dropGzip gives back what compress took.
+// dropGzip releases the buffer and the reservation of compress.
 func (s *Handler) dropGzip(w *writer) {
 	if cap(w.gzip) > MaxPooledGzip {
 		w.gzip = nil

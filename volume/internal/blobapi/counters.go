@@ -12,7 +12,7 @@ type Counters struct {
 	PutBytes         atomic.Uint64
 }
 
-// RequestCounter counts answers by the first digit of their status.
+// RequestCounter counts responses by the first digit of their status.
 type RequestCounter struct{ ByClass [6]atomic.Uint64 }
 
 func (c *RequestCounter) count(ctx *fasthttp.RequestCtx) { c.countStatus(ctx.Response.StatusCode()) }

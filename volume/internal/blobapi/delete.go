@@ -12,8 +12,8 @@ import (
 	"weed/volume/internal/httperr"
 )
 
-// delete answers DELETE of a blob with the length of its content. The chunks of a manifest go first, so that
-// a delete that fails half-way can be repeated. With cm=false a manifest goes alone.
+// delete answers DELETE of a blob with the length of its content. The chunks of a manifest are deleted first, so that a delete that fails
+// half-way can be repeated. With cm=false the chunks stay.
 func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 	p, v, ok := s.find(ctx, path)
 	if !ok {
@@ -71,7 +71,7 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 	answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, size))
 }
 
-// failDelete answers a delete of what is not there as clients of this API expect it.
+// failDelete sends the error of a delete. A missing blob gets the response that clients of this API expect.
 func (s *Handler) failDelete(ctx *fasthttp.RequestCtx, err error) {
 	if errors.Is(err, storage.ErrNotFound) {
 		answerJSON(ctx, fasthttp.StatusNotFound, appendSize(nil, 0))

@@ -36,7 +36,7 @@ func appendDisposition(dst []byte, download bool, name []byte) []byte {
 	plain := true
 	for _, c := range name {
 		switch {
-		case isControl(c): // no name that is worth keeping has one
+		case isControl(c): // control characters are dropped
 		case c >= utf8.RuneSelf:
 			plain = false
 			dst = append(dst, '_')
@@ -65,11 +65,11 @@ func appendDisposition(dst []byte, download bool, name []byte) []byte {
 	return dst
 }
 
-// maxNameBytes is what a needle takes.
+// maxNameBytes is the longest name that a needle can hold.
 const maxNameBytes = 255
 
-// cleanName makes a name that came in a path fit to be kept, as package upload does with the others: without
-// control characters, cut at a character's end, and not that of a directory.
+// cleanName prepares a name from a path for storage, as package upload does with other names. It drops control characters, truncates at a
+// character boundary, and rejects "." and "..".
 func cleanName(name string) []byte {
 	if name == "" || name == "." || name == ".." {
 		return nil
@@ -117,8 +117,8 @@ func isFalse(arg []byte) bool {
 	return false
 }
 
-// acceptsGzip says whether an Accept-Encoding field takes gzip (RFC 9110 section 12.5.3): named, or covered
-// by `*`, with a weight above zero. A coding that is named counts before `*`.
+// acceptsGzip reports whether an Accept-Encoding header accepts gzip (RFC 9110 section 12.5.3): by name or by `*`, with a weight above zero.
+// A named coding takes precedence over `*`.
 func acceptsGzip(field []byte) bool {
 	star := false
 	for len(field) > 0 {

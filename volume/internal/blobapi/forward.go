@@ -20,7 +20,7 @@ import (
 	"weed/volume/internal/core"
 )
 
-// passTimeout bounds a write that is passed on, which the primary answers before.
+// passTimeout bounds a forwarded write. The primary responds sooner than that.
 const passTimeout = 15 * time.Second
 
 // notPassedOn are the request headers that belong to the connection, and are not forwarded.
@@ -30,7 +30,7 @@ var notPassedOn = map[string]bool{
 	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true,
 }
 
-// passedOn returns a request as it goes on to another server, without body.
+// passedOn returns the request to forward to another server, without its body.
 func (s *Handler) passedOn(ctx *fasthttp.RequestCtx) client.Request {
 	r := client.Request{
 		Method: string(ctx.Method()), Path: string(ctx.RequestURI()), Header: []client.Field{{Name: wire.HeaderPassedOn, Value: "1"}},
@@ -48,7 +48,7 @@ func (s *Handler) passedOn(ctx *fasthttp.RequestCtx) client.Request {
 
 var primarySilent = outage.Kind{Began: "the primary of a volume did not answer", Over: "the primary of a volume answers again"}
 
-// passOn has the primary of a volume answer a write. It returns false if that is this server.
+// passOn forwards a write to the volume's primary. It returns false if this server is the primary.
 func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte) bool {
 	r := s.node.Store.Member(id)
 	if r == nil || s.node.Leads(id) {
@@ -85,11 +85,11 @@ func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte
 		s.node.Troubles.Note(&primarySilent, request.Host, err, "primary", request.Host, "volume", id)
 		switch reached := !errors.Is(err, client.ErrNotReached); {
 		case reached:
-			// It is not sent again: it may be committed, and would then land on top of a newer write. A primary that stood
-			// still and reads it only now finds the connection closed, and appends nothing.
+			// The write is not retried: it may be committed, and a retry could then overwrite a newer write. A paused primary that reads the
+			// request only now finds the connection closed, and appends nothing.
 			s.fail(ctx, storage.ErrOutcomeUnknown)
 			return true
-		case !r.AwaitEpoch(status.Config.Epoch+1, core.ReadPatience): // that it is dead is about to be noticed
+		case !r.AwaitEpoch(status.Config.Epoch+1, core.ReadPatience): // the group is about to notice that the primary is dead
 			s.fail(ctx, replication.ErrNotPrimary)
 			return true
 		case s.node.Leads(id):
@@ -112,8 +112,8 @@ var notAnswered = map[string]bool{
 	fasthttp.HeaderContentLength: true, "Keep-Alive": true,
 }
 
-// answerFromOther has another copy answer a read of a blob that is damaged here and can't be repaired. It returns false, and
-// has answered nothing, if none does.
+// answerFromOther serves a read from another copy, for a blob that is damaged here and can't be repaired. It returns false, and has sent
+// nothing, if no other copy responds.
 func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) bool {
 	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		return false
@@ -160,7 +160,7 @@ func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) b
 	return false
 }
 
-// settlesRead reports whether an answer says what is to be said of a blob.
+// settlesRead reports whether another copy's response to a read is final.
 func settlesRead(status int) bool {
 	switch status {
 	case fasthttp.StatusOK, fasthttp.StatusPartialContent, fasthttp.StatusNotModified, fasthttp.StatusNotFound,

@@ -14,8 +14,8 @@ import (
 	"weed/volume/internal/core"
 )
 
-// CopyLimitBytes is the size up to which a blob is read into memory and copied into the answer. Larger ones
-// go from the page cache to the socket without passing through this process.
+// CopyLimitBytes is the size up to which a blob is read into memory and copied into the response. Larger blobs go from the page cache to the
+// socket without passing through this process.
 const CopyLimitBytes = 64 << 10
 
 // reader is the scratch memory of one GET.

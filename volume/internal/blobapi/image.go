@@ -95,13 +95,13 @@ func (c *content) plain() (io.ReadCloser, error) {
 	return d.limited(0, d.size)
 }
 
-// heldData is claimed memory that an answer holds until it has been sent.
+// heldData is reserved memory that a response holds until it has been sent.
 type heldData struct {
 	release func()
-	passed  bool // release belongs to the answer's body
+	passed  bool // the response body calls release
 }
 
-// body makes data the answer's body, which releases it.
+// body sets data as the response body, which releases the memory when it is closed.
 func (h *heldData) body(ctx *fasthttp.RequestCtx, data []byte) {
 	h.passed = true
 	httpx.Hurry(ctx)
@@ -129,9 +129,10 @@ func shownTime(modified int64) int64 {
 	return modified
 }
 
-// fixOrientation turns a JPEG that is being stored as its EXIF data say. What a client vouches for with
-// Content-MD5, or has compressed, is stored as it is; so is what can't be decoded or is too large, and what has
-// more behind the picture: it may be a film, or the first piece of a larger file.
+// fixOrientation rotates an uploaded JPEG according to its EXIF data. These uploads are stored unchanged:
+//   - content that has a Content-MD5, or that the client has compressed
+//   - a picture that is too large or can't be decoded
+//   - a picture with more bytes after it: it may be a video, or the first piece of a larger file
 func (s *Handler) fixOrientation(w *writer) error {
 	n := &w.needle
 	if len(n.Data) > imaging.MaxFileBytes || !bytes.HasSuffix(n.Data, []byte("\xff\xd9")) {

@@ -47,8 +47,7 @@ func (c *content) inflate() error {
 	return nil
 }
 
-// inflatedSize returns the length of the uncompressed content: what the end of the gzip stream says, unless that is
-// the length of its last member only.
+// inflatedSize returns the length of the uncompressed content. The gzip trailer has that length, unless the stream has several members.
 func (c *content) inflatedSize() (int64, error) {
 	if err := c.findMembers(); err != nil {
 		return 0, err
@@ -88,7 +87,7 @@ func (c *content) inflatedHead(n int) []byte {
 		return nil
 	}
 	head := make([]byte, n)
-	n, _ = io.ReadFull(z, head) // what can't be read is not guessed from
+	n, _ = io.ReadFull(z, head) // the type is guessed from the bytes that can be read
 	return head[:n]
 }
 
@@ -108,8 +107,8 @@ func (c *content) openInflated(start, length, size int64) (io.ReadCloser, error)
 	return r, nil
 }
 
-// inflater reads uncompressed content up to end. Where that is the end of the whole, it holds back the last
-// byte until the stream has been found complete and sound, so that damage is never taken for success.
+// inflater reads uncompressed content up to end. If that is the end of the content, it holds back the last byte until the gzip checksum is
+// verified. So a damaged stream never looks complete to the client.
 type inflater struct {
 	z             *gzip.Reader // nil after Close
 	at, end, size int64
@@ -156,7 +155,7 @@ func inflateTo(w io.Writer, data []byte, limit int64) error {
 	defer gzipReaders.Put(z)
 	source, size := bytes.NewReader(data), int64(0)
 	for first := true; first || source.Len() > 0; first = false {
-		// One by one: the reader takes a stream that ends in the head of a further member for complete.
+		// Read member by member. Otherwise gzip.Reader accepts a stream that ends inside the header of a further member.
 		if err := z.Reset(source); err != nil {
 			return fmt.Errorf("%w: %w", httperr.ErrGzip, err)
 		}
@@ -173,7 +172,7 @@ func inflateTo(w io.Writer, data []byte, limit int64) error {
 	return nil
 }
 
-// skip reads and forgets n bytes.
+// skip reads and discards n bytes.
 func skip(r io.Reader, n int64) error {
 	_, err := io.CopyN(io.Discard, r, n)
 	if errors.Is(err, io.EOF) {

@@ -25,7 +25,7 @@ func (s *Handler) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadRes
 		return res, false, nil
 	}
 	v, ok := s.node.Store.Volume(fid.Volume)
-	// A put with copies may wait for another server. Only over a connection can its caller give it up.
+	// A replicated put may wait for another server. A caller can cancel it only over a connection.
 	if !ok || v.Placement().Copies() > 1 || !s.node.Leads(fid.Volume) {
 		return res, false, nil
 	}
@@ -39,7 +39,7 @@ func (s *Handler) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadRes
 	if err == nil {
 		size, err = s.keep(v, &p, w)
 	}
-	if errors.Is(err, replication.ErrNotPrimary) { // it was while this began
+	if errors.Is(err, replication.ErrNotPrimary) { // this server was still the primary when the put began
 		return res, false, nil
 	}
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *Handler) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadRes
 	return client.UploadResult{Size: size, ETag: string(appendHex32(nil, w.needle.Checksum)), Mime: string(w.needle.Mime)}, true, nil
 }
 
-// explain turns the failure of a put into what a client of the port gets.
+// explain converts the failure of a put into the error that a client would get over HTTP.
 func (s *Handler) explain(fid blob.FileID, err error) error {
 	row := httperr.Table.Explain(err)
 	if row.Logged {
@@ -60,7 +60,7 @@ func (s *Handler) explain(fid blob.FileID, err error) error {
 		RetryAfter: time.Duration(row.RetryAfterSeconds) * time.Second}
 }
 
-// fillLocal makes w of a blob, as fill does of a request.
+// fillLocal fills w from a blob, as fill does from a request.
 func (w *writer) fillLocal(p *blob.Path, b *client.Blob) error {
 	part, err := upload.Parse([]byte(b.Mime), nil, b.Data)
 	if err != nil {
@@ -77,8 +77,8 @@ func (w *writer) fillLocal(p *blob.Path, b *client.Blob) error {
 	return nil
 }
 
-// isPlain says whether a blob is like those that filers put: bytes and a type, with a mark of one word. What else there is
-// goes the common way, and so does what a request can't say.
+// isPlain reports whether a blob is like the chunks that filers put: bytes, a type, and a pair of single words. All other blobs go through
+// HTTP, and so do values that a request could not carry.
 func isPlain(b *client.Blob) bool {
 	if b.Name != "" || b.MD5 != nil || b.Gzipped || b.Manifest || !b.ModTime.IsZero() || len(b.Pairs) > 1 {
 		return false

@@ -84,7 +84,7 @@ func parseManifest(text []byte) (*manifest, error) {
 		return nil, fmt.Errorf("%w: null", httperr.ErrManifest)
 	}
 	slices.SortStableFunc(m.Chunks, func(a, b manifestChunk) int {
-		// A chunk without bytes goes before the one that begins at its place.
+		// An empty chunk sorts before the chunk that begins at the same offset.
 		return cmp.Or(cmp.Compare(a.Offset, b.Offset), cmp.Compare(a.Size, b.Size))
 	})
 	end := int64(0)
@@ -117,7 +117,7 @@ func manifestOf(n *storage.Needle) (*manifest, error) {
 	return parseManifest(text)
 }
 
-// readManifest reads the manifest that an open blob holds. One that makes no sense is storage.ErrCorrupt.
+// readManifest reads the manifest that an open blob holds. A malformed manifest is storage.ErrCorrupt.
 func readManifest(b *storage.Blob) (*manifest, error) {
 	if b.DataSize() > MaxManifestBytes {
 		return nil, fmt.Errorf("%w: a chunk manifest of %d bytes", storage.ErrCorrupt, b.DataSize())
@@ -152,7 +152,7 @@ func (s *Handler) getManifest(ctx *fasthttp.RequestCtx, p *blob.Path, c *content
 	if name := cleanName(m.Name); len(name) > 0 {
 		n.Name = name
 	}
-	// The stored type is the manifest's own, and the first bytes are far away.
+	// The stored type describes the manifest itself, and sniffing would need the first chunk.
 	n.Mime = []byte(cmp.Or(m.Mime, upload.TypeByName(cmp.Or(p.Name, string(n.Name))), upload.TypeByName(p.Ext), defaultMime))
 	s.send(ctx, p, &content{
 		needle: &n,
@@ -160,7 +160,7 @@ func (s *Handler) getManifest(ctx *fasthttp.RequestCtx, p *blob.Path, c *content
 		open: func(start, length int64) (io.ReadCloser, error) {
 			r, err := s.chunks.openChunks(m.Chunks, start, length)
 			if isNotFound(err) && !n.TTL.IsZero() {
-				err = storage.ErrNotFound // the chunks are older than the manifest, so their time is over first
+				err = storage.ErrNotFound // the chunks are older than the manifest, so they expire first
 			}
 			return r, err
 		},

@@ -15,11 +15,11 @@ const memberHeadBytes = 10
 // ownHead is the gzip header that compress writes. Its output has one member.
 var ownHead = []byte{0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 255}
 
-// membersBuffers are what streams are searched in.
+// membersBuffers are the buffers of findMembers.
 var membersBuffers = sync.Pool{New: func() any { b := make([]byte, 64<<10); return &b }}
 
-// findMembers sets c.several if the needle holds a gzip stream that seems to have several members. Compressed data looks like
-// a head once in 100 GB; such content is sent rightly all the same.
+// findMembers sets c.several if the needle holds a gzip stream that seems to have several members. Compressed data looks like a member's
+// header once in 100 GB. Such content is still sent correctly.
 func (c *content) findMembers() error {
 	if c.blob == nil {
 		data := c.needle.Data
@@ -29,7 +29,7 @@ func (c *content) findMembers() error {
 	buffer := membersBuffers.Get().(*[]byte)
 	defer membersBuffers.Put(buffer)
 	b, source := *buffer, c.stored()
-	kept := 0 // bytes at the beginning of b that were searched with too little behind them
+	kept := 0 // bytes carried over from the last read, because a header may span two reads
 	for first := true; ; first = false {
 		n, err := io.ReadFull(source, b[kept:])
 		n += kept

@@ -50,8 +50,8 @@ func encodePairs(pairs map[string]string) ([]byte, error) {
 	return text, nil
 }
 
-// onePair is pairsOf where there is none, or just one of plain characters, as every chunk of a filer has it; ok is
-// false for more.
+// onePair is the fast path of pairsOf: for no pair, or for one pair of plain characters, as in every chunk of a
+// filer. Otherwise ok is false.
 func onePair(h *fasthttp.RequestHeader) (text []byte, ok bool) {
 	for name, value := range h.All() {
 		if len(name) <= len(pairPrefix) || string(name[:len(pairPrefix)]) != pairPrefix {
@@ -92,19 +92,19 @@ func PairOf(pairs []byte, name string) string {
 	}
 	var m map[string]string
 	if json.Unmarshal(pairs, &m) != nil {
-		return "" // a foreign needle's
+		return "" // malformed pairs, written by another program
 	}
 	return m[name]
 }
 
-// setPairs returns what the uploader's Seaweed-* headers have become: headers without that prefix.
+// setPairs sets the uploader's Seaweed-* headers in the response, without that prefix.
 func setPairs(h *fasthttp.ResponseHeader, pairs []byte) {
 	if len(pairs) == 0 {
 		return
 	}
 	var m map[string]string
 	if json.Unmarshal(pairs, &m) != nil {
-		return // a foreign needle's; the blob itself is good
+		return // malformed pairs, written by another program; the blob itself is intact
 	}
 	for name, value := range m {
 		if safePair(name, value) {
@@ -113,8 +113,8 @@ func setPairs(h *fasthttp.ResponseHeader, pairs []byte) {
 	}
 }
 
-// reservedHeaders are not the uploader's to set, in lower case: they frame the answer, say what the server
-// knows better, or bind the client beyond this one blob. So are all that begin with "proxy-".
+// reservedHeaders are the headers that an uploader must not set, in lower case. They frame the response, state what the server knows better,
+// or affect the client beyond this blob. Headers that begin with "proxy-" are reserved too.
 var reservedHeaders = map[string]bool{
 	"accept-ranges": true, "alt-svc": true, "clear-site-data": true, "connection": true,
 	"content-disposition": true, "content-encoding": true, "content-length": true, "content-range": true,

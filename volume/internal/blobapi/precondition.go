@@ -13,8 +13,8 @@ import (
 	"weed/volume/internal/httperr"
 )
 
-// keyLocks make the look at a blob, and the write that depends on it, one step: a write with a condition holds
-// the lock of its key alone, the others share it. Keys share locks, which costs a little waiting now and then.
+// keyLocks make the check of a condition and its write atomic. A conditional write locks its key exclusively, and other writes share the
+// lock. Several keys map to one lock, which costs a short wait now and then.
 type keyLocks [256]sync.RWMutex
 
 func (l *keyLocks) of(id blob.VolumeID, key blob.Key) *sync.RWMutex {
@@ -22,8 +22,8 @@ func (l *keyLocks) of(id blob.VolumeID, key blob.Key) *sync.RWMutex {
 	return &l[(uint64(key)+uint64(id)<<32)*golden>>56]
 }
 
-// write carries out a put or delete of a key if its conditions hold, and is ErrPrecondition if not; wanted is nil where
-// there are none. do must not wait for another write to this server.
+// write runs a put or delete if its conditions hold, and returns ErrPrecondition otherwise. wanted is nil without conditions. do must not
+// wait for another write to this server.
 func (s *Handler) write(wanted *wanted, v *replica.Volume, p *blob.Path, do func() error) error {
 	lock := s.keys.of(p.Volume, p.Key)
 	if wanted == nil {
@@ -52,13 +52,13 @@ func (s *Handler) doHealed(v *replica.Volume, p *blob.Path, do func() error) err
 	return err
 }
 
-// wanted is what a write wants the blob that is there to be like.
+// wanted holds the conditions of a write.
 type wanted struct {
 	method     string
 	conditions httprange.Conditions
 }
 
-// wantedBy gathers the conditional fields that count for a write; nil when there are none, the common case.
+// wantedBy collects the conditional headers that apply to a write. It returns nil if there are none, which is the common case.
 func wantedBy(ctx *fasthttp.RequestCtx) *wanted {
 	h := &ctx.Request.Header
 	c := httprange.Conditions{
@@ -72,8 +72,7 @@ func wantedBy(ctx *fasthttp.RequestCtx) *wanted {
 	return &wanted{method: string(ctx.Method()), conditions: c}
 }
 
-// check compares the conditions, if there are any, with the blob that is there now. A blob with another cookie is none,
-// to this client.
+// check compares the conditions, if there are any, with the current blob. A blob with another cookie counts as missing.
 func (w *wanted) check(v *replica.Volume, p *blob.Path) error {
 	if w == nil {
 		return nil

@@ -27,8 +27,8 @@ import (
 // FormOverheadBytes is how much longer than the blob a multipart body may be.
 const FormOverheadBytes = 64 << 10
 
-// keySlack is how far above the last key that this server has heard of a new one may be. Masters may have leased more
-// since. Without a bound a put of one high key uses up the sequence of keys, which rises above all that are in use.
+// keySlack is how far a new key may exceed the last key that this server has heard of. Masters may have leased more keys since. Without a
+// bound, one put with a high key would use up the sequence, because masters raise the sequence above all keys in use.
 const keySlack = 1 << 40
 
 // writer is the scratch memory of one PUT.
@@ -40,8 +40,8 @@ type writer struct {
 
 	gzip     []byte // the content's compressed form
 	text     []byte
-	reserved int64 // held of the server's deflating
-	// upright gives back the memory of a picture that was turned, if one was.
+	reserved int64 // bytes acquired from Config.Deflating
+	// upright releases the memory of a rotated picture. It is nil if no picture was rotated.
 	upright func()
 }
 
@@ -140,7 +140,7 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 	return size, nil
 }
 
-// find returns the blob that a path names, and its volume; ok is false when the request is answered.
+// find returns the blob that a path names, and its volume. ok is false if find has sent a response.
 func (s *Handler) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *replica.Volume, ok bool) {
 	p, err := blob.ParsePath(path)
 	if err != nil {
@@ -164,7 +164,7 @@ func (s *Handler) noteRefusal(v *replica.Volume, err error) {
 	}
 }
 
-// fill makes w of a request.
+// fill fills w from a request.
 func (s *Handler) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body []byte) error {
 	h := &ctx.Request.Header
 	if len(h.PeekCanonical(headerContentRange)) > 0 {
@@ -178,7 +178,7 @@ func (s *Handler) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body [
 		return err
 	}
 	gzipped := part.Gzipped
-	if coding := h.ContentEncoding(); len(coding) > 0 && len(part.Data) == len(body) { // no form, so it is the content's
+	if coding := h.ContentEncoding(); len(coding) > 0 && len(part.Data) == len(body) { // not a form, so the encoding applies to the content
 		if gzipped, err = isGzipCoding(coding); err != nil {
 			ctx.Response.Header.Set(fasthttp.HeaderAcceptEncoding, "gzip")
 			return err
@@ -212,7 +212,7 @@ func (s *Handler) shape(w *writer) (err error) {
 	case n.Manifest:
 		_, err = manifestOf(n)
 	case n.Gzipped:
-		err = inflateTo(io.Discard, n.Data, limit) // what can't be read back is not kept
+		err = inflateTo(io.Discard, n.Data, limit) // content that can't be read back is refused
 	case s.cfg.FixOrientation && !w.hashed:
 		err = s.fixOrientation(w)
 		fallthrough
@@ -254,8 +254,8 @@ func setParameters(n *storage.Needle, args *fasthttp.Args) error {
 	return nil
 }
 
-// checkDigests compares the content with the Content-MD5 of the request and of the part, where given. Of
-// compressed content a client may mean the bytes that it sends (RFC 1864) or those that they stand for.
+// checkDigests compares the content with the Content-MD5 of the request and of the part, where given. For compressed content, the digest may
+// cover the bytes sent (RFC 1864) or the uncompressed bytes.
 func checkDigests(request, part, data []byte, gzipped bool, limit int64) error {
 	for _, want := range [][]byte{request, part} {
 		if len(want) == 0 {

@@ -76,7 +76,7 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 	if query := u.QueryString(); len(query) > 0 {
 		location += "?" + string(query)
 	}
-	if s.node.Guard.ClosedToReaders() && !ctx.QueryArgs().Has(httpx.TokenParam) { // clients do not send a header field on to another server
+	if s.node.Guard.ClosedToReaders() && !ctx.QueryArgs().Has(httpx.TokenParam) { // clients drop the header when they follow a redirect to another server
 		location += separator(u.QueryString()) + httpx.TokenParam + "=" + httpx.Token(ctx)
 	}
 	httpx.Redirect(ctx, fasthttp.StatusMovedPermanently, []byte(location))

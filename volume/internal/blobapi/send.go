@@ -13,12 +13,11 @@ import (
 	"weed/volume/internal/httperr"
 )
 
-// content is what a GET answers with: a needle whose data is in memory, or on disk behind blob, or made by
-// open.
+// content is what a GET sends. Its data is in the needle in memory, on disk in blob, or produced by open.
 type content struct {
 	needle *storage.Needle
 	blob   *storage.Blob
-	// open makes length of the content's bytes from start on, for what is neither in memory nor in one needle.
+	// open streams length bytes from start on. It is set for content that is neither in memory nor in one needle.
 	open func(start, length int64) (io.ReadCloser, error)
 	// forward says that open has to read everything before start.
 	forward bool
@@ -48,8 +47,8 @@ var (
 	valueBytes              = []byte("bytes")
 )
 
-// send answers with the content: conditions first, then ranges, then the whole. Fields that describe the blob
-// are set when nothing can fail any more, so that an error answer never carries them.
+// send responds with the content: it evaluates conditions first, then ranges. Headers that describe the blob are set only when nothing can
+// fail any more, so that an error response never carries them.
 func (s *Handler) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *reader) {
 	n, h := c.needle, &ctx.Response.Header
 	coded, err := c.goesCoded(&ctx.Request.Header)
@@ -108,8 +107,8 @@ func (s *Handler) send(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, r *re
 // gzipTagEnd ends the entity tag of the compressed form of a blob. The rest equals the tag of the plain form.
 const gzipTagEnd = `-gzip"`
 
-// goesCoded reports whether the client gets the content compressed, as it is stored, unless it asks for a range. Many
-// clients read the first member of a gzip stream only, so one of several is sent plain.
+// goesCoded reports whether the client gets the content compressed, as it is stored, unless it asks for a range. Many clients read only the
+// first member of a gzip stream, so a stream with several members is sent uncompressed.
 func (c *content) goesCoded(h *fasthttp.RequestHeader) (bool, error) {
 	if !c.needle.Gzipped || !acceptsGzip(h.PeekCanonical(headerAcceptEncoding)) {
 		return false, nil
@@ -127,7 +126,7 @@ func (c *content) appendTag(dst []byte) []byte {
 	return dst
 }
 
-// conditionsOf gathers the conditional fields and Range; any is false when there are none, the common case.
+// conditionsOf collects the conditional headers and Range. any is false if there are none, which is the common case.
 func conditionsOf(h *fasthttp.RequestHeader) (c httprange.Conditions, any bool) {
 	c = httprange.Conditions{
 		IfMatch:           peekTags(h, headerIfMatch),
@@ -159,8 +158,7 @@ func peekTags(h *fasthttp.RequestHeader, name []byte) []byte {
 	return tags
 }
 
-// sendBody decides on ranges, and makes the body, compressed if coded. On an error it leaves nothing of it behind but
-// the Content-Range of a 416.
+// sendBody evaluates ranges and sets the body, compressed if coded. After an error it leaves no body, and sets Content-Range for a 416.
 func (s *Handler) sendBody(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, coded, partial bool, conditions *httprange.Conditions) error {
 	h := &ctx.Response.Header
 	c.setType(h, p)
@@ -259,7 +257,7 @@ func appendName(dst []byte, ctx *fasthttp.RequestCtx, p *blob.Path, n *storage.N
 	return appendDisposition(dst, download, name)
 }
 
-// write makes length bytes from start on the answer's body.
+// write sets length bytes from start on as the response body.
 func (c *content) write(ctx *fasthttp.RequestCtx, start, length int64) error {
 	if ctx.IsHead() {
 		ctx.Response.SkipBody = true
@@ -282,9 +280,8 @@ func (c *content) write(ctx *fasthttp.RequestCtx, start, length int64) error {
 	return nil
 }
 
-// reader returns length bytes from start on as a stream. For a needle on disk that is an *os.File of its
-// own at the right place, which fasthttp hands to sendfile, where the file system has one; such a file
-// goes on behind the length, and its reader must stop by itself.
+// reader returns a stream that begins at start. For a needle on disk that is a separate *os.File if the file system has descriptors, and
+// fasthttp hands that file to sendfile. The file continues past length, so the caller must stop reading by itself.
 func (c *content) reader(start, length int64) (io.ReadCloser, error) {
 	if c.open != nil {
 		return c.open(start, length)

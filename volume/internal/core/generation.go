@@ -10,8 +10,8 @@ import (
 	"weed/storage"
 )
 
-// Generation names the file that a compaction has made of a log. Offsets in files of one generation mean the same. The
-// revision alone would not do: two primaries, one after the other, may have made the same one at different offsets.
+// Generation identifies the file that a compaction has produced from a log. Offsets in files of one generation are comparable. The revision
+// alone is not enough: two successive primaries may have produced the same revision at different offsets.
 func Generation(o storage.Origin) string {
 	if o.Floor == 0 {
 		return strconv.Itoa(int(o.Revision))

@@ -6,7 +6,7 @@ import (
 	"weed/replication"
 )
 
-// JoinGroup makes a volume a replicated one, because its primary wants to bring it to its log.
+// JoinGroup turns a volume into a replicated volume, because its primary wants to bring this copy up to date.
 func (n *Node) JoinGroup(id blob.VolumeID) {
 	v, ok := n.Store.Volume(id)
 	if !ok {

@@ -58,7 +58,7 @@ func (n *Node) Volume(id blob.VolumeID) (*replica.Volume, error) {
 	return nil, fmt.Errorf("volume %d: %w", id, storage.ErrNoVolume)
 }
 
-// AddressOf returns the host:port of another server, which configurations call by its name.
+// AddressOf returns the host:port of another server. Configurations identify servers by name.
 func (n *Node) AddressOf(server replication.Server) string {
 	if address, moved := n.Places.Load().Addresses[string(server)]; moved {
 		return address
@@ -98,7 +98,7 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	return info
 }
 
-// readOnlyReason lists why a copy takes no blobs. A lost end stands for the damage that it is: other things help against it.
+// readOnlyReason lists why a copy takes no blobs. A lost end is reported in place of damage, because it needs a different remedy.
 func readOnlyReason(causes storage.ReadOnlyCause, lostEnd bool) string {
 	if lostEnd {
 		return strings.Replace(causes.String(), storage.CauseDamaged.String(), wire.ReasonLostEnd, 1)

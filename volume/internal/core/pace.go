@@ -11,7 +11,7 @@ type Pacer struct {
 	BytesPerSecond int64
 
 	mu   sync.Mutex // guards next
-	next time.Time  // when the next may read
+	next time.Time  // when the next reader may read
 }
 
 // Wait returns when n bytes may be read, or ctx ends. What was not used is not saved up.

@@ -8,15 +8,14 @@ import (
 	"weed/storage"
 )
 
-// ReadPatience bounds how long a read waits for a copy to be sure of itself: a lease and what it takes to
-// leave a dead server out.
+// ReadPatience bounds how long a read waits for a copy to know that it is current: a lease, plus the time to exclude a dead server.
 const ReadPatience = 5 * time.Second
 
 // settleStep is how often AwaitSettled looks.
 const settleStep = 5 * time.Millisecond
 
-// Current waits until a look at a key that follows finds all that was acknowledged before: the copy is in touch with
-// the others, and what it does not know to be committed is settled. The order of the two matters. The error is
+// Current waits until a lookup of the key will find every write that was acknowledged before. The copy must be in touch with the other
+// copies, and writes that it does not know to be committed must be settled. The order of the two checks matters. The error is
 // storage.ErrWait.
 func (n *Node) Current(r *replica.Member, v *replica.Volume, key blob.Key) error {
 	switch {
@@ -58,8 +57,8 @@ func (n *Node) SettledEnd(v *replica.Volume) (int64, error) {
 	return 0, ErrUnsettled
 }
 
-// AwaitSettled is SettledEnd, after it has waited, not for long, for bytes that are here and about to be committed:
-// a member learns a little later than the primary that they are.
+// AwaitSettled is like SettledEnd, but first waits briefly for bytes that are here and about to be committed. A follower learns of a commit
+// a little later than the primary.
 func (n *Node) AwaitSettled(v *replica.Volume, offset int64) (int64, error) {
 	look := time.NewTicker(settleStep)
 	defer look.Stop()

@@ -23,7 +23,7 @@ import (
 // also takes what is newer in a copy that the other server has from SeaweedFS. Masters repeat their command until that is
 // done.
 
-// Preparations are those that run, or have failed and were not asked for since.
+// Preparations holds the running preparations, and the failed preparations whose error was not yet reported.
 type Preparations struct {
 	node  *core.Node
 	ctx   context.Context // ends with the server
@@ -38,7 +38,7 @@ type Preparation struct {
 	err   error
 }
 
-// New returns an empty set. start must be called before prepare.
+// New returns an empty set. Start must be called before Prepare.
 func New(node *core.Node) *Preparations { return &Preparations{node: node} }
 
 // Start sets the context that ends all preparations.
@@ -133,7 +133,7 @@ func (ps *Preparations) ReadyForBackup(v *replica.Volume) error {
 	return core.ErrGeneration
 }
 
-// otherCopy is an Unmerged one on another server. It is a storage.OtherCopy.
+// otherCopy is an unmerged copy on another server. It implements storage.OtherCopy.
 type otherCopy struct {
 	of      *Preparations
 	address string

@@ -14,7 +14,7 @@ import (
 // cookies can cause no more work than that.
 const cookieChecks = 100
 
-// allowance lets something happen so often per second, and so often at once after a pause.
+// allowance permits a number of events per second, and a burst of that many after a pause.
 type allowance struct {
 	mu   sync.Mutex
 	used time.Time // up to when it is used up

@@ -23,7 +23,7 @@ var errNoOtherCopy = errors.New("there is no other copy to mend it from")
 type Healer struct {
 	node    *core.Node
 	scrub   *scrub.Scrubber // finds damage, and keeps the list of it
-	healing [64]sync.Mutex  // of damaged blobs, by their place: readers of one wait for each other
+	healing [64]sync.Mutex  // by the place of the damaged blob, so that its readers wait for each other
 	// cookiePace bounds healCookie.
 	cookiePace allowance
 }

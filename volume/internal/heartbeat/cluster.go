@@ -37,7 +37,8 @@ type membership struct {
 type clusterFile struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"`
-	// Masters are those that the cluster had last, Asked those that were configured then, which may be other names.
+	// Masters are the last known masters of the cluster. Asked are the masters that were configured at that time,
+	// possibly under other names.
 	Masters []string `json:"masters"`
 	Asked   []string `json:"asked"`
 	// Memory belongs to the cluster whose leader last sent a list of peers. After masters have lost their records, that may not
@@ -146,7 +147,7 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 	return nil
 }
 
-// judge returns an error if a master of a cluster is not to be listened to.
+// judge returns an error if this server must not follow a master of this cluster.
 func (m *membership) judge(id clusterid.ID, master string, reply *wire.HeartbeatReply) error {
 	if m.id.IsZero() {
 		return nil
@@ -168,8 +169,8 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 		return fmt.Errorf("%w: %s and those of %v were both recovered from one cluster, of which only one may go on: stop either",
 			core.ErrOtherMasters, master, m.kept.Masters)
 	}
-	// A cluster of its own. It may have taken the place of one that lost all its directories, or the operator has brought
-	// this server to it. But it may also be one master of several that lost its directory and was started alone.
+	// An unrelated cluster. It may replace a cluster that lost all its directories, or the operator has moved this server to it. But it may
+	// also be one master of several that lost its directory and was started alone.
 	replaced := !slices.ContainsFunc(m.kept.Masters, func(old string) bool { return old != master && !slices.Contains(reply.Masters, old) })
 	brought := !slices.ContainsFunc(m.masters, func(asked string) bool {
 		return slices.Contains(m.kept.Masters, asked) || slices.Contains(m.kept.Asked, asked)
@@ -186,7 +187,7 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 		"to the cluster of %s, start it with only those masters in -mserver", core.ErrOtherMasters, m.kept.Masters, master, master)
 }
 
-// CheckCommand refuses commands of masters that this server does not belong to. The error is ErrOtherMasters.
+// checkOrder refuses commands from masters of another cluster. The error is ErrOtherMasters.
 func (m *membership) checkOrder(cluster string) error {
 	own := m.cluster()
 	id, err := clusterid.Parse(cluster)

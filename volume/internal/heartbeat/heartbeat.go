@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// leaveTimeout bounds the last one, so that a dead master does not hold up the shutdown.
+	// leaveTimeout bounds the last heartbeat, so that a dead master does not hold up the shutdown.
 	leaveTimeout = 2 * time.Second
 	// knownTimeout bounds how long a put that is refused waits for the master to hear why.
 	knownTimeout = time.Second
@@ -48,11 +48,11 @@ type Reporter struct {
 	highestKey  atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
 
 	mu      sync.Mutex    // guards learned
-	learned chan struct{} // closed and replaced when taken is
+	learned chan struct{} // closed and replaced whenever taken changes
 
-	// Owned by run.
+	// Owned by Run.
 	report   *report.Reporter
-	refusals []string        // that the log has since a leader took this server in
+	refusals []string        // the refusals that were logged since a leader last accepted this server
 	upgraded map[string]bool // masters that accept a server at another address than its name
 
 	// judgement is closed when a master has accepted this server, or when no master can decide. Before that it connects to no
@@ -61,8 +61,8 @@ type Reporter struct {
 	judging   sync.Once
 
 	end       context.CancelFunc // stops the server, which may restart as otherName
-	otherName string             // that the masters have for this server; "" for none
-	copyOf    string             // where the server runs whose directories these are a copy of; "" for nowhere
+	otherName string             // the name that the masters have for this server; "" for none
+	copyOf    string             // the running server whose directories were cloned here; "" for none
 }
 
 // Config is what a server reports about itself, and to which masters.
@@ -73,7 +73,7 @@ type Config struct {
 	Pulse            time.Duration
 }
 
-// New returns a heartbeat that is not running yet. reporting is the client for calls to masters. IsDamaged reports
+// New returns a reporter that is not running yet. reporting is the client for calls to masters. isDamaged reports
 // whether a volume has known damage.
 func New(cfg Config, node *core.Node, reporting *client.Client, isDamaged func(blob.VolumeID) bool) *Reporter {
 	h := &Reporter{cfg: cfg, node: node, reporting: reporting, isDamaged: isDamaged}
@@ -106,7 +106,7 @@ func (h *Reporter) Kick() {
 	}
 }
 
-// Run beats until ctx ends, and says goodbye then. It calls end when the masters want the server to stop: see outcome.
+// Run sends heartbeats until ctx ends, and then says goodbye. It calls end when the masters want the server to stop: see Outcome.
 func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 	h.end = end
 	timer := time.NewTimer(0)
@@ -126,8 +126,8 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 		case <-timer.C:
 		case <-wake:
 		case <-look.C:
-			// A master that has lost its directory may be back before the next pulse. It waits only briefly for servers with
-			// volumes, and then gives their ids out again. In a large cluster some report in that time anyhow.
+			// A master that has lost its directory may be back before the next heartbeat. It waits only briefly for servers with volumes,
+			// and then reuses their volume ids. In a large cluster some servers report in that time anyway.
 			if h.report.Lost() || h.report.Large() || !h.reporting.HungUp(h.report.Master()) {
 				continue
 			}
@@ -186,8 +186,8 @@ func (h *Reporter) missed(master string, err error) (refused bool) {
 	return refused
 }
 
-// noteRefusal reports whether a master has refused this server. It keeps the reason, and logs each once: only here there is
-// something to do about it.
+// noteRefusal reports whether a master has refused this server. It keeps the reason, and logs each reason once,
+// because the operator has to act on this server.
 func (h *Reporter) noteRefusal(master string, err error) bool {
 	var refused *client.StatusError
 	if !errors.As(err, &refused) || refused.Status != http.StatusConflict {

@@ -23,8 +23,8 @@ func checkReply(reply *wire.HeartbeatReply) error {
 	return nil
 }
 
-// missMaster notes that a master did not take a heartbeat because it is away or has no leader. A refusal is said at once
-// and in its own words, see noteRefusal.
+// missMaster notes that a master did not take a heartbeat because it is down or has no leader. noteRefusal logs refusals instead, at once
+// and with the master's reason.
 func (h *Reporter) missMaster(master string, err error) {
 	var refused *client.StatusError
 	if !errors.As(err, &refused) || refused.Status != http.StatusConflict {

@@ -35,7 +35,7 @@ func (h *Reporter) AwaitKnown(id blob.VolumeID) {
 func (h *Reporter) await(learnedIt func() bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), knownTimeout)
 	defer cancel()
-	for range 2 { // the first that is answered may have been made before
+	for range 2 { // the first accepted heartbeat may have been composed before the change
 		h.mu.Lock()
 		learned := h.learned
 		h.mu.Unlock()

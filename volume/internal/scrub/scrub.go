@@ -34,8 +34,8 @@ const (
 // Target is the server, as its scrubber sees it. An error says why a volume can't be read now, or not be repaired.
 type Target interface {
 	VolumeIDs() []blob.VolumeID
-	// Extent returns a volume and up to where its log is known to be what the other copies have. of is the
-	// generation of its file before that was found out.
+	// Extent returns a volume, and the offset up to which its log is known to equal the other copies. of is the
+	// generation of the file, read before that offset.
 	Extent(id blob.VolumeID) (v *replica.Volume, of string, end int64, err error)
 	// Repair replaces the record where the damage begins with the record of another copy.
 	Repair(v *replica.Volume, d storage.Damage, end int64) error
@@ -50,7 +50,7 @@ type Target interface {
 type Scrubber struct {
 	target Target
 	rate   int64         // in bytes per second; 0: on request only
-	every  time.Duration // the rest of a volume after a pass
+	every  time.Duration // the pause after a volume's pass
 	pace   *core.Pacer
 	logger *slog.Logger
 	wake   chan struct{} // capacity 1
@@ -280,7 +280,7 @@ func (s *Scrubber) Order(id blob.VolumeID) {
 	}
 }
 
-// Status reports one volume, or of all for id 0.
+// Status reports on one volume, or on all volumes for id 0.
 func (s *Scrubber) Status(id blob.VolumeID) wire.ScrubStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()

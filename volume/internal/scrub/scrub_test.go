@@ -210,7 +210,7 @@ func TestScrubOfACopyThatIsAway(t *testing.T) {
 	})
 }
 
-// Whoever stops the server does not wait for a slow scrub.
+// A server that stops does not wait for a slow scrub.
 func TestScrubEndsAtOnce(t *testing.T) {
 	disk := threeVolumes(t)
 	synctest.Test(t, func(t *testing.T) {

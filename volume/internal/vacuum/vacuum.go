@@ -40,7 +40,7 @@ type compaction struct {
 	follow  *storage.Origin // what another copy has become, nil for a compaction of this server's choice
 	survey  bool            // nothing is to be written
 	planned storage.Origin  // once done is closed, of a survey
-	freed   int64           // bytes that the new log is shorter
+	freed   int64           // bytes by which the new log is shorter
 	err     error           // once done is closed
 	done    chan struct{}   // closed at the end
 }
@@ -50,7 +50,7 @@ func (v *compaction) is(follow *storage.Origin, survey bool) bool {
 	return v.survey == survey && (v.follow == nil) == (follow == nil) && (follow == nil || *follow == *v.follow)
 }
 
-// Config are the settings of a vacuumer.
+// Config holds the settings of a Compactor.
 type Config struct {
 	BytesPerSecond int64            // 0 for no limit
 	Pulse          time.Duration    // how often it looks for hollow logs
@@ -63,7 +63,7 @@ type Repairer interface {
 	Repair(v *replica.Volume, d storage.Damage, end int64) error
 }
 
-// New returns a vacuumer that is not running yet.
+// New returns a compactor that is not running yet.
 func New(cfg Config, node *core.Node, repairer Repairer) *Compactor {
 	v := &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
 	if cfg.BytesPerSecond > 0 {
