@@ -102,7 +102,7 @@ test: go ## run all tests
 	$(GO) test -timeout=20m $(TESTFLAGS) ./...
 
 .PHONY: test-quick
-test-quick: go ## run the tests that start no other process
+test-quick: go ## run the tests that are quick and start no other process
 	$(GO) test -short $(TESTFLAGS) ./...
 
 # The race detector needs C.

@@ -19,6 +19,9 @@ func (f *fixture) configure(c wire.VolumeConfig) reply {
 }
 
 func TestConfigureIsACompareAndSwap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, follower := masters[0], masters[1]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)

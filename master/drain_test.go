@@ -10,6 +10,9 @@ import (
 
 // A server that is being emptied when the leader is lost is emptied by the next one, unless that was taken back.
 func TestDrainOutlivesTheLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader := masters[0]
 	a, b := leader.joined("dc1", "r1", 20), leader.joined("dc1", "r1", 20)

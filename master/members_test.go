@@ -79,6 +79,9 @@ func TestClusterTransferAndRemove(t *testing.T) {
 }
 
 func TestClusterTransferToAnyone(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	was := masters[0].cfg.Address
 	c, err := client.New(client.Config{Masters: []string{was}})
@@ -97,6 +100,9 @@ func TestClusterTransferToAnyone(t *testing.T) {
 
 // A master that hands over decides nothing meanwhile, and goes on if nobody takes over.
 func TestHandOverThatFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, follower, away := masters[0], masters[1], masters[2]
 	v := leader.joined("dc1", "r1", 28)

@@ -152,6 +152,9 @@ func mute(t *testing.T) string {
 }
 
 func TestMovedFromAHostThatIsOff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := start(t, func(c *Config) { c.Pulse = time.Second })
 	first := f.identified("one")
 	first.locked(func() { first.hb.URL = mute(t) })
@@ -240,6 +243,9 @@ func TestAddressOfALivingServer(t *testing.T) {
 
 // Until every master has said that it knows the command, no server can move.
 func TestMovesWaitForAllMasters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, away := masters[0], masters[2]
 	first := leader.identified("one")

@@ -100,6 +100,9 @@ func TestFollowersPassOn(t *testing.T) {
 // A master that says that it is ready answers the next request, so it must not go by word of a leader to whom it does not
 // pass requests on yet.
 func TestReadyWhenRequestsArePassedOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	follower := trio(t)[1]
 	follower.eventually("the follower to be ready", func() bool { return follower.get("/readyz").status == 200 })
 	to := follower.m.leadership.Allegiance.Swap(&leadership.Allegiance{End: func() {}})
@@ -111,6 +114,9 @@ func TestReadyWhenRequestsArePassedOn(t *testing.T) {
 }
 
 func TestLeaderChangeUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	v := leader.volumeServer("dc1", "r1", 28)

@@ -215,6 +215,9 @@ func TestRemainsOfDeletedVolumes(t *testing.T) {
 // A leader is lost while volumes are being made. The next one keeps those that all servers have made, and
 // undoes the others.
 func TestLeaderLostInMidGrowth(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -251,6 +254,9 @@ func TestLeaderLostInMidGrowth(t *testing.T) {
 }
 
 func TestDeletionGoesOnUnderTheNextLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -270,6 +276,9 @@ func TestDeletionGoesOnUnderTheNextLeader(t *testing.T) {
 // All masters say the same of all volumes, and the servers' deaths change nothing of it. A new leader assigns
 // before it has heard of any server.
 func TestMastersAgree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader := masters[0]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc2", "r1", 40)

@@ -194,6 +194,9 @@ func TestGivenUpCopyBecomesNoMember(t *testing.T) {
 
 // A server that makes no progress is left for another one.
 func TestStalledRepairGoesElsewhere(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := start(t, func(c *Config) { c.RepairDelay, c.Pulse = time.Minute, 5*time.Second })
 	a, b, others := paired(f, 2)
 	b.leave()
@@ -351,6 +354,9 @@ func TestRepairWithoutRoom(t *testing.T) {
 
 // A leader that is lost in the middle of a repair leaves a copy behind that its successor goes on with.
 func TestRepairGoesOnUnderTheNextLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	a, b, c := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)

@@ -22,6 +22,9 @@ func clientOf(t *testing.T, masters ...string) *client.Client {
 
 // TestS3Keys asks a follower, which passes it on, for all that can be done with keys.
 func TestS3Keys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	c := clientOf(t, masters[1].cfg.Address)
 	none, err := c.S3Keys(t.Context(), wire.S3Keys{})
@@ -64,6 +67,9 @@ func TestS3Keys(t *testing.T) {
 
 // TestS3KeysNeedAllMasters: one that never said what it knows might go on with another state.
 func TestS3KeysNeedAllMasters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t)
 	masters[2].stop()
 	c := clientOf(t, masters[0].cfg.Address)
@@ -77,6 +83,9 @@ func TestS3KeysNeedAllMasters(t *testing.T) {
 }
 
 func TestFirstReleaseJoinsUntilTheFirstKey(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	leader := trio(t)[0]
 	if err := leader.m.node.Lineage.Admit(0); err != nil {
 		t.Error(err)

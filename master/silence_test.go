@@ -36,6 +36,9 @@ func (f *fixture) holding(id uint32) *volumeServer {
 // A leader that begins asks after the servers that it knows from before. By the clock of this test no server is
 // ever silent for long.
 func TestNewLeaderNoticesDeadServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := start(t, func(c *Config) { c.Pulse = time.Second })
 	dead, well := f.holding(1), f.holding(2)
 	// One whose host takes connections, but which says nothing, as when its process stands still.

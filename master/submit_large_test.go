@@ -72,6 +72,9 @@ func formOf(content string, names ...string) (contentType, body string) {
 }
 
 func TestSubmitLarge(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t, smallCut)
 	v := masters[0].joined("dc1", "r1", 28)
 	content := string(testfiles.Noise(150_001))
@@ -165,6 +168,9 @@ func (h *hooked) Read(p []byte) (int, error) {
 
 // An upload that fails is answered as failed, and leaves nothing.
 func TestSubmitLargeFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t, func(c *Config) {
 		smallCut(c)
 		c.Pulse = time.Minute // the volume server is not missed when a ttl passes
@@ -238,6 +244,9 @@ func TestSubmitLargeFails(t *testing.T) {
 
 // An upload goes on under another leader.
 func TestSubmitLargeOutlivesLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	masters := trio(t, smallCut)
 	third := masters[2]
 	v := masters[0].joined("dc1", "r1", 28)

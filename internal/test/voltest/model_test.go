@@ -18,6 +18,9 @@ var (
 
 // TestModel makes random requests, compactions, restarts and crashes, and compares each answer with what it must be.
 func TestModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	seed := *first
 	if seed == 0 {
