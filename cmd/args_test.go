@@ -8,12 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
 )
 
 // testTree is a command tree with one flag of each kind, apart from what the real commands have.
 func testTree() *cobra.Command {
 	root := newRoot()
-	leaf := &cobra.Command{Use: "leaf", Args: noArgs, RunE: func(*cobra.Command, []string) error { return nil }}
+	leaf := &cobra.Command{Use: "leaf", Args: cli.NoArgs, RunE: func(*cobra.Command, []string) error { return nil }}
 	leaf.Flags().Int("number", 1, "")
 	leaf.Flags().String("text", "", "")
 	leaf.Flags().Bool("switch", false, "")
@@ -37,7 +39,7 @@ func TestNormalise(t *testing.T) {
 		{"leaf -switch", "leaf", "leaf --switch=true"},
 		{"leaf -switch=false", "leaf", "leaf --switch=false"},
 		{"leaf -switch -number 1", "leaf", "leaf --switch=true --number=1"},
-		{"leaf -switch false", "leaf", "leaf --switch=true false"}, // left over; noArgs refuses it
+		{"leaf -switch false", "leaf", "leaf --switch=true false"}, // left over; NoArgs refuses it
 		{"leaf -read.redirect=false", "leaf", "leaf --read.redirect=false"},
 		{"leaf a -switch b", "leaf", "leaf a --switch=true b"},
 		{"leaf - -switch", "leaf", "leaf - --switch=true"},
@@ -54,7 +56,7 @@ func TestNormalise(t *testing.T) {
 		{"help leaf", "help", "help leaf"},
 		{"", "weed", ""},
 	} {
-		command, got, err := normalise(testTree(), strings.Fields(c.args))
+		command, got, err := cli.Normalise(testTree(), strings.Fields(c.args))
 		if err != nil || command.Name() != c.command || !slices.Equal(got, strings.Fields(c.want)) {
 			t.Errorf("%q: got %v for %s, error %v; want %s for %s", c.args, got, command.Name(), err, c.want, c.command)
 		}
@@ -77,8 +79,8 @@ func TestNormaliseRefuses(t *testing.T) {
 		{"leaf -number", "-number needs a value"},
 		{"laef", `unknown command "laef"; did you mean "leaf"?`},
 	} {
-		_, _, err := normalise(testTree(), strings.Fields(c.args))
-		var usage *usageError
+		_, _, err := cli.Normalise(testTree(), strings.Fields(c.args))
+		var usage *cli.UsageError
 		if !errors.As(err, &usage) || err.Error() != c.want {
 			t.Errorf("%q: error %v; want %s", c.args, err, c.want)
 		}
@@ -93,13 +95,13 @@ func FuzzNormalise(f *testing.F) {
 	f.Add("leaf\x00--text\x00--number=1\x00-switch=x")
 	f.Fuzz(func(t *testing.T, line string) {
 		root := testTree()
-		command, out, err := normalise(root, strings.Split(line, "\x00"))
+		command, out, err := cli.Normalise(root, strings.Split(line, "\x00"))
 		if err != nil || command.Name() != "leaf" {
 			return
 		}
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		values := make(map[string]string)
-		for _, name := range flagNames(command) {
+		for _, name := range cli.FlagNames(command) {
 			flags.Var(anything{name, values}, name, "")
 		}
 		flags.Bool("help", false, "")
@@ -128,26 +130,3 @@ type anything struct {
 func (a anything) Set(value string) error { a.values[a.name] = value; return nil }
 func (a anything) String() string         { return "" }
 func (a anything) Type() string           { return "string" }
-
-func TestNearest(t *testing.T) {
-	candidates := []string{"port", "publicUrl", "mserver", "read.redirect", "defaultReplication", "v"}
-	for _, c := range []struct{ name, want string }{
-		{"prot", "port"}, {"ports", "port"}, {"PORT", "port"}, {"publicurl", "publicUrl"}, {"msever", "mserver"},
-		{"replication", "defaultReplication"}, {"redirect", "read.redirect"}, {"x", ""}, {"V", "v"}, {"nothing", ""}, {"", ""},
-	} {
-		if got := nearest(c.name, candidates); got != c.want {
-			t.Errorf("nearest(%q) = %q, want %q", c.name, got, c.want)
-		}
-	}
-}
-
-func TestEditDistance(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		want int
-	}{{"", "", 0}, {"abc", "", 3}, {"", "abc", 3}, {"abc", "acb", 1}, {"kitten", "sitting", 3}, {"ab", "ba", 1}, {"port", "prt", 1}} {
-		if got := editDistance(c.a, c.b); got != c.want {
-			t.Errorf("editDistance(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
-		}
-	}
-}

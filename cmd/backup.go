@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weed/client"
+	"weed/cmd/internal/cli"
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage"
@@ -31,7 +32,7 @@ func newBackup() *cobra.Command {
 			"stays. A call that is broken off is gone on with by the next one. The directory can be served by weed volume -dir, " +
 			"read by weed export, and backed up into again after that. Volumes may share a directory, one call at a time.",
 		Example: "weed backup -server=localhost:9333 -dir=./backup -collection=pictures -volumeId=3",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			id, err := at.id()
 			if err != nil {
@@ -52,7 +53,7 @@ func backup(cmd *cobra.Command, c *client.Client, at *offlineFlags, id blob.Volu
 		return err
 	}
 	defer func() { err = errors.Join(err, mirror.Close()) }()
-	p := newProgress(cmd.ErrOrStderr(), "copying")
+	p := cli.NewProgress(cmd.ErrOrStderr(), "copying")
 	var done offline.Mirrored
 	for try := 1; ; try++ {
 		done, err = backupOnce(cmd.Context(), c, at, id, mirror, p)
@@ -60,7 +61,7 @@ func backup(cmd *cobra.Command, c *client.Client, at *offlineFlags, id blob.Volu
 			break
 		}
 	}
-	p.end()
+	p.End()
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func backup(cmd *cobra.Command, c *client.Client, at *offlineFlags, id blob.Volu
 }
 
 // backupOnce copies from the log as it is now. Of a record that one server has damaged another one may have a good copy.
-func backupOnce(ctx context.Context, c *client.Client, at *offlineFlags, id blob.VolumeID, mirror *offline.Mirror, p *progress) (offline.Mirrored, error) {
+func backupOnce(ctx context.Context, c *client.Client, at *offlineFlags, id blob.VolumeID, mirror *offline.Mirror, p *cli.Progress) (offline.Mirrored, error) {
 	log, err := c.OpenVolumeLog(ctx, uint32(id), at.collection)
 	if err != nil {
 		return offline.Mirrored{}, err
@@ -86,7 +87,7 @@ func backupOnce(ctx context.Context, c *client.Client, at *offlineFlags, id blob
 		return err
 	}}
 	for tried := 1; ; tried++ {
-		done, err := mirror.Update(&remote, func(offset int64) { p.at(offset, log.Length) })
+		done, err := mirror.Update(&remote, func(offset int64) { p.At(offset, log.Length) })
 		if err == nil || !errors.Is(err, storage.ErrCorrupt) {
 			return done, err
 		}

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/benchmark"
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/node"
 	"weed/internal/blob"
 )
 
@@ -20,7 +22,7 @@ func newBenchmark() *cobra.Command {
 	var (
 		cfg      benchmark.Config
 		masters  string
-		profiles profileFlags
+		profiles node.ProfileFlags
 		login    loginFlags
 	)
 	command := &cobra.Command{
@@ -29,9 +31,9 @@ func newBenchmark() *cobra.Command {
 		Long: "Write files, then read them at random, and print rates and latencies. Every byte that is read is compared. " +
 			"The exit code is 1 when a request has failed.",
 		Example: "weed benchmark -server=localhost:9333 -n=100000 -c=16 -size=1024",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if cfg.Masters, err = parseMasters("server", masters); err != nil {
+			if cfg.Masters, err = cli.ParseMasters("server", masters); err != nil {
 				return err
 			}
 			if err := checkBenchmark(cfg); err != nil {
@@ -40,8 +42,8 @@ func newBenchmark() *cobra.Command {
 			if cfg.Client, err = login.config(cfg.Masters); err != nil {
 				return err
 			}
-			raiseFileLimit(newLogger(), uint64(2*cfg.Concurrency)+64)
-			return profiles.during(func() error {
+			node.RaiseFileLimit(cli.NewLogger(), uint64(2*cfg.Concurrency)+64)
+			return profiles.During(func() error {
 				_, err := benchmark.Run(cmd.Context(), cfg, cmd.OutOrStdout())
 				return nameServer(err)
 			})
@@ -65,7 +67,7 @@ func newBenchmark() *cobra.Command {
 		"afterwards frees the space.")
 	flags.StringVar(&cfg.Replication, "replication", "", "The `xyz` of the copies to write, by default what the masters say.")
 	flags.BoolVar(&cfg.JSON, "json", false, "Print one JSON object at the end instead of text.")
-	profiles.registerCPU(flags)
+	profiles.RegisterCPU(flags)
 	return command
 }
 

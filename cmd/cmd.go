@@ -8,14 +8,14 @@
 // # Adding a command
 //
 // A command is one file with one function, listed in newRoot, which returns a *cobra.Command with Use,
-// Short, Long, Example, flags and RunE. RunE reads the flags into a Config (values.go has the checks, each of
+// Short, Long, Example, flags and RunE. RunE reads the flags into a Config (package cli has the checks, each of
 // which names the flag in its error), takes the context from cmd.Context() and returns an error; it neither
-// prints that error nor exits. Servers wrap the rest in serve, which adds profiles and the file limit.
+// prints that error nor exits. Servers get their flags and RunE from package node.
 //
 // # Invariants
 //
 //   - Flags take one dash or two. What is not a flag of the command is refused with a suggestion, never
-//     ignored (args.go rewrites the arguments before cobra sees them).
+//     ignored (cli.Normalise rewrites the arguments before cobra sees them).
 //   - Exit codes: 0 done; 1 failed, with one line on stderr; 2 the command line is not one that the command
 //     takes; 128+n ended by signal n.
 //   - The first SIGINT or SIGTERM cancels the context, which drains; the second exits at once.
@@ -32,7 +32,8 @@ import (
 
 	"github.com/golang/glog"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
 )
 
 const (
@@ -44,7 +45,7 @@ const (
 // Execute runs the command line args (without the program's name) and returns the exit code. It returns when
 // the command has ended, unless a second signal ends the process first.
 func Execute(args []string, stdout, stderr io.Writer) int {
-	ctx, stop := signalContext(context.Background())
+	ctx, stop := cli.SignalContext(context.Background())
 	defer stop()
 	defer glog.Flush()
 
@@ -55,8 +56,8 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 		return report(ctx, stderr, root, complete(stdout, root, args[1:]))
 	}
 	var helpErr error // of -h, for which cobra knows no failure
-	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = writeHelp(cmd.OutOrStdout(), cmd) })
-	command, args, err := normalise(root, args)
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = cli.WriteHelp(cmd.OutOrStdout(), cmd) })
+	command, args, err := cli.Normalise(root, args)
 	if err == nil {
 		root.SetArgs(args)
 		command, err = root.ExecuteContextC(ctx)
@@ -75,55 +76,21 @@ func newRoot() *cobra.Command {
 			"curl -F file=@hello.txt http://localhost:9333/submit",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return usageErrorf("a command is needed: one of %s", strings.Join(commandNames(cmd), ", "))
+			return cli.UsageErrorf("a command is needed: one of %s", strings.Join(cli.CommandNames(cmd), ", "))
 		},
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return startLogging(cmd.Flags()) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return cli.StartLogging(cmd.Flags()) },
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
 	root.PersistentFlags().SortFlags = true
-	addLogFlags(root.PersistentFlags())
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
-	root.SetHelpCommand(newHelp())
+	cli.AddLogFlags(root.PersistentFlags())
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.FlagError(err) })
+	root.SetHelpCommand(cli.NewHelp())
 	root.AddCommand(newMaster(), newMasterRecover(), newVolume(), newFiler(), newS3(), newServer(), newBenchmark(),
 		newUpload(), newDownload(), newDelete(), newBackup(), newCompact(), newExport(), newFix(), newShell(), newFilerCopy(), newFilerCheck(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
 	root.InitDefaultHelpCmd()
 	return root
-}
-
-// usageError is a command line that the command does not take, as opposed to a command that failed.
-type usageError struct {
-	text string
-	help string // the command line that helps, "" for weed help and the command
-}
-
-func (e *usageError) Error() string { return e.text }
-
-func usageErrorf(format string, args ...any) error {
-	return &usageError{text: fmt.Sprintf(format, args...)}
-}
-
-// flagError rewrites what pflag says about a value into one line that spells the flag as the user did.
-func flagError(err error) error {
-	var invalid *pflag.InvalidValueError
-	if !errors.As(err, &invalid) {
-		return &usageError{text: err.Error()}
-	}
-	name, value := invalid.GetFlag().Name, invalid.GetValue()
-	switch invalid.GetFlag().Value.Type() {
-	case "int", "int64", "uint":
-		return fmt.Errorf("-%s: %q is not a whole number", name, value)
-	case "float64":
-		return fmt.Errorf("-%s: %q is not a number", name, value)
-	case "bool":
-		return fmt.Errorf("-%s: %q is neither true nor false", name, value)
-	case "duration":
-		return fmt.Errorf("-%s: %q is no time, such as 90s, 10m or 2h", name, value)
-	case "severity":
-		return fmt.Errorf("-%s: %q is none of INFO, WARNING, ERROR, FATAL", name, value)
-	}
-	return fmt.Errorf("-%s: %q: %w", name, value, invalid.Unwrap())
 }
 
 // oneLine joins the lines of an error. The servers of one process may have found the same.
@@ -142,13 +109,13 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err e
 	if err == nil {
 		return exitOK
 	}
-	var signal *signalError
+	var signal *cli.SignalError
 	if errors.Is(err, context.Canceled) && errors.As(context.Cause(ctx), &signal) {
 		fmt.Fprintf(stderr, "%s: %v\n", command.CommandPath(), signal)
-		return signal.exitCode()
+		return signal.ExitCode()
 	}
 	fmt.Fprintf(stderr, "%s: %s\n", command.CommandPath(), oneLine(err))
-	var usage *usageError
+	var usage *cli.UsageError
 	if !errors.As(err, &usage) {
 		return exitFailure
 	}
@@ -156,8 +123,8 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err e
 	if command.HasParent() && command.Name() != "help" {
 		help += " " + command.Name()
 	}
-	if usage.help != "" {
-		help = usage.help
+	if usage.Help != "" {
+		help = usage.Help
 	}
 	fmt.Fprintf(stderr, "%q shows what it takes.\n", help)
 	return exitUsage

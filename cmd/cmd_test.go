@@ -2,12 +2,17 @@ package cmd
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
 )
 
 var update = flag.Bool("update", false, "write the golden files of testdata anew")
@@ -16,9 +21,7 @@ var update = flag.Bool("update", false, "write the golden files of testdata anew
 func execute(t *testing.T, line string) (code int, stdout, stderr string) {
 	t.Helper()
 	var names []string
-	for _, f := range logFlags {
-		names = append(names, f.name+"="+flag.Lookup(f.name).Value.String())
-	}
+	newRoot().PersistentFlags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name+"="+flag.Lookup(f.Name).Value.String()) })
 	setLogFlags(t, names...) // whatever the command line sets ends with the test
 	var out, errs bytes.Buffer
 	code = Execute(strings.Fields(line), &out, &errs)
@@ -89,7 +92,7 @@ func begins(text, prefix string) bool {
 // TestHelp compares the help of every command with its golden file.
 func TestHelp(t *testing.T) {
 	pages := map[string]string{"weed": "help"}
-	for _, name := range commandNames(newRoot()) {
+	for _, name := range cli.CommandNames(newRoot()) {
 		pages[name] = "help " + name
 	}
 	for name, line := range pages {
@@ -118,16 +121,23 @@ func TestHelp(t *testing.T) {
 // TestHelpIsComplete makes sure that every command has an example, and every flag a sentence.
 func TestHelpIsComplete(t *testing.T) {
 	root := newRoot()
-	for _, name := range commandNames(root) {
-		command := subcommand(root, name)
+	for _, name := range cli.CommandNames(root) {
+		command := cli.Subcommand(root, name)
 		if !strings.HasPrefix(command.Example, "weed "+name) || command.Long == "" || !strings.HasSuffix(command.Short, ".") {
 			t.Errorf("%s lacks an example, or a text that says what it does", name)
 		}
-		for _, flagName := range flagNames(command) {
-			usage := findFlag(command, flagName).Usage
+		for _, flagName := range cli.FlagNames(command) {
+			usage := cli.FindFlag(command, flagName).Usage
 			if flagName != "help" && (len(usage) < 20 || !strings.HasSuffix(usage, ".")) {
 				t.Errorf("weed %s: the help of -%s is no sentence: %q", name, flagName, usage)
 			}
 		}
+	}
+}
+
+func TestOneLineSaysEachErrorOnce(t *testing.T) {
+	a, b := errors.New("a"), errors.New("b")
+	if got := oneLine(errors.Join(a, b, a)); got != "a; b" {
+		t.Errorf("got %q", got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weed/cmd/internal/cli"
 	"weed/storage/offline"
 )
 
@@ -17,15 +18,15 @@ func newCompact() *cobra.Command {
 			"verified and copied as it is, so as much room as that takes is needed beside the old files, which stay until the " +
 			"new ones are complete: it may be interrupted at any time. A volume that is damaged is refused.",
 		Example: "weed compact -dir=./data -collection=pictures -volumeId=3",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return at.with(func(locked *offline.Volume) error {
-				p := newProgress(cmd.ErrOrStderr(), "compacting")
+				p := cli.NewProgress(cmd.ErrOrStderr(), "compacting")
 				done, err := locked.Compact(func(copied, most int64) error {
-					p.at(copied, most)
+					p.At(copied, most)
 					return cmd.Context().Err()
 				})
-				p.end()
+				p.End()
 				if err != nil {
 					return err
 				}

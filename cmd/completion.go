@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
 )
 
 func newCompletion() *cobra.Command {
@@ -19,7 +21,7 @@ func newCompletion() *cobra.Command {
 		Example: "weed completion bash > ~/.local/share/bash-completion/completions/weed",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || !slices.Contains([]string{"bash", "zsh", "fish"}, args[0]) {
-				return usageErrorf("name one shell: bash, zsh or fish")
+				return cli.UsageErrorf("name one shell: bash, zsh or fish")
 			}
 			return nil
 		},
@@ -58,10 +60,10 @@ func completions(root *cobra.Command, words []string) ([]string, cobra.ShellComp
 		case isValue:
 			isValue = false
 		case name != word:
-			flag := findFlag(command, name)
-			isValue = flag != nil && !isBool(flag)
+			flag := cli.FindFlag(command, name)
+			isValue = flag != nil && !cli.IsBool(flag)
 		case command == root:
-			if command = subcommand(root, word); command == nil {
+			if command = cli.Subcommand(root, word); command == nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 		}
@@ -72,7 +74,7 @@ func completions(root *cobra.Command, words []string) ([]string, cobra.ShellComp
 	case isValue || strings.Contains(last, "="):
 		return nil, cobra.ShellCompDirectiveDefault
 	case last != name:
-		for _, flags := range flagSets(command) {
+		for _, flags := range cli.FlagSets(command) {
 			flags.VisitAll(func(flag *pflag.Flag) {
 				if strings.HasPrefix(flag.Name, name) {
 					_, usage := pflag.UnquoteUsage(flag)
@@ -81,9 +83,9 @@ func completions(root *cobra.Command, words []string) ([]string, cobra.ShellComp
 			})
 		}
 	case command == root || command.Name() == "help":
-		for _, child := range commandNames(root) {
+		for _, child := range cli.CommandNames(root) {
 			if strings.HasPrefix(child, last) {
-				list = append(list, child+"\t"+subcommand(root, child).Short)
+				list = append(list, child+"\t"+cli.Subcommand(root, child).Short)
 			}
 		}
 	case command.Name() == "completion":

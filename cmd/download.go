@@ -5,6 +5,7 @@ import (
 
 	"weed/client"
 	"weed/client/files"
+	"weed/cmd/internal/cli"
 )
 
 func newDownload() *cobra.Command {
@@ -38,7 +39,7 @@ func newDownload() *cobra.Command {
 // needFIDs refuses a command line without file ids.
 func needFIDs(_ *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return usageErrorf("a fid is needed, such as 3,01637037d6")
+		return cli.UsageErrorf("a fid is needed, such as 3,01637037d6")
 	}
 	return nil
 }

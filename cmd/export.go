@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weed/cmd/internal/cli"
 	"weed/internal/blob"
 	"weed/internal/export"
 	"weed/storage"
@@ -39,7 +40,7 @@ func newExport() *cobra.Command {
 			"Whatever a file was called when it was stored, its name in the archive leads nowhere but below the directory " +
 			"where that is unpacked. What is damaged is left out and told; the exit code is 1 then.",
 		Example: "weed export -dir=./data -volumeId=3 -o=3.tar -fileNameFormat='{{.Key}}{{.Ext}}' -newer=2026-01-31T00:00:00",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := e.check(); err != nil {
 				return err
@@ -116,7 +117,7 @@ func (e *exporting) run(cmd *cobra.Command, locked *offline.Volume) (err error) 
 
 // walk hands what is to be exported to add.
 func (e *exporting) walk(cmd *cobra.Command, v *storage.Volume, add func(*offline.Record, *export.Blob) error, finish func() error) error {
-	p := newProgress(cmd.ErrOrStderr(), "exporting")
+	p := cli.NewProgress(cmd.ErrOrStderr(), "exporting")
 	err := offline.List(v, func(r offline.Record) error {
 		if err := cmd.Context().Err(); err != nil {
 			return err
@@ -128,14 +129,14 @@ func (e *exporting) walk(cmd *cobra.Command, v *storage.Volume, add func(*offlin
 		return add(&r, &b)
 	}, func(d storage.Damage) error {
 		e.lost++
-		p.end()
+		p.End()
 		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "left out: %s\n", damageText(d))
 		return err
 	}, func(offset int64) error {
-		p.at(offset, v.SizeBytes())
+		p.At(offset, v.SizeBytes())
 		return cmd.Context().Err()
 	})
-	p.end()
+	p.End()
 	if err = errors.Join(err, finish()); err == nil && e.lost > 0 {
 		err = fmt.Errorf("%w: the volume is damaged in %d places", export.ErrIncomplete, e.lost)
 	}

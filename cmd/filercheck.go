@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weed/cmd/internal/cli"
 	"weed/filer"
 	"weed/internal/kv/boltkv"
 	"weed/internal/kvstore"
@@ -28,13 +29,13 @@ func newFilerCheck() *cobra.Command {
 			"and objects whose bucket is lost go to a new bucket. Only -downgrade changes the store in -dir.",
 		Example: "weed filer.check -dir=./data/filer\n" +
 			"weed filer.check -dir=./data/filer -to=./data/filer.new",
-		Args: noArgs,
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if downgrade && to != "" {
-				return &flagValueError{"to", errors.New("-downgrade works in place: give one of the two")}
+				return cli.BadValue("to", errors.New("-downgrade works in place: give one of the two"))
 			}
 			if _, err := os.Stat(filepath.Join(dir, boltkv.FileName)); err != nil {
-				return &flagValueError{"dir", fmt.Errorf("%w: give the filer's directory; weed server has it in the folder filer of its -dir", err)}
+				return cli.BadValue("dir", fmt.Errorf("%w: give the filer's directory; weed server has it in the folder filer of its -dir", err))
 			}
 			if !downgrade {
 				return checkStore(cmd.Context(), cmd.OutOrStdout(), dir, to)
@@ -58,7 +59,7 @@ func checkStore(ctx context.Context, out io.Writer, dir, to string) error {
 	unfinished := ""
 	if to != "" {
 		if entries, _ := os.ReadDir(to); len(entries) > 0 {
-			return &flagValueError{"to", fmt.Errorf("%s is not empty: give a new directory", to)}
+			return cli.BadValue("to", fmt.Errorf("%s is not empty: give a new directory", to))
 		}
 		unfinished = filepath.Join(to, "unfinished")
 		defer func() { _ = os.RemoveAll(unfinished) }() // it holds nothing of value

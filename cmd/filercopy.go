@@ -11,6 +11,7 @@ import (
 
 	"weed/client/filer"
 	"weed/client/files"
+	"weed/cmd/internal/cli"
 )
 
 func newFilerCopy() *cobra.Command {
@@ -27,7 +28,7 @@ func newFilerCopy() *cobra.Command {
 		Example: "weed filer.copy -include='*.jpg' ./pictures http://localhost:8888/archive/",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
-				return usageErrorf("name what to copy, then the target: http://localhost:8888/path/")
+				return cli.UsageErrorf("name what to copy, then the target: http://localhost:8888/path/")
 			}
 			cfg.Sources = args[:len(args)-1]
 			address, to, err := parseFilerURL(args[len(args)-1])
@@ -70,7 +71,7 @@ func checkFilerCopy(cfg filer.CopyConfig) error {
 		return fmt.Errorf("-c: %d is not a number from 1 to 256", cfg.AtOnce)
 	}
 	if len(cfg.Sources) > 1 && !strings.HasSuffix(cfg.To, "/") {
-		return usageErrorf("several sources go into a directory: end %s with a slash", cfg.To)
+		return cli.UsageErrorf("several sources go into a directory: end %s with a slash", cfg.To)
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func checkFilerCopy(cfg filer.CopyConfig) error {
 func parseFilerURL(text string) (address, path string, err error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", "", usageErrorf("the target comes last, as http://host:port/path/; %q is none", text)
+		return "", "", cli.UsageErrorf("the target comes last, as http://host:port/path/; %q is none", text)
 	}
 	if u.Port() == "" {
 		u.Host += ":8888"
@@ -101,14 +102,14 @@ func runFilerCopy(cmd *cobra.Command, scheme string, to filer.Config, cfg filer.
 		return err
 	}
 	complaints := cmd.ErrOrStderr()
-	shown := newProgress(complaints, "copying")
-	cfg.Progress = func(now filer.Copied) { shown.at(now.Bytes, max(now.Bytes, now.TotalBytes)) }
+	shown := cli.NewProgress(complaints, "copying")
+	cfg.Progress = func(now filer.Copied) { shown.At(now.Bytes, max(now.Bytes, now.TotalBytes)) }
 	cfg.Failed = func(name string, err error) {
-		shown.end()
+		shown.End()
 		fmt.Fprintf(complaints, "%s: %v\n", filepath.Clean(name), err)
 	}
 	copied, err := c.Copy(cmd.Context(), cfg)
-	shown.end()
+	shown.End()
 	if errors.Is(err, filer.ErrFailed) || err == nil {
 		_, printErr := fmt.Fprintf(cmd.OutOrStdout(), "%d files and %d directories copied to %s://%s%s, %d bytes\n",
 			copied.Files, copied.Directories, scheme, to.Address, cfg.To, copied.Bytes)

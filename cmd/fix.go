@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weed/cmd/internal/cli"
 	"weed/storage"
 	"weed/storage/offline"
 )
@@ -20,15 +21,15 @@ func newFix() *cobra.Command {
 			"each stretch that it had to leave out; the exit code is 1 if there is any. Until it is done the old file stays. A " +
 			"server does the same by itself when it opens a volume of which the index file is missing.",
 		Example: "weed fix -dir=./data -collection=pictures -volumeId=3",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return at.with(func(locked *offline.Volume) error {
-				p := newProgress(cmd.ErrOrStderr(), "reading the log")
+				p := cli.NewProgress(cmd.ErrOrStderr(), "reading the log")
 				fixed, err := locked.Fix(func(offset, length int64) error {
-					p.at(offset, length)
+					p.At(offset, length)
 					return cmd.Context().Err()
 				})
-				p.end()
+				p.End()
 				if err != nil {
 					return err
 				}

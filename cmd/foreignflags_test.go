@@ -3,6 +3,8 @@ package cmd
 import (
 	"strings"
 	"testing"
+
+	"weed/cmd/internal/cli"
 )
 
 func TestForeignFlags(t *testing.T) {
@@ -18,7 +20,7 @@ func TestForeignFlags(t *testing.T) {
 	} {
 		root, notes := newRoot(), new(strings.Builder)
 		root.SetErr(notes)
-		_, args, err := normalise(root, strings.Fields(line))
+		_, args, err := cli.Normalise(root, strings.Fields(line))
 		got := strings.Join(args, " ")
 		if err != nil {
 			got, _, _ = strings.Cut(err.Error(), ":")

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"weed/cmd/internal/cli"
 )
 
 func newHealth() *cobra.Command {
@@ -33,19 +35,19 @@ func newHealth() *cobra.Command {
 			"weed health -tls.ca=ca.crt https://s3.example.com:8333",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if timeout <= 0 {
-				return &flagValueError{"timeout", fmt.Errorf("%v is not a time above 0", timeout)}
+				return cli.BadValue("timeout", fmt.Errorf("%v is not a time above 0", timeout))
 			}
 			// A local server is reached by an address that its certificate does not name, and gets nothing confidential.
 			config := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: len(args) == 0 && caFile == ""} //nolint:gosec // see above
 			if caFile != "" {
-				if config.RootCAs, err = readAuthorities(caFile); err != nil {
-					return &flagValueError{"tls.ca", err}
+				if config.RootCAs, err = cli.ReadAuthorities(caFile); err != nil {
+					return cli.BadValue("tls.ca", err)
 				}
 			}
 			if certFile+keyFile != "" {
-				pair, err := readKeyPair(certFile, keyFile)
+				pair, err := cli.ReadKeyPair(certFile, keyFile)
 				if err != nil {
-					return &flagValueError{"tls.cert", err}
+					return cli.BadValue("tls.cert", err)
 				}
 				config.Certificates = []tls.Certificate{pair}
 			}

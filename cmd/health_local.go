@@ -13,6 +13,9 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/node"
 )
 
 // localServers returns the ports of the weed servers among the processes in proc. It goes by their command lines and not by
@@ -41,8 +44,8 @@ func localServers(proc string) (targets []healthTarget, err error) {
 func portsOf(args []string) (targets []healthTarget) {
 	root := newRoot()
 	root.SetErr(io.Discard)
-	command, args, err := normalise(root, args)
-	if err != nil || !slices.Contains(serverCommands, command.Name()) {
+	command, args, err := cli.Normalise(root, args)
+	if err != nil || !slices.Contains(cli.ServerCommands, command.Name()) {
 		return nil
 	}
 	flags := command.Flags()
@@ -51,9 +54,9 @@ func portsOf(args []string) (targets []healthTarget) {
 		return nil
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if port := portOf(flags, f); port != 0 {
+		if port := node.PortOf(flags, f); port != 0 {
 			role := cmp.Or(strings.TrimSuffix(strings.TrimSuffix(f.Name, "port"), "."), command.Name())
-			at := net.JoinHostPort(hostOf(flags, f), strconv.Itoa(port)) // to dial 0.0.0.0 reaches this machine
+			at := net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port)) // to dial 0.0.0.0 reaches this machine
 			targets = append(targets, healthTarget{role + " at " + at, url.URL{Host: at, Path: "/readyz"}})
 		}
 	})

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/client"
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/node"
 	"weed/internal/seaweed"
 )
 
@@ -23,13 +25,13 @@ const (
 
 // loginFlags are how a tool gets into a cluster: with its secret, or as a client with a key or a certificate.
 type loginFlags struct {
-	secretFlag
+	node.SecretFlag
 	on    bool
 	files seaweed.HTTPS
 }
 
 func (f *loginFlags) register(flags *pflag.FlagSet) {
-	f.secretFlag.register(flags)
+	f.SecretFlag.Register(flags)
 	flags.BoolVar(&f.on, "tls", false, "Speak TLS to servers that have -tls.cert. With the secret no flag is needed for that. Without it, "+
 		accessKeyVariable+" and "+secretKeyVariable+" may hold the key of a user.")
 	flags.StringVar(&f.files.CA, "tls.ca", "", "As -tls, and trust the authorities in this PEM `file` instead of those of the system.")
@@ -47,9 +49,9 @@ func (f *loginFlags) config(masters []string) (cfg client.Config, err error) {
 		return cfg, err
 	}
 	if cfg.TLS != nil || cfg.AccessKey != "" { // a secret that only lies here must not take their place
-		cfg.Trust, err = f.trust()
+		cfg.Trust, err = f.Trust()
 	} else {
-		cfg.Trust, err = f.ofTool()
+		cfg.Trust, err = f.OfTool()
 	}
 	return cfg, err
 }
@@ -67,14 +69,14 @@ func (f *loginFlags) tlsConfig() (config *tls.Config, err error) {
 	}
 	config = &tls.Config{MinVersion: tls.VersionTLS12}
 	if files.CA != "" {
-		if config.RootCAs, err = readAuthorities(files.CA); err != nil {
-			return nil, &flagValueError{"tls.ca", err}
+		if config.RootCAs, err = cli.ReadAuthorities(files.CA); err != nil {
+			return nil, cli.BadValue("tls.ca", err)
 		}
 	}
 	if files.Cert+files.Key != "" {
-		pair, err := readKeyPair(files.Cert, files.Key)
+		pair, err := cli.ReadKeyPair(files.Cert, files.Key)
 		if err != nil {
-			return nil, &flagValueError{"tls.cert", err}
+			return nil, cli.BadValue("tls.cert", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
@@ -83,11 +85,11 @@ func (f *loginFlags) tlsConfig() (config *tls.Config, err error) {
 
 // keyOfEnvironment is a filer.Config's Login. A filer that asks for a key also gets one that is set as clients of S3 have it.
 func keyOfEnvironment(context.Context) (accessKey, secret string, err error) {
-	for _, names := range [][2]string{{accessKeyVariable, secretKeyVariable}, keyVariables[0], keyVariables[1]} {
+	for _, names := range [][2]string{{accessKeyVariable, secretKeyVariable}, node.KeyVariables[0], node.KeyVariables[1]} {
 		if accessKey, secret = os.Getenv(names[0]), os.Getenv(names[1]); accessKey != "" && secret != "" {
 			return accessKey, secret, nil
 		}
 	}
 	return "", "", fmt.Errorf("the filer asks for a key: set %s and %s, or %s and %s, or give -secretFile",
-		accessKeyVariable, secretKeyVariable, keyVariables[0][0], keyVariables[0][1])
+		accessKeyVariable, secretKeyVariable, node.KeyVariables[0][0], node.KeyVariables[0][1])
 }

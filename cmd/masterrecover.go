@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weed/cmd/internal/cli"
 	"weed/master"
 	"weed/raftstore"
 	"weed/shell"
@@ -28,10 +29,10 @@ func newMasterRecover() *cobra.Command {
 			"masters of it are refused until their directories are empty, and volume servers go over to the new one. No file id " +
 			"is given twice, and no volume is changed. Start the master afterwards with its old flags, then new ones beside it.",
 		Example: "weed master.recover -mdir=./data/master",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var address string
-			err := master.Recover(mdir, newLogger(), func(s master.Survivor) error {
+			err := master.Recover(mdir, cli.NewLogger(), func(s master.Survivor) error {
 				address = s.ID
 				if err := printSurvivor(cmd.OutOrStdout(), mdir, &s); err != nil || yes {
 					return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"weed/cmd/internal/cli"
 	"weed/internal/blob"
 	"weed/internal/vfs"
 	"weed/storage"
@@ -31,7 +32,7 @@ const offlineDirUsage = "The `directory` that holds the volume's .dat and .idx f
 // id checks the flags and returns the volume's id.
 func (f *offlineFlags) id() (blob.VolumeID, error) {
 	if f.volumeID == 0 || f.volumeID > math.MaxUint32 {
-		return 0, usageErrorf("-volumeId: name the volume by its id, the number in the name of its .dat file")
+		return 0, cli.UsageErrorf("-volumeId: name the volume by its id, the number in the name of its .dat file")
 	}
 	if err := blob.CheckCollection(f.collection); err != nil {
 		return 0, fmt.Errorf("-collection: %w", err)

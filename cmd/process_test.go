@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/cmd/internal/cli"
 	"weed/internal/test/freeport"
 	"weed/internal/test/testproc"
 )
@@ -167,7 +168,7 @@ func (p *process) signal(t *testing.T, s os.Signal) {
 // and returns the exit code.
 func (p *process) signalUntilExit(t *testing.T, s os.Signal) int {
 	t.Helper()
-	again := time.NewTicker(echo)
+	again := time.NewTicker(cli.SignalEcho)
 	defer again.Stop()
 	for {
 		if err := p.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {

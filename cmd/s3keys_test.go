@@ -13,8 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"weed/cmd/internal/node"
 	"weed/internal/test/freeport"
 	"weed/internal/test/testfiles"
+
 	s3request "weed/s3/request"
 	"weed/s3/signature"
 )
@@ -26,11 +28,11 @@ type s3Store struct {
 }
 
 func newS3Store(t *testing.T) *s3Store {
-	for _, names := range keyVariables { // of whoever runs the tests
+	for _, names := range node.KeyVariables { // of whoever runs the tests
 		t.Setenv(names[0], "")
 		t.Setenv(names[1], "")
 	}
-	t.Setenv(secretVariable, "")
+	t.Setenv("WEED_SECRET", "")
 	s := &s3Store{dir: t.TempDir()}
 	master, gateway := freeport.Port(t), freeport.Port(t)
 	s.master, s.gateway = fmt.Sprint("127.0.0.1:", master), fmt.Sprint("127.0.0.1:", gateway)
@@ -42,7 +44,7 @@ func newS3Store(t *testing.T) *s3Store {
 // shell runs commands with the secret of the store, and returns what they print.
 func (s *s3Store) shell(t *testing.T, commands string) string {
 	t.Helper()
-	code, stdout, stderr := run(t, "shell", "-master="+s.master, "-s3="+s.gateway, "-secretFile="+filepath.Join(s.dir, secretName), "-c", commands)
+	code, stdout, stderr := run(t, "shell", "-master="+s.master, "-s3="+s.gateway, "-secretFile="+filepath.Join(s.dir, "cluster.secret"), "-c", commands)
 	if code != exitOK {
 		t.Fatalf("%s: exit code %d, %s", commands, code, stderr)
 	}
@@ -94,14 +96,14 @@ func (s *s3Store) awaits(t *testing.T, key s3TestKey, status int) time.Duration 
 // TestS3Keys: keys that a shell makes and disables count for a gateway, and outlive its servers.
 func TestS3Keys(t *testing.T) {
 	s := newS3Store(t)
-	former := filepath.Join(s.dir, keyFile)
+	former := filepath.Join(s.dir, "s3.credentials")
 	testfiles.Write(t, former, []byte(`{"accessKey":"FORMER","secretKey":"of the file"}`))
 	p := start(t, s.flags...)
 	s.awaits(t, s3TestKey{"FORMER", "of the file"}, 200)
 	if _, err := os.Stat(former); !errors.Is(err, fs.ErrNotExist) {
 		t.Error("the file of a key that was taken over is still there:", err)
 	}
-	if info, err := os.Stat(filepath.Join(s.dir, secretName)); err != nil || info.Mode() != 0o600 {
+	if info, err := os.Stat(filepath.Join(s.dir, "cluster.secret")); err != nil || info.Mode() != 0o600 {
 		t.Error(info, err)
 	}
 	kept, stopped := s.makeKey(t), s.makeKey(t)
@@ -130,7 +132,7 @@ func TestFirstS3Key(t *testing.T) {
 	s := newS3Store(t)
 	p := start(t, s.flags...)
 	p.waitFor(t, "a first key for S3 clients was made")
-	handed := filepath.Join(s.dir, handedFile)
+	handed := filepath.Join(s.dir, "s3.first-key")
 	p.waitFor(t, handed)
 	var keys []s3TestKey
 	if err := json.Unmarshal([]byte(s.shell(t, "s3.key.list -secrets -json")), &keys); err != nil || len(keys) != 1 {

@@ -1,14 +1,12 @@
 package cmd
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"weed/internal/secret"
-	"weed/internal/test/testfiles"
 )
 
 func TestSecret(t *testing.T) {
@@ -22,61 +20,28 @@ func TestSecret(t *testing.T) {
 	if code, stdout, stderr := run(t, "secret", "-o="+file); code != exitOK || !strings.Contains(stdout, file) {
 		t.Fatal(code, stdout, stderr)
 	}
-	kept, err := secret.Read(file)
-	if err != nil {
+	if _, err := secret.Read(file); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, stderr := run(t, "secret", "-o="+file); code != exitFailure || !strings.Contains(stderr, "is there already") {
 		t.Error(code, stderr)
 	}
-
-	flag := secretFlag{}
-	if s, err := flag.find(); s != nil || err != nil {
-		t.Error("found without one:", s, err)
-	}
-	testfiles.Write(t, usualSecret, []byte(printed))
-	if err := os.Chmod(usualSecret, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := flag.find(); err == nil || !strings.Contains(err.Error(), "chmod 600 "+usualSecret) {
-		t.Error(err)
-	}
-	t.Setenv(secretVariable, "nonsense")
-	if _, err := flag.find(); err == nil || !strings.Contains(err.Error(), secretVariable) || strings.Contains(err.Error(), "nonsense") {
-		t.Error(err)
-	}
-	t.Setenv(secretVariable, printed)
-	if s, err := flag.find(); err != nil || s.Text()+"\n" != printed {
-		t.Error(err)
-	}
-	flag.file = file
-	if s, err := flag.find(); err != nil || s.Text() != kept.Text() {
-		t.Error("the file of the flag does not come first:", err)
-	}
 }
 
-// TestWarnOpen: one line says what is open to whoever reaches a server, and none comes where nobody can.
-func TestWarnOpen(t *testing.T) {
-	t.Setenv(secretVariable, "")
-	file := filepath.Join(t.TempDir(), "cluster.secret")
-	if err := secret.Write(file, secret.New()); err != nil {
+// weed secret > cluster.secret
+func TestRedirectedSecretIsPrivate(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "cluster.secret"))
+	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct {
-		flags nodeFlags
-		want  string // of the log, "" for nothing
-	}{
-		{nodeFlags{ip: "127.0.0.1"}, ""},
-		{nodeFlags{ip: "10.0.0.1"}, "may read, write, delete and administrate: "},
-		{nodeFlags{ip: "127.0.0.1", bind: "0.0.0.0"}, "address=0.0.0.0"},
-		{nodeFlags{ip: "10.0.0.1", whiteList: "10.0.0.0/8"}, ""},
-		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file}}, ""},
-		{nodeFlags{ip: "10.0.0.1", secret: secretFlag{file: file, optional: true}}, "without -secretOptional"},
-	} {
-		var log strings.Builder
-		c.flags.warnOpen(slog.New(slog.NewTextHandler(&log, nil)))
-		if got := log.String(); !strings.Contains(got, c.want) || (c.want == "") != (got == "") || strings.Count(got, "\n") > 1 {
-			t.Errorf("%+v: %q, want %q", c.flags, got, c.want)
-		}
+	defer file.Close()
+	command := newSecret()
+	command.SetOut(file)
+	_ = file.Chmod(0o644)
+	if err = command.RunE(command, nil); err == nil {
+		_, err = secret.Read(file.Name())
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }

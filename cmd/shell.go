@@ -7,16 +7,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"weed/client"
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/node"
 	"weed/shell"
 )
-
-// orderPatience is how long a master may work on one order: that many volumes may have to be made or deleted.
-const orderPatience = 10 * time.Minute
 
 func newShell() *cobra.Command {
 	var masters, filerAddress, gateway, script string
@@ -30,12 +28,12 @@ func newShell() *cobra.Command {
 		Example: "weed shell -c \"volume.list -json\"",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usageErrorf("unexpected argument %q; commands are given as one text: -c \"%s\"", args[0], args[0])
+				return cli.UsageErrorf("unexpected argument %q; commands are given as one text: -c \"%s\"", args[0], args[0])
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			addresses, err := parseMasters("master", masters)
+			addresses, err := cli.ParseMasters("master", masters)
 			if err != nil {
 				return err
 			}
@@ -43,20 +41,20 @@ func newShell() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			known.IOTimeout = orderPatience
+			known.IOTimeout = node.OrderPatience
 			c, err := client.New(known)
 			if err != nil {
 				return err
 			}
 			defer func() { err = errors.Join(err, c.Close()) }()
-			if err := checkHostPort("filer", filerAddress); err != nil {
+			if err := cli.CheckHostPort("filer", filerAddress); err != nil {
 				return err
 			}
-			servers := &shellServers{masters: c, known: known, secret: ofCluster.find, filer: filerAddress, gateway: gateway,
+			servers := &shellServers{masters: c, known: known, secret: ofCluster.Find, filer: filerAddress, gateway: gateway,
 				filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3")}
 			defer func() { err = errors.Join(err, servers.close()) }()
 			cfg := shell.Config{Client: c, FindFiler: servers.findFiler, FindGateway: servers.findGateway, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
-				Nearest: nearest, Trust: known.Trust, TLS: known.TLS, Secret: ofCluster.find, Key: keyOfEnvironment}
+				Nearest: cli.Nearest, Trust: known.Trust, TLS: known.TLS, Secret: ofCluster.Find, Key: keyOfEnvironment}
 			if cmd.Flags().Changed("c") {
 				err = runScript(cmd.Context(), cfg, script)
 			} else if shell.IsTerminal() {
@@ -65,7 +63,7 @@ func newShell() *cobra.Command {
 				err = shell.New(cfg).RunLines(cmd.Context(), cmd.InOrStdin())
 			}
 			if errors.Is(err, shell.ErrUsage) {
-				return &usageError{text: err.Error(), help: "weed shell -c '" + shell.HelpFor(err) + "'"}
+				return &cli.UsageError{Text: err.Error(), Help: "weed shell -c '" + shell.HelpFor(err) + "'"}
 			}
 			return err
 		},

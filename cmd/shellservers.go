@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/cmd/internal/node"
 	"weed/internal/secret"
 	"weed/internal/wire"
 	"weed/shell"
@@ -101,7 +102,7 @@ func (s *shellServers) open(address string, named bool) (*filer.Client, error) {
 	login := shell.Login(s.masters, s.secret)
 	return filer.New(filer.Config{Address: address, Trust: s.known.Trust, TLS: s.known.TLS, Login: func(ctx context.Context) (string, string, error) {
 		// In an open cluster anybody can claim to be a filer, and the key is sent as it is.
-		if host, _, _ := net.SplitHostPort(address); !named && !isLoopback(host) {
+		if host, _, _ := net.SplitHostPort(address); !named && !node.IsLoopback(host) {
 			return "", "", errors.New("the server at " + address + " asks for a key: if you trust it, name it with -filer=" + address)
 		}
 		key, secret, err := login(ctx)
@@ -109,7 +110,7 @@ func (s *shellServers) open(address string, named bool) (*filer.Client, error) {
 			if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
 				return own, secret, nil
 			}
-			err = fmt.Errorf("%w. %s and %s may also hold a key", err, keyVariables[0][0], keyVariables[0][1])
+			err = fmt.Errorf("%w. %s and %s may also hold a key", err, node.KeyVariables[0][0], node.KeyVariables[0][1])
 		}
 		return key, secret, err
 	}})

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"net/url"
 	"os"
-	"regexp"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/node"
 	"weed/s3/signature"
 	"weed/takeover"
 )
@@ -25,22 +25,22 @@ func newTakeover() *cobra.Command {
 			"SeaweedFS's files stay until -finish; until then -undo goes back. It can be broken off and called again. The exit code is 1 if " +
 			"something does not come over.",
 		Example: "weed takeover -dir=/data/v1,/data/v2 -filer=/data/filer",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			do := takeover.Take
 			switch {
 			case dirs == "" && (cfg.Filer == "" || undo || finish):
-				return usageErrorf("name the directories of the volume server with -dir")
+				return cli.UsageErrorf("name the directories of the volume server with -dir")
 			case undo && finish:
-				return usageErrorf("give -undo or -finish, not both")
+				return cli.UsageErrorf("give -undo or -finish, not both")
 			case undo:
 				do = takeover.Undo
 			case finish:
 				do = takeover.Finish
 			}
 			if dirs != "" {
-				list, err := parseDirs(dirs, "max", "0")
-				if err = errors.Join(err, checkIdxDir("dir.idx", cfg.IdxDir)); err != nil {
+				list, err := node.ParseDirs(dirs, "max", "0")
+				if err = errors.Join(err, node.CheckIdxDir("dir.idx", cfg.IdxDir)); err != nil {
 					return err
 				}
 				for _, d := range list {
@@ -48,12 +48,12 @@ func newTakeover() *cobra.Command {
 				}
 			}
 			if err := readTierKey(&cfg); err != nil {
-				return &flagValueError{"tier", err}
+				return cli.BadValue("tier", err)
 			}
 			cfg.Out, cfg.Command = cmd.OutOrStdout(), "weed takeover"
 			for _, name := range []string{"dir", "dir.idx", "filer", "tier"} {
 				if flag := cmd.Flags().Lookup(name); flag.Changed {
-					cfg.Command += " -" + name + "=" + forShell(flag.Value.String())
+					cfg.Command += " -" + name + "=" + cli.ForShell(flag.Value.String())
 				}
 			}
 			return do(cmd.Context(), cfg)
@@ -61,7 +61,7 @@ func newTakeover() *cobra.Command {
 	}
 	flags := command.Flags()
 	flags.StringVar(&dirs, "dir", "", "A comma `list` of the directories of the volume server.")
-	flags.StringVar(&cfg.IdxDir, "dir.idx", "", idxDirUsage)
+	flags.StringVar(&cfg.IdxDir, "dir.idx", "", node.IdxDirUsage)
 	flags.StringVar(&cfg.Filer, "filer", "", "The `path` of the filer's directory with filerldb2 in it, or of a file of fs.meta.save.")
 	flags.StringVar(&cfg.Tier, "tier", "", "Fetch volumes that were moved to S3 from the bucket at this `URL`, with AWS_ACCESS_KEY_ID, "+
 		"AWS_SECRET_ACCESS_KEY and AWS_REGION.")
@@ -72,7 +72,7 @@ func newTakeover() *cobra.Command {
 }
 
 func readTierKey(cfg *takeover.Config) error {
-	cfg.TierKey = signature.Signer{AccessKey: os.Getenv(keyVariables[0][0]), Secret: os.Getenv(keyVariables[0][1]), Region: cmp.Or(os.Getenv("AWS_REGION"), "us-east-1")}
+	cfg.TierKey = signature.Signer{AccessKey: os.Getenv(node.KeyVariables[0][0]), Secret: os.Getenv(node.KeyVariables[0][1]), Region: cmp.Or(os.Getenv("AWS_REGION"), "us-east-1")}
 	switch u, err := url.Parse(cfg.Tier); {
 	case cfg.Tier == "":
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil:
@@ -81,14 +81,4 @@ func readTierKey(cfg *takeover.Config) error {
 		return errors.New("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	return nil
-}
-
-var plainWord = regexp.MustCompile(`^[\w./,:@+-]+$`)
-
-// forShell quotes a word if it needs that.
-func forShell(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

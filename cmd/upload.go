@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/client/files"
+	"weed/cmd/internal/cli"
 	"weed/internal/blob"
 )
 
@@ -31,7 +32,7 @@ func newUpload() *cobra.Command {
 		Example: "weed upload -dir=./pictures -include='*.jpg' -collection=pictures",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cfg.Files = args; len(args) == 0 && cfg.Dir == "" {
-				return usageErrorf("name files, or a directory with -dir")
+				return cli.UsageErrorf("name files, or a directory with -dir")
 			}
 			if err := checkUpload(cfg); err != nil {
 				return err
@@ -90,7 +91,7 @@ func (f *clusterFlags) register(flags *pflag.FlagSet) {
 
 // withClient calls do with a client of the cluster.
 func withClient(of *clusterFlags, do func(*client.Client) error) error {
-	addresses, err := parseMasters("server", of.masters)
+	addresses, err := cli.ParseMasters("server", of.masters)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"weed/cmd/internal/cli"
 )
 
 // version is set by the linker: -ldflags "-X weed/cmd.version=v1.2.3".
@@ -50,7 +52,7 @@ func newVersion() *cobra.Command {
 		Short:   "Print the version.",
 		Long:    "Print the version of weed, of the Go that built it, and the system that it was built for.",
 		Example: "weed version",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "weed %s %s %s/%s\n",
 				Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)

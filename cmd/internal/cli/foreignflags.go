@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// Start scripts of SeaweedFS go on working. A flag of it that weed does not have is accepted with a note where that is harmless. It is
+// refused where it protects something, or says where data lies.
+
+// A foreignFlag is a few flags that are treated alike. Names are those of one server: in `weed server` they begin with its name.
+type foreignFlag struct {
+	names   string   // with blanks between them; a switch ends in a question mark
+	means   string   // our flag of the same meaning
+	note    string   // else what happens here
+	refused bool     // unless its value is one of usual
+	usual   []string // besides ""
+}
+
+var off = []string{"false", "0"}
+
+var foreignFlags = []foreignFlag{
+	{names: "master", means: "mserver"},
+	{names: "cert.file", means: "cert"},
+	{names: "key.file", means: "key"},
+	{names: "dir", means: "mdir"},
+	{names: "defaultStoreDir", means: "dir"},
+	{names: "minFreeSpace", means: "minFreeSpacePercent"},
+
+	{names: "metricsPort metricsIp metrics.address metrics.intervalSeconds", note: "each server has /metrics on its own port"},
+	{names: "port.grpc", note: "there is no gRPC: servers use one port"},
+	{names: "localSocket localFilerSocket", note: "there is no Unix socket"},
+	{names: "volumePreallocate?", note: "volumes grow as they are written"},
+	{names: "telemetry? telemetry.url", note: "nothing is ever sent"},
+	{names: "preStopSeconds", note: "SIGTERM answers what is under way, and then ends the server"},
+	{names: "resumeState? raftHashicorp? raftBootstrap? electionTimeout heartbeatInterval", note: "masters keep their state, and choose their own timeouts"},
+	{names: "readMode", note: "readers of a volume that is elsewhere are redirected, unless -read.redirect=false"},
+	{names: "debug? debug.port pprof?", note: "-cpuprofile and -memprofile write profiles"},
+	{names: "saveToFilerLimit", note: "all contents are blobs"},
+	{names: "dataCenter rack id", note: "only volume servers have a place, and they choose their own id"},
+	{names: "allowEmptyFolder? ui.deleteDir?", note: "there is nothing like it"},
+	{names: "concurrentDownloadLimitMB concurrentUploadLimitMB concurrentFileUploadLimit hasSlowRead? readBufferSizeMB inflightUploadDataTimeout " +
+		"inflightDownloadDataTimeout index.leveldbTimeout maxParallelVacuumPerServer maintenanceMBps downloadMaxMBps idleTimeout cacheCapacityMB",
+		note: "the server bounds its memory and its work by itself"},
+
+	{names: "port.public port.readonly", refused: true, usual: off, note: "there is no port for readers alone: give the cluster a secret"},
+	{names: "disableHttp?", refused: true, usual: off, note: "all is HTTP here: give the cluster a secret"},
+	{names: "exposeDirectoryData?", refused: true, usual: []string{"true"}, note: "use -disableDirListing"},
+	{names: "encryptVolumeData?", refused: true, usual: off, note: "blobs are stored as they are: encrypt the disks"},
+	{names: "port.https cacert.file tlsVerifyClientCert?", refused: true, usual: off, note: "use -tls.cert, -tls.key and -tls.clientCA, which are for the only port"},
+	{names: "iam? iam.config iam.port", refused: true, usual: off, note: "users are kept by the masters: see user.import of weed shell"},
+	{names: "auditLogConfig", refused: true, note: "use -auditLog"},
+	{names: "allowedOrigins", refused: true, usual: []string{"*"}, note: "use -allowedOrigins, and CORS rules for buckets"},
+	{names: "allowDeleteBucketNotEmpty?", refused: true, usual: off, note: "only an empty bucket can be deleted"},
+	{names: "disk tags", refused: true, usual: []string{"hdd"}, note: "there are no kinds of disk: place data by -dataCenter and -rack"},
+	{names: "options config_dir", refused: true, note: "give the settings as flags, and put security.toml into /etc/seaweedfs"},
+	{names: "filer filerGroup", refused: true, note: "gateways and filers meet in their store: use weed filer -s3, or -redis.server"},
+	{names: "master.peers", refused: true, usual: []string{"none"}, note: "several masters run as weed master -peers"},
+	{names: "volume? master?", refused: true, usual: []string{"true"}, note: "weed server always has a master and a volume server"},
+	{names: "webdav? sftp? mq.broker? mq.agent? port.iceberg port.lance", refused: true, usual: off, note: "there is no such service"},
+}
+
+var ServerCommands = []string{"master", "volume", "filer", "s3", "server"}
+
+// findForeignFlag returns what to do with a flag that the command does not have, nil if SeaweedFS has none of that name either.
+func findForeignFlag(command *cobra.Command, name string) (f *foreignFlag, isSwitch bool) {
+	if !slices.Contains(ServerCommands, command.Name()) {
+		return nil, false
+	}
+	prefix, bare := "", name
+	if part, rest, _ := strings.Cut(name, "."); FindFlag(command, part+".port") != nil && rest != "" {
+		prefix, bare = part+".", rest
+	}
+	if (name == "dataCenter" || name == "rack") && command.Name() == "server" {
+		return &foreignFlag{means: "volume." + name}, false
+	}
+	for _, f := range foreignFlags {
+		names := strings.Fields(f.names)
+		if isSwitch = slices.Contains(names, bare+"?"); !isSwitch && !slices.Contains(names, bare) && !slices.Contains(names, name) {
+			continue
+		}
+		if f.means == "" {
+			return &f, isSwitch
+		}
+		if f.means = prefix + f.means; FindFlag(command, f.means) != nil && name != "dir" { // only weed server has it so there
+			return &f, false
+		}
+	}
+	return nil, false
+}
+
+// translate returns the arguments that stand for the flag, and says what it does here.
+func (f *foreignFlag) translate(command *cobra.Command, name, value string) ([]string, error) {
+	switch {
+	case f.means != "":
+		fmt.Fprintf(command.ErrOrStderr(), "%s: -%s of SeaweedFS is -%s here\n", command.CommandPath(), name, f.means)
+		return []string{"--" + f.means + "=" + value}, nil
+	case f.refused && value != "" && !slices.Contains(f.usual, value):
+		return nil, UsageErrorf("-%s of SeaweedFS is not supported: %s", name, f.note)
+	}
+	fmt.Fprintf(command.ErrOrStderr(), "%s: -%s of SeaweedFS has no effect here: %s\n", command.CommandPath(), name, f.note)
+	return nil, nil
+}
+
+// foreignValue is for a flag that weed has, with a value that only SeaweedFS knows.
+func foreignValue(name, value string) *foreignFlag {
+	switch {
+	case strings.TrimPrefix(name, "volume.") == "index" && strings.HasPrefix(value, "leveldb"):
+		return &foreignFlag{note: "the index is in memory, at a few bytes for each blob"}
+	case name == "peers" && value == "none":
+		return &foreignFlag{note: "a master without peers is alone"}
+	}
+	return nil
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/client"
+	"weed/console"
+	"weed/internal/trust"
+	"weed/internal/wire"
+	"weed/master"
+	"weed/s3/access"
+	"weed/s3/keyring"
+)
+
+// withConsole gives a master its console while run runs. own are identities besides those of the masters.
+func withConsole(ctx context.Context, m *master.Config, own *access.Identities, logger *slog.Logger, run func() error) error {
+	g := m.Guard
+	cfg := console.Config{Guard: g, Trust: g.Peers(), Users: g.Users, Version: m.Version}
+	var err error
+	if cfg.PasswordFile, err = filepath.Abs(filepath.Join(m.MetaDir, "console.password")); err != nil {
+		return err
+	}
+	if cfg.Trust == nil && g.Trust != nil { // the secret of an open `weed server`, which opens its buckets
+		cfg.Trust = trust.New(g.Trust.Secret(), trust.Optional)
+	}
+	if cfg.Client, err = client.New(client.Config{Masters: []string{reachable(m.Bind)}, Trust: cfg.Trust, IOTimeout: OrderPatience, RetryWait: -1}); err != nil {
+		return err
+	}
+	if cfg.Users == nil && cfg.Trust != nil {
+		cfg.Users = keyring.NewOnDemand(keyring.Config{Records: keyring.Records{Masters: cfg.Client}, Current: cfg.Trust.Secret, Own: own, Logger: logger})
+	}
+	c := console.Start(ctx, cfg)
+	m.Console = c.Serve
+	err = run()
+	c.Close()
+	return errors.Join(err, cfg.Client.Close())
+}
+
+// announce has the masters know of a filer and a gateway until stop is called. One without an address does not run. toConsole
+// leads their visitors to the console meanwhile.
+func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Front) (toConsole fasthttp.RequestHandler, stop func() error, err error) {
+	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var all sync.WaitGroup
+	for _, front := range fronts {
+		if front.Address != "" {
+			all.Go(func() { c.Announce(ctx, front, n.pulse) })
+		}
+	}
+	return console.Redirect(ctx, c, n.flags.tls.cert != "" || n.tls["filer"] != nil), func() error {
+		cancel()
+		all.Wait()
+		return c.Close()
+	}, nil
+}
+
+// OrderPatience is how long a master may work on one order: that many volumes may have to be made or deleted.
+const OrderPatience = 10 * time.Minute

@@ -1,0 +1,107 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/sys/unix"
+
+	"weed/cmd/internal/cli"
+	"weed/filer/store/bolt"
+	"weed/internal/vfs"
+	"weed/raftstore"
+)
+
+// checkDirs makes sure that a server can use the directories that its flags name, before it starts. It creates none: they
+// are empty until the first write.
+func checkDirs(flags *pflag.FlagSet) error {
+	var errs []error
+	flags.VisitAll(func(f *pflag.Flag) {
+		paths := []string{f.Value.String()}
+		switch f.Name {
+		case "mdir":
+		case "master.mdir", "filer.dir":
+			if !f.Changed { // then it lies in -dir
+				return
+			}
+		case "dir":
+			if flags.Lookup("max") != nil || flags.Lookup("volume.max") != nil { // of volumes
+				paths = cli.SplitList(paths[0])
+			}
+		default:
+			return
+		}
+		if usesOtherStore(flags, f.Name) {
+			return
+		}
+		for _, path := range paths {
+			if err := checkDir(path); path != "" && err != nil {
+				errs = append(errs, cli.BadValue(f.Name, err))
+			}
+		}
+	})
+	return errors.Join(errs...)
+}
+
+// withDirFlag makes an error that is about a directory which another process uses name the flag that chose it.
+func withDirFlag(flags *pflag.FlagSet, err error) error {
+	for _, c := range []struct {
+		inUse error
+		names []string // the first of them that the server has
+	}{
+		{raftstore.ErrInUse, []string{"master.mdir", "mdir"}},
+		{bolt.ErrInUse, []string{"filer.dir", "dir"}},
+		{vfs.ErrLocked, []string{"dir"}},
+	} {
+		if !errors.Is(err, c.inUse) {
+			continue
+		}
+		for _, name := range c.names {
+			if flags.Lookup(name) != nil {
+				return cli.BadValue(name, err)
+			}
+		}
+	}
+	return err
+}
+
+// usesOtherStore reports whether a directory is that of a filer which keeps its tree elsewhere.
+func usesOtherStore(flags *pflag.FlagSet, dir string) bool {
+	prefix := strings.TrimSuffix(dir, "dir")
+	for _, server := range []string{"redis.server", "cassandra.server"} {
+		if f := flags.Lookup(prefix + server); f != nil && f.Value.String() != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// checkDir refuses a path that is no directory that this process can write to, and can't become one.
+func checkDir(path string) error {
+	at := filepath.Clean(path)
+	info, err := os.Stat(at)
+	for errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) { // then what is above it decides
+		above := filepath.Dir(at)
+		if above == at {
+			return err
+		}
+		at = above
+		info, err = os.Stat(at)
+	}
+	if err == nil && !info.IsDir() {
+		err = fmt.Errorf("%s is a file, not a directory", at)
+	} else if err == nil {
+		if err = unix.Faccessat(unix.AT_FDCWD, at, unix.W_OK|unix.X_OK, unix.AT_EACCESS); err != nil {
+			err = fmt.Errorf("user %d can't write to %s: %w", os.Geteuid(), at, err)
+		}
+	}
+	if err != nil && at != filepath.Clean(path) {
+		return fmt.Errorf("%s can't be made: %w", path, err)
+	}
+	return err
+}

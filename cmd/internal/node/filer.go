@@ -1,0 +1,177 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/filer"
+
+	filerstore "weed/filer/store"
+	"weed/internal/blob"
+	"weed/internal/consul"
+	"weed/internal/wire"
+	"weed/s3"
+)
+
+// filerFlags are the flags of a filer without those of nodeFlags. Their names begin with prefix: nothing, or "filer."
+// within `weed server`.
+type filerFlags struct {
+	prefix             string
+	port               int
+	collection         string
+	defaultReplication string
+	maxMB              int
+	redirectOnRead     bool
+	disableDirListing  bool
+	dirListLimit       int
+	claimTime          time.Duration
+}
+
+func (f *filerFlags) register(flags *pflag.FlagSet, prefix string) {
+	f.prefix = prefix
+	flags.IntVar(&f.port, prefix+"port", 8888, "The `port` to listen on.")
+	f.registerCore(flags, prefix)
+	flags.BoolVar(&f.redirectOnRead, prefix+"redirectOnRead", false, "Send readers of files of one chunk to the volume "+
+		"server that has it.")
+	flags.BoolVar(&f.disableDirListing, prefix+"disableDirListing", false, "Refuse to list directories.")
+	flags.IntVar(&f.dirListLimit, prefix+"dirListLimit", filerstore.MaxListLimit, "The most `entries` on one page of a listing.")
+}
+
+// registerCore makes the flags that also count where a filer has no port.
+func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
+	f.prefix = prefix
+	flags.StringVar(&f.collection, prefix+"collection", "", "The `name` of the collection of files for which neither the "+
+		"request nor a rule names one.")
+	flags.StringVar(&f.defaultReplication, prefix+"defaultReplicaPlacement", "", "The copies of files for which neither the "+
+		"request nor a rule says how many, as three `digits` xyz; by default the masters' default.")
+	flags.IntVar(&f.maxMB, prefix+"maxMB", 4, "Cut files into chunks of so many `MB`.")
+	flags.DurationVar(&f.claimTime, prefix+"claimTime", 15*time.Minute, "What a filer that has died or stands still was uploading "+
+		"is deleted by the others on its store after this `time`.")
+}
+
+// config checks the flags and turns them into a filer.Config.
+func (f *filerFlags) config(n node, masters []string) (filer.Config, error) {
+	cfg := filer.Config{
+		Bind: n.listen(f.port), Masters: masters, Collection: f.collection, Replication: f.defaultReplication,
+		RedirectOnRead: f.redirectOnRead, DisableDirListing: f.disableDirListing || n.settings.NoListing, DirListLimit: f.dirListLimit,
+		IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
+	}
+	errs := []error{cli.CheckPort(f.prefix+"port", f.port)}
+	check := func(name string, err error) {
+		if err != nil {
+			errs = append(errs, cli.BadValue(f.prefix+name, err))
+		}
+	}
+	check("collection", blob.CheckCollection(f.collection))
+	_, err := blob.ParsePlacement(f.defaultReplication)
+	check("defaultReplicaPlacement", err)
+	cfg.ChunkBytes, err = cli.Megabytes(f.prefix+"maxMB", f.maxMB, 256)
+	errs = append(errs, err)
+	if f.dirListLimit < 1 || f.dirListLimit > filerstore.MaxListLimit {
+		check("dirListLimit", errors.New("give a number from 1 to 10000"))
+	}
+	if cfg.ClaimTime = f.claimTime; f.claimTime < time.Second {
+		check("claimTime", fmt.Errorf("%v is not a time from 1s on", f.claimTime))
+	}
+	return cfg, errors.Join(errs...)
+}
+
+// Filer gives a command the flags of a filer, and the code that runs it.
+func Filer(version string, command *cobra.Command) *cobra.Command {
+	var (
+		common  nodeFlags
+		own     filerFlags
+		s3      s3Flags
+		stores  storeFlags
+		masters string
+	)
+	common.version = version
+	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		n, nodeErr := common.parse("filer")
+		list, mastersErr := cli.ParseMasters("master", masters)
+		cfg, err := own.config(n, list)
+		g, s3Err := s3.parse(n)
+		if err := errors.Join(nodeErr, mastersErr, err, s3Err, stores.check()); err != nil {
+			return err
+		}
+		g.dir = stores.dir
+		listed := []consul.Service{filerService(n, own.port)}
+		if s3.on {
+			listed = append(listed, s3.service(n))
+		}
+		return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+			if err := n.join(ctx, list, g.keys, logger); err != nil {
+				return err
+			}
+			return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)
+		}, listed...))
+	}
+	common.register(command.Flags())
+	common.registerHTTP(command.Flags())
+	own.register(command.Flags(), "")
+	s3.register(command.Flags(), "s3.")
+	stores.register(command.Flags(), "", "./filer", "The `directory` that holds the tree, if no "+
+		"server is to keep it; it is created.")
+	command.Flags().StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port; "+
+		"any of them will do.")
+	return command
+}
+
+// gatewayBufferBytes has a whole chunk for each of sixteen uploads, and some memory left for further ones. With less, an object is cut into
+// more and smaller chunks.
+const gatewayBufferBytes = 80 << 20
+
+// runFiler opens the store and runs a filer, an S3 gateway or both on it, until ctx ends.
+func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
+	s, alone, err := stores.open(ctx, logger)
+	if err != nil {
+		return err
+	}
+	if g.serves {
+		cfg.UploadTime, cfg.BufferBytes = g.uploadTime, gatewayBufferBytes
+		defer holdHeapRoom()()
+	}
+	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
+	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")
+	g.cfg.Origins, g.cfg.Guard.Origins = g.cfg.Guard.Origins.List(), nil // a bucket's own rules come first
+	keys, err := g.openKeys(!alone, out, logger)
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
+	own := wire.Front{Role: wire.RoleFiler}
+	if _, port, _ := net.SplitHostPort(cfg.Bind); !g.alone {
+		own.Address = net.JoinHostPort(n.ip, port)
+	}
+	toConsole, leave, err := n.announce(ctx, cfg.Masters, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
+	registry := prometheus.NewRegistry()
+	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Console: toConsole}
+	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
+	if g.alone {
+		var b *filer.Backend
+		if b, err = filer.NewBackend(cfg, deps); err == nil {
+			gatewayDeps.Filer = b.GatewayPort()
+			err = g.run(ctx, b, keys, gatewayDeps)
+		}
+		return errors.Join(err, leave(), s.Close())
+	}
+	server, err := filer.New(cfg, deps)
+	if err == nil && g.serves {
+		err = g.run(ctx, server, keys, gatewayDeps)
+	} else if err == nil {
+		err = keys.serve(ctx, server.Run)
+	}
+	return errors.Join(err, leave(), s.Close())
+}

@@ -1,0 +1,128 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/internal/blob"
+	"weed/internal/trust"
+	"weed/master"
+)
+
+// masterFlags are the flags of a master without those of nodeFlags. Their names begin with prefix: nothing, or
+// "master." within `weed server`.
+type masterFlags struct {
+	prefix             string
+	port               int
+	mdir               string
+	volumeSizeLimitMB  int
+	defaultReplication string
+	repairDelay        time.Duration
+	garbageThreshold   float64
+	tokenLife          time.Duration
+}
+
+// maxVolumeSizeMB leaves room for the uploads that are under way when a volume reaches its limit: its format
+// ends at 32 GiB.
+const maxVolumeSizeMB = 32000
+
+func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage string) {
+	f.prefix = prefix
+	flags.IntVar(&f.port, prefix+"port", 9333, "The `port` to listen on.")
+	flags.StringVar(&f.mdir, prefix+"mdir", mdir, mdirUsage)
+	flags.IntVar(&f.volumeSizeLimitMB, prefix+"volumeSizeLimitMB", 30000, "Assign no more files to a volume that has "+
+		"reached so many `MB`.")
+	flags.StringVar(&f.defaultReplication, prefix+"defaultReplication", "000", "The `xyz` of files whose writer names "+
+		"none: x more copies in other data centers, y in other racks, z on other servers of the same rack.")
+	flags.DurationVar(&f.repairDelay, prefix+"repairDelay", 10*time.Minute, "Make a missing copy of a volume again on "+
+		"another server after this `time`, such as 90s, 10m or 2h.")
+	flags.Float64Var(&f.garbageThreshold, prefix+"garbageThreshold", 0.3, "Free the room of deleted files in a volume of "+
+		"which they take this `share`, above 0 and up to 1.")
+	flags.DurationVar(&f.tokenLife, prefix+"tokenLife", trust.Life, "In a cluster with a secret: how much `time` a client may take from asking for "+
+		"a file id to the begin of its upload.")
+}
+
+// config checks the flags and turns them into a master.Config.
+func (f *masterFlags) config(n node) (master.Config, error) {
+	cfg := master.Config{
+		Address: n.advertise(f.port), Bind: n.listen(f.port), MetaDir: f.mdir,
+		Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
+	}
+	var errs [7]error
+	errs[0] = cli.CheckPort(f.prefix+"port", f.port)
+	if f.mdir == "" {
+		errs[1] = fmt.Errorf("-%smdir: a directory is needed", f.prefix)
+	}
+	size, err := cli.Megabytes(f.prefix+"volumeSizeLimitMB", f.volumeSizeLimitMB, maxVolumeSizeMB)
+	cfg.VolumeSizeLimitBytes, errs[2] = uint64(size), err
+	if cfg.DefaultReplication, err = blob.ParsePlacement(f.defaultReplication); err != nil {
+		errs[3] = fmt.Errorf("-%sdefaultReplication: %w", f.prefix, err)
+	}
+	if cfg.RepairDelay = f.repairDelay; f.repairDelay <= 0 {
+		errs[4] = fmt.Errorf("-%srepairDelay: %v is not a time above 0", f.prefix, f.repairDelay)
+	}
+	if cfg.GarbageThreshold = f.garbageThreshold; !(f.garbageThreshold > 0 && f.garbageThreshold <= 1) {
+		errs[5] = fmt.Errorf("-%sgarbageThreshold: %v is not a share above 0 and up to 1", f.prefix, f.garbageThreshold)
+	}
+	if cfg.TokenLife = f.tokenLife; f.tokenLife < time.Second {
+		errs[6] = fmt.Errorf("-%stokenLife: %v is not a time from 1s on", f.prefix, f.tokenLife)
+	}
+	if f.tokenLife == trust.Life {
+		cfg.TokenLife = cmp.Or(n.settings.TokenLife, trust.Life)
+	}
+	return cfg, errors.Join(errs[:]...)
+}
+
+// Master gives a command the flags of a master, and the code that runs it.
+func Master(version string, command *cobra.Command) *cobra.Command {
+	var (
+		common nodeFlags
+		own    masterFlags
+		peers  string
+		conf   string
+	)
+	common.version = version
+	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		n, nodeErr := common.parse("master")
+		cfg, err := own.config(n)
+		var peersErr error
+		cfg.Peers, peersErr = cli.ParseAddresses("peers", peers)
+		if err := errors.Join(nodeErr, err, peersErr); err != nil {
+			return err
+		}
+		listed := masterService(n, &cfg)
+		return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+			if conf != "" {
+				logger.Warn("-conf is ignored: data centers and racks come from the volume servers", "conf", conf)
+			}
+			if err := n.open(append([]string{reachable(cfg.Bind)}, cfg.Peers...), nil, logger); err != nil {
+				return err
+			}
+			cfg.Guard = n.guardOf("master")
+			return withConsole(ctx, &cfg, nil, logger, func() error {
+				server, err := master.New(cfg, master.Deps{Logger: logger})
+				if err != nil {
+					return err
+				}
+				return server.Run(ctx)
+			})
+		}, listed))
+	}
+	common.register(command.Flags())
+	common.registerHTTP(command.Flags())
+	own.register(command.Flags(), "", "./data/master", "The `directory` of the master's own data, its Raft log and "+
+		"snapshots; it is created.")
+	command.Flags().StringVar(&peers, "peers", "", "A comma `list` of all masters of the cluster, this one too, each as "+
+		"host:port; without it this one is alone.")
+	command.Flags().StringVar(&conf, "conf", "", "A `file` that older setups name; it is ignored with a warning, because "+
+		"data centers and racks come from the volume servers.")
+	return command
+}

@@ -1,0 +1,268 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/filer/objects"
+
+	filerstore "weed/filer/store"
+	"weed/internal/secret"
+	"weed/internal/trust"
+	"weed/s3"
+	"weed/s3/access"
+
+	s3request "weed/s3/request"
+	"weed/shell"
+)
+
+// s3Flags are the flags of an S3 gateway. Their names begin with prefix: nothing, or "s3." within the servers that run one.
+type s3Flags struct {
+	prefix     string
+	on         bool
+	port       int
+	bind       string
+	cert, key  string
+	domainName string
+	config     string
+	buckets    string
+	uploadTime time.Duration
+}
+
+func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
+	f.prefix = prefix
+	if prefix != "" { // `weed s3` is one, and has the address of nodeFlags
+		flags.BoolVar(&f.on, "s3", false, "Run a gateway for S3 clients as well, on the port of -s3.port.")
+		flags.StringVar(&f.bind, prefix+"ip.bind", "", "The `address` on which the S3 gateway listens, by default that of -ip.bind.")
+	}
+	flags.IntVar(&f.port, prefix+"port", 8333, "The `port` on which the S3 gateway listens.")
+	flags.StringVar(&f.cert, prefix+"cert", "", "Serve S3 over TLS with the certificate in this PEM `file`, which is read again "+
+		"when it changes. By default it is that of -tls.cert.")
+	flags.StringVar(&f.key, prefix+"key", "", "The `file` with the key of -"+prefix+"cert.")
+	flags.StringVar(&f.domainName, prefix+"domainName", "", "A comma `list` of host names below which buckets are hosts: "+
+		"with s3.example.com, bucket.s3.example.com is a bucket.")
+	flags.StringVar(&f.config, prefix+"config", "", "A JSON `file` with the identities that may use S3: their keys and actions.")
+	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets that are made at the start.")
+	flags.DurationVar(&f.uploadTime, prefix+"uploadTime", 7*24*time.Hour, "An upload in parts that nobody has finished is removed when no part has "+
+		"come for this `time`, 1h at least.")
+}
+
+// gateway is what s3Flags mean. A filer without one has its keys all the same: it asks for them below buckets.
+type gateway struct {
+	alone   bool // the process has no filer
+	serves  bool
+	address string // that others are told
+	cfg     s3.Config
+	keys    *access.Identities // of the flags and the environment; there may be none
+	dir     string             // that the first key is kept in
+	// uploadTime is after how long an unfinished upload is removed to which no part has come.
+	uploadTime time.Duration
+	// secret is that of the cluster, nil if there is none; with it the masters keep the keys.
+	secret  func() (*secret.Secret, error)
+	trust   *trust.Trust // of the masters; nil for open ones
+	masters []string
+}
+
+// parse checks the flags and reads the files that they name. Without -s3 only keys count.
+func (f *s3Flags) parse(n node) (*gateway, error) {
+	if f.prefix != "" && !f.on {
+		_, secretErr := n.secret.given()
+		keys, err := f.identities()
+		if err != nil && f.config == "" { // half a key in the environment, which may be there for something else
+			keys, err = access.NewIdentities(), nil
+		}
+		return &gateway{secret: n.secret.Find, keys: keys}, errors.Join(secretErr, err)
+	}
+	host := n.bind
+	errs := []error{cli.CheckPort(f.prefix+"port", f.port)}
+	if f.bind != "" {
+		host = cli.PlainHost(f.bind)
+		errs = append(errs, cli.CheckHost(f.prefix+"ip.bind", host, true))
+	}
+	if f.uploadTime < time.Hour { // the filer looks for them once an hour
+		errs = append(errs, cli.BadValue(f.prefix+"uploadTime", fmt.Errorf("%v is not a time from 1h on", f.uploadTime)))
+	}
+	g := &gateway{serves: true, address: f.service(n).Address, secret: n.secret.Find, uploadTime: f.uploadTime,
+		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, Buckets: cli.SplitList(f.buckets)}}
+	for _, name := range g.cfg.Buckets {
+		if err := s3request.CheckBucketName(name); err != nil {
+			errs = append(errs, cli.BadValue(f.prefix+"buckets", fmt.Errorf("%s: %w", name, err)))
+		}
+	}
+	g.cfg.Domains = []string{"localhost"} // some SDKs make bucket.localhost of it
+	for _, name := range cli.SplitList(f.domainName) {
+		errs = append(errs, cli.CheckHost(f.prefix+"domainName", name, false))
+		g.cfg.Domains = append(g.cfg.Domains, strings.ToLower(name))
+	}
+	var err error
+	files, name := n.clientFiles(), "tls.cert"
+	if f.cert+f.key != "" {
+		files.cert, files.key, name = f.cert, f.key, f.prefix+"cert"
+	}
+	if g.cfg.TLS, err = files.config(); err != nil {
+		errs = append(errs, cli.BadValue(name, err))
+	}
+	_, secretErr := n.secret.given()
+	g.keys, err = f.identities()
+	return g, errors.Join(append(errs, secretErr, err)...)
+}
+
+// KeyVariables are pairs of environment variables that hold a key: those of AWS, and those of MinIO.
+var KeyVariables = [][2]string{{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"}, {"MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"}}
+
+// identities are those of the file and of the environment.
+func (f *s3Flags) identities() (*access.Identities, error) {
+	ids := access.NewIdentities()
+	if f.config != "" {
+		file, err := os.Open(f.config)
+		if err == nil {
+			ids, err = access.ReadIdentities(file)
+			_ = file.Close()
+		}
+		if err != nil {
+			return nil, cli.BadValue(f.prefix+"config", err)
+		}
+	}
+	for _, names := range KeyVariables {
+		key, secret := os.Getenv(names[0]), os.Getenv(names[1])
+		if key == "" && secret == "" {
+			continue
+		}
+		if err := ids.AddAdmin(key, secret); err != nil {
+			return nil, fmt.Errorf("%s and %s: %w", names[0], names[1], err)
+		}
+	}
+	return ids, nil
+}
+
+// keyFile is the name of the file that holds the first key.
+const keyFile = "s3.credentials"
+
+// firstKey adds the key that an earlier start has made. Without any key it makes one, and shows it to who sits there.
+func (g *gateway) firstKey(shared bool, out io.Writer, logger *slog.Logger) error {
+	path := filepath.Join(g.dir, keyFile)
+	key, found, err := s3.ReadKey(path)
+	if err != nil {
+		return err
+	}
+	if found {
+		if err := g.keys.AddAdmin(key.AccessKey, key.Secret); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+		logger.Info("a key for S3 clients is in a file", "file", path)
+	}
+	switch {
+	case g.keys.HasKeys() || !g.serves:
+		return nil
+	case shared: // each would make its own
+		return errors.New("S3 gateways that may share a store need the same keys: give each the -secretFile of the cluster, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a file of identities")
+	}
+	if key, err = s3.MakeKey(path); err != nil {
+		return fmt.Errorf("make a first key for S3 clients: %w", err)
+	}
+	logger.Info("a first key for S3 clients was made", "file", path)
+	g.show(key, "which stays in "+path, out)
+	return g.keys.AddAdmin(key.AccessKey, key.Secret)
+}
+
+// show shows a first key on a terminal, and where it is found later. It reports whether there is a terminal.
+func (g *gateway) show(key s3.Key, later string, out io.Writer) bool {
+	if !shell.IsTerminal() {
+		return false
+	}
+	scheme := "http"
+	if g.cfg.TLS != nil {
+		scheme = "https"
+	}
+	_, err := fmt.Fprintf(out, "\nS3 clients get in with this key, %s:\n\n"+
+		"  export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_ENDPOINT_URL=%s://%s\n"+
+		"  aws s3 mb s3://photos\n\n", later, key.AccessKey, key.Secret, scheme, reachable(g.cfg.Bind))
+	return err == nil
+}
+
+// reachable is an address to listen on as one to connect to.
+func reachable(bind string) string {
+	host, port, err := net.SplitHostPort(bind)
+	if ip := net.ParseIP(host); err == nil && ip != nil && ip.IsUnspecified() {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return bind
+}
+
+// backend is a filer.Backend, or a filer.Filer that shares its backend with the gateway.
+type backend interface {
+	Buckets() (*objects.Buckets, error)
+	Run(context.Context) error
+}
+
+// run runs a backend and a gateway on it until ctx ends or one of them fails. The gateway drains first.
+func (g *gateway) run(ctx context.Context, core backend, keys *gatewayKeys, deps s3.Deps) error {
+	buckets, err := core.Buckets()
+	if err != nil {
+		return err
+	}
+	deps.Buckets, deps.Keys = buckets, keys
+	server, err := s3.New(g.cfg, deps)
+	if err != nil {
+		return err
+	}
+	s3Ctx, stopS3 := context.WithCancel(ctx)
+	defer stopS3()
+	filerCtx, stopFiler := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopFiler()
+	filerDone := make(chan error, 1)
+	go func() {
+		filerDone <- core.Run(filerCtx)
+		stopS3()
+	}()
+	err = keys.serve(s3Ctx, server.Run)
+	stopFiler()
+	return errors.Join(err, <-filerDone)
+}
+
+// Gateway gives a command the flags of an S3 gateway, and the code that runs it.
+func Gateway(version string, command *cobra.Command) *cobra.Command {
+	var (
+		common  nodeFlags
+		own     s3Flags
+		filers  = filerFlags{port: 8888, dirListLimit: filerstore.MaxListLimit} // which it does not use
+		stores  storeFlags
+		masters string
+	)
+	common.version = version
+	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		n, nodeErr := common.parse()
+		list, mastersErr := cli.ParseMasters("master", masters)
+		g, err := own.parse(n)
+		cfg, filerErr := filers.config(n, list)
+		if err := errors.Join(nodeErr, mastersErr, err, filerErr, stores.check()); err != nil {
+			return err
+		}
+		g.alone, g.dir = true, stores.dir
+		return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+			if err := n.join(ctx, list, g.keys, logger); err != nil {
+				return err
+			}
+			return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)
+		}, own.service(n)))
+	}
+	common.register(command.Flags())
+	own.register(command.Flags(), "")
+	filers.registerCore(command.Flags(), "")
+	stores.register(command.Flags(), "", "./filer", "The `directory` that holds the buckets, if no server is to keep them; it is created.")
+	command.Flags().StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")
+	return command
+}

@@ -1,0 +1,172 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/internal/consul"
+	"weed/internal/httpx"
+	"weed/internal/secret"
+	"weed/master"
+	"weed/volume"
+)
+
+// Server gives a command the flags of all servers of one machine, and the code that runs it.
+func Server(version string, command *cobra.Command) *cobra.Command {
+	var (
+		common  = nodeFlags{wholeStore: true}
+		masters masterFlags
+		volumes volumeFlags
+		filers  filerFlags
+		stores  storeFlags
+		s3      s3Flags
+		dirs    string
+		isFiler bool
+	)
+	common.version = version
+	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		n, nodeErr := common.parse("master", "volume", "filer")
+		paths := append(cli.SplitList(dirs), "") // that there is none is volumes' complaint
+		if masters.mdir == "" {
+			masters.mdir = filepath.Join(paths[0], "master")
+		}
+		m, masterErr := masters.config(n)
+		v, volumeErr := volumes.config(n, dirs, []string{m.Address})
+		f, filerErr := filers.config(n, []string{m.Address})
+		if stores.dir == "" {
+			stores.dir = filepath.Join(paths[0], "filer")
+		}
+		g, s3Err := s3.parse(n)
+		if filerErr == nil && (isFiler || s3.on) {
+			filerErr = stores.check()
+		}
+		if err := errors.Join(nodeErr, masterErr, volumeErr, filerErr, s3Err); err != nil {
+			return err
+		}
+		// They share the limit of open files.
+		parts := []consul.Service{masterService(n, &m), volumeService(n, &v)}
+		if isFiler {
+			parts = append(parts, filerService(n, filers.port))
+		}
+		if s3.on {
+			parts = append(parts, s3.service(n))
+		}
+		m.MaxConns = httpx.DefaultMaxConns() / len(parts)
+		v.MaxConns, f.MaxConns = m.MaxConns, m.MaxConns
+		g.alone = !isFiler
+		f.MastersReplication = m.DefaultReplication.String()
+		g.cfg.MaxConns, g.dir = m.MaxConns, paths[0]
+		return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+			v.Logger = logger
+			own, err := common.secret.ofServer(paths[0], len(m.Peers) == 0, logger)
+			if err != nil {
+				return err
+			}
+			if err = n.adopt(own); err == nil {
+				err = n.open(f.Masters, g.keys, logger)
+			}
+			if err != nil {
+				return err
+			}
+			m.Guard, v.Guard = n.guardOf("master"), n.guardOf("volume")
+			g.secret = func() (*secret.Secret, error) { return own, nil }
+			if !s3.on {
+				for _, name := range setWithPrefix(cmd.Flags(), "s3.") {
+					if name == "s3.config" && isFiler { // which asks for keys below buckets
+						continue
+					}
+					logger.Warn("a flag has no effect, for no S3 gateway runs without -s3", "flag", "-"+name)
+				}
+			}
+			volumeServer, err := volume.New(v)
+			if err != nil {
+				return err
+			}
+			if !isFiler && !s3.on {
+				for _, name := range setWithPrefix(cmd.Flags(), "filer.") {
+					logger.Warn("a flag has no effect, for no filer runs without -filer", "flag", "-"+name)
+				}
+				return withConsole(ctx, &m, g.keys, logger, func() error { return runBoth(ctx, m, volumeServer, logger) })
+			}
+			f.Local = volumeServer
+			return withConsole(ctx, &m, g.keys, logger, func() error {
+				return runWithFiler(ctx, m, volumeServer, logger, func(ctx context.Context) error {
+					return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger)
+				})
+			})
+		}, parts...))
+	}
+	common.register(command.Flags())
+	common.registerHTTP(command.Flags())
+	masters.register(command.Flags(), "master.", "", "The `directory` of the master's own data, by default \"master\" "+
+		"in the first directory of -dir; it is created.")
+	volumes.register(command.Flags(), "volume.")
+	filers.register(command.Flags(), "filer.")
+	stores.register(command.Flags(), "filer.", "", "The `directory` that holds the filer's tree, if no server is to keep it, by "+
+		"default \"filer\" in the first directory of -dir; it is created.")
+	s3.register(command.Flags(), "s3.")
+	command.Flags().BoolVar(&isFiler, "filer", false, "Run a filer as well, on the port of -filer.port.")
+	command.Flags().StringVar(&dirs, "dir", "./data", dirUsage)
+	return command
+}
+
+// setWithPrefix returns the names of the flags that were given and begin so.
+func setWithPrefix(flags *pflag.FlagSet, prefix string) (names []string) {
+	flags.Visit(func(f *pflag.Flag) {
+		if strings.HasPrefix(f.Name, prefix) {
+			names = append(names, f.Name)
+		}
+	})
+	return names
+}
+
+// runBoth runs a master and a volume server until ctx ends or one of them fails. The master drains first,
+// because what it has accepted still needs the volumes.
+func runBoth(ctx context.Context, m master.Config, volumeServer *volume.Server, logger *slog.Logger) error {
+	// The volume server may call the master before that is ready: the connection waits in the listener.
+	ln, err := httpx.Listen(m.Bind)
+	if err != nil {
+		return err
+	}
+	masterServer, err := master.New(m, master.Deps{Logger: logger, Listener: ln})
+	if err != nil {
+		return errors.Join(err, ln.Close())
+	}
+	masterCtx, stopMaster := context.WithCancel(ctx)
+	defer stopMaster()
+	volumeCtx, stopVolume := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopVolume()
+
+	volumeDone := make(chan error, 1)
+	go func() {
+		volumeDone <- volumeServer.Run(volumeCtx)
+		stopMaster()
+	}()
+	err = masterServer.Run(masterCtx)
+	stopVolume()
+	return errors.Join(err, <-volumeDone)
+}
+
+// runWithFiler runs a master, a volume server and a filer until ctx ends or one of them fails. The filer drains first.
+func runWithFiler(ctx context.Context, m master.Config, v *volume.Server, logger *slog.Logger, runFiler func(context.Context) error) error {
+	filerCtx, stopFiler := context.WithCancel(ctx)
+	defer stopFiler()
+	othersCtx, stopOthers := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopOthers()
+
+	othersDone := make(chan error, 1)
+	go func() {
+		othersDone <- runBoth(othersCtx, m, v, logger)
+		stopFiler()
+	}()
+	err := runFiler(filerCtx)
+	stopOthers()
+	return errors.Join(err, <-othersDone)
+}
