@@ -72,7 +72,7 @@ func (v *Volume) Resets() uint64 { return v.resets.Load() }
 // install makes a Successor the log, of which so many bytes are published.
 func (l *Log) install(s *Successor, published int64) error {
 	v := l.v
-	if err := s.Sync(); err != nil {
+	if err := errors.Join(s.takePlacement(), s.Sync()); err != nil {
 		return err
 	}
 	if err := s.decide(published); err != nil {

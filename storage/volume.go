@@ -21,9 +21,10 @@ type Volume struct {
 	base       string // path of the files without extension
 	fs         vfs.FS
 	cfg        Config
-	superblock Superblock              // as it was at the open: the revision is that of Origin
-	content    atomic.Pointer[content] // replaced when the log is cut below what was published, compacted, or reset
-	resets     atomic.Uint64           // calls of Log.Reset that may have taken blobs away
+	superblock Superblock                     // as it was at the open: the revision is that of Origin
+	placement  atomic.Pointer[blob.Placement] // nil while it is still the placement of superblock
+	content    atomic.Pointer[content]        // replaced when the log is cut below what was published, compacted, or reset
+	resets     atomic.Uint64                  // calls of Log.Reset that may have taken blobs away
 	log        *Log
 	readOnly   causes
 	foreign    bool                      // made by another program
@@ -116,9 +117,6 @@ func (v *Volume) ID() blob.VolumeID { return v.id }
 // Collection returns the collection's name, "" for the default one.
 func (v *Volume) Collection() string { return v.collection }
 
-// Placement returns how many copies the volume is to have, and where.
-func (v *Volume) Placement() blob.Placement { return v.superblock.Placement }
-
 // SizeBytes returns the committed length of the log's file; see LogLength.
 func (v *Volume) SizeBytes() int64 { return v.stats.length.Load() }
 
@@ -131,7 +129,7 @@ func (v *Volume) Status() VolumeStatus {
 	s := VolumeStatus{
 		ID:           v.id,
 		Collection:   v.collection,
-		Placement:    v.superblock.Placement,
+		Placement:    v.Placement(),
 		TTL:          v.superblock.TTL,
 		Version:      v.superblock.Version,
 		Revision:     v.Revision(),

@@ -12,6 +12,9 @@ import (
 // SuperblockSize is the length in bytes of a superblock without its extra part.
 const SuperblockSize = 8
 
+// PlacementOffset is where a superblock has the byte of its placement.
+const PlacementOffset = 1
+
 // Version is the needle layout of a volume. New volumes have CurrentVersion; all three are read.
 type Version uint8
 
