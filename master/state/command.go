@@ -52,14 +52,17 @@ const (
 	kindSetPlace          kind = 14
 	kindPutS3Key          kind = 15
 	kindRemoveS3Key       kind = 16
+	kindChangePlacements  kind = 17
 )
 
 // KnownKinds is how many kinds of commands this program knows: those from 1 on. SetPlaceKind is that of a SetPlace,
 // S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
-	KnownKinds   = int(kindRemoveS3Key)
+	KnownKinds   = int(kindChangePlacements)
 	SetPlaceKind = int(kindSetPlace)
 	S3KeyKind    = int(kindRemoveS3Key)
+	// ChangePlacementsKind is the kind of ChangePlacements.
+	ChangePlacementsKind = int(kindChangePlacements)
 )
 
 // MaxKey is the last key of the sequence: some are left even when it was raised to blob.MaxKey. Keys above it are never

@@ -28,7 +28,7 @@
 // It refuses to know what changes by itself: who is alive, sizes, free slots are soft state of the leader.
 //
 // Invariants:
-//   - An epoch grows by one with each change of a volume's group, so a volume has one group in one epoch.
+//   - An epoch grows by one with each change of a volume's group or placement, so both are fixed within an epoch.
 //   - A group has at least one member, each once, the primary among them, and every member has a server
 //     record; so a server that is a member cannot be removed. It is taken out of the groups first, or the
 //     volumes that are lost with it are removed.
@@ -70,13 +70,16 @@
 //	0e    name text, address text, identity text        SetPlace            Place
 //	0f    revision u64, S3 key                          PutS3Key            revision u64 afterwards
 //	10    revision u64, access key text                 RemoveS3Key         revision u64 afterwards
+//	11    list of (id u32, epoch u64, step u8,          ChangePlacements    Outcome of each
+//	      placement u8 as in a superblock)
 //
 //	text    length u16 (up to MaxTextBytes), bytes (UTF-8, no control characters)
-//	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a name each volume at most once
+//	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a and 11 name each volume at most once
 //	layout  collection text, copies in other data centers u8, racks u8, on other servers u8,
 //	        ttl count u8, ttl unit u8, disk version u8
 //	group   primary text, count u8 (1 to MaxMembers), members text each, in any order
 //	state   1 creating, 2 writable, 3 readonly, 4 deleting
+//	step    1 request, 2 switch, 3 finish
 //	S3 key  access key text, identity text, created i64 (unix seconds), disabled u8 (0 or 1), sealed secret
 //	        (length u16, bytes), count of actions u16, action text each; up to MaxS3KeyBytes
 //
@@ -85,7 +88,8 @@
 // or not by itself, once the command as a whole is sound: see Outcome. New records come as new kinds; a kind's
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
 // since one that does not would let the state of the others go on without its own: KnownKinds is what a master tells.
-// Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses: see FormatOf.
+// Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses. Kind 11 raises it to 3.
+// See FormatOf.
 //
 // The outcome of a proposal may be unknown, so every command may be given again: a block that was leased
 // to nobody is a gap in the sequence, nothing else; CreateVolumes knows its token; the other commands do
@@ -116,8 +120,10 @@
 //	      address text ("-" for nowhere), identity text
 //	0b    revision of the S3 keys u64, once; absent as long as there never was one
 //	0c    S3 key                                                                access key
+//	0d    change of a placement: volume id u32, wanted placement u8, epoch of   id
+//	      the request u64, epoch of the finish u64 (0 while it is pending)
 //
-// Kinds occur in ascending order, each at most once; 04 to 0c are absent while there are no records, and
+// Kinds occur in ascending order, each at most once; 04 to 0d are absent while there are no records, and
 // occur again for each further 1024 records. Masters that know only some refuse the others. The end is the
 // end of the stream. A reader refuses a kind that it does not know: to leave it out would be to lose state. A
 // state has exactly one encoding.

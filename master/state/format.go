@@ -6,10 +6,15 @@ const (
 	FirstFormat = 1
 	// formatKeys has the places of servers and S3 keys, too.
 	formatKeys = 2
+	// formatChanges has changes of placements, too.
+	formatChanges = 3
 )
 
 // FormatOf returns the lowest format that has a command.
 func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindChangePlacements {
+		return formatChanges
+	}
 	if len(command) >= 2 && kind(command[1]) >= kindSetPlace {
 		return formatKeys
 	}
@@ -18,8 +23,11 @@ func (*Machine) FormatOf(command []byte) uint64 {
 
 // Format returns the lowest format that can hold the state, and the highest one that this program knows.
 func (m *Machine) Format() (needed, known uint64) {
-	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
-		return formatKeys, formatKeys
+	if m.HasChanges() {
+		return formatChanges, formatChanges
 	}
-	return FirstFormat, formatKeys
+	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
+		return formatKeys, formatChanges
+	}
+	return FirstFormat, formatChanges
 }

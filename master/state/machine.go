@@ -51,6 +51,7 @@ type records struct {
 	edit        uint64 // under which tables, trees and indexes may be changed in place
 	volumes     *table
 	count       int                     // of volumes
+	changes     int                     // of volumes with a Change
 	collections index[string]           // volumes by collection
 	held        index[uint32]           // volumes by the number of a member
 	servers     tree[ServerID, *member] // every member of a volume is here

@@ -87,6 +87,8 @@ func parse(command []byte) (operation, error) {
 		op = f.putS3Key()
 	case kindRemoveS3Key:
 		op = f.removeS3Key()
+	case kindChangePlacements:
+		op = changePlacements{batch(&f, f.placementStep, func(s *PlacementStep) blob.VolumeID { return s.ID })}
 	default:
 		return nil, fmt.Errorf("%w: kind %d", ErrUnknown, k)
 	}

@@ -45,6 +45,7 @@ var maxContent = map[section]uint32{
 	sectionPlaces:      blockRecords * 3 * (2 + MaxTextBytes),
 	sectionS3Revision:  8,
 	sectionS3Keys:      blockRecords * MaxS3KeyBytes,
+	sectionChanges:     blockRecords * changeBytes,
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -142,6 +143,7 @@ type restoration struct {
 	collections []string
 	servers     []ServerID
 	lastID      blob.VolumeID // of the last volume
+	lastChanged blob.VolumeID // of the last volume with a Change
 	places      map[ServerID]Place
 	lastPlace   ServerID
 	taken       map[string]bool // addresses of places
@@ -179,6 +181,8 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		full = f.each(r.s3Revision)
 	case sectionS3Keys:
 		full = f.each(r.s3Key)
+	case sectionChanges:
+		full = f.each(r.change)
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)

@@ -35,6 +35,7 @@ const (
 	sectionPlaces      section = 10
 	sectionS3Revision  section = 11
 	sectionS3Keys      section = 12
+	sectionChanges     section = 13
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -89,6 +90,7 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	for _, key := range r.s3keys.Keys {
 		w.record(appendS3Key(w.block(sectionS3Keys), key))
 	}
+	w.changes(r)
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))
 	if w.err == nil {

@@ -73,7 +73,7 @@ func (s VolumeState) mayBecome(to VolumeState) bool {
 	return false
 }
 
-// Layout is what is the same for all copies of a volume, for all its life.
+// Layout is what is the same for all copies of a volume, for all its life. Only the placement can be changed: see Change.
 type Layout struct {
 	Collection  string
 	Placement   blob.Placement
@@ -97,8 +97,9 @@ type Volume struct {
 	ID blob.VolumeID
 	Layout
 	State VolumeState
-	Epoch uint64 // of the group: every change of the group adds one
+	Epoch uint64 // of the group: every change of the group or of the placement adds one
 	Group
+	Change Change // of the placement
 }
 
 func (l *Layout) check() error {

@@ -195,5 +195,7 @@ func (l *live) put(before, after *Volume) {
 			l.held.remove(l.edit, l.known[server].number, id)
 		}
 	}
+	l.countChange(before, -1)
+	l.countChange(after, 1)
 	l.volumes = place(l.volumes, l.edit, id, after)
 }
