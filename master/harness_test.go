@@ -380,7 +380,9 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			answer(404, wire.Error{Error: "nothing is here"})
 			return
 		}
-		answer(200, wire.ServerIdentity{Name: v.hb.URL, Identity: v.hb.Identity, Incarnation: v.hb.Incarnation})
+		answer(200, wire.ServerIdentity{Name: v.hb.URL, Identity: v.hb.Identity, Incarnation: v.hb.Incarnation, SetsPlacement: true})
+	case wire.PathVolumePlacement:
+		v.setPlacement(body, answer)
 	case wire.PathReplicationStatus:
 		id, _ := strconv.Atoi(r.URL.Query().Get("volumeId"))
 		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)]})

@@ -75,7 +75,7 @@ func (t *Tree) isOutdated(n *node, id blob.VolumeID) bool {
 		return false
 	}
 	key, err := KeyOf(&s.info)
-	return err == nil && key == v.layout.key && s.info.CopyEpoch < v.epoch
+	return err == nil && sameVolume(v.layout.key, key, v.anyPlacement) && s.info.CopyEpoch < v.epoch
 }
 
 // Syncing reports whether a volume of a layout, with a copy at a preferred place, lacks nothing to take blobs but

@@ -16,6 +16,8 @@ type Group struct {
 	Members  []string // names of the servers that hold it, the primary first
 	Open     bool     // it may take blobs when all members hold it and none is in the way
 	ReadOnly bool     // copies that are only assumed take none
+	// AnyPlacement says that the placement was changed, so a copy may report another one than Key has.
+	AnyPlacement bool
 }
 
 // Bind makes a group that of a volume: copies on members count, those on others are strays. Where a member
@@ -26,14 +28,15 @@ func (t *Tree) Bind(id blob.VolumeID, g Group) {
 	v := t.volumes[id]
 	if v == nil {
 		v = t.newVolume(id, g.Key)
-	} else if v.layout.key == g.Key && v.open == g.Open && v.epoch == g.Epoch && slices.Equal(v.members, g.Members) {
+	} else if v.layout.key == g.Key && v.open == g.Open && v.epoch == g.Epoch && v.anyPlacement == g.AnyPlacement &&
+		slices.Equal(v.members, g.Members) {
 		return
 	}
 	t.withdraw(v)
 	decided := v.epoch != 0 && g.Epoch != v.epoch
-	v.members, v.open, v.epoch = g.Members, g.Open, g.Epoch
+	v.members, v.open, v.epoch, v.anyPlacement = g.Members, g.Open, g.Epoch, g.AnyPlacement
 	for _, r := range slices.Clone(v.copies) {
-		if v.layout.key != g.Key || !v.admits(r.node) {
+		if !sameVolume(v.layout.key, g.Key, g.AnyPlacement) || !v.admits(r.node) {
 			t.expel(r)
 		}
 	}

@@ -148,10 +148,12 @@ type Tree struct {
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
 	strays      map[blob.VolumeID][]*stray // copies that are none of the volume of their id
 	troubled    map[blob.VolumeID]Trouble  // volumes that are not served as they should
-	wasteful    map[blob.VolumeID]struct{} // see noteGarbage
-	absent      map[string]Absence         // servers that were here, by name
-	draining    map[string]bool            // names of servers that get nothing new, here or not
-	area                                   // sums over all data centers
+	// stalePlacements are the volumes with a copy that reports an earlier placement.
+	stalePlacements map[blob.VolumeID]struct{}
+	wasteful        map[blob.VolumeID]struct{} // see noteGarbage
+	absent          map[string]Absence         // servers that were here, by name
+	draining        map[string]bool            // names of servers that get nothing new, here or not
+	area                                       // sums over all data centers
 
 	unreadable atomic.Int64 // how many of troubled can't be read
 
@@ -175,10 +177,12 @@ func New(cfg Config) *Tree {
 		mortal:      map[blob.VolumeID]*volume{},
 		strays:      map[blob.VolumeID][]*stray{},
 		troubled:    map[blob.VolumeID]Trouble{},
-		wasteful:    map[blob.VolumeID]struct{}{},
-		absent:      map[string]Absence{},
-		draining:    map[string]bool{},
-		layouts:     map[LayoutKey]*layout{},
+
+		stalePlacements: map[blob.VolumeID]struct{}{},
+		wasteful:        map[blob.VolumeID]struct{}{},
+		absent:          map[string]Absence{},
+		draining:        map[string]bool{},
+		layouts:         map[LayoutKey]*layout{},
 	}
 }
 

@@ -17,11 +17,13 @@ type volume struct {
 	open     bool // may take blobs, as far as its copies can
 	ending   bool // its ttl is nearly over: see Age
 	older    bool // its only copy is older than last
-	layout   *layout
-	epoch    uint64     // of the configuration; 0 while none is known
-	members  []string   // names of the servers that hold it, the primary first; nil while it is not bound
-	copies   []*replica // ordered by the names of servers
-	target   *Target    // while active
+	// anyPlacement is Group.AnyPlacement.
+	anyPlacement bool
+	layout       *layout
+	epoch        uint64     // of the configuration; 0 while none is known
+	members      []string   // names of the servers that hold it, the primary first; nil while it is not bound
+	copies       []*replica // ordered by the names of servers
+	target       *Target    // while active
 
 	last Extent // of the copy that went away last; of an only copy the furthest one
 }
@@ -42,7 +44,8 @@ type replica struct {
 	version         uint8
 	readOnly        bool
 	inSync          bool
-	epoch           uint64 // that the server knows
+	placement       blob.Placement // in its superblock
+	epoch           uint64         // that the server knows
 }
 
 // stray is a copy that is none of the volume of its id: it contradicts it, or its server is no member.
@@ -119,6 +122,7 @@ func (t *Tree) settleState(v *volume) {
 	}
 	t.noteTrouble(v, v.findTrouble())
 	t.noteGarbage(v)
+	t.notePlacements(v)
 }
 
 // withdraw makes a volume unwritable for the time of a change to its copies; settleState ends it.
@@ -140,6 +144,7 @@ func (t *Tree) newVolume(id blob.VolumeID, key LayoutKey) *volume {
 func (t *Tree) dropVolume(v *volume) {
 	delete(t.volumes, v.id)
 	delete(t.mortal, v.id)
+	delete(t.stalePlacements, v.id)
 	delete(v.layout.syncing, v)
 	t.noteTrouble(v, Healthy)
 	t.releaseLayout(v.layout)
@@ -209,7 +214,7 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 		v = t.newVolume(id, key)
 	case !v.admits(n):
 		return t.refuse(n, info, round, known, fmt.Sprintf("its members are %q", v.members))
-	case v.layout.key == key:
+	case sameVolume(v.layout.key, key, v.anyPlacement):
 	case v.members == nil && r != nil && len(v.copies) == 1: // the only holder may say what the volume is
 		t.relayout(v, key)
 	default:
@@ -227,6 +232,7 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 		r.disk = disk
 	}
 	r.take(info, round)
+	r.placement = key.Placement
 	n.noteOutdated(v, info.CopyEpoch)
 	t.settleState(v)
 	return nil
@@ -234,7 +240,7 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 
 func (t *Tree) addReplica(n *node, v *volume) *replica {
 	t.withdraw(v)
-	r := &replica{volume: v, node: n}
+	r := &replica{volume: v, node: n, placement: v.layout.key.Placement}
 	at, _ := slices.BinarySearchFunc(v.copies, n.at.Name, func(c *replica, name string) int {
 		return strings.Compare(c.node.at.Name, name)
 	})
@@ -293,9 +299,9 @@ func (r *replica) info() wire.VolumeInfo {
 	return wire.VolumeInfo{
 		ID: uint32(r.volume.id), SizeBytes: r.sizeBytes, Collection: key.Collection,
 		ReplicaPlacement: wire.ReplicaPlacement{
-			SameRackCount:       int(key.Placement.Servers),
-			DiffRackCount:       int(key.Placement.Racks),
-			DiffDataCenterCount: int(key.Placement.DataCenters),
+			SameRackCount:       int(r.placement.Servers),
+			DiffRackCount:       int(r.placement.Racks),
+			DiffDataCenterCount: int(r.placement.DataCenters),
 		},
 		TTL: key.TTL.String(), Version: int(r.version), FileCount: r.fileCount, DeleteCount: r.deleteCount,
 		DeletedByteCount: r.deletedBytes, ReadOnly: r.readOnly, ReadOnlyReason: r.readOnlyReason,

@@ -271,6 +271,8 @@ type ServerIdentity struct {
 	Identity string `json:"identity"` // of its directories
 	// Incarnation is that of its heartbeats.
 	Incarnation uint64 `json:"incarnation"`
+	// SetsPlacement says that the server knows PathVolumePlacement.
+	SetsPlacement bool `json:"setsPlacement,omitempty"`
 }
 
 // KnownCommands says up to which kind a master knows the commands of the masters' log.

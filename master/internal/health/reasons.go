@@ -75,7 +75,7 @@ func (h *Controller) whyAway(v *state.Volume) string {
 	if len(without) > 0 {
 		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it", strings.Join(without, ", ")))
 	}
-	if strays := term.Fitting(v.Layout, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
+	if strays := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
 		at := term.Best(strays).At.URL
 		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volume=ID -server=%s makes do with it", at, at))
 	}
@@ -132,7 +132,7 @@ func (h *Controller) helpWithLostEnd(v *state.Volume) string {
 		return "no copy is whole, so none is served. Stop the server with the longest one, and weed export saves its blobs"
 	}
 	const lost = "blobs that were written there are answered with an error. "
-	if strays := term.Fitting(v.Layout, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
+	if strays := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
 		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + term.Best(strays).At.URL +
 			" makes do with a copy that may be older"
 	}
@@ -146,9 +146,6 @@ const removeStray = "if it is an old copy of that volume, remove its files when 
 // WhyStray says why a copy is none of its volume's, whose record is nil if there is none.
 func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server string) string {
 	layout, ok := term.RecordLayout(info)
-	if v != nil {
-		layout.DiskVersion = v.DiskVersion
-	}
 	switch {
 	case v == nil && h.term.Machine.View().Removed(blob.VolumeID(info.ID)):
 		return "its volume was deleted: " + removeStray
@@ -156,7 +153,7 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server str
 		return "no master knows its volume: " + h.recovery.WhatIsAwaited()
 	case v == nil:
 		return "no master knows its volume yet: it is taken in within a few pulses"
-	case !ok || layout != v.Layout:
+	case !ok || !v.Matches(layout):
 		return "another volume has its id: give its files an id that is free, and restart the server"
 	case term.Newer(info, v):
 		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volume=ID -server=%s if they have lost their state", server)

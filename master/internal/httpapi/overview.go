@@ -1,18 +1,26 @@
 package httpapi
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/internal/wire"
+	"weed/master/state"
 	"weed/topology"
 )
 
 // serveOverview answers wire.PathOverview.
 func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	o := wire.Overview{Collections: map[string]wire.Usage{}, Awaits: h.Recovery.WhatIsAwaited(), GarbageThreshold: h.Term.Cfg.GarbageThreshold}
+	changes := h.Repair.Changes.Backlog(func(*state.Volume) bool { return true })
+	o.DefaultReplication, o.Changing = h.api.cfg.DefaultReplication.String(), changes.Left
+	if len(changes.Stuck) > 0 {
+		o.ChangeStuck = fmt.Sprintf("volume %d waits: %s", changes.Stuck[0].VolumeID, changes.Stuck[0].Reason)
+	}
 	counted := map[uint32]bool{}
 	h.Term.Tree.Walk(func(s topology.ServerStatus) {
 		server := wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
@@ -25,6 +33,9 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 			if sum := o.Collections[v.Collection]; !counted[v.ID] {
 				sum.Add(v)
 				o.Collections[v.Collection], counted[v.ID] = sum, true
+				if r, ok := h.Term.Machine.Volume(blob.VolumeID(v.ID)); ok && r.Wanted().Copies() == 1 {
+					o.OneCopy.Add(v)
+				}
 			}
 		}
 		o.Servers = append(o.Servers, server)

@@ -113,6 +113,10 @@ var leaderRoutes = map[string]leaderRoute{
 	"/cluster/remove":   {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveRemove), passing: passing{grace: node.RaftTimeout}},
 	"/cluster/transfer": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveTransfer), passing: passing{grace: node.RaftTimeout}},
 
+	"/vol/replicate/all": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveReplicateAll)},
+	"/vol/copies":        {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveCopies)},
+	"/vol/copies/status": {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveCopiesStatus), passing: asIs},
+
 	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
 	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
 	wire.PathFronts:   {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},

@@ -10,6 +10,7 @@ import (
 	"weed/internal/clusterid"
 	"weed/internal/wire"
 	"weed/master/state"
+	"weed/raftstore"
 )
 
 // A cluster is superseded when a new cluster was recovered from one of its masters. A master that learns this stops deciding, even with a
@@ -67,6 +68,9 @@ func (l *Lineage) Admit(version int) error {
 		return ErrFirstRelease
 	}
 	if needed, _ := l.node.Machine.Format(); version == 0 && needed > state.FirstFormat {
+		return ErrLaterFormat
+	}
+	if version < raftstore.Version && l.node.Machine.HasChanges() {
 		return ErrLaterFormat
 	}
 	return nil

@@ -40,14 +40,14 @@ func (rc *Controller) takesBack(c topology.Conflict) bool {
 // capacity. Returning servers bring thousands.
 func (rc *Controller) waitsForReturn(c topology.Conflict) bool {
 	v, ok := rc.term.Machine.Volume(c.ID)
-	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(term.Fitting(v.Layout, rc.term.Tree.Strays(c.ID)), func(s topology.Stray) bool {
+	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(term.Fitting(v, rc.term.Tree.Strays(c.ID)), func(s topology.Stray) bool {
 		return s.At.Name == c.Server && !term.Newer(&s.Info, v)
 	})
 }
 
 // AdoptStray makes a server with a copy member of the volume: the only one, if no member is left holding it.
 func (rc *Controller) AdoptStray(v *state.Volume, server string) (done bool, err error) {
-	strays := slices.DeleteFunc(term.Fitting(v.Layout, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
+	strays := slices.DeleteFunc(term.Fitting(v, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
 	switch {
 	case slices.Contains(v.Members, state.ServerID(server)):
 		rc.term.Tree.MakeDo(v.ID)

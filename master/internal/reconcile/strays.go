@@ -138,6 +138,7 @@ func (rc *Controller) SettleStrays(ids ...blob.VolumeID) {
 	missing := sync.OnceValue(rc.recovery.WhoIsMissing)
 	var changes []state.GroupChange
 	var found []state.Volume
+	var lost []state.PlacementStep
 	for len(strays) > 0 {
 		id := blob.VolumeID(strays[0].Info.ID)
 		n := 1
@@ -145,6 +146,11 @@ func (rc *Controller) SettleStrays(ids ...blob.VolumeID) {
 			n++
 		}
 		v, known := rc.term.Machine.Volume(id)
+		if known && node.Served(v) {
+			if step, ok := rc.lostChange(v, strays[:n]); ok {
+				lost = append(lost, step)
+			}
+		}
 		switch {
 		case known && node.Served(v) && rc.term.Deserted(v):
 			if s, ok := rc.successor(v, strays[:n]); ok {
@@ -164,6 +170,7 @@ func (rc *Controller) SettleStrays(ids ...blob.VolumeID) {
 	}
 	rc.term.Troubles.Note(&notTakenIn, nil, rc.takeIn(found), "volumes", len(found))
 	rc.succeed(changes)
+	rc.term.Troubles.Note(&notResumed, nil, rc.term.ChangePlacements(lost), "volumes", len(lost))
 }
 
 // succeed gives deserted volumes to servers that hold them.
@@ -192,7 +199,7 @@ func (rc *Controller) succeed(changes []state.GroupChange) {
 // copy must be of the epoch in force, and not on a server that was left out.
 func (rc *Controller) successor(v *state.Volume, strays []topology.Stray) (topology.Stray, bool) {
 	last := rc.term.Tree.LastExtent(v.ID)
-	copies := slices.DeleteFunc(term.Fitting(v.Layout, strays), func(s topology.Stray) bool {
+	copies := slices.DeleteFunc(term.Fitting(v, strays), func(s topology.Stray) bool {
 		to, unfinished := rc.repair.Target(v.ID)
 		return v.Copies() > 1 && s.Info.WholeIn < v.Epoch || topology.ExtentOf(&s.Info).Compare(last) < 0 ||
 			unfinished && to == state.ServerID(s.At.Name)

@@ -131,7 +131,7 @@ func (rc *Controller) firstRecord(strays []topology.Stray, missing remains.Missi
 	}
 	one := term.Best(strays)
 	layout, _ := term.RecordLayout(&one.Info)
-	same := term.Fitting(layout, strays)
+	same := copiesOf(layout, strays)
 	now := rc.term.Now()
 	since := rc.unknown.begin(id, now)
 	copies, known := rc.unknown.copies(same)

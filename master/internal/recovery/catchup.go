@@ -59,23 +59,28 @@ func (rc *Controller) catchUp() {
 // learnConfigs asks for the configurations of volumes of which a copy knows a later epoch than the records, and takes them
 // over. It returns how many it did not get.
 func (rc *Controller) learnConfigs() (behind int, err error) {
-	newest := map[blob.VolumeID]wire.VolumeConfig{} // Primary is the server to ask, until it has answered
+	newest := map[blob.VolumeID]wire.VolumeConfig{}  // Primary is the server to ask, until it has answered
+	placements := map[blob.VolumeID]blob.Placement{} // of those copies
 	rc.term.Tree.Walk(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
 			info := &s.Volumes[i]
 			id := blob.VolumeID(info.ID)
 			v, known := rc.term.Machine.Volume(id)
 			layout, sound := term.RecordLayout(info)
-			layout.DiskVersion = 0
 			if !known || !sound || v.State == state.Deleting || info.CopyEpoch <= max(v.Epoch, newest[id].Epoch) {
 				continue
 			}
-			if of := v.Layout; of.Collection == layout.Collection && of.Placement == layout.Placement && of.TTL == layout.TTL {
+			placement := layout.Placement
+			if slices.Contains(v.Members, state.ServerID(s.Name)) { // the lost masters may have changed the placement
+				layout.Placement = v.Placement
+			}
+			if v.Matches(layout) {
 				if !remains.SameLine(info.CopyEpoch, v.Epoch) { // too far to go: the copy stays an orphan replica, for an operator to adopt
 					behind++
 					continue
 				}
 				newest[id] = wire.VolumeConfig{ID: info.ID, Epoch: info.CopyEpoch, Primary: s.URL}
+				placements[id] = placement
 			}
 		}
 	})
@@ -95,6 +100,15 @@ func (rc *Controller) learnConfigs() (behind int, err error) {
 			continue
 		}
 		next = append(next, change)
+	}
+	var steps []state.PlacementStep
+	for _, c := range next {
+		if v, ok := rc.term.Machine.Volume(c.ID); ok && v.Placement != placements[c.ID] {
+			steps = append(steps, term.Request(v, placements[c.ID]))
+		}
+	}
+	if err := rc.term.ChangePlacements(steps); err != nil { // first: with the epoch of the copies this would not be noticed again
+		return behind, err
 	}
 	return behind, rc.overtake(next)
 }

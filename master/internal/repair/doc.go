@@ -1,6 +1,7 @@
-// Package repair makes and moves copies of volumes: after a copy was missing for too long, for a drain, and when an operator asks.
+// Package repair makes and moves copies of volumes: after a copy was missing for too long, for a drain, for another placement,
+// and when an operator asks.
 //
 // It only sends commands. A server becomes a member when the primary has brought it up to date and asks for that. Every step
 // follows from the records and the heartbeats, so the next leader can repeat it. A copy is deleted only if it was made for a
-// change that is given up, or if its volume was moved away from it.
+// change that is given up, if its volume was moved away from it, or if the new placement does not need it.
 package repair

@@ -86,7 +86,7 @@ func (rp *Controller) startDrains() {
 // such as one that the leader before has begun.
 func (rp *Controller) reserveMove(v *state.Volume, from state.ServerID, bounded bool) (*topology.Reservation, error) {
 	now := rp.term.Now()
-	copies := slices.DeleteFunc(term.Fitting(v.Layout, rp.term.Tree.Strays(v.ID)), func(s topology.Stray) bool {
+	copies := slices.DeleteFunc(term.Fitting(v, rp.term.Tree.Strays(v.ID)), func(s topology.Stray) bool {
 		server := state.ServerID(s.At.Name)
 		return term.Newer(&s.Info, v) || slices.Contains(v.Members, server) || rp.Copies.Avoids(v.ID, server, now) ||
 			bounded && rp.Copies.Busy(server, CopyUnits)

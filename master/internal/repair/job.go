@@ -36,13 +36,19 @@ const (
 	forMove    Purpose = "move"    // an operator wants it elsewhere
 	forDrain   Purpose = "drain"   // a server is to be emptied
 	forReplica Purpose = "replica" // an operator does not want to wait for the repair
+	forChange  Purpose = "change"  // the volume is to have another placement
 )
 
 // limited reports whether a copy waits for replication capacity. An operator's job does not wait, but it counts.
-func (p Purpose) limited() bool { return p == ForRepair || p == forDrain || p == ForReturn }
+func (p Purpose) limited() bool {
+	return p == ForRepair || p == forDrain || p == ForReturn || p == forChange
+}
 
 // needless reports whether there is no reason for a copy any more, because the volume has enough members.
 func (p Purpose) needless(v *state.Volume) bool {
+	if p == forChange {
+		return !v.Change.Pending()
+	}
 	return p != forMove && p != forDrain && len(v.Members) >= v.Copies()
 }
 
@@ -202,6 +208,7 @@ func (rp *Controller) endJob(c *Job, err error) {
 			"from", rp.term.AddressOf(c.from), "seconds", int(rp.term.Now().Sub(c.began).Seconds()))
 	}
 	async.Kick(rp.Copies.Due)
+	async.Kick(rp.Changes.due)
 	async.Kick(rp.term.SettlingDue)
 }
 
@@ -253,6 +260,8 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 // taken up again.
 func (rp *Controller) isGone(c *Job) bool {
 	switch {
+	case c.Why == forChange: // another server may take the copy at once
+		return !rp.term.Tree.Serves(string(c.To))
 	case c.Why != ForReturn && c.Why != forAdopt:
 		return false
 	case !rp.term.Tree.Serves(string(c.To)):

@@ -44,7 +44,7 @@ func (rp *Controller) startRepairs() {
 	if !rp.hasCapacity(CopyUnits) || rp.term.Warming() {
 		return
 	}
-	for _, l := range rp.lacks(rp.term.Now().Add(-rp.term.Cfg.RepairDelay)) {
+	for _, l := range rp.lacks(rp.repairsDue()) {
 		if !rp.hasCapacity(CopyUnits) {
 			return
 		}
@@ -124,7 +124,7 @@ func (rp *Controller) Outlook(id blob.VolumeID) string {
 	if reason != "" {
 		return "repair: not possible now: " + reason
 	}
-	wait := since.Add(rp.term.Cfg.RepairDelay).Sub(rp.term.Now()).Round(time.Second)
+	wait := since.Sub(rp.repairsDue()).Round(time.Second)
 	return "repair: begins in " + max(wait, 0).String()
 }
 
@@ -135,7 +135,8 @@ var surplusKept = outage.Kind{Began: "a volume keeps more members than copies"}
 func (rp *Controller) dropSurplus() {
 	for _, id := range rp.term.Records.WithSurplus() {
 		v, ok := rp.term.Machine.Volume(id)
-		if !ok || !node.Served(v) || len(v.Members) <= v.Copies() || rp.Copies.Of(id) != nil || rp.notInSync(v, "") != "" {
+		if !ok || !node.Served(v) || len(v.Members) <= v.Copies() || v.Change.Pending() || rp.Copies.Of(id) != nil ||
+			rp.notInSync(v, "") != "" {
 			continue
 		}
 		drop := rp.surplusOf(v)
@@ -174,7 +175,7 @@ func (rp *Controller) TakeBack(v *state.Volume, strays []topology.Stray) {
 	}
 	now := rp.term.Now()
 	open := rp.Copies.Of(v.ID)
-	copies := slices.DeleteFunc(term.Fitting(v.Layout, strays), func(s topology.Stray) bool {
+	copies := slices.DeleteFunc(term.Fitting(v, strays), func(s topology.Stray) bool {
 		server := state.ServerID(s.At.Name)
 		return s.Silent || term.Newer(&s.Info, v) || open != nil && open.To == server || rp.Copies.Avoids(v.ID, server, now) ||
 			rp.term.Tree.Draining(s.At.Name)

@@ -2,6 +2,8 @@ package repair
 
 import (
 	"iter"
+	"sync/atomic"
+	"time"
 
 	"weed/internal/blob"
 	"weed/master/internal/groups"
@@ -11,17 +13,20 @@ import (
 
 // Controller makes and moves the copies of volumes.
 type Controller struct {
-	term   *term.Term
-	groups *groups.Controller
-	Copies Jobs
-	drains drains
-	reuse  func(...blob.VolumeID) // see start
+	term    *term.Term
+	groups  *groups.Controller
+	Copies  Jobs
+	Changes Changes
+	drains  drains
+	hurry   atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
+	reuse   func(...blob.VolumeID)    // see start
 }
 
 // New returns the controller of a term.
 func New(t *term.Term, g *groups.Controller) *Controller {
 	rp := &Controller{term: t, groups: g, Copies: newJobs()}
 	rp.Copies.steps.Jobs = &t.Jobs
+	rp.Changes = Changes{rp: rp, term: t, due: make(chan struct{}, 1)}
 	return rp
 }
 
@@ -29,10 +34,14 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 func (rp *Controller) Start(reuse func(...blob.VolumeID)) {
 	rp.reuse = reuse
 	rp.term.Jobs.Start(func() { rp.term.EveryPulseOr(rp.Copies.Due, rp.advanceJobs) })
+	rp.term.Jobs.Start(func() { rp.term.EveryPulse(rp.Changes.due, rp.Changes.advance) })
 }
 
 // Touch says that there is news about some volumes. Those that are being copied go on at once.
-func (rp *Controller) Touch(ids iter.Seq[blob.VolumeID]) { rp.Copies.touch(ids) }
+func (rp *Controller) Touch(ids iter.Seq[blob.VolumeID]) {
+	rp.Copies.touch(ids)
+	rp.Changes.touch(ids)
+}
 
 // IsCopying reports whether a copy of the volume is being made.
 func (rp *Controller) IsCopying(id blob.VolumeID) bool { return rp.Copies.Of(id) != nil }

@@ -68,12 +68,10 @@ func RecordLayout(info *wire.VolumeInfo) (state.Layout, bool) {
 	return state.Layout{Collection: key.Collection, Placement: key.Placement, TTL: key.TTL, DiskVersion: uint8(info.Version)}, ok
 }
 
-// Fitting keeps the copies that are of a volume's layout.
-func Fitting(layout state.Layout, strays []topology.Stray) (copies []topology.Stray) {
+// Fitting keeps the copies that match a volume's layout.
+func Fitting(v *state.Volume, strays []topology.Stray) (copies []topology.Stray) {
 	for _, s := range strays {
-		of, ok := RecordLayout(&s.Info)
-		of.DiskVersion = layout.DiskVersion // which is a copy's own affair
-		if ok && of == layout {
+		if of, ok := RecordLayout(&s.Info); ok && v.Matches(of) {
 			copies = append(copies, s)
 		}
 	}

@@ -20,6 +20,7 @@ type Records struct {
 	unsettled map[blob.VolumeID]struct{}
 	lacking   map[blob.VolumeID]time.Time // volumes with too few members, and since when in this term
 	surplus   map[blob.VolumeID]struct{}  // volumes with more members than copies
+	changing  map[blob.VolumeID]struct{}  // volumes whose placement is being changed
 }
 
 // Sync brings the topology in line with the records of volumes.
@@ -32,6 +33,7 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 			delete(r.unsettled, id)
 			delete(r.lacking, id)
 			delete(r.surplus, id)
+			delete(r.changing, id)
 			r.term.Tree.Unbind(id)
 			continue
 		}
@@ -45,7 +47,13 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 		} else if _, known := r.lacking[id]; !known {
 			r.lacking[id] = r.term.Now()
 		}
-		if node.Served(v) && len(v.Members) > v.Copies() {
+		changing := node.Served(v) && v.Change.Pending()
+		if changing {
+			r.changing[id] = struct{}{}
+		} else {
+			delete(r.changing, id)
+		}
+		if node.Served(v) && len(v.Members) > v.Copies() && !changing { // a change decides by itself which members stay
 			r.surplus[id] = struct{}{}
 		} else {
 			delete(r.surplus, id)

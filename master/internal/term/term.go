@@ -52,7 +52,8 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 		}),
 		DeletionsDue: make(chan struct{}, 1), SettlingDue: make(chan struct{}, 1),
 	}
-	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, surplus: map[blob.VolumeID]struct{}{}}
+	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, surplus: map[blob.VolumeID]struct{}{},
+		changing: map[blob.VolumeID]struct{}{}}
 	t.Lease = &Lease{term: t, number: number, Began: time.Now()}
 	t.Lease.renewals.Jobs = &t.Jobs
 	t.Filling.Store(true)

@@ -79,6 +79,7 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 
 		wire.PathVolumeUnmerged:    {httpx.AccessSecret, s.serveUnmerged, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+		wire.PathVolumePlacement:   {httpx.AccessSecret, s.postPlacement, post},
 		wire.PathVolumeCopies:      {httpx.AccessSecret, s.postCopies, post},
 		wire.PathReplicationStatus: {httpx.AccessSecret, s.getReplication, get},
 		wire.PathReplicate:         {httpx.AccessSecret, s.getReplicate, get},

@@ -1,0 +1,171 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// Request records that volumes are to have a placement. With dry it only checks and counts. If one volume has no place for
+// its copies, or a server is too old, the error is ErrRefused and nothing is recorded.
+func (ch *Changes) Request(volumes []*state.Volume, p blob.Placement, dry bool) (client.CopiesPlan, error) {
+	var plan client.CopiesPlan
+	var steps []state.PlacementStep
+	var fresh []*state.Volume
+	for _, v := range volumes {
+		if v.Placement == p && !v.Change.Pending() {
+			plan.Unchanged++
+			continue
+		}
+		keep := ch.keepers(v, p)
+		plan.Volumes++
+		plan.CopyBytes += ch.sizeOf(v) * uint64(p.Copies()-len(keep))
+		plan.FreeBytes += ch.sizeOf(v) * uint64(len(v.Members)-len(keep))
+		if v.Wanted() == p { // it was checked and confirmed when it was requested
+			continue
+		}
+		if !spreadOf(p).Keeps(v.Placement) {
+			plan.Weakened++
+		}
+		steps, fresh = append(steps, term.Request(v, p)), append(fresh, v)
+	}
+	if len(steps) == 0 {
+		return plan, nil
+	}
+	if ch.term.CatchingUp() {
+		return plan, node.ErrCatchingUp
+	}
+	if err := cmp.Or(ch.term.MastersKnowChanges(), ch.checkVersions(), ch.checkPlaces(fresh, p)); err != nil || dry {
+		return plan, err
+	}
+	if err := ch.term.ChangePlacements(steps); err != nil {
+		return plan, fmt.Errorf("record the replication %s: %w", p, err)
+	}
+	for _, v := range fresh {
+		if c := ch.rp.Copies.Of(v.ID); c != nil && c.Why == forChange {
+			ch.rp.Copies.give(c) // it is for the request before
+		}
+	}
+	ch.term.Log.Info("volumes are to have another replication", "volumes", len(steps), "replication", p.String())
+	async.Kick(ch.due)
+	return plan, nil
+}
+
+// spreadOf returns how far apart a placement puts the copies.
+func spreadOf(p blob.Placement) node.Spread {
+	return node.Spread{DataCenters: int(p.DataCenters) + 1, Racks: int(p.DataCenters) + int(p.Racks) + 1, Servers: p.Copies()}
+}
+
+// checkVersions refuses a change while a running volume server is too old for it. Any server may get a copy.
+func (ch *Changes) checkVersions() error {
+	var addresses []string
+	ch.term.Tree.WalkServers(func(s topology.ServerStatus) { addresses = append(addresses, s.URL) })
+	async.Each(len(addresses), func(i int) {
+		if !ch.isTooOld(addresses[i]) {
+			addresses[i] = ""
+		}
+	})
+	if old := slices.DeleteFunc(addresses, func(address string) bool { return address == "" }); len(old) > 0 {
+		return fmt.Errorf("%w yet: %w", node.ErrRefused, tooOld(old))
+	}
+	return nil
+}
+
+// versionTimeout bounds the question of isTooOld.
+const versionTimeout = 2 * time.Second
+
+// isTooOld reports whether a volume server answers, and does not know wire.PathVolumePlacement.
+func (ch *Changes) isTooOld(address string) bool {
+	ctx, cancel := context.WithTimeout(ch.term.Ctx, versionTimeout)
+	defer cancel()
+	var identity wire.ServerIdentity
+	err := ch.term.Client.GetJSON(ctx, address, wire.PathIdentity, &identity)
+	// The first release does not know the question.
+	return err == nil && !identity.SetsPlacement || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrInvalid)
+}
+
+// maxNamed bounds the servers that a message names.
+const maxNamed = 5
+
+func tooOld(addresses []string) error {
+	names := strings.Join(addresses[:min(len(addresses), maxNamed)], ", ")
+	if more := len(addresses) - maxNamed; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	return fmt.Errorf("these volume servers are too old to change a replication: %s. Upgrade them", names)
+}
+
+// checkPlaces reserves a slot for each new copy, and releases all of them again.
+func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error {
+	var plans []*topology.Reservation
+	defer func() {
+		for _, plan := range plans {
+			ch.term.Tree.Release(plan)
+		}
+	}()
+	spare := map[string]uint64{} // of servers that report their disks, less the copies that are planned
+	ch.term.Tree.WalkServers(func(s topology.ServerStatus) {
+		for _, d := range s.Disks {
+			spare[s.Name] += d.SpareBytes
+		}
+	})
+	for _, v := range volumes {
+		size := ch.sizeOf(v)
+		keep := ch.keepers(v, p)
+		for at := keep; len(at) < p.Copies(); {
+			full := false
+			plan, err := ch.reserve(v, p, at, func(server string) bool {
+				left, known := spare[server]
+				full = full || known && left < size
+				return known && left < size
+			})
+			if err != nil && full {
+				err = topology.ErrNoRoom
+			}
+			if err != nil {
+				return fmt.Errorf("%w: volume %d: %w. Nothing was changed", node.ErrRefused, v.ID, explainNoPlace(err, p, keep))
+			}
+			plans, at = append(plans, plan), append(slices.Clone(at), *plan.Servers[0])
+			if left, known := spare[plan.Servers[0].Name]; known {
+				spare[plan.Servers[0].Name] = left - size
+			}
+		}
+	}
+	return nil
+}
+
+// explainNoPlace says what to do about an error of topology.ReserveCopy.
+func explainNoPlace(err error, p blob.Placement, keep []topology.Location) error {
+	if errors.Is(err, topology.ErrNoRoom) {
+		return errors.New("the disks that may take the new copies have too little free space: add a disk or a volume server")
+	}
+	var needs []string
+	if p.DataCenters > 0 {
+		needs = append(needs, fmt.Sprintf("in %d data centers", p.DataCenters+1))
+	}
+	if p.Racks > 0 {
+		needs = append(needs, fmt.Sprintf("in %d racks of one data center", p.Racks+1))
+	}
+	if p.Servers > 0 {
+		needs = append(needs, fmt.Sprintf("on %d servers of one rack", p.Servers+1))
+	}
+	var has []string
+	for _, at := range keep {
+		has = append(has, fmt.Sprintf("%s (%s/%s)", at.URL, at.DataCenter, at.Rack))
+	}
+	return fmt.Errorf("replication %s needs copies %s, and too few servers with a free slot fit beside %s. Start more volume servers "+
+		"(-dataCenter, -rack), raise their -max, or volume.move the volume", p, strings.Join(needs, " and "), strings.Join(has, ", "))
+}
