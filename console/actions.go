@@ -22,6 +22,7 @@ type action struct {
 type field struct {
 	Name, Label, Value string
 	Choices            []string
+	Always             bool // the flag is given also when its value is empty
 }
 
 func named(label string, more ...field) []field {
@@ -42,6 +43,12 @@ var actions = map[string]action{
 	"drain":          {"Drain", "server.drain", named("")},
 	"undrain":        {"Use again after a drain", "server.drain -undo", named("")},
 	"lead":           {"Let it lead", "cluster.transfer", named("")},
+
+	"replicateAll":     {"Make all missing copies now", "volume.replicate", nil},
+	"addCopies":        {"Add copies to data that has one", "volume.copies -from=000", []field{replicationField}},
+	"allCopies":        {"Change the copies of all volumes", "volume.copies", []field{replicationField}},
+	"volumeCopies":     {"Change its copies", "volume.copies", []field{{Name: "-volume", Always: true}, replicationField}},
+	"collectionCopies": {"Change its copies", "volume.copies", []field{{Name: "-collection", Always: true}, replicationField}},
 
 	"makeBucket": {"Make a bucket", "s3.bucket.create", named("Name")},
 	"dropBucket": {"Delete an empty bucket", "s3.bucket.delete", named("Name")},
@@ -98,7 +105,7 @@ func (a *action) line(value func(name string) string) string {
 			args += " " + quoted
 		} else if f.Name == "-actions" && quoted == `"none"` {
 			flags += " -actions="
-		} else if quoted != `""` {
+		} else if quoted != `""` || f.Always {
 			flags += " " + f.Name + "=" + quoted
 		}
 	}

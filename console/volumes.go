@@ -78,6 +78,7 @@ func (v *visit) listVolumes(wanted func(*client.Volume) bool) error {
 func (v *visit) showVolumes() error {
 	v.Title, v.Section, v.Live = "Volumes", "Volumes", true
 	v.offer("grow")
+	v.offer("allCopies")
 	return v.listVolumes(func(*client.Volume) bool { return true })
 }
 
@@ -114,6 +115,7 @@ func (v *visit) showVolume() error {
 	move := v.offer("move", "-volume", name)
 	move[1].Choices, move[2].Choices = holders, v.running(v.asking, wire.RoleVolume)
 	v.offer("vacuum", "-volumeId", name)
+	v.offer("volumeCopies", "-volume", name, "-replication", vol.Replication)
 	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
 		v.offer(action, "name", name)
 	}
@@ -143,6 +145,7 @@ func (v *visit) showCollection() error {
 		return &refusal{fasthttp.StatusNotFound, "No server that runs has a volume of such a collection."}
 	}
 	v.drawHistory(subject{"collection", name}, o.Collections[name])
+	v.offer("collectionCopies", "-collection", name)
 	if name != "" {
 		v.offer("dropCollection", "name", name)
 	}

@@ -18,10 +18,12 @@ const pollEvery = 500 * time.Millisecond
 
 var copyCommands = []Spec{
 	{
-		Name: "volume.replicate", Args: "volumeId…", Short: "Make missing copies of volumes now, not only after -repairDelay.",
+		Name: "volume.replicate", Args: "[volumeId…]", Short: "Make missing copies of volumes now, not only after -repairDelay.",
+		Long:    "Without ids it repairs all volumes that lack a copy.",
 		Example: "volume.replicate 3 4", Complete: completeVolumes,
 		New: func() Command { return new(volumeReplicate) },
 	},
+	volumeCopiesSpec,
 	{
 		Name: "volume.move", Short: "Move a copy of a volume from one server to another.",
 		Long:    "It is readable and takes blobs all the while. Interrupted here, the move goes on.",
@@ -90,9 +92,6 @@ type volumeReplicate struct {
 }
 
 func (c *volumeReplicate) Check(args []string) (err error) {
-	if len(args) == 0 {
-		return usageErrorf("the id of a volume is needed")
-	}
 	c.ids, err = parseVolumes(args)
 	return err
 }
@@ -105,6 +104,9 @@ type copyReport struct {
 }
 
 func (c *volumeReplicate) Run(ctx context.Context, e *Env) error {
+	if len(c.ids) == 0 {
+		return c.replicateAll(ctx, e)
+	}
 	reports := []copyReport{}
 	var failed error
 	for _, id := range c.ids {

@@ -18,6 +18,8 @@ func newPollBench(t *testing.T, script map[string][]string) *bench {
 func TestCopyCommands(t *testing.T) {
 	const began, half, done = `{"volumeId":3,"from":"a:1","to":"b:1","doing":"move: begins"}`,
 		`{"volumeId":3,"from":"a:1","to":"b:1","doing":"move: b:1 has 5 of 9 bytes"}`, `{"volumeId":3,"from":"a:1","to":"b:1","done":true}`
+	const more = `{"volumes":2,"copyBytes":900,"defaultReplication":"000"}`
+	const copying = `{"left":2,"copying":[{"volumeId":3,"to":"b:1","bytes":5,"of":9}]}`
 	for _, c := range []struct {
 		line   string
 		script map[string][]string
@@ -36,6 +38,21 @@ func TestCopyCommands(t *testing.T) {
 		{line: "volume.replicate 3", script: map[string][]string{"/vol/replicate": {half, `{"volumeId":3,"done":true}`}},
 			out: "Volume 3 has all its copies again, now also on b:1.\n", order: "POST /vol/replicate?volumeId=3"},
 		{line: "volume.replicate 3 -json", script: map[string][]string{"/vol/replicate": {`{"volumeId":3,"done":true}`}}, out: `[{"id":3}]`},
+		{line: "volume.replicate", script: map[string][]string{"/vol/replicate/all": {copying, `{"left":0}`}},
+			errs: "2 volumes left, copying 3 to b:1 (55%)\n", out: "2 volumes repaired. All volumes have all their copies.\n"},
+		{line: "volume.replicate", script: map[string][]string{"/vol/replicate/all": {`{"left":1,"stuck":[{"volumeId":3,"reason":"no slot"}]}`}},
+			fails: "1 volume left; volume 3: no slot"},
+		{line: "volume.copies -replication=001 -collection= -dry", script: map[string][]string{"/vol/copies": {more}},
+			out: "2 volumes would get the replication 001: 900 B to copy, 0 B to delete.\n", order: "POST /vol/copies?collection=&dry=true&replication=001"},
+		{line: "volume.copies -replication=001 -from=000", script: map[string][]string{"/vol/copies": {more}, "/vol/copies/status": {copying, `{"left":0}`}},
+			out: "2 volumes have the replication 001 now.\nNew data still gets the masters' -defaultReplication, 000", errs: "copying 3 to b:1 (55%)"},
+		{line: "volume.copies -replication=000 -volume=3", script: map[string][]string{"/vol/copies": {`{"volumes":1,"weakened":1}`}},
+			fails: "there is nobody to ask", errs: "1 volume will survive fewer failures", order: "POST /vol/copies?dry=true&replication=000&volumeId=3"},
+		{line: "volume.copies -replication=001", fails: "upgrade all masters",
+			script: map[string][]string{"/vol/copies": {"409 there is nothing at this path: it is no fid and no path of the master"}}},
+		{line: "volume.copies -replication=000 -volume=", fails: "is no volume id"},
+		{line: "volume.copies -replication=2", fails: "is not three digits"},
+		{line: "volume.copies", fails: "-replication is needed"},
 		{line: "volume.adopt -volume=3 -server=b:1 -yes", script: map[string][]string{"/vol/adopt": {done}},
 			out: "The copy of volume 3 on b:1 is one of the volume's.\n", errs: "What b:1 holds of volume 3 is replaced by what its other copies have.\n",
 			order: "POST /vol/adopt?server=b%3A1&volumeId=3"},
@@ -123,7 +140,6 @@ func TestCopyCommandsRefuse(t *testing.T) {
 		"volume.move -volume=3 -from=b:1":           "-to is needed",
 		"volume.move -volume=3 -from=a:1 -to=b:1 x": "unexpected argument",
 		"volume.adopt -volume=3":                    "-server is needed",
-		"volume.replicate":                          "the id of a volume is needed",
 		"volume.replicate x":                        "is no volume id",
 		"volume.balance x":                          "unexpected argument",
 		"server.drain":                              "the host:port of a server is needed",
