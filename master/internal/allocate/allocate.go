@@ -8,7 +8,7 @@ import (
 	"weed/master/internal/term"
 )
 
-// Controller hands out fids, and creates volumes when none takes blobs.
+// Controller hands out fids, and creates volumes when no volume is writable.
 type Controller struct {
 	term     *term.Term
 	keys     *keylease.Lease
@@ -18,7 +18,7 @@ type Controller struct {
 	cookies     cookies
 	suspects    suspectServers
 	Growths     async.Flights[growthKey]
-	detours     async.Flights[growthKey] // growths around suspect servers, which do not wait for them as the others do
+	detours     async.Flights[growthKey] // growths that avoid suspect servers; Growths wait for those servers instead
 	idleGrowths idleGrowths
 }
 

@@ -11,15 +11,15 @@ import (
 	"weed/topology"
 )
 
-// RenderTarget makes the part of an assign's answer that follows the fid and is the same for every fid of
-// the volume; the count and the closing brace follow.
+// RenderTarget renders the part of an assign's response that follows the fid. That part is the same for every fid of the volume. The count
+// and the closing brace follow it.
 func RenderTarget(t *topology.Target) []byte {
 	b := httpx.AppendString([]byte(`","url":`), t.Locations[0].URL)
 	b = httpx.AppendString(append(b, `,"publicUrl":`...), t.Locations[0].PublicURL)
 	return append(b, `,"count":`...)
 }
 
-// Assignment is a place for blobs: the fids of the volume from first on, count of them, with one cookie.
+// Assignment is Count consecutive fids in one volume, with one cookie.
 type Assignment struct {
 	Target *topology.Target
 	first  blob.Key
@@ -32,8 +32,8 @@ func (a *Assignment) FID() blob.FileID {
 	return blob.FileID{Volume: a.Target.ID, Key: a.first, Cookie: a.cookie}
 }
 
-// AssignTo takes keys for blobs in a volume that was picked before: whatever keys the volume holds, those
-// taken after it became known are higher.
+// AssignTo takes keys for blobs in a volume that was picked before. The order matters: keys that are taken after a volume became known are
+// higher than all keys in that volume.
 func (al *Controller) AssignTo(target *topology.Target, count uint64) (Assignment, error) {
 	if err := al.recovery.StayClear(); err != nil {
 		return Assignment{}, err
@@ -46,11 +46,10 @@ func (al *Controller) AssignTo(target *topology.Target, count uint64) (Assignmen
 	return Assignment{Target: target, first: first, cookie: al.cookies.next(), Count: count}, nil
 }
 
-// Pick returns a volume for the wish; it makes volumes when there is none. Unless grow is false, then
-// ErrNoWritable.
+// Pick returns a volume for the wish. If there is none, it creates volumes, or returns ErrNoWritable if grow is false.
 func (al *Controller) Pick(w Wish, grow bool) (*topology.Target, error) {
 	target, err := al.term.Tree.Pick(w.Key, w.Pref)
-	if err != nil && al.term.Filling.Load() { // its volumes may be among those that are still to come
+	if err != nil && al.term.Filling.Load() { // a matching volume may not be in the topology yet
 		return nil, node.ErrNoLeader
 	}
 	if err == nil || !grow || !errors.Is(err, topology.ErrNoWritable) && !al.term.Warming() {
@@ -59,14 +58,14 @@ func (al *Controller) Pick(w Wish, grow bool) (*topology.Target, error) {
 	return al.pickGrown(w.Clone())
 }
 
-// Wish is what a request wants of the volume for its blobs. The strings are views of the request.
+// Wish is what a request requires of the volume for its blobs. The strings point into the request's memory.
 type Wish struct {
 	Count uint64
 	Key   topology.LayoutKey
 	Pref  topology.Preference
 }
 
-// Clone makes the wish outlive its request.
+// Clone returns a wish that outlives its request.
 func (w Wish) Clone() Wish {
 	for _, s := range []*string{&w.Key.Collection, &w.Pref.DataCenter, &w.Pref.Rack, &w.Pref.DataNode} {
 		*s = strings.Clone(*s)
@@ -74,11 +73,11 @@ func (w Wish) Clone() Wish {
 	return w
 }
 
-// GoesElsewhere reports whether a put to a volume at a server is better given up for a new assign.
+// GoesElsewhere reports whether a client should abandon its put to a volume on a server, and ask for a new fid.
 func (al *Controller) GoesElsewhere(w Wish, id blob.VolumeID, server string) bool {
 	members, _, _ := al.term.Tree.Lookup(id, nil)
 	if !slices.ContainsFunc(members, func(at *topology.Location) bool { return at.URL == server }) {
-		// The client has kept its fids for a while, and the server has been left out since.
+		// The client has kept its fids for a while, and the server has been excluded since.
 		_, err := al.Pick(w, true)
 		return err == nil
 	}

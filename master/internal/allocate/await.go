@@ -7,8 +7,8 @@ import (
 	"weed/topology"
 )
 
-// growOnce makes volumes for a wish and waits until one can be used. After volumes that could not, no more are made
-// for a while: they would be no better.
+// growOnce creates volumes for a wish, and waits until one is writable. If the new volumes never become writable, no more are created for a
+// while: those would fail in the same way.
 func (al *Controller) growOnce(w Wish) (made int, err error) {
 	key := growthKey{w.Key, w.Pref}
 	if al.idleGrowths.has(key) {
@@ -25,7 +25,7 @@ func (al *Controller) growOnce(w Wish) (made int, err error) {
 	return made, nil
 }
 
-// idleGrowths remembers growths of the last minute whose volumes could not be used.
+// idleGrowths remembers the growths of the last minute whose volumes did not become writable.
 type idleGrowths struct {
 	mu sync.Mutex
 	at map[growthKey]time.Time
@@ -52,12 +52,11 @@ func (g *idleGrowths) add(key growthKey) {
 	g.at[key] = time.Now()
 }
 
-// syncTimeout is how long volumes are waited for whose copies are all there, but not known to be in sync in a new
-// epoch.
+// syncTimeout bounds the wait for volumes whose copies are all present, but not yet known to be in sync in a new epoch.
 const syncTimeout = 5 * time.Second
 
-// awaitSync waits, while there are volumes for a wish that are about to be in sync, until one is. It is false when
-// there are none, or when it takes them too long: more volumes are needed then.
+// awaitSync waits until a volume for the wish is in sync. It returns false if no volume is about to be in sync, or
+// after syncTimeout. More volumes are needed then.
 func (al *Controller) awaitSync(w Wish) bool {
 	timer := time.NewTimer(syncTimeout)
 	defer timer.Stop()

@@ -13,7 +13,7 @@ func TestRegret(t *testing.T) {
 	}
 	tried := Attempts{Volumes: []blob.VolumeID{1, 2}, Full: []string{"a:1"}}
 	for want, target := range []*topology.Target{at(3, "b:1"), at(3, "a:1"), at(2, "b:1")} {
-		if got := tried.regret(target); got != want {
+		if got := tried.penalty(target); got != want {
 			t.Errorf("volume %d on %s: %d, want %d", target.ID, target.Locations[0].URL, got, want)
 		}
 	}

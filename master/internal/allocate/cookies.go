@@ -8,8 +8,7 @@ import (
 	"weed/internal/blob"
 )
 
-// cookies draws 32 random bits at a time from a buffer of the system's generator, so that one costs some
-// nanoseconds.
+// cookies draws 32 random bits at a time from a buffer that the system's generator fills. So a cookie costs a few nanoseconds.
 type cookies struct {
 	mu   sync.Mutex
 	left []byte

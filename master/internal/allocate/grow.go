@@ -25,17 +25,17 @@ type growthKey struct {
 	pref   topology.Preference
 }
 
-// pickTries is how often a request looks again after volumes were made for it.
+// pickTries is how often a request picks again after volumes were created for it.
 const pickTries = 3
 
-// maxCreated is how many records of volumes are made in one go.
+// maxCreated bounds the volume records that one proposal creates.
 const maxCreated = 1024
 
 // growTries is how often new volumes are proposed while the outcome is unknown.
 const growTries = 3
 
-// pickGrown makes volumes for a wish that found none, or waits for callers that do, and picks again. The wish must outlive
-// the request.
+// pickGrown creates volumes for a wish that found none, or waits for a caller that creates them, and picks again.
+// The wish must outlive the request.
 func (al *Controller) pickGrown(w Wish) (*topology.Target, error) {
 	if err := blob.CheckCollection(w.Key.Collection); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (al *Controller) pickGrown(w Wish) (*topology.Target, error) {
 // growIfNeeded creates volumes unless some have appeared meanwhile. Early in a term it waits for as many servers to report
 // as the placement needs. It also waits briefly for suspect servers: they may only be busy.
 func (al *Controller) growIfNeeded(w Wish) error {
-	al.recovery.AwaitFirstReports() // which may bring volumes
+	al.recovery.AwaitFirstReports() // these reports may bring volumes
 	timer, suspectEnd := time.NewTimer(time.Until(al.term.WarmUpEnd)), time.After(suspectWait)
 	defer timer.Stop()
 	for {
@@ -78,7 +78,7 @@ func (al *Controller) growIfNeeded(w Wish) error {
 	}
 }
 
-// lacksServers reports whether a growth failed for want of servers, or of free space on them.
+// lacksServers reports whether a growth failed for lack of servers, or of free space on them.
 func lacksServers(err error) bool {
 	return errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace) ||
 		errors.Is(err, topology.ErrUnknownDataCenter) || errors.Is(err, topology.ErrUnknownRack) ||
@@ -90,7 +90,7 @@ var (
 	halfGrowth = outage.Kind{Began: "could not make all volumes", Over: "all volumes can be made again", Level: slog.LevelError}
 )
 
-// GrowAhead makes volumes of a layout in the background, because those that it has are nearly full.
+// GrowAhead creates volumes of a layout in the background, because the layout's volumes are nearly full.
 func (al *Controller) GrowAhead(key topology.LayoutKey) {
 	al.Growths.Start(growthKey{layout: key}, func() error {
 		made, err := al.Grow(key, topology.Preference{}, 0)
@@ -104,8 +104,8 @@ func (al *Controller) GrowAhead(key topology.LayoutKey) {
 	})
 }
 
-// Grow makes count volumes, or as many as growth does for 0, and returns how many; at least one, or an error
-// of topology.Reserve, of Raft, or ErrOrder.
+// Grow creates count volumes, or the default number if count is 0. It returns how many it created, which is at least one. Otherwise it
+// returns ErrOrder, or an error of topology.Reserve or of Raft.
 func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, count int) (made int, err error) {
 	al.recovery.AwaitFirstReports()
 	plans, err := al.term.Tree.Reserve(key, pref, count)
@@ -148,7 +148,7 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 	return made, nil
 }
 
-// createRecords makes the records of planned volumes, in state creating, and claims them.
+// createRecords creates the records of planned volumes in the state Creating, and claims these volumes.
 func (al *Controller) createRecords(key topology.LayoutKey, pref topology.Preference, plans []*topology.Reservation) (ids state.VolumeIDRange, err error) {
 	if err := al.recovery.StayClear(); err != nil {
 		return ids, err
@@ -190,7 +190,7 @@ func (al *Controller) createRecords(key topology.LayoutKey, pref topology.Prefer
 	return ids, raftstore.ErrOutcomeUnknown // if there are records after all, SettleOrphans finds them
 }
 
-// countPrimaries counts the volumes of which the servers of plans are primaries.
+// countPrimaries counts, for each server in plans, the volumes that have that server as their primary.
 func (al *Controller) countPrimaries(plans []*topology.Reservation) map[string]int {
 	leads := map[string]int{}
 	view := al.term.Machine.View()
@@ -213,8 +213,7 @@ func (al *Controller) primariesOn(view *state.View, server state.ServerID) (n in
 	return n
 }
 
-// makeVolume has every server of a plan make its copy, and makes the volume writable. When one cannot, the
-// volume is deleted.
+// makeVolume tells every server of a plan to create its copy, and then makes the volume writable. If a server fails, the volume is deleted.
 func (al *Controller) makeVolume(plan *topology.Reservation, id blob.VolumeID) error {
 	err := al.orderCopies(plan, id)
 	v, ok := al.term.Machine.Volume(id)
@@ -238,8 +237,8 @@ func (al *Controller) makeVolume(plan *topology.Reservation, id blob.VolumeID) e
 	return fmt.Errorf("volume %d: %w", id, err)
 }
 
-// orderCopies has every server of a plan make its copy. Copies that have been reported are made, also when
-// the answer was lost.
+// orderCopies tells every server of a plan to create its copy. A copy that a heartbeat has reported counts as
+// created, even if the response was lost.
 func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) error {
 	order := wire.CreateVolume{ID: uint32(id), Collection: plan.Key.Collection,
 		Replication: plan.Key.Placement.String(), TTL: plan.Key.TTL.String()}
@@ -256,9 +255,9 @@ func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) 
 		}
 		var refused *client.StatusError
 		if errors.As(errs[i], &refused) {
-			al.cleanup.Gone.Add(id, state.ServerID(server.Name)) // what it may hold under this id is not ours
+			al.cleanup.Gone.Add(id, state.ServerID(server.Name)) // a volume with this id on that server is not ours
 		} else if errs[i] != nil && al.term.Tree.Presence(id, server.Name).Holds {
-			errs[i], infos[i] = nil, emptyCopy(plan, id) // as the report may say no more in a moment
+			errs[i], infos[i] = nil, emptyCopy(plan, id) // what the lost response would have said
 		}
 	})
 	failed := errors.Join(errs...)
@@ -268,7 +267,7 @@ func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) 
 	return failed
 }
 
-// emptyCopy is what a server says of a copy that it has just made.
+// emptyCopy returns what a server reports for a copy that it has just created.
 func emptyCopy(plan *topology.Reservation, id blob.VolumeID) wire.VolumeInfo {
 	p := plan.Key.Placement
 	return wire.VolumeInfo{ID: uint32(id), Collection: plan.Key.Collection, TTL: plan.Key.TTL.String(), Version: diskVersion,
@@ -277,5 +276,5 @@ func emptyCopy(plan *topology.Reservation, id blob.VolumeID) wire.VolumeInfo {
 		}}
 }
 
-// diskVersion is that of the needles in new volumes.
+// diskVersion is the version of the needles in new volumes.
 const diskVersion = 3

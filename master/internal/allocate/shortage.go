@@ -10,7 +10,7 @@ import (
 	"weed/topology"
 )
 
-// Explain adds the cause to an error of a growth for a placement.
+// Explain adds the cause to the error of a growth.
 func (al *Controller) Explain(err error, placement blob.Placement, pref topology.Preference) error {
 	switch {
 	case errors.Is(err, topology.ErrNoFreeSlots):
@@ -29,10 +29,10 @@ func firstLine(err error) string {
 	return line
 }
 
-// slotSurvey is what keeps new volumes from the servers of a place.
+// slotSurvey counts the reasons why the preferred servers can't take new volumes.
 type slotSurvey struct {
 	servers, slots int
-	taken          int      // servers whose slots all have a volume
+	taken          int      // servers whose slots are all taken
 	draining       int      // servers that are being emptied
 	full           []string // disks without free space
 	open           []string // racks with free slots
@@ -40,7 +40,7 @@ type slotSurvey struct {
 
 func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
 	s := &slotSurvey{}
-	rack, inRack := "", 0 // the last one with free slots
+	rack, inRack := "", 0 // the last rack with free slots
 	al.term.Tree.WalkServers(func(at topology.ServerStatus) {
 		if pref.DataCenter != "" && pref.DataCenter != at.DataCenter || pref.Rack != "" && pref.Rack != at.Rack ||
 			pref.DataNode != "" && pref.DataNode != at.URL {
@@ -72,7 +72,7 @@ func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
 // mostNamed bounds the places that a message names.
 const mostNamed = 5
 
-// some lists a few of many.
+// some joins the first few names, and counts the rest.
 func some(all []string) string {
 	if len(all) > mostNamed {
 		return fmt.Sprintf("%s and %d more", strings.Join(all[:mostNamed], ", "), len(all)-mostNamed)

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	probeTimeout = 200 * time.Millisecond // for an answer of a server that may have failed
-	probeEvery   = 250 * time.Millisecond // how often one that did not answer is asked again
-	suspectWait  = 3 * time.Second        // how long a growth that needs such a server waits for it
+	probeTimeout = 200 * time.Millisecond // for the response of a server that may have failed
+	probeEvery   = 250 * time.Millisecond // how often a suspect server is probed again
+	suspectWait  = 3 * time.Second        // how long a growth waits for a suspect server that it needs
 )
 
-// suspectServers are servers that did not answer when a put took long. The topology takes them for well until they have missed their
-// heartbeats. Meanwhile new blobs and volumes go elsewhere, as far as there is a place.
+// suspectServers are servers that did not respond to a probe after a slow put. The topology considers them up until they have missed their
+// heartbeats. Meanwhile new blobs and volumes go to other servers if possible.
 type suspectServers struct {
-	some atomic.Bool // there are some
+	some atomic.Bool // names is not empty
 
 	mu    sync.Mutex
 	names map[string]bool
@@ -58,7 +58,7 @@ func (m *suspectServers) set(server string, is bool) (changed bool) {
 	return changed
 }
 
-// Listen finds out which members of a volume are suspect.
+// Listen probes the members of a volume, and marks the members that do not respond as suspect.
 func (al *Controller) Listen(members []*topology.Location) {
 	async.Each(len(members), func(i int) {
 		if al.suspects.among(members[i:i+1]) == 0 && !al.answers(members[i]) {
@@ -75,7 +75,7 @@ func (al *Controller) answers(at *topology.Location) bool {
 	return err == nil || errors.As(err, &status)
 }
 
-// Avoid takes a server for suspect until it answers, or is out.
+// Avoid marks a server as suspect until it responds, or the topology drops it.
 func (al *Controller) Avoid(at *topology.Location) {
 	if !al.suspects.set(at.Name, true) {
 		return
@@ -100,8 +100,8 @@ func (al *Controller) Avoid(at *topology.Location) {
 	}
 }
 
-// HasBetter reports whether fewer members of another volume are suspect than of the one where a blob was to go. Pick knows
-// that volume then. If need be it is made. The wish must outlive its request.
+// HasBetter reports whether another volume has fewer suspect members than the volume with the members than. It creates such a volume if
+// necessary. After true, Pick can return that volume. The wish must outlive its request.
 func (al *Controller) HasBetter(w Wish, than []*topology.Location) bool {
 	silent := al.suspects.among(than)
 	if silent == 0 {

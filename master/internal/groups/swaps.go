@@ -17,24 +17,24 @@ import (
 // maxSwaps bounds the changes of groups in one entry of the Raft log.
 const maxSwaps = 1024
 
-// swaps collects the changes of groups that volume servers ask for one by one: those that come while an entry is on
-// its way share the next. After the death of a server there are hundreds at once.
+// swaps batches the changes of groups that volume servers request one by one. Changes that arrive while an entry is in flight share the next
+// entry. After the death of a server there are hundreds at once.
 type swaps struct {
-	due chan struct{} // a send says that some wait
+	due chan struct{} // signals that changes are waiting
 
-	proposing sync.Mutex // held while an entry is on its way
+	proposing sync.Mutex // held while an entry is in flight
 
 	mu      sync.Mutex
 	waiting []*Swap
 }
 
-// settle waits for what is on its way.
+// settle waits for the entry in flight.
 func (s *swaps) settle() {
 	s.proposing.Lock()
 	defer s.proposing.Unlock()
 }
 
-// Swap is one change on its way.
+// Swap is one requested change.
 type Swap struct {
 	change  state.GroupChange
 	done    chan struct{}
@@ -42,7 +42,7 @@ type Swap struct {
 	err     error
 }
 
-// add has a change carried out together with what else is waiting.
+// add queues a change for the next entry.
 func (s *swaps) add(one *Swap) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,7 +50,7 @@ func (s *swaps) add(one *Swap) {
 	async.Kick(s.due)
 }
 
-// take returns the changes of the next entry, which names each volume once. What is left waits on.
+// take returns the changes of the next entry, at most one for each volume. The other changes keep waiting.
 func (s *swaps) take() (some []*Swap) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +69,7 @@ func (s *swaps) take() (some []*Swap) {
 	return some
 }
 
-// carryOutSwaps puts the changes that wait through Raft, until the term ends.
+// carryOutSwaps proposes the waiting changes, until the term ends.
 func (g *Controller) carryOutSwaps() {
 	for {
 		select {
@@ -88,7 +88,7 @@ func (g *Controller) carryOutSwaps() {
 
 var notSwapped = outage.Kind{Began: "could not change who holds volumes", Over: "who holds volumes can be changed again"}
 
-// proposeSwaps puts changes through Raft as one entry.
+// proposeSwaps proposes changes as one entry of the Raft log.
 func (g *Controller) proposeSwaps(some []*Swap) {
 	g.swaps.proposing.Lock()
 	defer g.swaps.proposing.Unlock()
@@ -127,8 +127,8 @@ func (g *Controller) proposeSwaps(some []*Swap) {
 	g.term.Log.Info("volume servers have changed who holds volumes", "asked", len(sent), "done", won)
 }
 
-// AwaitSwap waits for a change and returns the record in force. The error is why configure has refused the change,
-// ErrNotFound, ErrNoServer, or the error of a proposal.
+// AwaitSwap waits for a change and returns the current record. The error is the reason why Configure refused the change, ErrNotFound,
+// ErrNoServer, or the error of a proposal.
 func (g *Controller) AwaitSwap(s *Swap) (*state.Volume, error) {
 	select {
 	case <-s.done:
@@ -146,8 +146,8 @@ func (g *Controller) AwaitSwap(s *Swap) (*state.Volume, error) {
 	return s.outcome.Volume, nil
 }
 
-// Configure begins to replace a volume's configuration by the one that is asked for, if that is the next. Only a change
-// that can succeed goes through Raft.
+// Configure begins to replace a volume's configuration with the requested configuration, if that has the next epoch. Only a change that can
+// succeed goes through Raft.
 func (g *Controller) Configure(order *wire.VolumeConfig) *Swap {
 	s := &Swap{change: node.ChangeOf(order), done: make(chan struct{})}
 	v, ok := g.term.Machine.Volume(s.change.ID)
@@ -155,8 +155,8 @@ func (g *Controller) Configure(order *wire.VolumeConfig) *Swap {
 	case s.err != nil:
 	case g.term.CatchingUp():
 		s.err = node.ErrCatchingUp
-	case !ok: // an outcome without a volume says so
-	case v.Epoch != s.change.Epoch: // it has been done, or another has
+	case !ok: // AwaitSwap reports an outcome without a volume as ErrNotFound
+	case v.Epoch != s.change.Epoch: // this change or another change has already taken effect
 		s.outcome.Volume = v
 	case order.By != "" && !slices.Contains(v.Members, state.ServerID(order.By)):
 		s.err = fmt.Errorf("volume %d: %w: server %s is none of its members", v.ID, node.ErrRefused, g.term.AddressOf(state.ServerID(order.By)))
@@ -168,10 +168,10 @@ func (g *Controller) Configure(order *wire.VolumeConfig) *Swap {
 	return s
 }
 
-// maxConfigs bounds the configurations in the answer to one heartbeat.
+// maxConfigs bounds the configurations in the response to one heartbeat.
 const maxConfigs = 4096
 
-// ConfigsFor returns the configurations of volumes of which a server has reported an older epoch.
+// ConfigsFor returns the configurations of the volumes for which a server has reported an older epoch.
 func (g *Controller) ConfigsFor(server string) (configs []wire.VolumeConfig) {
 	for _, id := range g.term.Tree.Outdated(server, maxConfigs) {
 		if v, ok := g.term.Machine.Volume(id); ok && (v.Copies() == 1 || !g.term.CatchingUp()) {

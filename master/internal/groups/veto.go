@@ -7,7 +7,7 @@ import (
 	"weed/master/state"
 )
 
-// Veto keeps a server from becoming a member of a volume until lift is called. When veto returns, no such change is in flight.
+// Veto keeps a server from becoming a member of a volume until lift is called. When Veto returns, no such change is in flight.
 func (g *Controller) Veto(id blob.VolumeID, server state.ServerID) (lift func()) {
 	g.mu.Lock()
 	g.vetoed[id] = server

@@ -22,19 +22,19 @@ import (
 	"weed/topology"
 )
 
-// Masters that have lost their records, all of them, begin with what volume servers report. The first ones that do need not
-// know all: a volume may have gone on elsewhere while they were down. So the masters wait for the servers that others
-// remember: until all have reported, or an operator has given up those that are missing, a volume is accepted only if its
-// members are all here, and what is assigned lies far above what anybody may have been given.
+// Masters that have lost all their records start from what volume servers report. The first servers that report may have stale copies: a
+// volume may have changed elsewhere while they were down. So the masters wait for the servers that other servers remember, until each has
+// reported or an operator has given it up. Until then a volume is accepted only if all its members are present, and new keys and ids are far
+// above any that may have been handed out.
 //
-// A server that only others have reported has a record without a data center, which one that has reported always has. So all
-// masters know of it, of every version. One that was given up has GivenUp in the place of its rack.
+// An awaited server has a record without a data center, whereas a server that has reported always has a data center. So masters of every
+// version know the awaited server. A server that was given up has GivenUp as its rack.
 
-// awaited are the servers that others remember and that have not reported.
+// awaited are the servers that other servers remember, and that have not reported.
 type awaited struct {
-	some    atomic.Bool // there are any: assignments look at it
-	noted   atomic.Bool // there are any, or any that were given up
-	cleared atomic.Bool // the sequences go on above all that those may have
+	some    atomic.Bool // servers is not empty; read by every assign
+	noted   atomic.Bool // servers or givenUp is not empty
+	cleared atomic.Bool // the sequences were raised above all that these servers may hold
 	clears  async.Flights[struct{}]
 
 	mu      sync.Mutex
@@ -42,14 +42,14 @@ type awaited struct {
 	givenUp map[state.ServerID]struct{}
 }
 
-// missing is what package remains asks for.
+// missing returns the state in the form that package remains needs.
 func (a *awaited) missing() remains.Missing {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return remains.Missing{Awaited: len(a.servers) > 0, GivenUp: len(a.givenUp) > 0}
 }
 
-// note takes over the record of a server. It reports whether that ends the wait.
+// note applies the record of a server. It reports whether that ends the wait.
 func (a *awaited) note(s *state.Server) (over bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -69,7 +69,7 @@ func (a *awaited) note(s *state.Server) (over bool) {
 	return before > 0 && len(a.servers) == 0
 }
 
-// Awaited returns the addresses of those that are waited for, in order.
+// Awaited returns the addresses of the awaited servers, in order.
 func (rc *Controller) Awaited() []string {
 	rc.awaited.mu.Lock()
 	ids := slices.Sorted(maps.Keys(rc.awaited.servers))
@@ -77,7 +77,7 @@ func (rc *Controller) Awaited() []string {
 	return rc.term.AddressesOf(ids)
 }
 
-// WhatIsAwaited says what is missing and what to do about it, "" if nothing is.
+// WhatIsAwaited says which servers are missing and what to do about them. It returns "" if no server is missing.
 func (rc *Controller) WhatIsAwaited() string {
 	servers := rc.Awaited()
 	if len(servers) == 0 {
@@ -88,7 +88,7 @@ func (rc *Controller) WhatIsAwaited() string {
 		"server.giveup in weed shell for each that is gone for good", len(servers), some)
 }
 
-// Remember accepts what a server remembers that comes from a cluster whose records this one does not have.
+// Remember accepts the memory of a server that comes from a cluster whose records this cluster does not have.
 func (rc *Controller) Remember(hb *wire.Heartbeat) error {
 	if hb.Memory == nil || hb.Leaving {
 		return nil
@@ -109,7 +109,7 @@ func (rc *Controller) Remember(hb *wire.Heartbeat) error {
 	return rc.keys.Raise(blob.Key(hb.Memory.LastKey))
 }
 
-// ExpectServers has those servers waited for that are not on record.
+// ExpectServers starts to wait for the named servers that have no record.
 func (rc *Controller) ExpectServers(names []string) error {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		_, known := rc.term.Machine.Server(state.ServerID(name))
@@ -127,7 +127,7 @@ func (rc *Controller) ExpectServers(names []string) error {
 	return nil
 }
 
-// RecordUnheard puts a server on record that has not reported.
+// RecordUnheard records a server that has not reported.
 func (rc *Controller) RecordUnheard(name, rack string) error {
 	s, err := node.Propose(rc.term.Ctx, rc.term.Store, state.PutServer(state.Server{ID: state.ServerID(name), PublicURL: name, Rack: rack}))
 	if err == nil {
@@ -145,7 +145,7 @@ func (rc *Controller) NoteServer(s *state.Server) {
 	async.Kick(rc.term.SettlingDue)
 }
 
-// LoseSight has a server waited for again that goes while others are waited for: what it has reported goes with it.
+// LoseSight waits for a server again if it disappears while other servers are awaited. The server's report disappears with it.
 func (rc *Controller) LoseSight(server string) {
 	if rc.awaited.some.Load() {
 		rc.term.Jobs.Start(func() {
@@ -156,15 +156,15 @@ func (rc *Controller) LoseSight(server string) {
 
 var notExpected = outage.Kind{Began: "could not record that a volume server is waited for"}
 
-// WhoIsMissing says which servers have not reported. Those that were there before this term are about to.
+// WhoIsMissing says whether servers have not reported. Servers that were known before this term count as awaited until they report.
 func (rc *Controller) WhoIsMissing() remains.Missing {
 	m := rc.awaited.missing()
 	m.Awaited = m.Awaited || rc.term.Tree.Unheard() > 0
 	return m
 }
 
-// AwaitFirstReports keeps a master without records from making volumes at once. The first server that reports may have an
-// empty directory, too, as when the disk of `weed server` was lost, and can't tell that others have volumes.
+// AwaitFirstReports keeps a master without records from creating volumes at once. The first server that reports may have an empty directory
+// too, for example when the disk of `weed server` was lost. That server can't say that other servers have volumes.
 func (rc *Controller) AwaitFirstReports() {
 	if wait := time.Until(rc.term.FirstReportsEnd); wait > 0 {
 		select {
@@ -174,8 +174,8 @@ func (rc *Controller) AwaitFirstReports() {
 	}
 }
 
-// StayClear makes sure that what is given out is nothing that a server may have that is waited for. If all are up they
-// report within a moment; otherwise the sequences go on as those of a master that was recovered do.
+// StayClear ensures that no key or volume id is handed out that an awaited server may hold. If all servers are up, they report within a
+// moment. Otherwise the sequences skip ahead, as they do after weed master.recover.
 func (rc *Controller) StayClear() error {
 	if !rc.awaited.some.Load() || rc.awaited.cleared.Load() {
 		return nil
@@ -209,10 +209,10 @@ func (rc *Controller) StayClear() error {
 	}).Wait(rc.term.Ctx)
 }
 
-// Waits reports whether any volume server is waited for.
+// Waits reports whether any volume server is awaited.
 func (rc *Controller) Waits() bool { return rc.awaited.some.Load() }
 
-// KnowsOthers reports whether any volume server is waited for, or was given up.
+// KnowsOthers reports whether any volume server is awaited, or was given up.
 func (rc *Controller) KnowsOthers() bool { return rc.awaited.noted.Load() }
 
 // maxListed bounds the servers that a message names.

@@ -16,12 +16,14 @@ import (
 	"weed/topology"
 )
 
-// The records of a master that was recovered may be older than the copies of the volumes: the masters that were lost have
-// changed who holds a volume since, as the copies know. The newest epoch among the copies is right, and those of older ones
-// may not become members by an old record. So until the volume servers have had the time to report, nobody is made a member
-// of a volume of several copies, no server hears of its configuration, and the records are brought to what the copies know.
+// The records of a recovered master may be older than the copies of the volumes: the lost masters may have changed a volume's members since.
+// The newest epoch among the copies is right, and an old record must not make a stale copy a member. So, until the volume servers have had
+// time to report:
+//   - no server becomes a member of a replicated volume
+//   - no server is sent the configuration of a replicated volume
+//   - the records are updated to what the copies know
 
-// CatchUpPulses is the number of pulses for which volume servers are waited for that the records do not know.
+// CatchUpPulses is the number of heartbeat intervals to wait for volume servers that have no record.
 const CatchUpPulses = 3
 
 var (
@@ -29,8 +31,8 @@ var (
 	notOver    = outage.Kind{Began: "could not end the recovery"}
 )
 
-// catchUp brings the records to the newest epoch that copies know, and ends the time of that when all volume servers on
-// record have reported, or for as long as a missing copy is waited for.
+// catchUp updates the records to the newest epoch that the copies know. It ends the recovery when all volume servers on record have
+// reported, or after RepairDelay.
 func (rc *Controller) catchUp() {
 	if !rc.term.CatchingUp() {
 		return
@@ -56,8 +58,8 @@ func (rc *Controller) catchUp() {
 	async.Kick(rc.term.SettlingDue)
 }
 
-// learnConfigs asks for the configurations of volumes of which a copy knows a later epoch than the records, and takes them
-// over. It returns how many it did not get.
+// learnConfigs fetches and records the configurations of the volumes for which a copy knows a later epoch than the records. It returns how
+// many configurations it did not get.
 func (rc *Controller) learnConfigs() (behind int, err error) {
 	newest := map[blob.VolumeID]wire.VolumeConfig{}  // Primary is the server to ask, until it has answered
 	placements := map[blob.VolumeID]blob.Placement{} // of those copies
@@ -75,7 +77,7 @@ func (rc *Controller) learnConfigs() (behind int, err error) {
 				layout.Placement = v.Placement
 			}
 			if v.Matches(layout) {
-				if !remains.SameLine(info.CopyEpoch, v.Epoch) { // too far to go: the copy stays an orphan replica, for an operator to adopt
+				if !remains.SameLine(info.CopyEpoch, v.Epoch) { // the epoch is too far ahead: the copy stays an orphan replica, for an operator to adopt
 					behind++
 					continue
 				}
@@ -113,14 +115,15 @@ func (rc *Controller) learnConfigs() (behind int, err error) {
 	return behind, rc.overtake(next)
 }
 
-// overtake brings records to later epochs, one by one: that is how epochs grow. Nobody hears of those between.
+// overtake advances records to later epochs, one epoch at a time, because a command raises an epoch only by one.
+// No server is sent the intermediate epochs.
 func (rc *Controller) overtake(next []state.GroupChange) error {
 	for _, c := range next {
 		for _, member := range c.Members {
 			if _, known := rc.term.Machine.Server(member); known {
 				continue
 			}
-			// It has joined since. What else there is to know of it, it reports itself.
+			// The server has joined since. Its own heartbeat fills in the rest of the record.
 			s := state.Server{ID: member, PublicURL: string(member), DataCenter: topology.DefaultDataCenter, Rack: topology.DefaultRack}
 			if _, err := node.Propose(rc.term.Ctx, rc.term.Store, state.PutServer(s)); err != nil {
 				return err

@@ -7,7 +7,7 @@ import (
 	"weed/master/state"
 )
 
-// Controller keeps a term careful while the records may know less than the volume servers.
+// Controller restricts a term while the records may know less than the volume servers.
 type Controller struct {
 	term    *term.Term
 	keys    *keylease.Lease
@@ -26,5 +26,5 @@ func New(t *term.Term, keys *keylease.Lease, view *state.View) *Controller {
 	return rc
 }
 
-// Start catches up at every pulse, until the term ends.
+// Start catches up once per heartbeat interval, until the term ends.
 func (rc *Controller) Start() { rc.term.Jobs.Start(func() { rc.term.EveryPulse(nil, rc.catchUp) }) }

@@ -2,8 +2,8 @@ package recovery
 
 import "math/rand/v2"
 
-// What the lost majority may have given out, and the survivor never heard of, is skipped. The length is drawn at random, so
-// that two clusters that were both made of survivors of one, which only one should have been, do not give the same either.
+// A recovered master skips the keys and ids that the lost majority may have handed out without its knowledge. The distance is random. So
+// even two clusters that were recovered from the same cluster by mistake do not hand out the same values.
 const (
 	// SkippedKeys is far more than masters lease in a day, and half of what volume servers accept above the last key
 	// that they have heard of.
@@ -12,7 +12,7 @@ const (
 	SkippedVolumes = 1 << 17
 )
 
-// Skip draws how many of a sequence are skipped: at least half of most, and never more than half of what is left.
+// Skip draws how many values of a sequence to skip: between most/2 and most. most is capped at half of the values that are left.
 func Skip(most, left uint64) uint64 {
 	most = min(most, left/2)
 	return most/2 + rand.Uint64N(most/2+1)

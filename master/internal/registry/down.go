@@ -10,24 +10,22 @@ import (
 	"weed/topology"
 )
 
-// DownServer is a volume server that is away and has copies of volumes which have not been made elsewhere.
+// DownServer is a volume server that is down, and has copies that have not been replaced elsewhere.
 type DownServer struct {
 	URL        string `json:"Url"`
 	PublicURL  string `json:"PublicUrl"`
 	DataCenter string
 	Rack       string
-	Volumes    int // of which it has such copies, as far as the leader knows
+	Volumes    int // the number of these copies, as far as the leader knows
 	Down       bool
-	// DownSinceSecond is in unix seconds. DownEarlier says that this leader has never heard of the server: it found it down
-	// then.
+	// DownSinceSecond is in unix seconds. DownEarlier says that the server was already down when this leader's term began.
 	DownSinceSecond int64
 	DownEarlier     bool `json:",omitempty"`
-	// Awaited says that only others know of the server, and that masters without records wait for it.
+	// Awaited says that only other servers remember the server, and that masters without records wait for it.
 	Awaited bool `json:",omitempty"`
 }
 
-// Down returns the servers that are down, in the order of their names. The others that are away have nothing that anybody
-// misses, and their records go.
+// Down returns the servers that are down, sorted by name. It omits servers whose copies are not missed: ForgetServers removes their records.
 func (rg *Controller) Down() (servers []DownServer) {
 	for s := range rg.term.Machine.View().Servers() {
 		if !node.HasReported(s) && !node.IsGivenUp(s) {
@@ -46,8 +44,8 @@ func (rg *Controller) Down() (servers []DownServer) {
 	return servers
 }
 
-// missedOf counts the volumes that have too few copies while a server is away. The primary of a replicated one soon leaves
-// the server out of its members, long before there is another copy.
+// missedOf counts the volumes that have too few copies because a server is down. That includes volumes of which the server is no longer a
+// member: a primary excludes the server long before there is a new copy.
 func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence) (volumes int, missed bool) {
 	view := rg.term.Machine.View()
 	for v := range view.VolumesOn(server) {
@@ -63,17 +61,16 @@ func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence)
 	if volumes > 0 || !absence.Earlier || rg.term.Tree.Draining(string(server)) {
 		return volumes, volumes > 0
 	}
-	// Nobody has told this leader what the server had. As long as a copy of any volume is missing it may be there.
+	// This leader does not know what the server held. While any volume lacks a copy, that copy may be on this server.
 	return 0, rg.term.Records.AnyLacking()
 }
 
 var notForgotten = outage.Kind{Began: "could not take the record of a volume server out that is gone"}
 
-// ForgetServers takes out the records of servers that are away and have nothing that anybody misses, so that the next leader
-// does not wait for them. One that comes back is put on record again. Those that are marked as emptied keep the mark, and
-// those that have moved their name.
+// ForgetServers removes the records of servers that are down and whose copies are not missed, so that the next leader does not wait for
+// them. A server that returns gets a new record. Draining servers and moved servers keep their records, which hold the mark and the name.
 func (rg *Controller) ForgetServers() {
-	// A server that is waited for needs its record, or nobody could give it up.
+	// An awaited server needs its record, or nobody could give it up.
 	if rg.term.Warming() || rg.term.CatchingUp() || rg.to.Recovery.Waits() {
 		return
 	}
@@ -86,7 +83,7 @@ func (rg *Controller) ForgetServers() {
 		if _, missed := rg.missedOf(s.ID, &absence); missed {
 			continue
 		}
-		if node.HasReported(s) && len(absence.Held) == 0 { // one that had copies was shown until they were made again
+		if node.HasReported(s) && len(absence.Held) == 0 { // a server that had copies was already shown until those were replaced
 			rg.Fronts.Note(wire.Front{Role: wire.RoleVolume, Address: rg.term.AddressOf(s.ID)}, absence.Since)
 		}
 		_, err := node.Propose(rg.term.Ctx, rg.term.Store, state.RemoveServer(s.ID))

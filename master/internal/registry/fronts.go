@@ -12,12 +12,12 @@ import (
 
 const (
 	maxFronts = 4096
-	// frontMemory is for how long one that has died is shown. It holds no blobs, and may have been replaced.
+	// frontMemory is how long a dead filer or gateway is shown. It holds no blobs, and may have been replaced.
 	frontMemory = time.Hour
 )
 
-// Fronts are the filers and gateways, with when each was last heard of. Among them are volume servers that have gone
-// without a copy that is missed: they have no record either, and an operator wants to know all the same.
+// Fronts are the filers and gateways, with the time of their last report. The list also has the dead volume servers whose copies are not
+// missed. Those have no record either, but an operator still wants to see them.
 type Fronts struct {
 	mu    sync.Mutex
 	heard map[wire.Front]time.Time
@@ -36,7 +36,7 @@ func (f *Fronts) Note(front wire.Front, now time.Time) {
 	}
 }
 
-// Inherit takes the list of an earlier leader. Those that were up get the full time to find this one.
+// Inherit takes over the list of an earlier leader. Servers that were up get the full timeout to find this leader.
 func (f *Fronts) Inherit(all []wire.ServerOverview, now time.Time) {
 	for i := range all {
 		heard := now
@@ -56,7 +56,7 @@ func (f *Fronts) DropListed(servers []wire.ServerOverview) {
 	}
 }
 
-// List returns all by their addresses. One that was silent for three pulses is down.
+// List returns all servers, sorted by address. A server that was silent for three heartbeat intervals is down.
 func (f *Fronts) List(now time.Time, pulse time.Duration) (all []wire.ServerOverview) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,11 +13,11 @@ import (
 	"weed/topology"
 )
 
-// maxReportedID is the highest volume id that raises the ids given out. A higher one, of a file that somebody
-// has named so, would use them up; they never get there.
+// maxReportedID is the highest volume id that raises the sequence of ids. A higher id comes from a file that was named by hand, and would
+// use up the sequence. The sequence never gets that far by itself.
 const maxReportedID blob.VolumeID = 1 << 31
 
-// AnswerHeartbeat accepts what a volume server reports, and tells it what it has to know.
+// AnswerHeartbeat accepts a volume server's report, and fills in the reply.
 func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatReply) error {
 	began := time.Now()
 	resend, err := rg.takeHeartbeat(hb)
@@ -41,14 +41,14 @@ func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatR
 	reply.Later = resend && !rg.reportSlots.begin(hb.URL, hb.Held, time.Now())
 	reply.Configs, reply.LastKey = rg.to.Groups.ConfigsFor(hb.URL), uint64(max(rg.term.Machine.LastKey(), 1))
 	reply.Places = rg.places.since(hb.Places, rg.term.Machine.Places())
-	if !resend { // else it may remember others that this master has yet to hear of
+	if !resend { // otherwise the server may remember peers that this master has not heard of yet
 		reply.Fellows = rg.peers.of(hb.URL, hb.Fellows, rg.term.Machine.View(), rg.term.Now())
 	}
 	return nil
 }
 
-// takeHeartbeat accepts what a volume server reports. Before anything can be assigned to its volumes, the keys and volume
-// ids that they use are out of reach.
+// takeHeartbeat accepts a volume server's report. It raises the sequences above the reported keys and volume ids before any blob can be
+// assigned to these volumes.
 func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error) {
 	rg.term.Metrics.Heartbeats.Inc()
 	if hb.Full {
@@ -109,13 +109,13 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	return out.Resend, nil
 }
 
-// record makes what a server reports known to all masters, as far as it is new.
+// record replicates the new parts of a server's report to all masters.
 func (rg *Controller) record(hb *wire.Heartbeat) error {
 	if hb.Leaving || hb.URL == "" || hb.Max < 0 {
 		return nil // nothing new, or nothing that can be recorded
 	}
 	if s, ok := rg.term.Machine.Server(state.ServerID(hb.URL)); !hb.Full && (!ok || !node.HasReported(s)) {
-		return nil // its record is to say that it has told what it holds
+		return nil // a record means that the server has sent a full report
 	}
 	if err := rg.putServer(hb); err != nil {
 		return err
@@ -161,8 +161,8 @@ func (rg *Controller) raise(volumes []wire.VolumeInfo, unserved []uint32) error 
 	return rg.keys.Raise(maxKey)
 }
 
-// putServer makes a volume server known to all masters, if anything about it is new. The number of its
-// slots may go up and down with the space on its disks: only a change by more than an eighth counts.
+// putServer replicates a volume server's record if anything in it has changed. The number of slots varies with the free disk space, so only
+// a change of more than an eighth counts.
 func (rg *Controller) putServer(hb *wire.Heartbeat) error {
 	at := topology.LocationOf(hb)
 	s := state.Server{ID: state.ServerID(at.Name), PublicURL: at.PublicURL, DataCenter: at.DataCenter, Rack: at.Rack,

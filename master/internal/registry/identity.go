@@ -18,43 +18,43 @@ import (
 // MaxFormer bounds the earlier incarnations of a server that are remembered.
 const MaxFormer = 4
 
-// identities tell a server that was restarted from two servers that report as one address. After a restart the earlier
-// process is heard of no more, except for what was under way. Of two processes each goes on: the one that was taken for an
-// earlier incarnation answers when it is asked to send everything.
+// identities distinguish a restarted server from two servers that report the same address. After a restart the earlier process sends nothing
+// more, except for heartbeats in flight. With two servers, both keep reporting: the supposedly earlier incarnation responds when it is asked
+// for a full report.
 type identities struct {
 	mu     sync.Mutex
 	byName map[string]*identity
 }
 
-// identity is who reports as an address.
+// identity holds the processes that have reported one address.
 type identity struct {
-	life
-	seen   time.Time // when it was heard of last
-	former []life    // those that it has followed, the last one last
-	// disputedUntil ends three pulses after another process was refused the address: until then any other is, as
-	// long as the present one is heard of.
+	process
+	seen   time.Time // time of the last heartbeat
+	former []process // earlier processes, the latest last
+	// disputedUntil is three heartbeat intervals after another process was last refused the address. Until then all other processes are
+	// refused, as long as the current process keeps reporting.
 	disputedUntil time.Time
 }
 
-// life is one process that reports as an address.
-type life struct {
+// process is one incarnation that reports an address.
+type process struct {
 	incarnation uint64
 	identity    string // of its directories
 	holds       int    // copies that the records name, in its last full heartbeat
 	asked       uint64 // the heartbeat on which a former incarnation was asked for everything; 0 for none
 }
 
-// verdict is what becomes of a heartbeat.
+// verdict is the decision on a heartbeat.
 type verdict int
 
 const (
 	believed verdict = iota
-	asked            // it is not accepted: its sender has to send everything
+	asked            // not accepted: the sender must send a full report
 	refused          // another server has the address
 )
 
-// judge decides on a heartbeat of a server that holds so many copies on record, which counts for full ones. found
-// is true when it shows for the first time that there are two servers.
+// judge decides on a heartbeat. holds is the sender's number of copies on record, and counts only in a full heartbeat. found is true when
+// the heartbeat first reveals that there are two servers.
 func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patience time.Duration) (v verdict, found bool) {
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
@@ -67,7 +67,7 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 		if id != nil && id.incarnation == hb.Incarnation {
 			delete(ids.byName, hb.URL)
 		}
-		return believed, false // a goodbye of another process does nothing
+		return believed, false // a goodbye from another process has no effect
 	case id != nil && id.incarnation == hb.Incarnation:
 		id.seen = now
 		if hb.Full {
@@ -75,15 +75,15 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 		}
 		return believed, false
 	case id == nil || now.Sub(id.seen) >= patience:
-		ids.byName[hb.URL] = &identity{life: lifeOf(hb, holds), seen: now}
+		ids.byName[hb.URL] = &identity{process: processOf(hb, holds), seen: now}
 		return believed, false
 	case now.Before(id.disputedUntil):
 		id.disputedUntil = now.Add(patience)
 		return refused, false
 	}
-	i := slices.IndexFunc(id.former, func(l life) bool { return l.incarnation == hb.Incarnation })
+	i := slices.IndexFunc(id.former, func(l process) bool { return l.incarnation == hb.Incarnation })
 	if i < 0 {
-		id.follow(lifeOf(hb, holds), now)
+		id.follow(processOf(hb, holds), now)
 		return believed, false
 	}
 	if earlier := &id.former[i]; earlier.asked == 0 || hb.Sequence <= earlier.asked || !hb.Full {
@@ -93,18 +93,18 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 		return asked, false
 	}
 	id.disputedUntil = now.Add(patience)
-	if id.holds > holds { // the address came to the wrong one first, as it may after a change of leaders
+	if id.holds > holds { // the current process holds more of the recorded copies, so it keeps the address
 		return refused, true
 	}
-	id.former, id.life, id.seen = nil, lifeOf(hb, holds), now
+	id.former, id.process, id.seen = nil, processOf(hb, holds), now
 	return believed, true
 }
 
-func lifeOf(hb *wire.Heartbeat, holds int) life {
-	return life{incarnation: hb.Incarnation, identity: hb.Identity, holds: holds}
+func processOf(hb *wire.Heartbeat, holds int) process {
+	return process{incarnation: hb.Incarnation, identity: hb.Identity, holds: holds}
 }
 
-// hasRival reports whether a server with other directories was heard of lately under the name of a heartbeat.
+// hasRival reports whether a server with other directories has recently reported under the heartbeat's name.
 func (ids *identities) hasRival(hb *wire.Heartbeat, now time.Time, patience time.Duration) bool {
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
@@ -112,13 +112,13 @@ func (ids *identities) hasRival(hb *wire.Heartbeat, now time.Time, patience time
 	return id != nil && id.identity != hb.Identity && now.Sub(id.seen) < patience
 }
 
-// follow makes another process the present one.
-func (id *identity) follow(next life, now time.Time) {
-	id.former = append(id.former, life{incarnation: id.incarnation, identity: id.identity, holds: id.holds})
+// follow makes another process the current process.
+func (id *identity) follow(next process, now time.Time) {
+	id.former = append(id.former, process{incarnation: id.incarnation, identity: id.identity, holds: id.holds})
 	if len(id.former) > MaxFormer {
 		id.former = id.former[1:]
 	}
-	id.life, id.seen = next, now
+	id.process, id.seen = next, now
 }
 
 // identify judges a heartbeat. The error is ErrTwoServers.
@@ -150,7 +150,7 @@ func (rg *Controller) holdsOnRecord(hb *wire.Heartbeat) (n int) {
 	return n
 }
 
-// warnOfSharing tells the log when clients are sent to one address for two servers.
+// warnOfSharing logs a warning if two servers have the same public address.
 func (rg *Controller) warnOfSharing(at *topology.Location) {
 	if other := rg.term.Tree.Sharing(at); other != nil {
 		rg.term.Log.Warn("two volume servers have one public address: clients find only one of them", "server", at.URL,

@@ -18,12 +18,12 @@ import (
 	"weed/topology"
 )
 
-// refusal is why a volume server is not accepted: what its operator reads.
+// refusal says why a volume server is not accepted. The server's operator reads the text.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-// Is makes it the same answer as that to two servers of one address.
+// Is gives a refusal the same response as ErrTwoServers.
 func (refusal) Is(target error) bool { return target == node.ErrTwoServers }
 
 // nameTaken says that the name of a volume server belongs to another server, which runs elsewhere.
@@ -38,8 +38,8 @@ func (copied) Error() string {
 	return "the directories of this volume server are a copy of those of another one"
 }
 
-// settlePlace settles where a server is, before its report is accepted. That is only a look at the records, unless it has
-// moved or another server is on record at its address. Errors: refusal, *nameTaken, copied, and errors of a proposal.
+// settlePlace decides where a server is, before its report is accepted. That only reads the records, unless the server has moved or another
+// server is on record at its address. Errors: refusal, *nameTaken, copied, and errors of a proposal.
 func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 	name, at := state.ServerID(hb.URL), cmp.Or(hb.Address, hb.URL)
 	if name == "" || hb.Leaving {
@@ -61,7 +61,7 @@ func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 		return false, nil
 	}
 	if !hb.Full {
-		return true, nil // what it holds counts below
+		return true, nil // the checks below need the server's volumes
 	}
 	if occupied {
 		if err := rg.checkPresent(hb, at, other); err != nil {
@@ -85,11 +85,11 @@ func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 	return false, rg.recordPlace(hb, before, at)
 }
 
-// recordPlace puts it on record that a server is at another address.
+// recordPlace records that a server is at another address.
 func (rg *Controller) recordPlace(hb *wire.Heartbeat, before, at string) error {
 	name := state.ServerID(hb.URL)
 	err := state.ErrNoServer
-	for tries := 0; tries < 3 && errors.Is(err, state.ErrNoServer); tries++ { // ForgetServers may take the record out in between
+	for tries := 0; tries < 3 && errors.Is(err, state.ErrNoServer); tries++ { // ForgetServers may remove the record in between
 		if err := rg.putServer(hb); err != nil {
 			return err
 		}
@@ -108,13 +108,14 @@ func (rg *Controller) recordPlace(hb *wire.Heartbeat, before, at string) error {
 			}
 		}
 	}
-	for peer := range peers { // they hear of it in the answer to their next heartbeat, which is now
+	for peer := range peers { // trigger their heartbeats, whose responses carry the new address
 		rg.term.Jobs.Start(func() { _ = rg.term.Order(string(peer), wire.PathVolumeReport, struct{}{}, nil) })
 	}
 	return nil
 }
 
-// checkPresent refuses a server at whose address another one is on record, unless it is the one that answers there.
+// checkPresent handles an address for which another server is on record. It refuses the sender unless the sender responds at that address,
+// or nothing responds there and the other server is down.
 func (rg *Controller) checkPresent(hb *wire.Heartbeat, at string, other state.ServerID) error {
 	who, answered, _ := rg.whoIsAt(at)
 	switch {
@@ -126,9 +127,9 @@ func (rg *Controller) checkPresent(hb *wire.Heartbeat, at string, other state.Se
 	return fmt.Errorf("%w %s: give each volume server its own -ip and -port", node.ErrTwoServers, at)
 }
 
-// checkMoved finds out whether a server has left its former address. If the same directories answer there, those of the
-// sender are a copy. If another server does, or none can, it has moved. If there is no answer at all, the former address
-// counts until it has been silent for as long as others may be.
+// checkMoved finds out whether a server has left its former address. If a server with the same directories responds there, the sender is a
+// clone. If another server responds, or the connection is refused, the sender has moved. Without any response, the former address stays
+// valid until the usual heartbeat timeout.
 func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
 	who, answered, refused := rg.whoIsAt(before)
 	rival := answered && who.Name == hb.URL && who.Identity != hb.Identity ||
@@ -146,7 +147,7 @@ func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
 		"has been silent for %s", before, term.SilentPulses*rg.term.Cfg.Pulse))
 }
 
-// otherName has a server take another name, since its own belongs to the one at an address.
+// otherName tells a server to take another name, because its name belongs to the server at the address owner.
 func otherName(hb *wire.Heartbeat, at, owner string) error {
 	if hb.Identity == "" {
 		return refusal(fmt.Sprintf("the address of this volume server is the name of another one, which is at %s now: upgrade this one, "+
@@ -157,8 +158,8 @@ func otherName(hb *wire.Heartbeat, at, owner string) error {
 	return &nameTaken{net.JoinHostPort("server-"+id, port)}
 }
 
-// whoIsAt asks an address which volume server is there. answered is true for whatever answers, also if it is none or does
-// not say; refused, if nobody listens there.
+// whoIsAt asks which volume server is at an address. answered is true for any response, even from something that is not a volume server.
+// refused is true if nothing listens there.
 func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered, refused bool) {
 	if address == state.Nowhere {
 		return who, false, false

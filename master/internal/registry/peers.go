@@ -15,18 +15,19 @@ import (
 // servers that follow it in the order of names. So a change concerns few servers, and a master that hears of one server
 // learns of the next from it.
 
-// peerPause is how long a list is used for each server in it, whatever changes: to make it costs as much.
+// peerPause, multiplied by the number of servers, is how long the list is reused despite changes. Building the
+// list costs time for each server.
 const peerPause = 100 * time.Microsecond
 
-// peers are the names of the volume servers in order, as they are or were a moment ago.
+// peers are the sorted names of the volume servers. The list may be a moment old.
 type peers struct {
 	mu    sync.Mutex
 	view  *state.View
-	until time.Time // when they are looked at again
+	until time.Time // when the list may be rebuilt
 	names []string
 }
 
-// of returns what a server is to remember that has heard of servers with a hash, nil if it does.
+// of returns the peers that a server must remember. It returns nil if heard is already the hash of that list.
 func (f *peers) of(server string, heard uint64, view *state.View, now time.Time) *wire.Fellows {
 	f.mu.Lock()
 	if f.view == nil || !now.Before(f.until) && !f.view.SameServers(view) {

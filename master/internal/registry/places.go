@@ -8,14 +8,14 @@ import (
 	"weed/master/state"
 )
 
-// maxPlaceChanges bounds the changes that are remembered. A volume server that has missed more is told everything.
+// maxPlaceChanges bounds the changes that are remembered. A volume server that has missed more gets the whole list.
 const maxPlaceChanges = 1024
 
-// places tells volume servers where others are that are not at the address which is their name. Where each restart brings
-// a new address there are as many as servers, so that each is told only what has changed since it heard.
+// places sends volume servers the addresses of the servers whose address differs from their name. Where each restart brings a new address,
+// that is every server. So a server gets only the changes since its last update.
 type places struct {
 	mu      sync.Mutex
-	last    *state.Places // that the last change led to; nil before the first question
+	last    *state.Places // the result of the last change; nil before the first call
 	changes []placeChange
 }
 
@@ -24,7 +24,7 @@ type placeChange struct {
 	addresses map[string]string // by name; "" for a server that came back to the address which is its name
 }
 
-// since returns what a server is to be told that has heard of places with a hash; nil for nothing.
+// since returns the update for a server that knows the places with the hash heard. It returns nil if that server is up to date.
 func (p *places) since(heard uint64, now *state.Places) *wire.Places {
 	if heard == now.Hash {
 		return nil

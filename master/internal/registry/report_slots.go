@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// maxReported is how many copies may be in full reports at a time. After a change of leaders all servers must send one. If
-	// all did at once, each would time out.
+	// maxReported bounds the copies in the full reports in flight. After a change of leader, all servers must send a full report. If all did
+	// so at once, each report would time out.
 	maxReported = 20_000
 	// slotTime is how long a server may take to begin with its report.
 	slotTime = 2 * time.Second
@@ -17,7 +17,7 @@ const (
 type reportSlots struct {
 	mu     sync.Mutex
 	open   map[string]reportSlot // by the name of the server
-	copies int                   // of all of them
+	copies int                   // sum over open
 }
 
 type reportSlot struct {

@@ -14,8 +14,8 @@ import (
 	"weed/master/state"
 )
 
-// expireServers takes servers out that have fallen silent. A tick that comes late says that this process
-// stood still, not that the servers did: they get the time to be heard. So do they after heartbeats were turned away.
+// expireServers drops the servers that have fallen silent. A late tick means that this process was paused, not the servers, so the servers
+// get extra time to report. They also get extra time after heartbeats were refused.
 func (rg *Controller) expireServers() {
 	every := max(rg.term.Cfg.Pulse/4, time.Millisecond)
 	tick := time.NewTicker(every)
@@ -43,12 +43,12 @@ func (rg *Controller) expireServers() {
 	}
 }
 
-// maxAsked bounds the servers that askUnheard asks in one round. A new leader of thousands has their reports to read first.
+// maxAsked bounds the servers that askUnheard probes in one round. A new leader of thousands of servers must read their reports first.
 const maxAsked = 128
 
-// askUnheard asks the servers that were there before this term, and that have not reported in it, whether they
-// are up, until there are none. The term before may have been about to find one silent: waiting for three pulses
-// once more, at each change of leadership, would have clients sent to it for long.
+// askUnheard probes the servers that were known before this term and have not reported in it, until none is left. The previous leader may
+// have been about to declare such a server dead. Waiting three more heartbeat intervals after each change of leader would send clients to
+// that server for too long.
 func (rg *Controller) askUnheard() {
 	pause := time.NewTicker(max(rg.term.Cfg.Pulse/4, time.Millisecond))
 	defer pause.Stop()
@@ -79,9 +79,8 @@ func (rg *Controller) unheard(server string) bool {
 	return p.Here && !p.Hailed
 }
 
-// mayBeUp asks a server whether it is up. One that answers is, whatever it says. One whose port nobody listens
-// on is not, and one that does not answer is not when it has had a pulse and a half to report: those that are
-// well do so within one.
+// mayBeUp probes a server. Any response means up, and a refused connection means down. A server that does not respond is down once it has
+// had one and a half heartbeat intervals to report. Healthy servers report within one interval.
 func (rg *Controller) mayBeUp(server string) bool {
 	ctx, cancel := context.WithTimeout(rg.term.Ctx, max(rg.term.Cfg.Pulse/2, 100*time.Millisecond))
 	defer cancel()
@@ -96,14 +95,14 @@ func (rg *Controller) mayBeUp(server string) bool {
 	return rg.term.Warming()
 }
 
-// GiveUp has a server expire that is only assumed to be there. One that has reported meanwhile stays.
+// GiveUp expires a server that is only assumed to be up. A server that has reported meanwhile stays.
 func (rg *Controller) GiveUp(server string) {
 	known, ok := rg.term.Machine.Server(state.ServerID(server))
 	if !ok {
 		return
 	}
-	// A goodbye in its name takes its copies away, unless it has been heard. What is left is a server that
-	// was seen last so long ago that it expires.
+	// A goodbye in the server's name removes its copies, unless the server has reported. Assume then adds the server back with a last
+	// heartbeat that is old enough to expire.
 	out, err := rg.term.Tree.Heartbeat(rg.term.Now(), &wire.Heartbeat{URL: server, Leaving: true})
 	if err != nil || !out.Left {
 		return
