@@ -1,2 +1,2 @@
-// Package health explains to operators why a volume is not served well, and what helps. It changes nothing.
+// Package health explains to operators why a volume is degraded, and what helps. It changes nothing.
 package health

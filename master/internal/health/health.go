@@ -5,7 +5,7 @@ import (
 	"weed/master/internal/term"
 )
 
-// Controller explains why volumes are not served well.
+// Controller explains why volumes are degraded.
 type Controller struct {
 	term       *term.Term
 	recovery   *recovery.Controller
@@ -17,5 +17,5 @@ func New(t *term.Term, recovery *recovery.Controller) *Controller {
 	return &Controller{term: t, recovery: recovery}
 }
 
-// Start looks at the volumes at every pulse, until the term ends.
+// Start checks the volumes once per heartbeat interval, until the term ends.
 func (h *Controller) Start() { h.term.Jobs.Start(func() { h.term.EveryPulse(nil, h.noteTroubles) }) }

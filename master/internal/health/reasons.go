@@ -16,22 +16,22 @@ import (
 	"weed/topology"
 )
 
-// waysOut says what an operator does about a copy that takes no blobs, by the reason that its server gives.
-var waysOut = map[string]string{
+// remedies says what an operator can do about a read-only copy. The key is the reason that the copy's server reports.
+var remedies = map[string]string{
 	"marked by the operator":            "volume.mark -writable takes the mark away",
 	"no space left on the disk":         "free some room on it, or volume.move",
 	"its files can't be written":        "check the owner and the mode of its files, and restart the server. For a volume from SeaweedFS, run weed takeover",
 	"its version 1 keeps no attributes": "it can be read and deleted from; new blobs go to other volumes",
 }
 
-// ReasonOf says in one line why a volume is not served as it should, and what helps; "" if it is. It does not name the
-// volume, so that those of one server have one reason. What the masters do about it by themselves is said by outlook.
+// ReasonOf says in one line why a volume is degraded, and what helps. It returns "" for a healthy volume. The text does not name the volume,
+// so that all volumes of a failed server share one reason. The repair controller's Outlook says what the masters do by themselves.
 func (h *Controller) ReasonOf(v *state.Volume) string {
 	if !node.Served(v) {
 		return ""
 	}
 	trouble := h.term.Tree.TroubleOf(v.ID)
-	if trouble != topology.Healthy && len(h.term.LostEnds(v)) > 0 { // the cause of whatever else is the matter
+	if trouble != topology.Healthy && len(h.term.LostEnds(v)) > 0 { // this is the cause of any other symptom
 		return h.whyBlocked(v)
 	}
 	switch trouble {
@@ -52,7 +52,7 @@ func (h *Controller) ReasonOf(v *state.Volume) string {
 	return ""
 }
 
-// missing returns the members of a volume that are away, and those that are here without its files.
+// missing returns the members of a volume that are down, and the members that are up but lack the volume's files.
 func (h *Controller) missing(v *state.Volume) (away, without []string) {
 	for _, member := range v.Members {
 		switch p := h.term.Tree.Presence(v.ID, string(member)); {
@@ -75,8 +75,8 @@ func (h *Controller) whyAway(v *state.Volume) string {
 	if len(without) > 0 {
 		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it", strings.Join(without, ", ")))
 	}
-	if strays := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
-		at := term.Best(strays).At.URL
+	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
+		at := term.Best(orphans).At.URL
 		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volume=ID -server=%s makes do with it", at, at))
 	}
 	return strings.Join(parts, "; ")
@@ -99,7 +99,7 @@ func (h *Controller) whyBlocked(v *state.Volume) string {
 	withLostEnd := h.helpWithLostEnd(v) // not under the lock that Blocks holds
 	h.term.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
 		for cause := range strings.SplitSeq(reason, ", ") {
-			help := waysOut[cause]
+			help := remedies[cause]
 			switch {
 			case cause == wire.ReasonLostEnd:
 				help = withLostEnd
@@ -132,23 +132,23 @@ func (h *Controller) helpWithLostEnd(v *state.Volume) string {
 		return "no copy is whole, so none is served. Stop the server with the longest one, and weed export saves its blobs"
 	}
 	const lost = "blobs that were written there are answered with an error. "
-	if strays := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(strays) > 0 {
-		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + term.Best(strays).At.URL +
+	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
+		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + term.Best(orphans).At.URL +
 			" makes do with a copy that may be older"
 	}
 	return lost + "Bring its files back from a backup, or volume.export saves the others"
 }
 
-// removeStray has a condition, because masters know a volume by its id alone.
-const removeStray = "if it is an old copy of that volume, remove its files when the server is stopped. If it comes from another cluster, " +
+// removeOrphan is advice with a condition, because masters know a volume only by its id.
+const removeOrphan = "if it is an old copy of that volume, remove its files when the server is stopped. If it comes from another cluster, " +
 	"or from before the masters lost their records, it has blobs of its own: weed export saves them"
 
-// WhyStray says why a copy is none of its volume's, whose record is nil if there is none.
+// WhyStray says why a copy is an orphan replica. v is nil if the volume has no record.
 func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server string) string {
 	layout, ok := term.RecordLayout(info)
 	switch {
 	case v == nil && h.term.Machine.View().Removed(blob.VolumeID(info.ID)):
-		return "its volume was deleted: " + removeStray
+		return "its volume was deleted: " + removeOrphan
 	case v == nil && h.recovery.Waits():
 		return "no master knows its volume: " + h.recovery.WhatIsAwaited()
 	case v == nil:
@@ -161,35 +161,36 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server str
 		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volume=ID -server=%s makes it one", server)
 	case v.Copies() > 1 && info.CopyEpoch == 0 && term.NeverMember(info):
 		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
-			"volume.move -volume=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeStray)
+			"volume.move -volume=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeOrphan)
 	}
-	return "its volume has all its copies elsewhere: " + removeStray
+	return "its volume has all its copies elsewhere: " + removeOrphan
 }
 
 // Complaint is a reason that some volumes share.
 type Complaint struct {
 	Reason  string          `json:"reason"`
 	Volumes int             `json:"volumes"`
-	First   []blob.VolumeID `json:"first"` // some of them
-	Pulses  int             `json:"-"`     // of the volume that has it longest
+	First   []blob.VolumeID `json:"first"` // the first few of these volumes
+	Pulses  int             `json:"-"`     // heartbeat intervals for which the oldest case has lasted
 }
 
 const (
-	maxComplaints = 50 // that are told at a time
-	maxNamed      = 10 // volumes of one
-	// patientPulses is the number of pulses for which a volume may be degraded before that is reported: most recover by then.
+	maxComplaints = 50 // complaints reported at a time
+	maxNamed      = 10 // volumes named in one complaint
+	// patientPulses is the number of heartbeat intervals for which a volume may be degraded before that is reported.
+	// Most volumes recover by then.
 	patientPulses = 2
 )
 
-// complaints are the reasons why volumes have not been served as they should for longer than a moment.
+// complaints are the reasons why volumes have been degraded for longer than patientPulses.
 type complaints struct {
 	now atomic.Pointer[[]Complaint]
 	// Owned by noteTroubles.
-	since  map[blob.VolumeID]int // pulses
+	since  map[blob.VolumeID]int // heartbeat intervals for which each volume has been degraded
 	logged map[string]bool
 }
 
-// noteTroubles works out the complaints, and logs those that are new.
+// noteTroubles computes the complaints, and logs the new complaints.
 func (h *Controller) noteTroubles() {
 	c := &h.complaints
 	since := map[blob.VolumeID]int{}
@@ -202,7 +203,7 @@ func (h *Controller) noteTroubles() {
 		}
 		reason := h.ReasonOf(v)
 		if reason == "" {
-			continue // it is over
+			continue // the volume has recovered
 		}
 		about := byReason[reason]
 		if about == nil {
@@ -230,5 +231,5 @@ func (h *Controller) noteTroubles() {
 	c.now.Store(&all)
 }
 
-// Current returns why volumes have not been served well for longer than a moment.
+// Current returns why volumes have been degraded for longer than a moment.
 func (h *Controller) Current() []Complaint { return *cmp.Or(h.complaints.now.Load(), new([]Complaint)) }

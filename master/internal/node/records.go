@@ -7,18 +7,18 @@ import (
 	"weed/topology"
 )
 
-// Served reports whether clients are sent to a volume: it has been made, and is not being deleted.
+// Served reports whether clients are sent to a volume: it has been created, and is not being deleted.
 func Served(v *state.Volume) bool { return v.State == state.Writable || v.State == state.ReadOnly }
 
 const GivenUp = "given up"
 
-// HasReported reports whether a server has reported since the masters have the records that they have.
+// HasReported reports whether a server has sent a heartbeat since the masters' current records began.
 func HasReported(s *state.Server) bool { return s.DataCenter != "" }
 
 // IsGivenUp reports whether an operator has said that a missing server is gone for good.
 func IsGivenUp(s *state.Server) bool { return !HasReported(s) && s.Rack == GivenUp }
 
-// GroupOf is a record as the topology takes it.
+// GroupOf converts a volume's record for the topology.
 func GroupOf(v *state.Volume) topology.Group {
 	g := topology.Group{
 		Epoch:   v.Epoch,
@@ -41,7 +41,7 @@ func ChangeOf(c *wire.VolumeConfig) state.GroupChange {
 	return change
 }
 
-// ConfigOf is a record as volume servers are told it.
+// ConfigOf converts a volume's record for volume servers.
 func ConfigOf(v *state.Volume) *wire.VolumeConfig {
 	c := &wire.VolumeConfig{ID: uint32(v.ID), Epoch: v.Epoch, Primary: string(v.Primary), Copies: v.Copies(),
 		Members: make([]string, len(v.Members))}

@@ -14,13 +14,13 @@ import (
 	"weed/topology"
 )
 
-// A leader notices older files of a volume with one copy by how far its log went before. In `weed server` it stops together with
-// the volume server, so it keeps that in a file. It changes with every put, which is too often for Raft. Logs only grow: a file
-// that is outdated or lost costs a warning, and nothing else.
+// A leader detects outdated files of a single-copy volume by the length that the log had before. In `weed server` the master stops together
+// with the volume server, so it keeps the lengths in a file. They change with every put, which is too often for Raft. Logs only grow, so an
+// outdated or lost file costs only a warning.
 
 const (
 	extentsName   = "extents"
-	extentsPulses = 12 // between two writes
+	extentsPulses = 12 // heartbeat intervals between two writes
 )
 
 type extentsFile struct {
@@ -30,7 +30,7 @@ type extentsFile struct {
 
 var extentsNotKept = outage.Kind{Began: "the lengths of volumes are not kept: after a restart older files may go unnoticed"}
 
-// recallExtents hands the topology what an earlier term of this master has kept.
+// recallExtents loads the lengths that an earlier term of this master has saved into the topology.
 func (rc *Controller) recallExtents() {
 	var kept extentsFile
 	content, err := os.ReadFile(filepath.Join(rc.term.Cfg.MetaDir, extentsName))

@@ -19,9 +19,9 @@ func mayHaveChanged(layout state.Layout, s *topology.Stray) bool {
 }
 
 // copiesOf returns the copies that can belong to a volume of a layout that has no record.
-func copiesOf(layout state.Layout, strays []topology.Stray) []topology.Stray {
+func copiesOf(layout state.Layout, orphans []topology.Stray) []topology.Stray {
 	v := state.Volume{Layout: layout}
-	return slices.DeleteFunc(slices.Clone(strays), func(s topology.Stray) bool {
+	return slices.DeleteFunc(slices.Clone(orphans), func(s topology.Stray) bool {
 		l, ok := term.RecordLayout(&s.Info)
 		return (!ok || !v.Matches(l)) && !mayHaveChanged(layout, &s)
 	})
@@ -29,8 +29,8 @@ func copiesOf(layout state.Layout, strays []topology.Stray) []topology.Stray {
 
 // lostChange finds a change of placement that the masters lost together with their records. A member's copy shows it: the copy
 // has been in the group, and differs from the record only in its placement. The step that is returned begins the change again.
-func (rc *Controller) lostChange(v *state.Volume, strays []topology.Stray) (state.PlacementStep, bool) {
-	for _, s := range strays {
+func (rc *Controller) lostChange(v *state.Volume, orphans []topology.Stray) (state.PlacementStep, bool) {
+	for _, s := range orphans {
 		l, ok := term.RecordLayout(&s.Info)
 		if !ok || v.Matches(l) || !mayHaveChanged(v.Layout, &s) || !slices.Contains(v.Members, state.ServerID(s.At.Name)) ||
 			s.Info.CopyEpoch != v.Epoch && s.Info.CopyEpoch+1 != v.Epoch {

@@ -17,8 +17,8 @@ type Controller struct {
 	repair   *repair.Controller
 
 	unknown  unknown
-	straying sync.Mutex // held while it is decided what becomes of orphan replicas
-	noting   sync.Mutex // held while what servers report goes into the states of records
+	settling sync.Mutex // held during decisions on orphan replicas
+	noting   sync.Mutex // held while reported states go into the records
 }
 
 // New returns the controller of a term.
@@ -26,7 +26,7 @@ func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controlle
 	return &Controller{term: t, recovery: recovery, cleanup: cleanup, repair: repair, unknown: newUnknown()}
 }
 
-// Start settles orphans and orphan replicas until the term ends. The topology must be filled.
+// Start settles half-created volumes and orphan replicas until the term ends. The topology must be filled.
 func (rc *Controller) Start() {
 	t := rc.term
 	rc.recallExtents()

@@ -11,7 +11,7 @@ import (
 	"weed/topology"
 )
 
-// TakeStrays decides at once on copies that turn out to be orphan replicas, and logs those that stay so.
+// TakeStrays decides at once on newly found orphan replicas, and logs the replicas that stay orphans.
 func (rc *Controller) TakeStrays(found []topology.Conflict) {
 	if len(found) == 0 {
 		return
@@ -45,18 +45,18 @@ func (rc *Controller) waitsForReturn(c topology.Conflict) bool {
 	})
 }
 
-// AdoptStray makes a server with a copy member of the volume: the only one, if no member is left holding it.
+// AdoptStray makes a server with a copy a member of the volume. If no member still holds the volume, the server becomes the only member.
 func (rc *Controller) AdoptStray(v *state.Volume, server string) (done bool, err error) {
-	strays := slices.DeleteFunc(term.Fitting(v, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
+	orphans := slices.DeleteFunc(term.Fitting(v, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
 	switch {
 	case slices.Contains(v.Members, state.ServerID(server)):
 		rc.term.Tree.MakeDo(v.ID)
 		return true, nil
-	case len(strays) == 0:
+	case len(orphans) == 0:
 		return false, fmt.Errorf("%w: %s has reported no copy of it of the same collection, replication and ttl", node.ErrRefused, rc.term.AddressOf(state.ServerID(server)))
 	case rc.term.Deserted(v):
-		rc.straying.Lock()
-		defer rc.straying.Unlock()
+		rc.settling.Lock()
+		defer rc.settling.Unlock()
 		change := term.SoleMember(v, server)
 		_, err := state.Only(term.ProposeBatch(rc.term, []state.GroupChange{change}, state.Reconfigure))
 		rc.term.Records.Sync(v.ID)

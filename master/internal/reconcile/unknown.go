@@ -18,17 +18,17 @@ import (
 	"weed/topology"
 )
 
-// UnknownPulses is the number of pulses for which the copies of a volume without a record are waited for.
+// UnknownPulses is the number of heartbeat intervals to wait for the copies of a volume without a record.
 const UnknownPulses = 2
 
 // unknown are the volumes that servers hold and that have no record.
 type unknown struct {
-	due chan struct{} // a send asks for learnConfigurations
+	due chan struct{} // a send triggers learnConfigurations
 
 	mu    sync.Mutex
 	since map[blob.VolumeID]time.Time
 	told  map[term.CopyKey]toldConfig
-	asked map[term.CopyKey]topology.Stray // copies whose servers are to be asked
+	asked map[term.CopyKey]topology.Stray // copies whose servers must be asked
 }
 
 // toldConfig is the configuration that a copy knew when it was reported with an epoch.
@@ -49,7 +49,7 @@ func (u *unknown) has(id blob.VolumeID) bool {
 	return has
 }
 
-// begin returns since when a volume is known to have no record.
+// begin returns the time when a volume was first seen without a record.
 func (u *unknown) begin(id blob.VolumeID, now time.Time) time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -59,7 +59,7 @@ func (u *unknown) begin(id blob.VolumeID, now time.Time) time.Time {
 	return u.since[id]
 }
 
-// sweep forgets volumes that are over.
+// sweep forgets the volumes for which over returns true.
 func (u *unknown) sweep(over func(blob.VolumeID) bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -67,12 +67,12 @@ func (u *unknown) sweep(over func(blob.VolumeID) bool) {
 	maps.DeleteFunc(u.told, func(at term.CopyKey, _ toldConfig) bool { _, has := u.since[at.Volume]; return !has })
 }
 
-// copies returns what copies know; it is false when servers have to be asked first.
-func (u *unknown) copies(strays []topology.Stray) (copies []remains.Copy, known bool) {
+// copies returns the configurations that the copies know. known is false if their servers must be asked first.
+func (u *unknown) copies(orphans []topology.Stray) (copies []remains.Copy, known bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	known = true
-	for _, s := range strays {
+	for _, s := range orphans {
 		at := term.CopyKey{Volume: blob.VolumeID(s.Info.ID), Server: state.ServerID(s.At.Name)}
 		c, told := u.told[at]
 		if s.Info.CopyEpoch > 0 && (!told || c.reported != s.Info.CopyEpoch) {
@@ -87,8 +87,8 @@ func (u *unknown) copies(strays []topology.Stray) (copies []remains.Copy, known 
 	return copies, known
 }
 
-// learnConfigurations asks servers which configurations their copies of unknown volumes know. Members of which nobody else
-// has told are waited for, too.
+// learnConfigurations asks servers for the configurations of their copies of unknown volumes. The masters then also wait for the members
+// that no other server has mentioned.
 func (rc *Controller) learnConfigurations() {
 	rc.unknown.mu.Lock()
 	asked := rc.unknown.asked
@@ -117,21 +117,21 @@ func (rc *Controller) learnConfigurations() {
 	async.Kick(rc.term.SettlingDue)
 }
 
-// firstRecord returns the record for a volume that has none, if it can be said who holds it. Where its configuration is
-// lost, too, that is the server with the best copy, once as many have been reported as there should be, or have had the
-// time to. The others are made equal to it then.
-func (rc *Controller) firstRecord(strays []topology.Stray, missing remains.Missing) (v state.Volume, ok bool) {
-	id := blob.VolumeID(strays[0].Info.ID)
+// firstRecord returns the record for a volume that has none, if its members can be determined. If the configuration is lost too, the server
+// with the best copy becomes the only member. That happens when all copies have been reported, or after UnknownPulses. The other copies are
+// then brought in line with that copy.
+func (rc *Controller) firstRecord(orphans []topology.Stray, missing remains.Missing) (v state.Volume, ok bool) {
+	id := blob.VolumeID(orphans[0].Info.ID)
 	if id > state.MaxAdopted {
 		return v, false
 	}
-	strays = slices.DeleteFunc(slices.Clone(strays), func(s topology.Stray) bool { _, sound := term.RecordLayout(&s.Info); return !sound })
-	if len(strays) == 0 {
+	orphans = slices.DeleteFunc(slices.Clone(orphans), func(s topology.Stray) bool { _, sound := term.RecordLayout(&s.Info); return !sound })
+	if len(orphans) == 0 {
 		return v, false
 	}
-	one := term.Best(strays)
+	one := term.Best(orphans)
 	layout, _ := term.RecordLayout(&one.Info)
-	same := copiesOf(layout, strays)
+	same := copiesOf(layout, orphans)
 	now := rc.term.Now()
 	since := rc.unknown.begin(id, now)
 	copies, known := rc.unknown.copies(same)
@@ -154,7 +154,7 @@ func (rc *Controller) firstRecord(strays []topology.Stray, missing remains.Missi
 	return v, len(same) >= layout.Copies() || now.Sub(since) >= UnknownPulses*rc.term.Cfg.Pulse
 }
 
-// Withholds returns why a volume that has no record may be there all the same, nil if it is not.
+// Withholds returns an error if a volume without a record may exist all the same. It returns nil if the volume does not exist.
 func (rc *Controller) Withholds(id blob.VolumeID) error {
 	switch {
 	case rc.term.Machine.View().Removed(id):

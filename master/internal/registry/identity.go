@@ -93,7 +93,7 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 		return asked, false
 	}
 	id.disputedUntil = now.Add(patience)
-	if id.holds > holds { // the current process holds more of the recorded copies, so it keeps the address
+	if id.holds > holds { // the wrong server reported first, as may happen after a change of leader
 		return refused, true
 	}
 	id.former, id.process, id.seen = nil, processOf(hb, holds), now

@@ -238,8 +238,8 @@ func (ch *Changes) addCopy(v *state.Volume, keep []topology.Location) error {
 func (ch *Changes) reserve(v *state.Volume, p blob.Placement, others []topology.Location, avoid func(server string) bool) (*topology.Reservation, error) {
 	tree := ch.term.Tree
 	key := topology.LayoutKey{Collection: v.Collection, Placement: p, TTL: v.TTL}
-	strays := tree.Strays(v.ID)
-	usable := slices.DeleteFunc(term.Fitting(v, strays), func(s topology.Stray) bool { return s.Silent || term.Newer(&s.Info, v) })
+	orphans := tree.Strays(v.ID)
+	usable := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool { return s.Silent || term.Newer(&s.Info, v) })
 	isOn := func(copies []topology.Stray, server string) bool {
 		return slices.ContainsFunc(copies, func(s topology.Stray) bool { return s.At.Name == server })
 	}
@@ -250,7 +250,7 @@ func (ch *Changes) reserve(v *state.Volume, p blob.Placement, others []topology.
 		}
 	}
 	return tree.ReserveCopy(key, others, ch.sizeOf(v), func(server string) bool {
-		return slices.Contains(v.Members, state.ServerID(server)) || isOn(strays, server) || avoid(server)
+		return slices.Contains(v.Members, state.ServerID(server)) || isOn(orphans, server) || avoid(server)
 	})
 }
 

@@ -56,7 +56,7 @@ func (ch *Changes) Request(volumes []*state.Volume, p blob.Placement, dry bool) 
 	}
 	for _, v := range fresh {
 		if c := ch.rp.Copies.Of(v.ID); c != nil && c.Why == forChange {
-			ch.rp.Copies.give(c) // it is for the request before
+			ch.rp.Copies.cancel(c) // it is for the request before
 		}
 	}
 	ch.term.Log.Info("volumes are to have another replication", "volumes", len(steps), "replication", p.String())

@@ -13,9 +13,9 @@ import (
 	"weed/topology"
 )
 
-// drains are the servers that are being emptied, those of the records: a new leader goes on with them.
+// drains are the servers that are being emptied. They follow the records, so a new leader continues the drains.
 type drains struct {
-	changing sync.Mutex // held while it is decided whether a server is one of them
+	changing sync.Mutex // held while a drain is started or ended
 
 	mu      sync.Mutex
 	servers map[state.ServerID]map[blob.VolumeID]string // why volumes can't be moved now
@@ -63,7 +63,7 @@ func (d *drains) stuck(server state.ServerID, id blob.VolumeID) string {
 	return d.servers[server][id]
 }
 
-// startDrains begins to move volumes off the servers that are being emptied, as many at a time as bounds allow.
+// startDrains begins to move volumes off the draining servers, as many as the replication capacity allows.
 func (rp *Controller) startDrains() {
 	for _, server := range rp.drains.all() {
 		for v := range rp.term.Machine.View().VolumesOn(server) {
@@ -82,8 +82,8 @@ func (rp *Controller) startDrains() {
 	}
 }
 
-// reserveMove is reserveCopy for a volume that is to leave a server. Best is one that holds a copy which is no member's,
-// such as one that the leader before has begun.
+// reserveMove is reserveCopy for a volume that must leave a server. It prefers a server that already has an orphan replica, such as a copy
+// that the previous leader began.
 func (rp *Controller) reserveMove(v *state.Volume, from state.ServerID, bounded bool) (*topology.Reservation, error) {
 	now := rp.term.Now()
 	copies := slices.DeleteFunc(term.Fitting(v, rp.term.Tree.Strays(v.ID)), func(s topology.Stray) bool {
@@ -102,7 +102,7 @@ func (rp *Controller) reserveMove(v *state.Volume, from state.ServerID, bounded 
 	return rp.reserveCopy(v, from, bounded, "")
 }
 
-// Drain begins to empty a server. It fails with ErrNoSpace when not all of its volumes have a place elsewhere.
+// Drain begins to empty a server. It fails with ErrNoSpace unless all its volumes fit elsewhere.
 func (rp *Controller) Drain(server state.ServerID) error {
 	rp.drains.changing.Lock()
 	defer rp.drains.changing.Unlock()
@@ -121,7 +121,7 @@ func (rp *Controller) Drain(server state.ServerID) error {
 	return err
 }
 
-// EndDrain takes it back that a server is to be emptied. What has been moved stays where it is.
+// EndDrain cancels the drain of a server. Volumes that were moved stay where they are.
 func (rp *Controller) EndDrain(server state.ServerID) error {
 	rp.drains.changing.Lock()
 	defer rp.drains.changing.Unlock()
@@ -137,7 +137,7 @@ func (rp *Controller) recordDrain(server state.ServerID, on bool) error {
 	return nil
 }
 
-// SyncDrains has those servers emptied, and no others, of which the records say so.
+// SyncDrains starts and ends drains so that they match the records.
 func (rp *Controller) SyncDrains() {
 	rp.drains.changing.Lock()
 	defer rp.drains.changing.Unlock()
@@ -164,14 +164,14 @@ func (rp *Controller) followDrains() {
 		rp.term.Tree.Drain(string(server), false)
 		for _, c := range rp.Copies.All() {
 			if c.Why == forDrain && c.from == server {
-				rp.Copies.give(c)
+				rp.Copies.cancel(c)
 			}
 		}
 		rp.term.Log.Info("a server is no longer being emptied", "server", rp.term.AddressOf(server))
 	}
 }
 
-// checkSpace tries whether all volumes of a server have a place elsewhere.
+// checkSpace checks that all volumes of a server fit elsewhere.
 func (rp *Controller) checkSpace(server state.ServerID) error {
 	var plans []*topology.Reservation
 	defer func() {
@@ -202,14 +202,14 @@ func (rp *Controller) checkSpace(server state.ServerID) error {
 		n, all, rp.term.AddressOf(server), homeless.ID, homeless.Placement)
 }
 
-// DrainReport is how far the emptying of a server is.
+// DrainReport is the progress of a drain.
 type DrainReport struct {
 	Server   string        `json:"server"`
 	Draining bool          `json:"draining"`
 	Left     int           `json:"left"`   // volumes that it is a member of
-	Strays   int           `json:"strays"` // copies that are none of a volume's, and stay
+	Strays   int           `json:"strays"` // orphan replicas, which are not moved
 	Moving   []Progress    `json:"moving"`
-	Stuck    []stuckVolume `json:"stuck"` // the first ones that have no place now
+	Stuck    []stuckVolume `json:"stuck"` // the first few volumes that fit nowhere now
 }
 
 type stuckVolume struct {
@@ -220,7 +220,7 @@ type stuckVolume struct {
 // maxStuck bounds the volumes that a report names.
 const maxStuck = 20
 
-// DrainReport returns how far a server is emptied.
+// DrainReport returns the progress of a server's drain.
 func (rp *Controller) DrainReport(server state.ServerID) DrainReport {
 	view := rp.term.Machine.View()
 	r := DrainReport{Server: rp.term.AddressOf(server), Draining: rp.term.Tree.Draining(string(server)), Left: view.VolumeCountOn(server),

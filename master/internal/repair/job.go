@@ -22,17 +22,17 @@ import (
 const (
 	// StallTimeout is how long a copy may make no progress before it is tried elsewhere.
 	StallTimeout = 2 * time.Minute
-	// avoidTime is how long a server gets no copy of a volume again with which it has failed.
+	// avoidTime is how long a server gets no new copy of a volume after such a copy has failed there.
 	avoidTime = 10 * time.Minute
 )
 
-// Purpose is why a copy is made.
+// Purpose is why a copy is created.
 type Purpose string
 
 const (
 	ForRepair  Purpose = "repair"  // a copy has been missing for too long
 	ForReturn  Purpose = "return"  // a server holds a copy that is missing
-	forAdopt   Purpose = "adopt"   // the same, as an operator wants it
+	forAdopt   Purpose = "adopt"   // like ForReturn, at an operator's request
 	forMove    Purpose = "move"    // an operator wants it elsewhere
 	forDrain   Purpose = "drain"   // a server is to be emptied
 	forReplica Purpose = "replica" // an operator does not want to wait for the repair
@@ -44,7 +44,7 @@ func (p Purpose) limited() bool {
 	return p == ForRepair || p == forDrain || p == ForReturn || p == forChange
 }
 
-// needless reports whether there is no reason for a copy any more, because the volume has enough members.
+// needless reports whether the copy is no longer needed, because the volume has enough members.
 func (p Purpose) needless(v *state.Volume) bool {
 	if p == forChange {
 		return !v.Change.Pending()
@@ -57,21 +57,21 @@ func (p Purpose) needless(v *state.Volume) bool {
 type Job struct {
 	ID   blob.VolumeID
 	To   state.ServerID // becomes a member
-	from state.ServerID // is left out then, and its copy is deleted; "" for none
+	from state.ServerID // is then excluded, and its copy is deleted; "" for none
 	Why  Purpose
 
 	reads     state.ServerID // the primary when it began
-	units     int            // of the load
+	units     int            // its share of the replication capacity
 	began     time.Time
-	addressOf func(state.ServerID) string // for people
+	addressOf func(state.ServerID) string // for messages
 
 	mu        sync.Mutex            // guards what follows
-	plan      *topology.Reservation // the slot for the copy until it is made; nil where there is one already
-	made      bool                  // the copy was made for this
-	tried     bool                  // the server has been asked for its part
-	given     bool                  // up: a better copy has turned up
-	bytes, of int64                 // of the log that have arrived
-	moved     time.Time             // when it last came forward
+	plan      *topology.Reservation // the slot for the copy until it is created; nil if the copy exists
+	made      bool                  // this job created the copy
+	tried     bool                  // the server has been sent a command for this job
+	canceled  bool                  // a better copy has appeared
+	bytes, of int64                 // bytes of the log that have arrived, and its length
+	moved     time.Time             // time of the last progress
 	doing     string
 }
 
@@ -87,7 +87,7 @@ type Progress struct {
 	Done     bool          `json:"done"`
 }
 
-// Progress returns how far the copy is.
+// Progress returns the progress of the job.
 func (c *Job) Progress() Progress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,15 +112,15 @@ func (c *Job) isMade() bool {
 	return c.made
 }
 
-// give is for copyings.give.
-func (c *Job) give() {
+// cancel marks the job. Call it through Jobs.cancel, which also triggers the next step.
+func (c *Job) cancel() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.given = true
+	c.canceled = true
 }
 
-// came notes how far the copy is.
-func (c *Job) came(bytes, of int64, now time.Time) {
+// noteProgress notes how many bytes have arrived.
+func (c *Job) noteProgress(bytes, of int64, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if bytes > c.bytes {
@@ -136,7 +136,7 @@ func (c *Job) stalled(now time.Time) bool {
 	return now.Sub(c.moved) > StallTimeout
 }
 
-// startJob begins a replication job. If the volume has one already, its plan is released, and nothing else happens.
+// startJob begins a replication job. If the volume already has a job, startJob only releases the new job's plan.
 func (rp *Controller) startJob(c *Job) {
 	now := rp.term.Now()
 	c.addressOf = rp.term.AddressOf
@@ -164,8 +164,7 @@ func (rp *Controller) startJob(c *Job) {
 	async.Kick(rp.Copies.Due)
 }
 
-// advanceJobs starts what is due and takes the next step of each replication job about which something is new, and once in a
-// pulse of all.
+// advanceJobs starts the jobs that are due, and takes the next step of each job with news. Once per heartbeat interval it advances all jobs.
 func (rp *Controller) advanceJobs(pulse bool) {
 	rp.startDrains()
 	rp.startRepairs()
@@ -212,10 +211,10 @@ func (rp *Controller) endJob(c *Job, err error) {
 	async.Kick(rp.term.SettlingDue)
 }
 
-// advance takes the steps that can be taken now. It is over when there is nothing left to do; an error ends it too.
+// advance takes the steps that are possible now. over is true when nothing is left to do. An error ends the job too.
 func (rp *Controller) advance(c *Job) (over bool, err error) {
 	var epoch uint64
-	for { // each step may be followed by the next at once, when it has changed the record
+	for { // a step that has changed the record may be followed by the next step at once
 		v, ok := rp.term.Machine.Volume(c.ID)
 		if !ok || !node.Served(v) {
 			return true, nil
@@ -225,11 +224,11 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 		}
 		epoch = v.Epoch
 		c.mu.Lock()
-		given := c.given
+		canceled := c.canceled
 		c.mu.Unlock()
 		isMember := slices.Contains(v.Members, c.To)
 		switch {
-		case !isMember && (given || c.Why.needless(v) || rp.isGone(c) || c.Why == ForReturn && rp.term.Deserted(v)):
+		case !isMember && (canceled || c.Why.needless(v) || rp.isGone(c) || c.Why == ForReturn && rp.term.Deserted(v)):
 			rp.abandon(c)
 			return true, nil
 		case !isMember:
@@ -254,10 +253,9 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 	}
 }
 
-// isGone reports whether the copy that a replication job is about is not there any more, as when a heartbeat from before its
-// deletion was late: it is not made again, since another server may be the better one then. A copy that was about to come
-// back is gone with its server, too, or no other would be made while it is waited for. When the server is back, the copy is
-// taken up again.
+// isGone reports whether the existing copy that a job relies on has disappeared, for example because the heartbeat that reported it was
+// older than its deletion. The copy is not created again, because another server may be the better choice now. A returning copy also counts
+// as gone while its server is down: otherwise waiting for it would block the repair. A new job begins when that server is back.
 func (rp *Controller) isGone(c *Job) bool {
 	switch {
 	case c.Why == forChange: // another server may take the copy at once
@@ -270,8 +268,8 @@ func (rp *Controller) isGone(c *Job) bool {
 	return !rp.term.HasCopy(c.ID, string(c.To))
 }
 
-// bring has the primary bring a server to its log, after an empty copy has been made there. What fails for now is tried
-// again until the replication job stalls.
+// bring creates an empty copy on the job's server if necessary, and tells the primary to bring that copy up to date. Transient failures are
+// retried until the job stalls.
 func (rp *Controller) bring(c *Job, v *state.Volume) error {
 	to, primary := string(c.To), string(v.Primary)
 	for _, server := range []state.ServerID{v.Primary, c.To} {
@@ -298,15 +296,15 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 		return nil
 	}
 	if slices.Contains(status.Members, to) {
-		c.came(status.Length, status.Length, rp.term.Now())
+		c.noteProgress(status.Length, status.Length, rp.term.Now())
 	} else {
-		c.came(status.Learners[to], status.Length, rp.term.Now())
+		c.noteProgress(status.Learners[to], status.Length, rp.term.Now())
 	}
 	return nil
 }
 
-// makeCopy orders the empty copy that is to be filled. It is there when the server has made it; a copy that the server has
-// already, and has yet to report, is waited for: it was not made for this, and may be a good one.
+// makeCopy tells the server to create the empty copy. there is true when the server has created it. If the server already has a copy that it
+// has not reported yet, the job waits for the report: that copy may be good.
 func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) {
 	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
 		Bytes: rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes}
@@ -318,7 +316,7 @@ func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) 
 		return false, nil
 	}
 	if refused != nil {
-		c.came(0, 0, rp.term.Now())
+		c.noteProgress(0, 0, rp.term.Now())
 		return false, fmt.Errorf("%s makes no copy: %s", rp.term.AddressOf(c.To), refused.Message)
 	}
 	if err != nil {
@@ -335,7 +333,7 @@ func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) 
 	return true, nil
 }
 
-// takeOut has a member left out whose place another has taken, once all others have all that is committed.
+// takeOut excludes the replaced member, once all other members have everything that is committed.
 func (rp *Controller) takeOut(c *Job, v *state.Volume) {
 	if waits := rp.notInSync(v, c.from); waits != "" {
 		c.does("%s: %s is not in sync yet", c.Why, waits)
@@ -351,8 +349,8 @@ func (rp *Controller) takeOut(c *Job, v *state.Volume) {
 	}
 }
 
-// notInSync returns a member that has not said, in the present epoch, that it has all that is committed; "" when
-// all have. One of them does not count.
+// notInSync returns a member that has not reported, in the current epoch, that it has everything that is committed. It ignores the member
+// but, and returns "" if all others are in sync.
 func (rp *Controller) notInSync(v *state.Volume, but state.ServerID) state.ServerID {
 	for _, member := range v.Members {
 		if p := rp.term.Tree.Presence(v.ID, string(member)); member != but && (!p.Heard || !p.InSync) {
@@ -362,7 +360,7 @@ func (rp *Controller) notInSync(v *state.Volume, but state.ServerID) state.Serve
 	return ""
 }
 
-// removeLeft deletes the copy that a volume was moved away from; it is true when there is none left.
+// removeLeft deletes the copy on the server that the volume was moved from. over is true when that copy is gone.
 func (rp *Controller) removeLeft(c *Job, v *state.Volume) (over bool) {
 	from := string(c.from)
 	if !rp.term.Tree.Serves(from) || !rp.term.HasCopy(v.ID, from) {
@@ -380,8 +378,8 @@ func (rp *Controller) removeLeft(c *Job, v *state.Volume) (over bool) {
 	return true
 }
 
-// abandon takes a command to make a server a member back. A copy that was made for it goes, unless the server has become a
-// member in the last moment, or the volume might need it.
+// abandon withdraws the command to make a server a member. It deletes a copy that the job created, unless the server has just become a
+// member, or the volume might need the copy.
 func (rp *Controller) abandon(c *Job) {
 	defer rp.groups.Veto(c.ID, c.To)()
 	v, ok := rp.term.Machine.Volume(c.ID)
@@ -406,7 +404,7 @@ func (rp *Controller) abandon(c *Job) {
 	rp.term.Tree.Forget(v.ID, to)
 }
 
-// ReasonOf returns what a server said, or that it said nothing.
+// reasonOf returns a server's error message, or says that the server did not respond.
 func reasonOf(err error) string {
 	var refused *client.StatusError
 	if errors.As(err, &refused) {

@@ -13,16 +13,16 @@ import (
 	"weed/master/state"
 )
 
-// Jobs are those of a term, one for each volume at most.
+// Jobs are the replication jobs of a term, at most one for each volume.
 type Jobs struct {
 	steps async.Flights[blob.VolumeID] // each replication job takes one step at a time
-	Due   chan struct{}                // a send asks to go on at once
+	Due   chan struct{}                // a send advances the jobs at once
 
 	mu      sync.Mutex
 	open    map[blob.VolumeID]*Job
-	touched map[blob.VolumeID]struct{}  // those about which something is new
-	load    load                        // of the open ones
-	failed  map[blob.VolumeID]failedJob // the last one of each volume, until somebody asks
+	touched map[blob.VolumeID]struct{}  // volumes whose jobs have news
+	load    load                        // of the open jobs
+	failed  map[blob.VolumeID]failedJob // the last failed job of each volume, until it is reported
 	avoid   map[term.CopyKey]time.Time
 	refused map[blob.VolumeID]string // why a volume can't be repaired now
 }
@@ -81,7 +81,7 @@ func (c *Jobs) next(all bool) (due []*Job) {
 	return due
 }
 
-// touch has those among some volumes that are being copied go on at once.
+// touch advances the jobs of these volumes at once.
 func (c *Jobs) touch(ids iter.Seq[blob.VolumeID]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,13 +96,13 @@ func (c *Jobs) touch(ids iter.Seq[blob.VolumeID]) {
 	}
 }
 
-// give gives a replication job up, unless it has made its member already.
-func (c *Jobs) give(one *Job) {
-	one.give()
+// cancel gives a replication job up, unless its server has already become a member.
+func (c *Jobs) cancel(one *Job) {
+	one.cancel()
 	c.touch(slices.Values([]blob.VolumeID{one.ID}))
 }
 
-// Avoids reports whether a server has failed with a copy of a volume lately.
+// Avoids reports whether a copy of the volume has recently failed on a server.
 func (c *Jobs) Avoids(id blob.VolumeID, server state.ServerID, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

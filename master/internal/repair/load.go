@@ -5,20 +5,20 @@ import (
 	"weed/topology"
 )
 
-// Copies that are made or brought up to date share one allowance, whatever they are for, so that neither the servers nor their
-// network have more to do than they can. It is counted in units: a copy that lacks little is soon done, and takes one.
+// All replication jobs share one capacity, so that they overload neither the servers nor the network. It is counted in units. A copy that
+// lacks at most littleBytes is soon up to date, and takes one unit.
 const (
 	littleBytes = 64 << 20
-	CopyUnits   = 16 // that one takes which lacks more
-	// serverUnits bound what reads from a server, or writes to it.
+	CopyUnits   = 16 // for a copy that lacks more
+	// serverUnits bounds the jobs that read from one server or write to it.
 	serverUnits = 2 * CopyUnits
-	// FewestUnits bound the cluster, or as much as one copy for each twentieth server, if that is more.
+	// FewestUnits is the capacity of a small cluster. A large cluster has one full copy for every serversForACopy servers.
 	FewestUnits     = 4 * CopyUnits
 	serversForACopy = 20
-	maxJobs         = 512 // of any size: each is looked after at every pulse
+	maxJobs         = 512 // of any size, because each job takes a step per heartbeat interval
 )
 
-// load is what open replication jobs take. copyings.mu guards it.
+// load is the capacity that open replication jobs take. Jobs.mu guards it.
 type load struct {
 	units int
 	of    map[state.ServerID]int
@@ -48,7 +48,7 @@ func (c *Jobs) Busy(server state.ServerID, units int) bool {
 	return c.load.of[server]+units > serverUnits
 }
 
-// unitsOf returns what it takes to give a server a copy of a volume, or to bring the one that it has up to date.
+// unitsOf returns the units needed to give a server a copy of a volume, or to bring its existing copy up to date.
 func (rp *Controller) unitsOf(v *state.Volume, server state.ServerID) int {
 	primary := rp.term.Tree.Presence(v.ID, string(v.Primary)).Extent
 	for _, s := range rp.term.Tree.Strays(v.ID) {

@@ -9,7 +9,7 @@ import (
 	"weed/master/state"
 )
 
-// Move begins to move a copy, or tells that it is done. Errors: ErrRefused, those of topology.ReserveCopy.
+// Move begins to move a copy, or reports that the move is done. It returns ErrRefused, or an error of topology.ReserveCopy.
 func (rp *Controller) Move(v *state.Volume, from, to state.ServerID) (done bool, err error) {
 	isFrom, isTo := slices.Contains(v.Members, from), slices.Contains(v.Members, to)
 	c := &Job{ID: v.ID, from: from, To: to, Why: forMove}
@@ -37,7 +37,7 @@ func (rp *Controller) Move(v *state.Volume, from, to state.ServerID) (done bool,
 	return false, nil
 }
 
-// mayTake says why a server may not get a copy of a volume that another one is to lose.
+// mayTake returns an error if the server to can't take over the copy on the server from.
 func (rp *Controller) mayTake(v *state.Volume, from state.ServerID, to string) error {
 	fitting, free, err := rp.term.Tree.Suits(v.Placement, rp.term.PlacesOf(v, from), to)
 	switch {
@@ -56,8 +56,8 @@ func (rp *Controller) mayTake(v *state.Volume, from state.ServerID, to string) e
 // A CopyError says that a copy was begun and has failed.
 type CopyError struct{ error }
 
-// Follow returns how far the copy of a volume from one server to another is, and calls begin unless it is under way. to may be "" for
-// any server. A *CopyError is returned once: the next call begins again.
+// Follow returns the progress of the job that copies a volume between two servers, and calls begin unless that job is running. to may be ""
+// for any server. A *CopyError is returned once, and the next call begins again.
 func (rp *Controller) Follow(id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) (Progress, error) {
 	asked := func(f, other state.ServerID) bool { return f == from && (to == "" || other == to) }
 	rp.Copies.mu.Lock()
@@ -84,7 +84,7 @@ func (rp *Controller) Follow(id blob.VolumeID, from, to state.ServerID, begin fu
 	return open.Progress(), nil
 }
 
-// Replicate begins to make a missing copy now, on any server if to is "", or reports that none is missing.
+// Replicate begins to create a missing copy now, on any server if to is "", or reports that no copy is missing.
 func (rp *Controller) Replicate(v *state.Volume, to state.ServerID) (done bool, err error) {
 	if len(v.Members) >= v.Copies() {
 		return true, nil
@@ -93,7 +93,7 @@ func (rp *Controller) Replicate(v *state.Volume, to state.ServerID) (done bool, 
 	return false, rp.repair(v, forReplica, string(to))
 }
 
-// BringIn begins to make a server a member that holds a copy already, as an operator has asked.
+// BringIn begins to make a server with an existing copy a member, at an operator's request.
 func (rp *Controller) BringIn(v *state.Volume, server state.ServerID) {
 	rp.startJob(&Job{ID: v.ID, To: server, Why: forAdopt})
 }

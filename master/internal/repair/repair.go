@@ -22,8 +22,8 @@ type lack struct {
 	since time.Time
 }
 
-// lacks returns the volumes that have had too few members for a time, the most endangered ones first: those with
-// the fewest members left, then those that lack the most, then those that have for longest.
+// lacks returns the volumes that have had too few members since before. The most endangered come first: ordered by fewest members left, then
+// by most copies missing, then by longest wait.
 func (rp *Controller) lacks(before time.Time) []lack {
 	var all []lack
 	for id, at := range rp.term.Records.AllLacking() {
@@ -38,8 +38,7 @@ func (rp *Controller) lacks(before time.Time) []lack {
 	return all
 }
 
-// startRepairs begins to make the copies again that have been missing for too long, as many at a time as bounds
-// allow.
+// startRepairs begins to replace the copies that have been missing for too long, as many as the replication capacity allows.
 func (rp *Controller) startRepairs() {
 	if !rp.hasCapacity(CopyUnits) || rp.term.Warming() {
 		return
@@ -51,14 +50,14 @@ func (rp *Controller) startRepairs() {
 		if rp.Copies.Of(l.v.ID) != nil {
 			continue
 		}
-		rp.reuse(l.v.ID) // a copy that is there already comes before one that has to be made
+		rp.reuse(l.v.ID) // an existing copy is better than a new copy
 		if rp.Copies.Of(l.v.ID) == nil && !rp.Copies.Busy(l.v.Primary, CopyUnits) {
 			rp.refuseRepair(l.v, rp.repair(l.v, ForRepair, ""))
 		}
 	}
 }
 
-// refuseRepair notes why a volume can't be repaired, or that it can, and says so once.
+// refuseRepair notes why a volume can't be repaired, and logs each new reason. A nil error clears the note.
 func (rp *Controller) refuseRepair(v *state.Volume, err error) {
 	rp.Copies.mu.Lock()
 	defer rp.Copies.mu.Unlock()
@@ -73,8 +72,8 @@ func (rp *Controller) refuseRepair(v *state.Volume, err error) {
 	rp.Copies.refused[v.ID] = reason
 }
 
-// repair begins to make a missing copy of a volume, on a server of the choice of the placement, or on the one that
-// is named. The error is ErrNoPrimary, ErrLostEnd or one of topology.ReserveCopy.
+// repair begins to create a missing copy of a volume, on the named server or on a server that the placement chooses. The error is
+// ErrNoPrimary, ErrLostEnd or an error of topology.ReserveCopy.
 func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
 	if p := rp.term.Tree.Presence(v.ID, string(v.Primary)); !p.Heard || !p.Holds {
 		return node.ErrNoPrimary
@@ -90,18 +89,17 @@ func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
 	return nil
 }
 
-// reserveCopy chooses a server for one more copy of a volume, of which one member may be about to go, and keeps a
-// slot there. It passes over servers that hold a copy of that id already, have failed with it lately, or, for what
-// is bounded, have enough to do.
+// reserveCopy chooses a server for one more copy of a volume, and reserves a slot there. without is a member that is about to leave, or "".
+// It skips servers that already hold a copy with that id, or on which a copy has recently failed. If bounded, it also skips busy servers.
 func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bounded bool, on string) (*topology.Reservation, error) {
 	now := rp.term.Now()
-	strays := rp.term.Tree.Strays(v.ID)
+	orphans := rp.term.Tree.Strays(v.ID)
 	size := rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes
 	plan, err := rp.term.Tree.ReserveCopy(node.GroupOf(v).Key, rp.term.PlacesOf(v, without), size, func(name string) bool {
 		server := state.ServerID(name)
 		return on != "" && name != on || slices.Contains(v.Members, server) || on == "" && rp.Copies.Avoids(v.ID, server, now) ||
 			bounded && rp.Copies.Busy(server, CopyUnits) ||
-			slices.ContainsFunc(strays, func(s topology.Stray) bool { return s.At.Name == name })
+			slices.ContainsFunc(orphans, func(s topology.Stray) bool { return s.At.Name == name })
 	})
 	if errors.Is(err, topology.ErrNoRoom) {
 		return nil, rp.noSpaceForCopy(size, on)
@@ -130,8 +128,8 @@ func (rp *Controller) Outlook(id blob.VolumeID) string {
 
 var surplusKept = outage.Kind{Began: "a volume keeps more members than copies"}
 
-// dropSurplus has members left out of volumes that have more of them than copies: a copy was made again while the old
-// one came back, or a move was not finished before the leader changed.
+// dropSurplus excludes members from volumes that have more members than copies. That happens when a copy was replaced while the old copy
+// came back, or when the leader changed during a move.
 func (rp *Controller) dropSurplus() {
 	for _, id := range rp.term.Records.WithSurplus() {
 		v, ok := rp.term.Machine.Volume(id)
@@ -145,7 +143,7 @@ func (rp *Controller) dropSurplus() {
 	}
 }
 
-// surplusOf returns the member that can be left out best: not the primary, and one without which the placement is kept.
+// surplusOf returns the best member to exclude: not the primary, and if possible a member without which the placement holds.
 func (rp *Controller) surplusOf(v *state.Volume) state.ServerID {
 	for _, member := range slices.Backward(v.Members[1:]) {
 		rest := slices.DeleteFunc(slices.Clone(v.Members), func(m state.ServerID) bool { return m == member })
@@ -165,17 +163,17 @@ func (rp *Controller) noSpaceForCopy(bytes uint64, on string) error {
 	return fmt.Errorf("%w on %s: a copy takes %s beside what is kept free: free some room there or add a volume server", node.ErrNoSpace, where, node.Megabytes(bytes))
 }
 
-// TakeBack has the primary of a volume that lacks a member bring a server to its log that holds a copy. One that is being
-// made elsewhere is given up for it. One whose server was not heard of since it was left out has died, for all that is
-// known: others would wait for it. A copy of an epoch that the record has not come to yet stays an orphan replica: it knows
-// more than the masters, which have lost their records.
-func (rp *Controller) TakeBack(v *state.Volume, strays []topology.Stray) {
+// TakeBack has the primary of a volume that lacks a member bring an existing orphan replica up to date. A new copy that is being created
+// elsewhere is canceled for it. These orphan replicas are not used:
+//   - a copy whose server has been silent since it was excluded: that server may be dead, and the volume would wait for it
+//   - a copy with a later epoch than the record: it knows more than the masters, which have lost their records
+func (rp *Controller) TakeBack(v *state.Volume, orphans []topology.Stray) {
 	if len(v.Members) >= v.Copies() || rp.term.LostEnd(v) {
 		return
 	}
 	now := rp.term.Now()
 	open := rp.Copies.Of(v.ID)
-	copies := slices.DeleteFunc(term.Fitting(v, strays), func(s topology.Stray) bool {
+	copies := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool {
 		server := state.ServerID(s.At.Name)
 		return s.Silent || term.Newer(&s.Info, v) || open != nil && open.To == server || rp.Copies.Avoids(v.ID, server, now) ||
 			rp.term.Tree.Draining(s.At.Name)
@@ -188,6 +186,6 @@ func (rp *Controller) TakeBack(v *state.Volume, strays []topology.Stray) {
 			rp.startJob(&Job{ID: v.ID, To: to, Why: ForReturn})
 		}
 	case open.isMade():
-		rp.Copies.give(open)
+		rp.Copies.cancel(open)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"weed/master/state"
 )
 
-// Controller makes and moves the copies of volumes.
+// Controller creates and moves the copies of volumes.
 type Controller struct {
 	term    *term.Term
 	groups  *groups.Controller
@@ -19,7 +19,7 @@ type Controller struct {
 	Changes Changes
 	drains  drains
 	hurry   atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
-	reuse   func(...blob.VolumeID)    // see start
+	reuse   func(...blob.VolumeID)    // see Start
 }
 
 // New returns the controller of a term.
@@ -37,13 +37,13 @@ func (rp *Controller) Start(reuse func(...blob.VolumeID)) {
 	rp.term.Jobs.Start(func() { rp.term.EveryPulse(rp.Changes.due, rp.Changes.advance) })
 }
 
-// Touch says that there is news about some volumes. Those that are being copied go on at once.
+// Touch says that there is news about some volumes. Their jobs advance at once.
 func (rp *Controller) Touch(ids iter.Seq[blob.VolumeID]) {
 	rp.Copies.touch(ids)
 	rp.Changes.touch(ids)
 }
 
-// IsCopying reports whether a copy of the volume is being made.
+// IsCopying reports whether a copy of the volume is being created.
 func (rp *Controller) IsCopying(id blob.VolumeID) bool { return rp.Copies.Of(id) != nil }
 
 // Target returns the server that is becoming a member of a volume, "" if none is. fresh says that its copy was created for this.
@@ -54,7 +54,7 @@ func (rp *Controller) Target(id blob.VolumeID) (to state.ServerID, fresh bool) {
 	return "", false
 }
 
-// InProgress returns the copies that are being made, in the order in which they began.
+// InProgress returns the progress of all jobs, in the order in which they began.
 func (rp *Controller) InProgress() (all []Progress) {
 	for _, c := range rp.Copies.All() {
 		all = append(all, c.Progress())

@@ -12,8 +12,7 @@ import (
 	"weed/topology"
 )
 
-// WarnOfPlacement logs a volume that has all its copies, but not where its placement wants them, because somebody has moved
-// files.
+// WarnOfPlacement logs a volume that has all its copies, but violates its placement because its files were moved.
 func (t *Term) WarnOfPlacement(v *state.Volume) {
 	at := t.SpreadOf(v.Members)
 	if at.Servers < v.Copies() || at.Keeps(v.Placement) {
@@ -23,13 +22,13 @@ func (t *Term) WarnOfPlacement(v *state.Volume) {
 		"replication", v.Placement.String(), "dataCenters", at.DataCenters, "racks", at.Racks, "members", t.AddressesOf(v.Members))
 }
 
-// HasCopy reports whether a server has reported a copy of a volume, be it a member or not.
+// HasCopy reports whether a server has reported a copy of a volume, as a member or as an orphan replica.
 func (t *Term) HasCopy(id blob.VolumeID, server string) bool {
 	return t.Tree.Presence(id, server).Holds ||
 		slices.ContainsFunc(t.Tree.Strays(id), func(s topology.Stray) bool { return s.At.Name == server })
 }
 
-// Deserted reports whether no member has a volume any more, nor is about to come back with it.
+// Deserted reports whether no member has a copy of the volume, and no member is expected back with a copy.
 func (t *Term) Deserted(v *state.Volume) bool {
 	for _, member := range v.Members {
 		p := t.Tree.Presence(v.ID, string(member))
@@ -43,14 +42,14 @@ func (t *Term) Deserted(v *state.Volume) bool {
 	return true
 }
 
-// SilencePulses is the number of pulses after which a member that nobody has heard of, and that did not say
-// goodbye, is taken not to come back with its copy when another server has one.
+// SilencePulses is the number of heartbeat intervals for which a silent member that did not say goodbye is expected back. After that,
+// another server's copy may take its place.
 const SilencePulses = 6
 
-// LostEnd reports whether the primary of a volume has lost the end of its log. It refuses to make copies then.
+// LostEnd reports whether the primary of a volume has lost the end of its log. Such a primary refuses to create copies.
 func (t *Term) LostEnd(v *state.Volume) bool { return slices.Contains(t.LostEnds(v), v.Primary) }
 
-// LostEnds returns the members that have.
+// LostEnds returns the members that have lost the end of their log.
 func (t *Term) LostEnds(v *state.Volume) (members []state.ServerID) {
 	t.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
 		if strings.Contains(reason, wire.ReasonLostEnd) {
@@ -60,7 +59,7 @@ func (t *Term) LostEnds(v *state.Volume) (members []state.ServerID) {
 	return members
 }
 
-// RecordLayout reads the layout of a copy; it is false when no record can have it.
+// RecordLayout reads the layout of a copy. It returns false if the layout is not valid in a record.
 func RecordLayout(info *wire.VolumeInfo) (state.Layout, bool) {
 	key, err := topology.KeyOf(info)
 	ok := err == nil && info.Version >= 1 && info.Version <= 3 &&
@@ -68,9 +67,9 @@ func RecordLayout(info *wire.VolumeInfo) (state.Layout, bool) {
 	return state.Layout{Collection: key.Collection, Placement: key.Placement, TTL: key.TTL, DiskVersion: uint8(info.Version)}, ok
 }
 
-// Fitting keeps the copies that match a volume's layout.
-func Fitting(v *state.Volume, strays []topology.Stray) (copies []topology.Stray) {
-	for _, s := range strays {
+// Fitting returns the copies that match a volume's layout.
+func Fitting(v *state.Volume, orphans []topology.Stray) (copies []topology.Stray) {
+	for _, s := range orphans {
 		if of, ok := RecordLayout(&s.Info); ok && v.Matches(of) {
 			copies = append(copies, s)
 		}
@@ -78,13 +77,13 @@ func Fitting(v *state.Volume, strays []topology.Stray) (copies []topology.Stray)
 	return copies
 }
 
-// Newer reports whether a copy is of a configuration to which the record has not come. After the volume has begun again,
-// that is what the copy was whole in, since it is reported the new epoch.
+// Newer reports whether a copy has a later epoch than the volume's record. It also compares the epoch in which the copy was whole, because a
+// copy is sent the new epoch after its volume has started over.
 func Newer(info *wire.VolumeInfo, v *state.Volume) bool {
 	return remains.Later(info.CopyEpoch, v.Epoch) || remains.Later(info.WholeIn, v.Epoch)
 }
 
-// NeverMember reports whether a copy has had blobs without having been whole in a group.
+// NeverMember reports whether a copy has had blobs, but was never a whole member of a group.
 func NeverMember(info *wire.VolumeInfo) bool { return info.WholeIn == 0 && info.MaxKey > 0 }
 
 // betterCopy orders copies: first by the epoch in which they were whole, then by their epoch, then by the length of their
@@ -94,7 +93,7 @@ func betterCopy(a, b *wire.VolumeInfo) int {
 		topology.ExtentOf(a).Compare(topology.ExtentOf(b)))
 }
 
-// Best returns the best of some copies, which are in order of their servers.
+// Best returns the best of some copies, which must be sorted by server.
 func Best(copies []topology.Stray) topology.Stray {
 	copies = slices.Clone(copies)
 	slices.SortStableFunc(copies, func(a, b topology.Stray) int { return betterCopy(&a.Info, &b.Info) })
@@ -105,7 +104,7 @@ func Best(copies []topology.Stray) topology.Stray {
 	return copies[int(copies[0].Info.ID)%equals]
 }
 
-// SoleMember makes one server all that a volume has.
+// SoleMember returns the change that leaves one server as the only member of a volume.
 func SoleMember(v *state.Volume, server string) state.GroupChange {
 	only := state.ServerID(server)
 	return state.GroupChange{ID: v.ID, Epoch: v.Epoch, Group: state.Group{Primary: only, Members: []state.ServerID{only}}}

@@ -16,7 +16,7 @@ import (
 type Records struct {
 	term *Term
 
-	mu        sync.Mutex // held while a record goes into the topology, so that the newest one stays
+	mu        sync.Mutex // held while a record goes into the topology, so that the newest record wins
 	unsettled map[blob.VolumeID]struct{}
 	lacking   map[blob.VolumeID]time.Time // volumes with too few members, and since when in this term
 	surplus   map[blob.VolumeID]struct{}  // volumes with more members than copies
@@ -62,8 +62,8 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 	}
 }
 
-// Fill makes the topology of what the records say, at the beginning of a term: servers are taken to be there
-// until they have been silent for as long as others may be. It calls enough as soon as an assign is likely to find a volume.
+// Fill builds the topology from the records at the start of a term. Each server counts as up until it has been silent for the usual timeout.
+// Fill calls enough as soon as an assign is likely to find a volume.
 func (r *Records) Fill(view *state.View, enough func()) {
 	now := r.term.Now()
 	for s := range view.Servers() {
@@ -77,7 +77,7 @@ func (r *Records) Fill(view *state.View, enough func()) {
 		}
 		r.term.Tree.Assume(seen, at, int(s.Slots))
 	}
-	r.term.Tree.Expire(now) // those that are nowhere
+	r.term.Tree.Expire(now) // drops the servers that have no address
 	bound := 0
 	for v := range view.Volumes() {
 		r.Sync(v.ID)
@@ -90,8 +90,8 @@ func (r *Records) Fill(view *state.View, enough func()) {
 
 const enoughToAssign = 1024 // volumes
 
-// Follow takes over changes of records that nobody in this term has waited for, such as those of a
-// proposal whose outcome was unknown. It calls then after each change.
+// Follow applies the changes of records that no caller in this term has waited for, for example after a proposal with an unknown outcome. It
+// calls then after each change.
 func (r *Records) Follow(seen *state.View, then func()) {
 	for {
 		changed := r.term.Machine.Changed()
@@ -112,7 +112,7 @@ func (r *Records) Follow(seen *state.View, then func()) {
 	}
 }
 
-// Pending returns the volumes that are being made or deleted.
+// Pending returns the volumes that are being created or deleted.
 func (r *Records) Pending() []blob.VolumeID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -123,7 +123,7 @@ func (r *Records) Pending() []blob.VolumeID {
 	return ids
 }
 
-// SetState moves one volume, of a record just seen, to another state.
+// SetState moves a volume to another state, provided that its record still has v's epoch and state.
 func (r *Records) SetState(v *state.Volume, to state.VolumeState) error {
 	change := state.StateChange{ID: v.ID, Epoch: v.Epoch, From: v.State, To: to}
 	_, err := state.Only(node.Propose(r.term.Ctx, r.term.Store, state.SetStates([]state.StateChange{change})))
@@ -134,8 +134,8 @@ func (r *Records) SetState(v *state.Volume, to state.VolumeState) error {
 	return nil
 }
 
-// ProposeBatch puts elements of one kind through Raft, so many at a time that they fit, and returns what came
-// of each up to the first failure of a proposal.
+// ProposeBatch proposes elements of one kind through Raft, in batches that fit into a command. It returns the outcome of each element, up to
+// the first proposal that fails.
 func ProposeBatch[E any](t *Term, all []E, command func([]E) state.Command[[]state.Outcome]) ([]state.Outcome, error) {
 	const atOnce = 1024
 	outcomes := make([]state.Outcome, 0, len(all))

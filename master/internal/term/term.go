@@ -23,13 +23,13 @@ type Term struct {
 	Lag     Lag
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool
-	// A send asks at once for the deletions that are open, and for decisions on orphans and orphan replicas.
+	// A send triggers the pending deletions at once, or the decisions on half-created volumes and orphan replicas.
 	DeletionsDue, SettlingDue chan struct{}
 
 	Started time.Time // by the clock by which servers expire
 	// WarmUpEnd is when the volume servers have all had the time to report.
 	WarmUpEnd time.Time
-	// FirstReportsEnd is zero unless the term began without records. No volume is created before it.
+	// FirstReportsEnd is zero unless the term began without records. No volume is created before this time.
 	FirstReportsEnd time.Time
 
 	Ctx  context.Context // ends with the term
@@ -37,8 +37,8 @@ type Term struct {
 	Jobs async.Jobs // what the term has started
 }
 
-// freshWarmUp is how long the first leader of a cluster waits for its first volume servers, which are started
-// together with it more often than not and try again every half second.
+// freshWarmUp is how long the first leader of a cluster waits for its first volume servers. These usually start together with the master,
+// and retry every half second.
 const freshWarmUp = 3 * time.Second
 
 // Begin begins the term with Raft's number, on a view of the records. Its topology is empty until the caller fills it from that
@@ -74,6 +74,6 @@ func (t *Term) Close() {
 	t.Jobs.Close()
 }
 
-// FirstReportsTime is a little longer than the servers of a small cluster wait between two attempts to report. Of a large one
-// some report in that time, and these remember the others.
+// FirstReportsTime is a little longer than the retry interval of heartbeats in a small cluster. In a large cluster only some servers report
+// in that time, but those servers remember the others.
 const FirstReportsTime = 600 * time.Millisecond

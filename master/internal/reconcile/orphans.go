@@ -16,9 +16,9 @@ import (
 	"weed/topology"
 )
 
-// Adopt accepts volumes of one copy that are reported by a server and of which no record exists: files from elsewhere, or
-// from before the masters lost their data. Those of several copies wait as orphan replicas, and so do those that have been
-// moved once, since others may have them: see firstRecord.
+// Adopt records the single-copy volumes that a server reports and that have no record. Their files come from elsewhere, or from before the
+// masters lost their data. Replicated volumes and volumes that were ever moved wait as orphan replicas, because other servers may hold them
+// too: see firstRecord.
 func (rc *Controller) Adopt(hb *wire.Heartbeat) error {
 	var found []state.Volume
 	var view *state.View
@@ -41,8 +41,8 @@ func (rc *Controller) Adopt(hb *wire.Heartbeat) error {
 	return rc.takeIn(found)
 }
 
-// adoption is the record of a volume that has none, when the copy on a server is to be its first. Its epoch lies
-// above the one that the copy knows: that had other members, for all that is known.
+// adoption returns a first record for a volume, with the copy on this server as its only member. The epoch is higher than the copy's epoch,
+// which may have had other members.
 func (rc *Controller) adoption(info *wire.VolumeInfo, layout state.Layout, server string) state.Volume {
 	id := state.ServerID(server)
 	return state.Volume{ID: blob.VolumeID(info.ID), Layout: layout, State: rc.stateOf(info), Epoch: info.CopyEpoch + 1,
@@ -89,13 +89,12 @@ func (rc *Controller) stateOf(info *wire.VolumeInfo) state.VolumeState {
 	return state.Writable
 }
 
-// NoteStates makes the records say of each reported volume whether its members take blobs, so that the next
-// leader knows before they have reported to it.
+// NoteStates records for each reported volume whether its members take blobs. So the next leader knows that before the members report to it.
 func (rc *Controller) NoteStates(hb *wire.Heartbeat) error {
 	if len(hb.Volumes) == 0 {
 		return nil
 	}
-	rc.noting.Lock() // what another server reports meanwhile counts for the next
+	rc.noting.Lock() // reports of other servers wait for this proposal
 	defer rc.noting.Unlock()
 	var changes []state.StateChange
 	for i := range hb.Volumes {
@@ -112,61 +111,60 @@ func (rc *Controller) NoteStates(hb *wire.Heartbeat) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	_, err := term.ProposeBatch(rc.term, changes, state.SetStates) // the faster writer knows better
+	_, err := term.ProposeBatch(rc.term, changes, state.SetStates) // after a conflict, the change that came first stays
 	for _, c := range changes {
 		rc.term.Records.Sync(c.ID)
 	}
 	return err
 }
 
-// SettleStrays decides what becomes of copies on servers that are no members of their volume: of all of
-// them for no ids.
+// SettleStrays decides on the orphan replicas of some volumes, or of all volumes if no id is given.
 func (rc *Controller) SettleStrays(ids ...blob.VolumeID) {
 	if rc.term.CatchingUp() {
 		return
 	}
-	rc.straying.Lock()
-	defer rc.straying.Unlock()
-	var strays []topology.Stray
+	rc.settling.Lock()
+	defer rc.settling.Unlock()
+	var orphans []topology.Stray
 	if len(ids) == 0 {
-		strays = rc.term.Tree.Strays(0)
+		orphans = rc.term.Tree.Strays(0)
 		rc.unknown.sweep(func(id blob.VolumeID) bool { return len(rc.term.Tree.Strays(id)) == 0 })
 	}
 	for _, id := range ids {
-		strays = append(strays, rc.term.Tree.Strays(id)...)
+		orphans = append(orphans, rc.term.Tree.Strays(id)...)
 	}
 	missing := sync.OnceValue(rc.recovery.WhoIsMissing)
 	var changes []state.GroupChange
 	var found []state.Volume
 	var lost []state.PlacementStep
-	for len(strays) > 0 {
-		id := blob.VolumeID(strays[0].Info.ID)
+	for len(orphans) > 0 {
+		id := blob.VolumeID(orphans[0].Info.ID)
 		n := 1
-		for n < len(strays) && blob.VolumeID(strays[n].Info.ID) == id {
+		for n < len(orphans) && blob.VolumeID(orphans[n].Info.ID) == id {
 			n++
 		}
 		v, known := rc.term.Machine.Volume(id)
 		if known && node.Served(v) {
-			if step, ok := rc.lostChange(v, strays[:n]); ok {
+			if step, ok := rc.lostChange(v, orphans[:n]); ok {
 				lost = append(lost, step)
 			}
 		}
 		switch {
 		case known && node.Served(v) && rc.term.Deserted(v):
-			if s, ok := rc.successor(v, strays[:n]); ok {
+			if s, ok := rc.successor(v, orphans[:n]); ok {
 				changes = append(changes, term.SoleMember(v, s.At.Name))
 			}
 		case known && node.Served(v):
-			rc.repair.TakeBack(v, strays[:n])
+			rc.repair.TakeBack(v, orphans[:n])
 		case known:
 		case rc.term.Machine.View().Removed(id):
-			rc.cleanup.DeleteLeftovers(id, strays[:n])
+			rc.cleanup.DeleteLeftovers(id, orphans[:n])
 		default:
-			if v, ok := rc.firstRecord(strays[:n], missing()); ok {
+			if v, ok := rc.firstRecord(orphans[:n], missing()); ok {
 				found = append(found, v)
 			}
 		}
-		strays = strays[n:]
+		orphans = orphans[n:]
 	}
 	rc.term.Troubles.Note(&notTakenIn, nil, rc.takeIn(found), "volumes", len(found))
 	rc.succeed(changes)
@@ -191,15 +189,15 @@ func (rc *Controller) succeed(changes []state.GroupChange) {
 		rc.term.Log.Info("volume has been found elsewhere", "volume", uint32(o.Volume.ID), "epoch", o.Volume.Epoch, "members", rc.term.AddressesOf(changes[i].Members))
 		rc.term.WarnOfPlacement(o.Volume)
 	}
-	async.Kick(rc.term.SettlingDue) // other copies of them may be needed now
+	async.Kick(rc.term.SettlingDue) // these volumes may need more copies now
 }
 
-// successor returns the copy that replaces the copy of a deserted volume: the best of the copies that are no shorter than
-// the length seen last. Length says little about a replicated log, since its end may never have been acknowledged. So the
-// copy must be of the epoch in force, and not on a server that was left out.
-func (rc *Controller) successor(v *state.Volume, strays []topology.Stray) (topology.Stray, bool) {
+// successor returns the copy that takes over a deserted volume: the best copy that is no shorter than the last known length. Length says
+// little about a replicated log, because its end may never have been acknowledged. So that copy must also have the current epoch, and its
+// server must not have been excluded.
+func (rc *Controller) successor(v *state.Volume, orphans []topology.Stray) (topology.Stray, bool) {
 	last := rc.term.Tree.LastExtent(v.ID)
-	copies := slices.DeleteFunc(term.Fitting(v, strays), func(s topology.Stray) bool {
+	copies := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool {
 		to, unfinished := rc.repair.Target(v.ID)
 		return v.Copies() > 1 && s.Info.WholeIn < v.Epoch || topology.ExtentOf(&s.Info).Compare(last) < 0 ||
 			unfinished && to == state.ServerID(s.At.Name)
