@@ -386,6 +386,8 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case wire.PathReplicationStatus:
 		id, _ := strconv.Atoi(r.URL.Query().Get("volumeId"))
 		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)]})
+	case wire.PathVolumeReport:
+		answer(404, wire.Error{Error: "tests send the heartbeats"})
 	case wire.PathVolumeCopies:
 		v.changeCopies(body, answer)
 	default:

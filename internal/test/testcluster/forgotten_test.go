@@ -128,12 +128,15 @@ func TestMasterForgotVolumes(t *testing.T) {
 }
 
 // TestMasterForgotKeys has one of two servers come back, and ids assigned at once. None is one that the other server has.
+//
+// The second server joins just after a heartbeat of the first, and the master is lost long before the next one is due.
 func TestMasterForgotKeys(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t)
-	m := c.StartMaster()
-	first, second := c.StartVolume("-max=20"), c.StartVolume("-max=20")
+	m := c.StartMaster("-pulseSeconds=60")
+	first := c.StartVolume("-max=20", "-pulseSeconds=60")
 	joined(t, c, m, time.Now())
+	second := c.StartVolume("-max=20", "-pulseSeconds=60")
 	given := &fids{keys: map[blob.Key]bool{}, blobs: map[string]string{}}
 	volumes := map[blob.VolumeID]bool{} // of the second server
 	take := func(server *testcluster.Server, collection string) blob.FileID {
@@ -149,7 +152,6 @@ func TestMasterForgotKeys(t *testing.T) {
 		return fid
 	}
 	for i := range 40 {
-		take(first, "a")
 		fid := take(second, fmt.Sprint("b", i%3))
 		given.keys[fid.Key], volumes[fid.Volume] = true, true
 		if err := testcluster.Do(http.MethodPut, second.URL("/"+fid.String()), "kept").Want(http.StatusCreated); err != nil {
@@ -157,12 +159,11 @@ func TestMasterForgotKeys(t *testing.T) {
 		}
 		given.blobs[fid.String()] = "kept"
 	}
-	remembers(t, first, second)
 	for _, s := range []*testcluster.Server{first, second, m} {
 		s.Kill()
 	}
 	wipe(t, m)
-	m.Restart()
+	m.Restart("-pulseSeconds=1")
 	first.Restart()
 	for i := range 40 {
 		fid := take(first, fmt.Sprint("c", i%3))

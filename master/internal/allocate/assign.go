@@ -76,8 +76,9 @@ func (w Wish) Clone() Wish {
 // GoesElsewhere reports whether a client should abandon its put to a volume on a server, and ask for a new fid.
 func (al *Controller) GoesElsewhere(w Wish, id blob.VolumeID, server string) bool {
 	members, _, _ := al.term.Tree.Lookup(id, nil)
-	if !slices.ContainsFunc(members, func(at *topology.Location) bool { return at.URL == server }) {
-		// The client has kept its fids for a while, and the server has been excluded since.
+	v, known := al.term.Machine.Volume(id)
+	if known && len(members) < len(v.Members) || !slices.ContainsFunc(members, func(at *topology.Location) bool { return at.URL == server }) {
+		// The put waits for a member that is known to be down. Or the client has kept its fids for a while, and the server has been excluded since.
 		_, err := al.Pick(w, true)
 		return err == nil
 	}

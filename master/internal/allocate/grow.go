@@ -249,7 +249,7 @@ func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) 
 	errs := make([]error, len(plan.Servers))
 	async.Each(len(plan.Servers), func(i int) {
 		server := plan.Servers[i]
-		errs[i] = al.term.Order(server.Name, wire.PathVolumeCreate, order, &infos[i])
+		errs[i] = al.term.CreateCopy(server.Name, order, &infos[i])
 		if errs[i] == nil && infos[i].ID != uint32(id) {
 			errs[i] = fmt.Errorf("%s made volume %d instead of %d", server.URL, infos[i].ID, id)
 		}

@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"weed/internal/blob"
@@ -42,7 +43,7 @@ func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatR
 	reply.Configs, reply.LastKey = rg.to.Groups.ConfigsFor(hb.URL), uint64(max(rg.term.Machine.LastKey(), 1))
 	reply.Places = rg.places.since(hb.Places, rg.term.Machine.Places())
 	if !resend { // otherwise the server may remember peers that this master has not heard of yet
-		reply.Fellows = rg.peers.of(hb.URL, hb.Fellows, rg.term.Machine.View(), rg.term.Now())
+		reply.Fellows = rg.peers.of(hb.URL, hb.Fellows, rg.term.Machine.View(), rg.term.Now(), rg.term.Newcomers.Recorded)
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 			}
 		}
 	})
-	if out.Joined || out.Left || len(hb.Gone) > 0 {
+	if out.Joined || out.Left || len(hb.Gone) > 0 || rg.hasMissingCopy(hb) {
 		async.Kick(rg.term.SettlingDue)
 	}
 	if out.Joined || rg.bringsBack(hb) {
@@ -136,6 +137,15 @@ func (rg *Controller) bringsBack(hb *wire.Heartbeat) bool {
 	return false
 }
 
+// hasMissingCopy reports whether a server reports a copy of a volume that has left it out, and lacks a member. That happens when a server
+// was only stalled. The volume takes no puts until the copy is back, so that must not wait for the next pulse.
+func (rg *Controller) hasMissingCopy(hb *wire.Heartbeat) bool {
+	return slices.ContainsFunc(hb.Volumes, func(info wire.VolumeInfo) bool {
+		v, ok := rg.term.Machine.Volume(blob.VolumeID(info.ID))
+		return ok && len(v.Members) < v.Copies() && !slices.Contains(v.Members, state.ServerID(hb.URL))
+	})
+}
+
 // raise lifts the sequences above all keys and ids that are reported.
 func (rg *Controller) raise(volumes []wire.VolumeInfo, unserved []uint32) error {
 	var maxKey blob.Key
@@ -167,7 +177,9 @@ func (rg *Controller) putServer(hb *wire.Heartbeat) error {
 	at := topology.LocationOf(hb)
 	s := state.Server{ID: state.ServerID(at.Name), PublicURL: at.PublicURL, DataCenter: at.DataCenter, Rack: at.Rack,
 		Slots: uint32(min(hb.Max, topology.MaxSlots))}
-	if known, ok := rg.term.Machine.Server(s.ID); ok {
+	if known, ok := rg.term.Machine.Server(s.ID); !ok {
+		rg.term.Newcomers.Add(at.Name)
+	} else {
 		same := s
 		same.Slots = known.Slots
 		if *known == same && max(known.Slots, s.Slots)-min(known.Slots, s.Slots) <= known.Slots/8 {

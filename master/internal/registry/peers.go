@@ -2,6 +2,7 @@ package registry
 
 import (
 	"hash/fnv"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -27,8 +28,9 @@ type peers struct {
 	names []string
 }
 
-// of returns the peers that a server must remember. It returns nil if heard is already the hash of that list.
-func (f *peers) of(server string, heard uint64, view *state.View, now time.Time) *wire.Fellows {
+// of returns the peers that a server must remember. It returns nil if heard is already the hash of that list, and then passes
+// the list to recorded.
+func (f *peers) of(server string, heard uint64, view *state.View, now time.Time, recorded func(iter.Seq[string])) *wire.Fellows {
 	f.mu.Lock()
 	if f.view == nil || !now.Before(f.until) && !f.view.SameServers(view) {
 		f.view, f.names = view, make([]string, 0, view.ServerCount())
@@ -56,6 +58,7 @@ func (f *peers) of(server string, heard uint64, view *state.View, now time.Time)
 		_, _ = hash.Write([]byte{0})
 	}
 	if hash.Sum64() == heard {
+		recorded(next)
 		return nil
 	}
 	return &wire.Fellows{Hash: hash.Sum64(), Servers: slices.Collect(next)}

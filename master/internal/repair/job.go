@@ -309,7 +309,7 @@ func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) 
 	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
 		Bytes: rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes}
 	var info wire.VolumeInfo
-	err = rp.term.Order(string(c.To), wire.PathVolumeCreate, order, &info)
+	err = rp.term.CreateCopy(string(c.To), order, &info)
 	var refused *client.StatusError
 	if errors.As(err, &refused) && refused.Status == http.StatusConflict {
 		c.does("%s: %s has a copy that it has yet to report", c.Why, c.To)

@@ -18,6 +18,14 @@ func (t *Term) Order(server, path string, order, answer any) error {
 	return t.Tell(ctx, server, path, order, answer)
 }
 
+// CreateCopy tells a server to create its copy of a volume. It first waits until other servers know of that server: see Newcomers.
+func (t *Term) CreateCopy(server string, order wire.CreateVolume, info *wire.VolumeInfo) error {
+	if err := t.Newcomers.await(server); err != nil {
+		return err
+	}
+	return t.Order(server, wire.PathVolumeCreate, order, info)
+}
+
 // DeleteCopy tells a server to delete its copy of a volume. A missing copy counts as deleted.
 func (t *Term) DeleteCopy(server string, id blob.VolumeID, collection string) error {
 	err := t.Order(server, wire.PathVolumeDelete, wire.DeleteVolume{ID: uint32(id), Collection: collection}, nil)

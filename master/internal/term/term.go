@@ -16,11 +16,12 @@ import (
 // A Term is one term of leadership, with the soft state that all controllers share.
 type Term struct {
 	*node.Node
-	Tree    *topology.Tree
-	Records *Records
-	Lease   *Lease
-	News    async.News // of heartbeats
-	Lag     Lag
+	Tree      *topology.Tree
+	Records   *Records
+	Lease     *Lease
+	News      async.News // of heartbeats
+	Lag       Lag
+	Newcomers *Newcomers
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool
 	// A send triggers the pending deletions at once, or the decisions on half-created volumes and orphan replicas.
@@ -56,6 +57,8 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 		changing: map[blob.VolumeID]struct{}{}}
 	t.Lease = &Lease{term: t, number: number, Began: time.Now()}
 	t.Lease.renewals.Jobs = &t.Jobs
+	t.Newcomers = &Newcomers{term: t, recorded: map[string]chan struct{}{}}
+	t.Newcomers.waits.Jobs = &t.Jobs
 	t.Filling.Store(true)
 	warmUp := n.Cfg.Pulse * 3 / 2
 	if view.ServerCount() == 0 && n.Machine.LastVolumeID() == 0 {

@@ -1,0 +1,46 @@
+package master
+
+import (
+	"testing"
+	"time"
+
+	"weed/internal/wire"
+)
+
+// A server that was only stalled sends no new full report. Its copy is taken back without waiting for a pulse, which never comes here.
+func TestStalledMemberIsTakenBackAtOnce(t *testing.T) {
+	f := start(t, func(c *Config) { c.Pulse = time.Hour })
+	a, b, _ := paired(f, 0)
+	a.drop(1, b.url)
+	a.beat(false)
+	f.awaits(1, []*volumeServer{a, b})
+}
+
+func TestNewcomerWaitsUntilItIsRecorded(t *testing.T) {
+	f := start(t, func(c *Config) { c.Pulse = time.Hour })
+	first := f.joined("dc1", "r1", 8)
+	goOn := first.standStill()
+	second := f.joined("dc1", "r1", 8)
+	grown := make(chan reply)
+	go func() { grown <- f.get("/vol/grow?count=1&dataNode=" + second.url) }()
+	f.eventually("the volume to be on record", func() bool { return f.m.node.Machine.LastVolumeID() == 1 })
+	var told wire.HeartbeatReply
+	for range 20 { // each takes longer than the order would
+		told = first.beat(false)
+	}
+	if second.holds() != 0 {
+		t.Error("the newcomer got a volume before the other server had recorded it")
+	}
+	first.locked(func() { first.hb.Fellows = told.Fellows.Hash })
+	first.beat(false)
+	(<-grown).want(t, 200, "")
+	goOn()
+}
+
+// The primary leaves a dead member out only when its promise has run out. A new blob need not wait for that.
+func TestPutDoesNotWaitForAMemberThatIsDown(t *testing.T) {
+	f := start(t, nil)
+	a, b, _ := paired(f, 1)
+	b.leave()
+	f.post(wire.PathStalled+"?volumeId=1&server="+a.url).want(t, 200, `"elsewhere":true`)
+}
