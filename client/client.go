@@ -123,6 +123,7 @@ type Client struct {
 	pool    *pool
 	lookups lookupCache
 	stalls  singleflight.Group // questions about puts that hang
+	silent  silentServers
 
 	master  atomic.Int32  // index of the master that answered last
 	replica atomic.Uint32 // rotates reads over the replicas
@@ -173,8 +174,10 @@ func (c *Client) patience() patience { return patience{c: c, left: max(c.cfg.Ret
 
 // wait sleeps for as long as the failed server asked. It reports false when the call must end with err:
 // the server did not ask, the wait would be too long, or the context ended meanwhile.
-func (p *patience) wait(ctx context.Context, err error) bool {
-	d := retryAfter(err)
+func (p *patience) wait(ctx context.Context, err error) bool { return p.sleep(ctx, retryAfter(err)) }
+
+// sleep is wait for a time of the caller's choice.
+func (p *patience) sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 || d > p.left {
 		return false
 	}

@@ -42,6 +42,7 @@ type outgoing struct {
 	// idempotent allows to send the request once more over another connection.
 	idempotent  bool
 	answerField func(name, value []byte) // see Request
+	watched     bool                     // see startWatched
 
 	// See authorize.
 	fid           string    // of a request for a blob

@@ -31,7 +31,7 @@ func (c *Client) delete(ctx context.Context, fid string) (int64, error) {
 	var answer struct {
 		Size int64 `json:"size"`
 	}
-	err := c.onReplicas(ctx, fid, false, func(host string) error {
+	err := c.onReplicas(ctx, fid, false, func(host string, _ bool) error {
 		o := outgoing{method: fasthttp.MethodDelete, host: host, path: "/" + fid, idempotent: true, fid: fid, use: trust.Write}
 		return c.callJSON(ctx, &o, &answer)
 	})

@@ -84,8 +84,8 @@ func (c *Client) Download(ctx context.Context, fid string, opts DownloadOptions)
 	if opts.RawManifest {
 		query = "?cm=false"
 	}
-	err := c.onReplicas(ctx, fid, true, func(host string) error {
-		cn, o, err := c.get(ctx, host, fid, query, header)
+	err := c.onReplicas(ctx, fid, true, func(host string, watched bool) error {
+		cn, o, err := c.get(ctx, host, fid, query, header, watched)
 		if err == nil {
 			d, err = c.newDownload(ctx, cn, o, fid, opts.BytesOnly)
 		}
@@ -123,8 +123,8 @@ func (c *Client) GetBytes(ctx context.Context, fid string, buf []byte) ([]byte, 
 // getInto is Get; m is nil if nobody wants it.
 func (c *Client) getInto(ctx context.Context, fid string, buf []byte, m *Meta) ([]byte, error) {
 	body := buf[:0]
-	err := c.onReplicas(ctx, fid, true, func(host string) error {
-		cn, o, err := c.get(ctx, host, fid, "", nil)
+	err := c.onReplicas(ctx, fid, true, func(host string, watched bool) error {
+		cn, o, err := c.get(ctx, host, fid, "", nil, watched)
 		if err != nil {
 			return err
 		}
@@ -159,11 +159,11 @@ func (o *DownloadOptions) header() []Field {
 
 // get asks host for a fid, with a query or "", and follows redirects. On success the head of the answer is
 // read and the status is 200, 206 or 304.
-func (c *Client) get(ctx context.Context, host, fid, query string, header []Field) (*conn, *outgoing, error) {
+func (c *Client) get(ctx context.Context, host, fid, query string, header []Field, watched bool) (*conn, *outgoing, error) {
 	if strings.ContainsAny(fid, "?#% ") {
 		return nil, nil, invalid("fid %.100q", fid)
 	}
-	o := &outgoing{method: fasthttp.MethodGet, host: host, path: "/" + fid + query, header: header, idempotent: true, fid: fid, use: trust.Read}
+	o := &outgoing{method: fasthttp.MethodGet, host: host, path: "/" + fid + query, header: header, idempotent: true, fid: fid, use: trust.Read, watched: watched}
 	for range maxRedirects + 1 {
 		cn, err := c.start(ctx, o)
 		if err != nil {

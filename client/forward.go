@@ -61,7 +61,7 @@ func (c *Client) Forward(ctx context.Context, r *Request, dst []byte) (status in
 func (c *Client) PostJSON(ctx context.Context, host, path string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err == nil {
-		o := outgoing{method: fasthttp.MethodPost, host: host, path: path, mime: "application/json", body: body}
+		o := outgoing{method: fasthttp.MethodPost, host: host, path: path, mime: "application/json", body: body, watched: ctx.Value(unlessSilentKey{}) != nil}
 		err = c.callJSON(ctx, &o, out)
 	}
 	if err != nil {
@@ -175,6 +175,23 @@ func parseRetryAfter(v string, now time.Time) time.Duration {
 
 // start sends a request and reads the head of the answer. Whoever gets the connection ends it with finish.
 func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
+	if o.watched {
+		return c.startWatched(ctx, o)
+	}
+	return c.exchange(ctx, o)
+}
+
+func (c *Client) keyOf(o *outgoing) hostKey {
+	if o.fid != "" {
+		return c.blobKey(o.host)
+	}
+	return hostKey{addr: o.host}
+}
+
+func (c *Client) blobKey(host string) hostKey { return hostKey{host, c.cfg.Trust != nil} }
+
+// exchange is start without a watch.
+func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
@@ -185,7 +202,7 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 		if err := c.authorize(ctx, o); err != nil {
 			return nil, err
 		}
-		cn, err := c.pool.get(ctx, hostKey{o.host, o.fid != "" && c.cfg.Trust != nil}, fresh, !o.idempotent)
+		cn, err := c.pool.get(ctx, c.keyOf(o), fresh, !o.idempotent)
 		if errors.Is(err, ErrUnavailable) {
 			return nil, fmt.Errorf("%w: %w", ErrNotReached, err)
 		}

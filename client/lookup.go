@@ -138,8 +138,8 @@ func (c *Client) order(locs []Location) []Location {
 const lookupFreshness = time.Second
 
 // onReplicas calls try with one holder of the fid's volume after the other until one succeeds or says
-// something final. Locations that proved wrong are dropped, and asked for once more.
-func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try func(host string) error) error {
+// something final. watched tells try that another holder may do better than a silent one. Locations that proved wrong are dropped, and asked for once more.
+func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try func(host string, watched bool) error) error {
 	id, err := blob.ParseFileID(fid)
 	if err != nil {
 		return invalid("fid %.100q", fid)
@@ -157,11 +157,11 @@ func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try fu
 		}
 		tries := locs
 		if rotate {
-			tries = c.order(locs)
+			tries = c.silentLast(c.order(locs))
 		}
 		var waitFor error
-		for _, l := range tries {
-			last = try(l.URL)
+		for i, l := range tries {
+			last = try(l.URL, i < len(tries)-1 || waitFor != nil)
 			if last == nil || ctx.Err() != nil || !tryElsewhere(last) {
 				break
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 )
@@ -122,6 +123,9 @@ func (c *Client) askMaster(ctx context.Context, path string, out any) error {
 	return c.callMaster(ctx, outgoing{method: fasthttp.MethodGet, path: path, idempotent: true}, out)
 }
 
+// electionPause is the time between two rounds over masters that have no leader.
+const electionPause = 250 * time.Millisecond
+
 // callMaster is askMaster for any request that may be sent again.
 func (c *Client) callMaster(ctx context.Context, request outgoing, out any) error {
 	n := len(c.cfg.Masters)
@@ -136,6 +140,10 @@ func (c *Client) callMaster(ctx context.Context, request outgoing, out any) erro
 			k := (first + i) % n
 			o := request
 			o.host = c.cfg.Masters[k]
+			if waitFor != nil && c.isSilent(c.keyOf(&o)) { // the others are about to have a leader
+				continue
+			}
+			o.watched = i < n-1 || waitFor != nil
 			err := c.callJSON(ctx, &o, out)
 			if err == nil || !tryNextMaster(err) {
 				c.master.Store(int32(k))
@@ -143,6 +151,7 @@ func (c *Client) callMaster(ctx context.Context, request outgoing, out any) erro
 			}
 			if last = err; retryAfter(err) > 0 {
 				waitFor = err
+				c.master.Store(int32(k)) // so that the next round does not begin with a master that is away
 			}
 			reached = reached || !errors.Is(err, ErrNotReached)
 		}
@@ -152,7 +161,11 @@ func (c *Client) callMaster(ctx context.Context, request outgoing, out any) erro
 		if waitFor == nil {
 			return last
 		}
-		if !p.wait(ctx, waitFor) {
+		pause := retryAfter(waitFor)
+		if n > 1 && pause == time.Second { // the least that Retry-After can say, and an election may end at any moment
+			pause = electionPause
+		}
+		if !p.sleep(ctx, pause) {
 			return orContext(ctx, waitFor)
 		}
 	}

@@ -74,7 +74,7 @@ func (c *Client) Upload(ctx context.Context, fid string, b *Blob) (UploadResult,
 	var res UploadResult
 	o, err := c.uploadRequest(fid, b)
 	if err == nil {
-		err = c.onReplicas(ctx, fid, false, func(host string) (err error) {
+		err = c.onReplicas(ctx, fid, false, func(host string, _ bool) (err error) {
 			o.host = host
 			if err = c.send(ctx, o, &res); err != nil && !o.stream.rewind() {
 				err = spentError{err}

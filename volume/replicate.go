@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 
+	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/outage"
 	"weed/replica"
@@ -70,7 +71,10 @@ var notConfigured = outage.Kind{Began: "masters did not change who holds a volum
 func (c configurator) Configure(ctx context.Context, id blob.VolumeID, config replication.Config) (replication.Config, error) {
 	wish := core.WireConfig(id, config)
 	wish.By = c.s.node.Self.Name
-	inForce, err := c.asker.Ask(ctx, c.s.beat.Leader(), wish)
+	inForce, err := c.asker.Ask(c.s.beat.Watched(ctx), c.s.beat.Leader(), wish)
+	if errors.Is(err, client.ErrUnavailable) {
+		c.s.beat.Kick() // a heartbeat finds the new leader, and reads wait for this change
+	}
 	if !errors.Is(err, context.Canceled) {
 		c.s.node.Troubles.Note(&notConfigured, nil, err, "volume", id, "epoch", config.Epoch)
 	}

@@ -42,5 +42,6 @@ func (rg *Controller) Start() {
 	t := rg.term
 	t.Jobs.Start(rg.expireServers)
 	t.Jobs.Start(rg.askUnheard)
+	rg.callServers()
 	t.Jobs.Start(func() { t.EveryPulse(nil, rg.ForgetServers) })
 }

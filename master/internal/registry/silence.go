@@ -73,6 +73,20 @@ func (rg *Controller) askUnheard() {
 	}
 }
 
+// callServers asks the servers of a small cluster for a heartbeat. If the leader before is silent, they would otherwise notice that only
+// at their next heartbeat, and this leader creates no volume on a server that has not reported.
+func (rg *Controller) callServers() {
+	view := rg.term.Machine.View()
+	if view.ServerCount() > wire.FellowCount || len(rg.term.Store.Members()) == 1 {
+		return
+	}
+	for s := range view.Servers() {
+		if name := string(s.ID); rg.unheard(name) {
+			rg.term.Jobs.Start(func() { _ = rg.term.Order(name, wire.PathVolumeReport, struct{}{}, nil) }) // askUnheard deals with failures
+		}
+	}
+}
+
 // unheard reports whether a server is only assumed to be there.
 func (rg *Controller) unheard(server string) bool {
 	p := rg.term.Tree.Presence(0, server)

@@ -45,6 +45,7 @@ type Reporter struct {
 	taken       atomic.Pointer[[]wire.VolumeInfo] // what the leader has accepted, sorted by id; never changed
 	refused     atomic.Pointer[string]            // why no master takes this server in, nil if none says so
 	cluster     membership                        // of masters, that this server belongs to
+	hasChoice   atomic.Bool                       // see Watched
 	highestKey  atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
 
 	mu      sync.Mutex    // guards learned
@@ -159,6 +160,7 @@ func (h *Reporter) beat(ctx context.Context, master string) error {
 	message := h.compose()
 	ctx, cancel := context.WithTimeout(ctx, h.report.Timeout())
 	defer cancel()
+	ctx = h.Watched(ctx)
 	if err := h.checkMaster(ctx, master, message); err != nil {
 		return err
 	}
@@ -287,6 +289,7 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 	for _, c := range reply.Configs {
 		h.node.Configured(c)
 	}
+	h.hasChoice.Store(len(reply.Masters) > 1 && !h.report.Large())
 	if !h.report.Answered(reply) {
 		return
 	}

@@ -3,6 +3,7 @@ package heartbeat
 import (
 	"context"
 
+	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/volume/report"
@@ -10,6 +11,15 @@ import (
 
 // Leader returns the master that answered last.
 func (h *Reporter) Leader() string { return *h.current.Load() }
+
+// Watched returns the context for a request to a master. If there are several masters, the request fails early when its master is silent.
+// The servers of a large cluster wait instead: their probes would add to the load of a master that is busy.
+func (h *Reporter) Watched(ctx context.Context) context.Context {
+	if h.hasChoice.Load() {
+		return client.UnlessSilent(ctx)
+	}
+	return ctx
+}
 
 // ReportReadOnly asks for a heartbeat unless the master knows already that a volume takes no puts.
 func (h *Reporter) ReportReadOnly(id blob.VolumeID) {
