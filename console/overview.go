@@ -49,6 +49,7 @@ func (v *visit) showOverview() error {
 	}
 	v.Findings = append(v.Findings, volumeFindings(&o, up, slots)...)
 	v.showCopies(&o)
+	v.Findings = append(v.Findings, storeFindings(&o)...)
 	v.Findings = append(v.Findings, v.filerFindings(v.asking)...)
 	if len(v.Findings) == 0 {
 		v.Findings = []finding{{Level: good, What: "Everything is all right."}}

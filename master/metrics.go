@@ -2,9 +2,11 @@ package master
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weed/internal/wire"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/topology"
@@ -59,6 +61,16 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher) (node.Cou
 			ConstLabels: prometheus.Labels{"trouble": name}}, func() float64 {
 			if t := ls.Latest(); t != nil {
 				return float64(t.Term.Tree.CountTroubles()[trouble])
+			}
+			return 0
+		}))
+	}
+	for _, kind := range []string{wire.StoreMissing, wire.StoreDifferent, wire.StoreShared, wire.StoreOneCopy} {
+		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_store_warning",
+			Help:        "1 while this leader has a warning of this kind about metadata stores, else 0.",
+			ConstLabels: prometheus.Labels{"kind": kind}}, func() float64 {
+			if t := ls.Latest(); t != nil && slices.ContainsFunc(t.Stores.Warnings(), func(w wire.StoreWarning) bool { return w.Kind == kind }) {
+				return 1
 			}
 			return 0
 		}))

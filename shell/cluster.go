@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/wire"
 )
 
 var clusterCommands = []Spec{
@@ -51,6 +52,8 @@ type clusterReport struct {
 	Leader  string         `json:"leader"` // "" while there is none
 	Masters []masterReport `json:"masters"`
 	Advice  []string       `json:"advice,omitempty"` // what to do about those that are missing
+	// Warnings concern the metadata stores.
+	Warnings []wire.StoreWarning `json:"warnings,omitempty"`
 }
 
 type clusterStatus struct {
@@ -75,6 +78,9 @@ func (c *clusterStatus) Run(ctx context.Context, e *Env) error {
 				report.Masters[i].Reachable, report.Masters[i].Error = false, reason(err)
 			}
 		})
+	}
+	if status.Leader != "" {
+		wg.Go(func() { report.Warnings = storeWarnings(ctx, e) })
 	}
 	wg.Wait()
 	if err := ctx.Err(); err != nil {
@@ -122,6 +128,7 @@ func (r *clusterReport) write(w io.Writer) {
 	for _, advice := range r.Advice {
 		fmt.Fprintln(w, advice+".")
 	}
+	writeStoreWarnings(w, r.Warnings)
 }
 
 type clusterRemove struct {

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"weed/client/filer"
+	"weed/internal/wire"
 )
 
 const (
@@ -75,6 +77,8 @@ type verifyReport struct {
 	Files    []filer.DanglingFile `json:"danglingFiles"`
 	Chunks   []filer.LeakedChunk  `json:"leakedChunks"`
 	Problems []string             `json:"problems"` // what could not be looked at
+	// Warnings name a store that is missing. Its files are in no tree, so the filer's comparison can't notice their loss.
+	Warnings []wire.StoreWarning `json:"warnings,omitempty"`
 }
 
 func (c *fsVerify) Run(ctx context.Context, e *Env) error {
@@ -94,6 +98,7 @@ func (c *fsVerify) Run(ctx context.Context, e *Env) error {
 			}
 		}
 	}
+	c.report.Warnings = slices.DeleteFunc(storeWarnings(ctx, e), func(w wire.StoreWarning) bool { return w.Kind != wire.StoreMissing })
 	if err := c.print(e, &c.report, c.summary); err != nil {
 		return err
 	}
@@ -213,7 +218,11 @@ func (c *fsVerify) summary(w io.Writer) {
 	if r.Pending > 0 {
 		fmt.Fprintf(w, "%s being uploaded, or being deleted.\n", count(int(r.Pending), "chunk is", "chunks are"))
 	}
-	if r.Clean() {
+	switch {
+	case r.Clean() && len(c.report.Warnings) > 0:
+		fmt.Fprintln(w, "Nothing is wrong in this filer's store, but another store is missing.")
+	case r.Clean():
 		fmt.Fprintln(w, "Clean.")
 	}
+	writeStoreWarnings(w, c.report.Warnings)
 }

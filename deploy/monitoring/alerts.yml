@@ -62,6 +62,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "filer.db of {{ $labels.instance }} is damaged and takes no changes. Restore it, or run weed filer.check."
+      - alert: WeedMetadataAtRisk
+        expr: max by (kind) (weed_master_store_warning) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The masters warn of a metadata store: {{ $labels.kind }}. store.list says what helps."
       - alert: WeedServerErrors
         expr: rate(weed_volume_requests_total{class="5xx"}[5m]) > 0 or rate(weed_filer_requests_total{class="5xx"}[5m]) > 0 or rate(weed_s3_requests_total{class="5xx"}[5m]) > 0
         for: 10m

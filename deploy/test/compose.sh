@@ -76,4 +76,4 @@ for service in "${!pids[@]}"; do down stop "$service"; done
 for service in $services; do up "$service"; done
 put third
 await says 'an object' s3 "$key" "${addresses[filer]}:8333/photos/a"
-await says 'Everything is all right' http "${addresses[master1]}:9333/ui/"
+await says 'the names of files and objects have only one' http "${addresses[master1]}:9333/ui/"

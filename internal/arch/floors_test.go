@@ -60,13 +60,14 @@ var floors = []floor{
 	controller("cleanup"),
 	controller("groups"),
 	controller("vacuum"),
+	controller("stores"),
 	controller("health", "recovery"),
 	controller("repair", "groups"),
 	controller("reconcile", "recovery", "cleanup", "repair"),
 	controller("allocate", "keylease", "recovery", "cleanup"),
 	controller("submit", "allocate"),
 	controller("registry", "keylease", "recovery", "groups", "repair", "reconcile", "allocate"),
-	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry"),
+	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry", "stores"),
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
 
 	// The parts of a volume server, from the bottom up.
@@ -84,6 +85,7 @@ var floors = []floor{
 	// The parts of a filer, from the bottom up. Only httpapi and the wiring in filer may use all.
 	filerPart("buffers"),
 	filerPart("chunks", "buffers"),
+	filerPart("identity", "chunks"),
 	filerPart("tree", "chunks"),
 	filerPart("rules", "chunks", "tree"),
 	filerPart("buckets", "buffers", "chunks", "tree", "rules"),

@@ -43,6 +43,8 @@ type Overview struct {
 	Troubles    []Trouble        `json:"troubles"`
 	Copyings    []Copying        `json:"copyings"`
 	Awaits      string           `json:"awaits,omitempty"` // which servers a leader without records waits for
+	// StoreWarnings concern the metadata stores.
+	StoreWarnings []StoreWarning `json:"storeWarnings,omitempty"`
 	// DueBytes is the garbage in copies that have reached GarbageThreshold.
 	DueBytes         uint64  `json:"dueBytes"`
 	GarbageThreshold float64 `json:"garbageThreshold"`

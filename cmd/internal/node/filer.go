@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -159,19 +160,23 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	registry := prometheus.NewRegistry()
 	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Console: toConsole}
 	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
-	if g.alone {
-		var b *filer.Backend
-		if b, err = filer.NewBackend(cfg, deps); err == nil {
+	err = stores.enrollment(n.ip, cmp.Or(own.Address, g.address)).Run(ctx, cfg, deps, func(ctx context.Context) error {
+		if g.alone {
+			b, err := filer.NewBackend(cfg, deps)
+			if err != nil {
+				return err
+			}
 			gatewayDeps.Filer = b.GatewayPort()
-			err = g.run(ctx, b, keys, gatewayDeps)
+			return g.run(ctx, b, keys, gatewayDeps)
 		}
-		return errors.Join(err, leave(), s.Close())
-	}
-	server, err := filer.New(cfg, deps)
-	if err == nil && g.serves {
-		err = g.run(ctx, server, keys, gatewayDeps)
-	} else if err == nil {
-		err = keys.serve(ctx, server.Run)
-	}
+		server, err := filer.New(cfg, deps)
+		if err != nil {
+			return err
+		}
+		if g.serves {
+			return g.run(ctx, server, keys, gatewayDeps)
+		}
+		return keys.serve(ctx, server.Run)
+	})
 	return errors.Join(err, leave(), s.Close())
 }

@@ -36,20 +36,26 @@ func (s *Store) Marks(ctx context.Context) (*Marks, error) {
 // Owns reports whether a chunk with this pair belongs to the namespace.
 func (m *Marks) Owns(pair string) bool { return pair == m.Namespace || pair == m.Namespace+objectMark }
 
-// loadNamespace reads the namespace id from the store, and creates the id if it is missing.
 func (s *Store) loadNamespace(ctx context.Context) error {
+	id, err := Namespace(ctx, s.cfg.Store)
+	if err == nil {
+		s.marks.Store(&Marks{Namespace: id, file: map[string]string{"Filer": id}, object: map[string]string{"Filer": id + objectMark}})
+	}
+	return err
+}
+
+// Namespace reads the namespace id from a store, and creates the id if it is missing.
+func Namespace(ctx context.Context, s store.Store) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	id, version, err := s.cfg.Store.Setting(ctx, settingNamespace)
+	id, version, err := s.Setting(ctx, settingNamespace)
 	if err == nil && version == 0 {
-		if _, err = s.cfg.Store.SetSetting(ctx, settingNamespace, 0, []byte(NewID())); err == nil || errors.Is(err, store.ErrConflict) {
-			id, _, err = s.cfg.Store.Setting(ctx, settingNamespace)
+		if _, err = s.SetSetting(ctx, settingNamespace, 0, []byte(NewID())); err == nil || errors.Is(err, store.ErrConflict) {
+			id, _, err = s.Setting(ctx, settingNamespace)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("read the namespace's id: %w", err)
+		return "", fmt.Errorf("read the namespace's id: %w", err)
 	}
-	s.marks.Store(&Marks{Namespace: string(id), file: map[string]string{"Filer": string(id)},
-		object: map[string]string{"Filer": string(id) + objectMark}})
-	return nil
+	return string(id), nil
 }

@@ -150,6 +150,8 @@ func TestConsoleRemembersTheDead(t *testing.T) {
 	for _, s := range []*Server{first, dead, empty} {
 		s.Restart()
 	}
+	waitShown(t, second, "/ui/", "Filers or gateways use different metadata stores")
+	alive.Term()
 	waitShown(t, second, "/ui/", "Everything is all right")
 }
 

@@ -97,7 +97,9 @@ func TestMonitoring(t *testing.T) {
 		}
 	}
 	// Other programs fill this disk, so WeedDiskFills may be right already. It is tried with a disk that is full.
-	WaitFor(t, "no alert fires", func() error { return query(`absent(ALERTS{alertname!~"WeedDiskFills|WeedServerErrors"})`) })
+	WaitFor(t, "no alert fires", func() error {
+		return query(`absent(ALERTS{alertname!~"WeedDiskFills|WeedServerErrors|WeedMetadataAtRisk"})`)
+	})
 
 	untried := namesIn(rules, `alert: (\w+)`)
 	fire := func(names ...string) {
@@ -107,6 +109,7 @@ func TestMonitoring(t *testing.T) {
 			untried = slices.DeleteFunc(untried, func(n string) bool { return n == name })
 		}
 	}
+	fire("WeedMetadataAtRisk") // the embedded store has one copy, and a volume has two
 	logs, _ := filepath.Glob(filepath.Join(v.Dir, "*.dat"))
 	for _, name := range logs {
 		if text, _ := os.ReadFile(name); bytes.Contains(text, []byte("to damage")) {

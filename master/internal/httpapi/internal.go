@@ -25,7 +25,7 @@ func (api *Server) serveCommands(ctx *fasthttp.RequestCtx) {
 // volume, and learns which one is in force.
 func (h internalRoutes) serveConfigure(ctx *fasthttp.RequestCtx) {
 	var order wire.VolumeConfig
-	if !h.readConfigurations(ctx, &order) {
+	if !h.api.readJSON(ctx, "configuration", &order) {
 		return
 	}
 	v, err := h.Groups.AwaitSwap(h.Groups.Configure(&order))
@@ -39,7 +39,7 @@ func (h internalRoutes) serveConfigure(ctx *fasthttp.RequestCtx) {
 // serveConfigureMany is serveConfigure for several volumes, each of which succeeds or fails by itself.
 func (h internalRoutes) serveConfigureMany(ctx *fasthttp.RequestCtx) {
 	var orders []wire.VolumeConfig
-	if !h.readConfigurations(ctx, &orders) {
+	if !h.api.readJSON(ctx, "configuration", &orders) {
 		return
 	}
 	if len(orders) > wire.MaxConfigured {
@@ -60,21 +60,6 @@ func (h internalRoutes) serveConfigureMany(ctx *fasthttp.RequestCtx) {
 		}
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, outcomes)
-}
-
-// readConfigurations decodes the body of a request. It returns false if it has answered the request.
-func (h internalRoutes) readConfigurations(ctx *fasthttp.RequestCtx, into any) bool {
-	body, err := httpx.ReadBody(ctx, h.api.beats, formLimit)
-	if err != nil {
-		h.api.fail(ctx, err)
-		return false
-	}
-	defer body.Release()
-	if err := json.Unmarshal(body.Bytes, into); err != nil {
-		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed configuration: "+err.Error())
-		return false
-	}
-	return true
 }
 
 // serveFront answers wire.PathFront.

@@ -21,6 +21,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathHeartbeat:       {httpx.AccessSecret, (*Server).serveHeartbeat},
 	wire.PathHeartbeatPacked: {httpx.AccessSecret, (*Server).serveHeartbeat},
 	wire.PathCommands:        {httpx.AccessSecret, (*Server).serveCommands},
+	wire.PathStoreExchange:   {httpx.AccessSecret, (*Server).serveStoreExchange},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},
 	"/":                      {httpx.AccessStatus, (*Server).serveCluster}, // clients use it to see whether the master is up
 	"/healthz":               {httpx.AccessOpen, (*Server).serveHealth},
@@ -120,6 +121,10 @@ var leaderRoutes = map[string]leaderRoute{
 	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
 	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
 	wire.PathFronts:   {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},
+
+	wire.PathStores:      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveStores), passing: asIs},
+	wire.PathStoreForget: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveStoreForget)},
+	wire.PathStoreReport: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStoreReport), passing: asIs},
 
 	wire.PathStalled: {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveStalled)},
 	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveAbandon)},

@@ -10,6 +10,7 @@ import (
 	"weed/master/internal/recovery"
 	"weed/master/internal/registry"
 	"weed/master/internal/repair"
+	"weed/master/internal/stores"
 	"weed/master/internal/submit"
 	"weed/master/internal/term"
 	"weed/master/internal/vacuum"
@@ -29,10 +30,11 @@ type Leader struct {
 	Vacuum    *vacuum.Controller
 	Registry  *registry.Controller
 	Submit    *submit.Controller
+	Stores    *stores.Controller
 }
 
 // newLeader wires the controllers of a term. Each gets only controllers that were built before it.
-func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers) *Leader {
+func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book *stores.Book) *Leader {
 	keys := keylease.New(t.Ctx, &t.Jobs, t.Machine, t.Store)
 	l := &Leader{Term: t, Recovery: recovery.New(t, keys, view), Cleanup: cleanup.New(t), Groups: groups.New(t)}
 	l.Repair = repair.New(t, l.Groups)
@@ -42,6 +44,7 @@ func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers) *Lea
 	l.Vacuum = vacuum.New(t, l.Repair)
 	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate})
 	l.Submit = submit.New(t, l.Allocate, leftovers)
+	l.Stores = stores.New(t, book)
 	return l
 }
 
@@ -59,4 +62,5 @@ func (l *Leader) start(view *state.View, enough func()) {
 	l.Cleanup.Start()
 	l.Recovery.Start()
 	l.Health.Start()
+	l.Stores.Start()
 }

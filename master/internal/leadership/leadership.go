@@ -9,6 +9,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/node"
+	"weed/master/internal/stores"
 	"weed/master/internal/submit"
 	"weed/master/internal/term"
 )
@@ -18,6 +19,7 @@ type Watcher struct {
 	node      *node.Node
 	leftovers *submit.Leftovers
 	onLead    func(leads bool)
+	Stores    *stores.Book
 
 	Term       atomic.Pointer[Leader]                // nil while this master does not lead or has not caught up
 	Filling    atomic.Pointer[Leader]                // the next Term, once it knows enough volumes to assign
@@ -27,7 +29,7 @@ type Watcher struct {
 
 // New returns a watcher that calls onLead whenever this master gains or loses leadership.
 func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Watcher {
-	return &Watcher{node: n, leftovers: leftovers, onLead: onLead}
+	return &Watcher{node: n, leftovers: leftovers, onLead: onLead, Stores: stores.NewBook(n)}
 }
 
 // Run follows leadership until ctx ends, and then ends the term.
@@ -44,7 +46,7 @@ func (ls *Watcher) Run(ctx context.Context) {
 func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
 	view := ls.node.Machine.View()
 	t := term.Begin(ctx, ls.node, number, view, allocate.RenderTarget)
-	l := newLeader(t, view, ls.leftovers)
+	l := newLeader(t, view, ls.leftovers, ls.Stores)
 	if last := ls.lastFronts.Load(); last != nil {
 		l.Registry.Fronts.Inherit(*last, t.Started)
 	}

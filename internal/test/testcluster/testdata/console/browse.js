@@ -59,7 +59,8 @@ async function browse(page) {
   await see('Repair: begins in');
   await look('overview');
   console.log('restart');
-  await see('Everything is all right');
+  await page.getByText(/is down|Trouble with/).first().waitFor({state: 'detached'});
+  await see('the names of files and objects have only one');
 
   await follow('Servers');
   await see('S3 gateway');

@@ -1,0 +1,47 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/wire"
+)
+
+// ErrNoStores says that the master is of a release that does not keep track of metadata stores.
+var ErrNoStores = errors.New("a master is of a release that does not keep track of metadata stores: upgrade the masters")
+
+// ReportStore tells the masters which metadata store a filer or gateway uses. Errors: ErrNoStores, ErrUnavailable.
+func (c *Client) ReportStore(ctx context.Context, report *wire.StoreReport) (verdict wire.StoreVerdict, err error) {
+	body, err := json.Marshal(report)
+	if err != nil {
+		return verdict, err
+	}
+	err = c.callMaster(ctx, outgoing{method: fasthttp.MethodPost, path: wire.PathStoreReport, mime: "application/json", body: body, idempotent: true}, &verdict)
+	return verdict, lacksStores(err)
+}
+
+// Stores returns the metadata stores that the masters know or that are in use. Errors: ErrNoStores, ErrUnavailable.
+func (c *Client) Stores(ctx context.Context) (stores wire.Stores, err error) {
+	err = c.askMaster(ctx, wire.PathStores, &stores)
+	return stores, lacksStores(err)
+}
+
+// ForgetStore has the masters give up a metadata store that no server uses. Errors: ErrNotFound, a *StatusError while it is in use.
+func (c *Client) ForgetStore(ctx context.Context, id string) error {
+	if err := c.tellMaster(ctx, wire.PathStoreForget+"?id="+url.QueryEscape(id), nil); err != nil {
+		return fmt.Errorf("forget the store %s: %w", id, err)
+	}
+	return nil
+}
+
+func lacksStores(err error) error {
+	if errors.Is(err, ErrNotFound) {
+		return ErrNoStores
+	}
+	return err
+}

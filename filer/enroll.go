@@ -1,0 +1,197 @@
+package filer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/filer/internal/identity"
+	"weed/filer/store"
+	"weed/internal/pause"
+	"weed/internal/wire"
+)
+
+const (
+	// lookEvery is the interval while the store is empty or not accepted. It is short, so that the masters know of a first name at once.
+	lookEvery = 200 * time.Millisecond
+	// verdictWait is how long the start of a server with an empty store waits for masters that do not respond.
+	verdictWait = 2 * time.Second
+	// lastReportTime bounds the report of a server that stops.
+	lastReportTime = 500 * time.Millisecond
+)
+
+// ErrEmptyStore says that the masters have refused an empty store, because it would take the place of a store that has held names.
+var ErrEmptyStore = errors.New("the metadata store is empty")
+
+// Enrollment describes a server and its store to the masters.
+type Enrollment struct {
+	Server   string // host:port of the filer, or of the gateway if no filer listens
+	Location string // of the store, for people
+	// AcceptEmpty starts the server even if its store is empty and takes the place of a known store.
+	AcceptEmpty bool
+	// AcceptFlag is the flag that sets AcceptEmpty. The refusal names it.
+	AcceptFlag string
+}
+
+// Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
+// If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names never waits.
+func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(context.Context) error) error {
+	deps, err := deps.withDefaults()
+	if err != nil {
+		return err
+	}
+	masters, err := client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Trust: cfg.Guard.Peers()})
+	if err != nil {
+		return err
+	}
+	r := &storeReporter{Enrollment: e, store: deps.Store, alone: cfg.Alone, masters: masters, log: deps.Logger, identity: identity.New(deps.Store, deps.Logger, deps.Now)}
+	if err := r.awaitVerdict(ctx); err != nil {
+		return errors.Join(err, masters.Close())
+	}
+	serving, stop := context.WithCancel(ctx)
+	defer stop()
+	refused := make(chan error, 1)
+	go func() {
+		refused <- r.keepReporting(serving)
+		stop()
+	}()
+	err = serve(serving)
+	stop()
+	refusal := <-refused
+	if refusal == nil {
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastReportTime)
+		defer cancel()
+		r.report.Leaves = true
+		if r.look(last) == nil {
+			_, _ = masters.ReportStore(last, &r.report) // otherwise the masters notice the silence
+		}
+	}
+	return errors.Join(refusal, err, masters.Close())
+}
+
+// storeReporter is the state of Enrollment.Run. One goroutine uses it at a time.
+type storeReporter struct {
+	Enrollment
+	store    store.Store
+	alone    bool
+	masters  *client.Client
+	log      *slog.Logger
+	identity *identity.Identity
+
+	report   wire.StoreReport
+	warnings []wire.StoreWarning // that were logged
+}
+
+// awaitVerdict returns when the server may start.
+func (r *storeReporter) awaitVerdict(ctx context.Context) error {
+	for end := time.Now().Add(verdictWait); ; {
+		within, cancel := context.WithDeadline(ctx, end)
+		err := r.look(within)
+		if err == nil && r.report.Applies {
+			err = r.send(within)
+		}
+		cancel()
+		switch {
+		case errors.Is(err, ErrEmptyStore):
+			return err
+		case err == nil && r.report.Applies: // the leader waits for other servers, which takes a bounded time
+			end = time.Now().Add(verdictWait)
+		case !r.report.Applies:
+			return nil
+		}
+		if !pause.For(ctx, lookEvery/4) || time.Now().After(end) {
+			return nil
+		}
+	}
+}
+
+// keepReporting returns nil when ctx ends, or the refusal. It logs no other failure: Backend.watch does.
+func (r *storeReporter) keepReporting(ctx context.Context) error {
+	var sent time.Time
+	for {
+		within, cancel := context.WithTimeout(ctx, watchTime)
+		wasEmpty := r.report.Empty
+		err := r.look(within)
+		if errors.Is(err, store.ErrUnavailable) && r.report.ID != "" {
+			err = nil // the server still uses the store
+		}
+		if err == nil && (r.report.Applies || !r.report.Empty || !wasEmpty || time.Since(sent) >= wire.StoreReportInterval) {
+			// The store may have used up the time of within.
+			sending, cancel := context.WithTimeout(ctx, watchTime)
+			sent, err = time.Now(), r.send(sending)
+			cancel()
+		}
+		cancel()
+		if errors.Is(err, ErrEmptyStore) {
+			return err
+		}
+		wait := wire.StoreReportInterval
+		if err == nil && (r.report.Empty || r.report.Applies) {
+			wait = lookEvery
+		}
+		if !pause.For(ctx, wait) {
+			return nil
+		}
+	}
+}
+
+// look brings the report up to date.
+func (r *storeReporter) look(ctx context.Context) error {
+	s, err := r.identity.Look(ctx)
+	if err != nil {
+		return err
+	}
+	// The id changes under a running server when a database loses its data.
+	if s.ID != r.report.ID {
+		r.report = wire.StoreReport{ID: s.ID, Server: r.Server, Location: oneLine(r.Location), Applies: s.Empty, Leaves: r.report.Leaves}
+	}
+	r.report.Empty, r.report.Joined, r.report.Shared = s.Empty, s.Joined, s.Shared
+	r.report.Forced = r.report.Applies && r.AcceptEmpty
+	if replicated, ok := r.store.(store.Replicated); ok {
+		r.report.Copies = replicated.Copies()
+	} else if r.alone {
+		r.report.Copies = 1
+	}
+	return nil
+}
+
+// send reports, and follows the verdict.
+func (r *storeReporter) send(ctx context.Context) error {
+	verdict, err := r.masters.ReportStore(ctx, &r.report)
+	switch {
+	case errors.Is(err, client.ErrNoStores): // such masters accept every store
+		r.report.Applies = false
+		return err
+	case err != nil || verdict.Pending:
+		return err
+	case verdict.Replaces != nil:
+		return r.refusal(verdict.Replaces)
+	}
+	r.report.Applies = false
+	for _, w := range verdict.Warnings {
+		if !slices.Contains(r.warnings, w) {
+			r.log.Warn(w.What, "advice", w.Advice)
+		}
+	}
+	r.warnings = verdict.Warnings
+	return r.identity.Join(ctx, verdict.Cluster)
+}
+
+func (r *storeReporter) refusal(known *wire.StoreRecord) error {
+	return fmt.Errorf("%w: %s. It would take the place of the store %s (%s), which has held names of this cluster. Clients would miss those files and objects.\n"+
+		"  - If that store still exists, start this server with it: check the flags and the mounted disks. If it belongs to another server, start that server first.\n"+
+		"  - If it is lost, restore its directory or database from a backup.\n"+
+		"  - To go on with an empty store, start once with %s. Then fs.meta.load of weed shell loads saved metadata, and store.forget %[3]s ends the warning",
+		ErrEmptyStore, r.Location, known.ID, known.Location, r.AcceptFlag)
+}
+
+// oneLine makes a text fit a report.
+func oneLine(text string) string {
+	text = strings.Trim(fmt.Sprintf("%q", text), `"`)
+	return strings.ToValidUTF8(text[:min(len(text), wire.MaxStoreText)], "")
+}

@@ -1,0 +1,117 @@
+// Package identity reads which store a filer has, whether that store is empty, and which cluster uses it. All of that is in the
+// store's settings, so every server of a store finds the same. The package does not talk to masters.
+package identity
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"weed/filer/internal/chunks"
+	"weed/filer/store"
+	"weed/internal/clusterid"
+)
+
+// settingCluster is the store setting that holds the id of the cluster that used the store last.
+const settingCluster = "cluster"
+
+// sharedFor is how long a store counts as shared after another cluster was seen in it.
+const sharedFor = 30 * time.Second
+
+// Status is what Look finds.
+type Status struct {
+	ID     string // the namespace, which stores of all releases have, and which every chunk carries
+	Empty  bool   // no name was seen in the store
+	Joined bool   // a cluster has accepted the store
+	Shared bool   // servers of another cluster use the store
+}
+
+// Identity follows one store. One goroutine may use it at a time.
+type Identity struct {
+	store store.Store
+	log   *slog.Logger
+	now   func() time.Time
+
+	status  Status
+	cluster clusterid.ID // in the store, at the last Look
+	version store.Version
+	own     clusterid.ID // the cluster of this server, once it was seen in the store
+	foreign time.Time    // when another cluster last replaced it there
+}
+
+// New returns an Identity that has not read the store yet.
+func New(s store.Store, log *slog.Logger, now func() time.Time) *Identity {
+	return &Identity{store: s, log: log, now: now}
+}
+
+// Look reads the store, and gives it an id if it has none.
+func (i *Identity) Look(ctx context.Context) (Status, error) {
+	id, err := chunks.Namespace(ctx, i.store)
+	if err != nil {
+		return Status{}, err
+	}
+	if id != i.status.ID {
+		i.status, i.own = Status{ID: id, Empty: true}, clusterid.ID{}
+	}
+	if i.status.Empty {
+		has, err := hasNames(ctx, i.store)
+		if err != nil {
+			return Status{}, err
+		}
+		i.status.Empty = !has
+	}
+	text, version, err := i.store.Setting(ctx, settingCluster)
+	if err != nil {
+		return Status{}, err
+	}
+	i.cluster, _ = clusterid.Parse(string(text)) // Join replaces what is malformed
+	i.version, i.status.Joined, i.status.Shared = version, version != 0, i.now().Sub(i.foreign) < sharedFor
+	return i.status, nil
+}
+
+func hasNames(ctx context.Context, s store.Store) (bool, error) {
+	first := store.ListOptions{Limit: 1}
+	records, err := s.List(ctx, "/", first)
+	if err != nil || len(records) > 0 {
+		return len(records) > 0, err
+	}
+	buckets, err := s.Buckets()
+	if errors.Is(err, store.ErrNoBuckets) {
+		return false, nil
+	}
+	if err == nil {
+		records, err = buckets.Buckets(ctx, first)
+	}
+	return len(records) > 0, err
+}
+
+// Join notes in the store that a cluster uses it. It follows a Look.
+//
+// Another cluster's id in the store may be a thing of the past, as after the masters have lost their directories. So Join replaces that id.
+// Only running servers of the other cluster write it back, and then both clusters know that they share the store.
+func (i *Identity) Join(ctx context.Context, cluster string) error {
+	own, err := clusterid.Parse(cluster)
+	if err != nil || own.IsZero() {
+		return err
+	}
+	if own.Compare(i.cluster) != clusterid.Strange {
+		i.own = own
+		return nil
+	}
+	_, err = i.store.SetSetting(ctx, settingCluster, i.version, []byte(cluster))
+	if errors.Is(err, store.ErrConflict) { // another server was faster: the next Look shows its cluster
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if own.Compare(i.own) != clusterid.Strange {
+		i.foreign = i.now()
+	} else if !i.cluster.IsZero() {
+		i.log.Warn("the metadata store was last used with another cluster of masters: check -master, unless the masters have lost their directories",
+			"cluster", cluster, "before", i.cluster.String())
+	}
+	i.own, i.cluster = own, own
+	return nil
+}

@@ -1,0 +1,89 @@
+package wire
+
+import "time"
+
+// Paths of the masters that concern metadata stores.
+const (
+	PathStoreReport   = "/internal/stores/report"   // POST StoreReport, to the leader: StoreVerdict
+	PathStoreExchange = "/internal/stores/exchange" // POST StoreRecords, from the leader to another master: StoreRecords
+	PathStores        = "/cluster/stores"           // GET: Stores
+	PathStoreForget   = "/cluster/stores/forget"    // POST ?id=
+)
+
+// StoreReportInterval is the time between two reports of a filer or gateway.
+const StoreReportInterval = time.Second
+
+// MaxStoreText bounds each text of a StoreReport, in bytes.
+const MaxStoreText = 300
+
+// A StoreReport says which metadata store a filer or gateway uses.
+type StoreReport struct {
+	ID       string `json:"id"`
+	Location string `json:"location"` // for people: a directory, or a database
+	Server   string `json:"server"`   // host:port of the sender
+	Copies   int    `json:"copies"`   // machines that keep every name; 0 for unknown
+	Empty    bool   `json:"empty,omitempty"`
+	// Applies asks whether the server may start: the store was empty when the server opened it, and no master has accepted it since.
+	Applies bool `json:"applies,omitempty"`
+	// Joined says that a master has accepted the store before.
+	Joined bool `json:"joined,omitempty"`
+	// Forced says that the operator wants this store, whichever store it replaces.
+	Forced bool `json:"forced,omitempty"`
+	// Shared says that servers of another cluster use the store, too.
+	Shared bool `json:"shared,omitempty"`
+	Leaves bool `json:"leaves,omitempty"` // the server stops in order
+}
+
+// A StoreVerdict is the response to a StoreReport. The store is accepted unless Pending or Replaces is set.
+type StoreVerdict struct {
+	Cluster  string         `json:"cluster"`
+	Pending  bool           `json:"pending,omitempty"`  // the leader waits for the reports of other servers
+	Replaces *StoreRecord   `json:"replaces,omitempty"` // the known store whose place the empty store would take
+	Warnings []StoreWarning `json:"warnings,omitempty"`
+}
+
+// A StoreRecord is what the masters remember of a store that has held names.
+type StoreRecord struct {
+	ID        string   `json:"id"`
+	Location  string   `json:"location"`
+	Servers   []string `json:"servers"` // the addresses at which this store was the last one in use
+	Forgotten bool     `json:"forgotten,omitempty"`
+	// Revision is the unix millisecond of the last change, and grows with each change. Of two records of a store, the higher revision wins.
+	Revision int64 `json:"revision"`
+}
+
+// StoreRecords are all records of one master.
+type StoreRecords struct {
+	Cluster string        `json:"cluster"`
+	Records []StoreRecord `json:"records"`
+}
+
+// Stores are the stores that are known or in use.
+type Stores struct {
+	Stores   []StoreStatus  `json:"stores"`
+	Warnings []StoreWarning `json:"warnings"`
+}
+
+// StoreStatus is one of Stores.
+type StoreStatus struct {
+	ID       string   `json:"id"`
+	Location string   `json:"location"`
+	Known    bool     `json:"known"`  // it has held names, so an empty store in its place is refused
+	Copies   int      `json:"copies"` // 0 for unknown
+	UsedBy   []string `json:"usedBy"` // the servers that run with it
+}
+
+// A StoreWarning is a state that endangers names, and lasts until an operator acts.
+type StoreWarning struct {
+	Kind   string `json:"kind"`
+	What   string `json:"what"`   // sentences
+	Advice string `json:"advice"` // sentences
+}
+
+// The kinds of a StoreWarning.
+const (
+	StoreMissing   = "missing"   // no server uses a known store, while another store is in use
+	StoreDifferent = "different" // servers use different stores
+	StoreShared    = "shared"    // servers of another cluster use a store
+	StoreOneCopy   = "one_copy"  // names have one copy, and blobs have more
+)

@@ -1,0 +1,64 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"strings"
+	"unicode"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+	"weed/internal/wire"
+)
+
+// serveStoreReport answers wire.PathStoreReport.
+func (h internalRoutes) serveStoreReport(ctx *fasthttp.RequestCtx) {
+	var r wire.StoreReport
+	if !h.api.readJSON(ctx, "report of a store", &r) {
+		return
+	}
+	for _, text := range []string{r.ID, r.Location, r.Server} {
+		if text == "" || len(text) > wire.MaxStoreText || strings.ContainsFunc(text, unicode.IsControl) {
+			httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed report of a store: id, location and server must be short lines of text")
+			return
+		}
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Stores.Report(&r))
+}
+
+// serveStoreExchange answers wire.PathStoreExchange.
+func (api *Server) serveStoreExchange(ctx *fasthttp.RequestCtx) {
+	var theirs wire.StoreRecords
+	if httpx.AllowOnly(ctx, fasthttp.MethodPost) && api.readJSON(ctx, "list of stores", &theirs) {
+		httpx.JSON(ctx, fasthttp.StatusOK, api.leadership.Stores.Exchange(theirs))
+	}
+}
+
+// serveStores answers wire.PathStores.
+func (h statusRoutes) serveStores(ctx *fasthttp.RequestCtx) {
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Stores.Status())
+}
+
+// serveStoreForget answers wire.PathStoreForget.
+func (h adminRoutes) serveStoreForget(ctx *fasthttp.RequestCtx) {
+	if err := h.Stores.Forget(strings.Clone(param(ctx, "id"))); err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Stores.Status())
+}
+
+// readJSON decodes the body of a request. It returns false if it has answered the request.
+func (api *Server) readJSON(ctx *fasthttp.RequestCtx, what string, into any) bool {
+	body, err := httpx.ReadBody(ctx, api.beats, formLimit)
+	if err != nil {
+		api.fail(ctx, err)
+		return false
+	}
+	defer body.Release()
+	if err := json.Unmarshal(body.Bytes, into); err != nil {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed "+what+": "+err.Error())
+		return false
+	}
+	return true
+}

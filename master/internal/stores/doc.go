@@ -1,0 +1,7 @@
+// Package stores knows which metadata stores the filers and gateways of a cluster use. It refuses an empty store in the place of a
+// known store, and warns of layouts that endanger names. It never opens a store.
+//
+// The records are not in the Raft log. Every cluster with a filer has a record, and a new kind of command would keep all those
+// clusters from going back to an earlier release. So each master has a file, and the leader exchanges the records with the other masters.
+// That is enough here: running servers report their stores again, and a lost record costs only a refusal or a warning.
+package stores

@@ -1,0 +1,240 @@
+package stores
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+)
+
+const (
+	// silence is the time after which a server that does not report counts as stopped.
+	silence = 5 * wire.StoreReportInterval
+	// exchangeTimeout bounds the wait for another master.
+	exchangeTimeout = time.Second
+	maxUsers        = 4096
+)
+
+// A user is a server with a store. Servers on different machines may report the same address, such as localhost:8888.
+type user struct{ store, server string }
+
+// A use is the last report of a user.
+type use struct {
+	wire.StoreReport
+	heard time.Time
+	// applied is when the server first asked to start. It is zero once the store is accepted.
+	applied time.Time
+}
+
+// Controller judges the reports of filers and gateways during one term.
+type Controller struct {
+	term    *term.Term
+	book    *Book
+	changed chan struct{} // asks for an exchange at once
+
+	mu        sync.Mutex
+	exchanged bool // the other masters were asked for their records in this term
+	uses      map[user]use
+	redundant bool                // a volume has several copies
+	warnings  []wire.StoreWarning // as of the last review; replaced, never changed
+}
+
+// New returns the controller of a term.
+func New(t *term.Term, book *Book) *Controller {
+	return &Controller{term: t, book: book, changed: make(chan struct{}, 1), uses: map[user]use{}}
+}
+
+// Start exchanges the records and reviews the warnings, until the term ends.
+func (c *Controller) Start() {
+	async.Kick(c.changed)
+	c.term.Jobs.Start(func() { c.term.EveryPulse(c.changed, c.exchange) })
+	c.term.Jobs.Start(c.keepReviewing)
+}
+
+// exchange gives the other masters the records, and takes their newer records. A master that is down or of an earlier release is skipped.
+func (c *Controller) exchange() {
+	ctx, cancel := context.WithTimeout(c.term.Ctx, exchangeTimeout)
+	defer cancel()
+	own, members := c.book.Exchange(wire.StoreRecords{}), c.term.Store.Members()
+	async.Each(len(members), func(i int) {
+		var theirs wire.StoreRecords
+		if members[i].ID != c.term.Cfg.Address && c.term.Client.PostJSON(ctx, members[i].ID, wire.PathStoreExchange, &own, &theirs) == nil {
+			c.book.Exchange(theirs)
+		}
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.exchanged = true
+}
+
+// Report takes the report of a filer or gateway.
+func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	verdict := wire.StoreVerdict{Cluster: c.term.ClusterID().String(), Warnings: c.warnings}
+	who, now, known := user{r.ID, r.Server}, c.term.Now(), c.book.known()
+	u := use{StoreReport: *r, heard: now}
+	if r.Applies && !r.Forced && indexOf(known, r.ID) < 0 {
+		if u.applied = c.uses[who].applied; u.applied.IsZero() {
+			u.applied = now
+		}
+		verdict.Replaces, verdict.Pending = c.judge(&u, known, now)
+	}
+	if !verdict.Pending && verdict.Replaces == nil {
+		u.applied = time.Time{}
+		c.record(r, known)
+	}
+	if delete(c.uses, who); !r.Leaves && verdict.Replaces == nil && len(c.uses) < maxUsers {
+		c.uses[who] = u
+	}
+	return verdict
+}
+
+// judge returns the known store whose place an empty store would take. That is a store that was last used at the same address, or that no
+// server uses any more. Only a report that is newer than the application proves a use: the server may have died a moment before.
+func (c *Controller) judge(u *use, known []wire.StoreRecord, now time.Time) (replaces *wire.StoreRecord, pending bool) {
+	if !c.exchanged {
+		return nil, true
+	}
+	for i := range known {
+		r := &known[i]
+		if slices.Contains(r.Servers, u.Server) {
+			if !c.uses[user{r.ID, u.Server}].heard.After(u.applied) {
+				replaces = r
+				break
+			}
+		} else if !u.Joined && !c.heardAfter(r.ID, u.applied) {
+			// A store that has joined before is a separate store, which may start before the others.
+			replaces = r
+		}
+	}
+	if replaces == nil {
+		return nil, false
+	}
+	if now.Sub(u.applied) < silence && !c.isGone(replaces, u.Server, now) {
+		return nil, true
+	}
+	c.term.Log.Error("an empty metadata store is refused, because it would take the place of a known store", "server", u.Server,
+		"location", u.Location, "known", replaces.ID, "knownLocation", replaces.Location)
+	return replaces, false
+}
+
+// isGone reports whether it is clear without waiting that a store's server at an address has stopped.
+func (c *Controller) isGone(r *wire.StoreRecord, server string, now time.Time) bool {
+	return slices.Contains(r.Servers, server) && now.Sub(c.term.Started) >= silence && !c.runs(user{r.ID, server}, now)
+}
+
+func (c *Controller) runs(who user, now time.Time) bool { return now.Sub(c.uses[who].heard) < silence }
+
+func (c *Controller) heardAfter(store string, t time.Time) bool {
+	for who, u := range c.uses {
+		if who.store == store && u.heard.After(t) {
+			return true
+		}
+	}
+	return false
+}
+
+// record notes that an accepted store is the one in use at its server's address. A store that never held a name gets no record.
+func (c *Controller) record(r *wire.StoreReport, known []wire.StoreRecord) {
+	now := c.term.Now()
+	for _, other := range known {
+		if other.ID != r.ID && slices.Contains(other.Servers, r.Server) && (r.Forced || c.isGone(&other, r.Server, now)) {
+			other.Servers = slices.DeleteFunc(slices.Clone(other.Servers), func(s string) bool { return s == r.Server })
+			c.put(other)
+		}
+	}
+	own := wire.StoreRecord{ID: r.ID}
+	if i := indexOf(known, r.ID); i >= 0 {
+		own = known[i]
+	} else if r.Empty {
+		return
+	} else {
+		c.term.Log.Info("a metadata store has names, and is remembered", "store", r.ID, "location", r.Location)
+	}
+	// Servers of one store may describe it differently, so the location changes only when a single server has the store.
+	if slices.Contains(own.Servers, r.Server) {
+		if len(own.Servers) == 1 && own.Location != r.Location {
+			own.Location = r.Location
+			c.put(own)
+		}
+		return
+	}
+	servers := slices.Clone(own.Servers)
+	if len(servers) >= maxServers {
+		servers = slices.DeleteFunc(servers, func(s string) bool { return !c.runs(user{r.ID, s}, now) })
+	}
+	if len(servers) < maxServers {
+		own.Location, own.Servers = r.Location, append(servers, r.Server)
+		c.put(own)
+	}
+}
+
+func (c *Controller) put(r wire.StoreRecord) {
+	c.book.put(r)
+	async.Kick(c.changed)
+}
+
+func indexOf(records []wire.StoreRecord, id string) int {
+	return slices.IndexFunc(records, func(r wire.StoreRecord) bool { return r.ID == id })
+}
+
+// Forget gives up a known store that no server uses. Errors: node.ErrNotFound, node.ErrRefused.
+func (c *Controller) Forget(id string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := c.list()
+	i := slices.IndexFunc(all, func(s wire.StoreStatus) bool { return s.ID == id })
+	switch {
+	case i < 0:
+		return fmt.Errorf("store %.40q %w: store.list lists the stores", id, node.ErrNotFound)
+	case len(all[i].UsedBy) > 0:
+		return fmt.Errorf("%w: the store %s is in use: stop %s first", node.ErrRefused, id, some(all[i].UsedBy))
+	}
+	c.put(wire.StoreRecord{ID: id, Forgotten: true})
+	c.term.Log.Warn("a metadata store is forgotten", "store", id, "location", all[i].Location)
+	c.review()
+	return nil
+}
+
+// Status returns the stores that are known or in use, and the warnings.
+func (c *Controller) Status() wire.Stores {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.review()
+	return wire.Stores{Stores: c.list(), Warnings: c.warnings}
+}
+
+// list returns the stores by id. It drops the servers that have stopped reporting.
+func (c *Controller) list() []wire.StoreStatus {
+	now := c.term.Now()
+	maps.DeleteFunc(c.uses, func(who user, _ use) bool { return !c.runs(who, now) })
+	byID := map[string]wire.StoreStatus{}
+	for _, r := range c.book.known() {
+		byID[r.ID] = wire.StoreStatus{ID: r.ID, Location: r.Location, Known: true, UsedBy: []string{}}
+	}
+	for _, u := range c.uses {
+		if !u.applied.IsZero() {
+			continue
+		}
+		s := byID[u.ID]
+		if !s.Known {
+			s.ID, s.Location = u.ID, max(s.Location, u.Location) // max: the same text in every call
+		}
+		s.Copies, s.UsedBy = max(s.Copies, u.Copies), append(s.UsedBy, u.Server)
+		byID[u.ID] = s
+	}
+	all := make([]wire.StoreStatus, 0, len(byID))
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		slices.Sort(byID[id].UsedBy)
+		all = append(all, byID[id])
+	}
+	return all
+}
