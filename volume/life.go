@@ -20,7 +20,8 @@ const (
 // nextLife returns a number for this life of the server that is higher than those of all before. It is the time, unless the
 // clock was set back: other servers take what comes from a lower number for a message of an earlier life.
 func (s *Server) nextLife(store *storage.Store) uint64 {
-	life := uint64(time.Now().UnixNano())
+	now := uint64(time.Now().UnixNano())
+	life := now
 	contents, err := store.KeptFiles(lifeName)
 	for _, content := range contents {
 		last, e := strconv.ParseUint(strings.TrimSpace(string(content)), 10, 63)
@@ -28,7 +29,11 @@ func (s *Server) nextLife(store *storage.Store) uint64 {
 			err = errors.Join(err, e)
 			continue
 		}
-		life = max(life, last+livesApart)
+		// The number runs ahead of the clock only if that was set back. A server whose disk is replaced begins with the time
+		// again, and would be ignored if its last number were higher.
+		if last >= now {
+			life = max(life, last+livesApart)
+		}
 	}
 	if err = errors.Join(err, store.KeepFile(lifeName, fmt.Appendln(nil, life))); err != nil {
 		s.cfg.Logger.Error("the number of this start is not in all directories: do not set the clock back", "error", err)

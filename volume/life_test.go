@@ -29,6 +29,16 @@ func TestClockSetBack(t *testing.T) {
 	}
 }
 
+// A restart does not put the number ahead of the clock. Else the others would ignore the server after it has lost its disk.
+func TestLifeFollowsTheClock(t *testing.T) {
+	p := pairUp(t, nil)
+	p.restart(func() {})
+	text, err := os.ReadFile(filepath.Join(p.dirs[0], lifeName))
+	if life, e := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err != nil || e != nil || time.Unix(0, life).After(time.Now()) {
+		t.Errorf("the life after a restart is %q (%v), and the time %d", text, err, time.Now().UnixNano())
+	}
+}
+
 // A file that says nothing is no reason not to start, and is replaced.
 func TestDamagedLife(t *testing.T) {
 	p := pairUp(t, nil)
