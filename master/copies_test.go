@@ -186,3 +186,64 @@ func TestReplicateAll(t *testing.T) {
 	f.awaits(1, []*volumeServer{a, c})
 	f.post("/vol/replicate/all").want(t, 200, `"left":0`)
 }
+
+// A repair that waits for a busy server is not reported as impossible.
+func TestReplicateAllWaitsForBusyServer(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = time.Hour })
+	var all []*volumeServer
+	for id := range uint32(3) {
+		v := f.volumeServer("dc1", "r1", 1)
+		v.locked(func() { v.stuck = true })
+		v.set(volumeInfo(id+1, "", func(i *wire.VolumeInfo) { i.ReplicaPlacement.SameRackCount = 1 }))
+		v.beat(true)
+		all = append(all, v)
+	}
+	target := f.joined("dc1", "r1", 40)
+	all = append(all, target)
+	f.until("three volumes that lack a copy", func() bool {
+		f.pass(f.cfg.Pulse, all...)
+		return f.m.node.Machine.View().VolumeCount() == 3
+	}, all...)
+	f.until("two copies", func() bool { f.post("/vol/replicate/all"); return target.holds() == 2 }, all...)
+	f.post("/vol/replicate/all").want(t, 200, `"left":3`).want(t, 200, `"stuck":[]`)
+}
+
+// Two stores that were joined have volumes with the same ids. The orphan replica is neither filled for the change, nor taken
+// for a missing copy afterwards.
+func TestMoreCopiesSpareForeignBlobs(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = time.Hour })
+	a := f.joined("dc1", "r1", 40)
+	f.get("/vol/grow?count=1").want(t, 200, "")
+	foreign := f.joined("dc1", "r1", 40)
+	foreign.set(volumeInfo(1, "", func(i *wire.VolumeInfo) { i.FileCount, i.MaxKey = 5, 5 }))
+	foreign.beat(false)
+	upgrade(a, foreign)
+	f.post("/vol/copies?replication=001").want(t, 409, foreign.url+" has a stray with this id")
+
+	b := f.joined("dc1", "r1", 40)
+	upgrade(b)
+	f.post("/vol/copies?replication=001").want(t, 200, `"volumes":1`)
+	f.until("the end", func() bool { return !f.record(1).Change.Pending() }, a, b, foreign)
+	f.changed("001", []*volumeServer{a, b})
+	b.leave()
+	a.drop(1, b.url)
+	foreign.beat(true)
+	f.post("/vol/adopt?volumeId=1&server="+foreign.url).want(t, 409, "has reported no copy of it")
+	if got := foreign.copies()[1]; got.FileCount != 5 {
+		t.Errorf("the orphan replica has become %+v", got)
+	}
+}
+
+// A copy that was begun before the master and the primary restarted is completed.
+func TestMoreCopiesUsePartialCopy(t *testing.T) {
+	f := start(t, nil)
+	a := f.joined("dc1", "r1", 40)
+	f.get("/vol/grow?count=1").want(t, 200, "")
+	b := f.joined("dc1", "r1", 40)
+	b.locked(func() { b.followed = true })
+	b.set(volumeInfo(1, "", func(i *wire.VolumeInfo) { i.FileCount, i.MaxKey = 5, 5 }))
+	b.beat(false)
+	upgrade(a, b)
+	f.post("/vol/copies?replication=001").want(t, 200, `"volumes":1`)
+	f.changed("001", []*volumeServer{a, b})
+}

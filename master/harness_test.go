@@ -218,6 +218,8 @@ type volumeServer struct {
 	orders  []wire.ChangeCopies
 	stuck   bool // nobody is added: learners have got the first so many bytes
 	learned int64
+
+	followed bool // see wire.ReplicationStatus
 }
 
 func (f *fixture) volumeServer(dc, rack string, slots int) *volumeServer {
@@ -385,7 +387,7 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		v.setPlacement(body, answer)
 	case wire.PathReplicationStatus:
 		id, _ := strconv.Atoi(r.URL.Query().Get("volumeId"))
-		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)]})
+		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)], Followed: v.followed})
 	case wire.PathVolumeReport:
 		answer(404, wire.Error{Error: "tests send the heartbeats"})
 	case wire.PathVolumeCopies:

@@ -104,6 +104,12 @@ func (v *Volume) SetRecord(c replication.Config) (changed bool) {
 	return old == nil || old.Epoch != c.Epoch
 }
 
+// HasHistory reports whether the log has been written in an epoch of a group, or aligned with such a log.
+func (v *Volume) HasHistory() bool {
+	kept, err := decodeKept(v.Kept())
+	return err == nil && len(kept.History) > 0
+}
+
 // mayCompact returns why the log may not be compacted up to an offset now. It is called in a turn.
 func (v *Volume) mayCompact(floor int64) error {
 	if !v.shared.Load() && (v.Placement().Copies() > 1 || v.Kept() != nil) {

@@ -153,6 +153,8 @@ type ReplicationStatus struct {
 	// Generation names the file of the log, in which the lengths are: see PathVolumeLog.
 	Generation string           `json:"generation"`
 	Learners   map[string]int64 `json:"learners,omitempty"` // of a primary: bytes that servers have that are being added
+	// Followed says that the log has been aligned with a primary's log, so it has no blobs of its own.
+	Followed bool `json:"followed,omitempty"`
 }
 
 // Heartbeat is what a volume server tells its master every pulse.

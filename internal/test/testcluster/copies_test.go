@@ -14,6 +14,7 @@ import (
 
 	"weed/client"
 	"weed/internal/test/testcluster"
+	"weed/internal/wire"
 )
 
 // inShell runs a script of the shell, and wants a text in its output.
@@ -125,8 +126,18 @@ func TestCopiesAfterGrowing(t *testing.T) {
 		})
 	}
 	overview("in 1 volume still has one copy")
+	followed := func(v *testcluster.Server) bool {
+		a := testcluster.Do(http.MethodGet, v.URL(wire.PathReplicationStatus+"?volumeId=1"), "")
+		return strings.Contains(string(a.Body), `"followed":true`)
+	}
+	if followed(first) {
+		t.Error("a log with blobs of its own says that it has followed a primary")
+	}
 	inShell(t, c, "volume.copies -replication=001", "1 volume has the replication 001 now")
 	wantCopies(t, c, "1.dat", 2)
+	if !followed(second) {
+		t.Error("the new copy does not say that it has followed a primary")
+	}
 
 	m.Kill()
 	if err := os.RemoveAll(m.Dir); err != nil {

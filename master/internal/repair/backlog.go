@@ -71,6 +71,10 @@ func (rp *Controller) RepairAll(reasonOf func(*state.Volume) string) client.Back
 		}
 		rp.Copies.mu.Lock()
 		defer rp.Copies.mu.Unlock()
-		return rp.Copies.refused[id]
+		reason := rp.Copies.refused[id]
+		if reason == topology.ErrCannotPlace.Error() || reason == topology.ErrNoFreeSlots.Error() {
+			reason += ": start another volume server, or raise -max"
+		}
+		return reason
 	})
 }

@@ -2,12 +2,14 @@ package repair
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"iter"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"weed/internal/blob"
@@ -30,10 +32,11 @@ import (
 //
 // Each round finds the next step from the record and the heartbeats, so another leader can take over at any point.
 type Changes struct {
-	rp    *Controller
-	term  *term.Term
-	due   chan struct{}                           // a send asks for a round at once
-	stuck atomic.Pointer[map[blob.VolumeID]error] // why volumes did not advance in the last round
+	rp      *Controller
+	term    *term.Term
+	due     chan struct{}                           // a send asks for a round at once
+	stuck   atomic.Pointer[map[blob.VolumeID]error] // why volumes did not advance in the last round
+	foreign sync.Map                                // the term.CopyKey of each orphan replica that is known to be no partial copy
 }
 
 // round is what one pass over the changing volumes has decided.
@@ -230,7 +233,7 @@ func (ch *Changes) addCopy(v *state.Volume, keep []topology.Location) error {
 	case failed != "":
 		return fmt.Errorf("a copy to %s has failed, and is tried again within %s: see the master's log", ch.term.AddressOf(state.ServerID(failed)), avoidTime)
 	}
-	return explainNoPlace(err, v.Change.Wanted, keep)
+	return ch.explainNoPlace(err, v, v.Change.Wanted, keep)
 }
 
 // reserve keeps a slot for one more copy beside others. It prefers a server with an orphan replica of the volume, such as one
@@ -239,7 +242,9 @@ func (ch *Changes) reserve(v *state.Volume, p blob.Placement, others []topology.
 	tree := ch.term.Tree
 	key := topology.LayoutKey{Collection: v.Collection, Placement: p, TTL: v.TTL}
 	orphans := tree.Strays(v.ID)
-	usable := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool { return s.Silent || term.Newer(&s.Info, v) })
+	usable := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool {
+		return s.Silent || term.Newer(&s.Info, v) || term.NeverMember(&s.Info) && !ch.isPartialCopy(&s)
+	})
 	isOn := func(copies []topology.Stray, server string) bool {
 		return slices.ContainsFunc(copies, func(s topology.Stray) bool { return s.At.Name == server })
 	}
@@ -252,6 +257,23 @@ func (ch *Changes) reserve(v *state.Volume, p blob.Placement, others []topology.
 	return tree.ReserveCopy(key, others, ch.sizeOf(v), func(server string) bool {
 		return slices.Contains(v.Members, state.ServerID(server)) || isOn(orphans, server) || avoid(server)
 	})
+}
+
+// isPartialCopy reports whether an orphan replica that was never a member has its blobs from a primary. If not, they may be the
+// only copies of another store's blobs. Heartbeats do not tell the two apart.
+func (ch *Changes) isPartialCopy(s *topology.Stray) bool {
+	key := term.CopyKey{Volume: blob.VolumeID(s.Info.ID), Server: state.ServerID(s.At.Name)}
+	if _, known := ch.foreign.Load(key); known {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ch.term.Ctx, questionTimeout)
+	defer cancel()
+	var status wire.ReplicationStatus
+	err := ch.term.Client.GetJSON(ctx, s.At.URL, fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, key.Volume), &status)
+	if err == nil && !status.Followed {
+		ch.foreign.Store(key, struct{}{})
+	}
+	return err == nil && status.Followed
 }
 
 func (ch *Changes) sizeOf(v *state.Volume) uint64 {
@@ -301,8 +323,9 @@ func isLeftOver(v *state.Volume, s *topology.Stray) bool {
 
 // hasLeftOvers reports whether a copy is still to be deleted, or has not said yet whether it was a member.
 func (ch *Changes) hasLeftOvers(v *state.Volume) bool {
-	return slices.ContainsFunc(term.Fitting(v, ch.term.Tree.Strays(v.ID)), func(s topology.Stray) bool {
-		return isLeftOver(v, &s) || s.Info.CopyEpoch < v.Epoch && s.Info.CopyEpoch >= v.Change.Since
+	return slices.ContainsFunc(ch.term.Tree.Strays(v.ID), func(s topology.Stray) bool {
+		layout, ok := term.RecordLayout(&s.Info)
+		return isLeftOver(v, &s) || ok && v.Matches(layout) && s.Info.CopyEpoch < v.Epoch && s.Info.CopyEpoch >= v.Change.Since
 	})
 }
 

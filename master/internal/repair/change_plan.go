@@ -84,12 +84,12 @@ func (ch *Changes) checkVersions() error {
 	return nil
 }
 
-// versionTimeout bounds the question of isTooOld.
-const versionTimeout = 2 * time.Second
+// questionTimeout bounds a question to a volume server.
+const questionTimeout = 2 * time.Second
 
 // isTooOld reports whether a volume server answers, and does not know wire.PathVolumePlacement.
 func (ch *Changes) isTooOld(address string) bool {
-	ctx, cancel := context.WithTimeout(ch.term.Ctx, versionTimeout)
+	ctx, cancel := context.WithTimeout(ch.term.Ctx, questionTimeout)
 	defer cancel()
 	var identity wire.ServerIdentity
 	err := ch.term.Client.GetJSON(ctx, address, wire.PathIdentity, &identity)
@@ -136,7 +136,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 				err = topology.ErrNoRoom
 			}
 			if err != nil {
-				return fmt.Errorf("%w: volume %d: %w. Nothing was changed", node.ErrRefused, v.ID, explainNoPlace(err, p, keep))
+				return fmt.Errorf("%w: volume %d: %w. Nothing was changed", node.ErrRefused, v.ID, ch.explainNoPlace(err, v, p, keep))
 			}
 			plans, at = append(plans, plan), append(slices.Clone(at), *plan.Servers[0])
 			if left, known := spare[plan.Servers[0].Name]; known {
@@ -148,7 +148,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 }
 
 // explainNoPlace says what to do about an error of topology.ReserveCopy.
-func explainNoPlace(err error, p blob.Placement, keep []topology.Location) error {
+func (ch *Changes) explainNoPlace(err error, v *state.Volume, p blob.Placement, keep []topology.Location) error {
 	if errors.Is(err, topology.ErrNoRoom) {
 		return errors.New("the disks that may take the new copies have too little free space: add a disk or a volume server")
 	}
@@ -166,6 +166,10 @@ func explainNoPlace(err error, p blob.Placement, keep []topology.Location) error
 	for _, at := range keep {
 		has = append(has, fmt.Sprintf("%s (%s/%s)", at.URL, at.DataCenter, at.Rack))
 	}
+	strays := ""
+	if all := ch.term.Tree.Strays(v.ID); len(all) > 0 {
+		strays = fmt.Sprintf(". %s has a stray with this id: volume.list says what helps", all[0].At.URL)
+	}
 	return fmt.Errorf("replication %s needs copies %s, and too few servers with a free slot fit beside %s. Start more volume servers "+
-		"(-dataCenter, -rack), raise their -max, or volume.move the volume", p, strings.Join(needs, " and "), strings.Join(has, ", "))
+		"(-dataCenter, -rack), raise their -max, or volume.move the volume%s", p, strings.Join(needs, " and "), strings.Join(has, ", "), strays)
 }

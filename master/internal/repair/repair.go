@@ -16,6 +16,9 @@ import (
 	"weed/topology"
 )
 
+// errServersBusy says that a copy has to wait for its turn.
+var errServersBusy = errors.New("the servers that may take it are busy with other copies")
+
 // lack is a volume with too few members.
 type lack struct {
 	v     *state.Volume
@@ -61,7 +64,7 @@ func (rp *Controller) startRepairs() {
 func (rp *Controller) refuseRepair(v *state.Volume, err error) {
 	rp.Copies.mu.Lock()
 	defer rp.Copies.mu.Unlock()
-	if err == nil {
+	if err == nil || errors.Is(err, errServersBusy) {
 		delete(rp.Copies.refused, v.ID)
 		return
 	}
@@ -95,12 +98,20 @@ func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bound
 	now := rp.term.Now()
 	orphans := rp.term.Tree.Strays(v.ID)
 	size := rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes
+	busy := false
 	plan, err := rp.term.Tree.ReserveCopy(node.GroupOf(v).Key, rp.term.PlacesOf(v, without), size, func(name string) bool {
 		server := state.ServerID(name)
-		return on != "" && name != on || slices.Contains(v.Members, server) || on == "" && rp.Copies.Avoids(v.ID, server, now) ||
-			bounded && rp.Copies.Busy(server, CopyUnits) ||
-			slices.ContainsFunc(orphans, func(s topology.Stray) bool { return s.At.Name == name })
+		if on != "" && name != on || slices.Contains(v.Members, server) || on == "" && rp.Copies.Avoids(v.ID, server, now) ||
+			slices.ContainsFunc(orphans, func(s topology.Stray) bool { return s.At.Name == name }) {
+			return true
+		}
+		waits := bounded && rp.Copies.Busy(server, CopyUnits)
+		busy = busy || waits
+		return waits
 	})
+	if err != nil && busy {
+		return nil, errServersBusy
+	}
 	if errors.Is(err, topology.ErrNoRoom) {
 		return nil, rp.noSpaceForCopy(size, on)
 	}

@@ -70,7 +70,8 @@ func RecordLayout(info *wire.VolumeInfo) (state.Layout, bool) {
 // Fitting returns the copies that match a volume's layout.
 func Fitting(v *state.Volume, orphans []topology.Stray) (copies []topology.Stray) {
 	for _, s := range orphans {
-		if of, ok := RecordLayout(&s.Info); ok && v.Matches(of) {
+		// Only a former member can have an earlier placement. Any other copy with blobs comes from another store.
+		if of, ok := RecordLayout(&s.Info); ok && v.Matches(of) && (of.Placement == v.Placement || !NeverMember(&s.Info)) {
 			copies = append(copies, s)
 		}
 	}

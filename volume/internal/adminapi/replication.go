@@ -96,6 +96,7 @@ func (s *handler) answerReplication(ctx *fasthttp.RequestCtx, id blob.VolumeID) 
 	if r := s.node.Store.Member(id); r != nil {
 		status := r.Look()
 		answer.VolumeConfig = core.WireConfig(id, status.Config)
+		answer.Followed = v.HasHistory()
 		answer.Role, answer.InSync = roleNames[status.Role], status.InSync
 		answer.Length, answer.Committed = core.LengthIn(status), core.CommittedIn(status)
 		answer.Generation = core.Generation(storage.Origin(status.Origin))
