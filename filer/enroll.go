@@ -183,10 +183,10 @@ func (r *storeReporter) send(ctx context.Context) error {
 }
 
 func (r *storeReporter) refusal(known *wire.StoreRecord) error {
-	return fmt.Errorf("%w: %s. It would take the place of the store %s (%s), which has held names of this cluster. Clients would miss those files and objects.\n"+
-		"  - If that store still exists, start this server with it: check the flags and the mounted disks. If it belongs to another server, start that server first.\n"+
-		"  - If it is lost, restore its directory or database from a backup.\n"+
-		"  - To go on with an empty store, start once with %s. Then fs.meta.load of weed shell loads saved metadata, and store.forget %[3]s ends the warning",
+	return fmt.Errorf("%w: %s. It would take the place of the store %s (%s), and clients would miss all its files and objects. "+
+		"If that store still exists, check the flags and the mounted disks of this server, or first start the server that has it. "+
+		"If it is lost, restore it from a backup. To go on with an empty store, start once with %s. In weed shell, "+
+		"fs.meta.load then loads saved metadata, and store.forget %[3]s ends the warning",
 		ErrEmptyStore, r.Location, known.ID, known.Location, r.AcceptFlag)
 }
 

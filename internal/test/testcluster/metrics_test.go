@@ -102,7 +102,7 @@ func TestMetricsFollowTheirCauses(t *testing.T) {
 	var checked sync.Map
 	causes := map[string]func(meter){
 		"blobs": meter.blobs, "damage": meter.damage, "files": meter.files, "buckets": meter.buckets,
-		"time": meter.time, "heartbeats": meter.heartbeats, "masters": meter.masters, "copies": meter.copies,
+		"time": meter.time, "heartbeats": meter.heartbeats, "masters": meter.masters, "copies": meter.copies, "stores": meter.stores,
 	}
 	var ran sync.Map
 	for name, cause := range causes {
@@ -237,6 +237,14 @@ func (m meter) damage() {
 	m.moves(v, figures{"volume_damage_mended_total": exactly(1), "volume_damaged_ranges": exactly(0)}, func() {
 		WaitFor(m, "this copy is read", func() error { return Do("GET", v.URL("/"+fid), "").Want(200) })
 	})
+}
+
+func (m meter) stores() {
+	c := New(m)
+	master, _, second := c.StartMaster(), c.StartFiler(), c.StartFiler()
+	m.shows(master, figures{`master_store_warning{kind="different"}`: exactly(1), "master_store_warning": exactly(1)})
+	second.Term()
+	m.shows(master, figures{"master_store_warning": exactly(0)})
 }
 
 func (m meter) files() {

@@ -1,8 +1,10 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"testing"
 	"time"
 
@@ -39,6 +41,13 @@ func TestSilentMachineIsLeft(t *testing.T) {
 		until(http.StatusCreated, http.MethodPut, fmt.Sprint("/new", i), "content")
 		until(http.StatusOK, http.MethodGet, "/old", "")
 	}
-	waitForText(t, c.WaitLeader(c.Others(leader)...), "/metrics", `weed_master_troubled_volumes{trouble="incomplete"} 6`)
+	// Reads end with the stopped server's lease, unless the other copy reaches the new leader and goes on alone.
+	testcluster.WaitFor(t, "the stopped server is left out", func() error {
+		a := testcluster.Do(http.MethodGet, c.WaitLeader(c.Others(leader)...).URL("/metrics"), "")
+		if !regexp.MustCompile(`trouble="incomplete"} [1-9]`).Match(a.Body) {
+			return errors.New("no volume lacks a copy")
+		}
+		return nil
+	})
 	until(http.StatusOK, http.MethodGet, "/old", "")
 }
