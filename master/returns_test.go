@@ -21,7 +21,8 @@ func TestNewcomerWaitsUntilItIsRecorded(t *testing.T) {
 	first := f.joined("dc1", "r1", 8)
 	goOn := first.standStill()
 	second := f.joined("dc1", "r1", 8)
-	grown := make(chan reply)
+	f.clock.advance(time.Second) // the leader uses its list of servers for a moment, whatever changes
+	grown := make(chan reply, 1)
 	go func() { grown <- f.get("/vol/grow?count=1&dataNode=" + second.url) }()
 	f.eventually("the volume to be on record", func() bool { return f.m.node.Machine.LastVolumeID() == 1 })
 	var told wire.HeartbeatReply
@@ -33,6 +34,7 @@ func TestNewcomerWaitsUntilItIsRecorded(t *testing.T) {
 	}
 	first.locked(func() { first.hb.Fellows = told.Fellows.Hash })
 	first.beat(false)
+	f.eventually("the newcomer to get its volume", func() bool { return second.holds() == 1 })
 	(<-grown).want(t, 200, "")
 	goOn()
 }
