@@ -60,7 +60,7 @@ func TestOnlyRunningServersShareAStore(t *testing.T) {
 	}
 	a, b, ours, theirs := server(), server(), clusterid.New(), clusterid.New()
 	for _, cluster := range []clusterid.ID{clusterid.New(), ours, ours.Next()} { // masters that lose their directories, and are recovered
-		if shared(a, cluster) || shared(a, cluster) {
+		if shared(a, cluster) {
 			t.Fatal("a store with one server is shared")
 		}
 	}

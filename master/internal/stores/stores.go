@@ -172,7 +172,8 @@ func (c *Controller) record(r *wire.StoreReport, known []wire.StoreRecord) {
 		servers = slices.DeleteFunc(servers, func(s string) bool { return !c.runs(user{r.ID, s}, now) })
 	}
 	if len(servers) < maxServers {
-		own.Location, own.Servers = r.Location, append(servers, r.Server)
+		servers = append(servers, r.Server)
+		own.Location, own.Servers = r.Location, servers
 		c.put(own)
 	}
 }
