@@ -41,6 +41,9 @@ func (e *Engine) commit() {
 		select {
 		case c := <-e.changes:
 			batch = append(batch, c)
+		case task := <-e.tasks:
+			task()
+			continue
 		case err := <-e.flushed:
 			_ = e.thaw(err) // rotate tries again
 			continue
@@ -73,8 +76,11 @@ func (e *Engine) commit() {
 
 // gather adds waiting changes to a batch. It waits until the batch has the expected number of changes, or until the timeout.
 func (e *Engine) gather(batch []*change, expected int, over <-chan time.Time) []*change {
-	size := batch[0].Bytes
-	for len(batch) < maxBatch && size < maxBatchBytes && !e.cfg.plain {
+	size, limit := batch[0].Bytes, maxBatchBytes
+	if e.cfg.propose != nil {
+		limit = maxProposalBytes
+	}
+	for len(batch) < maxBatch && size < limit && !e.cfg.plain {
 		select {
 		case c := <-e.changes:
 			batch, size = append(batch, c), size+c.Bytes
@@ -103,7 +109,11 @@ func (e *Engine) apply(batch []*change) {
 		noSpace = e.admit()
 	}
 	t, err := e.run(batch, noSpace)
-	if err == nil && !t.changed.isEmpty() {
+	switch {
+	case err != nil || t.changed.isEmpty():
+	case e.cfg.propose != nil:
+		err = e.propose(t)
+	default:
 		err = e.keep(t)
 	}
 	for _, c := range batch {
@@ -157,7 +167,7 @@ func (e *Engine) keep(t *txn) error {
 			return err
 		}
 	} else {
-		if err := e.log(commit); err != nil {
+		if err := e.log(commit, t.record); err != nil {
 			return err
 		}
 		e.active.add(t.changed)
@@ -169,7 +179,15 @@ func (e *Engine) keep(t *txn) error {
 	return nil
 }
 
-func (e *Engine) log(c kv.Commit) error {
+// log appends a commit to the current log. A replicated record is durable in the group's log, and only counts for the size of the generation.
+func (e *Engine) log(c kv.Commit, replicated []byte) error {
+	if replicated != nil {
+		err := e.rotate(len(replicated))
+		if err == nil {
+			e.journal.counted += int64(len(replicated))
+		}
+		return err
+	}
 	if err := e.cutLog(); err != nil {
 		return err
 	}

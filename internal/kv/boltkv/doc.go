@@ -10,5 +10,7 @@
 // Every row in the file has checksums (rows.go), and a scrub reads all rows every day (check.go). A damaged file opens if it can, serves its intact
 // rows, and accepts no changes. Salvage copies the intact rows into a new file.
 //
+// A Replica is an engine in a group of machines. The group's log takes the place of the two logs (replica.go, transfer.go).
+//
 // The engine opens on a full disk, and serves reads and deletions there (space.go). FORMAT.md describes the files.
 package boltkv

@@ -31,7 +31,8 @@ type Engine struct {
 	feed            *kv.Feed
 	reserve         *reserve.File
 	changes         chan *change
-	flushed         chan error // the outcome of writing the frozen generation
+	tasks           chan func() // of a Replica, for the committer
+	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
 
 	life    context.Context // ended by Close
@@ -49,6 +50,7 @@ type Engine struct {
 	lastID   uint64 // may be higher than the last durable id
 	flushing bool
 	space    space
+	proposed *txn // of a Replica: the batch that waits for the group
 }
 
 var _ kv.Engine = (*Engine)(nil)
@@ -73,14 +75,20 @@ type config struct {
 	oldFormat    bool          // new files get no checksums, and old ones are not migrated
 	plain        bool          // no logs: each update is a transaction of the file
 	noSync       bool          // the file's transactions need not survive a crash of the machine
+	// propose is not nil in a Replica.
+	propose func(record []byte) error
 	// fault is called before a generation is written into the file, and with nil before each step of a migration.
 	fault func(*generation) error
 }
 
 // Open opens the engine in a directory, which is created if necessary. A file of an older release is migrated first, if that is possible.
 func Open(dir string, log *slog.Logger) (*Engine, error) {
-	return openWith(dir, config{disk: vfs.OS, log: log, logBytes: logBytes, reserveBytes: reserveBytes, listed: listedPages,
-		startCheck: startCheckTime, scrubEvery: scrubInterval})
+	return openWith(dir, usualConfig(log))
+}
+
+func usualConfig(log *slog.Logger) config {
+	return config{disk: vfs.OS, log: log, logBytes: logBytes, reserveBytes: reserveBytes, listed: listedPages,
+		startCheck: startCheckTime, scrubEvery: scrubInterval}
 }
 
 // OpenPlain opens an engine that makes each update one transaction of the file, without logs. It is a baseline for benchmarks.
@@ -92,6 +100,9 @@ func openWith(dir string, cfg config) (*Engine, error) {
 	if cfg.log == nil {
 		cfg.log = slog.New(slog.DiscardHandler)
 	}
+	if cfg.propose == nil && IsReplica(dir) {
+		return nil, fmt.Errorf("open %s: %w", dir, ErrReplica)
+	}
 	if err := makeDir(cfg.disk, dir); err != nil {
 		return nil, fmt.Errorf("make the store's directory: %w", err)
 	}
@@ -99,7 +110,7 @@ func openWith(dir string, cfg config) (*Engine, error) {
 	if err != nil {
 		return nil, withAdvice(err)
 	}
-	e := &Engine{cfg: cfg, dir: dir, db: db, changes: make(chan *change, maxBatch), flushed: make(chan error, 1),
+	e := &Engine{cfg: cfg, dir: dir, db: db, changes: make(chan *change, maxBatch), flushed: make(chan error, 1), tasks: make(chan func()),
 		reserve: reserve.New(cfg.disk, filepath.Join(dir, reserveName), cfg.reserveBytes)}
 	if err := e.recover(); err != nil {
 		return nil, withAdvice(errors.Join(err, e.db.Close()))

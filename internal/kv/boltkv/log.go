@@ -35,6 +35,8 @@ type journal struct {
 	now   int                 // the log that is written to
 	uncut bool                // a failed record may remain after the end of the current log
 	buf   []byte
+	// counted are the bytes that a Replica would have written to the current log.
+	counted int64
 }
 
 func logName(i int) string { return fmt.Sprintf("filer.log.%d", i) }
@@ -61,7 +63,7 @@ func openJournal(disk vfs.FS, dir string, salt uint64) (*journal, error) {
 
 // fits reports whether a record of n bytes fits into the current log. An empty log accepts a record of any size.
 func (j *journal) fits(n int, limit int64) bool {
-	end := j.ends[j.now].End()
+	end := j.ends[j.now].End() + j.counted
 	return end == 0 || end+int64(n) <= limit
 }
 
@@ -72,7 +74,10 @@ func (j *journal) rotate() {
 }
 
 // rewind starts the current log again at its first byte. All its changes must be in the file.
-func (j *journal) rewind() { j.ends[j.now].Rewind() }
+func (j *journal) rewind() {
+	j.ends[j.now].Rewind()
+	j.counted = 0
+}
 
 // append makes a record durable. After an error the record may or may not be in the log, until cut has succeeded.
 func (j *journal) append(record []byte) error {
@@ -119,7 +124,17 @@ func (j *journal) close() error {
 
 // encode returns the record of a commit, in memory that is valid until the next call.
 func (j *journal) encode(c kv.Commit) []byte {
-	b := slices.Grow(j.buf[:0], headBytes)[:headBytes] // the header is filled in at the end
+	j.buf = encodeRecord(j.buf, j.salt, c)
+	return j.buf
+}
+
+// encodeRecord returns the record of a commit, in the memory of buf if that is large enough.
+func encodeRecord(buf []byte, salt uint64, c kv.Commit) []byte {
+	size := headBytes + 2*binary.MaxVarintLen64
+	for _, w := range c.Writes {
+		size += 1 + 2*binary.MaxVarintLen32 + len(w.Key) + len(w.Value)
+	}
+	b := slices.Grow(buf[:0], size)[:headBytes] // the header is filled in at the end
 	// The id is written twice, because older releases have a separate counter for drops.
 	b = binary.AppendUvarint(binary.AppendUvarint(b, c.LastID), c.LastID)
 	for _, w := range c.Writes {
@@ -134,8 +149,7 @@ func (j *journal) encode(c kv.Commit) []byte {
 	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-headBytes))
 	binary.BigEndian.PutUint64(b[8:], c.Position)
-	binary.BigEndian.PutUint32(b[4:], checksum(j.salt, b[8:]))
-	j.buf = b
+	binary.BigEndian.PutUint32(b[4:], checksum(salt, b[8:]))
 	return b
 }
 
@@ -168,7 +182,17 @@ func parseRecord(salt uint64, b []byte) (number uint64, payload []byte, ok bool)
 var errPayload = errors.New("a record of the log can't be read, though its checksum is right")
 
 // decode adds the changes of a record to a generation. Values are parts of the payload.
-func (g *generation) decode(number uint64, payload []byte) error {
+func (g *generation) decode(number uint64, payload []byte) (err error) {
+	g.Position = number
+	g.LastID, err = decodePayload(payload, func(w kv.Write) { g.tables[w.Table].set(w.Key, w.Value, number) })
+	if err != nil {
+		return fmt.Errorf("%w: number %d", err, number)
+	}
+	return nil
+}
+
+// decodePayload passes the changes of a record to visit. Values are parts of the payload.
+func decodePayload(payload []byte, visit func(kv.Write)) (lastID uint64, _ error) {
 	uvarint := func() uint64 {
 		v, n := binary.Uvarint(payload)
 		if n <= 0 {
@@ -187,7 +211,7 @@ func (g *generation) decode(number uint64, payload []byte) error {
 		payload = payload[n:]
 		return b, true
 	}
-	g.Position, g.LastID = number, max(uvarint(), uvarint())
+	lastID = max(uvarint(), uvarint())
 	for len(payload) > 0 {
 		kind := payload[0]
 		payload = payload[1:]
@@ -197,9 +221,9 @@ func (g *generation) decode(number uint64, payload []byte) error {
 			value, ok = take()
 		}
 		if !ok || kind&^goneBit >= kv.Tables {
-			return fmt.Errorf("%w: number %d", errPayload, number)
+			return 0, errPayload
 		}
-		g.tables[kind&^goneBit].set(string(key), value, number)
+		visit(kv.Write{Table: kv.Table(kind &^ goneBit), Key: string(key), Value: value})
 	}
-	return nil
+	return lastID, nil
 }

@@ -102,12 +102,22 @@ func (s *salvage) readFreelist(tx *bbolt.Tx) (free []bool) {
 
 // readLogs returns the commits that are not in the file yet.
 func (s *salvage) readLogs(dir string) (*generation, error) {
+	g, err := readLogs(dir, s.header)
+	if errors.Is(err, errDamaged) {
+		s.report(fmt.Sprintf("the logs are damaged: the changes after number %d are lost", g.Position))
+		return g, nil
+	}
+	return g, err
+}
+
+// readLogs replays the logs of a stopped store without changing them.
+func readLogs(dir string, h header) (*generation, error) {
 	// Replay opens the logs for writing, so it gets copies.
 	disk := vfs.NewMem()
 	if err := disk.MkdirAll("/logs", 0o755); err != nil {
 		return nil, err
 	}
-	j, err := openJournal(disk, "/logs", s.salt)
+	j, err := openJournal(disk, "/logs", h.salt)
 	if err != nil {
 		return nil, err
 	}
@@ -122,12 +132,7 @@ func (s *salvage) readLogs(dir string) (*generation, error) {
 		}
 		j.sizes[i] = int64(len(content))
 	}
-	g, err := j.replay(s.Point)
-	if errors.Is(err, errDamaged) {
-		s.report(fmt.Sprintf("the logs are damaged: the changes after number %d are lost", g.Position))
-		return g, nil
-	}
-	return g, err
+	return j.replay(h.Point)
 }
 
 func (s *salvage) saveTo(dir string, tx *bbolt.Tx, logged *generation) (err error) {

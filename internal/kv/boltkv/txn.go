@@ -11,6 +11,7 @@ type txn struct {
 	reader
 	changed *generation
 	undo    []undo // of the current transaction
+	record  []byte // in a Replica: the batch as the group has it
 }
 
 // undo is a row as it was in the batch before a write.
