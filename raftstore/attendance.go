@@ -28,6 +28,7 @@ type attendance struct {
 
 	mu     sync.Mutex
 	absent map[string]absence
+	traits map[string]traits // as members have last said
 
 	// Owned by attend.
 	heard    map[string]admitReply // by members in the last round
@@ -43,7 +44,7 @@ type absence struct {
 }
 
 func newAttendance() *attendance {
-	return &attendance{due: make(chan struct{}, 1), absent: map[string]absence{}, long: map[string]bool{}}
+	return &attendance{due: make(chan struct{}, 1), absent: map[string]absence{}, traits: map[string]traits{}, long: map[string]bool{}}
 }
 
 // of returns since when a member is missing and why, the zero value if it is not.
@@ -51,6 +52,12 @@ func (a *attendance) of(id string) absence {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.absent[id]
+}
+
+func (a *attendance) traitsOf(id string) traits {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.traits[id]
 }
 
 // attend asks after the other members again and again until ctx ends, says who is missing, and has the right
@@ -80,11 +87,13 @@ func (s *Store) callRoll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.Timeouts.Heartbeat)
 	defer cancel()
 	own := s.about()
+	voters, _ := s.voters()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	heard, absent := map[string]admitReply{}, map[string]string{}
 	for _, id := range own.Members {
-		if own.Stage == stageEmpty || id == s.cfg.ID {
+		// There may be many servers that never vote. They do not ask each other.
+		if own.Stage == stageEmpty || id == s.cfg.ID || own.NeverVotes && !slices.Contains(voters, id) {
 			continue
 		}
 		calls.Go(func() {
@@ -97,6 +106,9 @@ func (s *Store) callRoll(ctx context.Context) {
 			case reply.Origin != "" && reply.Origin != own.Origin:
 				absent[id] = ReasonStranger
 				s.cfg.Meet(id, reply.Cluster)
+				if s.onDisk != nil {
+					s.onDisk.meetStranger(id, reply.Origin, own.Origin)
+				}
 			default:
 				heard[id] = reply
 			}
@@ -107,6 +119,10 @@ func (s *Store) callRoll(ctx context.Context) {
 	a.heard = heard
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	maps.DeleteFunc(a.traits, func(id string, _ traits) bool { return !slices.Contains(own.Members, id) })
+	for id, reply := range heard {
+		a.traits[id] = reply.traits
+	}
 	before := a.absent
 	a.absent = map[string]absence{}
 	for id, reason := range absent {
@@ -124,7 +140,7 @@ func (s *Store) tellOfMajority() {
 	a := s.attendance
 	if leader, led := s.Leader(); led {
 		if a.told != "" {
-			s.logger.Info("raft: the masters have a leader again", "leader", leader)
+			s.logger.Info("raft: the "+s.words.server+"s have a leader again", "leader", leader)
 		}
 		a.rounds, a.told = 0, ""
 		return
@@ -137,8 +153,8 @@ func (s *Store) tellOfMajority() {
 		return
 	}
 	a.told = names
-	s.logger.Warn("raft: there is no leader, because too many of the masters that vote are missing", "missing", names,
-		"voters", len(voters), "needed", len(voters)/2+1, "do", "start them again; weed help master.recover says what to do if they are lost for good")
+	s.logger.Warn("raft: there is no leader, because too many of the "+s.words.server+"s that vote are missing", "missing", names,
+		"voters", len(voters), "needed", len(voters)/2+1, "do", "start them again; weed help "+s.words.recover+" says what to do if they are lost for good")
 }
 
 // tellOfLongAbsence has the leader's log name each voter once that is missing for long, and say when it is back.
@@ -154,14 +170,14 @@ func (s *Store) tellOfLongAbsence() {
 		case gone.since.IsZero() || time.Since(gone.since) < s.cfg.LongAbsence || a.long[id]:
 		default:
 			a.long[id] = true
-			s.logger.Warn("raft: a master that votes is missing for long: one more that fails may be one too many",
-				"master", id, "reason", gone.reason, "since", gone.since.Format(time.RFC3339), "do", "start it again, or cluster.remove it")
+			s.logger.Warn("raft: a "+s.words.server+" that votes is missing for long: one more that fails may be one too many",
+				s.words.server, id, "reason", gone.reason, "since", gone.since.Format(time.RFC3339), "do", "start it again, or "+s.words.remove)
 		}
 	}
 	maps.DeleteFunc(a.long, func(id string, _ bool) bool {
 		back := a.of(id).since.IsZero()
 		if back && slices.Contains(voters, id) {
-			s.logger.Info("raft: a master that was missing for long is back", "master", id)
+			s.logger.Info("raft: a "+s.words.server+" that was missing for long is back", s.words.server, id)
 		}
 		return back
 	})

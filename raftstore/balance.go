@@ -26,13 +26,17 @@ const (
 // AddServer makes the server that advertises id a member, and a voter if that makes the number of voters odd. It is
 // nothing new for one that is a member. Errors are those of Propose and ErrConfig for a malformed id.
 func (s *Store) AddServer(ctx context.Context, id string) error {
+	return s.add(ctx, id, s.onDisk == nil)
+}
+
+func (s *Store) add(ctx context.Context, id string, mayVoteAtOnce bool) error {
 	if err := checkAddress(id); err != nil {
 		return err
 	}
 	defer s.callAgain()
 	return s.await(ctx, func() error {
 		add := s.raft.AddNonvoter
-		if voters, _ := s.voters(); len(voters)%2 == 0 {
+		if voters, _ := s.voters(); len(voters)%2 == 0 && mayVoteAtOnce {
 			add = s.raft.AddVoter // the others are a majority with it and without it
 		}
 		return s.change(func() raft.IndexFuture { return add(raft.ServerID(id), raft.ServerAddress(id), 0, 0) })
@@ -58,6 +62,10 @@ func (s *Store) balance(ctx context.Context) {
 	defer cancel()
 	voters, _ := s.voters()
 	ready, catchingUp := s.standbys()
+	if s.onDisk != nil {
+		s.keepCopies(ctx, voters, ready)
+		return
+	}
 	even := len(voters)%2 == 0
 	if !even || len(ready) > 0 || catchingUp {
 		a.evenness = 0
@@ -78,13 +86,31 @@ func (s *Store) balance(ctx context.Context) {
 	}
 }
 
+// keepCopies is balance for a DiskMachine. Only voters count for a commit, so every member votes once it has caught up: an even number survives
+// no more failures than the odd number below it, but two voters keep two copies. A missing member is removed if Peers has another server in its place.
+func (s *Store) keepCopies(ctx context.Context, voters, ready []string) {
+	for _, id := range ready {
+		s.promote(ctx, id)
+	}
+	for _, m := range s.Members() {
+		if m.MissingSince.IsZero() || time.Since(m.MissingSince) < replaceAfter*s.cfg.Timeouts.Heartbeat || m.Voter && len(voters) <= len(s.peers) ||
+			slices.ContainsFunc(s.peers, func(peer string) bool { return s.resolver.same(ctx, peer, m.ID) }) {
+			continue
+		}
+		s.logSuffrage(m.ID, "raft: a missing member that is no longer one of the peers was removed", s.RemoveServer(ctx, m.ID))
+		return
+	}
+}
+
 // standbys returns the members without a vote that could have one now, and whether others are on their way there.
 func (s *Store) standbys() (ready []string, catchingUp bool) {
 	last := s.raft.LastIndex()
 	for _, m := range s.Members() {
 		reply, here := s.attendance.heard[m.ID]
 		switch {
-		case m.Voter || !here:
+		case m.Voter || !here || reply.NeverVotes:
+		case s.onDisk != nil && reply.LastIndex == 0: // it is receiving the state, however short the log is
+			catchingUp = true
 		case reply.Leader == s.cfg.ID && (reply.Version == 0 || reply.LastIndex+closeEntries >= last):
 			ready = append(ready, m.ID)
 		default:
@@ -94,21 +120,21 @@ func (s *Store) standbys() (ready []string, catchingUp bool) {
 	return ready, catchingUp
 }
 
-// lacksVoter reports whether a voter is missing that another member had better replace.
+// lacksVoter reports whether a voter is missing, or is to vote no more, that another member had better replace.
 func (s *Store) lacksVoter(voters []string) bool {
 	return slices.ContainsFunc(voters, func(id string) bool {
 		since := s.attendance.of(id).since
-		return !since.IsZero() && time.Since(since) > replaceAfter*s.cfg.Timeouts.Heartbeat
+		return s.attendance.traitsOf(id).NeverVotes || !since.IsZero() && time.Since(since) > replaceAfter*s.cfg.Timeouts.Heartbeat
 	})
 }
 
-// leastNeeded returns a voter that is missing, or else the last one that joined; never this server.
+// leastNeeded returns a voter that is missing or is to vote no more, or else the last one that joined; never this server.
 func (s *Store) leastNeeded(voters []string) (id string) {
 	for _, voter := range voters {
 		if voter == s.cfg.ID {
 			continue
 		}
-		if id = voter; !s.attendance.of(voter).since.IsZero() {
+		if id = voter; !s.attendance.of(voter).since.IsZero() || s.attendance.traitsOf(voter).NeverVotes {
 			return voter
 		}
 	}
@@ -119,7 +145,7 @@ func (s *Store) promote(ctx context.Context, id string) bool {
 	err := s.await(ctx, func() error {
 		return s.change(func() raft.IndexFuture { return s.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, 0) })
 	})
-	return s.logSuffrage(id, "raft: a master votes from now on", err)
+	return s.logSuffrage(id, "raft: a "+s.words.server+" votes from now on", err)
 }
 
 func (s *Store) demote(ctx context.Context, id string) bool {
@@ -131,9 +157,9 @@ func (s *Store) demote(ctx context.Context, id string) bool {
 
 func (s *Store) logSuffrage(id, done string, err error) bool {
 	if err != nil {
-		s.logger.Warn("raft: who votes could not be changed", "master", id, "error", err)
+		s.logger.Warn("raft: who votes could not be changed", s.words.server, id, "error", err)
 		return false
 	}
-	s.logger.Info(done, "master", id)
+	s.logger.Info(done, s.words.server, id)
 	return true
 }

@@ -14,7 +14,7 @@ import (
 // prepare settles what Raft will find in the directory, before it starts: a server on its own is
 // bootstrapped, a lone voter that changed its address is moved to the new one. It returns the configuration, an
 // empty one if there is none yet.
-func (s *Store) prepare(rc raft.Config, transport raft.Transport, machine StateMachine) (raft.Configuration, error) {
+func (s *Store) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM) (raft.Configuration, error) {
 	none := raft.Configuration{}
 	owner, err := s.disk.ownID()
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *Store) prepare(rc raft.Config, transport raft.Transport, machine StateM
 	if err != nil {
 		return none, fmt.Errorf("read next id in %s: %w", s.cfg.Dir, err)
 	}
-	hasState, err := raft.HasExistingState(s.disk.logs, s.disk.bolt, s.disk.snapshots)
+	hasState, err := raft.HasExistingState(s.disk.logs, s.disk.stable, s.disk.snapshots)
 	if err != nil {
 		return none, fmt.Errorf("look for raft state in %s: %w", s.cfg.Dir, err)
 	}
@@ -37,20 +37,20 @@ func (s *Store) prepare(rc raft.Config, transport raft.Transport, machine StateM
 	member := slices.ContainsFunc(stored.Servers, func(m raft.Server) bool { return string(m.ID) == s.cfg.ID })
 	voters := votersOf(stored)
 	switch {
-	case len(stored.Servers) == 0 && len(s.peers) == 1:
+	case len(stored.Servers) == 0 && len(s.peers) == 1 && s.onDisk == nil:
 		stored = configurationOf([]string{s.cfg.ID})
 		// The id comes first: without it a process that ends here could not come back under another address.
 		err = errors.Join(s.disk.setOrigin(newOrigin([]string{s.cfg.ID})), s.disk.setOwnID(s.cfg.ID))
 		if err == nil {
-			err = raft.BootstrapCluster(&rc, s.disk.logs, s.disk.bolt, s.disk.snapshots, transport, stored)
+			err = raft.BootstrapCluster(&rc, s.disk.logs, s.disk.stable, s.disk.snapshots, transport, stored)
 		}
 	case len(voters) == 1 && voters[0] != s.cfg.ID && (voters[0] == owner || voters[0] == next):
-		s.logger.Warn("raft: the only master that votes has a new address, its cluster moves along", "old", voters[0], "new", s.cfg.ID)
+		s.logger.Warn("raft: the only "+s.words.server+" that votes has a new address, its cluster moves along", "old", voters[0], "new", s.cfg.ID)
 		stored = renamed(stored, voters[0], s.cfg.ID)
-		if err = s.disk.bolt.Set(keyNextID, []byte(s.cfg.ID)); err == nil {
+		if err = s.disk.stable.Set(keyNextID, []byte(s.cfg.ID)); err == nil {
 			// The machine is left with all that was ever logged; Raft replaces that by the snapshot which
 			// RecoverCluster writes.
-			err = raft.RecoverCluster(&rc, machineAdapter{machine}, s.disk.logs, s.disk.bolt, s.disk.snapshots, transport, stored)
+			err = raft.RecoverCluster(&rc, fsm, s.disk.logs, s.disk.stable, s.disk.snapshots, transport, stored)
 		}
 	case len(stored.Servers) == 0, member:
 	case len(s.peers) == 1:
@@ -89,6 +89,9 @@ func (s *Store) takeOrigin() error {
 		return fmt.Errorf("read origin in %s: %w", s.cfg.Dir, err)
 	}
 	s.stream.origin.Store(&o)
+	if s.onDisk != nil {
+		return s.onDisk.mark() // the process may have ended right after a bootstrap
+	}
 	return nil
 }
 
@@ -106,6 +109,11 @@ func newOrigin(members []string) (o origin) {
 
 // enter opens Raft's channel to the servers of one origin, now and after a restart.
 func (s *Store) enter(o origin) error {
+	if s.onDisk != nil {
+		if err := s.onDisk.mark(); err != nil {
+			return err
+		}
+	}
 	if err := s.disk.setOrigin(o); err != nil {
 		return fmt.Errorf("record origin in %s: %w", s.cfg.Dir, err)
 	}
@@ -115,7 +123,7 @@ func (s *Store) enter(o origin) error {
 
 // storedConfiguration reads the latest configuration in the directory.
 func storedConfiguration(dir string, d *disk, rc raft.Config, transport raft.Transport) (raft.Configuration, error) {
-	stored, err := raft.GetConfiguration(&rc, blindMachine{}, d.logs, d.bolt, d.snapshots, transport)
+	stored, err := raft.GetConfiguration(&rc, blindMachine{}, d.logs, d.stable, d.snapshots, transport)
 	if err != nil {
 		return stored, fmt.Errorf("read raft configuration in %s: %w", dir, err)
 	}

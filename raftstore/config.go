@@ -23,6 +23,13 @@ type Config struct {
 	// only until the directory has state, and afterwards to find the cluster that this server is no longer
 	// a member of.
 	Peers []string
+	// WaitForAll makes a server without state found a cluster only when all Peers have answered, and not when a majority has. Otherwise two empty
+	// servers would found a cluster while the third one, which has the data, is not up yet.
+	WaitForAll bool
+	// NeverVotes says that this server only follows the cluster of Peers. It founds none, and gets no vote.
+	NeverVotes bool
+	// Place says where this server stands. Others see it in Members.
+	Place string
 	// Listener yields the incoming connections whose first byte, already consumed, was DialByte. The Store
 	// closes it.
 	Listener net.Listener

@@ -42,17 +42,27 @@ var (
 
 // disk is what lies under a Store's directory.
 type disk struct {
-	bolt      reservedBolt
+	stable    stableStore
 	logs      raft.LogStore
 	watched   *watchedLogs // under logs
 	snapshots raft.SnapshotStore
-	machine   StateMachine // says which format is needed
+	machine   StateMachine // says which format is needed; nil with a DiskMachine
 
 	mu     sync.Mutex // guards format, and the values that it seals
 	format uint64
 }
 
+// stableStore keeps the term, the vote and the keys above. Close also closes the log.
+type stableStore interface {
+	raft.StableStore
+	io.Closer
+}
+
 func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, error) {
+	return openDiskFor(dir, machine, logger, false)
+}
+
+func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly bool) (*disk, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create raft directory: %w", err)
 	}
@@ -62,6 +72,7 @@ func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, err
 			Path: filepath.Join(dir, logName),
 			BoltOptions: &bbolt.Options{
 				Timeout:        lockWait,
+				ReadOnly:       readOnly,
 				NoFreelistSync: true,
 				FreelistType:   bbolt.FreelistMapType,
 			},
@@ -75,7 +86,7 @@ func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, err
 	if err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
 	}
-	d := &disk{bolt: bolt, machine: machine}
+	d := &disk{stable: bolt, machine: machine}
 	if err := d.loadFormat(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft log in %s: %w", dir, err), bolt.Close())
 	}
@@ -91,14 +102,14 @@ func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, err
 	return d, nil
 }
 
-func (d *disk) close() error { return d.bolt.Close() }
+func (d *disk) close() error { return d.stable.Close() }
 
 // ownID returns the id under which the directory was last used, "" if it never was.
 func (d *disk) ownID() (string, error) { return d.unsealed(keyOwnID) }
 
 // text returns what is stored under a key, "" if nothing is.
 func (d *disk) text(key []byte) (string, error) {
-	stored, err := d.bolt.Get(key)
+	stored, err := d.stable.Get(key)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return "", nil
 	}
@@ -109,10 +120,10 @@ func (d *disk) setOwnID(id string) error { return d.setSealed(keyOwnID, id) }
 
 // incarnation returns what tells this directory from another one that the same server had before.
 func (d *disk) incarnation() (string, error) {
-	stored, err := d.bolt.Get(keyIncarnation)
+	stored, err := d.stable.Get(keyIncarnation)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		stored = []byte(rand.Text())
-		err = d.bolt.Set(keyIncarnation, stored)
+		err = d.stable.Set(keyIncarnation, stored)
 	}
 	return string(stored), err
 }
@@ -124,7 +135,7 @@ func (d *disk) founders() ([]string, error) {
 }
 
 func (d *disk) setFounders(incarnations []string) error {
-	return d.bolt.Set(keyFounders, []byte(strings.Join(incarnations, " ")))
+	return d.stable.Set(keyFounders, []byte(strings.Join(incarnations, " ")))
 }
 
 // origin returns the origin of the cluster that the state belongs to.

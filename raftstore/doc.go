@@ -46,7 +46,7 @@
 //
 // What this cannot tell apart is a majority that is new from a majority of which every member is either new
 // or has lost its directory, while all that remember are down. Do not empty directories while others are
-// down.
+// down, or set Config.WaitForAll.
 //
 // A server that finds itself the only voter, under the address that it had before, rewrites the
 // configuration to its new address. Any other change of address without peers is refused with a
@@ -56,6 +56,15 @@
 //
 // The number of voters is odd: see balance.go. The leader gives votes to members and takes them away so that as many as
 // possible of those vote that answer. It never takes a server out of the members by itself.
+//
+// # A machine on disk
+//
+// OpenOnDisk is for a state that is too large for memory. Joining, elections and leases are the same. What differs:
+//
+//   - The log is a series of files (package seglog), and the term and the vote are in a file with a checksum. Damage is found: see Damage.
+//   - The machine's own file is the snapshot (checkpoint.go). The leader sends it on a channel of its own (transfer.go).
+//   - A server may bring a state along. It then founds the cluster alone, when all peers have said that they have none.
+//   - Every member joins without a vote, and votes when it has caught up, whether that makes the number even or odd.
 //
 // # Invariants
 //
@@ -74,6 +83,7 @@
 //
 //	00  origin, 16 bytes, then Raft's own RPC (hashicorp/raft's NetworkTransport)
 //	01  one request and one reply between servers, JSON lines (admission.go)
+//	02  origin, 16 bytes, then the state of a machine on disk (transfer.go)
 //
 // The origin is drawn when a cluster is bootstrapped, or made anew of a survivor by Recover, and kept by all who join it. Servers of different
 // origins refuse each other's Raft traffic: two clusters that were formed apart, say because a lone master

@@ -21,6 +21,12 @@ var (
 	ErrFormat = errors.New("a later release has written it")
 	// ErrAddressChanged is the kind of *AddressChangedError.
 	ErrAddressChanged = errors.New("advertised address has changed")
+	// ErrDamaged says that the directory of a DiskMachine has lost something that was durable. The server has to start again empty.
+	ErrDamaged = errors.New("raft's directory is damaged")
+	// ErrTwoStates says that a server with a state of its own has met another state. The two are never merged.
+	ErrTwoStates = errors.New("two servers hold data")
+	// ErrSuperseded says that the cluster was given up, and a new one was made of a survivor.
+	ErrSuperseded = errors.New("the group was given up for a recovered one")
 	// ErrConfig is the kind of every complaint about a Config.
 	ErrConfig = errors.New("invalid configuration")
 )

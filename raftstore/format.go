@@ -22,7 +22,7 @@ const seal = " (sealed by a later release)"
 
 // loadFormat reads the format of the directory. Errors: ErrFormat, or those of the disk.
 func (d *disk) loadFormat() error {
-	stored, err := d.bolt.GetUint64(keyFormat)
+	stored, err := d.stable.GetUint64(keyFormat)
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return err
 	}
@@ -43,14 +43,14 @@ func (d *disk) raiseFormat(to uint64) error {
 	for _, key := range [][]byte{keyOwnID, keyOrigin} {
 		value, err := d.unsealed(key)
 		if err == nil {
-			err = d.bolt.Set(key, []byte(value+seal))
+			err = d.stable.Set(key, []byte(value+seal))
 		}
 		if err != nil {
 			return err
 		}
 	}
 	// Last, so that all is done again after a crash half-way.
-	if err := d.bolt.SetUint64(keyFormat, to); err != nil {
+	if err := d.stable.SetUint64(keyFormat, to); err != nil {
 		return err
 	}
 	d.format = to
@@ -69,7 +69,7 @@ func (d *disk) setSealed(key []byte, value string) error {
 	if d.format > firstFormat {
 		value += seal
 	}
-	return d.bolt.Set(key, []byte(value))
+	return d.stable.Set(key, []byte(value))
 }
 
 // raisingLogs raises the format before it stores a command. When that is applied it would be too late: the process may end

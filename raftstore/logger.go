@@ -124,3 +124,15 @@ func formatted(f hclog.Format) string {
 	}
 	return fmt.Sprint(f...)
 }
+
+// words are what differs between the log lines of the two kinds of cluster.
+type words struct {
+	server  string
+	recover string // the command for a lost majority
+	remove  string // what to do with a server that is gone
+}
+
+var (
+	mastersWords = words{server: "master", recover: "master.recover", remove: "cluster.remove it"}
+	onDiskWords  = words{server: "member", recover: "recover", remove: "start an empty machine in its place"}
+)

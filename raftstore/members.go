@@ -17,6 +17,9 @@ type Member struct {
 	// MissingSince is when this server began to miss it, zero while it answers; Reason says what is wrong.
 	MissingSince time.Time
 	Reason       string
+	// NeverVotes and Place are from the member's Config, once it has answered.
+	NeverVotes bool
+	Place      string
 }
 
 // Members lists the cluster's latest configuration as this server knows it, in the order of joining; it is
@@ -26,9 +29,12 @@ func (s *Store) Members() []Member {
 	var members []Member
 	for _, server := range s.configuration() {
 		id := string(server.ID)
-		gone := s.attendance.of(id)
+		gone, said := s.attendance.of(id), s.attendance.traitsOf(id)
+		if id == s.cfg.ID {
+			said = s.traits()
+		}
 		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader,
-			MissingSince: gone.since, Reason: gone.reason})
+			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place})
 	}
 	return members
 }
@@ -99,7 +105,7 @@ func (s *Store) Heirs() (heirs []string) {
 	members := s.Members()
 	voters, _ := s.voters()
 	for _, m := range members {
-		if m.ID != s.cfg.ID && (m.Voter || len(voters) == 1) {
+		if m.ID != s.cfg.ID && !m.NeverVotes && (m.Voter || len(voters) == 1) {
 			heirs = append(heirs, m.ID)
 		}
 	}

@@ -84,3 +84,9 @@ func endpoint(ctx context.Context, address string, lookup lookupFunc) []string {
 	}
 	return ips
 }
+
+// IsListed reports whether a list of peers names a server, under any name of the same place.
+func IsListed(ctx context.Context, id string, peers []string) bool {
+	r := resolver{net.DefaultResolver.LookupHost}
+	return slices.ContainsFunc(peers, func(peer string) bool { return r.same(ctx, peer, id) })
+}

@@ -19,6 +19,8 @@ type Store struct {
 	logger *slog.Logger
 	peers  []string // ids of the cluster to be, this one's among them
 	disk   *disk
+	onDisk *onDisk // nil with a StateMachine
+	words  words
 	// resolver tells whether two spellings mean the same server.
 	resolver resolver
 	// incarnation is that of the directory.
@@ -53,7 +55,16 @@ type Store struct {
 // state of the last snapshot before Open returns, and to that of the log once there is a leader.
 //
 // Errors: ErrConfig, ErrInUse, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
-func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
+func Open(cfg Config, machine StateMachine) (*Store, error) {
+	return open(cfg, func(s *Store, bridge *logBridge) (fsm raft.FSM, err error) {
+		s.words = mastersWords
+		s.disk, err = openDisk(cfg.Dir, machine, bridge)
+		return raisingMachine{machineAdapter{machine}, s.disk}, err
+	})
+}
+
+// open is Open for both kinds of machine. attach sets the Store's disk.
+func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Store, err error) {
 	cfg, err = cfg.withDefaults()
 	if err != nil {
 		if cfg.Listener != nil {
@@ -87,7 +98,8 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 			}
 		}
 	}()
-	if s.disk, err = openDisk(cfg.Dir, machine, bridge); err != nil {
+	fsm, err := attach(s, bridge)
+	if err != nil {
 		return nil, err
 	}
 	if s.incarnation, err = s.disk.incarnation(); err != nil {
@@ -99,19 +111,27 @@ func Open(cfg Config, machine StateMachine) (_ *Store, err error) {
 	}
 	s.recovered.Store(recovered != "")
 	rc := s.raftConfig(bridge)
-	stored, err := s.prepare(*rc, s.transport, machine)
+	stored, err := s.prepare(*rc, s.transport, fsm)
 	if err != nil {
 		return nil, err
 	}
-	sick := func() bool { return s.disk.watched.sickAt(time.Now(), sickTime*cfg.Timeouts.Heartbeat) }
-	s.raft, err = raft.NewRaft(rc, raisingMachine{machineAdapter{machine}, s.disk}, s.disk.logs, s.disk.bolt, s.disk.snapshots,
-		voting{NetworkTransport: s.transport, sick: sick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
-			heartbeat: &s.heartbeat})
+	votes := voting{NetworkTransport: s.transport, sick: s.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
+		heartbeat: &s.heartbeat}
+	var transport raft.Transport = votes
+	if s.onDisk != nil {
+		transport = shipping{votes, s.onDisk}
+	}
+	s.raft, err = raft.NewRaft(rc, fsm, s.disk.logs, s.disk.stable, s.disk.snapshots, transport)
 	if err != nil {
 		return nil, fmt.Errorf("start raft in %s: %w", cfg.Dir, err)
 	}
 	s.run(ctx, stored)
 	return s, nil
+}
+
+// isSick reports whether another server would be a better leader.
+func (s *Store) isSick() bool {
+	return s.disk.watched.sickAt(time.Now(), sickTime*s.cfg.Timeouts.Heartbeat) || s.onDisk != nil && !s.onDisk.isHealthy()
 }
 
 // raftConfig returns the configuration with time-outs one millisecond longer than asked for, so that look can
@@ -132,6 +152,9 @@ func (s *Store) raftConfig(bridge *logBridge) *raft.Config {
 	rc.ShutdownOnRemove = false
 	rc.NoLegacyTelemetry = true
 	rc.Logger = bridge
+	if s.onDisk != nil {
+		s.onDisk.configure(rc)
+	}
 	return rc
 }
 
@@ -152,9 +175,13 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	})
 	s.background.Go(func() { s.watchLeader(ctx) })
 	s.background.Go(func() { s.attend(ctx) })
+	if s.onDisk != nil {
+		s.onDisk.raft.Store(s.raft)
+		s.background.Go(func() { s.onDisk.checkpointRegularly(ctx) })
+	}
 	s.keepQuiet(ctx, len(stored.Servers))
 	s.stream.start()
-	if len(s.peers) > 1 {
+	if len(s.peers) > 1 || s.onDisk != nil {
 		s.background.Go(func() { s.seekAdmission(ctx) })
 	}
 	if voters := votersOf(stored); len(voters) == 1 && voters[0] == s.cfg.ID {

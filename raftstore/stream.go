@@ -16,6 +16,7 @@ import (
 const (
 	channelRaft  = 0 // followed by the origin, then Raft's own RPC
 	channelAdmit = 1 // followed by one request
+	channelState = 2 // followed by the origin, then the state of a DiskMachine
 )
 
 // origin tells clusters apart. It comes with the bootstrap and stays.
@@ -33,6 +34,7 @@ type stream struct {
 	dial      func(address string, timeout time.Duration) (net.Conn, error)
 	timeout   time.Duration          // to name the channel
 	admit     func(conn net.Conn)    // serves a connection of channelAdmit
+	receive   func(conn net.Conn)    // serves a connection of channelState; nil refuses it
 	origin    atomic.Pointer[origin] // only servers of this origin reach Raft; nil: none do
 	raftIn    chan net.Conn          // to raft.NetworkTransport
 	quiet     <-chan struct{}        // closed when connections may go there
@@ -91,7 +93,7 @@ func (s *stream) sort(c *peerConn) {
 	var theirs origin
 	_ = c.SetReadDeadline(time.Now().Add(s.timeout))
 	_, err := io.ReadFull(c, channel[:])
-	if err == nil && channel[0] == channelRaft {
+	if err == nil && channel[0] != channelAdmit {
 		_, err = io.ReadFull(c, theirs[:])
 	}
 	_ = c.SetReadDeadline(time.Time{})
@@ -99,12 +101,11 @@ func (s *stream) sort(c *peerConn) {
 		s.admit(c)
 	}
 	<-s.strangers
-	switch {
-	case err != nil:
+	switch ours := s.origin.Load(); {
+	case err != nil, ours == nil || *ours != theirs:
+	case channel[0] == channelState && s.receive != nil:
+		s.receive(c)
 	case channel[0] == channelRaft:
-		if ours := s.origin.Load(); ours == nil || *ours != theirs {
-			break
-		}
 		select {
 		case <-s.quiet:
 		case <-s.done:
@@ -143,7 +144,7 @@ func (s *stream) dialChannel(address string, channel byte, timeout time.Duration
 		return nil, net.ErrClosed
 	}
 	head := []byte{DialByte, channel}
-	if channel == channelRaft {
+	if channel != channelAdmit {
 		ours := s.origin.Load()
 		if ours == nil {
 			_ = c.Close()

@@ -36,11 +36,13 @@ var floors = []floor{
 	{packages: "internal/kv", may: []string{"filer/store"}},
 	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "internal/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/kvstore", may: []string{"internal/kv", "filer/store"}},
+	{packages: "internal/forward", may: []string{"filer/store", "internal/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	{packages: "internal/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/...", may: []string{"internal/..."}},
 
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
-	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/reserve", "internal/vfs"}},
+	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/clusterid", "internal/reserve", "internal/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},
