@@ -1,0 +1,21 @@
+package store
+
+import "context"
+
+// Spread is how many data centers, racks and servers have a copy.
+type Spread struct{ DataCenters, Racks, Servers int }
+
+// SpreadStore is a ContentStore that keeps its records on several servers. Without this method a ContentStore has one copy.
+type SpreadStore interface {
+	ContentStore
+	// Spread counts the copies that take changes now.
+	Spread() Spread
+}
+
+// SharedReads is a store through which the filers and gateways that share it keep each other from deleting chunks that are being read.
+type SharedReads interface {
+	// ShareReads sets the function that says which of some chunks this process is reading.
+	ShareReads(reading func(fids []string) []string)
+	// BeingRead returns the chunks among fids that any process is reading. Errors: ErrUnavailable.
+	BeingRead(ctx context.Context, fids []string) ([]string, error)
+}
