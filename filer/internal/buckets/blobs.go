@@ -58,14 +58,22 @@ func (b bucketBlobs) Show(ctx context.Context) error {
 }
 
 // placeOf returns the placement of an object's content. A small content may be stored in its record, which takes one sync and no volume server. This
-// applies only to objects that have a single copy and no collection.
+// applies only to objects without a collection, in a store that has as many copies as they need, as far apart.
 func (b bucketBlobs) placeOf(bucket, key string) chunks.Placement {
 	rule, defaults := b.service.Rules.Current().Of(Dir+store.Path("/"+bucket+"/"+key)), &b.service.Rules.Defaults
 	at := chunks.Placement{Collection: cmp.Or(rule.Collection, defaults.Collection), Replication: cmp.Or(rule.Replication, defaults.Replication), Bucket: true}
 	if replication := cmp.Or(at.Replication, defaults.MastersReplication); replication != "" && at.Collection == "" {
 		p, err := blob.ParsePlacement(replication)
 		s, ok := b.service.Store.(store.ContentStore)
-		at.Inline = err == nil && p.Copies() == 1 && ok && s.TakesContents()
+		at.Inline = err == nil && ok && s.TakesContents() && hasCopiesFor(s, p)
 	}
 	return at
+}
+
+func hasCopiesFor(s store.ContentStore, p blob.Placement) bool {
+	has := store.Spread{DataCenters: 1, Racks: 1, Servers: 1}
+	if several, ok := s.(store.SpreadStore); ok {
+		has = several.Spread()
+	}
+	return has.DataCenters > int(p.DataCenters) && has.Racks > int(p.DataCenters)+int(p.Racks) && has.Servers >= p.Copies()
 }

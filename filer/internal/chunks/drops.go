@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/filer/codec"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/outage"
@@ -129,6 +128,7 @@ func (d *dropper) pass(ctx context.Context) (left int, err error) {
 func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int, err error) {
 	byFID := make(map[blob.FileID][]store.Drop, len(list))
 	var done []store.Drop
+	all := make([]string, 0, len(list))
 	for _, drop := range list {
 		id, err := blob.ParseFileID(drop.FID)
 		if err != nil {
@@ -136,14 +136,17 @@ func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int,
 			done = append(done, drop)
 			continue
 		}
-		byFID[id] = append(byFID[id], drop)
+		byFID[id], all = append(byFID[id], drop), append(all, drop.FID)
 	}
-	d.owner.reads.held(func(c *codec.Chunk) {
-		if n := len(byFID[c.FID]); n > 0 {
-			left += n
-			delete(byFID, c.FID)
-		}
-	})
+	held, err := d.owner.beingRead(ctx, all)
+	if err != nil {
+		return len(list), err
+	}
+	for _, fid := range held {
+		id, _ := blob.ParseFileID(fid) // it is one of all
+		left += len(byFID[id])
+		delete(byFID, id)
+	}
 	ids, fids := make([]blob.FileID, 0, len(byFID)), make([]string, 0, len(byFID))
 	now := time.Now()
 	for id, drops := range byFID {

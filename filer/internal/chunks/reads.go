@@ -1,8 +1,12 @@
 package chunks
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
+
+	"weed/filer/store"
+	"weed/internal/blob"
 
 	"weed/filer/codec"
 )
@@ -35,7 +39,35 @@ func (r *reads) held(found func(fid *codec.Chunk)) {
 	}
 }
 
-// Reading keeps the chunks of one read from being deleted by this process.
+// among returns the chunks among fids that a read still needs.
+func (r *reads) among(fids []string) (held []string) {
+	asked := make(map[blob.FileID]string, len(fids))
+	for _, fid := range fids {
+		if id, err := blob.ParseFileID(fid); err == nil {
+			asked[id] = fid
+		}
+	}
+	r.held(func(c *codec.Chunk) {
+		if fid, ok := asked[c.FID]; ok {
+			held = append(held, fid)
+			delete(asked, c.FID)
+		}
+	})
+	return held
+}
+
+// beingRead returns the chunks among fids that a read needs, in any process that the store knows of.
+func (s *Store) beingRead(ctx context.Context, fids []string) ([]string, error) {
+	held := s.reads.among(fids)
+	shared, ok := s.cfg.Store.(store.SharedReads)
+	if !ok {
+		return held, nil
+	}
+	elsewhere, err := shared.BeingRead(ctx, fids)
+	return append(held, elsewhere...), err
+}
+
+// Reading keeps the chunks of one read from being deleted. Other processes respect that if the store is a store.SharedReads.
 type Reading struct {
 	all    *reads
 	shard  int

@@ -61,6 +61,9 @@ func New(cfg Config) *Store {
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
 	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), lifetime: cfg.ClaimTime, cleaner: s.cleaner,
 		now: cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
+	if shared, ok := cfg.Store.(store.SharedReads); ok {
+		shared.ShareReads(s.reads.among)
+	}
 	return s
 }
 
