@@ -87,7 +87,7 @@ func newRoot() *cobra.Command {
 	cli.AddLogFlags(root.PersistentFlags())
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.FlagError(err) })
 	root.SetHelpCommand(cli.NewHelp())
-	root.AddCommand(newMaster(), newMasterRecover(), newVolume(), newFiler(), newS3(), newServer(), newBenchmark(),
+	root.AddCommand(newMaster(), newMasterRecover(), newRecover(), newVolume(), newFiler(), newS3(), newServer(), newBenchmark(),
 		newUpload(), newDownload(), newDelete(), newBackup(), newCompact(), newExport(), newFix(), newShell(), newFilerCopy(), newFilerCheck(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
 	root.InitDefaultHelpCmd()
 	return root

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
+
+	"weed/internal/group"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +34,9 @@ func newMasterRecover() *cobra.Command {
 		Example: "weed master.recover -mdir=./data/master",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if dir := filepath.Dir(filepath.Clean(mdir)); group.IsMember(filepath.Join(dir, "filer")) {
+				return fmt.Errorf("this machine keeps metadata, too, and both are recovered together: weed recover -dir=%s", cli.ForShell(dir))
+			}
 			var address string
 			err := master.Recover(mdir, cli.NewLogger(), func(s master.Survivor) error {
 				address = s.ID

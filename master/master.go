@@ -36,6 +36,10 @@ type Config struct {
 	MetaDir string
 	// Peers lists the masters of the cluster to be, host:port each (none: this one alone).
 	Peers []string
+	// WaitForPeers founds a cluster only when all Peers have answered (false: a majority is enough).
+	WaitForPeers bool
+	// NeverVotes says that this master is not one of Peers. It follows them, answers lookups and passes other requests on.
+	NeverVotes bool
 	// VolumeSizeLimitBytes is the size from which a volume is assigned no more blobs (30000 MiB).
 	VolumeSizeLimitBytes uint64
 	// DefaultReplication is the placement of blobs whose assign names none (000).
@@ -189,7 +193,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 
 	m.node.Store, err = raftstore.Open(raftstore.Config{
 		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,
-		Logger:  m.node.Log,
+		Logger: m.node.Log, WaitForAll: m.cfg.WaitForPeers, NeverVotes: m.cfg.NeverVotes,
 		Cluster: func() string { return m.node.ClusterID().String() }, Meet: m.node.Lineage.Meet, Claimed: m.node.Lineage.Claimed, Admit: m.node.Lineage.Admit,
 	}, m.node.Machine)
 	if err != nil {

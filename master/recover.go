@@ -20,6 +20,26 @@ type Survivor struct {
 	LastVolumeID blob.VolumeID
 	Volumes      int
 	Servers      int // volume servers
+	// KeyChanges counts the changes of S3 keys, users and policies. Sealed has the sealed part of each of these records.
+	KeyChanges uint64
+	Sealed     [][]byte
+}
+
+func survivorOf(found raftstore.Remains, machine *state.Machine) Survivor {
+	view, keys := machine.View(), machine.S3Keys()
+	s := Survivor{Remains: found, LastKey: machine.LastKey(), LastVolumeID: machine.LastVolumeID(), Volumes: view.VolumeCount(),
+		Servers: view.ServerCount(), KeyChanges: keys.Revision}
+	for _, key := range keys.Keys {
+		s.Sealed = append(s.Sealed, key.Secret)
+	}
+	return s
+}
+
+// Inspect returns what the -mdir of a stopped master has, and changes nothing. Errors are those of raftstore.Inspect.
+func Inspect(mdir string) (Survivor, error) {
+	machine := state.New()
+	found, err := raftstore.Inspect(raftDir(mdir), machine)
+	return survivorOf(found, machine), err
 }
 
 // Recover makes a new cluster of one of the -mdir of a master that does not run. It calls agree with what is there before
@@ -28,10 +48,7 @@ type Survivor struct {
 func Recover(mdir string, logger *slog.Logger, agree func(Survivor) error) error {
 	machine := state.New()
 	return raftstore.Recover(raftDir(mdir), logger, machine, func(found raftstore.Remains) (origin [16]byte, err error) {
-		view := machine.View()
-		s := Survivor{Remains: found, LastKey: machine.LastKey(), LastVolumeID: machine.LastVolumeID(),
-			Volumes: view.VolumeCount(), Servers: view.ServerCount()}
-		if err := agree(s); err != nil {
+		if err := agree(survivorOf(found, machine)); err != nil {
 			return origin, err
 		}
 		before, _ := machine.ClusterID()

@@ -11,6 +11,9 @@ import (
 // HTTP begins with a letter.
 const RaftByte = 0x01
 
+// GroupByte begins a connection to a member of the group that keeps the metadata. The TLS of the cluster follows.
+const GroupByte = 0x02
+
 // maxPendingConns bounds connections that have not said yet what they are.
 const maxPendingConns = 4096
 
@@ -22,6 +25,7 @@ type Mux struct {
 	idle  time.Duration
 	guard *Guard
 	log   *slog.Logger
+	group bool // see SplitGroup
 	http  half
 	raft  half
 
@@ -38,13 +42,22 @@ type Mux struct {
 // idleTimeout (0 = 30 s) is closed, and so is one of Raft from an address that guard does not list. Closing one listener refuses its kind from then on; when both are
 // closed, or Close is called, so is ln. log may be nil.
 func SplitRaft(ln net.Listener, idleTimeout time.Duration, guard *Guard, log *slog.Logger) *Mux {
+	return split(&Mux{ln: ln, guard: guard}, idleTimeout, log)
+}
+
+// SplitGroup is SplitRaft for GroupByte. Raft gets the connections that began with it, and HTTP gets all others untouched.
+func SplitGroup(ln net.Listener, idleTimeout time.Duration, log *slog.Logger) *Mux {
+	return split(&Mux{ln: ln, group: true}, idleTimeout, log)
+}
+
+func split(m *Mux, idleTimeout time.Duration, log *slog.Logger) *Mux {
 	if idleTimeout <= 0 {
 		idleTimeout = defaultIdleTimeout
 	}
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	m := &Mux{ln: ln, idle: idleTimeout, guard: guard, log: log, pending: make(map[net.Conn]struct{}), open: 2, done: make(chan struct{})}
+	m.idle, m.log, m.pending, m.open, m.done = idleTimeout, log, make(map[net.Conn]struct{}), 2, make(chan struct{})
 	m.http.init(m)
 	m.raft.init(m)
 	m.wg.Go(m.accept)
@@ -120,17 +133,24 @@ func (m *Mux) sort(c *net.TCPConn) {
 	switch {
 	case err != nil || first == 0:
 		_ = c.Close()
-	case first == tlsByte:
+	case !m.takes(first):
 		m.http.offer(c)
-	case first < 0x20 && m.guard.Closed():
-		m.refuse(c, "a connection of Raft without the secret of the cluster was refused: start all masters with the same -secretFile")
-	case first < 0x20 && !m.guard.Listed(c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()):
-		m.refuse(c, "a connection of Raft was refused: add the address to the server's -whiteList if it is a master's")
-	case first < 0x20:
+	case m.group:
 		m.raft.offer(c)
+	case first == GroupByte:
+		m.refuse(c, "another server looks for a copy of the metadata here, and this server has none: check -peers on both")
+	case m.guard.Closed():
+		m.refuse(c, "a connection of Raft without the secret of the cluster was refused: start all masters with the same -secretFile")
+	case !m.guard.Listed(c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()):
+		m.refuse(c, "a connection of Raft was refused: add the address to the server's -whiteList if it is a master's")
 	default:
-		m.http.offer(c)
+		m.raft.offer(c)
 	}
+}
+
+// takes reports whether a first byte is for the Raft half.
+func (m *Mux) takes(first byte) bool {
+	return first == GroupByte || !m.group && first < 0x20 && first != tlsByte
 }
 
 // refusals is how often at most it is logged that a connection was refused.
@@ -176,7 +196,7 @@ func (m *Mux) classify(c *net.TCPConn) (first byte, err error) {
 	if first, err = peekByte(raw); err != nil {
 		return 0, err
 	}
-	if first < 0x20 && first != tlsByte {
+	if m.takes(first) {
 		var b [1]byte
 		if _, err := c.Read(b[:]); err != nil {
 			return 0, err

@@ -162,6 +162,23 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address string, protoco
 	return d.DialContext(ctx, "tcp", address)
 }
 
+// DialAfter is Dial for a port that wants one byte before the handshake. It never does without TLS.
+func (t *Trust) DialAfter(ctx context.Context, address string, first byte) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	var secured *tls.Conn
+	if _, err = conn.Write([]byte{first}); err == nil {
+		secured, err = t.secure(ctx, conn.(*net.TCPConn), 0, []string{Raft})
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, fmt.Errorf("dial %s: %w", address, err)
+	}
+	return secured, nil
+}
+
 // DialForBlobs connects to a volume server for requests that carry a token. They go without TLS, which keeps sendfile and splice,
 // unless the server wants it. The server says so in a handshake, so nothing leaves in the clear before, and nobody between can
 // change the answer.

@@ -95,6 +95,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 		s3      s3Flags
 		stores  storeFlags
 		masters string
+		peers   peersFlag
 	)
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -102,7 +103,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 		list, mastersErr := cli.ParseMasters("master", masters)
 		cfg, err := own.config(n, list)
 		g, s3Err := s3.parse(n)
-		if err := errors.Join(nodeErr, mastersErr, err, s3Err, stores.check()); err != nil {
+		if err := errors.Join(nodeErr, mastersErr, err, s3Err, stores.check(), peers.forGateway(cmd.Context(), n, own.port, cfg.Bind, &stores)); err != nil {
 			return err
 		}
 		g.dir = stores.dir
@@ -114,12 +115,13 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 			if err := n.join(ctx, list, g.keys, logger); err != nil {
 				return err
 			}
-			return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)
+			return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
 		}, listed...))
 	}
 	common.register(command.Flags())
 	common.registerHTTP(command.Flags())
 	own.register(command.Flags(), "")
+	peers.register(command.Flags(), gatewayPeersUsage)
 	s3.register(command.Flags(), "s3.")
 	stores.register(command.Flags(), "", "./filer", "The `directory` that holds the tree, if no "+
 		"server is to keep it; it is created.")
@@ -160,6 +162,11 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	registry := prometheus.NewRegistry()
 	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Console: toConsole}
 	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
+	if g.alone {
+		gatewayDeps.Listener = stores.group.portAt(g.cfg.Bind, registry)
+	} else {
+		deps.Listener = stores.group.portAt(cfg.Bind, registry)
+	}
 	err = stores.enrollment(n.ip, cmp.Or(own.Address, g.address)).Run(ctx, cfg, deps, func(ctx context.Context) error {
 		if g.alone {
 			b, err := filer.NewBackend(cfg, deps)

@@ -27,6 +27,7 @@ type storeFlags struct {
 	prefix string
 	flags  *pflag.FlagSet
 	dir    string
+	group  *metadataGroup // nil unless -peers keeps the metadata
 
 	acceptEmpty bool
 
@@ -70,6 +71,9 @@ func (f *storeFlags) register(flags *pflag.FlagSet, prefix, dir, dirUsage string
 	f.cassandraPassword.Register(flags, prefix+"cassandra.password", "the Cassandra user")
 	f.cassandraTLS.Register(flags, prefix+"cassandra.", "the Cassandra nodes", "The certificate of each has to be for its address.")
 }
+
+// isExternal reports whether a database keeps the metadata.
+func (f *storeFlags) isExternal() bool { return f.redis.Addr != "" || f.cassandraServers != "" }
 
 // check checks the flags and reads the files that they name.
 func (f *storeFlags) check() error {
@@ -162,6 +166,8 @@ func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.S
 	opts := filer.StoreOptions()
 	opts.Log = log
 	switch {
+	case f.group != nil:
+		return f.group.client(), false, nil
 	case f.cassandraServers != "":
 		s, err = cassandra.Open(ctx, f.cassandra, opts)
 		return s, false, err

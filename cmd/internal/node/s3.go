@@ -241,6 +241,7 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 		filers  = filerFlags{port: 8888, dirListLimit: filerstore.MaxListLimit} // which it does not use
 		stores  storeFlags
 		masters string
+		peers   peersFlag
 	)
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -248,7 +249,7 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 		list, mastersErr := cli.ParseMasters("master", masters)
 		g, err := own.parse(n)
 		cfg, filerErr := filers.config(n, list)
-		if err := errors.Join(nodeErr, mastersErr, err, filerErr, stores.check()); err != nil {
+		if err := errors.Join(nodeErr, mastersErr, err, filerErr, stores.check(), peers.forGateway(cmd.Context(), n, own.port, g.cfg.Bind, &stores)); err != nil {
 			return err
 		}
 		g.alone, g.dir = true, stores.dir
@@ -256,11 +257,12 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 			if err := n.join(ctx, list, g.keys, logger); err != nil {
 				return err
 			}
-			return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger)
+			return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
 		}, own.service(n)))
 	}
 	common.register(command.Flags())
 	own.register(command.Flags(), "")
+	peers.register(command.Flags(), gatewayPeersUsage)
 	filers.registerCore(command.Flags(), "")
 	stores.register(command.Flags(), "", "./filer", "The `directory` that holds the buckets, if no server is to keep them; it is created.")
 	command.Flags().StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port; any of them will do.")

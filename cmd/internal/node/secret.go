@@ -128,6 +128,14 @@ func (f *SecretFlag) Find() (*secret.Secret, error) {
 	return s, err
 }
 
+// requireOwn takes the secret that `weed server` has made in a directory as if it were given, unless another one is.
+func (f *SecretFlag) requireOwn(dir string) {
+	own := filepath.Join(dir, secretName)
+	if _, err := os.Stat(own); err == nil && f.path() == "" && os.Getenv(secretVariable) == "" {
+		f.file = own
+	}
+}
+
 // ofServer returns the secret that is given, or else that in the directory of `weed server`, where the first start makes
 // it. One of several masters makes none, since all need the same: then it is nil, as it is when it can't be written.
 func (f *SecretFlag) ofServer(dir string, alone bool, logger *slog.Logger) (*secret.Secret, error) {

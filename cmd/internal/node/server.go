@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -29,17 +31,25 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		s3      s3Flags
 		dirs    string
 		isFiler bool
+		peers   peersFlag
 	)
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
-		n, nodeErr := common.parse("master", "volume", "filer")
 		paths := append(cli.SplitList(dirs), "") // that there is none is volumes' complaint
+		if peers.isSet() {
+			common.secret.requireOwn(paths[0])
+			if !cmd.Flags().Changed("master.defaultReplication") {
+				masters.defaultReplication = "001"
+			}
+		}
+		n, nodeErr := common.parse("master", "volume", "filer")
 		if masters.mdir == "" {
 			masters.mdir = filepath.Join(paths[0], "master")
 		}
 		m, masterErr := masters.config(n)
-		v, volumeErr := volumes.config(n, dirs, []string{m.Address})
-		f, filerErr := filers.config(n, []string{m.Address})
+		allMasters, peersErr := peers.forMaster(cmd.Context(), n, &m)
+		v, volumeErr := volumes.config(n, dirs, allMasters)
+		f, filerErr := filers.config(n, allMasters)
 		if stores.dir == "" {
 			stores.dir = filepath.Join(paths[0], "filer")
 		}
@@ -47,7 +57,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		if filerErr == nil && (isFiler || s3.on) {
 			filerErr = stores.check()
 		}
-		if err := errors.Join(nodeErr, masterErr, volumeErr, filerErr, s3Err); err != nil {
+		if err := errors.Join(nodeErr, masterErr, peersErr, volumeErr, filerErr, s3Err); err != nil {
 			return err
 		}
 		// They share the limit of open files.
@@ -75,6 +85,12 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(m.Peers) > 0 {
+				here := machine{dirs: cli.SplitList(dirs), masterDir: m.MetaDir, storeDir: stores.dir, secret: own, log: logger}
+				if stores.group, err = here.join(n, &m, &v, stores.isExternal()); err != nil {
+					return err
+				}
+			}
 			m.Guard, v.Guard = n.guardOf("master"), n.guardOf("volume")
 			g.secret = func() (*secret.Secret, error) { return own, nil }
 			if !s3.on {
@@ -89,18 +105,18 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			f.Local = volumeServer
+			runOthers := func(ctx context.Context) error { return runBoth(ctx, m, stores.group, volumeServer, logger) }
+			run := func(ctx context.Context) error {
+				return runWithFiler(ctx, runOthers, func(ctx context.Context) error { return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger) })
+			}
 			if !isFiler && !s3.on {
 				for _, name := range setWithPrefix(cmd.Flags(), "filer.") {
 					logger.Warn("a flag has no effect, for no filer runs without -filer", "flag", "-"+name)
 				}
-				return withConsole(ctx, &m, g.keys, logger, func() error { return runBoth(ctx, m, volumeServer, logger) })
+				run = runOthers
 			}
-			f.Local = volumeServer
-			return withConsole(ctx, &m, g.keys, logger, func() error {
-				return runWithFiler(ctx, m, volumeServer, logger, func(ctx context.Context) error {
-					return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger)
-				})
-			})
+			return withConsole(ctx, &m, g.keys, logger, func() error { return stores.group.during(ctx, logger, run) })
 		}, parts...))
 	}
 	common.register(command.Flags())
@@ -112,6 +128,8 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 	stores.register(command.Flags(), "filer.", "", "The `directory` that holds the filer's tree, if no server is to keep it, by "+
 		"default \"filer\" in the first directory of -dir; it is created.")
 	s3.register(command.Flags(), "s3.")
+	peers.register(command.Flags(), serverPeersUsage)
+	command.Flags().StringVar(&peers.text, "master.peers", "", "Another name for -peers: the same `list`.")
 	command.Flags().BoolVar(&isFiler, "filer", false, "Run a filer as well, on the port of -filer.port.")
 	command.Flags().StringVar(&dirs, "dir", "./data", dirUsage)
 	return command
@@ -129,13 +147,16 @@ func setWithPrefix(flags *pflag.FlagSet, prefix string) (names []string) {
 
 // runBoth runs a master and a volume server until ctx ends or one of them fails. The master drains first,
 // because what it has accepted still needs the volumes.
-func runBoth(ctx context.Context, m master.Config, volumeServer *volume.Server, logger *slog.Logger) error {
+func runBoth(ctx context.Context, m master.Config, metadata *metadataGroup, volumeServer *volume.Server, logger *slog.Logger) (err error) {
 	// The volume server may call the master before that is ready: the connection waits in the listener.
-	ln, err := httpx.Listen(m.Bind)
-	if err != nil {
-		return err
+	registry := prometheus.NewRegistry()
+	ln := metadata.portAt(m.Bind, registry)
+	if ln == nil {
+		if ln, err = httpx.Listen(m.Bind); err != nil {
+			return err
+		}
 	}
-	masterServer, err := master.New(m, master.Deps{Logger: logger, Listener: ln})
+	masterServer, err := master.New(m, master.Deps{Logger: logger, Listener: ln, Registry: registry})
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}
@@ -155,7 +176,7 @@ func runBoth(ctx context.Context, m master.Config, volumeServer *volume.Server, 
 }
 
 // runWithFiler runs a master, a volume server and a filer until ctx ends or one of them fails. The filer drains first.
-func runWithFiler(ctx context.Context, m master.Config, v *volume.Server, logger *slog.Logger, runFiler func(context.Context) error) error {
+func runWithFiler(ctx context.Context, runOthers, runFiler func(context.Context) error) error {
 	filerCtx, stopFiler := context.WithCancel(ctx)
 	defer stopFiler()
 	othersCtx, stopOthers := context.WithCancel(context.WithoutCancel(ctx))
@@ -163,7 +184,7 @@ func runWithFiler(ctx context.Context, m master.Config, v *volume.Server, logger
 
 	othersDone := make(chan error, 1)
 	go func() {
-		othersDone <- runBoth(othersCtx, m, v, logger)
+		othersDone <- runOthers(othersCtx)
 		stopFiler()
 	}()
 	err := runFiler(filerCtx)

@@ -1,0 +1,88 @@
+package cmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"weed/cmd/internal/cli"
+	"weed/internal/group"
+	"weed/internal/kv/boltkv"
+	"weed/master"
+	"weed/raftstore"
+)
+
+func newRecover() *cobra.Command {
+	var (
+		dirs, mdir, storeDir string
+		yes                  bool
+	)
+	command := &cobra.Command{
+		Use:   "recover [flags]",
+		Short: "Make a new cluster of one machine that is left, when a majority of -peers is lost for good.",
+		Long: "Make a new cluster of one stopped machine, for its master and its metadata together. Use it only when a majority of -peers is lost " +
+			"for good: as long as those machines may come back, start them instead. It shows what the machine has, and asks. The last changes before " +
+			"the loss may be missing. Afterwards start the machine with its old flags, and empty machines in place of the lost ones.",
+		Example: "weed recover -dir=/data",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			dir := append(cli.SplitList(dirs), ".")[0]
+			if storeDir == "" && group.IsMember(dir) { // of weed filer or weed s3
+				storeDir = dir
+			}
+			agree := func() error {
+				if yes {
+					return nil
+				}
+				return askYes(cmd.InOrStdin(), cmd.ErrOrStderr())
+			}
+			err := recoverMachine(cmd.OutOrStdout(), cmp.Or(mdir, filepath.Join(dir, "master")), cmp.Or(storeDir, filepath.Join(dir, "filer")), agree)
+			if errors.Is(err, raftstore.ErrInUse) || errors.Is(err, boltkv.ErrInUse) {
+				return fmt.Errorf("a server runs on %s: stop it first, and only go on if its cluster has no leader", dir)
+			}
+			return err
+		},
+	}
+	command.Flags().StringVar(&dirs, "dir", "./data", "The `directory` that the server was started with.")
+	command.Flags().StringVar(&mdir, "master.mdir", "", "The master's `directory`, if the server was started with this flag.")
+	command.Flags().StringVar(&storeDir, "filer.dir", "", "The `directory` of the metadata, if the server was started with this flag.")
+	command.Flags().BoolVar(&yes, "yes", false, "Do it without asking.")
+	return command
+}
+
+// recoverMachine checks both directories before it changes one. It can be repeated if it ends between the two.
+func recoverMachine(out io.Writer, mdir, storeDir string, agree func() error) error {
+	if !group.IsMember(storeDir) {
+		return fmt.Errorf("-dir: %s has no metadata of a server with -peers: name the server's -dir, or use weed master.recover for a master alone", storeDir)
+	}
+	records, err := master.Inspect(mdir)
+	hasMaster := !errors.Is(err, raftstore.ErrNoState)
+	if err != nil && hasMaster {
+		return err
+	}
+	log := cli.NewLogger()
+	err = group.Recover(storeDir, log, func(found raftstore.Remains) error {
+		text := fmt.Sprintf("This is the machine %s, of %s.\n  metadata: last entry of its log  %d\n", found.ID, strings.Join(found.Members, " "), found.LastIndex)
+		if hasMaster {
+			text += fmt.Sprintf("  master: last entry of its log    %d\n  volumes on record                %d\n", records.LastIndex, records.Volumes)
+		}
+		_, err := io.WriteString(out, text+"If several machines are left, take the one with the highest last entry of the metadata, and only that one.\n"+
+			"It becomes a cluster of its own. The other machines are refused until their master and filer directories are empty.\n")
+		if err != nil {
+			return err
+		}
+		return agree()
+	})
+	if err == nil && hasMaster {
+		err = master.Recover(mdir, log, func(master.Survivor) error { return nil })
+	}
+	if err == nil {
+		_, err = io.WriteString(out, "Done. Start this machine with its old flags, and then empty machines in place of the lost ones.\n")
+	}
+	return err
+}
