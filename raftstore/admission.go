@@ -19,8 +19,8 @@ const (
 	opJoin   = "join"   // to the leader: add me as a member
 )
 
-// Version is that of what servers know of each other; those of the first release say none, which is 0.
-const Version = 1
+// Version is that of what servers know of each other; those of the first release say none, which is 0. From 2 on masters know changes of a placement.
+const Version = 2
 
 type admitRequest struct {
 	Op   string `json:"op"`

@@ -12,7 +12,7 @@ import (
 const RaftByte = 0x01
 
 // GroupByte begins a connection to a member of the group that keeps the metadata. The TLS of the cluster follows.
-const GroupByte = 0x02
+const GroupByte = 0x07
 
 // maxPendingConns bounds connections that have not said yet what they are.
 const maxPendingConns = 4096

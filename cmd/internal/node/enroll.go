@@ -14,6 +14,8 @@ const acceptEmptyFlag = "acceptEmptyStore"
 func (f *storeFlags) enrollment(ip, server string) filer.Enrollment {
 	e := filer.Enrollment{Server: server, AcceptEmpty: f.acceptEmpty, AcceptFlag: "-" + f.prefix + acceptEmptyFlag}
 	switch {
+	case f.group != nil:
+		e.Location = "the group of " + strings.Join(f.group.cfg.Peers, ",")
 	case f.cassandraServers != "":
 		e.Location = fmt.Sprintf("keyspace %s of Cassandra at %s", f.cassandra.Keyspace, strings.Join(f.cassandra.Hosts, ","))
 	case f.redis.Addr != "":

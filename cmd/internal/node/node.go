@@ -188,6 +188,7 @@ func warnUnreachable(logger *slog.Logger, ip, bind string, own []netip.Addr) {
 	}
 }
 
+// IsLoopback reports whether only this machine can reach a host.
 func IsLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()

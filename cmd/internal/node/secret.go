@@ -34,6 +34,7 @@ type SecretFlag struct {
 	warned   bool // of the file's mode: a server reads the file several times while it starts
 }
 
+// Register adds the flags.
 func (f *SecretFlag) Register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.file, "secretFile", "", "The `file` with the secret of the cluster, the same for all its servers and tools: without it or a key a client may "+
 		"only read blobs. It also opens the keys of users. By default the environment variable "+SecretFileVariable+" names the file, or "+secretVariable+
