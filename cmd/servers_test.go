@@ -145,7 +145,7 @@ func TestServerUsage(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
 		{"volume -mdir=x", "weed volume: unknown flag -mdir; did you mean -dir?"},
 		{"volume -volumeSizeLimitMB=1", "weed volume: unknown flag -volumeSizeLimitMB; did you mean -fileSizeLimitMB?"},
-		{"volume -peers=x", "weed volume: unknown flag -peers; master has it"},
+		{"volume -peers=x", "weed volume: unknown flag -peers; filer, master, s3, server have it"},
 		{"master -prot=1", "weed master: unknown flag -prot; did you mean -port?"},
 		{"server -port=1", "weed server: unknown flag -port; did you mean -s3.port?"},
 		{"master extra", "weed master: unexpected argument \"extra\""},
