@@ -37,6 +37,12 @@ func Start(t testing.TB, args ...string) *Process {
 	return startIn(t, t.TempDir(), nil, args...)
 }
 
+// StartAt is Start at a place. The arguments have to name its address.
+func StartAt(t testing.TB, at Place, args ...string) *Process {
+	t.Helper()
+	return startIn(t, t.TempDir(), at.Wrap, args...)
+}
+
 func startIn(t testing.TB, dir string, wrap []string, args ...string) *Process {
 	t.Helper()
 	p := &Process{t: t, dir: dir, wrap: wrap, args: args}

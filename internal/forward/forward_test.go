@@ -1,0 +1,176 @@
+package forward
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"weed/filer/store"
+	"weed/filer/store/storetest"
+	"weed/filer/store/storetest/memory"
+)
+
+// fakeMember leads while its term is above 0.
+type fakeMember struct {
+	backend *Backend
+	server  *Server
+	term    atomic.Uint64
+	after   atomic.Pointer[func()] // runs once, between an operation and its reply
+
+	mu    sync.Mutex
+	conns []net.Conn
+}
+
+func (m *fakeMember) Serve(_ context.Context, do func(*Backend) error) error {
+	if m.term.Load() == 0 {
+		return ErrNotLeader
+	}
+	err := do(m.backend)
+	if after := m.after.Swap(nil); after != nil {
+		(*after)()
+	}
+	return err
+}
+
+func (m *fakeMember) Status() (Status, <-chan struct{}) {
+	return Status{Leads: m.term.Load() > 0, Term: m.term.Load(), Copies: 2}, nil
+}
+
+func (m *fakeMember) cutConnections() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, conn := range m.conns {
+		_ = conn.Close()
+	}
+}
+
+// fakeGroup is two members on one store. The first leads.
+type fakeGroup [2]*fakeMember
+
+func newGroup(t *testing.T) (g fakeGroup) {
+	s := memory.New(storetest.Options())
+	buckets, err := s.Buckets()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range g {
+		g[i] = &fakeMember{backend: &Backend{Store: s, Buckets: buckets, Counter: buckets.(store.Counter)}}
+		g[i].server = NewServer(g[i])
+	}
+	g[0].term.Store(1)
+	return g
+}
+
+func (g fakeGroup) client(t *testing.T) *Client {
+	var servers sync.WaitGroup
+	c := NewClient(Config{Peers: []string{"0", "1"}, Dial: func(_ context.Context, address string) (net.Conn, error) {
+		m := g[address[0]-'0']
+		ours, theirs := net.Pipe()
+		m.mu.Lock()
+		m.conns = append(m.conns, theirs)
+		m.mu.Unlock()
+		servers.Go(func() {
+			if n, _ := theirs.Read(make([]byte, 1)); n == 1 {
+				m.server.Serve(context.Background(), theirs)
+			}
+		})
+		return ours, nil
+	}})
+	t.Cleanup(func() {
+		_ = c.Close()
+		servers.Wait()
+	})
+	return c
+}
+
+func TestClientIsAStore(t *testing.T) {
+	one := func(t *testing.T) store.Store { return newGroup(t).client(t) }
+	two := func(t *testing.T) (a, b store.Store) {
+		g := newGroup(t)
+		return g.client(t), g.client(t)
+	}
+	storetest.Run(t, one)
+	storetest.RunBuckets(t, one)
+	storetest.RunShared(t, 100, two)
+	storetest.RunSharedBuckets(t, 100, two)
+}
+
+func TestRefusedChangeGoesToTheNextLeader(t *testing.T) {
+	g := newGroup(t)
+	c := g.client(t)
+	if err := c.Ping(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	g[0].term.Store(0)
+	g[1].term.Store(2)
+	if _, err := c.SetSetting(t.Context(), "name", 0, []byte("value")); err != nil {
+		t.Error(err)
+	}
+}
+
+// A change without a reply has an unknown outcome: a second try would meet the first one. A read is sent again.
+func TestOnlyReadsAreRepeated(t *testing.T) {
+	g := newGroup(t)
+	c, cut := g.client(t), g[0].cutConnections
+	g[0].after.Store(&cut)
+	if _, err := c.SetSetting(t.Context(), "name", 0, []byte("value")); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrConflict) {
+		t.Errorf("the change: %v", err)
+	}
+	g[0].after.Store(&cut)
+	if value, _, err := c.Setting(t.Context(), "name"); err != nil || string(value) != "value" || g[0].after.Load() != nil {
+		t.Errorf("the read: %q, %v", value, err)
+	}
+}
+
+func TestReadsOfOtherClientsAreKnown(t *testing.T) {
+	g := newGroup(t)
+	reader, deleter := g.client(t), g.client(t)
+	reader.ShareReads(func(fids []string) []string { return slices.DeleteFunc(fids, func(fid string) bool { return fid != "b" }) })
+	if err := reader.Ping(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if held, err := deleter.BeingRead(t.Context(), []string{"a", "b", "c"}); err != nil || !slices.Equal(held, []string{"b"}) {
+		t.Errorf("%q, %v", held, err)
+	}
+}
+
+// Members of different releases share these bytes. If this test fails, the protocol needs a new version.
+func TestProtocolIsUnchanged(t *testing.T) {
+	got := fmt.Sprintf("%x\n%x\n%x\n%x\n%x\n%x\n%x\n%x", encode(&Status{}), encode(&reply[store.Page]{Result: store.Page{Rows: make([]store.Row, 1)}}),
+		encode(&changeArgs{Change: store.Change{Edits: make([]store.Edit, 1), Detach: make([]store.Run, 1), Takes: make([]store.TreeFile, 1)}}),
+		encode(&putArgs{Effects: store.Effects{Uses: make([]store.Use, 1)}}), encode(&listArgs{}), encode(&rowsArgs{}), encode(&store.Claim{}),
+		encode(&remoteError{Kinds: describe(store.ErrNotCounted).Kinds}))
+	const want = `97c200a00093000000c2a0
+9292a000949195a0a000c0c0c0c292a0a0
+92a09591960092a0a00000c0c09193a0a0a09192a000c0c0
+94a00094a0c200c092c09192a000
+92a094a0a0c200
+93a00095a0a092a0a000c2
+95a0a0a000c0
+92a0ce00010000`
+	if got != want {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func FuzzServe(f *testing.F) {
+	f.Add(opChange.id, encode(&changeArgs{Bucket: "b"}))
+	f.Add(byte(255), []byte{0xc1})
+	f.Fuzz(func(t *testing.T, op byte, args []byte) {
+		g := newGroup(t)
+		g[0].term.Store(0)
+		var r struct {
+			Error  remoteError
+			Result any
+		}
+		if answer := g[0].server.serve(t.Context(), op, args); decode(answer, &r) != nil || r.Error.Text == "" {
+			t.Errorf("a follower replied %s", hex.EncodeToString(answer))
+		}
+	})
+}
