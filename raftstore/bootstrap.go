@@ -123,12 +123,17 @@ func (s *Store) enter(o origin) error {
 
 // storedConfiguration reads the latest configuration in the directory.
 func storedConfiguration(dir string, d *disk, rc raft.Config, transport raft.Transport) (raft.Configuration, error) {
-	stored, err := raft.GetConfiguration(&rc, blindMachine{}, d.logs, d.stable, d.snapshots, transport)
+	stored, err := raft.GetConfiguration(&rc, blindMachine{}, d.logs, sameTerm{d.stable}, d.snapshots, transport)
 	if err != nil {
 		return stored, fmt.Errorf("read raft configuration in %s: %w", dir, err)
 	}
 	return stored, nil
 }
+
+// sameTerm keeps Raft from writing back the term that it has just read. The directory may be open for reading only.
+type sameTerm struct{ raft.StableStore }
+
+func (sameTerm) SetUint64([]byte, uint64) error { return nil }
 
 // configurationOf makes every id a voter.
 func configurationOf(ids []string) raft.Configuration {
