@@ -44,7 +44,8 @@ type wrkRun struct {
 }
 
 func (b *bench) startWrk(addr, script string, connections int, duration time.Duration) (*wrkRun, error) {
-	args := []string{fmt.Sprintf("-t%d", min(2, connections)), fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", int(duration.Seconds())), "--timeout=10s", "--latency"}
+	// wrk gives each thread the same number of connections, and drops the remainder. So an odd number gets one thread.
+	args := []string{fmt.Sprintf("-t%d", 2-connections%2), fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", int(duration.Seconds())), "--timeout=10s", "--latency"}
 	if script != "" {
 		name := filepath.Join(b.dir, fmt.Sprintf("load-%x.lua", addr))
 		if err := os.WriteFile(name, []byte(script), 0o600); err != nil {

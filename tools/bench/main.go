@@ -5,12 +5,12 @@
 // server from /proc. Processor time per request is what counts: it hardly depends on what else the machine
 // does. Rates are compared only with rates of the same run, taken in turns.
 //
-//	go run ./tools/bench -weed ./weed                 everything, about fifteen minutes
+//	go run ./tools/bench -weed ./weed                 everything, about twenty minutes
 //	go run ./tools/bench -weed ./weed -only put,get   parts
 //	go run ./tools/bench -weed ./weed -against ./old  what requests cost with two binaries
 //
 // It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. S3 is compared with
-// Versity's gateway over plain files, and driven by the aws cli, if those are installed.
+// Versity's gateway over plain files, and driven by the aws cli, if those are installed. A cluster is compared with Garage.
 package main
 
 import (
@@ -38,10 +38,12 @@ type bench struct {
 	needles  int // of the large vacuum
 	children []*process
 	entries  int // of the large directory, and of the large bucket
+	objects  int // that an empty member catches up with
 	failed   int
 
 	aws       string // the aws cli
 	versitygw string // another gateway's binary
+	garage    string // the binary of another cluster
 	against   string // another binary of weed
 	fsync     string // of volume servers in a comparison with that
 }
@@ -65,6 +67,9 @@ var parts = []part{
 	{"directory", (*bench).largeDirectory},
 	{"largefile", (*bench).largeFile},
 	{"s3", (*bench).s3Gateway},
+	{"cluster", (*bench).cpuOfCluster},
+	{"garage", (*bench).againstGarage},
+	{"catchup", (*bench).catchUp},
 }
 
 func main() {
@@ -94,6 +99,8 @@ func run() (err error) {
 	flag.IntVar(&b.blobs, "blobs", 200_000, "blobs of the random read")
 	flag.IntVar(&b.needles, "needles", 2_000_000, "blobs of the large vacuum")
 	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory, and objects of the large bucket")
+	flag.IntVar(&b.objects, "objects", 3_000_000, "objects that an empty member of a cluster catches up with")
+	flag.StringVar(&b.garage, "garage", "garage", "the binary of Garage, which a cluster is compared with")
 	flag.StringVar(&b.versitygw, "versitygw", "versitygw", "the binary of the gateway that S3 is compared with")
 	flag.StringVar(&b.aws, "aws", "aws", "the aws cli, which moves a large object")
 	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")

@@ -83,8 +83,10 @@ func (b *bench) stopAll() {
 type permanent struct{ error }
 
 // wait repeats try until it succeeds, for ten seconds.
-func (b *bench) wait(try func() error) error {
-	deadline := time.Now().Add(10 * time.Second)
+func (b *bench) wait(try func() error) error { return b.waitFor(10*time.Second, try) }
+
+func (b *bench) waitFor(limit time.Duration, try func() error) error {
+	deadline := time.Now().Add(limit)
 	for {
 		err := try()
 		var p permanent
@@ -108,18 +110,21 @@ func (p *process) cpu() (time.Duration, error) {
 }
 
 // peakMemory returns the highest resident set of a process in bytes.
-func (p *process) peakMemory() (int64, error) {
+func (p *process) peakMemory() (int64, error) { return p.memory("VmHWM") }
+
+// memory returns a field of /proc/PID/status in bytes.
+func (p *process) memory(field string) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	if err != nil {
 		return 0, err
 	}
 	for line := range strings.SplitSeq(string(text), "\n") {
-		if value, ok := strings.CutPrefix(line, "VmHWM:"); ok {
+		if value, ok := strings.CutPrefix(line, field+":"); ok {
 			kb, err := strconv.ParseInt(strings.Fields(value)[0], 10, 64)
 			return kb << 10, err
 		}
 	}
-	return 0, errors.New("no VmHWM in /proc")
+	return 0, fmt.Errorf("no %s in /proc", field)
 }
 
 // freeAddr returns a loopback address that nobody listens on. It is reserved until the bench ends, so none comes twice.

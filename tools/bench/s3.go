@@ -14,13 +14,14 @@ import (
 )
 
 const (
-	s3Bucket = "bench"
-	s3Links  = 100_000 // of PUTs in one round: more than a round uses
-	s3Reads  = 10_000  // objects of the random read
+	s3Bucket   = "bench"
+	s3Links    = 100_000 // of PUTs in one round: more than a round uses
+	s3Reads    = 10_000  // objects of the random read
+	readyBytes = 100     // of the object "ready", which fillBucket multiplies
 )
 
-// s3Key signs for both gateways.
-var s3Key = signature.Signer{AccessKey: "BENCHBENCHBENCHBENCH", Secret: "benchbenchbenchbenchbenchbenchbenchbench", Region: "us-east-1"}
+// s3Key signs for all gateways. Garage accepts only keys of this form.
+var s3Key = signature.Signer{AccessKey: "GK" + strings.Repeat("be", 12), Secret: strings.Repeat("be", 32), Region: "us-east-1"}
 
 // gateway is a server for S3 clients, with a bucket in it.
 type gateway struct {
@@ -30,21 +31,48 @@ type gateway struct {
 
 // startS3 runs a whole store in one process, as `weed server -s3` is. It syncs each write.
 func (b *bench) startS3(dir string) (*gateway, error) {
-	var addrs [3]string
-	for i := range addrs {
-		var err error
-		if addrs[i], err = freeAddr(); err != nil {
-			return nil, err
-		}
+	m, err := newMachine(dir)
+	if err == nil {
+		err = b.startMachine(m)
 	}
-	p, err := b.start(addrs[0], "env", "AWS_ACCESS_KEY_ID="+s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3Key.Secret,
-		b.weed, "server", "-dir="+dir, "-s3", "-s3.buckets="+s3Bucket, "-volume.max=100",
-		"-s3.port="+port(addrs[0]), "-master.port="+port(addrs[1]), "-volume.port="+port(addrs[2]))
 	if err != nil {
 		return nil, err
 	}
-	g := &gateway{process: p, name: "the S3 server", dir: dir}
-	return g, b.wait(func() error { return newS3Client(g, 1).put("ready", []byte("x")) })
+	return m.gateway, b.waitReady(m.gateway)
+}
+
+// machine is a `weed server -s3`. It keeps its addresses when it is started again.
+type machine struct {
+	*gateway
+	s3, master, volume string
+}
+
+func newMachine(dir string) (*machine, error) {
+	s3, err1 := freeAddr()
+	master, err2 := freeAddr()
+	volume, err3 := freeAddr()
+	return &machine{gateway: &gateway{name: "the S3 server", dir: dir}, s3: s3, master: master, volume: volume}, errors.Join(err1, err2, err3)
+}
+
+// startMachine waits only for the master's port, because the gateway of a cluster needs the other machines.
+func (b *bench) startMachine(m *machine, flags ...string) (err error) {
+	m.process, err = b.start(m.master, "env", append([]string{"AWS_ACCESS_KEY_ID=" + s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3Key.Secret,
+		b.weed, "server", "-dir=" + m.dir, "-s3", "-s3.buckets=" + s3Bucket, "-volume.max=100",
+		"-s3.port=" + port(m.s3), "-master.port=" + port(m.master), "-volume.port=" + port(m.volume)}, flags...)...)
+	if err == nil {
+		m.addr = m.s3
+	}
+	return err
+}
+
+// waitReady waits until each gateway has stored the object "ready".
+func (b *bench) waitReady(gateways ...*gateway) error {
+	for _, g := range gateways {
+		if err := b.waitFor(time.Minute, func() error { return newS3Client(g, 1).put("ready", make([]byte, readyBytes)) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // startPeers runs Versity's gateway over plain files, which syncs nothing, twice. By default it closes each connection after one
@@ -83,7 +111,7 @@ func (b *bench) startPeer(binary string, flags []string) (*gateway, error) {
 		return nil, err
 	}
 	g := &gateway{process: p, name: strings.Join(append([]string{"versitygw"}, flags...), " "), dir: dir}
-	return g, b.wait(func() error { return newS3Client(g, 1).put("ready", []byte("x")) })
+	return g, b.waitReady(g)
 }
 
 // s3Gateway measures a gateway for S3 clients, and in turns the one over plain files.
@@ -171,7 +199,7 @@ func (b *bench) s3Load(g *gateway, script string, cpu, rate *[]float64) error {
 }
 
 // linkScript sends requests with bodies of size bytes for count objects by presigned links, each thread those of its own.
-// They are signed beforehand, since wrk can't.
+// They are signed beforehand, since wrk can't. Each body begins with its link's signature, because Garage stores equal blocks only once.
 func (b *bench) linkScript(g *gateway, method, prefix string, count, size int) (string, error) {
 	var links strings.Builder
 	now := time.Now()
@@ -188,18 +216,19 @@ func (b *bench) linkScript(g *gateway, method, prefix string, count, size int) (
 	}
 	return threads + fmt.Sprintf(`
 local requests = {}
+local body = string.rep("\1\2\3\4", %d)
+local rest = body:sub(65)
 function init()
   local n = 0
-  local body = string.rep("\1\2\3\4", %d)
-  local tail = " HTTP/1.1\r\nHost: %s\r\nContent-Length: " .. #body .. "\r\n\r\n" .. body
+  local headers = " HTTP/1.1\r\nHost: %s\r\nContent-Length: " .. #body .. "\r\n\r\n"
   for link in io.lines(%q) do
     n = n + 1
-    if n %% 2 == id then requests[#requests + 1] = "%s " .. link .. tail end
+    if n %% 2 == id then requests[#requests + 1] = "%s " .. link .. headers .. link:match("Signature=(%%x+)"):sub(1, #body - #rest) end
   end
 end
 function request()
   k = k %% #requests + 1
-  return requests[k]
+  return requests[k] .. rest
 end
 `, size/4, g.addr, name, method), nil
 }

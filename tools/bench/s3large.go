@@ -252,7 +252,7 @@ func fillBucket(dir string, count int) (err error) {
 	for i := 0; i < count; i += step {
 		var change filerstore.Change
 		for j := i; j < min(i+step, count); j++ {
-			change.Edits = append(change.Edits, filerstore.Edit{Set: filerstore.Objects, Name: filerstore.Name{Key: manyKey(j)}, Head: model.Head})
+			change.Edits = append(change.Edits, filerstore.Edit{Set: filerstore.Objects, Name: filerstore.Name{Key: manyKey(j)}, Head: model.Head, Body: model.Body})
 		}
 		if _, err := buckets.Change(ctx, s3Bucket, change); err != nil {
 			return err
