@@ -1,12 +1,15 @@
-# Three masters, three volume servers that keep two copies of each blob, and a filer with S3.
+# A cluster of three equal servers. Any one of them may be lost, with its volume.
 # docs/install.md says how to start it. All ports ask for a key, and are published on loopback only.
-name: weed
+#
+# An earlier file had seven services, the project name "weed" and the variable WEED_SECRET. This file can't use their volumes. Its own
+# variable keeps it from starting empty in their place, and its own name keeps "docker compose down" away from them.
+name: weed-cluster
 
 x-server: &server
   image: ${WEED_IMAGE:?name the image that docker load has printed}
   pull_policy: never
   environment:
-    WEED_SECRET: ${WEED_SECRET:?make one with the command secret of the image}
+    WEED_SECRET: ${WEED_CLUSTER_SECRET:?see docs/install.md. If you ran the compose file with seven services, go back to it. This file would start without your data}
   restart: unless-stopped
   stop_grace_period: 90s # running requests may finish
   # The image has the same check, but not every container engine reads it from there.
@@ -14,47 +17,23 @@ x-server: &server
 
 # Servers know each other by name, because a container may get another address at each start.
 services:
-  master1:
+  weed1:
     <<: *server
-    command: master -ip=master1 -mdir=/data -peers=master1:9333,master2:9333,master3:9333 -readTokens -defaultReplication=001
-    volumes: ["master1:/data"]
-    ports: ["127.0.0.1:9333:9333"]
-  master2:
+    command: server -dir=/data -ip=weed1 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    volumes: ["weed1:/data"]
+    ports: ["127.0.0.1:8333:8333", "127.0.0.1:8888:8888", "127.0.0.1:9333:9333"]
+  weed2:
     <<: *server
-    command: master -ip=master2 -mdir=/data -peers=master1:9333,master2:9333,master3:9333 -readTokens -defaultReplication=001
-    volumes: ["master2:/data"]
-    ports: ["127.0.0.1:9334:9333"]
-  master3:
+    command: server -dir=/data -ip=weed2 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    volumes: ["weed2:/data"]
+    ports: ["127.0.0.1:8334:8333", "127.0.0.1:8889:8888", "127.0.0.1:9334:9333"]
+  weed3:
     <<: *server
-    command: master -ip=master3 -mdir=/data -peers=master1:9333,master2:9333,master3:9333 -readTokens -defaultReplication=001
-    volumes: ["master3:/data"]
-    ports: ["127.0.0.1:9335:9333"]
-
-  volume1:
-    <<: *server
-    command: volume -ip=volume1 -dir=/data -mserver=master1:9333,master2:9333,master3:9333 -readTokens
-    volumes: ["volume1:/data"]
-  volume2:
-    <<: *server
-    command: volume -ip=volume2 -dir=/data -mserver=master1:9333,master2:9333,master3:9333 -readTokens
-    volumes: ["volume2:/data"]
-  volume3:
-    <<: *server
-    command: volume -ip=volume3 -dir=/data -mserver=master1:9333,master2:9333,master3:9333 -readTokens
-    volumes: ["volume3:/data"]
-
-  # The names of files and objects are kept once, in its volume. Several filers need Redis: see docs/filer.md.
-  filer:
-    <<: *server
-    command: filer -ip=filer -dir=/data -master=master1:9333,master2:9333,master3:9333 -readTokens -s3
-    volumes: ["filer:/data"]
-    ports: ["127.0.0.1:8333:8333", "127.0.0.1:8888:8888"]
+    command: server -dir=/data -ip=weed3 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    volumes: ["weed3:/data"]
+    ports: ["127.0.0.1:8335:8333", "127.0.0.1:8890:8888", "127.0.0.1:9335:9333"]
 
 volumes:
-  master1:
-  master2:
-  master3:
-  volume1:
-  volume2:
-  volume3:
-  filer:
+  weed1:
+  weed2:
+  weed3:

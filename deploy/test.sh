@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Tries what packages.sh has last put into a directory: the deb in a bare Debian under the unit's system call filter, the upgrades from
-# earlier releases, the container image and the compose files. Needs root, mmdebstrap, jq, systemd-analyze, python3-seccomp and
-# python3-yaml, but no running systemd and no Docker.
+# Tries what packages.sh has last put into a directory: the deb in a bare Debian under the unit's system call filter, alone and as a cluster,
+# the upgrades from earlier releases, the container image and the compose files. Needs root, mmdebstrap, jq, systemd-analyze,
+# python3-seccomp and python3-yaml, but no running systemd and no Docker.
 # Usage: deploy/test.sh DIRECTORY [BINARY_OF_6260e50 [BINARY_OF_d0622e6]]
 set -euo pipefail
 umask 022 # the servers are not root
@@ -31,6 +31,7 @@ if [[ -n $first ]]; then
 	part rolling "$work/upgraded" /opt/weed-d0622e6
 fi
 part deb "$work/debian"
+part cluster "$work/debian"
 part filter "$work/debian"
 if [[ -n $last ]]; then
 	install -m 755 "$last" "$work/debian/opt/weed-6260e50"

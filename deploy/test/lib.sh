@@ -46,15 +46,15 @@ crash() {
 	unset "pids[$1]"
 }
 
-# start_unit ROLE starts the command of weed@ROLE, with the flags of its file and under its system call filter.
+# start_unit ROLE [NAME] starts the command of weed@ROLE, with the flags of its file and under its system call filter.
 start_unit() {
-	local command WEED_FLAGS
+	local name=${2:-$1} command WEED_FLAGS
 	. "$root/etc/weed/$1.conf"
 	command=$(sed -n "s/%i/$1/; s/^ExecStart=//p" "$root/usr/lib/systemd/system/weed@.service")
 	# shellcheck disable=SC2086 # systemd splits it at spaces as well
 	env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" unshare --mount-proc="$root/proc" \
-		/usr/bin/python3 "${0%/*}/sandbox.py" "$root" ${command/\$WEED_FLAGS/$WEED_FLAGS} &>>"$scratch/logs/$1" &
-	pids[$1]=$!
+		/usr/bin/python3 "${0%/*}/sandbox.py" "$root" ${command/\$WEED_FLAGS/$WEED_FLAGS} &>>"$scratch/logs/$name" &
+	pids[$name]=$!
 }
 
 # health NAME COMMAND... runs the command as in the container of a server: /proc shows that process and no other.
@@ -113,8 +113,19 @@ all_is_there() {
 # s3 ACCESS_KEY:SECRET_KEY ARGUMENT... sends a signed request.
 s3() { http --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u "$@"; }
 
+# serves_object KEY URL FILE
+serves_object() { s3 "$1" "$2" | cmp - "$3"; }
+
 # first_key DIRECTORY prints the key that a gateway has left there.
 first_key() { (. "$1/s3.first-key" && echo "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"); }
+
+# only_first_key DIRECTORY... prints the key if exactly one of the directories has one.
+only_first_key() {
+	local found
+	mapfile -t found < <(find "$@" -maxdepth 1 -name s3.first-key -printf '%h\n')
+	((${#found[@]} == 1)) || fail "want one first key, and found ${#found[@]}: ${found[*]}"
+	first_key "${found[0]}"
+}
 
 # try_s3 KEY HOST makes a bucket, and stores and reads an object.
 try_s3() {
