@@ -68,6 +68,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The masters warn of a metadata store: {{ $labels.kind }}. store.list says what helps."
+      - alert: WeedMetadataNoLeader
+        expr: max(weed_metadata_leader) == 0 # silent where no group keeps the metadata
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The metadata group has no leader, so filers and gateways answer 503. Start a majority of its members."
+      - alert: WeedMetadataMemberMissing
+        expr: min by (member) (weed_metadata_member_votes) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.member }} does not answer the metadata group, or has not caught up. Start it, or read its log."
+      - alert: WeedMetadataUnhealthy
+        expr: weed_metadata_healthy == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The metadata on {{ $labels.instance }} is damaged, or its disk takes no changes. Check the disk, and start all other members."
+      - alert: WeedMetadataRepaired
+        expr: increase(weed_metadata_repairs_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced its damaged copy of the metadata. Check its disk."
       - alert: WeedServerErrors
         expr: rate(weed_volume_requests_total{class="5xx"}[5m]) > 0 or rate(weed_filer_requests_total{class="5xx"}[5m]) > 0 or rate(weed_s3_requests_total{class="5xx"}[5m]) > 0
         for: 10m

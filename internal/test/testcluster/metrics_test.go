@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/secret"
 	"weed/internal/wire"
 )
 
@@ -103,6 +105,7 @@ func TestMetricsFollowTheirCauses(t *testing.T) {
 	causes := map[string]func(meter){
 		"blobs": meter.blobs, "damage": meter.damage, "files": meter.files, "buckets": meter.buckets,
 		"time": meter.time, "heartbeats": meter.heartbeats, "masters": meter.masters, "copies": meter.copies, "stores": meter.stores,
+		"group": meter.group,
 	}
 	var ran sync.Map
 	for name, cause := range causes {
@@ -245,6 +248,66 @@ func (m meter) stores() {
 	m.shows(master, figures{`master_store_warning{kind="different"}`: exactly(1), "master_store_warning": exactly(1)})
 	second.Term()
 	m.shows(master, figures{"master_store_warning": exactly(0)})
+}
+
+// startGroup starts a cluster of three `weed server -peers`. It returns their masters' ports, when all vote and have what the filers wrote at their start.
+func (m meter) startGroup() (members []*Server) {
+	secretFile := filepath.Join(m.TempDir(), "cluster.secret")
+	if err := secret.Write(secretFile, secret.New()); err != nil {
+		m.Fatal(err)
+	}
+	port := func(addr string) string {
+		_, port, _ := net.SplitHostPort(addr)
+		return port
+	}
+	peers, filers := []string{FreeAddr(m), FreeAddr(m), FreeAddr(m)}, []string{FreeAddr(m), FreeAddr(m), FreeAddr(m)}
+	for i, peer := range peers {
+		dir := m.TempDir()
+		members = append(members, &Server{Addr: peer, Dir: filepath.Join(dir, "filer"), Process: Start(m, "server", "-dir="+dir, "-ip=127.0.0.1",
+			"-peers="+strings.Join(peers, ","), "-secretFile="+secretFile, "-whiteList=127.0.0.1", "-pulseSeconds=1",
+			"-master.port="+port(peer), "-volume.port="+port(FreeAddr(m)), "-filer", "-filer.port="+port(filers[i]))})
+	}
+	for _, filer := range filers {
+		WaitFor(m, "the filer is ready", func() error { return Do("GET", "http://"+filer+"/readyz", "").Want(200) })
+	}
+	commits := 1.0
+	for _, s := range members {
+		commits = max(commits, m.read(s, "metadata_commits"))
+	}
+	for _, s := range members {
+		m.shows(s, figures{"metadata_member_votes": exactly(3), "metadata_commits": {commits, math.Inf(1)}})
+	}
+	return members
+}
+
+// damageLast stops all members of a group, and starts the last with a damaged store. That member can't repair its store until the others are back.
+func damageLast(t testing.TB, members []*Server) *Server {
+	last := members[len(members)-1]
+	last.Term()
+	for _, s := range members[:len(members)-1] {
+		s.Kill()
+	}
+	spoilStore(t, last, "namespace")
+	last.Restart()
+	return last
+}
+
+func (m meter) group() {
+	members := m.startGroup()
+	WaitFor(m, "one member leads", func() error {
+		if got := m.read(members[0], "metadata_leader") + m.read(members[1], "metadata_leader") + m.read(members[2], "metadata_leader"); got != 1 {
+			return fmt.Errorf("%g leaders", got)
+		}
+		m.checked.Store("weed_metadata_leader", true)
+		return nil
+	})
+	m.shows(members[2], figures{"metadata_healthy": exactly(1), "metadata_repairs_total": exactly(0)})
+	damaged := damageLast(m, members)
+	m.shows(damaged, figures{"metadata_healthy": exactly(0), "metadata_leader": exactly(0), "metadata_member_votes": exactly(1),
+		`metadata_member_votes{member="` + members[0].Addr + `"}`: exactly(0)})
+	members[0].Restart()
+	members[1].Restart()
+	m.shows(damaged, figures{"metadata_repairs_total": exactly(1), "metadata_healthy": exactly(1)})
 }
 
 func (m meter) files() {

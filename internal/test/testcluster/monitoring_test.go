@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -36,17 +37,22 @@ func namesIn(text, pattern string) (names []string) {
 }
 
 // startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
-func startPrometheus(t *testing.T, binary, rules string, servers []*Server) (query func(string) error) {
-	dir, address, targets := t.TempDir(), FreeAddr(t), ""
-	for _, s := range servers {
-		targets += strconv.Quote(s.Addr) + ","
+// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metadata metrics are kept.
+func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server) (query func(string) error) {
+	dir, address := t.TempDir(), FreeAddr(t)
+	targets := func(servers []*Server) (list string) {
+		for _, s := range servers {
+			list += strconv.Quote(s.Addr) + ","
+		}
+		return "static_configs: [{targets: [" + list + "]}]"
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+address)
 	cmd.Dir = dir
 	if err := errors.Join(
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
-			"scrape_configs: [{job_name: weed, static_configs: [{targets: ["+targets+"]}]}]"), 0o600),
+			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_metadata_.*, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +83,8 @@ func TestMonitoring(t *testing.T) {
 	other := c.StartVolume("-max=1")
 	until(200, "POST", c.Masters[0].URL("/vol/grow?count=1&replication=001"), "")
 	servers := append([]*Server{v, other, f}, c.Masters...)
-	query := startPrometheus(t, binary, rules, servers)
+	group := meter{t, new(sync.Map)}.startGroup()
+	query := startPrometheus(t, binary, rules, servers, group)
 
 	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
 		expr, _ := strconv.Unquote(quoted)
@@ -87,7 +94,7 @@ func TestMonitoring(t *testing.T) {
 		})
 	}
 	pages := ""
-	for _, s := range servers {
+	for _, s := range slices.Concat(servers, group) {
 		pages += string(Do("GET", s.URL("/metrics"), "").Body)
 	}
 	metrics := namesIn(pages, `# TYPE (weed_\w+)`)
@@ -110,6 +117,10 @@ func TestMonitoring(t *testing.T) {
 		}
 	}
 	fire("WeedMetadataAtRisk") // the embedded store has one copy, and a volume has two
+	damageLast(t, group)
+	fire("WeedMetadataUnhealthy", "WeedMetadataNoLeader", "WeedMetadataMemberMissing")
+	group[0].Restart()
+	group[1].Restart()
 	logs, _ := filepath.Glob(filepath.Join(v.Dir, "*.dat"))
 	for _, name := range logs {
 		if text, _ := os.ReadFile(name); bytes.Contains(text, []byte("to damage")) {
@@ -126,7 +137,7 @@ func TestMonitoring(t *testing.T) {
 	f.Term()
 	spoilStore(t, f, "namespace")
 	f.Restart()
-	fire("WeedStoreDamaged")
+	fire("WeedStoreDamaged", "WeedMetadataRepaired")
 	v.Kill()
 	other.Restart("-minFreeSpacePercent=99.99")
 	WaitFor(t, "the disk is full", func() error { return query("weed_volume_spare_bytes == 0") })
