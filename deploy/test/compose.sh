@@ -70,6 +70,18 @@ all_are_healthy() {
 	done
 }
 
+# has_all_copies asks the leader's metrics, because the console is silent about a missing copy for its first seconds.
+has_all_copies() {
+	for at in "${addresses[@]}"; do
+		http "$at:9333/metrics" | awk 'sub(/^weed_master_/, "") { sub(/[{].*/, "", $1); sum[$1] += $2 }
+			END { exit !(sum["volumes"] > 0 && sum["volume_copies"] == 2 * sum["volumes"] && sum["troubled_volumes"] == 0) }' && return
+	done
+	echo "a volume lacks a copy"
+	return 1
+}
+
+repair() { root=$scratch/weed3 run weed shell -master=weed3:9333 -c volume.replicate && has_all_copies; }
+
 services=$(ask '.services | keys[]')
 for service in $services; do up "$service"; done
 all_are_healthy
@@ -93,6 +105,7 @@ put second weed2
 all_serve
 await says 'weed1:8080 is down' http "${addresses[weed2]}:9333/ui/"
 up weed1
+await has_all_copies
 await says 'Everything is all right' http "${addresses[weed1]}:9333/ui/"
 
 echo "a service loses its volume"
@@ -101,7 +114,7 @@ rm -r "$scratch/weed2"
 up weed2
 put third weed2
 all_serve
-root=$scratch/weed3 await run weed shell -master=weed3:9333 -c volume.replicate
+await repair
 await says 'Everything is all right' http "${addresses[weed2]}:9333/ui/"
 
 echo "all containers are created again"
