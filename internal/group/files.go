@@ -30,18 +30,22 @@ func IsMember(dir string) bool { return boltkv.IsReplica(dir) }
 // HoldsNames reports whether a stopped store has files, directories or buckets. It changes nothing.
 func HoldsNames(dir string) (holds bool, err error) {
 	err = boltkv.Peek(dir, func(r kv.Reader) error {
-		for _, t := range []kv.Table{kv.Tree, kv.Buckets} {
-			for range r.Scan(t, "", "") {
-				holds = true
-				return nil
-			}
-		}
+		holds = hasNames(r)
 		return nil
 	})
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
 	}
 	return holds, err
+}
+
+func hasNames(r kv.Reader) bool {
+	for _, t := range []kv.Table{kv.Tree, kv.Buckets} {
+		for range r.Scan(t, "", "") {
+			return true
+		}
+	}
+	return false
 }
 
 // prepareSeed does what a store needs once, and what only a store without a group can do: it migrates the file and counts the buckets.
@@ -67,15 +71,22 @@ func setDamagedAside(dir string) (aside string, err error) {
 	return aside, errors.Join(os.Rename(filepath.Join(dir, boltkv.GroupDir), filepath.Join(aside, boltkv.GroupDir)), vfs.OS.SyncDir(dir))
 }
 
-// removeDamaged deletes what setDamagedAside has kept.
-func removeDamaged(dir string, log *slog.Logger) {
-	entries, _ := os.ReadDir(dir) // the next start tries again
-	for _, entry := range entries {
-		if damaged, _ := filepath.Match(damagedPrefix+"-*", entry.Name()); damaged {
-			err := os.RemoveAll(filepath.Join(dir, entry.Name()))
-			log.Info("the group's metadata is here again, and the damaged files are deleted", "dir", entry.Name(), "error", err)
-		}
+// removeDamaged deletes what setDamagedAside has kept, if the member has names again. Otherwise all members may have lost their files and
+// founded an empty group, and the damaged files are all that is left.
+func removeDamaged(ctx context.Context, aside string, from kv.Engine, log *slog.Logger) (removed bool) {
+	_ = from.View(ctx, func(r kv.Reader) error { // after an error nothing is found
+		removed = hasNames(r)
+		return nil
+	})
+	if !removed {
+		return false
 	}
+	if err := os.RemoveAll(aside); err != nil {
+		log.Warn("the metadata is here again, but the damaged files could not be deleted", "dir", aside, "error", err)
+	} else {
+		log.Info("the metadata is here again, and the damaged files are deleted", "dir", aside)
+	}
+	return true
 }
 
 // Recover makes a group of one of a stopped member, when a majority is lost for good. It calls agree before it changes anything, and gives up on its

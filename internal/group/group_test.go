@@ -204,6 +204,28 @@ func TestDamagedMembersFetchTheStoreAgain(t *testing.T) {
 	}
 }
 
+func TestDamagedFilesStayIfNobodyHasTheNames(t *testing.T) {
+	members := startMembers(t, 2)
+	putFiles(t, members[0].client(), 0, 2)
+	awaitWhole(t, members)
+	for _, m := range members {
+		if err := m.stop(); err != nil {
+			t.Fatal(err)
+		}
+		flipText(t, filepath.Join(m.cfg.Dir, boltkv.GroupDir, "state"), "values")
+	}
+	for _, m := range members {
+		m.start()
+	}
+	wantFiles(t, members[0].client(), 0) // the masters refuse such a store
+	for _, m := range members {
+		err := m.stop()
+		if kept, _ := filepath.Glob(filepath.Join(m.cfg.Dir, damagedPrefix+"*", boltkv.FileName)); err != nil || len(kept) != 1 {
+			t.Errorf("kept: %q, %v", kept, err)
+		}
+	}
+}
+
 func TestLostFileIsFetchedAgain(t *testing.T) {
 	members := newMembers(t, 3)
 	fillAlone(t, members[0].cfg.Dir, func(s store.Store) { putFiles(t, s, 0, 3) })

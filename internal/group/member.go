@@ -52,6 +52,7 @@ type Member struct {
 	life    context.Context // of the connections
 	end     context.CancelFunc
 	repairs atomic.Int64
+	damaged string // the directory with the files that this process has set aside; "" if there is none
 
 	mu      sync.Mutex
 	changed chan struct{}
@@ -93,6 +94,7 @@ func (m *Member) startOver(damage error) (*replica, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set damaged files aside: %w; the damage: %w", err, damage)
 	}
+	m.damaged = aside
 	m.repairs.Add(1)
 	m.cfg.Log.Error("this copy of the metadata is damaged: it is fetched again from the other members; check the disk", "setAside", aside, "error", damage)
 	return openReplica(&m.cfg, false)
@@ -141,7 +143,7 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	var founded time.Time
-	for voted, reported := false, false; ; {
+	for reported := false; ; {
 		changes := r.raft.LeaderChanges()
 		if seeding && founded.IsZero() && r.votes() {
 			founded = time.Now()
@@ -165,9 +167,8 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 			reported = true
 		case failure != nil:
 			return false, failure
-		case !voted && r.votes():
-			voted = true
-			removeDamaged(m.cfg.Dir, m.cfg.Log)
+		case m.damaged != "" && r.votes() && removeDamaged(ctx, m.damaged, r.machine.files.Load(), m.cfg.Log):
+			m.damaged = ""
 		}
 		select {
 		case <-ctx.Done():
