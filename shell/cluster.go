@@ -121,6 +121,7 @@ func (r *clusterReport) write(w io.Writer) {
 	t.write(w)
 	if standby {
 		fmt.Fprintln(w, "A standby follows and does not vote, so that it can fail without harm. One more master makes both vote.")
+		fmt.Fprintln(w, "A weed server that its -peers does not name is always a standby.")
 	}
 	if r.Leader == "" {
 		fmt.Fprintln(w, "There is no leader: a majority of the masters that vote must be up.")

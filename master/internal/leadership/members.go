@@ -66,7 +66,7 @@ func Advise(members []MemberReport, led bool) (advice []string) {
 	}
 	if !led && voters-missing <= voters/2 {
 		advice = append(advice, fmt.Sprintf("%d of the %d masters that vote must be up: if too many are lost for good, "+
-			"weed master.recover makes a new cluster of one that is left", voters/2+1, voters))
+			"weed master.recover makes a new cluster of one that is left (weed recover for a weed server)", voters/2+1, voters))
 	}
 	return advice
 }
