@@ -116,7 +116,19 @@ func (w *objectWork) underFaults(fault func(round int)) {
 // chunks of the objects and nothing else.
 func (w *objectWork) audit(m, v, filer *testcluster.Server) {
 	w.t.Helper()
-	listed := w.list()
+	w.judge(w.list())
+	testcluster.WaitFor(w.t, "fs.verify is clean", func() error {
+		r, code := verify(w.t, m, filer, "-grace=0s")
+		if n := fileCount(w.t, v); code != 0 || !r.Clean || r.Leaks > 0 || r.Dangling > 0 || n != int(r.Chunks) {
+			return fmt.Errorf("exit code %d, %d blobs, %+v", code, n, r)
+		}
+		return nil
+	})
+}
+
+// judge reads every object through every gateway, and checks each history. listed has the ETags of a listing.
+func (w *objectWork) judge(listed map[string]string) {
+	w.t.Helper()
 	for _, h := range w.all {
 		for _, addr := range w.addrs {
 			e := try{client: objectClients, what: getObject, verdict: objectDone, from: time.Since(w.begun)}
@@ -144,13 +156,6 @@ func (w *objectWork) audit(m, v, filer *testcluster.Server) {
 		}
 	}
 	w.t.Logf("%d keys, outcomes %v", len(w.all), verdicts)
-	testcluster.WaitFor(w.t, "fs.verify is clean", func() error {
-		r, code := verify(w.t, m, filer, "-grace=0s")
-		if n := fileCount(w.t, v); code != 0 || !r.Clean || r.Leaks > 0 || r.Dangling > 0 || n != int(r.Chunks) {
-			return fmt.Errorf("exit code %d, %d blobs, %+v", code, n, r)
-		}
-		return nil
-	})
 }
 
 // list returns the ETags of all objects by their keys.
