@@ -73,21 +73,30 @@ func (l *layout) read(tx *bbolt.Tx) error {
 	pages, db := l.pages.forScrub(), l.pages.db
 	meta, found, unknown := map[string]uint64{}, 0, ""
 	h, copies := header{}, 0
+	meant := func(name []byte) []byte { // so that Salvage can go on
+		for _, known := range knownNames {
+			if differsInOneByte(name, known) {
+				unknown = string(name)
+				return []byte(known)
+			}
+		}
+		return name
+	}
 	tables := pages.walkTables(tx)
 	for tables.seek(""); tables.key != nil; tables.next() {
 		root, err := pages.bucketRoot(tables.key, tables.value)
-		switch t, known := tableOf(tables.key); {
+		switch t, known := tableOf(meant(tables.key)); {
 		case known:
 			l.roots[t], l.errs[t] = root, err
 			l.LastID = max(l.LastID, native.Uint64(tables.value[8:])) // a legacy file has its ids in bbolt's sequences
 			found++
-		case string(tables.key) != metaName:
+		case string(meant(tables.key)) != metaName:
 			unknown = string(tables.key)
 		case err != nil:
 			return err
 		default:
 			for i := range root.count {
-				switch key, value := string(root.key(i)), root.value(i); {
+				switch key, value := string(meant(root.key(i))), root.value(i); {
 				case len(value) == 8 && (key == string(formatKey) || key == legacyDone || key == legacySalt):
 					meta[key] = binary.BigEndian.Uint64(value)
 				case key != headerKeys[0] && key != headerKeys[1]:
@@ -116,6 +125,25 @@ func (l *layout) read(tx *bbolt.Tx) error {
 		_ = db.damaged("one of its two headers has a wrong checksum") // the other header is used
 	}
 	return nil
+}
+
+// knownNames are the names in the root page, but for those of the headers, which are found by their checksums.
+var knownNames = func() []string {
+	names := []string{metaName, string(formatKey), legacyDone, legacySalt}
+	for t := range kv.Table(kv.Tables) {
+		names = append(names, t.String())
+	}
+	return names
+}()
+
+func differsInOneByte(a []byte, b string) bool {
+	differences := 0
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			differences++
+		}
+	}
+	return len(a) == len(b) && differences == 1
 }
 
 func (l *layout) setHeader(h header) {

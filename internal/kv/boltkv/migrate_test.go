@@ -1,6 +1,7 @@
 package boltkv
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +11,9 @@ import (
 	"testing"
 
 	"weed/filer/store"
+	"weed/filer/store/storetest"
 	"weed/internal/kv"
+	"weed/internal/kvstore"
 	"weed/internal/vfs"
 )
 
@@ -120,6 +123,31 @@ func TestDowngrade(t *testing.T) {
 		s = small(t, dir, config{oldFormat: true})
 		if wantContents(t, s, false, want); formatOf(t, s) != wantFormat || s.Point != point {
 			t.Errorf("%s has format %d at %v, want %d at %v", filepath.Base(dir), formatOf(t, s), s.Point, wantFormat, point)
+		}
+	}
+}
+
+// A file of an older release has no checksums that could tell its tables apart. A flipped bit in a name must not keep its rows from being saved.
+func TestSalvageWithADamagedName(t *testing.T) {
+	for _, name := range []string{metaName, kv.Settings.String(), legacySalt} {
+		dir, to := t.TempDir(), t.TempDir()
+		e, err := openWith(dir, config{disk: vfs.OS, logBytes: logBytes, oldFormat: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = kvstore.New(e, storetest.Options()).SetSetting(t.Context(), "key", 0, []byte("value"))
+		if err := errors.Join(err, e.Close()); err != nil {
+			t.Fatal(err)
+		}
+		image, err := os.ReadFile(filepath.Join(dir, FileName))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, FileName), bytes.ReplaceAll(image, []byte(name), []byte(name[:2]+"!"+name[3:])), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if report, err := Salvage(t.Context(), dir, to, func(string) {}); err != nil || !report.Damaged || report.Rows != 1 {
+			t.Errorf("%s: %+v, %v", name, report, err)
 		}
 	}
 }
