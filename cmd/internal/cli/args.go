@@ -74,6 +74,7 @@ func Normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 	return command, out, nil
 }
 
+// IsBool reports whether a flag needs no value.
 func IsBool(flag *pflag.Flag) bool { return flag.Value.Type() == "bool" }
 
 // Subcommand returns the child of that name, nil if there is none.
@@ -136,6 +137,7 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	return UsageErrorf("unknown command %q; there are %s", name, strings.Join(names, ", "))
 }
 
+// CommandNames lists the commands below a command.
 func CommandNames(parent *cobra.Command) []string {
 	var names []string
 	for _, child := range parent.Commands() {
@@ -147,6 +149,7 @@ func CommandNames(parent *cobra.Command) []string {
 	return names
 }
 
+// FlagNames lists all flags that a command takes.
 func FlagNames(command *cobra.Command) []string {
 	var names []string
 	for _, flags := range FlagSets(command) {

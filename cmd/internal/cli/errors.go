@@ -15,6 +15,7 @@ type UsageError struct {
 
 func (e *UsageError) Error() string { return e.Text }
 
+// UsageErrorf returns a *UsageError.
 func UsageErrorf(format string, args ...any) error {
 	return &UsageError{Text: fmt.Sprintf(format, args...)}
 }

@@ -13,6 +13,7 @@ import (
 // helpWidth is the column at which help text wraps.
 const helpWidth = 96
 
+// NewHelp returns the help command.
 func NewHelp() *cobra.Command {
 	return &cobra.Command{
 		Use:     "help [command]",

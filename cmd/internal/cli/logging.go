@@ -30,6 +30,7 @@ var logFlags = []struct{ name, kind, usage string }{
 	{"log_backtrace_at", "string", "Log a stack trace with every message of `file:line`, such as volume.go:123."},
 }
 
+// AddLogFlags adds glog's flags.
 func AddLogFlags(flags *pflag.FlagSet) {
 	for _, f := range logFlags {
 		original := flag.Lookup(f.name)

@@ -46,6 +46,7 @@ func (f *TLSFlags) Read() (*tls.Config, error) {
 	return config, nil
 }
 
+// ReadAuthorities reads the certificates in a PEM file.
 func ReadAuthorities(file string) (*x509.CertPool, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -58,6 +59,7 @@ func ReadAuthorities(file string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
+// ReadKeyPair reads a certificate and its key.
 func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if certFile == "" || keyFile == "" {
 		return tls.Certificate{}, errors.New("TLS needs a certificate and its key")

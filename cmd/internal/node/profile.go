@@ -18,6 +18,7 @@ func (f *ProfileFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.memory, "memprofile", "", "Write a profile of the memory in use at the end to this `file`.")
 }
 
+// RegisterCPU adds only -cpuprofile.
 func (f *ProfileFlags) RegisterCPU(flags *pflag.FlagSet) {
 	flags.StringVar(&f.cpu, "cpuprofile", "", "Write a CPU profile of the whole run to this `file`.")
 }
