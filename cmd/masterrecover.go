@@ -30,7 +30,8 @@ func newMasterRecover() *cobra.Command {
 			"for good that the others have no leader any more: as long as they may come back, start them instead. It says first what " +
 			"the directory has, so that the one that knows most can be chosen, and asks. The old cluster is given up: other " +
 			"masters of it are refused until their directories are empty, and volume servers go over to the new one. No file id " +
-			"is given twice, and no volume is changed. Start the master afterwards with its old flags, then new ones beside it.",
+			"is given twice, and no volume is changed. Start the master afterwards with its old flags, then new ones beside it. " +
+			"For a machine that runs weed server with -peers, use weed recover instead.",
 		Example: "weed master.recover -mdir=./data/master",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -69,15 +69,15 @@ func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run fun
 	err = run(ctx)
 	stopMember()
 	all.Wait()
-	return errors.Join(withGroupAdvice(memberErr), err, g.port.Close())
+	return errors.Join(g.withAdvice(memberErr), err, g.port.Close())
 }
 
-func withGroupAdvice(err error) error {
+func (g *metadataGroup) withAdvice(err error) error {
 	switch {
 	case errors.Is(err, raftstore.ErrTwoStates):
 		return fmt.Errorf("%w: stores are never merged: start one of the two machines with an empty -dir, and copy its data with a client", err)
 	case errors.Is(err, raftstore.ErrSuperseded):
-		return fmt.Errorf("%w: move this machine's master and filer directories away, keep its volumes, and start it again", err)
+		return fmt.Errorf("%w: move %s away, and with weed server also the master's directory; keep any volumes, and start again", err, g.cfg.Dir)
 	}
 	return err
 }

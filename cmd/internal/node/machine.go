@@ -42,6 +42,10 @@ func (h machine) join(n node, m *master.Config, v *volume.Config, externalStore 
 
 // prepare reports whether the machine brings the data that the cluster begins with. It writes nothing before all checks have passed.
 func (h machine) prepare(m *master.Config, externalStore bool) (seed bool, err error) {
+	if group.IsMember(h.storeDir) && m.NeverVotes { // the others would go on with one voter less, and nobody would notice
+		return false, fmt.Errorf("this machine is one of the peers of its cluster, but -peers does not name %s: correct -ip or -peers. If another machine "+
+			"has taken its place, move %s and %s away", m.Address, h.masterDir, h.storeDir)
+	}
 	if group.IsMember(h.storeDir) {
 		return false, nil
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -92,6 +93,10 @@ func (f *peersFlag) forGateway(ctx context.Context, n node, port int, bind strin
 	if raftstore.IsListed(ctx, n.advertise(port), peers) {
 		stores.group.bind = bind
 		return nil
+	}
+	if group.IsMember(stores.dir) {
+		return fmt.Errorf("%s has a copy of the metadata, but -peers does not name %s: correct -ip, -port or -peers. If another server has taken its place, "+
+			"move the directory away", stores.dir, n.advertise(port))
 	}
 	stores.group.cfg.Peers, err = f.parse(n, usualMasterPort)
 	return err
