@@ -30,3 +30,9 @@ func TestCopiesOfTheDefaultCollection(t *testing.T) {
 		t.Error(line)
 	}
 }
+
+func TestVolumesThatSettleAreNotAllRight(t *testing.T) {
+	if all := volumeFindings(&wire.Overview{Settling: true}, 3, 10); len(all) != 1 || all[0].Level != warning {
+		t.Errorf("%+v", all)
+	}
+}

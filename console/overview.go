@@ -95,7 +95,10 @@ func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []f
 	if s.DownSince != 0 {
 		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour.", links}
 		if !s.Empty {
-			f.Then = "It has at least " + several(s.Volumes, "volume") + ". Start it again with its directories, and it catches up by itself."
+			f.Then = "Start it again with its directories, and it catches up by itself."
+		}
+		if !s.Empty && s.Volumes > 0 { // volumes that have gone on without the server are not counted
+			f.Then = "It has at least " + several(s.Volumes, "volume") + ". " + f.Then
 		}
 		all = append(all, f)
 	}
@@ -126,6 +129,9 @@ func volumeFindings(o *wire.Overview, servers, slots int) (all []finding) {
 			f.Links = append(f.Links, cell{Text: fmt.Sprint("volume ", id), Link: volumeCell(id).Link})
 		}
 		all = append(all, f)
+	}
+	if o.Settling && len(o.Troubles) == 0 {
+		all = append(all, finding{Level: warning, What: "Some volumes lack a copy, or a copy catches up.", Then: "That usually ends within seconds. Stop no server meanwhile."})
 	}
 	add := []cell{{Text: "Add a server", Link: link("servers")}}
 	if servers == 0 {

@@ -152,6 +152,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	}
 	r.report.Empty, r.report.Joined, r.report.Shared = s.Empty, s.Joined, s.Shared
 	r.report.Forced = r.report.Applies && r.AcceptEmpty
+	if several, ok := r.store.(store.Degradable); ok {
+		r.report.Degraded = oneLine(several.Degraded())
+	}
 	if replicated, ok := r.store.(store.Replicated); ok {
 		r.report.Copies = replicated.Copies()
 	} else if r.alone {

@@ -65,7 +65,7 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher) (node.Cou
 			return 0
 		}))
 	}
-	for _, kind := range []string{wire.StoreMissing, wire.StoreDifferent, wire.StoreShared, wire.StoreOneCopy} {
+	for _, kind := range []string{wire.StoreMissing, wire.StoreDifferent, wire.StoreShared, wire.StoreOneCopy, wire.StoreDegraded} {
 		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_store_warning",
 			Help:        "1 while this leader has a warning of this kind about metadata stores, else 0.",
 			ConstLabels: prometheus.Labels{"kind": kind}}, func() float64 {

@@ -39,12 +39,15 @@ type admitRequest struct {
 type traits struct {
 	NeverVotes bool   `json:"neverVotes,omitempty"`
 	Place      string `json:"place,omitempty"`
+	// Sick says that the server has a damaged state, or a disk that takes no changes.
+	Sick bool `json:"sick,omitempty"`
 	// Seed says that the server is part of no cluster, and has a state with which it is going to found one.
 	Seed bool `json:"seed,omitempty"`
 }
 
 func (s *Store) traits() traits {
-	return traits{NeverVotes: s.cfg.NeverVotes, Place: s.cfg.Place, Seed: s.onDisk != nil && s.onDisk.Seed && s.stream.origin.Load() == nil}
+	return traits{NeverVotes: s.cfg.NeverVotes, Place: s.cfg.Place, Sick: s.onDisk != nil && !s.onDisk.isHealthy(),
+		Seed: s.onDisk != nil && s.onDisk.Seed && s.stream.origin.Load() == nil}
 }
 
 // Stages of a server's own state.
@@ -110,7 +113,7 @@ func (s *Store) serveAdmission(conn net.Conn) {
 	switch request.Op {
 	case opHello:
 		if request.Seed && request.From != s.cfg.ID && s.traits().Seed {
-			defer s.onDisk.meetState(request.From) // after the reply, from which the other seed learns the same
+			defer func() { _ = s.onDisk.meetState(request.From) }() // after the reply, from which the other seed learns the same
 		}
 		if own := s.about(); request.Member && own.Origin != "" && own.Origin != request.Origin {
 			s.cfg.Claimed(request.From, request.Cluster)

@@ -32,6 +32,7 @@ type attendance struct {
 
 	// Owned by attend.
 	heard    map[string]admitReply // by members in the last round
+	refusals []string              // why members that were reached in the last round did not answer
 	rounds   int                   // without a leader
 	told     string                // members that the log names as missing, "" while there is a leader
 	long     map[string]bool       // members that the log has named as missing for long
@@ -90,6 +91,7 @@ func (s *Store) callRoll(ctx context.Context) {
 	voters, _ := s.voters()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
+	var refusals []string
 	heard, absent := map[string]admitReply{}, map[string]string{}
 	for _, id := range own.Members {
 		// There may be many servers that never vote. They do not ask each other.
@@ -102,7 +104,9 @@ func (s *Store) callRoll(ctx context.Context) {
 			defer mu.Unlock()
 			switch {
 			case err != nil:
-				absent[id] = ReasonSilent
+				if absent[id] = ReasonSilent; !isNetworkError(err) {
+					refusals = append(refusals, err.Error())
+				}
 			case reply.Origin != "" && reply.Origin != own.Origin:
 				absent[id] = ReasonStranger
 				s.cfg.Meet(id, reply.Cluster)
@@ -116,7 +120,7 @@ func (s *Store) callRoll(ctx context.Context) {
 	}
 	calls.Wait()
 	a := s.attendance
-	a.heard = heard
+	a.heard, a.refusals = heard, refusals
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.traits, func(id string, _ traits) bool { return !slices.Contains(own.Members, id) })
@@ -153,6 +157,9 @@ func (s *Store) tellOfMajority() {
 		return
 	}
 	a.told = names
+	for _, refusal := range a.refusals {
+		s.logger.Warn("raft: a "+s.words.server+" runs, but can't be spoken to", "reason", refusal)
+	}
 	s.logger.Warn("raft: there is no leader, because too many of the "+s.words.server+"s that vote are missing", "missing", names,
 		"voters", len(voters), "needed", len(voters)/2+1, "do", "start them again; weed help "+s.words.recover+" says what to do if they are lost for good")
 }

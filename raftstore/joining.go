@@ -6,8 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -263,8 +261,7 @@ func (s *Store) survey(ctx context.Context, own admitReply) (replies []admitRepl
 
 // whySilent leaves out errors of the network. They differ from try to try, and the log would repeat the complaint.
 func whySilent(address string, err error) string {
-	var network net.Error
-	if errors.As(err, &network) || errors.Is(err, io.EOF) {
+	if isNetworkError(err) {
 		return address + " does not answer"
 	}
 	return err.Error()

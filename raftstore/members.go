@@ -17,6 +17,8 @@ type Member struct {
 	// MissingSince is when this server began to miss it, zero while it answers; Reason says what is wrong.
 	MissingSince time.Time
 	Reason       string
+	// Sick says that the member's DiskMachine is not healthy, or that its log is damaged.
+	Sick bool
 	// NeverVotes and Place are from the member's Config, once it has answered.
 	NeverVotes bool
 	Place      string
@@ -34,7 +36,7 @@ func (s *Store) Members() []Member {
 			said = s.traits()
 		}
 		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader,
-			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place})
+			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place, Sick: said.Sick})
 	}
 	return members
 }

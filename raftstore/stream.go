@@ -235,3 +235,9 @@ func (c *peerConn) Close() error {
 	})
 	return err
 }
+
+// isNetworkError reports whether a server could not be reached, as opposed to one that has refused something.
+func isNetworkError(err error) bool {
+	var network net.Error
+	return errors.As(err, &network) || errors.Is(err, io.EOF)
+}

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -74,8 +73,7 @@ func (t shipping) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *ra
 func (t shipping) retry(id raft.ServerID, term uint64, call func() error) error {
 	for {
 		err := call()
-		var network net.Error
-		if err == nil || !errors.As(err, &network) && !errors.Is(err, io.EOF) {
+		if !isNetworkError(err) {
 			return err
 		}
 		select {

@@ -19,3 +19,9 @@ type SharedReads interface {
 	// BeingRead returns the chunks among fids that any process is reading. Errors: ErrUnavailable.
 	BeingRead(ctx context.Context, fids []string) ([]string, error)
 }
+
+// Degradable is a store with several copies, which keeps working when some of them fail.
+type Degradable interface {
+	// Degraded says which copies are not sound, and why. It returns "" while all are.
+	Degraded() string
+}

@@ -131,7 +131,9 @@ func TestOnlyReadsAreRepeated(t *testing.T) {
 func TestReadsOfOtherClientsAreKnown(t *testing.T) {
 	g := newGroup(t)
 	reader, deleter := g.client(t), g.client(t)
-	reader.ShareReads(func(fids []string) []string { return slices.DeleteFunc(fids, func(fid string) bool { return fid != "b" }) })
+	reader.ShareReads(func(fids []string) []string {
+		return slices.DeleteFunc(fids, func(fid string) bool { return fid != "b" })
+	})
 	if err := reader.Ping(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +148,7 @@ func TestProtocolIsUnchanged(t *testing.T) {
 		encode(&changeArgs{Change: store.Change{Edits: make([]store.Edit, 1), Detach: make([]store.Run, 1), Takes: make([]store.TreeFile, 1)}}),
 		encode(&putArgs{Effects: store.Effects{Uses: make([]store.Use, 1)}}), encode(&listArgs{}), encode(&rowsArgs{}), encode(&store.Claim{}),
 		encode(&remoteError{Kinds: describe(store.ErrNotCounted).Kinds}))
-	const want = `97c200a00093000000c2a0
+	const want = `98c200a00093000000c2a0a0
 9292a000949195a0a000c0c0c0c292a0a0
 92a09591960092a0a00000c0c09193a0a0a09192a000c0c0
 94a00094a0c200c092c09192a000

@@ -30,6 +30,7 @@ type Status struct {
 	Spread        store.Spread
 	TakesContents bool
 	Damage        string
+	Degraded      string // see store.Degradable
 }
 
 // Member is the member of a group that a Server belongs to.
@@ -89,5 +90,5 @@ func (s *Server) held(ctx context.Context, fids []string) (held []string, _ erro
 		})
 	}
 	group.Wait()
-	return slices.Concat(answers...), errors.Join(append(errs, ctx.Err())...)
+	return slices.Concat(answers...), errors.Join(errors.Join(errs...), ctx.Err())
 }

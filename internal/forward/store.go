@@ -12,6 +12,7 @@ var (
 	_ store.ContentStore = (*Client)(nil)
 	_ store.Checker      = (*Client)(nil)
 	_ store.Replicated   = (*Client)(nil)
+	_ store.Degradable   = (*Client)(nil)
 	_ store.SpreadStore  = (*Client)(nil)
 	_ store.SharedReads  = (*Client)(nil)
 )
@@ -220,6 +221,9 @@ func (c *Client) TakesContents() bool { return c.last.Load().status.TakesContent
 
 // Copies implements store.Replicated.
 func (c *Client) Copies() int { return c.last.Load().status.Copies }
+
+// Degraded implements store.Degradable.
+func (c *Client) Degraded() string { return c.last.Load().status.Degraded }
 
 // Spread implements store.SpreadStore.
 func (c *Client) Spread() store.Spread { return c.last.Load().status.Spread }

@@ -222,5 +222,5 @@ func (s serving) Status() (forward.Status, <-chan struct{}) {
 	s.mu.Lock()
 	changed := s.changed
 	s.mu.Unlock()
-	return s.replica.Load().status(), changed
+	return s.replica.Load().status(len(s.cfg.Peers)), changed
 }

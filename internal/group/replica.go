@@ -108,15 +108,36 @@ func (r *replica) othersAreWell() bool {
 	return len(others) > 0 && !slices.ContainsFunc(others, func(m raftstore.Member) bool { return !m.Voter || !m.MissingSince.IsZero() })
 }
 
-func (r *replica) status() forward.Status {
+// degraded names the members that the group can't count on.
+func (r *replica) degraded(peers int) string {
+	var problems []string
+	members := r.raft.Members()
+	for _, m := range members {
+		switch {
+		case !m.MissingSince.IsZero():
+			problems = append(problems, m.ID+" "+m.Reason)
+		case m.Sick:
+			problems = append(problems, m.ID+" has a damaged copy or a full disk")
+		case !m.Voter:
+			problems = append(problems, m.ID+" is catching up")
+		}
+	}
+	if len(members) < peers {
+		problems = append(problems, fmt.Sprintf("only %d of %d peers have joined", len(members), peers))
+	}
+	return strings.Join(problems, ", ")
+}
+
+func (r *replica) status(peers int) forward.Status {
 	s := forward.Status{Term: r.raft.Term(), Leads: r.office.isOpen() && !r.shouldYield()}
 	if s.Leader, _ = r.raft.Leader(); !s.Leads {
 		return s
 	}
+	s.Degraded = r.degraded(peers)
 	centers, racks := map[string]bool{}, map[string]bool{}
 	for _, m := range r.voters() {
 		// A member that has not answered yet has no place.
-		if s.Copies++; m.MissingSince.IsZero() && m.Place != "" {
+		if s.Copies++; m.MissingSince.IsZero() && !m.Sick && m.Place != "" {
 			center, _, _ := strings.Cut(m.Place, "/")
 			centers[center], racks[m.Place] = true, true
 			s.Spread.Servers++

@@ -50,9 +50,11 @@ type Overview struct {
 	GarbageThreshold float64 `json:"garbageThreshold"`
 
 	DefaultReplication string `json:"defaultReplication,omitempty"`
-	OneCopy            Usage  `json:"oneCopy"`               // the volumes with the replication 000 that are not being changed
-	Changing           int    `json:"changing,omitempty"`    // volumes whose replication is being changed
-	ChangeStuck        string `json:"changeStuck,omitempty"` // why the first of them does not advance
+	// Settling says that a volume is degraded, however briefly. Troubles has only those that stay so.
+	Settling    bool   `json:"settling,omitempty"`
+	OneCopy     Usage  `json:"oneCopy"`               // the volumes with the replication 000 that are not being changed
+	Changing    int    `json:"changing,omitempty"`    // volumes whose replication is being changed
+	ChangeStuck string `json:"changeStuck,omitempty"` // why the first of them does not advance
 }
 
 // RoleVolume is that of a volume server in an Overview.

@@ -23,6 +23,8 @@ type StoreReport struct {
 	Server   string `json:"server"`   // host:port of the sender
 	Copies   int    `json:"copies"`   // machines that keep every name; 0 for unknown
 	Empty    bool   `json:"empty,omitempty"`
+	// Degraded says which copies of the store are not sound; "" if all are.
+	Degraded string `json:"degraded,omitempty"`
 	// Applies asks whether the server may start: the store was empty when the server opened it, and no master has accepted it since.
 	Applies bool `json:"applies,omitempty"`
 	// Joined says that a master has accepted the store before.
@@ -70,6 +72,7 @@ type StoreStatus struct {
 	Location string   `json:"location"`
 	Known    bool     `json:"known"`  // it has held names, so an empty store in its place is refused
 	Copies   int      `json:"copies"` // 0 for unknown
+	Degraded string   `json:"degraded,omitempty"`
 	UsedBy   []string `json:"usedBy"` // the servers that run with it
 }
 
@@ -85,5 +88,6 @@ const (
 	StoreMissing   = "missing"   // no server uses a known store, while another store is in use
 	StoreDifferent = "different" // servers use different stores
 	StoreShared    = "shared"    // servers of another cluster use a store
+	StoreDegraded  = "degraded"  // a copy of the names is missing, damaged or behind
 	StoreOneCopy   = "one_copy"  // names have one copy, and blobs have more
 )

@@ -233,3 +233,13 @@ func (h *Controller) noteTroubles() {
 
 // Current returns why volumes have been degraded for longer than a moment.
 func (h *Controller) Current() []Complaint { return *cmp.Or(h.complaints.now.Load(), new([]Complaint)) }
+
+// AnyDegraded reports whether a volume is degraded now, also if that has not lasted long enough for a complaint.
+func (h *Controller) AnyDegraded() bool {
+	for _, one := range h.term.Tree.Troubled() {
+		if v, ok := h.term.Machine.Volume(one.ID); ok && h.ReasonOf(v) != "" {
+			return true
+		}
+	}
+	return false
+}

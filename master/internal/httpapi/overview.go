@@ -21,6 +21,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	if len(changes.Stuck) > 0 {
 		o.ChangeStuck = fmt.Sprintf("volume %d waits: %s", changes.Stuck[0].VolumeID, changes.Stuck[0].Reason)
 	}
+	o.Settling = h.Health.AnyDegraded()
 	o.StoreWarnings = h.Stores.Status().Warnings
 	counted := map[uint32]bool{}
 	h.Term.Tree.Walk(func(s topology.ServerStatus) {

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 	"unicode"
@@ -17,7 +18,7 @@ func (h internalRoutes) serveStoreReport(ctx *fasthttp.RequestCtx) {
 	if !h.api.readJSON(ctx, "report of a store", &r) {
 		return
 	}
-	for _, text := range []string{r.ID, r.Location, r.Server} {
+	for _, text := range []string{r.ID, r.Location, r.Server, cmp.Or(r.Degraded, "sound")} {
 		if text == "" || len(text) > wire.MaxStoreText || strings.ContainsFunc(text, unicode.IsControl) {
 			httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed report of a store: id, location and server must be short lines of text")
 			return

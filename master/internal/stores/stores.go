@@ -230,6 +230,7 @@ func (c *Controller) list() []wire.StoreStatus {
 			s.ID, s.Location = u.ID, max(s.Location, u.Location) // max: the same text in every call
 		}
 		s.Copies, s.UsedBy = max(s.Copies, u.Copies), append(s.UsedBy, u.Server)
+		s.Degraded = max(s.Degraded, u.Degraded)
 		byID[u.ID] = s
 	}
 	all := make([]wire.StoreStatus, 0, len(byID))

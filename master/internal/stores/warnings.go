@@ -79,6 +79,12 @@ func (c *Controller) review() {
 			"Neither cluster can read the other's files, and chunks of deleted files are left over. Correct -master of those servers, or "+
 				"give each cluster its own -redis.keyPrefix or -cassandra.keyspace.")
 	}
+	for _, s := range used {
+		if s.Degraded != "" {
+			now = append(now, wire.StoreWarning{Kind: wire.StoreDegraded, What: "The metadata lacks a sound copy: " + s.Degraded + ".",
+				Advice: "Stop no other machine. Start a missing machine again, or an empty one in its place. A damaged copy is fetched again when all others are up."})
+		}
+	}
 	if len(single) > 0 {
 		warn(wire.StoreOneCopy, "Blobs have several copies, but the names of files and objects have only one", single,
 			"If that disk is lost, all files and objects are lost. Keep the metadata on several machines, or back it up with fs.meta.save.")
