@@ -26,7 +26,7 @@ func TestMachinesChaos(t *testing.T) {
 		c := machineChaos{newMachines(t, 3, g.place), g, random}
 		objects, files := &objectWork{t: t, seed: seed, begun: time.Now()}, &objectWork{t: t, seed: seed, begun: time.Now()}
 		for _, m := range c.all {
-			c.join(m, "-master.repairDelay=30s", "-filer.claimTime="+objectClaims.String())
+			c.join(m, "-filer.claimTime="+objectClaims.String())
 			objects.addrs, files.addrs = append(objects.addrs, m.s3), append(files.addrs, m.filerAt)
 		}
 		c.putObjects(c.all[0].s3, objectBucket)

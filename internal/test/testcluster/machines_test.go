@@ -65,7 +65,8 @@ func (c *machines) alone(m *machine, flags ...string) {
 	c.t.Helper()
 	host, port, _ := net.SplitHostPort(m.at.Addr)
 	m.Process = testcluster.StartAt(c.t, m.at, append([]string{"server", "-dir=" + m.dir, "-ip=" + host, "-master.port=" + port, "-volume.port=" + portIn(m.volume),
-		"-s3", "-s3.port=" + portIn(m.s3), "-filer", "-filer.port=" + portIn(m.filerAt), "-pulseSeconds=1", "-volume.max=40", "-filer.maxMB=1"}, flags...)...)
+		"-s3", "-s3.port=" + portIn(m.s3), "-filer", "-filer.port=" + portIn(m.filerAt), "-pulseSeconds=1", "-master.repairDelay=5s",
+		"-volume.max=40", "-filer.maxMB=1"}, flags...)...)
 }
 
 // join starts a machine with the line of the cluster.
@@ -241,6 +242,8 @@ func TestMachinesGrow(t *testing.T) {
 	// A fourth machine, and a separate gateway.
 	c.join(fourth)
 	c.wantObjects(fourth.s3, "/old")
+	fourth.Term()
+	fourth.Restart()
 	gateway := testcluster.FreeAddr(t)
 	testcluster.Start(t, "s3", "-port="+portIn(gateway), "-master="+c.peers(), "-peers="+c.peers(), "-secretFile="+c.secret, "-config="+c.identities)
 	c.wantObjects(gateway, "/old")
@@ -249,7 +252,13 @@ func TestMachinesGrow(t *testing.T) {
 	c.wipe(first)
 	c.wantObjects(empty.s3, "/old")
 	c.putObjects(fourth.s3, "/new")
-	c.join(first, "-master.repairDelay=1s")
+	testcluster.WaitFor(t, "the console names the missing copy", func() error {
+		if page := empty.get("/ui/"); !strings.Contains(page, "The metadata lacks a sound copy: "+first.at.Addr) {
+			return errors.New(page)
+		}
+		return nil
+	})
+	c.join(first)
 	c.wantObjects(first.s3, "/new")
 	if line := fmt.Sprintf("weed_master_member_votes{master=%q} 0", fourth.at.Addr); !strings.Contains(empty.get("/metrics"), line) {
 		t.Errorf("the metrics lack %s", line)
@@ -262,6 +271,8 @@ func TestMachinesGrow(t *testing.T) {
 	}
 	c.alone(empty, "-secretFile="+c.secret)
 	c.refused(empty, "start the server with the -peers")
+	c.join(empty, "-master.port="+portIn(testcluster.FreeAddr(t)))
+	c.refused(empty, "-peers does not name")
 	if out := must(t, "recover", "-dir="+empty.dir, "-yes"); !strings.Contains(out, "Done.") {
 		t.Error(out)
 	}
