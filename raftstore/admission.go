@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Requests on channelAdmit: one JSON line each way, then the connection ends.
+// Requests on channelAdmit: one JSON line each way. Then the connection ends, unless it is for the roll call of a member.
 const (
 	opHello  = "hello"  // who are you, and what do you know?
 	opForget = "forget" // to the leader: I lost my state, take me out of the members
@@ -100,13 +100,13 @@ func (s *Store) about() admitReply {
 	return reply
 }
 
-// serveAdmission answers one request of another server.
-func (s *Store) serveAdmission(conn net.Conn) {
+// serveAdmission answers one request of another server. It reports whether a member of this cluster may ask again.
+func (s *Store) serveAdmission(conn net.Conn) (again bool) {
 	_ = conn.SetDeadline(time.Now().Add(s.cfg.Timeouts.Request))
 	var request admitRequest
 	line, err := bufio.NewReader(io.LimitReader(conn, maxAdmitBytes)).ReadBytes('\n')
 	if err != nil || json.Unmarshal(line, &request) != nil {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.Timeouts.Request)
 	defer cancel()
@@ -136,7 +136,7 @@ func (s *Store) serveAdmission(conn net.Conn) {
 	if request.Op != opHello {
 		s.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
 	}
-	_ = json.NewEncoder(conn).Encode(reply)
+	return json.NewEncoder(conn).Encode(reply) == nil && request.Member && request.Origin != "" && request.Origin == reply.Origin
 }
 
 // admit makes a server a member. It takes the place of one that is the same server under another address.
@@ -169,25 +169,48 @@ func (s *Store) ask(ctx context.Context, address, op string) (admitReply, error)
 	return s.send(ctx, address, admitRequest{Op: op})
 }
 
-func (s *Store) send(ctx context.Context, address string, request admitRequest) (admitReply, error) {
+// send keeps the connection of a roll call for the next one, because a TLS handshake for each would be most of what an idle server does.
+func (s *Store) send(ctx context.Context, address string, request admitRequest) (reply admitReply, err error) {
 	request.From, request.Was, request.Version, request.traits = s.cfg.ID, s.was, Version, s.traits()
-	op := request.Op
-	var reply admitReply
-	conn, err := s.stream.dialChannel(address, channelAdmit, min(s.cfg.Timeouts.Request, 2*s.cfg.Timeouts.Heartbeat))
+	var conn net.Conn
+	if request.Member {
+		conn = s.attendance.takeConn(address)
+	}
+	if conn != nil {
+		// The other server may have restarted, or be of a release that takes one request.
+		if reply, err = s.exchange(ctx, conn, &request); err != nil && ctx.Err() == nil {
+			conn = nil
+		}
+	}
+	if conn == nil {
+		if conn, err = s.stream.dialChannel(address, channelAdmit, min(s.cfg.Timeouts.Request, 2*s.cfg.Timeouts.Heartbeat)); err != nil {
+			return reply, err
+		}
+		reply, err = s.exchange(ctx, conn, &request)
+	}
 	if err != nil {
-		return reply, err
+		return reply, fmt.Errorf("%s to %s: %w", request.Op, address, err)
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	_ = conn.SetDeadline(time.Now().Add(s.cfg.Timeouts.Request))
-	if err := json.NewEncoder(conn).Encode(request); err != nil {
-		return reply, fmt.Errorf("%s to %s: %w", op, address, err)
-	}
-	if err := json.NewDecoder(io.LimitReader(conn, maxAdmitBytes)).Decode(&reply); err != nil {
-		return reply, fmt.Errorf("%s to %s: %w", op, address, err)
+	if request.Member {
+		s.attendance.keepConn(address, conn)
+	} else {
+		_ = conn.Close()
 	}
 	if reply.Error != "" {
-		return reply, fmt.Errorf("%s to %s: %s", op, address, reply.Error)
+		return reply, fmt.Errorf("%s to %s: %s", request.Op, address, reply.Error)
 	}
 	return reply, nil
+}
+
+// exchange closes the connection if it fails.
+func (s *Store) exchange(ctx context.Context, conn net.Conn, request *admitRequest) (reply admitReply, err error) {
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(s.cfg.Timeouts.Request))
+	if err = json.NewEncoder(conn).Encode(request); err == nil {
+		err = json.NewDecoder(io.LimitReader(conn, maxAdmitBytes)).Decode(&reply)
+	}
+	if err != nil {
+		_ = conn.Close()
+	}
+	return reply, err
 }

@@ -3,6 +3,7 @@ package raftstore
 import (
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +29,8 @@ type attendance struct {
 
 	mu     sync.Mutex
 	absent map[string]absence
-	traits map[string]traits // as members have last said
+	conns  map[string]net.Conn // idle, for the next roll call
+	traits map[string]traits   // as members have last said
 
 	// Owned by attend.
 	heard    map[string]admitReply // by members in the last round
@@ -45,7 +47,7 @@ type absence struct {
 }
 
 func newAttendance() *attendance {
-	return &attendance{due: make(chan struct{}, 1), absent: map[string]absence{}, traits: map[string]traits{}, long: map[string]bool{}}
+	return &attendance{due: make(chan struct{}, 1), absent: map[string]absence{}, conns: map[string]net.Conn{}, traits: map[string]traits{}, long: map[string]bool{}}
 }
 
 // of returns since when a member is missing and why, the zero value if it is not.
@@ -53,6 +55,20 @@ func (a *attendance) of(id string) absence {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.absent[id]
+}
+
+func (a *attendance) takeConn(id string) net.Conn {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	conn := a.conns[id]
+	delete(a.conns, id)
+	return conn
+}
+
+func (a *attendance) keepConn(id string, conn net.Conn) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.conns[id] = conn
 }
 
 func (a *attendance) traitsOf(id string) traits {
@@ -124,6 +140,12 @@ func (s *Store) callRoll(ctx context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.traits, func(id string, _ traits) bool { return !slices.Contains(own.Members, id) })
+	for id, conn := range a.conns {
+		if _, member := heard[id]; !member {
+			_ = conn.Close()
+			delete(a.conns, id)
+		}
+	}
 	for id, reply := range heard {
 		a.traits[id] = reply.traits
 	}

@@ -82,7 +82,7 @@
 // byte that names the channel:
 //
 //	00  origin, 16 bytes, then Raft's own RPC (hashicorp/raft's NetworkTransport)
-//	01  one request and one reply between servers, JSON lines (admission.go)
+//	01  requests and replies between servers, JSON lines (admission.go)
 //	02  origin, 16 bytes, then the state of a machine on disk (transfer.go)
 //
 // The origin is drawn when a cluster is bootstrapped, or made anew of a survivor by Recover, and kept by all who join it. Servers of different

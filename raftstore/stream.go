@@ -32,16 +32,16 @@ type stream struct {
 	ln        net.Listener
 	id        string
 	dial      func(address string, timeout time.Duration) (net.Conn, error)
-	timeout   time.Duration          // to name the channel
-	admit     func(conn net.Conn)    // serves a connection of channelAdmit
-	receive   func(conn net.Conn)    // serves a connection of channelState; nil refuses it
-	origin    atomic.Pointer[origin] // only servers of this origin reach Raft; nil: none do
-	raftIn    chan net.Conn          // to raft.NetworkTransport
-	quiet     <-chan struct{}        // closed when connections may go there
-	strangers chan struct{}          // semaphore
-	done      chan struct{}          // closed by Close
-	wg        sync.WaitGroup         // accept loop and accepted connections
-	mu        sync.Mutex             // guards the rest
+	timeout   time.Duration                    // to name the channel
+	admit     func(conn net.Conn) (again bool) // serves a request of channelAdmit
+	receive   func(conn net.Conn)              // serves a connection of channelState; nil refuses it
+	origin    atomic.Pointer[origin]           // only servers of this origin reach Raft; nil: none do
+	raftIn    chan net.Conn                    // to raft.NetworkTransport
+	quiet     <-chan struct{}                  // closed when connections may go there
+	strangers chan struct{}                    // semaphore
+	done      chan struct{}                    // closed by Close
+	wg        sync.WaitGroup                   // accept loop and accepted connections
+	mu        sync.Mutex                       // guards the rest
 	conns     map[*peerConn]struct{}
 	closed    bool
 }
@@ -97,10 +97,11 @@ func (s *stream) sort(c *peerConn) {
 		_, err = io.ReadFull(c, theirs[:])
 	}
 	_ = c.SetReadDeadline(time.Time{})
-	if err == nil && channel[0] == channelAdmit {
-		s.admit(c)
-	}
+	member := err == nil && channel[0] == channelAdmit && s.admit(c)
 	<-s.strangers
+	for member {
+		member = s.admit(c)
+	}
 	switch ours := s.origin.Load(); {
 	case err != nil, ours == nil || *ours != theirs:
 	case channel[0] == channelState && s.receive != nil:
