@@ -82,7 +82,8 @@ func recoverMachine(out io.Writer, mdir, storeDir string, agree func() error) er
 		err = master.Recover(mdir, log, func(master.Survivor) error { return nil })
 	}
 	if err == nil {
-		_, err = io.WriteString(out, "Done. Start this machine with its old flags, and then empty machines in place of the lost ones.\n")
+		_, err = io.WriteString(out, "Done. Start this machine with its old flags, and then empty machines in place of the lost ones.\n"+
+			"To read its blobs before those are up, run server.giveup in weed shell for each lost machine.\n")
 	}
 	return err
 }

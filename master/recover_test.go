@@ -72,6 +72,27 @@ func TestRecover(t *testing.T) {
 	}
 }
 
+// Servers that were lost with the masters would keep a recovered master waiting for the whole RepairDelay.
+func TestRecoveredMasterGivesUpAServer(t *testing.T) {
+	f := start(t, nil)
+	left, lost := f.joined("dc1", "r1", 7), f.joined("dc1", "r1", 7)
+	f.assign("?replication=001")
+	f.stop()
+	if err := Recover(f.cfg.MetaDir, slog.New(slog.DiscardHandler), func(Survivor) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	f.run()
+	f.clock.advance(recovery.CatchUpPulses * f.cfg.Pulse)
+	left.beat(true)
+	f.get("/dir/status").want(t, 200, "volume servers have reported: "+lost.url)
+	f.do("POST", "/server/giveup?server="+left.url, "", "").want(t, 409, "nobody waits")
+	f.do("POST", "/server/giveup?server="+lost.url, "", "").want(t, 200, lost.url)
+	f.eventually("the recovery to be over", func() bool {
+		left.beat(true)
+		return !f.m.node.CatchingUp()
+	})
+}
+
 func TestRenew(t *testing.T) {
 	for name, row := range map[string]struct {
 		key blob.Key

@@ -17,14 +17,16 @@ func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
 	case !known:
 		h.api.fail(ctx, fmt.Errorf("server %s %w: server.list lists the servers", h.Term.AddressOf(server), node.ErrNotFound))
 		return
-	case node.HasReported(s):
+	case node.HasReported(s) && !h.Recovery.Excuse(server):
 		h.api.fail(ctx, fmt.Errorf("%w: nobody waits for server %s. Its copies are made elsewhere by themselves when it is down for long",
 			node.ErrRefused, h.Term.AddressOf(server)))
 		return
 	}
-	if err := h.Recovery.RecordUnheard(string(server), node.GivenUp); err != nil {
-		h.api.fail(ctx, err)
-		return
+	if !node.HasReported(s) {
+		if err := h.Recovery.RecordUnheard(string(server), node.GivenUp); err != nil {
+			h.api.fail(ctx, err)
+			return
+		}
 	}
 	h.Term.Log.Warn("a volume server that was waited for is given up", "server", h.Term.AddressOf(server))
 	httpx.JSON(ctx, fasthttp.StatusOK, struct {

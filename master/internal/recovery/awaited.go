@@ -80,6 +80,10 @@ func (rc *Controller) Awaited() []string {
 // WhatIsAwaited says which servers are missing and what to do about them. It returns "" if no server is missing.
 func (rc *Controller) WhatIsAwaited() string {
 	servers := rc.Awaited()
+	if unheard := rc.term.AddressesOf(rc.unheard()); len(servers) == 0 && len(unheard) > 0 {
+		return fmt.Sprintf("the masters were recovered, and serve volumes of several copies when %d more volume servers have reported: %s. Start them, or "+
+			"say server.giveup in weed shell for each that is gone for good", len(unheard), strings.Join(unheard[:min(len(unheard), maxListed)], " "))
+	}
 	if len(servers) == 0 {
 		return ""
 	}

@@ -39,12 +39,7 @@ func (rc *Controller) catchUp() {
 	}
 	behind, err := rc.learnConfigs()
 	rc.term.Troubles.Note(&notLearned, nil, err)
-	age, unheard := rc.term.Now().Sub(rc.term.Started), 0
-	for s := range rc.term.Machine.View().Servers() {
-		if !rc.term.Tree.Presence(0, string(s.ID)).Heard && !node.IsGivenUp(s) {
-			unheard++
-		}
-	}
+	age, unheard := rc.term.Now().Sub(rc.term.Started), len(rc.unheard())
 	waits := behind > 0 || err != nil || unheard > 0
 	if age < CatchUpPulses*rc.term.Cfg.Pulse || waits && age < rc.term.Cfg.RepairDelay {
 		return
@@ -56,6 +51,28 @@ func (rc *Controller) catchUp() {
 	}
 	rc.term.Log.Info("the recovery is over: volumes may change hands again", "missingServers", unheard)
 	async.Kick(rc.term.SettlingDue)
+}
+
+// unheard returns the volume servers on record that a recovered master waits for.
+func (rc *Controller) unheard() (servers []state.ServerID) {
+	if !rc.term.CatchingUp() {
+		return nil
+	}
+	for s := range rc.term.Machine.View().Servers() {
+		if _, excused := rc.excused.Load(s.ID); !excused && !rc.term.Tree.Presence(0, string(s.ID)).Heard && !node.IsGivenUp(s) {
+			servers = append(servers, s.ID)
+		}
+	}
+	return servers
+}
+
+// Excuse ends the wait of a recovered master for a server, as RepairDelay would. It reports whether the master has waited for the server.
+func (rc *Controller) Excuse(server state.ServerID) bool {
+	waited := slices.Contains(rc.unheard(), server)
+	if waited {
+		rc.excused.Store(server, true)
+	}
+	return waited
 }
 
 // learnConfigs fetches and records the configurations of the volumes for which a copy knows a later epoch than the records. It returns how
