@@ -203,6 +203,10 @@ func (c *call) enter() error {
 		c.in = &bucket{Bucket: objects.Bucket{Name: c.Bucket}}
 		return nil
 	}
+	// The response to a request for the bucket itself is made of its settings, so they must not be stale. Listings read the store anyway.
+	if c.Key == "" && !strings.HasPrefix(string(c.Op), "List") {
+		c.server.settings.known.Delete(c.Bucket)
+	}
 	var err error
 	c.in, err = c.server.settings.of(c.ctx, c.Bucket)
 	// A policy that can't be read keeps everybody out, but for the admin who comes to replace it.

@@ -248,6 +248,15 @@ func TestMachinesGrow(t *testing.T) {
 	testcluster.Start(t, "s3", "-port="+portIn(gateway), "-master="+c.peers(), "-peers="+c.peers(), "-secretFile="+c.secret, "-config="+c.identities)
 	c.wantObjects(gateway, "/old")
 
+	// A gateway that has just read a bucket's settings does not serve them after a change through another gateway.
+	for _, value := range []string{"first", "second"} {
+		tags := "<Tagging><TagSet><Tag><Key>k</Key><Value>" + value + "</Value></Tag></TagSet></Tagging>"
+		testcluster.WaitFor(t, "the bucket is tagged", func() error { return s3Do(empty.s3, http.MethodPut, "/old?tagging=", tags).Want(http.StatusNoContent) })
+		if a := s3Do(gateway, http.MethodGet, "/old?tagging=", ""); a.Status < 500 && !strings.Contains(string(a.Body), value) {
+			t.Errorf("the tag is %s: %v", value, a.Err())
+		}
+	}
+
 	// The machine that had the data is lost. The fourth machine does not vote in its place.
 	c.wipe(first)
 	c.wantObjects(empty.s3, "/old")
