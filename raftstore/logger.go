@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // logBridge lets hashicorp/raft speak through slog. Raft's "info" is about every step of an election, which
@@ -53,7 +55,11 @@ var refusals = []string{"rejecting vote request", "rejecting pre-vote request"}
 
 func (l *logBridge) Log(level hclog.Level, msg string, args ...any) {
 	to := slogLevel(level)
-	if to > slog.LevelDebug && (slices.Contains(perAttempt, msg) ||
+	needsSnapshot := msg == "failed to get log" && slices.ContainsFunc(args, func(arg any) bool { // which is no error
+		err, _ := arg.(error)
+		return errors.Is(err, raft.ErrLogNotFound)
+	})
+	if to > slog.LevelDebug && (needsSnapshot || slices.Contains(perAttempt, msg) ||
 		slices.ContainsFunc(refusals, func(begin string) bool { return strings.HasPrefix(msg, begin) })) {
 		to = slog.LevelDebug
 	}
