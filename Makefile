@@ -105,11 +105,11 @@ test: go ## run all tests
 test-quick: go ## run the tests that are quick and start no other process
 	$(GO) test -short $(TESTFLAGS) ./...
 
-# The race detector needs C.
+# The race detector needs C. The skipped tests are long, and run the product only as other processes, which the detector does not see.
 .PHONY: race
 race: export CGO_ENABLED = 1
-race: go ## run all tests with the race detector
-	$(GO) test -race -timeout=20m $(TESTFLAGS) ./...
+race: go ## run the tests with the race detector
+	$(GO) test -race -timeout=20m -skip='^Test(Machines|Monitoring$$|ConsoleInBrowser$$)' $(TESTFLAGS) ./...
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted
