@@ -84,7 +84,7 @@ func TestRecoveredMasterGivesUpAServer(t *testing.T) {
 	f.run()
 	f.clock.advance(recovery.CatchUpPulses * f.cfg.Pulse)
 	left.beat(true)
-	f.get("/dir/status").want(t, 200, "volume servers have reported: "+lost.url)
+	f.get("/readyz").want(t, 200, "volume servers have reported: "+lost.url)
 	f.do("POST", "/server/giveup?server="+left.url, "", "").want(t, 409, "nobody waits")
 	f.do("POST", "/server/giveup?server="+lost.url, "", "").want(t, 200, lost.url)
 	f.eventually("the recovery to be over", func() bool {
