@@ -12,8 +12,8 @@ handed_out='blob[.:]|wire\.\(?\*?(Verify(Event|Progress|Result)|DanglingFile|Lea
 # These were programs, which nobody can import. They are in tools now.
 programs='package weed/cmd/(bench|scale): removed'
 
-# This constant counts the commands that the program knows, so it grows.
-counts='\./master/state\.KnownKinds: value changed'
+# These constants say how much the program knows, so they grow.
+counts='\./(master/state\.KnownKinds|raftstore\.Version): value changed'
 
 for release in *.zip; do
 	# apidiff exits with 0 also when it finds something.
