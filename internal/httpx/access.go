@@ -137,6 +137,7 @@ func (s *Server) admits(ctx *fasthttp.RequestCtx) (status int) {
 	for _, name := range wire.ServerHeaders {
 		if len(ctx.Request.Header.PeekCanonical([]byte(name))) > 0 {
 			s.cfg.Refuse(ctx, fasthttp.StatusForbidden, serverText+name)
+			ctx.SetConnectionClose() // a server with -secretOptional would keep using this connection, and never try TLS again
 			return fasthttp.StatusForbidden
 		}
 	}

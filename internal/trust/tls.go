@@ -157,9 +157,14 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address string, protoco
 	if t.mode != Optional || ctx.Err() != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
+	// A server that is stopping cuts handshakes, too. It may come back at once and want the secret, so only a server that still listens is remembered.
+	plain, dialErr := d.DialContext(ctx, "tcp", address)
+	if dialErr != nil {
+		return nil, dialErr
+	}
 	t.open.add(address, t.now())
 	t.log.Warn("a server does not have the secret yet, and is spoken to without it", "server", address, "err", err)
-	return d.DialContext(ctx, "tcp", address)
+	return plain, nil
 }
 
 // DialAfter is Dial for a port that wants one byte before the handshake. It never does without TLS.

@@ -295,3 +295,19 @@ func BenchmarkTokens(b *testing.B) {
 		}
 	})
 }
+
+func TestStoppingServerIsNotTakenForAnOpenOne(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		if conn, err := ln.Accept(); err == nil {
+			_, _ = ln.Close(), conn.Close()
+		}
+	}()
+	optional, address := New(secret.New(), Optional), ln.Addr().String()
+	if _, err := optional.Dial(t.Context(), &net.Dialer{}, address, HTTP); err == nil || optional.open.has(address, optional.now()) {
+		t.Errorf("the server is remembered as open: %v", err)
+	}
+}
