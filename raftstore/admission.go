@@ -19,8 +19,13 @@ const (
 	opJoin   = "join"   // to the leader: add me as a member
 )
 
-// Version is that of what servers know of each other; those of the first release say none, which is 0. From 2 on masters know changes of a placement.
-const Version = 2
+// Servers tell each other a version. Servers of the first release tell none, which is 0.
+const (
+	// Version is the version of the second release.
+	Version = 1
+	// LatestVersion is the version of this program. From 2 on, masters know changes of a placement.
+	LatestVersion = 2
+)
 
 type admitRequest struct {
 	Op   string `json:"op"`
@@ -81,7 +86,7 @@ const maxAdmitBytes = 64 << 10
 // about describes this server.
 func (s *Store) about() admitReply {
 	reply := admitReply{ID: s.cfg.ID, Stage: stageRunning, Incarnation: s.incarnation, LastIndex: s.raft.LastIndex(),
-		Cluster: s.cfg.Cluster(), Version: Version, traits: s.traits()}
+		Cluster: s.cfg.Cluster(), Version: LatestVersion, traits: s.traits()}
 	for _, server := range s.configuration() {
 		reply.Members = append(reply.Members, string(server.ID))
 	}
@@ -171,7 +176,7 @@ func (s *Store) ask(ctx context.Context, address, op string) (admitReply, error)
 
 // send keeps the connection of a roll call for the next one, because a TLS handshake for each would be most of what an idle server does.
 func (s *Store) send(ctx context.Context, address string, request admitRequest) (reply admitReply, err error) {
-	request.From, request.Was, request.Version, request.traits = s.cfg.ID, s.was, Version, s.traits()
+	request.From, request.Was, request.Version, request.traits = s.cfg.ID, s.was, LatestVersion, s.traits()
 	var conn net.Conn
 	if request.Member {
 		conn = s.attendance.takeConn(address)

@@ -12,13 +12,10 @@ handed_out='blob[.:]|wire\.\(?\*?(Verify(Event|Progress|Result)|DanglingFile|Lea
 # These were programs, which nobody can import. They are in tools now.
 programs='package weed/cmd/(bench|scale): removed'
 
-# These constants say how much the program knows, so they grow.
-counts='\./(master/state\.KnownKinds|raftstore\.Version): value changed'
-
 for release in *.zip; do
 	# apidiff exits with 0 also when it finds something.
 	changes=$("$1" -m -incompatible -allow-internal "$release" weed)
-	breaks=$(grep -P "^- (?!$programs|$counts|(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
+	breaks=$(grep -P "^- (?!$programs|(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
 	if [[ -n $breaks ]]; then
 		printf 'These changes break programs that use the release %s. Keep the old names, and add new ones:\n%s\n' \
 			"$(basename "$release" .zip)" "$breaks" >&2

@@ -55,15 +55,20 @@ const (
 	kindChangePlacements  kind = 17
 )
 
-// KnownKinds is how many kinds of commands this program knows: those from 1 on. SetPlaceKind is that of a SetPlace,
+// LastKind is how many kinds of commands this program knows: those from 1 on. SetPlaceKind is that of a SetPlace,
 // S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
-	KnownKinds   = int(kindChangePlacements)
+	LastKind     = int(kindChangePlacements)
 	SetPlaceKind = int(kindSetPlace)
 	S3KeyKind    = int(kindRemoveS3Key)
 	// ChangePlacementsKind is the kind of ChangePlacements.
 	ChangePlacementsKind = int(kindChangePlacements)
 )
+
+// KnownKinds is how many kinds of commands the second release knows.
+//
+// Deprecated: use LastKind.
+const KnownKinds int = 16
 
 // MaxKey is the last key of the sequence: some are left even when it was raised to blob.MaxKey. Keys above it are never
 // leased.

@@ -70,7 +70,7 @@ func (l *Lineage) Admit(version int) error {
 	if needed, _ := l.node.Machine.Format(); version == 0 && needed > state.FirstFormat {
 		return ErrLaterFormat
 	}
-	if version < raftstore.Version && l.node.Machine.HasChanges() {
+	if version < raftstore.LatestVersion && l.node.Machine.HasChanges() {
 		return ErrLaterFormat
 	}
 	return nil
