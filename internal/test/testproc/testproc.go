@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"runtime"
 	"sync"
@@ -37,6 +38,22 @@ func SkipIfShort(t testing.TB) {
 // Start starts cmd, whose SysProcAttr is replaced.
 func Start(cmd *exec.Cmd) (*Process, error) {
 	cmd.SysProcAttr = dieWithParent()
+	return start(cmd)
+}
+
+// StartUnprivileged is Start for a program that refuses to run as root. On Linux, root runs it as the user and the group of this id.
+func StartUnprivileged(cmd *exec.Cmd, id uint32) (*Process, error) {
+	cmd.SysProcAttr = unprivileged(id)
+	return start(cmd)
+}
+
+// End sends a signal that ends the process, and waits.
+func (p *Process) End(signal os.Signal) {
+	_ = p.cmd.Process.Signal(signal) // it may have ended already
+	<-p.done
+}
+
+func start(cmd *exec.Cmd) (*Process, error) {
 	if err := onStarter(cmd.Start); err != nil {
 		return nil, err
 	}

@@ -28,3 +28,11 @@ func pause(p *os.Process) error {
 }
 
 func resume(p *os.Process) error { return p.Signal(syscall.SIGCONT) }
+
+func unprivileged(id uint32) *syscall.SysProcAttr {
+	attr := dieWithParent()
+	if os.Geteuid() == 0 {
+		attr.Credential = &syscall.Credential{Uid: id, Gid: id}
+	}
+	return attr
+}

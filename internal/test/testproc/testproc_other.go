@@ -13,3 +13,5 @@ func dieWithParent() *syscall.SysProcAttr { return nil }
 
 func pause(*os.Process) error  { return errors.ErrUnsupported }
 func resume(*os.Process) error { return errors.ErrUnsupported }
+
+func unprivileged(uint32) *syscall.SysProcAttr { return dieWithParent() }
