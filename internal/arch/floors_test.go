@@ -45,12 +45,13 @@ var floors = []floor{
 	{packages: "internal/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
 	{packages: "internal/...", may: []string{"internal/..."}},
 
-	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
+	{packages: "internal/erasure", may: []string{"internal/blob", "internal/vfs"}},
+	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
 	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/clusterid", "internal/reserve", "internal/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
-	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/vfs", "internal/wire"}},
+	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/vfs", "internal/wire"}},
 
 	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
 

@@ -105,6 +105,11 @@ type VolumeInfo struct {
 	WholeIn uint64 `json:"WholeIn,omitempty"`
 	// InSync says that the copy has all that is committed in that epoch.
 	InSync bool `json:"InSync,omitempty"`
+	// Code is the id of the code from whose shards the copy reads, 0 for a plain copy. ShardedBytes is the part of Size that is in
+	// those shards, and not on this server. Holders is HashHolders of the servers on which the copy expects them.
+	Code         uint64 `json:"Code,omitempty,string"`
+	ShardedBytes uint64 `json:"ShardedBytes,omitempty"`
+	Holders      uint64 `json:"Holders,omitempty,string"`
 }
 
 // ReasonLostEnd is in the ReadOnlyReason of a copy whose log is shorter than what was acknowledged.
@@ -141,6 +146,8 @@ type ChangeCopies struct {
 	Lead   string `json:"lead,omitempty"`
 	// Compare says that Add has a copy which was never part of the group. If it is from SeaweedFS, it may have newer blobs.
 	Compare bool `json:"compare,omitempty"`
+	// Coded says that Add has a coded copy. Its shards may be gone, so the primary must check its generation first.
+	Coded bool `json:"coded,omitempty"`
 }
 
 // ReplicationStatus is how one copy of a volume stands.
@@ -196,6 +203,8 @@ type Heartbeat struct {
 	// Fellows is Fellows.Hash as the server has heard it last, 0 for never. Memory comes with a full heartbeat.
 	Fellows uint64  `json:"fellows,omitempty"`
 	Memory  *Memory `json:"memory,omitempty"`
+	// Shards is a hash of the server's list at PathShards, never 0. A server that sends none can't hold shards or coded copies.
+	Shards uint64 `json:"shards,omitempty"`
 	// Leaving says that the server is shutting down: it takes no more requests after this.
 	Leaving bool `json:"leaving,omitempty"`
 }
