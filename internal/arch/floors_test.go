@@ -36,6 +36,7 @@ var floors = []floor{
 	{packages: "internal/kv", may: []string{"filer/store"}},
 	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "internal/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/kvstore", may: []string{"internal/kv", "internal/kv/raw", "filer/store"}},
+	{packages: "internal/pgstore", may: []string{"internal/kv/...", "internal/kvstore", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/sse", may: []string{"filer/store", "internal/pause", "internal/secret"}, tests: []string{"filer/store/storetest/..."}},
 	{packages: "internal/forward", may: []string{"filer/store", "internal/kv/raw", "internal/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},

@@ -73,7 +73,7 @@ func setDamagedAside(dir string) (aside string, err error) {
 
 // removeDamaged deletes what setDamagedAside has kept, if the member has names again. Otherwise all members may have lost their files and
 // founded an empty group, and the damaged files are all that is left.
-func removeDamaged(ctx context.Context, aside string, from kv.Engine, log *slog.Logger) (removed bool) {
+func removeDamaged(ctx context.Context, aside string, from kv.Local, log *slog.Logger) (removed bool) {
 	_ = from.View(ctx, func(r kv.Reader) error { // after an error nothing is found
 		removed = hasNames(r)
 		return nil

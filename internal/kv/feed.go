@@ -21,7 +21,7 @@ const (
 	writeBytes    = 64 // the memory of a Write, without its key and value
 )
 
-// Feed implements Engine.Changes for an engine with a single writer. It keeps the last commits in memory.
+// Feed implements Local.Changes. It keeps the last commits in memory.
 type Feed struct {
 	mu      sync.Mutex
 	last    uint64 // the position of the newest commit
@@ -75,7 +75,7 @@ func (f *Feed) wake() {
 	}
 }
 
-// Changes implements Engine.
+// Changes implements Local.
 func (f *Feed) Changes(ctx context.Context, after uint64) ([]Commit, error) {
 	for {
 		commits, news, err := f.poll(after)
@@ -109,7 +109,7 @@ func (f *Feed) poll(after uint64) ([]Commit, <-chan struct{}, error) {
 	return nil, f.news, nil
 }
 
-// Visit passes all rows of a snapshot to visit, as Engine.Snapshot does.
+// Visit passes all rows of a snapshot to visit, as Local.Snapshot does.
 func Visit(ctx context.Context, r Reader, visit func(Write) error) error {
 	for t := range Table(Tables) {
 		for key, value := range r.Scan(t, "", "") {

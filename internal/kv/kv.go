@@ -65,6 +65,9 @@ type Txn interface {
 type Cost struct {
 	Bytes int  // that it writes, roughly
 	Grows bool // it needs space, and is refused on a full disk. Other transactions free space or lead to that
+	// Barrier makes every transaction that commits later use higher ids. A Local engine does that anyway.
+	Barrier bool
+	Plan    Plan // of a short transaction; may be nil
 }
 
 // Engine keeps tables. All methods may be called concurrently.
@@ -74,6 +77,15 @@ type Engine interface {
 	// Update runs write as a serializable transaction, and returns when the transaction is durable. If write fails, nothing changes.
 	// The engine may call write more than once, and after ctx has ended. So write must not use memory that its caller reuses.
 	Update(ctx context.Context, cost Cost, write func(Txn) error) error
+	// Damage returns the first damage that the engine has found in its own data, or nil. A damaged engine refuses updates.
+	Damage() error
+	// Close waits for running transactions. Later calls fail with store.ErrClosed.
+	Close() error
+}
+
+// Local is an engine with a single writer, in this process. Every engine is either Local or Shared.
+type Local interface {
+	Engine
 	// Snapshot passes all rows of one moment to visit, by table and key, and returns that moment. A value is valid during the call.
 	// The engine can't reuse space meanwhile, and may stall updates in the end: visit should not wait for a slow network.
 	Snapshot(ctx context.Context, visit func(Write) error) (Point, error)
@@ -81,10 +93,6 @@ type Engine interface {
 	Latest() Point
 	// Changes returns the next commits after a position, in order and without gaps. It waits for the first one. Errors: ErrPosition.
 	Changes(ctx context.Context, after uint64) ([]Commit, error)
-	// Damage returns the first damage that the engine has found in its own data, or nil. A damaged engine refuses updates.
-	Damage() error
-	// Close waits for running transactions. Later calls fail with store.ErrClosed.
-	Close() error
 }
 
 // Point is a moment in the history of an engine.

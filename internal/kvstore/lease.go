@@ -19,7 +19,8 @@ func (s *Store) changeLease(ctx context.Context, r raw.Request) error {
 	if err := checkKey("lease", r.Name); err != nil {
 		return err
 	}
-	return change(ctx, s.engine, kv.Cost{Bytes: rowBytes}, func(t txn) error {
+	// A new lease is a barrier, because it holds a pending deletion by its id. A change that commits later must not have a lower one.
+	return change(ctx, s.engine, kv.Cost{Bytes: rowBytes, Barrier: r.Op == raw.TakeLease}, func(t txn) error {
 		key := holdPrefix + r.Name
 		first := kv.Counter(t.Get(kv.Settings, key), 0)
 		switch {

@@ -150,6 +150,11 @@ func (s buckets) Events(ctx context.Context, name string, limit int) ([]store.Qu
 func (s buckets) Delivered(ctx context.Context, name string, ids []uint64) error {
 	ids = slices.Clone(ids)
 	return change(ctx, s.engine, kv.Cost{Bytes: rowBytes * len(ids)}, func(t txn) error {
+		t.prefetch(func(guess reader) {
+			for _, id := range ids {
+				guess.Get(kv.Settings, eventsOf(name)+idKey(id))
+			}
+		})
 		var n int64
 		for _, id := range ids {
 			if key := eventsOf(name) + idKey(id); t.Get(kv.Settings, key) != nil {

@@ -24,7 +24,7 @@ var _ raw.Store = (*Store)(nil)
 func (s *Store) Raw(ctx context.Context, r raw.Request) (raw.Response, error) {
 	switch r.Op {
 	case raw.Locate:
-		return raw.Response{Point: s.engine.Latest()}, s.Ping(ctx)
+		return s.locate(ctx)
 	case raw.ReadRows:
 		return s.readRows(ctx, r.Table, r.From)
 	case raw.ReadChanges:
@@ -65,11 +65,29 @@ func (s *Store) readRows(ctx context.Context, first kv.Table, from string) (raw.
 	})
 }
 
-func (s *Store) readChanges(ctx context.Context, after uint64) (page raw.Response, err error) {
-	if page.Point = s.engine.Latest(); page.Point.Position == after {
-		return page, nil
+func (s *Store) locate(ctx context.Context) (r raw.Response, err error) {
+	if shared, ok := s.engine.(kv.Shared); ok {
+		r.Point, err = shared.Locate(ctx)
+		return r, err
 	}
-	commits, err := s.engine.Changes(ctx, after)
+	return raw.Response{Point: s.engine.(kv.Local).Latest()}, s.Ping(ctx)
+}
+
+// commitsAfter returns the next commits without waiting. If there is none, it returns the position as a commit without writes.
+func (s *Store) commitsAfter(ctx context.Context, after uint64) ([]kv.Commit, error) {
+	if shared, ok := s.engine.(kv.Shared); ok {
+		c, err := shared.Next(ctx, after)
+		return []kv.Commit{c}, err
+	}
+	local := s.engine.(kv.Local)
+	if at := local.Latest(); at.Position == after {
+		return []kv.Commit{{Point: at}}, nil
+	}
+	return local.Changes(ctx, after)
+}
+
+func (s *Store) readChanges(ctx context.Context, after uint64) (page raw.Response, err error) {
+	commits, err := s.commitsAfter(ctx, after)
 	if errors.Is(err, kv.ErrPosition) {
 		err = fmt.Errorf("%w: %w", store.ErrConflict, err)
 	}

@@ -66,6 +66,11 @@ func (r reader) body(of row) ([]byte, error) {
 
 func (s buckets) Row(ctx context.Context, bucket string, set store.Set, name store.Name) (store.Row, error) {
 	return view(ctx, s.engine, func(r reader) (store.Row, error) {
+		r.prefetch(func(guess reader) {
+			if b, err := guess.bucket(bucket); err == nil {
+				guess.Get(kv.Rows, b.key(set, name.Text()))
+			}
+		})
 		b, err := r.bucket(bucket)
 		if err != nil {
 			return store.Row{}, err
@@ -83,7 +88,7 @@ func (s buckets) Row(ctx context.Context, bucket string, set store.Set, name sto
 func (s buckets) Change(ctx context.Context, bucket string, c store.Change) (store.Version, error) {
 	c.Edits, c.Detach, c.Takes, c.Effects = slices.Clone(c.Edits), slices.Clone(c.Detach), slices.Clone(c.Takes), own(c.Effects)
 	c.Absent, c.Events = slices.Clone(c.Absent), slices.Clone(c.Events)
-	cost := kv.Cost{Bytes: rowBytes * (len(c.Edits) + len(c.Detach) + len(c.Takes) + len(c.Drops))}
+	cost := kv.Cost{Bytes: rowBytes * (len(c.Edits) + len(c.Detach) + len(c.Takes) + len(c.Drops)), Plan: planChange(bucket, &c)}
 	for i := range c.Edits {
 		e := &c.Edits[i]
 		cost.Bytes += len(e.Name.Key) + len(e.Head) + len(e.Body)

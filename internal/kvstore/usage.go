@@ -32,7 +32,10 @@ func (c counts) list() []int64 {
 
 // counts returns the usage of a bucket. ok is false if the bucket is not counted.
 func (r reader) counts(b bucket) (_ counts, ok bool) {
-	row := r.Get(kv.Settings, b.usageKey())
+	return parseCounts(r.Get(kv.Settings, b.usageKey()))
+}
+
+func parseCounts(row []byte) (_ counts, ok bool) {
 	at := func(i int) store.Usage { return store.Usage{Objects: kv.Counter(row, i), Bytes: kv.Counter(row, i+1)} }
 	return counts{at(0), at(2)}, len(row) == countBytes
 }
@@ -66,7 +69,13 @@ func (c *tally) edit(old row, e *store.Edit) {
 
 // apply adds the tally to the usage of a bucket, and checks the quota.
 func (c *tally) apply(t txn, b bucket, quota store.Usage) error {
-	before, counted := t.counts(b)
+	var row []byte
+	if p, ok := t.Txn.(kv.Peeker); ok && quota == (store.Usage{}) {
+		row = p.Peek(kv.Settings, b.usageKey()) // without a quota, the writers of a bucket need not conflict
+	} else {
+		row = t.Get(kv.Settings, b.usageKey())
+	}
+	before, counted := parseCounts(row)
 	switch {
 	case !counted:
 		return nil

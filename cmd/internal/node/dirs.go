@@ -73,7 +73,7 @@ func withDirFlag(flags *pflag.FlagSet, err error) error {
 // usesOtherStore reports whether a directory is that of a filer which keeps its tree elsewhere.
 func usesOtherStore(flags *pflag.FlagSet, dir string) bool {
 	prefix := strings.TrimSuffix(dir, "dir")
-	for _, server := range []string{"redis.server", "cassandra.server"} {
+	for _, server := range []string{"redis.server", "cassandra.server", "postgres"} {
 		if f := flags.Lookup(prefix + server); f != nil && f.Value.String() != "" {
 			return true
 		}

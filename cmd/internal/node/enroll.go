@@ -16,6 +16,8 @@ func (f *storeFlags) enrollment(ip, server string) filer.Enrollment {
 	switch {
 	case f.group != nil:
 		e.Location = "the group of " + strings.Join(f.group.cfg.Peers, ",")
+	case f.postgresURL != "":
+		e.Location = f.postgres.String()
 	case f.cassandraServers != "":
 		e.Location = fmt.Sprintf("keyspace %s of Cassandra at %s", f.cassandra.Keyspace, strings.Join(f.cassandra.Hosts, ","))
 	case f.redis.Addr != "":

@@ -161,6 +161,9 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	registry := prometheus.NewRegistry()
+	if measured, ok := s.(interface{ Register(prometheus.Registerer) }); ok {
+		measured.Register(registry)
+	}
 	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Secret: keys.secret, Console: toConsole}
 	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
 	gatewayDeps.Paused = func(ctx context.Context) (string, error) { return paused.Reason(ctx, s) }

@@ -19,6 +19,8 @@ import (
 	"weed/filer/store/bolt"
 	"weed/filer/store/cassandra"
 	"weed/filer/store/redis"
+	"weed/internal/kv/pgkv"
+	"weed/internal/pgstore"
 	"weed/internal/seaweed"
 )
 
@@ -39,6 +41,10 @@ type storeFlags struct {
 	cassandraServers  string
 	cassandraPassword cli.Password
 	cassandraTLS      cli.TLSFlags
+
+	postgresURL      string
+	postgresPassword cli.Password
+	postgres         pgkv.Config
 }
 
 func (f *storeFlags) register(flags *pflag.FlagSet, prefix, dir, dirUsage string) {
@@ -69,18 +75,31 @@ func (f *storeFlags) register(flags *pflag.FlagSet, prefix, dir, dirUsage string
 	f.cassandraPassword = cli.Password{Env: "WEED_CASSANDRA_PASSWORD"}
 	f.cassandraPassword.Register(flags, prefix+"cassandra.password", "the Cassandra user")
 	f.cassandraTLS.Register(flags, prefix+"cassandra.", "the Cassandra nodes", "The certificate of each has to be for its address.")
+
+	flags.StringVar(&f.postgresURL, prefix+"postgres", "", "Store the metadata in the PostgreSQL database at this `URL`, which filers can share, such as "+
+		"postgres://weed@db1,db2/weed?sslmode=verify-full. The PG variables of the environment supply what the URL lacks.")
+	cli.Secret.Set(flags, prefix+"postgres", "") // the URL may have a password
+	f.postgresPassword = cli.Password{Env: "WEED_POSTGRES_PASSWORD"}
+	f.postgresPassword.Register(flags, prefix+"postgres.password", "the PostgreSQL user")
 }
 
 // isExternal reports whether a database keeps the metadata.
-func (f *storeFlags) isExternal() bool { return f.redis.Addr != "" || f.cassandraServers != "" }
+func (f *storeFlags) isExternal() bool {
+	return f.redis.Addr != "" || f.cassandraServers != "" || f.postgresURL != ""
+}
 
 // check checks the flags and reads the files that they name.
 func (f *storeFlags) check() error {
 	if f.redis.Addr != "" && f.cassandraServers != "" {
 		return fmt.Errorf("a filer has one store: give one of -%[1]sredis.server and -%[1]scassandra.server", f.prefix)
 	}
-	errs := []error{f.orphan("redis."), f.orphan("cassandra.")}
+	if f.postgresURL != "" && (f.redis.Addr != "" || f.cassandraServers != "") {
+		return fmt.Errorf("a filer has one store: give -%[1]spostgres without -%[1]sredis.server and -%[1]scassandra.server", f.prefix)
+	}
+	errs := []error{f.orphan("redis.", "redis.server"), f.orphan("cassandra.", "cassandra.server"), f.orphan("postgres.", "postgres")}
 	switch {
+	case f.postgresURL != "":
+		errs = append(errs, f.checkPostgres())
 	case f.cassandraServers != "":
 		errs = append(errs, f.checkCassandra())
 	case f.redis.Addr != "":
@@ -89,6 +108,17 @@ func (f *storeFlags) check() error {
 		errs = append(errs, fmt.Errorf("-%sdir: a directory is needed", f.prefix))
 	}
 	return errors.Join(errs...)
+}
+
+func (f *storeFlags) checkPostgres() error {
+	password, err := f.postgresPassword.Read()
+	if err != nil {
+		return err
+	}
+	if f.postgres, err = pgkv.ParseConfig(f.postgresURL, password); err != nil {
+		return fmt.Errorf("-%spostgres: %w", f.prefix, err)
+	}
+	return nil
 }
 
 func (f *storeFlags) checkRedis() (err error) {
@@ -148,13 +178,13 @@ func (f *storeFlags) given(name string) bool {
 }
 
 // orphan refuses flags of a store that is not chosen.
-func (f *storeFlags) orphan(group string) (err error) {
-	if f.given(group + "server") {
+func (f *storeFlags) orphan(group, chooser string) (err error) {
+	if f.given(chooser) {
 		return nil
 	}
 	f.flags.VisitAll(func(flag *pflag.Flag) {
-		if flag.Changed && strings.HasPrefix(flag.Name, f.prefix+group) && flag.Name != f.prefix+group+"server" {
-			err = fmt.Errorf("-%s needs -%s%sserver", flag.Name, f.prefix, group)
+		if flag.Changed && strings.HasPrefix(flag.Name, f.prefix+group) && flag.Name != f.prefix+chooser {
+			err = fmt.Errorf("-%s needs -%s%s", flag.Name, f.prefix, chooser)
 		}
 	})
 	return err
@@ -167,6 +197,9 @@ func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.S
 	switch {
 	case f.group != nil:
 		return f.group.client(), false, nil
+	case f.postgresURL != "":
+		s, err = pgstore.Open(ctx, f.postgres, opts)
+		return s, false, err
 	case f.cassandraServers != "":
 		s, err = cassandra.Open(ctx, f.cassandra, opts)
 		return s, false, err

@@ -53,7 +53,7 @@ type Engine struct {
 	proposed *txn // of a Replica: the batch that waits for the group
 }
 
-var _ kv.Engine = (*Engine)(nil)
+var _ kv.Local = (*Engine)(nil)
 
 // state is what a reader needs besides the file.
 type state struct {
@@ -221,14 +221,14 @@ func (e *Engine) admitCall(ctx context.Context) error {
 	}
 }
 
-// Latest implements kv.Engine.
+// Latest implements kv.Local.
 func (e *Engine) Latest() kv.Point {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	return e.Point
 }
 
-// Changes implements kv.Engine. The feed starts at the position that Open has found.
+// Changes implements kv.Local. The feed starts at the position that Open has found.
 func (e *Engine) Changes(ctx context.Context, after uint64) ([]kv.Commit, error) {
 	return e.feed.Changes(ctx, after)
 }

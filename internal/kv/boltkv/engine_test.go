@@ -54,7 +54,7 @@ func TestEngine(t *testing.T) {
 				storetest.RunBuckets(t, func(t *testing.T) store.Store { return small(t, t.TempDir(), cfg) })
 				return
 			}
-			kvtest.Run(t, func(t *testing.T) kv.Engine { return small(t, t.TempDir(), cfg).Engine })
+			kvtest.Run(t, func(t *testing.T) kv.Local { return small(t, t.TempDir(), cfg).Engine })
 		})
 	}
 }

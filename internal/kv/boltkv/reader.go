@@ -27,7 +27,7 @@ func (e *Engine) View(ctx context.Context, read func(kv.Reader) error) error {
 	return err
 }
 
-// Snapshot implements kv.Engine.
+// Snapshot implements kv.Local.
 func (e *Engine) Snapshot(ctx context.Context, visit func(kv.Write) error) (kv.Point, error) {
 	return e.view(ctx, func(r kv.Reader) error { return kv.Visit(ctx, r, visit) })
 }

@@ -49,7 +49,7 @@ func (l *loneReplica) put(t *testing.T, key, value string) error {
 	})
 }
 
-func contentOf(t *testing.T, e kv.Engine) (map[string]string, kv.Point) {
+func contentOf(t *testing.T, e kv.Local) (map[string]string, kv.Point) {
 	t.Helper()
 	rows := map[string]string{}
 	point, err := e.Snapshot(t.Context(), func(w kv.Write) error {
@@ -63,7 +63,7 @@ func contentOf(t *testing.T, e kv.Engine) (map[string]string, kv.Point) {
 }
 
 func TestReplicaIsAnEngine(t *testing.T) {
-	kvtest.Run(t, func(t *testing.T) kv.Engine { return openLone(t, t.TempDir()) })
+	kvtest.Run(t, func(t *testing.T) kv.Local { return openLone(t, t.TempDir()) })
 }
 
 // A leader has run a batch, and another leader's commit comes first. The batch must not take effect on a state that it has not seen.

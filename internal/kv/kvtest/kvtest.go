@@ -15,13 +15,17 @@ import (
 	"weed/internal/kv"
 )
 
-// Run tests an engine. open returns an empty one each time.
-func Run(t *testing.T, open func(*testing.T) kv.Engine) {
-	for name, test := range map[string]func(*testing.T, kv.Engine){
-		"model": model, "transfers": transfers, "snapshot and feed": snapshotAndFeed, "old position": oldPosition, "close": closed,
-	} {
+// Run tests a local engine. open returns an empty one each time.
+func Run(t *testing.T, open func(*testing.T) kv.Local) {
+	runCommon(t, func(t *testing.T) kv.Engine { return open(t) })
+	for name, test := range map[string]func(*testing.T, kv.Local){"snapshot and feed": snapshotAndFeed, "old position": oldPosition, "close": closed} {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
 	}
+}
+
+func runCommon(t *testing.T, open func(*testing.T) kv.Engine) {
+	t.Run("model", func(t *testing.T) { model(t, open(t)) })
+	t.Run("transfers", func(t *testing.T) { transfers(t, open(t)) })
 }
 
 var errAbort = errors.New("abort")
@@ -143,7 +147,7 @@ func (r replica) apply(w kv.Write) error {
 }
 
 // snapshotAndFeed takes a snapshot while updates go on. With the commits after it, the snapshot equals the engine.
-func snapshotAndFeed(t *testing.T, e kv.Engine) {
+func snapshotAndFeed(t *testing.T, e kv.Local) {
 	wait := move(t, e)
 	copied, want := replica{}, replica{}
 	at, err := e.Snapshot(t.Context(), func(w kv.Write) error {
@@ -190,7 +194,7 @@ func put(t *testing.T, e kv.Engine, bytes int) {
 }
 
 // oldPosition checks that the feed is bounded, and fails instead of leaving commits out.
-func oldPosition(t *testing.T, e kv.Engine) {
+func oldPosition(t *testing.T, e kv.Local) {
 	for range 3 {
 		put(t, e, 3<<20)
 	}
@@ -201,7 +205,7 @@ func oldPosition(t *testing.T, e kv.Engine) {
 	}
 }
 
-func closed(t *testing.T, e kv.Engine) {
+func closed(t *testing.T, e kv.Local) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := e.Changes(ctx, 0); !errors.Is(err, context.Canceled) {

@@ -23,7 +23,7 @@ type Engine struct {
 	failure error
 }
 
-var _ kv.Engine = (*Engine)(nil)
+var _ kv.Local = (*Engine)(nil)
 
 // New returns an empty engine.
 func New() *Engine { return &Engine{feed: kv.NewFeed(0), point: kv.Point{LastID: 1}} }
@@ -66,7 +66,7 @@ func (e *Engine) Update(ctx context.Context, _ kv.Cost, write func(kv.Txn) error
 	return nil
 }
 
-// Snapshot implements kv.Engine.
+// Snapshot implements kv.Local.
 func (e *Engine) Snapshot(ctx context.Context, visit func(kv.Write) error) (point kv.Point, err error) {
 	var copied tables
 	err = e.View(ctx, func(kv.Reader) error {
@@ -82,14 +82,14 @@ func (e *Engine) Snapshot(ctx context.Context, visit func(kv.Write) error) (poin
 	return point, kv.Visit(ctx, &copied, visit)
 }
 
-// Latest implements kv.Engine.
+// Latest implements kv.Local.
 func (e *Engine) Latest() kv.Point {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	return e.point
 }
 
-// Changes implements kv.Engine.
+// Changes implements kv.Local.
 func (e *Engine) Changes(ctx context.Context, after uint64) ([]kv.Commit, error) {
 	return e.feed.Changes(ctx, after)
 }

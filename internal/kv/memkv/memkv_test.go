@@ -7,4 +7,4 @@ import (
 	"weed/internal/kv/kvtest"
 )
 
-func TestEngine(t *testing.T) { kvtest.Run(t, func(*testing.T) kv.Engine { return New() }) }
+func TestEngine(t *testing.T) { kvtest.Run(t, func(*testing.T) kv.Local { return New() }) }
