@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"weed/internal/erasure"
 )
 
 // SyncPolicy says when an append becomes durable.
@@ -46,6 +48,8 @@ type Config struct {
 	// ReserveForCompaction keeps volumes small in relation to their disk, and keeps more than MinFreePercent free where
 	// the compaction of the largest volume needs it.
 	ReserveForCompaction bool
+	// Shards reads the shards of coded copies. By default they are looked for in the directory of the copy.
+	Shards erasure.Network
 }
 
 func (c Config) withDefaults() Config {

@@ -11,6 +11,8 @@
 //	Snapshot    what is published at one moment, for long work beside the writer (packages upkeep and offline)
 //	Successor   a log that is to take the place of another
 //
+// A coded copy has the compacted part of its log in shards on other servers, and reads it through Config.Shards: see Coding.
+//
 // Below it, package record reads the log's bytes, idxfile keeps the files that are derived from them, and index finds keys.
 //
 // Invariants:

@@ -14,8 +14,8 @@ import (
 // of the whole directory takes it along, which masters notice.
 const identityName = ".weed.id"
 
-// identityVersion is the layout of that file.
-const identityVersion = 1
+// The versions of that file. The second one has the same fields. It keeps programs that know no shards away from the directory.
+const identityVersion, identityVersionShards = 1, 2
 
 // ErrNewer says that a newer program wrote a file.
 var ErrNewer = errors.New("was written by a newer version of this program: use that")
@@ -72,12 +72,33 @@ func (s *Store) Rename(own Identity, name string) Identity {
 	return own
 }
 
-func (s *Store) writeIdentity(dir string, own Identity) {
-	text, err := json.Marshal(identityFile{identityVersion, own.ID, own.Name})
-	if err == nil {
-		err = writeFileAtomic(s.fs, path.Join(dir, identityName), append(text, '\n'))
+// HoldShards has older programs refuse a directory, for good. It comes before the first shard or coded copy is written there.
+func (s *Store) HoldShards(dir string, own Identity) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.identityVersionIn(dir) == identityVersionShards {
+		return nil
 	}
+	return record.DiskError(s.saveIdentity(dir, identityFile{identityVersionShards, own.ID, own.Name}))
+}
+
+// identityVersionIn returns the version that a directory has, or would get.
+func (s *Store) identityVersionIn(dir string) int {
+	var f identityFile
+	_, _ = readJSON(s.fs, path.Join(dir, identityName), &f) // readIdentity reports an error
+	return max(f.Version, identityVersion)
+}
+
+func (s *Store) saveIdentity(dir string, f identityFile) error {
+	text, err := json.Marshal(f)
 	if err != nil {
+		return err
+	}
+	return writeFileAtomic(s.fs, path.Join(dir, identityName), append(text, '\n'))
+}
+
+func (s *Store) writeIdentity(dir string, own Identity) {
+	if err := s.saveIdentity(dir, identityFile{s.identityVersionIn(dir), own.ID, own.Name}); err != nil {
 		s.cfg.Logger.Error("the identity of this server is not in its directory: keep its address until it is", "directory", dir,
 			"error", record.DiskError(err))
 	}
@@ -90,9 +111,9 @@ func (s *Store) readIdentity(name string) (Identity, error) {
 	switch {
 	case err == nil && !ok:
 		return Identity{}, nil
-	case err == nil && f.Version > identityVersion:
+	case err == nil && f.Version > identityVersionShards:
 		return Identity{}, fmt.Errorf("%s %w", name, ErrNewer)
-	case err == nil && (f.Version != identityVersion || f.ID == "" || f.Name == ""):
+	case err == nil && (f.Version < identityVersion || f.ID == "" || f.Name == ""):
 		err = &CorruptError{Path: name, Offset: 0, Reason: "no identity of this version"}
 	}
 	if err != nil {

@@ -90,7 +90,7 @@ func TestStrangeIdentities(t *testing.T) {
 		"golden":  {`{"version":1,"id":"SOMEID","name":"old:1"}` + "\n", false, nil},
 		"damaged": {`{"version":1,"id":`, true, nil},
 		"empty":   {`{"version":1}`, true, nil},
-		"newer":   {`{"version":2,"id":"SOMEID","name":"old:1"}`, false, ErrNewer},
+		"newer":   {`{"version":3,"id":"SOMEID","name":"old:1"}`, false, ErrNewer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			disk := vfs.NewMem()
@@ -129,5 +129,25 @@ func TestIdentityOnAFullDisk(t *testing.T) {
 	own, log := identify(t, disk, "a:1", "/two")
 	if own.Name != "a:1" || own.ID == "" || !strings.Contains(log, "directory=/two") {
 		t.Errorf("%+v, log:\n%s", own, log)
+	}
+}
+
+func TestDirectoryWithShardsKeepsItsVersion(t *testing.T) {
+	disk := vfs.NewMem()
+	own, _ := identify(t, disk, "old:1", "/a", "/b")
+	s, err := OpenStore(disk, []Directory{{Path: "/a"}, {Path: "/b"}}, Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = s.HoldShards("/b", own)
+	s.Rename(own, "new:1")
+	if err = errors.Join(err, s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if again, _ := identify(t, disk, "new:1", "/b", "/a"); again.ID != own.ID {
+		t.Errorf("%+v, before %+v", again, own)
+	}
+	if a, b := s.identityVersionIn("/a"), s.identityVersionIn("/b"); a != 1 || b != 2 {
+		t.Errorf("versions %d and %d, want 1 and 2", a, b)
 	}
 }

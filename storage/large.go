@@ -11,6 +11,7 @@ import (
 	"weak"
 
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/vfs"
 	"weed/storage/record"
 )
@@ -37,11 +38,24 @@ func (b *Blob) ReadAt(p []byte, offset int64) (int, error) {
 	if offset < 0 || offset > b.DataLength-int64(len(p)) {
 		return 0, fmt.Errorf("read %d bytes at %d of a blob of %d: %w", len(p), offset, b.DataLength, fs.ErrInvalid)
 	}
-	if err := record.ReadFull(b.content.dat, p, b.DataOffset+offset); err != nil {
+	err := record.ReadFull(b.content.dat, p, b.DataOffset+offset)
+	if errors.Is(err, erasure.ErrLost) && b.v.dat() != b.content.dat {
+		// A download can outlast a vacuum, and the shards of the old log. The new log has the same record.
+		if now, _, gone := b.v.stat(b.Key, b.Cookie); gone == nil && now.isRecordOf(b) {
+			return now.ReadAt(p, offset)
+		}
+	}
+	if err != nil {
 		return 0, b.v.closedError(err)
 	}
 	runtime.KeepAlive(b) // see readers
 	return len(p), nil
+}
+
+// isRecordOf reports whether a blob from stat is the same version of its key as an open one.
+func (b *Blob) isRecordOf(open *Blob) bool {
+	return b.AppendAtNs == open.AppendAtNs && b.DataLength == open.DataLength &&
+		(b.Checksum == open.Checksum || record.ChecksumMatches(b.Checksum, open.Checksum))
 }
 
 // File returns a descriptor of its own for the volume's file, positioned at the given offset of the data,

@@ -27,7 +27,10 @@ type LiveNeedle struct {
 func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle) bool) error {
 	c := v.content.Load() // of one log, also if it is compacted meanwhile
 	file := c.dat
-	cold := &record.ColdFile{File: c.dat, Pace: pace}
+	if coded, ok := file.(*codedFile); ok {
+		file = &readAhead{codedFile: coded}
+	}
+	cold := &record.ColdFile{File: file, Pace: pace}
 	if verify {
 		file = cold
 	}

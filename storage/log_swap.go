@@ -83,8 +83,9 @@ func (l *Log) install(s *Successor, published int64) error {
 		err = fmt.Errorf("%w: %w", ErrHalfSwapped, err)
 		v.turnReadOnly(CauseDamaged, err)
 	}
-	vfs.Abandon(v.content.Swap(s.content).dat) // reads that have begun go on in the old log
+	vfs.Abandon(onDisk(v.content.Swap(s.content).dat)) // reads that have begun go on in the old log
 	v.hollowBelow.Store(0)
+	v.readOnly.shardedBytes.Store(shardedEnd(s.content.dat))
 	v.setLength(published)
 	v.readOnly.noteFilled(v.cfg.Now)
 	l.syncMu.Lock()
@@ -171,6 +172,9 @@ func (v *Volume) finishCompaction() error {
 // revisionOf returns the revision of one of the volume's files that begins with a superblock.
 func (v *Volume) revisionOf(ext string) (uint16, error) {
 	f, err := v.fs.OpenFile(v.base+ext, os.O_RDONLY, 0)
+	if err == nil {
+		f, err = asLog(f)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -58,6 +58,8 @@ type meta struct {
 	Extending bool `json:"extending,omitempty"`
 	// Hollow is Volume.HollowBelow.
 	Hollow int64 `json:"hollow,omitempty"`
+	// Holders is Coding.Holders. It has no meaning for a plain copy.
+	Holders []string `json:"holders,omitempty"`
 }
 
 type cleanMark struct {

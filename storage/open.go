@@ -25,6 +25,9 @@ func (f Files) Open(cfg Config) (*Volume, error) {
 		return nil, fmt.Errorf("open volume %s: %w", v.base, err)
 	}
 	dat, err := v.openFile(".dat", 0)
+	if err == nil {
+		dat, err = asLog(dat)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -36,6 +39,10 @@ func (f Files) Open(cfg Config) (*Volume, error) {
 			err = errors.Join(err, r.idx.Idx.Close())
 		}
 		return nil, err
+	}
+	if coded, ok := dat.(*codedFile); ok {
+		v.connect(coded, v.meta.Holders)
+		v.readOnly.shardedBytes.Store(coded.code.End())
 	}
 	v.damagedAtOpen.Store(v.readOnly.load()&CauseDamaged != 0)
 	if _, err := v.fs.Stat(v.base + ".dat" + asideSuffix); err == nil {
@@ -179,6 +186,9 @@ func (r *recovery) readMeta(datLength int64) error {
 // origin returns which compaction has made the log: one of ours, of which .meta tells, or none or another program's.
 func (r *recovery) origin() Origin {
 	super, kept := r.v.superblock, r.v.meta.Origin
+	if coded, ok := r.v.dat().(*codedFile); ok {
+		return Origin(coded.code.Origin)
+	}
 	if kept == nil {
 		return Origin{Revision: super.Revision}
 	}
@@ -201,9 +211,9 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	v := r.v
 	scanner := record.NewScanner(v.dat(), v.superblock.Version, datLength)
 	scanner.Batched = r.adopted()
-	scanner.CookieOf = v.CookieOf
+	scanner.CookieOf = r.cookieOf
 	scanner.Elsewhere, scanner.Unsynced = v.meta.Elsewhere, !v.meta.Synced
-	if load.last != (idxfile.Entry{}) {
+	if load.last != (idxfile.Entry{}) && load.last.At() >= shardedEnd(v.dat()) {
 		offset := load.last.At()
 		last, verdict, err := scanner.Check(offset)
 		if err != nil {
@@ -215,8 +225,12 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 			r.damaged(&CorruptError{Path: v.dat().Name(), Offset: offset, Reason: "the last needle that the index file knows is bad"})
 		}
 	}
+	from, err := r.restoreEntries(load.logEnd)
+	if err != nil {
+		return err
+	}
 	sizeless := index.New() // keys that have had a record of size 0
-	t, err := scanner.ScanTail(load.logEnd, r.durable, func(rec record.Record, good bool) {
+	t, err := scanner.ScanTail(from, r.durable, func(rec record.Record, good bool) {
 		e := idxfile.EntryOf(rec.Header, rec.Offset, 0)
 		if v.foreign && load.goodBytes == 0 && good && rec.Size == 0 { // no index file says what it is
 			_, live := v.index().Get(e.Key)

@@ -11,6 +11,8 @@ type idxCheck struct {
 	version     Version
 	firstNeedle int64 // offset of the first needle
 	datLength   int64 // length of the `.dat` file
+	// sharded is where the records end that are in shards. The log can't confirm their entries now, so these need their seals.
+	sharded int64
 	// looseBytes is the length of the file's head that another program wrote: its entries may come in any
 	// order. Together they cover the log up to looseLength. unknownLength: all of the file is such.
 	looseBytes, looseLength int64
@@ -37,7 +39,8 @@ type idxLoad struct {
 func loadIdx(f idxfile.File, check idxCheck, apply func(*idxfile.Row)) (idxLoad, error) {
 	load := idxLoad{rows: f.Read(0), logEnd: check.firstNeedle}
 	for load.rows.Next() {
-		if load.rejected = !load.accept(load.rows.Row.Entry, &check); load.rejected {
+		unsure := load.logEnd < check.sharded && load.rows.Row.State != idxfile.Sealed
+		if load.rejected = unsure || !load.accept(load.rows.Row.Entry, &check); load.rejected {
 			break
 		}
 		apply(&load.rows.Row)

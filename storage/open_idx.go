@@ -23,7 +23,7 @@ func (r *recovery) openIdx() (err error) {
 // is one of another program that is damaged or cut short, as the order of its entries tells nothing.
 func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 	v := r.v
-	check := idxCheck{version: v.superblock.Version, firstNeedle: v.superblock.Length(), datLength: datLength}
+	check := idxCheck{version: v.superblock.Version, firstNeedle: v.superblock.Length(), datLength: datLength, sharded: shardedEnd(v.dat())}
 	switch {
 	case !r.adopted():
 		check.looseBytes = unknownLength
@@ -53,7 +53,7 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		}
 		bad = !ofThisLog
 	}
-	if !bad && load.last != (idxfile.Entry{}) && v.meta.Elsewhere && !v.meta.Synced {
+	if !bad && load.last != (idxfile.Entry{}) && load.last.At() >= check.sharded && v.meta.Elsewhere && !v.meta.Synced {
 		// What the index file knows was not synced either, and comes from the other copies if it is gone.
 		last := record.NewScanner(v.dat(), v.superblock.Version, datLength)
 		_, verdict, err := last.Check(load.last.At())
@@ -91,6 +91,9 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 }
 
 func (v *Volume) pointsToItsNeedle(e idxfile.Entry) (bool, error) {
+	if e.At() < shardedEnd(v.dat()) {
+		return true, nil // it has its seal
+	}
 	h, err := record.ReadHeader(v.dat(), e.At())
 	return e.Matches(h), err
 }

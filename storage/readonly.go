@@ -58,6 +58,8 @@ type causes struct {
 	sizeBytes  *atomic.Int64 // of the log
 	limitBytes *atomic.Int64 // 0 for none
 	disk       *allowance
+	// shardedBytes of the log are not here, and don't make it full. So the blobs of a coded volume can be overwritten.
+	shardedBytes atomic.Int64
 	// filledAtNs is when a put brought the log to the limit, in unix nanoseconds; 0 if none did in this process,
 	// or the limit is not reached.
 	filledAtNs atomic.Int64
@@ -84,7 +86,7 @@ func (c *causes) load() ReadOnlyCause {
 	if c.limitBytes == nil {
 		return set
 	}
-	size := c.sizeBytes.Load()
+	size := c.sizeBytes.Load() - c.shardedBytes.Load()
 	if limit, ofDisk := c.limitBytes.Load(), c.disk.fullBytes.Load(); limit > 0 && size >= limit || ofDisk > 0 && size >= ofDisk {
 		set |= CauseFull
 	}

@@ -117,6 +117,9 @@ func (v *Volume) ID() blob.VolumeID { return v.id }
 // Collection returns the collection's name, "" for the default one.
 func (v *Volume) Collection() string { return v.collection }
 
+// Directory returns where the volume's files are.
+func (v *Volume) Directory() string { return path.Dir(v.base) }
+
 // SizeBytes returns the committed length of the log's file; see LogLength.
 func (v *Volume) SizeBytes() int64 { return v.stats.length.Load() }
 
@@ -205,5 +208,5 @@ func (v *Volume) remove() error {
 	if e := v.files().Remove(); e != nil {
 		return errors.Join(err, e)
 	}
-	return errors.Join(err, v.DropAside(), v.fs.SyncDir(path.Dir(v.base)))
+	return errors.Join(err, v.DropAside(), v.files().Partial().Remove(), v.fs.SyncDir(path.Dir(v.base)))
 }

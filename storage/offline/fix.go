@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"weed/internal/erasure"
 	"weed/storage"
 	"weed/storage/idxfile"
 	"weed/storage/index"
@@ -38,6 +39,9 @@ func (o *Volume) Fix(reached func(offset, length int64) error) (fixed Fixed, err
 		return fixed, err
 	}
 	defer func() { err = errors.Join(err, dat.Close()) }()
+	if _, err := erasure.ReadHeader(dat); err == nil {
+		return fixed, fmt.Errorf("%s is erasure-coded, and needs no fix: remove its .idx, and the server rebuilds that at its start", dat.Name())
+	}
 	super, err := record.ReadSuperblock(dat)
 	if err != nil {
 		return fixed, err

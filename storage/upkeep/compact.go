@@ -156,6 +156,17 @@ func (x *compaction) compact() (err error) {
 	if err := cmp.Or(x.copyLive(), x.compare()); err != nil {
 		return err
 	}
+	if err := x.finish(); err != nil {
+		return err
+	}
+	x.done.After, x.done.Live = x.v.SizeBytes(), x.v.Status().Live
+	x.v.Config().Logger.Info("volume compacted", "volume", x.v.ID(), "bytesBefore", x.done.Before, "bytesAfter", x.done.After,
+		"revision", x.origin.Revision)
+	return nil
+}
+
+// finish copies the log from the floor on, and lets the copy take its place.
+func (x *compaction) finish() error {
 	x.to.Floor(x.origin)
 	if err := x.catchUp(); err != nil {
 		return err
@@ -205,11 +216,5 @@ func (x *compaction) cutOver(l *storage.Log) error {
 	if err := x.copyUpTo(l.Snapshot()); err != nil {
 		return err
 	}
-	if err := l.Swap(x.to); err != nil {
-		return err
-	}
-	x.done.After, x.done.Live = x.v.SizeBytes(), x.v.Status().Live
-	x.v.Config().Logger.Info("volume compacted", "volume", x.v.ID(), "bytesBefore", x.done.Before, "bytesAfter", x.done.After,
-		"revision", x.origin.Revision)
-	return nil
+	return l.Swap(x.to)
 }

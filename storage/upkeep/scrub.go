@@ -66,10 +66,14 @@ func (s *scrub) run() error {
 		return storage.ErrCompacted
 	}
 	s.file = &record.ColdFile{File: s.from.Dat, Pace: s.Pace}
-	s.scanner, s.rows = record.NewScanner(s.file, s.from.Super.Version, s.End), s.from.Read(0)
-	s.pull(0)
+	at, first := s.from.Super.Length(), int64(0)
+	if coding, ok := s.v.Coding(); ok { // shards have their own check: see erasure.Reader.Prove
+		at, first = coding.Code().End(), coding.Code().Records
+	}
+	s.scanner, s.rows = record.NewScanner(s.file, s.from.Super.Version, s.End), s.from.Read(first)
+	s.pull(at)
 	whole := true
-	for at := s.from.Super.Length(); at < s.End; s.Reached(at) {
+	for ; at < s.End; s.Reached(at) {
 		next, damage, err := s.look(at)
 		if err == nil && damage != nil && s.Found(*damage) {
 			s.scanner.Valid = 0 // the window is from before

@@ -1,0 +1,191 @@
+package erasure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/klauspost/reedsolomon"
+	"golang.org/x/sync/semaphore"
+)
+
+// ErrLost says that too few shards can be read to compute a range. They may come back.
+var ErrLost = errors.New("too few shards can be read")
+
+// A Network reads shards from the servers that hold them.
+type Network interface {
+	// Read fills p, of at most ChunkBytes, with checked bytes of a shard. It must fail quickly for a holder that is known to be down.
+	Read(holder string, id ShardID, p []byte, offset int64) error
+	// Near reports whether a read from a holder stays within this process.
+	Near(holder string) bool
+}
+
+// Reader reads the shards of a code. Its methods may be called concurrently.
+type Reader struct {
+	*Code
+	Holders []string // by shard number; "" or missing where there is none
+	Network Network
+}
+
+// computing bounds the memory of all ranges that this process computes at once.
+var computing = semaphore.NewWeighted(MaxShards * ChunkBytes * 2)
+
+// codecs holds a reedsolomon.Encoder for each Scheme. An encoder caches the matrices that it has inverted.
+var codecs sync.Map
+
+func (s Scheme) codec() (reedsolomon.Encoder, error) {
+	if known, ok := codecs.Load(s); ok {
+		return known.(reedsolomon.Encoder), nil
+	}
+	codec, err := reedsolomon.New(s.Data, s.Parity, reedsolomon.WithMaxGoroutines(1)) // one core outruns disks and network
+	if err == nil {
+		codecs.Store(s, codec)
+	}
+	return codec, err
+}
+
+// ReadLog fills p with bytes of the log's file, which lie between Begin and End. The error is ErrLost.
+func (r *Reader) ReadLog(p []byte, offset int64) error {
+	offset -= r.Begin
+	for number := 0; len(p) > 0; {
+		left := r.Pieces[number].Bytes - offset
+		if left <= 0 {
+			number, offset = number+1, -left
+			continue
+		}
+		n := min(int64(len(p)), left, ChunkBytes)
+		if err := r.ReadShard(number, p[:n], offset); err != nil {
+			return err
+		}
+		p, offset = p[n:], offset+n
+	}
+	return nil
+}
+
+// ReadShard fills p, of at most ChunkBytes, from a shard's holder, or else computes it from the others. The error is ErrLost.
+func (r *Reader) ReadShard(number int, p []byte, offset int64) error {
+	failed := r.Fetch(number, p, offset)
+	if failed == nil {
+		return nil
+	}
+	if err := r.Compute(number, p, offset); err != nil {
+		return fmt.Errorf("%w; shard %d: %v", err, number, failed) //nolint:errorlint // a holder's damage is not the caller's damage
+	}
+	return nil
+}
+
+func (r *Reader) holder(number int) string {
+	if number < len(r.Holders) {
+		return r.Holders[number]
+	}
+	return ""
+}
+
+// Fetch fills p from a shard's holder. What lies beyond the end of the shard is zeros, and needs no holder.
+func (r *Reader) Fetch(number int, p []byte, offset int64) error {
+	n := min(int64(len(p)), max(r.ShardBytes(number)-offset, 0))
+	if clear(p[n:]); n == 0 {
+		return nil
+	}
+	return r.Network.Read(r.holder(number), r.Shard(number), p[:n], offset)
+}
+
+// Compute fills p from the same range of the other shards. The error is ErrLost.
+func (r *Reader) Compute(number int, p []byte, offset int64) error {
+	codec, err := r.codec()
+	if err != nil {
+		return err
+	}
+	rows, release := r.takeRows(len(p))
+	defer release()
+	parts, found, reasons := make([][]byte, r.Shards()), 0, ""
+	for others := r.cheapestFirst(number, offset); found < r.Data; {
+		if len(others) < r.Data-found {
+			return fmt.Errorf("volume %d: %w: %s needs %d of its %d%s", r.Volume, ErrLost, r.Scheme, r.Data, r.Shards(), reasons)
+		}
+		asked := others[:r.Data-found]
+		others = others[len(asked):]
+		for i, err := range r.fetchAll(asked, rows, offset) {
+			if err != nil {
+				reasons += fmt.Sprintf("; shard %d: %s", asked[i], strings.TrimSpace(err.Error()))
+				continue
+			}
+			parts[asked[i]], found = rows[asked[i]], found+1
+		}
+	}
+	for i, part := range parts {
+		if part == nil {
+			parts[i] = rows[i][:0] // missing, with memory for the result
+		}
+	}
+	if number < r.Data {
+		wanted := make([]bool, r.Data)
+		wanted[number] = true
+		err = codec.ReconstructSome(parts, wanted)
+	} else {
+		err = codec.Reconstruct(parts)
+	}
+	copy(p, parts[number])
+	return err
+}
+
+// takeRows returns memory for the same range of each shard.
+func (r *Reader) takeRows(length int) (rows [][]byte, release func()) {
+	rows = make([][]byte, r.Shards())
+	bytes := int64(len(rows) * length)
+	if bytes > ChunkBytes {
+		bytes = int64(len(rows) * ChunkBytes)
+	}
+	_ = computing.Acquire(context.Background(), bytes) // fails only when its context ends
+	var taken []*buffer
+	for i := range rows {
+		if bytes <= ChunkBytes {
+			rows[i] = make([]byte, length)
+			continue
+		}
+		taken = append(taken, takeBuffer())
+		rows[i] = taken[i][:length]
+	}
+	return rows, func() {
+		for _, b := range taken {
+			buffers.Put(b)
+		}
+		computing.Release(bytes)
+	}
+}
+
+// cheapestFirst returns the numbers of all shards but one. Those that need no request come first.
+func (r *Reader) cheapestFirst(but int, offset int64) []int {
+	var near, far []int
+	for number := range r.Shards() {
+		switch {
+		case number == but:
+		case r.isCheap(number, offset):
+			near = append(near, number)
+		default:
+			far = append(far, number)
+		}
+	}
+	return append(near, far...)
+}
+
+func (r *Reader) isCheap(number int, offset int64) bool {
+	return offset >= r.ShardBytes(number) || r.Network.Near(r.holder(number))
+}
+
+// fetchAll fills the rows of some shards at the same time, and returns an error or nil for each.
+func (r *Reader) fetchAll(numbers []int, rows [][]byte, offset int64) []error {
+	errs := make([]error, len(numbers))
+	var group sync.WaitGroup
+	for i, number := range numbers {
+		if i == len(numbers)-1 || r.isCheap(number, offset) {
+			errs[i] = r.Fetch(number, rows[number], offset)
+		} else {
+			group.Go(func() { errs[i] = r.Fetch(number, rows[number], offset) })
+		}
+	}
+	group.Wait()
+	return errs
+}

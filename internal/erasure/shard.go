@@ -1,0 +1,136 @@
+package erasure
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"sync"
+
+	"weed/internal/blob"
+	"weed/internal/vfs"
+)
+
+// A shard file is a header, and then blocks. Each block ends with its own checksum, so that one read of the disk yields checked bytes.
+const (
+	blockBytes   = 4096
+	sumBytes     = 4
+	contentBytes = blockBytes - sumBytes
+
+	// ChunkBytes bounds one read of a shard.
+	ChunkBytes = 128 * contentBytes
+
+	// syncChunks is how many chunks are written between two syncs. One sync of a whole shard would hold up the syncs of all volumes.
+	syncChunks = 16
+
+	shardExtension = ".shard"
+)
+
+// buffer holds the blocks of a chunk, wherever that begins.
+type buffer [(ChunkBytes/contentBytes + 1) * blockBytes]byte
+
+var buffers = sync.Pool{New: func() any { return new(buffer) }}
+
+func takeBuffer() *buffer { return buffers.Get().(*buffer) }
+
+// ShardID names a shard.
+type ShardID struct {
+	Volume blob.VolumeID
+	Code   uint64
+	Number int
+}
+
+func (id ShardID) String() string { return fmt.Sprintf("shard %d of volume %d", id.Number, id.Volume) }
+
+// fileName returns the name of the shard's file.
+func (id ShardID) fileName() string {
+	return fmt.Sprintf("%d.%016x.%02d%s", id.Volume, id.Code, id.Number, shardExtension)
+}
+
+// parseFileName is the inverse of fileName.
+func parseFileName(name string) (id ShardID, ok bool) {
+	_, err := fmt.Sscanf(name, "%d.%x.%d", &id.Volume, &id.Code, &id.Number)
+	return id, err == nil && id.Number >= 0 && id.Number < MaxShards && id.fileName() == name
+}
+
+// blockSum returns the checksum of a block. It depends on the block's place, so a block of another code, shard or offset fails it.
+func (id ShardID) blockSum(block int64, content []byte) uint32 {
+	return crc32.Update(uint32(id.Code>>32)^uint32(id.Code)^(uint32(block)*MaxShards+uint32(id.Number)), castagnoli, content)
+}
+
+// FileBytes returns the length of the file of a shard with so much content.
+func FileBytes(content int64) int64 {
+	return HeaderBytes + content + (content+contentBytes-1)/contentBytes*sumBytes
+}
+
+// errRange is for a read that no intact shard could serve. It says nothing about the file.
+var errRange = errors.New("the range is beyond the shard's end, or too long")
+
+// readShard fills p from a shard's file, with one read. cold bypasses the page cache. The error is ErrDamaged, errRange or the disk's.
+func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error {
+	if offset < 0 || offset > maxLogBytes || len(p) > ChunkBytes {
+		return errRange
+	}
+	if len(p) == 0 {
+		return nil
+	}
+	buf := takeBuffer()
+	defer buffers.Put(buf)
+	block, skip := offset/contentBytes, int(offset%contentBytes)
+	b, at := buf[:(skip+len(p)+contentBytes-1)/contentBytes*blockBytes], HeaderBytes+block*blockBytes
+	if cached, ok := f.(vfs.Uncacher); ok && cold {
+		length := int64(len(b))
+		_ = cached.Uncache(at, length) // it is advice: where it is not taken, the bytes are still checked
+		defer func() { _ = cached.Uncache(at, length) }()
+	}
+	n, err := f.ReadAt(b, at)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	for b = b[:n]; len(p) > 0; block, skip = block+1, 0 {
+		content := b[:max(min(len(b), blockBytes)-sumBytes, 0)]
+		if len(content) <= skip || binary.BigEndian.Uint32(b[len(content):]) != id.blockSum(block, content) {
+			return fmt.Errorf("%s is %w at byte %d", f.Name(), ErrDamaged, HeaderBytes+block*blockBytes)
+		}
+		p, b = p[copy(p, content[skip:]):], b[len(content)+sumBytes:]
+	}
+	return nil
+}
+
+// A Source fills p with a shard's content from an offset on. p has at most ChunkBytes.
+type Source func(p []byte, offset int64) error
+
+// writeShard writes a shard's file, durably. A data shard must have the checksum of its piece: the error is ErrDamaged otherwise.
+func writeShard(f vfs.File, h *Header, from Source) error {
+	if _, err := f.WriteAt(h.Bytes(), 0); err != nil {
+		return err
+	}
+	in, out := takeBuffer(), takeBuffer()
+	defer buffers.Put(in)
+	defer buffers.Put(out)
+	id, length, sum := h.Shard(h.Number), h.ShardBytes(h.Number), uint32(0)
+	for offset := int64(0); offset < length; offset += ChunkBytes {
+		chunk := in[:min(ChunkBytes, length-offset)]
+		if err := from(chunk, offset); err != nil {
+			return err
+		}
+		sum = crc32.Update(sum, castagnoli, chunk)
+		b := out[:0]
+		for block := offset / contentBytes; len(chunk) > 0; block++ {
+			content := chunk[:min(len(chunk), contentBytes)]
+			b, chunk = binary.BigEndian.AppendUint32(append(b, content...), id.blockSum(block, content)), chunk[len(content):]
+		}
+		_, err := f.WriteAt(b, FileBytes(offset))
+		if err == nil && offset/ChunkBytes%syncChunks == syncChunks-1 {
+			err = f.Sync()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if h.Number < h.Data && sum != h.Pieces[h.Number].Sum {
+		return fmt.Errorf("the source of %s is %w: it does not have the checksum of the log", id, ErrDamaged)
+	}
+	return f.Sync()
+}

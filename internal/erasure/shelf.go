@@ -1,0 +1,312 @@
+package erasure
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"weed/internal/blob"
+	"weed/internal/vfs"
+)
+
+// ErrNoShard says that a shard is not where it was looked for.
+var ErrNoShard = errors.New("no such shard here")
+
+// unfinished ends the name of a shard that is being written.
+const unfinished = ".part"
+
+// Shelf is the shard files in the directories of one server. Its methods may be called concurrently.
+type Shelf struct {
+	fs      vfs.FS
+	log     *slog.Logger
+	changed func()
+
+	changing sync.Mutex // held while a file gets or loses its name
+
+	mu       sync.RWMutex // guards what follows
+	shards   map[ShardID]*shard
+	building map[ShardID]bool
+	revision uint64
+}
+
+// shard is an open shard file.
+type shard struct {
+	file    vfs.File
+	code    *Code // nil if the header is damaged
+	bytes   int64
+	damaged atomic.Bool
+}
+
+// Status describes a shard file.
+type Status struct {
+	ShardID
+	Scheme  // zero if the header is damaged
+	Bytes   int64
+	Damaged bool
+}
+
+// OpenShelf opens the shards in directories that the caller has locked. It removes unfinished ones. changed is called after each
+// change of what List returns.
+func OpenShelf(fsys vfs.FS, dirs []string, log *slog.Logger, changed func()) (*Shelf, error) {
+	// The revision begins at random, so that a restart never repeats the revision of another list.
+	s := &Shelf{fs: fsys, log: log, changed: changed, shards: map[ShardID]*shard{}, building: map[ShardID]bool{}, revision: rand.Uint64N(1<<52) + 1}
+	for _, dir := range dirs {
+		entries, err := fsys.ReadDir(dir)
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("directory %s can't be listed: %w", dir, err), s.Close())
+		}
+		for _, e := range entries {
+			name, partial := strings.CutSuffix(e.Name(), unfinished)
+			id, ok := parseFileName(name)
+			switch name = path.Join(dir, e.Name()); {
+			case !ok:
+			case partial:
+				err = fsys.Remove(name)
+			case s.shards[id] != nil:
+				err = fmt.Errorf("the same shard is served from %s", s.shards[id].file.Name())
+			default:
+				err = s.open(id, name)
+			}
+			if err != nil {
+				log.Error("a shard file is left alone", "file", name, "error", err)
+			}
+			err = nil
+		}
+	}
+	return s, nil
+}
+
+// open serves a file, in the place of any other file of that shard.
+func (s *Shelf) open(id ShardID, name string) error {
+	file, err := s.fs.OpenFile(name, os.O_RDONLY, 0)
+	if err != nil {
+		return err
+	}
+	sh := &shard{file: file}
+	h, err := ReadHeader(file)
+	if err == nil && h.Shard(h.Number) == id {
+		sh.code = &h.Code
+	}
+	sh.bytes, _ = file.Size() // 0 after an error, which counts as damage
+	if sh.code == nil || sh.bytes != FileBytes(sh.code.ShardBytes(id.Number)) {
+		sh.damaged.Store(true)
+		s.log.Error("a shard has a wrong header or length, and is rebuilt from the others", "file", name, "error", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shards[id] = sh
+	s.revision++
+	return nil
+}
+
+func (s *Shelf) find(id ShardID) *shard {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.shards[id]
+}
+
+// Revision returns a number that changes with the List. It is never 0.
+func (s *Shelf) Revision() uint64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.revision
+}
+
+// List returns all shards in order, and the Revision.
+func (s *Shelf) List() (all []Status, revision uint64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for id, sh := range s.shards {
+		status := Status{ShardID: id, Bytes: sh.bytes, Damaged: sh.damaged.Load()}
+		if sh.code != nil {
+			status.Scheme = sh.code.Scheme
+		}
+		all = append(all, status)
+	}
+	slices.SortFunc(all, func(a, b Status) int {
+		return cmp.Or(cmp.Compare(a.Volume, b.Volume), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Number, b.Number))
+	})
+	return all, s.revision
+}
+
+// Has reports whether a shard is here, and whether it has no known damage.
+func (s *Shelf) Has(id ShardID) (here, intact bool) {
+	sh := s.find(id)
+	return sh != nil, sh != nil && !sh.damaged.Load()
+}
+
+// Code returns a code of which a shard is here, nil for any other.
+func (s *Shelf) Code(volume blob.VolumeID, id uint64) *Code {
+	for number := range MaxShards {
+		if sh := s.find(ShardID{volume, id, number}); sh != nil && sh.code != nil {
+			return sh.code
+		}
+	}
+	return nil
+}
+
+// Read fills p, of at most ChunkBytes, with checked bytes of a shard. cold bypasses the page cache. A shard that fails is marked as
+// damaged. Errors: ErrNoShard, ErrDamaged, or the disk's.
+func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
+	sh := s.find(id)
+	if sh == nil {
+		return fmt.Errorf("%s: %w", id, ErrNoShard)
+	}
+	err := errRange
+	if sh.code == nil || offset <= sh.code.ShardBytes(id.Number)-int64(len(p)) {
+		err = readShard(sh.file, id, p, offset, cold)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, errRange), errors.Is(err, fs.ErrClosed):
+		return fmt.Errorf("%s: %w: %w", id, ErrNoShard, err)
+	}
+	s.mark(sh, err)
+	return err
+}
+
+// Suspect marks a shard as damaged although its blocks may match their checksums.
+func (s *Shelf) Suspect(id ShardID) {
+	if sh := s.find(id); sh != nil {
+		s.mark(sh, errors.New("it does not fit the other shards"))
+	}
+}
+
+func (s *Shelf) mark(sh *shard, why error) {
+	if sh.damaged.Swap(true) {
+		return
+	}
+	s.log.Error("a shard is damaged, and is rebuilt from the others", "file", sh.file.Name(), "error", why)
+	s.mu.Lock()
+	s.revision++
+	s.mu.Unlock()
+	s.changed()
+}
+
+// Build writes a shard into a directory. The file gets its name when it is whole and durable, and then replaces an older one.
+func (s *Shelf) Build(dir string, code *Code, number int, from Source) error {
+	id := code.Shard(number)
+	if !s.setBuilding(id, true) {
+		return fmt.Errorf("%s is being built already", id)
+	}
+	defer s.setBuilding(id, false)
+	name := path.Join(dir, id.fileName())
+	file, err := s.fs.OpenFile(name+unfinished, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(writeShard(file, &Header{*code, number}, from), file.Close()); err == nil {
+		err = s.publish(id, name)
+	}
+	if err != nil {
+		_ = s.fs.Remove(name + unfinished) // else the next start removes it
+		return fmt.Errorf("build %s: %w", id, err)
+	}
+	return nil
+}
+
+// setBuilding reports whether it has changed the mark.
+func (s *Shelf) setBuilding(id ShardID, on bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.building[id]
+	if s.building[id] = true; !on {
+		delete(s.building, id)
+	}
+	return before != on
+}
+
+// publish gives a finished file its name.
+func (s *Shelf) publish(id ShardID, name string) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	old := s.find(id)
+	err := s.fs.Rename(name+unfinished, name)
+	if err == nil {
+		err = s.fs.SyncDir(path.Dir(name))
+	}
+	if err == nil {
+		err = s.open(id, name)
+	}
+	if err != nil {
+		return err
+	}
+	defer s.changed()
+	if old == nil {
+		return nil
+	}
+	if old.file.Name() != name {
+		err = s.remove(old)
+	}
+	return errors.Join(err, old.file.Close())
+}
+
+// remove deletes a shard's file, durably.
+func (s *Shelf) remove(sh *shard) error {
+	if err := s.fs.Remove(sh.file.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return s.fs.SyncDir(path.Dir(sh.file.Name()))
+}
+
+// Delete removes a shard, if it is here.
+func (s *Shelf) Delete(id ShardID) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	sh := s.find(id)
+	if sh == nil {
+		return nil
+	}
+	if err := s.remove(sh); err != nil {
+		return fmt.Errorf("delete %s: %w", id, err)
+	}
+	s.mu.Lock()
+	delete(s.shards, id)
+	s.revision++
+	s.mu.Unlock()
+	s.changed()
+	return sh.file.Close()
+}
+
+// Close closes the files. No Build may be running.
+func (s *Shelf) Close() (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sh := range s.shards {
+		err = errors.Join(err, sh.file.Close())
+	}
+	clear(s.shards)
+	return err
+}
+
+// Directory is the Network of a tool without servers: it looks for every shard in one directory.
+type Directory struct {
+	FS   vfs.FS
+	Path string
+}
+
+// Near implements Network.
+func (Directory) Near(string) bool { return true }
+
+// Read implements Network.
+func (d Directory) Read(_ string, id ShardID, p []byte, offset int64) error {
+	file, err := d.FS.OpenFile(path.Join(d.Path, id.fileName()), os.O_RDONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is not in %s: copy it there from the server that holds it", id.fileName(), d.Path)
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return readShard(file, id, p, offset, false)
+}

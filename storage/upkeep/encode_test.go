@@ -1,0 +1,282 @@
+package upkeep
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"syscall"
+	"testing"
+
+	"weed/internal/blob"
+	"weed/internal/erasure"
+	"weed/internal/vfs"
+	"weed/storage"
+)
+
+var holders = []string{"a", "b", "c"}
+
+// withShards returns a compacted plain copy that has changed since, and a code whose shards lie beside it.
+func withShards(t *testing.T) (*copyOnDisk, *erasure.Code) {
+	t.Helper()
+	c := filled(t)
+	c.put(300, []byte("replaced later"))
+	c.put(301, []byte("deleted later"))
+	_, err := c.Compact(CompactOptions{})
+	must(t, err)
+	c.put(300, []byte("new"))
+	c.put(301, nil)
+	return c, c.cut()
+}
+
+func (c *copyOnDisk) cut() *erasure.Code {
+	c.t.Helper()
+	code, err := c.Plan(9, erasure.Scheme{Data: 2, Parity: 1}, nil)
+	must(c.t, err)
+	shelf, err := erasure.OpenShelf(c.disk, nil, slog.Default(), func() {})
+	must(c.t, err)
+	r := erasure.Reader{Code: code, Network: erasure.Directory{FS: c.disk, Path: "/d"}}
+	for number := range code.Shards() {
+		must(c.t, shelf.Build("/d", code, number, func(p []byte, offset int64) error {
+			if number < code.Data {
+				return c.read(p, code.PieceAt(number)+offset)
+			}
+			return r.Compute(number, p, offset)
+		}))
+	}
+	return code
+}
+
+func coded(t *testing.T) *copyOnDisk {
+	t.Helper()
+	c, code := withShards(t)
+	must(t, c.UseShards(code, holders))
+	return c
+}
+
+func (c *copyOnDisk) wantChanged() {
+	c.t.Helper()
+	c.wantFilled()
+	c.want(300, []byte("new"))
+	c.want(301, nil)
+}
+
+func (c *copyOnDisk) isCoded() bool {
+	_, is := c.Coding()
+	return is
+}
+
+func (c *copyOnDisk) wholeLog() []byte {
+	b := make([]byte, c.SizeBytes())
+	must(c.t, c.read(b, 0))
+	return b
+}
+
+func shardFile(number int) string { return fmt.Sprintf(".%016x.%02d.shard", 9, number) }
+
+func without(extensions ...string) func(*copyOnDisk) {
+	return func(c *copyOnDisk) {
+		for _, ext := range extensions {
+			must(c.t, c.disk.Remove("/d/7"+ext))
+		}
+	}
+}
+
+func TestCodedCopyIsTheSameLog(t *testing.T) {
+	c, code := withShards(t)
+	log, status := c.wholeLog(), c.Status()
+	must(t, c.UseShards(code, holders))
+	for _, c := range []*copyOnDisk{c, c.restarted(), c.restarted(without(shardFile(0)))} {
+		c.wantChanged()
+		coding, is := c.Coding()
+		now := c.Status()
+		if now.IndexBytes = status.IndexBytes; !is || !slices.Equal(coding.Holders(), holders) || !bytes.Equal(c.wholeLog(), log) || now != status {
+			t.Fatalf("coded: %v; %+v, before %+v", is, now, status)
+		}
+		if bytes.Contains(c.file(".dat"), dataOf(199)) {
+			t.Error("the copy still has a blob of the shards")
+		}
+		c.wantScrub(outcome{})
+	}
+	c.put(5, nil)
+	c.put(6, []byte("again"))
+	c = c.restarted()
+	c.want(5, nil)
+	c.want(6, []byte("again"))
+	if err := c.Log().Truncate(c.Origin().Floor - 8); err == nil {
+		t.Error("the log was truncated within the shards")
+	}
+}
+
+func TestCodedCopyOpensWithoutShards(t *testing.T) {
+	c := filled(t)
+	_, err := c.Compact(CompactOptions{})
+	must(t, err)
+	must(t, c.UseShards(c.cut(), holders)) // nothing follows the shards
+	for _, lost := range [][]string{nil, {".idx"}, {".crc"}, {".idx", ".crc", ".meta"}} {
+		again := c.restarted(without(lost...), without(shardFile(1), shardFile(2)))
+		again.want(1, dataOf(1))
+		again.want(8, nil)
+		if _, _, err := again.Get(200, cookie, nil); !errors.Is(err, erasure.ErrLost) || again.ReadOnly() != 0 || again.Origin() != c.Origin() ||
+			again.Status().ModifiedAt != c.Status().ModifiedAt {
+			t.Errorf("without %v: %v; %+v", lost, err, again.Status())
+		}
+		var damaged []blob.Key
+		must(t, again.Live(0, again.SizeBytes(), false, nil, func(n storage.LiveNeedle) bool {
+			if n.Damage != "" {
+				damaged = append(damaged, n.Key)
+			}
+			return true
+		}))
+		if len(damaged) != 89 || damaged[0] != 101 {
+			t.Errorf("without %v, the lost blobs are %d: %v", lost, len(damaged), damaged)
+		}
+	}
+}
+
+func TestIndexOfACodedCopyIsRepairedFromItsHead(t *testing.T) {
+	c := coded(t)
+	for _, change := range []func(*copyOnDisk){without(".idx", ".crc"), flip(".idx", 50*16+7, 0x40), replace(".idx", c.file(".idx")[:160])} {
+		again := c.restarted(change)
+		again.wantChanged()
+		again.wantSame(c, ".idx")
+	}
+	left := &copyOnDisk{t: t, disk: c.disk.Image(vfs.LoseNothing, nil)}
+	without(".idx")(left)
+	flip(".dat", erasure.HeaderBytes+8+50*16+7, 0x40)(left)
+	if _, err := (storage.Files{FS: left.disk, Dir: "/d", ID: 7}).Open(storage.Config{}); !errors.Is(err, storage.ErrCorrupt) {
+		t.Errorf("with a damaged head: %v", err)
+	}
+}
+
+// crashes lets the disk fail from each operation of some work on, and checks what crashes leave. The last run has no fault.
+func crashes(t *testing.T, before *copyOnDisk, work func(*copyOnDisk) error, check func(after *copyOnDisk, done bool)) {
+	t.Helper()
+	random := rand.New(rand.NewPCG(3, 4))
+	for n, failed := 1, true; failed; n++ {
+		c := before.restarted()
+		first := c.disk.OpCount()
+		c.disk.FailFrom(first+n, syscall.EIO)
+		err := work(c)
+		failed = c.disk.OpCount() >= first+n
+		if !failed {
+			must(t, err)
+		}
+		for _, loss := range []vfs.Loss{vfs.LoseNothing, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome} {
+			after := open(t, c.disk.Image(loss, random))
+			if check(after, err == nil); after.file(".cpd") != nil {
+				t.Errorf("a crash at operation %d leaves a .cpd", n)
+			}
+		}
+	}
+}
+
+func TestCrashLeavesThePlainCopyOrTheCodedOne(t *testing.T) {
+	plain, code := withShards(t)
+	crashes(t, plain, func(c *copyOnDisk) error { return c.UseShards(code, holders) }, func(after *copyOnDisk, done bool) {
+		after.wantChanged()
+		if coding, is := after.Coding(); done && !is || is && !slices.Equal(coding.Holders(), holders) {
+			t.Fatalf("done: %v, coded: %v", done, is)
+		}
+	})
+}
+
+func TestCompactionGivesAPlainCopy(t *testing.T) {
+	plain, _ := withShards(t)
+	_, err := plain.Compact(CompactOptions{})
+	must(t, err)
+	compact := func(c *copyOnDisk) error {
+		_, err := c.Compact(CompactOptions{})
+		return err
+	}
+	crashes(t, coded(t).restarted(without(shardFile(1))), compact, func(after *copyOnDisk, done bool) {
+		after.wantChanged()
+		if done && (after.isCoded() || after.SizeBytes() != plain.SizeBytes()) {
+			t.Fatalf("coded: %v, %d bytes; want %d", after.isCoded(), after.SizeBytes(), plain.SizeBytes())
+		}
+	})
+	short := coded(t).restarted(without(shardFile(1), shardFile(2)))
+	if err := compact(short); !errors.Is(err, erasure.ErrLost) || !short.isCoded() {
+		t.Errorf("with too few shards: %v", err)
+	}
+}
+
+func TestShardsOfAnotherGenerationAreNotUsed(t *testing.T) {
+	c, code := withShards(t)
+	_, err := c.Compact(CompactOptions{})
+	must(t, err)
+	if err := c.UseShards(code, holders); !errors.Is(err, storage.ErrCompacted) || c.isCoded() {
+		t.Errorf("%v", err)
+	}
+}
+
+func TestDamagedLogIsNotPlanned(t *testing.T) {
+	c, _ := withShards(t)
+	flip(".dat", 2000, 1)(c)
+	if _, err := c.Plan(9, erasure.Scheme{Data: 2, Parity: 1}, nil); !errors.Is(err, erasure.ErrDamaged) {
+		t.Errorf("%v", err)
+	}
+}
+
+func TestDownloadOutlastsTheShards(t *testing.T) {
+	c := coded(t)
+	kept, err := c.Open(7, cookie)
+	must(t, err)
+	replaced, err := c.Open(6, cookie)
+	must(t, err)
+	c.put(6, bytes.ToUpper(bytes.Repeat([]byte("x"), 16)))
+	_, err = c.Compact(CompactOptions{})
+	must(t, err)
+	without(shardFile(0), shardFile(1), shardFile(2))(c)
+	if b, err := io.ReadAll(io.NewSectionReader(kept, 0, kept.DataSize())); err != nil || !bytes.Equal(b, dataOf(7)) {
+		t.Errorf("%q, %v", b, err)
+	}
+	if _, err := replaced.ReadAt(make([]byte, 4), 0); !errors.Is(err, erasure.ErrLost) {
+		t.Errorf("a blob that was replaced: %v", err)
+	}
+}
+
+func TestSeedIsTheLogUpToItsFloor(t *testing.T) {
+	from := coded(t)
+	coding, _ := from.Coding()
+	seed := func() storage.Seed { return storage.Seed{Code: coding.Code(), Head: coding.Head(), Holders: holders} }
+	empty := open(t, vfs.NewMem())
+	for number := range 3 {
+		replace(shardFile(number), from.file(shardFile(number)))(empty)
+	}
+	must(t, empty.disk.SyncDir("/d"))
+	sow := func(c *copyOnDisk) error {
+		if err := c.Sow(seed()); err != nil {
+			return err
+		}
+		return errors.Join(c.Close(), storage.Files{FS: c.disk, Dir: "/d", ID: 7}.Swap())
+	}
+	crashes(t, empty, sow, func(after *copyOnDisk, done bool) {
+		if !after.isCoded() && !done && after.SizeBytes() == storage.SuperblockSize && after.Origin() == (storage.Origin{}) {
+			return
+		}
+		rest := from.wholeLog()[coding.Code().End():]
+		must(t, after.Log().Write(from.Origin().Floor, rest, true))
+		after.Log().Publish(from.LogLength())
+		after.wantChanged()
+	})
+	flip(".dat", erasure.HeaderBytes+100, 1)(from)
+	if err := empty.Sow(seed()); !errors.Is(err, storage.ErrCorrupt) || empty.file(".dat.backup") != nil {
+		t.Errorf("a damaged head: %v", err)
+	}
+}
+
+func TestFullVolumeTakesOverwritesOnceCoded(t *testing.T) {
+	c, code := withShards(t)
+	s, err := storage.OpenStore(c.disk.Image(vfs.LoseNothing, nil), []storage.Directory{{Path: "/d"}}, storage.Config{})
+	must(t, err)
+	must(t, s.SetSizeLimit(c.SizeBytes()))
+	v, _ := s.Volume(7)
+	if err := v.CheckPut(); !errors.Is(err, storage.ErrFull) {
+		t.Fatal(err)
+	}
+	must(t, errors.Join(Alone(v).UseShards(code, holders), v.CheckPut()))
+}
