@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/client"
+	"weed/internal/erasure"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
 	"weed/replica"
@@ -22,6 +23,7 @@ import (
 	"weed/volume/internal/heal"
 	"weed/volume/internal/heartbeat"
 	"weed/volume/internal/scrub"
+	"weed/volume/internal/shards"
 	"weed/volume/internal/vacuum"
 	"weed/volume/report"
 )
@@ -42,6 +44,8 @@ type Server struct {
 	scrub        *scrub.Scrubber
 	vacuum       *vacuum.Compactor
 	preparations *foreign.Preparations
+	network      *shards.Network
+	shards       *shards.Worker
 	blobs        *blobapi.Handler
 	pages        map[string]adminapi.Page
 
@@ -88,13 +92,16 @@ func (s *Server) assemble() {
 	s.node.Changed = s.beat.Kick
 	s.vacuum = vacuum.New(vacuum.Config{BytesPerSecond: cfg.CompactBytesPerSecond, Pulse: cfg.Pulse, Now: cfg.Now}, s.node, healer)
 	s.preparations = foreign.New(s.node)
+	s.network = shards.NewNetwork(s.node)
+	s.shards = shards.NewWorker(s.node, s.network, cfg.CompactBytesPerSecond)
+	s.shards.Damaged, s.scrub.Shards = s.scrub.Order, s.shards.Scrub
 	s.blobs = blobapi.New(blobapi.Config{
 		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, FixOrientation: cfg.FixOrientation,
 		Budget: s.budget, Deflating: s.deflating, Images: s.images,
 	}, s.node, s.beat, healer, &s.metrics.Counters)
 	s.pages = adminapi.Pages(adminapi.Config{
 		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,
-		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Preparations: s.preparations,
+		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Preparations: s.preparations, Shards: s.shards,
 	})
 }
 
@@ -128,7 +135,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		return err
 	}
 	store, err := replica.OpenStore(s.cfg.FS, s.cfg.Dirs, storage.Config{Sync: s.cfg.Fsync, Logger: s.cfg.Logger, Now: s.cfg.Now,
-		MinFreePercent: s.cfg.MinFreePercent, ReserveForCompaction: s.cfg.ReserveForVacuum})
+		MinFreePercent: s.cfg.MinFreePercent, ReserveForCompaction: s.cfg.ReserveForVacuum, Shards: s.network})
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}
@@ -138,6 +145,10 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	if name != s.cfg.URL {
 		s.node.Self = store.Rename(s.node.Self, name)
 	}
+	if s.node.Shelf, err = s.openShelf(); err != nil {
+		return errors.Join(err, ln.Close(), store.Close())
+	}
+	defer s.node.Shelf.Close() // its files are only read
 	if err = s.serveVolumes(store); err != nil {
 		return errors.Join(err, ln.Close(), s.node.Links.Close(), s.node.Store.Close())
 	}
@@ -154,11 +165,13 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	defer end()
 	beside, stop := context.WithCancel(ctx)
 	s.preparations.Start(beside)
+	s.shards.Start(beside)
 	var group sync.WaitGroup
 	group.Go(func() { s.beat.Run(beside, end) })
 	group.Go(func() { s.beat.WatchSpace(beside) })
 	group.Go(func() { s.scrub.Run(beside) })
 	group.Go(func() { s.vacuum.Run(beside) })
+	group.Go(func() { s.network.Run(beside) })
 	live, halt := context.WithCancel(context.Background()) // longer than ctx: what is in flight is settled first
 	group.Go(func() { s.node.Store.Run(live) })
 	s.open.Unlock()
@@ -166,6 +179,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	s.open.Lock()
 	stop()
 	s.preparations.Wait()
+	s.shards.Wait()
 	s.node.Store.Release()
 	halt()
 	group.Wait()
@@ -174,6 +188,14 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		err = errors.Join(err, fmt.Errorf("close the store: %w", e))
 	}
 	return err
+}
+
+func (s *Server) openShelf() (*erasure.Shelf, error) {
+	var dirs []string
+	for _, d := range s.cfg.Dirs {
+		dirs = append(dirs, d.Path)
+	}
+	return erasure.OpenShelf(s.cfg.FS, dirs, s.cfg.Logger, s.node.Changed)
 }
 
 // Addr returns the address that the server listens on. It waits until Run listens, or ctx ends.

@@ -87,8 +87,9 @@ var floors = []floor{
 	volumePart("heal", "core", "scrub"),
 	volumePart("vacuum", "core"),
 	volumePart("foreign", "core"),
+	volumePart("shards", "core"),
 	volumePart("blobapi", "core", "httperr"),
-	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "foreign", "blobapi"),
+	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "foreign", "shards", "blobapi"),
 	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
 
 	// The parts of a filer, from the bottom up. Only httpapi and the wiring in filer may use all.

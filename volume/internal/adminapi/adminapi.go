@@ -17,6 +17,7 @@ import (
 	"weed/volume/internal/heartbeat"
 	"weed/volume/internal/httperr"
 	"weed/volume/internal/scrub"
+	"weed/volume/internal/shards"
 	"weed/volume/internal/vacuum"
 )
 
@@ -32,6 +33,7 @@ type Config struct {
 	Scrubber     *scrub.Scrubber
 	Vacuum       *vacuum.Compactor
 	Preparations *foreign.Preparations
+	Shards       *shards.Worker
 }
 
 // handler serves the fixed paths.
@@ -85,6 +87,11 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeCopies:      {httpx.AccessSecret, s.postCopies, post},
 		wire.PathReplicationStatus: {httpx.AccessSecret, s.getReplication, get},
 		wire.PathReplicate:         {httpx.AccessSecret, s.getReplicate, get},
+		wire.PathErasure:           {httpx.AccessSecret, s.postErasure, post},
+		wire.PathShards:            {httpx.AccessSecret, s.getShards, get},
+		wire.PathShard:             {httpx.AccessSecret, s.getShard, get},
+		wire.PathCode:              {httpx.AccessSecret, s.getCode, get},
+		wire.PathHead:              {httpx.AccessSecret, s.getHead, get},
 	}
 }
 

@@ -1,10 +1,12 @@
 package adminapi
 
 import (
+	"errors"
 	"sync"
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/replica"
 	"weed/storage"
 	"weed/storage/record"
@@ -71,5 +73,9 @@ func (k *keptLogs) read(name logName, offset, length int64) ([]byte, error) {
 		return nil, core.ErrGeneration
 	}
 	b := make([]byte, length)
-	return b, record.ReadFull(log.Dat, b, offset)
+	err := record.ReadFull(log.Dat, b, offset)
+	if errors.Is(err, erasure.ErrLost) { // the shards of a replaced log are not kept
+		return nil, core.ErrGeneration
+	}
+	return b, err
 }

@@ -52,6 +52,13 @@ func (s *handler) postCopies(ctx *fasthttp.RequestCtx) {
 			httpx.JSON(ctx, fasthttp.StatusOK, &wire.ReplicationStatus{Length: v.SizeBytes(), Learners: map[string]int64{order.Add: p.Progress()}})
 			return
 		}
+		if seeding, err := s.cfg.Shards.Prepare(v, order); err != nil {
+			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, err.Error())
+			return
+		} else if seeding.Running {
+			httpx.JSON(ctx, fasthttp.StatusOK, &wire.ReplicationStatus{Length: v.SizeBytes(), Learners: map[string]int64{order.Add: seeding.Bytes}})
+			return
+		}
 	}
 	r := s.node.Store.Member(id)
 	if config := v.Record(); r == nil && config.Epoch > 0 {

@@ -1,6 +1,7 @@
 package blobapi
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 
@@ -293,7 +294,10 @@ func (c *content) reader(start, length int64) (io.ReadCloser, error) {
 	if ok {
 		return f, nil
 	}
-	return io.NopCloser(io.NewSectionReader(c.blob, start, length)), nil
+	// A coded copy has no descriptor, and each of its reads may be a request to another server. The wrapper hides WriteTo, which
+	// would bypass the buffer.
+	buffered := bufio.NewReaderSize(io.NewSectionReader(c.blob, start, length), int(min(length, 2*CopyLimitBytes)))
+	return io.NopCloser(struct{ io.Reader }{buffered}), nil
 }
 
 // limited is reader for callers that do not stop by themselves.

@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/httpx"
 	"weed/internal/outage"
 	"weed/internal/trust"
@@ -34,6 +35,7 @@ type Node struct {
 	Self  storage.Identity
 	Store *replica.Set
 	Links *link.Links
+	Shelf *erasure.Shelf
 
 	Places atomic.Pointer[wire.Places] // of other servers, as the masters say
 }
@@ -93,6 +95,12 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	}
 	if held, ok := n.Store.Volume(v.ID); ok {
 		info.CompactFloor, info.LogLength = held.Origin().Floor, uint64(held.LogLength())
+		// The origin is taken from the code, so that a report that spans a compaction never pairs a code with another origin.
+		if coding, coded := held.Coding(); coded {
+			code := coding.Code()
+			info.Code, info.ShardedBytes, info.Holders = code.ID, uint64(code.End()-code.Begin), wire.HashHolders(coding.Holders())
+			info.CompactFloor, info.CompactRevision = code.Origin.Floor, code.Origin.Revision
+		}
 	}
 	info.CopyEpoch, info.WholeIn, info.InSync = n.epochOf(v.ID)
 	return info

@@ -222,7 +222,7 @@ func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire
 func (h *Reporter) compose() *wire.Heartbeat {
 	message := &wire.Heartbeat{
 		URL: h.node.Self.Name, Identity: h.node.Self.ID, PublicURL: h.cfg.PublicURL, DataCenter: h.cfg.DataCenter, Rack: h.cfg.Rack,
-		Places: h.node.Places.Load().Hash, Cluster: h.cluster.cluster().String(),
+		Places: h.node.Places.Load().Hash, Cluster: h.cluster.cluster().String(), Shards: h.node.Shelf.Revision(),
 	}
 	if h.cfg.URL != h.node.Self.Name {
 		message.Address = h.cfg.URL

@@ -7,6 +7,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
@@ -58,6 +59,9 @@ var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: v
 // unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
 const unsureText = "this copy of the volume is disconnected from the other copies, or is catching up: try again or ask a master for another copy"
 
+// lostText is for a blob whose shard is missing, with more other shards than the scheme bears.
+const lostText = "too few shards of this erasure-coded volume can be read: start the volume servers that are down; erasure.status of weed shell names them"
+
 // Table maps kinds of errors to answers.
 var Table = httpx.ErrorTable{
 	{Kind: blob.ErrMalformed, Status: fasthttp.StatusBadRequest},
@@ -95,6 +99,9 @@ var Table = httpx.ErrorTable{
 	{Kind: storage.ErrWait, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1, Text: unsureText},
 	{Kind: storage.ErrReadOnly, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: storage.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Text: "the volume is being closed: try again", RetryAfterSeconds: 1},
+	{Kind: erasure.ErrLost, Status: fasthttp.StatusServiceUnavailable, Text: lostText, RetryAfterSeconds: 5},
+	{Kind: erasure.ErrNoShard, Status: fasthttp.StatusNotFound},
+	{Kind: erasure.ErrDamaged, Status: fasthttp.StatusUnprocessableEntity},
 	{Kind: ErrIdle, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: ErrLeftOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: ErrMisdirected, Status: fasthttp.StatusMisdirectedRequest},

@@ -48,6 +48,9 @@ type Target interface {
 // Scrubber re-reads the volumes of a server, one after the other, each once in a while. It finds what the disk has lost
 // before the last other copy does.
 type Scrubber struct {
+	// Shards checks the shards of a coded volume. The owner sets it before anything runs.
+	Shards func(ctx context.Context, v *replica.Volume, pace storage.Pace) error
+
 	target Target
 	rate   int64         // in bytes per second; 0: on request only
 	every  time.Duration // the pause after a volume's pass
@@ -201,7 +204,9 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID) {
 		}
 		return ok
 	}
+	var shardsErr error
 	if err == nil {
+		shardsErr = s.passShards(ctx, v)
 		entries, err = v.Scrub(upkeep.ScrubOptions{End: end, Found: found, Others: s.target.SumsOfOthers(ctx, v), Reached: s.reached,
 			Pace: func(n int) error { return s.pace.Wait(ctx, n) }})
 	}
@@ -210,16 +215,32 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID) {
 	if err == nil && core.Generation(v.Origin()) != of {
 		err = errors.New("the log was compacted meanwhile, and is read again")
 	}
-	s.finish(state, damaged, err)
+	s.finish(state, damaged, err, shardsErr)
 	if err == nil && repaired+entries > 0 && len(damaged) == 0 {
 		s.target.Healed(v, end)
 	}
 }
 
+// passShards checks the part of a log that is in shards, if any.
+func (s *Scrubber) passShards(ctx context.Context, v *replica.Volume) error {
+	coding, coded := v.Coding()
+	if !coded {
+		return nil
+	}
+	err := s.Shards(ctx, v, func(n int) error {
+		s.bytes.Add(uint64(n))
+		return s.pace.Wait(ctx, n)
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.offset = coding.Code().End()
+	return err
+}
+
 func (s *Scrubber) reached(offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.bytes.Add(uint64(offset - s.offset))
+	s.bytes.Add(uint64(max(offset-s.offset, 0))) // a compaction may have replaced a coded log
 	s.offset = offset
 }
 
@@ -238,7 +259,7 @@ func (s *Scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (repai
 }
 
 // finish ends a pass.
-func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err error) {
+func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, shardsErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -248,6 +269,9 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err er
 		state.failure = err.Error()
 		state.due = now.Add(min(s.every, scrubRetry))
 	} else {
+		if shardsErr != nil { // no early retry: the other shards were read, and the masters rebuild these
+			state.failure = shardsErr.Error()
+		}
 		state.damaged, state.finishedAt, state.bytes = damaged, now, s.offset
 	}
 	s.reading, s.offset, s.length = 0, 0, 0

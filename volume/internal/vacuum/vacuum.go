@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
@@ -211,7 +212,7 @@ func (c *Compactor) compact(job *compaction, pace storage.Pace) (err error) {
 				continue
 			}
 			err = errors.Join(err, failed)
-		case !errors.Is(err, storage.ErrCopiesDiffer):
+		case !errors.Is(err, storage.ErrCopiesDiffer) && !errors.Is(err, erasure.ErrLost):
 			return err
 		}
 		if job.follow != nil {

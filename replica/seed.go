@@ -1,0 +1,34 @@
+package replica
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"weed/replication"
+	"weed/storage"
+)
+
+// Seed replaces a copy that is no member, at the request of the primary of an epoch. The new copy has no history, like a copy on a
+// new disk. The error is storage.ErrWait if the copy is a member as far as it knows, or knows a later epoch.
+func (s *Set) Seed(v *Volume, epoch uint64, seed storage.Seed) error {
+	m, err := s.Join(v, nil)
+	if err != nil {
+		return err
+	}
+	outside := func(now *Volume) bool {
+		status := m.Status()
+		return now == v && status.Role == replication.Outside && status.Config.Epoch <= epoch
+	}
+	if !outside(v) {
+		return fmt.Errorf("%w: the copy of volume %d does not know yet that it is no member", storage.ErrWait, v.ID())
+	}
+	// With anything kept, a restart never takes the copy for the only one.
+	if seed.Kept, err = json.Marshal(replication.Durable{Config: m.Status().Config}); err != nil {
+		return err
+	}
+	if err := v.Sow(seed); err != nil {
+		return err
+	}
+	_, err = s.reopen(v.ID(), outside, s.Store.Seed)
+	return err
+}

@@ -1,0 +1,178 @@
+package shards
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/erasure"
+	"weed/internal/wire"
+	"weed/volume/internal/core"
+)
+
+const (
+	// answerWithin is how long an order waits for the end of its step, before it reports that the step still runs.
+	answerWithin = 4 * time.Second
+	// forgetAfter is how long a step outlives the last order for it. Its master has lost the leadership then, or has given up.
+	forgetAfter = 30 * time.Second
+	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory.
+	maxBulk = 2
+	// maxPlans bounds the plans in memory. A master needs a plan only until the first shard of its code is built.
+	maxPlans = 256
+)
+
+// Worker runs the steps that masters order.
+type Worker struct {
+	node    *core.Node
+	network *Network
+	pace    *core.Pacer // nil for no limit
+	bulk    chan struct{}
+	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
+	Damaged func(blob.VolumeID)
+
+	mu    sync.Mutex      // guards what follows
+	ctx   context.Context // of steps; nil while the server does not run
+	jobs  map[string]*job // by the text of their orders
+	plans []*erasure.Code // the latest last
+	group sync.WaitGroup
+}
+
+// job is a step that runs, or whose result was not reported yet.
+type job struct {
+	*Worker
+	order  wire.ErasureOrder
+	ctx    context.Context
+	expiry *time.Timer
+	bytes  atomic.Int64
+	done   chan struct{}
+	err    error // once done is closed
+}
+
+// NewWorker returns a worker that is not running yet. Its steps read at most so many bytes per second together; 0 is no limit.
+func NewWorker(node *core.Node, network *Network, bytesPerSecond int64) *Worker {
+	w := &Worker{node: node, network: network, bulk: make(chan struct{}, maxBulk), jobs: map[string]*job{}}
+	if bytesPerSecond > 0 {
+		w.pace = &core.Pacer{BytesPerSecond: bytesPerSecond}
+	}
+	return w
+}
+
+// Start lets steps run until ctx ends.
+func (w *Worker) Start(ctx context.Context) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ctx = ctx
+}
+
+// Wait returns when no step runs, after the context of Start has ended.
+func (w *Worker) Wait() {
+	w.mu.Lock()
+	w.ctx = nil
+	clear(w.jobs)
+	w.mu.Unlock()
+	w.group.Wait()
+}
+
+// Request begins a step unless it runs already, and waits a few seconds for its result.
+func (w *Worker) Request(order wire.ErasureOrder) wire.ErasureStatus {
+	key := fmt.Sprintf("%#v", order)
+	j := w.begin(key, order)
+	if j == nil {
+		return wire.ErasureStatus{Error: "the server is stopping"}
+	}
+	timer := time.NewTimer(answerWithin)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return wire.ErasureStatus{Running: true, Bytes: j.bytes.Load()}
+	case <-j.done:
+	}
+	j.expiry.Stop()
+	w.forget(key, j)
+	if j.err != nil {
+		return wire.ErasureStatus{Error: j.err.Error()}
+	}
+	return wire.ErasureStatus{Bytes: j.bytes.Load()}
+}
+
+func (w *Worker) begin(key string, order wire.ErasureOrder) *job {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if j := w.jobs[key]; j != nil {
+		j.expiry.Reset(forgetAfter)
+		return j
+	}
+	if w.ctx == nil {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(w.ctx)
+	j := &job{Worker: w, order: order, ctx: ctx, done: make(chan struct{})}
+	j.expiry = time.AfterFunc(forgetAfter, func() {
+		cancel()
+		w.forget(key, j)
+	})
+	w.jobs[key] = j
+	w.group.Go(func() {
+		defer close(j.done)
+		defer cancel()
+		j.err = j.run()
+	})
+	return j
+}
+
+func (w *Worker) forget(key string, j *job) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.jobs[key] == j {
+		delete(w.jobs, key)
+	}
+}
+
+func (j *job) run() error {
+	switch j.order.Step {
+	case wire.StepPlan:
+		return j.inBulk(j.plan)
+	case wire.StepBuild:
+		return j.inBulk(j.build)
+	case wire.StepProve:
+		return j.inBulk(j.prove)
+	case wire.StepUse:
+		return j.use()
+	case wire.StepSeed:
+		return j.seed()
+	case wire.StepDelete:
+		return j.node.Shelf.Delete(j.shard())
+	case wire.StepSuspect:
+		j.node.Shelf.Suspect(j.shard())
+		return nil
+	}
+	return fmt.Errorf("the step %.40q is unknown here: upgrade this server", j.order.Step)
+}
+
+func (j *job) inBulk(step func() error) error {
+	select {
+	case j.bulk <- struct{}{}:
+		defer func() { <-j.bulk }()
+		return step()
+	case <-j.ctx.Done():
+		return j.ctx.Err()
+	}
+}
+
+// advance is called before a step reads so many bytes.
+func (j *job) advance(n int) error {
+	j.bytes.Add(int64(n))
+	if j.pace == nil {
+		return j.ctx.Err()
+	}
+	return j.pace.Wait(j.ctx, n)
+}
+
+func (j *job) volumeID() blob.VolumeID { return blob.VolumeID(j.order.ID) }
+
+func (j *job) shard() erasure.ShardID {
+	return erasure.ShardID{Volume: j.volumeID(), Code: j.order.Code, Number: j.order.Number}
+}
