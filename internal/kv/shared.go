@@ -23,7 +23,7 @@ const HintBytes = 32
 
 // Prefetcher is a Reader or Txn for which each read is a round trip.
 type Prefetcher interface {
-	// Prefetch fetches the rows of a plan.
+	// Prefetch makes the next round trip fetch the rows of a plan, too.
 	Prefetch(Plan)
 }
 

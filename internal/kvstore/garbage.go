@@ -169,6 +169,7 @@ func (w *sweep) directory(id string, name []byte) (next []byte, _ error) {
 // rows sweeps a detached range of a bucket's rows.
 func (w *sweep) rows(_ string, span []byte) (next []byte, _ error) {
 	from, to := decodeRange(span)
+	w.txn.prefetchBodies(from, to, w.limit-w.Records)
 	var keys []string
 	for key, value := range w.txn.Scan(kv.Rows, from, to) {
 		if w.isFull() {

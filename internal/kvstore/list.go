@@ -43,6 +43,9 @@ func (r reader) rows(b bucket, opts *store.PageRequest) (_ store.Page, err error
 	if opts.From.Key != "" {
 		from += opts.From.Text()
 	}
+	if prefix := l.set + opts.PrefixText(); opts.Bodies {
+		r.prefetchBodies(max(prefix, from), store.Behind(prefix), opts.Limit)
+	}
 	for from != "" && err == nil {
 		from, err = l.scan(r, from)
 	}

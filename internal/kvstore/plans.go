@@ -14,6 +14,22 @@ func (r reader) prefetch(plan func(reader)) {
 	}
 }
 
+// prefetchBodies fetches the bodies of the first rows of a range. It costs a second scan, and saves a round trip for each row.
+func (r reader) prefetchBodies(from, to string, rows int) {
+	const most = 1000
+	r.prefetch(func(guess reader) {
+		left := min(rows, most)
+		for key, value := range r.Scan(kv.Rows, from, to) {
+			if body := parseRow(key, value).body; body != "" {
+				guess.Get(kv.Bodies, body)
+			}
+			if left--; left <= 0 {
+				break
+			}
+		}
+	})
+}
+
 // planWrite plans what every write with effects reads.
 func (r reader) planWrite(e store.Effects) {
 	for _, u := range e.Uses {

@@ -1,6 +1,7 @@
 package pgstore
 
 import (
+	"flag"
 	"fmt"
 	"testing"
 
@@ -9,6 +10,14 @@ import (
 	"weed/internal/kv/pgkv"
 	"weed/internal/test/pgtest"
 )
+
+// TestMain runs fewer random scripts than the stores in memory do, because each step takes round trips. -rapid.checks overrides that.
+func TestMain(m *testing.M) {
+	if err := flag.Set("rapid.checks", "15"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()

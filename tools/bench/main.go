@@ -40,6 +40,7 @@ type bench struct {
 	children []*process
 	entries  int // of the large directory, and of the large bucket
 	objects  int // that an empty member catches up with
+	names    int // of the largest metadata store
 	failed   int
 
 	aws       string // the aws cli
@@ -77,6 +78,8 @@ var parts = []part{
 	{"garage", (*bench).againstGarage},
 	{"stores", (*bench).againstStores},
 	{"catchup", (*bench).catchUp},
+	{"postgres", (*bench).onPostgres},
+	{"sizes", (*bench).storeSizes},
 }
 
 func main() {
@@ -107,6 +110,7 @@ func run() (err error) {
 	flag.IntVar(&b.needles, "needles", 2_000_000, "blobs of the large vacuum")
 	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory, and objects of the large bucket")
 	flag.IntVar(&b.objects, "objects", 3_000_000, "objects that an empty member of a cluster catches up with")
+	flag.IntVar(&b.names, "names", 10_000_000, "objects of the largest metadata store; it is measured at a tenth of that, too")
 	flag.StringVar(&b.garage, "garage", "garage", "the binary of Garage, which a cluster and a single server are compared with")
 	flag.StringVar(&b.minio, "minio", "minio", "the binary of MinIO, which a single server is compared with")
 	flag.StringVar(&b.seaweedfs, "seaweedfs", "", "the binary of SeaweedFS, which a single server is compared with; no default, because it is named weed, too")

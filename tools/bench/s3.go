@@ -30,10 +30,10 @@ type gateway struct {
 }
 
 // startS3 runs a whole store in one process, as `weed server -s3` is. It syncs each write.
-func (b *bench) startS3(dir string) (*gateway, error) {
+func (b *bench) startS3(dir string, flags ...string) (*gateway, error) {
 	m, err := newMachine(dir)
 	if err == nil {
-		err = b.startMachine(m)
+		err = b.startMachine(m, flags...)
 	}
 	if err != nil {
 		return nil, err
@@ -201,10 +201,15 @@ func (b *bench) s3Load(g *gateway, script string, cpu, rate *[]float64) error {
 // linkScript sends requests with bodies of size bytes for count objects by presigned links, each thread those of its own.
 // They are signed beforehand, since wrk can't. Each body begins with its link's signature, because Garage stores equal blocks only once.
 func (b *bench) linkScript(g *gateway, method, prefix string, count, size int) (string, error) {
+	return b.keyScript(g, method, count, size, func(i int) string { return fmt.Sprintf("%s%08d", prefix, i) })
+}
+
+// keyScript is linkScript for any keys.
+func (b *bench) keyScript(g *gateway, method string, count, size int, key func(i int) string) (string, error) {
 	var links strings.Builder
 	now := time.Now()
 	for i := range count {
-		h := request.Head{Method: method, Host: g.addr, Path: fmt.Sprintf("/%s/%s%08d", s3Bucket, prefix, i)}
+		h := request.Head{Method: method, Host: g.addr, Path: "/" + s3Bucket + "/" + key(i)}
 		if err := s3Key.Presign(&h, time.Hour, now); err != nil {
 			return "", err
 		}

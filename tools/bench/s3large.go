@@ -187,21 +187,26 @@ func (b *bench) s3Pages(g *gateway) error {
 	if err != nil {
 		return err
 	}
+	return b.timePages(g, b.entries, func(what string, ms float64) { b.atMost(what, ms, 10, "ms") })
+}
+
+// timePages lists a bucket that has so many copies, and reports the median time of each kind of page.
+func (b *bench) timePages(g *gateway, entries int, report func(what string, ms float64)) error {
 	c := newS3Client(g, 1)
 	const pages = 50
 	for _, kind := range []struct {
 		what, query string
 		count       int
 	}{
-		{fmt.Sprintf("a page of %d keys of %d", pageEntries, b.entries), "?list-type=2&start-after=%s", pageEntries},
-		{fmt.Sprintf("a page of %d common prefixes of %d keys", manyPrefixes, b.entries), "?list-type=2&delimiter=%%2F&prefix=many%%2F&x-page=%s", manyPrefixes},
+		{fmt.Sprintf("a page of %d keys of %d", pageEntries, entries), "?list-type=2&start-after=%s", pageEntries},
+		{fmt.Sprintf("a page of %d common prefixes of %d keys", manyPrefixes, entries), "?list-type=2&delimiter=%%2F&prefix=many%%2F&x-page=%s", manyPrefixes},
 	} {
 		var took []float64
 		cpu, err := g.seconds(func() error {
 			for i := range pages {
 				var text []byte
 				begin := time.Now()
-				err := c.do(http.MethodGet, fmt.Sprintf(kind.query, manyKey(i*(b.entries/pages))), newS3Body(nil), func(_ http.Header, body io.Reader) error {
+				err := c.do(http.MethodGet, fmt.Sprintf(kind.query, manyKey(i*(entries/pages))), newS3Body(nil), func(_ http.Header, body io.Reader) (err error) {
 					text, err = io.ReadAll(body)
 					return err
 				})
@@ -222,7 +227,7 @@ func (b *bench) s3Pages(g *gateway) error {
 		if err != nil {
 			return err
 		}
-		b.atMost(kind.what, median(took), 10, "ms")
+		report(kind.what, median(took))
 		b.note("CPU of the S3 server for it", 1e3*cpu/pages, "ms")
 	}
 	return nil
@@ -233,23 +238,27 @@ const manyPrefixes = 100
 func manyKey(i int) string { return fmt.Sprintf("many/%02d/%08d", i%manyPrefixes, i) }
 
 // fillBucket multiplies the object "ready" of a store that nobody uses.
-func fillBucket(dir string, count int) (err error) {
+func fillBucket(dir string, count int) error {
 	s, err := bolt.Open(dir, filer.StoreOptions())
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, s.Close()) }()
+	return errors.Join(multiply(s, "ready", 0, count), s.Close())
+}
+
+// multiply copies the row of an object to the keys manyKey(from) up to manyKey(count-1).
+func multiply(s filerstore.Store, key string, from, count int) error {
 	buckets, err := s.Buckets()
 	if err != nil {
 		return err
 	}
 	ctx := context.Background()
-	model, err := buckets.Row(ctx, s3Bucket, filerstore.Objects, filerstore.Name{Key: "ready"})
+	model, err := buckets.Row(ctx, s3Bucket, filerstore.Objects, filerstore.Name{Key: key})
 	if err != nil {
 		return err
 	}
 	const step = 1000
-	for i := 0; i < count; i += step {
+	for i := from; i < count; i += step {
 		var change filerstore.Change
 		for j := i; j < min(i+step, count); j++ {
 			change.Edits = append(change.Edits, filerstore.Edit{Set: filerstore.Objects, Name: filerstore.Name{Key: manyKey(j)}, Head: model.Head, Body: model.Body})

@@ -53,7 +53,7 @@ func attempt(s *session, updates []*update, alone bool) error {
 	t := &txn{snapshot: &snapshot{session: s}}
 	if alone {
 		s.begin(lockingLevel)
-		s.exec(lockAlone, s.engine.lockSeed)
+		s.exec(lockAlone)
 	} else {
 		s.begin(snapshotLevel)
 		t.reads = &readSet{rows: map[rowID]read{}}

@@ -35,7 +35,7 @@ func ParseConfig(text, password string) (Config, error) {
 	// A password with / or @ in it ends up in other parts of a URL, which messages do show.
 	if err != nil || hasStrayAt(text) {
 		return Config{}, errors.New("the connection string or a PG variable is not valid: give a URL like postgres://user@host:5432/database?sslmode=verify-full, " +
-			"and percent-encode special characters")
+			"and percent-encode special characters, such as @ as %40")
 	}
 	conn := pool.ConnConfig
 	conn.Password, conn.ConnectTimeout = cmp.Or(password, conn.Password), cmp.Or(conn.ConnectTimeout, connectTime)
@@ -51,12 +51,8 @@ func ParseConfig(text, password string) (Config, error) {
 // hasStrayAt reports whether a URL has an @ that does not end its user and password.
 func hasStrayAt(text string) bool {
 	scheme, rest, _ := strings.Cut(text, "://")
-	if scheme != "postgres" && scheme != "postgresql" {
-		return false
-	}
 	login, after, found := strings.Cut(rest, "@")
-	hosts, _, _ := strings.Cut(after, "?")
-	return found && (strings.Contains(hosts, "@") || strings.ContainsAny(login, "/#") && !strings.Contains(login, "?"))
+	return (scheme == "postgres" || scheme == "postgresql") && found && (strings.Contains(after, "@") || strings.ContainsAny(login, "/?#"))
 }
 
 // String names the database and its servers. It has no password.
@@ -76,7 +72,7 @@ func (c Config) String() string {
 // forPool returns the pool's settings for the server or pooler that a connection has reached.
 func (c Config) forPool(ctx context.Context, conn *pgx.Conn) (*pgxpool.Config, error) {
 	var pid uint32
-	err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeSimpleProtocol).Scan(&pid)
+	err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeExec).Scan(&pid)
 	pool := c.pool.Copy()
 	// A pooler invents the process id that it reports at login. Prepared statements may not survive a transaction there.
 	if pid != conn.PgConn().PID() && !strings.Contains(pool.ConnString(), "default_query_exec_mode") {

@@ -24,10 +24,9 @@ const (
 
 // Engine is a kv.Shared on the tables of one schema.
 type Engine struct {
-	pool     *pgxpool.Pool
-	lockSeed int64 // keeps the locks of several schemas in one database apart
-	hints    hints
-	batcher  batcher
+	pool    *pgxpool.Pool
+	hints   hints
+	batcher batcher
 
 	trips, updates, repeats atomic.Int64
 
@@ -70,7 +69,7 @@ func (e *Engine) connect(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	if e.lockSeed, err = migrate(ctx, conn); err != nil {
+	if err = migrate(ctx, conn); err != nil {
 		return err
 	}
 	e.pool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), pool)

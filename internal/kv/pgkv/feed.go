@@ -54,7 +54,7 @@ var errNotFollowed = errors.New("commits do not list their keys")
 // follow makes commits list their keys. The lock waits for the commits that have not seen this. The position leaves a gap for them.
 func follow(s *session) error {
 	s.begin(lockingLevel)
-	s.exec(lockAlone, s.engine.lockSeed)
+	s.exec(lockAlone)
 	s.exec("UPDATE weed_control SET followed_until = now() + " + followedFor + ", position = position + 1 WHERE one AND followed_until IS NULL")
 	return s.commit()
 }
@@ -114,14 +114,13 @@ func readCut(r *snapshot, changed map[rowID]bool) *cutRows {
 	rows, bytes := &cutRows{}, 0
 	for page := range slices.Chunk(slices.SortedFunc(maps.Keys(changed), rowID.compare), cutPage) {
 		clear(r.known)
-		r.fetch(page)
+		r.planned = page
 		for _, id := range page {
 			value := r.row(id).sum()
 			rows.tables, rows.keys, rows.values = append(rows.tables, byte(id.table)), append(rows.keys, []byte(id.key)), append(rows.values, value)
-			bytes += len(id.key) + len(value)
-		}
-		if bytes > maxCutBytes {
-			return nil
+			if bytes += len(id.key) + len(value); bytes > maxCutBytes {
+				return nil
+			}
 		}
 	}
 	return rows

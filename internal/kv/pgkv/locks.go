@@ -24,7 +24,7 @@ const (
 	// These bound a commit's share of the server's lock table.
 	maxGroupLocks, maxLocks = 64, 512
 
-	lockAlone = "SELECT pg_advisory_xact_lock($1)"
+	lockAlone = "SELECT pg_advisory_xact_lock(lock_seed) FROM weed_control WHERE one"
 	lockAll   = "SELECT CASE WHEN exclusive THEN pg_advisory_xact_lock(id) ELSE pg_advisory_xact_lock_shared(id) END " +
 		"FROM unnest($1::bigint[], $2::bool[]) l (id, exclusive)"
 )
@@ -75,10 +75,10 @@ func (t *txn) lock() {
 		group, ok := s.group()
 		l.of(group).scanned, alone = true, alone || !ok
 	}
-	seed := t.session.engine.lockSeed
+	seed := t.session.lockSeed
 	locks := l.numbered(seed)
 	if alone || len(locks) > maxLocks {
-		t.session.exec(lockAlone, seed)
+		t.session.exec(lockAlone)
 		return
 	}
 	ids, exclusive := append([]int64{seed}, slices.Sorted(maps.Keys(locks))...), []bool{false}

@@ -41,12 +41,19 @@ func NewReaders(e *Engine) *Readers { return &Readers{engine: e, id: rand.Int64(
 
 // ShareReads implements store.SharedReads. From the first call on, other processes wait for the answers of this one.
 func (r *Readers) ShareReads(reading func(fids []string) []string) {
-	if r.reading.Swap(&reading) == nil {
-		_ = r.engine.with(r.engine.life, func(*session) error { // a closed engine has no reads
-			r.engine.running.Go(r.run)
-			return nil
-		})
+	if r.reading.Swap(&reading) != nil {
+		return
 	}
+	// This report comes before the first read. If it fails, run repeats it.
+	_ = r.engine.with(r.engine.life, func(s *session) error {
+		r.engine.running.Go(r.run)
+		r.report(s)
+		return s.send()
+	})
+}
+
+func (r *Readers) report(s *session) {
+	s.exec("INSERT INTO weed_processes VALUES ($1, now()) ON CONFLICT (id) DO UPDATE SET seen = now()", r.id)
 }
 
 func (r *Readers) run() {
@@ -56,7 +63,7 @@ func (r *Readers) run() {
 		err := r.engine.with(r.engine.life, func(s *session) error {
 			if time.Since(reported) >= reportEvery {
 				reported = start
-				s.exec("INSERT INTO weed_processes VALUES ($1, now()) ON CONFLICT (id) DO UPDATE SET seen = now()", r.id)
+				r.report(s)
 			}
 			answered, err := r.answer(s)
 			if answered {

@@ -62,10 +62,10 @@ func checkVersion(version int) error {
 	return nil
 }
 
-// migrate creates or updates the tables, and returns the seed of their locks. Several processes may call it at once.
-func migrate(ctx context.Context, conn *pgx.Conn) (seed int64, _ error) {
-	const plain = pgx.QueryExecModeSimpleProtocol // there may be a pooler
-	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+// migrate creates or updates the tables. Several processes may call it at once.
+func migrate(ctx context.Context, conn *pgx.Conn) error {
+	const plain = pgx.QueryExecModeExec // there may be a pooler
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, fmt.Sprintf("SET LOCAL %s = %d; SELECT pg_advisory_xact_lock(%d)", idleSetting, idleTime.Milliseconds(), schemaLock)); err != nil {
 			return err
 		}
@@ -85,15 +85,14 @@ func migrate(ctx context.Context, conn *pgx.Conn) (seed int64, _ error) {
 				return fmt.Errorf("create the tables, for which the user needs the privilege CREATE on a schema of its search_path: %w", err)
 			}
 		}
-		return tx.QueryRow(ctx, "SELECT lock_seed FROM weed_control", plain).Scan(&seed)
+		return nil
 	})
-	return seed, err
 }
 
 // statements are those of one table.
 type statements struct{ get, scan, checkRows, checkRange, put, remove string }
 
-// largeValue is the length above which a scan leaves a value out. So a page has a bounded size.
+// largeValue is the length above which a scan or a plan leaves a value out. So a response has a bounded size.
 const largeValue = 16 << 10
 
 // statementsOf has the statements of each table.
@@ -106,7 +105,7 @@ var statementsOf = func() (all [kv.Tables]statements) {
 		}
 		fill := strings.NewReplacer("TABLE", tableName(t), "ADDED", added, "LARGE", fmt.Sprint(largeValue)).Replace
 		all[t] = statements{
-			get: fill("SELECT key, value, ADDED FROM TABLE t WHERE key = ANY ($1::bytea[])"),
+			get: fill("SELECT key, CASE WHEN octet_length(value) <= $2 THEN value END, ADDED FROM TABLE t WHERE key = ANY ($1::bytea[])"),
 			scan: fill("SELECT key, CASE WHEN octet_length(value) <= LARGE THEN value END, ADDED FROM TABLE t " +
 				"WHERE key >= $1 AND key < $2 ORDER BY key LIMIT $3"),
 			checkRows: fill("SELECT weed_conflict() FROM unnest($1::bytea[], $2::bytea[], $3::bool[]) r (key, digest, exact) WHERE digest IS DISTINCT FROM " +

@@ -24,7 +24,7 @@ const (
 	lockingLevel  = "BEGIN ISOLATION LEVEL READ COMMITTED" // each statement sees all that was committed before its locks were granted
 
 	// A plan is kept while its table grows, and an empty queue can be long a second later. So only plans that walk an index are allowed.
-	setUp = `SELECT version, pg_is_in_recovery(), set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+	setUp = `SELECT version, lock_seed, pg_is_in_recovery(), set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
 	set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true), set_config('` + idleSetting + `', $1, true)
 FROM weed_control WHERE one`
 )
@@ -38,6 +38,8 @@ type session struct {
 	ctx    context.Context
 	conn   *pgxpool.Conn // nil until the first round trip
 	queued []statement
+
+	lockSeed int64 // keeps the locks of several schemas in one database apart; set by begin
 }
 
 type statement struct {
@@ -66,7 +68,7 @@ func (s *session) begin(level string) {
 	}
 	s.query(func(r pgx.Rows) error {
 		version, standby := 0, false
-		if err := r.Scan(&version, &standby, nil, nil, nil, nil, nil); err != nil {
+		if err := r.Scan(&version, &s.lockSeed, &standby, nil, nil, nil, nil, nil); err != nil {
 			return err
 		}
 		if standby {
@@ -124,7 +126,7 @@ func (s *session) trip(ctx context.Context, queued []statement) (err error) {
 
 // explain turns an error of the driver into an error of package store.
 func (s *session) explain(err error) error {
-	const deadlock, diskFull = "40P01", "53100"
+	const deadlock, diskFull, readOnly = "40P01", "53100", "25006"
 	var server *pgconn.PgError
 	switch {
 	case err == nil:
@@ -134,13 +136,16 @@ func (s *session) explain(err error) error {
 	case !errors.As(err, &server):
 	case server.Code == codeConflict || server.Code == deadlock:
 		return errConflict
+	case server.Code == readOnly:
+		s.engine.pool.Reset() // new connections look for the primary
 	case server.Code == diskFull && server.SeverityUnlocalized == "ERROR":
 		return fmt.Errorf("%w: PostgreSQL: %s", store.ErrFull, server.Message)
 	}
 	return fmt.Errorf("%w: PostgreSQL: %s", store.ErrUnavailable, oneLine(err))
 }
 
-// close ends an open transaction without a commit, and returns the connection.
+// close ends an open transaction, and returns the connection. Writes are only sent with their commit, so such a transaction has
+// changed nothing. It ends with COMMIT, because operators watch the rate of rollbacks.
 func (s *session) close() {
 	if s.conn == nil {
 		return
@@ -149,7 +154,7 @@ func (s *session) close() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), connectTime)
 		defer cancel()
 		s.engine.trips.Add(1)
-		_, _ = conn.Exec(ctx, "ROLLBACK") // after a failure the pool drops the connection
+		_, _ = conn.Exec(ctx, "COMMIT") // after a failure the pool drops the connection
 	}
 	s.conn.Release()
 	s.conn = nil

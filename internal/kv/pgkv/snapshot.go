@@ -3,6 +3,7 @@ package pgkv
 import (
 	"cmp"
 	"iter"
+	"math"
 	"strings"
 	"sync"
 
@@ -52,11 +53,12 @@ func (r stored) sum() []byte {
 type snapshot struct {
 	session *session
 	known   map[rowID]stored
-	err     error // the first failure
+	planned []rowID // they are fetched in the next round trip
+	err     error   // the first failure
 }
 
-// fetch reads rows into known, in one round trip. It sends the statements that the session has queued, too.
-func (r *snapshot) fetch(rows []rowID) {
+// ask queues the statements that read rows into known. Values above maxBytes stay unknown.
+func (r *snapshot) ask(rows []rowID, maxBytes int) {
 	if r.known == nil {
 		r.known = make(map[rowID]stored, len(rows))
 	}
@@ -67,16 +69,20 @@ func (r *snapshot) fetch(rows []rowID) {
 		}
 	}
 	for t := range kv.Table(kv.Tables) {
-		if keys[t] != nil {
-			r.session.query(func(rows pgx.Rows) error {
-				key, row, err := scanRow(rows)
-				r.known[rowID{t, key}] = row
-				r.session.engine.hints.learn(rowID{t, key}, row.value)
-				return err
-			}, statementsOf[t].get, keys[t])
+		if keys[t] == nil {
+			continue
 		}
+		r.session.query(func(rows pgx.Rows) error {
+			key, row, err := scanRow(rows)
+			if id := (rowID{t, key}); row.value == nil {
+				delete(r.known, id)
+			} else {
+				r.known[id] = row
+				r.session.engine.hints.learn(id, row.value)
+			}
+			return err
+		}, statementsOf[t].get, keys[t], maxBytes)
 	}
-	r.send()
 }
 
 func scanRow(rows pgx.Rows) (string, stored, error) {
@@ -85,15 +91,18 @@ func scanRow(rows pgx.Rows) (string, stored, error) {
 	return string(key), stored{value, added}, err
 }
 
+// send runs the queued statements, and fetches the planned rows, in one round trip.
 func (r *snapshot) send() {
-	if r.err == nil && len(r.session.queued) > 0 {
+	r.ask(r.planned, largeValue)
+	if r.planned = nil; r.err == nil && len(r.session.queued) > 0 {
 		r.err = r.session.send()
 	}
 }
 
 func (r *snapshot) row(id rowID) stored {
 	if _, ok := r.known[id]; !ok {
-		r.fetch([]rowID{id})
+		r.ask([]rowID{id}, math.MaxInt32)
+		r.send()
 	}
 	if r.err != nil {
 		return stored{}
@@ -152,7 +161,7 @@ func upTo(to string) string {
 func (r *snapshot) Prefetch(plan kv.Plan) {
 	p := planner{hints: &r.session.engine.hints}
 	plan(&p)
-	r.fetch(p.wanted)
+	r.planned = append(r.planned, p.wanted...)
 }
 
 // planner is the kv.Reader of a kv.Plan. It collects the rows that the plan asks for.

@@ -51,7 +51,7 @@ func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	testproc.SkipIfShort(t)
 	s := newServer(t, settings)
-	s.run("initdb", "-D", "data", "-U", User, "--pwfile", s.File("password", []byte(Password)), "--auth=password", "--no-sync", "--locale=C", "-E", "UTF8")
+	s.run("initdb", "-D", "data", "-U", User, "--pwfile", s.File("password", []byte(Password)), "--auth=password", "--no-sync", "--locale=C")
 	s.Restart()
 	return s
 }
@@ -70,9 +70,8 @@ func newServer(t testing.TB, settings []string) *Server {
 	return s
 }
 
-// Program returns the path of a program of PostgreSQL, or of pgbouncer.
-func Program(t testing.TB, name string) string {
-	t.Helper()
+// Find returns the path of a program of PostgreSQL, or of pgbouncer. It returns "" if the program is not installed.
+func Find(name string) string {
 	places, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name) // the pattern is valid
 	if initdb, err := exec.LookPath("initdb"); err == nil {
 		places = append([]string{filepath.Join(filepath.Dir(initdb), name)}, places...)
@@ -81,6 +80,15 @@ func Program(t testing.TB, name string) string {
 		if path, err := exec.LookPath(place); err == nil {
 			return path
 		}
+	}
+	return ""
+}
+
+// Program is Find for a test that needs the program.
+func Program(t testing.TB, name string) string {
+	t.Helper()
+	if path := Find(name); path != "" {
+		return path
 	}
 	if os.Getenv("CI") != "" {
 		t.Fatalf("%s is not installed", name)

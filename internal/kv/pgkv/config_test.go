@@ -1,0 +1,81 @@
+package pgkv
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"weed/internal/test/pgtest"
+	"weed/internal/test/testcert"
+)
+
+func TestParseConfig(t *testing.T) {
+	t.Setenv("PGDATABASE", "fromenv")
+	const invalid = "the connection string or a PG variable is not valid"
+	for text, want := range map[string]string{
+		"postgres://weed:hunter2@db1,db2:5433/names":               "database names of PostgreSQL at db1:5432,db2:5433",
+		"postgres://db/?password=hunter2&search_path=s&user=a%40b": "schema s in database fromenv of PostgreSQL at db:5432",
+		"host=db password='hunter2 @'":                             "database fromenv of PostgreSQL at db:5432",
+		"postgres://weed:hunter2@db:port/names":                    invalid,
+		"postgres://weed:123/hunter2@db/names":                     invalid,
+		"postgres://weed:1@hunter2@db/names":                       invalid,
+		"host=db password = 'hunter2":                              invalid,
+		"postgres://db?sslmode=hunter2":                            invalid,
+		"postgres://db?sslmode=verify-full&sslrootcert=nowhere":    "open nowhere: no such file",
+	} {
+		cfg, err := ParseConfig(text, "")
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = cfg.String()
+		}
+		if !strings.HasPrefix(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: %s, want %s", text, got, want)
+		}
+	}
+}
+
+// FuzzParseConfig puts a password into a URL as people do, without encoding it.
+func FuzzParseConfig(f *testing.F) {
+	for _, start := range []string{"", "a@", "1/", "1#", "1?", "%", "1,", "a@b/", "a@b?c=", "1/a?b="} {
+		f.Add(start)
+	}
+	f.Fuzz(func(t *testing.T, start string) {
+		cfg, err := ParseConfig("postgres://weed:"+start+"hunter2@db/names", "")
+		if err != nil && strings.Contains(err.Error(), "hunter2") {
+			t.Error(err)
+		}
+		if err == nil && !strings.Contains(cfg.pool.ConnConfig.Password, "hunter2") {
+			t.Errorf("the password has become another part of the URL: %s", cfg)
+		}
+	})
+}
+
+func TestLogin(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t, "fsync=off")
+	cert, err1 := testcert.Write(t.TempDir())
+	stranger, err2 := testcert.Write(t.TempDir())
+	must(t, err1)
+	must(t, err2)
+	pem, err := os.ReadFile(cert.Both)
+	must(t, err)
+	server.Kill()
+	file := server.File("server.pem", pem)
+	server.Restart("ssl=on", "ssl_cert_file="+file, "ssl_key_file="+file)
+	for _, c := range []struct{ authority, password, want string }{
+		{cert.CertFile, pgtest.Password, "<nil>"},
+		{cert.CertFile, "hunter2", "password authentication failed"},
+		{stranger.CertFile, pgtest.Password, "certificate"},
+	} {
+		cfg, err := ParseConfig("postgres://weed:old@"+server.Addr()+"/postgres?sslmode=verify-full&sslrootcert="+c.authority, c.password)
+		must(t, err)
+		e, err := Open(t.Context(), cfg)
+		if got := fmt.Sprint(err); !strings.Contains(got, c.want) || strings.Contains(got, c.password) {
+			t.Errorf("%s, want %s", got, c.want)
+		}
+		if err == nil {
+			must(t, e.Close())
+		}
+	}
+}
