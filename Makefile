@@ -95,6 +95,10 @@ FIRST_RELEASED ?= $(call release,d0622e626747f65da7611ae758602b6e6a60d8d3)
 packages-test: packages $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
 	deploy/test.sh dist "$(RELEASED)" "$(FIRST_RELEASED)"
 
+.PHONY: migrate-releases
+migrate-releases: $(RELEASED) $(FIRST_RELEASED) ## move the metadata away from running filers of the earlier releases
+	WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" $(GO) test -count=1 -timeout=15m -run='^TestMigrateFromReleases$$' ./internal/test/testcluster
+
 $(RELEASE_BUILDS):
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -C "$$source" -x; \
 	$(GO) build -C "$$source" -buildvcs=false -o $@ ./cmd/weed

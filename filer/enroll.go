@@ -13,6 +13,7 @@ import (
 	"weed/filer/internal/identity"
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/fence"
 	"weed/internal/pause"
 	"weed/internal/wire"
 )
@@ -86,6 +87,7 @@ type storeReporter struct {
 
 	report   wire.StoreReport
 	warnings []wire.StoreWarning // that were logged
+	phase    fence.Phase         // that was logged
 }
 
 // awaitVerdict returns when the server may start.
@@ -118,7 +120,9 @@ func (r *storeReporter) keepReporting(ctx context.Context) error {
 		within, cancel := context.WithTimeout(ctx, watchTime)
 		wasEmpty := r.report.Empty
 		err := r.look(within)
-		if errors.Is(err, store.ErrUnavailable) && r.report.ID != "" {
+		if errors.Is(err, fence.ErrFenced) { // the masters must not count this server as a user of the store
+			r.noteFence(within)
+		} else if errors.Is(err, store.ErrUnavailable) && r.report.ID != "" {
 			err = nil // the server still uses the store
 		}
 		if err == nil && (r.report.Applies || !r.report.Empty || !wasEmpty || time.Since(sent) >= wire.StoreReportInterval) {
@@ -137,6 +141,16 @@ func (r *storeReporter) keepReporting(ctx context.Context) error {
 		}
 		if !pause.For(ctx, wait) {
 			return nil
+		}
+	}
+}
+
+// noteFence logs once why the store refuses this server.
+func (r *storeReporter) noteFence(ctx context.Context) {
+	if s, ok := r.store.(fence.Store); ok {
+		if now, err := s.Fence(ctx); err == nil && now.Phase != r.phase && now.Phase != fence.None {
+			r.phase = now.Phase
+			r.log.Warn(now.Err().Error())
 		}
 	}
 }

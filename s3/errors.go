@@ -10,6 +10,7 @@ import (
 	"weed/client"
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/fence"
 	"weed/internal/httprange"
 	"weed/internal/sse"
 	"weed/s3/access"
@@ -72,6 +73,7 @@ var kinds = []struct {
 	{syscall.ENOSPC, s3err.ServiceUnavailable, diskFull},
 	{syscall.EDQUOT, s3err.ServiceUnavailable, diskFull},
 	{store.ErrFull, s3err.ServiceUnavailable, "the memory of the store is full: delete something, or give Redis more (maxmemory)"},
+	{fence.ErrFenced, s3err.ServiceUnavailable, fence.Advice},
 	{store.ErrUnavailable, s3err.ServiceUnavailable, "the store of the buckets does not respond: try again"},
 	{store.ErrClosed, s3err.ServiceUnavailable, "the server is shutting down: try again"},
 	{client.ErrNoFreeVolumes, s3err.ServiceUnavailable, "no volume accepts the object: volume servers are down, or their disks or slots are full (weed shell -c volume.list says more)"},

@@ -35,11 +35,15 @@ var floors = []floor{
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
 	{packages: "internal/kv", may: []string{"filer/store"}},
 	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "internal/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
-	{packages: "internal/kvstore", may: []string{"internal/kv", "internal/kv/raw", "filer/store"}},
+	{packages: "internal/kvstore", may: []string{"internal/fence", "internal/kv", "internal/kv/raw", "filer/store"}},
 	{packages: "internal/pgstore", may: []string{"internal/kv/...", "internal/kvstore", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/sse", may: []string{"filer/store", "internal/pause", "internal/secret"}, tests: []string{"filer/store/storetest/..."}},
-	{packages: "internal/forward", may: []string{"filer/store", "internal/kv/raw", "internal/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	{packages: "internal/forward", may: []string{"filer/store", "internal/fence", "internal/kv/raw", "internal/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	// A migration sees only the contracts of stores.
+	{packages: "internal/fence", may: []string{"filer/store"}},
+	{packages: "internal/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
+	{packages: "internal/migrate", may: []string{"filer/store", "internal/fence", "internal/kv/raw", "internal/pause"}, tests: []string{"filer/store/...", "internal/..."}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/backup/target"},
 	{packages: "internal/backup/repo", may: []string{"internal/backup/target", "internal/clusterid", "internal/kv", "internal/kv/raw", "internal/wire"}},

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"weed/filer/store"
+	"weed/internal/fence"
 )
 
 // Protocol is the first byte of a connection, and the version of the protocol. The caller of Server.Serve takes it off.
@@ -20,7 +21,8 @@ var ErrNotLeader = errors.New("this member is not the leader")
 // kinds are the errors that keep their identity, by their number on the wire. If an error is of two kinds, it keeps both.
 var kinds = []error{ErrNotLeader, store.ErrUnavailable, store.ErrNotFound, store.ErrNoParent, store.ErrNotDirectory, store.ErrIsDirectory,
 	store.ErrNotEmpty, store.ErrConflict, store.ErrIntoItself, store.ErrClaimLost, store.ErrFull, store.ErrDamaged, store.ErrNoBucket,
-	store.ErrBucketNotEmpty, store.ErrInBucket, store.ErrInTree, store.ErrNotCounted, store.ErrQuota, store.ErrNotExtended, store.ErrQueueFull}
+	store.ErrBucketNotEmpty, store.ErrInBucket, store.ErrInTree, store.ErrNotCounted, store.ErrQuota, store.ErrNotExtended, store.ErrQueueFull,
+	fence.ErrFenced}
 
 // remoteError is an error of the other end. The zero value stands for none.
 type remoteError struct {

@@ -91,7 +91,8 @@ func (o *operation[A, R]) call(ctx context.Context, c *Client, args A) (result R
 			encoded = encode(&args)
 		}
 		var r reply[R]
-		answer, err := p.link.call(ctx, o.id, encoded)
+		id, message := attachToken(ctx, o.id, encoded)
+		answer, err := p.link.call(ctx, id, message)
 		if err == nil {
 			err = decode(answer, &r)
 		}

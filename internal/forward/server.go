@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"weed/filer/store"
+	"weed/internal/fence"
 	"weed/internal/kv/raw"
 )
 
@@ -22,6 +23,8 @@ type Backend struct {
 	Queues   store.Queues
 	Checker  store.Checker
 	Raw      raw.Store
+	Fence    fence.Store
+	Events   fence.Queues
 }
 
 // Status is what a member tells its clients.
@@ -72,6 +75,7 @@ func (s *Server) Serve(ctx context.Context, conn net.Conn) {
 }
 
 func (s *Server) serve(ctx context.Context, op byte, args []byte) []byte {
+	ctx, op, args = detachToken(ctx, op, args)
 	if serve := handlers[op]; serve != nil {
 		return serve(ctx, s, args)
 	}

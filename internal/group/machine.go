@@ -48,7 +48,7 @@ func (m *machine) open() error {
 	rules := kvstore.New(r, m.opts)
 	buckets, _ := rules.Buckets() // never fails
 	m.files.Store(&files{r, forward.Backend{Store: rules, Buckets: buckets, Counter: buckets.(store.Counter), Extended: buckets.(store.Extended),
-		Queues: buckets.(store.Queues), Checker: r, Raw: rules}})
+		Queues: buckets.(store.Queues), Checker: r, Raw: rules, Fence: rules, Events: rules}})
 	return nil
 }
 

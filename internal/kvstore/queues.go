@@ -135,16 +135,7 @@ func (s buckets) SetLease(ctx context.Context, name string, was store.Version, l
 }
 
 func (s buckets) Events(ctx context.Context, name string, limit int) ([]store.Queued, error) {
-	return view(ctx, s.engine, func(r reader) (events []store.Queued, _ error) {
-		var values slab
-		for key, value := range r.within(kv.Settings, eventsOf(name), "") {
-			if len(events) >= limit {
-				break
-			}
-			events = append(events, store.Queued{ID: idOf(key[len(key)-8:]), Value: values.clone(value)})
-		}
-		return events, nil
-	})
+	return (&Store{engine: s.engine}).EventsFrom(ctx, name, 0, limit)
 }
 
 func (s buckets) Delivered(ctx context.Context, name string, ids []uint64) error {

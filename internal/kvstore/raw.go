@@ -44,9 +44,9 @@ func (s *Store) Raw(ctx context.Context, r raw.Request) (raw.Response, error) {
 	return raw.Response{}, fmt.Errorf("%w: this store does not know operation %d of backups: upgrade its servers", store.ErrConflict, r.Op)
 }
 
-// isTransient reports whether a row belongs to a running backup or restore. A backup leaves such rows out.
+// isTransient reports whether a row belongs to a running backup, restore or migration. A backup leaves such rows out.
 func isTransient(t kv.Table, key string) bool {
-	return t == kv.Settings && (key == loadingKey || strings.HasPrefix(key, holdPrefix))
+	return t == kv.Settings && (key == loadingKey || key == fenceKey || strings.HasPrefix(key, holdPrefix))
 }
 
 func (s *Store) readRows(ctx context.Context, first kv.Table, from string) (raw.Response, error) {
@@ -66,20 +66,20 @@ func (s *Store) readRows(ctx context.Context, first kv.Table, from string) (raw.
 }
 
 func (s *Store) locate(ctx context.Context) (r raw.Response, err error) {
-	if shared, ok := s.engine.(kv.Shared); ok {
+	if shared, ok := s.unfenced().(kv.Shared); ok {
 		r.Point, err = shared.Locate(ctx)
 		return r, err
 	}
-	return raw.Response{Point: s.engine.(kv.Local).Latest()}, s.Ping(ctx)
+	return raw.Response{Point: s.unfenced().(kv.Local).Latest()}, s.Ping(ctx)
 }
 
 // commitsAfter returns the next commits without waiting. If there is none, it returns the position as a commit without writes.
 func (s *Store) commitsAfter(ctx context.Context, after uint64) ([]kv.Commit, error) {
-	if shared, ok := s.engine.(kv.Shared); ok {
+	if shared, ok := s.unfenced().(kv.Shared); ok {
 		c, err := shared.Next(ctx, after)
 		return []kv.Commit{c}, err
 	}
-	local := s.engine.(kv.Local)
+	local := s.unfenced().(kv.Local)
 	if at := local.Latest(); at.Position == after {
 		return []kv.Commit{{Point: at}}, nil
 	}

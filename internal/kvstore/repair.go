@@ -29,7 +29,7 @@ type repair struct {
 // Repair makes a store consistent that has lost rows, and returns a sentence for each thing that it did. The store must not be in use.
 // Files and objects whose directory or bucket is lost get a new one: otherwise their chunks would count as leaked, and be deleted.
 func (s *Store) Repair(ctx context.Context, values Placeholders) ([]string, error) {
-	notes, err := update(ctx, s.engine, kv.Cost{Grows: true}, func(t txn) ([]string, error) {
+	notes, err := update(ctx, s.unfenced(), kv.Cost{Grows: true}, func(t txn) ([]string, error) {
 		r := &repair{txn: t, values: values}
 		r.adoptDirectories()
 		r.removeRowsWithoutBody(r.adoptBuckets())

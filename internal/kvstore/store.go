@@ -24,7 +24,9 @@ type Store struct {
 var _ store.Store = (*Store)(nil)
 
 // New returns a store that owns the engine. With opts.Size it counts the objects of new buckets; see also CountBuckets.
-func New(engine kv.Engine, opts store.Options) *Store { return &Store{engine: engine, opts: opts} }
+func New(engine kv.Engine, opts store.Options) *Store {
+	return &Store{engine: fenced{engine}, opts: opts}
+}
 
 // view returns what read finds in a snapshot.
 func view[T any](ctx context.Context, e kv.Engine, read func(reader) (T, error)) (result T, err error) {

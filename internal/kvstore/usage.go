@@ -132,7 +132,7 @@ func (s buckets) recount(ctx context.Context, name string) (counts, error) {
 // CountBuckets counts the buckets that have no count: those of older releases, and of a salvaged store. It reads all their objects
 // in one transaction for each bucket, so call it before the store is in use. It needs Options.Size.
 func (s *Store) CountBuckets(ctx context.Context) error {
-	names, err := view(ctx, s.engine, func(r reader) (names []string, _ error) {
+	names, err := view(ctx, s.unfenced(), func(r reader) (names []string, _ error) {
 		for name, value := range r.Scan(kv.Buckets, "", "") {
 			if _, counted := r.counts(parseBucket(value)); !counted {
 				names = append(names, name)
@@ -141,7 +141,7 @@ func (s *Store) CountBuckets(ctx context.Context) error {
 		return names, nil
 	})
 	for _, name := range names {
-		_, failure := buckets{s.engine, &s.opts}.recount(ctx, name)
+		_, failure := buckets{s.unfenced(), &s.opts}.recount(ctx, name)
 		err = errors.Join(err, failure)
 	}
 	return err
@@ -151,6 +151,9 @@ func (s *Store) CountBuckets(ctx context.Context) error {
 // that they can't open.
 func ForOlderReleases(opts store.Options) func(kv.Write) (omit bool, err error) {
 	return func(w kv.Write) (bool, error) {
+		if w.Table == kv.Settings && w.Key == fenceKey { // older releases would ignore it
+			return false, admit(w.Value, "", true)
+		}
 		if w.Table == kv.Buckets && opts.IsExtended != nil && opts.IsExtended(parseBucket(w.Value).value) {
 			return false, fmt.Errorf("older releases can't open the bucket %s, which has had versioning, object lock, lifecycle rules, events, a quota or ACLs: "+
 				"copy its objects into a new bucket, and delete it", w.Key)

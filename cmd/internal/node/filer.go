@@ -141,6 +141,9 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if err != nil {
 		return err
 	}
+	if err := stores.checkFence(ctx, s); err != nil {
+		return errors.Join(err, s.Close())
+	}
 	if g.serves {
 		cfg.UploadTime, cfg.LifecycleDay, cfg.BufferBytes = g.uploadTime, g.cfg.LifecycleDay, gatewayBufferBytes
 		defer holdHeapRoom()()

@@ -19,6 +19,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/auth"
 	"weed/internal/blob"
+	"weed/internal/fence"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
@@ -136,6 +137,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Text: diskFull},
 	{Kind: syscall.EDQUOT, Status: http.StatusInsufficientStorage, Text: diskFull},
 	{Kind: store.ErrFull, Status: http.StatusInsufficientStorage, Text: "the memory of the filer's store is full: delete something, or give Redis more (maxmemory)"},
+	{Kind: fence.ErrFenced, Status: http.StatusServiceUnavailable, Text: fence.Advice, RetryAfterSeconds: 2},
 	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not respond: try again", RetryAfterSeconds: 2},
 	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer is shutting down: try again", RetryAfterSeconds: 2},
 	{Kind: client.ErrNoFreeVolumes, Status: http.StatusInsufficientStorage, Text: "no volume accepts the file: volume servers are down, or their disks or slots are full (weed shell -c volume.list says more)"},

@@ -12,6 +12,7 @@ import (
 	"fmt"
 
 	"weed/filer/store"
+	"weed/internal/fence"
 	"weed/internal/kv/boltkv"
 	"weed/internal/kv/raw"
 	"weed/internal/kvstore"
@@ -25,6 +26,7 @@ var ErrInUse = boltkv.ErrInUse
 type Store struct {
 	rules
 	rawRows
+	movable
 	engine *boltkv.Engine
 }
 
@@ -33,6 +35,12 @@ type rules = store.Store
 
 // rawRows serves backups.
 type rawRows = raw.Store
+
+// movable serves migrations.
+type movable interface {
+	fence.Store
+	fence.Queues
+}
 
 var (
 	_ store.ContentStore = (*Store)(nil)
@@ -70,7 +78,15 @@ func newStore(engine *boltkv.Engine, opts store.Options) (*Store, error) {
 			return nil, errors.Join(fmt.Errorf("count the objects of buckets: %w", err), s.Close())
 		}
 	}
-	return &Store{s, s, engine}, nil
+	return &Store{s, s, s, engine}, nil
+}
+
+// SetFence implements fence.Store.
+func (s *Store) SetFence(ctx context.Context, was, next fence.Fence) error {
+	if !s.engine.HasChecksums() {
+		return errors.New("filer.db still has the format of an older release, which would ignore the fence: free enough disk space for a copy of the file")
+	}
+	return s.movable.SetFence(ctx, was, next)
 }
 
 // TakesContents implements store.ContentStore.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/apache/cassandra-gocql-driver/v2"
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"weed/filer/store"
 )
@@ -131,8 +131,11 @@ func (s *Store) proven(ctx context.Context, c *cas) (bool, error) {
 	return c.proof(ctx)
 }
 
-// parts puts the name of the table into a statement.
+// parts puts the names of the table and of its key into a statement.
 func (s *Store) parts(text string) string {
+	if key := s.key("parts"); key != keys["parts"] {
+		text = strings.Replace(text, "WHERE part = ?", "WHERE "+key+" = ?", 1)
+	}
 	return strings.Replace(text, "PARTS", s.table("parts"), 1)
 }
 

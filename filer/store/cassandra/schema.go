@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weed/filer/store"
+	"weed/internal/fence"
 )
 
 // tables are those of layout 1, by name. SCHEMA.md says what is in them.
@@ -42,14 +43,19 @@ func (s *Store) prepare(ctx context.Context) error {
 			return fmt.Errorf("create the schema: %w", err)
 		}
 	}
+	if fence.Token(ctx) != "" {
+		if _, err := s.followKeys(ctx); err != nil {
+			return err
+		}
+	}
 	if err := errors.Join(s.localCopies(ctx), s.sameElectorate(ctx)); err != nil {
-		return err
+		return s.explain(ctx, err)
 	}
 	for _, part := range []string{rootPart, renamePart} {
 		first := newCAS(part).when("state = null").set("state = ?", stateAlive)
 		first.again = true
 		if _, err := s.apply(ctx, first); err != nil { // not applied: it is there
-			return err
+			return s.explain(ctx, err)
 		}
 	}
 	return nil

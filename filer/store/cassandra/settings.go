@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/apache/cassandra-gocql-driver/v2"
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"weed/filer/store"
 )
@@ -17,12 +17,13 @@ func (s *Store) Setting(ctx context.Context, name string) ([]byte, store.Version
 		return nil, 0, err
 	}
 	defer leave()
-	return s.setting(ctx, name, s.quorum)
+	value, version, err := s.setting(ctx, name, s.quorum)
+	return value, version, s.explain(ctx, err)
 }
 
 func (s *Store) setting(ctx context.Context, name string, consistency gocql.Consistency) (value []byte, version store.Version, err error) {
 	var stored int64
-	err = s.session.Query("SELECT version, value FROM "+s.table("settings")+" WHERE name = ?", name).
+	err = s.session.Query("SELECT version, value FROM "+s.table("settings")+" WHERE "+s.key("settings")+" = ?", name).
 		Consistency(consistency).ScanContext(ctx, &stored, &value)
 	if errors.Is(err, gocql.ErrNotFound) {
 		return nil, 0, nil
@@ -47,7 +48,7 @@ func (s *Store) SetSetting(ctx context.Context, name string, was store.Version, 
 	}
 	unsure := false
 	for try := 0; ; try++ { // settings are never deleted: the condition does not hold again
-		applied, err := s.session.Query("UPDATE "+s.table("settings")+" SET version = ?, value = ? WHERE name = ? IF "+cond,
+		applied, err := s.session.Query("UPDATE "+s.table("settings")+" SET version = ?, value = ? WHERE "+s.key("settings")+" = ? IF "+cond,
 			append([]any{int64(version), value, name}, args...)...).MapScanCASContext(ctx, make(map[string]any))
 		if applied && err == nil {
 			return version, nil

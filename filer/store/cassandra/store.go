@@ -22,9 +22,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/apache/cassandra-gocql-driver/v2"
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"weed/filer/store"
 )
@@ -102,6 +103,7 @@ type Store struct {
 	serial  gocql.Consistency
 	stripes [stripes]chan struct{}
 	seen    sightings
+	renamed atomic.Pointer[keyNames] // only of a migration: the names that a fence has given to the keys
 
 	mu     sync.Mutex
 	closed bool
@@ -203,7 +205,7 @@ func (s *Store) Ping(ctx context.Context) error {
 	}
 	defer leave()
 	_, err = s.statics(ctx, rootPart)
-	return err
+	return s.explain(ctx, err)
 }
 
 // Close implements store.Store.

@@ -24,7 +24,7 @@ func (s *Store) Drops(ctx context.Context, after string, limit int) ([]store.Dro
 		}
 		from = "(" + number(n)
 	}
-	members, err := redis.Strings(s.do(ctx, "ZRANGEBYSCORE", s.prefix+"drops", from, "+inf", "LIMIT", 0, limit))
+	members, err := redis.Strings(s.run(ctx, "drops", "drops", from, limit))
 	if err != nil {
 		return nil, err
 	}
@@ -83,13 +83,13 @@ func (s *Store) RenewClaims(ctx context.Context, owner string, until time.Time) 
 
 // Claims implements store.Store.
 func (s *Store) Claims(ctx context.Context) ([]store.Claim, error) {
-	texts, err := redis.ByteSlices(s.do(ctx, "HVALS", s.prefix+"claims"))
+	texts, err := redis.Strings(s.run(ctx, "claims", "claims"))
 	if err != nil {
 		return nil, err
 	}
 	list := make([]store.Claim, len(texts))
 	for i, text := range texts {
-		if err := json.Unmarshal(text, &list[i]); err != nil {
+		if err := json.Unmarshal([]byte(text), &list[i]); err != nil {
 			return nil, fmt.Errorf("reservation %q: %w", text, err)
 		}
 	}

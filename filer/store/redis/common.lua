@@ -1,8 +1,25 @@
 -- What both scripts begin with. ARGV: prefix, operation, its arguments. Each operation is atomic. Nothing is written before
 -- all that can fail has been checked: Redis does not roll a script back.
-local P, op, at = ARGV[1], ARGV[2], 3
+local P, at = ARGV[1], 3
+local op, token = string.match(ARGV[2], '^(%a+)(.*)$') -- a migration adds a colon and its token
+token = string.sub(token, 2)
 local function arg() at = at + 1; return ARGV[at - 1] end
-local function call(...) return redis.call(...) end
+local call = redis.call
+-- Older releases know no fence. So behind a fence these keys have other names, and strings take their places. Every operation of such a release
+-- needs one of them first, and fails on the wrong type.
+local function roots()
+	return {'format', 'seq', 'h:1', 'n:1', 'removed', 'drops', 'dropseq', 'claims', 'settings', 's3:buckets', 's3:names', 's3:removed'}
+end
+local fence = call('GET', P .. 'fence')
+if (fence or token ~= '') and op ~= 'setfence' then
+	-- The same rule as in Fence.Admit.
+	local f = fence and cjson.decode(fence) or {}
+	local reads = string.find(' find list drops claims setting bucket buckets row pages queues events ledger eventsfrom ', ' ' .. op .. ' ', 1, true)
+	if token ~= f.token and not (reads and (token ~= '' or f.phase == 'paused')) then return {'fenced', fence or ''} end
+	local hidden = {}
+	for _, name in ipairs(fence and roots() or {}) do hidden[P .. name] = P .. 'fenced:' .. name end
+	call = function(command, key, ...) return redis.call(command, hidden[key] or key, ...) end
+end
 -- At maxmemory Redis refuses a script whose first write may need memory, but lets through what follows a write that needs none.
 -- Operations that take away begin with this one.
 local function shrinks() call('DEL', P .. 'none') end

@@ -103,6 +103,10 @@ elseif op == 'sweep' then
 	end
 	if call('HLEN', P .. 'h:' .. id) == 0 then call('SREM', P .. 'removed', id) end
 	return {'', gone, call('SCARD', P .. 'removed')}
+elseif op == 'drops' or op == 'claims' then
+	local out = op == 'drops' and call('ZRANGEBYSCORE', P .. 'drops', arg(), '+inf', 'LIMIT', 0, arg()) or call('HVALS', P .. 'claims')
+	table.insert(out, 1, '')
+	return out
 elseif op == 'adddrops' then
 	while at <= #ARGV do drop(arg()) end
 	return {''}

@@ -15,6 +15,7 @@
 //	drops      number ":" fid, by number; dropseq is the last
 //	claims     ID and JSON; used:ID has a bit for each fid
 //	settings   name, version ":" value
+//	fence      the fence of a migration. While it exists, the keys that common.lua calls roots are at fenced:KEY
 //
 // The root's id is 1. S3 buckets have keys of their own, which programs that know nothing of them leave alone:
 //
@@ -34,6 +35,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	_ "embed" // the script
@@ -47,6 +49,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
+	"weed/internal/fence"
 )
 
 // layout is that of a new tree, layoutS3 that of one in which chunks of files have become those of objects.
@@ -55,6 +58,7 @@ const (
 	layout         = "1"
 	layoutS3       = "2"
 	layoutExtended = "3"
+	layoutFenced   = "filer.migrate fenced" // older releases print 20 bytes of it
 )
 
 // DefaultPrefix is that of a Config without one.
@@ -123,6 +127,7 @@ func (s *Store) checkLayout(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
+	case got == layoutFenced: // every script checks the fence
 	case got != layout && got != layoutS3 && got != layoutExtended:
 		return fmt.Errorf("the tree at %q has layout %.20q, and this program knows %s to %s: use the release that wrote it", s.prefix, got, layout, layoutExtended)
 	}
@@ -134,6 +139,7 @@ var kinds = map[string]error{
 	"notempty": store.ErrNotEmpty, "conflict": store.ErrConflict, "itself": store.ErrIntoItself, "lost": store.ErrClaimLost,
 	"nobucket": store.ErrNoBucket, "bucketnotempty": store.ErrBucketNotEmpty, "inbucket": store.ErrInBucket, "intree": store.ErrInTree,
 	"quota": store.ErrQuota, "notcounted": store.ErrNotCounted, "queuefull": store.ErrQueueFull,
+	"changed": fence.ErrChanged,
 	"exists":  errors.New("a reservation with this ID exists already"),
 	"evicted": errors.New("the Redis server has evicted records: set its maxmemory-policy to noeviction, and restore a backup"),
 }
@@ -144,6 +150,9 @@ func (s *Store) run(ctx context.Context, op, subject string, args ...any) ([]any
 }
 
 func (s *Store) runScript(ctx context.Context, script *redis.Script, op, subject string, args ...any) ([]any, error) {
+	if token := fence.Token(ctx); token != "" {
+		op += ":" + token
+	}
 	answer, err := redis.Values(s.call(ctx, func(ctx context.Context, conn redis.Conn) (any, error) {
 		// A server that doesn't know the script yet says so, and only then gets its text.
 		return script.DoContext(ctx, conn, append([]any{s.prefix, op}, args...)...)
@@ -159,7 +168,9 @@ func (s *Store) runScript(ctx context.Context, script *redis.Script, op, subject
 	if len(answer) == 0 {
 		return nil, fmt.Errorf("%w: empty response", store.ErrUnavailable)
 	}
-	if kind, _ := answer[0].(string); kind != "" {
+	if kind, _ := answer[0].(string); kind == "fenced" {
+		return nil, refusal(ctx, answer[1].(string))
+	} else if kind != "" {
 		return nil, fmt.Errorf("%s: %w", subject, kinds[kind])
 	}
 	return answer[1:], nil
@@ -167,8 +178,11 @@ func (s *Store) runScript(ctx context.Context, script *redis.Script, op, subject
 
 // Ping implements store.Store. It writes, because a server that refuses writes still answers PING.
 func (s *Store) Ping(ctx context.Context) error {
-	_, err := s.do(ctx, "DEL", s.noKey())
-	return err
+	f, err := s.Fence(ctx)
+	if err == nil {
+		_, err = s.do(ctx, "DEL", s.noKey())
+	}
+	return cmp.Or(err, f.Admit(fence.Token(ctx), false))
 }
 
 // noKey returns a key that never exists. Deleting it counts as a write, but is neither logged nor sent to replicas.

@@ -162,9 +162,9 @@ func (c *Controller) record(r *wire.StoreReport, known []wire.StoreRecord) {
 	} else {
 		c.term.Log.Info("a metadata store has entries, and is registered", "store", r.ID, "location", r.Location)
 	}
-	// Servers of one store may describe it differently, so the location changes only when a single server has the store.
+	// Servers of one store may describe it differently, so the location changes only when no other running server reports the recorded one.
 	if slices.Contains(own.Servers, r.Server) {
-		if len(own.Servers) == 1 && own.Location != r.Location {
+		if own.Location != r.Location && !c.isReportedAt(&own, r.Server, now) {
 			own.Location = r.Location
 			c.put(own)
 		}
@@ -179,6 +179,13 @@ func (c *Controller) record(r *wire.StoreReport, known []wire.StoreRecord) {
 		own.Location, own.Servers = r.Location, servers
 		c.put(own)
 	}
+}
+
+// isReportedAt reports whether a running server of a store, other than this server, reports the recorded location.
+func (c *Controller) isReportedAt(r *wire.StoreRecord, server string, now time.Time) bool {
+	return slices.ContainsFunc(r.Servers, func(other string) bool {
+		return other != server && c.runs(user{r.ID, other}, now) && c.uses[user{r.ID, other}].Location == r.Location
+	})
 }
 
 func (c *Controller) put(r wire.StoreRecord) {

@@ -177,3 +177,18 @@ func TestBook(t *testing.T) {
 		t.Fatalf("a damaged file is not rebuilt: %+v", now)
 	}
 }
+
+// The servers of a store keep their addresses when its metadata moves.
+func TestLocationFollowsAMigration(t *testing.T) {
+	f := begin(t)
+	at := func(server, location, want string) {
+		t.Helper()
+		f.want("accepted", wire.StoreReport{ID: "old", Location: location, Server: server})
+		if got := f.Status().Stores[0].Location; got != want {
+			t.Fatalf("after %s has reported %s, the store is at %s, want %s", server, location, got, want)
+		}
+	}
+	at("b:1", "/old", "/old")
+	at("a:1", "/new", "/old")
+	at("b:1", "/new", "/new")
+}
