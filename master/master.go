@@ -20,6 +20,7 @@ import (
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/master/internal/submit"
+	"weed/master/state"
 	"weed/raftstore"
 )
 
@@ -50,6 +51,10 @@ type Config struct {
 	RepairDelay time.Duration
 	// GarbageThreshold is the share of a volume's bytes, 0 to 1, that must be deleted for a vacuum (0.3).
 	GarbageThreshold float64
+	// Erasure says whether and how volumes are erasure-coded, unless their collection has a policy (off).
+	Erasure state.Policy
+	// ErasureAfter is how long a volume that is not full must have had no write before it is encoded (a week).
+	ErasureAfter time.Duration
 	// IdleTimeout is how long a client may send nothing (30 s).
 	IdleTimeout time.Duration
 	// SeaweedAnswers makes answers those of SeaweedFS 4 where they differ, but for this project's own programs.
@@ -92,6 +97,12 @@ func (c Config) withDefaults() (Config, error) {
 	if c.GarbageThreshold == 0 {
 		c.GarbageThreshold = 0.3
 	}
+	if c.Erasure.Mode == state.Inherit {
+		c.Erasure.Mode = state.Off
+	}
+	if c.ErasureAfter == 0 {
+		c.ErasureAfter = 7 * 24 * time.Hour
+	}
 	if c.OnLead == nil {
 		c.OnLead = func(bool) {}
 	}
@@ -112,7 +123,10 @@ func (c Config) withDefaults() (Config, error) {
 	if !(c.GarbageThreshold > 0 && c.GarbageThreshold <= 1) {
 		return c, fmt.Errorf("%w: a garbage threshold of %g is not a share from 0 to 1", ErrConfig, c.GarbageThreshold)
 	}
-	if c.Pulse < 0 || c.IdleTimeout < 0 || c.RepairDelay < 0 {
+	if p, err := state.ParsePolicy(c.Erasure.String()); err != nil || p != c.Erasure {
+		return c, fmt.Errorf("%w: %+v is no policy of erasure coding", ErrConfig, c.Erasure)
+	}
+	if c.Pulse < 0 || c.IdleTimeout < 0 || c.RepairDelay < 0 || c.ErasureAfter < 0 {
 		return c, fmt.Errorf("%w: a time is negative", ErrConfig)
 	}
 	return c, nil
@@ -152,7 +166,7 @@ func New(cfg Config, deps Deps) (*Master, error) {
 		deps.Now = time.Now
 	}
 	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
-		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold}, deps.Logger, deps.Now)
+		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter}, deps.Logger, deps.Now)
 	abandoned := submit.NewLeftovers(n)
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{DefaultReplication: cfg.DefaultReplication, SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,

@@ -18,6 +18,7 @@ type Group struct {
 	ReadOnly bool     // copies that are only assumed take none
 	// AnyPlacement says that the placement was changed, so a copy may report another one than Key has.
 	AnyPlacement bool
+	Sealed       bool // it takes no new blobs, whatever its copies report
 }
 
 // Bind makes a group that of a volume: copies on members count, those on others are strays. Where a member
@@ -29,12 +30,12 @@ func (t *Tree) Bind(id blob.VolumeID, g Group) {
 	if v == nil {
 		v = t.newVolume(id, g.Key)
 	} else if v.layout.key == g.Key && v.open == g.Open && v.epoch == g.Epoch && v.anyPlacement == g.AnyPlacement &&
-		slices.Equal(v.members, g.Members) {
+		v.sealed == g.Sealed && slices.Equal(v.members, g.Members) {
 		return
 	}
 	t.withdraw(v)
 	decided := v.epoch != 0 && g.Epoch != v.epoch
-	v.members, v.open, v.epoch, v.anyPlacement = g.Members, g.Open, g.Epoch, g.AnyPlacement
+	v.members, v.open, v.epoch, v.anyPlacement, v.sealed = g.Members, g.Open, g.Epoch, g.AnyPlacement, g.Sealed
 	for _, r := range slices.Clone(v.copies) {
 		if !sameVolume(v.layout.key, g.Key, g.AnyPlacement) || !v.admits(r.node) {
 			t.expel(r)
@@ -152,6 +153,8 @@ type Presence struct {
 	Extent    Extent
 	Epoch     uint64 // that the copy knows
 	InSync    bool   // it has all that is committed in the epoch on record
+	// ShardedBytes is the part of SizeBytes that is in shards. Another copy needs no space for that part.
+	ShardedBytes uint64
 	// Disk is where the copy lies; nil if the server does not tell.
 	Disk *wire.Disk
 	// LastSeen is when a server was heard of last that is not here: zero for one that said goodbye, and for
@@ -170,6 +173,7 @@ func (t *Tree) Presence(id blob.VolumeID, server string) Presence {
 	p := Presence{Here: true, Heard: n.heard, Hailed: n.heard || n.hailed}
 	if r := n.volumes[id]; r != nil {
 		p.Holds, p.SizeBytes, p.Extent = true, r.sizeBytes, r.extent()
+		p.ShardedBytes = min(r.coding().shardedBytes, r.sizeBytes)
 		p.Epoch, p.InSync = r.epoch, n.heard && r.epoch == r.volume.epoch && r.inSync
 		if int(r.disk) < len(n.disks) {
 			p.Disk = &n.disks[r.disk]

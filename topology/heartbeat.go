@@ -98,6 +98,7 @@ func (t *Tree) Heartbeat(now time.Time, hb *wire.Heartbeat) (Outcome, error) {
 	}
 	n.incarnation, n.sequence, n.seen, n.max = hb.Incarnation, hb.Sequence, now, min(hb.Max, MaxSlots)
 	n.heard, n.reborn, n.blocked, n.disks = true, !same, max(hb.Blocked, 0), hb.Disks
+	n.codes = hb.Shards != 0
 	out := Outcome{Joined: !same, At: n.at}
 	t.takeVolumes(now, n, hb, &out)
 	t.recount(n)

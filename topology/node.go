@@ -57,6 +57,7 @@ type node struct {
 	// outdated holds at least the copies that know another epoch than their volume is in.
 	outdated map[blob.VolumeID]struct{}
 	draining bool // nothing new is put here
+	codes    bool // it can hold shards and coded copies
 	shunned  bool // no volume is made here for now
 	disks    []wire.Disk
 }

@@ -16,10 +16,13 @@ type ServerStatus struct {
 	Copies    int               // that it has, refused ones included
 	Disks     []wire.Disk       // none if the server does not tell
 	Volumes   []wire.VolumeInfo // by id, refused copies included; valid until Walk's function returns
+	Heard     bool              // it has reported, and is not only assumed
+	Codes     bool              // it can hold shards and coded copies
 }
 
 func (n *node) status() ServerStatus {
-	return ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Copies: len(n.volumes) + len(n.strays), Disks: n.disks}
+	return ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Copies: len(n.volumes) + len(n.strays), Disks: n.disks,
+		Heard: n.heard, Codes: n.codes}
 }
 
 // WalkServers is Walk without the Volumes, which are nearly all of its cost.

@@ -17,6 +17,7 @@ type volume struct {
 	open     bool // may take blobs, as far as its copies can
 	ending   bool // its ttl is nearly over: see Age
 	older    bool // its only copy is older than last
+	sealed   bool // is Group.Sealed
 	// anyPlacement is Group.AnyPlacement.
 	anyPlacement bool
 	layout       *layout
@@ -38,7 +39,8 @@ type replica struct {
 	modifiedAt      int64
 	compactFloor    int64
 	readOnlyReason  string
-	round           uint32 // of the full heartbeat that named it last
+	coded           *coding // nil for a plain copy
+	round           uint32  // of the full heartbeat that named it last
 	disk            uint16
 	compactRevision uint16
 	version         uint8
@@ -79,7 +81,7 @@ func (v *volume) appendLocations(dst []*Location) []*Location {
 
 // health works out whether the volume may take blobs and whether it is near its limit.
 func (v *volume) health(limitBytes uint64) (writable, crowded bool) {
-	if !v.open || v.ending || len(v.copies) < max(len(v.members), v.layout.key.Placement.Copies()) {
+	if !v.open || v.sealed || v.ending || len(v.copies) < max(len(v.members), v.layout.key.Placement.Copies()) {
 		return false, false
 	}
 	for _, r := range v.copies {
@@ -288,6 +290,7 @@ func (r *replica) take(info *wire.VolumeInfo, round uint32) {
 	r.compactRevision, r.version = info.CompactRevision, uint8(info.Version)
 	r.readOnly, r.round = info.ReadOnly, round
 	r.epoch, r.inSync = info.CopyEpoch, info.InSync
+	r.takeCoding(info)
 	if r.readOnlyReason != info.ReadOnlyReason {
 		r.readOnlyReason = info.ReadOnlyReason
 	}
@@ -295,7 +298,7 @@ func (r *replica) take(info *wire.VolumeInfo, round uint32) {
 
 // info is the inverse of take.
 func (r *replica) info() wire.VolumeInfo {
-	key := &r.volume.layout.key
+	key, coded := &r.volume.layout.key, r.coding()
 	return wire.VolumeInfo{
 		ID: uint32(r.volume.id), SizeBytes: r.sizeBytes, Collection: key.Collection,
 		ReplicaPlacement: wire.ReplicaPlacement{
@@ -307,5 +310,6 @@ func (r *replica) info() wire.VolumeInfo {
 		DeletedByteCount: r.deletedBytes, ReadOnly: r.readOnly, ReadOnlyReason: r.readOnlyReason,
 		ModifiedAtSecond: r.modifiedAt, CompactRevision: r.compactRevision, MaxKey: r.maxKey, Disk: int(r.disk),
 		CompactFloor: r.compactFloor, LogLength: r.logLength, CopyEpoch: r.epoch, InSync: r.inSync,
+		Code: coded.code, ShardedBytes: coded.shardedBytes, Holders: coded.holders,
 	}
 }

@@ -27,7 +27,7 @@ var (
 	ErrRemoved = errors.New("volume was removed")
 	// ErrNoServer says that a member has no server record.
 	ErrNoServer = errors.New("no such server")
-	// ErrServerInUse says that a server is a member of a volume.
+	// ErrServerInUse says that a server is a member of a volume, or holds a shard.
 	ErrServerInUse = errors.New("server holds volumes")
 )
 
@@ -53,16 +53,20 @@ const (
 	kindPutS3Key          kind = 15
 	kindRemoveS3Key       kind = 16
 	kindChangePlacements  kind = 17
+	kindSetErasure        kind = 18
+	kindSetPolicy         kind = 19
 )
 
 // LastKind is how many kinds of commands this program knows: those from 1 on. SetPlaceKind is that of a SetPlace,
 // S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
-	LastKind     = int(kindChangePlacements)
+	LastKind     = int(kindSetPolicy)
 	SetPlaceKind = int(kindSetPlace)
 	S3KeyKind    = int(kindRemoveS3Key)
 	// ChangePlacementsKind is the kind of ChangePlacements.
 	ChangePlacementsKind = int(kindChangePlacements)
+	// ErasureKind is the last kind of erasure coding.
+	ErasureKind = int(kindSetPolicy)
 )
 
 // KnownKinds is how many kinds of commands the second release knows.

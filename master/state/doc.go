@@ -72,6 +72,9 @@
 //	10    revision u64, access key text                 RemoveS3Key         revision u64 afterwards
 //	11    list of (id u32, epoch u64, step u8,          ChangePlacements    Outcome of each
 //	      placement u8 as in a superblock)
+//	12    id u32, epoch u64, wanted placement u8,       SetErasure          one Outcome
+//	      requested placement u8, erasure
+//	13    collection text, policy                       SetPolicy           Policy
 //
 //	text    length u16 (up to MaxTextBytes), bytes (UTF-8, no control characters)
 //	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a and 11 name each volume at most once
@@ -80,6 +83,9 @@
 //	group   primary text, count u8 (1 to MaxMembers), members text each, in any order
 //	state   1 creating, 2 writable, 3 readonly, 4 deleting
 //	step    1 request, 2 switch, 3 finish
+//	policy  mode u8 (0 inherit, 1 off, 2 copies, 3 auto, 4 named), data shards u8, parity shards u8
+//	erasure revision u64, policy, flags u8 (1 sealed, 2 raised), earlier placement u8, data shards u8, parity
+//	        shards u8, code u64; unless that is 0: floor i64, revision of the log u16, count u8, holder text each
 //	S3 key  access key text, identity text, created i64 (unix seconds), disabled u8 (0 or 1), sealed secret
 //	        (length u16, bytes), count of actions u16, action text each; up to MaxS3KeyBytes
 //
@@ -88,8 +94,8 @@
 // or not by itself, once the command as a whole is sound: see Outcome. New records come as new kinds; a kind's
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
 // since one that does not would let the state of the others go on without its own: LastKind is what a master tells.
-// Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses. Kind 11 raises it to 3.
-// See FormatOf.
+// Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses. Kind 11 raises it to 3,
+// and kinds from 12 on to 4. See FormatOf.
 //
 // The outcome of a proposal may be unknown, so every command may be given again: a block that was leased
 // to nobody is a gap in the sequence, nothing else; CreateVolumes knows its token; the other commands do
@@ -122,8 +128,10 @@
 //	0c    S3 key                                                                access key
 //	0d    change of a placement: volume id u32, wanted placement u8, epoch of   id
 //	      the request u64, epoch of the finish u64 (0 while it is pending)
+//	0e    erasure coding: volume id u32, erasure                                id
+//	0f    collection text, policy                                               collection
 //
-// Kinds occur in ascending order, each at most once; 04 to 0d are absent while there are no records, and
+// Kinds occur in ascending order, each at most once; 04 to 0f are absent while there are no records, and
 // occur again for each further 1024 records. Masters that know only some refuse the others. The end is the
 // end of the stream. A reader refuses a kind that it does not know: to leave it out would be to lose state. A
 // state has exactly one encoding.

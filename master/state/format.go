@@ -8,10 +8,15 @@ const (
 	formatKeys = 2
 	// formatChanges has changes of placements, too.
 	formatChanges = 3
+	// formatErasure has erasure coding, too.
+	formatErasure = 4
 )
 
 // FormatOf returns the lowest format that has a command.
 func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindSetErasure {
+		return formatErasure
+	}
 	if len(command) >= 2 && kind(command[1]) >= kindChangePlacements {
 		return formatChanges
 	}
@@ -23,11 +28,14 @@ func (*Machine) FormatOf(command []byte) uint64 {
 
 // Format returns the lowest format that can hold the state, and the highest one that this program knows.
 func (m *Machine) Format() (needed, known uint64) {
+	if m.HasErasure() {
+		return formatErasure, formatErasure
+	}
 	if m.HasChanges() {
-		return formatChanges, formatChanges
+		return formatChanges, formatErasure
 	}
 	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
-		return formatKeys, formatChanges
+		return formatKeys, formatErasure
 	}
-	return FirstFormat, formatChanges
+	return FirstFormat, formatErasure
 }

@@ -58,6 +58,9 @@ type records struct {
 	places      *Places                 // of servers that are elsewhere; replaced, never changed
 	s3keys      *S3Keys                 // replaced, never changed
 	draining    []ServerID              // servers to be emptied, in order; replaced, never changed
+	erasures    idSet                   // volumes with an Erasure
+	shards      index[ServerID]         // volumes by the holders of their shards
+	policies    map[string]Policy       // by collection; replaced, never changed
 	removed     idSet                   // volumes removed
 	growths     []growth                // the last MaxTokens CreateVolumes, oldest first; only ever appended to
 }

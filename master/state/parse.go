@@ -89,6 +89,10 @@ func parse(command []byte) (operation, error) {
 		op = f.removeS3Key()
 	case kindChangePlacements:
 		op = changePlacements{batch(&f, f.placementStep, func(s *PlacementStep) blob.VolumeID { return s.ID })}
+	case kindSetErasure:
+		op = f.setErasure()
+	case kindSetPolicy:
+		op = f.setPolicy()
 	default:
 		return nil, fmt.Errorf("%w: kind %d", ErrUnknown, k)
 	}

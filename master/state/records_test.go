@@ -108,13 +108,13 @@ func TestCommandsBeyondLimitsAreRefused(t *testing.T) {
 		"placement":             create(Layout{Placement: blob.Placement{DataCenters: 9}, DiskVersion: 3}, alone),
 		"ttl":                   create(Layout{TTL: blob.TTL{Count: 1, Unit: 99}, DiskVersion: 3}, alone),
 		"disk version":          create(Layout{}, alone),
-		"adopt creating":        adopt(Volume{90, one, Creating, 1, alone, Change{}}),
-		"adopt deleting":        adopt(Volume{90, one, Deleting, 1, alone, Change{}}),
-		"adopt 0":               adopt(Volume{0, one, Writable, 1, alone, Change{}}),
-		"adopt a high id":       adopt(Volume{MaxAdopted + 1, one, Writable, 1, alone, Change{}}),
-		"adopt epoch 0":         adopt(Volume{90, one, Writable, 0, alone, Change{}}),
-		"adopt a high epoch":    adopt(Volume{90, one, Writable, MaxEpoch + 1, alone, Change{}}),
-		"adopt twice":           AdoptVolumes([]Volume{{90, one, Writable, 1, alone, Change{}}, {90, one, Writable, 1, alone, Change{}}}).Bytes(),
+		"adopt creating":        adopt(Volume{90, one, Creating, 1, alone, Change{}, nil}),
+		"adopt deleting":        adopt(Volume{90, one, Deleting, 1, alone, Change{}, nil}),
+		"adopt 0":               adopt(Volume{0, one, Writable, 1, alone, Change{}, nil}),
+		"adopt a high id":       adopt(Volume{MaxAdopted + 1, one, Writable, 1, alone, Change{}, nil}),
+		"adopt epoch 0":         adopt(Volume{90, one, Writable, 0, alone, Change{}, nil}),
+		"adopt a high epoch":    adopt(Volume{90, one, Writable, MaxEpoch + 1, alone, Change{}, nil}),
+		"adopt twice":           AdoptVolumes([]Volume{{90, one, Writable, 1, alone, Change{}, nil}, {90, one, Writable, 1, alone, Change{}, nil}}).Bytes(),
 		"back to creating":      states(StateChange{1, 2, Writable, Creating}),
 		"back from deleting":    states(StateChange{1, 2, Deleting, Writable}),
 		"to itself":             states(StateChange{1, 2, Writable, Writable}),
@@ -152,8 +152,8 @@ func TestStateIsBounded(t *testing.T) {
 	m.live.count = MaxVolumes - 1
 	refused(t, m, CreateVolumes(Token{99}, one, []Group{alone, alone}), ErrExhausted)
 	m.live.count = MaxVolumes
-	if _, err := Only(AdoptVolumes([]Volume{{90, one, Writable, 1, alone, Change{}}}).Result(
-		m.Apply(AdoptVolumes([]Volume{{90, one, Writable, 1, alone, Change{}}}).Bytes()))); !errors.Is(err, ErrExhausted) {
+	if _, err := Only(AdoptVolumes([]Volume{{90, one, Writable, 1, alone, Change{}, nil}}).Result(
+		m.Apply(AdoptVolumes([]Volume{{90, one, Writable, 1, alone, Change{}, nil}}).Bytes()))); !errors.Is(err, ErrExhausted) {
 		t.Errorf("one volume too many was adopted: %v", err)
 	}
 	m.live.count = count

@@ -93,10 +93,12 @@ func (m *Machine) changePlacement(s *PlacementStep) (*Volume, error) {
 		return conflict(v)
 	case wanted && (s.Step == Request || !v.Change.Pending() || s.Step == Switch && v.Placement == s.Placement):
 		return v, nil
-	case s.Step == Request && v.Change.Pending():
-		next.Change.Wanted = s.Placement // Since stays: the earlier request may have left copies to be deleted
 	case s.Step == Request:
-		next.Change = Change{Wanted: s.Placement, Since: v.Epoch}
+		next.request(s.Placement)
+		if e := v.Coding(); e.Revision > 0 { // shards that are being made may not suit the new placement
+			e.Revision, e.Raised, e.Before = e.Revision+1, false, blob.Placement{}
+			next.Erasure = &e
+		}
 	case !wanted || v.Epoch != s.Epoch:
 		return conflict(v)
 	case s.Step == Switch:
@@ -107,6 +109,15 @@ func (m *Machine) changePlacement(s *PlacementStep) (*Volume, error) {
 		next.Change.Until = v.Epoch
 	}
 	return m.put(v, &next), nil
+}
+
+// request makes a placement the wanted one, in a record that is not in force yet.
+func (v *Volume) request(p blob.Placement) {
+	if v.Change.Pending() {
+		v.Change.Wanted = p // Since stays: the earlier request may have left copies to be deleted
+	} else {
+		v.Change = Change{Wanted: p, Since: v.Epoch}
+	}
 }
 
 // HasChanges reports whether any volume has a Change. If so, all masters know ChangePlacements.

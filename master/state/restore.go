@@ -46,6 +46,8 @@ var maxContent = map[section]uint32{
 	sectionS3Revision:  8,
 	sectionS3Keys:      blockRecords * MaxS3KeyBytes,
 	sectionChanges:     blockRecords * changeBytes,
+	sectionErasures:    blockRecords * maxErasureBytes,
+	sectionPolicies:    blockRecords * (2 + MaxTextBytes + 3),
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -146,6 +148,7 @@ type restoration struct {
 	lastChanged blob.VolumeID // of the last volume with a Change
 	places      map[ServerID]Place
 	lastPlace   ServerID
+	lastPolicy  string
 	taken       map[string]bool // addresses of places
 }
 
@@ -183,6 +186,10 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		full = f.each(r.s3Key)
 	case sectionChanges:
 		full = f.each(r.change)
+	case sectionErasures:
+		full = f.each(r.erasure)
+	case sectionPolicies:
+		full = f.each(r.policy)
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)

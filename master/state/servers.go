@@ -50,6 +50,9 @@ func (op removeServer) apply(m *Machine) any {
 	if held := l.held.ids(known.number).len(); held > 0 {
 		return fmt.Errorf("%w: %s is a member of %d", ErrServerInUse, op.id, held)
 	}
+	if shards := l.shards.ids(op.id).len(); shards > 0 {
+		return fmt.Errorf("%w: %s has %d shards", ErrServerInUse, op.id, shards)
+	}
 	l.servers.delete(l.edit, op.id)
 	delete(l.known, op.id)
 	l.public.Delete(op.id)

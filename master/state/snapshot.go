@@ -36,6 +36,8 @@ const (
 	sectionS3Revision  section = 11
 	sectionS3Keys      section = 12
 	sectionChanges     section = 13
+	sectionErasures    section = 14
+	sectionPolicies    section = 15
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -91,6 +93,8 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 		w.record(appendS3Key(w.block(sectionS3Keys), key))
 	}
 	w.changes(r)
+	w.erasures(r)
+	w.policies(r)
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))
 	if w.err == nil {

@@ -149,7 +149,7 @@ func TestCommandBytes(t *testing.T) {
 		{"SetClusterID", SetClusterID(ClusterID{0xab, 15: 0xcd}).Bytes(), "0105" + "ab0000000000000000000000000000cd"},
 		{"CreateVolumes", CreateVolumes(Token{0xaa, 15: 0xbb}, pinnedLayout, []Group{{"b:2", []ServerID{"a:1", "b:2"}}}).Bytes(),
 			"0106" + "aa0000000000000000000000000000bb" + pinnedLayoutBytes + "00000001" + "0003623a32" + "02" + "0003613a31" + "0003623a32"},
-		{"AdoptVolumes", AdoptVolumes([]Volume{{7, pinnedLayout, ReadOnly, 9, Group{"b:2", []ServerID{"b:2"}}, Change{}}}).Bytes(),
+		{"AdoptVolumes", AdoptVolumes([]Volume{{7, pinnedLayout, ReadOnly, 9, Group{"b:2", []ServerID{"b:2"}}, Change{}, nil}}).Bytes(),
 			"0107" + "00000001" + "00000007" + pinnedLayoutBytes + "03" + "0000000000000009" + "0003623a32" + "01" + "0003623a32"},
 		{"SetStates", SetStates([]StateChange{{7, 9, Creating, Writable}, {8, 1, ReadOnly, Deleting}}).Bytes(),
 			"0108" + "00000002" + "00000007" + "0000000000000009" + "0102" + "00000008" + "0000000000000001" + "0304"},

@@ -99,7 +99,8 @@ type Volume struct {
 	State VolumeState
 	Epoch uint64 // of the group: every change of the group or of the placement adds one
 	Group
-	Change Change // of the placement
+	Change  Change   // of the placement
+	Erasure *Erasure // nil for none: see Coding
 }
 
 func (l *Layout) check() error {

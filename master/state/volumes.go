@@ -100,7 +100,7 @@ func (m *Machine) setState(c *StateChange) (*Volume, error) {
 		return nil, err
 	case v.Epoch == c.Epoch && v.State == c.To:
 		return v, nil
-	case v.Epoch != c.Epoch || v.State != c.From:
+	case v.Epoch != c.Epoch || v.State != c.From || c.To == Writable && v.Coding().Sealed:
 		return conflict(v)
 	}
 	next := *v
@@ -197,5 +197,6 @@ func (l *live) put(before, after *Volume) {
 	}
 	l.countChange(before, -1)
 	l.countChange(after, 1)
+	l.indexErasure(id, before, after)
 	l.volumes = place(l.volumes, l.edit, id, after)
 }

@@ -15,6 +15,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/trust"
 	"weed/master"
+	"weed/master/state"
 )
 
 // masterFlags are the flags of a master without those of nodeFlags. Their names begin with prefix: nothing, or
@@ -28,6 +29,8 @@ type masterFlags struct {
 	repairDelay        time.Duration
 	garbageThreshold   float64
 	tokenLife          time.Duration
+	erasure            string
+	erasureAfter       time.Duration
 }
 
 // maxVolumeSizeMB leaves room for the uploads that are under way when a volume reaches its limit: its format
@@ -47,6 +50,10 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 		"1.")
 	flags.DurationVar(&f.tokenLife, prefix+"tokenLife", trust.Life, "The `time` within which a client must start an upload after it has asked for a file id. "+
 		"This applies to a cluster with a secret.")
+	// These have no prefix: they describe the whole cluster.
+	flags.StringVar(&f.erasure, "erasure", "off", "Replace the copies of full and quiet volumes by erasure-coded shards. The `scheme` is off, auto, or "+
+		"data and parity shards such as 4+2. Each shard needs a volume server of its own. Give all masters the same value.")
+	flags.DurationVar(&f.erasureAfter, "erasure.after", 7*24*time.Hour, "Encode a volume that is not full after this `time` without a write, such as 24h.")
 }
 
 // config checks the flags and turns them into a master.Config.
@@ -55,7 +62,7 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 		Address: n.advertise(f.port), Bind: n.listen(f.port), MetaDir: f.mdir,
 		Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
 	}
-	var errs [7]error
+	var errs [9]error
 	errs[0] = cli.CheckPort(f.prefix+"port", f.port)
 	if f.mdir == "" {
 		errs[1] = fmt.Errorf("-%smdir: a directory is needed", f.prefix)
@@ -73,6 +80,14 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 	}
 	if cfg.TokenLife = f.tokenLife; f.tokenLife < time.Second {
 		errs[6] = fmt.Errorf("-%stokenLife: %v is too short: give 1s or more", f.prefix, f.tokenLife)
+	}
+	if cfg.Erasure, err = state.ParsePolicy(f.erasure); err != nil {
+		errs[7] = fmt.Errorf("-erasure takes off, auto or a scheme: %w", err)
+	} else if cfg.Erasure.Mode != state.Off && !cfg.Erasure.Encodes() {
+		errs[7] = fmt.Errorf("-erasure: %s is only for a collection or a volume: give off, auto, or a scheme such as 4+2", cfg.Erasure)
+	}
+	if cfg.ErasureAfter = f.erasureAfter; f.erasureAfter <= 0 {
+		errs[8] = fmt.Errorf("-erasure.after: %v is too short: give more than 0", f.erasureAfter)
 	}
 	if f.tokenLife == trust.Life {
 		cfg.TokenLife = cmp.Or(n.settings.TokenLife, trust.Life)

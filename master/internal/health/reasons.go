@@ -30,6 +30,24 @@ func (h *Controller) ReasonOf(v *state.Volume) string {
 	if !node.Served(v) {
 		return ""
 	}
+	copies, shards := h.whyCopies(v), h.coder.ReasonOf(v.ID)
+	if copies != "" && shards != "" {
+		return shards + "; " + copies
+	}
+	return shards + copies
+}
+
+// degraded returns the volumes that may have a reason, in order.
+func (h *Controller) degraded() []blob.VolumeID {
+	ids := h.coder.Degraded()
+	for _, one := range h.term.Tree.Troubled() {
+		ids = append(ids, one.ID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func (h *Controller) whyCopies(v *state.Volume) string {
 	trouble := h.term.Tree.TroubleOf(v.ID)
 	if trouble != topology.Healthy && len(h.term.LostEnds(v)) > 0 { // this is the cause of any other symptom
 		return h.whyBlocked(v)
@@ -194,10 +212,10 @@ func (h *Controller) noteTroubles() {
 	c := &h.complaints
 	since := map[blob.VolumeID]int{}
 	byReason := map[string]*Complaint{}
-	for _, one := range h.term.Tree.Troubled() {
-		since[one.ID] = c.since[one.ID] + 1
-		v, ok := h.term.Machine.Volume(one.ID)
-		if !ok || since[one.ID] <= patientPulses || h.term.Warming() {
+	for _, id := range h.degraded() {
+		since[id] = c.since[id] + 1
+		v, ok := h.term.Machine.Volume(id)
+		if !ok || since[id] <= patientPulses || h.term.Warming() {
 			continue
 		}
 		reason := h.ReasonOf(v)
@@ -212,7 +230,7 @@ func (h *Controller) noteTroubles() {
 			about = &Complaint{Reason: reason}
 			byReason[reason] = about
 		}
-		about.Pulses = max(about.Pulses, since[one.ID])
+		about.Pulses = max(about.Pulses, since[id])
 		if about.Volumes++; len(about.First) < maxNamed {
 			about.First = append(about.First, v.ID)
 		}
@@ -235,8 +253,8 @@ func (h *Controller) Current() []Complaint { return *cmp.Or(h.complaints.now.Loa
 
 // AnyDegraded reports whether a volume is degraded now, also if that has not lasted long enough for a complaint.
 func (h *Controller) AnyDegraded() bool {
-	for _, one := range h.term.Tree.Troubled() {
-		if v, ok := h.term.Machine.Volume(one.ID); ok && h.ReasonOf(v) != "" {
+	for _, id := range h.degraded() {
+		if v, ok := h.term.Machine.Volume(id); ok && h.ReasonOf(v) != "" {
 			return true
 		}
 	}

@@ -73,7 +73,7 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 	found := false
 	for v := range h.Term.Machine.View().Volumes() {
 		found = found || r.names(v)
-		if r.names(v) && (r.from == nil || v.Placement == *r.from) || r.isUnderWay(v) {
+		if r.names(v) && (r.from == nil || v.Placement == *r.from || v.Coding().Raised && v.Asked() == *r.from) || r.isUnderWay(v) {
 			volumes = append(volumes, v)
 		}
 	}
@@ -85,7 +85,7 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, fmt.Errorf("collection %q %w", *r.collection, node.ErrNotFound))
 		return
 	}
-	plan, err := h.Repair.Changes.Request(volumes, r.to, r.dry)
+	plan, err := h.Erasure.ChangeReplication(volumes, r.to, r.dry)
 	if err != nil {
 		h.api.fail(ctx, err)
 		return

@@ -119,6 +119,10 @@ var leaderRoutes = map[string]leaderRoute{
 	"/vol/copies":        {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveCopies)},
 	"/vol/copies/status": {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveCopiesStatus), passing: asIs},
 
+	"/vol/erasure":      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveErasure), passing: asIs},
+	"/vol/erasure/set":  {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveErasureSet)},
+	"/vol/erasure/move": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveErasureMove)},
+
 	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
 	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
 	wire.PathFronts:   {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},

@@ -50,7 +50,11 @@ func (h adminRoutes) serveDrain(ctx *fasthttp.RequestCtx) {
 		}
 	case "", "false":
 		h.Term.AwaitServers()
-		if err := h.Repair.Drain(server); err != nil {
+		err := h.Erasure.CheckDrain(server)
+		if err == nil {
+			err = h.Repair.Drain(server)
+		}
+		if err != nil {
 			h.api.fail(ctx, err)
 			return
 		}
@@ -58,5 +62,7 @@ func (h adminRoutes) serveDrain(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("undo: %.32q is neither true nor false", undo))
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Repair.DrainReport(server))
+	report := h.Repair.DrainReport(server)
+	h.Erasure.AddShards(server, &report)
+	httpx.JSON(ctx, fasthttp.StatusOK, &report)
 }

@@ -3,6 +3,7 @@ package leadership
 import (
 	"weed/master/internal/allocate"
 	"weed/master/internal/cleanup"
+	"weed/master/internal/erasure"
 	"weed/master/internal/groups"
 	"weed/master/internal/health"
 	"weed/master/internal/keylease"
@@ -28,6 +29,7 @@ type Leader struct {
 	Health    *health.Controller
 	Allocate  *allocate.Controller
 	Vacuum    *vacuum.Controller
+	Erasure   *erasure.Controller
 	Registry  *registry.Controller
 	Submit    *submit.Controller
 	Stores    *stores.Controller
@@ -39,10 +41,12 @@ func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book
 	l := &Leader{Term: t, Recovery: recovery.New(t, keys, view), Cleanup: cleanup.New(t), Groups: groups.New(t)}
 	l.Repair = repair.New(t, l.Groups)
 	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Repair)
-	l.Health = health.New(t, l.Recovery)
 	l.Allocate = allocate.New(t, keys, l.Recovery, l.Cleanup)
 	l.Vacuum = vacuum.New(t, l.Repair)
-	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate})
+	l.Erasure = erasure.New(t, l.Recovery, l.Repair, l.Vacuum)
+	l.Health = health.New(t, l.Recovery, l.Erasure)
+	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate,
+		Erasure: l.Erasure})
 	l.Submit = submit.New(t, l.Allocate, leftovers)
 	l.Stores = stores.New(t, book)
 	return l
@@ -58,7 +62,8 @@ func (l *Leader) start(view *state.View, enough func()) {
 	l.Groups.Start(l.Repair.Touch)
 	l.Repair.Start(l.Reconcile.SettleStrays)
 	t.Jobs.Start(func() { t.Records.Follow(view, l.Repair.SyncDrains) })
-	l.Vacuum.Start()
+	l.Vacuum.Start(l.Erasure)
+	l.Erasure.Start()
 	l.Cleanup.Start()
 	l.Recovery.Start()
 	l.Health.Start()

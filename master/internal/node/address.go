@@ -52,8 +52,16 @@ func (n *Node) MeantAddress(typed string) string {
 // Tell posts a command to a volume server. Another server that has taken over the address refuses the command. So does the
 // server itself once it belongs to another cluster.
 func (n *Node) Tell(ctx context.Context, server, path string, order, answer any) error {
-	path += "?" + wire.ServerParam + "=" + url.QueryEscape(server) + "&" + wire.ClusterParam + "=" + n.ClusterID().String()
-	return n.Orders.PostJSON(ctx, n.AddressOf(state.ServerID(server)), path, order, answer)
+	return n.Orders.PostJSON(ctx, n.AddressOf(state.ServerID(server)), n.pathFor(server, path), order, answer)
+}
+
+// Ask is Tell for a GET.
+func (n *Node) Ask(ctx context.Context, server, path string, answer any) error {
+	return n.Orders.GetJSON(ctx, n.AddressOf(state.ServerID(server)), n.pathFor(server, path), answer)
+}
+
+func (n *Node) pathFor(server, path string) string {
+	return path + "?" + wire.ServerParam + "=" + url.QueryEscape(server) + "&" + wire.ClusterParam + "=" + n.ClusterID().String()
 }
 
 // LastAddressOf is AddressOf for messages. If another server has taken over the address, it returns the server's name instead.

@@ -29,6 +29,8 @@ type Config struct {
 	Pulse                time.Duration
 	RepairDelay          time.Duration
 	GarbageThreshold     float64
+	Erasure              state.Policy
+	ErasureAfter         time.Duration
 }
 
 // Counters are the metrics that controllers count.

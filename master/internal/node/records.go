@@ -24,7 +24,7 @@ func GroupOf(v *state.Volume) topology.Group {
 		Epoch:   v.Epoch,
 		Key:     topology.LayoutKey{Collection: v.Collection, Placement: v.Placement, TTL: v.TTL},
 		Members: make([]string, len(v.Members)), Open: Served(v), ReadOnly: v.State == state.ReadOnly,
-		AnyPlacement: v.Change.Exists(),
+		AnyPlacement: v.Change.Exists(), Sealed: v.Coding().Sealed,
 	}
 	for i, member := range v.Members {
 		g.Members[i] = string(member)

@@ -103,7 +103,7 @@ func (rc *Controller) NoteStates(hb *wire.Heartbeat) error {
 			continue
 		}
 		to := rc.stateOf(&hb.Volumes[i])
-		if to == v.State || to == state.Writable && rc.term.Tree.Blocked(v.ID) {
+		if to == v.State || to == state.Writable && (v.Coding().Sealed || rc.term.Tree.Blocked(v.ID)) {
 			continue
 		}
 		changes = append(changes, state.StateChange{ID: v.ID, Epoch: v.Epoch, From: v.State, To: to})

@@ -53,8 +53,14 @@ func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence)
 			volumes++
 		}
 	}
+	for v := range view.ShardsOn(server) {
+		if node.Served(v) && !slices.Contains(v.Members, server) {
+			volumes++
+		}
+	}
 	for _, id := range absence.Held {
-		if v, ok := view.Volume(id); ok && node.Served(v) && len(v.Members) < v.Copies() && !slices.Contains(v.Members, server) {
+		if v, ok := view.Volume(id); ok && node.Served(v) && len(v.Members) < v.Copies() && !slices.Contains(v.Members, server) &&
+			!slices.Contains(v.Coding().Code.Holders, server) {
 			volumes++
 		}
 	}
@@ -77,7 +83,7 @@ func (rg *Controller) ForgetServers() {
 	view, places := rg.term.Machine.View(), rg.term.Machine.Places()
 	for s := range view.Servers() {
 		absence, away := rg.term.Tree.AbsenceOf(string(s.ID))
-		if _, moved := places.Of[s.ID]; !away || moved || rg.term.Tree.Draining(string(s.ID)) || view.VolumeCountOn(s.ID) > 0 {
+		if _, moved := places.Of[s.ID]; !away || moved || rg.term.Tree.Draining(string(s.ID)) || view.VolumeCountOn(s.ID)+view.ShardCountOn(s.ID) > 0 {
 			continue
 		}
 		if _, missed := rg.missedOf(s.ID, &absence); missed {

@@ -86,6 +86,9 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 		rg.term.Log.Info("volume server left", "server", out.At.URL, "dataCenter", out.At.DataCenter, "rack", out.At.Rack)
 		rg.to.Recovery.LoseSight(out.At.Name)
 	}
+	if !out.Resend {
+		rg.to.Erasure.NoteHeartbeat(hb)
+	}
 	rg.to.Reconcile.TakeStrays(out.Conflicts)
 	rg.to.Repair.Touch(func(yield func(blob.VolumeID) bool) {
 		for i := range hb.Volumes {

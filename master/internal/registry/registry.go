@@ -2,6 +2,7 @@ package registry
 
 import (
 	"weed/master/internal/allocate"
+	"weed/master/internal/erasure"
 	"weed/master/internal/groups"
 	"weed/master/internal/keylease"
 	"weed/master/internal/reconcile"
@@ -17,6 +18,7 @@ type Listeners struct {
 	Repair    *repair.Controller
 	Reconcile *reconcile.Controller
 	Allocate  *allocate.Controller
+	Erasure   *erasure.Controller
 }
 
 // Controller accepts heartbeats, and knows which servers are up.

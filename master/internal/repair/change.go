@@ -254,8 +254,9 @@ func (ch *Changes) reserve(v *state.Volume, p blob.Placement, others []topology.
 			return plan, nil
 		}
 	}
-	return tree.ReserveCopy(key, others, ch.sizeOf(v), func(server string) bool {
-		return slices.Contains(v.Members, state.ServerID(server)) || isOn(orphans, server) || avoid(server)
+	old := tooOldFor(ch.term.Tree, v)
+	return tree.ReserveCopy(key, others, copyBytes(ch.term.Tree, v), func(server string) bool {
+		return slices.Contains(v.Members, state.ServerID(server)) || isOn(orphans, server) || old[server] || avoid(server)
 	})
 }
 
@@ -274,10 +275,6 @@ func (ch *Changes) isPartialCopy(s *topology.Stray) bool {
 		ch.foreign.Store(key, struct{}{})
 	}
 	return err == nil && status.Followed
-}
-
-func (ch *Changes) sizeOf(v *state.Volume) uint64 {
-	return ch.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes
 }
 
 // tellPlacement has a member write the placement of the record into its superblock.

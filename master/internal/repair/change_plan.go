@@ -32,8 +32,8 @@ func (ch *Changes) Request(volumes []*state.Volume, p blob.Placement, dry bool) 
 		}
 		keep := ch.keepers(v, p)
 		plan.Volumes++
-		plan.CopyBytes += ch.sizeOf(v) * uint64(p.Copies()-len(keep))
-		plan.FreeBytes += ch.sizeOf(v) * uint64(len(v.Members)-len(keep))
+		plan.CopyBytes += copyBytes(ch.term.Tree, v) * uint64(p.Copies()-len(keep))
+		plan.FreeBytes += copyBytes(ch.term.Tree, v) * uint64(len(v.Members)-len(keep))
 		if v.Wanted() == p { // it was checked and confirmed when it was requested
 			continue
 		}
@@ -123,7 +123,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 		}
 	})
 	for _, v := range volumes {
-		size := ch.sizeOf(v)
+		size := copyBytes(ch.term.Tree, v)
 		keep := ch.keepers(v, p)
 		for at := keep; len(at) < p.Copies(); {
 			full := false

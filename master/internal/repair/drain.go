@@ -206,13 +206,14 @@ func (rp *Controller) checkSpace(server state.ServerID) error {
 type DrainReport struct {
 	Server   string        `json:"server"`
 	Draining bool          `json:"draining"`
-	Left     int           `json:"left"`   // volumes that it is a member of
+	Left     int           `json:"left"`   // volumes of which it has a copy or a shard
 	Strays   int           `json:"strays"` // orphan replicas, which are not moved
 	Moving   []Progress    `json:"moving"`
-	Stuck    []stuckVolume `json:"stuck"` // the first few volumes that fit nowhere now
+	Stuck    []StuckVolume `json:"stuck"` // the first few volumes that fit nowhere now
 }
 
-type stuckVolume struct {
+// StuckVolume is a volume that can't leave a server now.
+type StuckVolume struct {
 	VolumeID blob.VolumeID `json:"volumeId"`
 	Reason   string        `json:"reason"`
 }
@@ -224,7 +225,7 @@ const maxStuck = 20
 func (rp *Controller) DrainReport(server state.ServerID) DrainReport {
 	view := rp.term.Machine.View()
 	r := DrainReport{Server: rp.term.AddressOf(server), Draining: rp.term.Tree.Draining(string(server)), Left: view.VolumeCountOn(server),
-		Moving: []Progress{}, Stuck: []stuckVolume{}}
+		Moving: []Progress{}, Stuck: []StuckVolume{}}
 	moving := map[blob.VolumeID]bool{}
 	for _, c := range rp.Copies.All() {
 		if c.from == server {
@@ -234,7 +235,7 @@ func (rp *Controller) DrainReport(server state.ServerID) DrainReport {
 	}
 	for v := range view.VolumesOn(server) {
 		if reason := rp.drains.stuck(server, v.ID); reason != "" && !moving[v.ID] && len(r.Stuck) < maxStuck {
-			r.Stuck = append(r.Stuck, stuckVolume{v.ID, reason})
+			r.Stuck = append(r.Stuck, StuckVolume{v.ID, reason})
 		}
 	}
 	for _, s := range rp.term.Tree.Strays(0) {

@@ -291,7 +291,9 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 	found := !c.made
 	c.mu.Unlock()
 	compare := found && slices.ContainsFunc(rp.term.Tree.Strays(v.ID), func(s topology.Stray) bool { return s.At.Name == to && term.NeverMember(&s.Info) })
-	if err := rp.term.Order(primary, wire.PathVolumeCopies, wire.ChangeCopies{ID: uint32(v.ID), Add: to, Compare: compare}, &status); err != nil {
+	coded := slices.ContainsFunc(rp.term.Tree.Strays(v.ID), func(s topology.Stray) bool { return s.At.Name == to && s.Info.Code != 0 })
+	add := wire.ChangeCopies{ID: uint32(v.ID), Add: to, Compare: compare, Coded: coded}
+	if err := rp.term.Order(primary, wire.PathVolumeCopies, add, &status); err != nil {
 		c.does("%s: the primary %s does not copy yet: %s", c.Why, v.Primary, reasonOf(err))
 		return nil
 	}
@@ -307,7 +309,7 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 // has not reported yet, the job waits for the report: that copy may be good.
 func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) {
 	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
-		Bytes: rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes}
+		Bytes: copyBytes(rp.term.Tree, v)}
 	var info wire.VolumeInfo
 	err = rp.term.CreateCopy(string(c.To), order, &info)
 	var refused *client.StatusError

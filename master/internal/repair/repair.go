@@ -97,11 +97,11 @@ func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
 func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bounded bool, on string) (*topology.Reservation, error) {
 	now := rp.term.Now()
 	orphans := rp.term.Tree.Strays(v.ID)
-	size := rp.term.Tree.Presence(v.ID, string(v.Primary)).SizeBytes
+	size, old := copyBytes(rp.term.Tree, v), tooOldFor(rp.term.Tree, v)
 	busy := false
 	plan, err := rp.term.Tree.ReserveCopy(node.GroupOf(v).Key, rp.term.PlacesOf(v, without), size, func(name string) bool {
 		server := state.ServerID(name)
-		if on != "" && name != on || slices.Contains(v.Members, server) || on == "" && rp.Copies.Avoids(v.ID, server, now) ||
+		if on != "" && name != on || slices.Contains(v.Members, server) || on == "" && (old[name] || rp.Copies.Avoids(v.ID, server, now)) ||
 			slices.ContainsFunc(orphans, func(s topology.Stray) bool { return s.At.Name == name }) {
 			return true
 		}

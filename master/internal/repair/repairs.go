@@ -13,13 +13,14 @@ import (
 
 // Controller creates and moves the copies of volumes.
 type Controller struct {
-	term    *term.Term
-	groups  *groups.Controller
-	Copies  Jobs
-	Changes Changes
-	drains  drains
-	hurry   atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
-	reuse   func(...blob.VolumeID)    // see Start
+	term      *term.Term
+	groups    *groups.Controller
+	Copies    Jobs
+	Changes   Changes
+	Allowance Allowance
+	drains    drains
+	hurry     atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
+	reuse     func(...blob.VolumeID)    // see Start
 }
 
 // New returns the controller of a term.
@@ -27,6 +28,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 	rp := &Controller{term: t, groups: g, Copies: newJobs()}
 	rp.Copies.steps.Jobs = &t.Jobs
 	rp.Changes = Changes{rp: rp, term: t, due: make(chan struct{}, 1)}
+	rp.Allowance = Allowance{rp}
 	return rp
 }
 

@@ -34,7 +34,7 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 		mu.Lock()
 		defer mu.Unlock()
 		skipped = append(skipped, skippedOf(at, err))
-		if little := new(littleGarbageError); errors.As(err, &little) {
+		if little := new(littleGarbageError); errors.As(err, &little) || errors.Is(err, ErrLater) {
 			return
 		}
 		vc.term.Log.Warn("a volume was not vacuumed", "volume", uint32(at.id), "server", vc.term.AddressOf(state.ServerID(at.server)), "err", err)
@@ -47,6 +47,20 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 	}
 	slices.SortFunc(skipped, func(a, b SkippedVolume) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
 	return skipped, nil
+}
+
+// Compact compacts all copies of a volume, however little garbage they have. If some copies have missed a compaction, they only follow
+// the others.
+func (vc *Controller) Compact(v *state.Volume) error {
+	info, ok := vc.term.Tree.Report(v.ID, string(v.Primary))
+	if !ok {
+		return node.ErrNoPrimary
+	}
+	at := vc.garbageOf(v, &info)
+	if !at.complete {
+		return errAway
+	}
+	return vc.vacuumIfSpace(at)
 }
 
 // SkippedVolume is a volume with garbage that a vacuum has skipped.

@@ -81,7 +81,7 @@ func (vc *Controller) wayOut(all []garbage, server string, disk *wire.Disk) []ga
 	var here []garbage
 	for _, at := range all {
 		p := vc.term.Tree.Presence(at.id, server)
-		if at.complete && at.deletedBytes > 0 && p.Disk != nil && p.Disk.Dir == disk.Dir {
+		if at.complete && !at.coded && at.deletedBytes > 0 && p.Disk != nil && p.Disk.Dir == disk.Dir {
 			here = append(here, at)
 		}
 	}

@@ -43,6 +43,7 @@ type garbage struct {
 	lags     bool            // that copy is compacted already, and others are to follow
 	others   []string        // the servers of the other copies
 	complete bool            // all copies are present and in sync
+	coded    bool            // the volume has shards on record
 
 	sizeBytes, deletedBytes uint64
 	copyBytes               uint64 // space for the new log and its index, beside the old files
@@ -93,7 +94,12 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 	async.Each(len(servers), func(i int) {
 		slices.SortStableFunc(servers[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
 		for _, at := range servers[i] {
-			if err := vc.vacuumIfSpace(at); err != nil {
+			done, err := vc.coder.AdmitVacuum(at.id)
+			if err == nil {
+				err = vc.vacuumIfSpace(at)
+				done()
+			}
+			if err != nil {
 				passed(at, err)
 			}
 		}
@@ -123,6 +129,9 @@ func (vc *Controller) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage 
 		complete: len(v.Members) >= v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
 	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
 	at.holeBytes = at.deletedBytes - min(at.deletedBytes, holeLossBytes*info.DeleteCount)
+	if at.coded = v.Coding().Code.ID != 0; at.coded {
+		at.holeBytes = 0
+	}
 	for _, m := range v.Members {
 		if m == v.Primary {
 			continue
@@ -250,7 +259,7 @@ func (vc *Controller) vacuumByItself() {
 		now := vc.term.Now()
 		due := slices.DeleteFunc(vc.garbage(vc.term.Among(vc.term.Tree.Wasteful())), func(at garbage) bool {
 			r := refused[at.id]
-			return r.until.After(now) && (!at.lags || r.lags)
+			return at.coded || r.until.After(now) && (!at.lags || r.lags)
 		})
 		var mu sync.Mutex // guards refusals
 		refusals := map[blob.VolumeID]refusal{}
@@ -258,7 +267,7 @@ func (vc *Controller) vacuumByItself() {
 			reason, retry := err.Error(), VacuumRetry
 			little, noSpace := new(littleGarbageError), new(noSpaceError)
 			switch {
-			case errors.As(err, &little):
+			case errors.As(err, &little), errors.Is(err, ErrLater):
 				return // the volume is checked again in the next interval
 			case errors.As(err, &noSpace):
 				reason, retry = noSpace.place(), followRetry // the figures change all the time

@@ -1,0 +1,130 @@
+package erasure
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+// slack is the inverse of the share of garbage or tail that a log may have without being compacted before its encoding.
+const slack = 16
+
+// encode takes a volume without a code towards a draft, or back to being an ordinary volume.
+func (d *decision) encode() {
+	policy, _ := d.policyOf(d.volume)
+	// A volume that has had a code is encoded again after a vacuum, even if no new volumes are encoded.
+	wanted := policy.Encodes() || policy.Mode == state.Off && d.record.Code.Scheme.Data != 0
+	empty := d.all(func(m *member) bool { return m.FileCount == 0 })
+	switch {
+	case d.record.Sealed && (!wanted || empty):
+		d.unseal(empty)
+		return
+	case !wanted || empty || !d.due():
+		return
+	}
+	if d.waits = d.obstacle(); d.waits != "" || !d.hasTurn() {
+		return
+	}
+	code, ok := d.fit()
+	primary := &d.members[0]
+	dirty := primary.DeletedByteCount > primary.SizeBytes/slack || primary.tailBytes() > primary.SizeBytes/slack
+	switch {
+	case !ok:
+	case !d.record.Sealed:
+		d.writeCode(d.record.Code, "sealing it for the scheme "+code.Scheme.String())
+		d.steps[len(d.steps)-1].turn = true
+	case primary.CompactFloor == 0 || !d.alike() || dirty && !d.memory.compacted:
+		d.compact("compacting it before the encoding")
+	default:
+		code.ID, code.Floor, code.Revision = d.newCode, primary.CompactFloor, primary.CompactRevision
+		// The primary serves the writes, so another member does the reading. After a failure the primary gets its chance.
+		source := d.members[(len(d.members)-1+len(d.memory.avoid))%len(d.members)].name
+		d.add(step{action: send, server: source, order: d.order(wire.StepPlan, &code), turn: true, doing: "planning the shards of " + code.Scheme.String(),
+			begins: &draft{code: code, source: source, revision: d.record.Revision}})
+	}
+}
+
+// fit chooses a scheme and holders. If there are none, it notes why.
+func (d *decision) fit() (state.Code, bool) {
+	code, err := d.choose()
+	if err != nil {
+		d.waits, d.unfit = err.Error(), !errors.Is(err, errNotReady)
+	}
+	return code, err == nil
+}
+
+// unseal makes a volume with plain copies an ordinary volume again, with the placement that the operator has asked for.
+func (d *decision) unseal(empty bool) {
+	if !d.settled() {
+		d.waits = waitsForGroup
+		return
+	}
+	next := state.Erasure{Wish: d.record.Wish}
+	if empty && next.Wish.Encodes() { // or the first new blob would be encoded at once
+		next.Wish = state.Policy{}
+	}
+	d.write(next, d.volume.Asked(), "returning it to copies")
+}
+
+// due reports whether a volume is sealed, full or quiet, or whether an operator wants it encoded now.
+func (d *decision) due() bool {
+	full := d.first(func(m *member) bool { return m.SizeBytes >= d.sizeLimitBytes || m.ReadOnlyReason == "full" }) != nil
+	quiet := d.all(func(m *member) bool { return d.now.Sub(time.Unix(m.ModifiedAtSecond, 0)) >= d.after })
+	return d.record.Sealed || d.record.Wish.Encodes() || full || quiet
+}
+
+// obstacle says why the copies of a volume can't be encoded now, "" if they can.
+func (f *facts) obstacle() string {
+	switch {
+	case f.volume.DiskVersion != 3:
+		return fmt.Sprintf("SeaweedFS wrote it in version %d, which is not encoded: upload its blobs again", f.volume.DiskVersion)
+	case !f.settled():
+		return waitsForGroup
+	case f.volume.Change.Pending():
+		return waitsForChange
+	}
+	for i := range f.members {
+		at, reason := f.server(f.members[i].name), f.members[i].ReadOnlyReason
+		switch {
+		case !at.codes:
+			return fmt.Sprintf("the volume server %s is too old for erasure coding: upgrade it", at.address)
+		case strings.Contains(reason, "damaged") || strings.Contains(reason, "can't be written"):
+			return fmt.Sprintf("the copy on %s is read-only, %s: volume.list shows what to do", at.address, reason)
+		}
+	}
+	return ""
+}
+
+// continueDraft builds and proves the shards of a draft, and then records its code.
+func (d *decision) continueDraft(draft *draft) {
+	code := &draft.code
+	policy, _ := d.policyOf(d.volume)
+	valid := policy.Mode != state.Copies && d.settled() && d.isMember(draft.source) && d.all(func(m *member) bool { return m.in(code) }) &&
+		!slices.ContainsFunc(code.Holders, func(name state.ServerID) bool { return d.server(name).presence < unknown })
+	switch n := draft.built; {
+	case !valid && draft.proven:
+		// The code may have been proposed with an unknown outcome. Another revision keeps that proposal from taking effect after
+		// the shards are deleted.
+		d.write(d.record, d.volume.Wanted(), "giving up the encoding")
+	case !valid:
+		d.add(step{action: abandon, doing: "giving up the encoding"})
+	case draft.proven:
+		d.writeCode(*code, "recording its shards of "+code.Scheme.String())
+	case n == code.Scheme.Shards():
+		// A holder of parity has done the least so far.
+		d.add(step{action: send, server: code.Holders[n-1], order: d.order(wire.StepProve, code), doing: "checking the shards by a trial rebuild"})
+	default:
+		order := d.order(wire.StepBuild, code)
+		clear(order.Holders[n:])
+		if order.Number = n; n < code.Scheme.Data {
+			order.Source = string(draft.source)
+		}
+		d.add(step{action: send, server: code.Holders[n], order: order,
+			doing: fmt.Sprintf("building shard %d of %s on %s", n, code.Scheme, d.server(code.Holders[n]).address)})
+	}
+}

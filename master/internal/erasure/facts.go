@@ -1,0 +1,149 @@
+package erasure
+
+import (
+	"slices"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+// presence says whether a server can be used.
+type presence uint8
+
+const (
+	gone    presence = iota // down for longer than the repair delay, or unknown
+	away                    // down, but expected back
+	unknown                 // up, but the leader lacks its current list of shards
+	ready
+)
+
+// server is what decisions need to know of a volume server.
+type server struct {
+	name             state.ServerID
+	address          string
+	dataCenter, rack string
+	presence         presence
+	codes            bool // it can hold shards
+	draining         bool
+	freeSlot         bool
+	spareBytes       uint64 // on its emptiest disk
+}
+
+// cluster is all servers and settings, as they are in one round.
+type cluster struct {
+	servers []*server // in the order of their names
+	byName  map[state.ServerID]*server
+
+	now              time.Time
+	flag             state.Policy
+	policies         map[string]state.Policy
+	after            time.Duration
+	sizeLimitBytes   uint64
+	garbageThreshold float64
+}
+
+// server never returns nil. An unknown server is gone, and has a data center of its own.
+func (c *cluster) server(name state.ServerID) *server {
+	if s := c.byName[name]; s != nil {
+		return s
+	}
+	return &server{name: name, address: string(name), dataCenter: string(name)}
+}
+
+// policyOf returns the policy in force for a volume. recorded is false if it comes from the flag, which may differ between masters.
+func (c *cluster) policyOf(v *state.Volume) (p state.Policy, recorded bool) {
+	if wish := v.Coding().Wish; wish.Mode != state.Inherit {
+		return wish, true
+	}
+	if p, ok := c.policies[v.Collection]; ok {
+		return p, true
+	}
+	return c.flag, false
+}
+
+// shard is a shard file on a server.
+type shard struct {
+	on state.ServerID
+	wire.Shard
+}
+
+// member is a member of a volume. Its report is zero unless reported is set.
+type member struct {
+	name     state.ServerID
+	reported bool
+	wire.VolumeInfo
+}
+
+// in reports whether the member's log has the generation of a code.
+func (m *member) in(code *state.Code) bool {
+	return m.reported && m.CompactFloor == code.Floor && m.CompactRevision == code.Revision
+}
+
+// tailBytes returns what was appended since the last compaction.
+func (m *member) tailBytes() uint64 {
+	length := max(m.LogLength, m.SizeBytes)
+	return length - min(length, uint64(m.CompactFloor))
+}
+
+// facts is all that a decision on one volume depends on.
+type facts struct {
+	*cluster
+	id      blob.VolumeID
+	volume  *state.Volume // nil if there is no record
+	removed bool          // there was a record
+	members []member      // the primary first
+	shards  []shard       // on servers that are up
+	copying bool          // a replication job is open
+	memory  memory
+
+	turn      bool   // another volume may be compacted or encoded now
+	mayExpand bool   // few enough volumes wait as copies for their next encoding
+	newCode   uint64 // a random id
+}
+
+// current reports whether a member has all that is committed in the epoch on record.
+func (f *facts) current(m *member) bool {
+	return m.reported && m.InSync && m.CopyEpoch == f.volume.Epoch
+}
+
+// settled reports whether the group is complete and in sync, and no server is about to join it. Only then do the members' reports show
+// all copies that count.
+func (f *facts) settled() bool {
+	return !f.copying && len(f.members) >= f.volume.Copies() && f.all(f.current)
+}
+
+func (f *facts) all(is func(*member) bool) bool {
+	return f.first(func(m *member) bool { return !is(m) }) == nil
+}
+
+func (f *facts) first(is func(*member) bool) *member {
+	for i := range f.members {
+		if is(&f.members[i]) {
+			return &f.members[i]
+		}
+	}
+	return nil
+}
+
+// alike reports whether all copies are compacted alike.
+func (f *facts) alike() bool {
+	primary := &f.members[0]
+	return f.all(func(m *member) bool {
+		return m.in(&state.Code{Floor: primary.CompactFloor, Revision: primary.CompactRevision})
+	})
+}
+
+func (f *facts) isMember(name state.ServerID) bool { return slices.Contains(f.volume.Members, name) }
+
+// shardBytes estimates the size of a shard after a compaction.
+func (f *facts) shardBytes(s state.Scheme) uint64 { return f.liveBytes() / uint64(s.Data) }
+
+func (f *facts) liveBytes() (most uint64) {
+	for i := range f.members {
+		m := &f.members[i]
+		most = max(most, m.SizeBytes-min(m.SizeBytes, m.DeletedByteCount))
+	}
+	return most
+}

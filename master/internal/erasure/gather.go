@@ -1,0 +1,103 @@
+package erasure
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// survey returns the servers and settings as they are now. It needs c.mu.
+func (c *Controller) survey() *cluster {
+	t, view := c.term, c.term.Machine.View()
+	now := &cluster{byName: map[state.ServerID]*server{}, now: t.Now(), flag: t.Cfg.Erasure, policies: view.Policies(), after: t.Cfg.ErasureAfter,
+		sizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, garbageThreshold: t.Cfg.GarbageThreshold}
+	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that
+	// server still counts for the choice of a scheme.
+	for s := range view.Servers() {
+		if node.HasReported(s) {
+			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, codes: true, freeSlot: true, spareBytes: math.MaxUint64}
+		}
+	}
+	for _, s := range c.last.servers {
+		if s.presence != gone {
+			now.byName[s.name] = new(*s)
+		}
+	}
+	for name, s := range now.byName {
+		s.presence, s.address = away, t.LastAddressOf(name)
+		if absence, ok := t.Tree.AbsenceOf(string(name)); ok && c.repair.Allowance.IsOverdue(absence.Since) {
+			s.presence = gone
+		}
+	}
+	t.Tree.WalkServers(func(s topology.ServerStatus) {
+		if !s.Heard {
+			return
+		}
+		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
+			freeSlot: s.Free > 0, spareBytes: math.MaxUint64}
+		for i, disk := range s.Disks {
+			if i == 0 || disk.SpareBytes > at.spareBytes {
+				at.spareBytes = disk.SpareBytes
+			}
+		}
+		if s.Codes && !c.inventory.knows(at.name) {
+			at.presence = unknown
+		}
+		now.byName[at.name] = at
+	})
+	for _, name := range view.Draining() {
+		if s := now.byName[name]; s != nil {
+			s.draining = true
+		}
+	}
+	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
+	return now
+}
+
+// gather returns the facts of a volume. It needs c.mu.
+func (c *Controller) gather(servers *cluster, id blob.VolumeID) *facts {
+	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 1}
+	most := max(fewestTurns, len(servers.servers)/serversPerTurn)
+	f.turn, f.mayExpand = len(c.turns) < most, len(c.expanded) < most
+	if w := c.volumes[id]; w != nil {
+		f.memory = w.memory
+	}
+	// The record is read before the reports. Reports of a later epoch then count as not in sync.
+	var known bool
+	if f.volume, known = c.term.Machine.Volume(id); known {
+		for _, name := range f.volume.Members {
+			m := member{name: name}
+			m.VolumeInfo, m.reported = c.term.Tree.Report(id, string(name))
+			f.members = append(f.members, m)
+		}
+	} else {
+		f.removed = c.term.Machine.View().Removed(id)
+	}
+	for _, s := range c.inventory.of(id) {
+		if at := servers.server(s.on); at.presence >= unknown && at.codes {
+			f.shards = append(f.shards, s)
+		}
+	}
+	return f
+}
+
+// inspect returns the facts of a volume for a question.
+func (c *Controller) inspect(servers *cluster, id blob.VolumeID) *facts {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.gather(servers, id)
+}
+
+// look is survey for a caller without c.mu.
+func (c *Controller) look() *cluster {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.survey()
+}

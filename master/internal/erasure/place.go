@@ -1,0 +1,212 @@
+package erasure
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/master/state"
+)
+
+// errNotReady says that a scheme fits, but that one of its servers is briefly down. A weaker scheme is not chosen for that reason.
+var errNotReady = errors.New("a volume server that it needs is down, or has not listed its shards yet")
+
+// usualSchemes are those that auto tries first, in this order.
+var usualSchemes = []state.Scheme{{Data: 6, Parity: 2}, {Data: 4, Parity: 2}, {Data: 3, Parity: 1}, {Data: 2, Parity: 1}}
+
+// autoSchemes returns the schemes that auto tries for a volume with so many copies. Other schemes follow the usual schemes only if they
+// take less space than the copies.
+func autoSchemes(copies int) []state.Scheme {
+	schemes := slices.DeleteFunc(slices.Clone(usualSchemes), func(s state.Scheme) bool { return s.Parity < copies-1 })
+	for parity := max(2, copies-1); parity <= copies+1; parity++ {
+		for data := max(6, parity); data >= parity; data-- {
+			if s := (state.Scheme{Data: data, Parity: parity}); s.Check() == nil && s.Shards() < data*copies && !slices.Contains(schemes, s) {
+				schemes = append(schemes, s)
+			}
+		}
+	}
+	return schemes
+}
+
+// choose returns the scheme and the holders of a volume's next code, or says why none fits.
+func (f *facts) choose() (state.Code, error) {
+	policy, recorded := f.policyOf(f.volume)
+	var schemes []state.Scheme
+	if last := f.volume.Coding().Code.Scheme; last.Data != 0 && (policy.Mode != state.Named || !recorded) {
+		schemes = append(schemes, last)
+	}
+	if policy.Mode == state.Named {
+		schemes = slices.Insert(schemes, 0, policy.Scheme)
+	} else {
+		schemes = append(schemes, autoSchemes(f.volume.Asked().Copies())...)
+	}
+	var why error // of the named scheme, or of the scheme with the fewest shards
+	fewest := 0
+	for _, scheme := range schemes {
+		holders, err := f.place(scheme)
+		if err == nil || errors.Is(err, errNotReady) {
+			return state.Code{Scheme: scheme, Holders: holders}, err
+		}
+		if why == nil || policy.Mode != state.Named && scheme.Shards() < fewest {
+			why, fewest = err, scheme.Shards()
+		}
+	}
+	if policy.Mode != state.Named {
+		why = fmt.Errorf("no scheme fits, not even the smallest: %w", cmp.Or(why, errors.New("the volume has too many copies")))
+	}
+	return state.Code{}, why
+}
+
+// offers reports whether a server may get a shard of so many bytes, now or when it is back.
+func (f *facts) offers(s *server, bytes uint64) bool {
+	// Without copies in other data centers, no read should have to cross to another data center.
+	near := f.volume.Asked().DataCenters > 0 || s.dataCenter == f.server(f.volume.Primary).dataCenter
+	return near && s.presence != gone && s.codes && !s.draining && s.spareBytes >= bytes
+}
+
+// place returns the holders for a scheme, or says why the scheme does not fit.
+func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
+	asked := f.volume.Asked()
+	if scheme.Parity < asked.Copies()-1 {
+		return nil, fmt.Errorf("the replication %s survives the loss of %d servers, and %s only of %d: choose a scheme with more parity shards",
+			asked, asked.Copies()-1, scheme, scheme.Parity)
+	}
+	offered := slices.DeleteFunc(slices.Clone(f.servers), func(s *server) bool { return !f.offers(s, f.shardBytes(scheme)) })
+	if len(offered) < scheme.Shards() {
+		where := " in the volume's data center"
+		if asked.DataCenters > 0 {
+			where = ""
+		}
+		return nil, fmt.Errorf("%s needs %d volume servers%s, and %d can take a shard: add servers, and check that they are upgraded, have free space "+
+			"and are not being drained", scheme, scheme.Shards(), where, len(offered))
+	}
+	if members := scheme.Parity + 1; f.volume.Wanted().Copies() < members {
+		if _, ok := f.raised(members); !ok {
+			return nil, fmt.Errorf("%s does not fit: %w", scheme, errNoMembers(members))
+		}
+	}
+	up := slices.DeleteFunc(slices.Clone(offered), func(s *server) bool { return s.presence == away })
+	for _, among := range [][]*server{up, offered} {
+		for _, membersFirst := range []bool{true, false} {
+			holders := f.spread(scheme, among, membersFirst)
+			if slices.ContainsFunc(holders, func(name state.ServerID) bool { return f.server(name).presence != ready }) {
+				return nil, errNotReady
+			} else if holders != nil {
+				return holders, nil
+			}
+		}
+	}
+	return nil, fmt.Errorf("the replication %s survives the loss of %d data centers or %d racks, so these may hold at most %d of the %d shards of %s: "+
+		"add volume servers in other racks or data centers", asked, asked.DataCenters, asked.DataCenters+asked.Racks, scheme.Parity, scheme.Shards(), scheme)
+}
+
+// spread picks one holder after the other, and returns nil if that breaks the rule for racks and data centers. Members get data shards,
+// so that they read those from their own disks.
+func (f *facts) spread(scheme state.Scheme, among []*server, membersFirst bool) (holders []state.ServerID) {
+	for len(holders) < scheme.Shards() {
+		best := f.best(among, holders, membersFirst, func(s *server) bool {
+			return !slices.Contains(holders, s.name) && f.excess(scheme, append(slices.Clone(holders), s.name)) == 0
+		})
+		if best == nil {
+			return nil
+		}
+		holders = append(holders, best.name)
+	}
+	slices.SortStableFunc(holders, func(a, b state.ServerID) int { return firstIf(f.isMember(a), f.isMember(b)) })
+	return holders
+}
+
+// firstIf orders true before false.
+func firstIf(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// best returns the best server for one more shard beside some holders, among the servers that suit. It returns nil if none suits.
+func (f *facts) best(among []*server, holders []state.ServerID, membersFirst bool, suits func(*server) bool) (best *server) {
+	centers, racks := f.tally(holders)
+	for _, s := range among {
+		if (best == nil || cmp.Or(
+			firstIf(!slices.Contains(f.memory.avoid, s.name), !slices.Contains(f.memory.avoid, best.name)),
+			firstIf(membersFirst && f.isMember(s.name), membersFirst && f.isMember(best.name)),
+			cmp.Compare(centers[place{dataCenter: s.dataCenter}], centers[place{dataCenter: best.dataCenter}]),
+			cmp.Compare(racks[place{s.dataCenter, s.rack}], racks[place{best.dataCenter, best.rack}]),
+			cmp.Compare(best.spareBytes, s.spareBytes)) < 0) && suits(s) {
+			best = s
+		}
+	}
+	return best
+}
+
+// place is a rack, or without a rack a data center.
+type place struct{ dataCenter, rack string }
+
+// tally counts some servers by data center and by rack.
+func (c *cluster) tally(servers []state.ServerID) (centers, racks map[place]int) {
+	centers, racks = map[place]int{}, map[place]int{}
+	for _, name := range servers {
+		if s := c.server(name); name != "" {
+			centers[place{dataCenter: s.dataCenter}]++
+			racks[place{s.dataCenter, s.rack}]++
+		}
+	}
+	return centers, racks
+}
+
+// excess returns how many shards too many are lost in the failures that the asked placement survives. The placement xyz survives the
+// loss of x data centers, of x+y racks, or of x+y+z servers.
+func (f *facts) excess(scheme state.Scheme, holders []state.ServerID) int {
+	return f.excessUnder(f.volume.Asked(), scheme, holders)
+}
+
+func (c *cluster) excessUnder(p blob.Placement, scheme state.Scheme, holders []state.ServerID) int {
+	over := func(shards map[place]int, places uint8) int {
+		counts := slices.Sorted(maps.Values(shards))
+		sum := 0
+		for _, n := range counts[max(0, len(counts)-int(places)):] {
+			sum += n
+		}
+		return max(0, sum-scheme.Parity)
+	}
+	centers, racks := c.tally(holders)
+	return over(centers, p.DataCenters) + over(racks, p.DataCenters+p.Racks) + max(0, p.Copies()-1-scheme.Parity)
+}
+
+// noWorse reports whether other holders keep the rule for racks and data centers at least as well as the holders of a code.
+func (f *facts) noWorse(code *state.Code, holders []state.ServerID) bool {
+	return f.excess(code.Scheme, holders) <= f.excess(code.Scheme, code.Holders)
+}
+
+// mayTake reports whether a shard of a code may be built on a server now.
+func (f *facts) mayTake(code *state.Code, number int, s *server) bool {
+	holders := slices.Clone(code.Holders)
+	holders[number] = ""
+	if s.presence != ready || slices.Contains(holders, s.name) ||
+		slices.ContainsFunc(f.shards, func(other shard) bool { return other.on == s.name && other.Code == code.ID && other.Number != number }) {
+		return false
+	}
+	holders[number] = s.name
+	return f.offers(s, f.shardBytes(code.Scheme)) && f.noWorse(code, holders)
+}
+
+// target returns the server on which a shard is to be built, nil if there is none.
+func (f *facts) target(code *state.Code, number int) *server {
+	holder := f.server(code.Holders[number])
+	if move := f.memory.move; move != nil && move.number == number && f.mayTake(code, number, f.server(move.to)) {
+		return f.server(move.to)
+	}
+	whole := f.condition(code, number) == intact
+	if !whole && f.mayTake(code, number, holder) && !slices.Contains(f.memory.avoid, holder.name) {
+		return holder // the members need not learn a new holder
+	}
+	others := slices.Delete(slices.Clone(code.Holders), number, number+1)
+	return f.best(f.servers, others, number < code.Scheme.Data, func(s *server) bool { return (!whole || s != holder) && f.mayTake(code, number, s) })
+}

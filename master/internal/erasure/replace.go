@@ -1,0 +1,83 @@
+package erasure
+
+import (
+	"weed/master/state"
+)
+
+// A coded volume is compacted again when its tail, which is stored as copies, passes both bounds.
+const (
+	tailShare    = 8 // the inverse of a share of the sharded bytes
+	minTailBytes = 1 << 20
+)
+
+// replace compacts a volume whose code is no longer the right one. All copies are then plain and of a new generation, the code is
+// retired, and the volume is encoded again if that is wanted. replace returns true if no more members should begin to use the code.
+// The group must be settled.
+func (c *coded) replace() (ending bool) {
+	policy, recorded := c.policyOf(c.volume)
+	primary := &c.members[0]
+	allPlain := c.all(func(m *member) bool { return m.Code == 0 })
+	var final, again string // why the code ends for good, or why the next code follows
+	switch {
+	case !c.alike() || !primary.in(c.code):
+		final = "completing a compaction"
+	case policy.Mode == state.Copies:
+		final = "turning its shards into copies"
+	case primary.FileCount == 0:
+		final = "compacting it, because it is empty"
+	case c.stuck && c.plainSource() != nil, allPlain && c.count(lost, damaged) > c.code.Scheme.Parity:
+		final = "giving up shards that can't be completed"
+	case recorded && policy.Mode == state.Named && policy.Scheme != c.code.Scheme:
+		again = "compacting it for the scheme " + policy.Scheme.String()
+	case c.excess(c.code.Scheme, c.code.Holders) > 0:
+		again = "compacting it, because its shards are too close together for its replication"
+	case c.memory.vacuum, primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.garbageThreshold*float64(primary.SizeBytes):
+		again = "vacuuming it"
+	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare):
+		again = "compacting it, because much was written since its encoding"
+	default:
+		return false
+	}
+	if !allPlain && !c.readable() {
+		return final != ""
+	}
+	if final != "" {
+		c.compact(final)
+		return true
+	}
+	// The copies take more space than the shards. So the code stays in use unless the next encoding can follow at once.
+	switch obstacle := c.obstacle(); {
+	case obstacle != "":
+		c.waits = obstacle
+	case !c.mayExpand && !allPlain && c.plainSource() == nil:
+		c.waits, c.queued = "other volumes wait as copies for their next encoding", true
+	case c.hasTurn():
+		if _, ok := c.fit(); ok {
+			c.compact(again)
+			return true
+		}
+	}
+	return false
+}
+
+// resize gives a volume one member more than its code has parity shards, so that the index and the tail survive the same losses as the
+// shards. It waits until all members are coded: new members then get only the index and the tail.
+func (c *coded) resize() {
+	v, asked, members := c.volume, c.volume.Asked(), c.code.Scheme.Parity+1
+	if !c.all(c.uses) || v.Wanted().Copies() == max(members, asked.Copies()) {
+		return
+	}
+	next := c.record
+	if asked.Copies() >= members {
+		next.Raised, next.Before = false, state.Erasure{}.Before
+		c.write(next, asked, "returning to the replication "+asked.String())
+		return
+	}
+	raised, ok := c.raised(members)
+	if ok {
+		next.Raised, next.Before = true, asked
+		c.write(next, raised, "giving its index the replication "+raised.String())
+	} else if v.Wanted().Copies() < members {
+		c.waits = errNoMembers(members).Error()
+	}
+}

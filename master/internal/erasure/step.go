@@ -1,0 +1,121 @@
+package erasure
+
+import (
+	"slices"
+
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+// action is the kind of a step.
+type action uint8
+
+const (
+	write   action = iota // replace the volume's record
+	compact               // compact all copies, which makes them plain
+	send                  // send an order to a server
+	abandon               // forget the draft
+)
+
+// A step is one thing that the leader can do for a volume.
+type step struct {
+	action action
+	doing  string // for operators
+	turn   bool   // it counts against the volumes that are compacted or encoded at a time
+
+	change state.ErasureChange // to write
+
+	server state.ServerID // that gets the order
+	order  wire.ErasureOrder
+	begins *draft // what a plan is for
+	// unrecorded says that the order deletes a shard because no member reports its code. The leader asks for fresh reports first.
+	unrecorded bool
+}
+
+// attempt identifies a step, so that a step that keeps failing can wait while other steps go ahead.
+type attempt struct {
+	action action
+	step   wire.ErasureStep
+	server state.ServerID
+	number int
+	source bool
+}
+
+func (s *step) attempt() attempt {
+	return attempt{s.action, s.order.Step, s.server, s.order.Number, s.order.Source != ""}
+}
+
+// A draft is a code that is being made, and is not on record yet. It is lost with the leader, and its shards are then deleted.
+type draft struct {
+	code     state.Code
+	source   state.ServerID // the member that has the plan
+	revision uint64         // of the volume's record; any change of that record voids the draft
+	built    int            // shards, in the order of their numbers
+	proven   bool
+}
+
+// move is an operator's request to move a shard.
+type move struct {
+	number int
+	to     state.ServerID
+}
+
+// memory is what the leader remembers of a volume. Losing it costs only time.
+type memory struct {
+	draft *draft
+	// compacted says that this leader has compacted the volume for the next draft. Without it, steady overwrites would cause
+	// one compaction after the other.
+	compacted bool
+	vacuum    bool // an operator has asked for a vacuum
+	move      *move
+	avoid     []state.ServerID // servers on which a build has failed lately; they are chosen last
+}
+
+// maxAvoided bounds memory.avoid.
+const maxAvoided = 4
+
+// note takes in the result of a step. A step that has failed may have taken effect all the same.
+func (m *memory) note(s *step, err error) {
+	if s.order.Step == wire.StepBuild && err != nil {
+		m.avoid = append(slices.Clone(m.avoid[max(0, len(m.avoid)+1-maxAvoided):]), s.server)
+		m.move = nil
+	}
+	switch {
+	case s.action == compact:
+		m.compacted, m.vacuum = err == nil, false
+	case s.action == abandon:
+		m.draft = nil
+	case s.action == write && err == nil:
+		m.draft = nil
+		if m.move != nil && slices.Contains(s.change.Erasure.Code.Holders, m.move.to) || s.change.Erasure.Code.ID == 0 {
+			m.move = nil
+		}
+	case s.begins != nil && err == nil:
+		m.draft, m.compacted = s.begins, false
+	case m.draft != nil && (s.order.Step == wire.StepBuild || s.order.Step == wire.StepProve):
+		next := *m.draft
+		next.built, next.proven = min(next.built+1, next.code.Scheme.Shards()), s.order.Step == wire.StepProve
+		if m.draft = &next; err != nil {
+			m.draft = nil // its shards are deleted, so that failed attempts don't fill the disks
+		}
+	}
+}
+
+// outlook is the result of a decision.
+type outlook struct {
+	steps []step // each is safe now; the most urgent comes first
+	waits string // why something that is wanted is not done
+	// unfit says that no scheme fits, which lasts until an operator acts. queued says that the volume only waits for its turn.
+	unfit, queued bool
+	margin        int    // shards that may still be lost; negative if too many are lost
+	missing       int    // shards of the recorded code that are not intact on a server that is up
+	trouble       string // what is the matter with those shards, and what helps
+}
+
+func names(servers []state.ServerID) []string {
+	all := make([]string, len(servers))
+	for i, name := range servers {
+		all[i] = string(name)
+	}
+	return all
+}

@@ -1,0 +1,85 @@
+package httpapi
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/httpx"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// serveErasure answers GET /vol/erasure: the policies, and how the volumes stand.
+func (h statusRoutes) serveErasure(ctx *fasthttp.RequestCtx) {
+	name, only := "from", param(ctx, "volumeId") != ""
+	if only {
+		name = "volumeId"
+	}
+	var id blob.VolumeID
+	if text := param(ctx, name); text != "" {
+		var err error
+		if id, err = blob.ParseVolumeID(text); err != nil {
+			httpx.Error(ctx, fasthttp.StatusBadRequest, name+": "+err.Error())
+			return
+		}
+	}
+	status := h.Erasure.Status(id, only)
+	if only && len(status.Volumes) == 0 {
+		h.api.fail(ctx, fmt.Errorf("volume %d %w", id, node.ErrNotFound))
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &status)
+}
+
+// serveErasureSet answers POST /vol/erasure/set: a volume or a collection gets a policy.
+func (h adminRoutes) serveErasureSet(ctx *fasthttp.RequestCtx) {
+	policy, err := state.ParsePolicy(param(ctx, "policy"))
+	collections, ofVolume := params(ctx, "collection"), len(params(ctx, "volumeId")) > 0
+	var id blob.VolumeID
+	switch {
+	case err != nil:
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "policy takes auto, copies, off, inherit or a scheme: "+err.Error())
+		return
+	case ofVolume == (len(collections) > 0):
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "give either volumeId or collection")
+		return
+	case ofVolume:
+		v, ok := h.namedVolume(ctx)
+		if !ok {
+			return
+		}
+		id, err = v.ID, h.Erasure.SetWish(v, policy)
+	default:
+		if err = blob.CheckCollection(collections[0]); err == nil {
+			err = h.Erasure.SetPolicy(collections[0], policy, h.api.cfg.DefaultReplication)
+		}
+	}
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Erasure.Status(id, true))
+}
+
+// serveErasureMove answers POST /vol/erasure/move: it moves a shard to another server. The client repeats it like /vol/move.
+func (h adminRoutes) serveErasureMove(ctx *fasthttp.RequestCtx) {
+	v, ok := h.namedVolume(ctx)
+	if !ok {
+		return
+	}
+	to := h.api.serverParam(ctx, "to")
+	number, err := strconv.Atoi(param(ctx, "shard"))
+	if err != nil || to == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters shard and to are needed: the number of a shard, and the host:port of a server")
+		return
+	}
+	progress, err := h.Erasure.Move(v.ID, number, to)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &progress)
+}
