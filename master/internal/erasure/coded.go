@@ -42,7 +42,6 @@ type coded struct {
 	*decision
 	code       *state.Code
 	conditions []condition // by shard number
-	stuck      bool        // a shard has to be rebuilt, and can't be
 }
 
 func newCoded(d *decision) *coded {
@@ -86,7 +85,7 @@ func (c *coded) tend() {
 	c.margin, c.missing = c.count(intact, unlisted)-c.code.Scheme.Data, c.count(damaged, absent, lost)
 	c.relocate()
 	c.tellHolders()
-	if len(c.steps) == 0 || c.steps[0].action != write { // a shard that has turned up need not be built
+	if (len(c.steps) == 0 || c.steps[0].action != write) && !c.hopeless() { // a shard that has turned up need not be built
 		c.rebuild()
 	}
 	c.explain()
@@ -105,8 +104,7 @@ func (c *coded) tend() {
 
 // leaves reports whether a shard is to leave its holder.
 func (c *coded) leaves(number int) bool {
-	move := c.memory.move
-	return c.server(c.code.Holders[number]).draining || move != nil && move.number == number && move.to != c.code.Holders[number]
+	return c.server(c.code.Holders[number]).draining || c.movedTo(c.code, number) != nil
 }
 
 // others returns the shards of the recorded code that are not on their recorded holders.
@@ -131,7 +129,7 @@ func (c *coded) relocate() {
 		needed := c.conditions[s.Number] >= damaged
 		// A shard that breaks the rule for racks is better than none. But a shard that is only moved must keep that rule.
 		better := c.conditions[s.Number] == intact && c.leaves(s.Number) && !c.server(s.on).draining && c.noWorse(c.code, holders) &&
-			(c.server(c.code.Holders[s.Number]).draining || c.memory.move.to == s.on)
+			(c.server(c.code.Holders[s.Number]).draining || c.movedTo(c.code, s.Number) == c.server(s.on))
 		if !s.Damaged && (needed || better) {
 			code := *c.code
 			code.Holders = holders
@@ -220,13 +218,19 @@ func (c *coded) build(number int) {
 
 // deleteDuplicates deletes the shards that their recorded holders have too, once no member reads from the old place.
 func (c *coded) deleteDuplicates() {
-	if !c.all(func(m *member) bool { return m.reported && (!c.uses(m) || c.knowsHolders(m)) }) {
+	// A member that reports a plain copy may have begun to use the code since, with earlier holders.
+	if !c.all(func(m *member) bool {
+		return m.reported && (c.knowsHolders(m) || !m.in(c.code) || !c.server(m.name).codes)
+	}) {
 		return
 	}
 	for _, s := range c.others() {
+		at := c.server(s.on)
+		// A duplicate adds protection while other shards are missing, unless it keeps them from the only server that is left.
+		needless := c.count(intact) == len(c.conditions) || c.stuck && !at.draining && !slices.Contains(c.code.Holders, s.on)
 		// The duplicate of a shard that is to move may be about to be recorded.
-		if c.conditions[s.Number] == intact && (!c.leaves(s.Number) || !c.mayTake(c.code, s.Number, c.server(s.on))) {
-			c.delete(s, false)
+		if needless && c.conditions[s.Number] == intact && (!c.leaves(s.Number) || !c.mayTake(c.code, s.Number, at)) {
+			c.delete(s)
 		}
 	}
 }

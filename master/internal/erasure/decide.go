@@ -27,7 +27,7 @@ func decide(f *facts) outlook {
 		// Masters that lost their records don't know the volume yet, but its shards may be all that is left of it.
 	case v == nil || v.State == state.Deleting:
 		for _, s := range f.shards {
-			d.delete(s, false)
+			d.delete(s)
 		}
 	case d.foreignCode() != nil:
 		d.adopt(d.foreignCode())
@@ -64,9 +64,10 @@ func (d *decision) order(kind wire.ErasureStep, code *state.Code) wire.ErasureOr
 		Floor: code.Floor, Revision: code.Revision, Holders: names(code.Holders)}
 }
 
-func (d *decision) delete(s shard, unrecorded bool) {
+func (d *decision) delete(s shard) {
 	if at := d.server(s.on); at.presence == ready {
-		d.add(step{action: send, server: s.on, unrecorded: unrecorded, doing: fmt.Sprintf("deleting an unused shard on %s", at.address),
+		d.add(step{action: send, server: s.on, confirm: d.volume != nil && d.volume.State != state.Deleting,
+			doing: fmt.Sprintf("deleting an unused shard on %s", at.address),
 			order: wire.ErasureOrder{Step: wire.StepDelete, ID: s.ID, Code: s.Code, Number: s.Number}})
 	}
 }
@@ -79,7 +80,7 @@ func (d *decision) deleteUnrecorded() {
 	}
 	for _, s := range d.shards {
 		if s.Code != d.record.Code.ID && d.all(func(m *member) bool { return m.Code != s.Code }) {
-			d.delete(s, true)
+			d.delete(s)
 		}
 	}
 }
@@ -90,7 +91,10 @@ func (d *decision) foreignCode() *member {
 	if id := d.record.Code.ID; id != 0 && d.first(func(m *member) bool { return m.Code == id }) != nil {
 		return nil
 	}
-	return d.first(func(m *member) bool { return m.Code != 0 && d.current(m) })
+	// A member that has missed a compaction may have a retired code. It follows the others instead.
+	return d.first(func(m *member) bool {
+		return m.Code != 0 && d.current(m) && d.first(func(other *member) bool { return d.current(other) && other.after(m) }) == nil
+	})
 }
 
 // adopt records the code of a member. Its scheme and its holders come from the servers' lists.

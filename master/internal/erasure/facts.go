@@ -81,6 +81,11 @@ func (m *member) in(code *state.Code) bool {
 	return m.reported && m.CompactFloor == code.Floor && m.CompactRevision == code.Revision
 }
 
+// after reports whether the member's log was compacted after another member's log.
+func (m *member) after(other *member) bool {
+	return m.CompactFloor > other.CompactFloor || m.CompactFloor == other.CompactFloor && m.CompactRevision > other.CompactRevision
+}
+
 // tailBytes returns what was appended since the last compaction.
 func (m *member) tailBytes() uint64 {
 	length := max(m.LogLength, m.SizeBytes)

@@ -194,14 +194,40 @@ func (f *facts) mayTake(code *state.Code, number int, s *server) bool {
 		return false
 	}
 	holders[number] = s.name
-	return f.offers(s, f.shardBytes(code.Scheme)) && f.noWorse(code, holders)
+	bytes := f.shardBytes(code.Scheme)
+	if slices.ContainsFunc(f.shards, func(there shard) bool { return there.on == s.name && there.Code == code.ID && !there.Damaged }) {
+		bytes = 0 // it has been built already
+	}
+	return f.offers(s, bytes) && f.noWorse(code, holders)
+}
+
+// movedTo returns the server to which an intact shard is to move, or nil. Either an operator wants it there, or too many shards are in
+// its rack or data center. That happens if servers get other racks, or if shards turn up after a loss.
+func (f *facts) movedTo(code *state.Code, number int) *server {
+	if move := f.memory.move; move != nil && move.number == number && move.to != code.Holders[number] && f.mayTake(code, number, f.server(move.to)) {
+		return f.server(move.to)
+	}
+	excess := f.excess(code.Scheme, code.Holders)
+	if excess == 0 || f.condition(code, number) != intact {
+		return nil
+	}
+	others := slices.Delete(slices.Clone(code.Holders), number, number+1)
+	improves := func(s *server) bool {
+		return f.mayTake(code, number, s) && f.excess(code.Scheme, append(slices.Clip(others), s.name)) < excess
+	}
+	for _, s := range f.shards {
+		if s.Code == code.ID && s.Number == number && improves(f.server(s.on)) {
+			return f.server(s.on)
+		}
+	}
+	return f.best(f.servers, others, false, improves)
 }
 
 // target returns the server on which a shard is to be built, nil if there is none.
 func (f *facts) target(code *state.Code, number int) *server {
 	holder := f.server(code.Holders[number])
-	if move := f.memory.move; move != nil && move.number == number && f.mayTake(code, number, f.server(move.to)) {
-		return f.server(move.to)
+	if to := f.movedTo(code, number); to != nil {
+		return to
 	}
 	whole := f.condition(code, number) == intact
 	if !whole && f.mayTake(code, number, holder) && !slices.Contains(f.memory.avoid, holder.name) {

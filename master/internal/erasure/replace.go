@@ -25,11 +25,11 @@ func (c *coded) replace() (ending bool) {
 		final = "turning its shards into copies"
 	case primary.FileCount == 0:
 		final = "compacting it, because it is empty"
-	case c.stuck && c.plainSource() != nil, allPlain && c.count(lost, damaged) > c.code.Scheme.Parity:
+	case c.stuck && c.plainSource() != nil, c.hopeless():
 		final = "giving up shards that can't be completed"
 	case recorded && policy.Mode == state.Named && policy.Scheme != c.code.Scheme:
 		again = "compacting it for the scheme " + policy.Scheme.String()
-	case c.excess(c.code.Scheme, c.code.Holders) > 0:
+	case c.excess(c.code.Scheme, c.code.Holders) > 0 && len(c.steps) == 0: // no move of a shard helps
 		again = "compacting it, because its shards are too close together for its replication"
 	case c.memory.vacuum, primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.garbageThreshold*float64(primary.SizeBytes):
 		again = "vacuuming it"
@@ -58,6 +58,11 @@ func (c *coded) replace() (ending bool) {
 		}
 	}
 	return false
+}
+
+// hopeless reports whether no member uses the code yet, and too many shards are lost for a rebuild from the others.
+func (c *coded) hopeless() bool {
+	return c.count(lost, damaged) > c.code.Scheme.Parity && c.settled() && c.all(func(m *member) bool { return m.Code == 0 })
 }
 
 // resize gives a volume one member more than its code has parity shards, so that the index and the tail survive the same losses as the

@@ -136,7 +136,7 @@ func (c *Controller) Move(id blob.VolumeID, number int, to state.ServerID) (repa
 		p.Done = !slices.ContainsFunc(f.shards, func(s shard) bool { return s.Code == code.ID && s.Number == number && s.on != to })
 		p.Doing = "deleting the shard at its old place"
 		return p, nil
-	case f.memory.move != nil && *f.memory.move != move{number, to}:
+	case f.memory.move != nil && *f.memory.move != move{number, to} && f.movedTo(&code, f.memory.move.number) != nil:
 		return p, fmt.Errorf("another shard of volume %d %w: try again later", id, node.ErrBusy)
 	case at.presence != unknown && !f.mayTake(&code, number, at):
 		c.workOf(id).memory.move = nil

@@ -115,8 +115,12 @@ func (c *Controller) end(id blob.VolumeID, s *step, err error) {
 // take takes a step, and then fetches the reports and lists that show its effect.
 func (c *Controller) take(f *facts, s *step) error {
 	t := c.term
-	if s.unrecorded && !c.stillUnrecorded(f, s) {
-		return errors.New("a member does not report, or the shard is in use after all")
+	// A member may have obeyed an earlier order since its last report, or an order of masters that have lost their records.
+	if s.confirm && !c.askForReports(f.volume.Members) {
+		return errors.New("a member does not report")
+	}
+	if s.confirm && !s.isAmong(decide(c.inspect(f.cluster, f.id)).steps) {
+		return errSkipped
 	}
 	// The facts are older than this check. So they show nothing that a later leader has built, such as the shards of its draft.
 	if !t.Lease.Held() || t.Lineage.Objected() != nil {
@@ -143,14 +147,6 @@ func (c *Controller) take(f *facts, s *step) error {
 		return err
 	}
 	return nil
-}
-
-// stillUnrecorded decides on a deletion again, with fresh reports. If the masters have lost their records, a member may have begun to use
-// the code after its last report.
-func (c *Controller) stillUnrecorded(f *facts, s *step) bool {
-	return c.askForReports(f.volume.Members) && slices.ContainsFunc(decide(c.inspect(f.cluster, f.id)).steps, func(again step) bool {
-		return again.attempt() == s.attempt() && again.order.Code == s.order.Code
-	})
 }
 
 // askForReports returns true when all of some servers have sent a heartbeat.

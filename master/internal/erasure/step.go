@@ -28,8 +28,13 @@ type step struct {
 	server state.ServerID // that gets the order
 	order  wire.ErasureOrder
 	begins *draft // what a plan is for
-	// unrecorded says that the order deletes a shard because no member reports its code. The leader asks for fresh reports first.
-	unrecorded bool
+	// confirm says that the order deletes a shard because of what the members report. The leader asks for fresh reports first.
+	confirm bool
+}
+
+// isAmong reports whether a decision has the same order about the same shard.
+func (s *step) isAmong(steps []step) bool {
+	return slices.ContainsFunc(steps, func(other step) bool { return other.attempt() == s.attempt() && other.order.Code == s.order.Code })
 }
 
 // attempt identifies a step, so that a step that keeps failing can wait while other steps go ahead.
@@ -109,6 +114,7 @@ type outlook struct {
 	unfit, queued bool
 	margin        int    // shards that may still be lost; negative if too many are lost
 	missing       int    // shards of the recorded code that are not intact on a server that is up
+	stuck         bool   // one of those has to be rebuilt, and no server can take it
 	trouble       string // what is the matter with those shards, and what helps
 }
 
