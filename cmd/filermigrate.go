@@ -24,15 +24,12 @@ func newFilerMigrate() *cobra.Command {
 		Use:   "filer.migrate [flags]",
 		Short: "Move the metadata to another store, without copying chunks.",
 		Long: "Move all metadata into an empty store. The command copies while the filers run. It then fences the old store, catches up, and compares both stores. " +
-			"Writes pause from the fence until you start the filers and gateways with the new store. The same command goes on after an interruption.\n\n" +
-			"A store is one of these. The parameters of Redis and Cassandra are their flags in weed filer, such as keyPrefix, tls or createSchema.\n\n" +
-			"  DIRECTORY    the embedded store of a stopped filer\n" +
-			"  group://HOST:PORT,HOST:PORT    a running group, by its -peers\n" +
-			"  postgres://USER@HOST:PORT/DATABASE    as in -postgres of weed filer\n" +
-			"  redis://USER@HOST:PORT/DATABASE?NAME=VALUE\n" +
-			"  cassandra://USER@HOST:PORT,HOST:PORT/KEYSPACE?NAME=VALUE",
-		Example: "weed filer.migrate -from=./data/filer -to=redis://10.0.0.1\n" +
-			"weed filer.migrate -from=group://a,b,c -to=postgres://weed@db/weed -secretFile=cluster.secret",
+			"Writes pause from the fence until you start the filers and gateways with the new store. The same command goes on after an interruption. " +
+			"A store is the directory of a stopped filer, group:// with the -peers of a running group, or the URL of a database. " +
+			"The parameters of Redis and Cassandra are their flags in weed filer, such as keyPrefix, tls or createSchema.",
+		Example: "weed filer.migrate -from=./data/filer -to=redis://10.0.0.1:6379/0\n" +
+			"weed filer.migrate -from=group://a,b,c -to=postgres://weed@db/weed -secretFile=cluster.secret\n" +
+			"weed filer.migrate -from=cassandra://a,b/seaweed -to=./data/filer",
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}

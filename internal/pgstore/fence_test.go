@@ -51,3 +51,23 @@ func TestMigration(t *testing.T) {
 		must(t, tool.SetFence(ctx, paused, fence.Fence{}))
 	}
 }
+
+func TestTheFenceCostsNoRoundTrip(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), open(t, pgtest.Start(t, "fsync=off").URL("postgres"), mt.Options())
+	b, name := mt.Must(s.Buckets()), store.Name{Key: "k"}
+	mt.Must(b.PutBucket(ctx, "b", 0, nil))
+	mt.Must(b.Bucket(ctx, "b"))
+	for what, do := range map[string]func(){
+		"a change": func() {
+			mt.Must(b.Change(ctx, "b", store.Change{Edits: []store.Edit{{Set: store.Objects, Name: name}}}))
+		},
+		"a row":    func() { _, _ = b.Row(ctx, "b", store.Objects, name) },
+		"a bucket": func() { mt.Must(b.Bucket(ctx, "b")) },
+	} {
+		before := s.Engine.Stats().RoundTrips
+		if do(); s.Engine.Stats().RoundTrips-before != 2 {
+			t.Errorf("%s takes %d round trips, want 2", what, s.Engine.Stats().RoundTrips-before)
+		}
+	}
+}

@@ -133,6 +133,9 @@ func TestMigrateUnderLoad(t *testing.T) {
 	groupS3 := testcluster.FreeAddr(t)
 	group := testcluster.Start(t, "filer", "-ip=127.0.0.1", "-port="+portIn(member), "-peers="+member, "-master="+m.at.Addr, secret,
 		"-s3", "-s3.port="+portIn(groupS3), "-s3.config="+c.identities)
+	testcluster.WaitFor(t, "the group has a leader", func() error {
+		return testcluster.Do(http.MethodGet, "http://"+member+"/readyz", "").Want(http.StatusOK)
+	})
 	migrateStore(t, 0, "The metadata has moved", "-from="+postgres, "-to=group://"+member, secret)
 	fenced(m.Process, "the group of "+member)
 	gateway, filer = groupS3, member
