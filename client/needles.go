@@ -23,6 +23,7 @@ type Needle struct {
 	Modified int64 // unix seconds, 0 for unknown
 	Gzipped  bool
 	Damage   string // why it can't be read, "" if it can
+	Lost     bool   // the damage is that too few shards can be read; the cookie in FID may be wrong
 
 	Pair       string // value of ListOptions.Pair
 	AppendedAt int64  // unix nanoseconds, by the server's clock; 0 if it is not known, and without ListOptions.Pair
@@ -111,7 +112,7 @@ func (c *Client) ListNeedles(ctx context.Context, server string, volume uint32, 
 	list := c.listNeedles(within, server, volume, false, opts, &work)
 	for n, ok := list.peek(); ok; n, ok = list.peek() {
 		needle := Needle{FID: list.fid(n), Offset: n.Offset, Size: n.Size, Name: string(n.Name), Mime: string(n.Mime), TTL: n.TTL,
-			Modified: n.Modified, Gzipped: n.Gzipped, Damage: n.Damage,
+			Modified: n.Modified, Gzipped: n.Gzipped, Damage: n.Damage, Lost: n.Lost,
 			Pair: n.Pair, AppendedAt: n.AppendedAt}
 		list.next()
 		if err := f(&needle); err != nil {

@@ -46,6 +46,13 @@ func (l *Log) admitAgainstDisk(c *Change) error {
 		return nil
 	}
 	offset := int64(loc.Offset) * record.Alignment
+	if c.lostAt != 0 {
+		if offset != c.lostAt || offset >= shardedEnd(l.v.dat()) {
+			return ErrNotFound
+		}
+		c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, 0)
+		return nil
+	}
 	h, err := readHeaderOf(l.v.dat(), offset, c.Needle.Key, Size(loc.Size))
 	switch {
 	case err != nil:

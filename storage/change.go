@@ -17,6 +17,7 @@ type Change struct {
 	// Mate says that Err follows from another change of the same batch. If that one is taken back, it is no reason any more.
 	Mate bool
 
+	lostAt int64 // see GiveUp
 	rec    record.Encoded
 	entry  idxfile.Entry
 	offset int64 // of its record in the log, since it was appended first
@@ -38,6 +39,10 @@ func (v *Volume) PrepareDelete(c *Change, key blob.Key, cookie blob.Cookie) {
 	c.Needle, c.Delete = &Needle{Key: key, Cookie: cookie}, true
 	c.rec.Length = record.LengthOf(v.superblock.Version, 0)
 }
+
+// GiveUp turns a prepared delete into one that reads nothing, for a blob in shards that are lost. It takes effect only while the
+// blob's record begins at an offset of the file.
+func (c *Change) GiveUp(offset int64) { c.lostAt = offset }
 
 // Clear lets go of what a change refers to, but for memory that the next one can use.
 func (c *Change) Clear() {

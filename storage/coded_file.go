@@ -95,10 +95,7 @@ func (f *codedFile) ReadAt(p []byte, offset int64) (n int, err error) {
 		case shards == nil:
 			err = erasure.ErrLost
 		default:
-			part = part[:min(int64(len(part)), f.code.End()-at)]
-			if err = shards.ReadLog(part, at); err == nil {
-				read = len(part)
-			}
+			read, err = shards.ReadLog(part[:min(int64(len(part)), f.code.End()-at)], at)
 		}
 		n += read
 	}
@@ -196,9 +193,9 @@ func (f *readAhead) ReadAt(p []byte, offset int64) (int, error) {
 	}
 	if offset < f.at || end > f.at+int64(len(f.buf)) {
 		f.at, f.buf = offset, append(f.buf[:0], make([]byte, min(readAheadBytes, f.code.End()-offset))...)
-		if _, err := f.codedFile.ReadAt(f.buf, offset); err != nil { // the range itself may still be readable
-			f.buf = f.buf[:0]
-			return f.codedFile.ReadAt(p, offset)
+		n, err := f.codedFile.ReadAt(f.buf, offset)
+		if f.buf = f.buf[:n]; n < len(p) {
+			return copy(p, f.buf), err
 		}
 	}
 	return copy(p, f.buf[offset-f.at:]), nil

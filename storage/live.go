@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/vfs"
 	"weed/storage/index"
 	"weed/storage/record"
@@ -18,6 +19,7 @@ type LiveNeedle struct {
 	Offset   int64  // of its record in the log, in bytes
 	DataSize int64  // as stored
 	Damage   string // why it can't be read, "" if it can as far as was looked
+	Lost     bool   // the damage is that too few shards can be read
 }
 
 // Live hands the needles that can be read, and whose records begin at from or behind it and below end, which is
@@ -49,7 +51,7 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 			case errors.Is(err, fs.ErrClosed):
 				return v.closedError(err)
 			case err != nil:
-				n.Damage = err.Error()
+				n.Damage, n.Lost = err.Error(), errors.Is(err, erasure.ErrLost)
 			case v.expired(&n.Needle):
 				continue
 			}

@@ -103,8 +103,8 @@ func encoded(t *testing.T, s Scheme, lengths ...int) *coded {
 func (c *coded) wantRange(from, to int64) error {
 	c.t.Helper()
 	p := make([]byte, to-from)
-	err := c.ReadLog(p, from)
-	if err == nil && !bytes.Equal(p, c.log[from:to]) {
+	n, err := c.ReadLog(p, from)
+	if (err == nil) != (n == len(p)) || !bytes.Equal(p[:n], c.log[from:][:n]) {
 		c.t.Fatalf("%s without the shards %b: wrong bytes from %d to %d", c.Scheme, c.down, from, to)
 	}
 	return err
@@ -193,6 +193,15 @@ func TestFlippedBitIsNeverServed(t *testing.T) {
 				t.Fatalf("after the rebuild: %v; marked: %v", err, c.damaged())
 			}
 		}
+	}
+}
+
+func TestReadEndsAtTheFirstLostBlock(t *testing.T) {
+	c := encoded(t, Scheme{2, 1}, 90_000, 90_000)
+	c.down = 0b100
+	must(t, c.disk.Corrupt("/"+c.Shard(1).fileName(), HeaderBytes+7*blockBytes+100, 1))
+	if n, err := c.ReadLog(make([]byte, 170_000), 1008); n != 89_000+7*contentBytes || !errors.Is(err, ErrLost) || errors.Is(err, ErrDamaged) {
+		t.Errorf("%d bytes, %v", n, err)
 	}
 }
 
@@ -343,7 +352,7 @@ func FuzzHeader(f *testing.F) {
 			t.Fatal(again, err)
 		}
 		r := Reader{Code: &h.Code, Network: Directory{FS: vfs.NewMem()}}
-		if err := r.ReadLog(make([]byte, 1), h.End()-1); !errors.Is(err, ErrLost) {
+		if _, err := r.ReadLog(make([]byte, 1), h.End()-1); !errors.Is(err, ErrLost) {
 			t.Fatal(err)
 		}
 	})

@@ -46,22 +46,27 @@ func (s Scheme) codec() (reedsolomon.Encoder, error) {
 	return codec, err
 }
 
-// ReadLog fills p with bytes of the log's file, which lie between Begin and End. The error is ErrLost.
-func (r *Reader) ReadLog(p []byte, offset int64) error {
+// ReadLog fills p with bytes of the log's file, which lie between Begin and End. The error is ErrLost. It comes with all bytes
+// before the first lost block, because a scan reads far beyond the record that it needs.
+func (r *Reader) ReadLog(p []byte, offset int64) (read int, err error) {
 	offset -= r.Begin
-	for number := 0; len(p) > 0; {
+	for number, most := 0, int64(ChunkBytes); read < len(p); {
 		left := r.Pieces[number].Bytes - offset
 		if left <= 0 {
 			number, offset = number+1, -left
 			continue
 		}
-		n := min(int64(len(p)), left, ChunkBytes)
-		if err := r.ReadShard(number, p[:n], offset); err != nil {
-			return err
+		n, inBlock := min(int64(len(p)-read), left, most), contentBytes-offset%contentBytes
+		switch err := r.ReadShard(number, p[read:][:n], offset); {
+		case err == nil:
+			read, offset = read+int(n), offset+n
+		case n <= inBlock:
+			return read, err
+		default:
+			most = max(n/2, inBlock)
 		}
-		p, offset = p[n:], offset+n
 	}
-	return nil
+	return read, nil
 }
 
 // ReadShard fills p, of at most ChunkBytes, from a shard's holder, or else computes it from the others. The error is ErrLost.

@@ -42,6 +42,9 @@ const (
 	// StepSeed prepares a copy that is about to become a member. The primary, which is the Source, sends it. A copy of another
 	// generation is replaced: by the head of the primary's copy, or with Code 0 by an empty copy.
 	StepSeed ErasureStep = "seed"
+	// StepGiveUp has the primary delete every blob for which too few shards can be read. Only an operator sends it. Bytes counts
+	// the progress, and GivenUp the blobs.
+	StepGiveUp ErasureStep = "giveup"
 )
 
 // ErasureOrder asks for a step. Servers are given by their names.
@@ -65,6 +68,7 @@ type ErasureOrder struct {
 type ErasureStatus struct {
 	Running bool   `json:"running,omitempty"`
 	Bytes   int64  `json:"bytes,omitempty"` // that the step has worked through
+	GivenUp int64  `json:"givenUp,omitempty"`
 	Error   string `json:"error,omitempty"`
 }
 

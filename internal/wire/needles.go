@@ -28,6 +28,7 @@ type LiveNeedle struct {
 	Gzipped  bool   `json:"gzip,omitempty"`
 	Manifest bool   `json:"manifest,omitempty"`
 	Damage   string `json:"damage,omitempty"` // why it can't be read, if it can't
+	Lost     bool   `json:"lost,omitempty"`   // the damage is that too few shards can be read; the cookie may be unknown
 
 	// Pair is the value of the pair that was asked for, AppendedAt the time of the append in unix nanoseconds: 0 in
 	// volumes that don't keep it, and where no pair was asked for.

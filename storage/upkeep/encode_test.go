@@ -280,3 +280,36 @@ func TestFullVolumeTakesOverwritesOnceCoded(t *testing.T) {
 	}
 	must(t, errors.Join(Alone(v).UseShards(code, holders), v.CheckPut()))
 }
+
+func TestCompactionSucceedsOnceLostBlobsAreGivenUp(t *testing.T) {
+	c := coded(t).restarted(without(shardFile(1), shardFile(2)))
+	var lost []storage.LiveNeedle
+	must(t, c.Live(0, c.SizeBytes(), true, nil, func(n storage.LiveNeedle) bool {
+		if n.Lost {
+			lost = append(lost, n)
+		}
+		return true
+	}))
+	giveUp := func(n storage.LiveNeedle) error {
+		var change storage.Change
+		c.PrepareDelete(&change, n.Key, 1)
+		change.GiveUp(n.Offset)
+		must(t, c.Log().Append([]*storage.Change{&change}, nil))
+		c.Log().Publish(change.End())
+		return change.Err
+	}
+	for _, n := range lost {
+		must(t, giveUp(n))
+	}
+	if err := giveUp(storage.LiveNeedle{Needle: storage.Needle{Key: 300}, Offset: lost[0].Offset}); !errors.Is(err, storage.ErrNotFound) {
+		t.Errorf("a blob that was overwritten: %v", err)
+	}
+	_, err := c.Compact(CompactOptions{})
+	must(t, err)
+	c.want(lost[0].Key-1, dataOf(lost[0].Key-1))
+	c.want(lost[0].Key, nil)
+	c.want(300, []byte("new"))
+	if live := c.Status().Live; c.isCoded() || live != 179-len(lost) {
+		t.Errorf("%d blobs are left, %d were lost", live, len(lost))
+	}
+}

@@ -19,6 +19,7 @@ const (
 	old                        // it is older than the grace time
 	referred                   // a record refers to it
 	claimed                    // a claim or a drop refers to it
+	lost                       // too few shards can be read, and its cookie is unknown
 )
 
 // needle is a blob that was listed.
@@ -50,6 +51,12 @@ func (s *needleSet) find(id blob.VolumeID, key blob.Key) *needle {
 		return nil
 	}
 	return &list[i]
+}
+
+// isLost reports whether a blob was listed as one whose shards can't be read.
+func (s *needleSet) isLost(fid blob.FileID) bool {
+	n := s.find(fid.Volume, fid.Key)
+	return n != nil && n.is(lost)
 }
 
 // mark adds state bits to a blob, if the blob is in the set.
@@ -126,11 +133,13 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 			v.blobs.Add(1)
 			size++
 		}
-		if n.Damage != "" || uint64(fid.Key)%v.set.parts != v.set.part {
+		if n.Damage != "" && !n.Lost || uint64(fid.Key)%v.set.parts != v.set.part {
 			return // skip other parts, and damaged needles, whose fields can't be trusted
 		}
 		one := needle{key: uint64(fid.Key), cookie: uint32(fid.Cookie)}
-		if v.marks.Owns(n.Pair) {
+		if n.Lost {
+			one.state = lost
+		} else if v.marks.Owns(n.Pair) {
 			one.state = ours
 			if n.AppendedAt != 0 && v.began.Sub(time.Unix(0, n.AppendedAt)) >= v.opts.Grace {
 				one.state |= old
@@ -143,6 +152,11 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 		return err
 	}
 	sortNeedles(v.set.volumes[id])
+	// The shards may come back. As after any failure, nothing is fixed or moved aside.
+	if state := v.volumes[id]; !state.lacksShards && slices.ContainsFunc(v.set.volumes[id], func(n needle) bool { return n.is(lost) }) {
+		state.lacksShards = true
+		v.fail("volume %d has too few shards for some of its blobs: erasure.status names the servers that are down", id)
+	}
 	if v.set.part == 0 {
 		v.listed.Add(1)
 	}

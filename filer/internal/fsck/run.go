@@ -64,6 +64,7 @@ type volumeState struct {
 	volume      *client.Volume // nil if no server has reported the volume
 	gone        bool           // the masters know of no such volume
 	unreachable bool           // a server with this volume does not respond; already reported
+	lacksShards bool           // that was reported
 }
 
 // reportProgress emits progress until ctx ends, so that the connection is never idle.

@@ -86,7 +86,7 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 		case e.Chunks[i].IsGap():
 			continue
 		case v.set.holds(fid.Volume, fid.Key):
-			if n := v.set.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) {
+			if n := v.set.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) && !n.is(lost) {
 				n.state |= referred
 				continue
 			}
@@ -118,7 +118,7 @@ func (v *Run) flush(ctx context.Context) error {
 					state.gone = true
 				}
 			}
-			if !state.gone && !state.unreachable {
+			if !state.gone && !state.unreachable && !v.set.isLost(fid) {
 				ask = append(ask, fid)
 			}
 		}
@@ -134,7 +134,7 @@ func (v *Run) flush(ctx context.Context) error {
 		}
 	}
 	for _, s := range v.suspects {
-		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool { return !missing[fid] && !v.volumes[fid.Volume].gone })
+		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool { return !missing[fid] && !v.volumes[fid.Volume].gone && !v.set.isLost(fid) })
 		if len(s.fids) == 0 {
 			continue
 		}
@@ -210,6 +210,8 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 		Reason: "no server has the chunk"}
 	if v.volumes[fid.Volume].gone {
 		d.reported.Reason = fmt.Sprintf("there is no volume %d", fid.Volume)
+	} else if v.set.isLost(fid) {
+		d.reported.Reason = fmt.Sprintf("too few shards of volume %d can be read", fid.Volume)
 	}
 	if d.aside {
 		v.result.Aside++

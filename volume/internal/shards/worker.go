@@ -43,12 +43,12 @@ type Worker struct {
 // job is a step that runs, or whose result was not reported yet.
 type job struct {
 	*Worker
-	order  wire.ErasureOrder
-	ctx    context.Context
-	expiry *time.Timer
-	bytes  atomic.Int64
-	done   chan struct{}
-	err    error // once done is closed
+	order          wire.ErasureOrder
+	ctx            context.Context
+	expiry         *time.Timer
+	bytes, givenUp atomic.Int64
+	done           chan struct{}
+	err            error // once done is closed
 }
 
 // NewWorker returns a worker that is not running yet. Its steps read at most so many bytes per second together; 0 is no limit.
@@ -92,10 +92,11 @@ func (w *Worker) Request(order wire.ErasureOrder) wire.ErasureStatus {
 	}
 	j.expiry.Stop()
 	w.forget(key, j)
+	status := wire.ErasureStatus{Bytes: j.bytes.Load(), GivenUp: j.givenUp.Load()}
 	if j.err != nil {
-		return wire.ErasureStatus{Error: j.err.Error()}
+		status.Error = j.err.Error()
 	}
-	return wire.ErasureStatus{Bytes: j.bytes.Load()}
+	return status
 }
 
 func (w *Worker) begin(key string, order wire.ErasureOrder) *job {
@@ -139,6 +140,8 @@ func (j *job) run() error {
 		return j.inBulk(j.build)
 	case wire.StepProve:
 		return j.inBulk(j.prove)
+	case wire.StepGiveUp:
+		return j.inBulk(j.giveUp)
 	case wire.StepUse:
 		return j.use()
 	case wire.StepSeed:

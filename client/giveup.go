@@ -1,0 +1,26 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weed/internal/wire"
+)
+
+// GiveUpLost deletes, for good, each blob of an erasure-coded volume for which too few shards can be read now. server is the
+// volume's primary. It reads the whole volume, and returns how many blobs it has deleted, also with an error.
+func (c *Client) GiveUpLost(ctx context.Context, server string, id uint32) (blobs int64, err error) {
+	status := wire.ErasureStatus{Running: true}
+	for status.Running && err == nil {
+		status = wire.ErasureStatus{}
+		err = c.PostJSON(ctx, server, wire.PathErasure, wire.ErasureOrder{Step: wire.StepGiveUp, ID: id}, &status)
+	}
+	if err == nil && status.Error != "" {
+		err = errors.New(status.Error)
+	}
+	if err != nil {
+		err = fmt.Errorf("give up the lost blobs of volume %d: %w", id, err)
+	}
+	return status.GivenUp, err
+}
