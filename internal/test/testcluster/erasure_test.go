@@ -1,0 +1,235 @@
+package testcluster_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"weed/internal/test/testcluster"
+	"weed/internal/wire"
+)
+
+// codedVolume is how the volume servers that run hold one volume.
+type codedVolume struct {
+	copies map[*testcluster.Server]wire.VolumeInfo
+	shards map[*testcluster.Server][]wire.Shard
+}
+
+func lookAtVolume(servers []*testcluster.Server, volume string) (codedVolume, error) {
+	at := codedVolume{map[*testcluster.Server]wire.VolumeInfo{}, map[*testcluster.Server][]wire.Shard{}}
+	for _, v := range servers {
+		var status struct{ Volumes []wire.VolumeInfo }
+		var list wire.Shards
+		if err := errors.Join(json.Unmarshal(testcluster.Do(http.MethodGet, v.URL("/status"), "").Body, &status),
+			json.Unmarshal(testcluster.Do(http.MethodGet, v.URL(wire.PathShards), "").Body, &list)); err != nil {
+			return at, fmt.Errorf("%s: %w", v.Addr, err)
+		}
+		for _, info := range status.Volumes {
+			if strconv.Itoa(int(info.ID)) == volume {
+				at.copies[v] = info
+			}
+		}
+		for _, s := range list.Shards {
+			if strconv.Itoa(int(s.ID)) == volume {
+				at.shards[v] = append(at.shards[v], s)
+			}
+		}
+	}
+	return at, nil
+}
+
+// whole returns an error unless there are the coded copies and the shards of a scheme, one shard to a server, and nothing else.
+func (at codedVolume) whole(data, parity int) error {
+	var code uint64
+	holders := make([]string, data+parity)
+	for v, shards := range at.shards {
+		s := shards[0]
+		if len(shards) > 1 || s.Damaged || s.Data != data || s.Parity != parity || code != 0 && s.Code != code || holders[s.Number] != "" {
+			return fmt.Errorf("%s has the shards %+v", v.Addr, shards)
+		}
+		code, holders[s.Number] = s.Code, v.Addr
+	}
+	if len(at.copies) != parity+1 || slices.Contains(holders, "") {
+		return fmt.Errorf("%d copies, and shards on %q", len(at.copies), holders)
+	}
+	for v, info := range at.copies {
+		if info.Code != code || info.Holders != wire.HashHolders(holders) || !info.InSync {
+			return fmt.Errorf("the copy on %s is %+v", v.Addr, info)
+		}
+	}
+	return nil
+}
+
+// holder returns the server that has a shard.
+func (at codedVolume) holder(number int) *testcluster.Server {
+	for v, shards := range at.shards {
+		if shards[0].Number == number {
+			return v
+		}
+	}
+	return nil
+}
+
+func waitCoded(t *testing.T, servers []*testcluster.Server, volume string, data, parity int) (at codedVolume) {
+	t.Helper()
+	testcluster.WaitFor(t, fmt.Sprintf("volume %s is whole as %d+%d", volume, data, parity), func() (err error) {
+		if at, err = lookAtVolume(servers, volume); err != nil {
+			return err
+		}
+		return at.whole(data, parity)
+	})
+	return at
+}
+
+// replaceDisk kills a volume server, and empties its directory.
+func replaceDisk(t *testing.T, v *testcluster.Server) {
+	t.Helper()
+	v.Kill()
+	if err := os.RemoveAll(v.Dir); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// codedFiles are files of a filer that lie in one volume.
+type codedFiles struct {
+	t       *testing.T
+	filer   *testcluster.Server
+	volume  string
+	content map[string]string // "" for a file that was deleted
+}
+
+func storeCodedFiles(t *testing.T, c *testcluster.Cluster, replication string) *codedFiles {
+	t.Helper()
+	f := &codedFiles{t: t, volume: newBlobs(t, c, "cold", replication).volume, content: map[string]string{}}
+	f.filer = c.StartFiler("-collection=cold", "-defaultReplicaPlacement="+replication)
+	for i := range 24 {
+		data := make([]byte, 5000<<(i%8))
+		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(data)
+		name := fmt.Sprintf("/d/%02d.bin", i)
+		f.content[name] = string(data)
+		testcluster.WaitFor(t, "a file is stored", func() error {
+			return testcluster.Do(http.MethodPut, f.filer.URL(name), f.content[name]).Want(http.StatusCreated)
+		})
+	}
+	return f
+}
+
+// wantAll reads each file. A read may fail while the volume's group changes, but may never give anything else.
+func (f *codedFiles) wantAll() {
+	f.t.Helper()
+	for name, want := range f.content {
+		testcluster.WaitFor(f.t, name+" is read", func() error {
+			a := testcluster.Do(http.MethodGet, f.filer.URL(name), "")
+			if a.Status != http.StatusOK && a.Status != http.StatusNotFound {
+				return a.Err()
+			}
+			if (a.Status == http.StatusNotFound) != (want == "") || want != "" && string(a.Body) != want {
+				f.t.Fatalf("%s: status %d with %d bytes, want %d bytes", name, a.Status, len(a.Body), len(want))
+			}
+			return nil
+		})
+	}
+}
+
+func bytesOfVolume(t *testing.T, servers []*testcluster.Server) (sum int64) {
+	t.Helper()
+	for _, v := range servers {
+		for _, name := range files(t, v.Dir, "[^.]*") {
+			if info, err := os.Stat(filepath.Join(v.Dir, name)); err == nil {
+				sum += info.Size()
+			}
+		}
+	}
+	return sum
+}
+
+// TestErasureOnThreeMachines follows one volume through what happens to it without a command.
+func TestErasureOnThreeMachines(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	master := c.StartMaster("-repairDelay=2s")
+	for range 3 {
+		c.StartVolume("-scrubMBps=1000")
+	}
+	f := storeCodedFiles(t, c, "001")
+	copies := bytesOfVolume(t, c.Volumes)
+	master.Term()
+	master.Restart("-erasure=auto", "-erasure.after=1s")
+	at := waitCoded(t, c.Volumes, f.volume, 2, 1)
+	if coded := bytesOfVolume(t, c.Volumes); coded > copies*83/100 {
+		t.Errorf("%d bytes, and %d as two copies", coded, copies)
+	}
+	f.wantAll()
+
+	t.Log("a scrub finds a flipped bit in the parity, which no read meets")
+	parity := at.holder(2)
+	name := filepath.Join(parity.Dir, files(t, parity.Dir, "*.shard")[0])
+	intact := read(t, name)
+	flipped := slices.Clone(intact)
+	flipped[len(flipped)/2] ^= 8
+	if err := os.WriteFile(name, flipped, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for v := range at.copies {
+		testcluster.Do(http.MethodPost, v.URL(wire.PathVolumeScrub), "")
+	}
+	testcluster.WaitFor(t, "the parity is rebuilt", func() error {
+		if !slices.Equal(read(t, name), intact) {
+			return errors.New("it differs")
+		}
+		return nil
+	})
+
+	t.Log("a machine with a copy and a data shard is lost, and comes back empty")
+	lost := waitCoded(t, c.Volumes, f.volume, 2, 1).holder(0)
+	replaceDisk(t, lost)
+	f.wantAll()
+	lost.Restart()
+	at = waitCoded(t, c.Volumes, f.volume, 2, 1)
+	for v := range at.copies {
+		if n := strings.Count(v.Log(), "a copy reads from shards"); n > 1 {
+			t.Errorf("%s has fetched the whole log for its new copy", v.Addr)
+		}
+	}
+
+	t.Log("the masters lose their records")
+	replaceDisk(t, master)
+	master.Restart()
+	replaceDisk(t, at.holder(2))
+	at.holder(2).Restart()
+	waitCoded(t, c.Volumes, f.volume, 2, 1)
+	f.wantAll()
+
+	t.Log("a backup of the volume is a plain one")
+	dir := t.TempDir()
+	backup := testcluster.Start(t, "backup", "-server="+master.Addr, "-volumeId="+f.volume, "-collection=cold", "-dir="+dir)
+	if code := backup.Wait(); code != 0 || !strings.Contains(string(read(t, filepath.Join(dir, "cold_"+f.volume+".dat"))), f.content["/d/07.bin"]) {
+		t.Errorf("exit code %d: %s", code, backup.Log())
+	}
+
+	t.Log("a vacuum gives back the space of deleted files")
+	for name := range f.content {
+		if name > "/d/03.bin" {
+			f.content[name] = ""
+			if a := testcluster.Do(http.MethodDelete, f.filer.URL(name), ""); a.Status/100 != 2 {
+				t.Fatal(a.Err())
+			}
+		}
+	}
+	testcluster.WaitFor(t, "the space is back", func() error {
+		if left := bytesOfVolume(t, c.Volumes); left > copies/3 {
+			return fmt.Errorf("%d of %d bytes are left", left, copies)
+		}
+		return nil
+	})
+	waitCoded(t, c.Volumes, f.volume, 2, 1)
+	f.wantAll()
+}
