@@ -67,6 +67,7 @@ var parts = []part{
 	{"replicas", (*bench).replicas},
 	{"secret", (*bench).protection},
 	{"vacuum", (*bench).vacuum},
+	{"erasure", (*bench).erasure},
 	{"files", (*bench).smallFiles},
 	{"directory", (*bench).largeDirectory},
 	{"largefile", (*bench).largeFile},
