@@ -163,7 +163,7 @@ func TestErasureByAnOperator(t *testing.T) {
 	t.Log("a vacuum is followed by the same scheme, although the policy is off")
 	o.post("/vol/erasure/set?collection=cold&policy=off", http.StatusOK, "")
 	for fid := range o.blobs {
-		o.post("/delete?fid="+fid, http.StatusOK, "")
+		o.post("/delete?fid="+fid, http.StatusAccepted, "")
 		delete(o.blobs, fid)
 		break
 	}

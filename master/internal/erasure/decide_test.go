@@ -85,10 +85,13 @@ func TestWhichVolumesAreSealed(t *testing.T) {
 		change func(*facts)
 		sealed bool
 	}{
-		"quiet":            {func(*facts) {}, true},
-		"written lately":   {recent, false},
-		"full":             {func(f *facts) { recent(f); f.members[0].SizeBytes = 1 << 30 }, true},
-		"wished":           {func(f *facts) { recent(f); f.volume.Erasure = &state.Erasure{Wish: f.flag} }, true},
+		"quiet":          {func(*facts) {}, true},
+		"written lately": {recent, false},
+		"full":           {func(f *facts) { recent(f); f.members[0].SizeBytes = 1 << 30 }, true},
+		"wished":         {func(f *facts) { recent(f); f.volume.Erasure = &state.Erasure{Wish: f.flag} }, true},
+		"no slot is free": {func(f *facts) {
+			f.servers[0].freeSlot, f.servers[1].freeSlot, f.servers[2].freeSlot = false, false, false
+		}, false},
 		"empty":            {func(f *facts) { f.members[0].FileCount, f.members[1].FileCount = 0, 0 }, false},
 		"its policy":       {func(f *facts) { f.policies = map[string]state.Policy{"": {Mode: state.Off}} }, false},
 		"an old member":    {func(f *facts) { f.servers[1].codes = false }, false},

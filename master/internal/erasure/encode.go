@@ -75,7 +75,23 @@ func (d *decision) unseal(empty bool) {
 func (d *decision) due() bool {
 	full := d.first(func(m *member) bool { return m.SizeBytes >= d.sizeLimitBytes || m.ReadOnlyReason == "full" }) != nil
 	quiet := d.all(func(m *member) bool { return d.now.Sub(time.Unix(m.ModifiedAtSecond, 0)) >= d.after })
-	return d.record.Sealed || d.record.Wish.Encodes() || full || quiet
+	if d.record.Sealed || d.record.Wish.Encodes() || full {
+		return true
+	}
+	if !quiet {
+		return false
+	}
+	// A quiet volume still takes blobs. Without free slots, no new volume could take them instead.
+	free := 0
+	for _, s := range d.servers {
+		if s.freeSlot && s.presence != gone {
+			if free++; free == d.volume.Copies() {
+				return true
+			}
+		}
+	}
+	d.waits, d.unfit = "it stays writable, because too few volume servers have a free slot for a new volume: raise their -max, or add a server", true
+	return false
 }
 
 // obstacle says why the copies of a volume can't be encoded now, "" if they can.

@@ -2,7 +2,6 @@ package erasure
 
 import (
 	"cmp"
-	"slices"
 
 	"weed/client"
 	"weed/internal/blob"
@@ -49,8 +48,9 @@ func (c *Controller) describe(servers *cluster, id blob.VolumeID) (client.Erasur
 		return client.ErasureVolume{}, false
 	}
 	o, record := decide(f), f.volume.Coding()
-	policy, _ := f.policyOf(f.volume)
+	policy, recorded := f.policyOf(f.volume)
 	code := &record.Code
+	changes := recorded && policy.Mode == state.Named && policy.Scheme != code.Scheme && !o.unfit
 	one := client.ErasureVolume{VolumeID: uint32(id), Collection: f.volume.Collection, State: client.ErasureCoded, Policy: policy.String(),
 		Wish: record.Wish.String(), Replication: f.volume.Asked().String(), Members: c.term.AddressesOf(f.volume.Members),
 		Doing: w.doing, Bytes: w.bytes, Failure: w.failure, Reason: o.trouble, Shards: []client.ErasureShard{}}
@@ -75,7 +75,7 @@ func (c *Controller) describe(servers *cluster, id blob.VolumeID) (client.Erasur
 	switch {
 	case policy.Mode == state.Copies && record.Sealed:
 		one.State = client.ErasureDecoding
-	case code.ID != 0 && usesCode && (policy.Mode != state.Named || policy.Scheme == code.Scheme || !slices.ContainsFunc(o.steps, isCompaction)) &&
+	case code.ID != 0 && usesCode && !changes &&
 		f.volume.Copies() > code.Scheme.Parity && !f.volume.Change.Pending():
 	case record.Sealed:
 		one.State = client.ErasureEncoding
