@@ -39,7 +39,10 @@ func (c *coded) replace() (ending bool) {
 		return false
 	}
 	if !allPlain && !c.readable() {
-		return final != ""
+		if c.memory.vacuum { // it succeeds once an operator has given up the lost blobs, and changes nothing before
+			c.compact("saving the blobs that are left")
+		}
+		return final != "" || c.memory.vacuum
 	}
 	if final != "" {
 		c.compact(final)
