@@ -72,7 +72,7 @@ var kinds = []struct {
 	{store.ErrDamaged, s3err.InternalError, store.DamageAdvice},
 	{syscall.ENOSPC, s3err.ServiceUnavailable, diskFull},
 	{syscall.EDQUOT, s3err.ServiceUnavailable, diskFull},
-	{store.ErrFull, s3err.ServiceUnavailable, "the memory of the store is full: delete something, or give Redis more (maxmemory)"},
+	{store.ErrFull, s3err.ServiceUnavailable, "the store is full: delete something, or give Redis more memory (maxmemory) or PostgreSQL more disk"},
 	{fence.ErrFenced, s3err.ServiceUnavailable, fence.Advice},
 	{store.ErrUnavailable, s3err.ServiceUnavailable, "the store of the buckets does not respond: try again"},
 	{store.ErrClosed, s3err.ServiceUnavailable, "the server is shutting down: try again"},

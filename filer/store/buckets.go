@@ -9,7 +9,7 @@ import (
 // The kinds of failure that only S3 buckets have, besides those of the tree.
 var (
 	// ErrNoBuckets says that this kind of store keeps no S3 buckets.
-	ErrNoBuckets = errors.New("this store does not support S3 buckets: use the embedded store or Redis")
+	ErrNoBuckets = errors.New("this store does not support S3 buckets: use the embedded store, PostgreSQL or Redis")
 	// ErrNoBucket says that there is no bucket of the name.
 	ErrNoBucket = errors.New("no such bucket")
 	// ErrBucketNotEmpty says that a bucket has objects or versions of them in it.

@@ -57,7 +57,7 @@ var foreignFlags = []foreignFlag{
 	{names: "allowDeleteBucketNotEmpty?", refused: true, usual: off, note: "only an empty bucket can be deleted"},
 	{names: "disk tags", refused: true, usual: []string{"hdd"}, note: "there are no kinds of disk: place data by -dataCenter and -rack"},
 	{names: "options config_dir", refused: true, note: "give the settings as flags, and put security.toml into /etc/seaweedfs"},
-	{names: "filer filerGroup", refused: true, note: "gateways and filers meet in their store: use weed filer -s3, -peers or -redis.server"},
+	{names: "filer filerGroup", refused: true, note: "gateways and filers meet in their store: use weed filer -s3, -peers, -postgres or -redis.server"},
 	{names: "volume? master?", refused: true, usual: []string{"true"}, note: "weed server always has a master and a volume server"},
 	{names: "webdav? sftp? mq.broker? mq.agent? port.iceberg port.lance", refused: true, usual: off, note: "there is no such service"},
 }

@@ -77,7 +77,7 @@ func (c *Controller) review() {
 	if len(shared) > 0 {
 		warn(wire.StoreShared, "Servers of another cluster use the same metadata store", shared,
 			"Neither cluster can read the other's files, and chunks of deleted files are left over. Correct -master of those servers, or "+
-				"give each cluster its own -redis.keyPrefix or -cassandra.keyspace.")
+				"give each cluster its own PostgreSQL database, -redis.keyPrefix or -cassandra.keyspace.")
 	}
 	for _, s := range used {
 		if s.Degraded != "" {
