@@ -26,34 +26,14 @@ type fenced struct{ kv.Engine }
 func (e fenced) View(ctx context.Context, read func(kv.Reader) error) error {
 	return e.Engine.View(ctx, func(r kv.Reader) (err error) {
 		if p, ok := r.(kv.Prefetcher); ok {
-			err = read(&remoteReader{Reader: r, remote: p})
-		} else {
-			err = read(r)
+			p.Prefetch(withFence(func(kv.Reader) {})) // with the view's first rows, so that the fence costs no round trip
 		}
+		err = read(r)
 		if text := r.Get(kv.Settings, fenceKey); text != nil {
 			err = cmp.Or(admit(text, fence.Token(ctx), false), err)
 		}
 		return err
 	})
-}
-
-// remoteReader fetches the fence together with the first rows of a view, so that the fence costs no round trip.
-type remoteReader struct {
-	kv.Reader
-	remote  kv.Prefetcher
-	fetched bool
-}
-
-func (r *remoteReader) Prefetch(plan kv.Plan) {
-	r.fetched = true
-	r.remote.Prefetch(withFence(plan))
-}
-
-func (r *remoteReader) Get(t kv.Table, key string) []byte {
-	if !r.fetched {
-		r.Prefetch(func(guess kv.Reader) { guess.Get(t, key) })
-	}
-	return r.Reader.Get(t, key)
 }
 
 func withFence(plan kv.Plan) kv.Plan {

@@ -80,7 +80,8 @@ var parts = []part{
 	{"stores", (*bench).againstStores},
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
-	{"sizes", (*bench).storeSizes},
+	{"growth", (*bench).growEmbedded},
+	{"postgres-growth", (*bench).growPostgres},
 }
 
 func main() {

@@ -22,7 +22,7 @@ type database struct {
 	process  *testproc.Process
 }
 
-// startDatabase returns nil if PostgreSQL is not installed.
+// startDatabase returns nil if PostgreSQL is not installed. The caller stops any other result, also after an error.
 func (b *bench) startDatabase() (*database, error) {
 	const nobody = 65534 // PostgreSQL refuses to run as root
 	if pgtest.Find("initdb") == "" {
@@ -94,7 +94,7 @@ func postgresCounter(name string, gateways ...*gateway) (sum float64, _ error) {
 	return sum, nil
 }
 
-// onPostgres measures S3 with its metadata in PostgreSQL. The part "sizes" has the listings.
+// onPostgres measures S3 with its metadata in PostgreSQL. growPostgres has the listings.
 func (b *bench) onPostgres() error {
 	d, err := b.startDatabase()
 	if d == nil {

@@ -9,50 +9,52 @@ import (
 	"path/filepath"
 
 	"weed/filer"
-	filerstore "weed/filer/store"
 	"weed/filer/store/bolt"
-	"weed/internal/kv/pgkv"
-	"weed/internal/pgstore"
 )
 
 // sizedStore is a metadata store that is measured at two sizes.
 type sizedStore struct {
-	name, dir string
-	flags     []string // of weed server
-	pageGoal  float64  // in ms
-	open      func() (filerstore.Store, error)
-	bytes     func() (float64, error)
+	dir      string
+	flags    []string // of weed server
+	pageGoal float64  // in ms
+	// fill copies the object "model" as multiply does, while no server runs. It returns the size of the store.
+	fill func(from, count int) (bytes float64, _ error)
 }
 
-// storeSizes measures the embedded store and PostgreSQL as they grow.
-func (b *bench) storeSizes() error {
-	if b.names < 1_000_000 {
-		return errors.New("-names has to be 1000000 or more")
-	}
-	dir := filepath.Join(b.dir, "sized")
-	err := b.grow(sizedStore{name: "embedded", dir: dir, pageGoal: 10,
-		open: func() (filerstore.Store, error) { return bolt.Open(filepath.Join(dir, "filer"), filer.StoreOptions()) },
-		bytes: func() (float64, error) {
-			size, err := largestFile(filepath.Join(dir, "filer"))
-			return float64(size), err
-		}})
-	if err = errors.Join(err, os.RemoveAll(dir)); err != nil {
-		return err
-	}
+func (b *bench) growEmbedded() error {
+	dir := filepath.Join(b.dir, "grown")
+	err := b.grow(sizedStore{dir: dir, pageGoal: 10, fill: func(from, count int) (float64, error) {
+		s, err := bolt.Open(filepath.Join(dir, "filer"), filer.StoreOptions())
+		if err != nil {
+			return 0, err
+		}
+		err = errors.Join(multiply(s, "model", from, count), s.Close())
+		size, unknown := largestFile(filepath.Join(dir, "filer"))
+		return float64(size), cmp.Or(err, unknown)
+	}})
+	return errors.Join(err, os.RemoveAll(dir))
+}
+
+// copyModel is multiply in SQL, which is several times faster. The model has no body, and its key is the 9 bytes of its bucket and set,
+// its name, NUL and 1.
+const copyModel = `INSERT INTO weed_s3_rows
+SELECT substr(key, 1, 9) || ('many/' || lpad((i %% %d)::text, 2, '0') || '/' || lpad(i::text, 8, '0'))::bytea || '\x0001'::bytea, value
+FROM weed_s3_rows, generate_series(%d, %d) i WHERE substr(key, 10) = 'model'::bytea || '\x0001'::bytea`
+
+func (b *bench) growPostgres() error {
 	d, err := b.startDatabase()
 	if d == nil {
 		return err
 	}
 	defer d.stop()
-	cfg, invalid := pgkv.ParseConfig(d.url, "")
-	if err := cmp.Or(err, invalid); err != nil {
+	if err != nil {
 		return err
 	}
-	return b.grow(sizedStore{name: "PostgreSQL", dir: dir, flags: []string{"-filer.postgres=" + d.url}, pageGoal: 20,
-		open: func() (filerstore.Store, error) { return pgstore.Open(b.ctx, cfg, filer.StoreOptions()) },
-		bytes: func() (size float64, err error) {
-			// The server would otherwise do this during the measurement.
-			err = cmp.Or(b.sql(d, "VACUUM ANALYZE", nil), b.sql(d, "CHECKPOINT", nil), b.sql(d, "SELECT pg_database_size('postgres')", &size))
+	return b.grow(sizedStore{dir: filepath.Join(d.dir, "weed"), flags: []string{"-filer.postgres=" + d.url}, pageGoal: 20,
+		fill: func(from, count int) (size float64, err error) {
+			// The server would otherwise vacuum and write during the measurement.
+			err = cmp.Or(b.sql(d, fmt.Sprintf(copyModel, manyPrefixes, from, count-1), nil), b.sql(d, "VACUUM ANALYZE", nil), b.sql(d, "CHECKPOINT", nil),
+				b.sql(d, "SELECT pg_database_size('postgres')", &size))
 			return size, err
 		}})
 }
@@ -61,6 +63,9 @@ func (b *bench) storeSizes() error {
 const modelBytes = 8 << 10
 
 func (b *bench) grow(s sizedStore) error {
+	if b.names < 1_000_000 {
+		return errors.New("-names has to be 1000000 or more")
+	}
 	defer b.stopAll()
 	g, err := b.startS3(s.dir, s.flags...)
 	if err != nil {
@@ -72,18 +77,11 @@ func (b *bench) grow(s sizedStore) error {
 	have := 0
 	for _, count := range []int{b.names / 10, b.names} {
 		b.stopAll()
-		opened, err := s.open()
+		size, err := s.fill(have, count)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(multiply(opened, "model", have, count), opened.Close()); err != nil {
-			return err
-		}
-		size, err := s.bytes()
-		if err != nil {
-			return err
-		}
-		b.note(fmt.Sprintf("%s with %d objects: size for each", s.name, count), size/float64(count), "bytes")
+		b.note(fmt.Sprintf("size of the store for each of %d objects", count), size/float64(count), "bytes")
 		if g, err = b.startS3(s.dir, s.flags...); err != nil {
 			return err
 		}
