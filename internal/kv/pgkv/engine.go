@@ -64,7 +64,7 @@ func (e *Engine) connect(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close(ctx)
+	defer func() { _ = conn.Close(ctx) }() // its transaction has ended
 	pool, err := cfg.forPool(ctx, conn)
 	if err != nil {
 		return err

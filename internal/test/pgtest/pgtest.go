@@ -123,7 +123,7 @@ func (s *Server) start(name string, args ...string) *testproc.Process {
 	s.t.Helper()
 	log, err := os.OpenFile(filepath.Join(s.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	must(s.t, err)
-	defer log.Close()
+	defer func() { must(s.t, log.Close()) }()
 	cmd := exec.Command(Program(s.t, name), args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.Env = s.dir, log, log, []string{"PATH=" + os.Getenv("PATH")}
 	p, err := testproc.StartUnprivileged(cmd, nobody)
@@ -176,7 +176,7 @@ func (s *Server) query(database, sql string, results ...any) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close(ctx)
+	defer func() { _ = conn.Close(ctx) }() // the server may be gone
 	if len(results) > 0 {
 		return conn.QueryRow(ctx, sql).Scan(results...)
 	}
