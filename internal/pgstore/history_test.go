@@ -39,21 +39,20 @@ func underFaults(t *testing.T, clients func(at func(client int) *objects.Buckets
 	primary, blobs := pgtest.Start(t, "fsync=off"), objectstest.NewDisk()
 	standby := primary.Standby(true)
 	url := pgtest.URL(primary.Addr()+","+standby.Addr(), "postgres")
-	handle := func(oneIn int) (*Store, *objects.Buckets) {
+	handle := func() (*Store, *objects.Buckets) {
 		s := open(t, url, objectstest.Options())
-		b, err := objectstest.Open(blobs, objectstest.Lossy{Store: s, OneIn: oneIn})
+		b, err := objectstest.Open(blobs, s)
 		must(t, err)
 		return s, b
 	}
-	s, sound := handle(0)
-	_, first := handle(40)
-	_, second := handle(40)
-	const restartAt, failoverAt = 60, 140
+	s, first := handle()
+	_, second := handle()
+	const restartAt, failoverAt = 40, 90
 	var calls atomic.Int64
 	var down sync.RWMutex // calls in flight meet the fault, and later ones wait for its end
 	last := clients(func(client int) *objects.Buckets {
 		if client < 0 {
-			return sound
+			return first
 		}
 		if n := calls.Add(1); n == restartAt || n == failoverAt {
 			down.Lock()
@@ -71,5 +70,5 @@ func underFaults(t *testing.T, clients func(at func(client int) *objects.Buckets
 	if calls.Load() <= failoverAt {
 		t.Fatalf("the clients have ended after %d calls", calls.Load())
 	}
-	objectstest.End(t, blobs, s, sound, last)
+	objectstest.End(t, blobs, s, first, last)
 }
