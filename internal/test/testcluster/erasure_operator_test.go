@@ -1,7 +1,6 @@
 package testcluster_test
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -116,9 +115,7 @@ func TestErasureByAnOperator(t *testing.T) {
 	o.await(client.ErasureCopies, "", 1)
 
 	t.Log("auto takes all four servers, and the index gets a second copy")
-	if err := o.client.SetVolumeErasure(t.Context(), o.id, "auto"); err != nil {
-		t.Fatal(err)
-	}
+	inShell(t, o.c, fmt.Sprintf("erasure.set -volume=%d auto", o.id), "has the policy auto")
 	v := o.await(client.ErasureCoded, "3+1", 2)
 	if o.assignedVolume() == fmt.Sprint(o.id) {
 		t.Error("a coded volume is assigned")
@@ -129,9 +126,7 @@ func TestErasureByAnOperator(t *testing.T) {
 
 	t.Log("the collection's scheme replaces that code")
 	o.post("/vol/erasure/set?volumeId=ID&policy=inherit", http.StatusOK, "")
-	if err := o.client.SetCollectionErasure(t.Context(), "cold", "2+1"); err != nil {
-		t.Fatal(err)
-	}
+	inShell(t, o.c, "erasure.set -collection=cold 2+1; erasure.list", `Collection "cold" has the policy 2+1`)
 	v = o.await(client.ErasureCoded, "2+1", 2)
 
 	t.Log("a shard is moved to the free server, and a drain moves it back")
@@ -140,12 +135,7 @@ func TestErasureByAnOperator(t *testing.T) {
 	}
 	free := slices.DeleteFunc(slices.Clone(o.c.Volumes), holds)[0]
 	o.post("/vol/erasure/move?volumeId=ID&shard=0&to="+v.Shards[1].Server, http.StatusConflict, "no other shard")
-	testcluster.WaitFor(t, "the shard is moved", func() error {
-		if p, err := o.client.MoveShard(t.Context(), o.id, 2, free.Addr); !p.Done {
-			return errors.Join(err, errors.New(p.Doing))
-		}
-		return nil
-	})
+	inShell(t, o.c, fmt.Sprintf("erasure.move -volume=%d -shard=2 -to=%s; erasure.list %[1]d", o.id, free.Addr), "2  "+free.Addr)
 	if v = o.await(client.ErasureCoded, "2+1", 2); v.Shards[2].Server != free.Addr {
 		t.Fatalf("%+v", v)
 	}
@@ -199,6 +189,7 @@ func TestErasureByAnOperator(t *testing.T) {
 		}
 		return nil
 	})
+	inShell(t, o.c, "erasure.list", "it has 2 of its 3 shards (missing or damaged on "+down.Addr)
 	testcluster.Do(http.MethodPost, o.c.Masters[0].URL("/col/delete?collection=cold"), "")
 	down.Restart()
 	testcluster.WaitFor(t, "all shards are deleted", func() error {

@@ -151,7 +151,7 @@ func (c *Controller) Move(id blob.VolumeID, number int, to state.ServerID) (repa
 	}
 	w.memory.move = &move{number, to}
 	c.touch(id)
-	p.From, p.Doing, p.Bytes, p.Of = f.server(code.Holders[number]).address, w.doing, w.bytes, int64(f.shardBytes(code.Scheme))
+	p.From, p.Doing, p.Bytes, p.Of = f.server(code.Holders[number]).address, cmp.Or(w.doing, w.outlook.waits, "the move begins"), w.bytes, int64(f.shardBytes(code.Scheme))
 	return p, nil
 }
 
@@ -170,7 +170,7 @@ func (c *Controller) ChangeReplication(volumes []*state.Volume, p blob.Placement
 			continue
 		case code.ID != 0 && (p.Copies() <= code.Scheme.Parity || servers.excessUnder(p, code.Scheme, code.Holders) > 0):
 			return client.CopiesPlan{}, fmt.Errorf("%w: volume %d is erasure-coded, and its shards of %s don't match the replication %s. Turn it back "+
-				"into copies first, or name other volumes. Nothing was changed", node.ErrRefused, v.ID, code.Scheme, p)
+				"into copies first with erasure.set, or name other volumes. Nothing was changed", node.ErrRefused, v.ID, code.Scheme, p)
 		case record.Raised && v.Wanted() == p:
 			raised = append(raised, v)
 		}
@@ -210,7 +210,7 @@ func (c *Controller) CheckDrain(name state.ServerID) error {
 		to := f.target(&code, number)
 		if to == nil {
 			return fmt.Errorf("%w for the shards on %s, such as shard %d of volume %d: each of the %d shards of %s needs a volume server of its own. "+
-				"Add a server, or give the volumes a smaller scheme first", node.ErrNoSpace, leaving.address, number, v.ID, len(code.Holders), code.Scheme)
+				"Add a server, or give the volumes a smaller scheme with erasure.set", node.ErrNoSpace, leaving.address, number, v.ID, len(code.Holders), code.Scheme)
 		}
 		to.spareBytes -= f.shardBytes(code.Scheme)
 	}
