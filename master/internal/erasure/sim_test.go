@@ -186,8 +186,9 @@ func (s *sim) effect(st *step, copies int) (failure, violation error) {
 	informed := len(s.unseen) == 0
 	harmless := st.action != send || st.order.Step != wire.StepUse && st.order.Step != wire.StepDelete
 	protected := informed && !harmless && s.survives(s.asked)
-	if protected && st.order.Step == wire.StepDelete && st.order.Code == s.volume().Coding().Code.ID {
-		protected = !decide(s.facts()).stuck // a duplicate may have to make room for a missing shard
+	if code := s.volume().Coding().Code; protected && st.order.Step == wire.StepDelete && st.order.Code == code.ID {
+		// A duplicate may have to make room for a missing shard. And lost records may ask for more than the code ever survived.
+		protected = !decide(s.facts()).stuck && code.Scheme.Parity >= s.asked.Copies()-1
 	}
 	switch st.action {
 	case write:
