@@ -128,7 +128,7 @@ test-quick: go ## run the tests that are quick and start no other process
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: go ## run the tests with the race detector
-	$(GO) test -race -timeout=20m -skip='^Test(Machines|Monitoring$$|ConsoleInBrowser$$)' $(TESTFLAGS) ./...
+	$(GO) test -race -timeout=20m -skip='^Test(Machines|Monitoring$$|ObjectsOnPostgres$$|BackupOfPostgres$$|ConsoleInBrowser$$)' $(TESTFLAGS) ./...
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted

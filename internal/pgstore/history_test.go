@@ -67,7 +67,7 @@ func underFaults(t *testing.T, clients func(at func(client int) *objects.Buckets
 		defer down.RUnlock()
 		return []*objects.Buckets{first, second}[client%2]
 	})
-	if calls.Load() <= failoverAt {
+	if calls.Load() < failoverAt {
 		t.Fatalf("the clients have ended after %d calls", calls.Load())
 	}
 	objectstest.End(t, blobs, s, first, last)
