@@ -130,7 +130,7 @@ func limits(t *testing.T, server *pgtest.Server, database string) {
 		}
 		txn.Put(kv.Claims, "counted", nil)
 		return kv.Visit(t.Context(), txn, func(w kv.Write) error {
-			if rows++; bytes.Equal(w.Value, noise) {
+			if rows++; w.Table == kv.Tree && bytes.Equal(w.Value, noise) { // the race detector makes each comparison expensive
 				large++
 			}
 			return nil
