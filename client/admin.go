@@ -24,6 +24,9 @@ type Volume struct {
 	Copies      []VolumeCopy `json:"copies"`  // the primary's first, then by server; none while all its servers are away
 	// Reason says why the volume is not served as it should, and what helps; "" if it is.
 	Reason string `json:"reason,omitempty"`
+	// Sealed says that the volume is erasure-coded, or on its way to or from shards. Erasure is nil until AttachErasure sets it.
+	Sealed  bool           `json:"sealed,omitempty"`
+	Erasure *ErasureVolume `json:"erasure,omitempty"`
 }
 
 // VolumeCopy is one copy of a volume as its server last reported it.
@@ -42,6 +45,32 @@ type VolumeCopy struct {
 	Stray bool `json:"stray,omitempty"`
 	// Reason says why it is a stray, and what helps.
 	Reason string `json:"reason,omitempty"`
+	// ShardedBytes is the part of SizeBytes that is in shards, and not in this copy.
+	ShardedBytes uint64 `json:"shardedBytes,omitempty"`
+}
+
+// DiskBytes returns what the copy takes on its server, without shards.
+func (c *VolumeCopy) DiskBytes() uint64 { return c.SizeBytes - min(c.SizeBytes, c.ShardedBytes) }
+
+// DiskBytes returns what all copies take on the servers that are up, orphan replicas aside. After AttachErasure it counts the shards too.
+func (v *Volume) DiskBytes() (bytes uint64) {
+	for i := range v.Copies {
+		if !v.Copies[i].Stray {
+			bytes += v.Copies[i].DiskBytes()
+		}
+	}
+	for _, s := range v.Shards() {
+		bytes += uint64(s.Bytes)
+	}
+	return bytes
+}
+
+// Shards returns the shards that AttachErasure has found.
+func (v *Volume) Shards() []ErasureShard {
+	if v.Erasure == nil {
+		return nil
+	}
+	return v.Erasure.Shards
 }
 
 // Size returns the size of the largest copy in bytes, strays aside.
@@ -62,6 +91,7 @@ type reportedCopy struct {
 	State   string
 	Reason  string
 	Warns   bool // despite Reason the volume takes blobs
+	Sealed  bool
 }
 
 // volumePage is how many volumes are asked for at a time.
@@ -163,7 +193,7 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 		v = &Volume{ID: r.ID}
 		byID[r.ID] = v
 	}
-	at.SizeBytes, at.FileCount = r.SizeBytes, r.FileCount
+	at.SizeBytes, at.ShardedBytes, at.FileCount = r.SizeBytes, r.ShardedBytes, r.FileCount
 	at.DeleteCount, at.DeletedByteCount = r.DeleteCount, r.DeletedByteCount
 	at.ReadOnly, at.ReadOnlyReason = r.ReadOnly, r.ReadOnlyReason
 	at.ModifiedAtSecond = r.ModifiedAtSecond
@@ -182,7 +212,7 @@ func (v *Volume) describe(r *reportedCopy) {
 	p := r.ReplicaPlacement
 	v.Collection, v.TTL, v.Primary = r.Collection, r.TTL, r.Primary
 	v.Replication = fmt.Sprintf("%d%d%d", p.DiffDataCenterCount, p.DiffRackCount, p.SameRackCount)
-	v.Writable = r.State == "writable" && (r.Reason == "" || r.Warns)
+	v.Writable, v.Sealed = r.State == "writable" && (r.Reason == "" || r.Warns) && !r.Sealed, r.Sealed
 	if v.Reason = r.Reason; r.State == "stray" {
 		v.Reason = "" // which is the copy's
 	}
@@ -215,6 +245,9 @@ type Server struct {
 	DownEarlier     bool  `json:"downEarlier,omitempty"`
 	// Awaited says that masters without records wait for the server, which others remember.
 	Awaited bool `json:"awaited,omitempty"`
+	// Shards counts its shards of erasure-coded volumes. They take ShardBytes, and no slot.
+	Shards     int    `json:"shards,omitempty"`
+	ShardBytes uint64 `json:"shardBytes,omitempty"`
 }
 
 // ServerList asks the masters for all volume servers that they hear of, ordered by data center, rack and url.

@@ -1,9 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
+	"strconv"
+	"strings"
 )
 
 // The states of an ErasureVolume.
@@ -53,6 +57,47 @@ type ErasureShard struct {
 	Bytes  int64  `json:"bytes"`
 }
 
+// Missing reports whether the shard is known to be damaged, missing or on a server that is down.
+func (s ErasureShard) Missing() bool { return s.State != "intact" && s.State != "unknown" }
+
+// MissingShards counts the shards that are Missing.
+func (v *ErasureVolume) MissingShards() (n int) {
+	for _, s := range v.Shards {
+		if s.Missing() {
+			n++
+		}
+	}
+	return n
+}
+
+// Parity returns how many shards the volume's scheme may lose, 0 without a scheme.
+func (v *ErasureVolume) Parity() int {
+	_, text, _ := strings.Cut(v.Scheme, "+")
+	parity, _ := strconv.Atoi(text)
+	return parity
+}
+
+// AttachErasure sets Erasure of the volumes that are Sealed. The volumes must be in the order of their ids. Errors: ErrUnavailable.
+func (c *Client) AttachErasure(ctx context.Context, volumes []Volume) error {
+	var page ErasureStatus
+	for i, asked := 0, false; i < len(volumes); i++ {
+		v := &volumes[i]
+		if !v.Sealed {
+			continue
+		}
+		if !asked || page.Next != 0 && v.ID >= page.Next {
+			page, asked = ErasureStatus{}, true
+			if err := c.askMaster(ctx, fmt.Sprint("/vol/erasure?from=", v.ID), &page); err != nil {
+				return fmt.Errorf("get the status of erasure coding: %w", err)
+			}
+		}
+		if at, ok := slices.BinarySearchFunc(page.Volumes, v.ID, func(e ErasureVolume, id uint32) int { return cmp.Compare(e.VolumeID, id) }); ok {
+			v.Erasure = &page.Volumes[at]
+		}
+	}
+	return nil
+}
+
 // Erasure returns how erasure coding stands: for one volume, or for all with id 0. Errors: ErrNotFound when there is no such volume,
 // ErrUnavailable.
 func (c *Client) Erasure(ctx context.Context, id uint32) (ErasureStatus, error) {
@@ -97,4 +142,23 @@ func (c *Client) SetCollectionErasure(ctx context.Context, collection, policy st
 // of MoveVolume.
 func (c *Client) MoveShard(ctx context.Context, id uint32, number int, to string) (Copying, error) {
 	return c.copying(ctx, "move a shard of", "/vol/erasure/move", id, url.Values{"shard": {fmt.Sprint(number)}, "to": {to}})
+}
+
+// ShardMove is a step of PlanShardBalance.
+type ShardMove struct {
+	VolumeID uint32 `json:"volumeId"`
+	Shard    int    `json:"shard"`
+	From     string `json:"from"`
+	To       string `json:"to"`
+}
+
+// PlanShardBalance asks the masters for the moves after which the servers hold shards in proportion to their slots. Nothing is moved.
+func (c *Client) PlanShardBalance(ctx context.Context) ([]ShardMove, error) {
+	var answer struct {
+		Moves []ShardMove `json:"shardMoves"`
+	}
+	if err := c.askMaster(ctx, "/vol/balance?shards=true", &answer); err != nil {
+		return nil, fmt.Errorf("plan moves of shards: %w", err)
+	}
+	return answer.Moves, nil
 }

@@ -16,7 +16,7 @@ var checkCommands = []Spec{
 		Name: "volume.check", Args: "[volumeId…]", Short: "Compare the copies of volumes byte by byte: all, or those that are named.",
 		Long: "Each server reads its copies once, at the rate of -scrubMBps; blobs may be written and read meanwhile. It\n" +
 			"fails when copies differ, are missing, or can't be compared. -scrub has the servers check every blob first, and repair\n" +
-			"damaged blobs from another copy; it fails when damage is left.",
+			"damaged blobs from another copy; it fails when damage is left. It also fails when shards are missing or damaged.",
 		Example: "volume.check -scrub 3 4", Complete: completeVolumes,
 		New: func() Command { return new(volumeCheck) },
 	},
@@ -69,11 +69,16 @@ func lacksOf(v *client.Volume) (lacks []string) {
 	if missing := wanted(v) - copiesOf(v); missing > 0 {
 		lacks = append(lacks, fmt.Sprintf("%d of its %d copies", missing, wanted(v)))
 	}
+	for _, s := range v.Shards() {
+		if s.Missing() {
+			lacks = append(lacks, fmt.Sprintf("shard %d (%s)", s.Number, strings.TrimSpace(s.Server+" "+s.State)))
+		}
+	}
 	return lacks
 }
 
 func (c *volumeCheck) Run(ctx context.Context, e *Env) error {
-	volumes, err := listVolumes(ctx, e, c.ids...)
+	volumes, err := listVolumesWithShards(ctx, e, c.ids...)
 	if err != nil {
 		return err
 	}
@@ -83,6 +88,12 @@ func (c *volumeCheck) Run(ctx context.Context, e *Env) error {
 		r := checkReport{Collection: v.Collection, Lacks: lacksOf(v)}
 		if c.scrub {
 			r.Scrubs = scrubCopies(ctx, e, v)
+		}
+		if c.scrub && v.Sealed { // the scrub may have found a damaged shard
+			if err := e.Client.AttachErasure(ctx, volumes[i:i+1]); err != nil {
+				return err
+			}
+			r.Lacks = lacksOf(v)
 		}
 		if r.VolumeCheck, err = e.Client.CheckVolume(ctx, v); err != nil {
 			return err
@@ -94,6 +105,9 @@ func (c *volumeCheck) Run(ctx context.Context, e *Env) error {
 	}
 	if err := c.print(e, reports, func(w io.Writer) { printChecks(w, reports) }); err != nil {
 		return err
+	}
+	if bad > 0 && slices.ContainsFunc(volumes, func(v client.Volume) bool { return v.Erasure != nil && v.Erasure.MissingShards() > 0 }) {
+		return fmt.Errorf("%d of %s: shards or copies are missing or damaged", bad, count(len(reports), "volume"))
 	}
 	if bad > 0 {
 		return fmt.Errorf("%d of %s: copies differ, are damaged, or could not be compared", bad, count(len(reports), "volume"))

@@ -13,6 +13,7 @@ import (
 var collectionCommands = []Spec{
 	{
 		Name: "collection.list", Short: "List the collections with their volumes and sizes.",
+		Long:    "SIZE and GARBAGE count one copy of each volume. ON DISK counts all copies and shards on the servers that are up.",
 		Example: "collection.list",
 		New:     func() Command { return new(collectionList) },
 	},
@@ -32,6 +33,7 @@ type collectionReport struct {
 	FileCount        uint64 `json:"fileCount"` // of one copy of each volume, as are the bytes
 	SizeBytes        uint64 `json:"sizeBytes"`
 	DeletedByteCount uint64 `json:"deletedByteCount"` // what a vacuum would free
+	DiskBytes        uint64 `json:"diskBytes"`        // of all copies and shards
 }
 
 // collections sums volumes up, by name.
@@ -54,6 +56,7 @@ func collections(volumes []client.Volume) []collectionReport {
 			r.DeletedByteCount += c.DeletedByteCount
 		}
 		r.SizeBytes += v.Size()
+		r.DiskBytes += v.DiskBytes()
 	}
 	reports := make([]collectionReport, 0, len(byName))
 	for _, r := range byName {
@@ -69,15 +72,15 @@ type collectionList struct {
 }
 
 func (c *collectionList) Run(ctx context.Context, e *Env) error {
-	volumes, err := e.Client.VolumeList(ctx)
+	volumes, err := listVolumesWithShards(ctx, e)
 	if err != nil {
 		return err
 	}
 	reports := collections(volumes)
 	return c.print(e, reports, func(w io.Writer) {
-		t := newTable("COLLECTION", ">VOLUMES", ">WRITABLE", ">COPIES", ">FILES", ">SIZE", ">GARBAGE")
+		t := newTable("COLLECTION", ">VOLUMES", ">WRITABLE", ">COPIES", ">FILES", ">SIZE", ">GARBAGE", ">ON DISK")
 		for _, r := range reports {
-			t.add(r.Name, r.Volumes, r.Writable, r.Copies, r.FileCount, size(r.SizeBytes), size(r.DeletedByteCount))
+			t.add(r.Name, r.Volumes, r.Writable, r.Copies, r.FileCount, size(r.SizeBytes), size(r.DeletedByteCount), size(r.DiskBytes))
 		}
 		t.write(w)
 	})

@@ -32,6 +32,7 @@ var copyCommands = []Spec{
 	},
 	{
 		Name: "volume.balance", Short: "Move volumes until the slots of all servers are used evenly.",
+		Long:    "It also moves shards of erasure-coded volumes, until the servers hold them in proportion to their slots.",
 		Example: "volume.balance -dry",
 		New:     func() Command { return new(volumeBalance) },
 	},
@@ -46,7 +47,8 @@ var copyCommands = []Spec{
 	{
 		Name: "server.drain", Args: "server", Short: "Move everything off a volume server, so that it can be stopped for good.",
 		Long: "The server gets no new data meanwhile. If you interrupt the command, the drain continues until the leader changes.\n" +
-			"The drain is refused if the other servers have too little free space.",
+			"The drain is refused if the other servers have too little free space. Shards move too, and each needs a server\n" +
+			"without another shard of its volume.",
 		Example: "server.drain 127.0.0.1:8083", Complete: completeServers,
 		New: func() Command { return new(serverDrain) },
 	},
@@ -247,6 +249,9 @@ func (c *volumeBalance) Flags(f *Flags) {
 type balanceReport struct {
 	Moves []client.Move `json:"moves"`
 	Done  int           `json:"done"` // of them, from the first on
+
+	ShardMoves []client.ShardMove `json:"shardMoves,omitempty"`
+	ShardsDone int                `json:"shardsDone,omitempty"`
 }
 
 func (c *volumeBalance) Run(ctx context.Context, e *Env) error {
@@ -263,24 +268,49 @@ func (c *volumeBalance) Run(ctx context.Context, e *Env) error {
 			report.Done++
 		}
 	}
+	if failed == nil {
+		report.ShardMoves, failed = e.Client.PlanShardBalance(ctx)
+	}
+	for i := 0; i < len(report.ShardMoves) && !c.dry && failed == nil; i++ {
+		if failed = e.moveShard(ctx, &report.ShardMoves[i]); failed == nil {
+			report.ShardsDone++
+		}
+	}
 	return errors.Join(c.print(e, report, func(w io.Writer) {
-		if len(moves) == 0 {
-			fmt.Fprintln(w, "The slots are used evenly.")
-			return
-		}
-		shown := moves
-		if !c.dry {
-			shown = moves[:report.Done]
-		}
-		t := newTable(">VOLUME", "FROM", "TO")
-		for _, m := range shown {
+		report.writeVolumes(w, c.dry)
+		report.writeShards(w, c.dry)
+	}), failed)
+}
+
+func (r *balanceReport) writeVolumes(w io.Writer, dry bool) {
+	if len(r.Moves) == 0 {
+		fmt.Fprintln(w, "The slots are used evenly.")
+		return
+	}
+	t := newTable(">VOLUME", "FROM", "TO")
+	for i, m := range r.Moves {
+		if dry || i < r.Done {
 			t.add(m.VolumeID, m.From, m.To)
 		}
-		t.write(w)
-		if !c.dry {
-			fmt.Fprintf(w, "%s moved.\n", count(report.Done, "volume"))
+	}
+	if t.write(w); !dry {
+		fmt.Fprintf(w, "%s moved.\n", count(r.Done, "volume"))
+	}
+}
+
+func (r *balanceReport) writeShards(w io.Writer, dry bool) {
+	if len(r.ShardMoves) == 0 {
+		return
+	}
+	t := newTable(">VOLUME", ">SHARD", "FROM", "TO")
+	for i, m := range r.ShardMoves {
+		if dry || i < r.ShardsDone {
+			t.add(m.VolumeID, m.Shard, m.From, m.To)
 		}
-	}), failed)
+	}
+	if t.write(w); !dry {
+		fmt.Fprintf(w, "%s moved.\n", count(r.ShardsDone, "shard"))
+	}
 }
 
 type serverDrain struct {
@@ -344,6 +374,8 @@ func drainProgress(d *client.Drain) string {
 	for _, m := range d.Moving {
 		moving = append(moving, fmt.Sprint(m.VolumeID))
 	}
+	slices.SortFunc(moving, naturally)
+	moving = slices.Compact(moving) // a volume's copy and its shard may move at once
 	text := count(d.Left, "volume") + " left"
 	if len(moving) > 0 {
 		text += ", moving " + strings.Join(moving, " ")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,9 +77,20 @@ func (c *serverList) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, servers, func(w io.Writer) {
-		t := newTable("SERVER", "PUBLIC URL", "DATA CENTER", "RACK", ">VOLUMES", ">FREE", ">MAX", "STATE")
+		titles := []string{"SERVER", "PUBLIC URL", "DATA CENTER", "RACK", ">VOLUMES", ">FREE", ">MAX"}
+		coded := slices.ContainsFunc(servers, func(s client.Server) bool { return s.Shards > 0 })
+		if coded {
+			titles = append(titles, ">SHARDS", ">IN SHARDS")
+		}
+		t := newTable(append(titles, "STATE")...)
 		for _, s := range servers {
-			t.add(s.URL, s.PublicURL, s.DataCenter, s.Rack, s.Volumes, s.Free, s.Max, stateOfServer(&s))
+			row := []any{s.URL, s.PublicURL, s.DataCenter, s.Rack, s.Volumes, s.Free, s.Max}
+			if coded && s.Down {
+				row = append(row, "", "")
+			} else if coded {
+				row = append(row, s.Shards, size(s.ShardBytes))
+			}
+			t.add(append(row, stateOfServer(&s))...)
 		}
 		t.write(w)
 	})

@@ -17,7 +17,8 @@ var volumeCommands = []Spec{
 	{
 		Name: "volume.list", Args: "[volumeId…]", Short: "List volumes: all, or those that are named and that the flags select.",
 		Long: "COPIES shows the existing copies and the copies that the replication requires. The primary is the first server.\n" +
-			"A dash means that no server has reported the value to the leader yet.",
+			"A dash means that no server has reported the value to the leader yet. For an erasure-coded volume, STATE shows the\n" +
+			"scheme, and COPIES and SERVERS refer to its index. erasure.status lists the shards.",
 		Example: "volume.list -collection=pictures -server=127.0.0.1:8080", Complete: completeVolumes,
 		New: func() Command { return new(volumeList) },
 	},
@@ -57,6 +58,15 @@ func listVolumes(ctx context.Context, e *Env, ids ...uint32) ([]client.Volume, e
 		}
 	}
 	return volumes, nil
+}
+
+// listVolumesWithShards is listVolumes with the status of the erasure-coded volumes.
+func listVolumesWithShards(ctx context.Context, e *Env, ids ...uint32) ([]client.Volume, error) {
+	volumes, err := listVolumes(ctx, e, ids...)
+	if err != nil {
+		return nil, err
+	}
+	return volumes, e.Client.AttachErasure(ctx, volumes)
 }
 
 // parseVolumes reads volume ids.
@@ -120,7 +130,7 @@ type volumeList struct {
 
 func (c *volumeList) Flags(f *Flags) {
 	f.String(&c.collection, "collection", "name", "Only volumes of this collection.", completeCollections)
-	f.String(&c.server, "server", "host:port", "Only volumes with a copy on this server.", completeServers)
+	f.String(&c.server, "server", "host:port", "Only volumes with a copy or a shard on this server.", completeServers)
 	c.output.Flags(f)
 }
 
@@ -131,14 +141,15 @@ func (c *volumeList) Check(args []string) (err error) {
 
 func (c *volumeList) selects(v *client.Volume) bool {
 	return (c.collection == "" || v.Collection == c.collection) &&
-		(c.server == "" || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.Server == c.server }))
+		(c.server == "" || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.Server == c.server }) ||
+			slices.ContainsFunc(v.Shards(), func(s client.ErasureShard) bool { return s.Server == c.server }))
 }
 
 func (c *volumeList) Run(ctx context.Context, e *Env) (err error) {
 	if c.server, err = e.findServer(ctx, c.server); err != nil {
 		return err
 	}
-	volumes, err := listVolumes(ctx, e, c.ids...)
+	volumes, err := listVolumesWithShards(ctx, e, c.ids...)
 	if err != nil {
 		return err
 	}
@@ -159,30 +170,44 @@ func (c *volumeList) Run(ctx context.Context, e *Env) (err error) {
 	})
 }
 
-// writeReasons says once, for all volumes that have it, why they are not served as they should, and what helps.
-func writeReasons(w io.Writer, volumes []client.Volume) {
-	var reasons []string
-	ids := map[string][]uint32{}
-	add := func(reason string, id uint32) {
-		if reason == "" {
-			return
-		}
-		if ids[reason] == nil {
-			reasons = append(reasons, reason)
-		}
-		ids[reason] = append(ids[reason], id)
+// volumeNotes collects sentences about volumes, so that each is written once for all its volumes.
+type volumeNotes struct {
+	texts []string
+	ids   map[string][]uint32
+}
+
+// add ignores an empty text.
+func (n *volumeNotes) add(text string, id uint32) {
+	if text == "" {
+		return
 	}
+	if n.ids == nil {
+		n.ids = map[string][]uint32{}
+	}
+	if n.ids[text] == nil {
+		n.texts = append(n.texts, text)
+	}
+	n.ids[text] = append(n.ids[text], id)
+}
+
+func (n *volumeNotes) write(w io.Writer) {
+	for _, text := range n.texts {
+		fmt.Fprintf(w, "Volume %s: %s.\n", idRanges(n.ids[text]), text)
+	}
+}
+
+// writeReasons says why volumes are not served as they should, and what helps.
+func writeReasons(w io.Writer, volumes []client.Volume) {
+	var notes volumeNotes
 	for i := range volumes {
-		add(volumes[i].Reason, volumes[i].ID)
+		notes.add(volumes[i].Reason, volumes[i].ID)
 		for _, c := range volumes[i].Copies {
 			if c.Stray && c.Reason != "" {
-				add("the copy on "+c.Server+" is an orphan replica: "+c.Reason, volumes[i].ID)
+				notes.add("the copy on "+c.Server+" is an orphan replica: "+c.Reason, volumes[i].ID)
 			}
 		}
 	}
-	for _, reason := range reasons {
-		fmt.Fprintf(w, "Volume %s: %s.\n", idRanges(ids[reason]), reason)
-	}
+	notes.write(w)
 }
 
 // idRanges writes ids, which are in order, such as 1-3 7.
@@ -212,6 +237,13 @@ func stateOf(v *client.Volume) string {
 	}
 	if copiesOf(v) == 0 && v.Reason != "" {
 		return "away"
+	}
+	if coded := v.Erasure; coded != nil {
+		state := strings.TrimSpace(coded.State + " " + coded.Scheme)
+		if missing := coded.MissingShards(); missing > 0 {
+			state += ": " + count(missing, "shard") + " missing"
+		}
+		return state
 	}
 	var reasons []string
 	add := func(reason string) {

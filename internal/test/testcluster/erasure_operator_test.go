@@ -115,7 +115,7 @@ func TestErasureByAnOperator(t *testing.T) {
 	o.await(client.ErasureCopies, "", 1)
 
 	t.Log("auto takes all four servers, and the index gets a second copy")
-	inShell(t, o.c, fmt.Sprintf("erasure.set -volume=%d auto", o.id), "has the policy auto")
+	inShell(t, o.c, fmt.Sprintf("erasure.set -volume=%d auto", o.id), "is auto now")
 	v := o.await(client.ErasureCoded, "3+1", 2)
 	if o.assignedVolume() == fmt.Sprint(o.id) {
 		t.Error("a coded volume is assigned")
@@ -126,7 +126,7 @@ func TestErasureByAnOperator(t *testing.T) {
 
 	t.Log("the collection's scheme replaces that code")
 	o.post("/vol/erasure/set?volumeId=ID&policy=inherit", http.StatusOK, "")
-	inShell(t, o.c, "erasure.set -collection=cold 2+1; erasure.list", `Collection "cold" has the policy 2+1`)
+	inShell(t, o.c, "erasure.set -collection=cold 2+1; erasure.status", "Policy of collection cold: 2+1")
 	v = o.await(client.ErasureCoded, "2+1", 2)
 
 	t.Log("a shard is moved to the free server, and a drain moves it back")
@@ -135,7 +135,7 @@ func TestErasureByAnOperator(t *testing.T) {
 	}
 	free := slices.DeleteFunc(slices.Clone(o.c.Volumes), holds)[0]
 	o.post("/vol/erasure/move?volumeId=ID&shard=0&to="+v.Shards[1].Server, http.StatusConflict, "no other shard")
-	inShell(t, o.c, fmt.Sprintf("erasure.move -volume=%d -shard=2 -to=%s; erasure.list %[1]d", o.id, free.Addr), "2  "+free.Addr)
+	inShell(t, o.c, fmt.Sprintf("erasure.move -volume=%d -shard=2 -to=%s; erasure.status %[1]d", o.id, free.Addr), "2  parity  "+free.Addr)
 	if v = o.await(client.ErasureCoded, "2+1", 2); v.Shards[2].Server != free.Addr {
 		t.Fatalf("%+v", v)
 	}
@@ -189,7 +189,7 @@ func TestErasureByAnOperator(t *testing.T) {
 		}
 		return nil
 	})
-	inShell(t, o.c, "erasure.list", "it has 2 of its 3 shards (missing or damaged on "+down.Addr)
+	inShell(t, o.c, "erasure.status", "it has 2 of its 3 shards (missing or damaged on "+down.Addr)
 	testcluster.Do(http.MethodPost, o.c.Masters[0].URL("/col/delete?collection=cold"), "")
 	down.Restart()
 	testcluster.WaitFor(t, "all shards are deleted", func() error {

@@ -273,7 +273,7 @@ func (c *Controller) AdmitVacuum(id blob.VolumeID) (done func(), err error) {
 	f.memory.vacuum = true
 	if w.doing != "" || w.memory.draft != nil || coded && !slices.ContainsFunc(decide(f).steps, isCompaction) {
 		w.memory.vacuum = coded
-		return nil, fmt.Errorf("%w, because it is erasure-coded and has to wait: erasure.list shows why", vacuum.ErrLater)
+		return nil, fmt.Errorf("%w, because it is erasure-coded and has to wait: erasure.status shows why", vacuum.ErrLater)
 	}
 	s := &step{action: compact, turn: true, doing: "vacuuming it"}
 	c.begin(f, s)

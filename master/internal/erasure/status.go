@@ -107,4 +107,13 @@ func (c *Controller) describe(servers *cluster, id blob.VolumeID) (client.Erasur
 	return one, true
 }
 
+// ShardsOn returns how many shards a server has listed, and their size.
+func (c *Controller) ShardsOn(server state.ServerID) (shards int, bytes int64) {
+	list := c.inventory.on(server)
+	for _, s := range list {
+		bytes += s.Bytes
+	}
+	return len(list), bytes
+}
+
 func isCompaction(s step) bool { return s.action == compact }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/httpx"
 	"weed/master/internal/node"
@@ -97,6 +98,10 @@ type PlannedMove struct {
 // serveBalance answers GET /vol/balance with the moves that would even out the slots. It does not start the moves.
 func (h statusRoutes) serveBalance(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
+	if param(ctx, "shards") == "true" {
+		httpx.JSON(ctx, fasthttp.StatusOK, map[string][]client.ShardMove{"shardMoves": h.Erasure.Balance(maxMoves)})
+		return
+	}
 	moves := []PlannedMove{}
 	for _, m := range h.Term.Tree.Balance(maxMoves) {
 		moves = append(moves, PlannedMove{m.ID, m.From, m.To})

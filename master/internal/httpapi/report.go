@@ -24,6 +24,9 @@ type nodeReport struct {
 	Free      int
 	Volumes   int
 	VolumeIDs string `json:"VolumeIds"` // "1-3 7"
+
+	Shards     int   `json:",omitempty"`
+	ShardBytes int64 `json:",omitempty"`
 }
 
 type rackReport struct {
@@ -64,8 +67,9 @@ func (h statusRoutes) report() treeReport {
 			center.Racks = append(center.Racks, rackReport{ID: s.Rack})
 		}
 		rack := &center.Racks[len(center.Racks)-1]
+		shards, shardBytes := h.Erasure.ShardsOn(state.ServerID(s.Name))
 		rack.DataNodes = append(rack.DataNodes, nodeReport{URL: s.URL, PublicURL: s.PublicURL,
-			Max: s.Max, Free: s.Free, Volumes: len(s.Volumes), VolumeIDs: idRanges(s.Volumes)})
+			Max: s.Max, Free: s.Free, Volumes: len(s.Volumes), VolumeIDs: idRanges(s.Volumes), Shards: shards, ShardBytes: shardBytes})
 		for _, sum := range []struct{ max, free *int }{{&r.Max, &r.Free}, {&center.Max, &center.Free}, {&rack.Max, &rack.Free}} {
 			*sum.max += s.Max
 			*sum.free += s.Free
@@ -128,6 +132,7 @@ type CopyReport struct {
 	Doing   string   `json:",omitempty"` // the repair or move in progress
 	Reason  string   `json:",omitempty"` // why the volume is degraded or the copy is an orphan, and what helps
 	Warns   bool     `json:",omitempty"` // Reason is a warning: the volume takes blobs all the same
+	Sealed  bool     `json:",omitempty"` // the volume is erasure-coded or on its way, and is not assigned
 }
 
 // seaweedCopy is a CopyReport in the form that SeaweedFS uses.
@@ -144,7 +149,7 @@ func (h statusRoutes) reportCopy(server string, info wire.VolumeInfo) CopyReport
 		return r
 	}
 	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, h.Term.AddressOf(v.Primary), h.Term.AddressesOf(v.Members), v.Copies()
-	r.Doing = h.Repair.Outlook(v.ID)
+	r.Doing, r.Sealed = h.Repair.Outlook(v.ID), v.Coding().Sealed
 	if slices.Contains(v.Members, state.ServerID(server)) && h.Term.Tree.Presence(v.ID, server).Holds {
 		r.State, r.Reason = v.State.String(), h.Health.ReasonOf(v)
 		r.Warns = r.Reason != "" && h.Term.Tree.TroubleOf(v.ID) == topology.Older && !h.Term.Tree.Blocked(v.ID)
@@ -164,7 +169,7 @@ func (h statusRoutes) reportAway(v *state.Volume) CopyReport {
 				DiffDataCenterCount: int(p.DataCenters), DiffRackCount: int(p.Racks), SameRackCount: int(p.Servers),
 			}},
 		Epoch: v.Epoch, Primary: h.Term.AddressOf(v.Primary), Members: h.Term.AddressesOf(v.Members), State: v.State.String(), Copies: v.Copies(),
-		Doing: h.Repair.Outlook(v.ID), Reason: h.Health.ReasonOf(v),
+		Doing: h.Repair.Outlook(v.ID), Reason: h.Health.ReasonOf(v), Sealed: v.Coding().Sealed,
 	}
 }
 
