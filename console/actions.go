@@ -57,6 +57,9 @@ var actions = map[string]action{
 	"volumeCopies":     {"Change the copies", "volume.copies", []field{{Name: "-volume", Always: true}, replicationField}},
 	"collectionCopies": {"Change the copies", "volume.copies", []field{{Name: "-collection", Always: true}, replicationField}},
 
+	"volumeErasure":     {"Set erasure coding", "erasure.set", []field{{Name: "-volume", Always: true}, erasurePolicyField}},
+	"collectionErasure": {"Set erasure coding", "erasure.set", []field{{Name: "-collection", Always: true}, erasurePolicyField}},
+
 	"count":      {"Count files and bytes", "fs.du", named("")},
 	"copies":     {"Set the copies of new files", "fs.configure -prefix=/", []field{{Name: "-collection"}, {Name: "-ttl"}, {Name: "-replication", Label: "Replication, such as 001 for two copies on two volume servers"}}},
 	"rename":     {"Move", "fs.mv", named("", field{Name: "to", Label: "New path"})},

@@ -71,7 +71,7 @@ func TestActionsAreCommands(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, a := range actions {
-		values := map[string]string{"-replication": "001", "-from": "a:1", "-to": "b:1", "-actions": "Read", "to": "/b", "-groups": "g"}
+		values := map[string]string{"-replication": "001", "-from": "a:1", "-to": "b:1", "-actions": "Read", "to": "/b", "-groups": "g", "policy": "4+2"}
 		noun, _, _ := strings.Cut(a.command, ".")
 		values["name"] = cmp.Or(map[string]string{"volume": "1", "fs": `/a\"; b`, "server": "a:1", "cluster": "a:1"}[noun], "name")
 		line := a.line(func(name string) string {

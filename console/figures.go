@@ -13,7 +13,7 @@ import (
 	"weed/internal/wire"
 )
 
-// capacityFact counts all copies, and only the servers that are up.
+// capacityFact counts all copies and shards, and only the servers that are up.
 func capacityFact(o *wire.Overview) (fact, meter) {
 	var used, free uint64
 	for i := range o.Servers {
@@ -24,7 +24,7 @@ func capacityFact(o *wire.Overview) (fact, meter) {
 			}
 		}
 	}
-	return fact{"Free space", size(free).Text, size(used).Text + " used by all copies"}, meter{used, used + free}
+	return fact{"Free space", size(free).Text, size(used).Text + " used by all copies and shards"}, meter{used, used + free}
 }
 
 // A meter is a bar below the first fact of a page.
@@ -55,7 +55,13 @@ type margin struct {
 
 // marginOf returns the number of machines that may fail at once, whichever they are, while all data stays readable.
 func marginOf(masters *client.ClusterStatus, o *wire.Overview, volumes []client.Volume, stores []wire.StoreStatus) margin {
-	all := []margin{dataMargin(o, volumes), masterMargin(masters)}
+	var all []margin
+	for i := range volumes {
+		if len(volumes[i].Shards()) > 0 {
+			all = append(all, shardMargin(volumes[i].Erasure))
+		}
+	}
+	all = append(all, dataMargin(o, volumes), masterMargin(masters))
 	for _, s := range stores {
 		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
 			continue

@@ -14,6 +14,12 @@ func TestMachinesThatMayFail(t *testing.T) {
 		volume  client.Volume
 		store   wire.StoreStatus
 	}
+	coded := func(c *cluster, servers ...string) {
+		c.volume.Erasure = &client.ErasureVolume{Scheme: "2+1"}
+		for _, server := range servers {
+			c.volume.Erasure.Shards = append(c.volume.Erasure.Shards, client.ErasureShard{Server: server, State: "intact"})
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*cluster)
 		want   int
@@ -28,6 +34,9 @@ func TestMachinesThatMayFail(t *testing.T) {
 		"metadata has one copy":      {func(c *cluster) { c.store.Copies = 1 }, 0},
 		"metadata is degraded":       {func(c *cluster) { c.store.Degraded = "c:1" }, 0},
 		"an external database":       {func(c *cluster) { c.store.Copies = 0 }, 1},
+		"a shard on each machine":    {func(c *cluster) { coded(c, "a:1", "b:1", "c:1") }, 1},
+		"two shards on one machine":  {func(c *cluster) { coded(c, "a:1", "b:1", "b:2") }, 0},
+		"a shard is damaged":         {func(c *cluster) { coded(c, "a:1", "b:1", "c:1"); c.volume.Erasure.Shards[2].State = "damaged" }, 0},
 		"an empty volume":            {func(c *cluster) { c.volume.Copies = []client.VolumeCopy{{Server: "a:1"}} }, 1},
 	} {
 		three := cluster{o: wire.Overview{DefaultReplication: "001"}, store: wire.StoreStatus{Copies: 3, UsedBy: []string{"a:1"}},

@@ -137,6 +137,7 @@ func (v *visit) showServer() error {
 	}
 	v.drawHistory(subject{"server", name}, s.Usage)
 	return v.listVolumes(func(vol *client.Volume) bool {
-		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == name })
+		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == name }) ||
+			slices.ContainsFunc(vol.Shards(), func(s client.ErasureShard) bool { return s.Server == name })
 	})
 }

@@ -19,6 +19,9 @@ const maxVolumes = 20_000
 
 func (c *Console) fetchVolumes(ctx context.Context) (all []client.Volume, err error) {
 	for some, err := range c.cfg.Client.VolumePages(ctx) {
+		if err == nil {
+			err = c.cfg.Client.AttachErasure(ctx, some)
+		}
 		if all = append(all, some...); err != nil || len(all) >= maxVolumes {
 			return all, err
 		}
@@ -49,6 +52,8 @@ func volumeState(v *client.Volume) cell {
 		return cell{Text: "degraded", Class: bad}
 	case v.Writable:
 		return cell{Text: "writable", Class: good}
+	case v.Sealed:
+		return cell{Text: "sealed"}
 	}
 	return cell{Text: "read-only"}
 }
@@ -61,11 +66,15 @@ func (v *visit) listVolumes(wanted func(*client.Volume) bool) error {
 	var rows [][]cell
 	for i := range all {
 		if vol, u := &all[i], usageOf(&all[i]); wanted(vol) {
+			coding := cell{}
+			if vol.Erasure != nil {
+				coding.Text = codingOf(vol.Erasure)
+			}
 			rows = append(rows, []cell{volumeCell(vol.ID), collectionCell(vol.Collection), volumeState(vol), {Text: vol.Replication},
-				number(len(vol.Copies)), number(u.Blobs), size(u.Bytes), size(u.GarbageBytes)})
+				number(len(vol.Copies)), coding, shardsCell(vol), number(u.Blobs), size(u.Bytes), size(u.GarbageBytes), size(vol.DiskBytes())})
 		}
 	}
-	v.tabulate("volume", rows, "Volume", "Collection", "State", "Replication", "Copies", "Blobs", "Size", "Garbage")
+	v.tabulate("volume", rows, "Volume", "Collection", "State", "Replication", "Copies", "Erasure coding", "Shards", "Blobs", "Size", "Garbage", "On disk")
 	if len(all) >= maxVolumes {
 		v.Table.Caption += " among the first " + number(len(all)).Text + ". Search for the id of another one, or use the shell command volume.list"
 		if id, err := strconv.ParseUint(v.Table.Search, 10, 32); err == nil {
@@ -99,6 +108,12 @@ func (v *visit) showVolume() error {
 	}
 	v.Facts = []fact{{"State", volumeState(vol).Text, ""}, {"Collection", collectionCell(vol.Collection).Text, ""},
 		{"Replication", vol.Replication, ""}, {"Time to live", cmp.Or(vol.TTL, "none"), ""}}
+	// A volume that is not sealed has a policy too. The page is still of use without that, for example while the volume is being created.
+	if status, err := v.cfg.Client.Erasure(v.asking, vol.ID); err == nil && len(status.Volumes) == 1 {
+		vol.Erasure = &status.Volumes[0]
+		v.Facts = append(v.Facts, erasureFacts(vol)...)
+	}
+	v.Facts = append(v.Facts, fact{"On disk", size(vol.DiskBytes()).Text, "All copies and shards."})
 	v.drawHistory(subject{"volume", name}, usageOf(vol))
 	var rows [][]cell
 	var holders []string
@@ -109,13 +124,18 @@ func (v *visit) showVolume() error {
 		} else if holders = append(holders, c.Server); c.Server == vol.Primary {
 			role.Text = "primary"
 		}
-		rows = append(rows, []cell{serverCell(c.Server), role, number(c.FileCount), size(c.SizeBytes), {Text: cmp.Or(c.Reason, c.ReadOnlyReason)}})
+		rows = append(rows, []cell{serverCell(c.Server), role, number(c.FileCount), size(c.DiskBytes()), {Text: cmp.Or(c.Reason, c.ReadOnlyReason)}})
 	}
-	v.tabulate("server", rows, "Server", "Role", "Blobs", "Size", "Note")
+	noun := "server"
+	if len(vol.Shards()) > 0 {
+		noun, rows = "part", append(rows, shardRows(vol.Erasure)...)
+	}
+	v.tabulate(noun, rows, "Server", "Role", "Blobs", "Size", "Note")
 	move := v.offer("move", "-volume", name)
 	move[1].Choices, move[2].Choices = holders, v.running(v.asking, wire.RoleVolume)
 	v.offer("vacuum", "-volumeId", name)
 	v.offer("volumeCopies", "-volume", name, "-replication", vol.Replication)
+	v.offer("volumeErasure", "-volume", name)
 	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
 		v.offer(action, "name", name)
 	}
@@ -146,6 +166,7 @@ func (v *visit) showCollection() error {
 	}
 	v.drawHistory(subject{"collection", name}, o.Collections[name])
 	v.offer("collectionCopies", "-collection", name)
+	v.showPolicy(name)
 	if name != "" {
 		v.offer("dropCollection", "name", name)
 	}

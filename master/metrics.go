@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/internal/wire"
+	"weed/master/internal/erasure"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/topology"
@@ -55,6 +56,23 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, backups *
 	sum("volume_copies", "Copies of volumes that are known to this leader.", func(c topology.Counts) int { return c.Copies })
 	sum("slots", "Volume slots of all servers.", func(c topology.Counts) int { return c.Max })
 	sum("free_slots", "Volume slots that are free.", func(c topology.Counts) int { return c.Free })
+	coded := func(name, help string, count func(*erasure.Controller) int) {
+		gauge(name, help, func() float64 {
+			if t := ls.Latest(); t != nil {
+				return float64(count(t.Erasure))
+			}
+			return 0
+		})
+	}
+	coded("coded_volumes", "Volumes that have shards.", (*erasure.Controller).CountCoded)
+	coded("missing_shards", "Shards that are missing, damaged, or on a server that is down.", func(c *erasure.Controller) int {
+		shards, _ := c.CountLosses()
+		return shards
+	})
+	coded("unreadable_coded_volumes", "Volumes that have too few shards, so that some of their blobs can't be read.", func(c *erasure.Controller) int {
+		_, volumes := c.CountLosses()
+		return volumes
+	})
 	for trouble, name := range topology.Troubles {
 		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_troubled_volumes",
 			Help:        "Degraded volumes. Volumes that are away or unsynced can't be read.",

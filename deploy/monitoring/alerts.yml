@@ -38,6 +38,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Missing copies were not re-created. The console says why."
+      - alert: WeedShardsMissing
+        expr: max(weed_master_missing_shards) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Missing shards were not rebuilt. erasure.status says why."
+      - alert: WeedCodedVolumesUnreadable
+        expr: max(weed_master_unreadable_coded_volumes) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some volumes have too few shards, so some blobs cannot be read. Start the servers that erasure.status names."
       - alert: WeedNoFreeSlots
         expr: weed_master_free_slots == 0 and weed_master_slots > 0
         for: 15m

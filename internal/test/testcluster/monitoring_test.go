@@ -41,7 +41,7 @@ func namesIn(text, pattern string) (names []string) {
 }
 
 // startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
-// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata and events are kept.
+// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, events and shards are kept.
 func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server) (query func(string) error) {
 	dir, address := t.TempDir(), FreeAddr(t)
 	targets := func(servers []*Server) (list string) {
@@ -56,7 +56,7 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
 			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
-			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|s3_events_|s3_paused).*, action: keep}]}]"), 0o600),
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|s3_events_|s3_paused|master_missing_shards|master_unreadable_coded).*, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,8 @@ func TestMonitoring(t *testing.T) {
 	servers := append([]*Server{v, other, f}, c.Masters...)
 	group := meter{t, new(sync.Map)}.startGroup()
 	source := meter{t, new(sync.Map)}.startEventSource()
-	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server))
+	coded, holders := meter{t, new(sync.Map)}.startCoded()
+	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded))
 
 	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
 		expr, _ := strconv.Unquote(quoted)
@@ -124,9 +125,11 @@ func TestMonitoring(t *testing.T) {
 	}
 	fire("WeedMetadataAtRisk") // the embedded store has one copy, and a volume has two
 	until(200, "POST", c.Masters[0].URL(wire.PathBackupStatus), `{"intervalSeconds":60}`)
-	fire("WeedBackupIsOld")
+	holders[0].Term()
+	fire("WeedBackupIsOld", "WeedShardsMissing")
+	holders[1].Term()
 	source.overflow()
-	fire("WeedEventTargetFails", "WeedEventQueueFills", "WeedEventsDropped")
+	fire("WeedEventTargetFails", "WeedEventQueueFills", "WeedEventsDropped", "WeedCodedVolumesUnreadable")
 	source.pause("a test")
 	damageLast(t, group)
 	fire("WeedPaused")

@@ -5,6 +5,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
 )
@@ -106,6 +107,34 @@ func (c *Controller) describe(servers *cluster, id blob.VolumeID) (client.Erasur
 	}
 	return one, true
 }
+
+// CountCoded returns how many volumes have shards on record.
+func (c *Controller) CountCoded() (volumes int) {
+	for v := range c.term.Machine.View().Erasures() {
+		if node.Served(v) && v.Coding().Code.ID != 0 {
+			volumes++
+		}
+	}
+	return volumes
+}
+
+// CountLosses returns how many shards are missing or damaged, and how many volumes have too few shards for some of their blobs.
+func (c *Controller) CountLosses() (shards, unreadable int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range c.volumes {
+		if w.outlook.trouble == "" { // no member reads from the missing shards
+			continue
+		}
+		if shards += w.outlook.missing; w.outlook.margin < 0 {
+			unreadable++
+		}
+	}
+	return shards, unreadable
+}
+
+// Listed returns the shards that a server has last listed. The caller may not change them.
+func (c *Controller) Listed(server state.ServerID) []wire.Shard { return c.inventory.on(server) }
 
 // ShardsOn returns how many shards a server has listed, and their size.
 func (c *Controller) ShardsOn(server state.ServerID) (shards int, bytes int64) {

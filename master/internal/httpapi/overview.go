@@ -24,13 +24,21 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	o.Settling = h.Health.AnyDegraded()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	counted := map[uint32]bool{}
+	garbageShares := map[uint32]float64{} // of coded volumes
+	var names []state.ServerID            // of o.Servers
 	h.Term.Tree.Walk(func(s topology.ServerStatus) {
 		server := wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
 			Disks: s.Disks, Draining: h.Term.Tree.Draining(s.Name)}
 		for i := range s.Volumes {
 			v := &s.Volumes[i]
-			if server.Add(v); float64(v.DeletedByteCount) >= o.GarbageThreshold*float64(v.SizeBytes) {
-				o.DueBytes += v.DeletedByteCount
+			share := float64(v.DeletedByteCount) / float64(max(v.SizeBytes, 1))
+			own := *v
+			if v.Code != 0 { // most of the log and of its garbage is in shards
+				own.SizeBytes -= min(v.SizeBytes, v.ShardedBytes)
+				own.DeletedByteCount, garbageShares[v.ID] = uint64(share*float64(own.SizeBytes)), share
+			}
+			if server.Add(&own); share >= o.GarbageThreshold {
+				o.DueBytes += own.DeletedByteCount
 			}
 			if sum := o.Collections[v.Collection]; !counted[v.ID] {
 				sum.Add(v)
@@ -40,8 +48,17 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 				}
 			}
 		}
-		o.Servers = append(o.Servers, server)
+		o.Servers, names = append(o.Servers, server), append(names, state.ServerID(s.Name))
 	})
+	for i, name := range names {
+		for _, shard := range h.Erasure.Listed(name) {
+			garbage := uint64(garbageShares[shard.ID] * float64(shard.Bytes))
+			o.Servers[i].Bytes += uint64(shard.Bytes)
+			if o.Servers[i].GarbageBytes += garbage; garbageShares[shard.ID] >= o.GarbageThreshold {
+				o.DueBytes += garbage
+			}
+		}
+	}
 	for _, s := range h.Registry.Down() {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,
 			DownSince: s.DownSinceSecond, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
