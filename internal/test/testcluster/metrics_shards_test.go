@@ -5,6 +5,8 @@ package testcluster
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -37,6 +39,12 @@ func (m meter) shards() {
 	waitShown(m.T, master, "/ui/volumes", "coded 2&#43;1")
 	waitShown(m.T, master, "/ui/volume?name=1", "parity shard 2")
 	waitShown(m.T, master, "/ui/collection?name=cold", "The masters&#39; default.")
+	waitShown(m.T, master, "/ui/login", "console.password") // the page creates the file
+	password, _ := os.ReadFile(filepath.Join(master.Dir, "console.password"))
+	admin := logInAt(m.T, master, "", string(password))
+	admin.act("do=volumeErasure&-volume=1&policy=4%2B2", "needs 6 volume servers")
+	admin.act("do=collectionErasure&-collection=cold&policy=auto", "Done.")
+	waitShown(m.T, master, "/ui/collection?name=cold", "The policy of this collection.")
 	holders[0].Term()
 	m.shows(master, figures{"master_missing_shards": exactly(1)})
 	m.shows(master, figures{"master_unreadable_coded_volumes": exactly(0)})
