@@ -99,6 +99,10 @@ packages-test: packages $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare D
 migrate-releases: $(RELEASED) $(FIRST_RELEASED) ## move the metadata away from running filers of the earlier releases
 	WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" $(GO) test -count=1 -timeout=15m -run='^TestMigrateFromReleases$$' ./internal/test/testcluster
 
+.PHONY: erasure-releases
+erasure-releases: $(RELEASED) ## encode a volume beside a volume server of the last release
+	WEED_RELEASES="$(RELEASED)" $(GO) test -count=1 -run='^TestErasureBesideARelease$$' ./internal/test/testcluster
+
 $(RELEASE_BUILDS):
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -C "$$source" -x; \
 	$(GO) build -C "$$source" -buildvcs=false -o $@ ./cmd/weed

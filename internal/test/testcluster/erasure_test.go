@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,6 +16,7 @@ import (
 	"testing"
 
 	"weed/internal/test/testcluster"
+	"weed/internal/test/testproc"
 	"weed/internal/wire"
 )
 
@@ -33,7 +36,7 @@ func lookAtVolume(servers []*testcluster.Server, volume string) (codedVolume, er
 			return at, fmt.Errorf("%s: %w", v.Addr, err)
 		}
 		for _, info := range status.Volumes {
-			if strconv.Itoa(int(info.ID)) == volume {
+			if strconv.Itoa(int(info.ID)) == volume && info.InSync { // an orphan replica stays, as it does of any volume
 				at.copies[v] = info
 			}
 		}
@@ -61,7 +64,7 @@ func (at codedVolume) whole(data, parity int) error {
 		return fmt.Errorf("%d copies, and shards on %q", len(at.copies), holders)
 	}
 	for v, info := range at.copies {
-		if info.Code != code || info.Holders != wire.HashHolders(holders) || !info.InSync {
+		if info.Code != code || info.Holders != wire.HashHolders(holders) {
 			return fmt.Errorf("the copy on %s is %+v", v.Addr, info)
 		}
 	}
@@ -232,4 +235,88 @@ func TestErasureOnThreeMachines(t *testing.T) {
 	})
 	waitCoded(t, c.Volumes, f.volume, 2, 1)
 	f.wantAll()
+}
+
+// TestErasureBeyondTheScheme loses two of three machines, and follows the manual.
+func TestErasureBeyondTheScheme(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	c.StartMaster("-garbageThreshold=1")
+	for range 3 {
+		c.StartVolume("-scrubMBps=1000")
+	}
+	f := storeCodedFiles(t, c, "001")
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "")
+	at := waitCoded(t, c.Volumes, f.volume, 2, 1)
+	replaceDisk(t, at.holder(1))
+	replaceDisk(t, at.holder(2))
+	at.holder(1).Restart()
+	at.holder(2).Restart()
+	inShell(t, c, "volume.replicate", "")
+
+	// The files were written in the order of their names, so the first data shard has the first half of the bytes.
+	testcluster.WaitFor(t, "a file of the remaining shard is read", func() error {
+		return testcluster.Do(http.MethodGet, f.filer.URL("/d/00.bin"), "").Want(http.StatusOK)
+	})
+	listed := string(testcluster.Do(http.MethodPost, f.filer.URL("/.weed/verify"), "").Body)
+	lost := 0
+	for name, want := range f.content {
+		if strings.Contains(listed, `"path":"`+name+`"`) {
+			f.content[name], lost = "", lost+1
+		} else if a := testcluster.Do(http.MethodGet, f.filer.URL(name), ""); string(a.Body) != want {
+			t.Errorf("%s is not listed as lost: %v", name, a.Err())
+		}
+	}
+	if lost < 8 || lost > 16 || f.content["/d/23.bin"] != "" || !strings.Contains(listed, "too few shards") {
+		t.Fatalf("%d of 24 files are listed:\n%s", lost, listed)
+	}
+	if a := testcluster.Do(http.MethodGet, f.filer.URL("/d/23.bin"), ""); a.Status != http.StatusServiceUnavailable {
+		t.Errorf("a lost file: %v", a.Err())
+	}
+
+	inShell(t, c, "erasure.giveup -yes -volume="+f.volume, "")
+	waitCoded(t, c.Volumes, f.volume, 2, 1)
+	maps.DeleteFunc(f.content, func(_, content string) bool { return content == "" })
+	f.wantAll()
+}
+
+// TestErasureBesideARelease runs a volume server of the first release that WEED_RELEASES lists. make erasure-releases runs it.
+func TestErasureBesideARelease(t *testing.T) {
+	releases := strings.Fields(os.Getenv("WEED_RELEASES"))
+	if len(releases) == 0 {
+		t.Skip("WEED_RELEASES names no released program")
+	}
+	c := testcluster.New(t)
+	master := c.StartMaster()
+	for range 3 {
+		c.StartVolume()
+	}
+	f := storeCodedFiles(t, c, "001")
+	released := func(addr, dir string) *exec.Cmd {
+		return exec.CommandContext(t.Context(), releases[0], "volume", "-ip=127.0.0.1", "-port="+portIn(addr), "-dir="+dir, "-mserver="+master.Addr, "-pulseSeconds=1")
+	}
+	addr, dir := testcluster.FreeAddr(t), t.TempDir()
+	old, err := testproc.Start(released(addr, dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer old.Kill()
+	testcluster.WaitFor(t, "the old server is registered", func() error {
+		return testcluster.Do(http.MethodGet, "http://"+addr+"/readyz", "").Want(http.StatusOK)
+	})
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "")
+	at := waitCoded(t, c.Volumes, f.volume, 2, 1) // four servers that hold shards would make it 3+1
+
+	t.Log("a copy that is moved to the old server is a plain one")
+	inShell(t, c, fmt.Sprintf("volume.move -volume=%s -from=%s -to=%s", f.volume, at.holder(1).Addr, addr), "")
+	if log := read(t, filepath.Join(dir, "cold_"+f.volume+".dat")); !strings.Contains(string(log), f.content["/d/23.bin"]) || files(t, dir, "*.shard") != nil {
+		t.Errorf("the old server has %v", files(t, dir, "*"))
+	}
+	f.wantAll()
+
+	parity := at.holder(2)
+	parity.Term()
+	if out, err := released(parity.Addr, parity.Dir).CombinedOutput(); err == nil || !strings.Contains(string(out), "newer version") {
+		t.Errorf("the release with a directory that has a shard: %v\n%s", err, out)
+	}
 }
