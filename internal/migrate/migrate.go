@@ -133,7 +133,7 @@ func (m *Migration) Run(ctx context.Context) error {
 
 // stopped says in which state a failure or an interrupt leaves the source, and returns err.
 func (m *Migration) stopped(err error, state string) error {
-	m.Say("The migration has not finished. " + state + " Run the same command to go on, or add -abort to give up.")
+	m.Say("The migration has not finished. " + state + " Run the same command to go on, or add -abort to give up. Run only one migration at a time.")
 	return err
 }
 
@@ -216,6 +216,8 @@ func (m *Migration) Abort(ctx context.Context) error {
 	// A paused source has no target that has taken a write. A source that has moved needs its target as the proof.
 	lifts := s.from.Phase == fence.Paused && (s.isPair() || !s.isTarget()) || s.from.Phase == fence.Moved && s.isPair() && s.isTarget()
 	switch {
+	case s.from.Phase == fence.Paused && m.To.Store != nil && !s.isTarget():
+		return fmt.Errorf("the metadata is moving to %s, and %s has no copy of it: give the right store as -to, or leave -to out if that is lost", s.from.Other, m.To.Location)
 	case lifts, s.isTarget():
 	case s.from.Phase == fence.Moved && m.To.Store == nil:
 		return fmt.Errorf("the metadata has moved to %s, which may have taken writes: give that store as -to", s.from.Other)

@@ -257,6 +257,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		{other, paused.to, false, "is not empty"},
 		{moved.from, moved.to, true, "may have taken writes"},
 		{moved.from, mt.Memory(), true, "may have taken writes"},
+		{paused.from, mt.Memory(), true, "has no copy of it"},
 		{other, paused.to, true, "no unfinished migration"},
 	} {
 		before := [2]fence.Fence{mt.Must(c.from.Fence(ctx)), mt.Must(c.to.Fence(ctx))}

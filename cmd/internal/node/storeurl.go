@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -57,6 +58,9 @@ func (u *StoreURL) Check(secret *SecretFlag) error {
 	return nil
 }
 
+// keywordList matches the other form of libpq's connection strings, such as "host=db user=weed".
+var keywordList = regexp.MustCompile(`^\s*\w+\s*=|password\s*=`)
+
 func (u *StoreURL) parse(secret *SecretFlag) error {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	u.stores.register(flags, "", "", "")
@@ -64,10 +68,10 @@ func (u *StoreURL) parse(secret *SecretFlag) error {
 	var values url.Values
 	var err error
 	switch {
+	case !isURL && keywordList.MatchString(u.Text): // it would become a directory, and messages would show its password
+		return errors.New("give PostgreSQL as a URL that begins with postgres://, or a directory of such a name with ./ before it")
 	case (!isURL || scheme == "group") && u.passwordFile != "":
 		return fmt.Errorf("this store has no password: leave -%sPasswordFile out", u.name)
-	case !isURL && strings.Contains(u.Text, "password="): // messages show the name of a directory
-		return errors.New("give PostgreSQL as a URL that begins with postgres://")
 	case !isURL:
 		u.stores.dir = u.Text
 	case scheme == "group":
@@ -95,7 +99,10 @@ func (u *StoreURL) parse(secret *SecretFlag) error {
 			return fmt.Errorf("the value of %s is malformed: see -%s.%[1]s in weed filer -help", name, scheme)
 		}
 	}
-	return u.stores.check()
+	if err = u.stores.check(); err != nil && scheme == "postgres" { // this command has no flag of that name
+		return errors.New(strings.TrimPrefix(err.Error(), "-postgres: "))
+	}
+	return err
 }
 
 // databaseFlags turns USER:PASSWORD@SERVERS/PATH?NAME=VALUE into values of flags. net/url takes no list of servers, and its errors repeat the password.

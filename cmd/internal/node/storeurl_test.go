@@ -21,6 +21,10 @@ func TestStoreURL(t *testing.T) {
 		"redis://me@db":                               "needs a password",
 		"mysql://me:s3cret@db":                        "give a directory, or a URL",
 		"host=db password=s3cret":                     "give PostgreSQL as a URL",
+		"host=db password = s3cret":                   "give PostgreSQL as a URL",
+		"host=db user=weed":                           "give PostgreSQL as a URL",
+		"./year=2026":                                 "year=2026",
+		"postgres://me:s3cret%zz@db":                  "-from: the connection string",
 		"group://":                                    "needs the list of -peers",
 		"group://me:s3cret@a":                         "a group is group://HOST:PORT",
 	} {

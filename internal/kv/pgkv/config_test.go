@@ -79,3 +79,13 @@ func TestLogin(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedLoginIsTheWholeError(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t, "fsync=off") // without TLS, which the driver tries first
+	cfg, err := ParseConfig("postgres://weed@"+server.Addr()+"/postgres", "hunter2")
+	must(t, err)
+	if _, err := Open(t.Context(), cfg); !strings.Contains(fmt.Sprint(err), "password authentication failed") || strings.Contains(fmt.Sprint(err), "TLS") {
+		t.Error(err)
+	}
+}

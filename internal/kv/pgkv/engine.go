@@ -3,6 +3,7 @@ package pgkv
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"weed/filer/store"
@@ -44,6 +46,13 @@ var _ kv.Shared = (*Engine)(nil)
 func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	e := &Engine{}
 	if err := e.connect(ctx, cfg); err != nil {
+		// The driver lists every attempt, beginning with TLS that a server may lack. A refused login is the cause that counts.
+		const wrongPassword, noDatabase = "28P01", "3D000"
+		if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) && (refusal.Code == wrongPassword || refusal.Code == noDatabase) {
+			if err = refusal; refusal.Code == wrongPassword && cfg.pool.ConnConfig.Password == "" {
+				err = fmt.Errorf("%w: no password was given", err)
+			}
+		}
 		return nil, fmt.Errorf("open the %s: %s", cfg, oneLine(err))
 	}
 	e.life, e.stop = context.WithCancel(context.Background())
