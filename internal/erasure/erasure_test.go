@@ -278,6 +278,20 @@ func TestBuildIsAtomic(t *testing.T) {
 	}
 }
 
+func TestRemovedFileIsNoticed(t *testing.T) {
+	c := encoded(t, Scheme{2, 1}, 9000, 9000)
+	must(t, errors.Join(c.disk.Remove("/"+c.Shard(1).fileName()), c.disk.Remove("/"+c.Shard(2).fileName())))
+	if err := c.shelf.Read(c.Shard(2), make([]byte, 1), 0, true); !errors.Is(err, ErrDamaged) || !slices.Equal(c.damaged(), []int{2}) {
+		t.Errorf("a proof: %v; marked: %v", err, c.damaged())
+	}
+	if c.shelf.CheckNames(); !slices.Equal(c.damaged(), []int{1, 2}) {
+		t.Errorf("marked: %v", c.damaged())
+	}
+	must(t, c.shelf.Build("/", c.Code, 1, func(p []byte, offset int64) error { return c.Compute(1, p, offset) })) // from the open files
+	c.shelf = openShelf(t, c.disk)
+	must(t, c.wantRange(8, c.End()))
+}
+
 func TestReadBeyondAShardIsNoDamage(t *testing.T) {
 	c := encoded(t, Scheme{2, 1}, 9000, 9000)
 	if err := c.shelf.Read(c.Shard(0), make([]byte, 2), 8999, false); !errors.Is(err, ErrNoShard) || c.damaged() != nil {

@@ -154,12 +154,17 @@ func (s *Shelf) Code(volume blob.VolumeID, id uint64) *Code {
 	return nil
 }
 
-// Read fills p, of at most ChunkBytes, with checked bytes of a shard. cold bypasses the page cache. A shard that fails is marked as
-// damaged. Errors: ErrNoShard, ErrDamaged, or the disk's.
+// Read fills p, of at most ChunkBytes, with checked bytes of a shard. A shard that fails is marked as damaged. cold is for a proof: it
+// bypasses the page cache, and fails at the start of a shard with any known damage. Errors: ErrNoShard, ErrDamaged, or the disk's.
 func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
 	sh := s.find(id)
 	if sh == nil {
 		return fmt.Errorf("%s: %w", id, ErrNoShard)
+	}
+	if cold && offset == 0 {
+		if s.checkName(id); sh.damaged.Load() && s.find(id) == sh {
+			return fmt.Errorf("%s is %w", id, ErrDamaged)
+		}
 	}
 	err := errRange
 	if sh.code == nil || offset <= sh.code.ShardBytes(id.Number)-int64(len(p)) {
@@ -173,6 +178,32 @@ func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
 	}
 	s.mark(sh, err)
 	return err
+}
+
+// CheckNames marks the shards whose files were removed or cut from outside. Reads do not notice a removal, because the file is open.
+// It returns the number of shards.
+func (s *Shelf) CheckNames() int {
+	all, _ := s.List()
+	for _, status := range all {
+		s.checkName(status.ShardID)
+	}
+	return len(all)
+}
+
+func (s *Shelf) checkName(id ShardID) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	sh := s.find(id)
+	if sh == nil {
+		return
+	}
+	info, err := s.fs.Stat(sh.file.Name())
+	if err == nil && info.Size() != sh.bytes {
+		err = fmt.Errorf("the file has %d bytes, not %d", info.Size(), sh.bytes)
+	}
+	if err != nil {
+		s.mark(sh, err)
+	}
 }
 
 // Suspect marks a shard as damaged although its blocks may match their checksums.

@@ -60,7 +60,7 @@ var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: v
 const unsureText = "this copy of the volume is disconnected from the other copies, or is catching up: try again or ask a master for another copy"
 
 // lostText is for a blob whose shard is missing, with more other shards than the scheme bears.
-const lostText = "too few shards of this erasure-coded volume can be read: start the volume servers that are down; erasure.status of weed shell names them"
+const lostText = "too few shards of this erasure-coded volume can be read: erasure.status of weed shell shows where they are missing"
 
 // Table maps kinds of errors to answers.
 var Table = httpx.ErrorTable{

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/erasure"
+	"weed/internal/pause"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )
@@ -18,6 +19,8 @@ const (
 	answerWithin = 4 * time.Second
 	// forgetAfter is how long a step outlives the last order for it. Its master has lost the leadership then, or has given up.
 	forgetAfter = 30 * time.Second
+	// namesEvery is how often the shard files are looked for. With many shards it is a thousand files per second on average.
+	namesEvery = 5 * time.Second
 	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory.
 	maxBulk = 2
 	// maxPlans bounds the plans in memory. A master needs a plan only until the first shard of its code is built.
@@ -60,11 +63,16 @@ func NewWorker(node *core.Node, network *Network, bytesPerSecond int64) *Worker 
 	return w
 }
 
-// Start lets steps run until ctx ends.
+// Start lets steps run, and watches the names of the shard files, until ctx ends.
 func (w *Worker) Start(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ctx = ctx
+	w.group.Go(func() {
+		for wait := namesEvery; pause.For(ctx, wait); {
+			wait = max(namesEvery, time.Duration(w.node.Shelf.CheckNames())*time.Millisecond)
+		}
+	})
 }
 
 // Wait returns when no step runs, after the context of Start has ended.
