@@ -147,7 +147,7 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 		}
 		v.set.volumes[id] = append(v.set.volumes[id], one)
 	})
-	if err != nil || v.volumes[id].unreachable {
+	if err != nil || v.volumes[id].unreachable && !v.volumes[id].noCopy {
 		delete(v.set.volumes, id)
 		return err
 	}
@@ -155,9 +155,9 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 	// The shards may come back. As after any failure, nothing is fixed or moved aside.
 	if state := v.volumes[id]; !state.lacksShards && slices.ContainsFunc(v.set.volumes[id], func(n needle) bool { return n.is(lost) }) {
 		state.lacksShards = true
-		v.fail("volume %d has too few shards for some of its blobs: erasure.status names the servers that are down", id)
+		v.fail("volume %d has too few shards for some of its blobs: erasure.status shows where they are missing", id)
 	}
-	if v.set.part == 0 {
+	if v.set.part == 0 && !v.volumes[id].noCopy {
 		v.listed.Add(1)
 	}
 	return nil
@@ -214,8 +214,8 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 	}
 	begin()
 	state.unreachable = true
-	if last == nil {
-		last = errors.New("it has only orphan replicas")
+	if state.noCopy = last == nil; state.noCopy {
+		last = errors.New("no server that is up is a member of it: volume.list shows what to do")
 	}
 	v.fail("volume %d was not listed: %v", id, last)
 	return nil

@@ -64,6 +64,7 @@ type volumeState struct {
 	volume      *client.Volume // nil if no server has reported the volume
 	gone        bool           // the masters know of no such volume
 	unreachable bool           // a server with this volume does not respond; already reported
+	noCopy      bool           // it is unreachable, because the masters know of no copy; its files are listed
 	lacksShards bool           // that was reported
 }
 

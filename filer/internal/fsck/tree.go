@@ -134,7 +134,10 @@ func (v *Run) flush(ctx context.Context) error {
 		}
 	}
 	for _, s := range v.suspects {
-		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool { return !missing[fid] && !v.volumes[fid.Volume].gone && !v.set.isLost(fid) })
+		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool {
+			state := v.volumes[fid.Volume]
+			return !missing[fid] && !state.gone && !state.noCopy && !v.set.isLost(fid)
+		})
 		if len(s.fids) == 0 {
 			continue
 		}
@@ -210,6 +213,8 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 		Reason: "no server has the chunk"}
 	if v.volumes[fid.Volume].gone {
 		d.reported.Reason = fmt.Sprintf("there is no volume %d", fid.Volume)
+	} else if v.volumes[fid.Volume].noCopy {
+		d.reported.Reason = fmt.Sprintf("no server that is up has volume %d", fid.Volume)
 	} else if v.set.isLost(fid) {
 		d.reported.Reason = fmt.Sprintf("too few shards of volume %d can be read", fid.Volume)
 	}

@@ -275,9 +275,18 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 	}
 
 	inShell(t, c, "erasure.giveup -yes -volume="+f.volume, "")
-	waitCoded(t, c.Volumes, f.volume, 2, 1)
+	at = waitCoded(t, c.Volumes, f.volume, 2, 1)
 	maps.DeleteFunc(f.content, func(_, content string) bool { return content == "" })
 	f.wantAll()
+
+	t.Log("without any copy of its index, all files of the volume are listed")
+	for v := range at.copies {
+		v.Term()
+	}
+	listed = string(testcluster.Do(http.MethodPost, f.filer.URL("/.weed/verify"), "").Body)
+	if n := strings.Count(listed, "no server that is up has volume"); n != 24 {
+		t.Errorf("%d of 24 files are listed:\n%s", n, listed)
+	}
 }
 
 // TestErasureBesideARelease runs a volume server of the first release that WEED_RELEASES lists. make erasure-releases runs it.
