@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -31,8 +32,16 @@ type codedStore struct {
 // codedBlobs is how many blobs of 64 KiB are encoded: 1 GiB.
 const codedBlobs = 16 << 10
 
-// erasure measures what erasure coding saves, and what it costs.
-func (b *bench) erasure() error {
+// erasure measures what erasure coding saves, and what encoding and rebuilding cost.
+func (b *bench) erasure() error { return b.eachScheme((*codedStore).encoding) }
+
+// erasureLatency measures what an encoding costs other requests.
+func (b *bench) erasureLatency() error { return b.eachScheme((*codedStore).latency) }
+
+// erasureReads measures what reads from shards cost.
+func (b *bench) erasureReads() error { return b.eachScheme((*codedStore).reading) }
+
+func (b *bench) eachScheme(measure func(*codedStore) error) error {
 	for _, scheme := range []erasure.Scheme{{Data: 2, Parity: 1}, {Data: 4, Parity: 2}} {
 		r, err := b.startReplicated(b.weed, scheme.Shards(), "always")
 		if err != nil {
@@ -42,11 +51,7 @@ func (b *bench) erasure() error {
 		if err != nil {
 			return err
 		}
-		s := &codedStore{r, b, c, scheme}
-		if err = s.encoding(); err == nil {
-			err = s.reading()
-		}
-		if err = errors.Join(err, c.Close()); err != nil {
+		if err = errors.Join(measure(&codedStore{r, b, c, scheme}), c.Close()); err != nil {
 			return fmt.Errorf("%s: %w", scheme, err)
 		}
 		b.stopAll()
@@ -211,7 +216,7 @@ func (s *codedStore) encoding() error {
 	b.ratio(name+"encoding against the plain copy, for each byte read", copying*reads/encoding, 0.5)
 	b.ratio(name+"rebuilding against the plain copy, for each byte read", copying/rebuilding, 0.5)
 	b.atMost(name+"what encoding adds to a server's memory", float64(added)/1e6, 128, "MB")
-	return s.latency()
+	return nil
 }
 
 // rebuild returns how long the cluster takes to replace the first shard.
@@ -244,9 +249,14 @@ func (s *codedStore) latency() error {
 		return err
 	}
 	script := putScript(other.fids)
-	quiet, err := s.b.wrk(other.primary, script, 16)
-	if err != nil {
-		return err
+	// The disk is still busy with what was written and deleted just now. The best of some runs is the one without that.
+	quiet := load{p99: math.Inf(1)}
+	for range s.b.rounds {
+		l, err := s.b.wrk(other.primary, script, 16)
+		if err != nil {
+			return err
+		}
+		quiet.p99, quiet.failed = min(quiet.p99, l.p99), quiet.failed+l.failed
 	}
 	run, err := s.b.startWrk(other.primary, script, 16, 5*time.Minute)
 	if err != nil {

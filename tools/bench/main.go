@@ -68,6 +68,8 @@ var parts = []part{
 	{"secret", (*bench).protection},
 	{"vacuum", (*bench).vacuum},
 	{"erasure", (*bench).erasure},
+	{"erasure-latency", (*bench).erasureLatency},
+	{"erasure-reads", (*bench).erasureReads},
 	{"files", (*bench).smallFiles},
 	{"directory", (*bench).largeDirectory},
 	{"largefile", (*bench).largeFile},
