@@ -148,7 +148,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	if s.node.Shelf, err = s.openShelf(); err != nil {
 		return errors.Join(err, ln.Close(), store.Close())
 	}
-	defer s.node.Shelf.Close() // its files are only read
+	defer func() { _ = s.node.Shelf.Close() }() // its files are only read
 	if err = s.serveVolumes(store); err != nil {
 		return errors.Join(err, ln.Close(), s.node.Links.Close(), s.node.Store.Close())
 	}

@@ -76,7 +76,7 @@ func (r *Reader) ReadShard(number int, p []byte, offset int64) error {
 		return nil
 	}
 	if err := r.Compute(number, p, offset); err != nil {
-		return fmt.Errorf("%w; shard %d: %v", err, number, failed) //nolint:errorlint // a holder's damage is not the caller's damage
+		return fmt.Errorf("%w; shard %d: %v", err, number, failed) // not wrapped: a holder's damage is not the caller's damage
 	}
 	return nil
 }
