@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -181,10 +182,11 @@ func TestMovedServerAndAnOlderMaster(t *testing.T) {
 			t.Fatal(a.body)
 		}
 	}
-	if master.count() != before {
+	master.mu.Lock()
+	// The count of heartbeats would not do: the last one from the first address may arrive late.
+	if slices.ContainsFunc(master.beats, func(b wire.Heartbeat) bool { return b.Address != "" || b.URL != first }) {
 		t.Error("it was told")
 	}
-	master.mu.Lock()
 	master.older = false
 	master.mu.Unlock()
 	master.await(t, before, func(b wire.Heartbeat) bool { return b.URL == first && b.Address != "" })
