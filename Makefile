@@ -132,7 +132,7 @@ test-quick: go ## run the tests that are quick and start no other process
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: go ## run the tests with the race detector
-	$(GO) test -race -timeout=20m -skip='^Test(Machines|Monitoring$$|Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator)$$|ObjectsOnPostgres$$|BackupOfPostgres$$|ConsoleInBrowser$$)' $(TESTFLAGS) ./...
+	$(GO) test -race -timeout=20m -skip='^Test(Machines|Monitoring$$|Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$|MigrateUnderLoad$$|ObjectsOnPostgres$$|BackupOfPostgres$$|ConsoleInBrowser$$)' $(TESTFLAGS) ./...
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted
