@@ -197,10 +197,12 @@ func TestErasureOnThreeMachines(t *testing.T) {
 	f.wantAll()
 	lost.Restart()
 	at = waitCoded(t, c.Volumes, f.volume, 2, 1)
-	for v := range at.copies {
-		if n := strings.Count(v.Log(), "a copy reads from shards"); n > 1 {
-			t.Errorf("%s has fetched the whole log for its new copy", v.Addr)
-		}
+	dropped := 0
+	for _, v := range c.Volumes { // the new copy may be on any server
+		dropped += strings.Count(v.Log(), "a copy reads from shards")
+	}
+	if dropped != 2 {
+		t.Errorf("%d plain copies were replaced by shards, want the first 2: a new copy must not fetch the whole log", dropped)
 	}
 
 	t.Log("the masters lose their records")
@@ -246,13 +248,13 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 		c.StartVolume("-scrubMBps=1000")
 	}
 	f := storeCodedFiles(t, c, "001")
-	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "")
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
 	at := waitCoded(t, c.Volumes, f.volume, 2, 1)
 	replaceDisk(t, at.holder(1))
 	replaceDisk(t, at.holder(2))
 	at.holder(1).Restart()
 	at.holder(2).Restart()
-	inShell(t, c, "volume.replicate", "")
+	inShell(t, c, "volume.replicate", "All volumes have all their copies")
 
 	// The files were written in the order of their names, so the first data shard has the first half of the bytes.
 	testcluster.WaitFor(t, "a file of the remaining shard is read", func() error {
@@ -274,7 +276,7 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 		t.Errorf("a lost file: %v", a.Err())
 	}
 
-	inShell(t, c, "erasure.giveup -yes -volume="+f.volume, "")
+	inShell(t, c, "erasure.giveup -yes -volume="+f.volume, fmt.Sprintf("%d lost blobs of volume", lost))
 	at = waitCoded(t, c.Volumes, f.volume, 2, 1)
 	maps.DeleteFunc(f.content, func(_, content string) bool { return content == "" })
 	f.wantAll()
@@ -313,11 +315,11 @@ func TestErasureBesideARelease(t *testing.T) {
 	testcluster.WaitFor(t, "the old server is registered", func() error {
 		return testcluster.Do(http.MethodGet, "http://"+addr+"/readyz", "").Want(http.StatusOK)
 	})
-	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "")
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
 	at := waitCoded(t, c.Volumes, f.volume, 2, 1) // four servers that hold shards would make it 3+1
 
 	t.Log("a copy that is moved to the old server is a plain one")
-	inShell(t, c, fmt.Sprintf("volume.move -volume=%s -from=%s -to=%s", f.volume, at.holder(1).Addr, addr), "")
+	inShell(t, c, fmt.Sprintf("volume.move -volume=%s -from=%s -to=%s", f.volume, at.holder(1).Addr, addr), addr)
 	if log := read(t, filepath.Join(dir, "cold_"+f.volume+".dat")); !strings.Contains(string(log), f.content["/d/23.bin"]) || files(t, dir, "*.shard") != nil {
 		t.Errorf("the old server has %v", files(t, dir, "*"))
 	}
