@@ -33,7 +33,7 @@ func (s *Set) Seed(v *Volume, epoch uint64, seed storage.Seed) error {
 	return err
 }
 
-// lostCookie is that of the tombstone of a blob whose cookie is unknown. Recovery would take a cookie of 0 for a torn header.
+// lostCookie goes into the tombstone of a blob whose cookie is unknown. Recovery would take a cookie of 0 for a torn header.
 const lostCookie = 1
 
 // GiveUp is Delete for a blob that storage.Volume.Live has listed as lost.

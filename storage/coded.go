@@ -65,8 +65,8 @@ func (v *Volume) connect(f *codedFile, holders []string) {
 	f.shards.Store(&erasure.Reader{Code: f.code, Holders: holders, Network: network})
 }
 
-// Shard makes a new Successor a coded copy, in the place of all Writes and Adds up to the Floor. entries hands out those of the
-// code's records, in order.
+// Shard makes a new Successor a coded copy, in the place of all Writes and Adds up to the Floor. entries yields the index entries of
+// the code's records, in order.
 func (s *Successor) Shard(code *erasure.Code, holders []string, entries func(each func(idxfile.Entry)) error) error {
 	superblock := make([]byte, s.end)
 	if code.Begin != s.end {

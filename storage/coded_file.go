@@ -129,7 +129,7 @@ func (f *codedFile) Uncache(offset, length int64) error {
 	return nil
 }
 
-// writeHead writes the head into an empty file. entries hands it those of the code's records, in order.
+// writeHead writes the head into an empty file. entries yields the index entries of the code's records, in order.
 func (f *codedFile) writeHead(superblock []byte, entries func(each func(idxfile.Entry)) error) error {
 	out := bufio.NewWriterSize(io.NewOffsetWriter(f.File, 0), successorBuffer) // it keeps an error for Flush
 	_, _ = out.Write((&erasure.Header{Code: *f.code, Number: erasure.NoShard}).Bytes())
@@ -154,7 +154,7 @@ func (f *codedFile) writeHead(superblock []byte, entries func(each func(idxfile.
 	return f.File.Truncate(HeadBytes(f.code))
 }
 
-// entries hands out those of the code's records, in order. They count only if it returns nil.
+// entries yields the index entries of the code's records, in order. They count only if it returns nil.
 func (f *codedFile) entries(version Version, each func(idxfile.Entry)) error {
 	begin := erasure.HeaderBytes + f.code.Begin
 	in := bufio.NewReaderSize(io.NewSectionReader(f.File, begin, HeadBytes(f.code)-begin), 64<<10)
