@@ -47,7 +47,7 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 	if len(s.Point.Stores) == 0 {
 		return Tally{}, errors.New("the point has only blobs, and no files or buckets")
 	}
-	stores, err := c.stores(ctx, nil)
+	stores, err := c.storesToFill(ctx)
 	if err != nil {
 		return Tally{}, err
 	}
@@ -60,7 +60,7 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 			}
 		}
 		if r.into == nil {
-			return Tally{}, fmt.Errorf("the cluster runs %d metadata stores, and none of them is the saved store %s: start a filer or a gateway", len(stores), names.ID)
+			return Tally{}, fmt.Errorf("the cluster runs %d metadata stores, and none of them is the saved store %s: start a filer or a gateway with that store", len(stores), names.ID)
 		}
 		if err = r.from(ctx, names); !errors.Is(err, errNotSaved) {
 			return r.tally, err

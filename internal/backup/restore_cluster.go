@@ -24,7 +24,7 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	if err != nil {
 		return err
 	}
-	servers, err := s.volumeServers(ctx, c)
+	servers, err := c.volumeServers(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,20 +96,27 @@ type volumeServer struct {
 	freeBytes int64
 }
 
-func (s *Source) volumeServers(ctx context.Context, c *Cluster) (servers []volumeServer, _ error) {
-	o, err := c.client.Overview(ctx)
-	for i := range o.Servers {
-		if at := &o.Servers[i]; at.Role == wire.RoleVolume && at.DownSince == 0 && !at.Draining {
-			server := volumeServer{address: at.Address, slots: at.FreeSlots}
-			for _, disk := range at.Disks {
-				server.freeBytes += int64(disk.SpareBytes)
-			}
-			servers = append(servers, server)
+// volumeServers returns at least one server.
+func (c *Cluster) volumeServers(ctx context.Context) (servers []volumeServer, err error) {
+	err = persist(ctx, startTime, func() error {
+		o, err := c.client.Overview(ctx)
+		if err != nil {
+			return err
 		}
-	}
-	if err == nil && len(servers) == 0 {
-		err = errors.New("the cluster has no volume server: start one")
-	}
+		for i := range o.Servers {
+			if at := &o.Servers[i]; at.Role == wire.RoleVolume && at.DownSince == 0 && !at.Draining {
+				server := volumeServer{address: at.Address, slots: at.FreeSlots}
+				for _, disk := range at.Disks {
+					server.freeBytes += int64(disk.SpareBytes)
+				}
+				servers = append(servers, server)
+			}
+		}
+		if len(servers) == 0 {
+			return notYet{errors.New("the cluster has no volume server: start one")}
+		}
+		return nil
+	})
 	return servers, err
 }
 
@@ -118,13 +125,13 @@ func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remoteStore, erro
 	if len(s.Point.Stores) == 0 {
 		return nil, nil
 	}
-	stores, err := c.stores(ctx, nil)
+	stores, err := c.storesToFill(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if len(stores) != 1 || len(s.Point.Stores) != 1 {
 		return nil, fmt.Errorf("a restore into a running cluster needs one metadata store on each side, but the point has %d and the cluster %d: "+
-			"start a filer or a gateway, or restore with -dir", len(s.Point.Stores), len(stores))
+			"restore with -dir", len(s.Point.Stores), len(stores))
 	}
 	store := stores[0]
 	store.id = ""

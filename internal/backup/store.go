@@ -23,6 +23,8 @@ const (
 	callTime = 15 * time.Second
 	// reportTime is enough for every running filer to report to a new leader.
 	reportTime = 3 * wire.StoreReportInterval
+	// startTime is how long a restore waits for the servers of a new cluster. People start the cluster and the restore in one go.
+	startTime = 10 * time.Second
 )
 
 // remoteStore is a metadata store behind its filers and gateways. It implements raw.Store.
@@ -72,6 +74,17 @@ func (c *Cluster) callRaw(ctx context.Context, server string, r *raw.Request) (r
 func (c *Cluster) stores(ctx context.Context, skip []string) (found []*remoteStore, err error) {
 	err = persist(ctx, reportTime, func() error {
 		found, err = c.findStores(ctx, skip)
+		return err
+	})
+	return found, err
+}
+
+// storesToFill is stores for a restore. It returns at least one store.
+func (c *Cluster) storesToFill(ctx context.Context) (found []*remoteStore, err error) {
+	err = persist(ctx, startTime, func() error {
+		if found, err = c.findStores(ctx, nil); err == nil && len(found) == 0 {
+			return notYet{errors.New("the cluster has no metadata store for the names: start a filer or a gateway, or restore with -dir")}
+		}
 		return err
 	})
 	return found, err
