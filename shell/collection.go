@@ -34,6 +34,17 @@ type collectionReport struct {
 	SizeBytes        uint64 `json:"sizeBytes"`
 	DeletedByteCount uint64 `json:"deletedByteCount"` // what a vacuum would free
 	DiskBytes        uint64 `json:"diskBytes"`        // of all copies and shards
+	// Unreported counts the volumes that the figures leave out: their servers are down, or have not reported to a new leader yet.
+	Unreported int `json:"unreported,omitempty"`
+}
+
+// describe says what the collection holds. People decide on a deletion by this text, so unknown contents must not read as "0 files".
+func (r *collectionReport) describe() string {
+	files, volumes := count(int(r.FileCount), "file"), count(r.Volumes, "volume")
+	if r.Unreported > 0 {
+		return fmt.Sprintf("an unknown number of files in %s. No server has reported %d of these volumes", volumes, r.Unreported)
+	}
+	return fmt.Sprintf("%s in %s of %s, %s", files, count(r.Copies, "copy", "copies"), volumes, size(r.SizeBytes))
 }
 
 // collections sums volumes up, by name.
@@ -54,6 +65,8 @@ func collections(volumes []client.Volume) []collectionReport {
 		if c := contents(v); c != nil {
 			r.FileCount += c.FileCount
 			r.DeletedByteCount += c.DeletedByteCount
+		} else {
+			r.Unreported++
 		}
 		r.SizeBytes += v.Size()
 		r.DiskBytes += v.DiskBytes()
@@ -83,6 +96,11 @@ func (c *collectionList) Run(ctx context.Context, e *Env) error {
 			t.add(r.Name, r.Volumes, r.Writable, r.Copies, r.FileCount, size(r.SizeBytes), size(r.DeletedByteCount), size(r.DiskBytes))
 		}
 		t.write(w)
+		for _, r := range reports {
+			if r.Unreported > 0 {
+				fmt.Fprintf(w, "The figures of %q leave out %s that no server has reported.\n", r.Name, count(r.Unreported, "volume"))
+			}
+		}
 	})
 }
 
@@ -113,9 +131,7 @@ func (c *collectionDelete) Run(ctx context.Context, e *Env) error {
 		return fmt.Errorf("there is no collection %s", c.name)
 	}
 	r := &reports[i]
-	plan := fmt.Sprintf("This deletes collection %s for ever: %s in %s of %s, %s", c.name, count(int(r.FileCount), "file"),
-		count(r.Copies, "copy", "copies"), count(r.Volumes, "volume"), size(r.SizeBytes))
-	if err := c.obtain(ctx, e, plan); err != nil {
+	if err := c.obtain(ctx, e, fmt.Sprintf("This deletes collection %s for ever: %s", c.name, r.describe())); err != nil {
 		return err
 	}
 	if err := e.Client.DeleteCollection(ctx, c.name); err != nil {
