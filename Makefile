@@ -128,11 +128,16 @@ test: go ## run all tests
 test-quick: go ## run the tests that are quick and start no other process
 	$(GO) test -short $(TESTFLAGS) ./...
 
-# The race detector needs C. The skipped tests are long, and run the product only as other processes, which the detector does not see.
+# These tests are long, and run the product only as other processes, which the race detector does not see. "make test" runs them.
+OTHER_PROCESSES := Machines Monitoring$$ ConsoleInBrowser$$ S3Clients$$ EventsSurviveTheLeader$$ \
+	Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$ \
+	FilersShare(Redis|Cassandra)$$ ObjectsOnPostgres$$ MigrateUnderLoad$$ Backup(OfPostgres|UnderChaos)$$
+
+# The race detector needs C.
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: go ## run the tests with the race detector
-	$(GO) test -race -timeout=20m -skip='^Test(Machines|Monitoring$$|Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$|MigrateUnderLoad$$|ObjectsOnPostgres$$|BackupOfPostgres$$|ConsoleInBrowser$$)' $(TESTFLAGS) ./...
+	$(GO) test -race -timeout=20m -skip='^Test($(subst $() ,|,$(OTHER_PROCESSES)))' $(TESTFLAGS) ./...
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted
