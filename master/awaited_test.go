@@ -78,6 +78,23 @@ func TestAwaitedServers(t *testing.T) {
 	f.get("/dir/lookup?volumeId=99").want(t, 404, "")
 }
 
+// Two servers that remember each other report at the same time. The record "awaited" for one may then overwrite that server's own record.
+func TestServerThatIsAwaitedByMistakeReportsAgain(t *testing.T) {
+	f := start(t, nil)
+	a := f.joined("dc1", "r1", 20)
+	rc := f.m.leadership.Leading().Recovery
+	if err := rc.RecordUnheard(a.url, ""); err != nil {
+		t.Fatal(err)
+	}
+	if !a.beat(false).Resend {
+		t.Fatal("the master waits for a full report, but does not ask for it")
+	}
+	a.beat(true)
+	if awaited := rc.Awaited(); len(awaited) > 0 || a.beat(false).Resend {
+		t.Errorf("the master still waits for %q, or asks again", awaited)
+	}
+}
+
 func TestHostileMemory(t *testing.T) {
 	f := start(t, nil)
 	a := f.volumeServer("dc1", "r1", 20)

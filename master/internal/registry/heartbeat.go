@@ -108,6 +108,9 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	}
 	if s, ok := rg.term.Machine.Server(state.ServerID(hb.URL)); ok && rg.to.Recovery.KnowsOthers() {
 		rg.to.Recovery.NoteServer(s)
+		// The record "awaited" may have been proposed just before the server's full report, and committed after it. Only another full report
+		// ends that wait.
+		out.Resend = out.Resend || !node.HasReported(s) && !hb.Full && !hb.Leaving
 	}
 	rg.term.News.Tell()
 	return out.Resend, nil
