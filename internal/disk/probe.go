@@ -1,0 +1,63 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"syscall"
+
+	"weed/internal/vfs"
+)
+
+// ProbeName is the file that a probe writes. It holds no data.
+const ProbeName = ".weed.probe"
+
+// Probe returns a function for Config.Probe. The function writes, syncs and reads one block in dir.
+//
+// marker names a file that dir is known to hold. Without that file the probe fails with ErrMissing and writes nothing,
+// because dir may be a bare mount point.
+func Probe(fsys vfs.FS, dir, marker string) func() error {
+	return func() error {
+		_, err := fsys.Stat(path.Join(dir, marker))
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			return fmt.Errorf("%w: there is no %s", ErrMissing, path.Join(dir, marker))
+		}
+		if err != nil {
+			return err
+		}
+		f, err := fsys.OpenFile(path.Join(dir, ProbeName), os.O_RDWR|os.O_CREATE, 0o644)
+		if err != nil {
+			return err
+		}
+		defer f.Close() //nolint:errcheck // the sync has reported what counts
+		// The block is overwritten in place, which needs no commit of the file system's journal.
+		block := make([]byte, vfs.HoleBytes)
+		if _, err := f.WriteAt(block, 0); err != nil {
+			return err
+		}
+		if err := f.Sync(); err != nil {
+			return err
+		}
+		if cached, ok := f.(vfs.Uncacher); ok {
+			_ = cached.Uncache(0, int64(len(block))) // only advice
+		}
+		_, err = f.ReadAt(block, 0)
+		return err
+	}
+}
+
+// ProbeState is StateOf for an error that concerns a whole directory, such as a probe's. Here every error counts,
+// unless the process itself lacks something.
+func ProbeState(err error) State {
+	switch state := StateOf(err); {
+	case err == nil, errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOMEM):
+		return OK
+	case state != OK:
+		return state
+	case errors.Is(err, fs.ErrPermission):
+		return ReadOnly
+	}
+	return Failed
+}
