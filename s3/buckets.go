@@ -23,7 +23,9 @@ func (b *bucket) region() string {
 	return defaultRegion
 }
 
-func ownerOf(account string) xmlbody.Owner { return xmlbody.Owner{ID: account, DisplayName: account} }
+func ownerOf(account string) xmlbody.Owner {
+	return xmlbody.Owner{ID: account, DisplayName: access.NameOf(account)}
+}
 
 // maxBuckets is how many entries a page of buckets has.
 const maxBuckets = 10_000
@@ -46,6 +48,7 @@ func (c *call) listBuckets() error {
 	}
 	answer := xmlbody.Buckets{Owner: ownerOf(c.who.Account), Prefix: c.Params.Get("prefix")}
 	region := c.Params.Get("bucket-region")
+	c.who = c.who.ForMany()
 	for last := c.Params.Get("continuation-token"); ; { // the last name of the page before
 		page, err := c.server.buckets.Buckets(c.ctx, answer.Prefix, last, maxListed)
 		if err != nil {

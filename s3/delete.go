@@ -58,6 +58,7 @@ func (c *call) deleteObjects() error {
 	if err != nil {
 		return err
 	}
+	c.who = c.who.ForMany()
 	mayDelete := func(o xmlbody.Doomed) bool { return c.allowedVersion(request.DeleteObject, o.Key, o.VersionID) }
 	if c.who.Name == access.Anonymous && !slices.ContainsFunc(list.Objects, mayDelete) {
 		return s3err.AccessDenied

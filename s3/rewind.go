@@ -31,6 +31,7 @@ func (c *call) rewind() error {
 	if to.After(c.now) {
 		return badArgument(timeParam, "The time is in the future: the server's clock says "+c.now.UTC().Format(time.RFC3339))
 	}
+	c.who = c.who.ForMany()
 	opts := objects.RewindOptions{To: to, Prefix: strings.Clone(c.Params.Get("prefix")), From: strings.Clone(c.Params.Get("marker")),
 		DryRun: c.Op == "PreviewRewind", Owner: c.who.Account, May: c.mayRewind}
 	return c.slowly(func(ctx context.Context) ([]byte, error) {

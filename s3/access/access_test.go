@@ -179,7 +179,7 @@ func TestMatch(t *testing.T) {
 		{"", "", true, true}, {"*", "", true, true}, {"a*", "a", true, true}, {"*a*b", "xaybzb", true, true}, {"*a*b", "xaybz", false, false},
 		{"a?c", "abc", false, true}, {"a?c", "a?c", true, true}, {"a?", "a", false, false}, {"**", "x", true, true}, {"a", "", false, false}, {"", "a", false, false},
 	} {
-		if got := matches(c.pattern, c.text); got != c.plain {
+		if got := match(c.pattern, c.text, false); got != c.plain {
 			t.Errorf("%s %s: %v", c.pattern, c.text, got)
 		}
 		if got := match(c.pattern, c.text, true); got != c.marks {

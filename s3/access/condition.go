@@ -32,22 +32,32 @@ const (
 // An operator compares what a request has with a value of the policy. With not, no value may be the same.
 type operator struct {
 	kind    keyKind                      // of the values; unknownKey for Null, which takes any key
-	same    func(value, got string) bool // nil for Null
+	same    func(value, got string) bool // nil for Null, and for a pattern
 	not     bool
 	pattern bool
+	arn     bool // the pattern's account number is ignored, as that of a principal is
+}
+
+func (o *operator) isNull() bool { return o.kind == unknownKey }
+
+// compare reports whether a value of the policy is the same as one of the request.
+func (o *operator) compare(value, got string, left *budget) bool {
+	switch {
+	case o.arn && left.spend(128+len(value)):
+		if parts := strings.SplitN(value, ":", 6); len(parts) == 6 {
+			parts[4] = AccountNumber
+			value = strings.Join(parts, ":")
+		}
+		return left.match(value, got, true)
+	case o.pattern:
+		return left.match(value, got, true)
+	case o.kind == textKey:
+		return left.spend(4+len(value)) && o.same(value, got)
+	}
+	return left.spend(256+16*(len(value)+len(got))) && o.same(value, got) // both are parsed
 }
 
 func equal(value, got string) bool { return value == got }
-func like(value, got string) bool  { return match(value, got, true) }
-
-// arnEqual ignores the account number, as principals do.
-func arnEqual(value, got string) bool {
-	if parts := strings.SplitN(value, ":", 6); len(parts) == 6 {
-		parts[4] = AccountNumber
-		value = strings.Join(parts, ":")
-	}
-	return like(value, got)
-}
 
 var operators = func() map[string]operator {
 	all := map[string]operator{"Null": {}, "Bool": {kind: boolKey, same: strings.EqualFold}}
@@ -58,9 +68,9 @@ var operators = func() map[string]operator {
 	}
 	add("StringEquals", "StringNotEquals", operator{kind: textKey, same: equal})
 	add("StringEqualsIgnoreCase", "StringNotEqualsIgnoreCase", operator{kind: textKey, same: strings.EqualFold})
-	add("StringLike", "StringNotLike", operator{kind: textKey, same: like, pattern: true})
-	add("ArnEquals", "ArnNotEquals", operator{kind: textKey, same: arnEqual, pattern: true})
-	add("ArnLike", "ArnNotLike", operator{kind: textKey, same: arnEqual, pattern: true})
+	add("StringLike", "StringNotLike", operator{kind: textKey, pattern: true})
+	add("ArnEquals", "ArnNotEquals", operator{kind: textKey, pattern: true, arn: true})
+	add("ArnLike", "ArnNotLike", operator{kind: textKey, pattern: true, arn: true})
 	add("IpAddress", "NotIpAddress", operator{kind: addressKey, same: inRange})
 	for family, kind := range map[string]keyKind{"Numeric": numberKey, "Date": dateKey} {
 		ordered := func(outcomes ...int) operator {
@@ -127,7 +137,7 @@ func readOperator(name string) (c condition, err error) {
 		plain, c.set = rest, forAny
 	}
 	op, known := operators[plain]
-	if !known || op.same == nil && plain != name {
+	if !known || op.isNull() && plain != name {
 		return c, invalid("Invalid Condition type : %.80s", name)
 	}
 	c.operator, c.ifExists = op, ifExists
@@ -146,7 +156,7 @@ func (c *condition) read(operator, written string, raw json.RawMessage, covered 
 			return invalid("Conditions do not apply to combination of actions and resources in statement")
 		}
 	}
-	if c.same != nil && c.kind != key.kind && (c.kind != numberKey || c.key != "aws:epochtime") {
+	if !c.isNull() && c.kind != key.kind && (c.kind != numberKey || c.key != "aws:epochtime") {
 		return invalid("This server does not evaluate the condition %.80s of %.80s", operator, written)
 	}
 	values, err := scalars(raw)
@@ -181,35 +191,45 @@ func (c *condition) check(value string) error {
 }
 
 // holds reports whether a fact meets the condition.
-func (c *condition) holds(got string, found bool, who *Identity) bool {
+func (c *condition) holds(got string, found, deny bool, q *question) bool {
 	switch {
-	case c.same == nil:
-		return slices.ContainsFunc(c.values, func(t template) bool { return strings.EqualFold(t.text, "true") != found })
+	case c.isNull():
+		return q.left.spend(8*len(c.values)) && slices.ContainsFunc(c.values, func(t template) bool { return strings.EqualFold(t.text, "true") != found })
 	case !found:
 		return c.ifExists || c.set == forAll || c.set == single && c.not
 	case c.key != "s3:requestobjecttagkeys": // in any other fact a NUL is the client's text
-		return c.meets(got, who)
+		return c.meets(got, deny, q)
 	}
 	// Without a set rule a negated operator means that none of the values is the same.
 	all := c.set == forAll || c.set == single && c.not
 	for one := range strings.SplitSeq(got, "\x00") {
-		if c.meets(one, who) != all {
+		if c.meets(one, deny, q) != all {
 			return !all
 		}
 	}
 	return all
 }
 
-func (c *condition) meets(got string, who *Identity) bool {
-	return c.not != slices.ContainsFunc(c.values, func(t template) bool {
-		value, ok := t.of(who, c.pattern)
-		return ok && c.same(value, got)
-	})
+func (c *condition) meets(got string, deny bool, q *question) bool {
+	for i := 0; i < len(c.values) && q.left >= 0; i++ {
+		t := &c.values[i]
+		value, ok := t.of(q.who, c.pattern, &q.left)
+		if ok && c.compare(value, got, &q.left) {
+			return !c.not
+		}
+		if ok && deny != c.not && (c.key == userIDKey || t.hasUserID) && q.who.hasPredecessor() { // see principals.include
+			value, _ = t.of(q.who.first(), c.pattern, &q.left)
+			if q.left.spend(256+8*(len(value)+len(got))) && c.compare(q.who.withoutSuffixes(value), q.who.withoutSuffixes(got), &q.left) {
+				return !c.not
+			}
+		}
+	}
+	return c.not
 }
 
 // isNarrow reports whether the condition lets in so few addresses or users that the statement is not public, as S3 counts.
 func (c *condition) isNarrow() bool {
-	if c.same == nil || c.not || c.ifExists || c.set == forAll {
+	if c.isNull() || c.not || c.ifExists || c.set == forAll {
 		return false
 	}
 	return !slices.ContainsFunc(c.values, func(t template) bool {

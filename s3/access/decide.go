@@ -35,6 +35,8 @@ func (d Decision) Reason() string {
 	switch {
 	case d.by == beyondSession:
 		return "the session policy does not allow it"
+	case d.by == tooCostly:
+		return "the policies take too much work to evaluate for this request"
 	case d.by == nil && d.Allowed:
 		return "the rights of the user or of its key allow it, and no statement denies it"
 	case d.by == nil:
@@ -60,6 +62,8 @@ func (d Decision) Refusal(who *Identity, op request.Operation, target Target, bu
 	denied := all[0]
 	if d.by == beyondSession {
 		why = "because no session policy allows it"
+	} else if d.by == tooCostly {
+		why = "because its policies take too much work to evaluate: use fewer wildcards in them, or shorter keys and headers"
 	} else if denied = all[slices.IndexFunc(all, func(a action) bool { return d.by.actions[a] })]; d.ofUser {
 		why = "with an explicit deny in an identity-based policy"
 	}
@@ -110,18 +114,34 @@ func AllowedSomewhere(who *Identity, policy *Policy, op request.Operation, bucke
 	}
 	who = policy.bind(who)
 	gives := func(s statement) bool {
-		return !s.deny && s.actions[n.ways[0][0]] && s.reaches(bucket) && s.principals.include(who)
+		return !s.deny && s.actions[n.ways[0][0]] && s.reaches(bucket) && s.principals.include(who, false)
 	}
 	if who.limit != nil && !slices.ContainsFunc(who.limit.statements, gives) {
 		return false
 	}
-	return who.may(n.rights|admin, bucket, "", true) || who.policy != nil && slices.ContainsFunc(who.policy.statements, gives) ||
+	q := question{who: who, bucket: bucket, left: stepsPerQuestion}
+	return q.may(n.rights|admin, true) || who.policy != nil && slices.ContainsFunc(who.policy.statements, gives) ||
 		policy != nil && n.reach == allowsAndDenies && slices.ContainsFunc(policy.statements, gives)
 }
 
 func (n *need) decide(who *Identity, policy *Policy, bucket, key string) Decision {
-	q := question{who: policy.bind(who), bucket: bucket, key: key}
-	who = q.who
+	q := question{who: policy.bind(who), bucket: bucket, key: key, left: stepsPerQuestion}
+	if who.batch != nil {
+		return who.batch.decide(n, policy, &q)
+	}
+	return n.answer(policy, &q)
+}
+
+func (n *need) answer(policy *Policy, q *question) Decision {
+	if d := n.weigh(policy, q); q.left >= 0 {
+		return d
+	}
+	return Decision{by: tooCostly}
+}
+
+// weigh asks the session policy, the user's policies, the bucket's policy and the user's actions.
+func (n *need) weigh(policy *Policy, q *question) Decision {
+	who := q.who
 	if who.limit != nil {
 		if s := n.judgeOwn(who.limit, q); s == nil || s.deny {
 			return Decision{by: beyondSession}
@@ -134,7 +154,7 @@ func (n *need) decide(who *Identity, policy *Policy, bucket, key string) Decisio
 		return Decision{by: own, ofUser: true}
 	case n.reach == onlyAdmins:
 		// No Allow counts, or a user could raise its own rights. The bucket's Deny does not count, or it would last for ever.
-		return Decision{Allowed: who.may(admin, bucket, key, false)}
+		return Decision{Allowed: q.may(admin, false)}
 	case n.reach != nothing:
 		if common = policy.judge(n.ways, 1, q); n.denied != nil && (common == nil || !common.deny) {
 			common = cmp.Or(policy.judge([][]action{n.denied}, 0, q), common)
@@ -149,11 +169,11 @@ func (n *need) decide(who *Identity, policy *Policy, bucket, key string) Decisio
 	case n.named && who.Name == Anonymous:
 		rights = admin
 	}
-	return Decision{Allowed: who.may(rights, bucket, key, n.anyKey)}
+	return Decision{Allowed: q.may(rights, n.anyKey)}
 }
 
 // judgeOwn returns the statement that decides in the policy of a user or a session, or nil.
-func (n *need) judgeOwn(p *Policy, q question) *statement {
+func (n *need) judgeOwn(p *Policy, q *question) *statement {
 	s := p.judge(n.ways, len(n.ways), q)
 	if n.denied != nil && (s == nil || !s.deny) {
 		s = cmp.Or(p.judge([][]action{n.denied}, 0, q), s)

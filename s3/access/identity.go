@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"weed/internal/auth"
 	"weed/internal/jsonfile"
@@ -17,18 +16,21 @@ const Anonymous = "anonymous"
 // An Identity is somebody who sends requests.
 type Identity struct {
 	Name    string
-	Account string // the ID that owners are shown with: the name, unless the file says another
+	Account string // the id of owners and grantees: the name, unless the file says another or the name was used before
 	grants  []grant
 	policy  *Policy // all of its own in one, nil for none
 
 	temporary bool    // it is that of a temporary key
 	limit     *Policy // the session policy, which takes rights away and gives none; nil for none
+	batch     *batch  // nil unless a request asks about many keys
 }
 
 // may reports whether one of rights is granted. With anyKey a grant for some keys of the bucket is enough.
-func (i *Identity) may(rights right, bucket, key string, anyKey bool) bool {
-	for _, g := range i.grants {
-		if g.right&rights != 0 && g.dir == "" && (g.bucket == "" || matches(g.bucket, bucket)) && (g.key == "" || anyKey || matches(g.key, key)) {
+func (q *question) may(rights right, anyKey bool) bool {
+	q.left.spend(len(q.who.grants))
+	for _, g := range q.who.grants {
+		if g.right&rights != 0 && g.dir == "" && (g.bucket == "" || q.left.match(g.bucket, q.bucket, false)) &&
+			(g.key == "" || anyKey || q.left.match(g.key, q.key, false)) {
 			return true
 		}
 	}
@@ -38,6 +40,7 @@ func (i *Identity) may(rights right, bucket, key string, anyKey bool) bool {
 // Identities are all that the server knows.
 type Identities struct {
 	keys      map[string]credential
+	accounts  map[string]bool
 	anonymous *Identity
 }
 
@@ -71,7 +74,7 @@ func (s *Identities) User(accessKey string) auth.User { return s.Of(accessKey) }
 
 // NewIdentities returns none, but for the anonymous one, which may do nothing.
 func NewIdentities() *Identities {
-	return &Identities{keys: map[string]credential{}, anonymous: &Identity{Name: Anonymous, Account: Anonymous}}
+	return &Identities{keys: map[string]credential{}, accounts: map[string]bool{}, anonymous: &Identity{Name: Anonymous, Account: Anonymous}}
 }
 
 // root is whose keys may do everything and belong to nobody else.
@@ -91,9 +94,12 @@ func (s *Identities) AddAdmin(accessKey, secret string) error {
 		}
 		return nil
 	}
-	s.keys[accessKey] = credential{secret, root}
+	s.keys[accessKey], s.accounts[Root] = credential{secret, root}, true
 	return nil
 }
+
+// HasAccount reports whether a key belongs to an identity with this id.
+func (s *Identities) HasAccount(id string) bool { return s.accounts[id] }
 
 // HasKeys reports whether anybody can sign a request.
 func (s *Identities) HasKeys() bool { return len(s.keys) > 0 }
@@ -161,36 +167,8 @@ func ReadIdentities(r io.Reader) (*Identities, error) {
 			if _, taken := s.keys[c.AccessKey]; taken || c.AccessKey == "" || c.SecretKey == "" {
 				return nil, fmt.Errorf("identities: %s: a credential needs an accessKey that no other has (%q) and a secretKey", one.Name, c.AccessKey)
 			}
-			s.keys[c.AccessKey] = credential{c.SecretKey, who}
+			s.keys[c.AccessKey], s.accounts[who.Account] = credential{c.SecretKey, who}, true
 		}
 	}
 	return s, nil
-}
-
-// matches compares text with a pattern in which a star is any text. Its time grows with the product of both lengths at
-// worst.
-func matches(pattern, text string) bool { return match(pattern, text, false) }
-
-// match knows the question mark, too, for any one byte, and the byte literal, where marks are asked for.
-func match(pattern, text string, marks bool) bool {
-	p, t, star, from := 0, 0, -1, 0
-	for t < len(text) {
-		switch {
-		case p < len(pattern) && pattern[p] == '*':
-			star, from = p, t
-			p++
-		case marks && p+1 < len(pattern) && pattern[p] == literal && pattern[p+1] == text[t]:
-			p += 2
-			t++
-		case p < len(pattern) && (!marks || pattern[p] != literal) && (pattern[p] == text[t] || marks && pattern[p] == '?'):
-			p++
-			t++
-		case star >= 0: // the last star takes one byte more
-			from++
-			p, t = star+1, from
-		default:
-			return false
-		}
-	}
-	return strings.Trim(pattern[p:], "*") == ""
 }

@@ -71,7 +71,7 @@ func (p *Policy) bind(who *Identity) *Identity {
 	if p == nil || !p.restricted || who.Name != Anonymous {
 		return who
 	}
-	return &Identity{Name: who.Name, Account: who.Account, policy: who.policy.Restricted(), limit: who.limit}
+	return &Identity{Name: who.Name, Account: who.Account, policy: who.policy.Restricted(), limit: who.limit, batch: who.batch}
 }
 
 // IsPublic reports whether the policy lets everybody do something.
@@ -88,10 +88,11 @@ type question struct {
 	who         *Identity
 	bucket, key string
 	onlyNamed   bool // an Allow counts only for the users that it names
+	left        budget
 }
 
 // judge returns the statement that decides, or nil. A denied action of any way denies. One of the first few ways allows if all its actions are allowed.
-func (p *Policy) judge(ways [][]action, few int, q question) (decides *statement) {
+func (p *Policy) judge(ways [][]action, few int, q *question) (decides *statement) {
 	if p == nil {
 		return nil
 	}
@@ -103,7 +104,7 @@ func (p *Policy) judge(ways [][]action, few int, q question) (decides *statement
 		var last *statement
 		all := i < few
 		for _, a := range way {
-			if last = p.judgeAction(a, resource, &q); last != nil && last.deny {
+			if last = p.judgeAction(a, resource, q); last != nil && last.deny {
 				return last
 			}
 			all = all && last != nil
@@ -116,10 +117,13 @@ func (p *Policy) judge(ways [][]action, few int, q question) (decides *statement
 }
 
 func (p *Policy) judgeAction(a action, resource string, q *question) (allows *statement) {
+	if !q.left.spend(len(p.statements)) {
+		return nil
+	}
 	for i := range p.statements {
 		s := &p.statements[i]
-		if !s.actions[a] || !s.deny && (allows != nil || q.onlyNamed && !s.principals.isNamed()) ||
-			!s.covers(resource, q.who) || !s.principals.include(q.who) || !s.appliesTo(q.who, p.facts) {
+		if !s.actions[a] || !s.deny && (allows != nil || q.onlyNamed && !s.principals.isNamed()) || !s.covers(resource, q) ||
+			!q.left.spend(s.principals.steps()) || !s.principals.include(q.who, s.deny) || !s.appliesTo(q, p.facts) {
 			continue
 		}
 		if s.deny {
@@ -131,10 +135,11 @@ func (p *Policy) judgeAction(a action, resource string, q *question) (allows *st
 }
 
 // appliesTo reports whether a request meets all conditions.
-func (s *statement) appliesTo(who *Identity, facts Facts) bool {
+func (s *statement) appliesTo(q *question, facts Facts) bool {
+	q.left.spend(8 * len(s.conditions))
 	for i := range s.conditions {
 		c := &s.conditions[i]
-		got, found, isOwn := who.fact(c.key)
+		_, _, isOwn := q.who.fact(c.key)
 		later, defers := facts.(Deferring)
 		switch {
 		case isOwn:
@@ -148,25 +153,55 @@ func (s *statement) appliesTo(who *Identity, facts Facts) bool {
 				return false
 			}
 			continue
-		default:
-			got, found = facts.Fact(c.key)
 		}
-		if !c.holds(got, found, who) {
+		if !q.meets(c, s.deny, facts) {
 			return false
 		}
 	}
 	return true
 }
 
-func (s *statement) covers(resource string, who *Identity) bool {
+// meets evaluates a condition, unless an earlier question of the batch has.
+func (q *question) meets(c *condition, deny bool, facts Facts) bool {
+	shared := q.who.batch != nil && isShared(c.key)
+	if shared {
+		if holds, known := q.who.batch.holds[c]; known {
+			return holds
+		}
+	}
+	if !q.left.spend(64) {
+		return false
+	}
+	got, found, isOwn := q.who.fact(c.key)
+	if !isOwn {
+		got, found = facts.Fact(c.key)
+	}
+	holds := q.left.spend(len(got)/4) && c.holds(got, found, deny, q)
+	if shared && q.left >= 0 {
+		q.who.batch.holds[c] = holds
+	}
+	return holds
+}
+
+func (s *statement) covers(resource string, q *question) bool {
+	q.left -= budget(len(s.resources))
 	for i := range s.resources {
-		if !strings.HasPrefix(resource, s.resources[i].start) { // much quicker than match, and most statements end here
+		t := &s.resources[i]
+		if !strings.HasPrefix(resource, t.start) { // much quicker than match, and most statements end here
 			continue
 		}
-		if pattern, ok := s.resources[i].of(who, true); ok && match(pattern, resource, true) {
-			return !s.otherResources
-		} else if !ok && s.otherResources { // what the statement leaves out is not known
+		pattern, ok := t.of(q.who, true, &q.left)
+		if !ok && s.otherResources { // what the statement leaves out is not known
 			return s.deny
+		}
+		if ok && q.left.match(pattern, resource, true) {
+			return !s.otherResources
+		}
+		if ok && s.deny != s.otherResources && t.hasUserID && q.who.hasPredecessor() { // see principals.include
+			pattern, _ = t.of(q.who.first(), true, &q.left)
+			if q.left.spend(8*len(resource)) && q.left.match(pattern, q.who.withoutSuffixes(resource), true) {
+				return !s.otherResources
+			}
 		}
 	}
 	return s.otherResources

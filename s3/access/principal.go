@@ -17,12 +17,21 @@ type principals struct {
 // isNamed reports whether the statement is only about identities that it names.
 func (p *principals) isNamed() bool { return !p.not && len(p.users)+len(p.accounts) > 0 }
 
-func (p *principals) include(who *Identity) bool {
+// steps is the cost of include.
+func (p *principals) steps() int { return len(p.users) + 2*len(p.accounts) }
+
+// include reports whether a statement is about an identity.
+//
+// An id gives rights only to its own identity. But where an id takes rights away, it stands for everybody who gets that name later:
+// a user must not escape a Deny by being deleted and created again.
+func (p *principals) include(who *Identity, deny bool) bool {
 	if len(p.users)+len(p.accounts) == 0 {
 		return !p.not
 	}
+	named := p.signers || slices.Contains(p.users, who.Name) || slices.Contains(p.accounts, who.Account) ||
+		deny != p.not && who.hasPredecessor() && slices.ContainsFunc(p.accounts, func(id string) bool { return NameOf(id) == who.Name })
 	// Only "*" and NotPrincipal reach anonymous clients, so that IsPublic sees every way in which they get in.
-	return p.not != (who.Name != Anonymous && (p.signers || slices.Contains(p.users, who.Name) || slices.Contains(p.accounts, who.Account)))
+	return p.not != (who.Name != Anonymous && named)
 }
 
 // readOwnAccount gives the account that GetCallerIdentity shows its meaning in AWS. A Deny applies to all its users. Otherwise it
@@ -89,4 +98,19 @@ func (p *principals) add(text string, isAccount bool) bool {
 		p.accounts = append(p.accounts, account)
 	}
 	return true
+}
+
+// Names reports whether a principal or a condition of the policy has this name, or an id of that name.
+func (p *Policy) Names(name string) bool {
+	return p != nil && slices.ContainsFunc(p.statements, func(s statement) bool {
+		return slices.Contains(s.principals.users, name) || slices.ContainsFunc(s.principals.accounts, func(id string) bool { return NameOf(id) == name }) ||
+			slices.ContainsFunc(s.conditions, func(c condition) bool { return c.names(name) })
+	})
+}
+
+// names reports whether a condition about the user has this name among its values.
+func (c *condition) names(name string) bool {
+	return (c.key == userIDKey || c.key == "aws:username" || c.key == "aws:principalarn") && slices.ContainsFunc(c.values, func(t template) bool {
+		return strings.EqualFold(NameOf(t.source[strings.LastIndexByte(t.source, '/')+1:]), name)
+	})
 }

@@ -13,13 +13,15 @@ const AccountNumber = "000000000000"
 // userARN begins the name of a user in a policy.
 const userARN = "arn:aws:iam::" + AccountNumber + ":user/"
 
+const userIDKey = "aws:userid"
+
 // fact returns the condition keys that the identity decides. They are also the variables of policies.
 func (i *Identity) fact(key string) (value string, found, isOwn bool) {
 	signed := i.Name != Anonymous
 	switch key {
 	case "aws:username":
 		return i.Name, signed, true
-	case "aws:userid":
+	case userIDKey:
 		return i.Account, true, true
 	case "aws:principalarn":
 		return userARN + i.Name, signed, true
@@ -37,6 +39,8 @@ type template struct {
 	text      string // all of it, if there are no variables; otherwise what follows the last one
 	variables []variable
 	start     string // as a pattern, it matches only texts with this prefix
+	source    string // as it was written
+	hasUserID bool
 }
 
 type variable struct {
@@ -46,6 +50,7 @@ type variable struct {
 }
 
 func readTemplate(text string) (t template, err error) {
+	t.source = text
 	if t.start, _, _ = strings.Cut(text, "${"); strings.ContainsAny(t.start, "*?") {
 		t.start = t.start[:strings.IndexAny(t.start, "*?")]
 	}
@@ -69,6 +74,7 @@ func readTemplate(text string) (t template, err error) {
 			quoted = quoted[1 : len(quoted)-1]
 			v.fallback = &quoted
 		}
+		t.hasUserID = t.hasUserID || v.key == userIDKey
 		t.variables, text = append(t.variables, v), after
 	}
 }
@@ -77,7 +83,7 @@ var signs = strings.NewReplacer("*", "\xff*", "?", "\xff?", "\xff", "\xff\xff")
 
 // of returns the text for an identity. In a pattern the values stand for themselves, so that a user named * gets nobody else's keys.
 // ok is false if a variable has no value. Such a text matches nothing.
-func (t *template) of(who *Identity, pattern bool) (_ string, ok bool) {
+func (t *template) of(who *Identity, pattern bool, left *budget) (_ string, ok bool) {
 	if len(t.variables) == 0 {
 		return t.text, true
 	}
@@ -89,6 +95,9 @@ func (t *template) of(who *Identity, pattern bool) (_ string, ok bool) {
 		} else if !found {
 			value = *v.fallback
 		}
+		if !left.spend(64 + len(v.before) + 4*len(value)) {
+			return "", false
+		}
 		if pattern {
 			value = signs.Replace(value)
 		}
@@ -99,9 +108,10 @@ func (t *template) of(who *Identity, pattern bool) (_ string, ok bool) {
 }
 
 // shape returns the text with a star for each variable.
-func (t *template) shape() (text string) {
+func (t *template) shape() string {
+	var b strings.Builder
 	for _, v := range t.variables {
-		text += v.before + "*"
+		b.WriteString(v.before + "*")
 	}
-	return text + t.text
+	return b.String() + t.text
 }

@@ -40,8 +40,12 @@ func (k *signingKey) sign(text []byte, sum *[sumBytes]byte) {
 	k.macs.Put(mac)
 }
 
-// maxCachedKeys bounds the cache. A client uses one key a day and region.
-const maxCachedKeys = 4096
+const (
+	// maxCachedKeys bounds the cache. A client uses one key a day and region.
+	maxCachedKeys = 4096
+	// maxCachedKeyBytes bounds the texts of an entry, because a client may sign with a region of any length.
+	maxCachedKeyBytes = 512
+)
 
 type cacheKey struct{ accessKey, date, region, service string }
 
@@ -63,6 +67,9 @@ func (c *keyCache) find(id cacheKey, secret string) (key *signingKey, cached boo
 }
 
 func (c *keyCache) keep(id cacheKey, k *signingKey) {
+	if len(id.accessKey)+len(id.region)+len(k.secret) > maxCachedKeyBytes {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.keys == nil || len(c.keys) >= maxCachedKeys {
