@@ -58,12 +58,14 @@ func (v *visit) endpointField() field {
 	return f
 }
 
+const maxEndpointBytes = 1 << 10
+
 // endpoint reads the endpointField. The URL is pasted into shells later, so it has only plain characters.
 func (v *visit) endpoint() (*url.URL, error) {
 	text := strings.TrimRight(strings.TrimSpace(v.param("endpoint")), "/")
-	u, err := url.Parse(text)
+	u, err := url.Parse(strings.Clone(text)) // the session keeps it
 	odd := strings.Trim(strings.ToLower(text), "abcdefghijklmnopqrstuvwxyz0123456789-._:/[]")
-	if err != nil || odd != "" || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || odd != "" || len(text) > maxEndpointBytes || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 		return nil, badInput("The S3 endpoint must be a URL such as https://s3.example.com.")
 	}
 	u.Host = strings.ToLower(u.Host) // a browser sends it so, and the signature covers it

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"crypto/subtle"
 	"errors"
@@ -27,8 +28,11 @@ import (
 const (
 	sessionLife = 12 * time.Hour
 	maxSessions = 4096
-	// maxSessionsOfKey keeps one user from pushing out the sessions of all others.
-	maxSessionsOfKey = 32
+	// maxSessionsOfUser keeps one user from pushing out the sessions of all others. Keys do not count, because anybody with a key
+	// can get any number of temporary keys.
+	maxSessionsOfUser = 32
+	// maxLoginBytes bounds what a session keeps of the form. It has space for a temporary key with its token.
+	maxLoginBytes = 8 << 10
 	// passwordHolder has a blank, which the name of no user has.
 	passwordHolder = "the console's password"
 )
@@ -40,10 +44,17 @@ type session struct {
 	accessKey, secret string
 	begun             time.Time
 	ofGateway         bool   // the masters did not know the key at the login, but an S3 gateway did
-	webIdentity       string // after a login at a provider, which gets another key each time
+	who               string // has logged in
+	stamp             string // of the key at the login
 
 	notice   atomic.Pointer[notice]
 	endpoint atomic.Pointer[url.URL] // of S3, as the visitor has typed it
+}
+
+// stampedUsers are Users that tell whether a key was disabled or deleted at any time between two requests.
+type stampedUsers interface {
+	Stamp(accessKey string) string
+	Refresh(ctx context.Context)
 }
 
 type sessions struct {
@@ -54,11 +65,9 @@ type sessions struct {
 func (s *sessions) add(one *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sameKey := func(other *session) bool {
-		return cmp.Or(other.webIdentity, other.accessKey) == cmp.Or(one.webIdentity, one.accessKey)
-	}
-	if own := slices.DeleteFunc(slices.Clone(s.all), func(other *session) bool { return !sameKey(other) }); len(own) >= maxSessionsOfKey {
-		i := slices.IndexFunc(s.all, sameKey)
+	sameUser := func(other *session) bool { return other.who == one.who }
+	if own := slices.DeleteFunc(slices.Clone(s.all), func(other *session) bool { return !sameUser(other) }); len(own) >= maxSessionsOfUser {
+		i := slices.IndexFunc(s.all, sameUser)
 		s.all = slices.Delete(s.all, i, i+1)
 	}
 	s.all = append(s.all[max(0, len(s.all)+1-maxSessions):], one)
@@ -122,6 +131,13 @@ func (v *visit) judge(s *session) (who string, may level, err error) {
 	return user.Who(), may, nil
 }
 
+func (v *visit) stamp(s *session) string {
+	if users, ok := v.cfg.Users.(stampedUsers); ok {
+		return users.Stamp(s.accessKey)
+	}
+	return ""
+}
+
 // askGateway checks a key that the masters do not keep, such as one from a gateway's configuration. Such a key never gets more than
 // buckets: in an open cluster anybody can claim to be a gateway.
 func (v *visit) askGateway(s *session) (who string, may level, err error) {
@@ -149,7 +165,7 @@ func (v *visit) cookieName() string {
 func (v *visit) identify() {
 	if s := v.sessions.find(string(v.http.Request.Header.Cookie(v.cookieName()))); s != nil {
 		switch who, may, err := v.judge(s); {
-		case who != "":
+		case who != "" && s.stamp == v.stamp(s):
 			v.session, v.may, v.Who, v.Token, v.Admin = s, may, who, s.token, may == admin
 			httpx.SetCaller(v.http, httpx.Caller{Proof: httpx.ByKey, Name: who, Key: s.accessKey})
 			return
@@ -181,11 +197,20 @@ func (v *visit) showLogin() error {
 
 func (v *visit) logIn() error {
 	_ = v.showLogin() // for a login that fails. A key works also if there can be no password
-	s := &session{accessKey: strings.TrimSpace(v.param("key")), secret: strings.TrimSpace(string(v.http.PostArgs().Peek("secret")))}
+	// The clones free the white space around the texts.
+	s := &session{accessKey: strings.Clone(strings.TrimSpace(v.param("key"))), secret: strings.Clone(strings.TrimSpace(string(v.http.PostArgs().Peek("secret"))))}
+	if len(s.accessKey)+len(s.secret) > maxLoginBytes {
+		return badInput("The key or the password is too long.")
+	}
 	v.LoginKey = s.accessKey
 	who, _, err := v.judge(s)
 	if who == "" && err == nil && isAccessKey(s.accessKey) && len(v.running(v.asking, wire.RoleGateway)) > 0 {
 		s.ofGateway = true
+		who, _, err = v.judge(s)
+	}
+	if users, ok := v.cfg.Users.(stampedUsers); ok && who != "" && s.accessKey != "" {
+		users.Refresh(v.asking) // with a stale stamp, the session of a key that was just created or enabled would end at once
+		s.stamp = users.Stamp(s.accessKey)
 		who, _, err = v.judge(s)
 	}
 	switch {
@@ -201,7 +226,7 @@ func (v *visit) logIn() error {
 // begin starts the session of a visitor whose login is right.
 func (v *visit) begin(s *session, who, back string) error {
 	cookie := rand.Text()
-	s.cookie, s.token, s.begun = auth.Hash(cookie), rand.Text(), time.Now()
+	s.cookie, s.token, s.begun, s.who = auth.Hash(cookie), rand.Text(), time.Now(), who
 	v.sessions.add(s)
 	httpx.SetCaller(v.http, httpx.Caller{Proof: httpx.ByKey, Name: who, Key: s.accessKey})
 	httpx.Concerns(v.http, "login")

@@ -93,11 +93,11 @@ func TestUsersReachOnlyTheGatewayWithTheirKey(t *testing.T) {
 	}
 }
 
-func TestOneKeyCannotEndOtherSessions(t *testing.T) {
+func TestOneUserCannotEndOtherSessions(t *testing.T) {
 	var all sessions
-	all.add(&session{accessKey: "ADMIN", cookie: auth.Hash("admin"), begun: time.Now()})
+	all.add(&session{who: "ADMIN", cookie: auth.Hash("admin"), begun: time.Now()})
 	for i := range maxSessions {
-		all.add(&session{accessKey: "USER", cookie: auth.Hash(fmt.Sprint(i)), begun: time.Now()})
+		all.add(&session{who: "USER", cookie: auth.Hash(fmt.Sprint(i)), begun: time.Now()})
 	}
 	if all.find("admin") == nil || all.find("0") != nil || all.find(fmt.Sprint(maxSessions-1)) == nil {
 		t.Errorf("%d sessions", len(all.all))

@@ -123,7 +123,7 @@ func (v *visit) finishSignOn() error {
 	if err != nil {
 		return v.failedSignOn(err)
 	}
-	return v.begin(&session{accessKey: auth.WithToken(key.AccessKey, key.Token), secret: key.Secret, webIdentity: key.Identity}, key.Identity, s.Back)
+	return v.begin(&session{accessKey: auth.WithToken(key.AccessKey, key.Token), secret: key.Secret}, key.Identity, s.Back)
 }
 
 func (v *visit) failedSignOn(err error) error {

@@ -274,8 +274,11 @@ func TestIAM(t *testing.T) {
 		{"DeleteUser", "UserName=bo"}, {"DetachGroupPolicy", group, policy}, {"DeleteGroup", group}, {"DeletePolicy", policy}, {"DeletePolicy", full}} {
 		a.iam(200, "", step[0], step[1:]...)
 	}
-	if left, _ := a.masters.S3Keys(t.Context(), wire.S3Keys{}); len(left.Keys) > 0 {
-		t.Errorf("%s is left", left.Keys[0].AccessKey)
+	left, _ := a.masters.S3Keys(t.Context(), wire.S3Keys{})
+	for _, record := range left.Keys {
+		if !wire.IsRetired(record.AccessKey) {
+			t.Errorf("%s is left", record.AccessKey)
+		}
 	}
 }
 

@@ -74,7 +74,7 @@ func (c *call) headerACL(owner, bucketOwner string) (list acl.List, err error) {
 		}
 	}
 	if name == "" {
-		return list, nil
+		return c.server.bound(list), nil
 	}
 	list, ok := acl.Canned(name, owner, bucketOwner)
 	if !ok {
@@ -166,7 +166,7 @@ func (c *call) getACL() error {
 	if c.in.Ownership == "" {
 		stored = ""
 	}
-	return c.xml(xmlbody.AppendGrants(nil, ownerOf(owner), acl.Decode(stored, owner)))
+	return c.xml(xmlbody.AppendGrants(nil, ownerOf(c.server.shownID(owner)), withIDs(acl.Decode(stored, owner), c.server.shownID)))
 }
 
 // askedACL returns the list of a request that sets one, from its headers or its body.
@@ -182,10 +182,10 @@ func (c *call) askedACL(owner string) (acl.List, error) {
 	c.document.text.Reset(c.document.body.Bytes) // a change is planned again after a conflict
 	return parse(c, func(r io.Reader) (acl.List, error) {
 		named, list, err := xmlbody.ReadACL(r)
-		if err == nil && named != "" && named != owner {
+		if err == nil && named != "" && named != owner && named != c.server.shownID(owner) {
 			err = s3err.AccessDenied.For("an ACL can't change the owner, which is %s", owner)
 		}
-		return list, err
+		return c.server.bound(list), err
 	})
 }
 

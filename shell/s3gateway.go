@@ -56,6 +56,11 @@ func (e *Env) sendGateway(ctx context.Context, method, target string, body []byt
 	if err != nil {
 		return err
 	}
+	return e.sendGatewayAs(ctx, keys, method, target, body, out)
+}
+
+// sendGatewayAs signs with the first of the keys that the gateway knows.
+func (e *Env) sendGatewayAs(ctx context.Context, keys []keyring.Key, method, target string, body []byte, out any) error {
 	for begun := time.Now(); ; {
 		for _, key := range keys {
 			err := e.askGateway(ctx, signature.Signer{AccessKey: key.AccessKey, Secret: key.Secret, Region: "us-east-1"}, method, target, body, out)

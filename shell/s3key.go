@@ -236,7 +236,7 @@ func (c *s3KeyDelete) Check(args []string) (err error) {
 }
 
 func (c *s3KeyDelete) Run(ctx context.Context, e *Env) error {
-	records := keyring.Records{Masters: e.Client}
+	records, _ := e.s3Keys(false) // which has no error
 	keys, err := records.List(ctx)
 	if err != nil {
 		return err

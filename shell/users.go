@@ -118,8 +118,11 @@ func writeEntries(w io.Writer, kind keyring.Kind, entries ...keyring.Entry) {
 	t := newTable(titles...)
 	for _, e := range entries {
 		cells := []any{e.Name, strings.Join(e.Actions, ","), strings.Join(e.Policies, ","), strings.Join(e.Groups, ",")}
+		if e.ID != "" && e.ID != e.Name {
+			cells[0] = fmt.Sprintf("%s (id %s)", e.Name, e.ID)
+		}
 		if e.Disabled {
-			cells[0] = e.Name + " (disabled)"
+			cells[0] = fmt.Sprint(cells[0], " (disabled)")
 		}
 		if kind == keyring.Policy {
 			cells[1] = string(e.Document)
@@ -233,10 +236,35 @@ func (c *entryDelete) Run(ctx context.Context, e *Env) error {
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}
-	if err := (&keyring.Records{Masters: e.Client}).Remove(ctx, c.kind, c.name); err != nil {
+	records, _ := e.s3Keys(false) // which has no error
+	if err := records.Remove(ctx, c.kind, c.name); err != nil {
 		return err
 	}
-	return c.print(e, map[string]string{"deleted": c.name}, func(w io.Writer) { fmt.Fprintf(w, "%s is deleted.\n", c.name) })
+	r := deleteReport{Deleted: c.name}
+	if c.kind == keyring.User && c.name != access.Anonymous { // after the deletion, so that a gateway that is down can't delay it
+		var err error
+		if r.Buckets, err = e.bucketsNaming(ctx, c.name); err != nil {
+			r.Unchecked = explain(err).Error()
+		}
+	}
+	return c.print(e, r, r.write)
+}
+
+// deleteReport is what the deletion of an entry prints.
+type deleteReport struct {
+	Deleted   string   `json:"deleted"`
+	Buckets   []string `json:"buckets,omitempty"`   // whose policies name the user
+	Unchecked string   `json:"unchecked,omitempty"` // why there may be more
+}
+
+func (r *deleteReport) write(w io.Writer) {
+	fmt.Fprintf(w, "%s is deleted.\n", r.Deleted)
+	if len(r.Buckets) > 0 {
+		fmt.Fprintf(w, "The policies of these buckets still name %s, and would apply to a new user with that name: %s\n", r.Deleted, strings.Join(r.Buckets, " "))
+	}
+	if r.Unchecked != "" {
+		fmt.Fprintf(w, "Warning: not all buckets were checked for policies that name %s: %s.\n", r.Deleted, r.Unchecked)
+	}
 }
 
 type userKey struct {

@@ -159,7 +159,7 @@ func (j *job) secretsOf(keys []wire.S3Key) (ids []string) {
 		ids = append(ids, j.cluster.secret.ID())
 	}
 	for i := range keys {
-		if id := secret.SealerID(keys[i].Secret); id != "" && !slices.Contains(ids, id) {
+		if id := secret.SealerID(keys[i].Secret); id != "" && !wire.IsRetired(keys[i].AccessKey) && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}

@@ -148,18 +148,37 @@ func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 	if err := c.client.RestoreRecords(ctx, &sequences); err != nil {
 		return err
 	}
-	var now wire.S3Keys
-	for _, key := range s.Point.Keys {
-		for err := client.ErrS3KeysChanged; err != nil; err = c.client.PutS3Key(ctx, now.Revision, key) {
+	now, err := c.client.S3Keys(ctx, wire.S3Keys{})
+	if err != nil {
+		return err
+	}
+	change := func(do func() error) error {
+		for {
+			err := do()
 			if !errors.Is(err, client.ErrS3KeysChanged) {
+				now.Revision++
 				return err
 			}
-			if now, err = c.client.S3Keys(ctx, now); err != nil {
+			if now, err = c.client.S3Keys(ctx, wire.S3Keys{}); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	// The ids of users depend on the records of deletions. So the point's records come before its users, and replace all that this
+	// cluster has: a name that was deleted here must not change the id of a restored user.
+	for _, key := range now.Keys {
+		if err == nil && wire.IsRetired(key.AccessKey) {
+			err = change(func() error { return c.client.RemoveS3Key(ctx, now.Revision, key.AccessKey) })
+		}
+	}
+	for _, retired := range []bool{true, false} {
+		for _, key := range s.Point.Keys {
+			if err == nil && wire.IsRetired(key.AccessKey) == retired {
+				err = change(func() error { return c.client.PutS3Key(ctx, now.Revision, key) })
+			}
+		}
+	}
+	return err
 }
 
 // sendVolume gives a volume to the server with the most free space.

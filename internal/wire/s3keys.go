@@ -1,6 +1,9 @@
 package wire
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Paths for the access keys of S3 clients. The leading master answers, here or by one more hop.
 const (
@@ -36,6 +39,12 @@ type S3Key struct {
 	CreatedSecond int64    `json:"createdSecond"`
 	Disabled      bool     `json:"disabled,omitempty"`
 }
+
+// RetiredPrefix begins the names of the records that remember deleted users, keys, policies and providers. The ids of users depend on them.
+const RetiredPrefix = "retired/"
+
+// IsRetired reports whether a record has that prefix.
+func IsRetired(record string) bool { return strings.HasPrefix(record, RetiredPrefix) }
 
 // S3KeyChange is a change that was meant for the keys of a revision.
 type S3KeyChange struct {

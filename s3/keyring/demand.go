@@ -64,6 +64,12 @@ func (d *OnDemand) Knows(accessKey, secret string) (bool, error) {
 	return d.ring.Knows(accessKey, secret)
 }
 
+// Stamp is Ring.Stamp, with the keys that Knows has used.
+func (d *OnDemand) Stamp(accessKey string) string { return d.ring.Stamp(accessKey) }
+
+// Refresh asks the masters now.
+func (d *OnDemand) Refresh(ctx context.Context) { d.ring.Refresh(ctx) }
+
 // User implements auth.Users.
 func (d *OnDemand) User(accessKey string) auth.User {
 	if !d.current() {

@@ -74,6 +74,6 @@ func (r *Records) Issue(ctx context.Context, name string, actions []string, expi
 		case !isUser && len(actions) == 0:
 			return fmt.Errorf("there is no user %s", name)
 		}
-		return r.put(ctx, now.Revision, key)
+		return r.put(ctx, now, key)
 	})
 }

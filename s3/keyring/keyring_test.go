@@ -220,7 +220,8 @@ func TestOneFirstKey(t *testing.T) {
 				t.Errorf("%v, %v", first, err)
 			}
 		}
-		if got, _ := rings[0].Secret("OLD"); got != "old" || len(masters.now.Keys) != 1 {
+		keys, _ := rings[0].cfg.List(t.Context())
+		if got, _ := rings[0].Secret("OLD"); got != "old" || len(keys) != 1 {
 			t.Error("the former key is lost, or there twice")
 		}
 	})

@@ -108,14 +108,15 @@ func (r *Records) List(ctx context.Context) ([]Key, error) {
 
 // Create makes a key for an identity, with actions in the words of package access.
 func (r *Records) Create(ctx context.Context, identity string, actions []string) (Key, error) {
-	if _, err := access.NewIdentity(identity, actions); err != nil {
+	_, err := access.NewIdentity(identity, actions)
+	if err = errors.Join(err, checkHolder(identity)); err != nil {
 		return Key{}, err
 	}
 	record, err := r.seal(draw(identity, actions))
 	if err != nil {
 		return Key{}, err
 	}
-	err = r.change(ctx, func(now *wire.S3Keys) error { return r.Masters.PutS3Key(ctx, now.Revision, record) })
+	err = r.change(ctx, func(now *wire.S3Keys) error { return r.store(ctx, now, record) })
 	return r.open(&record), err
 }
 
@@ -137,13 +138,40 @@ func (r *Records) seal(k Key) (wire.S3Key, error) {
 	return record, nil
 }
 
-// put writes the record of a key if the keys are at a revision.
-func (r *Records) put(ctx context.Context, revision uint64, k Key) error {
+// put writes the record of a key if the keys are still at this revision.
+func (r *Records) put(ctx context.Context, now *wire.S3Keys, k Key) error {
 	record, err := r.seal(k)
 	if err != nil {
 		return err
 	}
-	return r.Masters.PutS3Key(ctx, revision, record)
+	return r.store(ctx, now, record)
+}
+
+// maxRecords is how many records the masters keep.
+const maxRecords = 8192
+
+// fullError is a client.ErrNoSpace.
+type fullError struct{}
+
+func (fullError) Error() string {
+	return "the cluster has no space for another record. Users, groups, policies, providers, mappings and keys share 8,192 records, " +
+		"of which 64 are reserved: delete some first"
+}
+
+func (fullError) Unwrap() error { return client.ErrNoSpace }
+
+// store keeps space for the traces of deletions, so that each deletion frees a record.
+func (r *Records) store(ctx context.Context, now *wire.S3Keys, record wire.S3Key) error {
+	others := 0
+	for i := range now.Keys {
+		if name := now.Keys[i].AccessKey; name != record.AccessKey && !wire.IsRetired(name) {
+			others++
+		}
+	}
+	if _, missing := find(now, record.AccessKey); missing != nil && others >= maxRecords-retiredRecords {
+		return fullError{}
+	}
+	return r.Masters.PutS3Key(ctx, now.Revision, record)
 }
 
 // Disable has a key refused from now on, or accepted again. Errors: ErrNoKey.
@@ -163,10 +191,11 @@ func (r *Records) Disable(ctx context.Context, accessKey string, disabled bool) 
 // Delete takes a key out for good. Errors: ErrNoKey.
 func (r *Records) Delete(ctx context.Context, accessKey string) error {
 	return r.change(ctx, func(now *wire.S3Keys) error {
-		if _, err := findKey(now, accessKey); err != nil {
+		record, err := findKey(now, accessKey)
+		if err != nil {
 			return err
 		}
-		return r.Masters.RemoveS3Key(ctx, now.Revision, accessKey)
+		return r.remove(ctx, now, record)
 	})
 }
 

@@ -12,7 +12,9 @@ import (
 // directory is the opened records of one revision, by name.
 type directory struct {
 	records map[string]Key
-	web     func() webRecords // reads them once
+	traces  traces
+	held    map[string]struct{} // the names in use: see heldName
+	web     func() webRecords   // reads them once
 
 	mu       sync.Mutex                // temporary keys are resolved during requests
 	policies map[string]*access.Policy // those that were read
@@ -31,14 +33,14 @@ func (d *directory) identity(k *Key) (*access.Identity, error) {
 	if _, isUser := d.records[User.record(k.Identity)]; isUser {
 		needed = append(needed, User.record(k.Identity))
 	}
-	return d.resolve(k.Identity, actions, needed)
+	return d.resolve(k.Identity, d.traces.id(k.Identity), actions, needed)
 }
 
 // errDisabled is no fault of a record.
 var errDisabled = errors.New("the user is disabled")
 
 // resolve returns an identity with some actions, and with all that the needed records give.
-func (d *directory) resolve(name string, actions, needed []string) (*access.Identity, error) {
+func (d *directory) resolve(name, id string, actions, needed []string) (*access.Identity, error) {
 	var policies []*access.Policy
 	for i := 0; i < len(needed); i++ {
 		record, found := d.records[needed[i]]
@@ -63,7 +65,11 @@ func (d *directory) resolve(name string, actions, needed []string) (*access.Iden
 			policies = append(policies, p)
 		}
 	}
-	return access.NewIdentity(name, actions, policies...)
+	who, err := access.NewIdentity(name, actions, policies...)
+	if err == nil {
+		who.Account = id
+	}
+	return who, err
 }
 
 func (d *directory) policy(e *Entry) (p *access.Policy, err error) {

@@ -179,7 +179,7 @@ func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
 				r.away.Note(nil)
 				return nil, nil
 			}
-			err = r.cfg.put(ctx, now.Revision, key)
+			err = r.cfg.put(ctx, now, key)
 		}
 		if err == nil || errors.Is(err, client.ErrS3KeysChanged) { // somebody was faster, or this gateway was: look again
 			continue
@@ -243,8 +243,10 @@ func (r *Ring) refresh(ctx context.Context) error {
 	if err != nil || before.keys != nil && records.Same(&before.records) && before.with == opener.Secret {
 		return err
 	}
-	all := &directory{records: make(map[string]Key, len(records.Keys)), policies: map[string]*access.Policy{}}
+	all := &directory{records: make(map[string]Key, len(records.Keys)), policies: map[string]*access.Policy{},
+		traces: readTraces(&records), held: map[string]struct{}{}}
 	for i := range records.Keys {
+		all.held[heldName(&records.Keys[i])] = struct{}{}
 		all.records[records.Keys[i].AccessKey] = opener.open(&records.Keys[i])
 	}
 	all.web = sync.OnceValue(all.readWeb)

@@ -6,14 +6,10 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"strings"
-	"sync"
 	"time"
 
 	"weed/internal/auth"
-	"weed/s3/access"
 	"weed/s3/s3err"
 )
 
@@ -33,7 +29,8 @@ type ticket struct {
 	Name          string          `json:"n,omitempty"`
 	Policy        json.RawMessage `json:"p,omitempty"`
 	Policies      []string        `json:"ps,omitempty"`
-	Parent        string          `json:"k,omitempty"` // the access key that has asked
+	PolicyStamps  []policyStamp   `json:"pt,omitempty"` // one for each of Policies; release 0.3.0 has none
+	Parent        string          `json:"k,omitempty"`  // the access key that has asked
 	Stamp         []byte          `json:"st,omitempty"`
 	Web           *webTicket      `json:"w,omitempty"` // instead of a parent
 }
@@ -50,11 +47,12 @@ type Terms struct {
 type Session struct {
 	AccessKey, Secret, Token string
 	Identity                 string
+	ID                       string // of the identity
 	Expires                  time.Time
 }
 
 // stamp changes when a key or its user is created again, or was disabled. So its sessions do not come back with it. The time of creation
-// serves as the counter, because it survives a change of the cluster's secret, and a key can be disabled without that secret.
+// serves as the counter, because it survives a change of the cluster's secret, and a key can be disabled without that secret. See birth.
 func (c *credential) stamp() []byte {
 	return auth.Hash(fmt.Sprint(c.created, c.who.Name, " ", c.secret))[:12]
 }
@@ -70,6 +68,14 @@ func (r *Ring) parent(now *opened, accessKey string) (c credential, valid bool) 
 	own := cmp.Or(r.cfg.Own, noIdentities)
 	secret, found := own.Secret(accessKey)
 	return credential{secret: secret, who: own.Of(accessKey)}, found
+}
+
+// Stamp returns a text that changes for good when a stored key or its user is disabled or deleted. It is "" for all other keys.
+func (r *Ring) Stamp(accessKey string) string {
+	if c, _ := r.now.Load().credential(accessKey); c.who != nil {
+		return string(c.stamp())
+	}
+	return ""
 }
 
 // Assume returns a temporary key with the rights of a lasting key, cut by the session policies. The errors are of package s3err.
@@ -92,17 +98,22 @@ func (r *Ring) issue(now *opened, t *ticket, terms Terms) (Session, error) {
 			return Session{}, s3err.EntityTooLarge.Because("The session policy has %d bytes without white space, and may have %d.", short.Len(), MaxSessionPolicyBytes)
 		}
 	}
+	if len(terms.Policies) > MaxSessionPolicies {
+		return Session{}, s3err.EntityTooLarge.Because("A session names at most %d policies.", MaxSessionPolicies)
+	}
 	for _, name := range terms.Policies {
 		if now.all == nil { // redeem says why
 			break
 		}
-		if _, err := namedPolicy(now, name); errors.Is(err, s3err.InvalidToken) {
+		stamp, found := now.all.stampPolicy(name)
+		if !found {
 			return Session{}, s3err.MalformedPolicy.Because("There is no policy %.100s.", name)
 		}
+		t.PolicyStamps = append(t.PolicyStamps, stamp)
 	}
 	key := draw("", nil)
 	t.Secret, t.Name, t.Policies, t.ExpiresSecond = key.Secret, terms.Name, terms.Policies, time.Now().Add(terms.Life).Unix()
-	c, err := r.redeem(now, t)
+	c, _, err := r.redeem(now, t)
 	if err != nil {
 		return Session{}, err
 	}
@@ -110,7 +121,7 @@ func (r *Ring) issue(now *opened, t *ticket, terms Terms) (Session, error) {
 	if err != nil {
 		return Session{}, err
 	}
-	s := Session{AccessKey: "WTMP" + rand.Text()[:16], Secret: t.Secret, Identity: c.who.Name, Expires: c.expires}
+	s := Session{AccessKey: "WTMP" + rand.Text()[:16], Secret: t.Secret, Identity: c.who.Name, ID: c.who.Account, Expires: c.expires}
 	if s.Token = base64.RawURLEncoding.EncodeToString(r.secret().Seal(sessionPurpose, text, []byte(s.AccessKey))); len(s.Token) > maxTokenBytes {
 		return Session{}, s3err.EntityTooLarge.Because("The session's policies and groups do not fit into a token of %d bytes.", maxTokenBytes)
 	}
@@ -123,69 +134,39 @@ var (
 	errUnknown = s3err.InvalidToken.For("it was not issued by this cluster for this access key; a lasting key needs no token")
 )
 
-// AWSPolicies are the managed policies of AWS that guides attach. Each is stored when it is first attached.
-var AWSPolicies = map[string]string{
-	"AmazonS3FullAccess":     `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}`,
-	"AmazonS3ReadOnlyAccess": `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:Get*","s3:List*"],"Resource":"*"}]}`,
-}
-
-// namedPolicy returns a stored policy, or else one of AWS.
-func namedPolicy(now *opened, name string) (*access.Policy, error) {
-	record, found := now.all.records[Policy.record(name)]
-	if text, known := AWSPolicies[name]; known && !found {
-		return access.ReadSessionPolicy([]byte(text))
-	}
-	if !found || record.Err != nil {
-		return nil, s3err.InvalidToken.For("there is no policy %.100s", name)
-	}
-	e := entryOf(&record)
-	return now.all.policy(&e)
-}
-
-// redeem returns what a ticket is worth with the current records.
-func (r *Ring) redeem(now *opened, t *ticket) (credential, error) {
+// redeem returns what a ticket is worth with the current records, and the memory that only its identity holds.
+func (r *Ring) redeem(now *opened, t *ticket) (c credential, heldBytes int, err error) {
 	if now.all == nil { // a disabled key would look like one of the gateway's own
-		return credential{}, s3err.ServiceUnavailable.For("no master has reported the keys yet")
+		return credential{}, 0, s3err.ServiceUnavailable.For("no master has reported the keys yet")
 	}
-	var limits []*access.Policy
-	if t.Policy != nil {
-		p, err := access.ReadSessionPolicy(t.Policy)
-		if err != nil {
-			return credential{}, err
-		}
-		limits = append(limits, p)
+	limits, heldBytes, err := now.all.limits(t)
+	if err != nil {
+		return credential{}, 0, err
 	}
-	for _, name := range t.Policies {
-		p, err := namedPolicy(now, name)
-		if err != nil {
-			return credential{}, err
-		}
-		limits = append(limits, p)
-	}
-	c := credential{secret: t.Secret, hash: auth.Hash(t.Secret), expires: time.Unix(t.ExpiresSecond, 0)}
+	c = credential{secret: t.Secret, hash: auth.Hash(t.Secret), expires: time.Unix(t.ExpiresSecond, 0)}
 	if t.Web != nil {
 		if c.who = now.all.webIdentity(t.Web); c.who == nil {
-			return credential{}, errEnded
+			return credential{}, 0, errEnded
 		}
 		if !t.Web.Console {
 			c.who = c.who.Temporary(limits...)
 		}
-		return c, nil
+		return c, heldBytes + c.who.BytesBeyond(nil), nil
 	}
 	parent, valid := r.parent(now, t.Parent)
 	if !valid || !bytes.Equal(parent.stamp(), t.Stamp) {
-		return credential{}, errEnded
+		return credential{}, 0, errEnded
 	}
 	if !parent.expires.IsZero() && parent.expires.Before(c.expires) {
 		c.expires = parent.expires
 	}
 	c.who = parent.who.Temporary(limits...)
-	return c, nil
+	return c, heldBytes + c.who.BytesBeyond(parent.who), nil
 }
 
 func (r *Ring) openTicket(accessKey, token string) (*ticket, error) {
 	sealed, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil || r.secret() == nil {
+	if err != nil || len(token) > maxTokenBytes || r.secret() == nil {
 		return nil, errUnknown
 	}
 	var t ticket
@@ -204,10 +185,11 @@ func (r *Ring) session(accessKey, token string) (credential, error) {
 		if err != nil {
 			return c, err
 		}
-		if c, err = r.redeem(now, t); err != nil {
+		var heldBytes int
+		if c, heldBytes, err = r.redeem(now, t); err != nil {
 			return c, err
 		}
-		now.sessions.keep(accessKey, token, c)
+		now.sessions.keep(accessKey, token, c, heldBytes)
 	}
 	if hasPassed(c.expires) {
 		return credential{}, s3err.ExpiredToken
@@ -228,30 +210,4 @@ func (r *Ring) SessionName(accessKey, token string) (string, error) {
 		return "", err
 	}
 	return t.Name, nil
-}
-
-// maxCachedTokenBytes bounds a sessionCache. A parsed policy is a few times larger than its token.
-const maxCachedTokenBytes = 4 << 20
-
-// A sessionCache saves opening a token for each request. It belongs to one revision of the records, so no change can leave it stale.
-type sessionCache struct {
-	mu         sync.RWMutex
-	byKey      map[[2]string]credential
-	tokenBytes int
-}
-
-func (s *sessionCache) find(accessKey, token string) (credential, bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	c, found := s.byKey[[2]string{accessKey, token}]
-	return c, found
-}
-
-func (s *sessionCache) keep(accessKey, token string, c credential) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.tokenBytes += len(token); s.byKey == nil || s.tokenBytes > maxCachedTokenBytes {
-		s.byKey, s.tokenBytes = map[[2]string]credential{}, len(token)
-	}
-	s.byKey[[2]string{strings.Clone(accessKey), strings.Clone(token)}] = c
 }

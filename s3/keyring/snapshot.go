@@ -11,6 +11,7 @@ type Snapshot struct {
 	keys    map[string][]Key // by the name of their holder
 	entries map[Kind][]*Entry
 	named   map[string]*Entry // by the name of their record
+	traces  traces
 }
 
 // Snapshot asks the masters once.
@@ -19,12 +20,12 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}}
+	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}, traces: readTraces(&now)}
 	for i := range now.Keys {
 		if key := r.open(&now.Keys[i]); isKey(key.AccessKey) {
 			s.keys[key.Identity] = append(s.keys[key.Identity], key)
 		} else {
-			e := entryOf(&key)
+			e := s.traces.entryOf(&key)
 			s.entries[e.Kind], s.named[key.AccessKey] = append(s.entries[e.Kind], &e), &e
 		}
 	}
@@ -33,6 +34,9 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 
 // KeysOf returns the keys with a name.
 func (s *Snapshot) KeysOf(name string) []Key { return s.keys[name] }
+
+// ID returns the id of the user or the keys with a name.
+func (s *Snapshot) ID(name string) string { return s.traces.id(name) }
 
 // Entries returns those of a kind.
 func (s *Snapshot) Entries(kind Kind) []*Entry { return s.entries[kind] }

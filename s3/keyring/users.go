@@ -73,6 +73,7 @@ const maxDocumentBytes = 3 << 10
 type Entry struct {
 	Kind     Kind            `json:"-"`
 	Name     string          `json:"name"`
+	ID       string          `json:"id,omitempty"` // of a user. It can't be set
 	Actions  []string        `json:"actions,omitempty"`
 	Groups   []string        `json:"groups,omitempty"`
 	Policies []string        `json:"policies,omitempty"`
@@ -137,6 +138,15 @@ func entryOf(k *Key) Entry {
 	return e
 }
 
+// entryOf gives a user its id, too.
+func (all traces) entryOf(k *Key) Entry {
+	e := entryOf(k)
+	if e.Kind == User {
+		e.ID = all.id(e.Name)
+	}
+	return e
+}
+
 // key checks an entry, and returns it as it is sealed.
 func (e *Entry) key() (Key, error) {
 	k := Key{AccessKey: e.Kind.record(e.Name), Identity: e.Name, Actions: slices.Concat(e.Actions, e.refers()), Created: e.Created}
@@ -169,11 +179,11 @@ func (e *Entry) key() (Key, error) {
 // Entries returns those of a kind, in the order of their names.
 func (r *Records) Entries(ctx context.Context, kind Kind) ([]Entry, error) {
 	now, err := r.Masters.S3Keys(ctx, wire.S3Keys{})
-	entries := []Entry{}
+	entries, traces := []Entry{}, readTraces(&now)
 	for i := range now.Keys {
 		if strings.HasPrefix(now.Keys[i].AccessKey, kind.record("")) {
 			key := r.open(&now.Keys[i])
-			entries = append(entries, entryOf(&key))
+			entries = append(entries, traces.entryOf(&key))
 		}
 	}
 	return entries, err
@@ -187,19 +197,25 @@ func (r *Records) Set(ctx context.Context, kind Kind, name string, change func(*
 // Update is Set with a change that may refuse. It is called again if somebody else changes a record meanwhile.
 func (r *Records) Update(ctx context.Context, kind Kind, name string, change func(e *Entry, exists bool) error) (e Entry, err error) {
 	err = r.change(ctx, func(now *wire.S3Keys) error {
-		e = Entry{Kind: kind, Name: name, Created: time.Unix(time.Now().Unix(), 0)}
+		e = Entry{Kind: kind, Name: name, Created: birth(now, kind.record(name), name)}
 		record, missing := find(now, kind.record(name))
 		if missing == nil {
 			if old := r.open(&record); old.Err == nil { // what this secret has not sealed must not get its seal
 				e = entryOf(&old)
 			}
 		}
-		created := e.Created
+		created, wasDisabled := e.Created, e.Disabled
 		if err := change(&e, missing == nil); err != nil {
 			return err
 		}
 		if e.Created.IsZero() { // the change has replaced the whole entry
 			e.Created = created
+		}
+		if e.Disabled && !wasDisabled {
+			e.Created = e.Created.Add(time.Second) // see credential.stamp
+		}
+		if kind == User {
+			e.ID = readTraces(now).id(name)
 		}
 		key, err := e.key()
 		for _, needed := range e.refers() {
@@ -209,14 +225,18 @@ func (r *Records) Update(ctx context.Context, kind Kind, name string, change fun
 			err = errors.Join(err, need(now, Provider.record(provider)))
 		}
 		for _, k := range now.Keys {
-			if kind == User && isKey(k.AccessKey) && k.Identity == name && hasOwnRights(&k) {
+			switch {
+			case kind != User || !isKey(k.AccessKey) || k.Identity != name:
+			case hasOwnRights(&k):
 				err = errors.Join(err, fmt.Errorf("the key %s has this name, and rights of its own: %w", k.AccessKey, ErrNameUsed))
+			case missing != nil: // the key would get the rights of the new user
+				err = errors.Join(err, fmt.Errorf("the key %s is left over from an earlier user with this name: %w", k.AccessKey, ErrNameUsed))
 			}
 		}
 		if err != nil {
 			return err
 		}
-		return r.put(ctx, now.Revision, key)
+		return r.put(ctx, now, key)
 	})
 	return e, err
 }
@@ -243,9 +263,6 @@ func (r *Records) DisableUser(ctx context.Context, name string, disabled bool) (
 		if name == access.Anonymous {
 			return errors.New("anonymous stands for clients without a key: user.delete takes its rights away")
 		}
-		if disabled && !e.Disabled {
-			e.Created = e.Created.Add(time.Second) // see credential.stamp
-		}
 		e.Disabled = disabled
 		return nil
 	})
@@ -271,7 +288,11 @@ func (r *Records) Remove(ctx context.Context, kind Kind, name string) (err error
 					removed = k.AccessKey
 				}
 			}
-			return r.Masters.RemoveS3Key(ctx, now.Revision, removed)
+			gone, err := find(now, removed)
+			if err != nil {
+				return err
+			}
+			return r.remove(ctx, now, gone)
 		})
 	}
 	if err != nil {
@@ -312,18 +333,21 @@ func (r *Records) KeyFor(ctx context.Context, user string, hashed bool) (Key, er
 		if err := need(now, User.record(user)); err != nil {
 			return err
 		}
-		return r.put(ctx, now.Revision, kept)
+		return r.put(ctx, now, kept)
 	})
 }
 
 // Import keeps a key of a user that was made elsewhere.
 func (r *Records) Import(ctx context.Context, k Key) error {
-	k.Created = time.Now()
 	return r.change(ctx, func(now *wire.S3Keys) error {
 		if old, missing := find(now, k.AccessKey); !isKey(k.AccessKey) || k.Secret == "" || missing == nil && old.Identity != k.Identity {
 			return fmt.Errorf("the key %s of %s has a slash, has no secret, or belongs to another user", k.AccessKey, k.Identity)
 		}
-		return r.put(ctx, now.Revision, k)
+		if err := need(now, User.record(k.Identity)); err != nil && len(k.Actions) == 0 { // the user may have been deleted just now
+			return err
+		}
+		k.Created = birth(now, k.AccessKey, k.Identity)
+		return r.put(ctx, now, k)
 	})
 }
 
@@ -334,10 +358,14 @@ func (r *Records) Reseal(ctx context.Context) (changed int, err error) {
 		revision := now.Revision
 		for i := range now.Keys {
 			switch key := r.open(&now.Keys[i]); {
-			case key.Err != nil:
+			case key.Err != nil && (!wire.IsRetired(key.AccessKey) || r.Secret == nil):
 				closed = errors.Join(closed, fmt.Errorf("%s: %w", key.AccessKey, key.Err))
 			case !r.Secret.HasSealed(now.Keys[i].Secret):
-				if err := r.put(ctx, revision, key); err != nil {
+				record, err := r.seal(key)
+				if err == nil {
+					err = r.Masters.PutS3Key(ctx, revision, record)
+				}
+				if err != nil {
 					return err
 				}
 				revision, changed = revision+1, changed+1

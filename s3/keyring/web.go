@@ -37,21 +37,49 @@ func (m *Mapping) includes(who *webid.Identity) bool {
 }
 
 // decode reads the document of an entry. ok is false if the record is sealed with another secret.
-func decode[T Mapping | webid.Provider](e *Entry) (value T, ok bool) {
+func decode[T Mapping | storedProvider](e *Entry) (value T, ok bool) {
 	err := json.Unmarshal(e.Document, &value)
 	return value, err == nil
 }
 
+// A storedProvider is the document of a provider's record.
+type storedProvider struct {
+	webid.Provider
+	// Stamps has a random text for each audience that was added later, or whose issuer has changed. So a session does not come back
+	// when the provider gets its earlier settings again.
+	Stamps map[string]string `json:"stamps,omitempty"`
+}
+
+// stampsAfter returns the stamps for the provider's next settings.
+func (s *storedProvider) stampsAfter(next *webid.Provider) map[string]string {
+	stamps := map[string]string{}
+	for _, audience := range append([]string{next.ClientID}, next.Audiences...) {
+		if s.Issuer != next.Issuer || !s.Accepts(audience) {
+			stamps[audience] = drawSuffix()
+		} else if stamp := s.Stamps[audience]; stamp != "" {
+			stamps[audience] = stamp
+		}
+	}
+	delete(stamps, "")
+	return stamps
+}
+
 // SetProvider creates a provider, or changes the one that is there.
 func (r *Records) SetProvider(ctx context.Context, name string, change func(*webid.Provider)) (p webid.Provider, err error) {
-	_, err = r.Update(ctx, Provider, name, func(e *Entry, _ bool) (err error) {
-		p, _ = decode[webid.Provider](e)
+	_, err = r.Update(ctx, Provider, name, func(e *Entry, exists bool) (err error) {
+		old, _ := decode[storedProvider](e)
+		p = old.Provider
+		p.Audiences = slices.Clone(p.Audiences)
 		change(&p)
 		p.Name = name
 		if err := p.Check(); err != nil {
 			return err
 		}
-		e.Document, err = json.Marshal(p)
+		next := storedProvider{Provider: p}
+		if exists {
+			next.Stamps = old.stampsAfter(&p)
+		}
+		e.Document, err = json.Marshal(next)
 		return err
 	})
 	return p, err
@@ -64,9 +92,9 @@ func (r *Records) Providers(ctx context.Context) (providers []webid.Provider, ma
 		return nil, nil, err
 	}
 	for i := range entries {
-		p, _ := decode[webid.Provider](&entries[i]) // one that can't be read is listed, so that it can be deleted
+		p, _ := decode[storedProvider](&entries[i]) // one that can't be read is listed, so that it can be deleted
 		p.Name = entries[i].Name
-		providers = append(providers, p)
+		providers = append(providers, p.Provider)
 	}
 	entries, err = r.Entries(ctx, mapping)
 	for i := range entries {
@@ -113,15 +141,17 @@ func (r *Ring) Providers() []webid.Provider {
 type webRecords struct {
 	providers []webid.Provider
 	mappings  []Mapping
+	stamps    map[string]map[string]string // by provider: see storedProvider
 }
 
 func (d *directory) readWeb() (w webRecords) {
+	w.stamps = map[string]map[string]string{}
 	for _, record := range d.records {
 		switch e := entryOf(&record); {
 		case isKey(record.AccessKey) || record.Disabled:
 		case e.Kind == Provider:
-			if p, ok := decode[webid.Provider](&e); ok {
-				w.providers = append(w.providers, p)
+			if p, ok := decode[storedProvider](&e); ok {
+				w.providers, w.stamps[p.Name] = append(w.providers, p.Provider), p.Stamps
 			}
 		case e.Kind == mapping:
 			if m, ok := decode[Mapping](&e); ok {
@@ -139,7 +169,8 @@ type webTicket struct {
 	Issuer   string           `json:"i"`
 	Audience string           `json:"a"`
 	Name     string           `json:"n"`
-	Mappings map[string]int64 `json:"m"` // that included it, with the second of their creation
+	Mappings map[string]int64 `json:"m"`            // that included it, with the second of their creation
+	Stamp    *string          `json:"st,omitempty"` // of the audience; release 0.3.0 has none
 	// Console says that the secret key stays in the console, which decides by itself what an administrator may do.
 	Console bool `json:"c,omitempty"`
 }
@@ -172,6 +203,7 @@ func (r *Ring) assumeWeb(who *webid.Identity, terms Terms, console bool) (Sessio
 	now := r.now.Load()
 	t := &webTicket{Provider: who.Provider, Issuer: who.Issuer, Audience: who.Audience, Name: webName(who), Mappings: map[string]int64{}, Console: console}
 	if now.all != nil {
+		t.Stamp = new(now.all.web().stamps[who.Provider][who.Audience])
 		for _, m := range now.all.web().mappings {
 			if m.Provider == who.Provider && m.includes(who) {
 				t.Mappings[m.name()] = now.all.records[mapping.record(m.name())].Created.Unix()
@@ -189,7 +221,7 @@ func (r *Ring) assumeWeb(who *webid.Identity, terms Terms, console bool) (Sessio
 func (d *directory) webIdentity(t *webTicket) *access.Identity {
 	if !slices.ContainsFunc(d.web().providers, func(p webid.Provider) bool {
 		return p.Name == t.Provider && p.Issuer == t.Issuer && p.Accepts(t.Audience)
-	}) {
+	}) || t.Stamp != nil && *t.Stamp != d.web().stamps[t.Provider][t.Audience] {
 		return nil
 	}
 	var needed []string
@@ -201,7 +233,7 @@ func (d *directory) webIdentity(t *webTicket) *access.Identity {
 	if needed == nil {
 		return nil
 	}
-	who, _ := d.resolve(t.Name, nil, needed) // nil if a group can't be read: it may deny something
+	who, _ := d.resolve(t.Name, d.traces.webID(t.Name), nil, needed) // nil if a group can't be read: it may deny something
 	return who
 }
 

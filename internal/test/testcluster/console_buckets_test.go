@@ -221,6 +221,20 @@ func TestConsoleUsersAndGroups(t *testing.T) {
 	waitShown(t, s.m, "/ui/settings?bucket=photos", "“anonymous” has rights", s.cookie)
 }
 
+func TestConsoleLoginEndsForGood(t *testing.T) {
+	s := startConsoleStore(t)
+	s.act("do=setUser&name=ann&-actions=List:photos", "Done.")
+	key := s.createKey("ann", "The rights of the user with this name")
+	for kind, name := range map[string]string{"Key": key.AccessKey, "User": "ann"} {
+		ann := logInAt(t, s.m, key.AccessKey, key.Secret)
+		s.act("do=disable"+kind+"&name="+name, "Done.")
+		s.act("do=enable"+kind+"&name="+name, "Done.")
+		again := logInAt(t, s.m, key.AccessKey, key.Secret)
+		waitShown(t, s.m, "/ui/buckets", "ann", again.cookie)
+		ann.want(303, ann.get("/ui/buckets"))
+	}
+}
+
 // The console has the cluster's secret, and must not lend it to a user.
 func TestConsoleJudgesUsersByTheirKeys(t *testing.T) {
 	t.Parallel()

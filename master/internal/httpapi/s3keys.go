@@ -64,7 +64,7 @@ func (h internalRoutes) changeS3Keys(ctx *fasthttp.RequestCtx, command func(*wir
 	}
 	revision, err := node.Propose(h.Term.Ctx, h.Term.Store, command(&change))
 	if errors.Is(err, state.ErrExhausted) {
-		err = fmt.Errorf("%w for another key: there are %d, so delete one first", node.ErrNoSpace, state.MaxS3Keys)
+		err = fmt.Errorf("%w for another record: users, groups, policies, providers, mappings and keys share %d records, so delete some first", node.ErrNoSpace, state.MaxS3Keys)
 	}
 	if err != nil {
 		h.api.fail(ctx, err)

@@ -104,10 +104,17 @@ func (k kind) change(r *request, apply func(*keyring.Entry) error) error {
 	return err
 }
 
+func (v *view) id(e *keyring.Entry) string {
+	if e.Kind == keyring.User {
+		return v.ID(e.Name)
+	}
+	return e.Name
+}
+
 // describe returns the elements of an entry.
 func (v *view) describe(e *keyring.Entry) []element {
 	n, title := v.note(e), kind(e.Kind).title()
-	all := []element{text(title+"Name", e.Name), text(title+"Id", e.Name), text("Arn", arn(e.Kind, e.Name)), text("Path", n.path()), date("CreateDate", e.Created)}
+	all := []element{text(title+"Name", e.Name), text(title+"Id", v.id(e)), text("Arn", arn(e.Kind, e.Name)), text("Path", n.path()), date("CreateDate", e.Created)}
 	if len(n.Tags) > 0 {
 		all = append(all, n.tags().all("Tags"))
 	}

@@ -46,7 +46,7 @@ func listHolders(r *request) ([]element, error) {
 		l := listing{}
 		for _, e := range v.Entries(keyring.Kind(k)) {
 			if slices.Contains(e.Policies, p.Name) && cmp.Or(r.Params.Get("EntityFilter"), k.title()) == k.title() {
-				l.add(e.Name, text(k.title()+"Name", e.Name), text(k.title()+"Id", e.Name))
+				l.add(e.Name, text(k.title()+"Name", e.Name), text(k.title()+"Id", v.id(e)))
 			}
 		}
 		result = append(result, l.all("Policy"+k.title()+"s"))

@@ -37,10 +37,16 @@ func (r *request) terms() (keyring.Terms, error) {
 		terms.Policy = append([]byte{}, r.Params.Get("Policy")...)
 	}
 	arns := r.members("PolicyArns", ".arn")
-	for name := range r.Params {
-		if strings.HasPrefix(name, "PolicyArns.") && len(arns) == 0 {
-			return terms, validationError.because("The policies are named PolicyArns.member.1.arn and so on.")
+	named := 0
+	for name, values := range r.Params {
+		if strings.HasPrefix(name, "PolicyArns.") {
+			named += len(values)
 		}
+	}
+	if named > keyring.MaxSessionPolicies {
+		return terms, validationError.because("PolicyArns has at most %d members.", keyring.MaxSessionPolicies)
+	} else if named != len(arns) { // a policy that is skipped may deny something
+		return terms, validationError.because("The policies are named PolicyArns.member.1.arn and so on, each number once.")
 	}
 	for _, arn := range arns {
 		name, err := policyName(arn)
@@ -60,7 +66,7 @@ func (r *request) issued(s *keyring.Session, name string) []element {
 	r.Created = s.AccessKey
 	return []element{
 		group("Credentials", text("AccessKeyId", s.AccessKey), text("SecretAccessKey", s.Secret), text("SessionToken", s.Token), date("Expiration", s.Expires)),
-		group("AssumedRoleUser", text("Arn", sessionARN(s.Identity, name)), text("AssumedRoleId", s.Identity+":"+name)),
+		group("AssumedRoleUser", text("Arn", sessionARN(s.Identity, name)), text("AssumedRoleId", s.ID+":"+name)),
 	}
 }
 
