@@ -99,6 +99,8 @@ type Member struct {
 	Leader  bool   `json:"Leader"`
 	// MissingSeconds is for how long the master that answered has missed this one, 0 if it is there.
 	MissingSeconds int64 `json:"MissingSeconds"`
+	// Trouble says why the cluster can't count on a master that responds, such as a bad disk. It is "" for a healthy master.
+	Trouble string `json:"Trouble"`
 }
 
 // ClusterStatus asks one of the masters who they are and who leads.

@@ -81,7 +81,7 @@ func masterMargin(masters *client.ClusterStatus) margin {
 	voters, up, on := 0, 0, map[string]int{}
 	for _, m := range masters.Members {
 		if m.Voter {
-			if voters++; m.MissingSeconds == 0 {
+			if voters++; m.MissingSeconds == 0 && m.Trouble == "" {
 				up++
 				on[machineOf(m.Address)]++
 			}

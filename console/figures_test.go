@@ -25,6 +25,7 @@ func TestMachinesThatMayFail(t *testing.T) {
 		want   int
 	}{
 		"all is well":                {func(*cluster) {}, 1},
+		"a master is stuck":          {func(c *cluster) { c.masters.Members[0].Trouble = "makes no progress" }, 0},
 		"a master is down":           {func(c *cluster) { c.masters.Members[0].MissingSeconds = 5 }, 0},
 		"two masters on one machine": {func(c *cluster) { c.masters.Members[0].Address = "b:2" }, 0},
 		"a copy is missing":          {func(c *cluster) { c.volume.Copies = c.volume.Copies[:1] }, 0},

@@ -12,7 +12,7 @@ type attendance struct{ store *raftstore.Store }
 
 var (
 	missingDesc = prometheus.NewDesc("weed_master_member_missing_seconds",
-		"For how long this master has missed another one, 0 while it responds.", []string{"master"}, nil)
+		"For how long this master has missed a master, or has seen it with a bad disk or without progress; otherwise 0.", []string{"master"}, nil)
 	votesDesc = prometheus.NewDesc("weed_master_member_votes",
 		"1 for a master that votes, 0 for one that only follows.", []string{"master"}, nil)
 )
@@ -30,7 +30,7 @@ func (a attendance) Collect(to chan<- prometheus.Metric) {
 		if m.Voter {
 			votes = 1
 		}
-		to <- prometheus.MustNewConstMetric(missingDesc, prometheus.GaugeValue, float64(m.MissingSeconds), m.Address)
+		to <- prometheus.MustNewConstMetric(missingDesc, prometheus.GaugeValue, float64(max(m.MissingSeconds, m.TroubleSeconds)), m.Address)
 		to <- prometheus.MustNewConstMetric(votesDesc, prometheus.GaugeValue, votes, m.Address)
 	}
 }

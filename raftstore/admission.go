@@ -76,6 +76,7 @@ type admitReply struct {
 	Incarnation string   `json:"incarnation"`
 	Founders    []string `json:"founders,omitempty"`
 	LastIndex   uint64   `json:"lastIndex,omitempty"` // of its log
+	Received    uint64   `json:"received,omitempty"`  // bytes of state that a DiskMachine has received
 	Version     int      `json:"version,omitempty"`
 	Error       string   `json:"error,omitempty"`
 	traits
@@ -92,6 +93,9 @@ func (s *Store) about() admitReply {
 	}
 	slices.Sort(reply.Members)
 	reply.Leader, _ = s.Leader()
+	if s.onDisk != nil {
+		reply.Received = s.onDisk.received.Load()
+	}
 	if o := s.stream.origin.Load(); o != nil {
 		reply.Origin = hex.EncodeToString(o[:])
 	}
@@ -166,7 +170,7 @@ func (s *Store) admit(ctx context.Context, request *admitRequest) error {
 			return err
 		}
 	}
-	return s.add(ctx, request.From, !request.NeverVotes && s.onDisk == nil)
+	return s.add(ctx, request.From, false) // it votes when it has caught up
 }
 
 // ask sends a request to another server.

@@ -27,17 +27,20 @@ const leaderless = 3
 type attendance struct {
 	due chan struct{} // a send asks for a round now
 
-	mu     sync.Mutex
-	absent map[string]absence
-	conns  map[string]net.Conn // idle, for the next roll call
-	traits map[string]traits   // as members have last said
+	mu       sync.Mutex
+	absent   map[string]absence
+	troubled map[string]absence  // members that respond, and are of no use; this server may be one
+	conns    map[string]net.Conn // idle, for the next roll call
+	traits   map[string]traits   // as members have last said
 
 	// Owned by attend.
 	heard    map[string]admitReply // by members in the last round
+	progress map[string]progress   // of those members, and of this server
 	refusals []string              // why members that were reached in the last round did not answer
 	rounds   int                   // without a leader
 	told     string                // members that the log names as missing, "" while there is a leader
 	long     map[string]bool       // members that the log has named as missing for long
+	unwell   map[string]string     // troubles that the log has named, by member
 	evenness int                   // rounds in which the number of voters was even for no good reason
 }
 
@@ -89,6 +92,7 @@ func (s *Store) attend(ctx context.Context) {
 		}
 		s.tellOfMajority()
 		s.tellOfLongAbsence()
+		s.tellOfTroubles()
 		s.balance(ctx)
 		select {
 		case <-ctx.Done():
@@ -149,6 +153,7 @@ func (s *Store) callRoll(ctx context.Context) {
 	for id, reply := range heard {
 		a.traits[id] = reply.traits
 	}
+	a.noteProgress(heard, own)
 	before := a.absent
 	a.absent = map[string]absence{}
 	for id, reason := range absent {

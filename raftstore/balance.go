@@ -16,8 +16,6 @@ const (
 	// evenRounds is the number of rounds for which an even number of voters is left alone: a server that lost its
 	// directory is taken out and comes back at once.
 	evenRounds = 3
-	// closeEntries is how many entries a server may lack that is to vote.
-	closeEntries = 1000
 	// replaceAfter is for how many of Timeouts.Heartbeat a voter may be missing before a member without a vote takes its
 	// place.
 	replaceAfter = 10
@@ -104,14 +102,11 @@ func (s *Store) keepCopies(ctx context.Context, voters, ready []string) {
 
 // standbys returns the members without a vote that could have one now, and whether others are on their way there.
 func (s *Store) standbys() (ready []string, catchingUp bool) {
-	last := s.raft.LastIndex()
 	for _, m := range s.Members() {
 		reply, here := s.attendance.heard[m.ID]
 		switch {
-		case m.Voter || !here || reply.NeverVotes:
-		case s.onDisk != nil && reply.LastIndex == 0: // it is receiving the state, however short the log is
-			catchingUp = true
-		case reply.Leader == s.cfg.ID && (reply.Version == 0 || reply.LastIndex+closeEntries >= last):
+		case m.Voter || !here || reply.NeverVotes || m.Trouble != "":
+		case reply.Leader == s.cfg.ID && s.attendance.progress[m.ID].reached:
 			ready = append(ready, m.ID)
 		default:
 			catchingUp = true
@@ -120,21 +115,21 @@ func (s *Store) standbys() (ready []string, catchingUp bool) {
 	return ready, catchingUp
 }
 
-// lacksVoter reports whether a voter is missing, or is to vote no more, that another member had better replace.
+// lacksVoter reports whether a voter is missing or troubled, or is to vote no more, that another member had better replace.
 func (s *Store) lacksVoter(voters []string) bool {
 	return slices.ContainsFunc(voters, func(id string) bool {
-		since := s.attendance.of(id).since
+		since := s.attendance.lackOf(id)
 		return s.attendance.traitsOf(id).NeverVotes || !since.IsZero() && time.Since(since) > replaceAfter*s.cfg.Timeouts.Heartbeat
 	})
 }
 
-// leastNeeded returns a voter that is missing or is to vote no more, or else the last one that joined; never this server.
+// leastNeeded returns a voter that is missing, is troubled or is to vote no more, or else the last one that joined; never this server.
 func (s *Store) leastNeeded(voters []string) (id string) {
 	for _, voter := range voters {
 		if voter == s.cfg.ID {
 			continue
 		}
-		if id = voter; !s.attendance.of(voter).since.IsZero() || s.attendance.traitsOf(voter).NeverVotes {
+		if id = voter; !s.attendance.lackOf(voter).IsZero() || s.attendance.traitsOf(voter).NeverVotes {
 			return voter
 		}
 	}

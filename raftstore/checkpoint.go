@@ -54,7 +54,7 @@ func (o *onDisk) checkpointRegularly(ctx context.Context) {
 		tight := !o.reserve.Refill() // then the log gives its space back
 		due := applied > last && (tight || applied-last >= o.SnapshotEvery || o.log.BytesAfter(last) >= o.KeepBytes/2)
 		if due && o.isHealthy() {
-			_ = o.raft.Load().Snapshot().Error() // Raft logs it
+			_ = o.store.raft.Snapshot().Error() // Raft logs it
 		}
 	}
 }
@@ -138,7 +138,7 @@ func (l keptLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Lo
 func (l keptLog) StoreLogs(entries []*raft.Log) error {
 	o := l.onDisk
 	began := time.Now()
-	for r := o.raft.Load(); r != nil && o.log.BytesAfter(o.applied.Load())-o.log.BytesAfter(r.AppliedIndex()) > backlogBytes; {
+	for r := o.store.started.Load(); r != nil && o.log.BytesAfter(o.applied.Load())-o.log.BytesAfter(r.AppliedIndex()) > backlogBytes; {
 		if time.Since(began) > o.Timeouts.Heartbeat { // Raft's main loop waits, too
 			return errors.New("the state machine is too far behind the log")
 		}

@@ -19,6 +19,9 @@ type Member struct {
 	Reason       string
 	// Sick says that the member's DiskMachine is not healthy, or that its log is damaged.
 	Sick bool
+	// Trouble says why the cluster can't count on a member that responds, and what to do. It continues a sentence that begins with the ID.
+	Trouble      string
+	TroubleSince time.Time
 	// NeverVotes and Place are from the member's Config, once it has answered.
 	NeverVotes bool
 	Place      string
@@ -35,8 +38,10 @@ func (s *Store) Members() []Member {
 		if id == s.cfg.ID {
 			said = s.traits()
 		}
+		trouble := s.attendance.troubleOf(id)
 		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader,
-			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place, Sick: said.Sick})
+			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place, Sick: said.Sick,
+			Trouble: trouble.reason, TroubleSince: trouble.since})
 	}
 	return members
 }

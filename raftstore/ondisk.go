@@ -70,9 +70,9 @@ type onDisk struct {
 	stable  *stableFile
 	log     *seglog.Log
 	reserve *reserve.File
-	raft    atomic.Pointer[raft.Raft] // nil until Raft has started
 
 	applied   atomic.Uint64 // the index of the last command that the machine has got
+	received  atomic.Uint64 // bytes of all transfers to this server
 	receiving sync.Mutex    // held during a transfer to this server
 	saving    sync.Mutex    // held while a checkpoint is recorded
 	followers followers

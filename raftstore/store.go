@@ -30,6 +30,7 @@ type Store struct {
 	attendance  *attendance
 	stream      *stream
 	raft        *raft.Raft
+	started     atomic.Pointer[raft.Raft] // raft, for the code that Raft calls; nil until Raft has started
 	transport   *raft.NetworkTransport
 	heartbeat   func(raft.RPC) // Raft's handler of heartbeats
 	confirmed   confirmed
@@ -117,16 +118,23 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	votes := voting{NetworkTransport: s.transport, sick: s.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
 		heartbeat: &s.heartbeat}
-	var transport raft.Transport = votes
+	var transport raft.Transport = retrying{votes, s}
 	if s.onDisk != nil {
-		transport = shipping{votes, s.onDisk}
+		transport = shipping{retrying{votes, s}, s.onDisk}
 	}
-	s.raft, err = raft.NewRaft(rc, fsm, s.disk.logs, s.disk.stable, s.disk.snapshots, transport)
+	s.raft, err = raft.NewRaft(rc, fsm, anchoredLogs{s.disk.logs, s.disk.snapshots, s.follows}, s.disk.stable, s.disk.snapshots, transport)
 	if err != nil {
 		return nil, fmt.Errorf("start raft in %s: %w", cfg.Dir, err)
 	}
+	s.started.Store(s.raft)
 	s.run(ctx, stored)
 	return s, nil
+}
+
+// follows reports whether Raft runs, and does not lead.
+func (s *Store) follows() bool {
+	r := s.started.Load()
+	return r != nil && r.State() != raft.Leader
 }
 
 // isSick reports whether another server would be a better leader.
@@ -176,7 +184,6 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	s.background.Go(func() { s.watchLeader(ctx) })
 	s.background.Go(func() { s.attend(ctx) })
 	if s.onDisk != nil {
-		s.onDisk.raft.Store(s.raft)
 		s.background.Go(func() { s.onDisk.checkpointRegularly(ctx) })
 	}
 	s.keepQuiet(ctx, len(stored.Servers))

@@ -239,6 +239,11 @@ func (c *peerConn) Close() error {
 
 // isNetworkError reports whether a server could not be reached, as opposed to one that has refused something.
 func isNetworkError(err error) bool {
+	// The errors of go-msgpack have no Unwrap.
+	var codec interface{ Cause() error }
+	if errors.As(err, &codec) {
+		err = codec.Cause()
+	}
 	var network net.Error
-	return errors.As(err, &network) || errors.Is(err, io.EOF)
+	return errors.As(err, &network) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }

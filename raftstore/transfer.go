@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -30,7 +30,7 @@ const (
 
 // shipping is the transport of a Store with a DiskMachine.
 type shipping struct {
-	voting
+	retrying
 	onDisk *onDisk
 }
 
@@ -51,42 +51,16 @@ func (t shipping) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, ask *
 // AppendEntries sends the state before the first entry, because the cluster may have begun with a state that is in no log.
 func (t shipping) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
 	o := t.onDisk
-	if ask.PrevLogEntry == 0 && len(ask.Entries) == 0 { // a heartbeat
-		return t.voting.AppendEntries(id, to, ask, answer)
-	}
-	err := t.retry(id, ask.Term, func() error {
-		if ask.PrevLogEntry == 0 {
-			if err := o.send(id, o.stable.number(keyBase), 0); err != nil {
-				return err
-			}
+	if ask.PrevLogEntry == 0 && !isHeartbeat(ask) {
+		if err := t.retry(id, ask.Term, func() error { return o.send(id, o.stable.number(keyBase), 0) }); err != nil {
+			return err
 		}
-		return t.voting.AppendEntries(id, to, ask, answer)
-	})
+	}
+	err := t.retrying.AppendEntries(id, to, ask, answer)
 	if err == nil && answer.Success && len(ask.Entries) > 0 {
 		o.followers.note(id, need{ask.Entries[len(ask.Entries)-1].Index, time.Now().Add(holdTime)})
 	}
 	return err
-}
-
-// retry repeats a call to a follower that can't be reached. Raft would wait for up to ten seconds between two tries. A follower that is back would
-// not count for so long, and a restart of the next server would stop all commits.
-func (t shipping) retry(id raft.ServerID, term uint64, call func() error) error {
-	for {
-		err := call()
-		if !isNetworkError(err) {
-			return err
-		}
-		select {
-		case <-t.closing:
-			return err
-		case <-time.After(t.onDisk.Timeouts.Heartbeat / 10):
-		}
-		r := t.onDisk.raft.Load()
-		if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term ||
-			!slices.Contains(idsOf(r.GetConfiguration().Configuration()), string(id)) {
-			return err
-		}
-	}
 }
 
 // send brings the machine of a follower to a position at least. Meanwhile the log is kept from an index on.
@@ -131,7 +105,7 @@ func (o *onDisk) receive(raw net.Conn) {
 	}
 	defer o.receiving.Unlock()
 	conn := patientConn{raw}
-	from := bufio.NewReader(conn)
+	from := bufio.NewReader(countingReader{conn, &o.received})
 	var number [8]byte
 	if _, err := io.ReadFull(from, number[:]); err != nil {
 		return
@@ -171,4 +145,16 @@ func (c patientConn) Read(p []byte) (int, error) {
 func (c patientConn) Write(p []byte) (int, error) {
 	_ = c.SetWriteDeadline(time.Now().Add(transferSilence))
 	return c.Conn.Write(p)
+}
+
+// countingReader adds the bytes that it reads to a counter.
+type countingReader struct {
+	io.Reader
+	bytes *atomic.Uint64
+}
+
+func (r countingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.bytes.Add(uint64(n))
+	return n, err
 }

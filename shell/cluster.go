@@ -45,7 +45,8 @@ type masterReport struct {
 	Reachable bool   `json:"reachable"`
 	Error     string `json:"error,omitempty"` // why it is not reachable
 	// MissingSeconds is for how long the other masters have missed it.
-	MissingSeconds int64 `json:"missingSeconds,omitempty"`
+	MissingSeconds int64  `json:"missingSeconds,omitempty"`
+	Trouble        string `json:"trouble,omitempty"` // why the others can't count on it, although it responds
 }
 
 type clusterReport struct {
@@ -71,7 +72,7 @@ func (c *clusterStatus) Run(ctx context.Context, e *Env) error {
 	for i, m := range status.Members {
 		wg.Go(func() {
 			report.Masters[i] = masterReport{Address: m.Address, Voter: m.Voter, Leader: m.Leader, Reachable: true,
-				MissingSeconds: m.MissingSeconds}
+				MissingSeconds: m.MissingSeconds, Trouble: m.Trouble}
 			within, cancel := context.WithTimeout(ctx, patience)
 			defer cancel()
 			if _, err := e.Client.MasterStatus(within, m.Address); err != nil {
@@ -115,6 +116,8 @@ func (r *clusterReport) write(w io.Writer) {
 		}
 		if !m.Reachable {
 			state = "down: " + m.Error
+		} else if m.Trouble != "" {
+			state = "degraded"
 		}
 		t.add(m.Address, role, state)
 	}

@@ -19,7 +19,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The master {{ $labels.master }} is missing. Start it, or remove it with cluster.remove."
+          summary: "The master {{ $labels.master }} is missing or stuck. cluster.status in the shell says why, and what to do."
       - alert: WeedVolumeServerDown
         expr: max(weed_master_down_servers) > 0
         for: 2m
@@ -97,7 +97,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.member }} does not respond to the metadata group, or has not caught up. Start it, or read its log."
+          summary: "{{ $labels.member }} does not respond to the metadata group, has not caught up, or has a bad disk. Start it, or read its log."
       - alert: WeedMetadataUnhealthy
         expr: weed_metadata_healthy == 0
         for: 1m

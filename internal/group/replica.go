@@ -105,8 +105,11 @@ func (r *replica) votes() bool {
 // othersAreWell reports whether there are other members, and all of them answer and vote.
 func (r *replica) othersAreWell() bool {
 	others := slices.DeleteFunc(r.raft.Members(), func(m raftstore.Member) bool { return m.ID == r.raft.ID() })
-	return len(others) > 0 && !slices.ContainsFunc(others, func(m raftstore.Member) bool { return !m.Voter || !m.MissingSince.IsZero() })
+	return len(others) > 0 && !slices.ContainsFunc(others, func(m raftstore.Member) bool { return !counts(m) })
 }
+
+// counts reports whether a member responds, votes, and follows the leader.
+func counts(m raftstore.Member) bool { return m.Voter && m.MissingSince.IsZero() && m.Trouble == "" }
 
 // degraded names the members that the group can't count on.
 func (r *replica) degraded(peers int) string {
@@ -116,6 +119,8 @@ func (r *replica) degraded(peers int) string {
 		switch {
 		case !m.MissingSince.IsZero():
 			problems = append(problems, m.ID+" "+m.Reason)
+		case m.Trouble != "":
+			problems = append(problems, m.ID+" "+m.Trouble)
 		case m.Sick:
 			problems = append(problems, m.ID+" has a damaged copy or a full disk")
 		case !m.Voter:
@@ -137,7 +142,7 @@ func (r *replica) status(peers int) forward.Status {
 	centers, racks := map[string]bool{}, map[string]bool{}
 	for _, m := range r.voters() {
 		// A member that has not answered yet has no place.
-		if s.Copies++; m.MissingSince.IsZero() && !m.Sick && m.Place != "" {
+		if s.Copies++; counts(m) && !m.Sick && m.Place != "" {
 			center, _, _ := strings.Cut(m.Place, "/")
 			centers[center], racks[m.Place] = true, true
 			s.Spread.Servers++

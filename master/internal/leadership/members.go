@@ -22,6 +22,9 @@ type MemberReport struct {
 	// Reason says what is wrong with the member.
 	MissingSeconds int64  `json:",omitempty"`
 	Reason         string `json:",omitempty"`
+	// Trouble says why the cluster can't count on a member that responds, and TroubleSeconds for how long.
+	Trouble        string `json:",omitempty"`
+	TroubleSeconds int64  `json:",omitempty"`
 }
 
 // Members lists the masters in the order in which they joined; it is empty before there is a cluster.
@@ -35,12 +38,15 @@ func ReportMembers(store *raftstore.Store) []MemberReport {
 		if !member.MissingSince.IsZero() {
 			r.MissingSeconds = max(1, int64(time.Since(member.MissingSince).Seconds()))
 		}
+		if r.Trouble = member.Trouble; r.Trouble != "" {
+			r.TroubleSeconds = max(1, int64(time.Since(member.TroubleSince).Seconds()))
+		}
 		reports = append(reports, r)
 	}
 	return reports
 }
 
-// Advise says what to do about missing masters. It returns nothing while all is well.
+// Advise says what to do about missing and troubled masters. It returns nothing while all is well.
 func Advise(members []MemberReport, led bool) (advice []string) {
 	voters, missing, orElse := 0, 0, ""
 	if led {
@@ -49,6 +55,9 @@ func Advise(members []MemberReport, led bool) (advice []string) {
 	for _, m := range members {
 		if m.Voter {
 			voters++
+		}
+		if m.Trouble != "" {
+			advice = append(advice, "the master "+m.Address+" "+m.Trouble)
 		}
 		if m.MissingSeconds == 0 {
 			continue

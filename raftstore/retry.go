@@ -1,0 +1,50 @@
+package raftstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// retrying is the transport of a leader that repeats appends to a follower that can't be reached. Raft would wait for up to ten seconds
+// between two tries. A follower that is back would not count for so long, and a restart of the next server would stop all commits.
+type retrying struct {
+	voting
+	store *Store
+}
+
+// AppendEntries does not repeat heartbeats, for which Raft's own pauses are short.
+func (t retrying) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+	switch {
+	case isHeartbeat(ask):
+		return t.voting.AppendEntries(id, to, ask, answer)
+	case slices.ContainsFunc(ask.Entries, isStandIn):
+		return errStandIn
+	}
+	return t.retry(id, ask.Term, func() error { return t.voting.AppendEntries(id, to, ask, answer) })
+}
+
+func isHeartbeat(ask *raft.AppendEntriesRequest) bool {
+	return ask.PrevLogEntry == 0 && len(ask.Entries) == 0
+}
+
+// retry repeats a call while this server leads in a term, and the follower is a member.
+func (t retrying) retry(id raft.ServerID, term uint64, call func() error) error {
+	for {
+		err := call()
+		if !isNetworkError(err) {
+			return err
+		}
+		select {
+		case <-t.closing:
+			return err
+		case <-time.After(t.store.cfg.Timeouts.Heartbeat / 10):
+		}
+		r := t.store.started.Load()
+		if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term ||
+			!slices.Contains(idsOf(r.GetConfiguration().Configuration()), string(id)) {
+			return err
+		}
+	}
+}
