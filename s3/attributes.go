@@ -59,21 +59,16 @@ func (c *call) getObjectAttributes() error {
 	return c.xml(answer.AppendXML(nil))
 }
 
-// attributesWanted returns the names that the header lists, in one field or in several.
+// attributesWanted returns the names that the header lists.
 func (c *call) attributesWanted() (names []string, err error) {
-	for i := range c.Fields {
-		if !strings.EqualFold(c.Fields[i].Name, "x-amz-object-attributes") {
+	for name := range strings.SplitSeq(c.Get("x-amz-object-attributes"), ",") {
+		if name = strings.TrimSpace(name); name == "" {
 			continue
 		}
-		for name := range strings.SplitSeq(c.Fields[i].Value, ",") {
-			if name = strings.TrimSpace(name); name == "" {
-				continue
-			}
-			if !slices.Contains(attributes, name) {
-				return nil, s3err.InvalidArgument.Because("Invalid attribute name specified.").With("ArgumentName", "x-amz-object-attributes").With("ArgumentValue", name)
-			}
-			names = append(names, name)
+		if !slices.Contains(attributes, name) {
+			return nil, s3err.InvalidArgument.Because("Invalid attribute name specified.").With("ArgumentName", "x-amz-object-attributes").With("ArgumentValue", name)
 		}
+		names = append(names, name)
 	}
 	if len(names) == 0 {
 		return nil, s3err.InvalidRequest.Because("The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty")

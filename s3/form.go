@@ -3,7 +3,6 @@ package s3
 import (
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"weed/internal/field"
@@ -62,11 +61,6 @@ func (c *call) openForm() error {
 	form, err := postform.Open(c.server.verifier, &c.Call, c.stream(), stored, c.now)
 	if form == nil {
 		return err
-	}
-	for _, name := range []string{"origin", "referer", "user-agent"} { // answerOrigin looks for the first, and policies for the others
-		if value, found := c.Lookup(name); found {
-			form.Call.Fields = slices.Insert(form.Call.Fields, 0, request.Field{Name: name, Value: value})
-		}
 	}
 	c.Call, c.body, c.signer = form.Call, form.Body, form.AccessKey
 	return err

@@ -5,11 +5,13 @@
 package postform
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math"
 	"mime"
 	"mime/multipart"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +32,8 @@ type Form struct {
 	signature.Opened // who signed the policy, and the file
 
 	// Call is about the object that the form names. Its Fields are those of the form, with names in lower case: Content-Type,
-	// x-amz-meta- and others as in PutObject, tagging, success_action_status and success_action_redirect.
+	// x-amz-meta- and others as in PutObject, tagging, success_action_status and success_action_redirect. Origin, Referer and User-Agent are
+	// those of the request.
 	Call request.Call
 }
 
@@ -56,17 +59,47 @@ func Open(v *signature.Verifier, c *request.Call, body io.Reader, want checksum.
 	if err := f.locate(file.FileName()); err != nil {
 		return nil, err
 	}
+	err = f.verify(v, file, want, now)
+	return f, cmp.Or(err, f.becomeHeaders(c)) // also after a refusal: a page can read the error only if its origin is known
+}
+
+// verify checks the signature of the policy, and the fields against the policy.
+func (f *Form) verify(v *signature.Verifier, file io.Reader, want checksum.Set, now time.Time) (err error) {
 	if f.Opened, err = v.OpenForm(&f.Call, file, want, now); err != nil || f.AccessKey == "" {
-		return f, err
+		return err
 	}
 	limits, err := Check(f.Call.Get("policy"), f.conditionValues(), now)
-	if err != nil {
-		return f, err
-	}
-	if limits.Most > 0 {
+	if err == nil && limits.Most > 0 {
 		f.Body.Limit(limits.Least, limits.Most)
 	}
-	return f, nil
+	return err
+}
+
+// browserFields say who sends a request. They are always those of the request's header, whatever the form has.
+var browserFields = []string{"origin", "referer", "user-agent"}
+
+// becomeHeaders turns the fields, which the policy has seen as they were sent, into the headers of a PutObject.
+func (f *Form) becomeHeaders(sent *request.Call) error {
+	f.Call.Fields = slices.DeleteFunc(f.Call.Fields, func(one request.Field) bool { return slices.Contains(browserFields, one.Name) })
+	for _, name := range browserFields {
+		if value, found := sent.Lookup(name); found {
+			f.Call.Fields = append(f.Call.Fields, request.Field{Name: name, Value: value})
+		}
+	}
+	for _, name := range []string{"acl", "tagging"} {
+		if f.has(name) && f.has("x-amz-"+name) {
+			return s3err.AccessDenied.Because("A form has the field %s or x-amz-%s, not both.", name, name)
+		}
+	}
+	if value, found := f.Call.Lookup("acl"); found {
+		f.Call.Fields = append(f.Call.Fields, request.Field{Name: "x-amz-acl", Value: value})
+	}
+	return nil
+}
+
+func (f *Form) has(name string) bool {
+	_, found := f.Call.Lookup(name)
+	return found
 }
 
 // readFields reads up to the file.
@@ -91,13 +124,10 @@ func (f *Form) readFields(parts *multipart.Reader) (*multipart.Part, error) {
 		if size += len(value); size > maxFieldsBytes || len(f.Call.Fields) == maxFields {
 			return nil, s3err.MaxPostPreDataLengthExceeded
 		}
-		if _, twice := f.Call.Lookup(name); twice || name == "" {
+		if f.has(name) || name == "" {
 			return nil, s3err.InvalidArgument.Because("each field of a form needs a name of its own: %.40q", name).With("ArgumentName", name)
 		}
 		f.Call.Fields = append(f.Call.Fields, request.Field{Name: name, Value: string(value)})
-		if name == "acl" {
-			f.Call.Fields = append(f.Call.Fields, request.Field{Name: "x-amz-acl", Value: string(value)})
-		}
 	}
 }
 
@@ -136,9 +166,6 @@ func (f *Form) conditionValues() map[string]string {
 	values := map[string]string{}
 	for _, field := range f.Call.Fields {
 		values[field.Name] = field.Value
-	}
-	if _, sent := values["acl"]; sent {
-		delete(values, "x-amz-acl")
 	}
 	values["key"], values["bucket"] = f.Call.Key, f.Call.Bucket
 	return values

@@ -102,7 +102,7 @@ func (h *Head) SignedHosts(yield func(string) bool) {
 	if other := h.forwardedHost(); other != h.Host && hostOnly(other) == name && !yield(other) {
 		return
 	}
-	if port := h.Get("x-forwarded-port"); port != "" {
+	if port, _, _ := strings.Cut(h.Get("x-forwarded-port"), ","); port != "" {
 		yield(name + ":" + port)
 	}
 }

@@ -1,8 +1,8 @@
 package request
 
 import (
+	"cmp"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -14,7 +14,7 @@ import (
 // MaxKeyBytes is the longest key.
 const MaxKeyBytes = 1024
 
-// A Call is a request that is understood.
+// A Call is a request that is understood. It has one field of each name, and one of each parameter that this server acts on.
 type Call struct {
 	Head
 	Params Query
@@ -38,7 +38,12 @@ func Parse(h Head, domains []string) (Call, error) {
 	if c.Params, err = ParseQuery(h.Query); err != nil {
 		return c, err
 	}
-	c.hoist()
+	if err := cmp.Or(c.JoinFields(), c.checkRepeatedParams()); err != nil {
+		return c, err
+	}
+	if err := c.hoist(); err != nil {
+		return c, err
+	}
 	if c.Op, err = c.operation(); err != nil {
 		return c, err
 	}
@@ -96,41 +101,6 @@ func CheckKey(key string) error {
 	return nil
 }
 
-// hoist makes header fields of the parameters of a presigned link that stand for such: clients that sign a link put most
-// of their header there.
-func (c *Call) hoist() {
-	_, v4 := c.Params.Lookup("X-Amz-Signature")
-	_, v2 := c.Params.Lookup("Signature")
-	if !v4 && !v2 {
-		return
-	}
-	for _, p := range c.Params {
-		if slices.ContainsFunc(signing, func(name string) bool { return len(name) == len(p.Name) && strings.EqualFold(name, p.Name) }) {
-			continue
-		}
-		switch name := strings.ToLower(p.Name); name {
-		case "content-type", "content-md5":
-			if v2 {
-				c.hoistField(name, p.Value)
-			}
-		default:
-			if strings.HasPrefix(name, "x-amz-") {
-				c.hoistField(name, p.Value)
-			}
-		}
-	}
-}
-
-// signing are the parameters that make up the signature of a link.
-var signing = []string{"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Signature"}
-
-// hoistField adds a field unless the client sent it as one, too.
-func (c *Call) hoistField(name, value string) {
-	if _, found := c.Lookup(name); !found {
-		c.Fields = append(c.Fields, Field{Name: name, Value: value, InQuery: true})
-	}
-}
-
 func (c *Call) target() target {
 	switch {
 	case c.Bucket == "":
@@ -149,7 +119,7 @@ func (c *Call) operation() (Operation, error) {
 	sub := ""
 	for _, p := range c.Params {
 		if rowsOf(p.Name) != nil {
-			if sub != "" && sub != p.Name {
+			if sub != "" {
 				return "", s3err.InvalidArgument.Because("conflicting query string parameters: %s, %s", sub, p.Name).With("ArgumentName", "ResourceType")
 			}
 			sub = p.Name

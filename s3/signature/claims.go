@@ -112,7 +112,6 @@ func (m *claims) readChecksum(c *request.Call) error {
 		a := checksum.ByHeader(f.Name)
 		switch {
 		case f.InQuery && (a == 0 || f.Value == checksum.Encode(a.New().Sum(nil))):
-		case a != 0 && a == m.algorithm && f.Value == checksum.Encode(m.sum): // in the link and in the header
 		case a != 0:
 			if m.algorithm != 0 {
 				return SeveralChecksums()

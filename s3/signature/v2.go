@@ -5,11 +5,13 @@ import (
 	"crypto/sha1"
 	"crypto/subtle"
 	"encoding/base64"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"weed/internal/field"
 	"weed/s3/request"
 	"weed/s3/s3err"
 )
@@ -25,15 +27,51 @@ var signedV2 = map[string]bool{
 	"uploads": true, "versionId": true, "versioning": true, "versions": true, "website": true,
 }
 
-// needV4 are subresources that version 2 does not cover. Otherwise a link for an upload could lock the object, or lift its legal hold.
+// needV4 are subresources that are refused with any signature of version 2.
 var needV4 = []string{"retention", "legal-hold", "quota", "rewind", "lifecycle-preview", "explain"}
+
+// checkCoverage refuses a request that has the same string to sign as a request with another effect.
+func checkCoverage(c *request.Call, inLink bool) error {
+	// Version 2 covers a fixed list of subresources. The holder of a link for a bucket could add any other one, and so change a setting.
+	// Only a read with the signature in its header may name one: the holder of the key sends that request.
+	switch name := c.Subresource(); {
+	case name == "" || signedV2[name]:
+	case slices.Contains(needV4, name):
+		return s3err.InvalidRequest.Because("The subresource %s needs Signature Version 4.", name)
+	case inLink || c.Method != http.MethodGet:
+		return s3err.AccessDenied.Because("The subresource %s needs Signature Version 4.", name)
+	}
+	// The string to sign does not escape its separators. A value that holds one could swallow the next signed name.
+	for _, p := range c.Params {
+		if signedV2[p.Name] && holdsSignedParam(p.Value) {
+			return ambiguous(p.Name)
+		}
+	}
+	for i := range c.Fields {
+		if f := &c.Fields[i]; (f.InQuery || isAmz(f.Name)) && !field.Valid(f.Name, f.Value) {
+			return ambiguous(f.Name)
+		}
+	}
+	return nil
+}
+
+func holdsSignedParam(value string) bool {
+	for _, pair := range strings.Split(value, "&")[1:] {
+		if name, _, _ := strings.Cut(pair, "="); signedV2[name] {
+			return true
+		}
+	}
+	return false
+}
+
+func ambiguous(name string) error {
+	return s3err.AccessDenied.Because("A signature of version 2 can't cover this value of %.100q. Use Signature Version 4.", name)
+}
 
 // verifyV2 checks a signature of version 2, in the Authorization field or in a link.
 func (v *Verifier) verifyV2(c *request.Call, s *seal, inLink bool, now time.Time) error {
-	for _, name := range needV4 {
-		if _, found := c.Params.Lookup(name); found {
-			return s3err.InvalidRequest.Because("The subresource %s needs Signature Version 4.", name)
-		}
+	if err := checkCoverage(c, inLink); err != nil {
+		return err
 	}
 	var accessKey, signature, date string
 	if inLink {
@@ -122,58 +160,39 @@ func stringToSignV2(c *request.Call, date, path string) []byte {
 		t = append(append(t, '/'), c.Bucket...)
 	}
 	t = append(t, path...)
-	return appendSignedParams(t, c.Head.Query)
+	return appendSignedParams(t, c.Params)
+}
+
+func isAmz(name string) bool {
+	const prefix = "x-amz-"
+	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }
 
 // appendAmzFields appends the x-amz- fields, in a link also those that are parameters.
 func appendAmzFields(dst []byte, h *request.Head) []byte {
-	var names []string
-	for i := range h.Fields {
-		if name := strings.ToLower(h.Fields[i].Name); strings.HasPrefix(name, "x-amz-") && !slices.Contains(names, name) {
-			names = append(names, name)
+	var signed []request.Field
+	for _, f := range h.Fields {
+		if isAmz(f.Name) {
+			signed = append(signed, request.Field{Name: strings.ToLower(f.Name), Value: f.Value})
 		}
 	}
-	slices.Sort(names)
-	for _, name := range names {
-		dst = append(append(dst, name...), ':')
-		first := true
-		for i := range h.Fields {
-			if !strings.EqualFold(h.Fields[i].Name, name) {
-				continue
-			}
-			if !first {
-				dst = append(dst, ',')
-			}
-			first = false
-			dst = append(dst, strings.TrimSpace(h.Fields[i].Value)...)
-		}
-		dst = append(dst, '\n')
+	slices.SortFunc(signed, func(a, b request.Field) int { return strings.Compare(a.Name, b.Name) })
+	for _, f := range signed {
+		dst = append(dst, f.Name+":"+f.Value+"\n"...)
 	}
 	return dst
 }
 
 // appendSignedParams appends the parameters that are signed, in order, as "name=value" or as "name" when it has no value.
-func appendSignedParams(dst []byte, query string) []byte {
-	type param struct{ name, text string }
-	var signed []param
-	for pair := range strings.SplitSeq(query, "&") {
-		name, value, _ := strings.Cut(pair, "=")
-		if !signedV2[name] {
-			continue
+func appendSignedParams(dst []byte, params request.Query) []byte {
+	signed := slices.DeleteFunc(slices.Clone(params), func(p request.Param) bool { return !signedV2[p.Name] })
+	slices.SortStableFunc(signed, func(a, b request.Param) int { return strings.Compare(a.Name, b.Name) })
+	separator := byte('?')
+	for _, p := range signed {
+		if dst = append(append(dst, separator), p.Name...); p.Value != "" {
+			dst = append(append(dst, '='), p.Value...)
 		}
-		if value, _ = request.Unescape(value, true); value != "" {
-			signed = append(signed, param{name, name + "=" + value})
-		} else {
-			signed = append(signed, param{name, name})
-		}
-	}
-	slices.SortStableFunc(signed, func(a, b param) int { return strings.Compare(a.name, b.name) })
-	for i, p := range signed {
-		sep := byte('&')
-		if i == 0 {
-			sep = '?'
-		}
-		dst = append(append(dst, sep), p.text...)
+		separator = '&'
 	}
 	return dst
 }

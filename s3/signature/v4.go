@@ -253,10 +253,9 @@ func checkSigned(c *request.Call, m *claim) error {
 	if !isSigned(m.signedHeaders, "host") {
 		missing = append(missing, "host")
 	}
-	const prefix = "x-amz-"
 	for i := range c.Fields {
 		f := &c.Fields[i]
-		if f.InQuery || len(f.Name) <= len(prefix) || !strings.EqualFold(f.Name[:len(prefix)], prefix) || isSigned(m.signedHeaders, f.Name) {
+		if f.InQuery || !isAmz(f.Name) || isSigned(m.signedHeaders, f.Name) {
 			continue
 		}
 		// CloudFront adds the first. The signature covers the second in any case, as the last line of the canonical request.
