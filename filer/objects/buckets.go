@@ -123,8 +123,13 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
+		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
+			if err := judgedIn(ctx, name).meet(in); err != nil {
+				return err
+			}
+		}
 		if err = b.rows.RemoveBucket(ctx, name, rec.Version); err == nil {
-			b.catalog.known.Delete(name)
+			b.catalog.forget(name)
 			b.blobs.Collect(true)
 		}
 		if !isConflict(err) || tries == maxConflicts {

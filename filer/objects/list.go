@@ -38,6 +38,9 @@ func After(marker, prefix, delimiter string) string {
 func (b *Buckets) List(ctx context.Context, bucket string, opts ListOptions) (Page, error) {
 	rows, err := b.rows.Rows(ctx, bucket, store.Objects, store.PageOptions{Prefix: opts.Prefix, Delimiter: opts.Delimiter,
 		From: store.Name{Key: opts.From}, Limit: opts.Limit})
+	if err == nil {
+		err = b.catalog.confirm(ctx, bucket, 0)
+	}
 	if err != nil {
 		return Page{}, err
 	}

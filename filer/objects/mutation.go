@@ -68,6 +68,9 @@ func (m *mutation) commit() (store.Version, error) {
 		c.Quota = m.in.Quota
 	}
 	version, err := m.b.rows.Change(m.ctx, m.in.Name, *c)
+	if err == nil {
+		m.b.catalog.raise(m.in, version)
+	}
 	if err == nil && len(c.Events) > 0 {
 		select {
 		case m.b.eventsWritten <- struct{}{}:
@@ -80,7 +83,7 @@ func (m *mutation) commit() (store.Version, error) {
 	case errors.Is(err, ErrQuota):
 		err = m.in.overQuota()
 	case errors.Is(err, ErrNoBucket):
-		m.b.catalog.known.Delete(m.in.Name)
+		m.b.catalog.forget(m.in.Name)
 	}
 	return version, err
 }

@@ -7,6 +7,7 @@
 //
 // Invariants:
 //   - A change is whole or absent, and conditions are judged at the moment of the change: of several writers one wins.
+//   - A request that was Judged in a bucket never reaches the objects of a later bucket of that name.
 //   - A key is bytes, never a path.
 //   - A repeated write that meets itself succeeds.
 //   - The content of an encrypted object, its MD5 and its checksums reach Blobs and the store only as ciphertext (encrypted.go).

@@ -37,8 +37,11 @@ type Rewound struct {
 	VersionID string // that is restored
 	Size      int64
 
-	latest *Object
+	latest, then *Object
 }
+
+// Source returns the version that is restored, without its content. It is nil for the other actions.
+func (r *Rewound) Source() *Object { return r.then }
 
 // RewindOptions select a step of a rewind.
 type RewindOptions struct {
@@ -130,7 +133,7 @@ func (p *past) rewound(end int64) Rewound {
 			r.Action = RewindDelete
 		}
 	case !p.latest.looksLike(p.then):
-		r.Action, r.VersionID, r.Size = RewindRestore, p.then.Version(), p.then.Size
+		r.Action, r.VersionID, r.Size, r.then = RewindRestore, p.then.Version(), p.then.Size, p.then
 	}
 	return r
 }

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -41,13 +42,23 @@ func (b *Bucket) mayFollow(old *Bucket) error {
 // catalog reads and writes the records of buckets, and remembers them for mutations. A remembered record may be stale: the store
 // refuses a change that was planned with it.
 type catalog struct {
-	rows  store.Buckets
-	known sync.Map // name -> *Bucket, which nobody changes
+	rows       store.Buckets
+	known      sync.Map // name -> *Bucket, which nobody changes
+	watermarks sync.Map // name -> *watermark
+}
+
+// forget is for a bucket that is gone.
+func (c *catalog) forget(name string) {
+	c.known.Delete(name)
+	c.watermarks.Delete(name)
 }
 
 // read returns a bucket that the caller may change. Errors: ErrNoBucket.
 func (c *catalog) read(ctx context.Context, name string) (*Bucket, error) {
 	rec, err := c.rows.Bucket(ctx, name)
+	if errors.Is(err, ErrNoBucket) {
+		c.forget(name)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -55,15 +66,19 @@ func (c *catalog) read(ctx context.Context, name string) (*Bucket, error) {
 		c.known.Delete(name) // Put must know of a new default encryption before it uploads, and not only at its commit
 	}
 	bucket, err := decodeBucket(name, rec.Value)
-	if err == nil {
-		bucket.version = rec.Version
+	if err != nil {
+		return nil, err
 	}
-	return bucket, err
+	bucket.version = rec.Version
+	if err := judgedIn(ctx, name).meet(bucket); err != nil {
+		return nil, err
+	}
+	return bucket, nil
 }
 
 // recall returns a bucket as it was last read, and reports whether that was before this call.
 func (c *catalog) recall(ctx context.Context, name string) (_ *Bucket, stale bool, err error) {
-	if found, ok := c.known.Load(name); ok {
+	if found, ok := c.known.Load(name); ok && judgedIn(ctx, name).covers(found.(*Bucket)) {
 		return found.(*Bucket), true, nil
 	}
 	bucket, err := c.refresh(ctx, name)

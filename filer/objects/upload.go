@@ -84,6 +84,9 @@ func (b *Buckets) Upload(ctx context.Context, bucket, key, upload string) (*Obje
 		return nil, err
 	}
 	row, err := b.rows.Row(ctx, bucket, store.Uploads, name)
+	if err == nil {
+		err = b.catalog.confirm(ctx, bucket, row.Version)
+	}
 	if err != nil {
 		return nil, noUpload(key, err)
 	}
@@ -375,6 +378,9 @@ func (b *Buckets) Uploads(ctx context.Context, bucket string, opts UploadOptions
 		from = store.Name{Key: After(opts.AfterKey, opts.Prefix, opts.Delimiter)}
 	}
 	page, err := b.rows.Rows(ctx, bucket, store.Uploads, store.PageOptions{Prefix: opts.Prefix, Delimiter: opts.Delimiter, From: from, Limit: opts.Limit})
+	if err == nil {
+		err = b.catalog.confirm(ctx, bucket, 0)
+	}
 	if err != nil {
 		return UploadPage{}, err
 	}

@@ -191,6 +191,9 @@ func (v Versions) List(ctx context.Context, bucket string, opts VersionOptions) 
 		return VersionPage{}, err
 	}
 	page, err := v.Rows(ctx, bucket, store.PageOptions{Prefix: opts.Prefix, Delimiter: opts.Delimiter, From: from, Limit: opts.Limit})
+	if err == nil {
+		err = v.b.catalog.confirm(ctx, bucket, 0)
+	}
 	if err != nil {
 		return VersionPage{}, err
 	}

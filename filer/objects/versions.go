@@ -126,6 +126,9 @@ func (v Versions) findNull(ctx context.Context, bucket, key string) (*Object, er
 // Head returns a version. Errors: ErrNoBucket, ErrNoKey, ErrVersionID, ErrNoVersion, and ErrDeleteMarker together with the marker.
 func (v Versions) Head(ctx context.Context, bucket, key, versionID string) (*Object, error) {
 	o, err := v.find(ctx, bucket, key, versionID)
+	if err == nil {
+		err = v.b.catalog.confirm(ctx, bucket, o.was())
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -27,7 +27,8 @@ func (r *PageRequest) PrefixText() string {
 	return PrefixText(r.Prefix)
 }
 
-// Extended is a Buckets that can keep versions, locks, lifecycle rules and quotas. It obeys all fields of Change.
+// Extended is a Buckets that can keep versions, locks, lifecycle rules and quotas. It obeys all fields of Change. Its versions grow: a change
+// that begins after another one has ended gets a higher version, in whichever bucket.
 //
 // Releases without these features would destroy versions. So after PutBucket with a value for which Options.IsExtended is true, those releases
 // must fail on the bucket, even if they are running already. A store that can't ensure this returns ErrNotExtended.

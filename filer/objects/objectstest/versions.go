@@ -64,7 +64,7 @@ func Versions(t *testing.T, s store.Store) {
 		r.Repeat(map[string]func(*rapid.T){"put": m.put, "put again": m.put, "upload": m.upload, "hide": m.hide, "remove": m.remove,
 			"versioning": m.setVersioning, "quota": m.setQuota, "list": m.list, "read": m.read})
 		m.read(r)
-		m.empty(r)
+		m.emptyAndReplace(r)
 		if settle(); disk.Len() != 0 {
 			r.Fatalf("%d blobs are left", disk.Len())
 		}
@@ -279,4 +279,33 @@ func (m *model) empty(t *rapid.T) {
 		}
 	})
 	must(t, m.some(t).RemoveBucket(context.Background(), m.name))
+}
+
+// emptyAndReplace removes the bucket, and lets the other gateway fill a successor. No request that was judged in the first bucket reaches it.
+func (m *model) emptyAndReplace(t *rapid.T) {
+	ctx, own, other := context.Background(), m.gateways[0], m.gateways[1]
+	first, err := own.Bucket(ctx, m.name)
+	must(t, err)
+	judged := objects.Judged(ctx, first, nil)
+	for key := range m.keys { // which raises the watermark
+		if _, err := own.Head(judged, m.name, key); !errors.Is(err, objects.ErrNoKey) {
+			must(t, err)
+		}
+	}
+	m.gateways[0] = other
+	m.empty(t)
+	_, err = other.Create(ctx, m.name, objects.Bucket{})
+	must(t, err)
+	_, err = other.Put(ctx, m.name, &objects.Object{Key: "a"}, strings.NewReader("new"), 3, objects.PutOptions{})
+	must(t, err)
+	_, readErr := own.Head(judged, m.name, "a")
+	_, listErr := own.List(judged, m.name, objects.ListOptions{Limit: 1})
+	_, deleteErr := own.Delete(judged, m.name, "a", nil)
+	for _, err := range []error{readErr, listErr, deleteErr, own.RemoveBucket(judged, m.name)} {
+		if !errors.Is(err, objects.ErrNoBucket) {
+			t.Fatalf("a request has reached the successor of its bucket: %v", err)
+		}
+	}
+	_, err = other.Delete(ctx, m.name, "a", nil)
+	must(t, errors.Join(err, other.RemoveBucket(ctx, m.name)))
 }
