@@ -150,6 +150,7 @@ func setDefault[T comparable](field *T, value T) {
 type Keys interface {
 	auth.Users
 	// May reports whether the holder of an access key may do an operation of S3; "" is everybody. key is the key of an
-	// object, or the prefix of a listing.
+	// object, or the prefix of a listing. The filer also asks for GetObjectVersion, GetObjectVersionTagging, and for
+	// AdministerBucket and ExportBucket, which stand for its routes about one whole bucket.
 	May(accessKey string, bucket *objects.Bucket, operation, key string) (bool, error)
 }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/valyala/fasthttp"
 
@@ -76,12 +78,20 @@ func (c *call) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
 	if c.Params, err = request.ParseQuery(c.Query); err != nil {
 		return nil, err
 	}
+	if err := c.JoinFields(); err != nil {
+		return nil, err
+	}
 	if err := c.readDocument(maxAccountCallBytes); err != nil {
 		return nil, err
 	}
 	form := c.document.body.Bytes
 	if ic.Params, err = url.ParseQuery(c.Query + "&" + string(form)); err != nil || ic.Action() == "" {
 		return nil, s3err.InvalidRequest.Because("A POST to / is a call of STS or IAM: a URL-encoded form with the parameter Action.")
+	}
+	for name, values := range ic.Params {
+		if len(values) > 1 && name != "" && unicode.IsUpper(rune(name[0])) { // as the name of every parameter of these services
+			return nil, badArgument(name, fmt.Sprintf("The parameter %.100q is given more than once.", name))
+		}
 	}
 	if !c.http.IsPost() { // caches keep a GET, and the audit log skips it
 		return nil, s3err.MethodNotAllowed.For("send calls of STS and IAM as a POST")

@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/acl"
+	"weed/internal/effect"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -89,8 +90,6 @@ func (c *call) storedACL(list acl.List, owner string, publicOp request.Operation
 	switch {
 	case list.IsPublic() && c.in.public.BlockACLs:
 		return "", s3err.AccessDenied.Because("The bucket's public access block refuses public ACLs.")
-	case c.in.Ownership != "" && len(others) > 0 && c.Key != "" && !c.allowedVersion(access.GrantToOthers, c.Key, c.aclVersion()):
-		return "", s3err.AccessDenied.For("an ACL that grants something to others needs Admin or s3:PutObjectAcl")
 	case c.in.Ownership != "":
 		return list.Encode(owner), nil
 	case len(others) == 0:
@@ -99,14 +98,6 @@ func (c *call) storedACL(list acl.List, owner string, publicOp request.Operation
 		return "", nil // applications send public-read with every upload, and here it grants nothing new
 	}
 	return "", s3err.AccessControlListNotSupported.For("in weed shell, s3.bucket.access -public %s makes all its objects public, and -acls=on enables ACLs", c.Bucket)
-}
-
-// aclVersion returns the version whose ACL the request sets. A write creates one.
-func (c *call) aclVersion() string {
-	if c.Op == "PutObjectAcl" {
-		return c.versionID()
-	}
-	return ""
 }
 
 // describeACL gives a new object its owner and its list.
@@ -138,8 +129,6 @@ func (c *call) describeBucketACL(b *objects.Bucket) error {
 		return err
 	case b.Ownership == "":
 		return s3err.InvalidBucketACLWithObjectOwnership
-	case !c.allowed("PutBucketAcl", ""):
-		return s3err.AccessDenied
 	}
 	b.Settings[settingACL] = list.Encode(b.Owner)
 	return nil
@@ -207,7 +196,10 @@ func (c *call) putObjectACL() error {
 		if err == nil {
 			o.ACL, err = c.storedACL(list, c.in.ownerOf(o), request.GetObject)
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return c.permitOn(c.in, &effect.Effect{Op: string(c.Op), Key: c.Key, Version: c.versionID(), Shared: c.in.shares(o)}, c.subject)
 	})
 	if errors.Is(err, objects.ErrNoKey) {
 		return c.hide(nil, err)

@@ -22,11 +22,22 @@ func (c *call) allowedVersion(op request.Operation, key, version string) bool {
 	return q.ask(c.who).allowed
 }
 
+// ownQuestion asks for the request's own operation.
+func (c *call) ownQuestion() question {
+	switch {
+	case c.Key != "":
+		return question{in: c.in, op: c.Op, key: c.Key, version: c.versionID(), facts: c}
+	case c.lists():
+		return question{in: c.in, op: c.Op, key: c.Params.Get("prefix"), facts: c}
+	}
+	return question{in: c.in, op: c.Op, facts: c}
+}
+
 // admitted is the first check of a request's own operation. Its result may be provisional, if it depends on the object or on the body.
 // The handler then calls confirm before it shows or changes anything.
 func (c *call) admitted() bool {
 	op := operations[c.Op]
-	q := question{in: c.in, op: c.Op, key: c.Key, version: c.versionID(), facts: c}
+	q := c.ownQuestion()
 	c.deferring = op.confirms
 	a := q.ask(c.who)
 	c.deferring = 0
@@ -96,12 +107,13 @@ func (c *call) refusal() error {
 		return c.undecided
 	}
 	if c.Op == request.CreateBucket && c.signer != "" {
-		if in, err := c.server.settings.of(c.ctx, c.Bucket); err == nil && access.AllowedSomewhere(c.who, in.policy, request.PutObject, c.Bucket) {
+		if in, err := c.server.settings.read(c.ctx, c.Bucket); err == nil && access.AllowedSomewhere(c.who, in.policy, request.PutObject, c.Bucket) {
 			return s3err.BucketAlreadyOwnedByYou.Because("The bucket exists, and this key may write into it.").With("BucketName", c.Bucket)
 		}
 	}
-	q := question{in: c.in, op: c.Op, key: c.Key, version: c.versionID(), facts: c}
+	q := c.ownQuestion()
 	c.deferring = operations[c.Op].confirms // as in admitted
+	defer func() { c.deferring = 0 }()
 	if v := q.ask(c.who); c.signer != "" && v.Denied() {
 		return s3err.AccessDenied.Because("%s", v.Refusal(c.who, q.op, q.target(), c.Bucket, c.Key))
 	}

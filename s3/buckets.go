@@ -119,8 +119,8 @@ func (c *call) createBucket() error {
 	if err := c.describeBucketACL(&next); err != nil {
 		return err
 	}
-	if next.Locking.Enabled && !c.allowed("PutObjectLockConfiguration", "") {
-		return s3err.AccessDenied
+	if err := c.permitSettings(&next); err != nil {
+		return err
 	}
 	defer c.server.settings.changes.Add(1)
 	there, err := c.server.buckets.Create(c.ctx, c.Bucket, next)

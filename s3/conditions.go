@@ -57,7 +57,7 @@ func names(list, etag string) bool {
 // checkNarrowing refuses what would narrow the write or the deletion of an object, and is not evaluated.
 func (c *call) checkNarrowing() error {
 	deletes := c.Op == request.DeleteObject
-	if !deletes && c.Op != request.PutObject && c.Op != request.CopyObject && c.Op != request.CompleteMultipartUpload {
+	if !deletes && c.Op != request.PutObject && c.Op != request.PostObject && c.Op != request.CopyObject && c.Op != request.CompleteMultipartUpload {
 		return nil
 	}
 	for i := range c.Fields {
@@ -68,12 +68,13 @@ func (c *call) checkNarrowing() error {
 			return s3err.NotImplemented.With("Header", f.Name)
 		case (is("if-match") || is("if-none-match")) && f.Value == "":
 			return s3err.InvalidArgument.Because("%s is empty.", f.Name)
-		case is("if-match") && f.Value != "*" && !c.allowed(request.GetObject, c.Key): // the answer would confirm a guess of the content
-			return s3err.AccessDenied
 		}
 	}
 	if version, named := c.Params.Lookup("versionId"); deletes && (c.Params.Get("partNumber") != "" || named && version == "") {
 		return s3err.InvalidArgument.Because("A deletion takes no partNumber, and no empty versionId.")
+	}
+	if match := c.Get("if-match"); match != "" && match != "*" {
+		return c.permitComparison(c.Key, c.versionID(), nil)
 	}
 	return nil
 }
@@ -92,13 +93,26 @@ func (c *call) writeCondition() func(now *objects.Object) error {
 		switch {
 		case match != "" && now == nil:
 			return s3err.NoSuchKey.With("Key", key)
-		case match != "" && !names(match, now.ETag):
-			return failed("If-Match")
+		case match != "":
+			return c.compare(match, "", now)
 		case noneMatch != "" && now != nil:
 			return failed("If-None-Match")
 		}
 		return nil
 	}
+}
+
+// compare evaluates If-Match for the object or version that a write or a deletion has found.
+func (c *call) compare(list, version string, found *objects.Object) error {
+	if list != "*" && len(found.Tags) > 0 {
+		if err := c.permitComparison(found.Key, version, found); err != nil {
+			return err
+		}
+	}
+	if !names(list, found.ETag) {
+		return failed("If-Match")
+	}
+	return nil
 }
 
 // writeID is the same for every try of one conditional write: SDKs number their requests, and send the number again. So a

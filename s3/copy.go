@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weed/filer/objects"
+	"weed/internal/effect"
 	"weed/internal/httprange"
 	"weed/internal/sse"
 	"weed/s3/checksum"
@@ -21,6 +22,7 @@ type source struct {
 	request.Source
 	in        *bucket
 	versioned bool   // its bucket keeps versions
+	givesTags bool   // to the copy
 	shownID   string // the version that was opened, if the response names it
 }
 
@@ -33,16 +35,15 @@ func (c *call) source() (from source, err error) {
 		return from, err
 	}
 	from.Bucket, from.Key = strings.Clone(from.Bucket), strings.Clone(from.Key) // as own does
-	if from.VersionID == objects.NullVersion {                                  // as in enter
-		c.server.settings.known.Delete(from.Bucket)
-	}
-	in, err := c.server.settings.of(c.ctx, from.Bucket)
-	if err != nil {
-		return from, err
+	in := c.in
+	if from.Bucket != c.Bucket {
+		if in, err = c.server.settings.read(c.ctx, from.Bucket); err != nil {
+			return from, err
+		}
+		c.ctx = objects.Judged(c.ctx, &in.Bucket, nil)
 	}
 	from.in = in
-	q := from.question(c, request.GetObject, nil)
-	q.facts = ofSource{Facts: c, early: true} // open asks again
+	q := question{in: in, op: request.GetObject, key: from.Key, version: from.VersionID, facts: ofSource{Facts: c, early: true}} // open asks again
 	if v, owner := q.ask(c.who), c.Get("x-amz-source-expected-bucket-owner"); owner != "" && owner != in.Owner || !v.allowed && !q.mayChangeWithACL(v) {
 		return from, s3err.AccessDenied
 	}
@@ -52,13 +53,9 @@ func (c *call) source() (from source, err error) {
 	return from, err
 }
 
-func (s *source) question(c *call, op request.Operation, o *objects.Object) *question {
-	return &question{in: s.in, op: op, key: s.Key, version: s.VersionID, facts: ofSource{Facts: c, object: o}, object: o}
-}
-
-// allows reports whether the client may do op with the source. o is nil if the source is missing.
-func (s *source) allows(c *call, op request.Operation, o *objects.Object) bool {
-	return s.question(c, op, o).ask(c.who).allowed
+// permit checks that the client may read the source. o is nil if the source is missing.
+func (s *source) permit(c *call, o *objects.Object) error {
+	return c.permitOn(s.in, &effect.Effect{Op: effect.GetObject, Key: s.Key, Version: s.VersionID, ReadsTags: s.givesTags && o != nil && len(o.Tags) > 0}, o)
 }
 
 func (c *call) showSource(from *source) {
@@ -72,8 +69,8 @@ func (c *call) open(ctx context.Context, from *source) (*objects.Object, io.Read
 	wanted := c.readConditions("x-amz-copy-source-")
 	size := int64(0)
 	o, body, err := c.server.buckets.Versions().Get(ctx, from.Bucket, from.Key, from.VersionID, func(o *objects.Object) (start, length int64, err error) {
-		if !from.allows(c, request.GetObject, o) {
-			return 0, 0, s3err.AccessDenied
+		if err := from.permit(c, o); err != nil {
+			return 0, 0, err
 		}
 		if err := c.unlock(o, &sourceKey); err != nil {
 			return 0, 0, err
@@ -90,7 +87,7 @@ func (c *call) open(ctx context.Context, from *source) (*objects.Object, io.Read
 		return start, length, err
 	})
 	missing := errors.Is(err, objects.ErrNoKey) || errors.Is(err, objects.ErrNoVersion) || errors.Is(err, objects.ErrDeleteMarker)
-	if missing && !from.allows(c, request.GetObject, nil) {
+	if missing && from.permit(c, nil) != nil {
 		err = s3err.AccessDenied
 	} else if errors.Is(err, objects.ErrDeleteMarker) {
 		err = s3err.InvalidRequest.Because("The source of a copy request may not specifically refer to a delete marker by version id.")
@@ -150,7 +147,7 @@ func (c *call) copyObject() error {
 			return err
 		}
 	}
-	sent, err := c.describe()
+	sent, err := c.describeWrite()
 	if err != nil {
 		return err
 	}
@@ -185,6 +182,7 @@ func (c *call) copyObject() error {
 			}
 		}
 	}
+	from.givesTags = !newTags
 	var copied *objects.Object
 	return c.slowly(func(ctx context.Context) (_ []byte, err error) {
 		if copied, err = c.copyContent(ctx, &from, describe); err != nil {
@@ -204,16 +202,27 @@ func (c *call) copyContent(ctx context.Context, from *source, describe func(*obj
 		return nil, err
 	}
 	defer body.Close()
-	if len(o.Tags) > 0 && !from.allows(c, "GetObjectTagging", o) && c.Get("x-amz-tagging-directive") != "REPLACE" { // or a copy in an own bucket would show them
-		return nil, s3err.AccessDenied.For("copying the source's tags needs the right to read them; x-amz-tagging-directive: REPLACE leaves them out")
+	next, condition := describe(o), c.writeCondition()
+	check := func(now *objects.Object) error {
+		// The source's tags need the same right as tags in a header. But a copy onto itself gives the object nothing that it does not have.
+		keepsTags := from.Bucket == c.Bucket && from.Key == c.Key && now != nil && now.Version() == o.Version() && maps.Equal(now.Tags, next.Tags)
+		if from.givesTags && !keepsTags {
+			if err := c.permitWrite(c.Op, next); err != nil {
+				return err
+			}
+		}
+		if condition == nil {
+			return nil
+		}
+		return condition(now)
 	}
 	algorithm, err := c.copiedAlgorithm(o)
 	if err != nil {
 		return nil, err
 	}
 	digest := checksum.NewDigest(checksum.SetOf(algorithm))
-	return c.server.buckets.Put(ctx, c.Bucket, describe(o), io.TeeReader(body, digest), size, objects.PutOptions{
-		Check: c.writeCondition(),
+	return c.server.buckets.Put(ctx, c.Bucket, next, io.TeeReader(body, digest), size, objects.PutOptions{
+		Check: check,
 		Seal: func(o *objects.Object) error {
 			o.Checksums = []objects.Checksum{{Algorithm: algorithm.Name(), Value: checksum.Encode(digest.Sum(algorithm))}}
 			return nil
@@ -222,12 +231,12 @@ func (c *call) copyContent(ctx context.Context, from *source, describe func(*obj
 	})
 }
 
-// redescribe copies an object to itself: its content stays where it is.
+// redescribe copies an object to itself: its content stays where it is, and its tags are its own or those of the header.
 func (c *call) redescribe(from *source, describe func(*objects.Object) *objects.Object) error {
 	wanted, check := c.readConditions("x-amz-copy-source-"), c.writeCondition()
 	o, err := c.server.buckets.Versions().Change(c.ctx, c.Bucket, c.Key, "", objects.ChangeOptions{Unversioned: true}, func(o *objects.Object) error {
-		if !from.allows(c, request.GetObject, o) {
-			return s3err.AccessDenied
+		if err := from.permit(c, o); err != nil {
+			return err
 		}
 		if err := wanted.judge(o); err == error(s3err.NotModified) {
 			return failed("x-amz-copy-source-If-None-Match")
@@ -250,7 +259,7 @@ func (c *call) redescribe(from *source, describe func(*objects.Object) *objects.
 		o.ACL = next.ACL
 		return nil
 	})
-	if errors.Is(err, objects.ErrNoKey) && !from.allows(c, request.GetObject, nil) {
+	if errors.Is(err, objects.ErrNoKey) && from.permit(c, nil) != nil {
 		return s3err.AccessDenied
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"weed/filer/objects"
+	"weed/internal/effect"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -28,7 +29,7 @@ func (c *call) deleteObject() error {
 
 // remove deletes an object or a version. It returns the delete marker that it has added or removed, or nil.
 func (c *call) remove(key, versionID, etags string) (marker *objects.Object, err error) {
-	done, err := c.server.buckets.Versions().Delete(c.ctx, c.Bucket, key, objects.DeleteOptions{VersionID: versionID, Check: ifMatch(etags),
+	done, err := c.server.buckets.Versions().Delete(c.ctx, c.Bucket, key, objects.DeleteOptions{VersionID: versionID, Check: c.ifMatch(etags, versionID),
 		Overrides: c.bypass(key), Owner: c.who.Account,
 		MarkMissing: etags == ""}) // of several conditional deletions only one adds a marker
 	if done.Found != nil && done.Found.DeleteMarker {
@@ -38,15 +39,15 @@ func (c *call) remove(key, versionID, etags string) (marker *objects.Object, err
 }
 
 // ifMatch returns the condition of a deletion. What is gone is no failure of it: a repeated deletion meets nothing.
-func ifMatch(list string) func(now *objects.Object) error {
+func (c *call) ifMatch(list, versionID string) func(now *objects.Object) error {
 	if list == "" {
 		return nil
 	}
 	return func(now *objects.Object) error {
-		if now != nil && !names(list, now.ETag) {
-			return failed("If-Match")
+		if now == nil {
+			return nil
 		}
-		return nil
+		return c.compare(list, versionID, now)
 	}
 }
 
@@ -82,9 +83,9 @@ func (c *call) deleteObjects() error {
 }
 
 func (c *call) deleteOne(doomed *xmlbody.Doomed) (marker *objects.Object, err error) {
-	if !c.allowedVersion(request.DeleteObject, doomed.Key, doomed.VersionID) ||
-		doomed.ETag != "" && !c.allowedVersion(request.GetObject, doomed.Key, doomed.VersionID) {
-		return nil, s3err.AccessDenied
+	e := &effect.Effect{Op: string(request.DeleteObject), Key: doomed.Key, Version: doomed.VersionID, Compares: doomed.ETag != ""}
+	if err := c.permitOn(c.in, e, nil); err != nil {
+		return nil, err
 	}
 	if err := request.CheckKey(doomed.Key); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"mime"
 	"strings"
 	"unicode/utf8"
@@ -28,79 +29,65 @@ const (
 // storedFields are those of a write that a read answers with, as they stand in an answer.
 var storedFields = [...]string{"Content-Type", "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires"}
 
-// describe returns the object that a write makes, as far as the header tells.
-func (c *call) describe() (*objects.Object, error) {
-	o := &objects.Object{Key: c.Key, Owner: c.who.Account, Headers: make(map[string]string, 1)}
-	for i := range c.Fields {
-		f := &c.Fields[i]
-		if err := c.describeField(o, f); err != nil {
-			return nil, err
-		}
+// describeWrite is describe for a write whose header says everything about the object. It also checks the rights.
+func (c *call) describeWrite() (*objects.Object, error) {
+	o, err := c.describe()
+	if err != nil {
+		return nil, err
 	}
-	var err error
+	return o, c.permitWrite(c.Op, o)
+}
+
+// describe returns the object that a write makes, as far as the header tells. The caller passes the final description to permitWrite.
+func (c *call) describe() (o *objects.Object, err error) {
+	o = &objects.Object{Key: c.Key, Owner: c.who.Account, Headers: make(map[string]string, 1)}
+	if err := cmp.Or(c.describeMetadata(o), c.describeHeaders(o)); err != nil {
+		return nil, err
+	}
+	if class := c.Get("x-amz-storage-class"); class != standard {
+		o.StorageClass = class
+	}
+	if o.Tags, err = readTags(c.Get("x-amz-tagging")); err != nil {
+		return nil, err
+	}
 	if o.Lock, err = c.readLock(); err != nil {
 		return nil, err
 	}
 	if o.Encryption, err = c.readEncryption(); err != nil {
 		return nil, err
 	}
-	if err := c.describeACL(o); err != nil {
-		return nil, err
-	}
-	if o.Headers["Content-Type"] == "" {
-		o.Headers["Content-Type"] = defaultType
-	}
-	size := 0
-	for name, value := range o.Metadata {
-		size += len(name) + len(value)
-	}
-	if size > maxMetadataBytes {
-		return nil, s3err.MetadataTooLarge.For("names and values together have at most %d bytes", maxMetadataBytes).
-			With("Size", itoa(int64(size))).With("MaxSizeAllowed", itoa(maxMetadataBytes))
-	}
-	return o, nil
+	return o, c.describeACL(o)
 }
 
-func (c *call) describeField(o *objects.Object, f *request.Field) error {
-	if len(f.Name) > len(metaPrefix) && strings.EqualFold(f.Name[:len(metaPrefix)], metaPrefix) {
+// describeMetadata reads the user's metadata.
+func (c *call) describeMetadata(o *objects.Object) error {
+	size := 0
+	for i := range c.Fields {
+		f := &c.Fields[i]
+		if len(f.Name) <= len(metaPrefix) || !strings.EqualFold(f.Name[:len(metaPrefix)], metaPrefix) {
+			continue
+		}
 		if !field.Valid(f.Name, f.Value) {
 			return badField(f.Name)
 		}
 		if o.Metadata == nil {
 			o.Metadata = make(map[string]string)
 		}
-		name := strings.ToLower(f.Name[len(metaPrefix):])
-		if before, twice := o.Metadata[name]; twice {
-			o.Metadata[name] = before + "," + f.Value
-		} else {
-			o.Metadata[name] = f.Value
-		}
-		return nil
+		o.Metadata[strings.ToLower(f.Name[len(metaPrefix):])] = f.Value
+		size += len(f.Name) - len(metaPrefix) + len(f.Value)
 	}
-	switch {
-	case f.Value == "": // as if it were absent
-		return nil
-	case strings.EqualFold(f.Name, "x-amz-tagging"):
-		tags, err := c.readTags(f.Value)
-		o.Tags = tags
-		return err
-	case strings.EqualFold(f.Name, "x-amz-storage-class"):
-		if f.Value != standard {
-			o.StorageClass = f.Value
-		}
-		return nil
-	case strings.EqualFold(f.Name, redirectField):
-		if !strings.HasPrefix(f.Value, "/") && !strings.HasPrefix(f.Value, "http://") && !strings.HasPrefix(f.Value, "https://") || !field.ValidValue(f.Value) {
-			return s3err.InvalidRedirectLocation
-		}
-		o.Headers[redirectField] = f.Value
-		return nil
+	if size > maxMetadataBytes {
+		return s3err.MetadataTooLarge.For("names and values together have at most %d bytes", maxMetadataBytes).
+			With("Size", itoa(int64(size))).With("MaxSizeAllowed", itoa(maxMetadataBytes))
 	}
+	return nil
+}
+
+// describeHeaders reads the headers that a read responds with. An empty header counts as absent.
+func (c *call) describeHeaders(o *objects.Object) error {
+	o.Headers["Content-Type"] = defaultType
 	for _, name := range storedFields {
-		if len(f.Name) != len(name) || !strings.EqualFold(f.Name, name) {
-			continue
-		}
-		value := f.Value
+		value := c.Get(name)
 		if name == "Content-Encoding" {
 			value = signature.StoredEncoding(value)
 		}
@@ -111,6 +98,12 @@ func (c *call) describeField(o *objects.Object, f *request.Field) error {
 			o.Headers[name] = value
 		}
 	}
+	if to := c.Get(redirectField); to != "" {
+		if !strings.HasPrefix(to, "/") && !strings.HasPrefix(to, "http://") && !strings.HasPrefix(to, "https://") || !field.ValidValue(to) {
+			return s3err.InvalidRedirectLocation
+		}
+		o.Headers[redirectField] = to
+	}
 	return nil
 }
 
@@ -119,14 +112,11 @@ func badField(name string) error {
 	return s3err.InvalidArgument.Because("%.100q can't be a header: %s.", name, field.Rule).With("ArgumentName", name)
 }
 
-// readTags reads x-amz-tagging, which is written like a query. Tags take a right of their own.
-func (c *call) readTags(value string) (map[string]string, error) {
+// readTags reads x-amz-tagging, which is written like a query.
+func readTags(value string) (map[string]string, error) {
 	params, err := request.ParseQuery(value)
 	if err != nil {
 		return nil, badTagging()
-	}
-	if len(params) > 0 && !c.allowed("PutObjectTagging", c.Key) {
-		return nil, s3err.AccessDenied
 	}
 	tags := make([]xmlbody.Tag, len(params))
 	for i, p := range params {

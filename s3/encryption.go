@@ -10,6 +10,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/httpx"
 	"weed/internal/sse"
+	"weed/internal/trace"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
@@ -120,7 +121,8 @@ func (c *call) askedEncryption(name string) string {
 	if c.Op != request.UploadPart && c.Op != request.UploadPartCopy && c.Op != request.CompleteMultipartUpload {
 		return c.Get(name)
 	}
-	upload, err := c.server.buckets.Upload(c.ctx, c.Bucket, c.Key, c.uploadID())
+	ctx := trace.With(c.server.life, c.id) // c.ctx could start a second judgement in the middle of this one
+	upload, err := c.server.buckets.Upload(ctx, c.Bucket, c.Key, c.uploadID())
 	if err == nil {
 		return upload.Headers[name]
 	}
@@ -129,7 +131,7 @@ func (c *call) askedEncryption(name string) string {
 		return ""
 	}
 	// A completion may be repeated after its upload is gone. No request can write to that upload any more.
-	o, err := c.server.buckets.Head(c.ctx, c.Bucket, c.Key)
+	o, err := c.server.buckets.Head(ctx, c.Bucket, c.Key)
 	switch {
 	case err != nil:
 	case name == encryptionField:

@@ -56,6 +56,11 @@ func (c *call) Fact(key string) (value string, found bool) {
 		return c.Lookup("user-agent")
 	case "aws:currenttime", "aws:epochtime":
 		return itoa(c.now.Unix()), true
+	}
+	if !c.actsOn(key) {
+		return "", false
+	}
+	switch key {
 	case "s3:prefix", "s3:delimiter":
 		return c.Params.Lookup(key[len("s3:"):])
 	case "s3:max-keys":
@@ -76,6 +81,43 @@ func (c *call) Fact(key string) (value string, found bool) {
 		return value, value != ""
 	}
 	return c.askedFor().fact(key, c.now)
+}
+
+// actsOn reports whether the operation acts on the header or parameter of a condition key. If not, the fact is absent, as in AWS.
+// Otherwise a statement for s3:* that allows one prefix would allow every GetObject with that parameter.
+func (c *call) actsOn(key string) bool {
+	name := strings.TrimPrefix(key, "s3:")
+	switch {
+	case name == "prefix", name == "delimiter", name == "max-keys":
+		return c.lists() || c.Op == request.ListBuckets
+	case name == "x-amz-copy-source", name == "x-amz-metadata-directive":
+		return c.Op == request.CopyObject || c.Op == request.UploadPartCopy
+	case name == "x-amz-object-ownership":
+		return c.Op == request.CreateBucket
+	case name == "x-amz-acl", strings.HasPrefix(name, "x-amz-grant-"):
+		return c.writes() || c.Op == "PutObjectAcl" || c.Op == "PutBucketAcl" || c.Op == request.CreateBucket
+	case name == customerAlgorithmField, strings.HasPrefix(name, "if-"):
+		return c.writes() || c.Op == request.GetObject || c.Op == request.HeadObject || c.Op == request.DeleteObject && name == "if-match" ||
+			c.Op == "GetObjectAttributes" && name == customerAlgorithmField
+	case strings.HasPrefix(key, access.ExistingTagKey):
+		return true
+	}
+	return c.writes() || c.asked != nil && !strings.HasPrefix(name, "x-amz-")
+}
+
+// lists reports whether the operation lists the keys of a bucket.
+func (c *call) lists() bool {
+	return c.Op == request.ListObjects || c.Op == request.ListObjectsV2 || c.Op == "ListObjectVersions" || c.Op == "ListMultipartUploads"
+}
+
+// writes reports whether the operation is a step towards a new object.
+func (c *call) writes() bool {
+	switch c.Op {
+	case request.PutObject, request.PostObject, request.CopyObject, "CreateMultipartUpload", request.UploadPart, request.UploadPartCopy, request.CompleteMultipartUpload:
+		return true
+	default:
+		return false
+	}
 }
 
 func tagOf(o *objects.Object, key string) (value string, found bool) {
@@ -157,4 +199,18 @@ func (s ofSource) Fact(key string) (string, bool) {
 // Defers implements access.Deferring.
 func (s ofSource) Defers(key string) bool {
 	return s.early && strings.HasPrefix(key, access.ExistingTagKey)
+}
+
+// ofWrite are the facts of a write, with the tags that the object really gets.
+type ofWrite struct {
+	access.Facts
+	asked asked
+}
+
+// Fact implements access.Facts.
+func (w *ofWrite) Fact(key string) (string, bool) {
+	if access.IsRequestTagKey(key) {
+		return w.asked.fact(key, time.Time{})
+	}
+	return w.Facts.Fact(key)
 }

@@ -1,13 +1,13 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"weed/internal/field"
 	"weed/s3/postform"
-	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
 )
@@ -21,20 +21,14 @@ func (c *call) postObject() error {
 	if c.mustBeSigned && c.signer == "" {
 		return s3err.AccessDenied.For("X-Forwarded-Host counts for a form without a policy only from an address of -trustedProxies")
 	}
-	if err := c.enter(); err != nil {
-		return err
-	}
-	var tags []xmlbody.Tag
-	var err error
+	var malformed error
 	if text := c.Get("tagging"); text != "" { // as PutObjectTagging has it
-		tags, err = xmlbody.ReadTagging(strings.NewReader(text), xmlbody.MaxObjectTags)
+		var tags []xmlbody.Tag
+		tags, malformed = xmlbody.ReadTagging(strings.NewReader(text), xmlbody.MaxObjectTags)
 		c.asked = c.askedFor()
 		c.asked.tags = tagsOf(tags)
 	}
-	if !c.allowed(request.PostObject, c.Key) || err == nil && len(tags) > 0 && !c.allowed("PutObjectTagging", c.Key) {
-		return s3err.AccessDenied
-	}
-	if err != nil {
+	if err := cmp.Or(c.enter(operations[c.Op]), malformed); err != nil {
 		return err
 	}
 	next, err := c.describe()
@@ -43,6 +37,9 @@ func (c *call) postObject() error {
 	}
 	if c.asked != nil {
 		next.Tags = c.asked.tags
+	}
+	if err := c.permitWrite(c.Op, next); err != nil {
+		return err
 	}
 	c.noteOrigin()
 	o, err := c.put(next, -1)
@@ -62,6 +59,7 @@ func (c *call) openForm() error {
 	if form == nil {
 		return err
 	}
+	form.Call.Params = nil // a form says everything in its fields
 	c.Call, c.body, c.signer = form.Call, form.Body, form.AccessKey
 	return err
 }

@@ -37,9 +37,16 @@ type blobs struct {
 	mu      sync.Mutex
 	data    map[blob.FileID][]byte
 	opening func(ctx context.Context) error // see before
+	begun   chan struct{}                   // see nextUpload
 }
 
 func (b *blobs) Upload(_ context.Context, _, _ string, r io.Reader, _ int64) (*objects.Upload, error) {
+	b.mu.Lock()
+	if b.begun != nil {
+		close(b.begun)
+		b.begun = nil
+	}
+	b.mu.Unlock()
 	data, err := io.ReadAll(r)
 	if err != nil {
 		return nil, err
@@ -75,6 +82,14 @@ func (b *blobs) before(f func(ctx context.Context) error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.opening = f
+}
+
+// nextUpload returns a channel that is closed when the next upload begins to read its content.
+func (b *blobs) nextUpload() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.begun = make(chan struct{})
+	return b.begun
 }
 
 func (b *blobs) Collect(bool) {}

@@ -12,9 +12,6 @@ import (
 // listObjects serves both versions.
 func (c *call) listObjects() error {
 	l := xmlbody.Listing{V2: c.Op == request.ListObjectsV2, Bucket: c.Bucket, Prefix: c.Params.Get("prefix"), Delimiter: c.Params.Get("delimiter")}
-	if !c.allowed(c.Op, l.Prefix) {
-		return s3err.AccessDenied
-	}
 	var err error
 	if l.MaxKeys, err = c.number("max-keys", maxListed, maxListed); err != nil {
 		return err

@@ -31,8 +31,6 @@ func (c *call) readLock() (lock objects.Lock, err error) {
 		return lock, badArgument(lockHoldField, "Legal Hold must be either of 'ON' or 'OFF'")
 	case (mode == "") != (until == ""):
 		return lock, badArgument(lockUntilField, lockUntilField+" and "+lockModeField+" must both be supplied.")
-	case hold == "ON" && !c.allowed("PutObjectLegalHold", c.Key), mode != "" && !c.allowed("PutObjectRetention", c.Key):
-		return lock, s3err.AccessDenied
 	}
 	if lock.Hold = hold == "ON"; mode == "" {
 		return lock, nil

@@ -13,6 +13,7 @@ type operation struct {
 	document int64             // how many bytes of XML or JSON the body may have; 0 if it is no document
 	unsigned bool              // the header has no signature: serve finds out who asks
 	judges   bool              // the handler asks for rights itself, because they depend on more than bucket and key
+	frequent bool              // it may be judged by remembered settings, and its handler uses the store from one goroutine
 	confirms lateFacts         // the handler calls confirm when it knows these
 	sums     checksum.Set      // that its body computes in any case
 }
@@ -40,28 +41,28 @@ func init() { // handlers look at it, too
 		"PutBucketPolicy":     {serve: (*call).putBucketPolicy, document: xmlbody.MaxConfigBytes},
 		"DeleteBucketPolicy":  {serve: (*call).deleteBucketPolicy},
 
-		request.ListObjects:   {serve: (*call).listObjects, judges: true},
-		request.ListObjectsV2: {serve: (*call).listObjects, judges: true},
-		"ListObjectVersions":  {serve: (*call).listVersions, judges: true},
+		request.ListObjects:   {serve: (*call).listObjects, frequent: true},
+		request.ListObjectsV2: {serve: (*call).listObjects, frequent: true},
+		"ListObjectVersions":  {serve: (*call).listVersions},
 
-		request.PutObject:     {serve: (*call).putObject, check: (*call).checkPut, sums: stored},
+		request.PutObject:     {serve: (*call).putObject, check: (*call).checkPut, sums: stored, frequent: true},
 		request.CopyObject:    {serve: (*call).copyObject},
-		request.GetObject:     {serve: (*call).getObject, confirms: ofObject},
-		request.HeadObject:    {serve: (*call).getObject, confirms: ofObject},
+		request.GetObject:     {serve: (*call).getObject, confirms: ofObject, frequent: true},
+		request.HeadObject:    {serve: (*call).getObject, confirms: ofObject, frequent: true},
 		"GetObjectAttributes": {serve: (*call).getObjectAttributes, confirms: ofObject},
-		request.DeleteObject:  {serve: (*call).deleteObject},
+		request.DeleteObject:  {serve: (*call).deleteObject, frequent: true},
 		"DeleteObjects":       {serve: (*call).deleteObjects, judges: true, document: xmlbody.MaxListBytes},
 		"GetObjectTagging":    {serve: (*call).getObjectTagging, confirms: ofObject},
 		"PutObjectTagging":    {serve: (*call).putObjectTagging, document: xmlbody.MaxConfigBytes, confirms: ofObject | ofBody},
 		"DeleteObjectTagging": {serve: (*call).deleteObjectTagging, confirms: ofObject},
 
 		"CreateMultipartUpload":         {serve: (*call).createUpload},
-		request.UploadPart:              {serve: (*call).uploadPart, check: (*call).checkPart},
+		request.UploadPart:              {serve: (*call).uploadPart, check: (*call).checkPart, frequent: true},
 		request.UploadPartCopy:          {serve: (*call).uploadPartCopy},
 		request.ListParts:               {serve: (*call).listParts},
 		request.CompleteMultipartUpload: {serve: (*call).completeUpload, document: xmlbody.MaxListBytes},
 		request.AbortMultipartUpload:    {serve: (*call).abortUpload},
-		"ListMultipartUploads":          {serve: (*call).listUploads, judges: true},
+		"ListMultipartUploads":          {serve: (*call).listUploads},
 
 		"GetBucketVersioning":             {serve: (*call).getVersioning},
 		"PutBucketVersioning":             {serve: (*call).putVersioning, document: xmlbody.MaxConfigBytes},

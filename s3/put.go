@@ -27,7 +27,7 @@ func (c *call) bodySize() (int64, error) {
 // checkPut and checkPart look at the quota, too. A client that is cut off while it sends would not see the error.
 func (c *call) checkPut() error {
 	size, sizeErr := c.bodySize()
-	next, err := c.describe() // tags take a right of their own
+	next, err := c.describeWrite()
 	if err = cmp.Or(sizeErr, err); err == nil {
 		err = c.server.buckets.Keys().Admit(c.ctx, &c.in.Bucket, next.Encryption)
 	}
@@ -54,7 +54,7 @@ func (c *call) putObject() error {
 	if err != nil {
 		return err
 	}
-	next, err := c.describe()
+	next, err := c.describeWrite()
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,14 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/acl"
+	"weed/internal/effect"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
@@ -50,8 +53,17 @@ func (c *call) rewind() error {
 
 // mayRewind applies the rights for the requests that a rewind stands for. A policy may deny them even to an administrator.
 func (c *call) mayRewind(r *objects.Rewound) error {
-	if r.Action == objects.RewindDelete && !c.allowed(request.DeleteObject, r.Key) ||
-		r.Action == objects.RewindRestore && (!c.allowed(request.PutObject, r.Key) || !c.allowedVersion(request.GetObject, r.Key, r.VersionID)) {
+	var err error
+	if from := r.Source(); from != nil {
+		err = cmp.Or(c.permitOn(c.in, &effect.Effect{Op: effect.GetObject, Key: r.Key, Version: r.VersionID, ReadsTags: len(from.Tags) > 0}, from),
+			c.permitWrite(request.PutObject, &objects.Object{Key: r.Key, Owner: from.Owner, Tags: from.Tags, ACL: from.ACL}))
+		if c.in.public.BlockACLs && acl.Decode(from.ACL, from.Owner).IsPublic() {
+			return s3err.AccessDenied.For("the bucket's public access block refuses the public ACL that the rewind would give to %.200q", r.Key)
+		}
+	} else if r.Action == objects.RewindDelete {
+		err = c.permitOn(c.in, &effect.Effect{Op: string(request.DeleteObject), Key: r.Key}, nil)
+	}
+	if err != nil {
 		return s3err.AccessDenied.For("a policy denies what the rewind would do with %.200q", r.Key)
 	}
 	return nil

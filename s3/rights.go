@@ -16,14 +16,22 @@ type Users interface {
 // Rights judge clients of a filer, which send their access key and its secret, as the gateway judges those that sign.
 type Rights struct{ Users }
 
-// May implements filer.Keys.
+// May implements filer.Keys. The filer's port has no facts for conditions, and ignores ACLs.
 func (r Rights) May(accessKey string, in *objects.Bucket, operation, key string) (bool, error) {
 	b, err := readBucket(in)
 	if err != nil {
 		return false, err
 	}
-	if operation == "GetObjectVersion" {
-		return access.Decide(r.Of(accessKey), b.policy, request.GetObject, access.History, in.Name, key).Allowed, nil
+	who, op, target := r.Of(accessKey), request.Operation(operation), access.Current
+	switch operation {
+	case "AdministerBucket":
+		return who.Administers(in.Name), nil
+	case "ExportBucket":
+		return who.Administers(in.Name) && !who.IsKeptFromReading(in.Name), nil
+	case "GetObjectVersion":
+		op, target = request.GetObject, access.History
+	case "GetObjectVersionTagging":
+		op, target = "GetObjectTagging", access.History
 	}
-	return access.Allowed(r.Of(accessKey), b.policy, request.Operation(operation), in.Name, key), nil
+	return access.Decide(who, b.policy, op, target, in.Name, key).Allowed, nil
 }

@@ -2,7 +2,6 @@ package s3
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"weed/internal/trace"
 	"weed/s3/access"
 	"weed/s3/request"
-	"weed/s3/s3err"
 	"weed/s3/signature"
 	"weed/s3/xmlbody"
 )
@@ -143,25 +141,13 @@ func (c *call) admit() (operation, error) {
 	if op.serve == nil && c.signer == "" {
 		return op, c.denied()
 	}
-	if err := c.enter(); err != nil {
+	if err := c.enter(op); err != nil {
 		return op, err
 	}
-	switch {
-	case op.serve == nil:
-		return op, s3err.NotImplemented.Because("%s is not implemented", c.Op)
-	case c.signer == "" && (c.Op == "PutBucketAcl" || c.Op == "PutObjectAcl"): // as in AWS, whatever a policy or an ACL says
-		return op, c.denied()
-	case !op.judges && !c.admitted():
-		return op, c.refusal()
-	case c.Op == "DeleteObjects" && c.signer == "" && !access.AllowedSomewhere(c.who, c.in.policy, c.Op, c.Bucket) && !c.allowed(c.Op, ""):
-		return op, c.denied() // a user gets an error for each key, as in S3
-	case op.document > 0 && c.length() > op.document:
+	if op.document > 0 && c.length() > op.document {
 		return op, documentTooLarge(op.document)
 	}
-	if err := c.CheckFields(); err != nil {
-		return op, err
-	}
-	return op, c.checkNarrowing()
+	return op, c.CheckFields()
 }
 
 // openAs finds out what a head asks for, and checks its signature.
@@ -210,29 +196,4 @@ func (c *call) length() int64 {
 		return int64(n)
 	}
 	return 0 // none is declared
-}
-
-// enter finds the bucket that the request is about. That of a new one is not there.
-func (c *call) enter() error {
-	if c.Bucket == "" || c.Op == request.CreateBucket {
-		c.in = &bucket{Bucket: objects.Bucket{Name: c.Bucket}}
-		return nil
-	}
-	// The response to a request for the bucket itself is made of its settings, so they must not be stale. Listings read the store anyway.
-	// The rights for the null version depend on the settings.
-	if c.Key == "" && !strings.HasPrefix(string(c.Op), "List") || c.Op == "ListObjectVersions" || c.Params.Get("versionId") == objects.NullVersion {
-		c.server.settings.known.Delete(c.Bucket)
-	}
-	var err error
-	c.in, err = c.server.settings.of(c.ctx, c.Bucket)
-	// A policy that can't be read keeps everybody out, but for the admin who comes to replace it.
-	aboutPolicy := c.Op == "GetBucketPolicy" || c.Op == "PutBucketPolicy" || c.Op == "DeleteBucketPolicy"
-	if err != nil && (!aboutPolicy || !errors.Is(err, errPolicy)) {
-		return err
-	}
-	c.counts = c.server.metrics.ofBucket(c.Bucket)
-	if owner := c.Get("x-amz-expected-bucket-owner"); owner != "" && owner != c.in.Owner {
-		return s3err.AccessDenied
-	}
-	return nil
 }

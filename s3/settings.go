@@ -37,7 +37,7 @@ type bucket struct {
 	acl      acl.List
 	public   xmlbody.PublicAccess
 	rules    *lifecycle.Config  // nil without lifecycle rules
-	schedule lifecycle.Schedule // of those rules; settings.of sets it
+	schedule lifecycle.Schedule // of those rules; settings.parse sets it
 }
 
 // errPolicy says that the stored policy of a bucket can't be read, such as one that a later release has written.
@@ -92,28 +92,43 @@ func (s *settings) init(buckets *objects.Buckets, now func() time.Time, day time
 	s.buckets, s.now, s.day = buckets, now, day
 }
 
-// of returns a bucket. Errors: objects.ErrNoBucket, and errPolicy as from readBucket.
-func (s *settings) of(ctx context.Context, name string) (*bucket, error) {
-	changes := s.changes.Load() // before the store is read: a change that comes meanwhile outdates what is found
+// recall returns a bucket that was read within settingsLife, or nil.
+func (s *settings) recall(name string) *bucket {
 	if found, ok := s.known.Load(name); ok {
-		if r := found.(*remembered); r.changes == changes && s.now().Before(r.until) {
-			return r.bucket, nil
+		if r := found.(*remembered); r.changes == s.changes.Load() && s.now().Before(r.until) {
+			return r.bucket
 		}
 	}
+	return nil
+}
+
+// read returns a bucket as it is now. Errors: objects.ErrNoBucket, and errPolicy as from readBucket.
+func (s *settings) read(ctx context.Context, name string) (*bucket, error) {
+	changes := s.changes.Load() // before the store is read: a change that comes meanwhile outdates what is found
 	record, err := s.buckets.Bucket(ctx, name)
 	if err != nil {
 		s.known.Delete(name)
 		return nil, err
 	}
-	b, err := readBucket(record)
+	b, err := s.parse(record)
 	if err != nil {
+		s.known.Delete(name)
 		return b, err
-	}
-	if b.rules != nil {
-		b.schedule = b.rules.Schedule(s.day)
 	}
 	s.known.Store(name, &remembered{bucket: b, until: s.now().Add(settingsLife), changes: changes})
 	return b, nil
+}
+
+// parse is readBucket, but parses the policy and the rules only once for each state of the record.
+func (s *settings) parse(record *objects.Bucket) (*bucket, error) {
+	if found, ok := s.known.Load(record.Name); ok && found.(*remembered).SameRecord(record) {
+		return found.(*remembered).bucket, nil
+	}
+	b, err := readBucket(record)
+	if err == nil && b.rules != nil {
+		b.schedule = b.rules.Schedule(s.day)
+	}
+	return b, err
 }
 
 // change sets a setting of a bucket, or removes it with "".

@@ -16,7 +16,7 @@ import (
 )
 
 func (c *call) createUpload() error {
-	next, err := c.describe()
+	next, err := c.describeWrite()
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"weed/filer/objects"
-	"weed/s3/s3err"
 	"weed/s3/xmlbody"
 )
 
@@ -12,9 +11,6 @@ import (
 func (c *call) listUploads() error {
 	answer := xmlbody.Uploads{Bucket: c.Bucket, Prefix: c.Params.Get("prefix"), Delimiter: c.Params.Get("delimiter"),
 		KeyMarker: c.Params.Get("key-marker"), UploadIDMarker: c.Params.Get("upload-id-marker")}
-	if !c.allowed(c.Op, answer.Prefix) {
-		return s3err.AccessDenied
-	}
 	var err1, err2 error
 	answer.MaxUploads, err1 = c.number("max-uploads", maxListed, maxListed)
 	answer.URL, err2 = c.encodesURL()

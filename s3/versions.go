@@ -80,9 +80,6 @@ func (c *call) putVersioning() error {
 func (c *call) listVersions() error {
 	l := xmlbody.Versions{Bucket: c.Bucket, Prefix: c.Params.Get("prefix"), Delimiter: c.Params.Get("delimiter"),
 		KeyMarker: c.Params.Get("key-marker"), VersionMarker: c.Params.Get("version-id-marker")}
-	if !c.allowed(c.Op, l.Prefix) {
-		return s3err.AccessDenied
-	}
 	var err1, err2 error
 	l.MaxKeys, err1 = c.number("max-keys", maxListed, maxListed)
 	l.URL, err2 = c.encodesURL()

@@ -81,21 +81,26 @@ func Canned(name, owner, bucketOwner string) (_ List, ok bool) {
 // ReadGrantees reads the value of a header x-amz-grant-…: id="a", uri="…", or a plain name. ok is false for anything else, such as an email address.
 func ReadGrantees(value string, p Permission) (l List, ok bool) {
 	for one := range strings.SplitSeq(value, ",") {
-		kind, name, typed := strings.Cut(strings.TrimSpace(one), "=")
-		if !typed && !strings.Contains(one, "@") { // clients of Versity's gateway give only the name
-			kind, name = "id", kind
-		}
 		g := Grant{Permission: p}
-		if name = strings.Clone(strings.Trim(name, `" `)); strings.EqualFold(kind, "id") {
-			g.ID = name
-		} else if strings.EqualFold(kind, "uri") {
-			g.Group = name
+		if kind, name := CutGrantee(one); kind == "id" {
+			g.ID = strings.Clone(name)
+		} else if kind == "uri" {
+			g.Group = strings.Clone(name)
 		}
 		if l = append(l, g); !g.Valid() {
 			return nil, false
 		}
 	}
 	return l, true
+}
+
+// CutGrantee reads one element of a header with grantees. The kind is in lower case.
+func CutGrantee(text string) (kind, name string) {
+	kind, name, typed := strings.Cut(strings.TrimSpace(text), "=")
+	if !typed && !strings.Contains(text, "@") { // clients of Versity's gateway give only the name
+		kind, name = "id", kind
+	}
+	return strings.ToLower(kind), strings.Trim(name, `" `)
 }
 
 // Encode returns the list as it is stored: "" for the private list of an owner.

@@ -38,7 +38,7 @@ type batch struct {
 }
 
 // ForMany returns the identity for one request that asks about many keys or buckets. Its questions share one budget, and each
-// condition is evaluated once. So their facts must be the same, except for the version id and the tags of the existing object.
+// condition is evaluated once. So their facts must be the same, except for the version id and for tags.
 func (i *Identity) ForMany() *Identity {
 	one := *i
 	one.batch = &batch{left: stepsPerBatch, holds: map[*condition]bool{}}
@@ -59,5 +59,5 @@ func (b *batch) decide(n *need, policy *Policy, q *question) Decision {
 
 // isShared reports whether all questions of a batch have the same value for a condition key.
 func isShared(key string) bool {
-	return key != "s3:versionid" && !strings.HasPrefix(key, ExistingTagKey)
+	return key != "s3:versionid" && !strings.HasPrefix(key, ExistingTagKey) && !IsRequestTagKey(key)
 }

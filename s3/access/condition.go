@@ -214,7 +214,7 @@ func (c *condition) meets(got string, deny bool, q *question) bool {
 	for i := 0; i < len(c.values) && q.left >= 0; i++ {
 		t := &c.values[i]
 		value, ok := t.of(q.who, c.pattern, &q.left)
-		if ok && c.compare(value, got, &q.left) {
+		if ok && (c.compare(value, got, &q.left) || deny != c.not && c.compareSpellings(value, got, &q.left)) {
 			return !c.not
 		}
 		if ok && deny != c.not && (c.key == userIDKey || t.hasUserID) && q.who.hasPredecessor() { // see principals.include

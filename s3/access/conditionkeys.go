@@ -20,6 +20,11 @@ const (
 	RequestTagKey  = "s3:requestobjecttag/"
 )
 
+// IsRequestTagKey reports whether a condition key is about the tags that a request gives to an object.
+func IsRequestTagKey(key string) bool {
+	return strings.HasPrefix(key, RequestTagKey) || key == "s3:requestobjecttagkeys"
+}
+
 type keyKind byte
 
 const (

@@ -9,8 +9,8 @@ import (
 // This file leaves one value for each name. So signatures, policies, routing and handlers can't read different values.
 
 // singleFields are the headers that this server acts on, and whose repetition has no meaning. The lists of HTTP, the user's
-// metadata, x-amz-object-attributes and the X-Forwarded headers are not among them.
-var singleFields = setOf(`authorization date host origin referer user-agent range if-range if-modified-since if-unmodified-since
+// metadata, x-amz-object-attributes and the X-Forwarded headers are not among them. Nor is User-Agent: libraries add lines of their own.
+var singleFields = setOf(`authorization date host origin referer range if-range if-modified-since if-unmodified-since
 	content-type content-md5 content-length content-range content-disposition expires access-control-request-method amz-sdk-invocation-id
 	x-amz-date x-amz-security-token x-amz-content-sha256 x-amz-decoded-content-length x-amz-trailer x-amz-sdk-checksum-algorithm
 	x-amz-acl x-amz-object-ownership x-amz-expected-bucket-owner x-amz-source-expected-bucket-owner

@@ -47,7 +47,7 @@ func (a adminRoutes) serveConvert(r *call) {
 	var c *buckets.Conversion
 	err := buckets.CheckName(name)
 	if err == nil {
-		err = a.rights.requireAdmin(r, &objects.Bucket{Name: name})
+		err = a.rights.requireAdminOf(r, &objects.Bucket{Name: name}, opAdminister)
 	}
 	if err == nil {
 		c, err = a.Buckets.Convert(r.ctx, name)
@@ -83,7 +83,7 @@ func (a adminRoutes) serveConvert(r *call) {
 func (a adminRoutes) serveVerify(r *call) {
 	opts, err := parseVerify(r.query)
 	if err == nil {
-		err = a.rights.requireAdmin(r, nil) // the output names objects, and a fix deletes chunks
+		err = a.rights.requireAdminIfBuckets(r) // the output names objects, and a fix deletes chunks
 	}
 	var v *fsck.Run
 	if err == nil {

@@ -11,6 +11,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/auth"
+	"weed/internal/effect"
 	"weed/internal/httpx"
 )
 
@@ -57,7 +58,7 @@ func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 		serve, err = c.openAll()
 	default:
 		if c.in, c.key, err = a.Buckets.BucketAt(r.ctx, path); c.in != nil {
-			serve = c.serve
+			serve, c.ctx = c.serve, objects.Judged(c.ctx, c.in, nil)
 		}
 		if errors.Is(err, objects.ErrConverting) && c.key != "" && !dir && (r.method == http.MethodGet || r.method == http.MethodHead) {
 			serve, err = c.getEither, nil
@@ -149,6 +150,16 @@ func (c *bucketCall) serve() error {
 	}
 	httpx.AllowOnly(c.http, treeMethods...)
 	return nil
+}
+
+// permit checks the rights for an operation that gives the object nothing, with the request's version and conditions.
+func (c *bucketCall) permit(op, key string) error {
+	return c.who.permit(c.in, c.effect(op, key))
+}
+
+// effect describes an operation of this request.
+func (c *bucketCall) effect(op, key string) *effect.Effect {
+	return &effect.Effect{Op: op, Key: key, Version: c.version, Compares: !isRead(c.method) && compares(c.call)}
 }
 
 // prefix returns the key prefix of the directory at the path.

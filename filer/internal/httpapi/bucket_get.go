@@ -24,7 +24,7 @@ func (c *bucketCall) get() error {
 	if c.query.Has("versionId") {
 		return c.getVersion()
 	}
-	denied := c.who.may(c.in, opGet, c.key)
+	denied := c.permit(opGet, c.key)
 	if denied == nil {
 		if err := c.getObject(); !errors.Is(err, objects.ErrNoKey) {
 			return err
@@ -39,17 +39,17 @@ func (c *bucketCall) get() error {
 
 // getVersion serves GET and HEAD of a version.
 func (c *bucketCall) getVersion() error {
-	if err := c.who.may(c.in, opGetVersion, c.key); err != nil {
+	c.version = c.query.Get("versionId")
+	if err := c.permit(opGet, c.key); err != nil {
 		return err
 	}
-	c.version = c.query.Get("versionId")
 	return c.getObject()
 }
 
 // getDir lists a directory, or shows its entry. A client that may not list is denied even if the directory is missing, so that it can't probe for
 // names.
 func (c *bucketCall) getDir() error {
-	if err := c.who.may(c.in, opList, c.prefix()); err != nil {
+	if err := c.permit(opList, c.prefix()); err != nil {
 		return err
 	}
 	there, err := c.isDir(c.prefix())
@@ -182,7 +182,7 @@ func (c *bucketCall) getObject() error {
 // read returns an object as its reader sees it. A public policy may allow the content and not the tags.
 func (c *bucketCall) read(o *objects.Object) *tree.Entry {
 	e := entryOf(o)
-	if len(o.Tags) > 0 && c.who.may(c.in, opGetTags, o.Key) != nil {
+	if len(o.Tags) > 0 && (c.who.may(c.in, opGetTags, o.Key) != nil || c.permit(opGetTags, o.Key) != nil) { // the version's right, too
 		maps.DeleteFunc(e.Extended, func(name, _ string) bool { return tree.IsTag(name) })
 	}
 	return e
@@ -213,7 +213,7 @@ func (c *bucketCall) getResized() (bool, error) {
 
 // getEither reads a file of a directory that is being converted to a bucket. It looks in the tree first, and then in the bucket.
 func (c *bucketCall) getEither() error {
-	if err := c.who.may(c.in, opGet, c.key); err != nil {
+	if err := c.permit(opGet, c.key); err != nil {
 		return err
 	}
 	if rec, err := c.api.Store.Find(c.ctx, c.path); err == nil && rec.Dir {

@@ -1,12 +1,14 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 
 	"weed/filer/objects"
 	"weed/internal/auth"
+	"weed/internal/effect"
 	"weed/internal/httpx"
 )
 
@@ -20,12 +22,13 @@ type Keys interface {
 
 // The S3 operations for which a filer checks rights.
 const (
+	opAdminister   = "AdministerBucket" // no S3 request needs this operation, and no policy gives it
+	opExport       = "ExportBucket"     // the same, for reading all rows
 	opCreateBucket = "CreateBucket"
 	opDelete       = "DeleteObject"
 	opDeleteBucket = "DeleteBucket"
 	opGet          = "GetObject"
 	opGetTags      = "GetObjectTagging"
-	opGetVersion   = "GetObjectVersion"
 	opList         = "ListObjectsV2"
 	opListBuckets  = "ListBuckets"
 	opPut          = "PutObject"
@@ -79,19 +82,53 @@ func (c *keyHolder) may(bucket *objects.Bucket, operation, key string) error {
 	return fmt.Errorf("%w: %s in the bucket %s", errDenied, operation, bucket.Name)
 }
 
-// requireAdmin refuses a request for a whole bucket unless the client has full rights to it. If in is nil, the request is for all buckets. Such a
-// request needs no right while no bucket exists.
-func (g rights) requireAdmin(r *call, in *objects.Bucket) error {
-	if in == nil {
-		some, err := g.buckets.HasBuckets(r.ctx)
-		if !some {
-			return err
+// ofVersion are the operations for a version, where the filer has such requests.
+var ofVersion = map[string]string{opGet: "GetObjectVersion", opGetTags: "GetObjectVersionTagging"}
+
+// permit returns nil if the client may have an effect in a bucket.
+func (c *keyHolder) permit(bucket *objects.Bucket, e *effect.Effect) (err error) {
+	refused := effect.Judge(e, func(op string) bool {
+		if e.Version != "" {
+			op = ofVersion[op]
 		}
-		in = &objects.Bucket{Name: "*"}
-	}
-	who, err := g.authenticate(r)
-	if err == nil {
-		err = who.may(in, opCreateBucket, "")
+		err = c.may(bucket, op, e.Key)
+		return err == nil
+	})
+	if refused != nil && refused.Why != "" {
+		return fmt.Errorf("%w: %s", err, refused.Why)
 	}
 	return err
+}
+
+// requireAdmin refuses a request about all buckets, unless the client is an administrator of the cluster. In an open cluster, too: buckets
+// need keys there.
+func (g rights) requireAdmin(r *call) error {
+	return g.requireAdminOf(r, nil, "")
+}
+
+// requireAdminOf is requireAdmin that also accepts a client that may do operation in one bucket.
+func (g rights) requireAdminOf(r *call, in *objects.Bucket, operation string) error {
+	who, err := g.authenticate(r)
+	switch {
+	case err != nil:
+		return err
+	case g.guard.Caller(r.http).May(auth.Administer, ""):
+	case in != nil:
+		if err := who.may(in, operation, ""); err != nil {
+			return err
+		}
+	case who.accessKey == "":
+		return errKeyNeeded
+	default:
+		return fmt.Errorf("%w: it needs a lasting key with the action Admin for the whole cluster", errDenied)
+	}
+	return who.may(cmp.Or(in, &objects.Bucket{Name: "*"}), opCreateBucket, "") // a Deny of everything binds an administrator, too
+}
+
+// requireAdminIfBuckets is requireAdmin, but needs no right while no bucket exists.
+func (g rights) requireAdminIfBuckets(r *call) error {
+	if some, err := g.buckets.HasBuckets(r.ctx); !some {
+		return err
+	}
+	return g.requireAdmin(r)
 }

@@ -70,7 +70,7 @@ func (c *bucketCall) walk(ctx context.Context, l tree.PageQuery, visit func(name
 // listed returns an object as a listing shows it. The right to list is not the right to read tags.
 func (c *bucketCall) listed(o *objects.Object) *tree.Entry {
 	e := entryOf(o)
-	if len(e.Extended) > 0 && c.who.may(c.in, opGetTags, o.Key) != nil {
+	if len(e.Extended) > 0 && c.permit(opGetTags, o.Key) != nil {
 		return e.WithoutFields()
 	}
 	return e

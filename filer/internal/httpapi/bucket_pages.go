@@ -33,6 +33,7 @@ func (c *bucketCall) openByName(name string) (err error) {
 	if c.in, err = c.buckets.Bucket(c.ctx, name); err != nil {
 		return err
 	}
+	c.ctx = objects.Judged(c.ctx, c.in, nil)
 	c.who, err = c.api.rights.authenticate(c.call)
 	return err
 }
@@ -40,7 +41,7 @@ func (c *bucketCall) openByName(name string) (err error) {
 // listKeys answers wire.PathKeys.
 func (c *bucketCall) listKeys() error {
 	prefix := c.query.Get("prefix")
-	if err := c.who.may(c.in, opList, prefix); err != nil {
+	if err := c.permit(opList, prefix); err != nil {
 		return err
 	}
 	if c.api.cfg.DisableDirListing {
@@ -63,7 +64,7 @@ func (c *bucketCall) listKeys() error {
 func (c *bucketCall) getByKey() error {
 	c.key = c.query.Get("key")
 	c.path = pathIn(c.in, c.key)
-	if err := c.who.may(c.in, opGet, c.key); err != nil {
+	if err := c.permit(opGet, c.key); err != nil {
 		return err
 	}
 	return c.getObject()
@@ -71,7 +72,7 @@ func (c *bucketCall) getByKey() error {
 
 // count answers wire.PathBucketSize.
 func (c *bucketCall) count() error {
-	if err := c.api.rights.requireAdmin(c.call, c.in); err != nil { // a public bucket must not let everybody cause this work
+	if err := c.api.rights.requireAdminOf(c.call, c.in, opAdminister); err != nil { // a public bucket must not let everybody cause this work
 		return err
 	}
 	sum, err := c.buckets.Usage(c.ctx, c.in.Name, maxCounted)

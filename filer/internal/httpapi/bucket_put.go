@@ -92,15 +92,14 @@ func (c *bucketCall) putObject(q *request, body *content, whole func([md5.Size]b
 	return nil
 }
 
-// mayPut checks the rights to write an object. Tags need an additional right.
+// mayPut checks the rights to write an object with the headers that are kept, and its tags.
 func (c *bucketCall) mayPut(key string, kept map[string]string) error {
-	err := c.who.may(c.in, opPut, key)
-	if tags := buckets.ObjectTags(kept); err == nil && len(tags) > 0 {
-		if err = c.who.may(c.in, opTag, key); err == nil {
-			err = checkObjectTags(tags)
-		}
+	e := c.effect(opPut, key)
+	e.Tags = buckets.ObjectTags(kept)
+	if err := c.who.permit(c.in, e); err != nil {
+		return err
 	}
-	return err
+	return checkObjectTags(e.Tags)
 }
 
 // checkObjectTags refuses tags that exceed the limits of S3.
@@ -119,7 +118,7 @@ func checkObjectTags(tags map[string]string) error {
 // makeDir creates a directory, unless a key with its prefix exists. Like other tools, it stores an empty object whose key ends in a slash.
 func (c *bucketCall) makeDir() error {
 	key := c.prefix()
-	if err := c.who.may(c.in, opPut, key); err != nil {
+	if err := c.permit(opPut, key); err != nil {
 		return err
 	}
 	there, err := c.isDir(key)
@@ -141,7 +140,7 @@ func (c *bucketCall) delete() error {
 	}
 	recursive := isTrue(c.query.Get("recursive"))
 	if c.key != "" && !c.dir {
-		if err := c.who.may(c.in, opDelete, c.key); err != nil {
+		if err := c.permit(opDelete, c.key); err != nil {
 			return err
 		}
 		old, err := c.buckets.Delete(c.ctx, c.in.Name, c.key, objectCheck(c.method, writeConditions(c.call)))
@@ -150,7 +149,7 @@ func (c *bucketCall) delete() error {
 		}
 		// If an object was deleted, a directory of the same name stays. A directory that the client may not delete also stays, and the response
 		// does not reveal it.
-		if old != nil || c.who.may(c.in, opDelete, c.prefix()) != nil {
+		if old != nil || c.permit(opDelete, c.prefix()) != nil {
 			c.api.answerRemoved(c.call)
 			return nil
 		}
@@ -168,7 +167,7 @@ func (c *bucketCall) deleteDir(recursive bool) error {
 	if c.key == "" {
 		op = opDeleteBucket
 	}
-	if err := c.who.may(c.in, op, prefix); err != nil { // check first, or the response would reveal whether the directory is empty
+	if err := c.permit(op, prefix); err != nil { // check first, or the response would reveal whether the directory is empty
 		return err
 	}
 	if c.key == "" && c.in.Versioning != objects.Unversioned { // delete markers would hide all objects, and the bucket would stay
@@ -181,7 +180,7 @@ func (c *bucketCall) deleteDir(recursive bool) error {
 		if !recursive && key != prefix { // the directory's own marker object does not count
 			return store.ErrNotEmpty
 		}
-		return c.who.may(c.in, opDelete, key)
+		return c.permit(opDelete, key)
 	}
 	if err := c.buckets.DeleteAll(ctx, c.in.Name, prefix, may); err != nil || c.key != "" {
 		return err
@@ -218,7 +217,7 @@ func (c *bucketCall) changeTags(op string, change func(map[string]string) map[st
 	if c.key == "" || c.dir {
 		return fmt.Errorf("%w: only objects have tags here, no directories", errNoMeaning)
 	}
-	if err := c.who.may(c.in, op, c.key); err != nil {
+	if err := c.permit(op, c.key); err != nil {
 		return err
 	}
 	_, err := c.buckets.Change(c.ctx, c.in.Name, c.key, func(o *objects.Object) error {

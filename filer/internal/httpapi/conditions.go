@@ -25,6 +25,13 @@ func writeConditions(r *call) httprange.Conditions {
 	}
 }
 
+// compares reports whether the conditions of a write ask about the ETag or the time of what is there. A star asks only whether it exists.
+func compares(r *call) bool {
+	c := writeConditions(r)
+	isTag := func(list []byte) bool { return len(list) > 0 && string(list) != "*" }
+	return isTag(c.IfMatch) || isTag(c.IfNoneMatch) || len(c.IfUnmodifiedSince) > 0
+}
+
 // readConditions collects the conditional headers and Range. some is false if there are none, which is the common case.
 func readConditions(r *call) (c httprange.Conditions, some bool) {
 	c = writeConditions(r)

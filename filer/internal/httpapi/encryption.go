@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"weed/filer/internal/tree"
-	"weed/filer/objects"
 	"weed/internal/httpx"
 	"weed/internal/pause"
 	"weed/internal/wire"
@@ -19,7 +18,7 @@ import (
 func (a adminRoutes) serveEncryption(r *call) {
 	keys, err := a.Buckets.Keys.List(r.ctx)
 	if err == nil && (len(keys) > 0 || r.method == http.MethodPost) { // a filer without users can still say that it has no keys
-		err = a.rights.requireAdmin(r, &objects.Bucket{Name: "*"})
+		err = a.rights.requireAdmin(r)
 	}
 	if err == nil && r.method == http.MethodPost {
 		err = a.changeKeys(r)

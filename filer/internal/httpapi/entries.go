@@ -11,7 +11,6 @@ import (
 
 	"weed/filer/internal/buckets"
 	"weed/filer/internal/tree"
-	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/httpx"
 )
@@ -22,7 +21,7 @@ const dumpCheckTime = 5 * time.Minute
 // serveEntries serves /.weed/entries. GET returns all entries below a path as lines of JSON. POST loads such lines.
 func (a adminRoutes) serveEntries(r *call) {
 	if r.method == http.MethodPost {
-		done, err := a.Dumper.Load(r.ctx, r.body(), func() error { return a.rights.requireAdmin(r, &objects.Bucket{Name: "*"}) })
+		done, err := a.Dumper.Load(r.ctx, r.body(), func() error { return a.rights.requireAdmin(r) })
 		if err != nil {
 			a.fail(r, err)
 		} else {
@@ -48,8 +47,10 @@ func (a adminRoutes) serveEntries(r *call) {
 func (a adminRoutes) dump(r *call, path store.Path) error {
 	in, key, err := a.Buckets.BucketAt(r.ctx, path)
 	withBuckets, only := in != nil || path == "/" || path == buckets.Dir, ""
-	if err == nil && withBuckets {
-		if err = a.rights.requireAdmin(r, in); err == nil && in == nil {
+	if err == nil && in != nil {
+		err = a.rights.requireAdminOf(r, in, opExport)
+	} else if err == nil && withBuckets {
+		if err = a.rights.requireAdminIfBuckets(r); err == nil {
 			err = a.Buckets.NoneConverts(r.ctx) // a conversion would make its files appear twice
 		}
 	}

@@ -84,6 +84,11 @@ func (g rights) permit(r *call, path store.Path) error {
 		}
 		return g.may(r, auth.Read, path)
 	}
+	if compares(r) { // 412 or 201 would confirm a guess of the content
+		if err := g.may(r, auth.Read, path); err != nil {
+			return err
+		}
+	}
 	if r.query.Has("tagging") && r.method != http.MethodPost && g.may(r, auth.Tag, path) == nil {
 		return nil
 	}

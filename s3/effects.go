@@ -1,0 +1,75 @@
+package s3
+
+import (
+	"cmp"
+
+	"weed/filer/objects"
+	"weed/internal/acl"
+	"weed/internal/effect"
+	"weed/s3/access"
+	"weed/s3/request"
+	"weed/s3/s3err"
+)
+
+// This file is the gateway's door: it describes what requests do with objects, and lets package effect decide.
+
+// permit returns nil if the client may have an effect in a bucket. found is the object whose ACL counts, or nil.
+func (c *call) permit(in *bucket, e *effect.Effect, facts access.Facts, found *objects.Object) error {
+	refused := effect.Judge(e, func(op string) bool {
+		q := question{in: in, op: request.Operation(op), key: e.Key, version: e.Version, facts: facts, object: found}
+		return q.ask(c.who).allowed
+	})
+	switch {
+	case refused == nil:
+		return nil
+	case refused.Why == "":
+		return s3err.AccessDenied
+	case c.Op == request.CopyObject && (refused.Op == effect.GetObjectTagging || refused.Op == effect.PutObjectTagging):
+		return s3err.AccessDenied.For("%s; x-amz-tagging-directive: REPLACE leaves the source's tags out", refused.Why)
+	}
+	return s3err.AccessDenied.For("%s", refused.Why)
+}
+
+// permitOn is permit for an effect on an object or version that exists. found is nil if it is missing, or was not read yet.
+func (c *call) permitOn(in *bucket, e *effect.Effect, found *objects.Object) error {
+	return c.permit(in, e, ofSource{Facts: c, object: found}, found)
+}
+
+// permitWrite is permit for a new object or version. next is the description that will be stored.
+func (c *call) permitWrite(op request.Operation, next *objects.Object) error {
+	e := &effect.Effect{Op: string(op), Key: next.Key, Tags: next.Tags, Retention: next.Lock.Mode != "", Hold: next.Lock.Hold, Shared: c.in.shares(next)}
+	return c.permit(c.in, e, &ofWrite{Facts: c, asked: asked{tags: next.Tags}}, nil)
+}
+
+// shares reports whether the ACL of an object grants something to others than the owners.
+func (b *bucket) shares(o *objects.Object) bool {
+	owner := cmp.Or(o.Owner, b.Owner)
+	return o.ACL != "" && len(acl.Decode(o.ACL, owner).Beyond(owner, b.Owner)) > 0
+}
+
+// permitComparison is permit for a write or a deletion with a condition on the ETag. It is asked before the object is read, and again with the
+// object, because a policy may deny reading by the object's tags.
+func (c *call) permitComparison(key, version string, found *objects.Object) error {
+	op := c.Op
+	if op == "DeleteObjects" { // which is DeleteObject for each key or version
+		op = request.DeleteObject
+	}
+	return c.permitOn(c.in, &effect.Effect{Op: string(op), Key: key, Version: version, Compares: true}, found)
+}
+
+// permitSettings checks that the creator of a bucket could also give it each of its settings afterwards.
+func (c *call) permitSettings(b *objects.Bucket) error {
+	for _, setting := range []struct {
+		isSet bool
+		op    request.Operation
+	}{
+		{b.Settings[settingTags] != "", "PutBucketTagging"}, {b.Settings[settingACL] != "", "PutBucketAcl"},
+		{b.Ownership != "" && b.Ownership != c.server.ownership, "PutBucketOwnershipControls"},
+		{b.Locking.Enabled, "PutObjectLockConfiguration"}, {b.Versioning != objects.Unversioned, "PutBucketVersioning"},
+	} {
+		if setting.isSet && !c.allowed(setting.op, "") {
+			return s3err.AccessDenied.For("a new bucket with this setting needs the right to %s", setting.op)
+		}
+	}
+	return nil
+}
