@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/auth"
 	"weed/internal/httpx"
 )
 
@@ -67,7 +68,9 @@ func (a writeRoutes) putContent(ctx context.Context, q *request, c *content, old
 }
 
 func (a writeRoutes) answerWritten(r *call, q *request) {
-	r.set("ETag", q.kept.ETag())
+	if q.Kind == tree.Replaces || a.rights.may(r, auth.Read, q.Path) == nil { // after an empty append it is the MD5 of the old content
+		r.set("ETag", q.kept.ETag())
+	}
 	answerJSON(r, http.StatusCreated, q.written.json())
 }
 
