@@ -39,7 +39,8 @@ var erasureCommands = []Spec{
 		Name: "erasure.giveup", Short: "Delete the blobs of a volume whose shards are permanently lost.",
 		Long: "The command is for a volume that has lost more shards than its scheme survives. It deletes each blob that can't be\n" +
 			"read now. Then it vacuums the volume, so that the other blobs are protected again. Run fs.verify or volume.fsck\n" +
-			"first: they list what is lost. The deleted blobs stay deleted even if their shards come back.",
+			"first: they list what is lost. The deleted blobs stay deleted even if their shards come back.\n" +
+			"If the volume has locked versions, -lost must name each server that is down with a shard.",
 		Example: "erasure.giveup -volume=3",
 		New:     func() Command { return new(erasureGiveUp) },
 	},
@@ -208,10 +209,12 @@ type erasureGiveUp struct {
 	oneVolume
 	output
 	consent
+	lost []string
 }
 
 func (c *erasureGiveUp) Flags(f *Flags) {
 	c.oneVolume.Flags(f)
+	f.List(&c.lost, "lost", "The servers that are lost for good, each as host:port. Needed to destroy locked versions.", completeServers)
 	c.consent.Flags(f)
 	c.output.Flags(f)
 }
@@ -220,9 +223,10 @@ func (c *erasureGiveUp) Check(args []string) error { return c.check(args) }
 
 // giveUpReport is what erasure.giveup prints.
 type giveUpReport struct {
-	ID     uint32 `json:"id"`
-	Blobs  int64  `json:"blobs"`            // that were deleted
-	Vacuum string `json:"vacuum,omitempty"` // why the vacuum is not done yet
+	ID     uint32   `json:"id"`
+	Blobs  int64    `json:"blobs"`            // that were deleted
+	Vacuum string   `json:"vacuum,omitempty"` // why the vacuum is not done yet
+	Locked []string `json:"locked,omitempty"` // the buckets with locked versions in the volume
 }
 
 // lostVolume returns the volume, or says why none of its blobs may be given up.
@@ -267,15 +271,37 @@ func (c *erasureGiveUp) Run(ctx context.Context, e *Env) error {
 	if down := downHolders(*v.Erasure); len(down) > 0 {
 		fmt.Fprintf(e.Err, "These servers are down with shards of the volume: %s. If they can be started again, do that instead.\n", strings.Join(down, " "))
 	}
+	locks := e.locksIn(ctx, c.id)
+	if len(locks.buckets) > 0 {
+		fmt.Fprintf(e.Err, "These buckets have locked versions in the volume: %s.\n", strings.Join(locks.buckets, " "))
+	}
+	if locks.unknown != nil {
+		fmt.Fprintf(e.Err, "The volume may hold locked versions: %v.\n", locks.unknown)
+	}
+	if err := c.checkLost(ctx, e, v, &locks); err != nil {
+		return err
+	}
 	plan := fmt.Sprintf("Volume %d lacks %d of its %d shards. This deletes for ever each of its blobs that can't be read now",
 		c.id, v.Erasure.MissingShards(), len(v.Shards()))
+	if locks.mayExist() {
+		plan += ", even those of locked versions"
+	}
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}
-	if v, err = c.lostVolume(ctx, e); err != nil { // a server may have come back while the question was open
+	// While the question was open, servers may have come back or stopped, and versions may have been locked.
+	if !c.yes && !locks.mayExist() {
+		if locks = e.locksIn(ctx, c.id); locks.mayExist() {
+			return errors.New("nothing was deleted, because the volume may hold locked versions now: run the command again")
+		}
+	}
+	if v, err = c.lostVolume(ctx, e); err == nil {
+		err = c.checkLost(ctx, e, v, &locks)
+	}
+	if err != nil {
 		return err
 	}
-	r := giveUpReport{ID: c.id}
+	r := giveUpReport{ID: c.id, Locked: locks.buckets}
 	if r.Blobs, err = e.Client.GiveUpLost(ctx, v.Primary, c.id); err != nil {
 		return fmt.Errorf("%s deleted, and then: %w. Run the command again", count(int(r.Blobs), "blob was", "blobs were"), explain(err))
 	}

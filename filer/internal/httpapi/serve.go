@@ -137,6 +137,7 @@ var (
 		"/.weed/verify":     {methods: []string{http.MethodPost}, right: auth.Administer, serve: adminRoutes.serveVerify},
 		"/.weed/convert":    {methods: []string{http.MethodPost}, right: auth.Administer, serve: adminRoutes.serveConvert},
 		"/.weed/console":    {methods: readOnly, open: true, serve: adminRoutes.serveConsole},
+		wire.PathLockedIn:   {methods: readOnly, right: auth.Administer, serve: adminRoutes.serveLockedIn},
 		wire.PathPause:      {methods: readWrite, right: auth.Administer, serve: adminRoutes.servePause},
 		wire.PathTargets:    {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveTargets},
 		wire.PathKeys:       {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).listKeys)},

@@ -62,6 +62,18 @@ func (o *erasureOperator) logAndShardBytes() (sum int64) {
 func TestErasureInTheShell(t *testing.T) {
 	t.Parallel()
 	o := newErasureOperator(t, 3)
+	gateway := testcluster.FreeAddr(t)
+	filer := o.c.StartFiler("-collection=cold", "-s3", "-s3.port="+portIn(gateway), "-s3.config="+s3Config(t))
+	hold := func(bucket, status string) {
+		wantAnswer(t, s3Do(gateway, http.MethodPut, "/"+bucket+"/k?legal-hold", "<LegalHold><Status>"+status+"</Status></LegalHold>"), http.StatusOK, "")
+	}
+	for bucket, content := range map[string]string{"vault": noise(300 << 10), "empty": ""} {
+		testcluster.WaitFor(t, "a bucket with object lock", func() error {
+			return s3Do(gateway, http.MethodPut, "/"+bucket, "", "X-Amz-Bucket-Object-Lock-Enabled: true").Want(http.StatusOK)
+		})
+		wantAnswer(t, s3Do(gateway, http.MethodPut, "/"+bucket+"/k", content), http.StatusOK, "")
+	}
+	hold("empty", "ON") // which has no chunk in the volume
 	o.shell("erasure.status", 0, "Default policy: off", "7 days", "No volume is erasure-coded")
 	o.shell("erasure.set -volume=ID 4+2", 1, "4+2 needs 6 volume servers")
 	o.shell("erasure.giveup -yes -volume=ID", 1, "is not erasure-coded")
@@ -112,7 +124,16 @@ func TestErasureInTheShell(t *testing.T) {
 	o.awaitMargin(-1)
 	o.shell("erasure.giveup -volume=ID", 1, "fs.verify lists", "add -yes")
 	listed := o.shell("volume.fsck", 1)
-	o.shell("erasure.giveup -yes -volume=ID", 0, "of volume "+fmt.Sprint(o.id)+" deleted")
+
+	t.Log("a locked version needs the names of the lost servers")
+	hold("vault", "ON")
+	giveUp := "erasure.giveup -yes -volume=ID"
+	o.shell(giveUp, 1, "locked versions in the volume: vault.", "nothing was deleted", "-lost=")
+	o.shell(giveUp+" -lost="+others[0].Server, 1, "nothing was deleted")
+	o.shell(giveUp+" -lost="+others[0].Server+","+others[1].Server+","+v.Members[0], 1, "is not down")
+	filer.Term()
+	o.shell(giveUp, 1, "may hold locked versions", "nothing was deleted")
+	o.shell(giveUp+" -lost="+others[0].Server+","+others[1].Server, 0, "of volume "+fmt.Sprint(o.id)+" deleted")
 	for fid, want := range o.blobs {
 		a := testcluster.Do(http.MethodGet, "http://"+v.Members[0]+"/"+fid, "")
 		lost := strings.Contains(listed, fid[:len(fid)-8]) // the cookie of a lost blob is unknown
