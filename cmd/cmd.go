@@ -39,6 +39,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/settings"
+	"weed/internal/termtext"
 )
 
 const (
@@ -54,11 +55,14 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 	defer stop()
 	defer glog.Flush()
 
+	// Names come from users and from other servers. A command that writes content asks for termtext.Raw.
+	stdout, stderr = termtext.NewWriter(stdout), termtext.NewWriter(stderr)
+	typed := slices.Clone(args)
 	root := newRoot()
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	if len(args) > 0 && args[0] == cobra.ShellCompRequestCmd {
-		return report(ctx, stderr, root, complete(stdout, root, args[1:]))
+		return report(ctx, stderr, root, typed, complete(stdout, root, args[1:]))
 	}
 	var helpErr error // of -h, for which cobra knows no failure
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = cli.WriteHelp(cmd.OutOrStdout(), cmd) })
@@ -79,7 +83,10 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 			given = new(settings.Settings) // these errors name their sources already
 			return err
 		}
-		return cli.StartLogging(cmd.Root().PersistentFlags())
+		if err := cli.StartLogging(cmd.Root().PersistentFlags()); err != nil {
+			return err
+		}
+		return cli.RefusePasswords(cmd.Flags())
 	}
 	if err == nil {
 		root.SetArgs(args)
@@ -87,7 +94,7 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 		err = errors.Join(given.Explain(err), helpErr)
 	}
 	writeNotes(stderr, &notes)
-	return report(ctx, stderr, command, err)
+	return report(ctx, stderr, command, typed, err)
 }
 
 // writeNotes empties notes into stderr.
@@ -144,7 +151,7 @@ func oneLine(err error) string {
 }
 
 // report writes err, if there is one, as one line and chooses the exit code.
-func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err error) int {
+func report(ctx context.Context, stderr io.Writer, command *cobra.Command, args []string, err error) int {
 	if err == nil {
 		return exitOK
 	}
@@ -154,7 +161,7 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, err e
 		writeLine(stderr, slog.LevelError, command.CommandPath()+": "+signal.Error())
 		return signal.ExitCode()
 	}
-	writeLine(stderr, slog.LevelError, command.CommandPath()+": "+oneLine(err))
+	writeLine(stderr, slog.LevelError, command.CommandPath()+": "+cli.HidePasswordsOf(args, oneLine(err)))
 	var usage *cli.UsageError
 	if !errors.As(err, &usage) {
 		return exitFailure

@@ -64,8 +64,6 @@ func newConfig() *cobra.Command {
 	}
 }
 
-const hidden = "(hidden)"
-
 // settingsTable lists what was set, and then the defaults.
 func settingsTable(s *settings.Settings) []byte {
 	var given, defaults []string
@@ -74,7 +72,9 @@ func settingsTable(s *settings.Settings) []byte {
 		flag, variable := setting.Flag, setting.Variable
 		value := flag.Value.String()
 		if value != "" && cli.Secret.On(flag) || strings.Contains(value, "weed-secret-1-") {
-			value = hidden
+			value = cli.Hidden
+		} else if shown := cli.HidePassword(value); shown != value {
+			value = strconv.Quote(shown)
 		} else if value == "" || cli.ForShell(value) != value {
 			value = strconv.Quote(value)
 		}
@@ -101,7 +101,7 @@ func settingsTable(s *settings.Settings) []byte {
 	}
 	for _, variable := range secrets {
 		if os.Getenv(variable) != "" {
-			fmt.Fprintf(&out, "%s is set %s\n", variable, hidden)
+			fmt.Fprintf(&out, "%s is set %s\n", variable, cli.Hidden)
 		}
 	}
 	if limit := node.MemoryLimit(); limit != 0 {

@@ -12,6 +12,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/internal/secret"
+	"weed/internal/termtext"
 )
 
 func newSecret() *cobra.Command {
@@ -45,7 +46,7 @@ func newSecret() *cobra.Command {
 
 // keepPrivate gives a file that the shell has made for the output the mode that servers ask for.
 func keepPrivate(out io.Writer) {
-	if file, ok := out.(*os.File); ok {
+	if file, ok := termtext.Raw(out).(*os.File); ok {
 		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 			_ = file.Chmod(0o600) // if that fails, the first server says what to do
 		}

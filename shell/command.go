@@ -42,8 +42,9 @@ type Source func(ctx context.Context, e *Env) ([]string, error)
 type Env struct {
 	Client *client.Client
 	Filer  *filer.Client
-	Out    io.Writer // for what the command found out
-	Err    io.Writer // for what else there is to say
+	// Out and Err escape what a terminal would obey, except for line feeds and tabs.
+	Out io.Writer // for what the command found out
+	Err io.Writer // for what else there is to say
 	// Ask puts a question to a person and returns the answer; nil where there is nobody to ask.
 	Ask func(ctx context.Context, question string) (string, error)
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weed/internal/termtext"
 )
 
 // completionTime bounds the wait for the masters when a person presses Tab.
@@ -29,7 +31,8 @@ func (s *Shell) Complete(ctx context.Context, line string, pos int) (head string
 	head = left[:typed.start] + prefix
 	typed.text = strings.TrimPrefix(typed.text, prefix)
 	for _, candidate := range found {
-		if strings.HasPrefix(candidate, typed.text) && strings.TrimSpace(candidate) != "" {
+		// The line editor prints candidates by itself, and an escaped name would name nothing.
+		if strings.HasPrefix(candidate, typed.text) && strings.TrimSpace(candidate) != "" && termtext.Escape(candidate) == candidate {
 			candidates = append(candidates, candidate)
 		}
 	}

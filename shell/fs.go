@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/internal/termtext"
 )
 
 var fsCommands = []Spec{
@@ -143,7 +144,7 @@ func entryOf(e *filer.Entry) fsEntry {
 
 // shownRune puts a question mark in place of what a terminal obeys.
 func shownRune(r rune) rune {
-	if r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 {
+	if termtext.IsUnsafe(r) {
 		return '?'
 	}
 	return r

@@ -13,6 +13,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/blob"
+	"weed/internal/termtext"
 )
 
 type fsCat struct {
@@ -31,7 +32,7 @@ func (c *fsCat) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(e.Out, d)
+	_, err = io.Copy(termtext.Raw(e.Out), d)
 	return errors.Join(err, d.Close())
 }
 

@@ -17,6 +17,7 @@ import (
 	"weed/client/filer"
 	"weed/internal/plaintext"
 	"weed/internal/secret"
+	"weed/internal/termtext"
 	"weed/internal/trust"
 )
 
@@ -74,7 +75,7 @@ var errExit = errors.New("exit")
 func New(cfg Config) *Shell {
 	s := &Shell{specs: catalogue(), nearest: cfg.Nearest, pollEvery: cmp.Or(cfg.PollEvery, pollEvery),
 		gateway: cfg.Gateway, trust: cfg.Trust, tls: cfg.TLS, secret: cfg.Secret, key: cfg.Key, findFiler: cfg.FindFiler, findGateway: cfg.FindGateway}
-	s.env = Env{Client: cfg.Client, Filer: cfg.Filer, Out: cfg.Out, Err: cfg.Err, shell: s}
+	s.env = Env{Client: cfg.Client, Filer: cfg.Filer, Out: termtext.NewWriter(cfg.Out), Err: termtext.NewWriter(cfg.Err), shell: s}
 	if cfg.Ask != nil {
 		s.env.Ask = func(ctx context.Context, question string) (string, error) {
 			return await(ctx, func() (string, error) { return cfg.Ask(question) })

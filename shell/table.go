@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"weed/internal/termtext"
 )
 
 // table is text in columns, the first row being their titles.
@@ -27,7 +29,7 @@ func newTable(titles ...string) *table {
 func (t *table) add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, cell := range cells {
-		if row[i] = fmt.Sprint(cell); row[i] == "" {
+		if row[i] = termtext.Escape(fmt.Sprint(cell)); row[i] == "" {
 			row[i] = "-"
 		}
 	}

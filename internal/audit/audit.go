@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weed/internal/outage"
+	"weed/internal/termtext"
 )
 
 // An Event is a request that was answered.
@@ -94,6 +95,7 @@ func (l *Log) write(now time.Time, e any) {
 	encoder := json.NewEncoder(&line)
 	encoder.SetEscapeHTML(false)
 	err := encoder.Encode(e)
+	text := termtext.EscapeLines(line.Bytes()) // people read the log in a terminal
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if second := now.Unix(); second != l.looked && l.path != "" {
@@ -101,7 +103,7 @@ func (l *Log) write(now time.Time, e any) {
 		l.follow()
 	}
 	if err == nil {
-		_, err = l.file.Write(line.Bytes())
+		_, err = l.file.Write(text)
 	}
 	l.broken.Note(err, "file", l.path)
 }

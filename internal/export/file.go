@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"weed/internal/termtext"
 )
 
 // ErrIncomplete says that something was left out of what was written, which is whole apart from that.
@@ -25,7 +27,7 @@ func CheckOutput(name string) error {
 // of which write says ErrIncomplete gets its name as well; after any other error nothing is left.
 func Write(stdout io.Writer, name string, write func(io.Writer) error) error {
 	if name == "-" {
-		w := bufio.NewWriterSize(stdout, 1<<20)
+		w := bufio.NewWriterSize(termtext.Raw(stdout), 1<<20)
 		err := write(w)
 		return errors.Join(err, w.Flush())
 	}

@@ -26,7 +26,7 @@ func FlagError(err error) error {
 	if !errors.As(err, &invalid) {
 		return &UsageError{Text: err.Error()}
 	}
-	name, value := invalid.GetFlag().Name, invalid.GetValue()
+	name, value := invalid.GetFlag().Name, HidePassword(invalid.GetValue())
 	switch invalid.GetFlag().Value.Type() {
 	case "int", "int64", "uint":
 		return fmt.Errorf("-%s: %q is not a whole number", name, value)
@@ -38,6 +38,9 @@ func FlagError(err error) error {
 		return fmt.Errorf("-%s: %q is not a duration, such as 90s, 10m or 2h", name, value)
 	case "severity":
 		return fmt.Errorf("-%s: %q is not one of INFO, WARNING, ERROR, FATAL", name, value)
+	}
+	if value != invalid.GetValue() { // the cause may repeat a piece of the password
+		return fmt.Errorf("-%s: %q is not valid", name, value)
 	}
 	return fmt.Errorf("-%s: %q: %w", name, value, invalid.Unwrap())
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/golang/glog"
 	"github.com/spf13/pflag"
+
+	"weed/internal/termtext"
 )
 
 // logFlags are glog's flags that weed takes, with the help that it gives for them. glog keeps them in
@@ -148,7 +150,7 @@ func (h *glogHandler) Handle(ctx context.Context, record slog.Record) error {
 
 // format returns the message followed by the attributes as key=value.
 func (h *glogHandler) format(ctx context.Context, record slog.Record) (string, error) {
-	message := record.Message
+	message := string(termtext.EscapeLines([]byte(record.Message))) // the handler quotes the attributes
 	record.Message, record.Level, record.Time = "", slog.LevelInfo, time.Time{}
 	h.line.mu.Lock()
 	defer h.line.mu.Unlock()

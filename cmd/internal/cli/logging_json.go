@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/spf13/pflag"
+
+	"weed/internal/termtext"
 )
 
 // logFormat is the value of -logFormat. It belongs to the process, as glog's flags do, and is kept beside them.
@@ -51,7 +53,7 @@ func startJSON(flags *pflag.FlagSet) error {
 }
 
 func newJSONHandler() slog.Handler {
-	return slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{AddSource: true, ReplaceAttr: asInText})
+	return slog.NewJSONHandler(termtext.NewWriter(os.Stderr), &slog.HandlerOptions{AddSource: true, ReplaceAttr: asInText})
 }
 
 // asInText gives a value the form that it has in the text log. A file id or a duration can then be searched in both, and a value that

@@ -8,6 +8,8 @@ import (
 
 	"github.com/golang/glog"
 	"golang.org/x/sys/unix"
+
+	"weed/internal/termtext"
 )
 
 const (
@@ -28,8 +30,8 @@ type Progress struct {
 
 // NewProgress begins. The line goes to w, which is stderr.
 func NewProgress(w io.Writer, what string) *Progress {
-	now := time.Now()
-	return &Progress{w: w, terminal: isTerminal(w), what: what, began: now, told: now}
+	now, w := time.Now(), termtext.Raw(w) // the line steers the terminal itself
+	return &Progress{w: w, terminal: isTerminal(w), what: termtext.Escape(what), began: now, told: now}
 }
 
 // isTerminal reports whether what is written there is seen by a person as it comes.

@@ -47,6 +47,7 @@ type StoreURL struct {
 func (u *StoreURL) Register(flags *pflag.FlagSet, name, usage string) {
 	u.name = name
 	flags.StringVar(&u.Text, name, "", usage)
+	cli.Secret.Set(flags, name, "")
 	flags.StringVar(&u.passwordFile, name+"PasswordFile", "", "A `file` with the password of the database of -"+name+".")
 }
 
