@@ -33,6 +33,12 @@ func (c *call) completeUpload() error {
 			if _, err := c.unlockIfSent(o); err != nil {
 				return err
 			}
+			// The tags, the lock and the ACL were judged for the user that began the upload. Another user must not give them to its own parts.
+			if o.Owner != c.who.Account {
+				if err := c.permitWrite(c.Op, o); err != nil {
+					return err
+				}
+			}
 			for _, name := range uploadFields {
 				delete(o.Headers, name)
 			}

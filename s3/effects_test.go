@@ -47,6 +47,17 @@ func TestRewindIsJudgedByWhatItRestores(t *testing.T) {
 	g.holds("/bkt/k", "then")
 }
 
+func TestCompletingTheUploadOfAnotherUser(t *testing.T) {
+	g := start(t, Config{ACLs: true})
+	for header, status := range map[string]int{"x-amz-acl: public-read": 403, "x-amz-tagging: public=yes": 403, "x-amz-meta-a: b": 200} {
+		upload := "/bkt/own/k?uploadId=" + g.as(rootKey, "POST", "/bkt/own/k?uploads", "", header).all("UploadId")
+		etag := g.as(writer, "PUT", upload+"&partNumber=1", "mine").want(200, "").header.Get("ETag")
+		list := "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></CompleteMultipartUpload>"
+		g.as(writer, "POST", upload, list).want(status, "")
+		g.as(rootKey, "POST", upload, list).want(200, "")
+	}
+}
+
 func TestSettingsOfANewBucketNeedTheirRights(t *testing.T) {
 	a := startAccounts(t)
 	m := matrix{accounts: a}
