@@ -12,6 +12,7 @@ import (
 	"weed/internal/httpx"
 	"weed/s3/access"
 	"weed/s3/request"
+	"weed/s3/xmlbody"
 )
 
 // lateFacts says which facts a handler learns after the request was admitted.
@@ -132,12 +133,25 @@ func (c *call) askedFor() *asked {
 	if c.asked != nil {
 		return c.asked
 	}
-	a := &asked{tags: map[string]string{}, mode: c.Get(lockModeField), until: c.Get(lockUntilField), hold: c.Get(lockHoldField)}
-	params, _ := request.ParseQuery(c.Get("x-amz-tagging")) // the handler refuses a malformed header
-	for _, p := range params {
-		a.tags[p.Name] = p.Value
+	return &asked{tags: c.tagging.of(c.Get("x-amz-tagging")), mode: c.Get(lockModeField), until: c.Get(lockUntilField), hold: c.Get(lockHoldField)}
+}
+
+// parsedTagging keeps the tags of a header, because a policy may ask for them in each of a thousand conditions.
+type parsedTagging struct {
+	header string
+	tags   map[string]string
+}
+
+// of returns the tags. The handler refuses a header that is malformed or has too many tags, so one tag too many is enough here.
+func (p *parsedTagging) of(header string) map[string]string {
+	if header != p.header {
+		p.header, p.tags = header, map[string]string{}
+		params, _ := request.ParseQuery(header)
+		for i := 0; i < len(params) && len(p.tags) <= xmlbody.MaxObjectTags; i++ {
+			p.tags[params[i].Name] = params[i].Value
+		}
 	}
-	return a
+	return p.tags
 }
 
 func (a *asked) fact(key string, now time.Time) (value string, found bool) {

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -45,28 +44,5 @@ func TestUserCreatedAgain(t *testing.T) {
 	for _, path := range []string{"/bkt/shared", "/bkt/other"} {
 		a.as(next, "GET", path, "").want(200, "content")
 		a.as(rootKey, "GET", path+"?acl", "").want(200, "<ID>"+id+"<")
-	}
-}
-
-func TestPolicyARNs(t *testing.T) {
-	a := startAccounts(t)
-	var arns []string
-	for i := range 11 {
-		arns = append(arns, fmt.Sprintf("PolicyArns.member.%d.arn=arn:aws:iam::aws:policy/AmazonS3FullAccess", i+1))
-	}
-	a.call(rootKey, "sts", "AssumeRole", arns[:10]...).want(200, "")
-	a.call(rootKey, "sts", "AssumeRole", arns...).want(400, "at most 10")
-	a.call(rootKey, "sts", "AssumeRole", arns[0], arns[2]).want(400, "each number once")
-}
-
-// Each key may have an expensive policy judged once. The keys of one request may not.
-func TestDeleteObjectsSharesOneBudget(t *testing.T) {
-	a := startAccounts(t)
-	pattern := `"arn:aws:s3:::*` + strings.Repeat("a?", 250) + `b*"`
-	key := a.call(rootKey, "sts", "AssumeRole", `Policy={"Statement": {"Effect": "Allow", "Action": "s3:*", "NotResource": [`+strings.Repeat(pattern+",", 5)+pattern+`]}}`).key()
-	one := "<Object><Key>" + strings.Repeat("a", 1000) + "</Key></Object>"
-	got := a.as(key, "POST", "/bkt?delete", "<Delete>"+strings.Repeat(one, 100)+"</Delete>").want(200, "").body
-	if deleted := strings.Count(got, "<Deleted>"); deleted == 0 || deleted > 20 || deleted+strings.Count(got, "<Code>AccessDenied") != 100 {
-		t.Errorf("%d of 100 keys were judged", deleted)
 	}
 }

@@ -42,6 +42,7 @@ type call struct {
 	undecided   error           // the store has failed to give a fact that a policy needs
 	subject     *objects.Object // whose tags and ACL count; nil until confirm
 	asked       *asked          // by the body; nil until the handler has read it
+	tagging     parsedTagging
 
 	deleted      []xmlbody.Deleted // by DeleteObjects, for the audit log
 	wrongLogin   httpx.Caller      // has an Err if the signature is not right

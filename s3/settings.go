@@ -75,11 +75,24 @@ const settingsLife = time.Second
 
 // settings remembers buckets, since every request asks for one. What this gateway changes takes effect at once.
 type settings struct {
-	buckets *objects.Buckets
-	now     func() time.Time
-	day     time.Duration // of lifecycle rules
-	changes atomic.Uint64 // made here
-	known   sync.Map      // name -> *remembered
+	buckets     *objects.Buckets
+	now         func() time.Time
+	day         time.Duration // of lifecycle rules
+	changes     atomic.Uint64 // made here
+	known       sync.Map      // name -> *remembered
+	parsedBytes atomic.Int64  // of all that was parsed since known was emptied
+}
+
+// maxParsedBytes bounds the memory of known. A policy of 20 KiB may take fifty times as much when it is parsed.
+const maxParsedBytes = 64 << 20
+
+// bytes returns about how much memory a bucket holds. Its other settings take a few times their text.
+func (b *bucket) bytes() int64 {
+	n := 1<<10 + b.policy.Bytes() + 8*len(b.Lifecycle)
+	for _, text := range b.Settings {
+		n += 8 * len(text)
+	}
+	return int64(n)
 }
 
 type remembered struct {
@@ -127,6 +140,10 @@ func (s *settings) parse(record *objects.Bucket) (*bucket, error) {
 	b, err := readBucket(record)
 	if err == nil && b.rules != nil {
 		b.schedule = b.rules.Schedule(s.day)
+	}
+	if err == nil && s.parsedBytes.Add(b.bytes()) > maxParsedBytes {
+		s.parsedBytes.Store(b.bytes())
+		s.known.Clear()
 	}
 	return b, err
 }

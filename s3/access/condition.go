@@ -106,6 +106,7 @@ func readConditions(value json.RawMessage, covered [][]action) (list []condition
 	if err != nil {
 		return nil, err
 	}
+	checked := map[string]bool{}
 	for name, keys := range byOperator {
 		byKey, err := object(keys)
 		if err != nil {
@@ -119,10 +120,16 @@ func readConditions(value json.RawMessage, covered [][]action) (list []condition
 			return nil, err
 		}
 		for key, raw := range byKey {
-			c := form
-			if err := c.read(name, key, raw, covered); err != nil {
+			// All tags fit the same actions. Checking each would take the product of the numbers of conditions and of actions.
+			kind, _, _ := strings.Cut(strings.ToLower(key), "/")
+			c, unchecked := form, covered
+			if checked[kind] {
+				unchecked = nil
+			}
+			if err := c.read(name, key, raw, unchecked); err != nil {
 				return nil, err
 			}
+			checked[kind] = true
 			list = append(list, c)
 		}
 	}
