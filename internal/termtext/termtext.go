@@ -70,7 +70,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	defer w.mu.Unlock()
 	text := p
 	if w.begun != nil {
-		text, w.begun = append(w.begun, p...), nil
+		text, w.begun = slices.Concat(w.begun, p), nil
 	}
 	for i := max(0, len(text)-utf8.UTFMax+1); i < len(text); i++ {
 		if !utf8.FullRune(text[i:]) {
