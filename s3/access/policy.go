@@ -24,6 +24,7 @@ type statement struct {
 	actions        *actionSet
 	resources      []template // patterns of bucket or bucket/key, in which a star reaches over slashes
 	otherResources bool       // the statement is about all resources but those
+	start          string     // all that the statement covers has this prefix
 	conditions     []condition
 
 	// For explanations.
@@ -122,7 +123,10 @@ func (p *Policy) judgeAction(a action, resource string, q *question) (allows *st
 	}
 	for i := range p.statements {
 		s := &p.statements[i]
-		if !s.actions[a] || !s.deny && (allows != nil || q.onlyNamed && !s.principals.isNamed()) || !s.covers(resource, q) ||
+		if !s.actions[a] || !strings.HasPrefix(resource, s.start) { // most statements end here
+			continue
+		}
+		if !s.deny && (allows != nil || q.onlyNamed && !s.principals.isNamed()) || !s.covers(resource, q) ||
 			!q.left.spend(s.principals.steps()) || !s.principals.include(q.who, s.deny) || !s.appliesTo(q, p.facts) {
 			continue
 		}
@@ -187,7 +191,7 @@ func (s *statement) covers(resource string, q *question) bool {
 	q.left -= budget(len(s.resources))
 	for i := range s.resources {
 		t := &s.resources[i]
-		if !strings.HasPrefix(resource, t.start) { // much quicker than match, and most statements end here
+		if !strings.HasPrefix(resource, t.start) { // much quicker than match
 			continue
 		}
 		pattern, ok := t.of(q.who, true, &q.left)

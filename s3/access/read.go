@@ -178,6 +178,12 @@ func (s *statement) readResources(value json.RawMessage, bucket string) error {
 		if !isS3 || len(resource) > maxResourceBytes || bucket != ofUser && !match(name, bucket, true) {
 			return malformed("Policy has invalid resource", "%.200q is not a bucket or key that this policy may name", arn)
 		}
+		if s.resources == nil && !s.otherResources {
+			s.start = t.start
+		}
+		for !strings.HasPrefix(t.start, s.start) {
+			s.start = s.start[:len(s.start)-1]
+		}
 		s.resources = append(s.resources, t)
 	}
 	return nil
