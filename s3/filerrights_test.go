@@ -43,3 +43,16 @@ func TestRights(t *testing.T) {
 		}
 	}
 }
+
+// A listing at the filer's port asks about each object. The policy of the bucket is parsed once for all of them.
+func TestRightsOfOneRequestShareThePolicy(t *testing.T) {
+	in := &objects.Bucket{Name: "bkt", Settings: map[string]string{settingPolicy: `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}}`}}
+	may := Rights{access.NewIdentities()}.ForRequest("")
+	if allocations := testing.AllocsPerRun(10, func() {
+		if allowed, err := may(in, "GetObjectTagging", "a"); !allowed || err != nil {
+			t.Fatal(allowed, err)
+		}
+	}); allocations > 5 {
+		t.Errorf("a question takes %v allocations", allocations)
+	}
+}

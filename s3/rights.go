@@ -18,20 +18,35 @@ type Rights struct{ Users }
 
 // May implements filer.Keys. The filer's port has no facts for conditions, and ignores ACLs.
 func (r Rights) May(accessKey string, in *objects.Bucket, operation, key string) (bool, error) {
-	b, err := readBucket(in)
-	if err != nil {
-		return false, err
+	return r.ForRequest(accessKey)(in, operation, key)
+}
+
+// ForRequest returns May for all questions of one request. They share one budget of work, and a bucket's policy is parsed once.
+func (r Rights) ForRequest(accessKey string) func(in *objects.Bucket, operation, key string) (bool, error) {
+	who := r.Of(accessKey).ForMany()
+	var parsed *objects.Bucket
+	var policy *access.Policy
+	return func(in *objects.Bucket, operation, key string) (bool, error) {
+		op, target := request.Operation(operation), access.Current
+		switch operation {
+		case "AdministerBucket":
+			return who.Administers(in.Name), nil
+		case "ExportBucket":
+			return who.Administers(in.Name) && !who.IsKeptFromReading(in.Name), nil
+		case string(request.ListBuckets): // in which the policy of a bucket has no say
+			return access.Allowed(who, nil, op, in.Name, key), nil
+		case "GetObjectVersion":
+			op, target = request.GetObject, access.History
+		case "GetObjectVersionTagging":
+			op, target = "GetObjectTagging", access.History
+		}
+		if in != parsed {
+			b, err := readBucket(in)
+			if err != nil {
+				return false, err
+			}
+			parsed, policy = in, b.policy
+		}
+		return access.Decide(who, policy, op, target, in.Name, key).Allowed, nil
 	}
-	who, op, target := r.Of(accessKey), request.Operation(operation), access.Current
-	switch operation {
-	case "AdministerBucket":
-		return who.Administers(in.Name), nil
-	case "ExportBucket":
-		return who.Administers(in.Name) && !who.IsKeptFromReading(in.Name), nil
-	case "GetObjectVersion":
-		op, target = request.GetObject, access.History
-	case "GetObjectVersionTagging":
-		op, target = "GetObjectTagging", access.History
-	}
-	return access.Decide(who, b.policy, op, target, in.Name, key).Allowed, nil
 }

@@ -20,6 +20,21 @@ type Keys interface {
 	May(accessKey string, bucket *objects.Bucket, operation, key string) (bool, error)
 }
 
+// mayFunc is Keys.May for one access key.
+type mayFunc = func(bucket *objects.Bucket, operation, key string) (bool, error)
+
+// forRequest returns the function for all questions of one request. The gateway's Keys bound the work for them together.
+func forRequest(keys Keys, accessKey string) mayFunc {
+	if batched, ok := keys.(interface {
+		ForRequest(accessKey string) mayFunc
+	}); ok {
+		return batched.ForRequest(accessKey)
+	}
+	return func(bucket *objects.Bucket, operation, key string) (bool, error) {
+		return keys.May(accessKey, bucket, operation, key)
+	}
+}
+
 // The S3 operations for which a filer checks rights.
 const (
 	opAdminister   = "AdministerBucket" // no S3 request needs this operation, and no policy gives it
@@ -45,7 +60,7 @@ var (
 
 // keyHolder is the client that sends a request for buckets.
 type keyHolder struct {
-	keys      Keys
+	ask       mayFunc
 	accessKey string // "" for an anonymous client
 	hasSecret bool   // the client has the cluster's secret
 }
@@ -56,10 +71,10 @@ var sites = http.NewCrossOriginProtection()
 // authenticate checks the key of a request. A request without a key gets the rights of the anonymous user.
 func (g rights) authenticate(r *call) (who keyHolder, err error) {
 	caller := g.guard.Caller(r.http)
-	who = keyHolder{keys: g.keys, accessKey: caller.Key, hasSecret: caller.Proof == httpx.BySecret}
-	if who.keys == nil {
+	if g.keys == nil {
 		return who, errNoKeys
 	}
+	who = keyHolder{ask: forRequest(g.keys, caller.Key), accessKey: caller.Key, hasSecret: caller.Proof == httpx.BySecret}
 	asked := http.Request{Method: r.method, Host: httpx.Host(r.http), Header: http.Header{
 		"Origin": {r.header("Origin")}, "Sec-Fetch-Site": {r.header("Sec-Fetch-Site")}}}
 	if sites.Check(&asked) != nil {
@@ -70,7 +85,7 @@ func (g rights) authenticate(r *call) (who keyHolder, err error) {
 
 // may returns nil if the client may do an operation.
 func (c *keyHolder) may(bucket *objects.Bucket, operation, key string) error {
-	ok, err := c.keys.May(c.accessKey, bucket, operation, key)
+	ok, err := c.ask(bucket, operation, key)
 	switch {
 	case err != nil:
 		return fmt.Errorf("rights in bucket %s: %w", bucket.Name, err)

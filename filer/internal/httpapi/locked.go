@@ -20,6 +20,10 @@ func (a adminRoutes) serveLockedIn(r *call) {
 		a.fail(r, fmt.Errorf("%w volumeId: %v", tree.ErrParameter, err))
 		return
 	}
+	if err := a.rights.requireAdminIfBuckets(r); err != nil { // the response names buckets, and the search reads them all
+		a.fail(r, err)
+		return
+	}
 	marks, err := a.Chunks.Marks(r.ctx)
 	if err != nil {
 		a.fail(r, err)

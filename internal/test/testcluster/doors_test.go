@@ -321,6 +321,7 @@ func TestAdministratorsAtTheFilersPort(t *testing.T) {
 				"GET /.weed/entries?path=/buckets":         nil,
 				"GET /.weed/encryption":                    nil,
 				"POST /.weed/encryption?do=create&name=k":  nil,
+				"GET /.weed/locked?volumeId=1":             nil,
 				"POST /.weed/verify":                       nil,
 			} {
 				method, target, _ := strings.Cut(route, " ")
