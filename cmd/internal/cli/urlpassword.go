@@ -54,10 +54,15 @@ func HidePasswordsOf(args []string, message string) string {
 // such a password, and libraries would repeat the address, or pieces of it, in their errors and in the log.
 func RefusePasswords(flags *pflag.FlagSet) (err error) {
 	flags.Visit(func(flag *pflag.Flag) {
-		if value := flag.Value.String(); err == nil && !Secret.On(flag) && HidePassword(value) != value {
+		if value := flag.Value.String(); err == nil && !Secret.On(flag) && isAddress(flag) && HidePassword(value) != value {
 			err = BadValue(flag.Name, fmt.Errorf("%s has a password, which this flag does not take: give the address alone, and the password "+
 				"in its own flag, file or variable", HidePassword(value)))
 		}
 	})
 	return err
+}
+
+// isAddress reports whether a flag names a server. The name of a file or an object may look like user:password@host.
+func isAddress(flag *pflag.Flag) bool {
+	return strings.Contains(flag.Value.String(), "://") || strings.Contains(flag.Usage, "host:port") || strings.Contains(flag.Usage, "URL")
 }

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
 )
 
 func TestHidePassword(t *testing.T) {
@@ -23,6 +25,19 @@ func TestHidePassword(t *testing.T) {
 		"s3.target.set -url=https://u:p@host hook"} {
 		if got := HidePassword(value); got != value {
 			t.Errorf("%s: %s", value, got)
+		}
+	}
+}
+
+func TestOnlyAddressesAreRefused(t *testing.T) {
+	for usage, refused := range map[string]bool{"The server's `host:port`.": true, "Only keys with this `prefix`.": false} {
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		flags.String("flag", "", usage)
+		if err := flags.Parse([]string{"--flag=mail:al@example.com"}); err != nil {
+			t.Fatal(err)
+		}
+		if err := RefusePasswords(flags); (err != nil) != refused {
+			t.Errorf("%s %v", usage, err)
 		}
 	}
 }
