@@ -227,7 +227,10 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	defer func() {
 		stopLeading()
 		endCalls()
-		<-followed
+		_ = m.node.Store.UnlessHung(func() error { // Close reports it
+			<-followed
+			return nil
+		})
 	}()
 
 	m.node.Log.Info("master listens", "address", addr, "advertised", m.cfg.Address, "metaDir", m.cfg.MetaDir)

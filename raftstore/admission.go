@@ -17,7 +17,10 @@ const (
 	opHello  = "hello"  // who are you, and what do you know?
 	opForget = "forget" // to the leader: I lost my state, take me out of the members
 	opJoin   = "join"   // to the leader: add me as a member
+	opProbe  = "probe"  // from a leader with a bad disk: can you write right now?
 )
+
+func unknownRequest(op string) error { return fmt.Errorf("unknown request %q", op) }
 
 // Servers tell each other a version. Servers of the first release tell none, which is 0.
 const (
@@ -46,12 +49,15 @@ type traits struct {
 	Place      string `json:"place,omitempty"`
 	// Sick says that the server has a damaged state, or a disk that takes no changes.
 	Sick bool `json:"sick,omitempty"`
+	// Trouble is Member.Trouble, as far as the disk is concerned.
+	Trouble string `json:"trouble,omitempty"`
 	// Seed says that the server is part of no cluster, and has a state with which it is going to found one.
 	Seed bool `json:"seed,omitempty"`
 }
 
 func (s *Store) traits() traits {
-	return traits{NeverVotes: s.cfg.NeverVotes, Place: s.cfg.Place, Sick: s.onDisk != nil && !s.onDisk.isHealthy(),
+	trouble := s.diskTrouble()
+	return traits{NeverVotes: s.cfg.NeverVotes, Place: s.cfg.Place, Trouble: trouble, Sick: trouble != "" || s.onDisk != nil && !s.onDisk.isHealthy(),
 		Seed: s.onDisk != nil && s.onDisk.Seed && s.stream.origin.Load() == nil}
 }
 
@@ -135,14 +141,18 @@ func (s *Store) serveAdmission(conn net.Conn) (again bool) {
 		if err = s.cfg.Admit(request.Version); err == nil {
 			err = s.admit(ctx, &request)
 		}
+	case opProbe:
+		within, cancel := context.WithTimeout(ctx, s.cfg.Timeouts.Heartbeat*3/4)
+		defer cancel()
+		err = s.health.test(within)
 	default:
-		err = fmt.Errorf("unknown request %q", request.Op)
+		err = unknownRequest(request.Op)
 	}
 	reply := s.about()
 	if err != nil {
 		reply.Error = err.Error()
 	}
-	if request.Op != opHello {
+	if request.Op != opHello && request.Op != opProbe {
 		s.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
 	}
 	return json.NewEncoder(conn).Encode(reply) == nil && request.Member && request.Origin != "" && request.Origin == reply.Origin

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,11 +26,13 @@ const leaderless = 3
 
 // attendance knows which members are missing.
 type attendance struct {
-	due chan struct{} // a send asks for a round now
+	due   chan struct{} // a send asks for a round now
+	stuck atomic.Bool   // this server makes no progress
 
 	mu       sync.Mutex
 	absent   map[string]absence
 	troubled map[string]absence  // members that respond, and are of no use; this server may be one
+	leader   string              // the other member that has said that it leads
 	conns    map[string]net.Conn // idle, for the next roll call
 	traits   map[string]traits   // as members have last said
 
@@ -58,6 +61,12 @@ func (a *attendance) of(id string) absence {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.absent[id]
+}
+
+func (a *attendance) otherLeader() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.leader
 }
 
 func (a *attendance) takeConn(id string) net.Conn {
@@ -150,8 +159,15 @@ func (s *Store) callRoll(ctx context.Context) {
 			delete(a.conns, id)
 		}
 	}
+	leader := ""
 	for id, reply := range heard {
-		a.traits[id] = reply.traits
+		if a.traits[id] = reply.traits; reply.Leader == id && (leader == "" || reply.LastIndex > heard[leader].LastIndex) {
+			leader = id
+		}
+	}
+	if a.leader != leader {
+		a.leader = leader
+		s.announce() // Leader may go by it
 	}
 	a.noteProgress(heard, own)
 	before := a.absent

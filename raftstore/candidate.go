@@ -9,7 +9,7 @@ import "github.com/hashicorp/raft"
 // SetHeartbeatHandler keeps the handler for followAgain, too.
 func (v voting) SetHeartbeatHandler(handle func(raft.RPC)) {
 	*v.heartbeat = handle
-	v.NetworkTransport.SetHeartbeatHandler(handle)
+	v.NetworkTransport.SetHeartbeatHandler(v.gate.heartbeats(handle))
 }
 
 // followAgain repeats the last heartbeat of a leader, as the network might have. That makes a follower of this server, and

@@ -120,7 +120,7 @@ func (s *checkpointSink) Close() error {
 	if stored, _ := o.stable.Get(keySnapshot); bytes.Equal(stored, text) || o.checkpoint().Meta.Index > next.Meta.Index {
 		return nil
 	}
-	if err := o.machine.Sync(); err != nil {
+	if err := o.callMachine(o.machine.Sync); err != nil {
 		return err
 	}
 	return o.stable.Set(keySnapshot, text)

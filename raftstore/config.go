@@ -49,6 +49,8 @@ type Config struct {
 	Meet    func(address, cluster string)
 	Claimed func(by, cluster string)
 	Admit   func(version int) error
+	// Fault is for tests. It is called before each read and write of Raft's stores, and may block or return their error.
+	Fault func(write bool) error
 	// Logger takes what Raft says. Nil discards it.
 	Logger *slog.Logger
 }

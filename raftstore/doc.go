@@ -57,6 +57,11 @@
 // The number of voters is odd: see balance.go. The leader gives votes to members and takes them away so that as many as
 // possible of those vote that answer. It never takes a server out of the members by itself.
 //
+// # A bad disk
+//
+// Every server watches the disk of its directory (health.go), and tells the others in the roll call. A leader with a bad disk steps down if the
+// other voters that can write are a majority (stepdown.go). Status methods never wait for the disk.
+//
 // # A machine on disk
 //
 // OpenOnDisk is for a state that is too large for memory. Joining, elections and leases are the same. What differs:
@@ -93,5 +98,5 @@
 //
 // One accepts connections, one per accepted connection serves it, one follows leadership changes, one
 // waits for word of the leader, one asks after the other members, one asks for admission until this server is a member;
-// the rest are hashicorp/raft's. Close ends and awaits all.
+// others watch the disk and pass requests to Raft; the rest are hashicorp/raft's. Close ends and awaits all, unless the disk hangs.
 package raftstore

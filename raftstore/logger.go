@@ -136,9 +136,12 @@ type words struct {
 	server  string
 	recover string // the command for a lost majority
 	remove  string // what to do with a server that is gone
+	damaged string // what becomes of a damaged log
 }
 
 var (
-	mastersWords = words{server: "master", recover: "master.recover", remove: "cluster.remove it"}
-	onDiskWords  = words{server: "member", recover: "recover", remove: "start an empty machine in its place"}
+	mastersWords = words{server: "master", recover: "master.recover", remove: "cluster.remove it",
+		damaged: "check the disk, and restart this master: it then fetches its state from the others"}
+	onDiskWords = words{server: "member", recover: "recover", remove: "start an empty machine in its place",
+		damaged: "check the disk; the copy is fetched again when all other members are up"}
 )

@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ type Member struct {
 	// MissingSince is when this server began to miss it, zero while it answers; Reason says what is wrong.
 	MissingSince time.Time
 	Reason       string
-	// Sick says that the member's DiskMachine is not healthy, or that its log is damaged.
+	// Sick says that the member's DiskMachine is not healthy, that its log is damaged, or that its disk is bad.
 	Sick bool
 	// Trouble says why the cluster can't count on a member that responds, and what to do. It continues a sentence that begins with the ID.
 	Trouble      string
@@ -26,6 +27,9 @@ type Member struct {
 	NeverVotes bool
 	Place      string
 }
+
+// isFit reports whether the member responds, and could lead.
+func (m Member) isFit() bool { return m.MissingSince.IsZero() && m.Trouble == "" && !m.Sick }
 
 // Members lists the cluster's latest configuration as this server knows it, in the order of joining; it is
 // empty until this server has become part of one.
@@ -39,6 +43,9 @@ func (s *Store) Members() []Member {
 			said = s.traits()
 		}
 		trouble := s.attendance.troubleOf(id)
+		if id == s.cfg.ID && said.Trouble != "" { // this is newer than the last roll call
+			trouble = absence{cmp.Or(trouble.since, time.Now()), said.Trouble}
+		}
 		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader,
 			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place, Sick: said.Sick,
 			Trouble: trouble.reason, TroubleSince: trouble.since})
@@ -98,7 +105,7 @@ func (s *Store) TransferLeadership(ctx context.Context, to string) error {
 		case len(others) == 0:
 			return fmt.Errorf("%w: there is no other voter to hand leadership to", ErrConfig)
 		case to == "":
-			return s.explain(s.raft.LeadershipTransfer().Error())
+			return s.explain(s.handOver())
 		case !slices.Contains(others, to):
 			return fmt.Errorf("%w: %s is not one of the other voters %v", ErrConfig, to, others)
 		}
@@ -107,16 +114,21 @@ func (s *Store) TransferLeadership(ctx context.Context, to string) error {
 }
 
 // Heirs lists the members to which this server could hand leadership: the other voters, or where there are none those
-// that could become one.
+// that could become one. Members that are missing or troubled come last.
 func (s *Store) Heirs() (heirs []string) {
 	members := s.Members()
 	voters, _ := s.voters()
+	var unfit []string
 	for _, m := range members {
-		if m.ID != s.cfg.ID && !m.NeverVotes && (m.Voter || len(voters) == 1) {
+		switch {
+		case m.ID == s.cfg.ID || m.NeverVotes || !m.Voter && len(voters) != 1:
+		case m.isFit():
 			heirs = append(heirs, m.ID)
+		default:
+			unfit = append(unfit, m.ID)
 		}
 	}
-	return heirs
+	return append(heirs, unfit...)
 }
 
 // voters lists the ids of the voters, and of all members.

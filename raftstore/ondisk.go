@@ -50,6 +50,10 @@ type DiskConfig struct {
 	KeepBytes int64
 	// Fail is required. It is told why this server must not go on: ErrTwoStates or ErrSuperseded. It may be called repeatedly, and must not block.
 	Fail func(error)
+	// Probe reads from the machine's file, so that reads which hang are noticed. Close closes the machine, as the last step of Store.Close.
+	// Each may be nil.
+	Probe func()
+	Close func() error
 }
 
 // MemberName is a file in the directory of a DiskMachine. It exists before the cluster changes the machine for the first time.
@@ -88,6 +92,7 @@ func OpenOnDisk(cfg DiskConfig, machine DiskMachine) (*Store, error) {
 			return nil, err
 		}
 		s.words, s.onDisk.store, s.stream.receive = onDiskWords, s, s.onDisk.receive
+		s.health = newHealth(&s.cfg, stableName, cfg.Probe)
 		return s.onDisk, nil
 	})
 }
@@ -114,18 +119,13 @@ func openOnDisk(cfg DiskConfig, machine DiskMachine) (_ *onDisk, _ *disk, err er
 	}
 	o.applied.Store(o.checkpoint().Meta.Index)
 	watched := &watchedLogs{LogStore: keptLog{o.log, o}}
-	return o, &disk{stable: closingStable{o.stable, o.log}, logs: gaplessLogs{watched}, watched: watched, snapshots: checkpoints{o}, format: firstFormat}, nil
+	return o, &disk{stable: closingStable{o.stable, o.log}, logs: watched, watched: watched, snapshots: checkpoints{o}, format: firstFormat}, nil
 }
 
 type closingStable struct {
 	*stableFile
 	io.Closer
 }
-
-// gaplessLogs has Raft delete the whole log after it has installed a snapshot.
-type gaplessLogs struct{ raft.LogStore }
-
-func (gaplessLogs) IsMonotonic() bool { return true }
 
 // checkFiles finds files that were lost, or were replaced by older ones.
 func (o *onDisk) checkFiles() error {
@@ -155,10 +155,18 @@ func (o *onDisk) configure(rc *raft.Config) {
 // Apply implements raft.FSM.
 func (o *onDisk) Apply(entry *raft.Log) any {
 	defer o.applied.Store(entry.Index)
-	if err := o.machine.Apply(entry.Data); err != nil {
+	if err := o.callMachine(func() error { return o.machine.Apply(entry.Data) }); err != nil {
 		return err
 	}
 	return nil
+}
+
+// callMachine watches a call, unless the directory is being recovered.
+func (o *onDisk) callMachine(do func() error) error {
+	if o.store == nil {
+		return do()
+	}
+	return o.store.health.callMachine(do)
 }
 
 func (o *onDisk) isHealthy() bool { return o.machine.Healthy() && o.log.Damage() == nil }

@@ -1,6 +1,9 @@
 package raftstore
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A member may respond to every roll call and still get no entries. It is then no copy that the others can count on.
 
@@ -51,16 +54,12 @@ func (a *attendance) noteProgress(heard map[string]admitReply, own admitReply) {
 	moved, troubled := map[string]progress{}, map[string]absence{}
 	for id, reply := range replies {
 		moved[id] = a.progress[id].next(reply, goal)
-		if moved[id].still < stuckRounds {
-			continue
+		if reply.Trouble != "" || moved[id].still >= stuckRounds {
+			troubled[id] = absence{cmp.Or(a.troubled[id].since, time.Now()), cmp.Or(reply.Trouble, stuckText)}
 		}
-		since := a.troubled[id].since
-		if since.IsZero() {
-			since = time.Now()
-		}
-		troubled[id] = absence{since, stuckText}
 	}
 	a.progress, a.troubled = moved, troubled
+	a.stuck.Store(moved[own.ID].still >= stuckRounds)
 }
 
 // troubleOf returns since when a member that responds is of no use and why, or the zero value.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -76,11 +77,16 @@ func (s *Store) VerifyLeader(ctx context.Context) (since time.Time, err error) {
 // leadership over.
 func (s *Store) Lease() time.Duration { return s.cfg.Timeouts.Lease }
 
-// await runs a call into Raft, which knows no contexts, and returns early when ctx ends. What the call
-// captured may be read only after a nil error.
+// await runs a call into Raft, which knows no contexts, and returns early when ctx ends or the Store stalls. With a ctx that
+// can't end it waits in any case. What the call captured may be read only after a nil error.
 func (s *Store) await(ctx context.Context, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("wait for raft: %w", err)
+	}
+	stalled := s.Stalled()
+	// One call that is stuck in Raft is enough.
+	if s.isSilenced() || isClosed(stalled) && s.office.abandoned.Load() > 0 {
+		return fmt.Errorf("%w: %w", s.explain(raft.ErrNotLeader), s.stallError())
 	}
 	if err := s.begin(); err != nil {
 		return err
@@ -90,15 +96,30 @@ func (s *Store) await(ctx context.Context, call func() error) error {
 		return call()
 	}
 	done := make(chan error, 1)
+	var settled atomic.Bool // by the call's return, or by the caller's
 	go func() {
 		defer s.calls.Done()
-		done <- call()
+		if done <- call(); settled.Swap(true) {
+			s.office.abandoned.Add(-1)
+		}
 	}()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, ctx.Err())
+	var grace <-chan time.Time
+	for why := error(nil); ; {
+		select {
+		case err := <-done:
+			return err
+		case <-stalled: // a call that needs no disk may still succeed
+			stalled, grace = nil, time.After(s.cfg.Timeouts.Heartbeat/2)
+			continue
+		case <-grace:
+			why = s.stallError()
+		case <-ctx.Done():
+			why = ctx.Err()
+		}
+		if !settled.Swap(true) {
+			s.office.abandoned.Add(1)
+		}
+		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, why)
 	}
 }
 

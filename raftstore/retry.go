@@ -17,6 +17,8 @@ type retrying struct {
 // AppendEntries does not repeat heartbeats, for which Raft's own pauses are short.
 func (t retrying) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
 	switch {
+	case ask.Term == t.store.office.silenced.Load():
+		return errSteppedDown
 	case isHeartbeat(ask):
 		return t.voting.AppendEntries(id, to, ask, answer)
 	case slices.ContainsFunc(ask.Entries, isStandIn):
@@ -33,7 +35,7 @@ func isHeartbeat(ask *raft.AppendEntriesRequest) bool {
 func (t retrying) retry(id raft.ServerID, term uint64, call func() error) error {
 	for {
 		err := call()
-		if !isNetworkError(err) {
+		if err == nil || !isNetworkError(err) && err.Error() != errBusy.Error() {
 			return err
 		}
 		select {
@@ -42,7 +44,7 @@ func (t retrying) retry(id raft.ServerID, term uint64, call func() error) error 
 		case <-time.After(t.store.cfg.Timeouts.Heartbeat / 10):
 		}
 		r := t.store.started.Load()
-		if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term ||
+		if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term || t.store.office.silenced.Load() == term ||
 			!slices.Contains(idsOf(r.GetConfiguration().Configuration()), string(id)) {
 			return err
 		}

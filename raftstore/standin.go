@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -21,6 +22,8 @@ type anchoredLogs struct {
 	raft.LogStore
 	snapshots raft.SnapshotStore
 	follows   func() bool
+	// offered is the latest snapshot from a leader. This server may take a newer snapshot of its own before the leader repeats its append.
+	offered *atomic.Pointer[raft.InstallSnapshotRequest]
 }
 
 func (l anchoredLogs) GetLog(index uint64, into *raft.Log) error {
@@ -28,17 +31,18 @@ func (l anchoredLogs) GetLog(index uint64, into *raft.Log) error {
 	if !errors.Is(err, raft.ErrLogNotFound) || !l.follows() {
 		return err
 	}
-	if newest, _ := l.snapshots.List(); len(newest) > 0 && newest[0].Index == index { // after an error the leader tries again
+	newest, _ := l.snapshots.List() // after an error the leader tries again
+	switch offered := l.offered.Load(); {
+	case len(newest) == 0 || index > newest[0].Index:
+		return err
+	case index == newest[0].Index:
 		*into = raft.Log{Index: index, Term: newest[0].Term, Type: logStandIn}
-		return nil
+	case offered != nil && index == offered.LastLogIndex:
+		*into = raft.Log{Index: index, Term: offered.LastLogTerm, Type: logStandIn}
+	default:
+		return err
 	}
-	return err
-}
-
-// IsMonotonic implements raft.MonotonicLogStore.
-func (l anchoredLogs) IsMonotonic() bool {
-	gapless, ok := l.LogStore.(raft.MonotonicLogStore)
-	return ok && gapless.IsMonotonic()
+	return nil
 }
 
 func isStandIn(entry *raft.Log) bool { return entry.Type == logStandIn }

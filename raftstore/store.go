@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	diskstate "weed/internal/disk"
 )
 
 // Store is one server of a Raft cluster. Its methods may be called concurrently.
@@ -21,6 +23,8 @@ type Store struct {
 	disk   *disk
 	onDisk *onDisk // nil with a StateMachine
 	words  words
+	health *health
+	office *office
 	// resolver tells whether two spellings mean the same server.
 	resolver resolver
 	// incarnation is that of the directory.
@@ -32,21 +36,25 @@ type Store struct {
 	raft        *raft.Raft
 	started     atomic.Pointer[raft.Raft] // raft, for the code that Raft calls; nil until Raft has started
 	transport   *raft.NetworkTransport
-	heartbeat   func(raft.RPC) // Raft's handler of heartbeats
+	heartbeat   func(raft.RPC)                              // Raft's handler of heartbeats
+	offered     atomic.Pointer[raft.InstallSnapshotRequest] // see anchoredLogs
 	confirmed   confirmed
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
 	readyTerm atomic.Uint64
 	readySlot chan struct{} // one Barrier at a time
 
-	background sync.WaitGroup // goroutines of the Store itself
-	cancel     context.CancelFunc
-	calls      sync.WaitGroup // calls that wait for Raft
+	background  sync.WaitGroup // goroutines of the Store itself
+	cancel      context.CancelFunc
+	monitors    sync.WaitGroup // goroutines that Close itself needs
+	endMonitors context.CancelFunc
+	calls       sync.WaitGroup // calls that wait for Raft
 
 	mu      sync.Mutex // guards what follows
 	closed  bool
 	changed chan struct{} // closed and replaced at every change of leadership
 
+	shutdown  func() raft.Future
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -58,7 +66,7 @@ type Store struct {
 // Errors: ErrConfig, ErrInUse, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
 func Open(cfg Config, machine StateMachine) (*Store, error) {
 	return open(cfg, func(s *Store, bridge *logBridge) (fsm raft.FSM, err error) {
-		s.words = mastersWords
+		s.words, s.health = mastersWords, newHealth(&s.cfg, logName, nil)
 		s.disk, err = openDisk(cfg.Dir, machine, bridge)
 		return raisingMachine{machineAdapter{machine}, s.disk}, err
 	})
@@ -78,6 +86,7 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 		cfg: cfg, logger: cfg.Logger,
 		peers:  memberList(ctx, cfg.ID, cfg.Peers, net.DefaultResolver.LookupHost),
 		stream: newStream(cfg), attendance: newAttendance(), resolver: resolver{net.DefaultResolver.LookupHost},
+		office:    newOffice(),
 		readySlot: make(chan struct{}, 1),
 		cancel:    cancel,
 		changed:   make(chan struct{}),
@@ -117,18 +126,29 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 		return nil, err
 	}
 	votes := voting{NetworkTransport: s.transport, sick: s.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
-		heartbeat: &s.heartbeat}
+		heartbeat: &s.heartbeat, gate: gate{s, make(chan raft.RPC)}}
 	var transport raft.Transport = retrying{votes, s}
 	if s.onDisk != nil {
 		transport = shipping{retrying{votes, s}, s.onDisk}
 	}
-	s.raft, err = raft.NewRaft(rc, fsm, anchoredLogs{s.disk.logs, s.disk.snapshots, s.follows}, s.disk.stable, s.disk.snapshots, transport)
+	logs := guardedLogs{anchoredLogs{s.disk.logs, s.disk.snapshots, s.follows, &s.offered}, s}
+	s.raft, err = raft.NewRaft(rc, fsm, logs, guardedStable{s.disk.stable, s}, guardedSnapshots{s.disk.snapshots, s}, transport)
 	if err != nil {
 		return nil, fmt.Errorf("start raft in %s: %w", cfg.Dir, err)
 	}
 	s.started.Store(s.raft)
+	s.shutdown = sync.OnceValue(s.raft.Shutdown) // only the first future waits
+	s.monitor(votes.gate)
 	s.run(ctx, stored)
 	return s, nil
+}
+
+// monitor starts what has to run until the files are closed.
+func (s *Store) monitor(g gate) {
+	ctx, cancel := context.WithCancel(context.Background())
+	s.endMonitors = cancel
+	s.monitors.Go(func() { s.health.run(ctx, s.onDisk != nil) })
+	s.monitors.Go(func() { g.run(s.transport.Consumer()) })
 }
 
 // follows reports whether Raft runs, and does not lead.
@@ -139,7 +159,8 @@ func (s *Store) follows() bool {
 
 // isSick reports whether another server would be a better leader.
 func (s *Store) isSick() bool {
-	return s.disk.watched.sickAt(time.Now(), sickTime*s.cfg.Timeouts.Heartbeat) || s.onDisk != nil && !s.onDisk.isHealthy()
+	return s.disk.watched.sickAt(time.Now(), sickTime*s.cfg.Timeouts.Heartbeat) || s.onDisk != nil && !s.onDisk.isHealthy() ||
+		s.shouldNotLead()
 }
 
 // raftConfig returns the configuration with time-outs one millisecond longer than asked for, so that look can
@@ -183,6 +204,7 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	})
 	s.background.Go(func() { s.watchLeader(ctx) })
 	s.background.Go(func() { s.attend(ctx) })
+	s.background.Go(func() { s.watchOffice(ctx) })
 	if s.onDisk != nil {
 		s.background.Go(func() { s.onDisk.checkpointRegularly(ctx) })
 	}
@@ -233,7 +255,9 @@ func (s *Store) ID() string { return s.cfg.ID }
 
 // IsLeader says whether this server believes that it leads. It may have been deposed a moment ago; a
 // proposal or VerifyLeader tells for sure.
-func (s *Store) IsLeader() bool { return s.raft.State() == raft.Leader }
+func (s *Store) IsLeader() bool {
+	return s.raft.State() == raft.Leader && s.raft.CurrentTerm() != s.office.silenced.Load()
+}
 
 // Term returns the number of Raft's present term, which grows with every election. A server that leads now and
 // did so before in the same term has led all the time between.
@@ -242,8 +266,13 @@ func (s *Store) Term() uint64 { return s.raft.CurrentTerm() }
 // Leader returns the advertised host:port of the leader as far as this server knows; false while there is
 // none.
 func (s *Store) Leader() (string, bool) {
-	_, id := s.raft.LeaderWithID()
-	return string(id), id != ""
+	_, known := s.raft.LeaderWithID()
+	id := string(known)
+	// A server that can't store a term does not learn of the next leader from Raft.
+	if s.isSilenced() || id != s.cfg.ID && s.health.stalls() && time.Since(s.raft.LastContact()) > s.cfg.Timeouts.Heartbeat {
+		id = s.attendance.otherLeader()
+	}
+	return id, id != ""
 }
 
 // begin counts a call that is going to wait for Raft; the caller must call s.calls.Done.
@@ -259,30 +288,62 @@ func (s *Store) begin() error {
 
 // Close hands leadership to another voter if this server leads and there is one, stops taking part, and
 // waits until everything has ended. Calls that are waiting get their answer first. Further calls of Close
-// return what the first one did.
+// return what the first one did. If the disk hangs, Close ends all connections, and returns an error without waiting for the rest.
 func (s *Store) Close() error {
-	s.closeOnce.Do(func() { s.closeErr = s.close() })
+	s.closeOnce.Do(func() {
+		var err error
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			err = s.close()
+		}()
+		closeAll := func() error {
+			<-ended
+			return err
+		}
+		if s.closeErr = s.UnlessHung(closeAll); errors.Is(s.closeErr, errLeftOpen) {
+			s.refuseCalls()
+			// Raft answers no call after its shutdown, so it goes on if it may come back. A loop that insists ends with the transport.
+			if s.health.waiting.Load() > 0 {
+				s.shutdown()
+			}
+			_ = s.transport.Close() // closeAll reports it
+			s.announce()
+			s.closeErr = s.UnlessHung(closeAll) // it may only have waited for Raft
+		}
+		s.endMonitors()
+		s.monitors.Wait()
+	})
 	return s.closeErr
+}
+
+func (s *Store) refuseCalls() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
 }
 
 func (s *Store) close() error {
 	s.cancel()
 	s.background.Wait()
 	if voters, _ := s.voters(); s.IsLeader() && len(voters) > 1 {
-		if err := s.raft.LeadershipTransfer().Error(); err != nil {
+		if err := s.handOver(); err != nil {
 			s.logger.Info("raft: leadership not handed over: the others elect a leader by themselves", "error", err)
 		}
 	}
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
+	s.refuseCalls()
 	s.calls.Wait()
-	ended := s.raft.Shutdown()
+	ended := s.shutdown()
 	// Raft waits for requests that are under way, those too that nobody answers.
 	err := errors.Join(s.transport.Close(), ended.Error())
 	s.stream.wait()
 	s.announce()
-	return errors.Join(err, s.disk.close())
+	s.health.files.Begin(diskstate.Write)
+	defer s.health.files.End(diskstate.Write, nil)
+	if err = errors.Join(err, s.disk.close()); s.onDisk != nil && s.onDisk.Close != nil {
+		err = errors.Join(err, s.onDisk.callMachine(s.onDisk.Close))
+	}
+	return err
 }
 
 // configuration returns the servers of the latest configuration, which may not be committed yet.

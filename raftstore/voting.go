@@ -19,7 +19,11 @@ type voting struct {
 	// confirmed hears of what others reply to the leader.
 	confirmed *confirmed
 	heartbeat *func(raft.RPC) // see SetHeartbeatHandler
+	gate      gate
 }
+
+// Consumer returns the requests of other servers.
+func (v voting) Consumer() <-chan raft.RPC { return v.gate.out }
 
 func (v voting) RequestVote(id raft.ServerID, to raft.ServerAddress, ask *raft.RequestVoteRequest, answer *raft.RequestVoteResponse) error {
 	if v.sick() {

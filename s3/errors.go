@@ -70,6 +70,8 @@ var kinds = []struct {
 	{store.ErrConflict, s3err.OperationAborted, ""},
 	{store.ErrClaimLost, s3err.ServiceUnavailable, "the upload took too long: try again"},
 	{store.ErrDamaged, s3err.InternalError, store.DamageAdvice},
+	{store.ErrDiskFull, s3err.ServiceUnavailable, ownText},
+	{store.ErrDiskFailed, s3err.ServiceUnavailable, ownText},
 	{syscall.ENOSPC, s3err.ServiceUnavailable, diskFull},
 	{syscall.EDQUOT, s3err.ServiceUnavailable, diskFull},
 	{store.ErrFull, s3err.ServiceUnavailable, "the store is full: delete something, or give Redis more memory (maxmemory) or PostgreSQL more disk"},

@@ -18,11 +18,12 @@ const Protocol = 0x04
 // ErrNotLeader says that a member does not serve an operation now, and that nothing has changed.
 var ErrNotLeader = errors.New("this member is not the leader")
 
-// kinds are the errors that keep their identity, by their number on the wire. If an error is of two kinds, it keeps both.
+// kinds are the errors that keep their identity, by their number on the wire. If an error is of two kinds, it keeps both. Earlier releases
+// ignore the kinds that were added at the end.
 var kinds = []error{ErrNotLeader, store.ErrUnavailable, store.ErrNotFound, store.ErrNoParent, store.ErrNotDirectory, store.ErrIsDirectory,
 	store.ErrNotEmpty, store.ErrConflict, store.ErrIntoItself, store.ErrClaimLost, store.ErrFull, store.ErrDamaged, store.ErrNoBucket,
 	store.ErrBucketNotEmpty, store.ErrInBucket, store.ErrInTree, store.ErrNotCounted, store.ErrQuota, store.ErrNotExtended, store.ErrQueueFull,
-	fence.ErrFenced}
+	fence.ErrFenced, store.ErrDiskFull, store.ErrDiskFailed}
 
 // remoteError is an error of the other end. The zero value stands for none.
 type remoteError struct {

@@ -74,6 +74,15 @@ func (s *Server) Serve(ctx context.Context, conn net.Conn) {
 	s.mu.Unlock()
 }
 
+// Disconnect ends all connections. Their clients repeat their reads at the leader, and connect again.
+func (s *Server) Disconnect() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for l := range s.links {
+		l.stop(ErrNotLeader)
+	}
+}
+
 func (s *Server) serve(ctx context.Context, op byte, args []byte) []byte {
 	ctx, op, args = detachToken(ctx, op, args)
 	if serve := handlers[op]; serve != nil {

@@ -12,6 +12,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/forward"
+	"weed/internal/kv"
 	"weed/internal/kv/boltkv"
 	"weed/internal/kvstore"
 	"weed/internal/pause"
@@ -25,7 +26,9 @@ type machine struct {
 	opts    store.Options
 	log     *slog.Logger
 	propose func(record []byte) error
-	life    context.Context // after its end, a commit that fails is not tried again
+	halted  func() <-chan struct{} // see raftstore.Store.Stalled
+	fault   func(write bool) error // see Config
+	life    context.Context        // after its end, a commit that fails is not tried again
 
 	files   atomic.Pointer[files]
 	stalled atomic.Bool           // a commit waits for the disk
@@ -41,7 +44,7 @@ type files struct {
 }
 
 func (m *machine) open() error {
-	r, err := boltkv.OpenReplica(m.dir, m.log, m.propose)
+	r, err := boltkv.OpenReplica(m.dir, m.log, m.propose, m.halted)
 	if err != nil {
 		return err
 	}
@@ -106,7 +109,32 @@ func (m *machine) applyOnce(record []byte) error {
 	if err := m.broken(); err != nil {
 		return err
 	}
+	if m.fault != nil {
+		if err := m.fault(true); err != nil {
+			return err
+		}
+	}
 	return m.files.Load().Apply(record)
+}
+
+// probe reads a row. Only its time counts, because the engine itself reports damage.
+func (m *machine) probe() {
+	_ = m.use(func(f *files) error {
+		return f.View(m.life, func(r kv.Reader) error {
+			hasNames(r)
+			return nil
+		})
+	})
+}
+
+// use lets do work on the open store.
+func (m *machine) use(do func(*files) error) error {
+	if m.fault != nil {
+		if err := m.fault(false); err != nil {
+			return err
+		}
+	}
+	return do(m.files.Load())
 }
 
 func (m *machine) Position() uint64 { return m.files.Load().Applied() }

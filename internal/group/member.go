@@ -14,11 +14,13 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/forward"
+	"weed/internal/pause"
 	"weed/raftstore"
 )
 
 const (
 	watchEvery = 100 * time.Millisecond
+	reopenTime = 5 * time.Second
 	// seedTime is how long a seed waits for its copies before it serves. A small store has them by then, and a large store is not away for long.
 	seedTime = 10 * time.Second
 	// greetingTime is how long a connection may take to say what it is for.
@@ -42,6 +44,8 @@ type Config struct {
 	// Tests make these smaller.
 	Timeouts  raftstore.Timeouts
 	KeepBytes int64
+	// Tests inject faults into Raft's stores, and into the engine: see raftstore.Config.Fault.
+	raftFault, engineFault func(write bool) error
 }
 
 // Member is one copy of the store.
@@ -90,6 +94,9 @@ func Open(ctx context.Context, cfg Config) (*Member, error) {
 
 // startOver sets damaged files aside, and opens an empty replica. They are kept until the member votes again, in case the others are lost meanwhile.
 func (m *Member) startOver(damage error) (*replica, error) {
+	if !IsMember(m.cfg.Dir) { // an earlier try has moved them
+		return openReplica(&m.cfg, false)
+	}
 	aside, err := setDamagedAside(m.cfg.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("set damaged files aside: %w; the damage: %w", err, damage)
@@ -131,10 +138,26 @@ func (m *Member) Run(ctx context.Context) error {
 		if closeErr := r.close(); !resigned {
 			return errors.Join(err, closeErr)
 		}
-		if r, err = m.startOver(damage); err != nil {
-			return err
+		if r = m.reopen(ctx, damage); r == nil {
+			return nil
 		}
 		m.replica.Store(r)
+	}
+}
+
+// reopen repeats startOver until it succeeds, because the other servers of the process have to go on. It returns nil if ctx ends first.
+func (m *Member) reopen(ctx context.Context, damage error) *replica {
+	for reported := false; ; reported = true {
+		r, err := m.startOver(damage)
+		if err == nil {
+			return r
+		}
+		if !reported {
+			m.cfg.Log.Error("this machine keeps no copy of the metadata until its disk works again", "dir", m.cfg.Dir, "error", err)
+		}
+		if !pause.For(ctx, reopenTime) {
+			return nil
+		}
 	}
 }
 
@@ -143,8 +166,13 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	var founded time.Time
-	for reported := false; ; {
+	for reported, led := false, false; ; {
 		changes := r.raft.LeaderChanges()
+		leads := r.raft.IsLeader()
+		if led && !leads && r.office.inFlight.Load() > 0 && r.isStalled() {
+			m.server.Disconnect() // operations may be stuck in the disk, and their clients have to turn to the next leader
+		}
+		led = leads
 		if seeding && founded.IsZero() && r.votes() {
 			founded = time.Now()
 		}
@@ -158,7 +186,8 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 			m.handOver(ctx, r)
 		case damage != nil:
 			// While another member is missing or catching up, the group needs this member's log and its vote.
-			if r.othersAreWell() && r.raft.Resign(ctx) == nil {
+			// A disk that fails reads looks damaged too, but could not take a new copy.
+			if r.othersAreWell() && r.raft.DiskWorks() && r.raft.Resign(ctx) == nil {
 				return true, nil
 			}
 			if !reported {
@@ -204,18 +233,21 @@ type serving struct{ *Member }
 func (s serving) Serve(ctx context.Context, do func(*forward.Backend) error) error {
 	r := s.replica.Load()
 	if err := r.office.enter(ctx); err != nil {
-		return err
+		return r.explain(err)
 	}
 	defer r.office.leave()
 	if r.shouldYield() {
 		return forward.ErrNotLeader
 	}
-	err := do(&r.machine.files.Load().backend)
+	err := r.machine.use(func(f *files) error { return do(&f.backend) })
+	if err == nil {
+		return nil
+	}
 	// Both errors say that nothing has changed.
-	if err != nil && (errors.Is(err, store.ErrClosed) || errors.Is(err, store.ErrDamaged) && r.shouldYield()) {
+	if errors.Is(err, store.ErrClosed) || errors.Is(err, store.ErrDamaged) && r.shouldYield() {
 		return forward.ErrNotLeader
 	}
-	return err
+	return r.explain(err)
 }
 
 func (s serving) Status() (forward.Status, <-chan struct{}) {

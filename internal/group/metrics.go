@@ -6,7 +6,7 @@ var (
 	leaderDesc   = prometheus.NewDesc("weed_metadata_leader", "1 if this member leads the group that keeps the metadata.", nil, nil)
 	positionDesc = prometheus.NewDesc("weed_metadata_commits", "The number of the last commit that this member has applied.", nil, nil)
 	votesDesc    = prometheus.NewDesc("weed_metadata_member_votes", "1 if a member of the group responds, votes and makes progress, as this member sees it.", []string{"member"}, nil)
-	healthyDesc  = prometheus.NewDesc("weed_metadata_healthy", "0 while this member's copy is damaged, or its disk refuses writes.", nil, nil)
+	healthyDesc  = prometheus.NewDesc("weed_metadata_healthy", "0 while this member's copy is damaged or makes no progress, or its disk hangs, is full or fails.", nil, nil)
 	repairsDesc  = prometheus.NewDesc("weed_metadata_repairs_total", "How often this member has replaced its damaged copy.", nil, nil)
 )
 
@@ -28,7 +28,7 @@ func (m *Member) Collect(to chan<- prometheus.Metric) {
 	}
 	r := m.replica.Load()
 	flag(leaderDesc, r.raft.IsLeader())
-	flag(healthyDesc, r.machine.Healthy() && r.damage() == nil)
+	flag(healthyDesc, r.isHealthy())
 	for _, other := range r.raft.Members() {
 		flag(votesDesc, counts(other), other.ID)
 	}

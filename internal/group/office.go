@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weed/filer/store"
 	"weed/internal/forward"
 	"weed/internal/pause"
 	"weed/raftstore"
@@ -70,6 +71,8 @@ func (o *office) renew(ctx context.Context) error {
 	if o.hasLease() {
 		return nil
 	}
+	ctx, cancel := context.WithCancel(ctx) // only a call that can end notices a disk that hangs
+	defer cancel()
 	term, since := o.raft.Term(), time.Time{}
 	err := o.raft.Ready(ctx)
 	if err == nil {
@@ -78,6 +81,8 @@ func (o *office) renew(ctx context.Context) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case err != nil && o.raft.IsLeader() && o.raft.Trouble() != "": // no other member is better off, so there is nobody else to ask
+		return store.ErrUnavailable
 	case err != nil || term != o.raft.Term():
 		return forward.ErrNotLeader
 	}

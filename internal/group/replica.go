@@ -32,7 +32,7 @@ type replica struct {
 
 func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 	r := &replica{incoming: newListener(), fatal: make(chan error, 1)}
-	r.machine = &machine{dir: cfg.Dir, opts: cfg.Options, log: cfg.Log, propose: r.propose}
+	r.machine = &machine{dir: cfg.Dir, opts: cfg.Options, log: cfg.Log, propose: r.propose, halted: r.stalled, fault: cfg.engineFault}
 	r.machine.life, r.stop = context.WithCancel(context.Background())
 	if err := r.machine.open(); err != nil {
 		r.stop()
@@ -41,12 +41,13 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 	r.raft, err = raftstore.OpenOnDisk(raftstore.DiskConfig{
 		Config: raftstore.Config{Dir: filepath.Join(cfg.Dir, boltkv.GroupDir), ID: cfg.Address, Peers: cfg.Peers, WaitForAll: true,
 			Place: cfg.DataCenter + "/" + cfg.Rack, Listener: r.incoming, Timeouts: cfg.Timeouts, SnapshotEvery: checkpointEntries, Logger: cfg.Log,
+			Fault: cfg.raftFault,
 			Dial: func(address string, timeout time.Duration) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(context.Background(), timeout)
 				defer cancel()
 				return cfg.Dial(ctx, address)
 			}},
-		Seed: seed, KeepBytes: cfg.KeepBytes,
+		Seed: seed, KeepBytes: cfg.KeepBytes, Probe: r.machine.probe, Close: r.machine.close,
 		Fail: func(err error) {
 			select {
 			case r.fatal <- err:
@@ -65,7 +66,32 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 // close hands the leadership over, if the replica has it.
 func (r *replica) close() error {
 	r.stop()
-	return errors.Join(r.raft.Close(), r.machine.close())
+	return r.raft.Close()
+}
+
+func (r *replica) stalled() <-chan struct{} { return r.raft.Stalled() }
+
+func (r *replica) isStalled() bool {
+	select {
+	case <-r.stalled():
+		return true
+	default:
+		return false
+	}
+}
+
+// isHealthy reports whether this copy is intact, and takes commits.
+func (r *replica) isHealthy() bool { return r.machine.Healthy() && r.raft.Trouble() == "" }
+
+// explain names this machine and its directory in an error that its disk has caused.
+func (r *replica) explain(err error) error {
+	switch trouble := r.raft.Trouble(); {
+	case errors.Is(err, store.ErrFull):
+		return fmt.Errorf("%w: on %s: %w", store.ErrDiskFull, r.raft.ID(), err)
+	case trouble != "" && errors.Is(err, store.ErrUnavailable):
+		return fmt.Errorf("%w: %w: %s %s", store.ErrUnavailable, store.ErrDiskFailed, r.raft.ID(), trouble)
+	}
+	return err
 }
 
 // propose tells the committer whether the batch has taken effect, has not, or may have.

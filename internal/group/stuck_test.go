@@ -55,7 +55,7 @@ func TestLostReplyAfterATransfer(t *testing.T) {
 	putFiles(t, c, files, files+1)
 	awaitWhole(t, members)
 	wantFilesAt(t, away, files+1)
-	if n := loss.Snapshots.Load(); n > 1 && members[0].replica().raft.Term() == term { // a new leader may send another one
+	if n := loss.Snapshots.Load(); n > 1 && members[0].replica().raft.Term() == term { // a new leader may send another snapshot
 		t.Errorf("%d snapshots were sent", n)
 	}
 }

@@ -134,6 +134,8 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: store.ErrIntoItself, Status: http.StatusConflict},
 	{Kind: store.ErrClaimLost, Status: http.StatusServiceUnavailable, Text: "the upload took too long: try again", RetryAfterSeconds: 1},
 	{Kind: store.ErrDamaged, Status: http.StatusInternalServerError, Text: store.DamageAdvice, Logged: true},
+	{Kind: store.ErrDiskFull, Status: http.StatusInsufficientStorage},
+	{Kind: store.ErrDiskFailed, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 2},
 	{Kind: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Text: diskFull},
 	{Kind: syscall.EDQUOT, Status: http.StatusInsufficientStorage, Text: diskFull},
 	{Kind: store.ErrFull, Status: http.StatusInsufficientStorage,

@@ -77,6 +77,8 @@ type config struct {
 	noSync       bool          // the file's transactions need not survive a crash of the machine
 	// propose is not nil in a Replica.
 	propose func(record []byte) error
+	// stalled returns a channel that is closed while a commit of a Replica may wait for ever. It may be nil.
+	stalled func() <-chan struct{}
 	// fault is called before a generation is written into the file, and with nil before each step of a migration.
 	fault func(*generation) error
 }
@@ -188,9 +190,20 @@ func (e *Engine) Update(ctx context.Context, cost kv.Cost, write func(kv.Txn) er
 	if err := e.admitCall(ctx); err != nil {
 		return err
 	}
+	var stalled <-chan struct{}
+	if e.cfg.stalled != nil {
+		stalled = e.cfg.stalled()
+	}
+	select {
+	case <-stalled: // the change must not wait in the queue, and take effect much later
+		return ErrStalled
+	default:
+	}
 	c := &change{Cost: cost, write: write, done: make(chan struct{})}
 	select {
 	case e.changes <- c:
+	case <-stalled:
+		return ErrStalled
 	case <-e.life.Done():
 		return store.ErrClosed
 	case <-ctx.Done():
@@ -199,6 +212,8 @@ func (e *Engine) Update(ctx context.Context, cost kv.Cost, write func(kv.Txn) er
 	select {
 	case <-c.done:
 		return c.err
+	case <-stalled:
+		return ErrStalled
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-e.life.Done():

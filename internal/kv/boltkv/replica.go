@@ -30,6 +30,8 @@ var (
 	ErrReplica = errors.New("the store is one copy of a group, and must not be changed alone: start the server with the -peers of the group")
 	// ErrStale says that the engine already has a commit with the number of a record. The record changes nothing.
 	ErrStale = errors.New("another commit has this number")
+	// ErrStalled says that Update has stopped waiting for a disk. The change may still take effect.
+	ErrStalled = fmt.Errorf("%w: the commit waits for a disk", store.ErrUnavailable)
 )
 
 // Replica is an Engine whose commits are ordered and made durable by a group. The replica that leads runs transactions, and proposes their
@@ -44,10 +46,11 @@ func IsReplica(dir string) bool {
 }
 
 // OpenReplica opens the engine in a directory, which may have been used by Open before. propose passes a record to Apply of all replicas, and
-// returns what Apply of this replica has returned. The replica does not use the record's memory again.
-func OpenReplica(dir string, log *slog.Logger, propose func(record []byte) error) (Replica, error) {
+// returns what Apply of this replica has returned. The replica does not use the record's memory again. stalled returns a channel that is closed
+// while Update is not to wait; it may be nil.
+func OpenReplica(dir string, log *slog.Logger, propose func(record []byte) error, stalled func() <-chan struct{}) (Replica, error) {
 	cfg := usualConfig(log)
-	cfg.propose = propose
+	cfg.propose, cfg.stalled = propose, stalled
 	return openReplica(dir, cfg)
 }
 

@@ -27,7 +27,7 @@ func TestOnlyMasterFullDisk(t *testing.T) {
 	}
 	testcluster.WaitFor(t, "the master says that its disk is full", func() error { // there may be room within its files for a while
 		for range 100 {
-			if a := assign(); a.Status == http.StatusServiceUnavailable && strings.Contains(string(a.Body), "-mdir is full") {
+			if a := assign(); a.Status == http.StatusServiceUnavailable && strings.Contains(string(a.Body), "has a full disk, at "+disk) {
 				return nil
 			}
 		}

@@ -11,7 +11,6 @@ import (
 	"weed/internal/httpx"
 	"weed/internal/unserved"
 	"weed/internal/upload"
-	"weed/internal/vfs"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/raftstore"
@@ -71,10 +70,9 @@ func (api *Server) fail(ctx *fasthttp.RequestCtx, err error) {
 	if why := api.node.Lineage.Objected(); why != nil && errors.Is(err, node.ErrNoLeader) {
 		err = why
 	}
-	if withoutLeader(err) {
-		if full := fullDisk(vfs.OS, api.node.Cfg.MetaDir); full != "" {
-			err = node.WithDetail(err, full)
-		}
+	// To clients, a bad disk looks like a cluster without a leader.
+	if trouble := api.node.Store.Trouble(); trouble != "" && withoutLeader(err) {
+		err = node.WithDetail(err, "The master "+api.node.Cfg.Address+" "+trouble+".")
 	}
 	errorTable.Fail(ctx, api.node.Log, err)
 }
@@ -87,16 +85,4 @@ func withoutLeader(err error) bool {
 		}
 	}
 	return false
-}
-
-// fewestFreeBytes is the free space below which a master's state may not take another record.
-const fewestFreeBytes = 256 << 10
-
-// fullDisk returns advice if the disk with the master's state is full. To clients, a full disk looks like a cluster without a leader.
-func fullDisk(fsys vfs.FS, dir string) string {
-	usage, err := fsys.Usage(dir)
-	if err != nil || usage.TotalBytes == 0 || usage.FreeBytes >= fewestFreeBytes {
-		return ""
-	}
-	return "The disk with this master's -mdir is full, so it can't lead: free some space there, and the master resumes by itself."
 }

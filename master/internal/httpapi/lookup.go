@@ -103,6 +103,10 @@ func (api *Server) lookUp(asked, collection string) (Found, error) {
 // misses forwards a lookup that failed with ErrNotFound to the leader, and then returns true. This master may lag by a moment, so only the
 // leader can say that something does not exist.
 func (api *Server) misses(ctx *fasthttp.RequestCtx, err error, how *passing) bool {
+	if _, led := api.leadership.OtherLeader(); led && api.node.Store.Trouble() != "" { // the records here may be far behind
+		api.passOn(ctx, how)
+		return true
+	}
 	if !errors.Is(err, node.ErrNotFound) || api.leadership.Leading() != nil {
 		return false
 	}

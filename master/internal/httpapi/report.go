@@ -209,7 +209,8 @@ func (api *Server) serveReady(ctx *fasthttp.RequestCtx) {
 		versionReport
 		Troubles []health.Complaint `json:",omitempty"` // of volumes, as the leader sees them
 		Awaits   string             `json:",omitempty"` // volume servers that must report before the leader knows all volumes again
-	}{versionReport: versionReport{api.cfg.Version}}
+		Degraded string             `json:",omitempty"` // why the other masters can't count on this master
+	}{versionReport: versionReport{api.cfg.Version}, Degraded: api.node.Store.Trouble()}
 	if t != nil {
 		answer.Awaits, answer.Troubles = t.Recovery.WhatIsAwaited(), t.Health.Current()
 	}

@@ -70,10 +70,10 @@ func (ls *Watcher) followLeadership(ctx context.Context) {
 	stop := func() {
 		if current != nil {
 			ls.Term.Store(nil)
+			ls.onLead(false) // first, because Close waits for the disk
 			current.Term.Close()
 			current = nil
 			ls.node.Log.Info("this master is no longer the leader")
-			ls.onLead(false)
 		}
 	}
 	defer stop()

@@ -60,14 +60,15 @@ func (c *Controller) Start() {
 	c.term.Jobs.Start(c.keepReviewing)
 }
 
-// exchange gives the other masters the records, and takes their newer records. A master that is down or of an earlier release is skipped.
+// exchange gives the other masters the records, and takes their newer records. A master that is down, troubled or of an earlier release is skipped.
 func (c *Controller) exchange() {
 	ctx, cancel := context.WithTimeout(c.term.Ctx, exchangeTimeout)
 	defer cancel()
 	own, members := c.book.Exchange(wire.StoreRecords{}), c.term.Store.Members()
 	async.Each(len(members), func(i int) {
 		var theirs wire.StoreRecords
-		if members[i].ID != c.term.Cfg.Address && c.term.Client.PostJSON(ctx, members[i].ID, wire.PathStoreExchange, &own, &theirs) == nil {
+		if members[i].ID != c.term.Cfg.Address && members[i].Trouble == "" &&
+			c.term.Client.PostJSON(ctx, members[i].ID, wire.PathStoreExchange, &own, &theirs) == nil {
 			c.book.Exchange(theirs)
 		}
 	})

@@ -1,0 +1,209 @@
+package raftstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Heartbeats need no disk, so a leader whose disk hangs would lead for ever. It can't hand over either, because Raft's main loop is the
+// one that waits. So such a leader falls silent for the rest of its term, and the others elect a new leader. For Raft that is a partition,
+// which is always safe. A write that was stuck completes later, as an entry of a deposed leader.
+
+var errSteppedDown = errors.New("this leader has stepped down")
+
+// office is what a Store knows about its own fitness to lead.
+type office struct {
+	silenced  atomic.Uint64 // the term in which this server has stepped down
+	ledAt     atomic.Int64  // when a leader was last known, in ns after began
+	began     time.Time
+	stall     atomic.Pointer[chan struct{}] // see Stalled
+	abandoned atomic.Int32                  // calls into Raft that have not returned, and that nobody waits for
+}
+
+func newOffice() *office {
+	o, stall := &office{began: time.Now()}, make(chan struct{})
+	o.stall.Store(&stall)
+	return o
+}
+
+// setStalled closes the channel of Stalled, or replaces a closed channel. It has one caller at a time.
+func (o *office) setStalled(stalled bool) {
+	switch now := *o.stall.Load(); {
+	case stalled && !isClosed(now):
+		close(now)
+	case !stalled && isClosed(now):
+		next := make(chan struct{})
+		o.stall.Store(&next)
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Stalled returns a channel that is closed while the disk hangs, or while this server steps down. Whatever waits for a commit here may
+// then wait for ever.
+func (s *Store) Stalled() <-chan struct{} { return *s.office.stall.Load() }
+
+// Trouble is Member.Trouble of this server. It never waits for the disk.
+func (s *Store) Trouble() string {
+	if trouble := s.diskTrouble(); trouble != "" || !s.attendance.stuck.Load() {
+		return trouble
+	}
+	return stuckText
+}
+
+// DiskWorks reports whether the disk takes writes, as far as is known.
+func (s *Store) DiskWorks() bool { return s.health.files.Status().State.Writable() }
+
+func (s *Store) diskTrouble() string {
+	if trouble := s.health.trouble(); trouble != "" {
+		return trouble
+	}
+	if err := s.Damage(); err != nil {
+		return fmt.Sprintf("has a damaged log (%v): %s", err, s.words.damaged)
+	}
+	return ""
+}
+
+// isSilenced reports whether Raft still believes that it leads, although this server has stepped down.
+func (s *Store) isSilenced() bool {
+	return s.raft.State() == raft.Leader && s.raft.CurrentTerm() == s.office.silenced.Load()
+}
+
+// watchOffice keeps Stalled up to date, and has a troubled leader step down, until ctx ends.
+func (s *Store) watchOffice(ctx context.Context) {
+	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat / 10)
+	defer tick.Stop()
+	for next := time.Now(); ; {
+		s.office.setStalled(s.health.stalls() || s.isSilenced())
+		if _, led := s.Leader(); led {
+			s.office.ledAt.Store(int64(time.Since(s.office.began)))
+		}
+		if s.IsLeader() && s.diskTrouble() != "" && time.Until(next) <= 0 {
+			s.stepDown(ctx)
+			next = time.Now().Add(s.cfg.Timeouts.Heartbeat)
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// stepDown ends this server's term, if the others are better off without it.
+func (s *Store) stepDown(ctx context.Context) {
+	term := s.Term()
+	if !s.othersHaveDisks(ctx) {
+		return
+	}
+	// If all members share a device, the others have passed because it has just come back. The watch needs a tick to learn that.
+	select {
+	case <-ctx.Done():
+		return
+	case <-time.After(s.cfg.Timeouts.Heartbeat * 2 / 5):
+	}
+	trouble := s.diskTrouble()
+	if trouble == "" || !s.IsLeader() || s.Term() != term {
+		return
+	}
+	s.office.silenced.Store(term)
+	s.confirmed.renounce()
+	s.office.setStalled(true)
+	s.announce()
+	s.logger.Warn("raft: this leader steps down, because it "+trouble, "self", s.cfg.ID) // last: the log may be on that disk
+}
+
+// othersHaveDisks reports whether the other voters that can write right now are a majority.
+func (s *Store) othersHaveDisks(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeouts.Heartbeat)
+	defer cancel()
+	voters, _ := s.voters()
+	var able atomic.Int32
+	var calls sync.WaitGroup
+	for _, id := range voters {
+		if id == s.cfg.ID {
+			continue
+		}
+		calls.Go(func() {
+			// An earlier release does not know the request. It responds, and that has to do.
+			reply, err := s.ask(ctx, id, opProbe)
+			if (err == nil || reply.Error == unknownRequest(opProbe).Error()) && reply.Stage != stageEmpty && !reply.Sick {
+				able.Add(1)
+			}
+		})
+	}
+	calls.Wait()
+	return int(able.Load()) > len(voters)/2
+}
+
+// shouldNotLead reports whether this server has a bad disk, and leaves an election to a voter with a good disk. If no leader comes of that,
+// this server may have the only complete log. It then stands, passes its log on, and steps down again.
+func (s *Store) shouldNotLead() bool {
+	leaderless := time.Since(s.office.began) - time.Duration(s.office.ledAt.Load())
+	if s.diskTrouble() == "" || leaderless > sickTime*s.cfg.Timeouts.Heartbeat {
+		return false
+	}
+	return s.started.Load() != nil && len(s.fitHeirs()) > 0
+}
+
+// fitHeirs returns the other voters that respond and have no trouble.
+func (s *Store) fitHeirs() (ids []string) {
+	for _, m := range s.Members() {
+		if m.ID != s.cfg.ID && m.Voter && m.isFit() {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// handOver transfers leadership to the most advanced voter. Raft does not know which voters are unfit, so then the choice is made here.
+func (s *Store) handOver() error {
+	voters, _ := s.voters()
+	if fit := s.fitHeirs(); len(fit) > 0 && len(fit) < len(voters)-1 {
+		return s.raft.LeadershipTransferToServer(raft.ServerID(fit[0]), raft.ServerAddress(fit[0])).Error()
+	}
+	return s.raft.LeadershipTransfer().Error()
+}
+
+// stallError is the error of a call that Stalled has ended.
+func (s *Store) stallError() error {
+	if trouble := s.diskTrouble(); trouble != "" {
+		return errors.New(s.cfg.ID + " " + trouble)
+	}
+	return errSteppedDown
+}
+
+// UnlessHung runs do, which may use the disk of Dir. If that disk hangs, it returns an error, and leaves do running.
+func (s *Store) UnlessHung(do func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- do() }()
+	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat / 2)
+	defer tick.Stop()
+	for stalled := 0; stalled < 2; {
+		select {
+		case err := <-done:
+			return err
+		case <-tick.C:
+		}
+		if stalled++; !s.health.stalls() {
+			stalled = 0
+		}
+	}
+	return fmt.Errorf("%s: %w", s.health.dir, errLeftOpen)
+}
+
+var errLeftOpen = errors.New("the disk does not respond, so its files were not closed: nothing that was acknowledged is lost")
