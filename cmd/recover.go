@@ -27,7 +27,8 @@ func newRecover() *cobra.Command {
 		Short: "Create a new cluster from one surviving machine, after a majority of -peers is lost.",
 		Long: "Create a new cluster from the master and the metadata of one stopped machine. Use it only when a majority of -peers is lost permanently. If " +
 			"those machines can come back, start them instead. The command shows what the machine has, and then asks. The last changes before the loss may be " +
-			"missing. Afterwards, start this machine with its old flags, and empty machines in place of the lost ones.",
+			"missing. Afterwards, start this machine with its old flags, and new machines in place of the lost ones. Machines that only have new addresses need " +
+			"no recovery: start all of them with their new -ip and -peers.",
 		Example: "weed recover -dir=/data",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -72,7 +73,9 @@ func recoverMachine(out io.Writer, mdir, storeDir string, agree func() error) er
 			text += fmt.Sprintf("  master: last entry of its log    %d\n  volumes on record                %d\n", records.LastIndex, records.Volumes)
 		}
 		_, err := io.WriteString(out, text+"If several machines are left, take the one with the highest last entry of the metadata, and only that one.\n"+
-			"It becomes a cluster of its own. The other machines are refused until their master and filer directories are empty.\n")
+			"It becomes a cluster of its own. The other machines are refused until you move their master and filer directories away.\n"+
+			"Keep all their other files: the volumes there may be the only copies of blobs.\n"+
+			"If the machines only have new addresses, answer no, and start all of them with their new -ip and -peers. Nothing is lost then.\n")
 		if err != nil {
 			return err
 		}
@@ -82,7 +85,8 @@ func recoverMachine(out io.Writer, mdir, storeDir string, agree func() error) er
 		err = master.Recover(mdir, log, func(master.Survivor) error { return nil })
 	}
 	if err == nil {
-		_, err = io.WriteString(out, "Done. Start this machine with its old flags, and then empty machines in place of the lost ones.\n"+
+		_, err = io.WriteString(out, "Done. Start this machine with its old flags, and then new machines in place of the lost ones.\n"+
+			"On an old machine that still has its disk, move only the master and filer directories away, and keep its volumes.\n"+
 			"To read its blobs before those are up, run server.giveup in weed shell for each lost machine.\n")
 	}
 	return err

@@ -10,6 +10,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"weed/internal/pause"
 )
 
 // Requests on channelAdmit: one JSON line each way. Then the connection ends, unless it is for the roll call of a member.
@@ -85,6 +87,7 @@ type admitReply struct {
 	Received    uint64   `json:"received,omitempty"`  // bytes of state that a DiskMachine has received
 	Version     int      `json:"version,omitempty"`
 	Error       string   `json:"error,omitempty"`
+	standing
 	traits
 }
 
@@ -98,7 +101,9 @@ func (s *Store) about() admitReply {
 		reply.Members = append(reply.Members, string(server.ID))
 	}
 	slices.Sort(reply.Members)
-	reply.Leader, _ = s.Leader()
+	if reply.Leader, _ = s.Leader(); reply.Leader == "" {
+		reply.standing = s.standing()
+	}
 	if s.onDisk != nil {
 		reply.Received = s.onDisk.received.Load()
 	}
@@ -106,6 +111,8 @@ func (s *Store) about() admitReply {
 		reply.Origin = hex.EncodeToString(o[:])
 	}
 	switch {
+	case len(reply.Members) == 0 && len(s.aside) > 0: // it is no founder
+		reply.Stage = stageEmpty
 	case len(reply.Members) == 0:
 		reply.Stage, reply.Members = stageEmpty, s.peers
 	case s.raft.LastIndex() <= 1: // the bootstrap entry is the first, a leader's first entry the second
@@ -180,7 +187,19 @@ func (s *Store) admit(ctx context.Context, request *admitRequest) error {
 			return err
 		}
 	}
-	return s.add(ctx, request.From, false) // it votes when it has caught up
+	if err := s.add(ctx, request.From, false); err != nil || request.NeverVotes || s.onDisk != nil {
+		return err
+	}
+	// The server votes when it has caught up. A master does so within moments, and need not wait for the next roll call.
+	defer s.callAgain()
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeouts.Heartbeat)
+	defer cancel()
+	for goal := s.raft.LastIndex(); pause.For(ctx, s.cfg.Timeouts.Heartbeat/50); {
+		if reply, err := s.ask(ctx, request.From, opHello); err != nil || reply.LastIndex >= goal {
+			break
+		}
+	}
+	return nil
 }
 
 // ask sends a request to another server.

@@ -26,8 +26,9 @@ const leaderless = 3
 
 // attendance knows which members are missing.
 type attendance struct {
-	due   chan struct{} // a send asks for a round now
-	stuck atomic.Bool   // this server makes no progress
+	due      chan struct{} // a send asks for a round now
+	stuck    atomic.Bool   // this server makes no progress
+	caughtUp atomic.Bool   // this server has the log that the leader had a moment ago
 
 	mu       sync.Mutex
 	absent   map[string]absence

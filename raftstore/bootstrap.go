@@ -37,6 +37,8 @@ func (s *Store) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM) 
 	member := slices.ContainsFunc(stored.Servers, func(m raft.Server) bool { return string(m.ID) == s.cfg.ID })
 	voters := votersOf(stored)
 	switch {
+	case len(stored.Servers) == 0 && len(s.peers) == 1 && len(s.aside) > 0:
+		return none, fmt.Errorf("name the other masters in -peers: %w", s.awaitsLeader())
 	case len(stored.Servers) == 0 && len(s.peers) == 1 && s.onDisk == nil:
 		stored = configurationOf([]string{s.cfg.ID})
 		// The id comes first: without it a process that ends here could not come back under another address.

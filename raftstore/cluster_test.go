@@ -243,6 +243,7 @@ func TestWipedFounderDoesNotFoundAgain(t *testing.T) {
 		ns.leader(t)
 		ns.propose(t, "a")
 		ns.agree(t, []string{"a"})
+		ns.voters(t, ns.ids())
 		for _, n := range ns {
 			n.stop()
 		}

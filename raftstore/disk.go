@@ -46,6 +46,7 @@ type disk struct {
 	logs      raft.LogStore
 	watched   *watchedLogs // under logs
 	snapshots raft.SnapshotStore
+	damage    func() error // of the log, since Open
 	machine   StateMachine // says which format is needed; nil with a DiskMachine
 
 	mu     sync.Mutex // guards format, and the values that it seals
@@ -66,6 +67,38 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create raft directory: %w", err)
 	}
+	_, known := machine.Format()
+	path := filepath.Join(dir, logName)
+	found, err := surveyBolt(path, known)
+	if err != nil {
+		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
+	}
+	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger)
+	if err == nil {
+		err = found.checkSnapshots(snapshots)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open raft snapshots in %s: %w", dir, err)
+	}
+	bolt := &summedBolt{path: path, readOnly: readOnly, complete: found.complete, plain: found.values, sums: found.sums}
+	if bolt.bolt, err = openBolt(dir, readOnly); err != nil {
+		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
+	}
+	d := &disk{stable: bolt, machine: machine, snapshots: snapshots, damage: bolt.Damage}
+	if err = d.loadFormat(); err == nil && !found.complete && !readOnly {
+		err = bolt.completeSums(found)
+	}
+	if err == nil {
+		d.watched = &watchedLogs{LogStore: raisingLogs{bolt, d}}
+		d.logs, err = raft.NewLogCache(logCacheEntries, d.watched)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("open raft log in %s: %w", dir, err), bolt.bolt.Close())
+	}
+	return d, nil
+}
+
+func openBolt(dir string, readOnly bool) (reservedBolt, error) {
 	bolt := reservedBolt{reserve: reserve.New(vfs.OS, filepath.Join(dir, reserveName), reserveBytes)}
 	err := bolt.reserve.Spend(func() (err error) { // opening writes, too
 		bolt.BoltStore, err = raftboltdb.New(raftboltdb.Options{
@@ -81,25 +114,9 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 		return err
 	})
 	if errors.Is(err, bolterrors.ErrTimeout) {
-		return nil, fmt.Errorf("open raft log in %s: %w", dir, ErrInUse)
+		err = ErrInUse
 	}
-	if err != nil {
-		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
-	}
-	d := &disk{stable: bolt, machine: machine}
-	if err := d.loadFormat(); err != nil {
-		return nil, errors.Join(fmt.Errorf("open raft log in %s: %w", dir, err), bolt.Close())
-	}
-	d.watched = &watchedLogs{LogStore: raisingLogs{bolt, d}}
-	d.logs, err = raft.NewLogCache(logCacheEntries, d.watched)
-	if err != nil {
-		return nil, errors.Join(err, bolt.Close())
-	}
-	d.snapshots, err = raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open raft snapshots in %s: %w", dir, err), bolt.Close())
-	}
-	return d, nil
+	return bolt, err
 }
 
 func (d *disk) close() error { return d.stable.Close() }

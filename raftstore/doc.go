@@ -37,6 +37,8 @@
 //	none        anything else                                wait
 //	some        a leader exists, and this is no member       ask to be added, in place of the address that the
 //	                                                         directory had before, if nobody is there any more
+//	some        most voters have new addresses, and all are  regroup (regroup.go)
+//	            up
 //	some        they belong to another cluster               say so, and ask again
 //	some        anything else                                nothing: Raft goes on where it stopped
 //
@@ -61,6 +63,11 @@
 //
 // Every server watches the disk of its directory (health.go), and tells the others in the roll call. A leader with a bad disk steps down if the
 // other voters that can write are a majority (stepdown.go). Status methods never wait for the disk.
+//
+// # Damage
+//
+// raft.db has checksums (checksums.go), and Open reads all of it (damage.go). A damaged server with peers sets its files aside, and joins
+// like an empty server, but founds no cluster.
 //
 // # A machine on disk
 //

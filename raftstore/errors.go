@@ -21,7 +21,7 @@ var (
 	ErrFormat = errors.New("a later release has written it")
 	// ErrAddressChanged is the kind of *AddressChangedError.
 	ErrAddressChanged = errors.New("advertised address has changed")
-	// ErrDamaged says that the directory of a DiskMachine has lost something that was durable. The server has to start again empty.
+	// ErrDamaged says that the directory has lost something that was durable. The server has to start again empty.
 	ErrDamaged = errors.New("raft's directory is damaged")
 	// ErrTwoStates says that a server with a state of its own has met another state. The two are never merged.
 	ErrTwoStates = errors.New("two servers hold data")

@@ -299,6 +299,13 @@ func (ns nodes) leader(t *testing.T) *node {
 		if leader == nil {
 			return false
 		}
+		// One that has just joined votes only when it has caught up.
+		if voters, _ := leader.Store.voters(); len(voters)%2 == 0 && slices.ContainsFunc(ns, func(n *node) bool {
+			m := leader.member(n.id)
+			return m.ID != "" && !m.Voter && !m.NeverVotes
+		}) {
+			return false
+		}
 		// One that has just joined hears of the leader before all know that it is a member, and can't help to elect another yet.
 		return !slices.ContainsFunc(ns, func(n *node) bool {
 			id, _ := n.Leader()

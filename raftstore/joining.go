@@ -100,15 +100,17 @@ func (s *Store) admission(ctx context.Context) (added bool, err error) {
 	switch {
 	case own.Stage != stageEmpty && leader != "" && !member:
 		return s.join(ctx, leader)
-	case own.Stage != stageEmpty && s.was != "":
-		return false, fmt.Errorf("this %[1]s was %[2]s and advertises %[3]s now, and the cluster has no leader that could record the new address: start this "+
-			"%[1]s with the old one, or enough of the others of %[4]v", s.words.server, s.was, s.cfg.ID, own.Members)
+	case own.Stage != stageEmpty && leader == "" && own.Leader == "":
+		done, err := s.regroup(ctx, own, running)
+		return done && err == nil, err
 	case own.Stage != stageEmpty:
 		return false, nil
 	case leader != "":
 		return s.comeBack(ctx, leader)
 	case len(running) > 0:
 		return false, waitingError(fmt.Sprintf("the cluster of %v has no leader; this %s has no state and waits", running[0].Members, s.words.server))
+	case len(s.aside) > 0:
+		return false, waitingError(s.awaitsLeader().Error())
 	case own.NeverVotes:
 		return false, cmp.Or(odd, s.waitingFor(silent), error(waitingError("the peers have not founded the cluster yet")))
 	case s.cfg.WaitForAll && len(founders) < len(peers):

@@ -119,7 +119,8 @@ func openOnDisk(cfg DiskConfig, machine DiskMachine) (_ *onDisk, _ *disk, err er
 	}
 	o.applied.Store(o.checkpoint().Meta.Index)
 	watched := &watchedLogs{LogStore: keptLog{o.log, o}}
-	return o, &disk{stable: closingStable{o.stable, o.log}, logs: watched, watched: watched, snapshots: checkpoints{o}, format: firstFormat}, nil
+	return o, &disk{stable: closingStable{o.stable, o.log}, logs: watched, watched: watched, snapshots: checkpoints{o}, damage: o.log.Damage,
+		format: firstFormat}, nil
 }
 
 type closingStable struct {
@@ -204,13 +205,8 @@ func (o *onDisk) meetStranger(id, theirs, ours string) {
 	}
 }
 
-// Damage returns the damage that was found in the log of a DiskMachine since Open, or nil.
-func (s *Store) Damage() error {
-	if s.onDisk == nil {
-		return nil
-	}
-	return s.onDisk.log.Damage()
-}
+// Damage returns the damage that was found in the log since Open, or nil.
+func (s *Store) Damage() error { return s.disk.damage() }
 
 // Resign has the leader, which must be another server, take this server out of the cluster. After nil the others have a majority without it, and its
 // directory may be emptied.

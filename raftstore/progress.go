@@ -59,6 +59,7 @@ func (a *attendance) noteProgress(heard map[string]admitReply, own admitReply) {
 		}
 	}
 	a.progress, a.troubled = moved, troubled
+	a.caughtUp.Store(moved[own.ID].reached)
 	a.stuck.Store(moved[own.ID].still >= stuckRounds)
 }
 

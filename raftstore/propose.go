@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weed/internal/pause"
 )
 
 // Propose has the state machine apply command on every server and returns what this server's Apply
@@ -40,6 +42,9 @@ func (s *Store) Propose(ctx context.Context, command []byte) (any, error) {
 func (s *Store) Ready(ctx context.Context) error {
 	if s.IsLeader() && s.readyTerm.Load() == s.raft.CurrentTerm() {
 		return nil
+	}
+	for s.isRegrouping() && s.IsLeader() && pause.For(ctx, s.cfg.Timeouts.Heartbeat/20) {
+		s.callAgain()
 	}
 	select {
 	case s.readySlot <- struct{}{}:

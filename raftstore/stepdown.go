@@ -19,11 +19,12 @@ var errSteppedDown = errors.New("this leader has stepped down")
 
 // office is what a Store knows about its own fitness to lead.
 type office struct {
-	silenced  atomic.Uint64 // the term in which this server has stepped down
-	ledAt     atomic.Int64  // when a leader was last known, in ns after began
-	began     time.Time
-	stall     atomic.Pointer[chan struct{}] // see Stalled
-	abandoned atomic.Int32                  // calls into Raft that have not returned, and that nobody waits for
+	silenced   atomic.Uint64 // the term in which this server has stepped down
+	ledAt      atomic.Int64  // when a leader was last known, in ns after began
+	aloneUntil atomic.Int64  // see isRegrouping, in ns after began
+	began      time.Time
+	stall      atomic.Pointer[chan struct{}] // see Stalled
+	abandoned  atomic.Int32                  // calls into Raft that have not returned, and that nobody waits for
 }
 
 func newOffice() *office {

@@ -29,7 +29,9 @@ type Store struct {
 	resolver resolver
 	// incarnation is that of the directory.
 	incarnation string
-	was         string // the address under which the directory was last used, if it is another one and still a member
+	was         string   // the address under which the directory was last used, if it is another one and still a member
+	aside       []string // directories with damaged files that Open has found
+	gate        gate
 	recovered   atomic.Bool
 	attendance  *attendance
 	stream      *stream
@@ -63,11 +65,11 @@ type Store struct {
 // a leader may come later, or never while a majority is missing. machine must be empty: it is brought to the
 // state of the last snapshot before Open returns, and to that of the log once there is a leader.
 //
-// Errors: ErrConfig, ErrInUse, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
+// Errors: ErrConfig, ErrDamaged, ErrInUse, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
 func Open(cfg Config, machine StateMachine) (*Store, error) {
 	return open(cfg, func(s *Store, bridge *logBridge) (fsm raft.FSM, err error) {
 		s.words, s.health = mastersWords, newHealth(&s.cfg, logName, nil)
-		s.disk, err = openDisk(cfg.Dir, machine, bridge)
+		err = s.openOrStartOver(machine, bridge)
 		return raisingMachine{machineAdapter{machine}, s.disk}, err
 	})
 }
@@ -125,8 +127,9 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	if err != nil {
 		return nil, err
 	}
+	s.gate = gate{s, make(chan raft.RPC)}
 	votes := voting{NetworkTransport: s.transport, sick: s.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
-		heartbeat: &s.heartbeat, gate: gate{s, make(chan raft.RPC)}}
+		heartbeat: &s.heartbeat, gate: s.gate}
 	var transport raft.Transport = retrying{votes, s}
 	if s.onDisk != nil {
 		transport = shipping{retrying{votes, s}, s.onDisk}
@@ -138,17 +141,17 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	s.started.Store(s.raft)
 	s.shutdown = sync.OnceValue(s.raft.Shutdown) // only the first future waits
-	s.monitor(votes.gate)
+	s.monitor()
 	s.run(ctx, stored)
 	return s, nil
 }
 
 // monitor starts what has to run until the files are closed.
-func (s *Store) monitor(g gate) {
+func (s *Store) monitor() {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.endMonitors = cancel
 	s.monitors.Go(func() { s.health.run(ctx, s.onDisk != nil) })
-	s.monitors.Go(func() { g.run(s.transport.Consumer()) })
+	s.monitors.Go(func() { s.gate.run(s.transport.Consumer()) })
 }
 
 // follows reports whether Raft runs, and does not lead.
@@ -207,6 +210,9 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	s.background.Go(func() { s.watchOffice(ctx) })
 	if s.onDisk != nil {
 		s.background.Go(func() { s.onDisk.checkpointRegularly(ctx) })
+	}
+	if len(s.aside) > 0 {
+		s.background.Go(func() { s.removeAside(ctx) })
 	}
 	s.keepQuiet(ctx, len(stored.Servers))
 	s.stream.start()

@@ -297,3 +297,33 @@ func TestMemberIsReplacedAtAnotherAddress(t *testing.T) {
 	awaitWhole(t, members[1:])
 	wantFilesAt(t, members[3], 2)
 }
+
+func TestAllMembersGetNewAddresses(t *testing.T) {
+	members := newMembers(t, 6)
+	old, moved, all := members[:3], members[3:], members[0].cfg.Peers
+	for i, m := range old {
+		m.cfg.Peers, moved[i].cfg.Peers, moved[i].cfg.Dir = all[:3], all[3:], m.cfg.Dir
+		m.start()
+	}
+	putFiles(t, old[0].client(), 0, 2)
+	awaitWhole(t, old)
+	for i, m := range old {
+		if i == 1 { // the first member lacks these
+			putFiles(t, m.client(), 2, 4)
+		}
+		if err := m.stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, m := range moved {
+		m.start()
+	}
+	putFiles(t, moved[0].client(), 4, 5)
+	awaitWhole(t, moved)
+	wantFilesAt(t, moved[0], 5)
+	for _, m := range moved { // before their directories are removed
+		if err := m.stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -50,6 +50,9 @@ func (h machine) prepare(m *master.Config, externalStore bool) (seed bool, err e
 		return false, nil
 	}
 	records, err := master.Inspect(h.masterDir)
+	if externalStore && errors.Is(err, raftstore.ErrDamaged) { // the master fetches its state again, and founds no cluster
+		return false, nil
+	}
 	if err != nil && !errors.Is(err, raftstore.ErrNoState) {
 		return false, fmt.Errorf("read the master's directory: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +44,10 @@ type ClusterStatus struct {
 	IsLeader bool
 	Leader   string
 	Peers    []string // the other members
+	Members  []struct {
+		Address string
+		Voter   bool
+	}
 }
 
 // ClusterStatus asks a master.
@@ -67,6 +72,17 @@ func leaderOf(masters []*Server) (leader *Server, err error) {
 			claims = append(claims, m.Addr)
 		}
 		named = append(named, status.Leader)
+		voters, joining := 0, ""
+		for _, member := range status.Members {
+			if member.Voter {
+				voters++
+			} else if slices.ContainsFunc(masters, func(m *Server) bool { return m.Addr == member.Address }) {
+				joining = member.Address
+			}
+		}
+		if voters%2 == 0 && joining != "" {
+			return nil, fmt.Errorf("%s does not vote yet, as %s says", joining, m.Addr)
+		}
 	}
 	if len(claims) != 1 {
 		return nil, fmt.Errorf("leaders: %q, named: %q", claims, named)

@@ -1,0 +1,182 @@
+package raftstore
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// flipText changes a bit wherever raft.db has a text.
+func (n *node) flipText(text string) {
+	n.t.Helper()
+	path := filepath.Join(n.dir, logName)
+	image, err := os.ReadFile(path)
+	if err != nil || !bytes.Contains(image, []byte(text)) {
+		n.t.Fatalf("%q is not in %s: %v", text, path, err)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	must(n.t, err)
+	_, err = file.WriteAt(bytes.ReplaceAll(image, []byte(text), append([]byte{text[0] ^ 1}, text[1:]...)), 0)
+	must(n.t, errors.Join(err, file.Close()))
+}
+
+// TestEveryFlipIsFoundOrHarmless changes each byte that is not zero, and the headers of all pages.
+func TestEveryFlipIsFoundOrHarmless(t *testing.T) {
+	t.Parallel()
+	dir, quiet := t.TempDir(), &logBridge{to: slog.New(slog.DiscardHandler)}
+	d, err := openDisk(dir, &journal{}, quiet)
+	must(t, err)
+	must(t, errors.Join(d.setOwnID("a:1"), d.setOrigin(origin{1}), d.stable.SetUint64(keyTerm, 7), d.stable.SetUint64(keyVoteTerm, 7), d.stable.Set(keyVote, []byte("b:1"))))
+	for i := range uint64(9) { // a branch, some leaves, and a leaf of two pages
+		must(t, d.logs.StoreLog(&raft.Log{Index: i + 1, Term: 7, Data: append(make([]byte, 200+i*i*70), "command"...)}))
+	}
+	must(t, d.close())
+	path := filepath.Join(dir, logName)
+	read := func() (string, error) {
+		found, err := surveyBolt(path, 1)
+		if err != nil {
+			return "", err
+		}
+		return fmt.Sprint(found), found.checkSnapshots(raft.NewInmemSnapshotStore())
+	}
+	want, err := read()
+	must(t, err)
+	image, err := os.ReadFile(path)
+	must(t, err)
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	must(t, err)
+	defer file.Close()
+	found := 0
+	for at, b := range image {
+		if b == 0 && at%os.Getpagesize() >= 96 {
+			continue
+		}
+		_, err := file.WriteAt([]byte{b ^ 1<<(at%3)}, int64(at))
+		must(t, err)
+		if got, err := read(); errors.Is(err, ErrDamaged) {
+			found++
+		} else if err != nil || got != want {
+			t.Fatalf("byte %d: %v\n got %s\nwant %s", at, err, got, want)
+		}
+		_, err = file.WriteAt([]byte{b}, int64(at))
+		must(t, err)
+	}
+	if found < 500 {
+		t.Errorf("only %d flips were found", found)
+	}
+}
+
+func TestDamagedMasterFetchesItsStateAgain(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		ns.agree(t, []string{"precious"})
+		for _, n := range ns {
+			n.stop()
+		}
+		// A damaged and an empty master are a majority, but must not found a cluster.
+		damaged, spare := ns[0], ns[1].dir
+		damaged.flipText("precious")
+		ns[1].dir = t.TempDir()
+		ns[:2].start()
+		<-time.After(30 * time.Second)
+		aside := func() []string {
+			found, _ := filepath.Glob(filepath.Join(damaged.dir, asidePattern, logName))
+			return found
+		}
+		if len(damaged.Members())+len(ns[1].Members()) > 0 || len(aside()) != 1 || damaged.log.count("needs the leader of the other masters") != 1 {
+			t.Fatalf("members %v, set aside %v", damaged.Members(), aside())
+		}
+		ns[1].stop()
+		ns[1].dir = spare
+		ns[1:].start()
+		ns.agree(t, []string{"precious"})
+		ns.voters(t, ns.ids())
+		await(t, "the damaged files to be deleted", func() bool { return len(aside()) == 0 })
+	})
+}
+
+func TestLoneDamagedMasterKeepsItsFiles(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 1, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		n := ns[0]
+		n.stop()
+		n.flipText("precious")
+		before, _ := os.ReadFile(filepath.Join(n.dir, logName))
+		err := n.open()
+		after, _ := os.ReadFile(filepath.Join(n.dir, logName))
+		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "restore "+n.dir+" from a backup") || !bytes.Equal(before, after) {
+			t.Errorf("%v; the file is unchanged: %v", err, bytes.Equal(before, after))
+		}
+	})
+}
+
+func TestDamageIsNotPassedOn(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		ns.agree(t, []string{"precious"})
+		for _, n := range ns { // so that the entry is not in a cache
+			n.stop()
+		}
+		ns.start()
+		ns.agree(t, []string{"precious"})
+		damaged := ns.leader(t)
+		damaged.flipText("precious")
+		if err := damaged.disk.logs.GetLog(3, new(raft.Log)); !errors.Is(err, ErrDamaged) {
+			t.Fatal(err)
+		}
+		next := ns.without(damaged).leader(t)
+		await(t, "the report", func() bool { return strings.Contains(next.member(damaged.id).Trouble, "has a damaged log") })
+	})
+}
+
+// TestBackToAReleaseWithoutChecksums uses raft.db as 0.3.0 does, between two runs of this release.
+func TestBackToAReleaseWithoutChecksums(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 1, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "new")
+		n := ns[0]
+		term := n.Term()
+		n.stop()
+		old, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(n.dir, logName), MsgpackUseNewTimeFormat: true})
+		must(t, err)
+		var entry raft.Log
+		last, _ := old.LastIndex()
+		must(t, old.GetLog(last, &entry))
+		if stored, _ := old.GetUint64(keyTerm); stored != term || string(entry.Data) != "new" {
+			t.Errorf("it reads the term %d and %+v", stored, entry)
+		}
+		must(t, errors.Join(old.SetUint64(keyTerm, term+1), old.Set(keyVote, []byte(n.id)), old.Set(keyNextID, []byte("elsewhere:1")),
+			old.StoreLog(&raft.Log{Index: last + 1, Term: term + 1, Data: []byte("written by the old release")}), old.Close()))
+		n.start()
+		await(t, "both commands", func() bool { return slices.Equal(n.machine.list(), []string{"new", "written by the old release"}) })
+		n.stop()
+		n.flipText("written by the old release")
+		if err := n.open(); !errors.Is(err, ErrDamaged) {
+			t.Errorf("the old entry has got no checksum: %v", err)
+		}
+	})
+}
