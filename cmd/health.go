@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,15 +24,17 @@ func newHealth() *cobra.Command {
 	var (
 		caFile, certFile, keyFile string
 		timeout                   time.Duration
+		synced, syncedOnce        bool
 	)
 	command := &cobra.Command{
 		Use:   "health [flags] [host:port|URL ...]",
 		Short: "Check that servers are ready, as the health check of a container.",
 		Long: "Check that servers are ready: print one line, and exit with 0 if all are, otherwise with 1. It asks /readyz, unless a URL " +
 			"has another path. Without arguments it checks every port of the weed servers that run in this container or on this machine, " +
-			"and does not verify their certificates.",
+			"and does not verify their certificates. In a rolling restart, wait for weed health -synced before you stop the next machine.",
 		Example: "weed health\n" +
 			"weed health 10.0.0.1:9333 10.0.0.4:8080/healthz\n" +
+			"weed health -synced 10.0.0.1:9333\n" +
 			"weed health -tls.ca=ca.crt https://s3.example.com:8333",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if timeout <= 0 {
@@ -52,6 +55,9 @@ func newHealth() *cobra.Command {
 				config.Certificates = []tls.Certificate{pair}
 			}
 			targets, err := healthTargets(args)
+			if err == nil && (synced || syncedOnce) {
+				targets, err = withSyncChecks(targets, len(args) > 0, !synced)
+			}
 			if err != nil {
 				return err
 			}
@@ -62,7 +68,9 @@ func newHealth() *cobra.Command {
 				if err := target.check(ctx, &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}); err != nil {
 					return fmt.Errorf("%s is not ready: %w", target.name, err)
 				}
-				ready = append(ready, target.name)
+				if !target.second {
+					ready = append(ready, target.name)
+				}
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), "ready:", strings.Join(ready, ", "))
 			return err
@@ -70,6 +78,10 @@ func newHealth() *cobra.Command {
 	}
 	flags := command.Flags()
 	flags.DurationVar(&timeout, "timeout", 4*time.Second, "The `time` within which all servers must respond.")
+	flags.BoolVar(&synced, "synced", false, "Also check that the machine has caught up and votes if it is a peer, and that all volumes have their copies in "+
+		"sync. Arguments must name masters.")
+	flags.BoolVar(&syncedOnce, "syncedOnce", false, "Like -synced, for a readiness probe: only this machine's copies count, and the check keeps passing once it has "+
+		"passed, or from 10 minutes after the start.")
 	flags.StringVar(&caFile, "tls.ca", "", "Verify certificates with the authorities in this PEM `file` instead of the system's.")
 	flags.StringVar(&certFile, "tls.cert", "", "Present the client certificate in this PEM `file`, for servers that require one.")
 	flags.StringVar(&keyFile, "tls.key", "", "The `file` with the key of -tls.cert.")
@@ -78,8 +90,9 @@ func newHealth() *cobra.Command {
 
 // healthTarget is a page that responds with 200 while a server is ready.
 type healthTarget struct {
-	name string
-	url  url.URL // without a scheme the server chooses
+	name   string
+	url    url.URL // without a scheme the server chooses
+	second bool    // another target has the same server
 }
 
 // healthTargets returns the servers that the arguments name, or else the local ones.
@@ -97,9 +110,26 @@ func healthTargets(args []string) (targets []healthTarget, err error) {
 			return nil, fmt.Errorf("%q is neither host:port nor a URL with http:// or https://", arg)
 		}
 		u.Path = cmp.Or(strings.TrimSuffix(u.Path, "/"), "/readyz")
-		targets = append(targets, healthTarget{u.Host, *u})
+		targets = append(targets, healthTarget{name: u.Host, url: *u})
 	}
 	return targets, nil
+}
+
+// withSyncChecks adds /cluster/synced of each master. named says that the user has named the targets, which then are masters.
+func withSyncChecks(targets []healthTarget, named, once bool) ([]healthTarget, error) {
+	all := slices.Clone(targets)
+	for _, t := range targets {
+		if named || strings.HasPrefix(t.name, "master ") {
+			if t.second, t.url.Path = true, "/cluster/synced"; once {
+				t.url.RawQuery = "once=true"
+			}
+			all = append(all, t)
+		}
+	}
+	if len(all) == len(targets) {
+		return nil, errors.New("only a master knows what is in sync, and none runs here: name one, as in weed health -synced 10.0.0.1:9333")
+	}
+	return all, nil
 }
 
 func (t healthTarget) check(ctx context.Context, transport http.RoundTripper) error {

@@ -66,7 +66,7 @@ func portsOf(args []string, p settings.Process) (targets []healthTarget, err err
 		if port := node.PortOf(flags, f); port != 0 {
 			role := cmp.Or(strings.TrimSuffix(strings.TrimSuffix(f.Name, "port"), "."), command.Name())
 			at := net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port)) // to dial 0.0.0.0 reaches this machine
-			targets = append(targets, healthTarget{role + " at " + at, url.URL{Host: at, Path: "/readyz"}})
+			targets = append(targets, healthTarget{name: role + " at " + at, url: url.URL{Host: at, Path: "/readyz"}})
 		}
 	})
 	return targets, nil

@@ -71,6 +71,10 @@ type Config struct {
 	Console fasthttp.RequestHandler
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
 	OnLead func(leads bool)
+	// VolumeServer and MetadataSynced are the other servers of this process, for /cluster/synced: the volume server's host:port (""), and a
+	// check of the copy of the metadata (nil).
+	VolumeServer   string
+	MetadataSynced func(context.Context) error
 
 	cut httpapi.Cut // of large files
 }
@@ -170,7 +174,8 @@ func New(cfg Config, deps Deps) (*Master, error) {
 	abandoned := submit.NewLeftovers(n)
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{DefaultReplication: cfg.DefaultReplication, SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
-		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Cut: cfg.cut}, n, m.leadership, abandoned, deps.Registry)
+		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Cut: cfg.cut, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
+		n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
 	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, &n.Backups); err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)

@@ -27,7 +27,7 @@ func trio(t *testing.T, changes ...func(*Config)) []*fixture {
 		}))
 	}
 	for _, f := range masters { // the last one may join when the others have begun
-		f.eventually("three members", func() bool { return len(f.members()) == 3 })
+		f.eventually("three voters", func() bool { return strings.Count(f.get("/cluster/status").body, `"Voter":true`) == 3 })
 	}
 	return leaderFirst(masters)
 }

@@ -50,6 +50,9 @@ func (o *onDisk) checkpointRegularly(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		if o.store.health.status().State.Broken() {
+			continue
+		}
 		last, applied := o.checkpoint().Meta.Index, o.applied.Load()
 		tight := !o.reserve.Refill() // then the log gives its space back
 		due := applied > last && (tight || applied-last >= o.SnapshotEvery || o.log.BytesAfter(last) >= o.KeepBytes/2)

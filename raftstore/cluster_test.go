@@ -319,6 +319,7 @@ func TestLaggingFollowerGetsASnapshot(t *testing.T) {
 		leader := ns.leader(t)
 		late := ns.without(leader)[0]
 		late.stop()
+		<-time.After(3 * late.network.heartbeat) // the append that the leader keeps repeating has none of the commands
 		rest := ns.without(late)
 		want := numbered("c", 50)
 		rest.propose(t, want...)
@@ -423,7 +424,7 @@ func TestChangedAddress(t *testing.T) {
 				n.id = freeport.Addr(t)
 				n.start()
 			}
-			await(t, "word of what to do", func() bool { return ns[0].log.count("start this master with the old one") == 1 })
+			await(t, "word of what to do", func() bool { return ns[0].log.count("start enough of them with their old addresses") == 1 })
 			ns[0].stop()
 			ns[0].id = was // as it says
 			ns[0].start()

@@ -25,7 +25,7 @@ func TestStartsOnFullDisk(t *testing.T) {
 			t.Fatal(start, err)
 		}
 		index++
-		err = errors.Join(d.stable.SetUint64([]byte("CurrentTerm"), start), d.stable.(reservedBolt).StoreLog(&raft.Log{Index: index, Type: raft.LogNoop, Data: make([]byte, 1000)}))
+		err = errors.Join(d.stable.SetUint64([]byte("CurrentTerm"), start), d.stable.(*summedBolt).StoreLog(&raft.Log{Index: index, Type: raft.LogNoop, Data: make([]byte, 1000)}))
 		if err != nil {
 			t.Fatal(start, err)
 		}
@@ -33,7 +33,7 @@ func TestStartsOnFullDisk(t *testing.T) {
 			_ = os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 16<<20), 0o600) // as much as fits
 		}
 		for ; err == nil; index++ {
-			err = d.stable.(reservedBolt).StoreLog(&raft.Log{Index: index + 1, Type: raft.LogCommand, Data: make([]byte, 1000)})
+			err = d.stable.(*summedBolt).StoreLog(&raft.Log{Index: index + 1, Type: raft.LogCommand, Data: make([]byte, 1000)})
 		}
 		if index--; !errors.Is(err, syscall.ENOSPC) {
 			t.Fatal(start, err)

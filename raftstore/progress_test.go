@@ -3,6 +3,7 @@ package raftstore
 import (
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,7 @@ func TestLostReplyAfterASnapshot(t *testing.T) {
 		ns.start()
 		ns.leader(t)
 		late.stop()
+		<-time.After(3 * late.network.heartbeat) // the append that the leader keeps repeating has none of the commands
 		want := numbered("c", 55)
 		rest.propose(t, want[:50]...)
 		rest.agree(t, want[:50])
@@ -136,5 +138,26 @@ func TestWipedMasterVotesOnlyWhenItHasCaughtUp(t *testing.T) {
 		}
 		leader.network.loseText(wiped.id, "")
 		ns.voters(t, ns.ids())
+	})
+}
+
+func TestCheckSynced(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		ns.start()
+		leader := ns.leader(t)
+		late := ns.without(leader)[0]
+		late.stop()
+		ns.without(late).propose(t, "held back")
+		leader.network.loseText(late.id, "held back")
+		late.start()
+		await(t, "it to know the leader", func() bool { _, led := late.Leader(); return led })
+		if err := late.CheckSynced(t.Context()); err == nil || !strings.Contains(err.Error(), "is catching up") {
+			t.Errorf("a server that lacks an entry: %v", err)
+		}
+		leader.network.loseText(late.id, "")
+		for _, n := range ns {
+			await(t, n.id+" to be in sync", func() bool { return n.CheckSynced(t.Context()) == nil })
+		}
 	})
 }

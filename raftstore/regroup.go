@@ -58,9 +58,13 @@ func (s *Store) regroup(ctx context.Context, own admitReply, others []admitReply
 			"responded. Start all of them with the new addresses in -peers, or start enough of them with their old addresses. Do not empty any directory",
 			s.words.server, len(met), len(voters), voters))
 	}
-	best := slices.MaxFunc(met, func(a, b admitReply) int {
-		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex), cmp.Compare(a.Incarnation, b.Incarnation), cmp.Compare(a.ID, b.ID))
-	})
+	byLog := func(a, b admitReply) int { return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex)) }
+	best := slices.MaxFunc(met, func(a, b admitReply) int { return cmp.Or(byLog(a, b), cmp.Compare(a.ID, b.ID)) })
+	for _, r := range others { // a server that is further on may know of other voters
+		if byLog(r, best) > 0 {
+			best = r
+		}
+	}
 	if best.ID != own.ID {
 		return false, waitingError(best.ID + " has the most recent log, and is about to record the new addresses")
 	}

@@ -53,7 +53,7 @@ var floors = []floor{
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/vfs"}},
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
-	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/clusterid", "internal/reserve", "internal/vfs"}},
+	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/clusterid", "internal/disk", "internal/pause", "internal/reserve", "internal/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/vfs", "internal/wire"}},

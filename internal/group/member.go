@@ -110,6 +110,15 @@ func (m *Member) startOver(damage error) (*replica, error) {
 // Server returns the server for a forward.Client in this process.
 func (m *Member) Server() *forward.Server { return m.server }
 
+// CheckSynced is raftstore.Store.CheckSynced for this copy.
+func (m *Member) CheckSynced(ctx context.Context) error {
+	r := m.replica.Load()
+	if err := r.raft.CheckSynced(ctx); err != nil || r.machine.Healthy() {
+		return err
+	}
+	return errors.New("is damaged, or can't be written: see the log")
+}
+
 // ServeConn serves a connection from another server, which has the secret of the cluster. It may return before the connection ends, and closes it.
 func (m *Member) ServeConn(conn net.Conn) {
 	var purpose [1]byte

@@ -73,7 +73,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			parts = append(parts, s3.service(n))
 		}
 		m.MaxConns = httpx.DefaultMaxConns() / len(parts)
-		v.MaxConns, f.MaxConns = m.MaxConns, m.MaxConns
+		v.MaxConns, f.MaxConns, m.VolumeServer = m.MaxConns, m.MaxConns, v.URL
 		g.alone = !isFiler
 		f.MastersReplication = m.DefaultReplication.String()
 		g.cfg.MaxConns, g.dir = m.MaxConns, firstDir()
@@ -168,6 +168,9 @@ func runBoth(ctx context.Context, m master.Config, metadata *metadataGroup, volu
 		if ln, err = httpx.Listen(m.Bind); err != nil {
 			return err
 		}
+	}
+	if metadata != nil && metadata.member != nil {
+		m.MetadataSynced = metadata.member.CheckSynced
 	}
 	masterServer, err := master.New(m, master.Deps{Logger: logger, Listener: ln, Registry: registry})
 	if err != nil {

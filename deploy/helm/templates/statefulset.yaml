@@ -12,7 +12,7 @@ spec:
   serviceName: {{ $name }}-pods
   # No pod of a new cluster is ready before the first three run.
   podManagementPolicy: Parallel
-  # A restarted pod gets time to catch up before an upgrade stops the next one.
+  # Only a margin: with Parallel, Kubernetes ignores it before 1.34. The readiness probe is what waits for a restarted pod.
   minReadySeconds: 30
   selector:
     matchLabels: {{- include "weed.selector" . | nindent 6 }}
@@ -92,9 +92,9 @@ spec:
             httpGet: {path: /healthz, port: master}
             timeoutSeconds: 5
             failureThreshold: 6
-          # This asks /readyz on all four ports.
+          # This asks /readyz on all four ports. After a start it also waits until the pod has caught up, so that an upgrade does not stop the next pod too early.
           readinessProbe:
-            exec: {command: [/usr/bin/weed, health]}
+            exec: {command: [/usr/bin/weed, health, -syncedOnce]}
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}

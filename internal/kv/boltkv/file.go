@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,6 +76,8 @@ func openBolt(path string, opts bbolt.Options) (*file, error) {
 		return nil, fmt.Errorf("open %s: %w", path, ErrInUse)
 	case errors.Is(err, store.ErrDamaged):
 		return nil, err
+	case errors.Is(err, boltErrors.ErrInvalid), errors.Is(err, boltErrors.ErrChecksum), err != nil && strings.HasPrefix(err.Error(), "file size too small"):
+		return nil, f.damaged(fmt.Sprintf("its first pages can't be read (%v)", err))
 	case err != nil:
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}

@@ -31,7 +31,8 @@ func TestEveryRouteIsDecided(t *testing.T) {
 		}
 	}
 	// What a client without keys can do is this and no more.
-	open := map[string]bool{"/dir/lookup": true, "/vol/lookup": true, "/healthz": true, "/cluster/healthz": true, "/stats/health": true, "/readyz": true}
+	open := map[string]bool{"/dir/lookup": true, "/vol/lookup": true, "/healthz": true, "/cluster/healthz": true, "/stats/health": true, "/readyz": true,
+		"/cluster/synced": true}
 	for path, r := range ownRoutes {
 		if (r.access == httpx.AccessOpen) != open[path] {
 			t.Errorf("%s: open to everybody is %v", path, r.access == httpx.AccessOpen)

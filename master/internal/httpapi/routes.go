@@ -29,6 +29,7 @@ var ownRoutes = map[string]ownRoute{
 	"/cluster/healthz":       {httpx.AccessOpen, (*Server).serveHealth},
 	"/stats/health":          {httpx.AccessOpen, (*Server).serveHealth},
 	"/readyz":                {httpx.AccessOpen, (*Server).serveReady},
+	"/cluster/synced":        {httpx.AccessOpen, (*Server).serveSynced},
 	"/metrics":               {httpx.AccessStatus, (*Server).serveMetrics},
 	"/dir/lookup":            {httpx.AccessOpen, (*Server).serveLookup},
 	"/vol/lookup":            {httpx.AccessOpen, (*Server).serveVolumeLookup},

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -34,6 +35,8 @@ type Config struct {
 	Version            string
 	Console            fasthttp.RequestHandler
 	Cut                Cut // of large files
+	VolumeServer       string
+	MetadataSynced     func(context.Context) error
 }
 
 // A Server answers the requests to one master.
@@ -43,6 +46,7 @@ type Server struct {
 	leadership *leadership.Watcher
 	leftovers  *submit.Leftovers
 	scrape     fasthttp.RequestHandler
+	synced     syncCheck
 
 	Submits, Chunks, beats *httpx.Budget
 	decoding               chan struct{} // one slot for each long heartbeat that is being decoded
@@ -51,7 +55,8 @@ type Server struct {
 
 // New returns a server that shows these metrics.
 func New(cfg Config, n *node.Node, ls *leadership.Watcher, leftovers *submit.Leftovers, metrics prometheus.Gatherer) *Server {
-	return &Server{
+	return &Server{synced: syncCheck{began: time.Now(), running: make(chan struct{}, 1)},
+
 		cfg: cfg, node: n, leadership: ls, leftovers: leftovers, scrape: httpx.Std(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{})),
 		Submits: httpx.NewBudget(submitBudget, 0), Chunks: httpx.NewBudget(chunkBudget, 0), beats: httpx.NewBudget(heartbeatBudget, 0),
 		decoding: make(chan struct{}, 2),

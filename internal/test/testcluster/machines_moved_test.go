@@ -1,0 +1,64 @@
+package testcluster_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weed/internal/test/testcluster"
+)
+
+func (c *machines) health(flags ...string) error {
+	tool := testcluster.Start(c.t, append([]string{"health"}, flags...)...)
+	if code := tool.Wait(); code != 0 {
+		return fmt.Errorf("exit code %d: %s", code, tool.Log())
+	}
+	return nil
+}
+
+// TestMachinesGetNewAddresses follows docs/cluster.md: all machines move at once, and one of them then comes back with a damaged master.
+func TestMachinesGetNewAddresses(t *testing.T) {
+	t.Parallel()
+	c := newMachines(t, 6, func() testcluster.Place { return testcluster.FreePlace(t) })
+	awaitSynced := func() {
+		testcluster.WaitFor(t, "all are in sync", func() error { return c.health("-synced", c.all[0].at.Addr, c.all[1].at.Addr, c.all[2].at.Addr) })
+	}
+	for _, m := range c.all[:3] {
+		c.join(m)
+	}
+	c.putObjects(c.all[0].s3, "/old")
+	awaitSynced()
+	for i, m := range c.all[:3] {
+		m.Kill()
+		c.all[3+i].dir = m.dir
+	}
+	c.all = c.all[3:]
+	for _, m := range c.all {
+		c.join(m)
+	}
+	c.wantObjects(c.all[1].s3, "/old")
+	awaitSynced()
+
+	damaged := c.all[2]
+	damaged.Kill()
+	if err := c.health("-syncedOnce", c.all[0].at.Addr+"/healthz"); err != nil {
+		t.Errorf("a machine that has caught up, while another is down: %v", err)
+	}
+	path := filepath.Join(damaged.dir, "master", "raft", "raft.db")
+	image, err := os.ReadFile(path)
+	if err == nil {
+		err = os.WriteFile(path, bytes.ReplaceAll(image, []byte("CurrentTerm"), []byte("CurrentTerl")), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	damaged.Restart()
+	awaitSynced()
+	if !strings.Contains(damaged.Log(), "this master's state is damaged") {
+		t.Error("the damage was not noticed")
+	}
+	c.putObjects(damaged.s3, "/new")
+}

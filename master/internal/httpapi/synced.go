@@ -1,0 +1,135 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/httpx"
+)
+
+const (
+	syncedTimeout = 3 * time.Second
+	// syncedPatience ends the wait of ?once=true. A machine that can't catch up, such as one with a full disk, may still be needed to serve.
+	syncedPatience = 10 * time.Minute
+)
+
+// syncCheck is the state of /cluster/synced.
+type syncCheck struct {
+	began   time.Time
+	passed  atomic.Bool   // this machine has been in sync since it started
+	running chan struct{} // holds a token during a check: the route is open, and a check lists all volumes
+}
+
+// serveSynced answers /cluster/synced: another machine may be stopped, as far as this one is concerned. With ?once=true it asks only
+// whether this machine has caught up since its start. That suits a readiness probe, which must not fail because another machine is down.
+func (api *Server) serveSynced(ctx *fasthttp.RequestCtx) {
+	if !httpx.Allow(ctx, fasthttp.MethodGet) {
+		return
+	}
+	once, c := param(ctx, "once") == "true", &api.synced
+	if !once || !c.passed.Load() && time.Since(c.began) < syncedPatience {
+		if err := api.checkSynced(once); err != nil {
+			ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
+			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, err.Error())
+			return
+		}
+		c.passed.Store(true)
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
+func (api *Server) checkSynced(ownOnly bool) error {
+	ctx, cancel := context.WithTimeout(api.node.Calls, syncedTimeout)
+	defer cancel()
+	select {
+	case api.synced.running <- struct{}{}:
+		defer func() { <-api.synced.running }()
+	case <-ctx.Done():
+		return fmt.Errorf("other checks are running: %w", ctx.Err())
+	}
+	if err := api.node.Store.CheckSynced(ctx); err != nil {
+		return fmt.Errorf("this master %w", err)
+	}
+	if check := api.cfg.MetadataSynced; check != nil {
+		if err := check(ctx); err != nil {
+			return fmt.Errorf("this copy of the metadata %w", err)
+		}
+	}
+	// Until the volume server has reported, the leader knows only its copies from before the restart.
+	if own := api.cfg.VolumeServer; own != "" {
+		if err := api.node.Client.GetJSON(ctx, own, "/readyz", nil); err != nil {
+			return fmt.Errorf("this volume server is not ready: %w", err)
+		}
+	}
+	return api.checkCopies(ctx, ownOnly)
+}
+
+// checkCopies uses /vol/status, because a leader of an earlier release has that route, too.
+func (api *Server) checkCopies(ctx context.Context, ownOnly bool) error {
+	leader, _ := api.node.Store.Leader()
+	for from := uint32(0); ; {
+		var page struct{ Volumes copiesPage }
+		if err := api.node.Client.GetJSON(ctx, leader, fmt.Sprintf("/vol/status?from=%d&limit=%d", from, maxPage/5), &page); err != nil {
+			return fmt.Errorf("the leader does not list the volumes: %w", err)
+		}
+		if err := page.Volumes.check(api.cfg.VolumeServer, ownOnly); err != nil || page.Volumes.Next == 0 {
+			return err
+		}
+		from = page.Volumes.Next
+	}
+}
+
+// copiesPage is a page of /vol/status.
+type copiesPage struct {
+	DataCenters map[string]map[string]map[string][]CopyReport
+	Away        []CopyReport
+	Next        uint32
+}
+
+// check returns an error if a volume lacks a copy that is in sync. With ownOnly that has to be a copy of the server own, and another copy
+// has to be there to catch up from.
+func (p *copiesPage) check(own string, ownOnly bool) error {
+	type count struct {
+		wanted, inSync int
+		ownLags        bool
+	}
+	volumes := map[uint32]count{}
+	for _, away := range p.Away {
+		volumes[away.ID] = count{wanted: away.Copies}
+	}
+	for _, racks := range p.DataCenters {
+		for _, servers := range racks {
+			for server, copies := range servers {
+				for _, c := range copies {
+					if c.Copies == 0 || c.State == "creating" || c.State == "deleting" || c.State == "stray" && len(c.Members) >= c.Copies {
+						continue
+					}
+					v := volumes[c.ID]
+					v.wanted = c.Copies
+					if c.State != "stray" && slices.Contains(c.Members, server) && (c.Copies == 1 || c.Epoch == 0 || c.InSync && c.CopyEpoch == c.Epoch) {
+						v.inSync++
+					} else if server == own {
+						v.ownLags = true
+					}
+					volumes[c.ID] = v
+				}
+			}
+		}
+	}
+	var lacking []uint32
+	for id, v := range volumes {
+		if v.inSync < v.wanted && (!ownOnly || v.ownLags && v.inSync > 0) {
+			lacking = append(lacking, id)
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	slices.Sort(lacking)
+	return fmt.Errorf("volumes lack a copy that is in sync, such as %v: volume.list in the shell says why", lacking[:min(len(lacking), 5)])
+}
