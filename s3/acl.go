@@ -10,7 +10,6 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/acl"
-	"weed/internal/effect"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -187,6 +186,9 @@ func (c *call) putBucketACL() error {
 	if err != nil || c.in.Ownership == "" {
 		return err
 	}
+	if err := c.permitACL(list.Beyond(c.in.Owner)); err != nil {
+		return err
+	}
 	return c.configure(settingACL, stored, http.StatusOK)
 }
 
@@ -199,7 +201,7 @@ func (c *call) putObjectACL() error {
 		if err != nil {
 			return err
 		}
-		return c.permitOn(c.in, &effect.Effect{Op: string(c.Op), Key: c.Key, Version: c.versionID(), Shared: c.in.shares(o)}, c.subject)
+		return c.permitACL(c.in.shared(o))
 	})
 	if errors.Is(err, objects.ErrNoKey) {
 		return c.hide(nil, err)

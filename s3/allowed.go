@@ -50,7 +50,9 @@ func (c *call) admitted() bool {
 
 // confirm checks a provisional request again. o is the object or version that it has found, or nil.
 func (c *call) confirm(o *objects.Object) error {
-	if c.subject = o; !c.provisional || c.allowedVersion(c.Op, c.Key, c.versionID()) {
+	// An operation on a lock was admitted without the object's tags. A Deny may name them.
+	mayChange := c.provisional || o != nil && len(o.Tags) > 0 && operations[c.Op].confirms&ofObject == 0
+	if c.subject = o; !mayChange || c.allowedVersion(c.Op, c.Key, c.versionID()) {
 		return nil
 	}
 	return c.denied()

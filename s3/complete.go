@@ -33,8 +33,8 @@ func (c *call) completeUpload() error {
 			if _, err := c.unlockIfSent(o); err != nil {
 				return err
 			}
-			// The tags, the lock and the ACL were judged for the user that began the upload. Another user must not give them to its own parts.
-			if o.Owner != c.who.Account {
+			// Another key may have begun the upload. This key must not give its own parts what it could not ask for.
+			if len(o.Tags) > 0 || o.ACL != "" || o.Lock != (objects.Lock{}) || o.StorageClass != "" {
 				if err := c.permitWrite(c.Op, o); err != nil {
 					return err
 				}

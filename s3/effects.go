@@ -17,6 +17,10 @@ import (
 func (c *call) permit(in *bucket, e *effect.Effect, facts access.Facts, found *objects.Object) error {
 	refused := effect.Judge(e, func(op string) bool {
 		q := question{in: in, op: request.Operation(op), key: e.Key, version: e.Version, facts: facts, object: found}
+		if allowed := q.ask(c.who).allowed; !allowed || op != effect.GetObject && op != effect.GetObjectTagging {
+			return allowed
+		}
+		q.facts = c.factsOfRead(facts)
 		return q.ask(c.who).allowed
 	})
 	switch {
@@ -37,14 +41,36 @@ func (c *call) permitOn(in *bucket, e *effect.Effect, found *objects.Object) err
 
 // permitWrite is permit for a new object or version. next is the description that will be stored.
 func (c *call) permitWrite(op request.Operation, next *objects.Object) error {
-	e := &effect.Effect{Op: string(op), Key: next.Key, Tags: next.Tags, Retention: next.Lock.Mode != "", Hold: next.Lock.Hold, Shared: c.in.shares(next)}
-	return c.permit(c.in, e, &ofWrite{Facts: c, asked: asked{tags: next.Tags}}, nil)
+	return c.permit(c.in, &effect.Effect{Op: string(op), Key: next.Key, Tags: next.Tags, Retention: next.Lock.Mode != "", Hold: next.Lock.Hold,
+		Shared: len(c.in.shared(next)) > 0}, c.factsOfWrite(next), nil)
 }
 
-// shares reports whether the ACL of an object grants something to others than the owners.
-func (b *bucket) shares(o *objects.Object) bool {
+// permitACL is permit for a new ACL of the request's object, or of its bucket. grants are those to others than the owners.
+func (c *call) permitACL(grants acl.List) error {
+	e := &effect.Effect{Op: string(c.Op), Key: c.Key, Version: c.ownQuestion().version, Shared: c.Key != "" && len(grants) > 0}
+	return c.permit(c.in, e, c.factsOfACL(c, grants, false), c.subject)
+}
+
+// shared returns what the ACL of an object grants to others than the owners.
+func (b *bucket) shared(o *objects.Object) acl.List {
+	if o.ACL == "" {
+		return nil
+	}
 	owner := cmp.Or(o.Owner, b.Owner)
-	return o.ACL != "" && len(acl.Decode(o.ACL, owner).Beyond(owner, b.Owner)) > 0
+	return acl.Decode(o.ACL, owner).Beyond(owner, b.Owner)
+}
+
+// permitPlan checks the right to list the versions below a prefix. The plan of a rewind or of lifecycle rules shows them.
+func (c *call) permitPlan(prefix string) error {
+	op := request.Operation("ListObjectVersions")
+	if c.in.Versioning == objects.Unversioned {
+		op = request.ListObjectsV2
+	}
+	q := question{in: c.in, op: op, key: prefix, facts: assuming{c, map[string]string{"s3:prefix": prefix}}}
+	if !q.ask(c.who).allowed {
+		return s3err.AccessDenied.For("the response shows keys, so it needs the right to %s", op)
+	}
+	return nil
 }
 
 // permitComparison is permit for a write or a deletion with a condition on the ETag. It is asked before the object is read, and again with the

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/acl"
 	"weed/s3/keyring"
 )
 
@@ -56,6 +57,74 @@ func TestCompletingTheUploadOfAnotherUser(t *testing.T) {
 		g.as(writer, "POST", upload, list).want(status, "")
 		g.as(rootKey, "POST", upload, list).want(200, "")
 	}
+}
+
+// A completion is judged by what the upload has asked for, also if the same user has begun it.
+func TestCompletionHasTheFactsOfItsUpload(t *testing.T) {
+	g := start(t, Config{ACLs: true})
+	g.as(rootKey, "PUT", "/bkt?versioning", enable).want(200, "")
+	g.as(rootKey, "PUT", "/bkt?object-lock", "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>").want(200, "")
+	for condition, headers := range map[string][]string{
+		`"StringEquals": {"s3:x-amz-acl": "public-read"}`:                       {"x-amz-acl: public-read"},
+		`"StringEquals": {"s3:x-amz-grant-read": "id=al"}`:                      {"x-amz-grant-read: id=al"},
+		`"StringEquals": {"s3:x-amz-storage-class": "GLACIER_IR"}`:              {"x-amz-storage-class: GLACIER_IR"},
+		`"StringEquals": {"s3:object-lock-legal-hold": "ON"}`:                   {lockHoldField + ": ON"},
+		`"NumericGreaterThan": {"s3:object-lock-remaining-retention-days": 30}`: {lockModeField + ": COMPLIANCE", lockUntilField + ": 2999-01-01T00:00:00Z"},
+	} {
+		upload := "/bkt/k?uploadId=" + g.as(rootKey, "POST", "/bkt/k?uploads", "", headers...).want(200, "").all("UploadId")
+		g.setPolicy(`Deny s3:PutObject bkt/* , "Condition": {` + condition + `}`)
+		etag := g.as(rootKey, "PUT", upload+"&partNumber=1", "mine").want(200, "").header.Get("ETag")
+		list := "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>" + etag + "</ETag></Part></CompleteMultipartUpload>"
+		g.as(rootKey, "POST", upload, list, "x-amz-acl: private").want(403, "")
+		g.as(rootKey, "DELETE", "/bkt?policy", "").want(204, "")
+		g.as(rootKey, "POST", upload, list).want(200, "")
+	}
+}
+
+func TestDenyOfACannedACLMatchesItsGrants(t *testing.T) {
+	g := start(t, Config{ACLs: true})
+	g.as(rootKey, "PUT", "/bkt/k", "x").want(200, "")
+	g.setPolicy(`Deny s3:* bkt* , "Condition": {"StringEquals": {"s3:x-amz-acl": "public-read"}}`,
+		`Deny s3:* bkt* , "Condition": {"StringEquals": {"s3:x-amz-grant-read": "id=eve"}}`)
+	document := `<AccessControlPolicy><AccessControlList><Grant><Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="Group"><URI>` +
+		acl.AllUsers + `</URI></Grantee><Permission>READ</Permission></Grant></AccessControlList></AccessControlPolicy>`
+	g.as(rootKey, "PUT", "/bkt/k?acl", document).want(403, "")
+	g.as(rootKey, "PUT", "/bkt?acl", document).want(403, "")
+	g.as(rootKey, "PUT", "/bkt/k", "x", "x-amz-grant-read: uri="+acl.AllUsers).want(403, "")
+	g.as(rootKey, "PUT", "/bkt/k", "x", "x-amz-grant-read: id=eve~k3f7qa").want(403, "")
+	g.as(rootKey, "PUT", "/bkt/k", "x", "x-amz-grant-read: id=al").want(200, "")
+}
+
+func TestHeadersOfAWriteOpenNoRead(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/bkt/secret", "x").want(200, "")
+	g.as(rootKey, "PUT", "/open", "").want(200, "")
+	g.setPolicy(`Allow s3:* bkt/* , "Condition": {"StringEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}}`)
+	const header = "x-amz-acl: bucket-owner-full-control"
+	g.as(nobody, "PUT", "/bkt/new", "x", header).want(200, "")
+	g.as(nobody, "PUT", "/open/copy", "", header, "x-amz-copy-source: bkt/secret").want(403, "")
+	g.as(nobody, "PUT", "/bkt/secret", "x", header, `If-Match: "guess"`).want(403, "")
+}
+
+func TestPlansNeedTheRightToList(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/bkt?versioning", enable).want(200, "")
+	rules := "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"
+	for _, status := range []int{200, 403} {
+		g.as(rootKey, "POST", "/bkt?lifecycle-preview", rules).want(status, "")
+		g.as(rootKey, "GET", "/bkt?rewind&x-time=2020-01-01T00:00:00Z", "").want(status, "")
+		g.setPolicy("Deny s3:ListBucketVersions bkt")
+	}
+}
+
+func TestDenyByTagsCoversLocks(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/locks", "", "x-amz-bucket-object-lock-enabled: true").want(200, "")
+	g.as(rootKey, "PUT", "/locks/k", "x", "x-amz-tagging: class=secret").want(200, "")
+	g.as(rootKey, "PUT", "/locks?policy", `{"Statement": {"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::locks/*",
+		"Condition": {"StringEquals": {"s3:ExistingObjectTag/class": "secret"}}}}`).want(204, "")
+	g.as(rootKey, "GET", "/locks/k?legal-hold", "").want(403, "")
+	g.as(rootKey, "PUT", "/locks/k?legal-hold", "<LegalHold><Status>ON</Status></LegalHold>").want(403, "")
 }
 
 func TestSettingsOfANewBucketNeedTheirRights(t *testing.T) {

@@ -214,17 +214,3 @@ func (s ofSource) Fact(key string) (string, bool) {
 func (s ofSource) Defers(key string) bool {
 	return s.early && strings.HasPrefix(key, access.ExistingTagKey)
 }
-
-// ofWrite are the facts of a write, with the tags that the object really gets.
-type ofWrite struct {
-	access.Facts
-	asked asked
-}
-
-// Fact implements access.Facts.
-func (w *ofWrite) Fact(key string) (string, bool) {
-	if access.IsRequestTagKey(key) {
-		return w.asked.fact(key, time.Time{})
-	}
-	return w.Facts.Fact(key)
-}

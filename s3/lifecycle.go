@@ -73,6 +73,9 @@ func (c *call) previewLifecycle() error {
 	if err == nil && c.Params.Get(timeParam) != "" {
 		at, err = c.readTime()
 	}
+	if err == nil {
+		err = c.permitPlan("")
+	}
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,9 @@ func (c *call) rewind() error {
 	if err != nil {
 		return err
 	}
+	if err := c.permitPlan(c.Params.Get("prefix")); err != nil {
+		return err
+	}
 	if to.After(c.now) {
 		return badArgument(timeParam, "The time is in the future: the server's clock says "+c.now.UTC().Format(time.RFC3339))
 	}
@@ -56,7 +59,7 @@ func (c *call) mayRewind(r *objects.Rewound) error {
 	var err error
 	if from := r.Source(); from != nil {
 		err = cmp.Or(c.permitOn(c.in, &effect.Effect{Op: effect.GetObject, Key: r.Key, Version: r.VersionID, ReadsTags: len(from.Tags) > 0}, from),
-			c.permitWrite(request.PutObject, &objects.Object{Key: r.Key, Owner: from.Owner, Tags: from.Tags, ACL: from.ACL}))
+			c.permitWrite(request.PutObject, &objects.Object{Key: r.Key, Owner: from.Owner, Tags: from.Tags, ACL: from.ACL, StorageClass: from.StorageClass}))
 		if c.in.public.BlockACLs && acl.Decode(from.ACL, from.Owner).IsPublic() {
 			return s3err.AccessDenied.For("the bucket's public access block refuses the public ACL that the rewind would give to %.200q", r.Key)
 		}

@@ -128,6 +128,32 @@ func (l List) Beyond(owners ...string) List {
 	return slices.DeleteFunc(slices.Clone(l), func(g Grant) bool { return g.Group == "" && slices.Contains(owners, g.ID) })
 }
 
+// CannedName returns the name of the canned list that has exactly these grants to groups, or "".
+func (l List) CannedName() string {
+	for _, name := range []string{"public-read", "public-read-write", "authenticated-read", "log-delivery-write"} {
+		canned, _ := Canned(name, "owner", "owner")
+		canned = canned.Beyond("owner")
+		if !slices.ContainsFunc(l, func(g Grant) bool { return !slices.Contains(canned, g) }) &&
+			!slices.ContainsFunc(canned, func(g Grant) bool { return !slices.Contains(l, g) }) {
+			return name
+		}
+	}
+	return ""
+}
+
+// Grantees is the inverse of ReadGrantees.
+func (l List) Grantees(p Permission) string {
+	var names []string
+	for _, g := range l {
+		if g.Permission == p && g.Group != "" {
+			names = append(names, `uri="`+g.Group+`"`)
+		} else if g.Permission == p {
+			names = append(names, `id="`+g.ID+`"`)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
 // Caller is who asks a list.
 type Caller struct {
 	Account  string // "" for an anonymous client

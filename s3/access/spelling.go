@@ -21,7 +21,7 @@ func plainForms(key, text string) (forms []string) {
 	case strings.HasPrefix(key, "s3:x-amz-grant-"):
 		for one := range strings.SplitSeq(text, ",") {
 			kind, name := acl.CutGrantee(one)
-			forms = append(forms, kind+"="+name)
+			forms = append(forms, kind+"="+NameOf(name)) // an id stands for its name
 		}
 	}
 	return forms

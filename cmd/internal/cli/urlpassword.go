@@ -15,7 +15,7 @@ const Hidden = "(hidden)"
 // passwordForms match the value of a flag, with a group for the password. They do not use net/url, because a password with an
 // unescaped / or @ is a password, too.
 var passwordForms = []*regexp.Regexp{
-	regexp.MustCompile(`(?s)^\s*(?:[^\s/]+,\s*)?[\w+.-]*://[^/:]*:(.+)@`),                                                  // redis://user:PASSWORD@host
+	regexp.MustCompile(`(?s)^\s*(?:[^\s/]+,\s*)?(?:[\w+.-]*:)?//[^/:]*:(.+)@`),                                             // redis://user:PASSWORD@host
 	regexp.MustCompile(`(?s)^\s*(?:[^\s/]+,\s*)?[\w+.-]*://([^/:]+)@`),                                                     // https://TOKEN@host
 	regexp.MustCompile(`(?s)^\s*[^\s/:]*:((?:/?[^/]).*)@[\w.\[\]:-]+(?:[/,?].*)?\s*$`),                                     // user:PASSWORD@host
 	regexp.MustCompile(`(?s)^\s*([^\s/:]+)@[\w.\[\]:-]+:\d+(?:[/,?].*)?\s*$`),                                              // PASSWORD@host:port

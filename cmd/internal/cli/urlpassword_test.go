@@ -8,7 +8,7 @@ import (
 )
 
 func TestHidePassword(t *testing.T) {
-	for _, form := range []string{"https://u:%@host", "s3://KEY:%@bucket/a", "redis://:%@host:6379/0", "u:%@host:8500", ":%@[::1]:6379", "a:1,u:%@b:2",
+	for _, form := range []string{"https://u:%@host", "s3://KEY:%@bucket/a", "redis://:%@host:6379/0", "//u:%@host", "u:%@host:8500", ":%@[::1]:6379", "a:1,u:%@b:2",
 		"a:1,http://u:%@b:2", "https://host/?x=1&password=%", "host:6379,password=%", "http://u:%@host?token=%"} {
 		for _, password := range []string{"hunter", "hun/ter", "/hunter", "hun@ter", "hun:ter", "hun#t?er", "hun ter", "hun,ter", "hun\nter"} {
 			if got := HidePassword(strings.ReplaceAll(form, "%", password)); strings.Contains(got, "hun") || strings.Contains(got, "ter") {
