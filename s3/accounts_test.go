@@ -72,7 +72,7 @@ func startAccounts(t *testing.T) *accounts {
 	a.ring = keyring.New(keyring.Config{Records: *a.records, Own: own})
 	a.ring.Refresh(t.Context())
 	a.gateway = startWith(t, Config{}, func(s *Server) {
-		s.keys, s.verifier, s.accounts = a.ring, signature.New(a.ring), iam.New(a.ring, s.log)
+		s.keys, s.ring, s.verifier, s.accounts = a.ring, a.ring, signature.New(a.ring), iam.New(a.ring, s.log)
 		s.verifier.Sessions = a.ring
 	})
 	return a

@@ -125,7 +125,7 @@ func (c *call) createBucket() error {
 	defer c.server.settings.changes.Add(1)
 	there, err := c.server.buckets.Create(c.ctx, c.Bucket, next)
 	switch {
-	case errors.Is(err, objects.ErrBucketExists) && there.Owner == c.who.Account:
+	case errors.Is(err, objects.ErrBucketExists) && access.NameOf(there.Owner) == access.NameOf(c.who.Account): // also after its key was replaced
 		if !isRepeated(&bucket{Bucket: next}, &bucket{Bucket: *there}) {
 			return s3err.BucketAlreadyOwnedByYou.With("BucketName", c.Bucket)
 		}

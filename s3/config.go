@@ -37,7 +37,7 @@ type Config struct {
 type Deps struct {
 	Buckets  *objects.Buckets        // required; they work as long as their filer runs
 	Keys     Keys                    // required
-	Ring     *keyring.Ring           // the one behind Keys, for STS and IAM; nil: the gateway has neither
+	Ring     *keyring.Ring           // the one behind Keys, for STS, IAM and the ids in ACLs; may be nil
 	Logger   *slog.Logger            // nil: discard
 	Registry *prometheus.Registry    // of /metrics; nil: one of its own
 	Now      func() time.Time        // nil: time.Now

@@ -20,6 +20,7 @@ import (
 	"weed/s3/access"
 	"weed/s3/cors"
 	"weed/s3/internal/iam"
+	"weed/s3/keyring"
 	"weed/s3/request"
 	"weed/s3/signature"
 )
@@ -35,6 +36,7 @@ type Server struct {
 	buckets  *objects.Buckets
 	settings settings
 	keys     Keys
+	ring     *keyring.Ring // behind keys; nil if every id is a name
 	verifier *signature.Verifier
 	accounts *iam.Service
 	metrics  *metrics
@@ -76,7 +78,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		guard.Users = users
 	}
 	cfg.Guard = &guard
-	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, listener: deps.Listener,
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{}), paused: deps.Paused,
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.settings.init(deps.Buckets, deps.Now, cmp.Or(cfg.LifecycleDay, lifecycle.Day))

@@ -355,3 +355,29 @@ func TestAdministratorsAtTheFilersPort(t *testing.T) {
 		})
 	}
 }
+
+// TestNameUsedAgain replaces a user in a whole server, whose gateway is wired to the masters' records.
+func TestNameUsedAgain(t *testing.T) {
+	t.Parallel()
+	d := startDoors(t, doorClusters["open"])
+	first := d.user("alice", "Admin:own", "")
+	first.waitKnown()
+	first.must(first.s3("PUT", "/own", ""))
+	d.root.must(d.root.s3("PUT", "/shared", "", "x-amz-object-ownership: ObjectWriter"))
+	WaitFor(t, "an upload", func() error { return d.root.s3("PUT", "/shared/old", "x", "x-amz-grant-read: id=alice").Want(200) })
+	first.must(first.s3("GET", "/shared/old", ""))
+	if err := d.shell(t, "user.delete -yes alice", ""); err != nil {
+		t.Fatal(err)
+	}
+	second := d.user("alice", "Admin:own", "")
+	second.waitKnown()
+	if err := second.s3("GET", "/shared/old", "").Want(403); err != nil {
+		t.Error(err)
+	}
+	if list := string(d.root.must(d.root.s3("GET", "/shared/old?acl", "")).Body); !strings.Contains(list, "<ID>alice~deleted<") {
+		t.Error(list)
+	}
+	d.root.must(d.root.s3("PUT", "/shared/new", "x", "x-amz-grant-read: id=alice"))
+	second.must(second.s3("GET", "/shared/new", ""))
+	second.must(second.s3("PUT", "/own", "")) // applications create their bucket at each start
+}
