@@ -25,6 +25,9 @@ func (v *Volume) carryOut(effects []replication.Effect) {
 	var failure error
 	for i := range effects {
 		e := &effects[i]
+		if v.evicted.Load() {
+			return // as after a crash
+		}
 		if m.disk == givenUp && writes(e.Kind) {
 			continue // as after a crash, until it is restarted
 		}

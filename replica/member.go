@@ -109,6 +109,9 @@ func (m *Member) join(kept replication.Durable, fresh bool) error {
 // message; any other error is the answer to it.
 func (v *Volume) accepts(puts bool) error {
 	m := v.Member()
+	if m != nil && m.v.evicted.Load() { // closing the volume answers those who wait
+		return storage.ErrWait
+	}
 	if m != nil && m.disk != writable && m.alone() { // there is no other copy to go on with
 		return fmt.Errorf("%w: %s", storage.ErrReadOnly, v.ReadOnly())
 	}
@@ -167,7 +170,9 @@ func (m *Member) takeInbox() {
 	now := m.set.now()
 	for i := range taken {
 		d := &taken[i]
-		m.v.carryOut(m.group.Receive(d.from, d.frame.Message, now))
+		if !m.v.evicted.Load() {
+			m.v.carryOut(m.group.Receive(d.from, d.frame.Message, now))
+		}
 		d.frame.Release()
 	}
 	clear(taken)
@@ -177,6 +182,9 @@ func (m *Member) takeInbox() {
 }
 
 func (m *Member) onTick() {
+	if m.v.evicted.Load() {
+		return
+	}
 	m.recover()
 	m.v.carryOut(m.group.Tick(m.set.now()))
 	m.giveWay()
@@ -218,6 +226,9 @@ func (m *Member) retire() {
 // leave has the copy claim nothing and answer no reads any more.
 func (m *Member) leave() {
 	m.phase.CompareAndSwap(serving, released)
+	if m.v.evicted.Load() { // the set ends its promises, and another copy may have made new ones since
+		return
+	}
 	m.left.Do(func() {
 		if !m.v.Post(m.group.Leave) {
 			m.v.Stop() // waits for the last turn: nobody else calls the group then

@@ -66,6 +66,10 @@ func (v *Volume) do(op *operation) error {
 		v.mu.Unlock()
 		return fmt.Errorf("volume %d: %w", v.ID(), storage.ErrClosed)
 	}
+	if v.disabled {
+		v.mu.Unlock()
+		return fmt.Errorf("volume %d: %w", v.ID(), v.Unwritable())
+	}
 	v.waiting = append(v.waiting, op)
 	switch {
 	case v.flying.Load(), v.turns != taken && v.gather.lacks(v.queued()):

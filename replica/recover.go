@@ -8,7 +8,7 @@ import (
 // recover goes back to work when the disk does: once the others go on without this copy, or, if it leads, soon, as there
 // may be nobody who could do that in its place.
 func (m *Member) recover() {
-	unwritable := storage.CauseDamaged | storage.CauseFiles
+	unwritable := storage.CauseDamaged | storage.CauseFiles | storage.CauseDisk
 	if m.Status().Role != replication.Primary { // who leads needs little room, and deletes go on
 		unwritable |= storage.CauseNoSpace
 	}

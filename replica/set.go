@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"weed/internal/blob"
+	"weed/internal/idlock"
 	"weed/internal/vfs"
 	"weed/replica/link"
 	"weed/replication"
@@ -60,10 +62,17 @@ type Set struct {
 	leases *replication.Leases
 	asking chan struct{} // bounds the calls to masters under way
 
-	mu      sync.Mutex // guards changes of volumes
-	volumes atomic.Pointer[map[blob.VolumeID]*Volume]
+	// No lock that all volumes need is held while a turn or a disk is waited for.
+	changing sync.RWMutex                // held for reading while a volume is created, joined, replaced or removed, and for writing by Close
+	ids      idlock.Locks[blob.VolumeID] // the same for one volume
 
-	compacting sync.Mutex // held by Compact
+	mu         sync.Mutex // guards departures, rewriting, and changes of volumes
+	volumes    atomic.Pointer[map[blob.VolumeID]*Volume]
+	departures map[blob.VolumeID]departure
+	rewriting  *Volume // is being compacted or moved
+
+	admitting sync.Mutex   // held by Admit, which locks many ids
+	rewrites  sync.RWMutex // held for reading by each compaction and move
 
 	readyMu sync.Mutex                       // guards ready
 	ready   map[replication.Server][]*Member // those that have got something since the last Flush
@@ -104,7 +113,7 @@ func NewSet(store *storage.Store, cfg Config) *Set {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Set{Store: store, cfg: cfg, born: time.Now(), asking: make(chan struct{}, 64), ready: map[replication.Server][]*Member{},
-		stopSync: make(chan struct{}), syncDone: make(chan struct{})}
+		departures: map[blob.VolumeID]departure{}, stopSync: make(chan struct{}), syncDone: make(chan struct{})}
 	s.leases = replication.NewLeases(cmp.Or(cfg.Life, uint64(s.born.UnixNano())), replication.Times{Lease: cfg.Lease}, s.now())
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	volumes := map[blob.VolumeID]*Volume{}
@@ -122,14 +131,31 @@ func NewSet(store *storage.Store, cfg Config) *Set {
 // and kept nothing, because its .meta was lost or left behind, is outside its group until it is told better.
 func (s *Set) Rejoin() error {
 	for _, v := range *s.volumes.Load() {
-		if v.Kept() == nil && v.Placement().Copies() == 1 {
-			continue
-		}
-		if _, err := s.Join(v, nil); err != nil {
+		unlock := s.lock(v.ID())
+		err := s.rejoin(v)
+		if unlock(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *Set) rejoin(v *Volume) error {
+	if v.Kept() == nil && v.Placement().Copies() == 1 {
+		return nil
+	}
+	_, err := s.join(v, nil)
+	return err
+}
+
+// lock begins a change of one volume.
+func (s *Set) lock(id blob.VolumeID) (unlock func()) {
+	s.changing.RLock()
+	unlockID := s.ids.Lock(id)
+	return func() {
+		unlockID()
+		s.changing.RUnlock()
+	}
 }
 
 // Volume finds a volume. It takes no lock.
@@ -145,8 +171,7 @@ func (s *Set) Create(id blob.VolumeID, collection string, placement blob.Placeme
 
 // CreateCopy is storage.Store.CreateCopy.
 func (s *Set) CreateCopy(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	made, err := s.Store.CreateCopy(id, collection, placement, ttl, revision, bytes)
 	if err != nil {
 		return nil, err
@@ -162,8 +187,7 @@ func (s *Set) Import(id blob.VolumeID, collection string, bytes uint64, write fu
 	if err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	select {
 	case <-s.stopSync: // Close has closed the volume
 		return nil, storage.ErrClosed
@@ -176,8 +200,7 @@ func (s *Set) Import(id blob.VolumeID, collection string, bytes uint64, write fu
 
 // Delete has a volume leave its group, and removes its files. Errors are those of storage.Store.Delete.
 func (s *Set) Delete(id blob.VolumeID, collection string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	v, ok := s.Volume(id)
 	if ok && v.Collection() == collection {
 		s.replace(func(m map[blob.VolumeID]*Volume) { delete(m, id) })
@@ -196,8 +219,7 @@ func (s *Set) Reopen(id blob.VolumeID) (*Volume, error) {
 
 // reopen ends the writer of a volume that is due for it, and serves what open returns. Any other one is storage.ErrNoVolume.
 func (s *Set) reopen(id blob.VolumeID, due func(*Volume) bool, open func(blob.VolumeID) (*storage.Volume, error)) (*Volume, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	before, ok := s.Volume(id)
 	if !ok || !due(before) {
 		return nil, fmt.Errorf("reopen volume %d: %w", id, storage.ErrNoVolume)
@@ -213,6 +235,8 @@ func (s *Set) reopen(id blob.VolumeID, due func(*Volume) bool, open func(blob.Vo
 	if before.Member() != nil {
 		before.Member().retire()
 		_, err = s.join(v, nil)
+	} else if v.Directory() != before.Directory() { // a read-only disk may have kept it out of its group
+		err = s.rejoin(v)
 	}
 	s.replace(func(m map[blob.VolumeID]*Volume) { m[id] = v })
 	return v, errors.Join(openErr, err)
@@ -220,17 +244,35 @@ func (s *Set) reopen(id blob.VolumeID, due func(*Volume) bool, open func(blob.Vo
 
 // Compact compacts a volume; one at a time, as several directories may be on one disk.
 func (s *Set) Compact(v *Volume, o upkeep.CompactOptions) (upkeep.Compacted, error) {
-	if !s.compacting.TryLock() {
+	done, ok := s.beginRewrite(v)
+	if !ok {
 		return upkeep.Compacted{}, fmt.Errorf("volume %d: %w", v.ID(), storage.ErrCompacting)
 	}
-	defer s.compacting.Unlock()
+	defer done()
 	return v.Keeper.Compact(o)
+}
+
+// beginRewrite admits one compaction or move at a time. Work on a broken disk may never end, so it holds up no other volume.
+func (s *Set) beginRewrite(v *Volume) (done func(), ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if other := s.rewriting; other == v || other != nil && other.ReadOnly()&storage.CauseDisk == 0 || !s.rewrites.TryRLock() {
+		return nil, false
+	}
+	s.rewriting = v
+	return func() {
+		s.rewrites.RUnlock()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.rewriting == v {
+			s.rewriting = nil
+		}
+	}, true
 }
 
 // Close ends all writers after they have decided what waits, and closes the store.
 func (s *Set) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.changing.Lock()
 	select {
 	case <-s.stopSync:
 	default:
@@ -242,9 +284,10 @@ func (s *Set) Close() error {
 	for _, v := range *s.volumes.Load() {
 		closing.Go(v.Close)
 	}
-	_ = closing.Wait()  // the store reports all errors
-	s.compacting.Lock() // until one that was under way has removed its files
-	defer s.compacting.Unlock()
+	_ = closing.Wait() // the store reports all errors
+	s.changing.Unlock()
+	s.rewrites.Lock() // until one that was under way has removed its files
+	defer s.rewrites.Unlock()
 	return s.Store.Close()
 }
 
@@ -257,16 +300,37 @@ func (s *Set) syncLoop() {
 	}
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
+	var syncs sync.WaitGroup
+	defer syncs.Wait()
+	var busy sync.Map // a volume of each directory that is being synced. Each has its own goroutine, because another disk may hang
 	for {
 		select {
 		case <-s.stopSync:
 			return
 		case <-ticker.C:
 		}
+		byDirectory := map[string][]*Volume{}
 		for _, v := range *s.volumes.Load() {
-			if err := v.Sync(); err != nil {
-				s.cfg.Logger.Error("volume can't be synced", "error", err)
+			byDirectory[v.Directory()] = append(byDirectory[v.Directory()], v)
+		}
+		for dir, volumes := range byDirectory {
+			// A sync of a broken disk may never end, and another disk may have taken its path.
+			if first, is := busy.Load(dir); is && first.(*Volume).ReadOnly()&storage.CauseDisk == 0 {
+				continue
 			}
+			volumes = slices.DeleteFunc(volumes, func(v *Volume) bool { return v.ReadOnly()&storage.CauseDisk != 0 })
+			if len(volumes) == 0 {
+				continue
+			}
+			busy.Store(dir, volumes[0])
+			syncs.Go(func() {
+				defer busy.CompareAndDelete(dir, volumes[0])
+				for _, v := range volumes {
+					if err := v.Sync(); err != nil {
+						s.cfg.Logger.Error("volume can't be synced", "error", err)
+					}
+				}
+			})
 		}
 	}
 }
@@ -290,13 +354,14 @@ func (s *Set) Run(ctx context.Context) {
 		}
 		now := s.now()
 		for _, v := range *s.volumes.Load() {
-			if m := v.Member(); m != nil && m.needsTick(now) && !v.Post(m.tick) {
+			if m := v.Member(); m != nil && m.needsTick(now) && !v.Post(m.tick) && int64(now) > v.movingUntil.Load() {
 				m.retire()
 			}
 			if v.unflushed.CompareAndSwap(true, false) {
 				v.Post(func() { v.log.Flush(true) })
 			}
 		}
+		s.resignDeparted(now)
 		s.sendLetters(s.leases.Tick(now))
 	}
 }
@@ -331,8 +396,20 @@ func (s *Set) sendLetters(letters []replication.Letter) {
 // nothing is outside its group until a primary brings it to its log. A volume that is a member stays that. It may serve
 // meanwhile: from one batch to the next other servers have a say.
 func (s *Set) Join(v *Volume, first *replication.Config) (*Member, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	if m := v.Member(); m != nil && m.phase.Load() != retired {
+		return m, nil
+	}
+	if v.ReadOnly()&storage.CauseDisk != 0 {
+		// Its turn may be stuck, and the caller serves other volumes too. A copy that others have replaced must still learn that.
+		if first == nil && !v.joinsLate.Swap(true) {
+			s.call(func() {
+				defer s.lock(v.ID())()
+				_, _ = s.join(v, nil) // it fails only for a volume that is closed
+			})
+		}
+		return nil, fmt.Errorf("volume %d: %w", v.ID(), v.Unwritable())
+	}
+	defer s.lock(v.ID())()
 	return s.join(v, first)
 }
 
@@ -340,6 +417,12 @@ func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
 	if m := v.Member(); m != nil && m.phase.Load() != retired {
 		return m, nil
 	}
+	if v.evicted.Load() { // another copy may have its place
+		return nil, fmt.Errorf("volume %d: %w", v.ID(), storage.ErrClosed)
+	}
+	s.mu.Lock()
+	s.endDeparture(v.ID())
+	s.mu.Unlock()
 	m := &Member{set: s, v: v, id: v.ID()}
 	kept, err := decodeKept(v.Kept())
 	if err != nil {
@@ -354,6 +437,8 @@ func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
 }
 
 func (s *Set) replace(change func(map[blob.VolumeID]*Volume)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	next := maps.Clone(*s.volumes.Load())
 	change(next)
 	s.volumes.Store(&next)

@@ -244,10 +244,15 @@ func (v *Volume) drop(n int) {
 
 // Stop decides what is queued, and returns when nobody takes turns any more.
 func (v *Volume) Stop() {
+	v.Quit()
+	<-v.stopped
+}
+
+// Quit is Stop without the wait.
+func (v *Volume) Quit() {
 	v.gather.close() // before others see that it is closed
 	v.mu.Lock()
 	v.closed = true
 	v.mu.Unlock()
 	v.wakeUp()
-	<-v.stopped
 }

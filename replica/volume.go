@@ -16,22 +16,26 @@ import (
 type Volume struct {
 	*storage.Volume
 	*upkeep.Keeper
-	gather    gather
-	member    atomic.Pointer[Member]
-	record    atomic.Pointer[replication.Config]
-	shared    atomic.Bool // others decide, too: this need not be the only copy
-	flying    atomic.Bool // flight is not nil, for those that queue something
-	unflushed atomic.Bool // checksums of the only copy wait for the clock
+	gather      gather
+	member      atomic.Pointer[Member]
+	record      atomic.Pointer[replication.Config]
+	shared      atomic.Bool  // others decide, too: this need not be the only copy
+	flying      atomic.Bool  // flight is not nil, for those that queue something
+	evicted     atomic.Bool  // see Set.Evict: whatever its group decides from now on has no effect
+	joinsLate   atomic.Bool  // see Set.Join
+	movingUntil atomic.Int64 // an Instant until which its member keeps its promises without a writer: see Set.Move
+	unflushed   atomic.Bool  // checksums of the only copy wait for the clock
 
 	wake    chan struct{} // capacity 1
 	stopped chan struct{} // closed when run has ended
 
-	mu      sync.Mutex // guards what follows
-	waiting []*operation
-	tasks   []func()
-	turns   turns
-	held    int // length of queue when nobody takes turns
-	closed  bool
+	mu       sync.Mutex // guards what follows
+	waiting  []*operation
+	tasks    []func()
+	turns    turns
+	held     int // length of queue when nobody takes turns
+	closed   bool
+	disabled bool // its disk is broken, and its turn may be stuck
 
 	// Owned by the one that takes turns.
 	log       *storage.Log

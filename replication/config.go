@@ -91,3 +91,11 @@ type Durable struct {
 	// Asked is the configuration of the next epoch, without some members, that the masters were asked for.
 	Asked *Config `json:"asked,omitempty"`
 }
+
+// WholeIn returns the last epoch at whose begin a log of this origin and length had all that had been acknowledged.
+func (d *Durable) WholeIn(origin Origin, length int64) uint64 {
+	if last := d.History.Last(); length >= max(last.Start, origin.Floor) {
+		return max(d.Complete, last.Epoch)
+	}
+	return d.Complete
+}

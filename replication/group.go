@@ -142,12 +142,7 @@ func (g *Group) complete() bool {
 func (g *Group) has(last Era) bool { return g.length >= max(last.Start, g.origin.Floor) }
 
 // wholeIn returns the last epoch at whose begin the log had all that had been acknowledged.
-func (g *Group) wholeIn() uint64 {
-	if last := g.durable.History.Last(); g.has(last) {
-		return max(g.durable.Complete, last.Epoch)
-	}
-	return g.durable.Complete
-}
+func (g *Group) wholeIn() uint64 { return g.durable.WholeIn(g.origin, g.length) }
 
 // Configured tells the group of a configuration that the masters have in force, or had.
 func (g *Group) Configured(c Config, now Instant) []Effect {

@@ -139,6 +139,23 @@ func (l *Leases) claim(v blob.VolumeID, epoch uint64, with Server) (granted Inst
 	return Instant(p.granted.Load())
 }
 
+// Withdraw takes back all claims of a volume, for a group that can't be called any more.
+func (l *Leases) Withdraw(v blob.VolumeID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range l.peers {
+		if epoch, had := p.claims[v]; had {
+			p.hash ^= hashClaim(v, epoch)
+			delete(p.claims, v)
+		}
+	}
+}
+
+// Resignation returns the message with which a member of an epoch asks the others to go on without it.
+func (l *Leases) Resignation(epoch uint64) Message {
+	return Message{Kind: MsgResign, Epoch: epoch, Life: l.life}
+}
+
 // alive notes that another server was heard of in a life: one that has said that it stops has started again.
 func (l *Leases) alive(s Server, life uint64) {
 	l.mu.Lock()

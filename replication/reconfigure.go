@@ -191,8 +191,8 @@ func (g *Group) ask(c Config, left []Server, now Instant) {
 // turn is how long this server lets others be the first to leave members out, so that not all ask at once.
 func (g *Group) turn(left []Server, now Instant) (wait Instant) {
 	// A primary that answers, but promises nothing for this volume, may be dropping this server. It waits for a promise that ends
-	// with the one of this server, and must not lose that race.
-	if p := g.member(g.durable.Config.Primary); p != nil && slices.Contains(left, p.server) && p.pair.inTouch(0, now, g.times) {
+	// with the one of this server, and must not lose that race. A primary that has resigned drops nobody.
+	if p := g.member(g.durable.Config.Primary); p != nil && !p.out() && slices.Contains(left, p.server) && p.pair.inTouch(0, now, g.times) {
 		wait = g.times.Lease
 	}
 	before := 0

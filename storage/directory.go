@@ -8,33 +8,179 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"weed/internal/blob"
 	"weed/internal/reserve"
 	"weed/internal/vfs"
 )
 
-// openDirectories makes and locks the directories.
-func (s *Store) openDirectories(dirs []Directory) error {
-	if len(dirs) == 0 {
-		return errors.New("no directory for volumes is given")
-	}
-	for _, d := range dirs {
-		if err := MakeDirectory(s.fs, d.Path); err != nil {
-			return fmt.Errorf("directory %s can't be created: %w", d.Path, err)
-		}
-		lock, err := s.fs.Lock(path.Join(d.Path, lockName))
-		if errors.Is(err, vfs.ErrLocked) {
-			return fmt.Errorf("directory %s is in use by another process: stop it or choose another directory: %w", d.Path, err)
-		}
-		if err != nil {
-			return fmt.Errorf("directory %s can't be written: %w", d.Path, err)
-		}
-		reserveFile := reserve.New(s.fs.FS, path.Join(d.Path, reserveFileName), reserveFileBytes)
-		s.fs.reserves[path.Clean(d.Path)] = reserveFile
-		s.dirs = append(s.dirs, &directory{Directory: d, lock: lock, reserveFile: reserveFile})
+// DirectoryUse says what a store may do in a directory that is open.
+type DirectoryUse int32
+
+// The uses.
+const (
+	UseAll      DirectoryUse = iota
+	UseExisting              // the directory gets no new volume, and offers no free space
+	UseReads                 // nothing is written to it
+)
+
+// openDirectory is a directory while it is open. A directory that is opened again gets a new value, with its own file system.
+type openDirectory struct {
+	fs   *reservedFS
+	lock io.Closer // nil if it was opened for reading
+}
+
+// writable returns the file system of a directory, or nil if nothing may be written there.
+func (d *directory) writable() *reservedFS {
+	if open := d.open.Load(); open != nil && DirectoryUse(d.use.Load()) != UseReads {
+		return open.fs
 	}
 	return nil
+}
+
+// SetUse changes the use of the directory with this ordinal.
+func (s *Store) SetUse(dir int, use DirectoryUse) { s.dirs[dir].use.Store(int32(use)) }
+
+// IsEmpty reports whether a directory has no volume, and none is being created there.
+func (s *Store) IsEmpty(dir int) bool {
+	s.choosing.Lock()
+	defer s.choosing.Unlock()
+	for _, p := range *s.volumes.Load() {
+		if p.dir == dir {
+			return false
+		}
+	}
+	return s.dirs[dir].arriving == 0
+}
+
+// CloseDirectory unlocks a directory. Its volumes must have been withdrawn.
+func (s *Store) CloseDirectory(dir int) error {
+	if open := s.dirs[dir].open.Swap(nil); open != nil && open.lock != nil {
+		return open.lock.Close()
+	}
+	return nil
+}
+
+// Listing is a directory that is being opened. Only Enter, Admit and NoteUnserved change the store, and they never wait for the disk.
+type Listing struct {
+	s       *Store
+	dir     int
+	open    *openDirectory
+	files   []string // all that are there
+	found   []Files
+	taken   atomic.Int64 // of found
+	volumes []*Volume    // in the order of found; nil for those that can't be opened
+
+	sizeLimitBytes int64 // that the directory remembers
+}
+
+// OpenDirectory creates, locks and lists the directory with this ordinal. With readOnly it only lists the directory.
+func (s *Store) OpenDirectory(dir int, fsys vfs.FS, readOnly bool) (*Listing, error) {
+	name := s.dirs[dir].Path
+	l := &Listing{s: s, dir: dir, open: &openDirectory{}}
+	if !readOnly {
+		if err := MakeDirectory(fsys, name); err != nil {
+			return nil, fmt.Errorf("directory %s can't be created: %w", name, err)
+		}
+		lock, err := fsys.Lock(path.Join(name, LockName))
+		if errors.Is(err, vfs.ErrLocked) {
+			return nil, fmt.Errorf("directory %s is in use by another process: stop it or choose another directory: %w", name, err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("directory %s can't be written: %w", name, err)
+		}
+		l.open.lock = lock
+	}
+	l.open.fs = &reservedFS{fsys, reserve.New(fsys, path.Join(name, reserveFileName), reserveFileBytes)}
+	if err := l.list(name); err != nil {
+		return nil, errors.Join(err, l.Abort())
+	}
+	l.loadSizeLimit()
+	return l, nil
+}
+
+// list finds the volumes. Of those with the same id the first by name counts.
+func (l *Listing) list(dir string) error {
+	if err := l.settleSwaps(dir); err != nil {
+		return err
+	}
+	entries, err := l.open.fs.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("directory %s can't be listed: %w", dir, err)
+	}
+	for _, entry := range entries {
+		name := path.Join(dir, entry.Name())
+		l.files = append(l.files, name)
+		base, ok := strings.CutSuffix(entry.Name(), ".dat")
+		if !ok || entry.IsDir() {
+			continue
+		}
+		collection, id, err := blob.ParseVolumeFileName(base)
+		if err != nil {
+			l.s.cfg.Logger.Warn("file does not belong to a volume and is ignored", "file", name)
+			continue
+		}
+		l.found = append(l.found, Files{l.open.fs, dir, collection, id})
+	}
+	l.skipSeen(map[blob.VolumeID]string{})
+	return nil
+}
+
+// skipSeen leaves the volumes untouched whose ids were seen, and adds the others to seen.
+func (l *Listing) skipSeen(seen map[blob.VolumeID]string) {
+	l.found = slices.DeleteFunc(l.found, func(f Files) bool {
+		first, twice := seen[f.ID]
+		if twice {
+			l.s.cfg.Logger.Error("volume is here twice: only the first is served", "volume", f.ID, "served", first, "ignored", f.Base()+".dat")
+		} else {
+			seen[f.ID] = f.Base() + ".dat"
+		}
+		return twice
+	})
+	l.volumes = make([]*Volume, len(l.found))
+}
+
+// Load opens volumes until none is left. It may be called concurrently.
+func (l *Listing) Load() {
+	for i := l.taken.Add(1) - 1; i < int64(len(l.found)); i = l.taken.Add(1) - 1 {
+		var err error
+		if l.volumes[i], err = l.found[i].Open(l.s.cfg); err != nil {
+			l.s.cfg.Logger.Error("volume can't be opened and is left alone", "volume", l.found[i].ID, "error", err)
+		}
+	}
+}
+
+// Volumes returns the volumes that Load has opened.
+func (l *Listing) Volumes() []*Volume {
+	return slices.DeleteFunc(slices.Clone(l.volumes), func(v *Volume) bool { return v == nil })
+}
+
+// Enter makes the directory an open directory of the store.
+func (l *Listing) Enter(use DirectoryUse) {
+	l.s.sizeLimitBytes.CompareAndSwap(0, l.sizeLimitBytes)
+	l.s.SetUse(l.dir, use)
+	l.s.dirs[l.dir].open.Store(l.open)
+}
+
+// Admit adds volumes of the listing to the store. The store must have no volume with one of their ids.
+func (l *Listing) Admit(volumes []*Volume) {
+	l.s.replace(func(m map[blob.VolumeID]*placedVolume) {
+		for _, v := range volumes {
+			m[v.id] = l.s.place(v, l.dir)
+		}
+	})
+}
+
+// Abort closes the volumes and unlocks the directory, in place of Enter.
+func (l *Listing) Abort() (err error) {
+	for _, v := range l.Volumes() {
+		err = errors.Join(err, v.Close())
+	}
+	if l.open.lock != nil {
+		err = errors.Join(err, l.open.lock.Close())
+	}
+	return err
 }
 
 // MakeDirectory makes a directory and those above it durably: what is in it can't outlive its name.
@@ -59,51 +205,10 @@ func MakeDirectory(fsys vfs.FS, name string) error {
 	return nil
 }
 
-// foundVolume is a `.dat` file.
-type foundVolume struct {
-	Files
-	dir int
-}
-
-// findVolumes lists the volumes of all directories. Of those with the same id the one in the first
-// directory counts, and there the one that is first by name; the others are not touched. files is all that is there.
-func (s *Store) findVolumes() (found []foundVolume, files []string, err error) {
-	seen := map[blob.VolumeID]string{}
-	for i, d := range s.dirs {
-		if err := s.settleSwaps(d.Path); err != nil {
-			return nil, nil, err
-		}
-		entries, err := s.fs.ReadDir(d.Path)
-		if err != nil {
-			return nil, nil, fmt.Errorf("directory %s can't be listed: %w", d.Path, err)
-		}
-		for _, entry := range entries {
-			name := path.Join(d.Path, entry.Name())
-			files = append(files, name)
-			base, ok := strings.CutSuffix(entry.Name(), ".dat")
-			if !ok || entry.IsDir() {
-				continue
-			}
-			collection, id, err := blob.ParseVolumeFileName(base)
-			if err != nil {
-				s.cfg.Logger.Warn("file does not belong to a volume and is ignored", "file", name)
-				continue
-			}
-			if first, twice := seen[id]; twice {
-				s.cfg.Logger.Error("volume is here twice: only the first is served", "volume", id, "served", first, "ignored", name)
-				continue
-			}
-			seen[id] = name
-			found = append(found, foundVolume{Files{s.fs, d.Path, collection, id}, i})
-		}
-	}
-	return found, files, nil
-}
-
 // settleSwaps completes what is left of swaps of volumes' files in a directory. What a backup has left that did not come
 // so far may be gone on with, and stays.
-func (s *Store) settleSwaps(dir string) error {
-	entries, err := s.fs.ReadDir(dir)
+func (l *Listing) settleSwaps(dir string) error {
+	entries, err := l.open.fs.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("directory %s can't be listed: %w", dir, err)
 	}
@@ -113,8 +218,8 @@ func (s *Store) settleSwaps(dir string) error {
 		if !ok || err != nil {
 			continue
 		}
-		if err := (Files{s.fs, dir, collection, id}).FinishSwap(); err != nil {
-			s.cfg.Logger.Error("the leftover files of a backup can't be cleaned up", "file", path.Join(dir, entry.Name()), "error", err)
+		if err := (Files{l.open.fs, dir, collection, id}).FinishSwap(); err != nil {
+			l.s.cfg.Logger.Error("the leftover files of a backup can't be cleaned up", "file", path.Join(dir, entry.Name()), "error", err)
 		}
 	}
 	return nil
@@ -127,7 +232,7 @@ func LockDirectory(fsys vfs.FS, dir string) (io.Closer, error) {
 	} else if !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a directory", dir)
 	}
-	lock, err := fsys.Lock(path.Join(dir, lockName))
+	lock, err := fsys.Lock(path.Join(dir, LockName))
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("directory %s: %w", dir, ErrInUse)
 	}

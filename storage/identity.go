@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 
+	"weed/internal/vfs"
 	"weed/storage/record"
 )
 
@@ -39,8 +40,12 @@ func (s *Store) Identify(name string) (Identity, error) {
 	kept := make([]Identity, len(s.dirs))
 	var own Identity
 	for i, d := range s.dirs {
+		open := d.open.Load()
+		if open == nil {
+			continue
+		}
 		var err error
-		if kept[i], err = s.readIdentity(path.Join(d.Path, identityName)); err != nil {
+		if kept[i], err = s.readIdentity(open.fs, d.Path); err != nil {
 			return Identity{}, err
 		}
 		if own.ID == "" {
@@ -58,7 +63,7 @@ func (s *Store) Identify(name string) (Identity, error) {
 			s.cfg.Logger.Warn("directory belonged to another server, and belongs to this one from now on", "directory", d.Path,
 				"server", own.Name, "before", kept[i].Name)
 		}
-		s.writeIdentity(d.Path, own)
+		s.writeIdentity(d, own)
 	}
 	return own, nil
 }
@@ -67,47 +72,61 @@ func (s *Store) Identify(name string) (Identity, error) {
 func (s *Store) Rename(own Identity, name string) Identity {
 	own.Name = name
 	for _, d := range s.dirs {
-		s.writeIdentity(d.Path, own)
+		s.writeIdentity(d, own)
 	}
 	return own
 }
 
 // HoldShards has older programs refuse a directory, for good. It comes before the first shard or coded copy is written there.
 func (s *Store) HoldShards(dir string, own Identity) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.identityVersionIn(dir) == identityVersionShards {
+	for _, d := range s.dirs {
+		if disk := d.writable(); disk != nil && path.Clean(d.Path) == path.Clean(dir) {
+			return d.holdShards(disk, own)
+		}
+	}
+	return fmt.Errorf("%w: directory %s can't be written", ErrReadOnly, dir)
+}
+
+func (d *directory) holdShards(disk vfs.FS, own Identity) error {
+	d.keeping.Lock()
+	defer d.keeping.Unlock()
+	if identityVersionIn(disk, d.Path) == identityVersionShards {
 		return nil
 	}
-	return record.DiskError(s.saveIdentity(dir, identityFile{identityVersionShards, own.ID, own.Name}))
+	return record.DiskError(saveIdentity(disk, d.Path, identityFile{identityVersionShards, own.ID, own.Name}))
 }
 
 // identityVersionIn returns the version that a directory has, or would get.
-func (s *Store) identityVersionIn(dir string) int {
+func identityVersionIn(disk vfs.FS, dir string) int {
 	var f identityFile
-	_, _ = readJSON(s.fs, path.Join(dir, identityName), &f) // readIdentity reports an error
+	_, _ = readJSON(disk, path.Join(dir, identityName), &f) // readIdentity reports an error
 	return max(f.Version, identityVersion)
 }
 
-func (s *Store) saveIdentity(dir string, f identityFile) error {
+func saveIdentity(disk vfs.FS, dir string, f identityFile) error {
 	text, err := json.Marshal(f)
 	if err != nil {
 		return err
 	}
-	return writeFileAtomic(s.fs, path.Join(dir, identityName), append(text, '\n'))
+	return writeFileAtomic(disk, path.Join(dir, identityName), append(text, '\n'))
 }
 
-func (s *Store) writeIdentity(dir string, own Identity) {
-	if err := s.saveIdentity(dir, identityFile{s.identityVersionIn(dir), own.ID, own.Name}); err != nil {
-		s.cfg.Logger.Error("the identity of this server is not in its directory: keep its address until it is", "directory", dir,
+func (s *Store) writeIdentity(d *directory, own Identity) {
+	disk := d.writable()
+	if disk == nil {
+		return
+	}
+	if err := saveIdentity(disk, d.Path, identityFile{identityVersionIn(disk, d.Path), own.ID, own.Name}); err != nil {
+		s.cfg.Logger.Error("the identity of this server is not in its directory: keep its address until it is", "directory", d.Path,
 			"error", record.DiskError(err))
 	}
 }
 
-// readIdentity returns what a file says. One that is missing or damaged says nothing.
-func (s *Store) readIdentity(name string) (Identity, error) {
+// readIdentity returns what the file of a directory says. One that is missing or damaged says nothing.
+func (s *Store) readIdentity(disk vfs.FS, dir string) (Identity, error) {
+	name := path.Join(dir, identityName)
 	var f identityFile
-	ok, err := readJSON(s.fs, name, &f)
+	ok, err := readJSON(disk, name, &f)
 	switch {
 	case err == nil && !ok:
 		return Identity{}, nil

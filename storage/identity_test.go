@@ -147,7 +147,7 @@ func TestDirectoryWithShardsKeepsItsVersion(t *testing.T) {
 	if again, _ := identify(t, disk, "new:1", "/b", "/a"); again.ID != own.ID {
 		t.Errorf("%+v, before %+v", again, own)
 	}
-	if a, b := s.identityVersionIn("/a"), s.identityVersionIn("/b"); a != 1 || b != 2 {
+	if a, b := identityVersionIn(disk, "/a"), identityVersionIn(disk, "/b"); a != 1 || b != 2 {
 		t.Errorf("versions %d and %d, want 1 and 2", a, b)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"weed/internal/blob"
 )
@@ -15,22 +16,22 @@ func (s *Store) Import(id blob.VolumeID, collection string, bytes uint64, write 
 	}
 	s.importing.Lock()
 	defer s.importing.Unlock()
-	s.mu.Lock()
-	dir, err := s.roomiest(bytes)
-	s.mu.Unlock()
-	if _, ok := s.Volume(id); ok || slices.Contains(s.unserved, id) {
-		err = fmt.Errorf("volume %d: %w", id, ErrVolumeExists)
+	if _, ok := s.Volume(id); ok || slices.Contains(s.Unserved(), id) {
+		return nil, fmt.Errorf("volume %d: %w", id, ErrVolumeExists)
 	}
+	dir, fsys, err := s.reserveSlot(bytes, nil)
 	if err != nil {
 		return nil, err
 	}
+	var v *Volume
+	arrive := sync.OnceFunc(func() { s.arrive(v, dir) })
+	defer arrive()
 	// The files get their names under the lock, so that they replace no volume that was created meanwhile.
-	f := Files{s.fs, s.dirs[dir].Path, collection, id}
+	f := Files{fsys, s.dirs[dir].Path, collection, id}
 	if err = f.Partial().Remove(); err == nil {
 		err = write(f.Partial())
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	if _, ok := s.Volume(id); ok {
 		err = fmt.Errorf("volume %d: %w", id, ErrVolumeExists)
 	} else if s.closed {
@@ -42,9 +43,7 @@ func (s *Store) Import(id blob.VolumeID, collection string, bytes uint64, write 
 	if err := f.Swap(); err != nil {
 		return nil, err
 	}
-	v, err := f.Open(s.cfg)
-	if err == nil {
-		s.replace(func(m map[blob.VolumeID]*placedVolume) { m[id] = s.place(v, dir) })
-	}
+	v, err = f.Open(s.cfg)
+	arrive() // under the lock of the id
 	return v, err
 }

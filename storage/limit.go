@@ -30,8 +30,8 @@ func (s *Store) SetSizeLimit(bytes int64) error {
 	if s.sizeLimitBytes.Load() == bytes {
 		return nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.changing.RLock()
+	defer s.changing.RUnlock()
 	if s.closed {
 		return ErrClosed
 	}
@@ -45,21 +45,16 @@ func (s *Store) SetSizeLimit(bytes int64) error {
 
 // loadSizeLimit takes up the limit that an earlier process was told. The directories have the same one unless
 // a disk failed or was put in; masters set it right then.
-func (s *Store) loadSizeLimit() {
-	for _, d := range s.dirs {
-		var f limitFile
-		name := path.Join(d.Path, limitName)
-		ok, err := readJSON(s.fs, name, &f)
-		if err == nil && ok && (f.Version != limitVersion || f.SizeLimitBytes < 0) {
-			err = &CorruptError{Path: name, Offset: 0, Reason: "no size limit of this version"}
-		}
-		if err != nil {
-			s.cfg.Logger.Warn("size limit of volumes is not known until a master reports it", "error", err)
-			continue
-		}
-		if ok {
-			s.sizeLimitBytes.Store(f.SizeLimitBytes)
-			return
-		}
+func (l *Listing) loadSizeLimit() {
+	var f limitFile
+	name := path.Join(l.s.dirs[l.dir].Path, limitName)
+	ok, err := readJSON(l.open.fs, name, &f)
+	if err == nil && ok && (f.Version != limitVersion || f.SizeLimitBytes < 0) {
+		err = &CorruptError{Path: name, Offset: 0, Reason: "no size limit of this version"}
 	}
+	if err != nil {
+		l.s.cfg.Logger.Warn("size limit of volumes is not known until a master reports it", "error", err)
+		return
+	}
+	l.sizeLimitBytes = f.SizeLimitBytes
 }

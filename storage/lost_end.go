@@ -63,10 +63,10 @@ func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
 	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.foreign }, func(old *Volume) (*Volume, error) {
 		// The log goes first, durably. Without its other files it would pass for a whole one.
 		for _, ext := range []string{".dat", ".idx", ".crc", ".sum", ".meta"} {
-			if err := ignoreMissing(s.fs.Rename(old.base+ext, old.base+ext+asideSuffix)); err != nil {
+			if err := ignoreMissing(old.fs.Rename(old.base+ext, old.base+ext+asideSuffix)); err != nil {
 				return nil, err
 			}
-			if err := s.fs.SyncDir(path.Dir(old.base)); err != nil {
+			if err := old.fs.SyncDir(path.Dir(old.base)); err != nil {
 				return nil, err
 			}
 		}

@@ -73,7 +73,7 @@ func (m *mirrored) wantServed(t testing.TB, disk *vfs.Mem, length int64) {
 	if !ok || v.SizeBytes() != length || v.ReadOnly() != 0 || v.foreign {
 		t.Fatalf("served: %v; %+v, want %d bytes", ok, v, length)
 	}
-	if want := readTestFile(t, m.s.fs, testBase+".dat")[:length]; !bytes.Equal(readTestFile(t, image, mirrorDir+"/7.dat"), want) {
+	if want := readTestFile(t, m.s.dirs[0].writable(), testBase+".dat")[:length]; !bytes.Equal(readTestFile(t, image, mirrorDir+"/7.dat"), want) {
 		t.Error("the log differs")
 	}
 	if length == m.v.SizeBytes() {

@@ -20,6 +20,7 @@ const (
 	CauseOldVersion                           // version 1 has no room for what must be kept with a blob
 	CauseFull                                 // the log has reached the Store's size limit, or its share of the disk
 	CauseExpired                              // its time to live is over: it is about to be deleted
+	CauseDisk                                 // its whole disk has failed, hangs, is read-only or is missing
 )
 
 // causesOfPuts forbid puts alone. A delete is short, vacuum needs it, and a tombstone is the same in all
@@ -37,6 +38,7 @@ var causeTexts = []struct {
 	{CauseOldVersion, "its version 1 keeps no attributes"},
 	{CauseFull, "full"},
 	{CauseExpired, "its time to live has expired"},
+	{CauseDisk, "its disk can't be written"},
 }
 
 // String lists the causes, "" for none.
@@ -157,4 +159,6 @@ func (v *Volume) denies(isDelete bool) error {
 }
 
 // Unwritable returns ErrReadOnly if the volume's files are to stay as they are: it is damaged, or they can't be written.
-func (v *Volume) Unwritable() error { return (v.readOnly.load() & (CauseDamaged | CauseFiles)).deny() }
+func (v *Volume) Unwritable() error {
+	return (v.readOnly.load() & (CauseDamaged | CauseFiles | CauseDisk)).deny()
+}

@@ -20,8 +20,7 @@ func (s *Store) Reopen(id blob.VolumeID) (*Volume, error) {
 
 // reopen closes a volume that is due for it, and serves what open returns in its place.
 func (s *Store) reopen(id blob.VolumeID, due func(*Volume) bool, open func(old *Volume) (*Volume, error)) (*Volume, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	p, ok := (*s.volumes.Load())[id]
 	if s.closed || !ok || !due(p.Volume) {
 		return nil, fmt.Errorf("reopen volume %d: %w", id, ErrNoVolume)

@@ -19,16 +19,15 @@ const (
 // reservedExtensions are those of index files, and of the files that writeFileAtomic writes.
 var reservedExtensions = []string{".idx", ".crc", ".cpx", ".cpc", ".tmp"}
 
-// reservedFS is the disk of a Store. When the disk is full, files with reservedExtensions get space from the reserve file
-// of their directory.
+// reservedFS is the disk of one directory. When the disk is full, files with reservedExtensions get space from its reserve file.
 type reservedFS struct {
 	vfs.FS
-	reserves map[string]*reserve.File // by the clean path of a directory; complete before a volume is opened
+	reserve *reserve.File
 }
 
 func (r *reservedFS) OpenFile(name string, flag int, perm fs.FileMode) (f vfs.File, err error) {
-	from := r.reserves[path.Dir(name)]
-	if from == nil || !slices.Contains(reservedExtensions, path.Ext(name)) {
+	from := r.reserve
+	if !slices.Contains(reservedExtensions, path.Ext(name)) {
 		return r.FS.OpenFile(name, flag, perm)
 	}
 	err = from.Spend(func() error {
@@ -59,9 +58,9 @@ func (s *Store) refillReserveFiles() {
 	if s.cfg.MinFreePercent == 0 && !s.cfg.ReserveForCompaction {
 		return // the operator wants no reserve
 	}
-	for i, d := range s.Directories() {
-		if d.SpareBytes >= reserveFileBytes {
-			s.dirs[i].reserveFile.Refill()
+	for i, d := range s.measure() {
+		if disk := s.dirs[i].writable(); disk != nil && d.SpareBytes >= reserveFileBytes {
+			disk.reserve.Refill()
 		}
 	}
 }
@@ -70,7 +69,7 @@ func (s *Store) refillReserveFiles() {
 // the tombstones, and for the compaction.
 func (v *Volume) writeTombstones(write func() error) error {
 	if disk, ok := v.fs.(*reservedFS); ok {
-		return disk.reserves[path.Dir(v.base)].SpendHalf(write)
+		return disk.reserve.SpendHalf(write)
 	}
 	return write()
 }

@@ -3,7 +3,9 @@ package storage
 import (
 	"fmt"
 	"math"
+	"slices"
 
+	"weed/internal/blob"
 	"weed/internal/vfs"
 )
 
@@ -35,8 +37,20 @@ type DirectoryStatus struct {
 }
 
 // Directories returns the status of every directory. Where MaxVolumes was given as 0 there is a slot for every 256 MiB
-// that the volumes have or may take, or for every quarter of the size limit where that is less.
+// that the volumes have or may take, or for every quarter of the size limit where that is less. Only a directory with UseAll offers
+// slots and free space.
 func (s *Store) Directories() []DirectoryStatus {
+	all := s.measure()
+	for i, d := range s.dirs {
+		if d.open.Load() == nil || DirectoryUse(d.use.Load()) != UseAll {
+			all[i].MaxVolumes, all[i].FreeSlots, all[i].SpareBytes = all[i].Volumes, 0, 0
+		}
+	}
+	return all
+}
+
+// measure is Directories whatever their use. A directory that can't be written has no figures of space.
+func (s *Store) measure() []DirectoryStatus {
 	all := make([]DirectoryStatus, len(s.dirs))
 	held := make([]holdings, len(s.dirs))
 	for _, p := range *s.volumes.Load() {
@@ -46,7 +60,11 @@ func (s *Store) Directories() []DirectoryStatus {
 	for i, d := range s.dirs {
 		status := &all[i]
 		status.Path, status.MaxVolumes = d.Path, d.MaxVolumes
-		usage, err := s.fs.Usage(d.Path)
+		disk := d.writable()
+		if disk == nil {
+			continue
+		}
+		usage, err := disk.Usage(d.Path)
 		if err != nil {
 			s.cfg.Logger.Error("free space of a directory can't be determined", "directory", d.Path, "error", err)
 		}
@@ -95,24 +113,39 @@ func lastBytes(u vfs.Usage) uint64 {
 	return min(max(u.TotalBytes/256, leastLastBytes), mostLastBytes)
 }
 
-// roomiest returns the ordinal of the directory with the most free slots of those with room for so many bytes: ErrNoSlot if
-// none has a slot, ErrNoSpace if none of those that have one has room. s.mu is held.
-func (s *Store) roomiest(bytes uint64) (int, error) {
-	best, most, err := -1, 0, ErrNoSlot
+// reserveSlot chooses the directory with the most free slots of those with room for so many bytes, but none of tried. The caller calls
+// arrive afterwards. The error is ErrNoSlot if none has a slot, ErrNoSpace if none of those that have one has room.
+func (s *Store) reserveSlot(bytes uint64, tried []int) (dir int, disk *reservedFS, err error) {
+	s.choosing.Lock()
+	defer s.choosing.Unlock()
+	most, err := 0, ErrNoSlot
 	for i, d := range s.Directories() {
+		writable, free := s.dirs[i].writable(), d.FreeSlots-s.dirs[i].arriving
 		switch {
-		case d.FreeSlots > 0 && d.SpareBytes < bytes:
+		case writable == nil || slices.Contains(tried, i):
+		case free > 0 && d.SpareBytes < bytes:
 			err = &NoRoomError{Dir: d.Path, NeedBytes: int64(bytes), RoomBytes: int64(d.SpareBytes)}
-		case d.FreeSlots > most:
-			best, most = i, d.FreeSlots
+		case free > most:
+			dir, disk, most = i, writable, free
 		case d.ShortBytes > 0 && d.MaxVolumes > d.Volumes:
 			err = fmt.Errorf("%w: %s is below the minimum free space", ErrNoSpace, d.Path)
 		}
 	}
-	if best < 0 {
-		return best, err
+	if disk == nil {
+		return 0, nil, err
 	}
-	return best, nil
+	s.dirs[dir].arriving++
+	return dir, disk, nil
+}
+
+// arrive ends the reservation of a slot. It gives the slot to v, unless v is nil.
+func (s *Store) arrive(v *Volume, dir int) {
+	s.choosing.Lock()
+	defer s.choosing.Unlock()
+	s.dirs[dir].arriving--
+	if v != nil {
+		s.replace(func(m map[blob.VolumeID]*placedVolume) { m[v.id] = s.place(v, dir) })
+	}
 }
 
 // CheckSpace marks the volumes of every directory whose disk has less than Config.MinFreePercent of its room
@@ -129,12 +162,12 @@ func (s *Store) CheckSpace() (changed bool) {
 		}
 	}
 	s.refillReserveFiles()
-	directories := s.Directories()
+	directories := s.measure()
 	for i, d := range s.dirs {
 		if u := directories[i].Usage; u.TotalBytes > 0 && u.FreeBytes >= d.roomAt.Load() {
 			d.roomAt.Store(0)
 		}
-		if s.allow(d, &directories[i]) {
+		if d.writable() != nil && s.allow(d, &directories[i]) {
 			changed = true
 		}
 	}

@@ -1,9 +1,9 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/reserve"
+	"weed/internal/idlock"
 	"weed/internal/vfs"
 )
 
@@ -22,31 +22,37 @@ type Directory struct {
 	MaxVolumes int
 }
 
-// lockName is the file that keeps two processes from opening one directory.
-const lockName = ".weed.lock"
+// LockName is the file that keeps two processes from opening one directory.
+const LockName = ".weed.lock"
 
 // Store is the set of volumes in a server's directories.
+//
+// No lock that all volumes need is held during a call to a disk. So a disk that hangs holds up only its own volumes.
 type Store struct {
-	fs   *reservedFS
 	cfg  Config
 	dirs []*directory
 
-	unserved []blob.VolumeID
+	changing sync.RWMutex                // held for reading while a volume is created, replaced or removed, and for writing by Close
+	ids      idlock.Locks[blob.VolumeID] // the same for one volume
+	closed   bool                        // guarded by changing
 
-	mu      sync.Mutex // guards changes of the set of volumes
-	closed  bool
-	volumes atomic.Pointer[map[blob.VolumeID]*placedVolume] // replaced, never changed
+	mu       sync.Mutex                                      // guards unserved, and changes of volumes
+	volumes  atomic.Pointer[map[blob.VolumeID]*placedVolume] // replaced, never changed
+	unserved []blob.VolumeID
 
 	sizeLimitBytes atomic.Int64 // see SetSizeLimit
 
 	spaceMu   sync.Mutex // held by CheckSpace
+	choosing  sync.Mutex // held while a slot is reserved or taken
 	importing sync.Mutex // held by Import
 }
 
 type directory struct {
 	Directory
-	lock        io.Closer
-	reserveFile *reserve.File
+	open     atomic.Pointer[openDirectory] // nil while it is closed
+	use      atomic.Int32                  // a DirectoryUse
+	arriving int                           // volumes that are being created here; guarded by Store.choosing
+	keeping  sync.Mutex                    // held while a small file of the directory is replaced
 	// roomAt is the number of free bytes at which the disk, which had no room for an append, has room again; 0 if it
 	// has.
 	roomAt atomic.Uint64
@@ -64,6 +70,16 @@ func (s *Store) place(v *Volume, dir int) *placedVolume {
 	return &placedVolume{v, dir}
 }
 
+// NewStore returns a store whose directories are closed. It touches nothing: see OpenDirectory.
+func NewStore(dirs []Directory, cfg Config) *Store {
+	s := &Store{cfg: cfg.withDefaults()}
+	s.volumes.Store(&map[blob.VolumeID]*placedVolume{})
+	for _, d := range dirs {
+		s.dirs = append(s.dirs, &directory{Directory: d})
+	}
+	return s
+}
+
 // OpenStore creates missing directories, locks them, and opens every volume in them. Volumes that can't be
 // opened are reported to the logger and left alone. A directory that can't be used is an error.
 func OpenStore(fsys vfs.FS, dirs []Directory, cfg Config) (*Store, error) {
@@ -77,49 +93,56 @@ func OpenStore(fsys vfs.FS, dirs []Directory, cfg Config) (*Store, error) {
 
 // Opening is OpenStore in steps, for a caller that lends it several goroutines.
 type Opening struct {
-	s       *Store
-	found   []foundVolume
-	files   []string
-	taken   atomic.Int64                    // of found
-	volumes map[blob.VolumeID]*placedVolume // guarded by s.mu
+	s    *Store
+	dirs []*Listing
 }
 
-// BeginOpen locks the directories and lists their volumes.
+// BeginOpen locks the directories and lists their volumes. Of volumes with the same id, the one in the first directory counts.
 func BeginOpen(fsys vfs.FS, dirs []Directory, cfg Config) (*Opening, error) {
-	s := &Store{fs: &reservedFS{fsys, map[string]*reserve.File{}}, cfg: cfg.withDefaults()}
-	o := &Opening{s: s, volumes: map[blob.VolumeID]*placedVolume{}}
-	err := s.openDirectories(dirs)
-	if err == nil {
-		o.found, o.files, err = s.findVolumes()
+	if len(dirs) == 0 {
+		return nil, errors.New("no directory for volumes is given")
 	}
-	if err != nil {
-		return nil, errors.Join(err, s.unlock())
+	o := &Opening{s: NewStore(dirs, cfg)}
+	seen := map[blob.VolumeID]string{}
+	for i := range dirs {
+		l, err := o.s.OpenDirectory(i, fsys, false)
+		if err != nil {
+			return nil, errors.Join(err, o.s.Close())
+		}
+		l.skipSeen(seen)
+		l.Enter(UseAll)
+		o.dirs = append(o.dirs, l)
 	}
-	s.loadSizeLimit()
 	return o, nil
 }
 
 // Load opens volumes until none is left. It may be called concurrently.
 func (o *Opening) Load() {
-	for i := o.taken.Add(1); i <= int64(len(o.found)); i = o.taken.Add(1) {
-		f := o.found[i-1]
-		v, err := f.Open(o.s.cfg)
-		if err != nil {
-			o.s.cfg.Logger.Error("volume can't be opened and is left alone", "volume", f.ID, "error", err)
-			continue
-		}
-		o.s.mu.Lock()
-		o.volumes[f.ID] = o.s.place(v, f.dir)
-		o.s.mu.Unlock()
+	for _, l := range o.dirs {
+		l.Load()
 	}
 }
 
 // Store ends the opening, after every Load has returned.
 func (o *Opening) Store() *Store {
-	o.s.volumes.Store(&o.volumes)
-	o.s.findUnserved(o.files)
+	for _, l := range o.dirs {
+		l.Admit(l.Volumes())
+	}
+	for _, l := range o.dirs {
+		l.NoteUnserved()
+	}
 	o.s.CheckSpace() // before the first put
 	return o.s
+}
+
+// lock begins a change of one volume.
+func (s *Store) lock(id blob.VolumeID) (unlock func()) {
+	s.changing.RLock()
+	unlockID := s.ids.Lock(id)
+	return func() {
+		unlockID()
+		s.changing.RUnlock()
+	}
 }
 
 // Volume finds an open volume. It takes no lock.
@@ -160,42 +183,55 @@ func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.P
 	if err := blob.CheckCollection(collection); err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	if s.closed {
 		return nil, ErrClosed
 	}
 	if _, ok := s.Volume(id); ok {
 		return nil, fmt.Errorf("volume %d: %w", id, ErrVolumeExists)
 	}
-	i, err := s.roomiest(bytes)
-	if err != nil {
-		return nil, err
-	}
 	super := Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}
-	v, err := Files{s.fs, s.dirs[i].Path, collection, id}.create(super.AppendBinary(nil), meta{}, s.cfg)
-	if err != nil {
-		return nil, err
+	var tried []int
+	var failed error
+	for { // a disk may have failed since it was probed, and the next disk may work
+		i, fsys, err := s.reserveSlot(bytes, tried)
+		if err != nil {
+			return nil, cmp.Or(failed, err)
+		}
+		v, err := Files{fsys, s.dirs[i].Path, collection, id}.create(super.AppendBinary(nil), meta{}, s.cfg)
+		s.arrive(v, i)
+		if err == nil || errors.Is(err, ErrVolumeExists) {
+			return v, err
+		}
+		tried, failed = append(tried, i), err
 	}
-	s.replace(func(m map[blob.VolumeID]*placedVolume) { m[id] = s.place(v, i) })
-	return v, nil
 }
 
 // Delete closes a volume whose writer has ended, and removes its files. collection must be the volume's: an order meant for
 // another volume of that id does nothing but fail with ErrNoVolume.
 func (s *Store) Delete(id blob.VolumeID, collection string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock(id)()
 	v, ok := s.Volume(id)
 	if !ok || v.collection != collection {
 		return fmt.Errorf("volume %d of collection %q: %w", id, collection, ErrNoVolume)
 	}
-	s.replace(func(m map[blob.VolumeID]*placedVolume) { delete(m, id) })
+	s.Withdraw(v)
 	return v.remove()
 }
 
-// replace publishes a changed copy of the set. s.mu is held.
+// Withdraw takes a volume out of the store, and leaves it open. It never waits for a disk.
+func (s *Store) Withdraw(v *Volume) {
+	s.replace(func(m map[blob.VolumeID]*placedVolume) {
+		if p := m[v.id]; p != nil && p.Volume == v {
+			delete(m, v.id)
+		}
+	})
+}
+
+// replace publishes a changed copy of the set.
 func (s *Store) replace(change func(map[blob.VolumeID]*placedVolume)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	next := maps.Clone(*s.volumes.Load())
 	change(next)
 	s.volumes.Store(&next)
@@ -211,8 +247,8 @@ func (s *Store) SyncEvery() time.Duration {
 
 // Close closes every volume and releases the directories; their writers have ended before. It is idempotent.
 func (s *Store) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	if s.closed {
 		return nil
 	}
@@ -223,13 +259,8 @@ func (s *Store) Close() error {
 			errs = errors.Join(errs, fmt.Errorf("close volume %d: %w", p.id, err))
 		}
 	}
-	return errors.Join(errs, s.unlock())
-}
-
-func (s *Store) unlock() error {
-	var errs []error
-	for _, d := range s.dirs {
-		errs = append(errs, d.lock.Close())
+	for i := range s.dirs {
+		errs = errors.Join(errs, s.CloseDirectory(i))
 	}
-	return errors.Join(errs...)
+	return errs
 }

@@ -10,12 +10,23 @@ import (
 
 // Unserved returns the ids of volumes that had files here at the start, and were not opened, in order. Masters must not give them to new
 // volumes: clients still hold fids with them.
-func (s *Store) Unserved() []blob.VolumeID { return s.unserved }
+func (s *Store) Unserved() []blob.VolumeID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.unserved)
+}
 
-// findUnserved looks for them among the files of all directories, after the others have been opened.
-func (s *Store) findUnserved(files []string) {
+// NoteUnserved looks for such volumes among the files of the directory, after the others have been admitted.
+func (l *Listing) NoteUnserved() {
+	s := l.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unserved = slices.DeleteFunc(s.unserved, func(id blob.VolumeID) bool { _, served := s.Volume(id); return served })
 	seen := map[blob.VolumeID]bool{}
-	for _, file := range files {
+	for _, id := range s.unserved {
+		seen[id] = true
+	}
+	for _, file := range l.files {
 		ext := path.Ext(file)
 		_, id, err := blob.ParseVolumeFileName(strings.TrimSuffix(path.Base(file), ext))
 		if _, served := s.Volume(id); err != nil || served || seen[id] {

@@ -197,6 +197,10 @@ func (v *Volume) Close() error {
 			v.cfg.Logger.Info("the index of a volume is completed at the next start, as the disk is full", "volume", v.id)
 			err = nil
 		}
+		// Pages that a failed sync could not write stay in the cache, and look clean. The next open must see what the disk has.
+		if cached, ok := onDisk(v.dat()).(vfs.Uncacher); ok && v.log.Sync() != nil {
+			_ = cached.Uncache(0, 0)
+		}
 		v.closeErr = errors.Join(err, v.dat().Close())
 	})
 	return v.closeErr

@@ -51,12 +51,12 @@ var floors = []floor{
 	{packages: "internal/...", may: []string{"internal/..."}},
 
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/vfs"}},
-	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
+	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/idlock", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
 	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/clusterid", "internal/disk", "internal/pause", "internal/reserve", "internal/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
-	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/vfs", "internal/wire"}},
+	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/idlock", "internal/vfs", "internal/wire"}},
 
 	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
 
@@ -94,8 +94,9 @@ var floors = []floor{
 	volumePart("vacuum", "core"),
 	volumePart("foreign", "core"),
 	volumePart("shards", "core"),
+	volumePart("disks", "core"),
 	volumePart("blobapi", "core", "httperr"),
-	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "foreign", "shards", "blobapi"),
+	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "foreign", "shards", "disks", "blobapi"),
 	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
 
 	// The parts of a filer, from the bottom up. Only httpapi and the wiring in filer may use all.

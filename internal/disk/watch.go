@@ -21,6 +21,9 @@ type Config struct {
 	HungAfter time.Duration
 }
 
+// HungAfter is the default of Config.HungAfter.
+const HungAfter = 5 * time.Second
+
 // The times of a watch, in ticks.
 const (
 	hungTicks     = 20
@@ -59,7 +62,7 @@ type stall struct {
 
 // NewWatch returns a watch in the state OK. It notices errors at once, and time only while Run runs.
 func NewWatch(cfg Config) *Watch {
-	cfg.HungAfter = cmp.Or(cfg.HungAfter, 5*time.Second)
+	cfg.HungAfter = cmp.Or(cfg.HungAfter, HungAfter)
 	w := &Watch{cfg: cfg}
 	for k := range w.lanes {
 		w.lanes[k].vacancy = make(chan struct{}, maxCalls)
@@ -73,6 +76,9 @@ func (w *Watch) Status() Status { return w.now.Load().Status }
 
 // Changed returns a channel that is closed at the next change. Call it before Status, so that no change is missed.
 func (w *Watch) Changed() <-chan struct{} { return w.now.Load().changed }
+
+// ReadsHang reports whether even reads do not return. A frozen file system still serves them.
+func (w *Watch) ReadsHang() bool { return w.lanes[Read].hung.Load() }
 
 // Report sets the state from an error that concerns the whole directory, as if a probe had returned it.
 func (w *Watch) Report(err error) { w.noteError(ProbeState(err), err) }

@@ -60,29 +60,91 @@ func OpenShelf(fsys vfs.FS, dirs []string, log *slog.Logger, changed func()) (*S
 	// The revision begins at random, so that a restart never repeats the revision of another list.
 	s := &Shelf{fs: fsys, log: log, changed: changed, shards: map[ShardID]*shard{}, building: map[ShardID]bool{}, revision: rand.Uint64N(1<<52) + 1}
 	for _, dir := range dirs {
-		entries, err := fsys.ReadDir(dir)
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("directory %s can't be listed: %w", dir, err), s.Close())
-		}
-		for _, e := range entries {
-			name, partial := strings.CutSuffix(e.Name(), unfinished)
-			id, ok := parseFileName(name)
-			switch name = path.Join(dir, e.Name()); {
-			case !ok:
-			case partial:
-				err = fsys.Remove(name)
-			case s.shards[id] != nil:
-				err = fmt.Errorf("the same shard is served from %s", s.shards[id].file.Name())
-			default:
-				err = s.open(id, name)
-			}
-			if err != nil {
-				log.Error("a shard file is left alone", "file", name, "error", err)
-			}
-			err = nil
+		if err := s.Add(dir); err != nil {
+			return nil, errors.Join(err, s.Close())
 		}
 	}
 	return s, nil
+}
+
+// Add opens the shards of one more directory. The caller reports the change.
+func (s *Shelf) Add(dir string) error {
+	entries, err := s.fs.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("directory %s can't be listed: %w", dir, err)
+	}
+	for _, e := range entries {
+		name, partial := strings.CutSuffix(e.Name(), unfinished)
+		id, ok := parseFileName(name)
+		var err error
+		switch name = path.Join(dir, e.Name()); {
+		case !ok:
+		case partial:
+			err = s.fs.Remove(name)
+		case s.find(id) != nil:
+			err = fmt.Errorf("the same shard is served from %s", s.find(id).file.Name())
+		default:
+			err = s.open(id, name)
+		}
+		if err != nil {
+			s.log.Error("a shard file is left alone", "file", name, "error", err)
+		}
+	}
+	return nil
+}
+
+// In returns the shards in a directory.
+func (s *Shelf) In(dir string) (in []Status) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for id, sh := range s.shards {
+		if path.Dir(sh.file.Name()) == path.Clean(dir) {
+			in = append(in, Status{ShardID: id, Bytes: sh.bytes, Damaged: sh.damaged.Load()})
+		}
+	}
+	return in
+}
+
+// IsBuilding reports whether any shard is being written.
+func (s *Shelf) IsBuilding() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.building) > 0
+}
+
+// Distrust marks the shards of a directory as damaged, so that they are rebuilt elsewhere. Until then they serve what can be read.
+func (s *Shelf) Distrust(dir string) {
+	for _, status := range s.In(dir) {
+		if sh := s.find(status.ShardID); sh != nil && path.Dir(sh.file.Name()) == path.Clean(dir) {
+			s.mark(sh, errors.New("its disk can't be written"))
+		}
+	}
+}
+
+// Drop forgets the shards of a directory, and leaves their files. The caller reports the change.
+func (s *Shelf) Drop(dir string) {
+	var files []vfs.File
+	s.mu.Lock()
+	for id, sh := range s.shards {
+		if path.Dir(sh.file.Name()) == path.Clean(dir) {
+			files = append(files, sh.file)
+			delete(s.shards, id)
+			s.revision++
+		}
+	}
+	s.mu.Unlock()
+	for _, f := range files {
+		_ = f.Close() // it was only read
+	}
+}
+
+// Move copies a shard into another directory, with all checks of a read, and then removes the old file.
+func (s *Shelf) Move(id ShardID, dir string) error {
+	sh := s.find(id)
+	if sh == nil || sh.code == nil {
+		return fmt.Errorf("%s: %w", id, ErrNoShard)
+	}
+	return s.Build(dir, sh.code, id.Number, func(p []byte, offset int64) error { return s.Read(id, p, offset, false) })
 }
 
 // open serves a file, in the place of any other file of that shard.
@@ -277,9 +339,11 @@ func (s *Shelf) publish(id ShardID, name string) error {
 		return nil
 	}
 	if old.file.Name() != name {
-		err = s.remove(old)
+		if err := s.remove(old); err != nil { // its disk may be the reason for the new file
+			s.log.Warn("the old file of a shard is left", "file", old.file.Name(), "error", err)
+		}
 	}
-	return errors.Join(err, old.file.Close())
+	return old.file.Close()
 }
 
 // remove deletes a shard's file, durably.

@@ -17,6 +17,9 @@ const (
 // Abandon has a file of OS closed soon after the last reference to it is gone. It is for a removed file whose readers are not counted.
 // The garbage collector closes such a file, but an idle process collects only every two minutes, and the disk space stays taken so long.
 func Abandon(f File) {
+	if wrapper, ok := f.(interface{ Unwrap() File }); ok {
+		f = wrapper.Unwrap()
+	}
 	if file, ok := f.(*osFile); ok {
 		collectUntilGone(weak.Make(file), collectEvery)
 	}

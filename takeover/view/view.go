@@ -34,6 +34,12 @@ type FS struct {
 	Without string
 }
 
+// Over returns the view of another file system, which wrap makes of the present one.
+func (f FS) Over(wrap func(vfs.FS) vfs.FS) vfs.FS {
+	f.FS = wrap(f.FS)
+	return f
+}
+
 func split(name string) (base, ext string) {
 	ext = path.Ext(name)
 	return strings.TrimSuffix(name, ext), ext

@@ -1,0 +1,170 @@
+// Package roster remembers which directories a server has.
+//
+// Each directory holds the file .weed.disk, with its own id and the list of all directories of its server. So any one directory
+// knows which others belong here, in whatever order or under whatever paths they are given. Earlier releases ignore the file.
+//
+// The package tells a disk that is not mounted from a new disk, and finds the directory that holds the state of `weed server`.
+package roster
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/internal/disk"
+	"weed/internal/vfs"
+)
+
+// FileName is the name of the file in each directory.
+const FileName = ".weed.disk"
+
+const (
+	version      = 1
+	identityName = ".weed.id"
+	secretName   = "cluster.secret"
+	maxFileBytes = 1 << 20
+)
+
+// StateNames are the files and directories that `weed server` keeps beside the volumes, in one of its directories.
+var StateNames = []string{"master", "filer", secretName, "s3.credentials", "s3.first-key"}
+
+// ErrNewer says that a newer release has written a file.
+var ErrNewer = errors.New("was written by a newer version of this program: use that")
+
+// File is the content of a directory's file.
+type File struct {
+	Version int    `json:"version"`
+	ID      string `json:"id"`     // of this directory
+	Server  string `json:"server"` // the id in .weed.id when this was written
+	Roster
+}
+
+// Finding is what a look at a directory has found.
+type Finding struct {
+	Path   string // absolute
+	Err    error  // the directory can't be read; the fields below are unknown
+	File   *File  // nil if there is none, or if it is from the time with another server
+	Server string // the id in .weed.id
+	Used   bool   // a server has had the directory, or it holds volumes
+	State  bool   // it holds one of StateNames
+	Secret bool   // among them the secret
+	Mount  string // the mount point of its file system, "" if that is not known
+}
+
+// Look reads a directory, and changes nothing. A directory that does not exist counts as empty.
+func Look(fsys vfs.FS, dir string) Finding {
+	f := Finding{Path: absolute(dir), Mount: mountOf(dir)}
+	entries, err := fsys.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.Err = err
+		return f
+	}
+	for _, e := range entries {
+		name := e.Name()
+		f.Used = f.Used || name == identityName || path.Ext(name) == ".dat"
+		f.State = f.State || slices.Contains(StateNames, name)
+		f.Secret = f.Secret || name == secretName
+	}
+	var identity struct{ ID string }
+	var file File
+	if f.Err = errors.Join(read(fsys, path.Join(dir, identityName), &identity), read(fsys, path.Join(dir, FileName), &file)); f.Err != nil {
+		return f
+	}
+	if file.Version > version {
+		f.Err = fmt.Errorf("%s %w", path.Join(dir, FileName), ErrNewer)
+	}
+	// An operator deletes .weed.id to make a copied directory a server of its own. The list of the original does not apply then.
+	if f.Server = identity.ID; file.ID != "" && file.Server == f.Server {
+		f.File = &file
+	}
+	return f
+}
+
+// read decodes a file. A file that is missing or damaged says nothing: the other directories have the list too.
+func read[T any](fsys vfs.FS, name string, into *T) error {
+	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
+	if disk.StateOf(err) != disk.OK {
+		return err
+	} else if err != nil {
+		return nil
+	}
+	defer f.Close() //nolint:errcheck // it was only read
+	text, err := io.ReadAll(io.NewSectionReader(f, 0, maxFileBytes))
+	var decoded T
+	if err == nil && json.Unmarshal(text, &decoded) == nil {
+		*into = decoded
+	}
+	return err
+}
+
+// Survey looks at directories concurrently. A directory that has not responded within patience has the error disk.ErrHung.
+func Survey(fsys vfs.FS, dirs []string, patience time.Duration) []Finding {
+	type result struct {
+		i int
+		Finding
+	}
+	found, results := make([]Finding, len(dirs)), make(chan result, len(dirs))
+	for i, dir := range dirs {
+		found[i] = Finding{Path: absolute(dir), Err: disk.ErrHung}
+		go func() { results <- result{i, Look(fsys, dir)} }()
+	}
+	late := time.NewTimer(patience)
+	defer late.Stop()
+	for range dirs {
+		select {
+		case r := <-results:
+			found[r.i] = r.Finding
+		case <-late.C:
+			return found
+		}
+	}
+	return found
+}
+
+func absolute(dir string) string {
+	if abs, err := filepath.Abs(dir); err == nil {
+		return abs
+	}
+	return dir
+}
+
+// Within reports whether name is dir, or is stored below it.
+func Within(name, dir string) bool {
+	name, dir = absolute(name), absolute(dir)
+	return name == dir || strings.HasPrefix(name, strings.TrimSuffix(dir, "/")+"/")
+}
+
+var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+
+// mountOf returns the mount point that dir is stored below, or would be. The table of mounts also shows bind mounts, which have
+// the device of their parent. Only Linux has that table.
+func mountOf(dir string) (mount string) {
+	table, err := os.ReadFile("/proc/self/mountinfo")
+	if err != nil {
+		return ""
+	}
+	dir = absolute(dir)
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if real, err := filepath.EvalSymlinks(at); err == nil {
+			dir = filepath.Join(real, strings.TrimPrefix(dir, at))
+			break
+		}
+	}
+	for line := range strings.Lines(string(table)) {
+		const mountPoint = 4
+		if fields := strings.Fields(line); len(fields) > mountPoint {
+			if at := mountEscapes.Replace(fields[mountPoint]); len(at) > len(mount) && Within(dir, at) {
+				mount = at
+			}
+		}
+	}
+	return mount
+}

@@ -1,0 +1,187 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"weed/internal/blob"
+	"weed/internal/vfs"
+	"weed/storage/record"
+)
+
+// A Move brings a volume into another directory of its store. It only reads the old directory until the new files are durable, so it also
+// saves volumes from a disk that has turned read-only.
+//
+//  1. Copy copies the published part of the log under temporary names, while the volume takes writes.
+//  2. The volume's writer ends. Finish copies the rest, gives the files their names as one, and removes the old files.
+//
+// Reads continue in the old log all the time. A crash at the end of step 2 leaves the volume in both directories, with the same bytes.
+type Move struct {
+	s       *Store
+	v       *Volume
+	content *content // the log that is copied. A compaction or a truncation replaces it
+	dir     int
+	to      Files
+	copied  int64
+}
+
+const moveChunkBytes = 1 << 20
+
+// BeginMove prepares to move a volume into the directory with this ordinal. Abort must follow, unless Finish succeeds.
+func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
+	d, status := s.dirs[dir], s.Directories()[dir]
+	disk := d.writable()
+	switch {
+	case v.HasAside() || v.LostEnd():
+		return nil, fmt.Errorf("%w: it has lost the end of its log: volume.list shows what to do", ErrReadOnly)
+	case disk == nil || status.FreeSlots == 0:
+		return nil, fmt.Errorf("%w in %s", ErrNoSlot, d.Path)
+	case status.SpareBytes < uint64(v.StoredBytes()):
+		return nil, &NoRoomError{Dir: d.Path, NeedBytes: v.StoredBytes(), RoomBytes: int64(status.SpareBytes)}
+	}
+	m := &Move{s: s, v: v, content: v.content.Load(), dir: dir, to: Files{disk, d.Path, v.collection, v.id}}
+	if _, err := disk.Stat(m.to.Base() + ".dat"); !errors.Is(err, fs.ErrNotExist) {
+		return nil, errors.Join(fmt.Errorf("%w as %s.dat, which is not served: remove its files if it is an old copy", ErrVolumeExists, m.to.Base()), err)
+	}
+	if _, coded := v.Coding(); coded {
+		if err := d.holdShards(disk, own); err != nil {
+			return nil, err
+		}
+	}
+	return m, m.to.Partial().Remove()
+}
+
+// StoredBytes returns the part of the log's size that is on this disk, and not in shards.
+func (v *Volume) StoredBytes() int64 { return max(v.SizeBytes()-v.readOnly.shardedBytes.Load(), 0) }
+
+// Copy copies what is published, and returns how many bytes that were. It may be repeated.
+func (m *Move) Copy(ctx context.Context) (int64, error) {
+	before := m.copied
+	// The file of a coded copy has at least StoredBytes, and all of them are published.
+	end := m.v.StoredBytes()
+	err := m.copy(ctx, ".dat", onDisk(m.content.dat), m.copied, end)
+	if err == nil {
+		m.copied = max(end, before)
+	}
+	return m.copied - before, record.DiskError(err)
+}
+
+// copy copies a range of a file into the temporary file with this extension, durably.
+func (m *Move) copy(ctx context.Context, ext string, from vfs.File, offset, end int64) error {
+	to, err := m.to.Partial().FS.OpenFile(m.to.Base()+ext, os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	buf := make([]byte, min(moveChunkBytes, max(end-offset, 0)))
+	for ; offset < end && err == nil; offset += moveChunkBytes {
+		chunk := buf[:min(moveChunkBytes, end-offset)]
+		if err = errors.Join(ctx.Err(), record.ReadFull(from, chunk, offset)); err == nil {
+			_, err = to.WriteAt(chunk, offset)
+		}
+	}
+	if err == nil {
+		err = to.Sync()
+	}
+	return errors.Join(err, to.Close())
+}
+
+// copyRest completes the temporary files. They are as a kill would leave the old files: opening them completes the index.
+func (m *Move) copyRest() error {
+	v, ctx := m.v, context.Background()
+	if v.content.Load() != m.content || v.successor.Load() != nil {
+		return ErrCompacted
+	}
+	v.log.Flush(true)
+	dat := onDisk(m.content.dat)
+	size, err := dat.Size()
+	if v.log.uncut { // the bytes of a failed append must not come back
+		size = v.log.end
+		if coded, ok := m.content.dat.(*codedFile); ok {
+			size = coded.place(size)
+		}
+	}
+	if err == nil { // a change of placement rewrites the superblock in place
+		err = errors.Join(m.copy(ctx, ".dat", dat, 0, min(size, vfs.HoleBytes)), m.copy(ctx, ".dat", dat, m.copied, size))
+	}
+	for _, ext := range []string{".idx", ".crc"} {
+		if err == nil {
+			err = m.copyFile(ext)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	kept := v.currentMeta()
+	return kept.write(m.to.Partial().FS, m.to.Base()+".meta")
+}
+
+// copyFile copies a file of the volume, if it has that file.
+func (m *Move) copyFile(ext string) error {
+	from, err := m.v.fs.OpenFile(m.v.base+ext, os.O_RDONLY, 0)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	size, err := from.Size()
+	if err == nil {
+		err = m.copy(context.Background(), ext, from, 0, size)
+	}
+	return errors.Join(err, from.Close())
+}
+
+// Finish serves the volume from the new directory. The volume's writer must have ended. After an error it returns the volume as it was
+// opened again in the old directory, or nil if that has failed too.
+func (m *Move) Finish() (*Volume, error) {
+	s, old := m.s, m.v
+	v, err := m.switchOver()
+	if err == nil {
+		return v, nil
+	}
+	v, again := s.reopen(old.id, func(v *Volume) bool { return v == old }, func(*Volume) (*Volume, error) { return old.files().Open(s.cfg) })
+	return v, errors.Join(record.DiskError(err), again)
+}
+
+func (m *Move) switchOver() (v *Volume, err error) {
+	s, old := m.s, m.v
+	defer s.lock(old.id)()
+	if now, _ := s.Volume(old.id); s.closed || now != old {
+		return nil, ErrNoVolume
+	}
+	old.closeMeta(true) // a later change would be lost
+	if err = m.copyRest(); err == nil {
+		if err = m.to.Swap(); err == nil {
+			v, err = m.to.Open(s.cfg)
+		}
+		if err == nil && (v.LogLength() < old.LogLength() || v.DamagedWhenOpened() && old.ReadOnly()&CauseDamaged == 0) {
+			err = errors.Join(fmt.Errorf("the copy in %s is damaged: run volume.check -scrub", m.to.Dir), v.Close())
+		}
+		if err != nil {
+			err = errors.Join(err, m.to.remove(swapExtension), m.to.Remove(), m.to.FS.SyncDir(m.to.Dir))
+		}
+	}
+	if err != nil {
+		old.closeMeta(false)
+		return nil, err
+	}
+	// The old files go before the new files take a write. On a read-only disk they stay, and the longer log wins at the next start.
+	if err := errors.Join(old.files().Remove(), old.fs.SyncDir(old.Directory())); err != nil {
+		s.cfg.Logger.Warn("the old files of a moved volume are left", "volume", old.id, "error", err)
+	}
+	s.replace(func(all map[blob.VolumeID]*placedVolume) { all[old.id] = s.place(v, m.dir) })
+	old.closeOnce.Do(func() {
+		_ = old.log.idx.Close()            // the file is gone
+		vfs.Abandon(onDisk(m.content.dat)) // reads that have begun go on in the old log
+	})
+	return v, nil
+}
+
+func (v *Volume) closeMeta(closed bool) {
+	v.metaMu.Lock()
+	defer v.metaMu.Unlock()
+	v.metaClosed = closed
+}
+
+// Abort removes the temporary files.
+func (m *Move) Abort() error { return m.to.Partial().Remove() }
