@@ -24,6 +24,8 @@ type Outcome struct {
 	Conflicts []Conflict
 	// Crowded are the layouts of the reported copies in which every writable volume is near its limit.
 	Crowded []LayoutKey
+	// DiskWarnings name the directories that have lost their mount, each reported once.
+	DiskWarnings []string
 }
 
 // Conflict is a copy that was refused.
@@ -97,9 +99,9 @@ func (t *Tree) Heartbeat(now time.Time, hb *wire.Heartbeat) (Outcome, error) {
 		n = t.attach(now, &at)
 	}
 	n.incarnation, n.sequence, n.seen, n.max = hb.Incarnation, hb.Sequence, now, min(hb.Max, MaxSlots)
-	n.heard, n.reborn, n.blocked, n.disks = true, !same, max(hb.Blocked, 0), hb.Disks
+	n.heard, n.reborn, n.blocked = true, !same, max(hb.Blocked, 0)
 	n.codes = hb.Shards != 0
-	out := Outcome{Joined: !same, At: n.at}
+	out := Outcome{Joined: !same, At: n.at, DiskWarnings: t.takeDisks(n, hb.Disks)}
 	t.takeVolumes(now, n, hb, &out)
 	t.recount(n)
 	return out, nil

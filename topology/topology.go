@@ -41,6 +41,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // The kinds of failure that callers branch on.
@@ -152,6 +153,7 @@ type Tree struct {
 	stalePlacements map[blob.VolumeID]struct{}
 	wasteful        map[blob.VolumeID]struct{} // see noteGarbage
 	absent          map[string]Absence         // servers that were here, by name
+	lastDisks       map[string][]wire.Disk     // as they were last reported from each address
 	draining        map[string]bool            // names of servers that get nothing new, here or not
 	area                                       // sums over all data centers
 
@@ -180,9 +182,9 @@ func New(cfg Config) *Tree {
 
 		stalePlacements: map[blob.VolumeID]struct{}{},
 		wasteful:        map[blob.VolumeID]struct{}{},
-		absent:          map[string]Absence{},
-		draining:        map[string]bool{},
-		layouts:         map[LayoutKey]*layout{},
+		absent:          map[string]Absence{}, lastDisks: map[string][]wire.Disk{},
+		draining: map[string]bool{},
+		layouts:  map[LayoutKey]*layout{},
 	}
 }
 

@@ -222,6 +222,26 @@ type Disk struct {
 	SpareBytes uint64 `json:"spareBytes"`
 	// Damaged counts the volumes there with damage that is known and not mended.
 	Damaged int `json:"damaged,omitempty"`
+
+	// Releases up to 0.3.0 send none of the following fields.
+
+	// State is a disk.State, with its Reason. A disk that is drained or forgotten has none.
+	State  string `json:"state,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	// Use is "" for a disk in normal use: see DiskDraining. Stuck says why a drain does not advance.
+	Use   string `json:"use,omitempty"`
+	Stuck string `json:"stuck,omitempty"`
+	// Mount is the mount point of its file system. HoldsState says that `weed server` keeps its state there.
+	Mount      string `json:"mount,omitempty"`
+	HoldsState bool   `json:"holdsState,omitempty"`
+	TotalBytes uint64 `json:"totalBytes,omitempty"`
+	FreeBytes  uint64 `json:"freeBytes,omitempty"`
+	Volumes    int    `json:"volumes,omitempty"`
+	Shards     int    `json:"shards,omitempty"`
+	Slots      int    `json:"slots,omitempty"`
+	FreeSlots  int    `json:"freeSlots,omitempty"`
+	// Warning comes from the master: the directory was on a mount of its own before its server came back empty.
+	Warning string `json:"warning,omitempty"`
 }
 
 // HeartbeatReply is the master's answer.

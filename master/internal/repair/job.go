@@ -130,10 +130,10 @@ func (c *Job) noteProgress(bytes, of int64, now time.Time) {
 	c.doing = fmt.Sprintf("%s: %s has %d of %d bytes", c.Why, c.addressOf(c.To), bytes, of)
 }
 
-func (c *Job) stalled(now time.Time) bool {
+func (c *Job) idleFor(now time.Time) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return now.Sub(c.moved) > StallTimeout
+	return now.Sub(c.moved)
 }
 
 // startJob begins a replication job. If the volume already has a job, startJob only releases the new job's plan.
@@ -244,7 +244,7 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 			rp.abandon(c) // the primary may have begun already
 			return false, err
 		}
-		if c.stalled(rp.term.Now()) {
+		if c.idleFor(rp.term.Now()) > StallTimeout {
 			if !isMember {
 				rp.abandon(c)
 			}

@@ -30,7 +30,7 @@ type lack struct {
 func (rp *Controller) lacks(before time.Time) []lack {
 	var all []lack
 	for id, at := range rp.term.Records.AllLacking() {
-		if v, ok := rp.term.Machine.Volume(id); ok && node.Served(v) && len(v.Members) < v.Copies() && !at.After(before) {
+		if v, ok := rp.term.Machine.Volume(id); ok && node.Served(v) && len(v.Members) < v.Copies() && (!at.After(before) || rp.isOverdue(id)) {
 			all = append(all, lack{v, at})
 		}
 	}
@@ -43,6 +43,7 @@ func (rp *Controller) lacks(before time.Time) []lack {
 
 // startRepairs begins to replace the copies that have been missing for too long, as many as the replication capacity allows.
 func (rp *Controller) startRepairs() {
+	rp.forgetRepaired()
 	if !rp.hasCapacity(CopyUnits) || rp.term.Warming() {
 		return
 	}
@@ -179,12 +180,13 @@ func (rp *Controller) noSpaceForCopy(bytes uint64, on string) error {
 //   - a copy whose server has been silent since it was excluded: that server may be dead, and the volume would wait for it
 //   - a copy with a later epoch than the record: it knows more than the masters, which have lost their records
 func (rp *Controller) TakeBack(v *state.Volume, orphans []topology.Stray) {
+	copies := rp.settleStarved(v, term.Fitting(v, orphans))
 	if len(v.Members) >= v.Copies() || rp.term.LostEnd(v) {
 		return
 	}
 	now := rp.term.Now()
 	open := rp.Copies.Of(v.ID)
-	copies := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool {
+	copies = slices.DeleteFunc(copies, func(s topology.Stray) bool {
 		server := state.ServerID(s.At.Name)
 		return s.Silent || term.Newer(&s.Info, v) || open != nil && open.To == server || rp.Copies.Avoids(v.ID, server, now) ||
 			rp.term.Tree.Draining(s.At.Name)

@@ -18,9 +18,10 @@ type Controller struct {
 	Copies    Jobs
 	Changes   Changes
 	Allowance Allowance
-	drains    drains
-	hurry     atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
-	reuse     func(...blob.VolumeID)    // see Start
+	starvation
+	drains drains
+	hurry  atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
+	reuse  func(...blob.VolumeID)    // see Start
 }
 
 // New returns the controller of a term.
@@ -29,6 +30,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 	rp.Copies.steps.Jobs = &t.Jobs
 	rp.Changes = Changes{rp: rp, term: t, due: make(chan struct{}, 1)}
 	rp.Allowance = Allowance{rp}
+	rp.starvation.rp = rp
 	return rp
 }
 

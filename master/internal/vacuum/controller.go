@@ -5,11 +5,14 @@ import (
 
 	"weed/internal/blob"
 	"weed/master/internal/term"
+	"weed/master/state"
 )
 
 // A Copier says which volumes are being copied. Those are not vacuumed meanwhile.
 type Copier interface {
 	IsCopying(blob.VolumeID) bool
+	// IsStarved reports whether a volume lacks a copy that needs a vacuum to come back.
+	IsStarved(*state.Volume) bool
 }
 
 // A Coder erasure-codes volumes. It vacuums coded volumes itself, because they are copies until they are encoded again.

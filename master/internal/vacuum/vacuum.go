@@ -42,7 +42,9 @@ type garbage struct {
 	extent   topology.Extent // of that copy
 	lags     bool            // that copy is compacted already, and others are to follow
 	others   []string        // the servers of the other copies
-	complete bool            // all copies are present and in sync
+	complete bool            // all members are present and in sync
+	short    bool            // the volume has fewer members than copies
+	starved  bool            // because the disk of a copy is full
 	coded    bool            // the volume has shards on record
 
 	sizeBytes, deletedBytes uint64
@@ -83,7 +85,7 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 		switch {
 		case !at.lags && at.share() < threshold && !urgent[at.id]:
 			passed(at, &littleGarbageError{at.share(), threshold})
-		case !at.complete:
+		case !at.complete, at.short && (at.coded || !at.starved && !urgent[at.id]): // a full disk is worse than a long catch-up
 			passed(at, errAway)
 		case vc.copier.IsCopying(at.id):
 			passed(at, fmt.Errorf("volume %d %w", at.id, node.ErrBusy))
@@ -126,7 +128,8 @@ func (vc *Controller) garbage(over term.Walk) (all []garbage) {
 // garbageOf looks at the copies of a volume; info is the primary's report.
 func (vc *Controller) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage {
 	at := garbage{id: v.ID, primary: string(v.Primary), server: string(v.Primary), extent: topology.ExtentOf(info),
-		complete: len(v.Members) >= v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
+		complete: true, short: len(v.Members) < v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
+	at.starved = at.short && vc.copier.IsStarved(v)
 	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
 	at.holeBytes = at.deletedBytes - min(at.deletedBytes, holeLossBytes*info.DeleteCount)
 	if at.coded = v.Coding().Code.ID != 0; at.coded {
@@ -271,7 +274,9 @@ func (vc *Controller) vacuumByItself() {
 				return // the volume is checked again in the next interval
 			case errors.As(err, &noSpace):
 				reason, retry = noSpace.place(), followRetry // the figures change all the time
-			case at.lags, errors.Is(err, errAway): // a full disk must not wait long after the copy is back
+			case at.short && errors.Is(err, node.ErrBusy):
+				retry = 0 // the copy may turn out to be starved in the next interval
+			case at.lags, at.short, errors.Is(err, errAway), errors.Is(err, node.ErrBusy): // a full disk must not wait long after the copy is back
 				retry = followRetry
 			}
 			mu.Lock()

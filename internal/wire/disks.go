@@ -1,0 +1,86 @@
+package wire
+
+// PathDisk carries out an operator's command for a disk: master -> volume server, POST DiskCommand -> DiskAnswer. A refusal is 409.
+const PathDisk = "/internal/disk"
+
+// PathDisks lists all disks: GET, by the leading master -> DiskList.
+const PathDisks = "/disk/list"
+
+// DiskList has the disks of the servers that are up, and the addresses of the servers that are down.
+type DiskList struct {
+	Disks []ServerDisk `json:"disks"`
+	Down  []string     `json:"down"`
+}
+
+// ServerDisk is a disk with the address of its server.
+type ServerDisk struct {
+	Server string `json:"server"`
+	Disk
+}
+
+// The values of Disk.Use.
+const (
+	DiskDraining  = "draining"  // its volumes are being moved to the server's other disks
+	DiskDrained   = "drained"   // it is empty and closed
+	DiskForgotten = "forgotten" // an operator has given it up
+	DiskRemoved   = "removed"   // it is no longer in -dir
+)
+
+// The values of DiskCommand.Op. Each is also the last part of a master's route, as in /disk/drain.
+const (
+	DiskDrain   = "drain"
+	DiskUndrain = "undrain"
+	DiskReplace = "replace"
+	DiskForget  = "forget"
+	DiskPlan    = "plan" // the moves that even out the server's disks
+	DiskMove    = "move" // Volume into Dir
+)
+
+// DiskCommand is a command for one directory of a volume server.
+type DiskCommand struct {
+	Op     string `json:"op"`
+	Dir    string `json:"dir,omitempty"`
+	Force  bool   `json:"force,omitempty"` // accept a directory that is not on the mount that was there before
+	Volume uint32 `json:"volume,omitempty"`
+}
+
+// DiskAnswer is the result of a DiskCommand. A command that is not Done is repeated.
+type DiskAnswer struct {
+	Done  bool          `json:"done"`
+	Disk  Disk          `json:"disk,omitzero"`
+	Same  bool          `json:"same,omitempty"` // DiskReplace has found the old disk, and has taken it back
+	Moves []PlannedMove `json:"moves,omitempty"`
+}
+
+// PlannedMove is a volume that belongs in another directory of its server.
+type PlannedMove struct {
+	Volume uint32 `json:"volumeId"`
+	From   string `json:"from"`
+	To     string `json:"to"`
+}
+
+// IsBroken reports whether the disk needs an operator: it is read-only, has failed or is missing.
+func (d *Disk) IsBroken() bool {
+	return d.State == "read-only" || d.State == "failed" || d.State == "missing"
+}
+
+// Condition returns the state in one word, also for a disk that is out of use, and for a server of an earlier release.
+func (d *Disk) Condition() string {
+	switch {
+	case d.State != "":
+		return d.State
+	case d.Use != "":
+		return d.Use
+	case d.ShortBytes > 0:
+		return "full"
+	}
+	return "ok"
+}
+
+// Predicate returns the state as the end of a sentence about the disk.
+func (d *Disk) Predicate() string {
+	if d.State == "failed" {
+		return "has failed"
+	}
+	return "is " + d.Condition()
+}
