@@ -103,7 +103,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 				}
 			}
 			code, output := configured(t, strings.Join(variables, " "), "", "config "+command)
-			if flags := cli.FlagNames(cli.Subcommand(newRoot(), command)); code != exitOK || len(rows) < len(flags)-2 { // but for an alias and a confirmation
+			if flags := cli.FlagNames(cli.Subcommand(newRoot(), command)); code != exitOK || len(rows) < len(flags)-3 { // but for an alias and two confirmations
 				t.Fatalf("exit code %d, %d variables for %d flags:%s", code, len(rows), len(flags), output)
 			}
 			for _, pattern := range want {

@@ -44,14 +44,15 @@ func (v *visit) showOverview() error {
 			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
 		}
 	}
-	if more := len(v.Findings) - maxFindings; more > 0 {
-		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are listed under Servers.", more)})
-	}
 	v.Findings = append(v.Findings, volumeFindings(&o, up, slots)...)
 	v.showCopies(&o)
 	v.Findings = append(v.Findings, storeFindings(&o)...)
 	v.Findings = append(v.Findings, backupFindings(o.Backup, time.Now())...)
 	v.Findings = append(v.Findings, v.filerFindings(v.asking)...)
+	v.Findings = byCause(v.Findings, append(masterServers(&masters), o.Servers...))
+	if more := len(v.Findings) - maxFindings; more > 0 {
+		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})
+	}
 	if len(v.Findings) == 0 {
 		v.Findings = []finding{{Level: good, What: "Everything is all right."}}
 	}
@@ -102,7 +103,8 @@ func masterFindings(s *client.ClusterStatus) (all []finding) {
 func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []finding) {
 	links := []cell{serverCell(s.Address)}
 	if s.DownSince != 0 {
-		f := finding{bad, "The " + s.Role + " " + s.Address + " is down.", moment(time.Unix(s.DownSince, 0)).Text, "It holds no blobs, and is forgotten after an hour.", links}
+		f := finding{Level: bad, What: "The " + s.Role + " " + s.Address + " is down.", Since: moment(time.Unix(s.DownSince, 0)).Text,
+			Then: "It holds no blobs, and is forgotten after an hour.", Links: links}
 		if !s.Empty {
 			f.Then = "Start it again with its directories, and it catches up by itself."
 		}
@@ -113,15 +115,27 @@ func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []f
 	}
 	for _, d := range s.Disks {
 		disk := "The disk of " + d.Dir + " on " + s.Address
-		if d.Damaged > 0 {
-			all = append(all, finding{bad, disk + " has damage in " + several(d.Damaged, "volume") + ".", "",
-				"No other copy could repair it. The shell command volume.fsck lists the blobs.", links})
+		note := func(level, what, then string) {
+			all = append(all, finding{Level: level, What: disk + what, Then: then, Links: links})
 		}
-		if d.ShortBytes > 0 {
-			all = append(all, finding{bad, disk + " is full.", "", "It accepts writes again when it has " + size(d.ShortBytes).Text + " more free space.", links})
-		} else if at, ok := h.fullAt(s.Address, d, now); ok && at.Sub(now) < warnAhead {
-			all = append(all, finding{warning, disk + " will be full on " + at.Format(time.DateOnly) + ".", "",
-				size(d.SpareBytes).Text + " are left. After that, new blobs go to other disks.", links})
+		if d.IsBroken() {
+			all = append(all, diskFinding(s.Address, &d))
+			continue
+		}
+		if d.Warning != "" {
+			note(warning, " may not be mounted.", sentence(d.Warning))
+		}
+		if d.Damaged > 0 {
+			note(bad, " has damage in "+several(d.Damaged, "volume")+".", "No other copy could repair it. The shell command volume.fsck lists the blobs.")
+		}
+		switch at, fills := h.fullAt(s.Address, d, now); {
+		case d.Stuck != "":
+			note(warning, " can't be drained.", sentence(d.Stuck))
+		case d.Use != "":
+		case d.ShortBytes > 0:
+			note(bad, " is full.", "It accepts writes again when it has "+size(d.ShortBytes).Text+" more free space.")
+		case fills && at.Sub(now) < warnAhead:
+			note(warning, " will be full on "+at.Format(time.DateOnly)+".", size(d.SpareBytes).Text+" are left. After that, new blobs go to other disks.")
 		}
 	}
 	return all
@@ -133,13 +147,13 @@ func volumeFindings(o *wire.Overview, servers, slots int) (all []finding) {
 	}
 	for _, t := range o.Troubles {
 		f := finding{Level: bad, What: "Degraded: " + several(t.Volumes, "volume") + ".", Since: moment(time.Unix(t.Since, 0)).Text,
-			Then: "Reason: " + t.Reason + ". " + sentence(t.Outlook)}
+			Then: "Reason: " + t.Reason + ". " + sentence(t.Outlook), lacksCopies: strings.Contains(t.Reason, "volume.replicate") || strings.Contains(t.Reason, "shard")}
 		for _, id := range t.First {
 			f.Links = append(f.Links, cell{Text: fmt.Sprint("volume ", id), Link: volumeCell(id).Link})
 		}
 		all = append(all, f)
 	}
-	if o.Settling && len(o.Troubles) == 0 {
+	if o.Settling && len(o.Troubles) == 0 && len(causesOf(o.Servers)) == 0 {
 		all = append(all, finding{Level: warning, What: "Some volumes lack a copy, or a copy is catching up.", Then: "That usually ends within seconds. Do not stop a server meanwhile."})
 	}
 	add := []cell{{Text: "Add a server", Link: link("servers")}}

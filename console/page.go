@@ -75,6 +75,7 @@ const (
 type finding struct {
 	Level, What, Since, Then string
 	Links                    []cell
+	lacksCopies              bool // it says that copies or shards are missing, but not why
 }
 
 type fact struct{ Name, Value, Note string }

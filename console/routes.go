@@ -42,6 +42,7 @@ var routes = map[string]route{
 
 	"GET /ui/":            {needs: viewer, serve: (*visit).showOverview},
 	"GET /ui/servers":     {needs: viewer, serve: (*visit).showServers},
+	"GET /ui/disks":       {needs: viewer, serve: (*visit).showDisks},
 	"GET /ui/server":      {needs: viewer, serve: (*visit).showServer},
 	"GET /ui/volumes":     {needs: viewer, serve: (*visit).showVolumes},
 	"GET /ui/volume":      {needs: viewer, serve: (*visit).showVolume},

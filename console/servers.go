@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -38,6 +39,11 @@ func (v *visit) servers() (all []wire.ServerOverview, leader string, err error) 
 	if err != nil {
 		return nil, "", err
 	}
+	o, err := v.overview.get(v.asking)
+	return append(masterServers(&masters), o.Servers...), masters.Leader, err
+}
+
+func masterServers(masters *client.ClusterStatus) (all []wire.ServerOverview) {
 	for _, m := range masters.Members {
 		s := wire.ServerOverview{Role: roleMaster, Address: m.Address}
 		if m.MissingSeconds > 0 {
@@ -45,8 +51,35 @@ func (v *visit) servers() (all []wire.ServerOverview, leader string, err error) 
 		}
 		all = append(all, s)
 	}
+	return all
+}
+
+// showDisks lists the directories of the volume servers that are up.
+func (v *visit) showDisks() error {
+	v.Title, v.Section, v.Live = "Disks", "Servers", true
 	o, err := v.overview.get(v.asking)
-	return append(all, o.Servers...), masters.Leader, err
+	servers := o.Servers
+	var rows [][]cell
+	for i := range servers {
+		for _, d := range servers[i].Disks {
+			state := cell{Text: d.Condition(), Class: warning}
+			switch {
+			case d.IsBroken():
+				state.Class = bad
+			case d.Use == wire.DiskDraining:
+				state.Text = d.Use
+			case state.Text == "ok":
+				state.Class = good
+			}
+			row := []cell{serverCell(servers[i].Address), {Text: d.Dir}, state, {}, {}, {}}
+			if d.TotalBytes > 0 {
+				copy(row[3:], []cell{number(d.Volumes), size(d.TotalBytes), size(d.FreeBytes)})
+			}
+			rows = append(rows, row)
+		}
+	}
+	v.tabulate("disk", rows, "Server", "Directory", "State", "Volumes", "Size", "Free")
+	return err
 }
 
 func (v *visit) showServers() error {
@@ -65,6 +98,7 @@ func (v *visit) showServers() error {
 		rows = append(rows, row)
 	}
 	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size")
+	v.Links = []cell{{Text: "Disks", Link: link("disks")}}
 	v.Text = howToAdd(all, v.cfg.Guard)
 	return err
 }
@@ -130,7 +164,9 @@ func (v *visit) showServer() error {
 	v.Facts = append(v.Facts, fact{"Free slots", number(s.FreeSlots).Text, ""})
 	for _, d := range s.Disks {
 		f := fact{Name: "Free space in " + d.Dir, Value: size(d.SpareBytes).Text}
-		if at, ok := v.history.fullAt(name, d, time.Now()); ok {
+		if d.IsBroken() || d.Use != "" {
+			f = fact{Name: "Disk of " + d.Dir, Value: cmp.Or(d.Use, d.State), Note: sentence(d.Reason)}
+		} else if at, ok := v.history.fullAt(name, d, time.Now()); ok {
 			f.Note = "Full on " + at.Format(time.DateOnly) + "."
 		}
 		v.Facts = append(v.Facts, f)

@@ -46,6 +46,12 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, backups *
 		}
 		return 0
 	})
+	gauge("broken_disks", "Disks of volume servers that are read-only, have failed or are missing.", func() (n float64) {
+		if t := ls.Latest(); t != nil {
+			t.Term.Tree.WalkServers(func(s topology.ServerStatus) { n += float64(len(topology.BrokenDisks(s.Disks))) })
+		}
+		return n
+	})
 	gauge("copyings", "Copies of volumes that are being created or are catching up.", func() float64 {
 		if t := ls.Latest(); t != nil {
 			return float64(len(t.Repair.InProgress()))

@@ -32,7 +32,8 @@ var copyCommands = []Spec{
 	},
 	{
 		Name: "volume.balance", Short: "Move volumes until the slots of all servers are used evenly.",
-		Long:    "It also moves shards of erasure-coded volumes, until the servers hold them in proportion to their slots.",
+		Long: "It also moves shards of erasure-coded volumes, until the servers hold them in proportion to their slots.\n" +
+			"At last it moves volumes between the disks of each server, until these are filled evenly.",
 		Example: "volume.balance -dry",
 		New:     func() Command { return new(volumeBalance) },
 	},
@@ -252,6 +253,9 @@ type balanceReport struct {
 
 	ShardMoves []client.ShardMove `json:"shardMoves,omitempty"`
 	ShardsDone int                `json:"shardsDone,omitempty"`
+
+	DiskMoves []diskMove `json:"diskMoves,omitempty"`
+	DisksDone int        `json:"disksDone,omitempty"`
 }
 
 func (c *volumeBalance) Run(ctx context.Context, e *Env) error {
@@ -276,9 +280,18 @@ func (c *volumeBalance) Run(ctx context.Context, e *Env) error {
 			report.ShardsDone++
 		}
 	}
+	if failed == nil {
+		report.DiskMoves, failed = e.planDiskMoves(ctx)
+	}
+	for i := 0; i < len(report.DiskMoves) && !c.dry && failed == nil; i++ {
+		if failed = e.moveToDisk(ctx, &report.DiskMoves[i]); failed == nil {
+			report.DisksDone++
+		}
+	}
 	return errors.Join(c.print(e, report, func(w io.Writer) {
 		report.writeVolumes(w, c.dry)
 		report.writeShards(w, c.dry)
+		report.writeDisks(w, c.dry)
 	}), failed)
 }
 

@@ -40,6 +40,13 @@ type Config struct {
 	SeaweedAnswers        bool // answer as SeaweedFS 4 does where that differs, but for this project's own programs
 	MaxConns              int  // open connections; what the limit of open files allows by default
 
+	// DiskTimeout is how long calls to a disk may wait, while none returns, before the disk counts as failed; 5 s.
+	DiskTimeout time.Duration
+	// StateDir is the directory of Dirs in which this process keeps the state of its other servers, "" for none. StatePaths are other
+	// places of such state. A disk with either is never given up.
+	StateDir   string
+	StatePaths []string
+
 	Version  string               // of the program, for /status
 	Now      func() time.Time     // by which blobs expire; time.Now by default
 	Guard    *httpx.Guard         // who may write, and the secret of the cluster; nil for everyone and none

@@ -285,14 +285,12 @@ func TestDownloadName(t *testing.T) {
 // prepared returns a server that was never run, on a store of its own, for calls of its handler.
 func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 	cfg.Bind, cfg.Masters = "127.0.0.1:0", []string{"127.0.0.1:1"}
+	cfg.Dirs, cfg.Fsync, cfg.Now = []storage.Directory{{Path: tb.TempDir(), MaxVolumes: 3}}, storage.SyncNever, now
 	s, err := New(cfg)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	store, err := storage.OpenStore(s.cfg.FS, []storage.Directory{{Path: tb.TempDir(), MaxVolumes: 3}}, storage.Config{Sync: storage.SyncNever, Now: now})
-	if err == nil {
-		err = s.serveVolumes(store)
-	}
+	err = s.openDisks(s.cfg.URL)
 	if err == nil {
 		_, err = s.node.Store.Create(3, "", blob.Placement{}, blob.TTL{})
 	}
@@ -300,8 +298,8 @@ func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() {
-		_ = s.node.Links.Close()
-		if err := s.node.Store.Close(); err != nil {
+		defer s.disks.Load().Close()
+		if err := s.closeStore(true); err != nil {
 			tb.Error(err)
 		}
 		_ = s.node.Client.Close()

@@ -1,11 +1,14 @@
 package volume
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weed/internal/disk"
+	"weed/internal/wire"
 	"weed/volume/internal/blobapi"
 )
 
@@ -34,6 +37,12 @@ var (
 		"Needles of a collection that can be read.", []string{"collection"}, nil)
 	spareBytesDesc = prometheus.NewDesc("weed_volume_spare_bytes",
 		"Free space for blobs in a directory.", []string{"dir"}, nil)
+	diskStateDesc = prometheus.NewDesc("weed_volume_disk_state",
+		"1 for the state that a directory is in, 0 for the others.", []string{"dir", "state"}, nil)
+	diskSizeDesc = prometheus.NewDesc("weed_volume_disk_size_bytes",
+		"Size of the file system of a directory.", []string{"dir"}, nil)
+	diskFreeDesc = prometheus.NewDesc("weed_volume_disk_free_bytes",
+		"Free space on the file system of a directory.", []string{"dir"}, nil)
 	indexBytesDesc = prometheus.NewDesc("weed_volume_index_bytes",
 		"Memory that the indexes use.", nil, nil)
 )
@@ -48,7 +57,7 @@ func newMetrics(s *Server) *metrics {
 func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		requestsDesc, putBytesDesc, volumesDesc, needlesDesc, logBytesDesc, deletedBytesDesc, indexBytesDesc,
-		collectionBytesDesc, collectionNeedlesDesc, spareBytesDesc,
+		collectionBytesDesc, collectionNeedlesDesc, spareBytesDesc, diskStateDesc, diskSizeDesc, diskFreeDesc,
 	} {
 		ch <- d
 	}
@@ -90,13 +99,38 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(collectionBytesDesc, prometheus.GaugeValue, bytesOf[name], name)
 		ch <- prometheus.MustNewConstMetric(collectionNeedlesDesc, prometheus.GaugeValue, needlesOf[name], name)
 	}
-	for _, d := range m.server.node.Store.Directories() {
-		ch <- prometheus.MustNewConstMetric(spareBytesDesc, prometheus.GaugeValue, float64(d.SpareBytes), strings.ToValidUTF8(d.Path, "?"))
-	}
+	collectDisks(ch, m.server.node.Disks())
 	ch <- prometheus.MustNewConstMetric(volumesDesc, prometheus.GaugeValue, writable, "writable")
 	ch <- prometheus.MustNewConstMetric(volumesDesc, prometheus.GaugeValue, readOnly, "readonly")
 	ch <- prometheus.MustNewConstMetric(needlesDesc, prometheus.GaugeValue, needles)
 	ch <- prometheus.MustNewConstMetric(logBytesDesc, prometheus.GaugeValue, logBytes)
 	ch <- prometheus.MustNewConstMetric(deletedBytesDesc, prometheus.GaugeValue, deletedBytes)
 	ch <- prometheus.MustNewConstMetric(indexBytesDesc, prometheus.GaugeValue, indexBytes)
+}
+
+// collectDisks leaves out the disks that were drained or given up. Only a disk that takes blobs has spare bytes, so that a failed disk does
+// not also count as full.
+func collectDisks(ch chan<- prometheus.Metric, disks []wire.Disk) {
+	seen := map[string]bool{}
+	for _, d := range slices.Backward(disks) { // a disk that was removed comes last, and may share its path with a disk that works
+		dir := strings.ToValidUTF8(d.Dir, "?")
+		if d.State == "" || seen[dir] {
+			continue
+		}
+		seen[dir] = true
+		for _, state := range disk.States {
+			is := 0.0
+			if d.State == string(state) {
+				is = 1
+			}
+			ch <- prometheus.MustNewConstMetric(diskStateDesc, prometheus.GaugeValue, is, dir, string(state))
+		}
+		if d.TotalBytes > 0 {
+			ch <- prometheus.MustNewConstMetric(diskSizeDesc, prometheus.GaugeValue, float64(d.TotalBytes), dir)
+			ch <- prometheus.MustNewConstMetric(diskFreeDesc, prometheus.GaugeValue, float64(d.FreeBytes), dir)
+		}
+		if !d.IsBroken() && d.Use == "" {
+			ch <- prometheus.MustNewConstMetric(spareBytesDesc, prometheus.GaugeValue, float64(d.SpareBytes), dir)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"time"
 
 	"weed/client"
 	"weed/internal/blob"
@@ -16,16 +17,14 @@ import (
 	"weed/volume/internal/core"
 )
 
-// serveVolumes gives the volumes of a store their writers, and takes up the server's part in the groups of those that have other
-// copies.
-func (s *Server) serveVolumes(store *storage.Store) error {
+// serveVolumes creates the set that gives volumes their writers, and their part in their groups.
+func (s *Server) serveVolumes(store *storage.Store) {
 	self := replication.Server(s.node.Self.Name)
 	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger})
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.node.Links, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
 	})
-	return s.node.Store.Rejoin()
 }
 
 func (s *Server) dial(ctx context.Context, server string) (net.Conn, error) {
@@ -45,7 +44,29 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 	if !ok {
 		return 0, storage.ErrNoVolume
 	}
-	return v.ReadLogOf(offset, p, of)
+	if offset >= v.LogLength() { // it was written just now, so the page cache has it
+		return v.ReadLogOf(offset, p, of)
+	}
+	// A copy that catches up needs the disk. The link also carries the leases and all other volumes, so it must not hang with that disk.
+	type read struct {
+		n   int
+		err error
+	}
+	own, done := make([]byte, len(p)), make(chan read, 1)
+	go func() {
+		n, err := v.ReadLogOf(offset, own, of)
+		done <- read{n, err}
+	}()
+	look := time.NewTicker(100 * time.Millisecond)
+	defer look.Stop()
+	for v.ReadOnly()&storage.CauseDisk == 0 {
+		select {
+		case r := <-done:
+			return copy(p, own[:r.n]), r.err
+		case <-look.C:
+		}
+	}
+	return 0, v.Unwritable()
 }
 
 // frames takes what other servers send.

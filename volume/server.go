@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/semaphore"
@@ -14,11 +15,12 @@ import (
 	"weed/internal/erasure"
 	"weed/internal/httpx"
 	"weed/internal/imaging"
-	"weed/replica"
+	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/adminapi"
 	"weed/volume/internal/blobapi"
 	"weed/volume/internal/core"
+	"weed/volume/internal/disks"
 	"weed/volume/internal/foreign"
 	"weed/volume/internal/heal"
 	"weed/volume/internal/heartbeat"
@@ -40,6 +42,7 @@ type Server struct {
 	deflating *semaphore.Weighted // bytes of content whose compressed form is in memory
 	images    *imaging.Workers
 
+	disks        atomic.Pointer[disks.Manager] // of the store that is open
 	beat         *heartbeat.Reporter
 	scrub        *scrub.Scrubber
 	vacuum       *vacuum.Compactor
@@ -90,6 +93,8 @@ func (s *Server) assemble() {
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
 	}, s.node, s.reporting, s.scrub.IsDamaged)
 	s.node.Changed = s.beat.Kick
+	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
+	s.node.AnyDiskOut = func() bool { return s.disks.Load().AnyOut() }
 	s.vacuum = vacuum.New(vacuum.Config{BytesPerSecond: cfg.CompactBytesPerSecond, Pulse: cfg.Pulse, Now: cfg.Now}, s.node, healer)
 	s.preparations = foreign.New(s.node)
 	s.network = shards.NewNetwork(s.node)
@@ -102,6 +107,7 @@ func (s *Server) assemble() {
 	s.pages = adminapi.Pages(adminapi.Config{
 		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,
 		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Preparations: s.preparations, Shards: s.shards,
+		CommandDisk: func(c wire.DiskCommand) (wire.DiskAnswer, error) { return s.disks.Load().Command(c) },
 	})
 }
 
@@ -134,24 +140,10 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	store, err := replica.OpenStore(s.cfg.FS, s.cfg.Dirs, storage.Config{Sync: s.cfg.Fsync, Logger: s.cfg.Logger, Now: s.cfg.Now,
-		MinFreePercent: s.cfg.MinFreePercent, ReserveForCompaction: s.cfg.ReserveForVacuum, Shards: s.network})
-	if err != nil {
+	if err := s.openDisks(name); err != nil {
 		return errors.Join(err, ln.Close())
 	}
-	if s.node.Self, err = store.Identify(s.cfg.URL); err != nil {
-		return errors.Join(err, ln.Close(), store.Close())
-	}
-	if name != s.cfg.URL {
-		s.node.Self = store.Rename(s.node.Self, name)
-	}
-	if s.node.Shelf, err = s.openShelf(); err != nil {
-		return errors.Join(err, ln.Close(), store.Close())
-	}
-	defer func() { _ = s.node.Shelf.Close() }() // its files are only read
-	if err = s.serveVolumes(store); err != nil {
-		return errors.Join(err, ln.Close(), s.node.Links.Close(), s.node.Store.Close())
-	}
+	defer s.disks.Load().Close()
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
 	s.cfg.Logger.Info("volume server listens", "address", ln.Addr().String(), "volumes", len(s.node.Store.Volumes()))
 
@@ -172,30 +164,74 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	group.Go(func() { s.scrub.Run(beside) })
 	group.Go(func() { s.vacuum.Run(beside) })
 	group.Go(func() { s.network.Run(beside) })
+	manager := s.disks.Load()
+	group.Go(func() { manager.Run(beside) })
 	live, halt := context.WithCancel(context.Background()) // longer than ctx: what is in flight is settled first
 	group.Go(func() { s.node.Store.Run(live) })
 	s.open.Unlock()
 	err = server.Serve(ctx, ln)
-	s.open.Lock()
+	// Whatever waits for a disk that hangs is left behind. The other servers must still hear that this one stops.
+	settled := manager.UnlessHung(func() {
+		s.open.Lock()
+		stop()
+		s.preparations.Wait()
+		s.shards.Wait()
+	})
 	stop()
-	s.preparations.Wait()
-	s.shards.Wait()
 	s.node.Store.Release()
 	halt()
-	group.Wait()
-	err = errors.Join(err, s.node.Links.Close())
-	if e := s.node.Store.Close(); e != nil {
-		err = errors.Join(err, fmt.Errorf("close the store: %w", e))
+	settled = manager.UnlessHung(group.Wait) && settled
+	return errors.Join(err, s.closeStore(settled))
+}
+
+// errLeftOpen ends a server that could not close all its files. The next start recovers them, as after a kill.
+var errLeftOpen = errors.New("a disk does not respond, so its files were not closed")
+
+// closeStore closes the links, the volumes and the shards. settled says that all other parts have ended.
+func (s *Server) closeStore(settled bool) error {
+	var err error
+	if !s.disks.Load().UnlessHung(func() {
+		err = s.node.Links.Close()
+		if e := s.node.Store.Close(); e != nil {
+			err = errors.Join(err, fmt.Errorf("close the store: %w", e))
+		}
+		_ = s.node.Shelf.Close() // its files are only read
+	}) || !settled {
+		return errLeftOpen
 	}
 	return err
 }
 
-func (s *Server) openShelf() (*erasure.Shelf, error) {
-	var dirs []string
-	for _, d := range s.cfg.Dirs {
-		dirs = append(dirs, d.Path)
+// openDisks opens the directories that work, and serves their volumes and shards.
+func (s *Server) openDisks(name string) (err error) {
+	cfg := &s.cfg
+	manager := disks.New(disks.Config{
+		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout,
+		Inherited: []string{lifeName, heartbeat.ClusterName},
+		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: cfg.Now, MinFreePercent: cfg.MinFreePercent,
+			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network},
+	}, s.node)
+	store, err := manager.Open()
+	if err == nil {
+		s.node.Self, err = store.Identify(cfg.URL)
 	}
-	return erasure.OpenShelf(s.cfg.FS, dirs, s.cfg.Logger, s.node.Changed)
+	if err == nil {
+		s.node.Shelf, err = erasure.OpenShelf(manager.FS(), nil, cfg.Logger, s.node.Changed)
+	}
+	if err != nil {
+		manager.Close()
+		return errors.Join(err, store.Close())
+	}
+	if name != cfg.URL {
+		s.node.Self = store.Rename(s.node.Self, name)
+	}
+	s.disks.Store(manager)
+	s.serveVolumes(store)
+	if err := manager.Serve(); err != nil {
+		defer manager.Close()
+		return errors.Join(err, s.closeStore(true))
+	}
+	return nil
 }
 
 // Addr returns the address that the server listens on. It waits until Run listens, or ctx ends.

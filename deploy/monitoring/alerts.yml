@@ -56,6 +56,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No new volume can be created. Add a volume server, or raise its -max."
+      - alert: WeedDiskBroken
+        expr: weed_volume_disk_state{state=~"read-only|failed|missing"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is in the state {{ $labels.state }}. disk.list says why."
       - alert: WeedDiskFills
         expr: weed_volume_spare_bytes == 0 or predict_linear(weed_volume_spare_bytes[1d], 3 * 86400) < 0
         for: 30m

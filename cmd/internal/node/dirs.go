@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -13,6 +14,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/filer/store/bolt"
+	"weed/internal/disk/roster"
 	"weed/internal/vfs"
 	"weed/raftstore"
 )
@@ -39,8 +41,16 @@ func checkDirs(flags *pflag.FlagSet) error {
 		if usesOtherStore(flags, f.Name) {
 			return
 		}
+		// One bad disk must not keep the others offline. Where no directory was used before, a bad one is more likely a typing error.
+		if len(paths) > 1 && slices.ContainsFunc(roster.Survey(vfs.OS, paths, surveyPatience), func(f roster.Finding) bool { return f.Used }) {
+			return
+		}
 		for _, path := range paths {
-			if err := checkDir(path); path != "" && err != nil {
+			err := checkDir(path)
+			if f.Name == "dir" && flags.Lookup("mserver") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {
+				continue // a volume server serves reads from it
+			}
+			if path != "" && err != nil {
 				errs = append(errs, cli.BadValue(f.Name, err))
 			}
 		}

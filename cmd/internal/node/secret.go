@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// secretName is the name of the file in which `weed server` keeps the secret of the cluster, in its first directory.
+	// secretName is the name of the file in which `weed server` keeps the secret of the cluster, in its stateDir.
 	secretName = "cluster.secret"
 	// secretVariable is the environment variable that holds the secret itself, SecretFileVariable one that names its file.
 	secretVariable     = "WEED_SECRET"
@@ -52,6 +52,9 @@ func (f *SecretFlag) path() string {
 	}
 	return os.Getenv(SecretFileVariable)
 }
+
+// isGiven reports whether a flag or the environment has the secret.
+func (f *SecretFlag) isGiven() bool { return f.path() != "" || os.Getenv(secretVariable) != "" }
 
 // read reads the secret in a file, and warns if the file's group has access to it.
 func (f *SecretFlag) read(path string) (*secret.Secret, error) {
@@ -134,7 +137,7 @@ func (f *SecretFlag) Find() (*secret.Secret, error) {
 // requireOwn takes the secret that `weed server` has made in a directory as if it were given, unless another one is.
 func (f *SecretFlag) requireOwn(dir string) {
 	own := filepath.Join(dir, secretName)
-	if _, err := os.Stat(own); err == nil && f.path() == "" && os.Getenv(secretVariable) == "" {
+	if _, err := os.Stat(own); err == nil && !f.isGiven() {
 		f.file = own
 	}
 }

@@ -35,22 +35,31 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		isFiler bool
 		peers   peersFlag
 		backups backupFlags
+		state   stateDir
 	)
 	common.version = version
-	firstDir := func() string { return append(cli.SplitList(dirs), "")[0] } // volumes.config refuses an empty list
+	var findState func()
 	// These defaults depend on other settings. "weed config" shows them, too.
 	command.PreRun = func(cmd *cobra.Command, _ []string) {
-		if peers.isSet() {
-			common.secret.requireOwn(firstDir())
-			if !cmd.Flags().Changed("master.defaultReplication") {
-				masters.defaultReplication = "001"
-			}
+		if peers.isSet() && !cmd.Flags().Changed("master.defaultReplication") {
+			masters.defaultReplication = "001"
 		}
-		masters.mdir = cmp.Or(masters.mdir, filepath.Join(firstDir(), "master"))
-		stores.dir = cmp.Or(stores.dir, filepath.Join(firstDir(), "filer"))
+		masterDir, storeDir := masters.mdir, stores.dir
+		needed := masterDir == "" || storeDir == "" && (isFiler || s3.on) && !stores.isExternal() || !common.secret.isGiven() && !peers.isSet()
+		findState = func() {
+			if state.find(cli.SplitList(dirs), needed, peers.isSet(), common.secret.isGiven()); peers.isSet() && state.missing == nil {
+				common.secret.requireOwn(state.path)
+			}
+			masters.mdir = cmp.Or(masterDir, filepath.Join(state.path, "master"))
+			stores.dir = cmp.Or(storeDir, filepath.Join(state.path, "filer"))
+		}
+		findState()
 		volumes.fitMemory(MemoryLimit())
 	}
-	command.RunE = func(cmd *cobra.Command, _ []string) error {
+	start := func(cmd *cobra.Command) error {
+		if err := state.check(peers.isSet(), common.secret.isGiven()); err != nil {
+			return err
+		}
 		n, nodeErr := common.parse("master", "volume", "filer")
 		m, masterErr := masters.config(n)
 		allMasters, peersErr := peers.forMaster(cmd.Context(), n, &m)
@@ -76,10 +85,24 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		v.MaxConns, f.MaxConns, m.VolumeServer = m.MaxConns, m.MaxConns, v.URL
 		g.alone = !isFiler
 		f.MastersReplication = m.DefaultReplication.String()
-		g.cfg.MaxConns, g.dir = m.MaxConns, firstDir()
+		g.cfg.MaxConns, g.dir = m.MaxConns, state.path
+		if state.missing != nil {
+			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+				if err := n.join(ctx, allMasters, nil, logger); err != nil {
+					return err
+				}
+				v.Logger, v.Guard = logger, n.guardOf("volume")
+				return state.serveVolumesOnly(ctx, v, logger)
+			}, volumeService(n, &v)))
+		}
+		v.StateDir, v.StatePaths = state.inUse(), []string{m.MetaDir}
+		if (isFiler || s3.on) && !stores.isExternal() {
+			v.StatePaths = append(v.StatePaths, stores.dir)
+		}
 		return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 			v.Logger = logger
-			own, err := common.secret.ofServer(firstDir(), len(m.Peers) == 0, logger)
+			state.warn(logger)
+			own, err := common.secret.ofServer(state.path, len(m.Peers) == 0, logger)
 			if err != nil {
 				return err
 			}
@@ -90,7 +113,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 				return err
 			}
 			if len(m.Peers) > 0 {
-				here := machine{dirs: cli.SplitList(dirs), masterDir: m.MetaDir, storeDir: stores.dir, secret: own, log: logger}
+				here := machine{dirs: state.usable, masterDir: m.MetaDir, storeDir: stores.dir, secret: own, log: logger}
 				if stores.group, err = here.join(n, &m, &v, stores.isExternal()); err != nil {
 					return err
 				}
@@ -121,7 +144,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 				run = runOthers
 			}
 			if shell.IsTerminal() && !cli.LogsJSON() {
-				g.welcome = newWelcome(n, &m, &v, f.Bind, g, firstDir())
+				g.welcome = newWelcome(n, &m, &v, f.Bind, g, state.path)
 			}
 			return g.welcome.during(ctx, cmd.OutOrStdout(), func() error {
 				return withConsole(ctx, &m, g.keys, logger, func() error {
@@ -130,14 +153,22 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			})
 		}, parts...))
 	}
+	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		for ; ; findState() {
+			if err := start(cmd); !errors.Is(err, errStateIsBack) {
+				return err
+			}
+		}
+	}
+	state.register(command.Flags())
 	common.register(command.Flags())
 	common.registerHTTP(command.Flags())
-	masters.register(command.Flags(), "master.", "", "The master's data `directory`. The default is \"master\" in the first directory of -dir. It is created "+
+	masters.register(command.Flags(), "master.", "", "The master's data `directory`. The default is \"master\" in the directory of -dir that holds the state: the first, at the first start. It is created "+
 		"if needed.")
 	volumes.register(command.Flags(), "volume.")
 	filers.register(command.Flags(), "filer.")
-	stores.register(command.Flags(), "filer.", "", "The `directory` for the metadata, unless a database stores it. The default is \"filer\" in the first "+
-		"directory of -dir. It is created if needed.")
+	stores.register(command.Flags(), "filer.", "", "The `directory` for the metadata, unless a database stores it. The default is \"filer\" in the "+
+		"directory of -dir that holds the state. It is created if needed.")
 	s3.register(command.Flags(), "s3.")
 	backups.register(command.Flags())
 	peers.register(command.Flags(), serverPeersUsage)

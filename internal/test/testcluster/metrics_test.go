@@ -199,9 +199,22 @@ func (m meter) blobs() {
 		if free, got := float64(disk.Bavail)*float64(disk.Bsize), m.read(v, "volume_spare_bytes"); math.Abs(got-free) > free/10 {
 			return fmt.Errorf("%g, and the disk has %g", got, free)
 		}
+		if free, got := float64(disk.Bavail)*float64(disk.Bsize), m.read(v, "volume_disk_free_bytes"); math.Abs(got-free) > free/10 {
+			return fmt.Errorf("%g are free, and the disk has %g", got, free)
+		}
+		m.shows(v, figures{"volume_disk_size_bytes": exactly(int(disk.Blocks) * int(disk.Bsize))})
 		m.checked.Store("weed_volume_spare_bytes", true)
+		m.checked.Store("weed_volume_disk_free_bytes", true)
 		return nil
 	})
+	state := func(name string) string { return fmt.Sprintf("volume_disk_state{dir=%q,state=%q}", v.Dir, name) }
+	m.shows(v, figures{state("ok"): exactly(1), state("missing"): exactly(0)})
+	m.shows(master, figures{"master_broken_disks": exactly(0)})
+	if err := os.Rename(v.Dir, v.Dir+".away"); err != nil {
+		m.Fatal(err)
+	}
+	m.shows(v, figures{state("ok"): exactly(0), state("missing"): exactly(1)})
+	m.shows(master, figures{"master_broken_disks": exactly(1)})
 }
 
 // spoil changes a text in the logs of a volume server.

@@ -154,9 +154,9 @@ func TestMonitoring(t *testing.T) {
 	f.Restart()
 	fire("WeedStoreDamaged", "WeedMetadataRepaired")
 	v.Kill()
-	other.Restart("-minFreeSpacePercent=99.99")
+	other.Restart("-minFreeSpacePercent=99.99", "-dir="+other.Dir+","+filepath.Join(other.Dir, ".weed.id", "no directory"))
 	WaitFor(t, "the disk is full", func() error { return query("weed_volume_spare_bytes == 0") })
-	fire("WeedVolumesUnreadable", "WeedNoFreeSlots", "WeedDiskFills")
+	fire("WeedVolumesUnreadable", "WeedNoFreeSlots", "WeedDiskFills", "WeedDiskBroken")
 	c.Masters[0].Kill()
 	c.Masters[1].Kill()
 	if fire("WeedMasterMissing", "WeedNoLeader"); len(untried) > 0 {

@@ -242,29 +242,19 @@ func taskNginx(t *testing.T, page string) {
 		"eventually status 200 --cacert s3.crt https://localhost:"+port+"/healthz", r.blocks[4])
 }
 
+// The page is followed twice on one machine: for a disk that works, and for a disk that is gone. A new directory stands for a new disk.
 func taskReplaceDisk(t *testing.T, page string) {
-	c := New(t)
-	master := c.StartMaster("-defaultReplication=001")
-	old, _, _ := c.StartVolume("-max=4"), c.StartVolume("-max=4"), c.StartVolume("-max=4") // few volumes: each move takes a second
-	WaitFor(t, "all servers report", func() error { return Do(http.MethodGet, master.URL("/dir/status"), "").wantVolumeServers(3) })
-	r := newReader(t, page, master, "10.0.0.4:8080", old.Addr)
-	r.run("", "echo 'hello weed!' > hello.txt", "curl -f -o stored -F file=@hello.txt '"+master.URL("/submit?dataNode="+old.Addr)+"'", r.blocks[0])
-	old.Term()
-	if err := os.RemoveAll(old.Dir); err != nil {
-		t.Fatal(err)
-	}
-	old.Restart()
-	WaitFor(t, "the masters know the server", func() error { return Do(http.MethodGet, old.URL("/readyz"), "").Want(http.StatusOK) })
-	r.run(old.Addr, r.blocks[1])
-	r.run("All volumes have all their copies", r.blocks[2:]...)
-	r.run("hello weed!", `curl -fL "`+master.URL("/")+`$(grep -o '[0-9]*,[0-9a-f]\{10,\}' stored | head -1)"`)
-}
-
-func (a Answer) wantVolumeServers(count int) error {
-	if got := bytes.Count(a.Body, []byte(`"PublicUrl"`)); got != count {
-		return fmt.Errorf("%d volume servers, want %d", got, count)
-	}
-	return nil
+	c, first, second := New(t), t.TempDir(), filepath.Join(t.TempDir(), "disk2")
+	master, volume := c.StartServer("-dir=" + first + "," + second)
+	c.WaitWritable()
+	r := newReader(t, page, master, "10.0.0.4:8080", volume.Addr, "/mnt/disk2", second)
+	r.run(second, "echo 'hello weed!' > hello.txt", "for i in 1 2 3 4 5 6; do curl -f -F file=@hello.txt "+master.URL("/submit")+" >> stored; done", r.blocks[0])
+	r.run("is drained", r.blocks[1])
+	r.run("All volumes have all their copies", "rm -r "+second, r.blocks[3])
+	r.run("moved between disks", r.blocks[4])
+	r.run("hello weed!", `for fid in $(grep -o '[0-9]*,[0-9a-f]\{10,\}' stored); do curl -fL `+master.URL("/")+`$fid; done`)
+	r.run("is given up", "rm -r "+second, "missing() { weed shell -c disk.list | grep missing; }; eventually missing", r.blocks[2])
+	r.run("is in service", "weed shell -c 'disk.replace "+second+"'")
 }
 
 // A second weed stands in for MinIO. deploy/test/minio.sh runs the page's Compose file.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/topology"
 )
@@ -35,6 +36,7 @@ type slotSurvey struct {
 	taken          int      // servers whose slots are all taken
 	draining       int      // servers that are being emptied
 	full           []string // disks without free space
+	broken         []string // disks that are out of service
 	open           []string // racks with free slots
 }
 
@@ -57,10 +59,13 @@ func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
 			}
 			inRack++
 			s.open[len(s.open)-1] = fmt.Sprintf("%d in %s", inRack, rack)
-		case at.Copies >= at.Max:
+		case at.Copies >= at.Max && (len(at.Disks) == 0 || len(topology.BrokenDisks(at.Disks)) < len(at.Disks)):
 			s.taken++
 		}
 		for _, d := range at.Disks {
+			if d.IsBroken() && d.Use != wire.DiskRemoved {
+				s.broken = append(s.broken, fmt.Sprintf("%s in %s (%s)", at.URL, d.Dir, d.State))
+			}
 			if d.ShortBytes > 0 {
 				s.full = append(s.full, fmt.Sprintf("%s in %s (%s more must be free)", at.URL, d.Dir, node.Megabytes(d.ShortBytes)))
 			}
@@ -86,6 +91,9 @@ func (s *slotSurvey) whyNone() string {
 		return "No volume server has reported: start one with -mserver=host:port of a master."
 	}
 	var causes []string
+	if len(s.broken) > 0 {
+		causes = append(causes, s.whichAreBroken())
+	}
 	if len(s.full) > 0 {
 		causes = append(causes, "The disk is full on "+some(s.full)+": delete files or free some space there, or add a volume server.")
 	}
@@ -120,5 +128,12 @@ func (s *slotSurvey) whyNotPlaced(p blob.Placement) string {
 	if len(s.full) > 0 {
 		text += " The disk is full on " + some(s.full) + "."
 	}
+	if len(s.broken) > 0 {
+		text += " " + s.whichAreBroken()
+	}
 	return text
+}
+
+func (s *slotSurvey) whichAreBroken() string {
+	return "The disk is out of service on " + some(s.broken) + ": disk.list says why."
 }

@@ -21,6 +21,7 @@ var remedies = map[string]string{
 	"marked by the operator":            "volume.mark -writable removes the mark",
 	"no space left on the disk":         "free some space on it, or volume.move",
 	"its files can't be written":        "check the owner and the mode of its files, and restart the server. For a volume from SeaweedFS, run weed takeover",
+	"its disk can't be written":         "disk.list shows why, and disk.drain moves its volumes to other disks",
 	"its version 1 keeps no attributes": "it can be read and deleted from; new blobs go to other volumes",
 }
 
@@ -83,6 +84,20 @@ func (h *Controller) missing(v *state.Volume) (away, without []string) {
 	return away, without
 }
 
+// brokenDisksOf names the broken disks of the members that lack a volume's files, "" for none.
+func (h *Controller) brokenDisksOf(v *state.Volume) string {
+	var parts []string
+	for _, member := range v.Members {
+		if h.term.Tree.Presence(v.ID, string(member)).Holds {
+			continue
+		}
+		for _, d := range topology.BrokenDisks(h.term.Tree.DisksOf(string(member))) {
+			parts = append(parts, fmt.Sprintf("the disk of %s on %s %s", d.Dir, h.term.AddressOf(member), d.Predicate()))
+		}
+	}
+	return strings.Join(parts, ", and ")
+}
+
 func (h *Controller) whyAway(v *state.Volume) string {
 	away, without := h.missing(v)
 	var parts []string
@@ -90,7 +105,9 @@ func (h *Controller) whyAway(v *state.Volume) string {
 		parts = append(parts, fmt.Sprintf("the volume server %s is down: start it again with its directories, at any address",
 			strings.Join(away, ", ")))
 	}
-	if len(without) > 0 {
+	if broken := h.brokenDisksOf(v); len(without) > 0 && broken != "" {
+		parts = append(parts, broken+": bring that disk back, or restore the volume from a backup")
+	} else if len(without) > 0 {
 		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it", strings.Join(without, ", ")))
 	}
 	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
@@ -103,6 +120,8 @@ func (h *Controller) whyAway(v *state.Volume) string {
 func (h *Controller) whyIncomplete(v *state.Volume) string {
 	away, without := h.missing(v)
 	switch gone := slices.Concat(away, without); {
+	case len(away) == 0 && len(without) > 0 && h.brokenDisksOf(v) != "":
+		return h.brokenDisksOf(v) + ", so the volume accepts no new blobs: volume.replicate creates the missing copies now"
 	case len(gone) > 0:
 		return fmt.Sprintf("the copy on %s is missing, so it accepts no new blobs: start that server again, or volume.replicate", strings.Join(gone, ", "))
 	case len(v.Members) < v.Copies():

@@ -97,6 +97,8 @@ var (
 	getDrop  = []string{fasthttp.MethodGet, fasthttp.MethodPost, fasthttp.MethodDelete}
 )
 
+var diskRoute = leaderRoute{methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveDiskCommand)}
+
 var leaderRoutes = map[string]leaderRoute{
 	"/dir/assign":       {methods: []string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost}, access: httpx.AccessTokens, early: true, serve: by(blobRoutes.serveAssign)},
 	"/submit":           {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveSubmit), passing: passing{by: (*Server).passSubmitOn}},
@@ -123,6 +125,14 @@ var leaderRoutes = map[string]leaderRoute{
 	"/vol/erasure":      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveErasure), passing: asIs},
 	"/vol/erasure/set":  {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveErasureSet)},
 	"/vol/erasure/move": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveErasureMove)},
+
+	wire.PathDisks:              {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveDisks), passing: asIs},
+	"/disk/" + wire.DiskDrain:   diskRoute,
+	"/disk/" + wire.DiskUndrain: diskRoute,
+	"/disk/" + wire.DiskReplace: diskRoute,
+	"/disk/" + wire.DiskForget:  diskRoute,
+	"/disk/" + wire.DiskPlan:    diskRoute,
+	"/disk/" + wire.DiskMove:    diskRoute,
 
 	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
 	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},

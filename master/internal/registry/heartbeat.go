@@ -82,6 +82,9 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 			"dataCenter", out.At.DataCenter, "rack", out.At.Rack, "slots", hb.Max, "volumes", len(hb.Volumes))
 		rg.warnOfSharing(out.At)
 	}
+	for _, warning := range out.DiskWarnings {
+		rg.term.Log.Warn("a volume server has come back without the mount of its directory", "server", out.At.URL, "reason", warning)
+	}
 	if out.Left {
 		rg.term.Log.Info("volume server left", "server", out.At.URL, "dataCenter", out.At.DataCenter, "rack", out.At.Rack)
 		rg.to.Recovery.LoseSight(out.At.Name)

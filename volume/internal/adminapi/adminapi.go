@@ -34,6 +34,7 @@ type Config struct {
 	Vacuum       *vacuum.Compactor
 	Preparations *foreign.Preparations
 	Shards       *shards.Worker
+	CommandDisk  func(wire.DiskCommand) (wire.DiskAnswer, error)
 }
 
 // handler serves the fixed paths.
@@ -73,6 +74,7 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeReport: {httpx.AccessSecret, s.postReport, post},
 		wire.PathVolumeExpire: {httpx.AccessSecret, s.postExpire, post},
 		wire.PathVolumeVacuum: {httpx.AccessSecret, s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+		wire.PathDisk:         {httpx.AccessSecret, diskHandler{s}.post, post},
 
 		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
 		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},

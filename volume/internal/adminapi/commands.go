@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/valyala/fasthttp"
@@ -12,6 +13,7 @@ import (
 	"weed/replica"
 	"weed/storage"
 	"weed/volume/internal/core"
+	"weed/volume/internal/disks"
 	"weed/volume/internal/httperr"
 )
 
@@ -127,4 +129,25 @@ func (s *handler) postMark(ctx *fasthttp.RequestCtx) {
 	}
 	s.node.Changed()
 	s.answerVolume(ctx, v.ID())
+}
+
+// diskHandler serves wire.PathDisk.
+type diskHandler struct{ *handler }
+
+// post carries out an operator's command for a disk.
+func (s diskHandler) post(ctx *fasthttp.RequestCtx) {
+	var order wire.DiskCommand
+	if err := s.readCommand(ctx, &order); err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	switch answer, err := s.cfg.CommandDisk(order); {
+	case errors.Is(err, disks.ErrRefused):
+		httpx.Error(ctx, fasthttp.StatusConflict, err.Error())
+	case err != nil:
+		s.fail(ctx, err)
+	default:
+		s.cfg.Heartbeat.Flush() // so that the next disk.list shows the change
+		httpx.JSON(ctx, fasthttp.StatusOK, &answer)
+	}
 }

@@ -147,7 +147,9 @@ func (s *Handler) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *r
 		s.fail(ctx, err)
 		return p, nil, false
 	}
-	if v, ok = s.node.Store.Volume(p.Volume); !ok {
+	if v, ok = s.node.Store.Volume(p.Volume); !ok && s.node.AnyDiskOut() {
+		s.fail(ctx, httperr.ErrDiskOut)
+	} else if !ok {
 		s.fail(ctx, fmt.Errorf("volume %d: %w: ask a master for /dir/lookup?volumeId=%d", p.Volume, storage.ErrNoVolume, p.Volume))
 	}
 	return p, v, ok

@@ -31,6 +31,10 @@ func separator(query []byte) string {
 
 // redirect sends a reader to a server that holds the volume.
 func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
+	if !s.cfg.ReadRedirect && s.node.AnyDiskOut() { // 404 would say that the blob was deleted
+		s.fail(ctx, httperr.ErrDiskOut)
+		return
+	}
 	if !s.cfg.ReadRedirect {
 		s.fail(ctx, storage.ErrNotFound)
 		return

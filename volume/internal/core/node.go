@@ -30,6 +30,9 @@ type Node struct {
 	Troubles *outage.Set
 	// Changed asks for a heartbeat at once. The owner sets it before anything runs.
 	Changed func()
+	// Disks describes the directories. AnyDiskOut reports whether one is out of service. The owner sets them, too.
+	Disks      func() []wire.Disk
+	AnyDiskOut func() bool
 
 	// The owner sets these each time that it opens the store, while no part runs.
 	Self  storage.Identity

@@ -16,9 +16,9 @@ import (
 // cluster is created from a survivor. The lost masters may come back and form a majority of the old cluster. A server that
 // knows the new cluster ignores them.
 
-// clusterName is the file in each directory; clusterVersion is its layout.
+// ClusterName is the file in each directory; clusterVersion is its layout.
 const (
-	clusterName    = ".weed.cluster"
+	ClusterName    = ".weed.cluster"
 	clusterVersion = 1
 )
 
@@ -75,7 +75,7 @@ func (m *membership) remember(list *wire.Fellows, lastKey uint64) {
 func (m *membership) keep() {
 	content, err := json.Marshal(m.kept)
 	if err == nil {
-		err = m.node.Store.KeepFile(clusterName, append(content, '\n'))
+		err = m.node.Store.KeepFile(ClusterName, append(content, '\n'))
 	}
 	if err != nil {
 		m.node.Log.Error("the cluster id of this server was not saved, and is lost at a restart", "error", err)
@@ -97,7 +97,7 @@ func (m *membership) load() {
 		return
 	}
 	m.loaded = true
-	contents, err := m.node.Store.KeptFiles(clusterName)
+	contents, err := m.node.Store.KeptFiles(ClusterName)
 	for _, content := range contents {
 		var f clusterFile
 		id, e := clusterid.ID{}, json.Unmarshal(content, &f)
@@ -178,7 +178,7 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 	if !replaced && brought && reply.Stranger && len(m.node.Store.Volumes()) > 0 {
 		// Most likely a mistake. Those masters would take the volumes here for their own, and delete or overwrite some.
 		return fmt.Errorf("%w, of %v, and %s has volumes of its own, which may have the same ids: correct -mserver. To move this server there anyway, "+
-			"stop it and delete %s in its directories", core.ErrOtherMasters, m.kept.Masters, master, clusterName)
+			"stop it and delete %s in its directories", core.ErrOtherMasters, m.kept.Masters, master, ClusterName)
 	}
 	if replaced || brought {
 		return nil

@@ -227,17 +227,22 @@ func (h *Reporter) compose() *wire.Heartbeat {
 	if h.cfg.URL != h.node.Self.Name {
 		message.Address = h.cfg.URL
 	}
-	for _, d := range h.node.Store.Directories() {
-		message.Max += d.MaxVolumes
-		message.Blocked += max(d.MaxVolumes-d.Volumes, 0) - d.FreeSlots
-		message.Disks = append(message.Disks, wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes,
-			Punches: true})
+	message.Disks = h.node.Disks()
+	for _, d := range message.Disks {
+		message.Max += d.Slots
+		message.Blocked += max(d.Slots-d.Volumes, 0) - d.FreeSlots
 	}
 	volumes := h.node.Store.Volumes()
-	now := make([]wire.VolumeInfo, len(volumes))
-	for i, v := range volumes {
-		if now[i] = h.node.VolumeInfo(v); h.isDamaged(v.ID) && now[i].Disk < len(message.Disks) {
-			message.Disks[now[i].Disk].Damaged++
+	now := make([]wire.VolumeInfo, 0, len(volumes))
+	for _, v := range volumes {
+		// A volume whose disk is just leaving or coming back has no group here, and would look like a copy that never had one.
+		before, _ := h.node.Store.Volume(v.ID)
+		info := h.node.VolumeInfo(v)
+		if _, after := h.node.Store.Volume(v.ID); before == nil || !after {
+			continue
+		}
+		if now = append(now, info); h.isDamaged(v.ID) && info.Disk < len(message.Disks) {
+			message.Disks[info.Disk].Damaged++
 		}
 	}
 	h.report.Compose(message, now)

@@ -7,6 +7,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/disk"
 	"weed/internal/erasure"
 	"weed/internal/httprange"
 	"weed/internal/httpx"
@@ -45,7 +46,10 @@ var ErrIdle = errors.New("this copy of the volume is not in use, and there is no
 // ErrLeftOut is for readers of a volume that the masters have on record here and nowhere else, and that is not here. It is not
 // ErrNotFound, which would say that the blob was deleted.
 var ErrLeftOut = errors.New("the only copy of this volume was here, and is in none of the server's directories now: " +
-	"was one left out of -dir, or not mounted?")
+	"was one left out of -dir, or not mounted? disk.list of weed shell shows the disks")
+
+// ErrDiskOut is for a volume that is not served while a disk is out of service. The volume may be on that disk, so this is no ErrNoVolume.
+var ErrDiskOut = errors.New("the volume is not served here, and a disk of this server is out of service: ask a master for another copy or volume")
 
 // ErrMisdirected is for commands to another server, which had this address before or will have it.
 var ErrMisdirected = errors.New("another volume server responds at this address")
@@ -102,6 +106,10 @@ var Table = httpx.ErrorTable{
 	{Kind: erasure.ErrLost, Status: fasthttp.StatusServiceUnavailable, Text: lostText, RetryAfterSeconds: 5},
 	{Kind: erasure.ErrNoShard, Status: fasthttp.StatusNotFound},
 	{Kind: erasure.ErrDamaged, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: disk.ErrAbandoned, Status: fasthttp.StatusGatewayTimeout},
+	{Kind: disk.ErrHung, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: disk.ErrMissing, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: ErrDiskOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: ErrIdle, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: ErrLeftOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: ErrMisdirected, Status: fasthttp.StatusMisdirectedRequest},

@@ -135,7 +135,7 @@ func (c *Compactor) Run(ctx context.Context) {
 }
 
 func (c *Compactor) runJob(ctx context.Context, job *compaction, pace storage.Pace) {
-	job.err = c.compact(job, pace)
+	job.err = c.compactUnlessBroken(job, pace)
 	if job.err != nil {
 		c.node.Log.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
 	} else if !job.survey {
@@ -143,6 +143,28 @@ func (c *Compactor) runJob(ctx context.Context, job *compaction, pace storage.Pa
 	}
 	close(job.done)
 	c.node.Changed()
+}
+
+// compactUnlessBroken gives a compaction up when its disk is taken out of service. The compaction may be stuck there, and the volumes of
+// other disks wait for their turn. Closing the store waits for it.
+func (c *Compactor) compactUnlessBroken(job *compaction, pace storage.Pace) error {
+	v, err := c.node.Volume(job.id)
+	if err != nil {
+		return err
+	}
+	own, result := *job, make(chan error, 1)
+	go func() { result <- c.compact(&own, pace) }()
+	look := time.NewTicker(time.Second)
+	defer look.Stop()
+	for v.ReadOnly()&storage.CauseDisk == 0 {
+		select {
+		case err := <-result:
+			job.planned, job.freed = own.planned, own.freed
+			return err
+		case <-look.C:
+		}
+	}
+	return v.Unwritable()
 }
 
 // compactHollow compacts the logs that an interrupted compaction has left hollow. It does not wait for a master: a master

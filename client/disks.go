@@ -1,0 +1,34 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+
+	"weed/internal/wire"
+)
+
+// Disks lists the directories of all volume servers that are up. Masters up to release 0.3.0 give ErrNotFound.
+func (c *Client) Disks(ctx context.Context) (list wire.DiskList, err error) {
+	if err := c.askMaster(ctx, wire.PathDisks, &list); err != nil {
+		return list, fmt.Errorf("list the disks: %w", err)
+	}
+	return list, nil
+}
+
+// CommandDisk has a volume server carry out a command for one of its directories. It is to be called until the answer is Done.
+// A refusal is a *StatusError.
+func (c *Client) CommandDisk(ctx context.Context, server string, command wire.DiskCommand) (answer wire.DiskAnswer, err error) {
+	values := url.Values{"server": {server}, "dir": {command.Dir}}
+	if command.Force {
+		values.Set("force", "true")
+	}
+	if command.Volume != 0 {
+		values.Set("volumeId", strconv.FormatUint(uint64(command.Volume), 10))
+	}
+	if err := c.tellMaster(ctx, "/disk/"+command.Op+"?"+values.Encode(), &answer); err != nil {
+		return answer, fmt.Errorf("disk.%s on %s: %w", command.Op, server, err)
+	}
+	return answer, nil
+}

@@ -1,0 +1,145 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/internal/disk"
+	"weed/internal/disk/roster"
+	"weed/internal/vfs"
+	"weed/volume"
+)
+
+const (
+	newStateFlag = "acceptMissingState"
+	// surveyPatience is how long a start waits for a directory to be listed.
+	surveyPatience = 2 * disk.HungAfter
+)
+
+// stateDir is the directory of -dir in which `weed server` keeps what is not a volume: the master's records, the metadata and the secret.
+type stateDir struct {
+	acceptMissing bool
+
+	dirs    []string
+	needed  bool // else flags name other places for all of the state
+	path    string
+	usable  []string                  // path, and then the other directories that can be read
+	missing *roster.MissingStateError // nil if path has the state, or may begin one
+	bad     error                     // path can't be created
+	ignored *roster.MissingStateError // what acceptMissing has overridden
+}
+
+func (s *stateDir) register(flags *pflag.FlagSet) {
+	flags.BoolVar(&s.acceptMissing, newStateFlag, false, "Start although the directory of -dir that holds this server's state is missing or empty, and begin "+
+		"a new, empty state on another disk. Give it for one start only, on the command line.")
+	cli.Confirms.Set(flags, newStateFlag, "")
+}
+
+// find looks for the directory.
+func (s *stateDir) find(dirs []string, needed, withPeers, hasSecret bool) {
+	*s = stateDir{acceptMissing: s.acceptMissing, dirs: dirs, needed: needed}
+	if len(dirs) == 0 { // volumeFlags.config refuses that
+		return
+	}
+	found := roster.Survey(vfs.OS, dirs, surveyPatience)
+	i, err := roster.StateDir(found)
+	s.path = dirs[max(i, 0)]
+	s.usable = []string{s.path}
+	for k, f := range found {
+		if f.Err == nil && dirs[k] != s.path {
+			s.usable = append(s.usable, dirs[k])
+		}
+	}
+	if !errors.As(err, &s.missing) && len(dirs) > 1 { // checkDirs reports a single directory
+		if err := checkDir(s.path); err != nil && !found[i].Used { // a bare mount point, or a typing error
+			s.bad = cli.BadValue("dir", err)
+		} else if err != nil {
+			s.missing = &roster.MissingStateError{Path: s.path, Reason: fmt.Errorf("it can't be written: %w", err), Given: true, Secret: found[i].Secret}
+			i = -1
+		}
+	}
+	switch {
+	case s.missing == nil:
+	case !needed, withPeers && s.missing.New && (hasSecret || !s.missing.Secret): // the peers give a machine with a new disk its state
+		s.missing = nil
+	case s.acceptMissing && i >= 0:
+		s.missing, s.ignored = nil, s.missing
+	}
+}
+
+// inUse returns the directory for volume.Config.StateDir.
+func (s *stateDir) inUse() string {
+	if !s.needed {
+		return ""
+	}
+	return s.path
+}
+
+func (s *stateDir) warn(logger *slog.Logger) {
+	if s.ignored != nil {
+		logger.Warn("a new, empty state begins: remove -"+newStateFlag+" before the next start", "directory", s.path, "before", s.ignored.Path)
+	}
+}
+
+// check refuses a single server without its state. It would begin an empty store, and adopt the volumes of the real one.
+func (s *stateDir) check(withPeers, hasSecret bool) error {
+	switch {
+	case s.bad != nil && s.needed:
+		return s.bad
+	case s.missing == nil:
+		return nil
+	case withPeers && s.missing.Secret && !hasSecret: // its volumes would be open to everybody
+		return fmt.Errorf("%w. Mount its disk, or name a copy of the cluster's secret with -secretFile to serve the other disks", s.missing)
+	case withPeers:
+		return nil
+	}
+	advice := "Mount its disk, or correct -dir"
+	if !s.missing.Given {
+		advice = "Add it to -dir"
+	}
+	return fmt.Errorf("%w. %s. If the disk is lost, restore a backup with weed restore. Or give -%s once, to begin with no buckets, files "+
+		"or keys and a new secret; blobs on the other disks then stay readable only by their file ids", s.missing, advice, newStateFlag)
+}
+
+// errStateIsBack ends the time in which a machine serves only volumes.
+var errStateIsBack = errors.New("the directory with the state can be used")
+
+// serveVolumesOnly runs the volume server of a machine whose state is missing, until that state is back or was given up.
+//
+// The machine does not begin a new state on another disk by itself. If the disks of two machines were only mounted late, their empty
+// members would outvote the real store.
+func (s *stateDir) serveVolumesOnly(ctx context.Context, v volume.Config, logger *slog.Logger) error {
+	logger.Error("this machine serves only the volumes of its other disks, without master, filer and gateway: mount the disk, or run disk.replace "+
+		"or disk.forget in weed shell", "reason", s.missing.Error())
+	v.StateDir, v.StatePaths = "", nil
+	server, err := volume.New(v)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	done := make(chan error, 1)
+	go func() { done <- server.Run(ctx) }()
+	look := time.NewTicker(2 * time.Second)
+	defer look.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-look.C:
+		}
+		// An empty disk that appears while the server runs needs disk.replace, which records it.
+		again := stateDir{}
+		if again.find(s.dirs, true, false, false); again.missing == nil && ctx.Err() == nil {
+			stop(errStateIsBack)
+			logger.Info("the directory for this machine's state can be used: all its servers start", "directory", again.path)
+			return errors.Join(errStateIsBack, <-done)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package console
+
+import (
+	"net"
+	"slices"
+	"strings"
+
+	"weed/internal/wire"
+)
+
+// One failure shows in many places: a dead machine is a missing master, a volume server, a filer and a gateway that are down, and
+// degraded volumes. The overview shows the cause as one banner, and its effects as the text of that banner.
+
+// A cause is a machine with servers that are down, or a broken disk.
+type cause struct {
+	finding
+	names []string // a finding that has one of these words is an effect
+}
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+// diskFinding describes a disk that is read-only, has failed or is missing.
+func diskFinding(server string, d *wire.Disk) finding {
+	f := finding{Level: bad, What: "The disk of " + d.Dir + " on " + server + " " + d.Predicate() + ".", Links: []cell{serverCell(server)}}
+	f.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. Otherwise replace it: disk.forget and disk.replace in the shell."
+	switch {
+	case d.Use == wire.DiskRemoved:
+		f.Then = "It is no longer in -dir. Add it again, or give it up with disk.forget in the shell."
+	case d.Volumes > 0:
+		f.Then += " It has the only copy of " + several(d.Volumes, "volume") + ", which disk.drain may still save."
+	}
+	return f
+}
+
+// causesOf returns the causes. servers has those of all roles.
+func causesOf(servers []wire.ServerOverview) (all []cause) {
+	down, up := map[string][]string{}, map[string]bool{}
+	var hosts []string
+	for i := range servers {
+		s, host := &servers[i], hostOf(servers[i].Address)
+		if s.DownSince == 0 {
+			up[host] = true
+		} else if down[host] = append(down[host], s.Address); len(down[host]) == 1 {
+			hosts = append(hosts, host)
+		}
+	}
+	for i := range servers {
+		s := &servers[i]
+		for _, d := range s.Disks {
+			if !d.IsBroken() {
+				continue
+			}
+			c := cause{diskFinding(s.Address, &d), []string{d.Dir + " on " + s.Address, "copy on " + s.Address}}
+			// The other servers of a machine stop with the disk that holds their state.
+			if host := hostOf(s.Address); d.HoldsState {
+				c.names = append(c.names, down[host]...)
+				c.names = append(c.names, d.Dir+"/master", d.Dir+"/filer")
+				delete(down, host)
+			}
+			all = append(all, c)
+		}
+	}
+	for _, host := range hosts {
+		switch c := (cause{names: down[host]}); {
+		case len(c.names) == 0:
+		case len(c.names) > 1 && !up[host]:
+			c.Level, c.What = bad, "The machine "+host+" is down."
+			fallthrough
+		default: // the first effect gives the banner its title
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// mentions reports whether a text has one of the names, and not only a longer port or path that begins with it.
+func (c *cause) mentions(text string) bool {
+	return slices.ContainsFunc(c.names, func(name string) bool {
+		return slices.ContainsFunc(strings.Split(text, name)[1:], func(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], " .,:;/)") })
+	})
+}
+
+func (c *cause) add(f finding) {
+	switch {
+	case f.What == c.What:
+		return
+	case c.What == "":
+		c.finding = f
+		return
+	}
+	for _, text := range []string{f.What, f.Then} {
+		if !strings.Contains(c.Then, text) {
+			c.Then = strings.TrimSpace(c.Then + " " + text)
+		}
+	}
+	if c.Since == "" {
+		c.Since = f.Since
+	}
+	for _, l := range f.Links {
+		if len(c.Links) < maxCauseLinks && !slices.ContainsFunc(c.Links, func(had cell) bool { return had.Link == l.Link }) {
+			c.Links = append(c.Links, l)
+		}
+	}
+}
+
+const maxCauseLinks = 12
+
+// byCause merges the effects of each cause into one finding. No text is dropped.
+func byCause(findings []finding, servers []wire.ServerOverview) (merged []finding) {
+	causes := causesOf(servers)
+	var others []finding
+	for _, f := range findings {
+		i := slices.IndexFunc(causes, func(c cause) bool { return c.What == f.What })
+		if i < 0 {
+			i = slices.IndexFunc(causes, func(c cause) bool { return c.mentions(f.What + " " + f.Then) })
+		}
+		// A volume that has gone on without a copy no longer knows where that copy was.
+		if i < 0 && f.lacksCopies && len(causes) > 0 {
+			i = 0
+		}
+		if i < 0 {
+			others = append(others, f)
+		} else {
+			causes[i].add(f)
+		}
+	}
+	for _, c := range causes {
+		if c.What != "" {
+			merged = append(merged, c.finding)
+		}
+	}
+	return append(merged, others...)
+}

@@ -1,0 +1,39 @@
+package console
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+func TestOneCauseGivesOneBanner(t *testing.T) {
+	lacking := wire.Trouble{Volumes: 4, Reason: "it has 1 of 2 copies, so it accepts no new blobs: volume.replicate creates the missing copies now"}
+	damaged := wire.Trouble{Volumes: 1, Reason: "the copy on 10.0.0.30:8080 is read-only, damaged"}
+	healthy := wire.ServerOverview{Role: wire.RoleVolume, Address: "10.0.0.30:8080"}
+	for want, c := range map[string]struct {
+		masters client.ClusterStatus
+		servers []wire.ServerOverview
+	}{
+		"The machine 10.0.0.3 is down.": {
+			client.ClusterStatus{Leader: "a:1", Members: []client.Member{{Address: "10.0.0.3:9333", MissingSeconds: 9}}, Advice: []string{"start 10.0.0.3:9333 again"}},
+			[]wire.ServerOverview{{Role: wire.RoleVolume, Address: "10.0.0.3:8080", DownSince: 1}, {Role: wire.RoleGateway, Address: "10.0.0.3:8333", DownSince: 1}},
+		},
+		"The disk of /b on 10.0.0.3:8080 has failed.": {
+			client.ClusterStatus{Leader: "a:1"},
+			[]wire.ServerOverview{{Role: wire.RoleVolume, Address: "10.0.0.3:8080", Disks: []wire.Disk{{Dir: "/b", State: "failed"}}}},
+		},
+	} {
+		o := wire.Overview{Servers: append(c.servers, healthy), Troubles: []wire.Trouble{lacking, damaged}}
+		all := masterFindings(&c.masters)
+		for i := range c.servers {
+			all = append(all, new(history).serverFindings(&c.servers[i], time.Now())...)
+		}
+		got := byCause(append(all, volumeFindings(&o, 1, 1)...), append(masterServers(&c.masters), o.Servers...))
+		if len(got) != 2 || got[0].What != want || !strings.Contains(got[0].Then, "Degraded: 4 volumes") || !strings.Contains(got[1].Then, "damaged") {
+			t.Errorf("%s: %+v", want, got)
+		}
+	}
+}

@@ -1,0 +1,297 @@
+package shell
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+var diskCommands = []Spec{
+	{
+		Name: "disk.list", Short: "List the directories of all volume servers with their space and state.",
+		Long: "The states are ok, slow, full, read-only, failed and missing. A disk in one of the last three states takes nothing new, and\n" +
+			"the masters rebuild its copies elsewhere after -repairDelay. It is used again by itself when it works.",
+		Example: "disk.list",
+		New:     func() Command { return new(diskList) },
+	},
+	{
+		Name: "disk.drain", Args: "[server] directory", Short: "Move everything in a directory to the other disks of its server.",
+		Long: "Reads and writes continue. The server goes on if you interrupt the command, and after a restart. At the end the disk can be\n" +
+			"unmounted. The server may be left out if only one server has that directory.",
+		Example: "disk.drain 127.0.0.1:8080 /mnt/disk2", Complete: completeDisks,
+		New: func() Command { return new(diskDrain) },
+	},
+	{
+		Name: "disk.replace", Args: "[server] directory", Short: "Accept an empty disk that is mounted in the place of another.",
+		Long:    "The server needs no restart. The masters begin at once to rebuild the copies that are missing.",
+		Example: "disk.replace 127.0.0.1:8080 /mnt/disk2", Complete: completeDisks,
+		New: func() Command { return new(diskReplace) },
+	},
+	{
+		Name: "disk.forget", Args: "[server] directory", Short: "Give up a disk that has failed, is missing, or was removed from -dir.",
+		Long: "The server closes its files, so that the disk can be unmounted, and deletes none of them. The masters begin at once to\n" +
+			"rebuild its copies. Volumes that have no other copy are lost, unless disk.replace takes the same disk back.",
+		Example: "disk.forget 127.0.0.1:8080 /mnt/disk2", Complete: completeDisks,
+		New: func() Command { return new(diskForget) },
+	},
+}
+
+// disks lists the disks, with an error that says what to do about an older master.
+func (e *Env) disks(ctx context.Context) (wire.DiskList, error) {
+	list, err := e.Client.Disks(ctx)
+	if errors.Is(err, client.ErrNotFound) {
+		return list, errors.New("a master is too old for commands on disks: upgrade the masters")
+	}
+	return list, err
+}
+
+func completeDisks(ctx context.Context, e *Env) (words []string, err error) {
+	list, err := e.disks(ctx)
+	for _, d := range list.Disks {
+		words = append(words, d.Server, d.Dir)
+	}
+	slices.Sort(words)
+	return slices.Compact(words), err
+}
+
+type diskList struct {
+	noArgs
+	output
+}
+
+func (c *diskList) Run(ctx context.Context, e *Env) error {
+	list, err := e.disks(ctx)
+	if err != nil {
+		return err
+	}
+	return c.print(e, list, func(w io.Writer) {
+		t := newTable("SERVER", "DIRECTORY", ">VOLUMES", ">SHARDS", ">SIZE", ">FREE", "STATE")
+		for _, d := range list.Disks {
+			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", stateOfDisk(&d.Disk)}
+			if d.TotalBytes > 0 {
+				row[4], row[5] = size(d.TotalBytes), size(d.FreeBytes)
+			} else if d.State == "" && d.Use == "" { // an earlier release reports no more
+				row[2], row[3], row[5] = "", "", size(d.SpareBytes)
+			}
+			t.add(row...)
+		}
+		t.write(w)
+		for _, server := range list.Down {
+			fmt.Fprintf(w, "%s is down, so its disks are not listed.\n", server)
+		}
+	})
+}
+
+func stateOfDisk(d *wire.Disk) string {
+	words := []string{d.Condition()}
+	if d.Use == wire.DiskDraining {
+		words = append(words, d.Use)
+	}
+	if d.HoldsState {
+		words = append(words, "holds the server's state")
+	}
+	text := strings.Join(words, ", ")
+	if why := cmp.Or(d.Reason, d.Stuck, d.Warning); why != "" {
+		text += ": " + why
+	}
+	return text
+}
+
+// oneDisk is a part of commands for one directory.
+type oneDisk struct {
+	output
+	server, dir string
+}
+
+// Check implements Command.
+func (c *oneDisk) Check(args []string) (err error) {
+	if len(args) > 1 {
+		c.server, args = args[0], args[1:]
+	}
+	c.dir, err = oneArg(args, "a directory that disk.list shows is")
+	return err
+}
+
+// find completes the server, and returns what is known of the disk.
+func (c *oneDisk) find(ctx context.Context, e *Env) (found wire.Disk, err error) {
+	list, err := e.disks(ctx)
+	if err == nil {
+		c.server, err = e.findServer(ctx, c.server)
+	}
+	if err != nil {
+		return found, err
+	}
+	var servers []string
+	for _, d := range list.Disks {
+		if d.Dir == strings.TrimSuffix(c.dir, "/") && (c.server == "" || c.server == d.Server) {
+			found, servers = d.Disk, append(servers, d.Server)
+		}
+	}
+	switch servers = slices.Compact(servers); {
+	case c.server != "": // that server knows other spellings of the path
+	case len(servers) == 0:
+		return found, fmt.Errorf("no server has the directory %q: disk.list shows the directories", c.dir)
+	case len(servers) > 1:
+		return found, fmt.Errorf("%s have the directory %q: name one of these servers before it", strings.Join(servers, ", "), c.dir)
+	default:
+		c.server = servers[0]
+	}
+	return found, nil
+}
+
+// send sends a command that is done at once, and prints a sentence whose verbs are for the directory and the server.
+func (c *oneDisk) send(ctx context.Context, e *Env, command wire.DiskCommand, format string) error {
+	command.Dir = c.dir
+	answer, err := e.Client.CommandDisk(ctx, c.server, command)
+	if err != nil {
+		return explain(err)
+	}
+	return c.print(e, wire.ServerDisk{Server: c.server, Disk: answer.Disk}, func(w io.Writer) {
+		if fmt.Fprintf(w, format, c.dir, c.server); answer.Same {
+			fmt.Fprintln(w, "It is the same disk as before, not a new disk.")
+		}
+	})
+}
+
+type diskDrain struct {
+	oneDisk
+	undo bool
+}
+
+func (c *diskDrain) Flags(f *Flags) {
+	f.Switch(&c.undo, "undo", "Use the disk again. What has been moved stays where it is.")
+	c.output.Flags(f)
+}
+
+// stuckPolls is how often in a row a drain may report an obstacle before the command ends.
+const stuckPolls = 5
+
+func (c *diskDrain) Run(ctx context.Context, e *Env) error {
+	if _, err := c.find(ctx, e); err != nil {
+		return err
+	}
+	if c.undo {
+		return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskUndrain}, "%s on %s is used again.\n")
+	}
+	stuck := 0
+	err := e.poll(ctx, func() (progress string, done bool, err error) {
+		answer, err := e.Client.CommandDisk(ctx, c.server, wire.DiskCommand{Op: wire.DiskDrain, Dir: c.dir})
+		d := &answer.Disk
+		why := d.Stuck
+		if why == "" && d.IsBroken() && d.Volumes+d.Shards == 0 {
+			why = "it is " + stateOfDisk(d)
+		}
+		if stuck++; why == "" {
+			stuck = 0
+		} else if stuck >= stuckPolls {
+			err = fmt.Errorf("%s is not empty: %s. The server keeps trying, until disk.drain -undo", c.dir, why)
+		}
+		return fmt.Sprintf("%s and %s left", count(d.Volumes, "volume"), count(d.Shards, "shard")), answer.Done, err
+	})
+	if err != nil {
+		return explain(err)
+	}
+	return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskDrain}, "%s on %s is drained, and can be unmounted.\n")
+}
+
+type diskReplace struct {
+	oneDisk
+	force bool
+}
+
+func (c *diskReplace) Flags(f *Flags) {
+	f.Switch(&c.force, "force", "Accept the directory although the mount of the old disk is gone, and no other has its place.")
+	c.output.Flags(f)
+}
+
+func (c *diskReplace) Run(ctx context.Context, e *Env) error {
+	if _, err := c.find(ctx, e); err != nil {
+		return err
+	}
+	return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskReplace, Force: c.force}, "%s on %s is in service.\n")
+}
+
+type diskForget struct {
+	oneDisk
+	consent
+}
+
+func (c *diskForget) Flags(f *Flags) {
+	c.consent.Flags(f)
+	c.output.Flags(f)
+}
+
+func (c *diskForget) Run(ctx context.Context, e *Env) error {
+	d, err := c.find(ctx, e)
+	if err != nil {
+		return err
+	}
+	plan := fmt.Sprintf("What only %s on %s has is lost", c.dir, c.server)
+	if d.Volumes > 0 && d.IsBroken() {
+		plan += fmt.Sprintf(": it serves the only copy of %s, which disk.drain may still save", count(d.Volumes, "volume"))
+	}
+	if err := c.obtain(ctx, e, plan); err != nil {
+		return err
+	}
+	return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskForget}, "%s on %s is given up.\n")
+}
+
+// diskMove is a move of volume.balance within a server.
+type diskMove struct {
+	Server string `json:"server"`
+	wire.PlannedMove
+}
+
+// planDiskMoves asks each server that has several disks how to even them out.
+func (e *Env) planDiskMoves(ctx context.Context) (moves []diskMove, err error) {
+	list, err := e.Client.Disks(ctx)
+	if errors.Is(err, client.ErrNotFound) { // an older master
+		return nil, nil
+	}
+	inUse := map[string]int{}
+	for _, d := range list.Disks {
+		if d.State == "" || d.IsBroken() || d.Use != "" {
+			continue
+		}
+		if inUse[d.Server]++; inUse[d.Server] != 2 {
+			continue
+		}
+		answer, err := e.Client.CommandDisk(ctx, d.Server, wire.DiskCommand{Op: wire.DiskPlan})
+		if err != nil {
+			return moves, explain(err)
+		}
+		for _, m := range answer.Moves {
+			moves = append(moves, diskMove{d.Server, m})
+		}
+	}
+	return moves, err
+}
+
+func (e *Env) moveToDisk(ctx context.Context, m *diskMove) error {
+	return explain(e.poll(ctx, func() (progress string, done bool, err error) {
+		answer, err := e.Client.CommandDisk(ctx, m.Server, wire.DiskCommand{Op: wire.DiskMove, Dir: m.To, Volume: m.Volume})
+		return fmt.Sprintf("volume %d is being moved to %s", m.Volume, m.To), answer.Done, err
+	}))
+}
+
+func (r *balanceReport) writeDisks(w io.Writer, dry bool) {
+	if len(r.DiskMoves) == 0 {
+		return
+	}
+	t := newTable(">VOLUME", "SERVER", "FROM", "TO")
+	for i, m := range r.DiskMoves {
+		if dry || i < r.DisksDone {
+			t.add(m.Volume, m.Server, m.From, m.To)
+		}
+	}
+	if t.write(w); !dry {
+		fmt.Fprintf(w, "%s moved between disks.\n", count(r.DisksDone, "volume"))
+	}
+}

@@ -1,0 +1,207 @@
+package disks
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"weed/internal/disk"
+	"weed/internal/disk/roster"
+	"weed/internal/vfs"
+	"weed/storage"
+)
+
+// loaders is how many volumes of a directory are opened at a time. Loading is bound by the processor.
+const loaders = 4
+
+// loaded is a directory whose volumes are open, but not served yet.
+type loaded struct {
+	listing  *storage.Listing
+	readOnly error // why it was opened for reading only
+	err      error
+}
+
+func (l loaded) abort() {
+	if l.listing != nil {
+		_ = l.listing.Abort() // nothing was written
+	}
+}
+
+// anchor recognizes an open directory. An unmounted disk takes the marker along, and another mount has another device.
+type anchor struct {
+	marker string
+	device uint64
+}
+
+func deviceOf(info fs.FileInfo) uint64 {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return uint64(st.Dev) //nolint:unconvert // its type differs between systems
+	}
+	return 0
+}
+
+// check fails with disk.ErrMissing if the path leads elsewhere now. A directory that is being opened has no anchor yet.
+func (a *anchor) check(fsys vfs.FS, dir string) error {
+	if a == nil {
+		return nil
+	}
+	info, err := fsys.Stat(path.Join(dir, a.marker))
+	if errors.Is(err, fs.ErrNotExist) || err == nil && deviceOf(info) != a.device {
+		return fmt.Errorf("%s: %w", dir, disk.ErrMissing)
+	}
+	return err
+}
+
+// files returns the file system of the latest opening.
+func (s *site) files() vfs.FS { return s.m.view(router{s.m, s.fs.Load(), s.path}) }
+
+// load opens the directory and its volumes through a new file system.
+func (s *site) load() (l loaded) {
+	var own atomic.Pointer[anchor]
+	fsys := disk.NewFS(s.m.raw, s.watch, func() error { return own.Load().check(s.m.raw, s.path) })
+	s.fs.Store(fsys)
+	s.displaced.Store(false)
+	l.listing, l.err = s.m.store.OpenDirectory(s.n, s.files(), false)
+	if disk.ProbeState(l.err) == disk.ReadOnly {
+		s.fail(l.err)
+		fsys.Fence(storage.ErrReadOnly)
+		l.readOnly = l.err
+		if listing, err := s.m.store.OpenDirectory(s.n, s.files(), true); err == nil {
+			l.listing, l.err = listing, nil
+		}
+	}
+	if l.err != nil {
+		s.fail(l.err)
+		return l
+	}
+	for _, marker := range []string{storage.LockName, "."} { // a read-only directory may have no lock
+		if info, err := fsys.Stat(path.Join(s.path, marker)); err == nil {
+			own.Store(&anchor{marker, deviceOf(info)})
+			break
+		}
+	}
+	s.anchor.Store(own.Load())
+	var loading sync.WaitGroup
+	for range loaders {
+		loading.Go(l.listing.Load)
+	}
+	loading.Wait()
+	return l
+}
+
+// awaitFirst waits for the first opening, unless the disk hangs. Then the server starts without the directory.
+func (s *site) awaitFirst() loaded {
+	for {
+		changed := s.watch.Changed()
+		if status := s.watch.Status(); status.Hung {
+			s.broken.Store(&status)
+			return loaded{err: fmt.Errorf("directory %s: %w", s.path, disk.ErrHung)}
+		}
+		select {
+		case l := <-s.loading:
+			return l
+		case <-changed:
+		}
+	}
+}
+
+// admitLate serves a directory that was opened while the server runs.
+func (s *site) admitLate(l loaded) {
+	m := s.m
+	if l.err == nil && l.readOnly == nil {
+		// A full disk still serves its volumes, and the next start writes these files.
+		if err := l.listing.Inherit(m.node.Self, m.cfg.Inherited...); err != nil && disk.StateOf(err) != disk.Full {
+			l.err = err
+			s.fail(err)
+		}
+	}
+	s.mu.Lock()
+	if l.err != nil || s.phase.Load() != closed || s.remembered().Forgotten {
+		s.mu.Unlock()
+		s.anchor.Store(nil)
+		l.abort()
+		return
+	}
+	l.listing.Enter(s.use(l.readOnly != nil))
+	err := s.admit(l)
+	s.mu.Unlock()
+	if err != nil {
+		m.node.Log.Error("not everything in a directory is served", "directory", s.path, "error", err)
+	}
+	m.node.Log.Info("a disk is in service", "directory", s.path, "volumes", len(m.node.Store.In(s.path)), "readOnly", l.readOnly != nil)
+	found := roster.Look(s.fs.Load(), s.path)
+	m.change(func() { s.entry.Mount = found.Mount })
+	m.store.CheckSpace()
+	m.save()
+	m.node.Changed()
+}
+
+// admit serves the volumes and shards of a directory that has entered the store.
+func (s *site) admit(l loaded) error {
+	m := s.m
+	// A tie between two copies is what a crash during a move leaves. The move is not undone.
+	passed, err := m.node.Store.Admit(l.listing, l.readOnly != nil, func(served *storage.Volume) bool {
+		other := router{m: m}.siteOf(served.Directory())
+		return other.remembered().Draining || other.phase.Load() != serving
+	})
+	for _, v := range passed {
+		served := ""
+		if now, ok := m.node.Store.Volume(v.ID()); ok {
+			served = now.Directory()
+		}
+		m.node.Log.Error("volume is here twice: only the newer copy is served", "volume", v.ID(), "served", served, "ignored", v.Directory())
+		_ = v.Close() // nobody has written to it
+		if at := (router{m: m}).siteOf(v.Directory()); at.ours.Load() {
+			m.change(func() { at.passed = append(at.passed, v) })
+		}
+	}
+	if shardErr := m.node.Shelf.Add(s.path); shardErr != nil {
+		s.fail(shardErr) // the next step takes the directory out
+	}
+	m.change(func() { s.entry.Unused = false })
+	if s.phase.Store(serving); l.readOnly != nil {
+		s.disable()
+	}
+	return err
+}
+
+// probe is the probe of the watch.
+func (s *site) probe() error {
+	err := s.examine()
+	status := disk.Status{State: disk.ProbeState(err)}
+	if status.State != disk.OK {
+		status.Reason = err.Error()
+	}
+	s.verdict.Store(&status)
+	if status.State.Broken() && s.phase.Load() != serving {
+		s.broken.Store(&status)
+	}
+	return err
+}
+
+func (s *site) examine() error {
+	raw, entry := s.m.raw, s.remembered()
+	if entry.Forgotten || s.phase.Load() == replaced {
+		return nil // the operator may be unmounting it
+	}
+	a := s.anchor.Load()
+	if a != nil {
+		if err := a.check(raw, s.path); err == nil {
+			return disk.Probe(raw, s.path, a.marker)()
+		} else if !errors.Is(err, disk.ErrMissing) {
+			return err
+		}
+	}
+	found := roster.Look(raw, s.path)
+	if err := entry.Absence(found); err != nil || !found.Used {
+		return err
+	}
+	if a != nil && s.anchor.Load() == a {
+		s.displaced.Store(true)
+	}
+	return disk.Probe(raw, s.path, ".")()
+}

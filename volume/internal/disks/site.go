@@ -1,0 +1,267 @@
+package disks
+
+import (
+	"errors"
+	"path"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/disk"
+	"weed/internal/disk/roster"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/storage"
+)
+
+// The phases of a site.
+const (
+	closed   = iota // the directory is not open. It is opened when its disk works, unless it is forgotten
+	serving         // it takes reads and writes
+	crippled        // its disk is broken. It serves reads of last copies and of shards
+	replaced        // another site has its path
+)
+
+// site is one disk at one path of -dir.
+type site struct {
+	m     *Manager
+	n     int // ordinal of the directory
+	path  string
+	entry *roster.Entry // guarded by Manager.mu
+	watch *disk.Watch
+
+	fs      atomic.Pointer[disk.FS] // of the latest opening
+	anchor  atomic.Pointer[anchor]  // of the latest opening
+	phase   atomic.Int32
+	verdict atomic.Pointer[disk.Status] // of the latest probe, or of a later failure
+	broken  atomic.Pointer[disk.Status] // why it is out of service
+	// displaced says that the path leads to the right disk, but through another mount than the open files.
+	displaced atomic.Bool
+	closing   atomic.Int32           // evicted volumes that are not closed yet
+	stuck     atomic.Pointer[string] // why a drain does not advance
+
+	loading chan loaded // hands the first opening to Manager.Open
+	first   loaded      // between Manager.Open and Manager.Serve
+
+	// ours says that the directory has belonged to this server before, so that its copies are of this cluster.
+	ours   atomic.Bool
+	passed []*storage.Volume // closed copies here that lost against a copy in another directory; guarded by Manager.mu
+
+	mu sync.Mutex // held while the phase changes
+}
+
+// addSite puts a new site at an ordinal, and begins to watch it. A site with a fault is not opened before a probe has succeeded.
+func (m *Manager) addSite(n int, entry *roster.Entry, fault error) *site {
+	s := &site{m: m, n: n, path: path.Clean(m.cfg.Dirs[n].Path), entry: entry, loading: make(chan loaded)}
+	s.watch = disk.NewWatch(disk.Config{Probe: s.probe, Progress: disk.DeviceProgress(s.path), HungAfter: m.cfg.HungAfter})
+	unopened := disk.NewFS(m.raw, s.watch, func() error { return nil })
+	unopened.Fence(disk.ErrMissing)
+	s.fs.Store(unopened)
+	s.verdict.Store(&disk.Status{State: disk.OK})
+	if fault != nil {
+		s.fail(fault)
+	}
+	m.change(func() { m.all = append(m.all, s) })
+	m.sites[n].Store(s)
+	m.watches.Go(func() { s.watch.Run(m.watching) })
+	return s
+}
+
+func (s *site) remembered() (e roster.Entry) {
+	s.m.change(func() { e = *s.entry })
+	return e
+}
+
+// fail notes an error that concerns the whole directory.
+func (s *site) fail(err error) {
+	status := &disk.Status{State: disk.ProbeState(err), Reason: err.Error()}
+	if status.State == disk.OK { // the process lacks something, and the directory is closed all the same
+		status.State = disk.Failed
+	}
+	s.verdict.Store(status)
+	s.broken.Store(status)
+	s.watch.Report(err)
+}
+
+// use returns what the store may do in the directory.
+func (s *site) use(readOnly bool) storage.DirectoryUse {
+	switch {
+	case readOnly:
+		return storage.UseReads
+	case s.remembered().Draining:
+		return storage.UseExisting
+	}
+	return storage.UseAll
+}
+
+// keep is the goroutine of the site. It may get stuck in its own disk while it opens the directory, and in no other.
+func (s *site) keep() {
+	m, first := s.m, loaded{}
+	if verdict := s.verdict.Load(); s.remembered().Forgotten {
+		first.err = errForgotten(s.path)
+	} else if verdict.State != disk.OK {
+		first.err = errors.New("directory " + s.path + " can't be used: " + verdict.Reason)
+	} else {
+		first = s.load()
+	}
+	select {
+	case s.loading <- first:
+	case <-m.started: // it was too slow for the start, or is a replacement
+		s.admitLate(first)
+	case <-m.ending:
+		first.abort()
+	}
+	select {
+	case <-m.started:
+	case <-m.ending:
+	}
+	look := time.NewTicker(m.cfg.HungAfter / 20)
+	defer look.Stop()
+	for s.phase.Load() != replaced {
+		select {
+		case <-m.ending:
+			return
+		case <-look.C:
+		case <-s.watch.Changed():
+		}
+		if s.step() {
+			s.admitLate(s.load())
+		}
+	}
+}
+
+// step brings the phase in line with the state of the disk. It reports whether the directory is to be opened now.
+func (s *site) step() (open bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status, verdict := s.watch.Status(), *s.verdict.Load()
+	// An error of one file is that volume's matter. Only a probe or a hang takes a whole directory out.
+	if !status.Hung {
+		status = verdict
+	}
+	// The watch keeps a failure for a while, so that a disk which fails again and again is not opened each time.
+	readable := isReadable(status.State) && isReadable(s.watch.Status().State)
+	switch s.phase.Load() {
+	case serving:
+		if status.State.Broken() || s.fs.Load().Fenced() || s.displaced.Load() {
+			s.cripple(status)
+		} else {
+			s.dropSuperseded()
+		}
+	case crippled:
+		s.closeLater(s.m.node.Store.Disable(s.path)) // a volume may have arrived meanwhile
+		empty := len(s.m.node.Store.In(s.path))+len(s.m.node.Shelf.In(s.path)) == 0
+		if readable && (status.State != disk.ReadOnly || s.displaced.Load()) || !readable && empty { // an empty disk can then be unmounted
+			s.close()
+		}
+	case closed:
+		s.evictAll()
+		return readable && !s.remembered().Forgotten && s.closing.Load() == 0 && s.fs.Load().Quiet()
+	}
+	return false
+}
+
+func isReadable(s disk.State) bool { return s != disk.Failed && s != disk.Missing }
+
+// cripple stops all writes to the directory. s.mu is held.
+func (s *site) cripple(why disk.Status) {
+	if !why.State.Broken() { // it is over already
+		why = disk.Status{State: disk.Failed, Reason: "its files are being opened again"}
+	}
+	s.broken.Store(&why)
+	s.verdict.Store(&why) // until the next probe
+	s.m.node.Log.Error("a disk is out of service: the other disks are served", "directory", s.path, "state", string(why.State), "reason", why.Reason)
+	s.disable()
+	s.m.node.Changed()
+}
+
+// disable is the part of cripple that a read-only opening needs too. s.mu is held.
+func (s *site) disable() {
+	s.fs.Load().Fence(storage.ErrReadOnly)
+	s.m.store.SetUse(s.n, storage.UseReads)
+	s.phase.Store(crippled)
+	s.closeLater(s.m.node.Store.Disable(s.path))
+	s.m.node.Shelf.Distrust(s.path)
+}
+
+// close takes everything of the directory out of service, and unlocks it. It does not wait for the disk. s.mu is held.
+func (s *site) close() {
+	s.fs.Load().Fence(storage.ErrReadOnly)
+	s.m.store.SetUse(s.n, storage.UseReads)
+	s.phase.Store(closed)
+	s.evictAll()
+	s.m.node.Shelf.Drop(s.path)
+	_ = s.m.store.CloseDirectory(s.n) // the lock holds no data
+	s.anchor.Store(nil)
+	s.m.change(func() { s.passed = nil })
+	s.ours.Store(true)
+	s.m.node.Changed()
+}
+
+func (s *site) evictAll() {
+	volumes := s.m.node.Store.In(s.path)
+	for _, v := range volumes {
+		s.m.node.Store.Evict(v)
+	}
+	s.closeLater(volumes)
+}
+
+// closeLater closes evicted volumes. One goroutine closes them all, because it may get stuck.
+func (s *site) closeLater(volumes []*replica.Volume) {
+	if len(volumes) == 0 {
+		return
+	}
+	s.closing.Add(1)
+	for _, v := range volumes {
+		v.Quit() // those who wait for a volume get their answers, even if another volume is stuck
+	}
+	s.m.closing.Go(func() {
+		defer s.closing.Add(-1)
+		for _, v := range volumes {
+			_ = v.Close() // the disk's failure was reported, and the next opening recovers as after a crash
+		}
+	})
+}
+
+// dropSuperseded removes the old copies that were rebuilt in another directory while this disk was away. s.mu is held.
+func (s *site) dropSuperseded() {
+	var passed []*storage.Volume
+	s.m.change(func() { passed = slices.Clone(s.passed) })
+	for _, old := range passed {
+		if v, ok := s.m.node.Store.Volume(old.ID()); !ok || v.Directory() == s.path || !s.m.node.Store.Supersedes(old) {
+			continue
+		}
+		s.m.change(func() { s.passed = slices.DeleteFunc(s.passed, func(v *storage.Volume) bool { return v == old }) })
+		err := storage.Files{FS: s.files(), Dir: s.path, Collection: old.Collection(), ID: old.ID()}.Remove()
+		s.m.node.Log.Info("removed an old copy of a volume that was rebuilt in another directory", "volume", old.ID(), "directory", s.path, "error", err)
+		return // one at a time, so that a failure of the disk is noticed in between
+	}
+}
+
+// describe returns the directory as heartbeats show it.
+func (s *site) describe(d *storage.DirectoryStatus) wire.Disk {
+	entry, status := s.remembered(), s.watch.Status()
+	if broken := s.broken.Load(); s.phase.Load() != serving && !status.State.Broken() && broken != nil {
+		status = *broken // until it is open again
+	}
+	if d.ShortBytes > 0 && status.State.Writable() {
+		status = disk.Status{State: disk.Full}
+	}
+	out := wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes, Punches: true,
+		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
+		TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
+		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots}
+	switch {
+	case entry.Forgotten && entry.Draining:
+		out.Use, out.State, out.Reason = wire.DiskDrained, "", ""
+	case entry.Forgotten:
+		out.Use, out.State, out.Reason = wire.DiskForgotten, "", ""
+	case entry.Draining:
+		out.Use = wire.DiskDraining
+		if stuck := s.stuck.Load(); stuck != nil {
+			out.Stuck = *stuck
+		}
+	}
+	return out
+}
