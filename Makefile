@@ -131,7 +131,8 @@ test-quick: go ## run the tests that are quick and start no other process
 # These tests are long, and run the product only as other processes, which the race detector does not see. "make test" runs them.
 OTHER_PROCESSES := Machines Monitoring$$ ConsoleInBrowser$$ S3Clients$$ EventsSurviveTheLeader$$ \
 	Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$ \
-	FilersShare(Redis|Cassandra)$$ ObjectsOnPostgres$$ MigrateUnderLoad$$ Backup(OfPostgres|UnderChaos)$$
+	FilersShare(Redis|Cassandra)$$ ObjectsOnPostgres$$ MigrateUnderLoad$$ Backup(OfPostgres|UnderChaos)$$ \
+	EveryEffectAtEveryDoor$$ AdministratorsAtTheFilersPort$$ NameUsedAgain$$
 
 # The race detector needs C.
 .PHONY: race
