@@ -130,12 +130,8 @@ func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, 
 // verify checks the data's checksum unless that was done lately, and leaves the plain form in b.
 func (v *Volume) verify(b *Blob, place uint32) error {
 	now := v.cfg.Now()
-	info, err := v.fs.Stat(v.base + ".dat")
-	if err != nil {
-		return fmt.Errorf("look at volume %d: %w", v.id, err)
-	}
-	written := info.ModTime()
-	if crc, ok := b.content.verified.lookup(place, written, now); ok && record.ChecksumMatches(b.Checksum, crc) {
+	written, known := v.writtenAt(b.content)
+	if crc, ok := b.content.verified.lookup(place, written, now); known && ok && record.ChecksumMatches(b.Checksum, crc) {
 		b.Checksum = crc
 		return nil
 	}
@@ -151,6 +147,21 @@ func (v *Volume) verify(b *Blob, place uint32) error {
 	b.Checksum = crc
 	b.content.verified.add(place, verifiedEntry{crc, written, now})
 	return nil
+}
+
+// writtenAt returns when a log was last written. It asks the open file where it can: that is cheaper, and the name is gone after a move.
+func (v *Volume) writtenAt(c *content) (at time.Time, known bool) {
+	var info fs.FileInfo
+	var err error
+	if open, ok := onDisk(c.dat).(vfs.Descriptor); ok {
+		info, err = open.Stat()
+	} else {
+		info, err = v.fs.Stat(v.base + ".dat")
+	}
+	if err != nil {
+		return at, false
+	}
+	return info.ModTime(), true
 }
 
 // closedError gives reads that meet a closed volume their kind.

@@ -116,7 +116,9 @@ func TestBrokenDiskIsSkippedAndComesBack(t *testing.T) {
 				t.Cleanup(mend)
 				n.create(4, "") // it may meet the fault before the probe does
 				n.put("/4,01637037d6", "meanwhile")
-				beat, _ := n.master.await(t, n.master.count(), func(b wire.Heartbeat) bool { return b.Disks[0].State == c.state && b.Disks[0].SpareBytes == 0 })
+				beat, _ := n.master.await(t, n.master.count(), func(b wire.Heartbeat) bool {
+					return b.Disks[0].State == c.state && b.Disks[0].SpareBytes == 0 && b.Disks[1].Volumes > 0
+				})
 				if free := beat.Max - beat.Blocked - beat.Held; free != 6 || beat.Disks[1].Volumes != 1 {
 					t.Errorf("%d free slots, disks %+v", free, beat.Disks)
 				}

@@ -31,7 +31,7 @@ func Probe(fsys vfs.FS, dir, marker string) func() error {
 		if err != nil {
 			return err
 		}
-		defer f.Close() //nolint:errcheck // the sync has reported what counts
+		defer f.Close()
 		// The block is overwritten in place, which needs no commit of the file system's journal.
 		block := make([]byte, vfs.HoleBytes)
 		if _, err := f.WriteAt(block, 0); err != nil {

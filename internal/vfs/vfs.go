@@ -76,6 +76,8 @@ type Descriptor interface {
 	// Reopen returns a private read-only descriptor of the same file, also when its name has since been
 	// removed or given to another. It has an offset of its own; the caller closes it.
 	Reopen() (*os.File, error)
+	// Stat describes the open file, whatever has become of its name.
+	Stat() (fs.FileInfo, error)
 }
 
 // Uncacher is what files of OS offer besides File, to those who want to know what is on the disk.

@@ -96,7 +96,7 @@ func read[T any](fsys vfs.FS, name string, into *T) error {
 	} else if err != nil {
 		return nil
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close()
 	text, err := io.ReadAll(io.NewSectionReader(f, 0, maxFileBytes))
 	var decoded T
 	if err == nil && json.Unmarshal(text, &decoded) == nil {
