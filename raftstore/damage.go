@@ -50,13 +50,13 @@ func surveyBolt(path string, known uint64) (*survey, error) {
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		return nil, ErrInUse
 	} else if err == nil {
-		defer lock.Close()
+		defer lock.Close() //nolint:errcheck // it is only read
 	}
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // it is only read
 	buckets, err := boltwalk.Walk(file, s.note)
 	if err == nil && len(buckets) > 0 && !slices.Equal(buckets, []string{"conf", "logs"}) {
 		err = fmt.Errorf("%w: it has the buckets %.20q", boltwalk.ErrDamaged, buckets)

@@ -58,7 +58,9 @@ func (s *Store) regroup(ctx context.Context, own admitReply, others []admitReply
 			"responded. Start all of them with the new addresses in -peers, or start enough of them with their old addresses. Do not empty any directory",
 			s.words.server, len(met), len(voters), voters))
 	}
-	byLog := func(a, b admitReply) int { return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex)) }
+	byLog := func(a, b admitReply) int {
+		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
+	}
 	best := slices.MaxFunc(met, func(a, b admitReply) int { return cmp.Or(byLog(a, b), cmp.Compare(a.ID, b.ID)) })
 	for _, r := range others { // a server that is further on may know of other voters
 		if byLog(r, best) > 0 {

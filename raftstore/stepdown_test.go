@@ -75,7 +75,7 @@ func TestLeaderStaysIfNobodyIsBetterOff(t *testing.T) {
 				disks := ns.withFaults(t)
 				leader := ns.leader(t)
 				ns.propose(t, "before")
-				bad, term := append(ns.without(leader)[:count-1], leader), leader.Term()
+				bad, term := slices.Concat(ns.without(leader)[:count-1], nodes{leader}), leader.Term()
 				for _, n := range bad {
 					disks[n].Set(fault)
 				}

@@ -60,10 +60,10 @@ var (
 	ErrUnavailable = errors.New("store is unavailable")
 	// ErrFull says that the store has no room left. Nothing has changed; removals still work.
 	ErrFull = errors.New("store is full")
-	// ErrDiskFull comes with ErrFull, and ErrDiskFailed with ErrUnavailable, from a store on several machines. The text of such an
-	// error names the machine and the directory, and is meant for clients.
+	// ErrDiskFull comes with ErrFull, and ErrDiskFailed with ErrUnavailable, from the embedded store. The text of such an
+	// error names the directory, and in a cluster the machine. It is meant for clients.
 	ErrDiskFull   = errors.New("the disk of the metadata is full: delete something or free space there, and writes resume by themselves")
-	ErrDiskFailed = errors.New("the leader of the metadata has a bad disk")
+	ErrDiskFailed = errors.New("the disk of the metadata does not work")
 	// ErrDamaged says that the store's own data is damaged. Nothing has changed, and asking again does not help.
 	ErrDamaged = errors.New("store is damaged")
 	// ErrClosed says that the store was closed here.

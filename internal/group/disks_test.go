@@ -67,7 +67,9 @@ func TestErrorNamesTheDiskIfNobodyIsBetterOff(t *testing.T) {
 	if !errors.Is(err, store.ErrUnavailable) || leader.replica().raft.IsLeader() && (!errors.Is(err, store.ErrDiskFailed) || !strings.Contains(err.Error(), leader.cfg.Dir)) {
 		t.Errorf("a change: %v", err)
 	}
-	await(t, "the store is not ready", func() error { return is(errors.Is(far.Ping(t.Context()), store.ErrUnavailable)) })
+	if err := far.Ping(t.Context()); !errors.Is(err, store.ErrUnavailable) {
+		t.Errorf("the store is ready: %v", err)
+	}
 	if err := leader.stop(); err == nil || !strings.Contains(err.Error(), "not closed") {
 		t.Errorf("the member has ended with %v", err)
 	}

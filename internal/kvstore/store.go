@@ -138,6 +138,12 @@ func (s *Store) SetSetting(ctx context.Context, name string, was store.Version, 
 func (s *Store) Ping(ctx context.Context) error { return ping(ctx, s.engine) }
 
 func ping(ctx context.Context, e kv.Engine) error {
+	inner, _ := e.(fenced)
+	if local, ok := inner.Engine.(interface{ Stalled() error }); ok {
+		if err := local.Stalled(); err != nil {
+			return err
+		}
+	}
 	return e.View(ctx, func(kv.Reader) error { return e.Damage() })
 }
 

@@ -25,6 +25,8 @@ func (a adminRoutes) serveReady(r *call) {
 	text := ""
 	if err := a.Store.Ping(ctx); errors.Is(err, store.ErrDamaged) {
 		text = store.DamageAdvice
+	} else if errors.Is(err, store.ErrDiskFailed) {
+		text = err.Error()
 	} else if err != nil {
 		text = "the filer's store does not respond, or refuses writes"
 	} else if err := FindLeader(ctx, a.Client); err != nil {

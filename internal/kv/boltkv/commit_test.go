@@ -1,6 +1,7 @@
 package boltkv
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -54,4 +55,27 @@ func TestCallersShareSyncs(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNotReadyWhileAWriteHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, disk, thaw, stored := t.Context(), vfs.NewMem(), make(chan struct{}), make(chan error)
+		s := small(t, t.TempDir(), config{disk: disk, logBytes: logBytes})
+		disk.SetFault(func(vfs.Op) error {
+			<-thaw
+			return nil
+		})
+		go func() {
+			_, err := s.Put(ctx, "/a", 0, store.Record{}, store.Effects{})
+			stored <- err
+		}()
+		time.Sleep(hungAppend / 2)
+		busy := s.Ping(ctx)
+		time.Sleep(hungAppend)
+		hung := s.Ping(ctx)
+		close(thaw)
+		if err := errors.Join(busy, <-stored, s.Ping(ctx)); err != nil || !errors.Is(hung, store.ErrDiskFailed) {
+			t.Errorf("while it hangs: %v; before and after: %v", hung, err)
+		}
+	})
 }

@@ -34,6 +34,7 @@ type Engine struct {
 	tasks           chan func() // of a Replica, for the committer
 	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
+	appending       atomic.Pointer[time.Time] // when the append to the log that is in flight began
 
 	life    context.Context // ended by Close
 	end     context.CancelFunc
@@ -190,10 +191,7 @@ func (e *Engine) Update(ctx context.Context, cost kv.Cost, write func(kv.Txn) er
 	if err := e.admitCall(ctx); err != nil {
 		return err
 	}
-	var stalled <-chan struct{}
-	if e.cfg.stalled != nil {
-		stalled = e.cfg.stalled()
-	}
+	stalled := e.groupStall()
 	select {
 	case <-stalled: // the change must not wait in the queue, and take effect much later
 		return ErrStalled
@@ -225,6 +223,30 @@ func (e *Engine) Update(ctx context.Context, cost kv.Cost, write func(kv.Txn) er
 	default:
 		return store.ErrClosed
 	}
+}
+
+// groupStall returns a channel that is closed while the group can't commit here. Without a group it is nil.
+func (e *Engine) groupStall() <-chan struct{} {
+	if e.cfg.stalled == nil {
+		return nil
+	}
+	return e.cfg.stalled()
+}
+
+// hungAppend is how long one write to the log may take before the store is not ready. Changes keep waiting, because there is no other copy.
+const hungAppend = 10 * time.Second
+
+// Stalled returns an error while changes wait for a disk that does not respond. Reads may still work, from memory.
+func (e *Engine) Stalled() error {
+	select {
+	case <-e.groupStall():
+		return ErrStalled
+	default:
+	}
+	if began := e.appending.Load(); began != nil && time.Since(*began) > hungAppend {
+		return fmt.Errorf("%w: %w: a write to %s has not returned", store.ErrUnavailable, store.ErrDiskFailed, e.dir)
+	}
+	return nil
 }
 
 func (e *Engine) admitCall(ctx context.Context) error {

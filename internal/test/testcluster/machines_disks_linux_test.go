@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -113,10 +114,12 @@ type diskFault struct {
 	begin func(*loopDisk) (heal func())
 	// The server has to be stopped while the fault begins, or while it is healed.
 	stopToBegin, stopToHeal bool
+	terminate               bool // an operator stops the server during the fault
 }
 
 var diskFaults = []diskFault{
 	{name: "hangs", begin: (*loopDisk).freeze},
+	{name: "hangs and is stopped", begin: (*loopDisk).freeze, terminate: true},
 	{name: "is full", begin: (*loopDisk).fill},
 	{name: "fails", begin: (*loopDisk).fail, stopToHeal: true},
 	{name: "is read-only", begin: (*loopDisk).protect, stopToBegin: true, stopToHeal: true},
@@ -138,26 +141,30 @@ func (c diskChaos) suffer(name string, victim *machine, roles []int, fault diskF
 	if fault.stopToBegin {
 		victim.Restart()
 	}
+	if fault.terminate {
+		victim.Signal(syscall.SIGTERM)
+	}
 	named := time.Duration(0)
 	for tick := time.Tick(250 * time.Millisecond); time.Since(began) < namedGoal+time.Second; <-tick {
-		if named == 0 && !slices.ContainsFunc(roles, func(role int) bool { return !c.isNamed(victim, role) }) {
+		if named == 0 && !slices.ContainsFunc(roles, func(role int) bool { return !c.isNamed(victim, role, fault.terminate) }) {
 			named = time.Since(began)
 		}
 	}
 	pause := stopLoad()
-	c.t.Logf("%-33s longest pause %5.1f s, named after %4.1f s, the server has ended: %v", name+":", pause.Seconds(), named.Seconds(), ended(victim.Server()))
+	c.t.Logf("%-41s longest pause %5.1f s, named after %4.1f s, the server has ended: %v", name+":", pause.Seconds(), named.Seconds(), ended(victim.Server()))
 	if pause > pauseGoal || named == 0 || named > namedGoal {
 		c.t.Errorf("%s: the goals are a pause of %v, and the name after %v", name, pauseGoal, namedGoal)
 	}
 	if fault.stopToHeal {
 		victim.Kill()
-	} else if ended(victim.Server()) {
+	} else if !fault.terminate && ended(victim.Server()) {
 		c.t.Fatalf("%s: the server has ended", name)
 	}
 	for _, heal := range heals {
 		heal()
 	}
-	if fault.stopToHeal {
+	if fault.stopToHeal || fault.terminate {
+		victim.Wait()
 		victim.Restart()
 	}
 	testcluster.WaitFor(c.t, name+": the machine is in sync again", func() error {
@@ -171,11 +178,11 @@ func (m *machine) Server() *testcluster.Server {
 	return &testcluster.Server{Process: m.Process, Addr: m.at.Addr}
 }
 
-// isNamed reports whether the console, a metric and the shell of another machine name a disk. A server that can't start is named by its address.
-func (c diskChaos) isNamed(victim *machine, role int) bool {
+// isNamed reports whether the console, a metric and the shell of another machine name a disk. A server that does not run is named by its address.
+func (c diskChaos) isNamed(victim *machine, role int, stopping bool) bool {
 	other, name := c.others(victim)[0], c.disks[victim][role].dir
 	page, metrics := other.get("/ui/"), other.get("/metrics")
-	if ended(victim.Server()) {
+	if stopping || ended(victim.Server()) {
 		return strings.Contains(page, victim.at.Addr) && !strings.Contains(page, "Everything is all right")
 	}
 	command, counted := "cluster.status", false
