@@ -13,6 +13,9 @@ import (
 
 // This file is the gateway's door: it describes what requests do with objects, and lets package effect decide.
 
+// askedBy are the headers with which a request asks for a right.
+var askedBy = map[string]string{effect.PutObjectTagging: "x-amz-tagging", effect.PutObjectRetention: lockModeField, effect.PutObjectLegalHold: lockHoldField}
+
 // permit returns nil if the client may have an effect in a bucket. found is the object whose ACL counts, or nil.
 func (c *call) permit(in *bucket, e *effect.Effect, facts access.Facts, found *objects.Object) error {
 	refused := effect.Judge(e, func(op string) bool {
@@ -26,7 +29,7 @@ func (c *call) permit(in *bucket, e *effect.Effect, facts access.Facts, found *o
 	switch {
 	case refused == nil:
 		return nil
-	case refused.Why == "":
+	case refused.Why == "", c.Get(askedBy[refused.Op]) != "": // the client knows what it has asked for, and some compare the text with AWS's
 		return s3err.AccessDenied
 	case c.Op == request.CopyObject && (refused.Op == effect.GetObjectTagging || refused.Op == effect.PutObjectTagging):
 		return s3err.AccessDenied.For("%s; x-amz-tagging-directive: REPLACE leaves the source's tags out", refused.Why)
