@@ -338,7 +338,7 @@ func TestBackupToS3(t *testing.T) {
 	wantAnswer(t, s3Do(far.s3, http.MethodPut, "/backups?object-lock", "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"+
 		"<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"), http.StatusOK, "")
 	p.want(0, "is saved", toS3, at(far, server)...)
-	p.want(0, "refuses to remove 1 old file", toS3, at(far, server, "-keep=1")...)
+	p.want(0, "The target refuses to remove", toS3, at(far, server, "-keep=1")...) // the first point, and the indexes of drafts if a run was slow
 	p.want(1, "wrong key", "weed backup -list", at(far, "-to=s3://backups/weed")...)
 	restored, twin := p.restore(at(far, "-from=s3://backups/weed", "-keyFile="+p.dir+"/backup.key")...)
 	restored.wantObjects(twin.s3, "/photos")
