@@ -187,6 +187,10 @@ func StateDir(found []Finding) (int, error) {
 	if i := first(func(e *Entry, f Finding) bool { return f.State && !e.OldState }); i >= 0 {
 		return i, nil
 	}
+	if old := first(func(_ *Entry, f Finding) bool { return f.State }); remembered >= 0 && old >= 0 { // the operator may want that state back
+		return remembered, &MissingStateError{Path: found[remembered].Path, New: true, Given: true,
+			Reason: absence("those files are gone. " + found[old].Path + " has an earlier state: to use it, move its files to " + found[remembered].Path)}
+	}
 	if remembered >= 0 { // the operator has moved the files away, to begin again
 		return remembered, nil
 	}

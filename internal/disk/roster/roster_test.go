@@ -82,6 +82,7 @@ func TestStateDir(t *testing.T) {
 		"moved away":              {[]Finding{b, stateless}, 1, false},
 		"moved to another disk":   {[]Finding{stateless, stateful}, 1, false},
 		"moved, old disk removed": {[]Finding{stateful}, 0, false},
+		"moved away, beside old":  {[]Finding{stale, stateless}, 1, true},
 		"only an old state":       {[]Finding{empty(a, "/"), stale}, -1, true},
 	} {
 		var missing *MissingStateError

@@ -116,7 +116,7 @@ func (s *site) refuseState() error {
 	if to := s.m.roomiest(s, 0); to != nil {
 		other = to.path
 	}
-	return refusef("%s also holds this server's state, which can't move while the server runs. Stop the server, move those of %s that exist from %s to %s, "+
+	return refusef("%s also holds this server's state, which can't move while the server runs. Stop the server, move those of %s that exist from %s to %s, run sync, "+
 		"and start it again. It finds them there, unless -master.mdir, -filer.dir or -secretFile names the old place. Then repeat this command",
 		s.path, strings.Join(roster.StateNames, ", "), s.path, other)
 }
