@@ -132,7 +132,8 @@ test-quick: go ## run the tests that are quick and start no other process
 OTHER_PROCESSES := Machines Monitoring$$ ConsoleInBrowser$$ S3Clients$$ EventsSurviveTheLeader$$ \
 	Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$ \
 	FilersShare(Redis|Cassandra)$$ ObjectsOnPostgres$$ MigrateUnderLoad$$ Backup(OfPostgres|UnderChaos)$$ \
-	EveryEffectAtEveryDoor$$ AdministratorsAtTheFilersPort$$ NameUsedAgain$$
+	EveryEffectAtEveryDoor$$ AdministratorsAtTheFilersPort$$ NameUsedAgain$$ FailedCopyBlocksNoVacuum$$ ServerFindsItsState$$ \
+	Leader(Killed|Paused|CutOff)$$ FollowerCutOff$$ MastersRecoveredWithOldRecords$$ ObjectsGatewaysKilled$$ SeaweedFSTwoCopies$$
 
 # The race detector needs C.
 .PHONY: race
