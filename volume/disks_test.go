@@ -2,7 +2,10 @@ package volume
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -268,6 +271,65 @@ func TestRemovedDirectoryIsReportedUntilForgotten(t *testing.T) {
 	n.finish(wire.DiskCommand{Op: wire.DiskForget, Dir: "/a"})
 	n.stop()
 	if disks := run(t, onlyB).node.Disks(); len(disks) != 1 {
+		t.Fatalf("%+v", disks)
+	}
+}
+
+// TestMovesAvoidOldCopies: a disk that was drained while it was read-only keeps its files, and is used again.
+func TestMovesAvoidOldCopies(t *testing.T) {
+	t.Parallel()
+	d := newFaultyDisks()
+	n := start(t, d.configure)
+	n.put("/3,01637037d6", noise(1<<10, 1)) // the largest volume is the first choice of a plan
+	d.fail(false, func() error { return syscall.EROFS })
+	eventually(t, "the disk is out of service", n.node.AnyDiskOut)
+	n.finish(wire.DiskCommand{Op: wire.DiskDrain, Dir: "/a"})
+	n.put("/3,02637037d6", "after the drain")
+	n.create(4, "")
+	n.create(5, "")
+	n.stop()
+	d.SetFault(nil)
+	n = run(t, d.configure)
+	n.finish(wire.DiskCommand{Op: wire.DiskReplace, Dir: "/a"})
+	var plan wire.DiskAnswer
+	if n.command(wire.DiskCommand{Op: wire.DiskPlan}).want(200).json(&plan); len(plan.Moves) != 1 || plan.Moves[0].Volume == 3 {
+		t.Fatalf("plan %+v", plan.Moves)
+	}
+	n.stop()
+
+	n = run(t, func(c *Config) {
+		d.configure(c)
+		c.Dirs = append(c.Dirs, storage.Directory{Path: "/c", MaxVolumes: 7})
+		c.Dirs[0], c.Dirs[2] = c.Dirs[2], c.Dirs[0] // the last of equally empty disks is the first choice of a drain
+	})
+	n.finish(wire.DiskCommand{Op: wire.DiskDrain, Dir: "/b"})
+	if !d.has("/c/3.dat") || !d.has("/a/3.dat") {
+		t.Error("volume 3 is not in /c, or its old copy is gone")
+	}
+	n.get("/3,02637037d6").want(200).is("after the drain")
+}
+
+// TestDiskThatLostItsPathIsToldApart: the disk that is gone may have volumes, so it stays in the list.
+func TestDiskThatLostItsPathIsToldApart(t *testing.T) {
+	t.Parallel()
+	first, second, spare := t.TempDir(), filepath.Join(t.TempDir(), "disk"), filepath.Join(t.TempDir(), "spare")
+	configure := func(c *Config) {
+		c.FS, c.Dirs = vfs.OS, []storage.Directory{{Path: first, MaxVolumes: 7}, {Path: second, MaxVolumes: 7}}
+	}
+	run(t, configure).stop()
+	if err := os.Rename(second, spare); err != nil {
+		t.Fatal(err)
+	}
+	run(t, configure).stop()
+	if err := errors.Join(os.RemoveAll(second), os.Rename(spare, second)); err != nil {
+		t.Fatal(err)
+	}
+	n := run(t, configure)
+	if disks := n.node.Disks(); len(disks) != 3 || disks[1].Use != "" || !strings.Contains(disks[2].Reason, "another disk has taken its path") {
+		t.Fatalf("%+v", disks)
+	}
+	n.finish(wire.DiskCommand{Op: wire.DiskForget, Dir: second})
+	if disks := n.node.Disks(); len(disks) != 2 || disks[1].Use != "" {
 		t.Fatalf("%+v", disks)
 	}
 }

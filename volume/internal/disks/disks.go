@@ -293,9 +293,15 @@ func (m *Manager) List() []wire.Disk {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range m.roster.Disks {
-		if !slices.Contains(given, e) {
-			all = append(all, wire.Disk{Dir: e.Path, State: string(disk.Missing), Reason: "it is not in -dir", Use: wire.DiskRemoved, Mount: e.Mount})
+		if slices.Contains(given, e) {
+			continue
 		}
+		reason := "it is not in -dir"
+		// The path is listed twice then. The disk that is gone may have volumes, so only an operator gives it up.
+		if slices.ContainsFunc(given, func(g *roster.Entry) bool { return g.Path == e.Path }) {
+			reason = "another disk has taken its path, and is listed too. disk.forget gives up only the missing disk"
+		}
+		all = append(all, wire.Disk{Dir: e.Path, State: string(disk.Missing), Reason: reason, Use: wire.DiskRemoved, Mount: e.Mount})
 	}
 	return all
 }

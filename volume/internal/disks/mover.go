@@ -152,11 +152,30 @@ func (s *site) heldBytes() (sum uint64) {
 	return sum
 }
 
+// hasOldCopy reports whether the directory has a log of a volume that is served elsewhere. A drain leaves such logs on a disk that can't
+// be written. A move never overwrites them, because they may have blobs that the served copy lacks.
+func (s *site) hasOldCopy(v *replica.Volume) bool {
+	_, err := s.files().Stat(storage.Files{Dir: s.path, Collection: v.Collection(), ID: v.ID()}.Base() + ".dat")
+	return err == nil
+}
+
+// targetFor returns the disk that a drain moves a volume to, nil for none.
+func (m *Manager) targetFor(v *replica.Volume, from *site) *site {
+	if to := m.roomiestOf(v.StoredBytes(), func(s *site) bool { return s != from && !s.hasOldCopy(v) }); to != nil {
+		return to
+	}
+	return m.roomiest(from, v.StoredBytes()) // that move fails, and its error names the file that is in the way
+}
+
 // roomiest returns the other disk with the most free space, if so many bytes fit there.
-func (m *Manager) roomiest(from *site, bytes int64) (best *site) {
+func (m *Manager) roomiest(from *site, bytes int64) *site {
+	return m.roomiestOf(bytes, func(s *site) bool { return s != from })
+}
+
+func (m *Manager) roomiestOf(bytes int64, eligible func(*site) bool) (best *site) {
 	most := uint64(bytes)
 	for i, d := range m.store.Directories() {
-		if s := m.sites[i].Load(); s != from && s.takesVolumes() && d.FreeSlots > 0 && d.SpareBytes >= most {
+		if s := m.sites[i].Load(); s.takesVolumes() && d.FreeSlots > 0 && d.SpareBytes >= most && eligible(s) {
 			best, most = s, d.SpareBytes
 		}
 	}
@@ -184,7 +203,7 @@ func (s *site) empty(ctx context.Context) (first error) {
 			return ctx.Err()
 		}
 		err := fmt.Errorf("no other disk has a slot and space for volume %d", v.ID())
-		if to := m.roomiest(s, v.StoredBytes()); to != nil {
+		if to := m.targetFor(v, s); to != nil {
 			err = m.move(ctx, v, to)
 		}
 		first = cmp.Or(first, err)
@@ -293,7 +312,8 @@ func nextMove(loads []*load) (wire.PlannedMove, bool) {
 			// Small differences are left alone, and the target must not become the fuller disk. So a second plan does not undo the first.
 			i := slices.IndexFunc(from.volumes, func(v *replica.Volume) bool {
 				weight := float64(v.StoredBytes() + slotWeight)
-				return to.slots > 0 && v.StoredBytes() <= to.spare && to.share(0) < 0.9*from.share(0) && to.share(weight) <= 1.02*from.share(-weight)
+				return to.slots > 0 && v.StoredBytes() <= to.spare && to.share(0) < 0.9*from.share(0) && to.share(weight) <= 1.02*from.share(-weight) &&
+					!to.site.hasOldCopy(v)
 			})
 			if i < 0 {
 				continue
