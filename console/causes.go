@@ -25,12 +25,21 @@ func hostOf(address string) string {
 // diskFinding describes a disk that is read-only, has failed or is missing.
 func diskFinding(server string, d *wire.Disk) finding {
 	f := finding{Level: bad, What: "The disk of " + d.Dir + " on " + server + " " + d.Predicate() + ".", Links: []cell{serverCell(server)}}
-	f.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. Otherwise replace it: disk.forget and disk.replace in the shell."
+	f.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. "
 	switch {
 	case d.Use == wire.DiskRemoved:
-		f.Then = "It is no longer in -dir. Add it again, or give it up with disk.forget in the shell."
-	case d.Volumes > 0:
-		f.Then += " It has the only copy of " + several(d.Volumes, "volume") + ", which disk.drain may still save."
+		f.Then = "Reason: " + d.Reason + ". Add its directory to -dir, or give it up with disk.forget in the shell."
+	case d.HoldsState: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
+		f.Then += "It holds the server's state. To replace it on a machine with -peers, stop the server, change the disk, and start the server: " +
+			"it fetches its state from the other machines. On a single machine, restore a backup."
+		if d.Volumes > 0 {
+			f.Then += " Keep the old disk: it has the only copy of " + several(d.Volumes, "volume") + "."
+		}
+	default:
+		f.Then += "Otherwise replace it: disk.forget and disk.replace in the shell."
+		if d.Volumes > 0 {
+			f.Then += " It has the only copy of " + several(d.Volumes, "volume") + ", which disk.drain may still save."
+		}
 	}
 	return f
 }

@@ -37,3 +37,19 @@ func TestOneCauseGivesOneBanner(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceForABrokenDisk(t *testing.T) {
+	for _, c := range []struct {
+		disk      wire.Disk
+		want, not string
+	}{
+		{wire.Disk{Volumes: 1}, "disk.forget and disk.replace in the shell. It has the only copy of 1 volume", "stop the server"},
+		{wire.Disk{Volumes: 1, HoldsState: true}, "stop the server, change the disk, and start the server", " disk.drain"},
+		{wire.Disk{HoldsState: true}, "restore a backup", "disk.forget"},
+		{wire.Disk{Use: wire.DiskRemoved, Reason: "another disk has taken its path"}, "another disk has taken its path", "by itself"},
+	} {
+		if got := diskFinding("10.0.0.3:8080", &c.disk).Then; !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+			t.Errorf("%+v: %s", c.disk, got)
+		}
+	}
+}
