@@ -79,7 +79,7 @@ func TestWhyAVolumeIsNotServed(t *testing.T) {
 	held := a.copies()[1]
 	a.locked(func() { delete(a.volumes, 1) })
 	a.beat(true)
-	f.wantReason(1, a.url+" has no files of it", "bring them back")
+	f.wantReason(1, a.url+" has no files of it", "bring them back", "from a backup")
 
 	// Its server is away.
 	a.locked(func() { a.volumes[1] = held })
@@ -106,6 +106,33 @@ func TestWhyAVolumeIsNotServed(t *testing.T) {
 	f.wantReason(1)
 	if lookup := f.get("/dir/lookup?volumeId=1"); lookup.header.Get("Weed-Reason") != "" {
 		t.Errorf("%+v", lookup.header)
+	}
+}
+
+// TestVolumeWithoutFilesIsReportedFirst degrades two volumes with one heartbeat. Reasons that are due together are logged in
+// alphabetical order, which has the read-only copy first.
+func TestVolumeWithoutFilesIsReportedFirst(t *testing.T) {
+	log := &logLines{}
+	f := start(t, nil)
+	f.stop()
+	f.log = slog.New(slog.NewTextHandler(log, nil))
+	f.run()
+	a := f.joined("dc1", "r1", 28)
+	f.assign("")
+	f.wantReason(1)
+	f.wantReason(2)
+	a.beat(true)
+	a.locked(func() {
+		marked := a.volumes[2]
+		marked.ReadOnly, marked.ReadOnlyReason = true, "marked by the operator"
+		a.volumes[2], a.hb.Disks = marked, []wire.Disk{{Dir: "/b", State: "failed"}}
+		delete(a.volumes, 1)
+	})
+	a.beat(true)
+	const lost, readOnly = "bring that disk back", "volume.mark -writable"
+	f.eventually("both complaints", func() bool { return strings.Contains(log.String(), lost) && strings.Contains(log.String(), readOnly) })
+	if text := log.String(); strings.Index(text, lost) > strings.Index(text, readOnly) {
+		t.Errorf("the volume without files was not reported first:\n%s", text)
 	}
 }
 

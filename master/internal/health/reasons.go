@@ -84,6 +84,12 @@ func (h *Controller) missing(v *state.Volume) (away, without []string) {
 	return away, without
 }
 
+// hasNoFiles reports whether all members of a volume have reported without its files. Waiting does not help such a volume.
+func (h *Controller) hasNoFiles(v *state.Volume) bool {
+	_, without := h.missing(v)
+	return len(without) > 0 && len(without) == len(v.Members)
+}
+
 // brokenDisksOf names the broken disks of the members that lack a volume's files, "" for none.
 func (h *Controller) brokenDisksOf(v *state.Volume) string {
 	var parts []string
@@ -108,7 +114,7 @@ func (h *Controller) whyAway(v *state.Volume) string {
 	if broken := h.brokenDisksOf(v); len(without) > 0 && broken != "" {
 		parts = append(parts, broken+": bring that disk back, or restore the volume from a backup")
 	} else if len(without) > 0 {
-		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it", strings.Join(without, ", ")))
+		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it, or restore the volume from a backup", strings.Join(without, ", ")))
 	}
 	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
 		at := term.Best(orphans).At.URL
@@ -214,7 +220,7 @@ const (
 	maxComplaints = 50 // complaints reported at a time
 	maxNamed      = 10 // volumes named in one complaint
 	// patientPulses is the number of heartbeat intervals for which a volume may be degraded before that is reported.
-	// Most volumes recover by then.
+	// Most volumes recover by then. A volume without any files is reported at once.
 	patientPulses = 2
 )
 
@@ -234,7 +240,7 @@ func (h *Controller) noteTroubles() {
 	for _, id := range h.degraded() {
 		since[id] = c.since[id] + 1
 		v, ok := h.term.Machine.Volume(id)
-		if !ok || since[id] <= patientPulses || h.term.Warming() {
+		if !ok || (since[id] <= patientPulses || h.term.Warming()) && !h.hasNoFiles(v) {
 			continue
 		}
 		reason := h.ReasonOf(v)
