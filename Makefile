@@ -133,7 +133,7 @@ OTHER_PROCESSES := Machines Monitoring$$ ConsoleInBrowser$$ S3Clients$$ EventsSu
 	Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$ \
 	FilersShare(Redis|Cassandra)$$ ObjectsOnPostgres$$ MigrateUnderLoad$$ Backup(OfPostgres|UnderChaos)$$ \
 	EveryEffectAtEveryDoor$$ AdministratorsAtTheFilersPort$$ NameUsedAgain$$ FailedCopyBlocksNoVacuum$$ ServerFindsItsState$$ \
-	Leader(Killed|Paused|CutOff)$$ FollowerCutOff$$ MastersRecoveredWithOldRecords$$ ObjectsGatewaysKilled$$ SeaweedFSTwoCopies$$
+	Leader(Killed|Paused|CutOff)$$ FollowerCutOff$$ MastersRecoveredWithOldRecords$$ ObjectsGatewaysKilled$$ SeaweedFSTwoCopies$$ AssignWaitsForANewVolume$$
 
 # The race detector needs C.
 .PHONY: race

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -362,4 +363,22 @@ func TestReplicasLeftOut(t *testing.T) {
 		t.Errorf("a deleted file is served: %v", seen)
 	}
 	waitSame(t, name, primary, other)
+}
+
+// An assign that comes while a new volume gets in sync uses that volume. The heartbeat races with it, so the test has many rounds.
+func TestAssignWaitsForANewVolume(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	c.StartMaster()
+	for range 2 {
+		c.StartVolume("-max=200", "-fsync=never")
+	}
+	last := 0
+	for i := range 100 {
+		volume, _ := strconv.Atoi(newBlobs(t, c, fmt.Sprint("c", i), "001").volume)
+		if i > 0 && volume != last+1 {
+			t.Fatalf("volume %d follows %d: an assign has created more volumes", volume, last)
+		}
+		last = volume
+	}
 }

@@ -66,7 +66,8 @@ func (al *Controller) awaitSync(w Wish) bool {
 			return true
 		}
 		if !al.term.Tree.Syncing(w.Key, w.Pref) {
-			return false
+			_, err := al.term.Tree.Pick(w.Key, w.Pref) // a heartbeat may have brought the volume in sync since the first look
+			return err == nil
 		}
 		select {
 		case <-heard:
