@@ -128,18 +128,14 @@ test: go ## run all tests
 test-quick: go ## run the tests that are quick and start no other process
 	$(GO) test -short $(TESTFLAGS) ./...
 
-# These tests are long, and run the product only as other processes, which the race detector does not see. "make test" runs them.
-OTHER_PROCESSES := Machines Monitoring$$ ConsoleInBrowser$$ S3Clients$$ EventsSurviveTheLeader$$ \
-	Erasure(Chaos|OnThreeMachines|BeyondTheScheme|ByAnOperator|InTheShell)$$ \
-	FilersShare(Redis|Cassandra)$$ ObjectsOnPostgres$$ MigrateUnderLoad$$ Backup(OfPostgres|UnderChaos)$$ \
-	EveryEffectAtEveryDoor$$ AdministratorsAtTheFilersPort$$ NameUsedAgain$$ FailedCopyBlocksNoVacuum$$ ServerFindsItsState$$ \
-	Leader(Killed|Paused|CutOff)$$ FollowerCutOff$$ MastersRecoveredWithOldRecords$$ ObjectsGatewaysKilled$$ SeaweedFSTwoCopies$$ AssignWaitsForANewVolume$$
+# testcluster runs the servers as other processes, which the race detector does not see, and arch only reads source code. "make test" runs both.
+RACE_PACKAGES = $(filter-out weed/internal/test/testcluster weed/internal/arch,$(shell $(GO) list ./...))
 
 # The race detector needs C.
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: go ## run the tests with the race detector
-	$(GO) test -race -timeout=20m -skip='^Test($(subst $() ,|,$(OTHER_PROCESSES)))' $(TESTFLAGS) ./...
+	@$(GO) test -race -timeout=20m $(TESTFLAGS) $(RACE_PACKAGES)
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted
