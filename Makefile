@@ -41,7 +41,7 @@ go:
 
 .PHONY: demo
 demo: curl build ## build, start a store with S3 and the console, show its key and say what to try next
-	@exec internal/demo/demo.sh $(BIN) $(DATA) $(ARGS)
+	@exec deploy/demo/demo.sh $(BIN) $(DATA) $(ARGS)
 
 .PHONY: curl
 curl:

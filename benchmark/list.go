@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 )
 
 // writeList writes the fids that can be read again, one per line.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // Config tells how a Client works. The zero value of every field but Masters means its default.

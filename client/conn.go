@@ -15,8 +15,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/trace"
-	"weed/internal/trust"
+	"weed/internal/cluster/trace"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 )
 

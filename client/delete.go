@@ -11,7 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // Delete deletes a blob on every copy and returns the content bytes it had. A blob that is not there is

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 
 	"github.com/valyala/fasthttp"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // Exists asks the servers of a blob's volume whether they have it, until one does. False is sure: all of them have said

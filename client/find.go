@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // findTime is how long masters may take to say that they are some.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 )
 

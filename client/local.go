@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"weed/internal/blob"
-	"weed/internal/zerocopy"
+	"weed/internal/http/zerocopy"
 )
 
 // Local is a volume server in the process of the client, which needs no connection to it: see Config.Local. Where it

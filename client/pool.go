@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // pool keeps the connections to every server, most recently used first.

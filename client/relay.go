@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"weed/internal/zerocopy"
+	"weed/internal/http/zerocopy"
 )
 
 // relayBytes pass through memory where a relay can't do without.

@@ -10,7 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // In a cluster with a secret a blob is written with a token, and perhaps read with one. A client with the secret signs its own. Any

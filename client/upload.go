@@ -15,7 +15,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // Blob is what an upload sends. Either Data or Reader holds the bytes; they are sent as they are.

@@ -10,7 +10,7 @@ import (
 	"weed/client"
 	"weed/cmd/internal/cli"
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/offline"
 )

@@ -17,8 +17,8 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
-	"weed/internal/backup"
-	"weed/internal/backup/repo"
+	"weed/internal/ops/backup"
+	"weed/internal/ops/backup/repo"
 )
 
 // wholeBackupFlags are the flags of `weed backup` that concern a whole cluster.

@@ -39,7 +39,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/settings"
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 const (

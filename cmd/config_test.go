@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/test/freeport"
 	"weed/internal/test/testfiles"
 )

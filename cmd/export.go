@@ -10,7 +10,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/internal/blob"
-	"weed/internal/export"
+	"weed/internal/ops/export"
 	"weed/storage"
 	"weed/storage/offline"
 )

@@ -13,9 +13,9 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/filer"
-	"weed/internal/kv/boltkv"
-	"weed/internal/kvstore"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/meta/kvstore"
 )
 
 func newFilerCheck() *cobra.Command {

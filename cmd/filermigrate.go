@@ -8,7 +8,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
-	"weed/internal/migrate"
+	"weed/internal/ops/migrate"
 )
 
 // migrateFlags are the flags of `weed filer.migrate`.

@@ -13,7 +13,7 @@ import (
 	"weed/client"
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
-	"weed/internal/seaweed"
+	"weed/internal/ops/seaweed"
 )
 
 // The variables with the key of a user, for tools. Those of AWS are not taken for masters: they may hold a key for another service,

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weed/internal/group"
+	"weed/internal/meta/group"
 
 	"github.com/spf13/cobra"
 

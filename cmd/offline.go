@@ -9,7 +9,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/offline"
 	"weed/takeover/view"

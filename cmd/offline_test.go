@@ -14,9 +14,9 @@ import (
 	"testing"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/internal/test/freeport"
 	"weed/internal/test/testfiles"
-	"weed/internal/vfs"
 	"weed/replica"
 	"weed/storage"
 )

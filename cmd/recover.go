@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/group"
-	"weed/internal/kv/boltkv"
+	"weed/internal/meta/group"
+	"weed/internal/meta/kv/boltkv"
 	"weed/master"
 	"weed/raftstore"
 )

@@ -12,8 +12,8 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
-	"weed/internal/backup"
-	"weed/internal/backup/repo"
+	"weed/internal/ops/backup"
+	"weed/internal/ops/backup/repo"
 	s3request "weed/s3/request"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
-	"weed/internal/secret"
-	"weed/internal/termtext"
+	"weed/internal/security/secret"
+	"weed/internal/text/termtext"
 )
 
 func newSecret() *cobra.Command {

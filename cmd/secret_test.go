@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 )
 
 func TestSecret(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"weed/client"
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
-	"weed/internal/suggest"
+	"weed/internal/text/suggest"
 	"weed/shell"
 )
 

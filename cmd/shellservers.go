@@ -13,7 +13,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/cmd/internal/node"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 	"weed/shell"
 )

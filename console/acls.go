@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weed/console/internal/gateway"
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 )
 
 type ownership struct {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"weed/console/internal/gateway"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/shell"
 )
 

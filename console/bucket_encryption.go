@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"weed/console/internal/gateway"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 	"weed/s3/xmlbody"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weed/internal/events"
+	"weed/internal/bucket/events"
 	"weed/s3/xmlbody"
 )
 

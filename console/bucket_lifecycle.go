@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 )
 
 // ruleNumbers are the fields of a new rule that take a number.

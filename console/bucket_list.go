@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"weed/console/internal/gateway"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // A place is a bucket, or an object in it, as one visitor sees it.

@@ -28,11 +28,11 @@ import (
 	"weed/client"
 	"weed/console/internal/gateway"
 	"weed/console/internal/traffic"
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
-	"weed/internal/trust"
-	"weed/internal/webid"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
+	"weed/internal/security/auth"
+	"weed/internal/security/trust"
+	"weed/internal/security/webid"
 	"weed/internal/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // maxEntries bounds those of a directory that are sorted at a time.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weed/console/internal/gateway"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/s3/keyring"
 )

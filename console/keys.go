@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weed/console/internal/gateway"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/s3/keyring"
 	"weed/s3/request"
 )

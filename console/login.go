@@ -19,9 +19,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/console/internal/gateway"
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/plaintext"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
 

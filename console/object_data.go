@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"weed/console/internal/gateway"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
 )
 
 // attach marks the response as a download. An img element shows a picture all the same, and nothing in it can run as a page.

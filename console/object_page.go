@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weed/console/internal/gateway"
-	headerfield "weed/internal/field"
+	headerfield "weed/internal/http/field"
 )
 
 // An object is a place with the response to its HEAD.

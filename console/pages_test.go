@@ -11,7 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/s3/keyring"
 )
 

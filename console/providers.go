@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"weed/internal/httpx"
-	"weed/internal/webid"
+	"weed/internal/http/httpx"
+	"weed/internal/security/webid"
 )
 
 func showProviders(v *visit) error {

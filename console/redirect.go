@@ -8,7 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // Redirect returns what sends the visitor of a filer or a gateway to the console of the leader. secure says that it has TLS.

@@ -15,10 +15,10 @@ import (
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/semaphore"
 
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 	"weed/s3/access"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/webid"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/webid"
 	"weed/s3/keyring"
 )
 

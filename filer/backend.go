@@ -22,10 +22,10 @@ import (
 	"weed/filer/internal/rules"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
-	"weed/internal/outage"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
+	"weed/internal/task/outage"
 )
 
 // Backend is what a filer and an S3 gateway both work with: chunks, tree, rules and buckets, and their background work. It has no port.

@@ -14,7 +14,7 @@ import (
 	"weed/client"
 	"weed/filer/internal/fakecluster"
 	"weed/filer/objects"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
 

@@ -13,11 +13,11 @@ import (
 	"weed/client"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/auth"
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/lifecycle"
-	"weed/internal/secret"
+	"weed/internal/bucket/lifecycle"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
 )
 
 // Config of a filer. Zero values mean the defaults named.

@@ -13,8 +13,8 @@ import (
 	"weed/filer/internal/identity"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/fence"
-	"weed/internal/pause"
+	"weed/internal/meta/fence"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 

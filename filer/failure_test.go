@@ -18,7 +18,7 @@ import (
 	"weed/filer/internal/fakecluster"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // TestVolumesThatRefuse: a chunk that one volume does not take goes to another one.

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"weed/filer/objects"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // Filer is a Backend with a port for the HTTP API.

@@ -15,7 +15,7 @@ import (
 	"weed/filer/internal/buffers"
 	"weed/filer/internal/httpapi"
 	"weed/filer/internal/tree"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 )
 
 // A directory has no entity tag: whoever names one means something else than what is there.

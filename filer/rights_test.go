@@ -10,10 +10,10 @@ import (
 	"weed/filer/internal/dump"
 	"weed/filer/internal/fakecluster"
 	"weed/filer/internal/tree"
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 )
 
 // testUser is the owner of one of testKeys.

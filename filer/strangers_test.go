@@ -9,10 +9,10 @@ import (
 
 	"weed/filer/internal/fakecluster"
 	"weed/filer/objects"
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 )
 
 func TestStrangerLearnsNothingByDeleting(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weed/filer/internal/httpapi"
-	"weed/internal/outage"
-	"weed/internal/pause"
+	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 )
 
 // TestWatchOver: a master that is away for minutes is worth two lines, one that hangs too, and a short wait none.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/internal/reconcile"
 	"weed/master/internal/recovery"

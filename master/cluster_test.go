@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/test/freeport"
 	"weed/internal/wire"
 )

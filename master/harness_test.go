@@ -21,7 +21,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/test/freeport"
 	"weed/internal/wire"
 )

@@ -14,8 +14,8 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/trust"
 	"weed/master/internal/httpapi"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"

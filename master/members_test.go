@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weed/client"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/test/freeport"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"weed/internal/blob"
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/master/internal/recovery"
 	"weed/master/state"
 	"weed/raftstore"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/internal/keylease"
 	"weed/master/internal/node"

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"weed/internal/clusterid"
-	"weed/internal/pause"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/recovery"

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 // Requests on channelAdmit: one JSON line each way. Then the connection ends, unless it is for the roll call of a member.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/reserve"
+	"weed/internal/disk/reserve"
 )
 
 // checkpoint is Raft's snapshot of a DiskMachine. It has no data. It says that the machine's own file has reached a position, and so needs no entry up

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/reserve"
+	"weed/internal/disk/reserve"
 )
 
 // The checksums of raft.db are in places that 0.3.0 ignores:

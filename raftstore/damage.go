@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/raftstore/internal/boltwalk"
 )
 

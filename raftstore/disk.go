@@ -17,8 +17,8 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"weed/internal/reserve"
-	"weed/internal/vfs"
+	"weed/internal/disk/reserve"
+	"weed/internal/disk/vfs"
 )
 
 const (

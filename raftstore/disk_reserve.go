@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"weed/internal/reserve"
+	"weed/internal/disk/reserve"
 )
 
 const (

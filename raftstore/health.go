@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	diskstate "weed/internal/disk"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 const (

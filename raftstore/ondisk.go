@@ -15,9 +15,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/clusterid"
-	"weed/internal/reserve"
-	"weed/internal/vfs"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/disk/reserve"
+	"weed/internal/disk/vfs"
 	"weed/raftstore/internal/seglog"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 // Propose has the state machine apply command on every server and returns what this server's Apply

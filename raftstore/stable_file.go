@@ -13,8 +13,8 @@ import (
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"weed/internal/reserve"
-	"weed/internal/vfs"
+	"weed/internal/disk/reserve"
+	"weed/internal/disk/vfs"
 )
 
 const (

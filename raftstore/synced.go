@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 // CheckSynced returns nil if the cluster can count on this server: it has all that the leader had when the call began, its disk works,

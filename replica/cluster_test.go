@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replica/link"
 	"weed/replication"
 	"weed/storage"

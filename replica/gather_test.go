@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 )
 

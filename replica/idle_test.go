@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replica/link"
 	"weed/replication"
 	"weed/storage"

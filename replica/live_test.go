@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replication"
 	"weed/storage"
 )

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replication"
 	"weed/storage"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replication"
 	"weed/storage"
 	"weed/storage/record"

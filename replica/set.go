@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"weed/internal/blob"
-	"weed/internal/idlock"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/task/idlock"
 	"weed/replica/link"
 	"weed/replication"
 	"weed/storage"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/upkeep"
 )

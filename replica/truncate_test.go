@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/upkeep"
 )

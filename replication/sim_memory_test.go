@@ -3,7 +3,7 @@ package replication
 import (
 	"slices"
 
-	"weed/internal/remains"
+	"weed/internal/cluster/remains"
 )
 
 // Masters may lose all that they know. They begin anew with what servers report then, and with the rules of package

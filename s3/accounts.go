@@ -13,9 +13,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/webid"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/webid"
 	"weed/s3/internal/iam"
 	"weed/s3/request"
 	"weed/s3/s3err"

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
+	"weed/internal/security/webid"
 	"weed/internal/test/oidctest"
-	"weed/internal/webid"
 	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/internal/iam"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"weed/filer/objects"
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/field"
-	"weed/internal/httprange"
-	"weed/internal/httpx"
+	"weed/internal/http/field"
+	"weed/internal/http/httprange"
+	"weed/internal/http/httpx"
 	"weed/s3/request"
 	"weed/s3/s3err"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"weed/internal/auth"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"

@@ -12,7 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/objects"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/s3/keyring"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"weed/filer/objects"
-	"weed/internal/effect"
-	"weed/internal/httprange"
-	"weed/internal/sse"
+	"weed/internal/bucket/effect"
+	"weed/internal/bucket/sse"
+	"weed/internal/http/httprange"
 	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"

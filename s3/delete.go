@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"weed/filer/objects"
-	"weed/internal/effect"
+	"weed/internal/bucket/effect"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"

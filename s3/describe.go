@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"weed/filer/objects"
-	"weed/internal/field"
+	"weed/internal/http/field"
 	"weed/s3/access"
 	"weed/s3/checksum"
 	"weed/s3/request"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/s3/s3err"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // TestDocumentsShareABudget: while one document holds the budget, others get SlowDown, and objects are not affected.

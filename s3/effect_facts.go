@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 	"weed/s3/access"
 	"weed/s3/request"
 )

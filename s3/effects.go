@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"weed/filer/objects"
-	"weed/internal/acl"
-	"weed/internal/effect"
+	"weed/internal/bucket/acl"
+	"weed/internal/bucket/effect"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/s3err"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 	"weed/s3/keyring"
 )
 

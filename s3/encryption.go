@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"weed/filer/objects"
-	"weed/internal/httpx"
-	"weed/internal/sse"
-	"weed/internal/trace"
+	"weed/internal/bucket/sse"
+	"weed/internal/cluster/trace"
+	"weed/internal/http/httpx"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"

@@ -16,9 +16,9 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/httpx"
-	"weed/internal/secret"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
+	"weed/internal/http/httpx"
+	"weed/internal/security/secret"
 )
 
 const overTLS = "X-Forwarded-Proto: https"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/xmlbody"

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weed/internal/field"
+	"weed/internal/http/field"
 	"weed/s3/postform"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/signature"

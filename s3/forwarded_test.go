@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/audit"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
+	"weed/internal/security/audit"
 	"weed/s3/request"
 	"weed/s3/signature"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weed/filer/objects"
-	"weed/internal/httprange"
+	"weed/internal/http/httprange"
 	"weed/s3/request"
 	"weed/s3/s3err"
 )

@@ -3,7 +3,7 @@ package s3
 import (
 	"slices"
 
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 )
 
 // bound returns a client's list as it is stored. A grant to a name goes to whoever has that name now.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/httprange"
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
+	"weed/internal/http/httprange"
 	"weed/internal/wire"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 	"weed/internal/test/oidctest"
 	"weed/s3/access"
 	"weed/s3/keyring"

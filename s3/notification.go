@@ -3,8 +3,8 @@ package s3
 import (
 	"net/http"
 
-	"weed/internal/events"
-	"weed/internal/httpx"
+	"weed/internal/bucket/events"
+	"weed/internal/http/httpx"
 	"weed/s3/request"
 	"weed/s3/xmlbody"
 )

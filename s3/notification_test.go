@@ -10,8 +10,8 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/events"
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/events"
+	"weed/internal/bucket/lifecycle"
 )
 
 const allEvents = "s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event><Event>s3:ObjectTagging:*</Event><Event>s3:ObjectAcl:Put</Event>" +

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/field"
+	"weed/internal/http/field"
 	"weed/s3/request"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/acl"
-	"weed/internal/effect"
+	"weed/internal/bucket/acl"
+	"weed/internal/bucket/effect"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"

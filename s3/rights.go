@@ -2,7 +2,7 @@ package s3
 
 import (
 	"weed/filer/objects"
-	"weed/internal/auth"
+	"weed/internal/security/auth"
 	"weed/s3/access"
 	"weed/s3/request"
 )

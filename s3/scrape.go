@@ -8,8 +8,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/auth"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 )
 
 // scrapeHandler returns the handler of /metrics. In an open cluster everybody may read metrics, but this port faces strangers there,

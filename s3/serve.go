@@ -12,8 +12,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/objects"
-	"weed/internal/httpx"
-	"weed/internal/trace"
+	"weed/internal/cluster/trace"
+	"weed/internal/http/httpx"
 	"weed/s3/access"
 	"weed/s3/request"
 	"weed/s3/signature"

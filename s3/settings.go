@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/acl"
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/acl"
+	"weed/internal/bucket/lifecycle"
 	"weed/s3/access"
 	"weed/s3/cors"
 	"weed/s3/xmlbody"

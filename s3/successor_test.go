@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 	"weed/s3/signature"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 // completionTime bounds the wait for the masters when a person presses Tab.

@@ -8,7 +8,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/export"
+	"weed/internal/ops/export"
 )
 
 var contentCommands = []Spec{

@@ -11,7 +11,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/address"
+	"weed/internal/cluster/address"
 	"weed/internal/wire"
 )
 

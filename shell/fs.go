@@ -11,7 +11,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 var fsCommands = []Spec{

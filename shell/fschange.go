@@ -13,7 +13,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/blob"
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 type fsCat struct {

@@ -14,7 +14,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/blob"
-	"weed/internal/seaweed"
+	"weed/internal/ops/seaweed"
 	"weed/s3/access"
 )
 

@@ -7,8 +7,8 @@ import (
 	"io"
 	"strings"
 
-	"weed/internal/plaintext"
-	"weed/internal/webid"
+	"weed/internal/security/webid"
+	"weed/internal/text/plaintext"
 	"weed/s3/keyring"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 	"weed/s3/keyring"
 	"weed/s3/request"

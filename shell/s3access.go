@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 )
 
 var s3AccessCommands = []Spec{

@@ -10,9 +10,9 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/pause"
-	"weed/internal/secret"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
+	"weed/internal/security/secret"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/s3/xmlbody"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/events"
+	"weed/internal/bucket/events"
 	"weed/s3/xmlbody"
 )
 

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/keyring"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 	"weed/s3/xmlbody"
 )
 

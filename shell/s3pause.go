@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"weed/internal/paused"
+	"weed/internal/meta/paused"
 	"weed/internal/wire"
 )
 

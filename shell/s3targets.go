@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/events"
+	"weed/internal/bucket/events"
 	"weed/internal/wire"
 )
 

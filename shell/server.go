@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/address"
+	"weed/internal/cluster/address"
 )
 
 var serverCommands = []Spec{

@@ -15,10 +15,10 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
-	"weed/internal/plaintext"
-	"weed/internal/secret"
-	"weed/internal/termtext"
-	"weed/internal/trust"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
+	"weed/internal/text/plaintext"
+	"weed/internal/text/termtext"
 )
 
 // Config says what a Shell works with.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 // table is text in columns, the first row being their titles.

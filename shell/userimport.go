@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/seaweed"
+	"weed/internal/ops/seaweed"
 	"weed/s3/keyring"
 )
 

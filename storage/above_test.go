@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // Tests here fail the disk below compactions, scrubs and tools, and then look into the volume. Packages upkeep and offline can't be

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
-	"weed/internal/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/record"
 )

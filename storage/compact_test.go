@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // fillForCompaction puts 60 blobs, deletes every third and replaces every fifth of the rest.

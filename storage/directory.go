@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"weed/internal/blob"
-	"weed/internal/reserve"
-	"weed/internal/vfs"
+	"weed/internal/disk/reserve"
+	"weed/internal/disk/vfs"
 )
 
 // DirectoryUse says what a store may do in a directory that is open.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // TestExpiredBytes: a scrub tells what a vacuum would take out for its age.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"weak"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // A log is hollow when a compaction has punched holes into the data of its deleted blobs, because the disk had no other space for the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // identify opens directories, at an address, and closes them.

@@ -11,8 +11,8 @@ import (
 	"weak"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
-	"weed/internal/vfs"
 	"weed/storage/record"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // TestFailDelete fails each operation of the deletion of a volume. What is left is all of it or none; when

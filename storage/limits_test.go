@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/record"
 )

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
-	"weed/internal/vfs"
 	"weed/storage/index"
 	"weed/storage/record"
 )

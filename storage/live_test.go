@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // TestLive holds what Live finds in every frozen volume against what Get finds.

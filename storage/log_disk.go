@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

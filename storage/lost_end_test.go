@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // withLostEnd returns the files of a volume of which all is lost but the first puts of keys 1 to 3, and some bytes.

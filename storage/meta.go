@@ -8,7 +8,7 @@ import (
 	"os"
 	"path"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

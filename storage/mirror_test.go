@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 const mirrorDir = "/m"

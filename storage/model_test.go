@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // model knows what a volume must hold. Each key is changed by one goroutine at a time.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // TestMoveSurvivesEveryFault fails each disk operation of a move, alone or together with all later ones, and then cuts the power.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // FuzzFix: whatever the files hold, a rebuild leaves the log alone, accounts for every byte of it, and the volume opens

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // within runs a task once in the middle of a compaction, and returns what that says.

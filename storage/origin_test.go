@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

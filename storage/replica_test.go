@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"

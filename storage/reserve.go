@@ -4,7 +4,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // With Config.ReserveForCompaction a volume is full at a sixteenth of its disk, and the disk keeps enough free for a copy of its

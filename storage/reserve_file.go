@@ -5,8 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"weed/internal/reserve"
-	"weed/internal/vfs"
+	"weed/internal/disk/reserve"
+	"weed/internal/disk/vfs"
 )
 
 // Other programs can take the free space that a Store keeps. But deletions and compactions must write a few blocks before they free

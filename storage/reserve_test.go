@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // TestReserveGrowsWithinABurst: nobody looks at the disk while it is filled, and a tenth of it stays free all the same.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 const (

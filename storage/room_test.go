@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // TestRoomThatCameBackUnseen: a disk is full for a moment, and has room again before anybody looks. What counts is how

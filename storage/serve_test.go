@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replica"
 	"weed/replication"
 	"weed/storage"

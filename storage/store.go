@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/idlock"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/task/idlock"
 )
 
 // Directory is a place for volumes.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"

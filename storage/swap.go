@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // A volume's files are replaced as one. The new ones are made beside the old ones under names with a suffix, durably; a

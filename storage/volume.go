@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/takeover/view"
 )
 

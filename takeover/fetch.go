@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/s3/request"
 )
 

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/s3/signature"
 	"weed/storage"
 	"weed/takeover/view"

@@ -17,7 +17,7 @@ import (
 	"github.com/klauspost/reedsolomon"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/s3/signature"
 	"weed/storage"
 	"weed/storage/offline"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"weed/internal/seaweed"
+	"weed/internal/ops/seaweed"
 	"weed/s3/access"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/storage"
 )

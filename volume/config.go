@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weed/internal/httpx"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/http/httpx"
 	"weed/storage"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 )

@@ -14,7 +14,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/volume/internal/blobapi"
 )

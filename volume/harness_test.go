@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/storage/record"

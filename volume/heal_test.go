@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/test/freeport"
-	"weed/internal/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/blobapi"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/test/freeport"
-	"weed/internal/vfs"
 	"weed/internal/wire"
 	"weed/replication"
 	"weed/storage"

@@ -11,7 +11,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // both returns a client that has the server in its process, and one that has not.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 )

@@ -8,7 +8,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/replica"
 	"weed/replica/link"
 	"weed/replication"

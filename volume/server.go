@@ -13,8 +13,8 @@ import (
 
 	"weed/client"
 	"weed/internal/erasure"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/adminapi"

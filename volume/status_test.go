@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/adminapi"

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"weed/client"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 	"weed/internal/wire"
 )
 

@@ -13,9 +13,12 @@ handed_out='blob[.:]|wire\.\(?\*?(Verify(Event|Progress|Result)|DanglingFile|Lea
 # These were programs, which nobody can import. They are in tools now.
 programs='package weed/cmd/(bench|scale): removed'
 
+# A program can't name an internal type, so the type may move to another folder. This matches a type that has changed in nothing else.
+without_folders() { sed -E 's#weed/internal/([a-z]+/)+#weed/internal/#g' | grep -vP ': changed from (.+) to \1$' || (($? == 1)); }
+
 for release in *.zip; do
 	# apidiff exits with 0 also when it finds something.
-	changes=$("$1" -m -incompatible -allow-internal "$release" weed)
+	changes=$("$1" -m -incompatible -allow-internal "$release" weed | without_folders)
 	breaks=$(grep -P "^- (?!$programs|(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
 	if [[ -n $breaks ]]; then
 		printf 'These changes break programs that use the release %s. Keep the old names, and add new ones:\n%s\n' \

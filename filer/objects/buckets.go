@@ -11,7 +11,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
-	"weed/internal/lanes"
+	"weed/internal/task/lanes"
 )
 
 // maxConflicts is how many changes of others a change of the same object lives through.

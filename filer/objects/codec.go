@@ -11,7 +11,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // The first byte of a value says what it is, and in which layout (filer/FORMAT.md). The tree's entries begin with less.

@@ -15,7 +15,7 @@ import (
 	"weed/filer/codec"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 func sample() *Object {

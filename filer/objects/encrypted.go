@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/filer/codec"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // veil is what a row has of an encrypted object, upload or part, and the key that opens it. Copies of an Object share it, so nobody changes it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"weed/filer/store"
-	"weed/internal/events"
-	"weed/internal/trace"
+	"weed/internal/bucket/events"
+	"weed/internal/cluster/trace"
 )
 
 // Settings of a bucket that this package reads.

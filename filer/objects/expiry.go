@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 )
 
 // A step of a long walk ends at the next key after it has read scannedInStep versions, or has found dueInStep of them due.

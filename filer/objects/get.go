@@ -10,7 +10,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // partsAtOnce is how many parts of an object a reader knows the chunks of.

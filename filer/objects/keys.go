@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // WithKeys lets the buckets encrypt and decrypt objects with a ring, and returns them. It must come before their first use.

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/events"
-	"weed/internal/sse"
+	"weed/internal/bucket/events"
+	"weed/internal/bucket/sse"
 )
 
 // Bucket is a bucket, with what the gateway keeps with it.

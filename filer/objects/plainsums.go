@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"weed/internal/lanes"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
+	"weed/internal/task/lanes"
 )
 
 // Uploads are hashed together only if their bytes wait to be hashed: see package lanes. A plain upload waits in its chunks. An encrypted

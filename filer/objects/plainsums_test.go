@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // TestPlainSums: the MD5 is right with any share of the budget, and all frames are given back.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"io"
 
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // PutOptions say on which conditions an object is written.

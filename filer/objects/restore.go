@@ -10,7 +10,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 	"weed/internal/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"time"
 
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 
 	"golang.org/x/sync/errgroup"
 )

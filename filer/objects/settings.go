@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"weed/filer/store"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // Versioning says whether a bucket keeps the versions of its objects. The values are the words of S3.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"weed/filer/store"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 )
 
 // MaxParts is the highest number of a part.

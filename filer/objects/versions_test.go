@@ -14,7 +14,7 @@ import (
 	"weed/filer/objects/objectstest"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 )
 
 func TestVersionsFollowTheModel(t *testing.T) {

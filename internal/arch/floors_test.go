@@ -26,37 +26,47 @@ type floor struct {
 // Imports point down; neighbours never meet; servers meet over client and wire structs.
 var floors = []floor{
 	{packages: "internal/blob"},
-	{packages: "internal/vfs"},
+	{packages: "internal/disk/vfs"},
 	{packages: "internal/wire"},
 	{packages: "internal/arch"},
 	{packages: "internal/test/testcluster", may: []string{"..."}},
 	{packages: "internal/test/voltest", may: []string{"..."}},
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature", "s3/xmlbody"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
-	{packages: "internal/kv", may: []string{"filer/store"}},
-	{packages: "internal/kv/...", may: []string{"internal/kv", "internal/vfs", "internal/reserve", "internal/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
-	{packages: "internal/kvstore", may: []string{"internal/fence", "internal/kv", "internal/kv/raw", "filer/store"}},
-	{packages: "internal/pgstore", may: []string{"internal/kv/...", "internal/kvstore", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
-	{packages: "internal/sse", may: []string{"filer/store", "internal/pause", "internal/secret"}, tests: []string{"filer/store/storetest/..."}},
-	{packages: "internal/forward", may: []string{"filer/store", "internal/fence", "internal/kv/raw", "internal/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
-	{packages: "internal/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	{packages: "internal/meta/kv", may: []string{"filer/store"}},
+	{packages: "internal/meta/kv/...", may: []string{"internal/meta/kv", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/meta/kvstore", may: []string{"internal/meta/fence", "internal/meta/kv", "internal/meta/kv/raw", "filer/store"}},
+	{packages: "internal/meta/pgstore", may: []string{"internal/meta/kv/...", "internal/meta/kvstore", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/bucket/sse", may: []string{"filer/store", "internal/task/pause", "internal/security/secret"}, tests: []string{"filer/store/storetest/..."}},
+	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	{packages: "internal/meta/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	// A migration sees only the contracts of stores.
-	{packages: "internal/fence", may: []string{"filer/store"}},
-	{packages: "internal/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
-	{packages: "internal/migrate", may: []string{"filer/store", "internal/fence", "internal/kv/raw", "internal/pause"}, tests: []string{"filer/store/...", "internal/..."}},
+	{packages: "internal/meta/fence", may: []string{"filer/store"}},
+	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
+	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
-	{packages: "internal/backup/target"},
-	{packages: "internal/backup/repo", may: []string{"internal/backup/target", "internal/clusterid", "internal/kv", "internal/kv/raw", "internal/wire"}},
-	{packages: "internal/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
-	{packages: "internal/...", may: []string{"internal/..."}},
+	{packages: "internal/ops/backup/target"},
+	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/meta/kv", "internal/meta/kv/raw", "internal/wire"}},
+	{packages: "internal/ops/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
+	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
+	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
+	subject("text"),
+	subject("task"),
+	subject("cluster"),
+	subject("disk"),
+	subject("security", "text", "task"),
+	subject("http", "text", "task", "cluster", "security"),
+	subject("bucket", "security"),
+	subject("meta"),
+	subject("ops", "text", "security", "http"),
+	subject("test", "disk"),
 
-	{packages: "internal/erasure", may: []string{"internal/blob", "internal/vfs"}},
-	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/idlock", "internal/reserve", "internal/vfs"}, tests: []string{"replica", "replication"}},
+	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/reserve", "internal/disk/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
-	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/clusterid", "internal/disk", "internal/pause", "internal/reserve", "internal/vfs"}},
+	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
-	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/trust", "internal/wire"}}, // it writes below TLS
-	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/idlock", "internal/vfs", "internal/wire"}},
+	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/security/trust", "internal/wire"}}, // it writes below TLS
+	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/vfs", "internal/wire"}},
 
 	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
 
@@ -115,7 +125,17 @@ var floors = []floor{
 	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
 	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
 	{packages: "cmd/...", may: []string{"..."}},
+	{packages: "deploy/demo"},
 	{packages: "tools/...", may: []string{"..."}},
+}
+
+// subject is the floor of the packages in a folder of internal, which may use each other and these other folders.
+func subject(name string, uses ...string) floor {
+	f := floor{packages: "internal/" + name + "/...", may: []string{"internal/blob", "internal/wire"}}
+	for _, folder := range append(uses, name) {
+		f.may = append(f.may, "internal/"+folder+"/...")
+	}
+	return f
 }
 
 // masterPart is the floor of a package below master/internal that may use these others.
@@ -171,7 +191,7 @@ var reserves = []reserve{
 	},
 	{
 		imports: []string{"net", "net/http/...", "github.com/valyala/fasthttp/..."},
-		never:   []string{"internal/blob", "internal/vfs", "internal/wire", "storage/...", "replication/...", "topology/..."},
+		never:   []string{"internal/blob", "internal/disk/vfs", "internal/wire", "storage/...", "replication/...", "topology/..."},
 		why:     "pure code can be simulated",
 	},
 	{
@@ -180,7 +200,7 @@ var reserves = []reserve{
 		why:     "the transport of the servers is the servers' choice",
 	},
 	{
-		imports: []string{"net/http/...", "github.com/valyala/fasthttp/...", "weed/internal/httpx"},
+		imports: []string{"net/http/...", "github.com/valyala/fasthttp/...", "weed/internal/http/httpx"},
 		never:   []string{"filer/internal/chunks", "filer/internal/tree", "filer/internal/rules", "filer/internal/buckets", "filer/internal/fsck"},
 		why:     "the gateway and the filer's HTTP API both use these parts",
 	},
@@ -193,7 +213,7 @@ var reserves = []reserve{
 
 // known are packages that must have been read, or the tests look at the wrong tree.
 var known = []string{
-	"internal/arch", "internal/blob", "internal/vfs", "internal/wire", "client", "master", "raftstore", "topology",
+	"internal/arch", "internal/blob", "internal/disk/vfs", "internal/wire", "client", "master", "raftstore", "topology",
 }
 
 // matches reports whether name is what pattern says: exactly, or under it for a pattern in "...".
@@ -241,6 +261,31 @@ func checkFloors(tr *tree) (broken []string) {
 	return broken
 }
 
+// shadowed returns the floors that can never apply, because an earlier floor matches all their packages.
+func shadowed(floors []floor) (broken []string) {
+	for i, later := range floors {
+		top, deep := strings.CutSuffix(later.packages, "/...")
+		for _, earlier := range floors[:i] {
+			if matches(earlier.packages, top) && (!deep || strings.HasSuffix(earlier.packages, "...")) {
+				broken = append(broken, fmt.Sprintf("the floor of %s is shadowed by the floor of %s: move it up", later.packages, earlier.packages))
+			}
+		}
+	}
+	return broken
+}
+
+func TestNoFloorIsShadowed(t *testing.T) {
+	report(t, shadowed(floors))
+	for _, c := range []struct {
+		first, second string
+		want          int
+	}{{"a/...", "a/b", 1}, {"a/...", "a", 1}, {"a/...", "a/b/...", 1}, {"a", "a", 1}, {"...", "a", 1}, {"a", "a/...", 0}, {"a/b", "a/...", 0}, {"a/...", "ab", 0}} {
+		if got := shadowed([]floor{{packages: c.first}, {packages: c.second}}); len(got) != c.want {
+			t.Errorf("%s above %s: %q", c.first, c.second, got)
+		}
+	}
+}
+
 func TestFloors(t *testing.T) {
 	tr := project(t)
 	for _, pkg := range known {
@@ -258,7 +303,7 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 	}{
 		{"storage/a.go", "weed/internal/blob", ""},
 		{"storage/a.go", "weed/storage/needle", ""},
-		{"storage/needle/a.go", "weed/internal/vfs", ""},
+		{"storage/needle/a.go", "weed/internal/disk/vfs", ""},
 		{"storage/a.go", "weed/internal/wire", "storage/... may not import weed/internal/wire"},
 		{"storage/a.go", "weed/storage2", "may not import"},
 		{"storage/a.go", "net/http", "pure code"},
@@ -266,11 +311,14 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"storage/a_test.go", "weed/volume", "may not import"},
 		{"storage/a_test.go", "weed/internal/test/testcluster", ""},
 		{"storage/a_test.go", "flag", ""},
-		{"internal/vfs/a.go", "weed/internal/blob", "may not import"},
+		{"internal/disk/vfs/a.go", "weed/internal/blob", "may not import"},
 		{"internal/wire/a.go", "github.com/valyala/fasthttp", "pure code"},
-		{"internal/httpx/a.go", "weed/internal/wire", ""},
-		{"internal/httpx/a.go", "weed/client", "may not import"},
+		{"internal/http/httpx/a.go", "weed/internal/wire", ""},
+		{"internal/http/httpx/a.go", "weed/client", "may not import"},
 		{"internal/test/testcluster/a.go", "weed/master", ""},
+		{"internal/erasure/a.go", "weed/internal/wire", "may not import"},
+		{"internal/security/auth/a.go", "weed/internal/http/httpx", "may not import"},
+		{"internal/stray/a.go", "fmt", "has no floor"},
 		{"topology/a.go", "weed/storage", "may not import"},
 		{"raftstore/a.go", "weed/internal/blob", "may not import"},
 		{"storage/a.go", "weed/replica", "may not import"},
@@ -292,8 +340,8 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"volume/internal/scrub/a.go", "weed/volume/internal/blobapi", "may not import"},
 		{"filer/store/bolt/a.go", "weed/filer/store", ""},
 		{"filer/internal/chunks/a.go", "weed/filer/internal/tree", "may not import"},
-		{"filer/internal/tree/a.go", "weed/internal/httpx", "both use these parts"},
-		{"internal/kvstore/a.go", "weed/internal/kv/boltkv", "may not import"},
+		{"filer/internal/tree/a.go", "weed/internal/http/httpx", "both use these parts"},
+		{"internal/meta/kvstore/a.go", "weed/internal/meta/kv/boltkv", "may not import"},
 		{"filer/a.go", "weed/storage", "may not import"},
 		{"client/a.go", "weed/internal/blob", ""},
 		{"client/a.go", "weed/volume", "may not import"},

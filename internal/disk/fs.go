@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // FS is a vfs.FS for one directory whose calls go through a Watch.

@@ -8,7 +8,7 @@ import (
 	"path"
 	"syscall"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // ProbeName is the file that a probe writes. It holds no data.

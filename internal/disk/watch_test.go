@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 func running(t *testing.T, cfg Config) *Watch {

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // coded is a log, with all its shards on one shelf.

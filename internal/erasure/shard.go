@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // A shard file is a header, and then blocks. Each block ends with its own checksum, so that one read of the disk yields checked bytes.

@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // ErrNoShard says that a shard is not where it was looked for.

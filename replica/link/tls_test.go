@@ -6,8 +6,8 @@ import (
 	"net"
 	"testing"
 
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 )
 
 // Under TLS a sender writes small frames itself, until the socket is full. The peer's goroutine goes on in the middle of a record.

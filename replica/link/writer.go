@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 )
 
 // A writer puts frames on one connection.

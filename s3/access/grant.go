@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/auth"
+	"weed/internal/security/auth"
 )
 
 // A grant gives a right: in the cluster, below a directory of the filer, or in buckets.

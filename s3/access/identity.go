@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
-	"weed/internal/auth"
-	"weed/internal/jsonfile"
-	"weed/internal/plaintext"
+	"weed/internal/security/auth"
+	"weed/internal/text/jsonfile"
+	"weed/internal/text/plaintext"
 )
 
 // Anonymous is the name of the identity for requests without a signature.

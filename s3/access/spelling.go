@@ -3,8 +3,8 @@ package access
 import (
 	"strings"
 
-	"weed/internal/acl"
-	"weed/internal/sse"
+	"weed/internal/bucket/acl"
+	"weed/internal/bucket/sse"
 )
 
 // Some values have many spellings: the id of an encryption key, and the grantees of an ACL. A condition compares the text that was sent.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weed/internal/field"
+	"weed/internal/http/field"
 	"weed/s3/s3err"
 )
 

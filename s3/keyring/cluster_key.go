@@ -4,7 +4,7 @@ import (
 	"encoding/hex"
 	"strings"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/s3/access"
 )
 

@@ -3,8 +3,8 @@ package keyring
 import (
 	"testing"
 
-	"weed/internal/auth"
-	"weed/internal/secret"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
 )
 
 // The key of each accepted secret may do everything. The key of another secret may do nothing.

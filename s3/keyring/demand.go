@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weed/internal/auth"
+	"weed/internal/security/auth"
 )
 
 // OnDemand is a Ring that asks the masters only while clients log in. It is for masters and volume servers, of which there may be

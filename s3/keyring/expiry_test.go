@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/s3/access"
 )
 

@@ -25,7 +25,7 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 	"weed/s3/access"
 )

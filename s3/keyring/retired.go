@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/auth"
+	"weed/internal/security/auth"
 	"weed/internal/wire"
 	"weed/s3/access"
 )

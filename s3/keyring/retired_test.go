@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/auth"
-	"weed/internal/secret"
-	"weed/internal/webid"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
+	"weed/internal/security/webid"
 	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/request"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/auth"
-	"weed/internal/outage"
-	"weed/internal/secret"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/s3/access"
 )

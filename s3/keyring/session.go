@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"time"
 
-	"weed/internal/auth"
+	"weed/internal/security/auth"
 	"weed/s3/s3err"
 )
 

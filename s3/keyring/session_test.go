@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weed/internal/auth"
-	"weed/internal/secret"
-	"weed/internal/webid"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
+	"weed/internal/security/webid"
 	"weed/s3/access"
 	"weed/s3/s3err"
 )

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/auth"
-	"weed/internal/jsonfile"
-	"weed/internal/plaintext"
+	"weed/internal/security/auth"
+	"weed/internal/text/jsonfile"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 	"weed/s3/access"
 )

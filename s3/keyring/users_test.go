@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/auth"
-	"weed/internal/secret"
+	"weed/internal/security/auth"
+	"weed/internal/security/secret"
 	"weed/s3/access"
 	"weed/s3/request"
 )

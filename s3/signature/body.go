@@ -8,7 +8,7 @@ import (
 	"math"
 	"strconv"
 
-	"weed/internal/lanes"
+	"weed/internal/task/lanes"
 	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"

@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"weed/internal/lanes"
+	"weed/internal/task/lanes"
 	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"

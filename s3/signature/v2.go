@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/field"
+	"weed/internal/http/field"
 	"weed/s3/request"
 	"weed/s3/s3err"
 )

@@ -3,7 +3,7 @@ package xmlbody
 import (
 	"io"
 
-	"weed/internal/acl"
+	"weed/internal/bucket/acl"
 	"weed/s3/s3err"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"strconv"
 
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 	"weed/s3/s3err"
 )
 

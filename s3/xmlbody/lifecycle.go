@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 	"weed/s3/s3err"
 )
 

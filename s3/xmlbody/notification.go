@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weed/internal/events"
+	"weed/internal/bucket/events"
 	"weed/s3/s3err"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/events"
+	"weed/internal/bucket/events"
 )
 
 // Rules that are accepted survive the store and a client that sends them back.

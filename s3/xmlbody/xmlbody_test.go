@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 	"weed/s3/checksum"
 	"weed/s3/cors"
 	"weed/s3/s3err"

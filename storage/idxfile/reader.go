@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"os"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

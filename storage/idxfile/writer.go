@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

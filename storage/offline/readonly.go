@@ -8,7 +8,7 @@ import (
 	"path"
 	"syscall"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 )
 

@@ -4,7 +4,7 @@ import (
 	"hash/crc32"
 	"sync"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

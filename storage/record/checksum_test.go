@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 func noise(n int) []byte {

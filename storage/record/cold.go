@@ -1,6 +1,6 @@
 package record
 
-import "weed/internal/vfs"
+import "weed/internal/disk/vfs"
 
 // Pace holds a reader of a log back: it is called before n bytes are read, and ends the reading by an error.
 type Pace func(n int) error

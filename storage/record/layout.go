@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // Layout is a needle whose data stays on disk: everything but the bytes, and where they are.

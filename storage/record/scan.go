@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // WindowSize is how much of a log is read at once while scanning.

@@ -1,6 +1,6 @@
 package record
 
-import "weed/internal/vfs"
+import "weed/internal/disk/vfs"
 
 // Sum is the checksum of all of a record but its data, which has its own: header, attributes, the data's checksum, time and
 // padding. It is a CRC32-C of 31 bits that is never 0. The zero Sum is not known.

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // SuperblockSize is the length in bytes of a superblock without its extra part.

@@ -3,7 +3,7 @@ package upkeep
 import (
 	"errors"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/record"
 )

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
-	"weed/internal/vfs"
 	"weed/storage"
 )
 

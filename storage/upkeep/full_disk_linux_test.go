@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/idxfile"
 )

@@ -3,7 +3,7 @@ package upkeep
 import (
 	"fmt"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 )
 

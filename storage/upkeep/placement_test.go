@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 func TestPlacementOutlivesPowerCut(t *testing.T) {

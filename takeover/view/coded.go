@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/index"
 	"weed/storage/record"
 )

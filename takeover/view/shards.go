@@ -8,7 +8,7 @@ import (
 
 	"github.com/klauspost/reedsolomon"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

@@ -3,7 +3,7 @@ package view
 import (
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 func TestLargeAndSmallBlocks(t *testing.T) {

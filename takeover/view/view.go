@@ -18,7 +18,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage/record"
 )
 

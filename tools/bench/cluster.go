@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 )
 
 // cluster is three machines that keep the metadata as a group.

@@ -11,8 +11,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/upload"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/http/upload"
 	"weed/replica"
 	"weed/storage"
 )

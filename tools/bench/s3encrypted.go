@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"os"
 
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
 	"weed/s3/xmlbody"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/test/testcert"
-	"weed/internal/trust"
 )
 
 // protected is a store with some protection, and what its requests have cost.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/replica"
 	"weed/storage"
 )

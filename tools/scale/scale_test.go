@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/master"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weed/internal/suggest"
+	"weed/internal/text/suggest"
 )
 
 // Normalise rewrites Go-style arguments into the one form that pflag reads without guessing, and finds the

@@ -15,7 +15,7 @@ import (
 	"github.com/golang/glog"
 	"github.com/spf13/pflag"
 
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 // logFlags are glog's flags that weed takes, with the help that it gives for them. glog keeps them in

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 // logFormat is the value of -logFormat. It belongs to the process, as glog's flags do, and is kept beside them.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 )
 
 // maxPasswordBytes is far more than any password: a file that is longer is another one.

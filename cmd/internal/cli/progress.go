@@ -9,7 +9,7 @@ import (
 	"github.com/golang/glog"
 	"golang.org/x/sys/unix"
 
-	"weed/internal/termtext"
+	"weed/internal/text/termtext"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 )
 
 // TLSFlags say whether a connection to a server is encrypted, and who may have signed its certificate.

@@ -18,11 +18,11 @@ import (
 
 	"weed/client"
 	"weed/cmd/internal/cli"
-	"weed/internal/backup"
-	"weed/internal/backup/repo"
-	"weed/internal/backup/target"
-	"weed/internal/httpx"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/ops/backup"
+	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/backup/target"
+	"weed/internal/security/trust"
 	"weed/master"
 )
 

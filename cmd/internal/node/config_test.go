@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weed/internal/httpx"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/http/httpx"
 	"weed/storage"
 	"weed/takeover/view"
 	"weed/volume"

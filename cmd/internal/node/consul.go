@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/consul"
+	"weed/cmd/internal/consul"
 	"weed/master"
 	"weed/volume"
 )

@@ -15,7 +15,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/filer/store/bolt"
 	"weed/internal/disk/roster"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/raftstore"
 )
 

@@ -17,10 +17,10 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/filer"
 
+	"weed/cmd/internal/consul"
 	filerstore "weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/consul"
-	"weed/internal/paused"
+	"weed/internal/meta/paused"
 	"weed/internal/wire"
 	"weed/s3"
 )

@@ -19,9 +19,9 @@ import (
 	"weed/filer/store/bolt"
 	"weed/filer/store/cassandra"
 	"weed/filer/store/redis"
-	"weed/internal/kv/pgkv"
-	"weed/internal/pgstore"
-	"weed/internal/seaweed"
+	"weed/internal/meta/kv/pgkv"
+	"weed/internal/meta/pgstore"
+	"weed/internal/ops/seaweed"
 )
 
 // storeFlags choose the store of a filer: the embedded one, or one server or cluster.

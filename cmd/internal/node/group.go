@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/filer"
-	"weed/internal/forward"
-	"weed/internal/group"
-	"weed/internal/httpx"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/meta/forward"
+	"weed/internal/meta/group"
+	"weed/internal/security/trust"
 	"weed/raftstore"
 )
 

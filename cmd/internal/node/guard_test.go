@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/test/testcert"
 )
 

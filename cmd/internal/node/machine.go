@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"weed/internal/group"
-	"weed/internal/secret"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
+	"weed/internal/meta/group"
+	"weed/internal/security/secret"
 	"weed/master"
 	"weed/raftstore"
 	"weed/volume"

@@ -13,7 +13,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/internal/blob"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
 	"weed/master"
 	"weed/master/state"
 )

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"weed/internal/memlimit"
+	"weed/cmd/internal/memlimit"
 )
 
 // MemoryLimit returns the memory limit of the container in bytes, or 0 if there is none.

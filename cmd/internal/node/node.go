@@ -17,7 +17,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/settings"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // nodeFlags are the flags that every server has; `weed server` has them once for all its servers.

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/group"
+	"weed/internal/meta/group"
 	"weed/master"
 	"weed/raftstore"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // checkPorts tries the ports of a server before it touches anything. Its error names flags with which the server would

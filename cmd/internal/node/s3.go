@@ -20,9 +20,9 @@ import (
 	"weed/filer/objects"
 
 	filerstore "weed/filer/store"
-	"weed/internal/lifecycle"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/bucket/lifecycle"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/s3"
 	"weed/s3/access"
 

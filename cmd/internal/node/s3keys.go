@@ -11,7 +11,7 @@ import (
 
 	"weed/client"
 	"weed/filer"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/s3"
 	"weed/s3/access"
 	"weed/s3/keyring"

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/backup"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/ops/backup"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/test/testfiles"
 )
 

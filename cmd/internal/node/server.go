@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/consul"
-	"weed/internal/httpx"
-	"weed/internal/secret"
+	"weed/cmd/internal/consul"
+	"weed/internal/http/httpx"
+	"weed/internal/security/secret"
 	"weed/master"
 	"weed/shell"
 	"weed/volume"

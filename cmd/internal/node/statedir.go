@@ -12,7 +12,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/volume"
 )
 

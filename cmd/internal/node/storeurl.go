@@ -16,10 +16,10 @@ import (
 
 	"weed/cmd/internal/cli"
 	filerstore "weed/filer/store"
-	"weed/internal/fence"
-	"weed/internal/group"
-	"weed/internal/kv/boltkv"
-	"weed/internal/migrate"
+	"weed/internal/meta/fence"
+	"weed/internal/meta/group"
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/ops/migrate"
 )
 
 // checkFence keeps a server from starting on a store that takes part in a migration. A group is not asked: its members must run for the migration.

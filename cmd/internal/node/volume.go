@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/takeover/view"
 	"weed/volume"

@@ -14,8 +14,8 @@ import (
 
 	"weed/client"
 	"weed/cmd/internal/cli"
-	"weed/internal/pause"
-	"weed/internal/trust"
+	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/master"
 	"weed/s3"
 	"weed/volume"

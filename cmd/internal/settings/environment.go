@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/suggest"
+	"weed/internal/text/suggest"
 )
 
 const variablePrefix = "WEED_"

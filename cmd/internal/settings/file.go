@@ -12,7 +12,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 )
 
 // maxFileBytes is many times the size of a file with all settings.

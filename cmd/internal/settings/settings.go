@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/suggest"
+	"weed/internal/text/suggest"
 )
 
 // FileFlag names the file.

@@ -23,9 +23,9 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/trust"
 	"weed/s3/request"
 	"weed/s3/signature"
 )

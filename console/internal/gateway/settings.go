@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"weed/internal/lifecycle"
+	"weed/internal/bucket/lifecycle"
 	"weed/s3/xmlbody"
 )
 

@@ -15,8 +15,8 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/pause"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
+	"weed/internal/task/pause"
 )
 
 // Service joins the S3 buckets of a store with the chunks, the rules and the tree that they share with files.

@@ -9,7 +9,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 )
 
 // Keys of the user metadata in which tools such as rclone store file attributes that objects lack.

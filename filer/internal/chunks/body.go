@@ -11,7 +11,7 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 )
 
 // relayFromBytes is the smallest length that is relayed. The kernel then moves the bytes from the volume server's connection to the client's

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 )
 
 // maxCleanupTasks bounds each queue of the cleaner. Beyond this limit, abandoned fids wait for the release of their claim, and claims wait for their

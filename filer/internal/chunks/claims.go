@@ -12,8 +12,8 @@ import (
 	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/outage"
-	"weed/internal/pause"
+	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 const (

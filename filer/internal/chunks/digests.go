@@ -4,7 +4,7 @@ import (
 	"crypto/md5"
 	"io"
 
-	"weed/internal/lanes"
+	"weed/internal/task/lanes"
 )
 
 // digests holds the hashes of one content. The caller waits for them only after each chunk is stored, so that chunks of several uploads are hashed

@@ -11,9 +11,9 @@ import (
 	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/kv/raw"
-	"weed/internal/outage"
-	"weed/internal/pause"
+	"weed/internal/meta/kv/raw"
+	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/kv/raw"
+	"weed/internal/meta/kv/raw"
 )
 
 // Marks are the name-value pairs that are stored with each chunk, to identify its owner.

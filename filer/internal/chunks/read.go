@@ -13,7 +13,7 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 const (

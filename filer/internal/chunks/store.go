@@ -11,8 +11,8 @@ import (
 	"weed/client"
 	"weed/filer/internal/buffers"
 	"weed/filer/store"
-	"weed/internal/lanes"
-	"weed/internal/outage"
+	"weed/internal/task/lanes"
+	"weed/internal/task/outage"
 )
 
 // ErrMismatch says that a blob is not what its entry describes.

@@ -8,7 +8,7 @@ import (
 	"weed/client"
 	"weed/filer/codec"
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 )
 
 var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks go to others", Over: "a volume server accepts chunks again"}

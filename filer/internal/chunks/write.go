@@ -11,8 +11,8 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/internal/buffers"
-	"weed/internal/lanes"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
+	"weed/internal/task/lanes"
 )
 
 const (

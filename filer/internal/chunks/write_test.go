@@ -16,8 +16,8 @@ import (
 	"weed/filer/internal/fakecluster"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
-	"weed/internal/lanes"
-	"weed/internal/outage"
+	"weed/internal/task/lanes"
+	"weed/internal/task/outage"
 )
 
 // signedBody lets the caller compute its SHA-256.

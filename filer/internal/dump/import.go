@@ -12,7 +12,7 @@ import (
 	"weed/filer/internal/buckets"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/field"
+	"weed/internal/http/field"
 	"weed/internal/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // AppendEntry appends the entry at a path as JSON: one object on one line.

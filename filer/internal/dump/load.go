@@ -11,7 +11,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 )
 
 const (

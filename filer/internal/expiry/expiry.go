@@ -17,11 +17,11 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/audit"
-	"weed/internal/lifecycle"
-	"weed/internal/outage"
-	"weed/internal/pause"
-	"weed/internal/paused"
+	"weed/internal/bucket/lifecycle"
+	"weed/internal/meta/paused"
+	"weed/internal/security/audit"
+	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 const (

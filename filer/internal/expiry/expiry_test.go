@@ -17,9 +17,9 @@ import (
 	"weed/filer/objects/objectstest"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
-	"weed/internal/audit"
-	"weed/internal/lifecycle"
-	"weed/internal/paused"
+	"weed/internal/bucket/lifecycle"
+	"weed/internal/meta/paused"
+	"weed/internal/security/audit"
 )
 
 type fixture struct {

@@ -10,7 +10,7 @@ import (
 	"weed/client"
 	"weed/filer/internal/tree"
 	"weed/internal/blob"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 // State bits of a needle.

@@ -12,7 +12,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 

@@ -15,8 +15,8 @@ import (
 	"weed/filer/internal/rules"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/httpx"
-	"weed/internal/pause"
+	"weed/internal/http/httpx"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 

@@ -16,7 +16,7 @@ import (
 	"weed/filer/internal/buffers"
 	"weed/filer/internal/chunks"
 	"weed/filer/internal/tree"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/auth"
-	"weed/internal/effect"
-	"weed/internal/httpx"
+	"weed/internal/bucket/effect"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/httprange"
+	"weed/internal/http/httprange"
 )
 
 // entryOf returns an object as the entry of a file, without its chunks.

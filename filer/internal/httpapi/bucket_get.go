@@ -12,8 +12,8 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/httprange"
-	"weed/internal/sse"
+	"weed/internal/bucket/sse"
+	"weed/internal/http/httprange"
 )
 
 // get serves GET and HEAD. If an object and a directory have the same name, a trailing slash selects the directory.

@@ -7,9 +7,9 @@ import (
 	"net/http"
 
 	"weed/filer/objects"
-	"weed/internal/auth"
-	"weed/internal/effect"
-	"weed/internal/httpx"
+	"weed/internal/bucket/effect"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 )
 
 // Keys is the filer's view of the gateway's access control: the users, and what they may do with S3 buckets.

@@ -5,7 +5,7 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/unserved"
+	"weed/internal/http/unserved"
 )
 
 // put stores an object, or creates a directory.

@@ -15,10 +15,10 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/field"
-	"weed/internal/httpx"
-	"weed/internal/trace"
-	"weed/internal/unserved"
+	"weed/internal/cluster/trace"
+	"weed/internal/http/field"
+	"weed/internal/http/httpx"
+	"weed/internal/http/unserved"
 )
 
 const mimeJSON = "application/json"

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"weed/filer/internal/tree"
-	"weed/internal/httprange"
+	"weed/internal/http/httprange"
 )
 
 // Names of the conditional headers in canonical form, so that fasthttp need not normalize them.

@@ -7,7 +7,7 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/unserved"
+	"weed/internal/http/unserved"
 )
 
 // delete serves DELETE for a file or a directory. With ?tagging it deletes only tags.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weed/filer/internal/tree"
-	"weed/internal/httpx"
-	"weed/internal/pause"
+	"weed/internal/http/httpx"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 

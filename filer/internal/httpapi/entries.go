@@ -12,7 +12,7 @@ import (
 	"weed/filer/internal/buckets"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // dumpCheckTime is how long a save waits for the check of the store.

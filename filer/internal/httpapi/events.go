@@ -4,9 +4,9 @@ import (
 	"errors"
 	"net/http"
 
-	"weed/internal/auth"
-	"weed/internal/events"
-	"weed/internal/httpx"
+	"weed/internal/bucket/events"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 	"weed/internal/wire"
 )
 

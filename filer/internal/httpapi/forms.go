@@ -7,7 +7,7 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // putter stores a content at the path of q, and records the result in q. whole checks the body after it has been read.

@@ -17,8 +17,8 @@ import (
 	"weed/filer/internal/dump"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httprange"
-	"weed/internal/httpx"
+	"weed/internal/http/httprange"
+	"weed/internal/http/httpx"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
 )
 
 // sendResized serves a GET that asks for a smaller picture, as volume servers do. It returns false if the request has no resize parameters, the file

@@ -8,7 +8,7 @@ import (
 	"io"
 	"sync"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // emitter sends an event as a line of JSON. An urgent event flushes all buffered lines.

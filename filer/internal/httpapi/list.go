@@ -14,8 +14,8 @@ import (
 	"weed/filer/internal/dump"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
-	"weed/internal/outage"
+	"weed/internal/http/httpx"
+	"weed/internal/task/outage"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"weed/filer/internal/tree"
-	"weed/internal/paused"
+	"weed/internal/meta/paused"
 	"weed/internal/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/auth"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 )
 
 // put stores a file, appends to a file, or creates a directory.

@@ -10,8 +10,8 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
-	"weed/internal/kv/raw"
+	"weed/internal/http/httpx"
+	"weed/internal/meta/kv/raw"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 )
 
 // request is what a PUT or POST asks for.

@@ -11,7 +11,7 @@ import (
 	"weed/filer/internal/buckets"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
 

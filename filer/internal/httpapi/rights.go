@@ -11,8 +11,8 @@ import (
 	"weed/filer/internal/buckets"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/auth"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
 )
 
 // rights decides what the client of a request may do.

@@ -10,9 +10,9 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/unserved"
+	"weed/internal/http/httpx"
+	"weed/internal/http/unserved"
+	"weed/internal/security/auth"
 	"weed/internal/wire"
 )
 

@@ -20,9 +20,9 @@ import (
 	"weed/filer/internal/rules"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
-	"weed/internal/outage"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
+	"weed/internal/task/outage"
 )
 
 // Config is the part of filer.Config and filer.Deps that concerns HTTP.

@@ -9,8 +9,8 @@ import (
 	"weed/client"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/httpx"
-	"weed/internal/paused"
+	"weed/internal/http/httpx"
+	"weed/internal/meta/paused"
 )
 
 // serveHealth says that the process is up.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"weed/filer/internal/tree"
-	"weed/internal/field"
+	"weed/internal/http/field"
 )
 
 // tagsOf collects the Seaweed-* headers of a request.

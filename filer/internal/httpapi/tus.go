@@ -11,9 +11,9 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/auth"
-	"weed/internal/httpx"
-	"weed/internal/upload"
+	"weed/internal/http/httpx"
+	"weed/internal/http/upload"
+	"weed/internal/security/auth"
 )
 
 // The tus.io protocol, version 1.0.0, for uploads that resume after a broken connection. A request below tusRoot belongs to the protocol if it has

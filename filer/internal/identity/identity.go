@@ -10,8 +10,8 @@ import (
 
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
-	"weed/internal/clusterid"
-	"weed/internal/kv/raw"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/meta/kv/raw"
 )
 
 // sharedFor is how long a store counts as shared after another cluster was seen in it.

@@ -7,7 +7,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 )
 
 func look(t *testing.T, i *Identity) Status {

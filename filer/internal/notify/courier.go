@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/events"
-	"weed/internal/outage"
-	"weed/internal/pause"
-	"weed/internal/paused"
+	"weed/internal/bucket/events"
+	"weed/internal/meta/paused"
+	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 const (

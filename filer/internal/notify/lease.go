@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 // A lease has no date. Another server takes it after it has seen the same version for leaseTime, so clocks need not agree.

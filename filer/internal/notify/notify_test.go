@@ -26,10 +26,10 @@ import (
 	"weed/filer/objects/objectstest"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
-	"weed/internal/events"
-	"weed/internal/pause"
-	"weed/internal/paused"
-	"weed/internal/secret"
+	"weed/internal/bucket/events"
+	"weed/internal/meta/paused"
+	"weed/internal/security/secret"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 

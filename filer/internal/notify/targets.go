@@ -19,10 +19,10 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/events"
-	"weed/internal/paused"
-	"weed/internal/secret"
-	"weed/internal/trace"
+	"weed/internal/bucket/events"
+	"weed/internal/cluster/trace"
+	"weed/internal/meta/paused"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 )
 

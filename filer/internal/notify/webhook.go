@@ -17,9 +17,9 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/events"
-	"weed/internal/field"
-	"weed/internal/secret"
+	"weed/internal/bucket/events"
+	"weed/internal/http/field"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 )
 

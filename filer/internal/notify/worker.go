@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/outage"
-	"weed/internal/pause"
-	"weed/internal/paused"
+	"weed/internal/meta/paused"
+	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 // ErrChanged says that the rules are no longer the version that was to be replaced.

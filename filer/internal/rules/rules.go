@@ -12,7 +12,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 )
 
 const (

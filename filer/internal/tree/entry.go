@@ -16,7 +16,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
 	"weed/internal/blob"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 )
 
 // Entry is a file or a directory. It holds the attributes and, for a file, the list of chunks.

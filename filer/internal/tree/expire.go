@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weed/filer/store"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 )
 
 const (

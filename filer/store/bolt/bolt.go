@@ -12,11 +12,11 @@ import (
 	"fmt"
 
 	"weed/filer/store"
-	"weed/internal/fence"
-	"weed/internal/kv/boltkv"
-	"weed/internal/kv/raw"
-	"weed/internal/kvstore"
-	"weed/internal/reserve"
+	"weed/internal/disk/reserve"
+	"weed/internal/meta/fence"
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/meta/kv/raw"
+	"weed/internal/meta/kvstore"
 )
 
 // ErrInUse says that another process has the store open.

@@ -7,8 +7,8 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest"
-	"weed/internal/kv/boltkv"
-	"weed/internal/kvstore"
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/meta/kvstore"
 )
 
 // A store that an older release has used has no counts. It gets them when it is opened.

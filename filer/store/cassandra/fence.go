@@ -12,7 +12,7 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"weed/filer/store"
-	"weed/internal/fence"
+	"weed/internal/meta/fence"
 )
 
 // A transaction can't depend on a row of another partition. So the fence is a change of the schema: it renames the keys of the two tables that decide.

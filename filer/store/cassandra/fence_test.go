@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/migrate"
-	"weed/internal/migrate/migratetest"
+	"weed/internal/ops/migrate"
+	"weed/internal/ops/migrate/migratetest"
 )
 
 func TestMigration(t *testing.T) {

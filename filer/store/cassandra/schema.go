@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weed/filer/store"
-	"weed/internal/fence"
+	"weed/internal/meta/fence"
 )
 
 // tables are those of layout 1, by name. SCHEMA.md says what is in them.

@@ -14,7 +14,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
-	"weed/internal/fence"
+	"weed/internal/meta/fence"
 )
 
 //go:embed fence.lua

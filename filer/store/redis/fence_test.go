@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/migrate"
-	"weed/internal/migrate/migratetest"
+	"weed/internal/ops/migrate"
+	"weed/internal/ops/migrate/migratetest"
 	"weed/internal/test/redistest"
 )
 

@@ -49,7 +49,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"weed/filer/store"
-	"weed/internal/fence"
+	"weed/internal/meta/fence"
 )
 
 // layout is that of a new tree, layoutS3 that of one in which chunks of files have become those of objects.

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"weed/internal/disk"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // FileName is the name of the file in each directory.

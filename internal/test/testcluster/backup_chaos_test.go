@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 	"weed/internal/test/testcluster"
 )
 

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/test/testcert"
 	"weed/internal/test/testcluster"
-	"weed/internal/trust"
 )
 
 // closedCluster has a secret, TLS and an audit log.

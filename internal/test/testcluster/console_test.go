@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 )
 
 // waitShown returns a page of the console once it has a text.

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/secret"
-	"weed/internal/trust"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/s3/keyring"
 	"weed/s3/request"
 	"weed/s3/signature"

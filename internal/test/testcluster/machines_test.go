@@ -17,7 +17,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/test/testcluster"
 )
 

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 )
 

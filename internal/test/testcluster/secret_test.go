@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/secret"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/test/testcluster"
-	"weed/internal/trust"
 )
 
 // stranger is a client at another address than those on the white list.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/test/testcluster"
 )
 

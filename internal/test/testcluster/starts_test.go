@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/secret"
+	"weed/internal/security/secret"
 	"weed/internal/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 var all = flag.Bool("faults.all", false, "fail every operation on every disk, and pull the plug before each, instead of some of them")

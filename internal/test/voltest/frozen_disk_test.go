@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/test/freeport"
-	"weed/internal/vfs"
 )
 
 // disk puts the files of the first volume server on a disk in memory.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // liar is a disk that says it has synced the logs of volumes, and has not.

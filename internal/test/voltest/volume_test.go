@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume"

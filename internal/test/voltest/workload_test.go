@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/test/freeport"
-	"weed/internal/vfs"
 	"weed/internal/wire"
 )
 

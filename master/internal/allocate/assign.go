@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/master/internal/node"
 	"weed/topology"
 )

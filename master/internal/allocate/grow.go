@@ -10,7 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 )
 
 // TestEveryRouteIsDecided: a route says who may call it, and what changes something is for administrators.

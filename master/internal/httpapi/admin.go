@@ -10,7 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/state"

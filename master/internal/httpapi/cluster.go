@@ -8,7 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/raftstore"

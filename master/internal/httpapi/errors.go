@@ -8,9 +8,9 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/unserved"
-	"weed/internal/upload"
+	"weed/internal/http/httpx"
+	"weed/internal/http/unserved"
+	"weed/internal/http/upload"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/raftstore"

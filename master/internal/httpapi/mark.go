@@ -10,7 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/state"

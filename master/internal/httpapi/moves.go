@@ -8,7 +8,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/master/internal/node"
 	"weed/master/internal/repair"
 	"weed/master/state"

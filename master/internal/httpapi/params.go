@@ -8,8 +8,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/unserved"
+	"weed/internal/http/httpx"
+	"weed/internal/http/unserved"
 	"weed/master/internal/allocate"
 	"weed/master/internal/node"
 	"weed/master/state"

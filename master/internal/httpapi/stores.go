@@ -8,7 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
 

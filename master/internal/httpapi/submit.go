@@ -8,8 +8,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/httpx"
-	"weed/internal/trace"
+	"weed/internal/cluster/trace"
+	"weed/internal/http/httpx"
 	"weed/master/internal/submit"
 )
 

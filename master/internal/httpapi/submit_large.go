@@ -15,9 +15,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/httpx"
-	"weed/internal/unserved"
-	"weed/internal/upload"
+	"weed/internal/http/httpx"
+	"weed/internal/http/unserved"
+	"weed/internal/http/upload"
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/async"

@@ -6,10 +6,10 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/auth"
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 )
 

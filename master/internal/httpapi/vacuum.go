@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/master/internal/node"
 	"weed/master/internal/vacuum"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weed/internal/address"
+	"weed/internal/cluster/address"
 	"weed/master/internal/node"
 	"weed/raftstore"
 )

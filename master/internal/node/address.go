@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/url"
 
-	"weed/internal/address"
+	"weed/internal/cluster/address"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/raftstore"

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/client"
-	"weed/internal/clusterid"
-	"weed/internal/outage"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/task/outage"
 	"weed/master/state"
 	"weed/raftstore"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/topology"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

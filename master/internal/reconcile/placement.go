@@ -3,7 +3,7 @@ package reconcile
 import (
 	"slices"
 
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"

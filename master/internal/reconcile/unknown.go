@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/remains"
+	"weed/internal/cluster/remains"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

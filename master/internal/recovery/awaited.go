@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/clusterid"
-	"weed/internal/outage"
-	"weed/internal/remains"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/cluster/remains"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

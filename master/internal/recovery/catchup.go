@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"weed/internal/blob"
-	"weed/internal/outage"
-	"weed/internal/remains"
+	"weed/internal/cluster/remains"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

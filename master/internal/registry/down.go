@@ -3,7 +3,7 @@ package registry
 import (
 	"slices"
 
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"

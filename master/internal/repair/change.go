@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/term"

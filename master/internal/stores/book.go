@@ -11,9 +11,9 @@ import (
 	"slices"
 	"sync"
 
-	"weed/internal/clusterid"
-	"weed/internal/outage"
-	"weed/internal/vfs"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/disk/vfs"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 )

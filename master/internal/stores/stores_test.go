@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/term/termtest"

@@ -11,8 +11,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
-	"weed/internal/httpx"
-	"weed/internal/outage"
+	"weed/internal/http/httpx"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/node"

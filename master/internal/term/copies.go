@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"weed/internal/blob"
-	"weed/internal/remains"
+	"weed/internal/cluster/remains"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"

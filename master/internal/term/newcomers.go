@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"

@@ -19,7 +19,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // ErrDamaged says that the log has lost an entry that was durable.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 const testSegmentBytes = 8 << 10

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // A record is a header and the entry's data. All numbers are big-endian.

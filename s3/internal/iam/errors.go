@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"weed/client"
-	"weed/internal/webid"
+	"weed/internal/security/webid"
 	"weed/s3/keyring"
 	"weed/s3/s3err"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/plaintext"
+	"weed/internal/text/plaintext"
 	"weed/s3/access"
 	"weed/s3/keyring"
 )

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weed/internal/auth"
-	"weed/internal/webid"
+	"weed/internal/security/auth"
+	"weed/internal/security/webid"
 	"weed/s3/access"
 	"weed/s3/keyring"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/webid"
+	"weed/internal/security/webid"
 	"weed/s3/access"
 	"weed/s3/keyring"
 )

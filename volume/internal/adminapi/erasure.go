@@ -11,7 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/erasure"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )

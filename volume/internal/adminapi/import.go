@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/storage"
 	"weed/storage/offline"
 	"weed/volume/internal/core"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/replica"
 	"weed/storage"
 	"weed/storage/upkeep"

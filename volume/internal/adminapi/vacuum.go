@@ -4,7 +4,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/auth"
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/trust"
+	"weed/internal/http/httpx"
+	"weed/internal/security/auth"
+	"weed/internal/security/trust"
 )
 
 // Access decides who may send a request for a blob in a cluster with a secret. A writer needs the token that the masters

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
-	"weed/internal/unserved"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
+	"weed/internal/http/unserved"
 	"weed/replica"
 	"weed/volume/internal/core"
 	"weed/volume/internal/httperr"

@@ -3,7 +3,7 @@ package blobapi
 import (
 	"context"
 
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 )
 
 const (

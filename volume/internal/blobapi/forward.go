@@ -11,8 +11,8 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/outage"
+	"weed/internal/http/httpx"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"

@@ -9,9 +9,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httprange"
-	"weed/internal/httpx"
-	"weed/internal/imaging"
+	"weed/internal/http/httprange"
+	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
 )
 
 // sendResized answers a GET that wants a picture smaller than it is. It returns false when there is nothing

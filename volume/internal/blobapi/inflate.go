@@ -9,7 +9,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"weed/internal/upload"
+	"weed/internal/http/upload"
 	"weed/storage"
 	"weed/volume/internal/httperr"
 )

@@ -10,9 +10,9 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/httprange"
-	"weed/internal/httpx"
-	"weed/internal/upload"
+	"weed/internal/http/httprange"
+	"weed/internal/http/httpx"
+	"weed/internal/http/upload"
 	"weed/replica"
 	"weed/replication"
 	"weed/storage"

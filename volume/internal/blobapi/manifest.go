@@ -13,8 +13,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/plaintext"
-	"weed/internal/upload"
+	"weed/internal/http/upload"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/httperr"

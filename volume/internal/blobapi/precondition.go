@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httprange"
+	"weed/internal/http/httprange"
 	"weed/replica"
 	"weed/storage"
 	"weed/volume/internal/httperr"

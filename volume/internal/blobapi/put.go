@@ -15,8 +15,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/upload"
+	"weed/internal/http/httpx"
+	"weed/internal/http/upload"
 	"weed/replica"
 	"weed/replication"
 	"weed/storage"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/httprange"
+	"weed/internal/http/httprange"
 )
 
 // writeRanges sends several ranges as multipart/byteranges. Content-Type must be set to the type of the content.

@@ -8,8 +8,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httpx"
-	"weed/internal/outage"
+	"weed/internal/http/httpx"
+	"weed/internal/task/outage"
 	"weed/replica"
 	"weed/replication"
 	"weed/storage"

@@ -8,8 +8,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
-	"weed/internal/httprange"
-	"weed/internal/upload"
+	"weed/internal/http/httprange"
+	"weed/internal/http/upload"
 	"weed/storage"
 	"weed/volume/internal/httperr"
 )

@@ -22,7 +22,7 @@ import (
 
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/core"

@@ -11,7 +11,7 @@ import (
 
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"weed/internal/disk"
-	"weed/internal/vfs"
+	"weed/internal/disk/vfs"
 )
 
 // router sends each call to the file system of its directory.

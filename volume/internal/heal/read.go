@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/replica"
 	"weed/storage"
 	"weed/volume/internal/core"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )

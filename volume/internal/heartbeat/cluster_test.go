@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/internal/clusterid"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )

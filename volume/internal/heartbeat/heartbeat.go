@@ -13,7 +13,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
-	"weed/internal/outage"
+	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 	"weed/volume/report"

@@ -9,7 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/erasure"
-	"weed/internal/pause"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )

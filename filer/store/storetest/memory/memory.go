@@ -6,8 +6,8 @@ package memory
 
 import (
 	"weed/filer/store"
-	"weed/internal/kv/memkv"
-	"weed/internal/kvstore"
+	"weed/internal/meta/kv/memkv"
+	"weed/internal/meta/kvstore"
 )
 
 // Store is a store in memory.

@@ -1,0 +1,111 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+
+	"weed/filer/store"
+	"weed/internal/meta/fence"
+	"weed/internal/meta/kv/raw"
+)
+
+// Backend is the store of a member that leads.
+type Backend struct {
+	Store    store.Store
+	Buckets  store.Buckets
+	Counter  store.Counter
+	Extended store.Extended
+	Queues   store.Queues
+	Checker  store.Checker
+	Raw      raw.Store
+	Fence    fence.Store
+	Events   fence.Queues
+}
+
+// Status is what a member tells its clients.
+type Status struct {
+	Leads  bool
+	Term   uint64 // of two members that say that they lead, the one with the higher term does
+	Leader string // as far as the member knows
+	// The rest counts only from the leader.
+	Copies        int
+	Spread        store.Spread
+	TakesContents bool
+	Damage        string
+	Degraded      string // see store.Degradable
+}
+
+// Member is the member of a group that a Server belongs to.
+type Member interface {
+	// Serve calls do if the member leads, and has applied all that was acknowledged. It returns the error of do, or ErrNotLeader.
+	Serve(ctx context.Context, do func(*Backend) error) error
+	// Status returns the status, and a channel that is closed when Leads may have changed.
+	Status() (Status, <-chan struct{})
+}
+
+// Server serves the operations of clients on one member.
+type Server struct {
+	member Member
+
+	mu    sync.Mutex
+	links map[*link]struct{}
+}
+
+// NewServer returns a server without connections.
+func NewServer(m Member) *Server { return &Server{member: m, links: map[*link]struct{}{}} }
+
+// Serve serves a connection until it or ctx ends, and closes the connection.
+func (s *Server) Serve(ctx context.Context, conn net.Conn) {
+	l := newLink(ctx, conn, end{serve: s.serve, hear: func([]byte) error { return nil }, status: func() ([]byte, <-chan struct{}) {
+		status, changed := s.member.Status()
+		return encode(&status), changed
+	}})
+	s.mu.Lock()
+	s.links[l] = struct{}{}
+	s.mu.Unlock()
+	_ = l.run() // clients come and go
+	s.mu.Lock()
+	delete(s.links, l)
+	s.mu.Unlock()
+}
+
+// Disconnect ends all connections. Their clients repeat their reads at the leader, and connect again.
+func (s *Server) Disconnect() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for l := range s.links {
+		l.stop(ErrNotLeader)
+	}
+}
+
+func (s *Server) serve(ctx context.Context, op byte, args []byte) []byte {
+	ctx, op, args = detachToken(ctx, op, args)
+	if serve := handlers[op]; serve != nil {
+		return serve(ctx, s, args)
+	}
+	return encode(&reply[none]{Error: describe(fmt.Errorf("the group does not know operation %d: upgrade its members first", op))})
+}
+
+// held asks all clients which of some chunks they are reading. A client that does not answer is gone, and so are its reads.
+func (s *Server) held(ctx context.Context, fids []string) (held []string, _ error) {
+	s.mu.Lock()
+	links := slices.Collect(maps.Keys(s.links))
+	s.mu.Unlock()
+	args, answers := encode(&fids), make([][]string, len(links))
+	var group sync.WaitGroup
+	errs := make([]error, len(links))
+	for i, l := range links {
+		group.Go(func() {
+			if answer, err := l.call(ctx, heldID, args); err == nil {
+				errs[i] = decode(answer, &answers[i])
+			}
+		})
+	}
+	group.Wait()
+	return slices.Concat(answers...), errors.Join(errors.Join(errs...), ctx.Err())
+}

@@ -1,0 +1,129 @@
+package kvstore
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"weed/filer/store"
+	"weed/internal/meta/kv"
+	"weed/internal/meta/kv/memkv"
+)
+
+// The suite of package storetest runs in filer/store/storetest/memory, which is these rules on memkv.
+
+// counting returns a store in which the size of an object is the length of its head.
+func counting(e kv.Engine) (*Store, buckets) {
+	opts := store.Options{Size: func(head []byte) int64 { return int64(len(head)) }}
+	return New(e, opts), buckets{e, &opts}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func write(t *testing.T, b buckets, bucket, key, head, body string) {
+	t.Helper()
+	e := store.Edit{Set: store.Objects, Name: store.Name{Key: key}, Head: []byte(head)}
+	if body != "" {
+		e.Body = []byte(body)
+	}
+	must(b.Change(t.Context(), bucket, store.Change{Edits: []store.Edit{e}}))
+}
+
+func TestUsageFollowsChanges(t *testing.T) {
+	ctx, random := t.Context(), rand.New(rand.NewPCG(27, 3))
+	_, b := counting(memkv.New())
+	must(b.PutBucket(ctx, "b", 0, nil))
+	for step := range 1000 {
+		var c store.Change
+		for _, key := range random.Perm(8)[:2] { // the second edit often fails after the first has been counted
+			c.Edits = append(c.Edits, store.Edit{Set: store.Set(1 + random.IntN(2)), Name: store.Name{Key: fmt.Sprint(key)}, Head: make([]byte, random.IntN(50))})
+			if e := &c.Edits[len(c.Edits)-1]; random.IntN(2) == 0 {
+				e.Was, e.Do = store.Any, store.Action(random.IntN(3))
+			}
+		}
+		_, _ = b.Change(ctx, "b", c)
+		var want store.Usage
+		for _, row := range must(b.Rows(ctx, "b", store.Objects, store.PageOptions{Limit: 10})).Rows {
+			want = store.Usage{Objects: want.Objects + 1, Bytes: want.Bytes + int64(len(row.Head))}
+		}
+		if got := must(b.Usage(ctx, "b")); got != want {
+			t.Fatalf("step %d: %+v, want %+v", step, got, want)
+		}
+	}
+}
+
+func TestUsageIsRightOrUnknown(t *testing.T) {
+	ctx, e := t.Context(), memkv.New()
+	s, b := counting(e)
+	must(b.PutBucket(ctx, "counted", 0, nil))
+	must(buckets{e, &store.Options{}}.PutBucket(ctx, "old", 0, nil))
+	for _, name := range []string{"counted", "old"} {
+		write(t, buckets{e, &store.Options{}}, name, "a", "123", "")
+		write(t, b, name, "b", "45", "")
+		if got, err := b.Usage(ctx, name); !errors.Is(err, store.ErrNotCounted) {
+			t.Errorf("%s after a change that was not counted: %+v, %v", name, got, err)
+		}
+	}
+	if err := s.CountBuckets(ctx); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"counted", "old"} {
+		if got := must(b.Usage(ctx, name)); got != (store.Usage{Objects: 2, Bytes: 5}) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestRepair(t *testing.T) {
+	ctx, e := t.Context(), memkv.New()
+	s, b := counting(e)
+	dir := must(s.Put(ctx, "/lost", 0, store.Record{Dir: true}, store.Effects{}))
+	removed := must(s.Put(ctx, "/removed", 0, store.Record{Dir: true}, store.Effects{}))
+	for _, path := range []store.Path{"/lost/a", "/removed/b"} {
+		must(s.Put(ctx, path, 0, store.Record{Value: []byte("f")}, store.Effects{}))
+	}
+	lost, gone := must(b.PutBucket(ctx, "lost", 0, nil)), must(b.PutBucket(ctx, "gone", 0, nil))
+	must(b.PutBucket(ctx, "kept", 0, nil))
+	must(b.Change(ctx, "gone", store.Change{Edits: []store.Edit{{Set: store.Parts, Name: store.Name{Key: "upload"}}}}))
+	write(t, b, "kept", "torn", "12", "body")
+	write(t, b, "kept", "whole", "345", "body")
+	write(t, b, "lost", "object", "6789", "")
+	must(b.Change(ctx, "lost", store.Change{Edits: []store.Edit{{Set: store.History, Name: store.Name{Key: "object", ID: "1"}}}}))
+	err := errors.Join(s.RemoveTree(ctx, "/removed", removed), b.RemoveBucket(ctx, "gone", gone), change(ctx, e, kv.Cost{}, func(t txn) error {
+		body, _ := t.first(kv.Bodies, "", "")
+		t.Delete(kv.Bodies, body)
+		t.Delete(kv.Tree, nodeKey(rootID, "lost"))
+		t.Delete(kv.Buckets, "lost")
+		return nil
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	path, bucket := fmt.Sprint("/lost+found/", dir), fmt.Sprint("lost-found-", lost)
+	want := []string{"A directory is lost. Its entries are in " + path + ".",
+		"The name and the settings of a bucket are lost. Its objects are in the bucket " + bucket + ".",
+		`The content of "torn" in the bucket kept is lost. The key was removed.`}
+	if notes := must(s.Repair(ctx, Placeholders{Versioned: []byte("versioned")})); !slices.Equal(notes, want) {
+		t.Errorf("notes %q, want %q", notes, want)
+	}
+	if got := must(b.Bucket(ctx, bucket)).Value; string(got) != "versioned" {
+		t.Errorf("the bucket with a history is %q", got)
+	}
+	must(s.Find(ctx, store.Path(path+"/a")))
+	for name, bytes := range map[string]int64{bucket: 4, "kept": 3} {
+		if got := must(b.Usage(ctx, name)); got != (store.Usage{Objects: 1, Bytes: bytes}) {
+			t.Errorf("bucket %s has %+v", name, got)
+		}
+	}
+	if notes := must(s.Repair(ctx, Placeholders{})); notes != nil {
+		t.Errorf("a second repair: %q", notes)
+	}
+}

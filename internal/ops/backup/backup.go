@@ -1,0 +1,221 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/backup/target"
+	"weed/internal/security/secret"
+	"weed/internal/wire"
+)
+
+// Options are those of one backup.
+type Options struct {
+	Pace
+	Keep       repo.Keep
+	Full       bool     // relies on no earlier point
+	SkipStores []string // ids of metadata stores that are left out
+}
+
+// Result describes a published point.
+type Result struct {
+	Point   *repo.Point
+	First   bool // the target has no other point
+	Thinned repo.Thinned
+}
+
+// Backup adds a point to a repository, and then thins the repository. An error may come with a point: thinning has failed, or the cluster has damaged blobs.
+func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (result Result, err error) {
+	records, err := c.client.Records(ctx)
+	if err != nil {
+		return result, err
+	}
+	var status wire.BackupStatus
+	if result.Point, err = c.addPoint(ctx, to, records.Cluster, &opts); err == nil {
+		status.Time = result.Point.Time.Unix()
+		result.Thinned, err = to.Thin(ctx, opts.Keep)
+		if err != nil {
+			err = fmt.Errorf("the point is saved, but old points were not thinned: %w", err)
+		}
+		points, _ := to.Points(ctx) // only for a hint
+		result.First, err = len(points)+result.Thinned.Points == 1, cmp.Or(err, damageOf(result.Point))
+	}
+	if err != nil {
+		status.Failure = err.Error()
+	}
+	c.report(ctx, status)
+	return result, err
+}
+
+func damageOf(p *repo.Point) error {
+	if i := slices.IndexFunc(p.Volumes, func(v repo.Volume) bool { return v.Damage != 0 }); i >= 0 {
+		return fmt.Errorf("the point is saved, but volume %d is damaged on all its servers, and so in the backup: weed shell -c 'volume.check -scrub %[1]d' says more", p.Volumes[i].ID)
+	}
+	return nil
+}
+
+func (c *Cluster) addPoint(ctx context.Context, to *repo.Repo, cluster string, opts *Options) (*repo.Point, error) {
+	if err := checkDir(to.Target); err != nil {
+		return nil, err
+	}
+	stores, err := c.stores(ctx, opts.SkipStores)
+	if err != nil {
+		return nil, err
+	}
+	run, err := to.Begin(ctx, cluster, opts.Full)
+	if err != nil {
+		return nil, err
+	}
+	j := &job{Options: opts, cluster: c, repo: to, run: run, stores: stores}
+	if err = j.checkBucket(ctx); err == nil {
+		err = j.do(ctx)
+	}
+	if err != nil {
+		run.Abort(ctx)
+		return nil, err
+	}
+	return &run.Draft, nil
+}
+
+// job is one backup.
+type job struct {
+	*Options
+	cluster *Cluster
+	repo    *repo.Repo
+	run     *repo.Run
+	stores  []*remoteStore
+}
+
+func (j *job) do(ctx context.Context) error {
+	// Most blobs are copied before the lease, so that deletions wait only for a short time.
+	if len(j.stores) > 0 {
+		if err := j.copyVolumes(ctx, "blobs"); err != nil {
+			return err
+		}
+	}
+	ctx, lease, err := takeLease(ctx, j.run.ID, j.stores)
+	if err != nil {
+		return err
+	}
+	defer lease.end(ctx)
+	if err = j.copyMoment(ctx); err == nil {
+		err = lease.confirm(ctx)
+	}
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return j.run.Publish(ctx)
+}
+
+// copyMoment copies the names first. All chunks that they refer to were written before, so the volumes have them afterwards.
+func (j *job) copyMoment(ctx context.Context) error {
+	p := &j.run.Draft
+	p.Stores = slices.DeleteFunc(p.Stores, func(n repo.Names) bool {
+		return !slices.ContainsFunc(j.stores, func(s *remoteStore) bool { return s.id == n.ID })
+	})
+	p.Time, p.Skipped = time.Now(), j.SkipStores
+	for _, s := range j.stores {
+		if err := j.copyNames(ctx, s); err != nil {
+			return err
+		}
+	}
+	var keys wire.S3Keys
+	err := persist(ctx, patience, func() (err error) {
+		keys, err = j.cluster.client.S3Keys(ctx, keys)
+		return err
+	})
+	if err == nil {
+		err = j.copyVolumes(ctx, "new blobs")
+	}
+	if err != nil {
+		return err
+	}
+	p.Keys, p.Secrets = keys.Keys, j.secretsOf(keys.Keys)
+	return persist(ctx, patience, func() error {
+		records, err := j.cluster.client.Records(ctx)
+		if err == nil && records.Cluster != p.Masters.Cluster {
+			return errors.New("the masters were replaced during the backup: run it again")
+		}
+		if err == nil {
+			p.Masters = records
+		}
+		return err
+	})
+}
+
+// secretsOf returns the ids of the secrets that a restore needs. A store has accepted this tool's secret, and seals its own keys with it.
+func (j *job) secretsOf(keys []wire.S3Key) (ids []string) {
+	if len(j.stores) > 0 {
+		ids = append(ids, j.cluster.secret.ID())
+	}
+	for i := range keys {
+		if id := secret.SealerID(keys[i].Secret); id != "" && !wire.IsRetired(keys[i].AccessKey) && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// saveIfDue saves the draft now and then. update first adds the unfinished work to the draft, unless it is nil.
+func (j *job) saveIfDue(ctx context.Context, update func() error) error {
+	if !j.run.IsDue() {
+		return nil
+	}
+	if update != nil {
+		if err := update(); err != nil {
+			return err
+		}
+	}
+	return j.run.Save(ctx)
+}
+
+const insideAdvice = "a backup there would be lost with the cluster: choose a place outside of it"
+
+// checkDir refuses a target within the directory of a server.
+func checkDir(t target.Target) error {
+	dir, ok := t.(target.Dir)
+	if !ok {
+		return nil
+	}
+	at, err := filepath.Abs(string(dir))
+	for ; err == nil && at != filepath.Dir(at); at = filepath.Dir(at) {
+		if linked, err := filepath.EvalSymlinks(at); err == nil {
+			at = linked
+		}
+		for _, name := range []string{".weed.id", boltkv.FileName, "raft/raft.db"} {
+			if _, err := os.Stat(filepath.Join(at, name)); err == nil {
+				return fmt.Errorf("%s is the directory of a server, and %s", at, insideAdvice)
+			}
+		}
+	}
+	return err
+}
+
+// checkBucket refuses a bucket of the cluster itself. It looks for the run's draft, because a proxy may give the cluster any address.
+func (j *job) checkBucket(ctx context.Context) error {
+	b, ok := j.repo.Target.(*target.Bucket)
+	if !ok {
+		return nil
+	}
+	for _, s := range j.stores {
+		err := j.cluster.send(ctx, request{method: http.MethodHead, server: s.server(), path: wire.PathObject,
+			query: url.Values{"bucket": {b.Name}, "key": {b.Prefix + j.run.DraftName()}}}, nil)
+		if err == nil {
+			return fmt.Errorf("%s is a bucket of this cluster, and %s", b, insideAdvice)
+		}
+		if statusOf(err) != http.StatusNotFound {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/bucket/sse"
+	"weed/internal/wire"
+)
+
+// planBucket creates the bucket if it is missing, and lists its keys.
+func (r *partRestore) planBucket(ctx context.Context, saved store.Store, p *plan) (unit, error) {
+	rows, err := saved.Buckets()
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := rows.Bucket(ctx, r.Bucket)
+	if errors.Is(err, store.ErrNoBucket) {
+		return nil, errNotSaved
+	}
+	keys, _, keysErr := saved.Setting(ctx, sse.Setting)
+	if err = cmp.Or(err, keysErr); err != nil {
+		return nil, err
+	}
+	common := wire.RestoreItem{Bucket: cmp.Or(r.As, r.Bucket), Private: r.As != "" && r.As != r.Bucket, EncryptionKeys: keys}
+	item := common
+	item.Value = bucket.Value
+	outcome, err := r.send(ctx, &item, nil)
+	if r.tally.NewBucket = outcome == wire.Restored; err != nil {
+		return nil, err
+	}
+	versions := objects.New(rows, nil, time.Now).Versions()
+	err = versions.EachSaved(ctx, r.Bucket, "", func(v *objects.Saved) error {
+		if p.bytes += sizeOf(v.Chunks); v.Latest {
+			return p.add(v.Row.Key, v.Chunks)
+		}
+		return nil
+	})
+	return func(ctx context.Context, key string) error {
+		return versions.EachSaved(ctx, r.Bucket, key, func(v *objects.Saved) error {
+			item := common
+			item.Key, item.Value, item.Body, item.Latest = key, v.Row.Head, v.Row.Body, v.Latest
+			return r.restore(ctx, key, &item, v.Chunks)
+		})
+	}, err
+}

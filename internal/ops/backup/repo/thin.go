@@ -1,0 +1,171 @@
+package repo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"weed/internal/ops/backup/target"
+)
+
+// staleAfter is the age of a draft at which its run counts as dead. A mistake makes that run fail, and harms no point.
+const staleAfter = 15 * time.Minute
+
+// Thinned is the result of Thin.
+type Thinned struct {
+	Points int   // that were removed
+	Bytes  int64 // that were freed
+	Locked int   // points and other files that the target keeps for now
+}
+
+// Thin removes the points that keep does not name, the drafts of dead runs, and then the files that nothing needs. It may run beside
+// backups and other calls.
+func (r *Repo) Thin(ctx context.Context, keep Keep) (done Thinned, err error) {
+	all, err := r.entries(ctx)
+	points := pointsOf(all)
+	if err != nil || len(points) == 0 {
+		return done, err
+	}
+	// This is the target's time, so the clocks of the runs do not matter.
+	latest := slices.MaxFunc(points, func(a, b Entry) int { return a.modified.Compare(b.modified) }).modified
+	surplus, sweep := keep.surplus(points, time.Now()), len(keep) > 0
+	for _, e := range all {
+		files := e.earlier
+		switch {
+		case slices.ContainsFunc(surplus, func(s Entry) bool { return s.Run == e.Run }), e.IsDraft() && !e.modified.After(latest) && r.hasEnded(ctx, e, latest):
+			files, sweep = append(files, e.name), true
+		case e.IsDraft() || latest.Sub(e.modified) < staleAfter: // the run may still look for its previous draft
+			continue
+		}
+		// In order, because an earlier draft that stayed alone would refer to files that are gone.
+		for i := 0; i < len(files) && err == nil; i++ {
+			if err = r.Target.Remove(ctx, files[i]); err == nil && files[i] == e.name && !e.IsDraft() {
+				done.Points++
+			}
+		}
+		if errors.Is(err, target.ErrLocked) {
+			done.Locked, err = done.Locked+1, nil
+		} else if err != nil {
+			return done, err
+		}
+	}
+	if sweep {
+		err = r.sweep(ctx, &done)
+	}
+	return done, err
+}
+
+func (r *Repo) hasEnded(ctx context.Context, draft Entry, now time.Time) bool {
+	p, err := r.Load(ctx, draft)
+	if err != nil {
+		return errors.Is(err, ErrDamaged)
+	}
+	if p.Owner == nil || now.Sub(draft.modified) >= staleAfter {
+		return true
+	}
+	host, _ := os.Hostname() // "" matches no host
+	return host != "" && host == p.Owner.Host && errors.Is(syscall.Kill(p.Owner.PID, 0), syscall.ESRCH)
+}
+
+// IsRunning reports whether a run seems to be writing to the target.
+func (r *Repo) IsRunning(ctx context.Context) (bool, error) {
+	all, err := r.entries(ctx)
+	return slices.ContainsFunc(all, func(e Entry) bool { return e.IsDraft() && !r.hasEnded(ctx, e, time.Now()) }), err
+}
+
+// sweep removes files of data. It touches only runs that had data before it read the points, and had no draft then. Those runs are over.
+func (r *Repo) sweep(ctx context.Context, done *Thinned) error {
+	over := map[string]bool{}
+	for file, err := range r.Target.List(ctx, dataDir) {
+		if err != nil {
+			return err
+		}
+		if ref, ok := parseRef(file.Name); ok {
+			over[ref.Run] = true
+		}
+	}
+	needed := refSet{}
+	for {
+		if err := r.mark(ctx, needed, over); err == nil {
+			break
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	var mu sync.Mutex // guards done
+	removals, ctx := errgroup.WithContext(ctx)
+	removals.SetLimit(uploadsAtOnce)
+	for file, err := range r.Target.List(ctx, dataDir) {
+		if err != nil {
+			return cmp.Or(removals.Wait(), err)
+		}
+		if ref, ok := parseRef(file.Name); !ok || !over[ref.Run] || needed.has(ref) {
+			continue
+		}
+		removals.Go(func() error {
+			err := r.Target.Remove(ctx, file.Name)
+			mu.Lock()
+			defer mu.Unlock()
+			if errors.Is(err, target.ErrLocked) {
+				done.Locked++
+				return nil
+			}
+			done.Bytes += file.Bytes
+			return err
+		})
+	}
+	return removals.Wait()
+}
+
+// mark adds the files of all points and drafts to needed, and takes the runs with drafts out of over. After fs.ErrNotExist it must be repeated:
+// an entry has vanished, and its successor may be missing from the list.
+func (r *Repo) mark(ctx context.Context, needed refSet, over map[string]bool) error {
+	all, err := r.entries(ctx)
+	for i := 0; i < len(all) && err == nil; i++ {
+		if all[i].IsDraft() {
+			delete(over, all[i].Run)
+		}
+		err = r.visit(ctx, all[i], needed, func(Segment) error { return nil })
+	}
+	return err
+}
+
+// visit adds the files of an entry to seen, and passes the segments that are new there to segment.
+// Errors: fs.ErrNotExist if the entry was removed meanwhile, ErrDamaged.
+func (r *Repo) visit(ctx context.Context, e Entry, seen refSet, segment func(Segment) error) error {
+	p, err := r.Load(ctx, e)
+	if err != nil {
+		return err
+	}
+	for c := range p.chains() {
+		if seen.has(c.Index) {
+			continue
+		}
+		segments, err := r.Segments(ctx, c)
+		for i := 0; i < len(segments) && err == nil; i++ {
+			if !seen.has(segments[i].Ref) {
+				if err = segment(segments[i]); err == nil {
+					seen.add(segments[i].Ref)
+				}
+			}
+		}
+		if errors.Is(err, ErrDamaged) {
+			if _, gone := r.Target.Get(ctx, e.name); errors.Is(gone, fs.ErrNotExist) {
+				return gone
+			}
+		}
+		if err != nil {
+			return err
+		}
+		seen.add(c.Index)
+	}
+	return nil
+}

@@ -1,0 +1,54 @@
+package backup
+
+import (
+	"encoding/gob"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	"weed/client"
+	"weed/internal/meta/kv/raw"
+	"weed/internal/ops/backup/repo"
+	"weed/internal/wire"
+)
+
+// startingCluster is a cluster whose first answer on a route lacks the servers, which have not reported yet.
+func startingCluster(t *testing.T) *Cluster {
+	t.Helper()
+	var askedStores, askedOverview atomic.Bool
+	mux := http.NewServeMux()
+	mux.HandleFunc(wire.PathStores, func(w http.ResponseWriter, r *http.Request) {
+		var answer wire.Stores
+		if askedStores.Swap(true) {
+			answer.Stores = []wire.StoreStatus{{ID: "new", UsedBy: []string{r.Host}}}
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	})
+	mux.HandleFunc(wire.PathOverview, func(w http.ResponseWriter, _ *http.Request) {
+		var answer wire.Overview
+		if askedOverview.Swap(true) {
+			answer.Servers = []wire.ServerOverview{{Role: wire.RoleVolume, Address: "a:1"}}
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	})
+	mux.HandleFunc(wire.PathRawRows, func(w http.ResponseWriter, _ *http.Request) { _ = gob.NewEncoder(w).Encode(raw.Response{}) })
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+	c, err := Connect(client.Config{Masters: []string{server.Listener.Addr().String()}})
+	check(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+func TestRestoreWaitsForANewCluster(t *testing.T) {
+	c := startingCluster(t)
+	if servers, err := c.volumeServers(t.Context()); err != nil || len(servers) != 1 || servers[0].address != "a:1" {
+		t.Errorf("volume servers %+v: %v", servers, err)
+	}
+	source := Source{Point: &repo.Point{Stores: []repo.Names{{ID: "saved"}}}}
+	if store, err := source.emptyStore(t.Context(), c); err != nil || store == nil {
+		t.Errorf("store %+v: %v", store, err)
+	}
+}

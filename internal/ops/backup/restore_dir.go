@@ -1,0 +1,176 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weed/filer"
+	"weed/filer/store/bolt"
+	"weed/internal/blob"
+	"weed/internal/disk/vfs"
+	"weed/internal/meta/kv"
+	"weed/internal/ops/backup/repo"
+	"weed/internal/security/secret"
+	"weed/master"
+	"weed/storage"
+	"weed/storage/offline"
+)
+
+// Files in a restored directory.
+const (
+	unfinishedFile = ".weed.restoring" // the time of the point, while the restore is not complete
+	secretsFile    = ".weed.secrets"   // the ids of the secrets that the point needs, one in a line
+)
+
+// StoreDir returns the directory of a point's store with this index, within that of the server.
+func (s *Source) StoreDir(dir string, index int) string {
+	if index == 0 {
+		return filepath.Join(dir, "filer")
+	}
+	return filepath.Join(dir, "filer-"+s.Point.Stores[index].ID)
+}
+
+// RestoreDir fills an empty directory for one weed server. The same call continues after an interruption. given may be nil.
+func (s *Source) RestoreDir(ctx context.Context, dir string, given *secret.Secret) (err error) {
+	if err := s.checkSecret(given); err != nil {
+		return err
+	}
+	for _, names := range s.Point.Stores {
+		if !filepath.IsLocal(names.ID) || strings.Contains(names.ID, "/") {
+			return fmt.Errorf("%w: a store has the id %q", repo.ErrDamaged, names.ID)
+		}
+	}
+	if err := s.checkEmpty(dir, given); err != nil {
+		return err
+	}
+	if err := storage.MakeDirectory(vfs.OS, filepath.Clean(dir)); err != nil {
+		return err
+	}
+	lock, err := storage.LockDirectory(vfs.OS, dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := writeDurably(dir, unfinishedFile, s.name()); err != nil {
+		return err
+	}
+	m := s.beginVolumes()
+	for i := range s.Point.Volumes {
+		if err := s.writeVolume(ctx, dir, &s.Point.Volumes[i], m); err != nil {
+			return err
+		}
+	}
+	for i := range s.Point.Stores {
+		if err := s.writeStore(ctx, s.StoreDir(dir, i), &s.Point.Stores[i], allTables); err != nil {
+			return err
+		}
+	}
+	return s.finishDir(ctx, dir)
+}
+
+func (s *Source) checkEmpty(dir string, given *secret.Secret) error {
+	if begun, err := os.ReadFile(filepath.Join(dir, unfinishedFile)); err == nil && len(begun) > 0 {
+		if string(begun) != s.name() {
+			return fmt.Errorf("%s has a part of the point %s: go on with -at=%[2]s, or empty the directory", dir, begun)
+		}
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if slices.Contains([]string{"lost+found", ".weed.lock", unfinishedFile}, e.Name()) {
+			continue
+		}
+		if info, err := e.Info(); err == nil && given != nil && info.Size() < 4<<10 && !e.IsDir() {
+			if there, err := secret.Read(filepath.Join(dir, e.Name())); err == nil && there.ID() == given.ID() {
+				continue
+			}
+		}
+		return fmt.Errorf("%s is not empty, it has %s: a restore replaces nothing, so give a new directory", dir, e.Name())
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+func writeDurably(dir, name, text string) error {
+	f, err := os.Create(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	return errors.Join(err, f.Sync(), f.Close(), vfs.OS.SyncDir(dir))
+}
+
+func (s *Source) writeVolume(ctx context.Context, dir string, v *repo.Volume, m *meter) error {
+	log, err := s.openLog(ctx, v, 1, m)
+	if err != nil {
+		return err
+	}
+	f := storage.Files{FS: vfs.OS, Dir: dir, Collection: v.Collection, ID: blob.VolumeID(v.ID)}
+	if err := f.FinishSwap(); err != nil {
+		return err
+	}
+	if _, err := os.Stat(f.Base() + ".dat"); err == nil { // an earlier call has finished it
+		m.skip(v.Length())
+		return nil
+	}
+	if err := cmp.Or(f.Partial().Remove(), f.Room(v.Length())); err != nil {
+		return err
+	}
+	if err := offline.Receive(f.Partial(), log, v.Length(), v.Damage != 0); err != nil {
+		return log.explain(fmt.Errorf("volume %d: %w", v.ID, err))
+	}
+	return f.Swap()
+}
+
+func (s *Source) writeStore(ctx context.Context, dir string, names *repo.Names, wanted func(kv.Table) bool) error {
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	store, err := bolt.Open(dir, filer.StoreOptions())
+	if err != nil {
+		return err
+	}
+	if err = s.beginLoad(ctx, names, store); err == nil {
+		err = s.load(ctx, names, store, wanted)
+	}
+	return errors.Join(err, store.Close())
+}
+
+func (s *Source) finishDir(ctx context.Context, dir string) error {
+	mdir := filepath.Join(dir, "master")
+	if err := os.RemoveAll(mdir); err != nil {
+		return err
+	}
+	if err := master.Restore(ctx, mdir, &s.Point.Masters, s.Point.Keys); err != nil {
+		return err
+	}
+	if err := writeDurably(dir, secretsFile, strings.Join(s.Point.Secrets, "\n")); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(filepath.Join(dir, unfinishedFile)), vfs.OS.SyncDir(dir))
+}
+
+// CheckRestored refuses to start a server on an unfinished restore, or on a restored directory without its secret. given may be nil.
+func CheckRestored(dir string, given *secret.Secret) error {
+	if point, err := os.ReadFile(filepath.Join(dir, unfinishedFile)); err == nil {
+		return fmt.Errorf("the restore into %s is not complete: run weed restore again, with -at=%s", dir, point)
+	}
+	ids, _ := os.ReadFile(filepath.Join(dir, secretsFile)) // most directories have none
+	_, neverStarted := os.Stat(filepath.Join(dir, ".weed.id"))
+	if given != nil && neverStarted == nil { // the operator may have changed the secret since
+		return nil
+	}
+	if err := (&Source{Point: &repo.Point{Secrets: strings.Fields(string(ids))}}).checkSecret(given); err != nil {
+		return fmt.Errorf("%s was restored from a backup: %w", dir, err)
+	}
+	return nil
+}

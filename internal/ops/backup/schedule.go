@@ -1,0 +1,83 @@
+package backup
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"weed/internal/ops/backup/repo"
+	"weed/internal/task/pause"
+	"weed/internal/wire"
+)
+
+// Schedule lets a master back its cluster up at an interval.
+type Schedule struct {
+	Cluster *Cluster
+	Repo    *repo.Repo
+	Options Options
+	Every   time.Duration
+	Leads   func() bool // whether this master leads
+	Log     *slog.Logger
+}
+
+const (
+	// A failed run is repeated after the interval, or after retryAfter if that is sooner.
+	retryAfter = 5 * time.Minute
+	// startDelay lets filers and volume servers report to a new leader.
+	startDelay = 2 * reportTime
+)
+
+// Run works until ctx ends. Only the leader begins a run. The target says when the next one is due, so a new leader needs no record.
+func (s *Schedule) Run(ctx context.Context) {
+	var next time.Time
+	for leading := false; pause.For(ctx, time.Second/4); {
+		was := leading
+		if leading = s.Leads(); leading && !was {
+			next = time.Now().Add(min(startDelay, s.Every))
+		}
+		if leading && time.Now().After(next) {
+			next = s.step(ctx)
+		}
+	}
+}
+
+// step runs a backup if one is due, and returns when to look again.
+func (s *Schedule) step(ctx context.Context) time.Time {
+	status, soon := wire.BackupStatus{IntervalSeconds: int64((s.Every + time.Second - 1) / time.Second)}, min(s.Every, retryAfter)
+	points, err := s.Repo.Points(ctx)
+	running := false
+	if err == nil {
+		running, err = s.Repo.IsRunning(ctx)
+	}
+	if err != nil {
+		status.Failure = err.Error()
+		s.Cluster.report(ctx, status)
+		s.Log.Error("the backup has failed", "error", err)
+		return time.Now().Add(soon)
+	}
+	var last time.Time
+	for _, p := range points {
+		if p.Time.Before(time.Now().Add(s.Every)) { // a wrong clock must not end all backups
+			last, status.Time = p.Time, p.Time.Unix()
+		}
+	}
+	s.Cluster.report(ctx, status)
+	switch {
+	case time.Since(last) < s.Every:
+		return last.Add(s.Every)
+	case running: // the previous leader, or an operator
+		return time.Now().Add(min(soon, startDelay))
+	}
+	result, err := s.Cluster.Backup(ctx, s.Repo, s.Options)
+	if err != nil && ctx.Err() == nil {
+		s.Log.Error("the backup has failed", "error", err)
+	}
+	if result.Point == nil {
+		return time.Now().Add(soon)
+	}
+	s.Log.Info("a backup was saved", "to", s.Repo.Target.String(), "time", result.Point.Time, "bytes", result.Point.Bytes(), "added", result.Point.Added)
+	if result.First && len(result.Point.Secrets) > 0 {
+		s.Log.Warn("the cluster's secret is not in the backup, and a restore needs it: keep a copy elsewhere", "secret", result.Point.Secrets[0])
+	}
+	return result.Point.Time.Add(s.Every)
+}

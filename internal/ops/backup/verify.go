@@ -1,0 +1,28 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"weed/internal/ops/backup/repo"
+)
+
+// Verify reads all files of all points, and tells judged about each point. It fails if there is no point, or if one is damaged.
+func Verify(ctx context.Context, r *repo.Repo, pace Pace, judged func(repo.Entry, error)) error {
+	m, all, bad := pace.begin("verifying", -1), 0, 0
+	var first error
+	err := r.Verify(ctx, func(bytes int64) error { return m.add(ctx, bytes) }, func(e repo.Entry, err error) {
+		if all++; err != nil {
+			bad, first = bad+1, cmp.Or(first, err)
+		}
+		judged(e, err)
+	})
+	switch {
+	case err == nil && all == 0:
+		return fmt.Errorf("%s has no backup: check the place", r.Target)
+	case err == nil && bad > 0:
+		return fmt.Errorf("%d of %d points can't be restored: %w. Later points would share the damage: run a backup with -full", bad, all, first)
+	}
+	return err
+}
