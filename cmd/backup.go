@@ -31,7 +31,7 @@ func newBackup() *cobra.Command {
 			"is new, and go on after an interrupted run. The cluster's secret is not in the backup. \"weed restore\" restores a point.\n\n" +
 			"With -volumeId, copy one volume into -dir, or update that copy. \"weed volume\" can serve the directory, and \"weed export\" can read it.",
 		Example: "weed backup -all -to=/mnt/backup -keep=7d,4w,12m\nweed backup -list -to=/mnt/backup\nweed backup -verify -to=/mnt/backup\n" +
-			"weed backup -server=localhost:9333 -dir=./backup -collection=pictures -volumeId=3",
+			"weed backup -master=localhost:9333 -dir=./backup -collection=pictures -volumeId=3",
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if isWhole, err := whole.check(cmd.Flags()); err != nil {

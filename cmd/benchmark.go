@@ -4,19 +4,12 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"weed/benchmark"
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/internal/blob"
 )
-
-// registerMasters adds -server and its other name -master; the one that is typed last counts.
-func registerMasters(flags *pflag.FlagSet, list *string) {
-	flags.StringVar(list, "server", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
-	flags.StringVar(list, "master", "localhost:9333", "Another name for -server: the same `list`.")
-}
 
 func newBenchmark() *cobra.Command {
 	var (
@@ -30,10 +23,10 @@ func newBenchmark() *cobra.Command {
 		Short: "Measure how fast a cluster writes and reads files.",
 		Long: "Write files, then read them at random, and print rates and latencies. Every byte that is read is compared. " +
 			"The exit code is 1 when a request has failed.",
-		Example: "weed benchmark -server=localhost:9333 -n=100000 -c=16 -size=1024",
+		Example: "weed benchmark -master=localhost:9333 -n=100000 -c=16 -size=1024",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if cfg.Masters, err = cli.ParseMasters("server", masters); err != nil {
+			if cfg.Masters, err = cli.ParseMasters(masters); err != nil {
 				return err
 			}
 			if err := checkBenchmark(cfg); err != nil {
@@ -50,7 +43,7 @@ func newBenchmark() *cobra.Command {
 		},
 	}
 	flags := command.Flags()
-	registerMasters(flags, &masters)
+	cli.MastersFlag(flags, &masters, "server")
 	login.register(flags)
 	flags.IntVar(&cfg.Concurrency, "c", 16, "The `number` of concurrent requests.")
 	flags.IntVar(&cfg.Size, "size", 1024, "The size of a file in `bytes`. Each file gets 0 to 63 more bytes at random.")

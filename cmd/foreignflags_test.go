@@ -9,7 +9,7 @@ import (
 
 func TestForeignFlags(t *testing.T) {
 	for line, want := range map[string]string{
-		"volume -master m:1 -metricsPort=9325 -port.grpc 18080 -index=leveldb":    "volume --mserver=m:1",
+		"volume -metricsPort=9325 -port.grpc 18080 -index=leveldb":                "volume",
 		"master -volumePreallocate -telemetry=false -peers=none -port=1":          "master --port=1",
 		"server -rack=r -master.dir=m -s3.cert.file=c -s3.port.iceberg=0 -volume": "server --volume.rack=r --master.mdir=m --s3.cert=c",
 		"filer -defaultStoreDir=f -encryptVolumeData=false":                       "filer --dir=f",

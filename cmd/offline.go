@@ -25,6 +25,7 @@ func (f *offlineFlags) register(flags *pflag.FlagSet, dirUsage string) {
 	flags.StringVar(&f.dir, "dir", ".", dirUsage)
 	flags.StringVar(&f.collection, "collection", "", "The `name` of the volume's collection; the default collection has none.")
 	flags.UintVar(&f.volumeID, "volumeId", 0, "The `id` of the volume.")
+	cli.Spelled.Set(flags, "volumeId", "volumeId volume")
 }
 
 const offlineDirUsage = "The `directory` that holds the volume's .dat and .idx files. No server may have it open."

@@ -174,7 +174,7 @@ func TestCompact(t *testing.T) {
 func TestOfflineRefused(t *testing.T) {
 	dir, _ := writeVolume(t)
 	port := freeport.Port(t)
-	start(t, "volume", "-dir", dir, fmt.Sprint("-port=", port), fmt.Sprint("-mserver=127.0.0.1:", freeport.Port(t)))
+	start(t, "volume", "-dir", dir, fmt.Sprint("-port=", port), fmt.Sprint("-master=127.0.0.1:", freeport.Port(t)))
 	await(t, http.StatusOK, "GET", fmt.Sprint("http://127.0.0.1:", port, "/healthz"), "")
 	for _, command := range offlineCommands {
 		_, stderr := mustRun(t, exitFailure, 1, command, "-dir", dir, "-collection=pics", "-volumeId=5")
@@ -245,7 +245,7 @@ func TestBackup(t *testing.T) {
 	mustRun(t, exitFailure, 1, args...)
 
 	port := freeport.Port(t)
-	start(t, "volume", "-dir", dir, fmt.Sprint("-port=", port), fmt.Sprint("-mserver=127.0.0.1:", freeport.Port(t)))
+	start(t, "volume", "-dir", dir, fmt.Sprint("-port=", port), fmt.Sprint("-master=127.0.0.1:", freeport.Port(t)))
 	copied := fmt.Sprint("http://127.0.0.1:", port, "/", first)
 	if got := await(t, http.StatusOK, "GET", copied+"_1", ""); got != strings.Repeat("second", 1000) {
 		t.Errorf("the copy serves %d bytes", len(got))

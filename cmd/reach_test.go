@@ -50,7 +50,7 @@ func TestToolsWithAnotherServer(t *testing.T) {
 	defer other.Close()
 	addr := other.Listener.Addr().String()
 	for line, want := range map[string]string{
-		"benchmark -n=10 -server=" + addr:              "benchmark: no master responds at " + addr + ": another kind of server responds; name one with -server=host:port",
+		"benchmark -n=10 -server=" + addr:              "benchmark: no master responds at " + addr + ": another kind of server responds; name one with -master=host:port",
 		"shell -c volume.list -master=" + addr:         "shell: volume.list: no master responds at " + addr + ": another kind of server responds; name one with -master=host:port",
 		"shell -c fs.ls -filer=" + addr:                "shell: fs.ls: no filer responds at " + addr + ": another kind of server responds; name one with -filer=host:port, or start \"weed server\" with -filer",
 		"filer.copy " + file + " http://" + addr + "/": "filer.copy: no filer responds at " + addr + ": another kind of server responds; the last argument names it",

@@ -30,7 +30,7 @@ func newRestore() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "restore [flags]",
 		Short: "Restore a point of a backup, or one bucket or path of it.",
-		Long: "Restore a point that \"weed backup -all\" has saved. -dir restores it into an empty directory for one \"weed server\". -server restores it into a " +
+		Long: "Restore a point that \"weed backup -all\" has saved. -dir restores it into an empty directory for one \"weed server\". -master restores it into a " +
 			"running cluster that is empty. File ids, versions, locks, users and keys are what they were.\n\n" +
 			"-bucket or -path copies a part into a running store, and replaces nothing without -overwrite. The same command goes on after an interruption.",
 		Example: "weed restore -from=/mnt/backup -dir=/data -secretFile=cluster.secret\nweed restore -from=/mnt/backup -at=2026-03-01 -bucket=photos -as=photos-march",
@@ -74,7 +74,7 @@ func (f *restoreFlags) check(flags *pflag.FlagSet) error {
 	case f.from.Place == "":
 		return cli.UsageErrorf("-from: name the place of the backup, a directory or s3://bucket/prefix")
 	case f.dir != "":
-		return refuseFlags(flags, "is for a running cluster, and -dir for an empty directory: give only one", "server", "bucket", "path", "as", "overwrite")
+		return refuseFlags(flags, "is for a running cluster, and -dir for an empty directory: give only one", "master", "bucket", "path", "as", "overwrite")
 	case part.Bucket != "" && part.Path != "":
 		return cli.UsageErrorf("give only one of -bucket and -path")
 	case part.Bucket != "":
@@ -85,8 +85,8 @@ func (f *restoreFlags) check(flags *pflag.FlagSet) error {
 		if part.Path[0] != '/' || part.As != "" && part.As[0] != '/' {
 			return cli.UsageErrorf("-path and -as: a path begins with a slash")
 		}
-	case !flags.Changed("server") || flags.Changed("bucket") || flags.Changed("path"):
-		return cli.UsageErrorf("say what to restore: -dir for an empty directory, -server for an empty cluster, or a -bucket or a -path")
+	case !flags.Changed("master") || flags.Changed("bucket") || flags.Changed("path"):
+		return cli.UsageErrorf("say what to restore: -dir for an empty directory, -master for an empty cluster, or a -bucket or a -path")
 	default:
 		return refuseFlags(flags, "needs -bucket or -path", "as", "overwrite")
 	}

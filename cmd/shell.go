@@ -33,7 +33,7 @@ func newShell() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			addresses, err := cli.ParseMasters("master", masters)
+			addresses, err := cli.ParseMasters(masters)
 			if err != nil {
 				return err
 			}
@@ -69,7 +69,7 @@ func newShell() *cobra.Command {
 		},
 	}
 	flags := command.Flags()
-	flags.StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
+	cli.MastersFlag(flags, &masters, "")
 	flags.StringVar(&filerAddress, "filer", "localhost:8888", "The `host:port` of the filer for the fs commands. Without this flag the shell asks the masters "+
 		"for a filer, or else for an S3 gateway.")
 	flags.StringVar(&gateway, "s3", "localhost:8333", "The `address` of the S3 gateway for the s3.bucket commands, as host:port or https://host:port. "+

@@ -83,12 +83,12 @@ type clusterFlags struct {
 }
 
 func (f *clusterFlags) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.masters, "server", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
+	cli.MastersFlag(flags, &f.masters, "server")
 	f.login.register(flags)
 }
 
 func (f *clusterFlags) config() (client.Config, error) {
-	addresses, err := cli.ParseMasters("server", f.masters)
+	addresses, err := cli.ParseMasters(f.masters)
 	if err != nil {
 		return client.Config{}, err
 	}

@@ -41,7 +41,7 @@ var actions = map[string]action{
 	"balance": {"Balance the servers", "volume.balance", nil},
 	"grow": {"Create volumes", "volume.grow", []field{{Name: "-count", Label: "How many", Value: "1"}, {Name: "-collection", Label: "Collection"},
 		{Name: "-replication", Label: "Replication, such as 001 for two copies"}}},
-	"move":           {"Move a copy", "volume.move", []field{{Name: "-volume"}, {Name: "-from", Label: "From"}, {Name: "-to", Label: "To"}}},
+	"move":           {"Move a copy", "volume.move", []field{{Name: "-volumeId"}, {Name: "-from", Label: "From"}, {Name: "-to", Label: "To"}}},
 	"readonly":       {"Mark read-only", "volume.mark -readonly", named("")},
 	"writable":       {"Mark writable", "volume.mark -writable", named("")},
 	"replicate":      {"Create missing copies now", "volume.replicate", named("")},
@@ -54,10 +54,10 @@ var actions = map[string]action{
 	"replicateAll":     {"Create all missing copies now", "volume.replicate", nil},
 	"addCopies":        {"Add copies to data with one copy", "volume.copies -from=000", []field{replicationField}},
 	"allCopies":        {"Change the copies of all volumes", "volume.copies", []field{replicationField}},
-	"volumeCopies":     {"Change the copies", "volume.copies", []field{{Name: "-volume", Always: true}, replicationField}},
+	"volumeCopies":     {"Change the copies", "volume.copies", []field{{Name: "-volumeId", Always: true}, replicationField}},
 	"collectionCopies": {"Change the copies", "volume.copies", []field{{Name: "-collection", Always: true}, replicationField}},
 
-	"volumeErasure":     {"Set erasure coding", "erasure.set", []field{{Name: "-volume", Always: true}, erasurePolicyField}},
+	"volumeErasure":     {"Set erasure coding", "erasure.set", []field{{Name: "-volumeId", Always: true}, erasurePolicyField}},
 	"collectionErasure": {"Set erasure coding", "erasure.set", []field{{Name: "-collection", Always: true}, erasurePolicyField}},
 
 	"count":      {"Count files and bytes", "fs.du", named("")},

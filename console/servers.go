@@ -117,7 +117,7 @@ func howToAdd(all []wire.ServerOverview, g *httpx.Guard) string {
 	for taken[fmt.Sprint(port)] {
 		port++
 	}
-	text := fmt.Sprintf("# One more volume server. On another machine add -ip with its address, and -pulseSeconds if the others have it.\nweed volume -dir=./volumes-%d -port=%[1]d -mserver=%s",
+	text := fmt.Sprintf("# One more volume server. On another machine add -ip with its address, and -pulseSeconds if the others have it.\nweed volume -dir=./volumes-%d -port=%[1]d -master=%s",
 		port, strings.Join(masters, ","))
 	if g.Peers() != nil {
 		text += " -secretFile=FILE"

@@ -131,11 +131,11 @@ func (v *visit) showVolume() error {
 		noun, rows = "part", append(rows, shardRows(vol.Erasure)...)
 	}
 	v.tabulate(noun, rows, "Server", "Role", "Blobs", "Size", "Note")
-	move := v.offer("move", "-volume", name)
+	move := v.offer("move", "-volumeId", name)
 	move[1].Choices, move[2].Choices = holders, v.running(v.asking, wire.RoleVolume)
 	v.offer("vacuum", "-volumeId", name)
-	v.offer("volumeCopies", "-volume", name, "-replication", vol.Replication)
-	v.offer("volumeErasure", "-volume", name)
+	v.offer("volumeCopies", "-volumeId", name, "-replication", vol.Replication)
+	v.offer("volumeErasure", "-volumeId", name)
 	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
 		v.offer(action, "name", name)
 	}

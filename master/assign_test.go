@@ -14,7 +14,7 @@ import (
 
 func TestAssignOnAFreshCluster(t *testing.T) {
 	f := start(t, nil)
-	f.get("/dir/assign").want(t, 404, `{"error":"No free volumes left!","detail":"No volume server has reported: start one with -mserver=host:port of a master."}`)
+	f.get("/dir/assign").want(t, 404, `{"error":"No free volumes left!","detail":"No volume server has reported: start one with -master=host:port of a master."}`)
 	v := f.joined("dc1", "r1", 28)
 	a := f.assign("")
 	fid, err := blob.ParseFileID(a.FID)

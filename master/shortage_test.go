@@ -15,7 +15,7 @@ func TestShortage(t *testing.T) {
 		noPlace = `{"error":"Cannot grow volume group! Not enough data node found!","detail":"`
 	)
 	f := start(t, nil)
-	f.get("/dir/assign").want(t, 404, none+"No volume server has reported: start one with -mserver=")
+	f.get("/dir/assign").want(t, 404, none+"No volume server has reported: start one with -master=")
 	a := f.joined("dc1", "r1", 1)
 	f.assign("")
 	f.get("/dir/assign?collection=x").want(t, 404, none+"All slots are taken on 1 of 1 volume servers, which have 1: start them with a higher -max")

@@ -27,14 +27,14 @@ var copyCommands = []Spec{
 	{
 		Name: "volume.move", Short: "Move a copy of a volume from one server to another.",
 		Long:    "The volume stays readable and writable. The move continues if you interrupt the command.",
-		Example: "volume.move -volume=3 -from=127.0.0.1:8080 -to=127.0.0.1:8081",
+		Example: "volume.move -volumeId=3 -from=127.0.0.1:8080 -to=127.0.0.1:8081",
 		New:     func() Command { return new(volumeMove) },
 	},
 	{
 		Name: "volume.balance", Short: "Move volumes until the slots of all servers are used evenly.",
 		Long: "It also moves shards of erasure-coded volumes, until the servers hold them in proportion to their slots.\n" +
 			"At last it moves volumes between the disks of each server, until these are filled evenly.",
-		Example: "volume.balance -dry",
+		Example: "volume.balance -dryRun",
 		New:     func() Command { return new(volumeBalance) },
 	},
 	{
@@ -42,7 +42,7 @@ var copyCommands = []Spec{
 		Long: "If other copies are up, their content replaces the content of the orphan replica. Otherwise the orphan replica\n" +
 			"becomes the volume, even if it is shorter than the lost copies. The command also accepts a volume's only copy\n" +
 			"that is older than an earlier copy, and volume.list stops warning about it.",
-		Example: "volume.adopt -volume=3 -server=127.0.0.1:8081",
+		Example: "volume.adopt -volumeId=3 -server=127.0.0.1:8081",
 		New:     func() Command { return new(volumeAdopt) },
 	},
 	{
@@ -140,17 +140,17 @@ type oneVolume struct {
 
 // Flags implements Command.
 func (c *oneVolume) Flags(f *Flags) {
-	f.String(&c.volume, "volume", "id", "The volume.", completeVolumes)
+	f.String(&c.volume, "volumeId", "id", "The volume.", completeVolumes)
 }
 
 // check judges the volume, and that flags, names and values in turn, are given.
 func (c *oneVolume) check(args []string, needed ...string) error {
 	if c.volume == "" {
-		return usageErrorf("-volume is needed")
+		return usageErrorf("-volumeId is needed")
 	}
 	id, err := blob.ParseVolumeID(c.volume)
 	if err != nil {
-		return usageErrorf("-volume: %q is not a volume id", c.volume)
+		return usageErrorf("-volumeId: %q is not a volume id", c.volume)
 	}
 	c.id = uint32(id)
 	for i := 0; i < len(needed); i += 2 {
@@ -242,7 +242,7 @@ type volumeBalance struct {
 }
 
 func (c *volumeBalance) Flags(f *Flags) {
-	f.Switch(&c.dry, "dry", "Only show what would be moved.")
+	f.Switch(&c.dry, "dryRun", "Only show what would be moved.")
 	c.output.Flags(f)
 }
 

@@ -32,7 +32,7 @@ var erasureCommands = []Spec{
 	{
 		Name: "erasure.move", Short: "Move a shard of a volume to another server.",
 		Long:    "The volume stays readable. If you interrupt the command, the move continues until the leader changes.",
-		Example: "erasure.move -volume=3 -shard=0 -to=127.0.0.1:8083",
+		Example: "erasure.move -volumeId=3 -shard=0 -to=127.0.0.1:8083",
 		New:     func() Command { return new(erasureMove) },
 	},
 	{
@@ -41,7 +41,7 @@ var erasureCommands = []Spec{
 			"read now. Then it vacuums the volume, so that the other blobs are protected again. Run fs.verify or volume.fsck\n" +
 			"first: they list what is lost. The deleted blobs stay deleted even if their shards come back.\n" +
 			"If the volume has locked versions, -lost must name each server that is down with a shard.",
-		Example: "erasure.giveup -volume=3",
+		Example: "erasure.giveup -volumeId=3",
 		New:     func() Command { return new(erasureGiveUp) },
 	},
 }
@@ -57,7 +57,7 @@ type erasureSet struct {
 
 func (c *erasureSet) Flags(f *Flags) {
 	f.String(&c.collection, "collection", "name", "The collection; -collection= is the default one.", completeCollections)
-	f.String(&c.volume, "volume", "id", "Or one volume. It is encoded at once, even if it is not full.", completeVolumes)
+	f.String(&c.volume, "volumeId", "id", "Or one volume. It is encoded at once, even if it is not full.", completeVolumes)
 	c.output.Flags(f)
 	c.collection, c.volume = notGiven, notGiven
 }
@@ -74,7 +74,7 @@ func (c *erasureSet) Check(args []string) (err error) {
 	}
 	switch {
 	case (c.collection == notGiven) == (c.volume == notGiven):
-		return usageErrorf("give either -collection=name or -volume=id. -collection= is the default collection, " +
+		return usageErrorf("give either -collection=name or -volumeId=id. -collection= is the default collection, " +
 			"and the masters' -erasure sets the policy of all collections")
 	case c.volume != notGiven:
 		return c.check(nil)

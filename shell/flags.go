@@ -54,9 +54,12 @@ func (f *Flags) Count(to *int, name, value, usage string) {
 	}})
 }
 
+// releasedSpellings maps names that flags had in a release to their names today. The help does not list the old names.
+var releasedSpellings = map[string]string{"dry": "dryRun", "volume": "volumeId", "delete": "remove"}
+
 func (f *Flags) find(name string) *flag {
 	for i := range f.list {
-		if f.list[i].name == name {
+		if own := f.list[i].name; own == name || own == releasedSpellings[name] {
 			return &f.list[i]
 		}
 	}

@@ -111,7 +111,7 @@ func (c *fsConfigure) Flags(f *Flags) {
 	f.String(&c.rule.Collection, "collection", "name", "The collection of new files.", completeCollections)
 	f.String(&c.rule.Replication, "replication", "xyz", "The copies of new files.", nil)
 	f.String(&c.rule.TTL, "ttl", "time", "The time to live of new files, such as 3m, 4h, 5d.", nil)
-	f.Switch(&c.remove, "delete", "Delete the rule of the prefix.")
+	f.Switch(&c.remove, "remove", "Delete the rule of the prefix.")
 }
 
 func (c *fsConfigure) Check(args []string) error {
@@ -125,7 +125,7 @@ func (c *fsConfigure) Check(args []string) error {
 	case c.rule.Prefix != "" && !strings.HasPrefix(c.rule.Prefix, "/"):
 		return usageErrorf("-prefix: %q does not begin with a slash", c.rule.Prefix)
 	case c.rule.Prefix != "" && sets == c.remove:
-		return usageErrorf("give either -delete, or some of -collection, -replication, -ttl")
+		return usageErrorf("give either -remove, or some of -collection, -replication, -ttl")
 	}
 	if err := blob.CheckCollection(c.rule.Collection); err != nil {
 		return usageErrorf("-collection: %v", err)

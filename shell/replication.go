@@ -13,10 +13,10 @@ import (
 
 var volumeCopiesSpec = Spec{
 	Name: "volume.copies", Short: "Give existing volumes more or fewer copies, while they are served.",
-	Long: "Without -collection, -volume and -from it changes all volumes. It asks before it removes copies. If you interrupt the\n" +
+	Long: "Without -collection, -volumeId and -from it changes all volumes. It asks before it removes copies. If you interrupt the\n" +
 		"command, the change continues, also under another leader. The same command shows its progress again. New data still follows the\n" +
 		"masters' -defaultReplication and the rules of fs.configure.",
-	Example: "volume.copies -replication=001 -dry",
+	Example: "volume.copies -replication=001 -dryRun",
 	New:     func() Command { return new(volumeCopies) },
 }
 
@@ -35,9 +35,9 @@ const notGiven = "\x00"
 func (c *volumeCopies) Flags(f *Flags) {
 	f.String(&c.change.Replication, "replication", "xyz", "Three digits for their copies, such as 001 for two servers of a rack.", nil)
 	f.String(&c.collection, "collection", "name", "Only volumes of this collection; -collection= is the default one.", completeCollections)
-	f.String(&c.volume, "volume", "id", "Only this volume.", completeVolumes)
+	f.String(&c.volume, "volumeId", "id", "Only this volume.", completeVolumes)
 	f.String(&c.from, "from", "xyz", "Only volumes that have this replication now.", nil)
-	f.Switch(&c.dry, "dry", "Only check it, and show what would be copied and deleted.")
+	f.Switch(&c.dry, "dryRun", "Only check it, and show what would be copied and deleted.")
 	c.consent.Flags(f)
 	c.output.Flags(f)
 	c.collection, c.volume, c.from = notGiven, notGiven, notGiven
@@ -61,7 +61,7 @@ func (c *volumeCopies) Check(args []string) (err error) {
 	if c.volume != notGiven {
 		id, err := blob.ParseVolumeID(c.volume)
 		if err != nil || id == 0 {
-			return usageErrorf("-volume: %q is not a volume id", c.volume)
+			return usageErrorf("-volumeId: %q is not a volume id", c.volume)
 		}
 		c.change.VolumeID = uint32(id)
 	}

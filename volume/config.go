@@ -82,7 +82,7 @@ func (c Config) withDefaults() (Config, error) {
 	case c.Bind == "":
 		return c, errors.New("no address to listen on is given")
 	case len(c.Masters) == 0:
-		return c, errors.New("no master is given: name one with -mserver=host:port")
+		return c, errors.New("no master is given: name one with -master=host:port")
 	case c.FileSizeLimitBytes < 0 || c.FileSizeLimitBytes > storage.MaxDataSizeBytes:
 		return c, fmt.Errorf("file size limit of %d MB: at most %d", c.FileSizeLimitBytes>>20, storage.MaxDataSizeBytes>>20)
 	case c.UploadBudgetBytes < c.FileSizeLimitBytes:

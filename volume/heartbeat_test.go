@@ -210,7 +210,7 @@ func TestNoMasterAnswers(t *testing.T) {
 	master.Close()
 	n := start(t, func(c *Config) { c.Masters = []string{addr} })
 	n.get("/healthz").want(200)
-	n.get("/readyz").want(503).says("-mserver")
+	n.get("/readyz").want(503).says("-master")
 	n.put(fid, "served all the same")
 	n.get(fid).want(200).is("served all the same")
 }

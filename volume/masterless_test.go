@@ -9,7 +9,7 @@ import (
 	"weed/internal/wire"
 )
 
-// A filer that -mserver names by mistake does not rename this server: with the right master all is as before.
+// A filer that -master names by mistake does not rename this server: with the right master all is as before.
 func TestFilerIsNoMaster(t *testing.T) {
 	filer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(`{"name":"heartbeat","size":321}`))

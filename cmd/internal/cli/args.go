@@ -45,6 +45,10 @@ func Normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 			out = append(out, "--help")
 			continue
 		}
+		if name == "version" && command == root && Subcommand(root, name) != nil {
+			command, out = Subcommand(root, name), append(out, name)
+			continue
+		}
 		flag := FindFlag(command, name)
 		isSwitch := flag != nil && IsBool(flag)
 		var foreign *foreignFlag
@@ -65,6 +69,9 @@ func Normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 			}
 		}
 		ours := []string{"--" + name + "=" + value}
+		if flag != nil {
+			ours[0] = "--" + flag.Name + "=" + value
+		}
 		if foreign = cmp.Or(foreign, foreignValue(name, value)); foreign != nil {
 			var err error
 			if ours, err = foreign.translate(command, name, value); err != nil {
@@ -89,17 +96,19 @@ func Subcommand(parent *cobra.Command, name string) *cobra.Command {
 	return nil
 }
 
-// FindFlag returns a flag of the command or one that it inherits.
-func FindFlag(command *cobra.Command, name string) *pflag.Flag {
-	if name == "" {
-		return nil
-	}
+// FindFlag returns a flag of the command or one that it inherits, by any of its spellings.
+func FindFlag(command *cobra.Command, name string) (found *pflag.Flag) {
 	for _, flags := range FlagSets(command) {
 		if flag := flags.Lookup(name); flag != nil {
 			return flag
 		}
+		flags.VisitAll(func(flag *pflag.Flag) {
+			if Spelled.On(flag) && slices.Contains(Spellings(flag), name) {
+				found = flag
+			}
+		})
 	}
-	return nil
+	return found
 }
 
 // FlagSets returns the command's own flags and those that it shares with others.

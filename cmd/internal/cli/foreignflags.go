@@ -23,7 +23,6 @@ type foreignFlag struct {
 var off = []string{"false", "0"}
 
 var foreignFlags = []foreignFlag{
-	{names: "master", means: "mserver"},
 	{names: "cert.file", means: "cert"},
 	{names: "key.file", means: "key"},
 	{names: "dir", means: "mdir"},

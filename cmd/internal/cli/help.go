@@ -55,12 +55,14 @@ func WriteHelp(w io.Writer, cmd *cobra.Command) error {
 			fmt.Fprintf(&page, "  %s\n", strings.TrimRight(line, "\n"))
 		}
 	}
-	if flags := cmd.LocalNonPersistentFlags(); hasFlags(flags) {
-		page.WriteString("\nFlags:\n")
-		writeFlags(&page, flags)
+	for _, s := range sectionsOf(cmd) {
+		if len(s.flags) > 0 {
+			fmt.Fprintf(&page, "\n%s:\n", s.title)
+			writeFlags(&page, s.flags)
+		}
 	}
 	page.WriteString("\nLogging flags, before or after the command:\n")
-	writeFlags(&page, cmd.Root().PersistentFlags())
+	writeFlags(&page, flagsOf(cmd.Root().PersistentFlags()))
 	if cmd.HasSubCommands() {
 		page.WriteString("\n\"weed help command\" shows the flags of a command.\n")
 	}
@@ -75,18 +77,8 @@ func usageLine(cmd *cobra.Command) string {
 	return cmd.Parent().CommandPath() + " " + cmd.Use
 }
 
-// hasFlags reports whether there is a flag besides the help flag, which cobra adds to every command.
-func hasFlags(flags *pflag.FlagSet) bool {
-	found := false
-	flags.VisitAll(func(flag *pflag.Flag) { found = found || flag.Name != "help" })
-	return found
-}
-
-func writeFlags(w io.Writer, flags *pflag.FlagSet) {
-	flags.VisitAll(func(flag *pflag.Flag) {
-		if flag.Name == "help" {
-			return
-		}
+func writeFlags(w io.Writer, flags []*pflag.Flag) {
+	for _, flag := range flags {
 		kind, text := pflag.UnquoteUsage(flag)
 		fmt.Fprintf(w, "  -%s", flag.Name)
 		if kind != "" {
@@ -97,7 +89,7 @@ func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 		}
 		fmt.Fprintln(w)
 		writeWrapped(w, "        ", text)
-	})
+	}
 }
 
 // writeWrapped prints text in lines of at most helpWidth columns behind indent.

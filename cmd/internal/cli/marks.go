@@ -1,8 +1,13 @@
 package cli
 
-import "github.com/spf13/pflag"
+import (
+	"cmp"
+	"strings"
 
-// A Mark is a property of a server's flag that matters when the flag comes from the environment or from a file.
+	"github.com/spf13/pflag"
+)
+
+// A Mark is a property of a flag.
 type Mark string
 
 const (
@@ -10,8 +15,9 @@ const (
 	Confirms Mark = "confirms"
 	// Secret marks a flag whose value is never printed.
 	Secret Mark = "secret"
-	// AliasOf marks a second name of the flag that the mark's value names.
-	AliasOf Mark = "aliasOf"
+	// Spelled marks a flag that a release spelled differently. The mark's value has all names, with blanks between them. The help lists
+	// only the flag's own name. If the environment or a file has several of the names, the first one counts.
+	Spelled Mark = "spelled"
 	// YieldsTo marks a flag whose own code reads the environment variable that the mark's value names. That variable wins over the file.
 	YieldsTo Mark = "yieldsTo"
 )
@@ -32,4 +38,9 @@ func (m Mark) Value(flag *pflag.Flag) string {
 		return ""
 	}
 	return flag.Annotations[string(m)][0]
+}
+
+// Spellings returns all names of a flag.
+func Spellings(flag *pflag.Flag) []string {
+	return strings.Fields(cmp.Or(Spelled.Value(flag), flag.Name))
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -9,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 )
 
 // The checks below take the name of the flag and return an error that begins with it, spelled as typed.
@@ -106,11 +109,11 @@ func ParseAddresses(name, text string) ([]string, error) {
 	return addresses, nil
 }
 
-// ParseMasters reads a comma list of at least one host:port.
-func ParseMasters(name, text string) ([]string, error) {
-	masters, err := ParseAddresses(name, text)
+// ParseMasters reads the value of -master: a comma list of at least one host:port.
+func ParseMasters(text string) ([]string, error) {
+	masters, err := ParseAddresses("master", text)
 	if err == nil && len(masters) == 0 {
-		err = fmt.Errorf("-%s: at least one master is needed", name)
+		err = errors.New("-master: at least one master is needed")
 	}
 	return masters, err
 }
@@ -155,4 +158,10 @@ func ForShell(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// MastersFlag adds -master. released is the name that the flag had in this command before, or "".
+func MastersFlag(flags *pflag.FlagSet, list *string, released string) {
+	flags.StringVar(list, "master", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
+	Spelled.Set(flags, "master", released+" master")
 }

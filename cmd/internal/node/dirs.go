@@ -47,7 +47,7 @@ func checkDirs(flags *pflag.FlagSet) error {
 		}
 		for _, path := range paths {
 			err := checkDir(path)
-			if f.Name == "dir" && flags.Lookup("mserver") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {
+			if f.Name == "dir" && flags.Lookup("max") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {
 				continue // a volume server serves reads from it
 			}
 			if path != "" && err != nil {

@@ -101,7 +101,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		n, nodeErr := common.parse("filer")
-		list, mastersErr := cli.ParseMasters("master", masters)
+		list, mastersErr := cli.ParseMasters(masters)
 		cfg, err := own.config(n, list)
 		g, s3Err := s3.parse(n)
 		if err := errors.Join(nodeErr, mastersErr, err, s3Err, stores.check(), peers.forGateway(cmd.Context(), n, own.port, cfg.Bind, &stores)); err != nil {
@@ -126,8 +126,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 	s3.register(command.Flags(), "s3.")
 	stores.register(command.Flags(), "", "./filer", "The `directory` for the metadata, unless a "+
 		"database stores it. It is created if needed.")
-	command.Flags().StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port. "+
-		"One master is enough.")
+	cli.MastersFlag(command.Flags(), &masters, "")
 	return command
 }
 

@@ -258,7 +258,7 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		n, nodeErr := common.parse()
-		list, mastersErr := cli.ParseMasters("master", masters)
+		list, mastersErr := cli.ParseMasters(masters)
 		g, err := own.parse(n)
 		cfg, filerErr := filers.config(n, list)
 		if err := errors.Join(nodeErr, mastersErr, err, filerErr, stores.check(), peers.forGateway(cmd.Context(), n, own.port, g.cfg.Bind, &stores)); err != nil {
@@ -277,6 +277,6 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 	peers.register(command.Flags(), gatewayPeersUsage)
 	filers.registerCore(command.Flags(), "")
 	stores.register(command.Flags(), "", "./filer", "The `directory` for the metadata, unless a database stores it. It is created if needed.")
-	command.Flags().StringVar(&masters, "master", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
+	cli.MastersFlag(command.Flags(), &masters, "")
 	return command
 }

@@ -172,8 +172,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 	s3.register(command.Flags(), "s3.")
 	backups.register(command.Flags())
 	peers.register(command.Flags(), serverPeersUsage)
-	command.Flags().StringVar(&peers.text, "master.peers", "", "Another name for -peers: the same `list`.")
-	cli.AliasOf.Set(command.Flags(), "master.peers", "peers")
+	cli.Spelled.Set(command.Flags(), "peers", "peers master.peers")
 	command.Flags().BoolVar(&isFiler, "filer", false, "Also run a filer, on -filer.port.")
 	command.Flags().StringVar(&dirs, "dir", "./data", dirUsage)
 	return command

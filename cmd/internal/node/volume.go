@@ -159,16 +159,16 @@ func ParseDirs(dirs, maxName, maxText string) ([]storage.Directory, error) {
 // Volume gives a command the flags of a volume server, and the code that runs it.
 func Volume(version string, command *cobra.Command) *cobra.Command {
 	var (
-		common  nodeFlags
-		own     volumeFlags
-		dirs    string
-		mserver string
+		common     nodeFlags
+		own        volumeFlags
+		dirs       string
+		masterList string
 	)
 	common.version = version
 	command.PreRun = func(*cobra.Command, []string) { own.fitMemory(MemoryLimit()) }
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		n, nodeErr := common.parse("volume")
-		masters, mastersErr := cli.ParseMasters("mserver", mserver)
+		masters, mastersErr := cli.ParseMasters(masterList)
 		cfg, err := own.config(n, dirs, masters)
 		if err := errors.Join(nodeErr, mastersErr, err); err != nil {
 			return err
@@ -189,6 +189,6 @@ func Volume(version string, command *cobra.Command) *cobra.Command {
 	common.registerHTTP(command.Flags())
 	own.register(command.Flags(), "")
 	command.Flags().StringVar(&dirs, "dir", "./data", dirUsage)
-	command.Flags().StringVar(&mserver, "mserver", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
+	cli.MastersFlag(command.Flags(), &masterList, "mserver")
 	return command
 }

@@ -112,36 +112,30 @@ func (s *Settings) apply(p Process, find func(*Setting) *entry) (errs []error) {
 	return errs
 }
 
-// settingsOf returns the flags of a server command with their keys. A flag and its alias are one setting.
+// settingsOf returns the flags of a server command with their keys. Every spelling of a flag gives keys.
 func settingsOf(command *cobra.Command) (all []*Setting) {
-	var aliases []*pflag.Flag
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(cli.FlagNames(command)))) {
 		flag := cli.FindFlag(command, name)
-		if cli.AliasOf.On(flag) {
-			aliases = append(aliases, flag)
-		}
-		if name == "help" || cli.AliasOf.On(flag) {
+		if name == "help" {
 			continue
 		}
-		s := &Setting{Flag: flag, Variable: variableOf(name), keys: []string{command.Name() + "." + name, name}}
+		s := &Setting{Flag: flag, Variable: variableOf(name)}
+		for _, spelling := range cli.Spellings(flag) {
+			s.keys = append(s.keys, command.Name()+"."+spelling, spelling)
+		}
 		if flag.Changed {
 			s.Source = CommandLine
 		}
-		if command.Name() != "server" && cli.FindFlag(cli.Subcommand(command.Root(), "server"), s.keys[0]) != nil {
-			s.Variable = variableOf(s.keys[0]) // the name that "weed server" has, too
+		long := command.Name() + "." + name
+		if command.Name() != "server" && cli.FindFlag(cli.Subcommand(command.Root(), "server"), long) != nil {
+			s.Variable = variableOf(long) // the name that "weed server" has, too
 		} else if s.Variable == cli.YieldsTo.Value(flag) {
-			s.Variable = variableOf(s.keys[0]) // the short name has an older meaning
+			s.Variable = variableOf(long) // the short name has an older meaning
 		}
 		if cli.IsBool(flag) && slices.Contains(cli.ServerCommands, name) {
 			s.keys = append(s.keys, name+".enabled") // TOML can't have both s3 = true and [s3]
 		}
 		all = append(all, s)
-	}
-	for _, alias := range aliases {
-		s := all[slices.IndexFunc(all, func(s *Setting) bool { return s.Flag.Name == cli.AliasOf.Value(alias) })]
-		if s.keys = append(s.keys, alias.Name); alias.Changed {
-			s.Source = CommandLine
-		}
 	}
 	return all
 }

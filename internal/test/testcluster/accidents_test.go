@@ -136,7 +136,7 @@ func TestWrongMasterForAMoment(t *testing.T) {
 	s.Term()
 	s.Restart("-mserver=" + other.master.Addr)
 	testcluster.WaitFor(t, "the server says what is wrong", func() error {
-		if !strings.Contains(s.Log(), "correct -mserver") {
+		if !strings.Contains(s.Log(), "correct -master") {
 			return errors.New("not yet")
 		}
 		return nil

@@ -136,7 +136,7 @@ func TestLostEndOfTheLastMember(t *testing.T) {
 		k.lists(t, "1 of 2 copies")
 	})
 	away.Restart()
-	k.lists(t, "without these files, and volume.adopt -volume=ID -server="+away.Addr)
+	k.lists(t, "without these files, and volume.adopt -volumeId=ID -server="+away.Addr)
 	last.Term()
 	if err := os.Remove(filepath.Join(last.Dir, k.volume+".dat")); err != nil {
 		t.Fatal(err)

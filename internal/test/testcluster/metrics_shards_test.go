@@ -42,7 +42,7 @@ func (m meter) shards() {
 	waitShown(m.T, master, "/ui/login", "console.password") // the page creates the file
 	password, _ := os.ReadFile(filepath.Join(master.Dir, "console.password"))
 	admin := logInAt(m.T, master, "", string(password))
-	admin.act("do=volumeErasure&-volume=1&policy=4%2B2", "needs 6 volume servers")
+	admin.act("do=volumeErasure&-volumeId=1&policy=4%2B2", "needs 6 volume servers")
 	admin.act("do=collectionErasure&-collection=cold&policy=auto", "Done.")
 	waitShown(m.T, master, "/ui/collection?name=cold", "The policy of this collection.")
 	holders[0].Term()

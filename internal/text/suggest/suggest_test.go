@@ -16,6 +16,19 @@ func TestNearest(t *testing.T) {
 	}
 }
 
+func TestNearestKeepsTheMeaningOfACommand(t *testing.T) {
+	candidates := []string{"user.delete", "user.set", "user.list", "user.disable", "group.delete", "s3.bucket.create", "s3.bucket.delete", "s3.key.disable", "fs.ls"}
+	for name, want := range map[string]string{
+		"user.create": "user.set", "user.add": "user.set", "user.rm": "user.delete", "s3.bucket.add": "s3.bucket.create", "fs.list": "fs.ls",
+		"user.delet": "user.delete", "usr.list": "user.list", "userlist": "user.list", "bucket.create": "s3.bucket.create",
+		"group.create": "", "user.enable": "", "s3.key.enable": "", "volume.delete": "", "s3.bucket.update": "",
+	} {
+		if got := Nearest(name, candidates); got != want {
+			t.Errorf("Nearest(%q) = %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestEditDistance(t *testing.T) {
 	for _, c := range []struct {
 		a, b string

@@ -88,7 +88,7 @@ func some(all []string) string {
 // whyNone says why there is no free slot.
 func (s *slotSurvey) whyNone() string {
 	if s.servers == 0 {
-		return "No volume server has reported: start one with -mserver=host:port of a master."
+		return "No volume server has reported: start one with -master=host:port of a master."
 	}
 	var causes []string
 	if len(s.broken) > 0 {

@@ -64,7 +64,7 @@ func (h *Controller) whyCopies(v *state.Volume) string {
 	case topology.Older:
 		at := h.term.AddressOf(v.Primary)
 		return fmt.Sprintf("the copy on %s is older than one that was there before: files written since are missing, and those deleted since are back. "+
-			"Stop that server and bring the newer files back, or volume.adopt -volume=ID -server=%s accepts the older copy", at, at)
+			"Stop that server and bring the newer files back, or volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
 	case topology.Blocked:
 		return h.whyBlocked(v)
 	}
@@ -118,7 +118,7 @@ func (h *Controller) whyAway(v *state.Volume) string {
 	}
 	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
 		at := term.Best(orphans).At.URL
-		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volume=ID -server=%s accepts the older copy", at, at))
+		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -175,7 +175,7 @@ func (h *Controller) helpWithLostEnd(v *state.Volume) string {
 	}
 	const lost = "blobs that were written there return an error. "
 	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
-		return lost + "Restart the server without these files, and volume.adopt -volume=ID -server=" + term.Best(orphans).At.URL +
+		return lost + "Restart the server without these files, and volume.adopt -volumeId=ID -server=" + term.Best(orphans).At.URL +
 			" accepts a copy that may be older"
 	}
 	return lost + "Bring its files back from a backup, or volume.export saves the others"
@@ -198,12 +198,12 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server str
 	case !ok || !v.Matches(layout):
 		return "another volume has its id: give its files an id that is free, and restart the server"
 	case term.Newer(info, v):
-		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volume=ID -server=%s if they have lost their state", server)
+		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volumeId=ID -server=%s if they have lost their state", server)
 	case len(v.Members) < v.Copies():
-		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volume=ID -server=%s adds this copy", server)
+		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volumeId=ID -server=%s adds this copy", server)
 	case v.Copies() > 1 && info.CopyEpoch == 0 && term.NeverMember(info):
 		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
-			"volume.move -volume=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeOrphan)
+			"volume.move -volumeId=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeOrphan)
 	}
 	return "its volume has all its copies elsewhere: " + removeOrphan
 }

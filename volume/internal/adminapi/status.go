@@ -61,7 +61,7 @@ func (s *handler) getReady(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	if !s.cfg.Heartbeat.Registered() {
-		httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "no master has accepted this server yet: check that one runs at the addresses of -mserver")
+		httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "no master has accepted this server yet: check that one runs at the addresses of -master")
 		return
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})

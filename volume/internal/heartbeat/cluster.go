@@ -177,14 +177,14 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 	})
 	if !replaced && brought && reply.Stranger && len(m.node.Store.Volumes()) > 0 {
 		// Most likely a mistake. Those masters would take the volumes here for their own, and delete or overwrite some.
-		return fmt.Errorf("%w, of %v, and %s has volumes of its own, which may have the same ids: correct -mserver. To move this server there anyway, "+
+		return fmt.Errorf("%w, of %v, and %s has volumes of its own, which may have the same ids: correct -master. To move this server there anyway, "+
 			"stop it and delete %s in its directories", core.ErrOtherMasters, m.kept.Masters, master, ClusterName)
 	}
 	if replaced || brought {
 		return nil
 	}
 	return fmt.Errorf("%w, of %v. If %s lost its directory, stop it and start it with the -peers of the others; to bring this server "+
-		"to the cluster of %s, start it with only those masters in -mserver", core.ErrOtherMasters, m.kept.Masters, master, master)
+		"to the cluster of %s, start it with only those masters in -master", core.ErrOtherMasters, m.kept.Masters, master, master)
 }
 
 // checkOrder refuses commands from masters of another cluster. The error is ErrOtherMasters.

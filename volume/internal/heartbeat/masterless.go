@@ -28,6 +28,6 @@ func checkReply(reply *wire.HeartbeatReply) error {
 func (h *Reporter) missMaster(master string, err error) {
 	var refused *client.StatusError
 	if !errors.As(err, &refused) || refused.Status != http.StatusConflict {
-		h.away.Note(err, "master", master, "do", "start the masters, or name them with -mserver")
+		h.away.Note(err, "master", master, "do", "start the masters, or name them with -master")
 	}
 }
