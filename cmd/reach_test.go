@@ -19,12 +19,12 @@ func TestToolsWithoutServer(t *testing.T) {
 	addr, filer := freeport.Addr(t), freeport.Addr(t)
 	noMaster := ": no master responds at " + addr + ": connection refused; name one with -"
 	for _, c := range []struct{ line, stdout, stderr string }{
-		{"benchmark -n=10 -server=" + addr, "", noMaster + "server=host:port"},
-		{"benchmark -n=10 -json -server=" + addr, "{\n", noMaster + "server=host:port"},
-		{"upload -server=" + addr + " " + file, `[{"fileName":"a","size":0,"error":"no master responds at `, noMaster + "server=host:port"},
-		{"download -server=" + addr + " 3,01637037d6", `[{"fid":"3,01637037d6","size":0,"error":"no master`, noMaster + "server=host:port"},
-		{"delete -server=" + addr + " 3,01637037d6", `[{"fid":"3,01637037d6","size":0,"status":503,"error":"no master`, noMaster + "server=host:port"},
-		{"backup -volumeId=3 -dir=b -server=" + addr, "", noMaster + "server=host:port"},
+		{"benchmark -n=10 -server=" + addr, "", noMaster + "master=host:port"},
+		{"benchmark -n=10 -json -server=" + addr, "{\n", noMaster + "master=host:port"},
+		{"upload -server=" + addr + " " + file, `[{"fileName":"a","size":0,"error":"no master responds at `, noMaster + "master=host:port"},
+		{"download -server=" + addr + " 3,01637037d6", `[{"fid":"3,01637037d6","size":0,"error":"no master`, noMaster + "master=host:port"},
+		{"delete -server=" + addr + " 3,01637037d6", `[{"fid":"3,01637037d6","size":0,"status":503,"error":"no master`, noMaster + "master=host:port"},
+		{"backup -volumeId=3 -dir=b -server=" + addr, "", noMaster + "master=host:port"},
 		{"shell -c volume.list -master=" + addr, "", ": volume.list" + noMaster + "master=host:port"},
 		{"shell -c fs.ls -filer=" + filer, "", ": fs.ls: no filer responds at " + filer + ": connection refused; name one with -filer=host:port, or start \"weed server\" with -filer"},
 		{"filer.copy " + file + " http://" + filer + "/", "", ": no filer responds at " + filer + ": connection refused; the last argument names it"},
