@@ -186,7 +186,7 @@ func (o *onDisk) mark() error {
 	if _, err := os.Stat(filepath.Join(o.Dir, MemberName)); err == nil {
 		return nil
 	}
-	return replaceFile(o.Dir, MemberName, nil)
+	return vfs.Replace(vfs.OS, filepath.Join(o.Dir, MemberName), 0o666, nil)
 }
 
 // meetState ends a seed that has met another state.

@@ -73,7 +73,7 @@ func (f *stableFile) Set(key, value []byte) error {
 		return err
 	}
 	content := append(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(text)), text...)
-	if err := f.reserve.Spend(func() error { return replaceFile(f.dir, stableName, content) }); err != nil {
+	if err := f.reserve.Spend(func() error { return vfs.Replace(vfs.OS, filepath.Join(f.dir, stableName), 0o666, content) }); err != nil {
 		return err
 	}
 	f.values = next
@@ -93,21 +93,4 @@ func (f *stableFile) number(key []byte) uint64 {
 // SetUint64 implements raft.StableStore.
 func (f *stableFile) SetUint64(key []byte, value uint64) error {
 	return f.Set(key, binary.BigEndian.AppendUint64(nil, value))
-}
-
-// replaceFile writes a file durably, and whole or not at all.
-func replaceFile(dir, name string, content []byte) error {
-	part := filepath.Join(dir, name+".new")
-	f, err := os.Create(part)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(part, filepath.Join(dir, name)); err != nil {
-		return err
-	}
-	return vfs.OS.SyncDir(dir)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"weed/internal/disk/vfs"
 	"weed/s3/access"
 	"weed/s3/signature"
 )
@@ -58,28 +59,17 @@ func MakeKey(path string) (Key, error) {
 	if err != nil {
 		return key, err
 	}
-	return key, writeSecret(path, append(text, '\n'), os.Link) // which fails if there is one
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return key, err
+	}
+	return key, vfs.PublishNew(path, 0o600, vfs.Content(append(text, '\n')))
 }
 
 // Save writes the key to a file that only this user can read, as lines that set the variables of S3 clients. It replaces an
 // older file.
 func (k Key) Save(path string) error {
-	return writeSecret(path, fmt.Appendf(nil, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", k.AccessKey, k.Secret), os.Rename)
-}
-
-// writeSecret makes a file of mode 0600, whole or not at all. Place gives the finished file its name.
-func writeSecret(path string, text []byte, place func(temp, path string) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*") // of mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }()
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return place(f.Name(), path)
+	return vfs.Publish(path, 0o600, vfs.Content(fmt.Appendf(nil, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", k.AccessKey, k.Secret)))
 }

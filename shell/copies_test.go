@@ -101,9 +101,9 @@ func TestServersByOtherNames(t *testing.T) {
 	for line, want := range map[string]string{
 		"volume.move -volumeId=3 -from=127.0.0.1:8081 -to=localhost:8082": "POST /vol/move?from=localhost%3A8081&to=127.0.0.1%3A8082&volumeId=3",
 		"volume.adopt -yes -volumeId=3 -server=localhost:8082":            "POST /vol/adopt?server=127.0.0.1%3A8082&volumeId=3",
-		"server.drain localhost:8082":                                   "POST /server/drain?server=127.0.0.1%3A8082",
-		"server.drain -undo localhost:8082":                             "POST /server/drain?server=127.0.0.1%3A8082&undo=true",
-		"server.drain 127.0.0.1:8083":                                   "POST /server/drain?server=127.0.0.1%3A8083", // the masters say that it is none
+		"server.drain localhost:8082":                                     "POST /server/drain?server=127.0.0.1%3A8082",
+		"server.drain -undo localhost:8082":                               "POST /server/drain?server=127.0.0.1%3A8082&undo=true",
+		"server.drain 127.0.0.1:8083":                                     "POST /server/drain?server=127.0.0.1%3A8083", // the masters say that it is none
 	} {
 		err := b.Run(bg, line)
 		if orders := b.master.takeOrders(); err != nil || len(orders) != 1 || orders[0] != want {
@@ -135,14 +135,14 @@ func TestMastersByOtherNames(t *testing.T) {
 func TestCopyCommandsRefuse(t *testing.T) {
 	b := newPollBench(t, nil)
 	for line, want := range map[string]string{
-		"volume.move -from=a:1 -to=b:1":             "-volumeId is needed",
+		"volume.move -from=a:1 -to=b:1":               "-volumeId is needed",
 		"volume.move -volumeId=3 -to=b:1":             "-from is needed",
 		"volume.move -volumeId=3 -from=b:1":           "-to is needed",
 		"volume.move -volumeId=3 -from=a:1 -to=b:1 x": "unexpected argument",
 		"volume.adopt -volumeId=3":                    "-server is needed",
-		"volume.replicate x":                        "is not a volume id",
-		"volume.balance x":                          "unexpected argument",
-		"server.drain":                              "the host:port of a server is needed",
+		"volume.replicate x":                          "is not a volume id",
+		"volume.balance x":                            "unexpected argument",
+		"server.drain":                                "the host:port of a server is needed",
 	} {
 		if err := b.Run(bg, line); !errors.Is(err, ErrUsage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", line, err, want)

@@ -9,11 +9,11 @@ import (
 	"io"
 	"os"
 	"path"
-	"path/filepath"
 
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/internal/ops/seaweed"
 	"weed/s3/access"
 )
@@ -70,30 +70,12 @@ func saveLines(name string, lines io.Reader) (saved int, err error) {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return 0, fmt.Errorf("%s exists and is not a regular file: name another one", name)
 	}
-	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part")
-	if err != nil {
-		return 0, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, file.Close(), os.Remove(file.Name()))
-		}
-	}()
 	var counter lineCounter
-	out := bufio.NewWriterSize(file, 256<<10)
-	if _, err = io.Copy(io.MultiWriter(out, &counter), lines); err != nil {
-		return 0, err
-	}
-	if err = out.Flush(); err != nil {
-		return 0, err
-	}
-	if err = file.Sync(); err != nil {
-		return 0, err
-	}
-	if err = os.Rename(file.Name(), name); err != nil {
-		return 0, err
-	}
-	return int(counter), file.Close()
+	err = vfs.Publish(name, 0o600, func(w io.Writer) error {
+		_, err := io.Copy(io.MultiWriter(w, &counter), lines)
+		return err
+	})
+	return int(counter), err
 }
 
 type fsMetaLoad struct {

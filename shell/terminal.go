@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"weed/internal/disk/vfs"
 
 	"github.com/peterh/liner"
 )
@@ -72,18 +75,10 @@ func (t *Terminal) SaveHistory(path string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".history-*") // for the owner alone
-	if err != nil {
+	return vfs.Publish(path, 0o600, func(w io.Writer) error {
+		_, err := t.state.WriteHistory(w)
 		return err
-	}
-	_, err = t.state.WriteHistory(f)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	})
 }
 
 // Close gives the terminal back.

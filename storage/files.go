@@ -64,7 +64,7 @@ func (f Files) create(head []byte, m meta, cfg Config) (v *Volume, err error) {
 		}
 	}
 	if err == nil {
-		err = writeFileAtomic(f.FS, base+".dat", head)
+		err = vfs.Replace(f.FS, base+".dat", 0o644, head)
 	}
 	if err == nil {
 		v, err = f.Open(cfg)

@@ -145,7 +145,7 @@ func writeTestFile(t testing.TB, disk vfs.FS, name string, content []byte) {
 	if err := disk.MkdirAll(testDir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeFileAtomic(disk, name, content); err != nil {
+	if err := vfs.Replace(disk, name, 0o644, content); err != nil {
 		t.Fatal(err)
 	}
 }

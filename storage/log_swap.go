@@ -105,7 +105,7 @@ func (s *Successor) decide(published int64) error {
 		m.Revision, m.Clean = s.idx.Super.Revision, &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}
 		return true
 	})
-	if unchanged := new(unchangedError); err == nil || errors.As(err, &unchanged) {
+	if unchanged := new(vfs.UnchangedError); err == nil || errors.As(err, &unchanged) {
 		return err // on a full disk the old log stays
 	}
 	if e := s.v.changeMeta(func(*meta) bool { return true }); e != nil {

@@ -25,7 +25,7 @@ func seaweedCopy(t *testing.T, disk *vfs.Mem, records string) (*Store, *Volume) 
 		r.Stamp(uint64(text[2]) << 32)
 		dat = r.AppendTo(dat)
 	}
-	if err := errors.Join(MakeDirectory(disk, testDir), writeFileAtomic(disk, testBase+".dat", dat)); err != nil {
+	if err := errors.Join(MakeDirectory(disk, testDir), vfs.Replace(disk, testBase+".dat", 0o644, dat)); err != nil {
 		t.Fatal(err)
 	}
 	return openTestVolume(t, disk, Config{})

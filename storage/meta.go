@@ -2,11 +2,9 @@ package storage
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path"
 
 	"weed/internal/disk/vfs"
 	"weed/storage/record"
@@ -97,7 +95,7 @@ func (m *meta) write(fsys vfs.FS, name string) error {
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", name, err)
 	}
-	return writeFileAtomic(fsys, name, append(text, '\n'))
+	return vfs.Replace(fsys, name, 0o644, append(text, '\n'))
 }
 
 // changeMeta replaces `.meta`, durably, if change reports that it has changed something.
@@ -159,34 +157,3 @@ func readJSON(fsys vfs.FS, name string, into any) (ok bool, err error) {
 	}
 	return true, nil
 }
-
-// writeFileAtomic puts content under name so that after a crash the file is the old one or the new one:
-// write a temporary file, sync it, rename it, sync the directory. An error is an *unchangedError if the old one is
-// certainly there, as on a full disk.
-func writeFileAtomic(fsys vfs.FS, name string, content []byte) error {
-	temp := name + ".tmp"
-	f, err := fsys.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return &unchangedError{fmt.Errorf("create %s: %w", temp, err)}
-	}
-	_, err = f.WriteAt(content, 0)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		_ = fsys.Remove(temp) // for its room; the next one replaces it
-		return &unchangedError{fmt.Errorf("write %s: %w", temp, err)}
-	}
-	if err := fsys.Rename(temp, name); err != nil {
-		return fmt.Errorf("rename %s: %w", temp, err)
-	}
-	if err := fsys.SyncDir(path.Dir(name)); err != nil {
-		return fmt.Errorf("sync directory of %s: %w", name, err)
-	}
-	return nil
-}
-
-// unchangedError says that a file that was to be replaced is the old one, also after a crash.
-type unchangedError struct{ error }
-
-func (e *unchangedError) Unwrap() error { return e.error }

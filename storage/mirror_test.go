@@ -251,7 +251,7 @@ func TestMirrorSparesVolumes(t *testing.T) {
 		}
 		before := g.files()
 		for _, ext := range []string{".dat", ".idx"} {
-			if err := writeFileAtomic(disk, mirrorDir+"/7"+ext, before["7"+ext]); err != nil {
+			if err := vfs.Replace(disk, mirrorDir+"/7"+ext, 0o644, before["7"+ext]); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -271,7 +271,7 @@ func TestMirrorDamagedHere(t *testing.T) {
 	mustUpdate(t, disk, m.log())
 	dat := readTestFile(t, disk, mirrorDir+"/7.dat")
 	dat[len(dat)/2/prefixSamples*prefixSamples+1] ^= 1 // within a sample
-	if err := writeFileAtomic(disk, mirrorDir+"/7.dat", dat); err != nil {
+	if err := vfs.Replace(disk, mirrorDir+"/7.dat", 0o644, dat); err != nil {
 		t.Fatal(err)
 	}
 	if done := mustUpdate(t, disk, m.log()); !done.Full {

@@ -165,7 +165,7 @@ func TestSeaweedAnswers(t *testing.T) {
 func TestConfigIsChecked(t *testing.T) {
 	for name, change := range map[string]func(*Config){
 		"address":                  func(c *Config) { c.Bind = "" },
-		"-master":                 func(c *Config) { c.Masters = nil },
+		"-master":                  func(c *Config) { c.Masters = nil },
 		"file size limit":          func(c *Config) { c.FileSizeLimitBytes = storage.MaxDataSizeBytes + 1 },
 		"file size limit of -":     func(c *Config) { c.FileSizeLimitBytes = -1 << 20 },
 		"-concurrentUploadLimitMB": func(c *Config) { c.FileSizeLimitBytes, c.UploadBudgetBytes = 2<<20, 1<<20 },

@@ -54,11 +54,11 @@ var floors = []floor{
 	subject("task"),
 	subject("cluster"),
 	subject("disk"),
-	subject("security", "text", "task"),
+	subject("security", "text", "task", "disk"),
 	subject("http", "text", "task", "cluster", "security"),
 	subject("bucket", "security"),
 	subject("meta"),
-	subject("ops", "text", "security", "http"),
+	subject("ops", "text", "disk", "security", "http"),
 	subject("test", "disk"),
 
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/reserve", "internal/disk/vfs"}, tests: []string{"replica", "replication"}},

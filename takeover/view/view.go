@@ -220,19 +220,7 @@ func (f FS) RemoveShards(base string) error {
 
 // Copy makes a file, whole and durable or not at all.
 func Copy(fsys vfs.FS, name string, content io.Reader) error {
-	temp := name + ".tmp"
-	file, err := fsys.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = io.CopyBuffer(io.NewOffsetWriter(file, 0), content, make([]byte, 1<<20))
-	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
-		err = fsys.Rename(temp, name)
-	}
-	if err != nil {
-		return errors.Join(err, fsys.Remove(temp))
-	}
-	return fsys.SyncDir(path.Dir(name))
+	return vfs.ReplaceFrom(fsys, name, 0o644, content)
 }
 
 // shown is a file that is not on the disk: a head that is computed, and a tail in memory.

@@ -14,7 +14,7 @@ import (
 // Pace bounds the speed of long work, and shows its progress. The zero value does neither.
 type Pace struct {
 	BytesPerSecond int64
-	// Progress is told the bytes of a step so far. total is negative if it is unknown.
+	// Progress is called with the bytes that a step has done. total is negative if it is unknown.
 	Progress func(step string, done, total int64)
 }
 
@@ -23,14 +23,14 @@ type meter struct {
 	Pace
 	step  string
 	total int64
+	pacer pause.Pacer
 
 	mu   sync.Mutex
 	done int64
-	free time.Time // when the bytes so far are paid for
 }
 
 func (p Pace) begin(step string, total int64) *meter {
-	m := &meter{Pace: p, step: step, total: total}
+	m := &meter{Pace: p, step: step, total: total, pacer: pause.Pacer{BytesPerSecond: p.BytesPerSecond, Credit: time.Second / 10}}
 	m.skip(0)
 	return m
 }
@@ -52,15 +52,8 @@ func (m *meter) add(ctx context.Context, bytes int64) error {
 	if m.skip(bytes); m.BytesPerSecond == 0 {
 		return ctx.Err()
 	}
-	m.mu.Lock()
-	if earliest := time.Now().Add(-time.Second / 10); m.free.Before(earliest) { // a pause earns only a short burst
-		m.free = earliest
-	}
-	m.free = m.free.Add(time.Duration(float64(bytes) / float64(m.BytesPerSecond) * float64(time.Second)))
-	wait := time.Until(m.free)
-	m.mu.Unlock()
-	pause.For(ctx, wait)
-	return ctx.Err()
+	// The second call waits for the bytes of the first, which have been moved already.
+	return cmp.Or(m.pacer.Wait(ctx, int(bytes)), m.pacer.Wait(ctx, 0))
 }
 
 // reader counts what is read from r.

@@ -2,13 +2,13 @@ package export
 
 import (
 	"bufio"
-	"crypto/rand"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/text/termtext"
 )
 
@@ -31,23 +31,13 @@ func Write(stdout io.Writer, name string, write func(io.Writer) error) error {
 		err := write(w)
 		return errors.Join(err, w.Flush())
 	}
-	temp := name + "." + rand.Text()[:8] + ".part" // another call may be writing the same file
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
-	if err != nil {
-		return err
-	}
-	w := bufio.NewWriterSize(f, 1<<20)
-	result := write(w)
-	if err = result; err == nil || errors.Is(err, ErrIncomplete) {
-		if err = w.Flush(); err == nil {
-			err = f.Sync()
+	var incomplete error
+	err := vfs.Publish(name, 0o666, func(w io.Writer) error {
+		err := write(w)
+		if errors.Is(err, ErrIncomplete) {
+			incomplete, err = err, nil
 		}
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(temp, name)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(temp))
-	}
-	return result
+		return err
+	})
+	return cmp.Or(err, incomplete)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/text/plaintext"
 )
 
@@ -50,27 +51,10 @@ func SharedWithGroup(path string) bool {
 // Write keeps a secret in a new file that only this user can read. It makes directories, and replaces no file:
 // fs.ErrExist.
 func Write(path string, s *Secret) error {
-	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, filepath.Base(path)+".*") // of mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }()
-	_, err = f.WriteString(s.Text() + "\n")
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Link(f.Name(), path); err != nil { // whole or not at all
-		return err
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return vfs.PublishNew(path, 0o600, vfs.Content([]byte(s.Text()+"\n")))
 }
 
 // ReadOrMake reads the secret in a file, or makes one there.

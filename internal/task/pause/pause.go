@@ -1,4 +1,4 @@
-// Package pause waits for a time, unless a context ends first.
+// Package pause waits, unless a context ends first: for a time, or to keep a rate.
 package pause
 
 import (

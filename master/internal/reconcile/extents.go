@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/task/outage"
 	"weed/topology"
 )
@@ -69,9 +70,5 @@ func (rc *Controller) writeExtents(volumes []topology.Reached) error {
 	if err := gob.NewEncoder(&content).Encode(extentsFile{rc.term.ClusterID().String(), volumes}); err != nil {
 		return err
 	}
-	name := filepath.Join(rc.term.Cfg.MetaDir, extentsName)
-	if err := os.WriteFile(name+".tmp", content.Bytes(), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(name+".tmp", name)
+	return vfs.Replace(vfs.OS, filepath.Join(rc.term.Cfg.MetaDir, extentsName), 0o600, content.Bytes())
 }

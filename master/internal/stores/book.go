@@ -137,16 +137,5 @@ func (b *Book) write() error {
 	if err != nil {
 		return err
 	}
-	file, err := os.OpenFile(b.path()+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(append(content, '\n'))
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(file.Name(), b.path()); err != nil {
-		return err
-	}
-	return vfs.OS.SyncDir(b.node.Cfg.MetaDir)
+	return vfs.Replace(vfs.OS, b.path(), 0o600, append(content, '\n'))
 }

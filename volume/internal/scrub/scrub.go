@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/internal/blob"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
@@ -54,7 +55,7 @@ type Scrubber struct {
 	target Target
 	rate   int64         // in bytes per second; 0: on request only
 	every  time.Duration // the pause after a volume's pass
-	pace   *core.Pacer
+	pace   *pause.Pacer
 	logger *slog.Logger
 	wake   chan struct{} // capacity 1
 
@@ -83,7 +84,7 @@ type scrubState struct {
 func New(target Target, bytesPerSecond int64, every time.Duration, logger *slog.Logger) *Scrubber {
 	return &Scrubber{
 		target: target, rate: bytesPerSecond, every: every, logger: logger,
-		pace: &core.Pacer{BytesPerSecond: cmp.Or(bytesPerSecond, orderedScrubRate)},
+		pace: &pause.Pacer{BytesPerSecond: cmp.Or(bytesPerSecond, orderedScrubRate)},
 		wake: make(chan struct{}, 1), volumes: map[blob.VolumeID]*scrubState{},
 	}
 }

@@ -31,7 +31,7 @@ const (
 type Worker struct {
 	node    *core.Node
 	network *Network
-	pace    *core.Pacer // nil for no limit
+	pace    *pause.Pacer // nil for no limit
 	bulk    chan struct{}
 	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
 	Damaged func(blob.VolumeID)
@@ -58,7 +58,7 @@ type job struct {
 func NewWorker(node *core.Node, network *Network, bytesPerSecond int64) *Worker {
 	w := &Worker{node: node, network: network, bulk: make(chan struct{}, maxBulk), jobs: map[string]*job{}}
 	if bytesPerSecond > 0 {
-		w.pace = &core.Pacer{BytesPerSecond: bytesPerSecond}
+		w.pace = &pause.Pacer{BytesPerSecond: bytesPerSecond}
 	}
 	return w
 }

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/erasure"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
@@ -27,7 +28,7 @@ type Compactor struct {
 	cfg      Config
 	node     *core.Node
 	repairer Repairer
-	pace     *core.Pacer   // nil for no limit
+	pace     *pause.Pacer  // nil for no limit
 	wake     chan struct{} // capacity 1
 
 	mu    sync.Mutex // guards what follows
@@ -68,7 +69,7 @@ type Repairer interface {
 func New(cfg Config, node *core.Node, repairer Repairer) *Compactor {
 	v := &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
 	if cfg.BytesPerSecond > 0 {
-		v.pace = &core.Pacer{BytesPerSecond: cfg.BytesPerSecond}
+		v.pace = &pause.Pacer{BytesPerSecond: cfg.BytesPerSecond}
 	}
 	return v
 }

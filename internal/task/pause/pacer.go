@@ -1,4 +1,4 @@
-package core
+package pause
 
 import (
 	"context"
@@ -9,30 +9,23 @@ import (
 // Pacer limits the combined rate of all its readers.
 type Pacer struct {
 	BytesPerSecond int64
+	// Credit is how much unused time is saved up. Small reads at a high rate need some, because timers fire late.
+	Credit time.Duration
 
 	mu   sync.Mutex // guards next
 	next time.Time  // when the next reader may read
 }
 
-// Wait returns when n bytes may be read, or ctx ends. What was not used is not saved up.
+// Wait returns when n bytes may be read, or ctx ends.
 func (p *Pacer) Wait(ctx context.Context, n int) error {
 	now := time.Now()
 	p.mu.Lock()
-	if p.next.Before(now) {
-		p.next = now
+	if earliest := now.Add(-p.Credit); p.next.Before(earliest) {
+		p.next = earliest
 	}
 	at := p.next
 	p.next = at.Add(time.Duration(float64(n) / float64(p.BytesPerSecond) * float64(time.Second)))
 	p.mu.Unlock()
-	if !at.After(now) {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(at.Sub(now))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	For(ctx, at.Sub(now))
+	return ctx.Err()
 }
