@@ -227,7 +227,7 @@ func (c *call) putOwnership() error {
 			return s3err.InvalidBucketACLWithObjectOwnership
 		}
 	}
-	return c.server.settings.edit(c.ctx, c.Bucket, func(b *objects.Bucket) {
+	return c.server.edit(c.ctx, c.Bucket, func(b *objects.Bucket) {
 		b.Ownership = mode
 		delete(b.Settings, settingNoOwnership)
 	})

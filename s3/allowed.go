@@ -109,7 +109,7 @@ func (c *call) refusal() error {
 		return c.undecided
 	}
 	if c.Op == request.CreateBucket && c.signer != "" {
-		if in, err := c.server.settings.read(c.ctx, c.Bucket); err == nil && access.AllowedSomewhere(c.who, in.policy, request.PutObject, c.Bucket) {
+		if in, err := c.server.settings.Read(c.ctx, c.Bucket); err == nil && access.AllowedSomewhere(c.who, in.policy, request.PutObject, c.Bucket) {
 			return s3err.BucketAlreadyOwnedByYou.Because("The bucket exists, and this key may write into it.").With("BucketName", c.Bucket)
 		}
 	}

@@ -28,7 +28,7 @@ func TestDenyOfEverything(t *testing.T) {
 func TestAdminRemovesAnUnreadablePolicy(t *testing.T) {
 	g := start(t, Config{})
 	g.as(rootKey, "PUT", "/bkt/k", "x").want(200, "")
-	if err := g.server.settings.change(t.Context(), "bkt", settingPolicy, `{"Statement": {"FromTheFuture": 1}}`); err != nil {
+	if err := g.server.change(t.Context(), "bkt", settingPolicy, `{"Statement": {"FromTheFuture": 1}}`); err != nil {
 		t.Fatal(err)
 	}
 	g.as(reader, "GET", "/bkt/k", "").want(500, "InternalError")

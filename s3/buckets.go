@@ -122,7 +122,6 @@ func (c *call) createBucket() error {
 	if err := c.permitSettings(&next); err != nil {
 		return err
 	}
-	defer c.server.settings.changes.Add(1)
 	there, err := c.server.buckets.Create(c.ctx, c.Bucket, next)
 	switch {
 	case errors.Is(err, objects.ErrBucketExists) && access.NameOf(there.Owner) == access.NameOf(c.who.Account): // also after its key was replaced
@@ -171,7 +170,6 @@ func (c *call) headBucket() error {
 func (c *call) getBucketLocation() error { return c.xml(xmlbody.AppendLocation(nil, c.in.region())) }
 
 func (c *call) deleteBucket() error {
-	defer c.server.settings.changes.Add(1)
 	if err := c.server.buckets.RemoveBucket(c.ctx, c.Bucket); errors.Is(err, objects.ErrBucketNotEmpty) && c.in.Versioning != objects.Unversioned {
 		return s3err.BucketNotEmpty.Because("The bucket you tried to delete is not empty. You must delete all versions in the bucket.")
 	} else if err != nil {

@@ -18,7 +18,7 @@ func encode(v any) string {
 
 // configure keeps a setting of the bucket, or removes it with "".
 func (c *call) configure(setting, value string, status int) error {
-	if err := c.server.settings.change(c.ctx, c.Bucket, setting, value); err != nil {
+	if err := c.server.change(c.ctx, c.Bucket, setting, value); err != nil {
 		return err
 	}
 	return c.nothing(status)

@@ -37,7 +37,7 @@ func (c *call) source() (from source, err error) {
 	from.Bucket, from.Key = strings.Clone(from.Bucket), strings.Clone(from.Key) // as own does
 	in := c.in
 	if from.Bucket != c.Bucket {
-		if in, err = c.server.settings.read(c.ctx, from.Bucket); err != nil {
+		if in, err = c.server.settings.Read(c.ctx, from.Bucket); err != nil {
 			return from, err
 		}
 		c.ctx = objects.Judged(c.ctx, &in.Bucket, nil)

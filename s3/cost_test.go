@@ -38,13 +38,17 @@ func TestParsedSettingsAreBounded(t *testing.T) {
 		name := fmt.Sprint("/bucket", i)
 		g.as(rootKey, "PUT", name, "").want(200, "")
 		g.as(rootKey, "PUT", name+"?policy", policy).want(204, "")
-		g.as(rootKey, "HEAD", name, "").want(200, "")
+	}
+	for i := range buckets {
+		g.as(rootKey, "HEAD", fmt.Sprint("/bucket", i), "").want(200, "")
 	}
 	var held int64
-	for _, r := range g.server.settings.known.Range {
-		held += int64(r.(*remembered).policy.Bytes())
+	for i := range buckets {
+		if in, found := g.server.settings.Recent(fmt.Sprint("bucket", i)); found {
+			held += int64(in.policy.Bytes())
+		}
 	}
-	if held == 0 || held > maxParsedBytes {
+	if held == 0 || held > 64<<20 {
 		t.Errorf("the policies hold %d bytes", held)
 	}
 }

@@ -173,7 +173,6 @@ func (c *call) putEncryption() error {
 func (c *call) deleteEncryption() error { return c.setEncryption(sse.Rule{}, http.StatusNoContent) }
 
 func (c *call) setEncryption(rule sse.Rule, status int) error {
-	defer c.server.settings.changes.Add(1)
 	if err := c.server.buckets.Keys().SetRule(c.ctx, c.Bucket, rule); err != nil {
 		return err
 	}

@@ -242,7 +242,7 @@ func TestDefaultOfAnotherGateway(t *testing.T) {
 	if err := objects.New(rows, g.blobs, g.time).WithKeys(g.newRing()).Keys().SetRule(t.Context(), "bkt", sse.Rule{Mode: sse.S3}); err != nil {
 		t.Fatal(err)
 	}
-	g.server.settings.known.Clear()
+	g.as(rootKey, "HEAD", "/bkt", "").want(200, "") // which reads the settings again
 	g.as(rootKey, "PUT", "/bkt/new", "new").want(200, "").has(withS3...)
 }
 

@@ -17,11 +17,11 @@ func (c *call) enter(op operation) (err error) {
 		return c.checkRights(op)
 	}
 	// Remembered settings only ever allow a request. The store is asked before a refusal, so a new bucket never has the rules of an old one.
-	if c.in = c.server.settings.recall(c.Bucket); c.in != nil && c.mayRecall(op) && c.checkRights(op) == nil {
+	if c.in, _ = c.server.settings.Recent(c.Bucket); c.in != nil && c.mayRecall(op) && c.checkRights(op) == nil {
 		c.counts, c.ctx = c.server.metrics.ofBucket(c.Bucket), objects.Judged(c.ctx, &c.in.Bucket, c.enterSuccessor)
 		return nil
 	}
-	c.in, err = c.server.settings.read(c.ctx, c.Bucket)
+	c.in, err = c.server.settings.Read(c.ctx, c.Bucket)
 	// A policy that can't be read keeps everybody out, but for the admin who comes to replace it.
 	aboutPolicy := c.Op == "GetBucketPolicy" || c.Op == "PutBucketPolicy" || c.Op == "DeleteBucketPolicy"
 	if err != nil && (!aboutPolicy || !errors.Is(err, errPolicy)) {
@@ -41,8 +41,7 @@ func (c *call) mayRecall(op operation) bool {
 // enterSuccessor judges a frequent operation again, because another gateway has replaced the remembered bucket.
 func (c *call) enterSuccessor(successor *objects.Bucket) error {
 	before := c.in
-	c.server.settings.known.Delete(c.Bucket)
-	in, err := c.server.settings.parse(successor)
+	in, err := c.server.parseBucket(successor)
 	if err != nil {
 		return err
 	}

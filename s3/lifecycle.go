@@ -51,11 +51,11 @@ func (c *call) putLifecycle() error {
 		return badArgument(transitionField, transitionField+" is all_storage_classes_128K or varies_by_storage_class")
 	}
 	c.set(transitionField, rules.TransitionMinimum)
-	return c.server.settings.edit(c.ctx, c.Bucket, func(b *objects.Bucket) { b.Lifecycle = rules.Encode() })
+	return c.server.edit(c.ctx, c.Bucket, func(b *objects.Bucket) { b.Lifecycle = rules.Encode() })
 }
 
 func (c *call) deleteLifecycle() error {
-	if err := c.server.settings.edit(c.ctx, c.Bucket, func(b *objects.Bucket) { b.Lifecycle = "" }); err != nil {
+	if err := c.server.edit(c.ctx, c.Bucket, func(b *objects.Bucket) { b.Lifecycle = "" }); err != nil {
 		return err
 	}
 	return c.nothing(http.StatusNoContent)
@@ -80,7 +80,7 @@ func (c *call) previewLifecycle() error {
 		return err
 	}
 	plan := xmlbody.Plan{Began: c.now}
-	expiry := c.server.buckets.Expiry(&c.in.Bucket, rules.Schedule(c.server.settings.day))
+	expiry := c.server.buckets.Expiry(&c.in.Bucket, rules.Schedule(c.server.day))
 	plan.Next, err = expiry.Scan(c.ctx, strings.Clone(c.Params.Get("marker")), at, func(r objects.Removal) error {
 		if len(plan.Entries) < maxPlanned {
 			plan.Entries = append(plan.Entries, xmlbody.Planned{Action: string(r.Kind), Key: r.Key, ID: r.ID, Rule: r.Rule, Size: r.Size})

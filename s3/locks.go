@@ -82,7 +82,7 @@ func (c *call) putLockConfig() error {
 	if err != nil {
 		return err
 	}
-	err = c.server.settings.edit(c.ctx, c.Bucket, func(b *objects.Bucket) {
+	err = c.server.edit(c.ctx, c.Bucket, func(b *objects.Bucket) {
 		b.Locking = objects.Locking{Enabled: true, Mode: d.Mode, Days: d.Days, Years: d.Years}
 	})
 	if errors.Is(err, objects.ErrNotVersioned) {

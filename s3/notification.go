@@ -23,7 +23,6 @@ func (c *call) putNotification() error {
 	if err != nil {
 		return err
 	}
-	defer c.server.settings.changes.Add(1)
 	return c.server.buckets.Events().SetRules(c.ctx, c.Bucket, rules)
 }
 

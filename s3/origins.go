@@ -13,7 +13,7 @@ import (
 func (c *call) corsRules() ([]cors.Rule, error) {
 	in, err := c.in, error(nil)
 	if in == nil && c.Bucket != "" { // a preflight, or a request that was refused early
-		in, err = c.server.settings.read(c.ctx, c.Bucket)
+		in, err = c.server.settings.Read(c.ctx, c.Bucket)
 	}
 	if err == nil && in != nil && len(in.cors) > 0 {
 		return in.cors, nil

@@ -22,6 +22,5 @@ func (c *call) putQuota() error {
 	if err != nil {
 		return err
 	}
-	defer c.server.settings.changes.Add(1)
 	return c.server.buckets.Quotas().Set(c.ctx, c.Bucket, store.Usage{Objects: q.Objects, Bytes: q.Bytes})
 }

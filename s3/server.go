@@ -34,7 +34,8 @@ type Server struct {
 	log      *slog.Logger
 	now      func() time.Time
 	buckets  *objects.Buckets
-	settings settings
+	settings *objects.Parsed[*bucket]
+	day      time.Duration // of lifecycle rules
 	keys     Keys
 	ring     *keyring.Ring // behind keys; nil if every id is a name
 	verifier *signature.Verifier
@@ -81,7 +82,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{}), paused: deps.Paused,
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
-	s.settings.init(deps.Buckets, deps.Now, cmp.Or(cfg.LifecycleDay, lifecycle.Day))
+	s.settings, s.day = objects.NewParsed(deps.Buckets, deps.Now, s.parseBucket), cmp.Or(cfg.LifecycleDay, lifecycle.Day)
 	if s.accounts = iam.New(deps.Ring, deps.Logger); deps.Ring != nil {
 		s.verifier.Sessions = deps.Ring
 	}

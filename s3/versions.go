@@ -73,7 +73,7 @@ func (c *call) putVersioning() error {
 	if err != nil {
 		return err
 	}
-	return c.server.settings.edit(c.ctx, c.Bucket, func(b *objects.Bucket) { b.Versioning = objects.Versioning(status) })
+	return c.server.edit(c.ctx, c.Bucket, func(b *objects.Bucket) { b.Versioning = objects.Versioning(status) })
 }
 
 // listVersions shows versions and delete markers. In a bucket without versioning each object is its own null version.

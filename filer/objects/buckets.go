@@ -128,8 +128,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 				return err
 			}
 		}
-		if err = b.rows.RemoveBucket(ctx, name, rec.Version); err == nil {
-			b.catalog.forget(name)
+		if err = b.catalog.remove(ctx, name, rec.Version); err == nil {
 			b.blobs.Collect(true)
 		}
 		if !isConflict(err) || tries == maxConflicts {

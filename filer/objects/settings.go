@@ -39,17 +39,16 @@ func (b *Bucket) mayFollow(old *Bucket) error {
 	return nil
 }
 
-// catalog reads and writes the records of buckets, and remembers them for mutations. A remembered record may be stale: the store
-// refuses a change that was planned with it.
+// catalog reads and writes the records of buckets, and keeps their cache up to date.
 type catalog struct {
 	rows       store.Buckets
-	known      sync.Map // name -> *Bucket, which nobody changes
+	cache      bucketCache
 	watermarks sync.Map // name -> *watermark
 }
 
 // forget is for a bucket that is gone.
 func (c *catalog) forget(name string) {
-	c.known.Delete(name)
+	c.cache.drop(name)
 	c.watermarks.Delete(name)
 }
 
@@ -62,14 +61,15 @@ func (c *catalog) read(ctx context.Context, name string) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	if known, ok := c.known.Load(name); ok && known.(*Bucket).version != rec.Version {
-		c.known.Delete(name) // Put must know of a new default encryption before it uploads, and not only at its commit
-	}
 	bucket, err := decodeBucket(name, rec.Value)
 	if err != nil {
+		c.cache.drop(name)
 		return nil, err
 	}
 	bucket.version = rec.Version
+	if entry := c.cache.get(name); entry != nil && !entry.bucket.SameRecord(bucket) {
+		c.cache.drop(name) // Put must know of a new default encryption before it uploads, and not only at its commit
+	}
 	if err := judgedIn(ctx, name).meet(bucket); err != nil {
 		return nil, err
 	}
@@ -78,8 +78,8 @@ func (c *catalog) read(ctx context.Context, name string) (*Bucket, error) {
 
 // recall returns a bucket as it was last read, and reports whether that was before this call.
 func (c *catalog) recall(ctx context.Context, name string) (_ *Bucket, stale bool, err error) {
-	if found, ok := c.known.Load(name); ok && judgedIn(ctx, name).covers(found.(*Bucket)) {
-		return found.(*Bucket), true, nil
+	if entry := c.cache.get(name); entry != nil && judgedIn(ctx, name).covers(entry.bucket) {
+		return entry.bucket, true, nil
 	}
 	bucket, err := c.refresh(ctx, name)
 	return bucket, false, err
@@ -87,15 +87,15 @@ func (c *catalog) recall(ctx context.Context, name string) (_ *Bucket, stale boo
 
 func (c *catalog) refresh(ctx context.Context, name string) (*Bucket, error) {
 	bucket, err := c.read(ctx, name)
-	if err == nil {
-		bucket.eventRules, err = bucket.EventRules()
-	}
 	if err != nil {
-		c.known.Delete(name)
+		c.cache.drop(name)
 		return nil, err
 	}
-	c.known.Store(name, bucket)
-	return bucket, nil
+	entry, err := c.cache.put(bucket)
+	if err != nil {
+		return nil, err
+	}
+	return entry.bucket, nil
 }
 
 // write replaces a bucket's record. For a new bucket, old is the zero Bucket.
@@ -115,6 +115,15 @@ func (c *catalog) write(ctx context.Context, old, next *Bucket) (err error) {
 		return fmt.Errorf("bucket %s: %w: its settings have %d bytes", next.Name, ErrTooLarge, len(value))
 	}
 	next.version, err = c.rows.PutBucket(ctx, next.Name, old.version, value)
-	c.known.Delete(next.Name)
+	c.cache.invalidate(next.Name)
+	return err
+}
+
+// remove removes a bucket's record, if it still has that version.
+func (c *catalog) remove(ctx context.Context, name string, version store.Version) error {
+	err := c.rows.RemoveBucket(ctx, name, version)
+	if c.cache.invalidate(name); err == nil {
+		c.forget(name)
+	}
 	return err
 }
