@@ -77,9 +77,11 @@ uninstall: ## take away what "make install" with the same PREFIX and DESTDIR has
 NFPM_VERSION := v2.48.0
 NFPM := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/nfpm-$(NFPM_VERSION)/nfpm
 
+ARCHITECTURES ?= amd64 arm64
+
 .PHONY: packages
-packages: $(NFPM) ## build deb, rpm, tar and container image for amd64 and arm64 into ./dist
-	deploy/packages.sh $(NFPM) dist
+packages: $(NFPM) ## build deb, rpm, tar and container image for ARCHITECTURES (amd64 and arm64) into ./dist
+	deploy/packages.sh $(NFPM) dist $(ARCHITECTURES)
 
 $(NFPM):
 	GOBIN=$(dir $(NFPM)) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
@@ -88,20 +90,22 @@ $(NFPM):
 RELEASE_BUILDS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/weed-%/weed
 release_build = $(subst %,$1,$(RELEASE_BUILDS))
 release = $(if $(wildcard $(release_build))$(shell git rev-parse -q --verify '$1^{commit}' 2>/dev/null),$(release_build))
+LAST_RELEASED ?= $(call release,81ea3c7ecd8ba21c8cf3e95f545fb0b9ba675311)
 RELEASED ?= $(call release,6260e50f23031d883936943a80a88f4e30648866)
 FIRST_RELEASED ?= $(call release,d0622e626747f65da7611ae758602b6e6a60d8d3)
 
 .PHONY: packages-test
+packages-test: ARCHITECTURES = $(shell $(GO) env GOARCH)
 packages-test: packages $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
 	deploy/test.sh dist "$(RELEASED)" "$(FIRST_RELEASED)"
 
-.PHONY: migrate-releases
-migrate-releases: $(RELEASED) $(FIRST_RELEASED) ## move the metadata away from running filers of the earlier releases
-	WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" $(GO) test -count=1 -timeout=15m -run='^TestMigrateFromReleases$$' ./internal/test/testcluster
+.PHONY: releases-test
+releases-test: $(LAST_RELEASED) $(RELEASED) $(FIRST_RELEASED) ## run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
+	WEED_LAST_RELEASE="$(LAST_RELEASED)" WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" \
+		$(GO) test -count=1 -v -timeout=15m -run=Release ./internal/test/testcluster
 
-.PHONY: erasure-releases
-erasure-releases: $(RELEASED) ## encode a volume beside a volume server of the last release
-	WEED_RELEASES="$(RELEASED)" $(GO) test -count=1 -run='^TestErasureBesideARelease$$' ./internal/test/testcluster
+.PHONY: release-check
+release-check: releases-test s3-suite packages ## what every release must pass besides .ci/run; builds the packages for all architectures
 
 $(RELEASE_BUILDS):
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -C "$$source" -x; \
@@ -167,19 +171,29 @@ $(APIDIFF):
 check: fmt vet lint api race ## everything that a change must pass: format, vet, lint, the Go API, tests with the race detector
 
 .PHONY: bench
-bench: build ## measure CPU per request, rates and memory against the goals; prints the tables of docs/performance.md
+bench: build ## measure CPU per request, rates and memory against the goals
 	$(GO) run ./tools/bench $(BENCHFLAGS)
+
+STORES := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/stores
+
+.PHONY: performance
+performance: build $(STORES)/bin/minio ## measure on an idle machine, and write the tables of docs/performance.md and the README; needs wrk and PostgreSQL
+	$(GO) run ./tools/bench -pages=docs/performance.md,README.md -duration=1s -rounds=5 -names=1000000 \
+		-minio=$(STORES)/bin/minio -garage=$(STORES)/bin/garage -seaweedfs=$(STORES)/bin/weed $(BENCHFLAGS)
+
+$(STORES)/bin/minio:
+	micromamba create -q -y -p $(STORES) -c conda-forge minio-server=2025.01.20.14.49.07 garage=2.2.0 seaweedfs=4.18
 
 # make scale SCALEFLAGS='-sizes=1000x100 -masters=1'
 .PHONY: scale
-scale: build ## measure masters with up to 10,000 played volume servers; prints the table of docs/performance.md
+scale: build ## measure masters with up to 10,000 simulated volume servers
 	$(GO) run ./tools/scale -weed $(BIN) $(SCALEFLAGS)
 
 # make bench-compare OLD=../before/weed
 NEW ?= $(BIN)
 
 .PHONY: bench-compare
-bench-compare: $(if $(filter $(BIN),$(NEW)),build) ## measure CPU per PUT and GET with one, two and three copies: the binaries OLD and NEW (what is built) in turns
+bench-compare: $(if $(filter $(BIN),$(NEW)),build) ## measure CPU per PUT and GET, through S3 and with one to three copies: the binaries OLD and NEW (what is built) in turns
 	@[[ -n "$(OLD)" ]] || { echo "say which binary to compare with: make bench-compare OLD=/tmp/weed-before" >&2; exit 1; }
 	$(GO) run ./tools/bench -weed $(NEW) -against $(OLD) -duration=1s -rounds=9 $(BENCHFLAGS)
 
@@ -203,6 +217,10 @@ faults: ## fail every operation of disks below volumes of one, two and three cop
 chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, replicated volumes, whose bits flip, S3 gateways, and whole machines; root adds cuts, and five faults of the disks of each role
 	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos)' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
+
+.PHONY: chaos-race
+chaos-race: ## a short chaos run of three machines, whose servers are built with the race detector
+	WEED_RACE_SERVERS=1 $(GO) test -count=1 -run='^TestMachinesChaos$$' ./internal/test/testcluster
 
 # Where the tests look for the clients, and what names them and their versions.
 S3_CLIENTS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/s3-clients

@@ -111,7 +111,7 @@ func (x *simServer) down(d time.Duration) {
 	x.sim.after(d, func() { x.start(false) })
 }
 
-// TestSimOutages compares what faults cost with what docs/performance.md promises. All of it is simulated time.
+// TestSimOutages bounds how long each fault stops writes and reads. All of it is simulated time.
 func TestSimOutages(t *testing.T) {
 	const away = 2 * simLease
 	for _, row := range []struct {

@@ -99,6 +99,9 @@ func (b *bench) backUpBlobs() error {
 			times[i], peak = append(times[i], seconds), max(peak, memory)
 		}
 	}
+	for _, seconds := range times {
+		b.rows.add("time for 1 GiB of objects of 4 MiB, in s", median(seconds))
+	}
 	b.note("cp and sync of 1 GiB of volumes", median(times[0]), "s")
 	b.atMost("the first backup against that", median(times[1])/median(times[0]), 1.5, "x")
 	b.atMost("the restore against that", median(times[2])/median(times[0]), 1.5, "x")

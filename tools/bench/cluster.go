@@ -185,7 +185,7 @@ func (b *bench) cpuOfCluster() error {
 		{"PUT over all three", 3.5, s3Requests{http.MethodPut, "put/", 1024}},
 		{"GET through a follower", 2.5, s3Requests{http.MethodGet, "read/", 0}},
 	} {
-		var alone, together, ratios []float64
+		var alone, together, ratios, ratesAlone, ratesTogether []float64
 		for round := range b.rounds {
 			r, through := kind.s3Requests, three
 			leader, err := c.leader()
@@ -197,8 +197,8 @@ func (b *bench) cpuOfCluster() error {
 			} else {
 				through = slices.Delete(slices.Clone(three), leader, leader+1)[:1]
 			}
-			costOfOne, _, err1 := b.spreadLoad(r, one, one)
-			costOfThree, _, err2 := b.spreadLoad(r, through, three)
+			costOfOne, rateOfOne, err1 := b.spreadLoad(r, one, one)
+			costOfThree, rateOfThree, err2 := b.spreadLoad(r, through, three)
 			leaderAfter, err3 := c.leader()
 			if err := errors.Join(err1, err2, err3); err != nil {
 				return fmt.Errorf("%s: %w", kind.what, err)
@@ -207,6 +207,11 @@ func (b *bench) cpuOfCluster() error {
 				return fmt.Errorf("%s: the leader changed during the load", kind.what)
 			}
 			alone, together, ratios = append(alone, costOfOne), append(together, costOfThree), append(ratios, costOfThree/costOfOne)
+			ratesAlone, ratesTogether = append(ratesAlone, rateOfOne), append(ratesTogether, rateOfThree)
+		}
+		for _, f := range [][2][]float64{{alone, ratesAlone}, {together, ratesTogether}} {
+			b.rows.add("CPU of all servers per "+kind.method+" of 1 KiB, in µs", median(f[0]))
+			b.rows.add(kind.method+"s of 1 KiB per second", median(f[1]))
 		}
 		b.note("CPU of one server per 1 KiB "+kind.method+", 16 connections", median(alone), "µs")
 		b.note("CPU of three servers per 1 KiB "+kind.what, median(together), "µs")

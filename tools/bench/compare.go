@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -26,7 +27,7 @@ func (b *bench) compare() error {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
 	}
-	fmt.Printf("  %-42s %9s %9s %8s %8s\n", "µs of CPU per request of 1 KiB", "old", "new", "change", "spread")
+	printComparisonHeader()
 	for n := 1; n <= 3; n++ {
 		for _, connections := range []int{1, 16, 64} {
 			for _, method := range []string{"PUT", "GET"} {
@@ -99,8 +100,59 @@ func (b *bench) turns(contestants []*contestant, method string, n, connections i
 			c.costs = append(c.costs, sum(cost))
 		}
 	}
-	old := slices.Concat(contestants[0].costs, contestants[2].costs)
-	was, is := median(old), median(contestants[1].costs)
+	b.printComparison(fmt.Sprintf("%s, copies: %d, connections: %d", method, n, connections), slices.Concat(contestants[0].costs, contestants[2].costs), contestants[1].costs)
+	return nil
+}
+
+// compareS3 is compare for `weed server -s3`.
+func (b *bench) compareS3() error {
+	newer := b.weed
+	defer func() { b.weed = newer }()
+	var gateways []*gateway
+	for i, binary := range []string{b.against, newer, b.against} {
+		b.weed = binary
+		g, err := b.startS3(filepath.Join(b.dir, fmt.Sprint("compared-", i)))
+		if err == nil {
+			err = newS3Client(g, 64).fill("read/", s3Reads)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", binary, err)
+		}
+		gateways = append(gateways, g)
+	}
+	printComparisonHeader()
+	for _, r := range []s3Requests{{"GET", "read/", 0}, {"PUT", "put/", 1024}} {
+		var old, costs []float64
+		for round := range b.rounds {
+			prefix, count := r.prefix, s3Reads
+			if r.size > 0 {
+				prefix, count = fmt.Sprint(prefix, round, "/"), int(putsPerSecond*b.duration.Seconds())
+			}
+			var jobs []job
+			for _, g := range gateways {
+				script, err := b.linkScript(g, r.method, prefix, count, r.size)
+				if err != nil {
+					return err
+				}
+				jobs = append(jobs, job{g.addr, script, []*process{g.process}})
+			}
+			c, err := b.costsInTurns(jobs, 16)
+			if err != nil {
+				return err
+			}
+			old, costs = append(old, c[0], c[2]), append(costs, c[1])
+		}
+		b.printComparison("S3 "+r.method+", connections: 16", old, costs)
+	}
+	return nil
+}
+
+func printComparisonHeader() {
+	fmt.Printf("  %-42s %9s %9s %8s %8s\n", "µs of CPU per request of 1 KiB", "old", "new", "change", "spread")
+}
+
+func (b *bench) printComparison(load string, old, costs []float64) {
+	was, is := median(old), median(costs)
 	change, usual := is/was-1, spread(old)
 	verdict := "alike"
 	switch {
@@ -110,9 +162,7 @@ func (b *bench) turns(contestants []*contestant, method string, n, connections i
 	case change < -usual:
 		verdict = "less"
 	}
-	fmt.Printf("  %-42s %9.2f %9.2f %+7.1f%% %7.1f%%  %s\n", fmt.Sprintf("%s, copies: %d, connections: %d", method, n, connections),
-		was, is, 100*change, 100*usual, verdict)
-	return nil
+	fmt.Printf("  %-42s %9.2f %9.2f %+7.1f%% %7.1f%%  %s\n", load, was, is, 100*change, 100*usual, verdict)
 }
 
 // spread returns by which part of it the median of a binary differs from itself: of the ways to deal its costs out to two

@@ -306,6 +306,7 @@ func (s *codedStore) reading() error {
 			ofCopies, ofShards = append(ofCopies, one), append(ofShards, other)
 		}
 		s.b.note(s.scheme.String()+": CPU of a 1 KiB GET from copies", median(ofCopies), "µs")
+		s.b.rows.add("CPU per GET of 1 KiB from copies / from shards, "+what+", in µs", median(ofCopies), median(ofShards))
 		s.b.atMost(s.scheme.String()+": from shards, "+what, median(ofShards)/median(ofCopies), goal, "x")
 		return nil
 	}

@@ -42,6 +42,7 @@ type bench struct {
 	objects  int // that an empty member catches up with
 	names    int // of the largest metadata store
 	failed   int
+	rows     rows // for the manual
 
 	aws       string // the aws cli
 	versitygw string // another gateway's binary
@@ -104,7 +105,7 @@ func main() {
 }
 
 func run() (err error) {
-	b := &bench{}
+	b := &bench{rows: rows{}}
 	only := flag.String("only", "", "comma list of parts to run; all by default")
 	dir := flag.String("dir", "", "scratch directory on the disk to measure; a new temporary one by default")
 	flag.StringVar(&b.weed, "weed", "./weed", "the binary to measure")
@@ -122,9 +123,16 @@ func run() (err error) {
 	flag.StringVar(&b.aws, "aws", "aws", "the aws cli, which moves a large object")
 	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")
 	flag.StringVar(&b.fsync, "fsync", "never", "the sync policy of volume servers with -against")
+	pages := flag.String("pages", "", "comma list of the manual's pages: run the parts that their tables need, and write the figures into them")
 	flag.Parse()
+	if *pages != "" {
+		if err := b.rows.describeRun(b.weed); err != nil {
+			return err
+		}
+		*only = pageParts
+	}
 	if b.against != "" {
-		parts = []part{{"against", (*bench).compare}}
+		parts = []part{{"s3", (*bench).compareS3}, {"volumes", (*bench).compare}}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -151,6 +159,9 @@ func run() (err error) {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
 		b.stopAll()
+	}
+	if *pages != "" { // the manual has the figures as they are, whatever the goals
+		return b.rows.write(strings.Split(*pages, ","))
 	}
 	if b.failed > 0 {
 		return fmt.Errorf("%d figures are not what they must be", b.failed)

@@ -42,6 +42,10 @@ func (b *bench) cpuOfPutAndGet() error {
 			}
 			puts, gets = append(puts, put[0]), append(gets, get[0])
 		}
+		if connections == 16 {
+			b.rows.add("CPU of a volume server per PUT / GET of 1 KiB, in µs", median(puts), median(gets))
+			b.rows.add("CPU of a bare fasthttp server per GET, in µs", yardstick[0])
+		}
 		b.atMost(fmt.Sprintf("CPU of the volume server per 1 KiB PUT, %d connections", connections), median(puts), 25, "µs")
 		b.atMost(fmt.Sprintf("CPU of the volume server per 1 KiB GET, %d connections", connections), median(gets), 18, "µs")
 	}

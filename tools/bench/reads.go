@@ -74,6 +74,7 @@ func (b *bench) randomReads() error {
 		}
 	}
 	weed := median(contestants[0].rates)
+	b.rows.add("random GETs of 1 KiB per second", weed)
 	b.ratio("against bare fasthttp answering from memory", weed/median(contestants[1].rates), 0.7)
 	if nginx != nil {
 		b.ratio("against nginx with its open-file cache", weed/median(contestants[2].rates), 2)

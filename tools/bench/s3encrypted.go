@@ -37,6 +37,9 @@ func (b *bench) s3Encrypted() error {
 		f.up, f.down = append(f.up, up), append(f.down, down)
 	}
 	plain, encrypted := &figures[sse.None], &figures[sse.S3]
+	for _, f := range figures {
+		b.rows.add("CPU per upload / download of 1 GiB, in s", median(f.up), median(f.down))
+	}
 	b.note("CPU of the S3 server for a plain upload of 1 GiB in parts", median(plain.up), "s")
 	b.atMost("CPU that encryption adds", median(encrypted.up)-median(plain.up), 1, "s")
 	b.note("CPU of the S3 server for its download", median(plain.down), "s")

@@ -60,6 +60,9 @@ func (b *bench) protection() error {
 		}
 		for _, p := range all {
 			b.note("CPU per "+load+", "+p.name, median(p.costs[load]), "µs")
+			if slices.Contains([]string{smallPuts, smallGets, largePuts, largeGets}, load) {
+				b.rows.add("CPU per blob: "+load+", in µs", median(p.costs[load]))
+			}
 		}
 	}
 	more := func(load string) float64 { return closed.beyond(open, load) }

@@ -82,6 +82,7 @@ func (b *bench) grow(s sizedStore) error {
 			return err
 		}
 		b.note(fmt.Sprintf("size of the store for each of %d objects", count), size/float64(count), "bytes")
+		b.rows.add("bytes of metadata for each object", size/float64(count))
 		if g, err = b.startS3(s.dir, s.flags...); err != nil {
 			return err
 		}
@@ -96,7 +97,9 @@ func (b *bench) grow(s sizedStore) error {
 // ratesAt lists, reads and writes all over a bucket that has so many copies.
 func (b *bench) ratesAt(g *gateway, s sizedStore, count int) error {
 	goal := s.pageGoal
+	var pages []float64
 	err := b.timePages(g, count, func(what string, ms float64) {
+		pages = append(pages, ms)
 		if goal == 0 {
 			b.note(what, ms, "ms")
 			return
@@ -107,6 +110,7 @@ func (b *bench) ratesAt(g *gateway, s sizedStore, count int) error {
 	if err != nil {
 		return err
 	}
+	b.rows.add("a page of 1,000 keys / of 100 common prefixes, in ms", pages...)
 	for _, method := range []string{"GET", "PUT"} {
 		size, key := 0, func(int) string { return manyKey(rand.N(count)) }
 		if method == "PUT" {
@@ -122,6 +126,7 @@ func (b *bench) ratesAt(g *gateway, s sizedStore, count int) error {
 				return err
 			}
 		}
+		b.rows.add(method+"s of 8 KiB per second", median(rate))
 		b.note(method+"s of 8 KiB under random keys, 16 connections", median(rate), "/s")
 		b.note("CPU of the S3 server for each", median(cpu), "µs")
 	}

@@ -47,6 +47,7 @@ func (b *bench) againstStores() error {
 		for i, g := range stores {
 			b.note(fmt.Sprintf("CPU of %s per %s PUT", g.name, l.name), median(puts[i]), "µs")
 			b.note(fmt.Sprintf("CPU of %s per %s GET", g.name, l.name), median(gets[i]), "µs")
+			b.rows.add("CPU per PUT / GET of "+l.name+", in ms", median(puts[i])/1000, median(gets[i])/1000)
 		}
 	}
 	return nil

@@ -2,7 +2,7 @@
 // are played. Each of these has its own connections and reports with the code of the real one, obeys orders, falls silent and
 // comes back; only the blobs are missing.
 //
-//	go run ./tools/scale -weed ./weed                          the table of docs/performance.md: takes 20 minutes, 6 GB of memory
+//	go run ./tools/scale -weed ./weed                          all sizes: takes 20 minutes, 6 GB of memory
 //	go run ./tools/scale -weed ./weed -sizes 1000x100          one size
 //
 // It needs Linux, and as many open files as there are servers, twice.

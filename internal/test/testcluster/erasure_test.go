@@ -291,7 +291,7 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 	}
 }
 
-// TestErasureBesideARelease runs a volume server of the first release that WEED_RELEASES lists. make erasure-releases runs it.
+// TestErasureBesideARelease runs a volume server of the first release that WEED_RELEASES lists. make releases-test runs it.
 func TestErasureBesideARelease(t *testing.T) {
 	releases := strings.Fields(os.Getenv("WEED_RELEASES"))
 	if len(releases) == 0 {

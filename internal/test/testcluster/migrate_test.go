@@ -167,7 +167,7 @@ func TestMigrateUnderLoad(t *testing.T) {
 	})
 }
 
-// TestMigrateFromReleases fences running filers of the releases that WEED_RELEASES lists. make migrate-releases runs it.
+// TestMigrateFromReleases fences running filers of the releases that WEED_RELEASES lists. make releases-test runs it.
 func TestMigrateFromReleases(t *testing.T) {
 	releases := strings.Fields(os.Getenv("WEED_RELEASES"))
 	if len(releases) == 0 {

@@ -107,8 +107,7 @@ const (
 	getIdle
 )
 
-// TestReplicasOutages measures for how long clients get nothing done when servers fail, and prints the table of
-// docs/performance.md.
+// TestReplicasOutages measures for how long clients get nothing done when servers fail, and prints a table.
 func TestReplicasOutages(t *testing.T) {
 	if *chaosMinutes == 0 {
 		t.Skip("takes minutes: make chaos")

@@ -27,6 +27,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -57,10 +58,23 @@ func Main(m *testing.M) {
 		os.Exit(1)
 	}
 	binary.dir = dir
+	if raceServers {
+		// A server's log is cut, and a killed server has no exit code. So the detector writes files.
+		_ = os.Setenv("GORACE", "log_path="+filepath.Join(dir, "race")) // the name is valid
+	}
 	code := m.Run()
+	reports, _ := filepath.Glob(filepath.Join(dir, "race.*")) // the pattern is valid
+	for _, name := range reports {
+		report, _ := os.ReadFile(name) // the file alone fails the run
+		fmt.Fprintf(os.Stderr, "FAIL: a server has a data race:\n%s\n", report)
+		code = 1
+	}
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
 }
+
+// raceServers says that weed is built with the race detector, as "make chaos-race" asks.
+var raceServers = os.Getenv("WEED_RACE_SERVERS") != ""
 
 // Binary returns the path of weed, which the first call builds from the source under test.
 func Binary(t testing.TB) string {
@@ -72,7 +86,10 @@ func Binary(t testing.TB) string {
 	binary.once.Do(func() {
 		binary.path = filepath.Join(binary.dir, "weed")
 		command := exec.Command("go", "build", "-o", binary.path, "weed/cmd/weed")
-		command.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released, also below a race detector
+		command.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released
+		if raceServers {
+			command.Args, command.Env = slices.Insert(command.Args, 2, "-race"), append(command.Env, "CGO_ENABLED=1")
+		}
 		if out, err := command.CombinedOutput(); err != nil {
 			binary.err = fmt.Errorf("build weed: %w\n%s", err, out)
 		}
