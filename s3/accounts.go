@@ -16,6 +16,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/security/auth"
 	"weed/internal/security/webid"
+	"weed/s3/internal/arg"
 	"weed/s3/internal/iam"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -34,7 +35,7 @@ func (s *Server) isAccountCall(ctx *fasthttp.RequestCtx) bool {
 	if len(uri) > 1 && uri[0] == '/' && uri[1] != '?' { // most requests end here
 		return false
 	}
-	c := call{http: ctx}
+	c := exchange{http: ctx}
 	if (!ctx.IsPost() || c.length() == 0) && !ctx.QueryArgs().Has("Action") {
 		return false
 	}
@@ -45,18 +46,18 @@ func (s *Server) isAccountCall(ctx *fasthttp.RequestCtx) bool {
 }
 
 // serveAccountCall answers a request for STS or IAM.
-func (c *call) serveAccountCall() {
+func (c *exchange) serveAccountCall() {
 	ic := &iam.Call{ID: c.id}
 	body, err := c.answerAccountCall(ic)
 	status := http.StatusOK
 	if err != nil {
 		status, body = c.server.accounts.Failure(ic, err)
 	}
-	c.http.SetStatusCode(status)
+	c.Reply.SetStatus(status)
 	c.http.Response.Header.SetContentType("text/xml")
 	c.http.Response.SetBodyRaw(body)
-	c.set("x-amzn-RequestId", c.id)
-	c.set("Cache-Control", "no-store")
+	c.Reply.Set("x-amzn-RequestId", c.id)
+	c.Reply.Set("Cache-Control", "no-store")
 	c.answerOrigin()
 	who := httpx.Caller{Name: unverified}
 	switch {
@@ -72,9 +73,9 @@ func (c *call) serveAccountCall() {
 	c.server.metrics.count(c.method(), status)
 }
 
-func (c *call) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
+func (c *exchange) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
 	c.Head = c.readHead()
-	c.Forwarded, c.Prefix = true, httpx.ClientOf(c.http).Prefix // the signature covers the host, and the response does not depend on it
+	c.Forwarded, c.Prefix = true, c.Client.Prefix // the signature covers the host, and the response does not depend on it
 	if c.Params, err = request.ParseQuery(c.Query); err != nil {
 		return nil, err
 	}
@@ -90,7 +91,7 @@ func (c *call) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
 	}
 	for name, values := range ic.Params {
 		if len(values) > 1 && name != "" && unicode.IsUpper(rune(name[0])) { // as the name of every parameter of these services
-			return nil, badArgument(name, fmt.Sprintf("The parameter %.100q is given more than once.", name))
+			return nil, arg.Invalid(name, fmt.Sprintf("The parameter %.100q is given more than once.", name))
 		}
 	}
 	if !c.http.IsPost() { // caches keep a GET, and the audit log skips it
@@ -104,7 +105,7 @@ func (c *call) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
 		ic.AccessKey, ic.Token = strings.Clone(accessKey), strings.Clone(signature.SessionToken(&c.Call))
 		ic.Who = c.server.keys.Of(auth.WithToken(ic.AccessKey, ic.Token))
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, accountCallTimeout)
+	ctx, cancel := context.WithTimeout(c.Ctx, accountCallTimeout)
 	defer cancel()
 	body, err := c.server.accounts.Serve(ctx, ic)
 	if errors.Is(err, webid.ErrInvalid) {
@@ -114,11 +115,11 @@ func (c *call) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
 }
 
 // verifyAccountCall accepts a signature for the host that has arrived, or for the one that a proxy reports.
-func (c *call) verifyAccountCall(service string, form []byte) (string, error) {
-	accessKey, err := c.server.verifier.VerifyService(&c.Call, service, form, c.now)
+func (c *exchange) verifyAccountCall(service string, form []byte) (string, error) {
+	accessKey, err := c.server.verifier.VerifyService(&c.Call, service, form, c.Now)
 	if host, _, _ := strings.Cut(c.Get("x-forwarded-host"), ","); host != "" && errors.Is(err, s3err.SignatureDoesNotMatch) {
 		c.Host = strings.TrimSpace(host)
-		return c.server.verifier.VerifyService(&c.Call, service, form, c.now)
+		return c.server.verifier.VerifyService(&c.Call, service, form, c.Now)
 	}
 	return accessKey, err
 }

@@ -72,7 +72,8 @@ func startAccounts(t *testing.T) *accounts {
 	a.ring = keyring.New(keyring.Config{Records: *a.records, Own: own})
 	a.ring.Refresh(t.Context())
 	a.gateway = startWith(t, Config{}, func(s *Server) {
-		s.keys, s.ring, s.verifier, s.accounts = a.ring, a.ring, signature.New(a.ring), iam.New(a.ring, s.log)
+		s.operations = s.newOperations(Deps{Keys: a.ring, Ring: a.ring})
+		s.keys, s.verifier, s.accounts = a.ring, signature.New(a.ring), iam.New(a.ring, s.log)
 		s.verifier.Sessions = a.ring
 	})
 	return a
@@ -145,7 +146,7 @@ func TestTemporaryKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.send(link, "").want(200, "content")
-	end := itoa(a.time().Unix() + 60)
+	end := fmt.Sprint(a.time().Unix() + 60)
 	a.as(nobody, "GET", "/bkt/in/a?"+url.Values{"AWSAccessKeyId": {key.AccessKey}, "Expires": {end}, "x-amz-security-token": {key.Token},
 		"Signature": {signV2(key.Secret, "GET\n\n\n"+end+"\nx-amz-security-token:"+key.Token+"\n/bkt/in/a")}}.Encode(), "").want(200, "content")
 	conditions := base64.StdEncoding.EncodeToString(fmt.Appendf(nil, `{"expiration": %q, "conditions": [{"bucket": "bkt"}, ["starts-with", "$key", ""], {"x-amz-security-token": %q}]}`,

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/s3/internal/arg"
 	"weed/s3/signature"
 )
 
@@ -155,7 +156,7 @@ func TestConditionsOfLocksAndCopies(t *testing.T) {
 		`Deny s3:PutObject bkt/* , "Condition": {"StringLike": {"s3:x-amz-copy-source": "bkt/secret*"}}`)
 	for days, status := range map[int]int{10: 200, 11: 403} {
 		until := g.time().AddDate(0, 0, days)
-		g.as(rootKey, "PUT", "/bkt/secret", "x", lockModeField+": GOVERNANCE", lockUntilField+": "+until.UTC().Format("2006-01-02T15:04:05Z")).want(status, "")
+		g.as(rootKey, "PUT", "/bkt/secret", "x", arg.LockMode+": GOVERNANCE", arg.LockUntil+": "+until.UTC().Format("2006-01-02T15:04:05Z")).want(status, "")
 		g.as(rootKey, "PUT", "/bkt/secret", "x").want(200, "")
 		g.as(rootKey, "PUT", "/bkt/secret?retention", retention("GOVERNANCE", until)).want(status, "")
 	}

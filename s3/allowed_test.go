@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"weed/filer/objects"
+	"weed/s3/internal/settings"
 	"weed/s3/request"
 )
 
@@ -28,7 +30,10 @@ func TestDenyOfEverything(t *testing.T) {
 func TestAdminRemovesAnUnreadablePolicy(t *testing.T) {
 	g := start(t, Config{})
 	g.as(rootKey, "PUT", "/bkt/k", "x").want(200, "")
-	if err := g.server.change(t.Context(), "bkt", settingPolicy, `{"Statement": {"FromTheFuture": 1}}`); err != nil {
+	if _, err := g.buckets.ChangeBucket(t.Context(), "bkt", func(b *objects.Bucket) error {
+		b.Settings = map[string]string{settings.Policy: `{"Statement": {"FromTheFuture": 1}}`}
+		return nil
+	}); err != nil {
 		t.Fatal(err)
 	}
 	g.as(reader, "GET", "/bkt/k", "").want(500, "InternalError")

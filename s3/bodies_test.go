@@ -150,8 +150,8 @@ func TestUnset(t *testing.T) {
 	g.as(rootKey, "PUT", "/bkt?ownershipControls", fmt.Sprintf(ownership, "BucketOwnerEnforced")).want(200, "")
 	g.as(rootKey, "GET", "/bkt?ownershipControls", "").want(200, "BucketOwnerEnforced")
 	g.as(rootKey, "PUT", "/bkt?ownershipControls", fmt.Sprintf(ownership, "x")).want(400, "MalformedXML")
-	for op, o := range operations {
-		if o.serve == nil {
+	for op, o := range g.server.operations {
+		if o.Serve == nil && op != request.Preflight {
 			t.Errorf("%s has no handler", op)
 		}
 	}

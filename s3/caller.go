@@ -13,17 +13,17 @@ import (
 )
 
 // identify finds the identity of the signer, or the anonymous one.
-func (c *call) identify() { c.who = c.signerIdentity().For(c) }
+func (c *exchange) identify() { c.Rights.Identify(c.signerIdentity()) }
 
-func (c *call) signerIdentity() *access.Identity {
-	if c.signer == "" {
+func (c *exchange) signerIdentity() *access.Identity {
+	if c.Signer == "" {
 		return c.server.keys.Of("")
 	}
-	return c.server.keys.Of(auth.WithToken(c.signer, signature.SessionToken(&c.Call)))
+	return c.server.keys.Of(auth.WithToken(c.Signer, signature.SessionToken(&c.Call)))
 }
 
 // unidentified returns the error of a signature, after it has counted one that was made without the right key.
-func (c *call) unidentified(err error) error {
+func (c *exchange) unidentified(err error) error {
 	if errors.Is(err, s3err.SignatureDoesNotMatch) || errors.Is(err, s3err.InvalidAccessKeyID) {
 		c.wrongLogin = c.server.cfg.Guard.WrongLogin(c.http)
 	}
@@ -34,7 +34,7 @@ func (c *call) unidentified(err error) error {
 const unverified = "an unverified signature"
 
 // audit tells the audit log who has sent the request, and what it was about. The log takes a read only if it was refused.
-func (c *call) audit() {
+func (c *exchange) audit() {
 	if !c.server.cfg.Guard.Audits() || httpx.IsRead(c.http) && c.http.Response.StatusCode() != http.StatusForbidden {
 		return
 	}
@@ -42,8 +42,8 @@ func (c *call) audit() {
 	switch _, hasPolicy := c.Lookup("policy"); {
 	case c.wrongLogin.Err != nil:
 		who = c.wrongLogin
-	case c.signer != "":
-		who = httpx.Caller{Proof: httpx.ByKey, Name: c.signerIdentity().Name, Key: c.signer}
+	case c.Signer != "":
+		who = httpx.Caller{Proof: httpx.ByKey, Name: c.signerIdentity().Name, Key: c.Signer}
 	case signature.Signed(&c.Call), c.Op == request.PostObject && hasPolicy:
 		who.Name = unverified
 	}
@@ -57,7 +57,7 @@ func (c *call) audit() {
 			httpx.Concerns(c.http, "from "+from.Bucket+"/"+from.Key)
 		}
 	}
-	for _, o := range c.deleted {
+	for _, o := range c.Reply.Deleted {
 		outcome := "deleted "
 		if o.Err != nil {
 			outcome = "refused "

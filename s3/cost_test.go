@@ -45,7 +45,7 @@ func TestParsedSettingsAreBounded(t *testing.T) {
 	var held int64
 	for i := range buckets {
 		if in, found := g.server.settings.Recent(fmt.Sprint("bucket", i)); found {
-			held += int64(in.policy.Bytes())
+			held += int64(in.Policy.Bytes())
 		}
 	}
 	if held == 0 || held > 64<<20 {

@@ -26,19 +26,19 @@ type document struct {
 func (d *document) release() { d.body.Release() }
 
 // receiveDocument reads the body, and checks it against the signature and the checksums.
-func (c *call) receiveDocument(maxBytes int64) error {
+func (c *exchange) receiveDocument(maxBytes int64) error {
 	if err := c.readDocument(maxBytes); err != nil {
 		return err
 	}
 	d := &c.document
 	d.text.Reset(d.body.Bytes)
-	_, err := io.Copy(io.Discard, c.body)
-	d.text.Reset(d.body.Bytes)
+	_, err := io.Copy(io.Discard, c.Body)
+	c.Document.Text = d.body.Bytes
 	return err
 }
 
 // readDocument only reads the body.
-func (c *call) readDocument(maxBytes int64) (err error) {
+func (c *exchange) readDocument(maxBytes int64) (err error) {
 	d := &c.document
 	d.body, err = httpx.ReadBody(c.http, c.server.documents, maxBytes)
 	switch {
@@ -56,11 +56,4 @@ func (c *call) readDocument(maxBytes int64) (err error) {
 
 func documentTooLarge(maxBytes int64) error {
 	return s3err.MaxMessageLengthExceeded.For("the body of this operation has at most %d bytes", maxBytes)
-}
-
-// parse gives the document of a request to its parser.
-func parse[T any](c *call, read func(io.Reader) (T, error)) (T, error) {
-	c.server.parsers <- struct{}{}
-	defer func() { <-c.server.parsers }()
-	return read(&c.document.text)
 }

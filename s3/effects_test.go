@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weed/internal/bucket/acl"
+	"weed/s3/internal/arg"
 	"weed/s3/keyring"
 )
 
@@ -68,8 +69,8 @@ func TestCompletionHasTheFactsOfItsUpload(t *testing.T) {
 		`"StringEquals": {"s3:x-amz-acl": "public-read"}`:                       {"x-amz-acl: public-read"},
 		`"StringEquals": {"s3:x-amz-grant-read": "id=al"}`:                      {"x-amz-grant-read: id=al"},
 		`"StringEquals": {"s3:x-amz-storage-class": "GLACIER_IR"}`:              {"x-amz-storage-class: GLACIER_IR"},
-		`"StringEquals": {"s3:object-lock-legal-hold": "ON"}`:                   {lockHoldField + ": ON"},
-		`"NumericGreaterThan": {"s3:object-lock-remaining-retention-days": 30}`: {lockModeField + ": COMPLIANCE", lockUntilField + ": 2999-01-01T00:00:00Z"},
+		`"StringEquals": {"s3:object-lock-legal-hold": "ON"}`:                   {arg.LockHold + ": ON"},
+		`"NumericGreaterThan": {"s3:object-lock-remaining-retention-days": 30}`: {arg.LockMode + ": COMPLIANCE", arg.LockUntil + ": 2999-01-01T00:00:00Z"},
 	} {
 		upload := "/bkt/k?uploadId=" + g.as(rootKey, "POST", "/bkt/k?uploads", "", headers...).want(200, "").all("UploadId")
 		g.setPolicy(`Deny s3:PutObject bkt/* , "Condition": {` + condition + `}`)

@@ -19,6 +19,7 @@ import (
 	"weed/internal/bucket/sse"
 	"weed/internal/http/httpx"
 	"weed/internal/security/secret"
+	"weed/s3/internal/arg"
 )
 
 const overTLS = "X-Forwarded-Proto: https"
@@ -39,10 +40,10 @@ func encrypting(t *testing.T) *gateway {
 	return g
 }
 
-func keyHeaders(names keyFields, letter string) []string {
+func keyHeaders(names arg.KeyHeaders, letter string) []string {
 	key := []byte(strings.Repeat(letter, 32))
 	sum := md5.Sum(key) //nolint:gosec // see the import
-	return []string{names.algorithm + ": AES256", names.key + ": " + base64.StdEncoding.EncodeToString(key), names.md5 + ": " + base64.StdEncoding.EncodeToString(sum[:])}
+	return []string{names.Algorithm + ": AES256", names.Key + ": " + base64.StdEncoding.EncodeToString(key), names.MD5 + ": " + base64.StdEncoding.EncodeToString(sum[:])}
 }
 
 // A cipherKind has the headers with which a client writes, reads and copies objects of one kind, and those that it gets back.
@@ -52,14 +53,14 @@ type cipherKind struct {
 }
 
 var (
-	withS3      = []string{encryptionField + ": AES256"}
-	withKMS     = []string{encryptionField + ": aws:kms", keyIDField + ": k"}
-	withOwnKey  = append(keyHeaders(ownKey, "a"), overTLS)
+	withS3      = []string{arg.Encryption + ": AES256"}
+	withKMS     = []string{arg.Encryption + ": aws:kms", arg.KMSKeyID + ": k"}
+	withOwnKey  = append(keyHeaders(arg.OwnKey, "a"), overTLS)
 	cipherKinds = []cipherKind{
-		{name: "plain", shown: []string{encryptionField + ": ", ownKey.algorithm + ": "}},
+		{name: "plain", shown: []string{arg.Encryption + ": ", arg.OwnKey.Algorithm + ": "}},
 		{name: "s3", write: withS3, shown: withS3},
 		{name: "kms", write: withKMS, shown: withKMS},
-		{name: "own", write: withOwnKey, read: withOwnKey, source: append(keyHeaders(sourceKey, "a"), overTLS), shown: []string{withOwnKey[0], withOwnKey[2], encryptionField + ": "}},
+		{name: "own", write: withOwnKey, read: withOwnKey, source: append(keyHeaders(arg.SourceKey, "a"), overTLS), shown: []string{withOwnKey[0], withOwnKey[2], arg.Encryption + ": "}},
 	}
 )
 
@@ -251,7 +252,7 @@ func TestEncryptionRefusals(t *testing.T) {
 	g.as(rootKey, "PUT", "/bkt/own", "content", withOwnKey...).want(200, "")
 	g.as(rootKey, "PUT", "/bkt/s3", "content", withS3...).want(200, "")
 	part := "/bkt/x?partNumber=1&uploadId=" + elementIn(g.as(rootKey, "POST", "/bkt/x?uploads", "", withOwnKey...), "UploadId")
-	wrong := append(keyHeaders(ownKey, "b"), overTLS)
+	wrong := append(keyHeaders(arg.OwnKey, "b"), overTLS)
 	for _, c := range []struct {
 		method, target string
 		fields         []string
@@ -262,11 +263,11 @@ func TestEncryptionRefusals(t *testing.T) {
 		{"GET", "/bkt/own", withOwnKey[:3], 400, "secure connection"},
 		{"PUT", "/bkt/x", withOwnKey[1:], 400, "valid encryption algorithm"},
 		{"PUT", "/bkt/x", []string{withOwnKey[0], withOwnKey[1], wrong[2], overTLS}, 400, "MD5 hash of the key"},
-		{"PUT", "/bkt/x", []string{withOwnKey[0], ownKey.key + ": AAAA", overTLS}, 400, "32 bytes"},
+		{"PUT", "/bkt/x", []string{withOwnKey[0], arg.OwnKey.Key + ": AAAA", overTLS}, 400, "32 bytes"},
 		{"PUT", "/bkt/x", slices.Concat(withOwnKey, withS3), 400, "incompatible"},
-		{"PUT", "/bkt/x", []string{encryptionField + ": aws:kms:dsse"}, 400, "not supported"},
+		{"PUT", "/bkt/x", []string{arg.Encryption + ": aws:kms:dsse"}, 400, "not supported"},
 		{"PUT", "/bkt/x", withKMS[1:], 400, "needs x-amz-server-side-encryption"},
-		{"PUT", "/bkt/x", []string{withKMS[0], keyIDField + ": missing"}, 400, "KMS.NotFoundException"},
+		{"PUT", "/bkt/x", []string{withKMS[0], arg.KMSKeyID + ": missing"}, 400, "KMS.NotFoundException"},
 		{"PUT", "/bkt/x", []string{withS3[0], "Content-MD5: 1B2M2Y8AsgTpgAmY7PhCfw=="}, 400, "BadDigest"},
 		{"GET", "/bkt/own", []string{"If-Match: x"}, 400, "correct parameters"},
 		{"GET", "/bkt/own?attributes", []string{"x-amz-object-attributes: Checksum"}, 400, "correct parameters"},
@@ -329,7 +330,7 @@ func TestDeleteEncryptionKey(t *testing.T) {
 	g.as(rootKey, "PUT", "/safe?encryption", encryptionRule("aws:kms", "<KMSMasterKeyID>k</KMSMasterKeyID>")).want(200, "")
 	refused(true, "default of the bucket safe")
 	g.as(rootKey, "DELETE", "/safe?encryption", "").want(204, "")
-	id := g.as(rootKey, "PUT", "/safe/a", "held", append(slices.Clone(withKMS), lockHoldField+": ON")...).header.Get("x-amz-version-id")
+	id := g.as(rootKey, "PUT", "/safe/a", "held", append(slices.Clone(withKMS), arg.LockHold+": ON")...).header.Get("x-amz-version-id")
 	g.as(rootKey, "DELETE", "/safe/a", "").want(204, "")
 	refused(true, `locked versions need k, such as "safe/a"`)
 	g.as(rootKey, "PUT", "/safe/a?legal-hold&versionId="+id, "<LegalHold><Status>OFF</Status></LegalHold>").want(200, "")

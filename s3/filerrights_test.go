@@ -6,6 +6,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/s3/access"
+	"weed/s3/internal/settings"
 )
 
 // TestRights judges clients of a filer by identities and bucket policies, as the gateway does.
@@ -24,9 +25,9 @@ func TestRights(t *testing.T) {
 		}
 	}
 	closed := &objects.Bucket{Name: "bkt"}
-	public := &objects.Bucket{Name: "bkt", Settings: map[string]string{settingPolicy: `{"Version": "2012-10-17", "Statement": [
+	public := &objects.Bucket{Name: "bkt", Settings: map[string]string{settings.Policy: `{"Version": "2012-10-17", "Statement": [
 		{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::bkt/open/*"}]}`}}
-	restricted := &objects.Bucket{Name: "bkt", Settings: map[string]string{settingPolicy: public.Settings[settingPolicy], settingPublic: `{"RestrictBuckets": true}`}}
+	restricted := &objects.Bucket{Name: "bkt", Settings: map[string]string{settings.Policy: public.Settings[settings.Policy], settings.Public: `{"RestrictBuckets": true}`}}
 	for _, c := range []struct {
 		key     string
 		in      *objects.Bucket
@@ -46,7 +47,7 @@ func TestRights(t *testing.T) {
 
 // A listing at the filer's port asks about each object. The policy of the bucket is parsed once for all of them.
 func TestRightsOfOneRequestShareThePolicy(t *testing.T) {
-	in := &objects.Bucket{Name: "bkt", Settings: map[string]string{settingPolicy: `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}}`}}
+	in := &objects.Bucket{Name: "bkt", Settings: map[string]string{settings.Policy: `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}}`}}
 	may := Rights{access.NewIdentities()}.ForRequest("")
 	if allocations := testing.AllocsPerRun(10, func() {
 		if allowed, err := may(in, "GetObjectTagging", "a"); !allowed || err != nil {

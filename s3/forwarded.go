@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"errors"
 
 	"weed/internal/http/httpx"
@@ -12,12 +11,12 @@ import (
 
 // authenticate finds out what the request asks for, and who has signed it. X-Forwarded-Host may name the bucket. It counts from a trusted
 // proxy, or where a signature covers it. Otherwise any client could choose the content that a cache in front keeps for a URL.
-func (c *call) authenticate() error {
+func (c *exchange) authenticate() error {
 	direct := c.readHead()
 	forwarded := direct
 	forwarded.Forwarded = true
 	if httpx.Proxied(c.http) {
-		forwarded.Prefix = httpx.ClientOf(c.http).Prefix
+		forwarded.Prefix = c.Client.Prefix
 		return c.openAs(forwarded)
 	}
 	if direct.Get("x-forwarded-host") == "" && direct.Get("x-forwarded-port") == "" {
@@ -34,20 +33,11 @@ func (c *call) authenticate() error {
 	case signature.CoversHost(&claimed):
 		err := c.openAs(forwarded)
 		if errors.Is(err, s3err.SignatureDoesNotMatch) {
-			if again := c.openAs(direct); c.signer != "" { // the client has signed Host, and a proxy has added the other name
+			if again := c.openAs(direct); c.Signer != "" { // the client has signed Host, and a proxy has added the other name
 				return again
 			}
 		}
 		return err
 	}
 	return c.openAs(direct)
-}
-
-// location returns the URL at which the client reaches a path of the gateway.
-func (c *call) location(path string) string {
-	client, scheme := httpx.ClientOf(c.http), "http://"
-	if client.HTTPS {
-		scheme = "https://"
-	}
-	return scheme + cmp.Or(client.Host, c.Host) + client.Prefix + path
 }

@@ -32,6 +32,9 @@ import (
 	"weed/s3/signature"
 )
 
+// minPartBytes is the least size of every part but the last.
+const minPartBytes = 5 << 20
+
 // blobs keeps contents in memory.
 type blobs struct {
 	mu      sync.Mutex

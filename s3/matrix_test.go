@@ -304,7 +304,7 @@ func startMatrix(t *testing.T) *matrix {
 // TestEveryOperationForEveryCaller crosses the gateway's operations with the kinds of caller, and with the ways to be allowed or denied.
 func TestEveryOperationForEveryCaller(t *testing.T) {
 	t.Parallel()
-	ops := slices.DeleteFunc(slices.Sorted(maps.Keys(operations)), func(op request.Operation) bool { return op == request.Preflight }) // which needs no right
+	ops := slices.DeleteFunc(slices.Sorted(maps.Keys(start(t, Config{}).server.operations)), func(op request.Operation) bool { return op == request.Preflight }) // which needs no right
 	for _, op := range ops {
 		if _, found := routes[op]; !found {
 			t.Fatalf("%s needs a row in routes", op)

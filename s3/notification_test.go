@@ -12,6 +12,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/bucket/events"
 	"weed/internal/bucket/lifecycle"
+	"weed/s3/internal/settings"
 )
 
 const allEvents = "s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event><Event>s3:ObjectTagging:*</Event><Event>s3:ObjectAcl:Put</Event>" +
@@ -164,11 +165,11 @@ func TestEventsOfLifecycle(t *testing.T) {
 	g.as(rootKey, "PUT", "/bkt?lifecycle", "<LifecycleConfiguration><Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration>"+
 		"<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>").want(200, "")
 	expire := func() {
-		in, err := readBucket(must(g.buckets.Bucket(t.Context(), "bkt")))
+		in, err := settings.Parse(must(g.buckets.Bucket(t.Context(), "bkt")))
 		if err != nil {
 			t.Fatal(err)
 		}
-		expiry := g.buckets.Expiry(&in.Bucket, in.rules.Schedule(lifecycle.Day))
+		expiry := g.buckets.Expiry(&in.Bucket, in.Rules.Schedule(lifecycle.Day))
 		must(expiry.Scan(t.Context(), "", g.time().Add(100*time.Hour), func(r objects.Removal) error {
 			_, err := expiry.Remove(t.Context(), []objects.Removal{r})
 			return err

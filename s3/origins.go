@@ -10,13 +10,13 @@ import (
 )
 
 // corsRules returns the rules of the request's bucket. Where it has none, or there is no bucket, they are the gateway's default.
-func (c *call) corsRules() ([]cors.Rule, error) {
-	in, err := c.in, error(nil)
+func (c *exchange) corsRules() ([]cors.Rule, error) {
+	in, err := c.In, error(nil)
 	if in == nil && c.Bucket != "" { // a preflight, or a request that was refused early
-		in, err = c.server.settings.Read(c.ctx, c.Bucket)
+		in, err = c.server.settings.Read(c.Ctx, c.Bucket)
 	}
-	if err == nil && in != nil && len(in.cors) > 0 {
-		return in.cors, nil
+	if err == nil && in != nil && len(in.CORS) > 0 {
+		return in.CORS, nil
 	}
 	if errors.Is(err, objects.ErrNoBucket) && c.server.defaultCORS != nil {
 		err = nil // the page may be about to create it
@@ -25,7 +25,7 @@ func (c *call) corsRules() ([]cors.Rule, error) {
 }
 
 // preflight answers a browser that asks whether a page may send a request. It is not signed and needs no right.
-func (c *call) preflight() error {
+func (c *exchange) preflight() error {
 	rules, err := c.corsRules()
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func (c *call) preflight() error {
 	c.setAll(fields)
 	switch {
 	case c.Bucket == "": // proxies ask so whether the gateway is there
-		return c.nothing(http.StatusNoContent)
+		return c.Reply.Status(http.StatusNoContent)
 	case len(rules) == 0 && errors.Is(err, s3err.AccessForbidden):
 		return s3err.AccessForbidden.Because("CORSResponse: CORS is not enabled for this bucket.")
 	}
@@ -42,7 +42,7 @@ func (c *call) preflight() error {
 }
 
 // answerOrigin tells a browser whether a page of another origin may see the response, whatever that is.
-func (c *call) answerOrigin() {
+func (c *exchange) answerOrigin() {
 	origin := c.Get("origin")
 	if origin == "" || c.http.Response.Header.Peek("Access-Control-Allow-Origin") != nil {
 		return
@@ -52,8 +52,8 @@ func (c *call) answerOrigin() {
 	}
 }
 
-func (c *call) setAll(fields []cors.Field) {
+func (c *exchange) setAll(fields []cors.Field) {
 	for _, f := range fields {
-		c.set(f.Name, f.Value)
+		c.Reply.Set(f.Name, f.Value)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/store"
-	"weed/s3/s3err"
+	"weed/s3/access"
 )
 
 // pages are the server's own, by path. The names are valid ones of buckets: a request that is signed or has a query is
@@ -42,13 +42,10 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx) bool {
 
 func (s *Server) serveMetrics(ctx *fasthttp.RequestCtx) { s.scrape(ctx) }
 
-// leadToConsole answers a request for the list of buckets that has no key. From a browser that is a person who looks for a page.
-func (c *call) leadToConsole() error {
-	if c.server.console == nil || !strings.HasPrefix(c.Get("accept"), "text/html") || !strings.HasPrefix(c.Get("user-agent"), "Mozilla/") {
-		return s3err.AccessDenied
-	}
-	c.server.console(c.http)
-	return nil
+// isLostBrowser reports whether a request for the list of buckets is from a person who looks for the console.
+func (c *exchange) isLostBrowser() bool {
+	return c.Who.Name == access.Anonymous && c.server.console != nil &&
+		strings.HasPrefix(c.Get("accept"), "text/html") && strings.HasPrefix(c.Get("user-agent"), "Mozilla/")
 }
 
 // alive says that the process is up.

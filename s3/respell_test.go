@@ -98,7 +98,7 @@ func (s *spelling) headersToLink(prefixes ...string) {
 // signers sign a request in each of the ways that the gateway accepts.
 var signers = map[string]func(*gateway, *spelling){
 	"link of version 2": func(g *gateway, s *spelling) {
-		expires := itoa(g.time().Add(time.Hour).Unix())
+		expires := fmt.Sprint(g.time().Add(time.Hour).Unix())
 		signed := signV2(rootKey.Secret, s.stringToSignV2(expires))
 		s.headersToLink("x-amz-", "content-type")
 		s.params = append(s.params, pairs("AWSAccessKeyId=ROOT", "Expires="+expires, "Signature="+url.QueryEscape(signed))...)

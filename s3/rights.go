@@ -4,6 +4,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/security/auth"
 	"weed/s3/access"
+	"weed/s3/internal/settings"
 	"weed/s3/request"
 )
 
@@ -41,11 +42,11 @@ func (r Rights) ForRequest(accessKey string) func(in *objects.Bucket, operation,
 			op, target = "GetObjectTagging", access.History
 		}
 		if in != parsed {
-			b, err := readBucket(in)
+			b, err := settings.Parse(in)
 			if err != nil {
 				return false, err
 			}
-			parsed, policy = in, b.policy
+			parsed, policy = in, b.Policy
 		}
 		return access.Decide(who, policy, op, target, in.Name, key).Allowed, nil
 	}

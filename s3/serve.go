@@ -1,68 +1,47 @@
 package s3
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"strings"
 	"sync"
-	"time"
 	"unsafe"
 
 	"github.com/valyala/fasthttp"
 
-	"weed/filer/objects"
+	"weed/internal/bucket/events"
 	"weed/internal/cluster/trace"
 	"weed/internal/http/httpx"
-	"weed/s3/access"
+	"weed/s3/internal/call"
+	"weed/s3/internal/reply"
+	"weed/s3/internal/rights"
 	"weed/s3/request"
-	"weed/s3/signature"
-	"weed/s3/xmlbody"
 )
 
-// A call is a request on its way through the gateway. It is used again when it is answered; what is read or kept longer
-// than that has strings of its own.
-type call struct {
-	request.Call
+// An exchange is a request on its way through the gateway, with its response. A handler gets only the call.Request.
+// Exchanges are reused, so a string that outlives the response must be a copy.
+type exchange struct {
+	call.Request
 	server *Server
 	http   *fasthttp.RequestCtx
-	ctx    context.Context
-	now    time.Time
 	id     string
-	who    *access.Identity
-	body   *signature.Body // nil when there is none
-	in     *bucket         // that the request is about, nil until it is found
-	counts *bucketCounts   // nil unless the bucket is there
-	found  *objects.Object // by a read, also if its conditions fail
-	marker *objects.Object // the delete marker that a read has met
+	counts *bucketCounts // nil unless the bucket exists
 
-	// See admitted.
-	deferring   lateFacts
-	provisional bool
-	undecided   error           // the store has failed to give a fact that a policy needs
-	subject     *objects.Object // whose tags and ACL count; nil until confirm
-	asked       *asked          // by the body; nil until the handler has read it
-	tagging     parsedTagging
-
-	deleted      []xmlbody.Deleted // by DeleteObjects, for the audit log
-	wrongLogin   httpx.Caller      // has an Err if the signature is not right
-	signer       string            // the access key of a signature that was found right
-	mustBeSigned bool              // a form whose bucket only an untrusted X-Forwarded-Host names
+	wrongLogin   httpx.Caller // has an Err if the signature is wrong
+	mustBeSigned bool         // a form whose bucket only an untrusted X-Forwarded-Host names
 	document     document
-
-	working bool // after the handler has returned: see slowly
 
 	fields [48]request.Field // the usual space for Call.Fields
 }
 
-var calls = sync.Pool{New: func() any { return new(call) }}
+var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
 // handle answers one request.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	if s.servePage(ctx) || refuseMinIOAdmin(ctx) {
 		return
 	}
-	c := s.newCall(ctx)
+	c := s.newExchange(ctx)
 	defer c.release()
 	if s.isAccountCall(ctx) {
 		c.serveAccountCall()
@@ -73,14 +52,14 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 
 // expect tells a client that waits with its body whether to send it, and answers the request if not. handle checks everything again.
 func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
-	c := s.newCall(ctx)
+	c := s.newExchange(ctx)
 	defer c.release()
 	if c.length() == 0 || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
 		return true
 	}
 	op, err := c.admit()
-	if err == nil && op.check != nil {
-		err = op.check(c)
+	if err == nil && op.Check != nil {
+		err = op.Check(&c.Request)
 	}
 	if err != nil {
 		c.finish(err)
@@ -88,88 +67,102 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 	return err == nil
 }
 
-func (s *Server) newCall(ctx *fasthttp.RequestCtx) *call {
-	c := calls.Get().(*call)
+func (s *Server) newExchange(ctx *fasthttp.RequestCtx) *exchange {
+	c := exchanges.Get().(*exchange)
 	c.id = httpx.Trace(ctx)
-	c.server, c.http, c.ctx, c.now = s, ctx, trace.With(s.life, c.id), s.now()
+	c.server, c.http, c.Ctx, c.Now, c.Client = s, ctx, trace.With(s.life, c.id), s.now(), httpx.ClientOf(ctx)
+	c.Rights, c.Reply, c.Document.Parsers = rights.New(c.Ctx, &c.Attempt, s.buckets), reply.To(ctx, c), s.parsers
 	return c
 }
 
 // finish completes the response. err is what the client gets, or nil.
-func (c *call) finish(err error) {
+func (c *exchange) finish(err error) {
 	if err != nil {
 		c.fail(err)
 	}
 	c.answerOrigin()
-	c.set("x-amz-request-id", c.id)
+	c.Reply.Set("x-amz-request-id", c.id)
 	c.audit()
 	c.server.metrics.count(c.Method, c.http.Response.StatusCode())
 	c.counts.count(c.http)
 }
 
-func (c *call) release() {
-	c.body.Close()
+func (c *exchange) release() {
+	c.Body.Close()
 	c.document.release()
-	if !c.working { // or it still needs the call
-		*c = call{}
-		calls.Put(c)
+	if !c.Reply.Pending() {
+		*c = exchange{}
+		exchanges.Put(c)
 	}
 }
 
 // serve is what happens to every request.
-func (c *call) serve() error {
+func (c *exchange) serve() error {
 	op, err := c.admit()
-	if err == nil && op.document > 0 {
-		err = c.receiveDocument(op.document)
+	if err == nil && op.MaxDocument > 0 {
+		err = c.receiveDocument(op.MaxDocument)
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case c.Op == request.Preflight:
+		return c.preflight()
+	case c.Op == request.ListBuckets && c.isLostBrowser():
+		c.server.console(c.http)
+		return nil
+	case c.Op == request.PostObject:
+		if err := c.admitForm(op); err != nil {
+			return err
+		}
 	}
-	c.noteOrigin()
-	return op.serve(c)
+	if c.Method != http.MethodGet && c.Method != http.MethodHead {
+		// Every change gets its origin, also in a bucket without event rules, because the cached rules may be stale.
+		c.Ctx = events.With(c.Ctx, events.Origin{Who: c.Who.Name, Addr: c.Client.Addr, Intent: op.Event})
+	}
+	return op.Serve(&c.Request)
 }
 
 // admit checks, in this order, all that the head of a request decides. It reads no body and changes nothing.
-func (c *call) admit() (operation, error) {
+func (c *exchange) admit() (call.Operation, error) {
 	if err := c.authenticate(); err != nil {
-		return operation{}, c.unidentified(err)
+		return call.Operation{}, c.unidentified(err)
 	}
-	op := operations[c.Op]
-	if op.unsigned {
+	op := c.server.operations[c.Op]
+	if op.Unsigned {
 		return op, nil
 	}
 	c.identify()
-	if op.serve == nil && c.signer == "" {
-		return op, c.denied()
+	if op.Serve == nil && c.Signer == "" {
+		return op, c.Rights.Denied()
 	}
 	if err := c.enter(op); err != nil {
 		return op, err
 	}
-	if op.document > 0 && c.length() > op.document {
-		return op, documentTooLarge(op.document)
+	if op.MaxDocument > 0 && c.length() > op.MaxDocument {
+		return op, documentTooLarge(op.MaxDocument)
 	}
 	return op, c.CheckFields()
 }
 
 // openAs finds out what a head asks for, and checks its signature.
-func (c *call) openAs(head request.Head) (err error) {
+func (c *exchange) openAs(head request.Head) (err error) {
 	c.Call, err = request.Parse(head, c.server.cfg.Domains)
 	c.own()
-	op := operations[c.Op]
-	if err != nil || op.unsigned {
+	op := c.server.operations[c.Op]
+	if err != nil || op.Unsigned {
 		return err
 	}
 	var body io.Reader = &c.document.text // which receiveDocument fills
-	if op.document == 0 {
+	if op.MaxDocument == 0 {
 		body = c.stream()
 	}
-	opened, err := c.server.verifier.Open(&c.Call, body, c.length(), op.sums, c.now)
-	c.signer, c.body = opened.AccessKey, opened.Body
+	opened, err := c.server.verifier.Open(&c.Call, body, c.length(), op.Sums, c.Now)
+	c.Signer, c.Body = opened.AccessKey, opened.Body
 	return err
 }
 
 // readHead takes the head of the request as it was sent, without copying it.
-func (c *call) readHead() request.Head {
+func (c *exchange) readHead() request.Head {
 	h := &c.http.Request.Header
 	head := request.Head{Method: text(h.Method()), Host: text(h.Host()), Fields: c.fields[:0]}
 	head.SetTarget(text(h.RequestURI()))
@@ -177,22 +170,22 @@ func (c *call) readHead() request.Head {
 	return head
 }
 
-// own gives the call a bucket and a key of its own: stores keep them, and the request's buffer is used again.
-func (c *call) own() { c.Bucket, c.Key = strings.Clone(c.Bucket), strings.Clone(c.Key) }
+// own copies the names of the bucket and the key: stores keep them, and the request's buffer is reused.
+func (c *exchange) own() { c.Bucket, c.Key = strings.Clone(c.Bucket), strings.Clone(c.Key) }
 
 // text is b as a string that is good as long as b is.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // stream is the body as it arrives.
-func (c *call) stream() io.Reader {
+func (c *exchange) stream() io.Reader {
 	if r := httpx.Stream(c.http); r != nil {
 		return r
 	}
 	return http.NoBody
 }
 
-// length is the body's, -1 if it comes in chunks of HTTP.
-func (c *call) length() int64 {
+// length returns the length of the body, or -1 if the body is chunked.
+func (c *exchange) length() int64 {
 	if n := c.http.Request.Header.ContentLength(); n >= -1 {
 		return int64(n)
 	}

@@ -19,8 +19,9 @@ import (
 	"weed/internal/task/pause"
 	"weed/s3/access"
 	"weed/s3/cors"
+	"weed/s3/internal/call"
 	"weed/s3/internal/iam"
-	"weed/s3/keyring"
+	"weed/s3/internal/settings"
 	"weed/s3/request"
 	"weed/s3/signature"
 )
@@ -34,10 +35,8 @@ type Server struct {
 	log      *slog.Logger
 	now      func() time.Time
 	buckets  *objects.Buckets
-	settings *objects.Parsed[*bucket]
-	day      time.Duration // of lifecycle rules
+	settings *settings.Cache
 	keys     Keys
-	ring     *keyring.Ring // behind keys; nil if every id is a name
 	verifier *signature.Verifier
 	accounts *iam.Service
 	metrics  *metrics
@@ -45,10 +44,10 @@ type Server struct {
 	console  fasthttp.RequestHandler // may be nil
 	filer    Filer                   // may be nil
 	listener net.Listener
-	paused   func(context.Context) (reason string, err error) // may be nil
 
-	ownership   string      // of new buckets that ask for none
-	defaultCORS []cors.Rule // of buckets that have none
+	operations  call.Operations // all others are refused by name
+	ownership   string          // of new buckets that ask for none
+	defaultCORS []cors.Rule     // of buckets that have none
 	documents   *httpx.Budget
 	parsers     chan struct{} // one for each document that is being parsed
 
@@ -79,16 +78,18 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		guard.Users = users
 	}
 	cfg.Guard = &guard
-	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
-		verifier: signature.New(deps.Keys), ready: make(chan struct{}), paused: deps.Paused,
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, listener: deps.Listener,
+		verifier: signature.New(deps.Keys), ready: make(chan struct{}),
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
-	s.settings, s.day = objects.NewParsed(deps.Buckets, deps.Now, s.parseBucket), cmp.Or(cfg.LifecycleDay, lifecycle.Day)
+	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
+	s.settings = settings.NewCache(deps.Buckets, deps.Now, s.cfg.LifecycleDay)
 	if s.accounts = iam.New(deps.Ring, deps.Logger); deps.Ring != nil {
 		s.verifier.Sessions = deps.Ring
 	}
 	if cfg.ACLs {
 		s.ownership = acl.ObjectWriter
 	}
+	s.operations = s.newOperations(deps)
 	s.life, s.end = context.WithCancel(context.Background())
 	cfg.Guard.Register(deps.Registry)
 	s.metrics = newMetrics(deps.Registry)

@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/bucket/acl"
+	"weed/s3/internal/settings"
 	"weed/s3/signature"
 )
 
@@ -62,7 +63,7 @@ func TestSettingsNeverReachASuccessor(t *testing.T) {
 	g.holds("/bkt/new", "mine")
 
 	// The refusals of a bucket end with it, too.
-	g.replace(objects.Bucket{Settings: map[string]string{settingPolicy: `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "*"}}`}})
+	g.replace(objects.Bucket{Settings: map[string]string{settings.Policy: `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "*"}}`}})
 	g.as(nobody, "GET", "/bkt/k", "").want(200, "private")
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weed/filer/objects"
+	"weed/s3/internal/arg"
 )
 
 // signByHand signs exactly these fields, which are in lower case and in order, without package signature.
@@ -69,7 +70,7 @@ func TestSignaturesOfRealClients(t *testing.T) {
 
 func TestHarmlessAdditions(t *testing.T) {
 	g := start(t, Config{})
-	for _, name := range []string{"x-amz-tagging", "x-amz-acl", "x-amz-storage-class", "x-amz-server-side-encryption", "x-amz-grant-read", redirectField} {
+	for _, name := range []string{"x-amz-tagging", "x-amz-acl", "x-amz-storage-class", "x-amz-server-side-encryption", "x-amz-grant-read", arg.Redirect} {
 		g.as(writer, "PUT", "/bkt/own/k", "x", name+": ").want(200, "")
 	}
 	g.as(writer, "PUT", "/bkt/own/k", "y", "x-amz-write-offset-bytes: ").want(501, "NotImplemented")

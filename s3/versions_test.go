@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/s3/internal/arg"
 	"weed/s3/signature"
 )
 
@@ -130,7 +131,7 @@ func TestLocks(t *testing.T) {
 
 	version := "/bkt/own/k?versionId=" + g.as(writer, "PUT", "/bkt/own/k", "x").version()
 	tomorrow := g.time().Add(24 * time.Hour).UTC().Format("2006-01-02T15:04:05.000Z")
-	g.as(reader, "HEAD", version, "").has(lockModeField+": GOVERNANCE", lockUntilField+": "+tomorrow)
+	g.as(reader, "HEAD", version, "").has(arg.LockMode+": GOVERNANCE", arg.LockUntil+": "+tomorrow)
 	soon := g.pass(time.Hour).Add(time.Minute)
 	g.as(rootKey, "DELETE", version, "").want(403, locked)
 	g.as(writer, "PUT", version+"&retention", retention("GOVERNANCE", soon), bypass).want(403, locked)
@@ -183,7 +184,7 @@ func TestLifecycle(t *testing.T) {
 			t.Errorf("%s: %d %s", inner, a.status, a.body)
 		}
 	}
-	g.as(rootKey, "GET", "/bkt?lifecycle", "").want(200, `">`+written+"</Life").has(transitionField + ": all_storage_classes_128K")
+	g.as(rootKey, "GET", "/bkt?lifecycle", "").want(200, `">`+written+"</Life").has("x-amz-transition-default-minimum-object-size: all_storage_classes_128K")
 
 	g.as(rootKey, "PUT", "/bkt?versioning", enable).want(200, "")
 	const expiration = `x-amz-expiration: expiry-date="Sun, 04 Mar 2040 00:00:00 GMT", rule-id="a%20b"`

@@ -122,6 +122,20 @@ var floors = []floor{
 	filerPart("dump", "chunks", "tree", "buckets"),
 	{packages: "filer/objects/...", may: []string{"filer/objects/...", "filer/codec", "filer/store", "internal/..."}, tests: []string{"filer/..."}},
 	{packages: "filer/...", may: []string{"filer/...", "client/...", "internal/..."}},
+
+	// The parts of a gateway, from the bottom up. Packages of handlers never meet, and reading an object needs no S3 request.
+	s3Part("arg"),
+	s3Part("settings"),
+	s3Part("reply"),
+	s3Part("read", "arg", "reply"),
+	s3Part("rights", "arg", "settings"),
+	s3Part("call", "arg", "settings", "reply", "rights"),
+	s3Part("grants", "arg", "reply", "call"),
+	s3Part("write", "arg", "settings", "read", "call", "grants"),
+	s3Handlers("bucket"),
+	s3Handlers("config"),
+	s3Handlers("object", "read", "write"),
+	s3Handlers("multipart", "write"),
 	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
 	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
 	{packages: "cmd/...", may: []string{"..."}},
@@ -157,6 +171,21 @@ func filerPart(name string, uses ...string) floor {
 		}
 	}
 	return f
+}
+
+// s3Part is the floor of a package below s3/internal that may use these others.
+func s3Part(name string, uses ...string) floor {
+	f := floor{packages: "s3/internal/" + name, may: []string{"s3/access", "s3/checksum", "s3/cors", "s3/keyring", "s3/request", "s3/s3err", "s3/signature",
+		"s3/xmlbody", "filer/objects", "filer/store", "client", "internal/..."}}
+	for _, other := range uses {
+		f.may = append(f.may, "s3/internal/"+other)
+	}
+	return f
+}
+
+// s3Handlers is s3Part for a package that serves operations.
+func s3Handlers(name string, uses ...string) floor {
+	return s3Part(name, append(uses, "arg", "settings", "reply", "rights", "call", "grants")...)
 }
 
 // controller is masterPart for a package that works within a term.
@@ -343,6 +372,8 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"filer/internal/tree/a.go", "weed/internal/http/httpx", "both use these parts"},
 		{"internal/meta/kvstore/a.go", "weed/internal/meta/kv/boltkv", "may not import"},
 		{"filer/a.go", "weed/storage", "may not import"},
+		{"s3/internal/read/a.go", "weed/s3/internal/call", "may not import"},
+		{"s3/internal/multipart/a.go", "weed/s3/internal/object", "may not import"},
 		{"client/a.go", "weed/internal/blob", ""},
 		{"client/a.go", "weed/volume", "may not import"},
 		{"benchmark/a.go", "weed/client", ""},

@@ -1,0 +1,170 @@
+package bucket
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"weed/filer/objects"
+	"weed/internal/bucket/acl"
+	"weed/s3/access"
+	"weed/s3/internal/arg"
+	"weed/s3/internal/call"
+	"weed/s3/internal/reply"
+	"weed/s3/internal/settings"
+	"weed/s3/request"
+	"weed/s3/s3err"
+	"weed/s3/xmlbody"
+)
+
+// maxBuckets is the most entries on a page of buckets.
+const maxBuckets = 10_000
+
+// listBuckets lists the buckets that the client has a right in.
+func (h *Handlers) listBuckets(c *call.Request) error {
+	if c.Who.Name == access.Anonymous {
+		return s3err.AccessDenied
+	}
+	limit := maxBuckets
+	if text := c.Params.Get("max-buckets"); text != "" {
+		var err error
+		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxBuckets {
+			return s3err.InvalidArgument.Because("Argument max-buckets must be an integer between 1 and %d.", maxBuckets).
+				With("ArgumentName", "max-buckets").With("ArgumentValue", text)
+		}
+	}
+	answer := xmlbody.Buckets{Owner: reply.Owner(c.Who.Account), Prefix: c.Params.Get("prefix")}
+	region := c.Params.Get("bucket-region")
+	c.Who = c.Who.ForMany()
+	for last := c.Params.Get("continuation-token"); ; { // the last name of the page before
+		page, err := h.Buckets.Buckets(c.Ctx, answer.Prefix, last, arg.MaxListed)
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			b := settings.Bucket{Bucket: page[i]}
+			last = b.Name
+			if !access.Allowed(c.Who, nil, request.ListBuckets, b.Name, "") || region != "" && region != b.Region() {
+				continue
+			}
+			if len(answer.List) == limit { // there is one more
+				answer.Next = answer.List[limit-1].Name
+				return c.Reply.XML(answer.AppendXML(nil))
+			}
+			answer.List = append(answer.List, xmlbody.Bucket{Name: b.Name, Created: b.Created, Region: b.Region()})
+		}
+		if len(page) < arg.MaxListed {
+			return c.Reply.XML(answer.AppendXML(nil))
+		}
+	}
+}
+
+func (h *Handlers) createBucket(c *call.Request) error {
+	if err := request.CheckBucketName(c.Bucket); err != nil {
+		return err
+	}
+	asked, err := call.Parse(c, xmlbody.ReadBucketConfig)
+	if err != nil {
+		return err
+	}
+	next := objects.Bucket{Owner: c.Who.Account, Settings: map[string]string{}}
+	if asked.Region != "" {
+		if !isRegion(asked.Region) {
+			return s3err.InvalidLocationConstraint.For("a region has at most 64 letters, digits and hyphens").With("LocationConstraint", asked.Region)
+		}
+		next.Settings[settings.Region] = asked.Region
+	}
+	if len(asked.Tags) > 0 {
+		next.Settings[settings.Tags] = settings.Encode(asked.Tags)
+	}
+	if text := c.Get("x-amz-bucket-object-lock-enabled"); strings.EqualFold(text, "true") {
+		next.Versioning, next.Locking.Enabled = objects.Enabled, true
+	} else if text != "" && !strings.EqualFold(text, "false") {
+		return s3err.InvalidArgument.Because("x-amz-bucket-object-lock-enabled is true or false").With("ArgumentName", "x-amz-bucket-object-lock-enabled")
+	}
+	if err := h.describeBucketACL(c, &next); err != nil {
+		return err
+	}
+	if err := c.Rights.PermitSettings(&next, h.Ownership); err != nil {
+		return err
+	}
+	there, err := h.Buckets.Create(c.Ctx, c.Bucket, next)
+	switch {
+	case errors.Is(err, objects.ErrBucketExists) && access.NameOf(there.Owner) == access.NameOf(c.Who.Account): // also after its key was replaced
+		if !isRepeated(&settings.Bucket{Bucket: next}, &settings.Bucket{Bucket: *there}) {
+			return s3err.BucketAlreadyOwnedByYou.With("BucketName", c.Bucket)
+		}
+	case errors.Is(err, objects.ErrBucketExists):
+		return s3err.BucketAlreadyExists.With("BucketName", c.Bucket)
+	case errors.Is(err, objects.ErrInTree):
+		return s3err.BucketAlreadyExists.Because("%v", err)
+	case err != nil:
+		return err
+	}
+	c.Reply.Set("Location", c.Prefix+"/"+c.Bucket)
+	c.Reply.Set("x-amz-bucket-arn", arnPrefix+c.Bucket)
+	return nil
+}
+
+// describeBucketACL gives a new bucket its ownership and its list.
+func (h *Handlers) describeBucketACL(c *call.Request, b *objects.Bucket) error {
+	switch mode := c.Get("x-amz-object-ownership"); mode {
+	case acl.OwnerEnforced:
+	case "":
+		b.Ownership = h.Ownership
+	case acl.ObjectWriter, acl.OwnerPreferred:
+		b.Ownership = strings.Clone(mode)
+	default:
+		return s3err.InvalidArgument.Because("Invalid x-amz-object-ownership header: %s", mode).With("ArgumentName", "x-amz-object-ownership")
+	}
+	list, err := h.ACLs.FromHeaders(c, b.Owner, b.Owner)
+	switch {
+	case err != nil || len(list.Beyond(b.Owner)) == 0:
+		return err
+	case b.Ownership == "":
+		return s3err.InvalidBucketACLWithObjectOwnership
+	}
+	b.Settings[settings.ACL] = list.Encode(b.Owner)
+	return nil
+}
+
+// isRepeated reports whether the owner's request for a bucket that exists succeeds. In AWS it does in us-east-1 only, and programs
+// rely on that. The bucket stays as it is, so the request must not ask for other tags or grants, or for locks that it lacks.
+func isRepeated(asked, there *settings.Bucket) bool {
+	tags := asked.Settings[settings.Tags]
+	return asked.Region() == settings.DefaultRegion && there.Region() == settings.DefaultRegion && (tags == "" || tags == there.Settings[settings.Tags]) &&
+		(!asked.Locking.Enabled || there.Locking.Enabled) && (asked.Settings[settings.ACL] == "" || asked.Settings[settings.ACL] == there.Settings[settings.ACL])
+}
+
+// isRegion reports whether a name is safe in a response header.
+func isRegion(name string) bool {
+	for i := range len(name) {
+		if c := name[i]; (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' {
+			return false
+		}
+	}
+	return len(name) <= 64
+}
+
+// arnPrefix turns a bucket's name into its ARN.
+const arnPrefix = "arn:aws:s3:::"
+
+func headBucket(c *call.Request) error {
+	c.Reply.Set("x-amz-bucket-region", c.In.Region())
+	c.Reply.Set("x-amz-bucket-arn", arnPrefix+c.Bucket)
+	return nil
+}
+
+func getBucketLocation(c *call.Request) error {
+	return c.Reply.XML(xmlbody.AppendLocation(nil, c.In.Region()))
+}
+
+func (h *Handlers) deleteBucket(c *call.Request) error {
+	if err := h.Buckets.RemoveBucket(c.Ctx, c.Bucket); errors.Is(err, objects.ErrBucketNotEmpty) && c.In.Versioning != objects.Unversioned {
+		return s3err.BucketNotEmpty.Because("The bucket you tried to delete is not empty. You must delete all versions in the bucket.")
+	} else if err != nil {
+		return err
+	}
+	return c.Reply.Status(http.StatusNoContent)
+}

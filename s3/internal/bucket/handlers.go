@@ -1,0 +1,40 @@
+// Package bucket serves the operations on buckets as a whole: it creates, deletes and lists them, lists their objects, and rewinds them.
+// Package config serves their settings.
+package bucket
+
+import (
+	"time"
+
+	"weed/filer/objects"
+	"weed/internal/bucket/events"
+	"weed/s3/internal/call"
+	"weed/s3/internal/grants"
+	"weed/s3/request"
+	"weed/s3/xmlbody"
+)
+
+// Handlers serve the operations on buckets.
+type Handlers struct {
+	Buckets   *objects.Buckets
+	ACLs      *grants.Translator
+	Ownership string        // of new buckets that ask for none
+	SlowAfter time.Duration // how long a client hears nothing of a slow rewind
+}
+
+// Operations returns the operations of this package.
+func (h *Handlers) Operations() call.Operations {
+	return call.Operations{
+		request.ListBuckets:  {Serve: h.listBuckets, Judges: true},
+		request.CreateBucket: {Serve: h.createBucket, MaxDocument: xmlbody.MaxConfigBytes},
+		request.HeadBucket:   {Serve: headBucket},
+		request.DeleteBucket: {Serve: h.deleteBucket},
+		"GetBucketLocation":  {Serve: getBucketLocation},
+
+		request.ListObjects:   {Serve: h.listObjects, Frequent: true},
+		request.ListObjectsV2: {Serve: h.listObjects, Frequent: true},
+		"ListObjectVersions":  {Serve: h.listVersions},
+
+		"PreviewRewind": {Serve: h.rewind},
+		"RewindBucket":  {Serve: h.rewind, Event: events.Copy},
+	}
+}

@@ -1,0 +1,98 @@
+package object
+
+import (
+	"net/http"
+	"slices"
+	"sync"
+
+	"weed/filer/objects"
+	"weed/internal/bucket/effect"
+	"weed/s3/access"
+	"weed/s3/internal/arg"
+	"weed/s3/internal/call"
+	"weed/s3/internal/reply"
+	"weed/s3/internal/write"
+	"weed/s3/request"
+	"weed/s3/s3err"
+	"weed/s3/xmlbody"
+)
+
+func (h *Handlers) deleteObject(c *call.Request) error {
+	marker, err := h.remove(c, c.Key, arg.VersionID(c.Params), c.Get("if-match"))
+	if err != nil {
+		return err
+	}
+	if arg.VersionID(c.Params) != "" && c.In.Versioning != objects.Unversioned {
+		c.Reply.Set("x-amz-version-id", arg.VersionID(c.Params))
+	}
+	if marker != nil {
+		c.ShowMarker(marker)
+	}
+	return c.Reply.Status(http.StatusNoContent)
+}
+
+// remove deletes an object or a version. It returns the delete marker that it has added or removed, or nil.
+func (h *Handlers) remove(c *call.Request, key, versionID, etags string) (marker *objects.Object, err error) {
+	done, err := h.Buckets.Versions().Delete(c.Ctx, c.Bucket, key, objects.DeleteOptions{VersionID: versionID, Check: ifMatch(c, etags, versionID),
+		Overrides: bypass(c, key), Owner: c.Who.Account,
+		MarkMissing: etags == ""}) // of several conditional deletions only one adds a marker
+	if done.Found != nil && done.Found.DeleteMarker {
+		return done.Found, err
+	}
+	return done.Marker, err
+}
+
+// ifMatch returns the condition of a deletion. A missing object passes it, so that a deletion can be repeated.
+func ifMatch(c *call.Request, list, versionID string) func(now *objects.Object) error {
+	if list == "" {
+		return nil
+	}
+	return func(now *objects.Object) error {
+		if now == nil {
+			return nil
+		}
+		return write.Compare(c, list, versionID, now)
+	}
+}
+
+// deletesAtOnce is how many objects of one DeleteObjects are deleted together: they share syncs of the store.
+const deletesAtOnce = 32
+
+func (h *Handlers) deleteObjects(c *call.Request) error {
+	list, err := call.Parse(c, xmlbody.ReadDelete)
+	if err != nil {
+		return err
+	}
+	c.Who = c.Who.ForMany()
+	mayDelete := func(o xmlbody.Doomed) bool { return c.Rights.AllowedVersion(request.DeleteObject, o.Key, o.VersionID) }
+	if c.Who.Name == access.Anonymous && !slices.ContainsFunc(list.Objects, mayDelete) {
+		return s3err.AccessDenied
+	}
+	outcomes := make([]xmlbody.Deleted, len(list.Objects))
+	slots := make(chan struct{}, deletesAtOnce)
+	var group sync.WaitGroup
+	for i, doomed := range list.Objects {
+		slots <- struct{}{}
+		group.Go(func() {
+			marker, err := h.deleteOne(c, &doomed)
+			if outcomes[i] = (xmlbody.Deleted{Key: doomed.Key, VersionID: doomed.VersionID, Err: reply.S3Error(err)}); marker != nil {
+				outcomes[i].Marker = marker.Version()
+			}
+			<-slots
+		})
+	}
+	group.Wait()
+	c.Reply.Deleted = outcomes
+	return c.Reply.XML(xmlbody.AppendDeleted(nil, outcomes, list.Quiet))
+}
+
+func (h *Handlers) deleteOne(c *call.Request, doomed *xmlbody.Doomed) (marker *objects.Object, err error) {
+	e := &effect.Effect{Op: string(request.DeleteObject), Key: doomed.Key, Version: doomed.VersionID, Compares: doomed.ETag != ""}
+	if err := c.Rights.PermitOn(c.In, e, nil); err != nil {
+		return nil, err
+	}
+	if err := request.CheckKey(doomed.Key); err != nil {
+		return nil, err
+	}
+	return h.remove(c, doomed.Key, doomed.VersionID, doomed.ETag)
+}

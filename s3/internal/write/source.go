@@ -1,0 +1,117 @@
+package write
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strconv"
+	"strings"
+
+	"weed/filer/objects"
+	"weed/internal/bucket/effect"
+	"weed/internal/http/httprange"
+	"weed/s3/internal/arg"
+	"weed/s3/internal/call"
+	"weed/s3/internal/read"
+	"weed/s3/internal/settings"
+	"weed/s3/request"
+	"weed/s3/s3err"
+)
+
+// A Source is the object that a copy reads.
+type Source struct {
+	request.Source
+	Versioned bool // its bucket keeps versions
+	GivesTags bool // the copy takes over its tags
+	in        *settings.Bucket
+	shownID   string // the version that was opened, if the response names it
+}
+
+// FindSource finds what a copy reads, and checks that the client may read it.
+func (p *Preparer) FindSource(c *call.Request) (from Source, err error) {
+	if a := c.Body.Algorithm(); a != 0 { // S3 has no such field for copies, and the client must not take the copy for checked
+		return from, s3err.InvalidRequest.Because("A copy takes no %s. Ask for its checksum with x-amz-checksum-algorithm.", a.Header())
+	}
+	if from.Source, err = request.CopySource(c.Get("x-amz-copy-source")); err != nil {
+		return from, err
+	}
+	from.Bucket, from.Key = strings.Clone(from.Bucket), strings.Clone(from.Key) // stores may keep them, and the request's buffer is reused
+	in := c.In
+	if from.Bucket != c.Bucket {
+		if in, err = p.Settings.Read(c.Ctx, from.Bucket); err != nil {
+			return from, err
+		}
+		c.Ctx = objects.Judged(c.Ctx, &in.Bucket, nil)
+	}
+	from.in = in
+	if err := c.Rights.AdmitSource(in, from.Key, from.VersionID); err != nil {
+		return from, err
+	}
+	if from.Versioned = in.Versioning != objects.Unversioned; from.VersionID != "" {
+		err = objects.CheckVersionID(from.VersionID)
+	}
+	return from, err
+}
+
+// Permit checks that the client may read the source. o is nil if the source is missing.
+func (s *Source) Permit(c *call.Request, o *objects.Object) error {
+	return c.Rights.PermitOn(s.in, &effect.Effect{Op: effect.GetObject, Key: s.Key, Version: s.VersionID, ReadsTags: s.GivesTags && o != nil && len(o.Tags) > 0}, o)
+}
+
+// ShowSource names the version that was copied.
+func ShowSource(c *call.Request, from *Source) {
+	if from.shownID != "" {
+		c.Reply.Set("x-amz-copy-source-version-id", from.shownID)
+	}
+}
+
+// OpenSource opens the source of a copy, and returns the object and how many bytes are read.
+func (p *Preparer) OpenSource(ctx context.Context, c *call.Request, from *Source) (*objects.Object, io.ReadCloser, int64, error) {
+	wanted := read.ConditionsOf(&c.Head, "x-amz-copy-source-")
+	size := int64(0)
+	o, body, err := p.Buckets.Versions().Get(ctx, from.Bucket, from.Key, from.VersionID, func(o *objects.Object) (start, length int64, err error) {
+		if err := from.Permit(c, o); err != nil {
+			return 0, 0, err
+		}
+		if err := c.Unlock(o, &arg.SourceKey); err != nil {
+			return 0, 0, err
+		}
+		if err := wanted.Check(o); err == error(s3err.NotModified) {
+			return 0, 0, read.Failed("x-amz-copy-source-If-None-Match")
+		} else if err != nil {
+			return 0, 0, err
+		}
+		start, length, err = copiedRange(c.Get("x-amz-copy-source-range"), o.Size)
+		if size = length; length > MaxBytes {
+			err = s3err.InvalidRequest.Because("The specified copy source is larger than the maximum allowable size for a copy source: %d", int64(MaxBytes))
+		}
+		return start, length, err
+	})
+	missing := errors.Is(err, objects.ErrNoKey) || errors.Is(err, objects.ErrNoVersion) || errors.Is(err, objects.ErrDeleteMarker)
+	if missing && from.Permit(c, nil) != nil {
+		err = s3err.AccessDenied
+	} else if errors.Is(err, objects.ErrDeleteMarker) {
+		err = s3err.InvalidRequest.Because("The source of a copy request may not specifically refer to a delete marker by version id.")
+	}
+	if err == nil && (from.Versioned || o.VersionID != "") {
+		from.shownID = o.Version()
+	}
+	return o, body, size, err
+}
+
+// copiedRange reads the range of a part that is copied: bytes=first-last, within the source.
+func copiedRange(field string, size int64) (start, length int64, err error) {
+	if field == "" {
+		return 0, size, nil
+	}
+	ranges, err := httprange.Parse([]byte(field), size)
+	if err == nil && len(ranges) == 1 && field == "bytes="+strconv.FormatInt(ranges[0].Start, 10)+"-"+strconv.FormatInt(ranges[0].Start+ranges[0].Length-1, 10) {
+		return ranges[0].Start, ranges[0].Length, nil
+	}
+	if err == nil && len(ranges) == 0 {
+		return 0, 0, s3err.InvalidArgument.Because("The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy").
+			With("ArgumentName", "x-amz-copy-source-range").With("ArgumentValue", field)
+	}
+	return 0, 0, s3err.InvalidArgument.Because("Range specified is not valid for source object of size: %d", size).
+		With("ArgumentName", "x-amz-copy-source-range").With("ArgumentValue", field)
+}
