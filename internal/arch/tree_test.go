@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -94,14 +95,19 @@ func (tr *tree) add(full string) error {
 	return err
 }
 
-// project loads the module that this package is part of.
+// loadProject parses the project once for all tests. go test runs in the directory of the package.
+var loadProject = sync.OnceValues(func() (*tree, error) {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		return nil, err
+	}
+	return loadTree(root)
+})
+
+// project returns the module that this package is part of.
 func project(t *testing.T) *tree {
 	t.Helper()
-	root, err := filepath.Abs("../..") // go test runs in the directory of the package
-	if err != nil {
-		t.Fatal(err)
-	}
-	tr, err := loadTree(root)
+	tr, err := loadProject()
 	if err != nil {
 		t.Fatal(err)
 	}

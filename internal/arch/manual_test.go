@@ -1,0 +1,64 @@
+package arch
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	codeBlock   = regexp.MustCompile("(?s)```.*?```")
+	link        = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]+))?\)`)
+	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	notInAnchor = regexp.MustCompile(`[^a-z0-9 _-]`)
+	oldRelease  = regexp.MustCompile(`\b0\.[123]\.0\b|(?i:older|earlier) release`)
+)
+
+// checkManual wants every link to lead somewhere, and the pages for users to describe only today's release.
+func checkManual(root string, pages []string) (broken []string) {
+	read := func(name string) string {
+		text, _ := os.ReadFile(filepath.Join(root, name)) // a missing page has no headings
+		return codeBlock.ReplaceAllString(string(text), "")
+	}
+	for _, page := range pages {
+		text := read(page)
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			target, anchor := page, m[2]
+			if m[1] != "" {
+				target = path.Join(path.Dir(page), m[1])
+			}
+			_, err := os.Stat(filepath.Join(root, target))
+			if err != nil || anchor != "" && !slices.ContainsFunc(heading.FindAllStringSubmatch(read(target), -1), func(h []string) bool {
+				return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == anchor
+			}) {
+				broken = append(broken, fmt.Sprintf("%s: the link %s leads nowhere", page, m[0][1:]))
+			}
+		}
+		if !strings.HasPrefix(page, "docs/") || strings.HasPrefix(page, "docs/design") || page == "docs/upgrade.md" {
+			continue
+		}
+		for line := range strings.Lines(text) {
+			// A version after a name in code belongs to another program.
+			if old := oldRelease.FindString(line); old != "" && !strings.Contains(line, "` "+old) {
+				broken = append(broken, fmt.Sprintf("%s: says %q: move that to docs/upgrade.md", page, old))
+			}
+		}
+	}
+	return broken
+}
+
+func TestManual(t *testing.T) {
+	tr := project(t)
+	pages := slices.DeleteFunc(trackedFiles(tr), func(name string) bool { return !strings.HasSuffix(name, ".md") })
+	report(t, checkManual(tr.root, pages))
+
+	tr = broken(t, map[string]string{"docs/a.md": "# A, `b`\n[x](#a-b) [x](a.md#c) [x](b.md) [x](https://example.com/#c)\nSince 0.2.0.\n"})
+	if got := checkManual(tr.root, []string{"docs/a.md"}); len(got) != 3 {
+		t.Errorf("two wrong links and a release: %q", got)
+	}
+}
