@@ -28,7 +28,7 @@ type Config struct{ pool *pgxpool.Config }
 // ParseConfig reads a connection string of libpq, which is a URL or a list of keyword=value. The PG variables of the environment
 // supply what the string lacks. A password that is not empty replaces any other. No error quotes the string.
 func ParseConfig(text, password string) (Config, error) {
-	pool, err := pgxpool.ParseConfig(text)
+	pool, err := pgxpool.ParseConfig(withHostOfAddress(text))
 	if file := (*fs.PathError)(nil); errors.As(err, &file) {
 		return Config{}, file
 	}
@@ -38,6 +38,9 @@ func ParseConfig(text, password string) (Config, error) {
 			"and percent-encode special characters, such as @ as %40")
 	}
 	conn := pool.ConnConfig
+	if err := applyClientParams(&conn.Config); err != nil {
+		return Config{}, err
+	}
 	conn.Password, conn.ConnectTimeout = cmp.Or(password, conn.Password), cmp.Or(conn.ConnectTimeout, connectTime)
 	conn.RuntimeParams["application_name"] = cmp.Or(conn.RuntimeParams["application_name"], "weed")
 	conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // a standby may have stale rows
@@ -58,9 +61,9 @@ func hasStrayAt(text string) bool {
 // String names the database and its servers. It has no password.
 func (c Config) String() string {
 	conn := c.pool.ConnConfig
-	hosts := []string{net.JoinHostPort(conn.Host, strconv.Itoa(int(conn.Port)))}
-	for _, other := range conn.Fallbacks {
-		hosts = append(hosts, net.JoinHostPort(other.Host, strconv.Itoa(int(other.Port))))
+	var hosts []string
+	for _, server := range serversOf(&conn.Config) {
+		hosts = append(hosts, net.JoinHostPort(server.Host, strconv.Itoa(int(server.Port))))
 	}
 	name := "database " + cmp.Or(conn.Database, conn.User)
 	if path := conn.RuntimeParams["search_path"]; path != "" {

@@ -2,9 +2,12 @@ package pgkv
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 
 	"weed/internal/test/pgtest"
 	"weed/internal/test/testcert"
@@ -21,6 +24,12 @@ func TestParseConfig(t *testing.T) {
 		"postgres://weed:123/hunter2@db/names":                     invalid,
 		"postgres://weed:1@hunter2@db/names":                       invalid,
 		"host=db password = 'hunter2":                              invalid,
+		"postgres://db?gssencmode=require":                         "this value of gssencmode is not supported",
+		"host=db sslcrl=hunter2":                                   "this value of sslcrl is not supported",
+		"host=db keepalives_idle=hunter2":                          "keepalives_idle must be a number",
+		"host=db ssl_min_protocol_version=hunter2":                 "ssl_min_protocol_version and",
+		"host=db hostaddr=hunter2":                                 "hostaddr must be",
+		"host=a,b hostaddr=127.0.0.1":                              "hostaddr needs one address for each host",
 		"postgres://db?sslmode=hunter2":                            invalid,
 		"postgres://db?sslmode=verify-full&sslrootcert=nowhere":    "open nowhere: no such file",
 	} {
@@ -76,6 +85,38 @@ func TestLogin(t *testing.T) {
 		}
 		if err == nil {
 			must(t, e.Close())
+		}
+	}
+}
+
+func TestParametersOfLibpq(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t, "fsync=off")
+	cert, err := testcert.Write(t.TempDir())
+	must(t, err)
+	pem, err := os.ReadFile(cert.Both)
+	must(t, err)
+	server.Kill()
+	file := server.File("server.pem", pem)
+	server.Restart("ssl=on", "ssl_cert_file="+file, "ssl_key_file="+file, "ssl_max_protocol_version=TLSv1.2")
+	host, port, _ := net.SplitHostPort(server.Addr())
+	login := fmt.Sprintf("user=weed dbname=postgres port=%s hostaddr=%s sslmode=require ", port, host)
+	for text, want := range map[string]string{
+		login + "keepalives=1 keepalives_idle=30 keepalives_interval=5 keepalives_count=3 gssencmode=disable":    "TLSv1.2 weed",
+		login + "host=nowhere.invalid keepalives=0 fallback_application_name=x ssl_min_protocol_version=TLSv1.2": "TLSv1.2 x",
+		"postgres://weed@/postgres?sslmode=require&port=" + port + "&hostaddr=" + host:                           "TLSv1.2 weed",
+		login + "ssl_min_protocol_version=TLSv1.3":                                                               "protocol version",
+	} {
+		cfg, err := ParseConfig(text, pgtest.Password)
+		must(t, err)
+		var got string
+		conn, err := pgx.ConnectConfig(t.Context(), cfg.pool.ConnConfig)
+		if err == nil {
+			must(t, conn.QueryRow(t.Context(), "SELECT version || ' ' || current_setting('application_name') FROM pg_stat_ssl WHERE pid = pg_backend_pid()").Scan(&got))
+			must(t, conn.Close(t.Context()))
+		}
+		if got += fmt.Sprint(err); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
 }
