@@ -5,7 +5,6 @@
 package webid
 
 import (
-	"crypto"
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
@@ -14,8 +13,6 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
-
-	"github.com/go-jose/go-jose/v4"
 )
 
 // A Provider is an issuer of tokens that an administrator trusts.
@@ -73,18 +70,4 @@ func Certificates(file []byte) (string, error) {
 func isProtected(u *url.URL) bool {
 	address, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero address, which is not loopback
 	return u.Scheme == "https" && u.Host != "" || u.Scheme == "http" && (address.IsLoopback() || u.Hostname() == "localhost")
-}
-
-func (p *Provider) publicKeys() (keys []crypto.PublicKey, err error) {
-	var set jose.JSONWebKeySet
-	if err := json.Unmarshal(p.Keys, &set); err != nil || len(set.Keys) == 0 {
-		return nil, errors.New(`the keys must be a JSON Web Key Set, such as {"keys": […]}`)
-	}
-	for _, key := range set.Keys {
-		if !key.IsPublic() {
-			return nil, errors.New("the key set holds a private or a shared key: give only public keys")
-		}
-		keys = append(keys, key.Key)
-	}
-	return keys, nil
 }

@@ -81,5 +81,8 @@ func (t *transport) send(r *http.Request) (*response, error) {
 	}
 	defer head.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(head.Body, maxResponseBytes))
+	if r.Method == http.MethodGet {
+		body = withoutUnknownKeys(body) // the library refuses a whole set for one key
+	}
 	return &response{*head, body}, err
 }

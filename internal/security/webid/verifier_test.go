@@ -1,6 +1,7 @@
 package webid
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"testing"
@@ -52,10 +53,13 @@ func TestVerify(t *testing.T) {
 
 func TestCheck(t *testing.T) {
 	for name, p := range map[string]Provider{
-		"plain HTTP":  {Issuer: "http://a.test", ClientID: "c"},
-		"no audience": {Issuer: "https://a.test"},
-		"bad CA":      {Issuer: "https://a.test", ClientID: "c", CA: "x"},
-		"shared key":  {Issuer: "https://a.test", Audiences: []string{"a"}, Keys: []byte(`{"keys": [{"kty": "oct", "k": "AAAA"}]}`)},
+		"plain HTTP":   {Issuer: "http://a.test", ClientID: "c"},
+		"no audience":  {Issuer: "https://a.test"},
+		"no known key": {Issuer: "https://a.test", Audiences: []string{"a"}, Keys: []byte(`{"keys": [{"kty": "AKP", "pub": "AAAA"}]}`)},
+		"unknown private key": {Issuer: "https://a.test", Audiences: []string{"a"},
+			Keys: bytes.Replace(oidctest.Start(t).Keys(), []byte(`"pub"`), []byte(`"priv"`), 1)},
+		"bad CA":     {Issuer: "https://a.test", ClientID: "c", CA: "x"},
+		"shared key": {Issuer: "https://a.test", Audiences: []string{"a"}, Keys: []byte(`{"keys": [{"kty": "oct", "k": "AAAA"}]}`)},
 	} {
 		if p.Check() == nil {
 			t.Errorf("%s is accepted", name)

@@ -3,6 +3,7 @@
 package oidctest
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -84,7 +85,9 @@ func (p *Provider) Keys() json.RawMessage {
 	if err != nil {
 		p.t.Error(err)
 	}
-	return text
+	// Providers also publish keys that weed can't use. Only one of these names its algorithm.
+	const others = `{"kty":"EC","crv":"secp256k1","x":"AA","y":"AA"},{"kty":"AKP","alg":"ML-DSA-44","pub":"AA"},{"kty":"OKP","crv":"X25519","x":"AA"},`
+	return bytes.Replace(text, []byte("["), []byte("["+others), 1)
 }
 
 // Token signs claims. Unless they say otherwise, the token is for the audience weed, and valid for an hour.
