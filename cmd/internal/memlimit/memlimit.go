@@ -21,18 +21,21 @@ func Read(root fs.FS) (limit int64) {
 		if len(fields) != 3 {
 			continue
 		}
-		mount, file := "sys/fs/cgroup", "memory.max"
+		// Above memory.high, which is systemd's MemoryHigh=, the kernel slows a process almost to a halt.
+		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
 		if slices.Contains(strings.Split(fields[1], ","), "memory") {
-			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes" // cgroup v1
+			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"} // cgroup v1
 		} else if fields[1] != "" {
 			continue
 		}
 		// The limit of each parent counts, too. A container without a cgroup namespace sees the host's path, and its own group at the mount point.
 		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
-			text, _ := fs.ReadFile(root, path.Join(mount, group, file))
-			n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // "max" is no limit
-			if err == nil && n > 0 && n < unlimitedBytes && (limit == 0 || n < limit) {
-				limit = n
+			for _, file := range files {
+				text, _ := fs.ReadFile(root, path.Join(mount, group, file))
+				n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // "max" is no limit
+				if err == nil && n > 0 && n < unlimitedBytes && (limit == 0 || n < limit) {
+					limit = n
+				}
 			}
 			if group == "/" {
 				break

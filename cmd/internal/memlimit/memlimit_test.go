@@ -20,6 +20,7 @@ func TestRead(t *testing.T) {
 		want         int64
 	}{
 		{"container", "0::/\n", map[string]string{"memory.max": "1000"}, 1000},
+		{"MemoryHigh", "0::/a\n", map[string]string{"a/memory.max": "max", "a/memory.high": "800", "memory.max": "900"}, 800},
 		{"no limit", "0::/a\n", map[string]string{"a/memory.max": "max"}, 0},
 		{"parent is smaller", "0::/a/b\n", map[string]string{"a/memory.max": "500", "a/b/memory.max": "900", "c/memory.max": "1"}, 500},
 		{"v1 with the host's path", "5:cpu:/x\n4:memory:/docker/1\n0::/\n", map[string]string{"memory/memory.limit_in_bytes": "700"}, 700},
