@@ -119,7 +119,7 @@ func TestEventsOfChanges(t *testing.T) {
 	put := g.as(writer, "PUT", "/bkt/own/k", "").want(200, "")
 	e := g.sent("all", "ObjectCreated:Put own/k")[0]
 	id := put.header.Get("x-amz-request-id")
-	if got, want := string(e.Message(0x2a)), `{"Records":[{"eventVersion":"2.1","eventSource":"aws:s3","awsRegion":"us-east-1","eventTime":"`+
+	if got, want := string(e.Message(0x2a)), `{"EventName":"s3:ObjectCreated:Put","Key":"bkt/own/k","Records":[{"eventVersion":"2.1","eventSource":"aws:s3","awsRegion":"us-east-1","eventTime":"`+
 		g.time().UTC().Format("2006-01-02T15:04:05.000Z")+`","eventName":"ObjectCreated:Put","userIdentity":{"principalId":"writer"},`+
 		`"requestParameters":{"sourceIPAddress":"127.0.0.1"},"responseElements":{"x-amz-request-id":"`+id+`","x-amz-id-2":"`+id+`"},`+
 		`"s3":{"s3SchemaVersion":"1.0","configurationId":"every","bucket":{"name":"bkt","ownerIdentity":{"principalId":"root"},"arn":"arn:aws:s3:::bkt"},`+

@@ -123,7 +123,12 @@ func (e *Event) Message(id uint64) []byte {
 	if o.Key, o.ETag, o.VersionID, o.Sequencer = e.Key, e.ETag, e.VersionID, fmt.Sprintf("%018X", id); e.Name.Creates() {
 		o.Size = &e.Size
 	}
-	text, _ := json.Marshal(struct{ Records []record }{[]record{r}}) // strings and numbers always encode
+	plainKey, _ := url.QueryUnescape(e.Key) // this package has escaped it
+	// Receivers that were written for MinIO read the first two fields.
+	text, _ := json.Marshal(struct {
+		EventName, Key string
+		Records        []record
+	}{"s3:" + string(e.Name), e.Bucket + "/" + plainKey, []record{r}}) // strings and numbers always encode
 	return text
 }
 
