@@ -1,33 +1,24 @@
 package console
 
 import (
-	"encoding/xml"
 	"net/http"
 	"slices"
 
-	"weed/console/internal/gateway"
 	"weed/internal/bucket/acl"
+	"weed/internal/ops/gateway"
+	"weed/s3/xmlbody"
 )
-
-type ownership struct {
-	XMLName xml.Name `xml:"OwnershipControls"`
-	Mode    string   `xml:"Rule>ObjectOwnership"`
-}
 
 // aclState is what the bucket's settings say about ACLs.
 type aclState struct {
-	enabled          bool
-	BlockPublicAcls  bool
-	IgnorePublicAcls bool
+	enabled bool
+	xmlbody.PublicAccess
 }
 
 func (p *place) aclState() (s aclState, err error) {
-	var own ownership
-	if err := gateway.Optional(p.s3.GetXML(p.asking, gateway.Request{Bucket: p.bucket, Query: gateway.Sub("ownershipControls")}, &own)); err != nil {
-		return s, err
-	}
-	if s.enabled = own.Mode != "" && own.Mode != acl.OwnerEnforced; s.enabled {
-		err = gateway.Optional(p.s3.GetXML(p.asking, gateway.Request{Bucket: p.bucket, Query: gateway.Sub("publicAccessBlock")}, &s))
+	mode, err := p.s3.Ownership(p.asking, p.bucket)
+	if s.enabled = mode != "" && mode != acl.OwnerEnforced; s.enabled {
+		s.PublicAccess, err = p.s3.PublicAccess(p.asking, p.bucket)
 	}
 	return s, err
 }
@@ -44,7 +35,7 @@ func showACLs(p *place, box *panel) error {
 	if s.enabled {
 		current, box.State = 1, cell{Text: "on", Class: warning, Badge: true}
 	}
-	if s.BlockPublicAcls || s.IgnorePublicAcls {
+	if s.BlockACLs || s.IgnoreACLs {
 		box.Help += " " + blockedACLs
 	}
 	box.Fields = []field{aclOptions.field("acls", "ACLs", current)}
@@ -56,13 +47,13 @@ func saveACLs(p *place) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	next := ownership{Mode: acl.OwnerEnforced}
+	next := acl.OwnerEnforced
 	if wanted {
-		next.Mode = acl.ObjectWriter
+		next = acl.ObjectWriter
 	}
 	s, err := p.aclState()
 	if err == nil && s.enabled != wanted { // otherwise BucketOwnerPreferred would become ObjectWriter
-		err = p.s3.PutXML(p.asking, p.sub("ownershipControls"), next)
+		err = p.s3.SetOwnership(p.asking, p.bucket, next)
 	}
 	return "The setting for ACLs was saved.", err
 }
@@ -104,14 +95,14 @@ func showObjectACL(o *object, box *panel) error {
 	if box.State = (cell{Text: "not public by its ACL", Class: good, Badge: true}); isPublic {
 		current = 1
 	}
-	if isPublic && !s.IgnorePublicAcls {
+	if isPublic && !s.IgnoreACLs {
 		box.State = cell{Text: "public", Class: warning, Badge: true}
 	}
 	switch {
 	case isCustom:
 		box.Help, box.Button = customACL, ""
 		return err
-	case s.BlockPublicAcls || s.IgnorePublicAcls:
+	case s.BlockACLs || s.IgnoreACLs:
 		box.Help = blockedACLs
 	}
 	box.Fields = []field{objectACLOptions.field("acl", "Who can read", current)}

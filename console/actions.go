@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 	"weed/internal/security/secret"
 	"weed/shell"
 )

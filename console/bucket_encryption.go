@@ -4,26 +4,14 @@ import (
 	"net/http"
 	"strings"
 
-	"weed/console/internal/gateway"
 	"weed/internal/bucket/sse"
 	"weed/s3/xmlbody"
 )
 
 var encryptionModes = options[sse.Mode]{{"Only on request", sse.None}, {"Default key (SSE-S3)", sse.S3}, {"Named key (SSE-KMS)", sse.KMS}}
 
-func (p *place) encryption() (sse.Rule, error) {
-	r := p.sub("encryption")
-	r.Method = http.MethodGet
-	response, err := p.s3.Open(p.asking, r)
-	if err != nil {
-		return sse.Rule{}, gateway.Optional(err)
-	}
-	defer response.Body.Close()
-	return xmlbody.ReadEncryption(response.Body)
-}
-
 func showEncryption(p *place, box *panel) error {
-	rule, err := p.encryption()
+	rule, err := p.s3.Encryption(p.asking, p.bucket)
 	box.Help = "This applies to new objects. Keep a copy of the cluster's secret: without it, encrypted objects are lost."
 	if box.State = (cell{Text: "off", Badge: true}); rule.Mode != sse.None {
 		box.State = cell{Text: "enabled", Class: good, Badge: true}
@@ -33,7 +21,7 @@ func showEncryption(p *place, box *panel) error {
 }
 
 func saveEncryption(p *place) (string, error) {
-	rule, err := p.encryption() // the form does not have all its parts
+	rule, err := p.s3.Encryption(p.asking, p.bucket) // the form does not have all its parts
 	if err != nil {
 		return "", err
 	}

@@ -1,8 +1,6 @@
 package console
 
 import (
-	"bytes"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,18 +9,8 @@ import (
 	"weed/s3/xmlbody"
 )
 
-func (p *place) eventRules() (events.Rules, error) {
-	r := p.sub("notification")
-	r.Method = http.MethodGet
-	text, err := p.s3.Do(p.asking, r)
-	if err != nil {
-		return nil, err
-	}
-	return xmlbody.ReadNotification(bytes.NewReader(text))
-}
-
 func showEvents(p *place, box *panel) error {
-	rules, err := p.eventRules()
+	rules, err := p.s3.EventRules(p.asking, p.bucket)
 	box.Help, box.Button = "Rules send changes of objects to a webhook. An administrator creates such a target with s3.target.set in the shell.", "Add event rule"
 	box.Table = plainTable("This bucket sends no events.", "Name", "Rule", "Actions")
 	for i := range rules {
@@ -39,7 +27,7 @@ func showEvents(p *place, box *panel) error {
 }
 
 func saveEvents(p *place) (string, error) {
-	rules, err := p.eventRules()
+	rules, err := p.s3.EventRules(p.asking, p.bucket)
 	if err != nil {
 		return "", err
 	}

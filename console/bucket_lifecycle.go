@@ -115,7 +115,7 @@ func (p *place) previewRule(rule *lifecycle.Rule) error {
 	var entries, bytes uint64
 	next := ""
 	for end := time.Now().Add(patience / 3); ; {
-		step, err := p.s3.PreviewRule(p.asking, p.bucket, rule, next)
+		step, err := p.s3.PreviewLifecycle(p.asking, p.bucket, &lifecycle.Config{Rules: []lifecycle.Rule{*rule}}, time.Time{}, next)
 		if err != nil {
 			return err
 		}

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"weed/console/internal/gateway"
 	"weed/internal/http/httpx"
+	"weed/internal/ops/gateway"
 )
 
 // A place is a bucket, or an object in it, as one visitor sees it.

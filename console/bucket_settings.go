@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 )
 
 // bucketSettings are the boxes on the page Settings of a bucket.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 	"weed/s3/xmlbody"
 )
 

@@ -26,10 +26,10 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/client"
-	"weed/console/internal/gateway"
 	"weed/console/internal/traffic"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
+	"weed/internal/ops/gateway"
 	"weed/internal/security/auth"
 	"weed/internal/security/trust"
 	"weed/internal/security/webid"

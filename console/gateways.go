@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strings"
 
-	"weed/console/internal/gateway"
 	"weed/internal/http/httpx"
+	"weed/internal/ops/gateway"
 	"weed/internal/wire"
 	"weed/s3/keyring"
 )
@@ -23,8 +23,11 @@ func (v *visit) signedAs(accessKey, secret string) (*gateway.Client, error) {
 	if len(addresses) == 0 {
 		return nil, errNoGateway
 	}
+	forVisitor := http.Header{} // for the conditions of policies, and for the audit log
+	forVisitor.Set(httpx.HeaderVisitor, httpx.ClientOf(v.http).AsVisitor())
+	forVisitor.Set("User-Agent", string(v.http.UserAgent()))
 	return &gateway.Client{Transport: v.gateways, Addresses: addresses, AccessKey: accessKey, Secret: secret,
-		Visitor: httpx.ClientOf(v.http), UserAgent: string(v.http.UserAgent())}, nil
+		Header: forVisitor}, nil
 }
 
 // openGateway returns the client for all that a visitor does with buckets and objects. This is the only place that chooses the key.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weed/console/internal/gateway"
 	"weed/internal/http/httpx"
+	"weed/internal/ops/gateway"
 	"weed/s3/keyring"
 	"weed/s3/request"
 )

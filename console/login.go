@@ -18,8 +18,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"weed/console/internal/gateway"
 	"weed/internal/http/httpx"
+	"weed/internal/ops/gateway"
 	"weed/internal/security/auth"
 	"weed/internal/text/plaintext"
 	"weed/internal/wire"

@@ -9,9 +9,9 @@ import (
 	"net/http"
 	"strings"
 
-	"weed/console/internal/gateway"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
+	"weed/internal/ops/gateway"
 )
 
 // attach marks the response as a download. An img element shows a picture all the same, and nothing in it can run as a page.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 )
 
 func folderLink(bucket, prefix string) string {

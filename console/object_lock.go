@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 	"weed/s3/xmlbody"
 )
 

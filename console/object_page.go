@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"weed/console/internal/gateway"
 	headerfield "weed/internal/http/field"
+	"weed/internal/ops/gateway"
 )
 
 // An object is a place with the response to its HEAD.

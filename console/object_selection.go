@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 )
 
 const (

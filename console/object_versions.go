@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 )
 
 func TestRestoreExplainsTheLimitOfACopy(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"weed/console/internal/gateway"
+	"weed/internal/ops/gateway"
 )
 
 // A section is one box on a page, such as a setting of a bucket. T is what the page is about.

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"weed/internal/bucket/acl"
+	"weed/internal/ops/gateway"
+	"weed/s3/xmlbody"
 )
 
 var s3AccessCommands = []Spec{
@@ -59,34 +61,27 @@ type s3AccessState struct {
 	ACLs       bool `json:"acls"`
 
 	policy  []byte // without white space
-	blocked s3Block
+	blocked xmlbody.PublicAccess
 }
 
-type s3Block struct{ BlockPublicAcls, IgnorePublicAcls, BlockPublicPolicy, RestrictPublicBuckets bool }
-
-func (c *s3Access) read(ctx context.Context, e *Env) (s s3AccessState, err error) {
-	var status struct{ IsPublic bool }
-	var ownership struct {
-		Mode string `xml:"Rule>ObjectOwnership"`
-	}
+func (c *s3Access) read(ctx context.Context, s3 *gateway.Client) (s s3AccessState, err error) {
 	var policy []byte
-	get := func(subresource, unset string, into any) {
-		if err == nil {
-			if err = e.callGateway(ctx, "GET", c.target(subresource), into); isCode(err, unset) {
-				err = nil
-			}
-		}
+	var ownership string
+	if s.Public, err = s3.IsPublic(ctx, c.bucket); err == nil {
+		policy, err = s3.Policy(ctx, c.bucket)
 	}
-	get("policyStatus", "NoSuchBucketPolicy", &status)
-	get("policy", "NoSuchBucketPolicy", &policy)
-	get("ownershipControls", "OwnershipControlsNotFoundError", &ownership)
-	get("publicAccessBlock", "NoSuchPublicAccessBlockConfiguration", &s.blocked)
+	if err == nil {
+		ownership, err = s3.Ownership(ctx, c.bucket)
+	}
+	if err == nil {
+		s.blocked, err = s3.PublicAccess(ctx, c.bucket)
+	}
 	var compact bytes.Buffer
 	if err == nil && len(policy) > 0 {
 		err = json.Compact(&compact, policy)
 	}
-	s.Public, s.policy, s.ACLs = status.IsPublic, compact.Bytes(), ownership.Mode != "" && ownership.Mode != acl.OwnerEnforced
-	s.PublicACLs = s.ACLs && !s.blocked.IgnorePublicAcls
+	s.policy, s.ACLs = compact.Bytes(), ownership != "" && ownership != acl.OwnerEnforced
+	s.PublicACLs = s.ACLs && !s.blocked.IgnoreACLs
 	return s, err
 }
 
@@ -97,14 +92,18 @@ func (c *s3Access) publicPolicy() []byte {
 }
 
 func (c *s3Access) Run(ctx context.Context, e *Env) error {
-	s, err := c.read(ctx, e)
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := c.read(ctx, s3)
 	for _, step := range []struct {
 		wanted bool
-		do     func(context.Context, *Env, *s3AccessState) error
+		do     func(context.Context, *Env, *gateway.Client, *s3AccessState) error
 	}{{c.public, c.makePublic}, {c.acls != "", c.setACLs}, {c.private, c.dropPolicy}, {c.private, c.block}} {
 		if err == nil && step.wanted {
-			if err = step.do(ctx, e, &s); err == nil {
-				s, err = c.read(ctx, e)
+			if err = step.do(ctx, e, s3, &s); err == nil {
+				s, err = c.read(ctx, s3)
 			}
 		}
 	}
@@ -123,50 +122,48 @@ func (c *s3Access) Run(ctx context.Context, e *Env) error {
 		if s.ACLs {
 			fmt.Fprintln(w, "ACLs are enabled.")
 		}
-		if s.blocked != (s3Block{}) {
+		if s.blocked != (xmlbody.PublicAccess{}) {
 			fmt.Fprintln(w, "It has a public access block.")
 		}
 	})
 }
 
-func (c *s3Access) makePublic(ctx context.Context, e *Env, s *s3AccessState) error {
+func (c *s3Access) makePublic(ctx context.Context, e *Env, s3 *gateway.Client, s *s3AccessState) error {
 	if len(s.policy) > 0 && !bytes.Equal(s.policy, c.publicPolicy()) {
 		return errors.New("the bucket has a custom policy, which this command would replace: edit or delete the policy with an S3 client or the console")
 	}
-	if s.blocked.BlockPublicPolicy || s.blocked.RestrictPublicBuckets {
-		if err := e.callGateway(ctx, "DELETE", c.target("publicAccessBlock"), nil); err != nil {
+	if s.blocked.BlockPolicy || s.blocked.RestrictBuckets {
+		if err := s3.Delete(ctx, c.sub("publicAccessBlock")); err != nil {
 			return err
 		}
 		fmt.Fprintln(e.Err, "The public access block was removed.")
 	}
-	return e.sendGateway(ctx, "PUT", c.target("policy"), c.publicPolicy(), nil)
+	return s3.Put(ctx, c.sub("policy"), c.publicPolicy())
 }
 
-func (c *s3Access) setACLs(ctx context.Context, e *Env, s *s3AccessState) error {
+func (c *s3Access) setACLs(ctx context.Context, _ *Env, s3 *gateway.Client, s *s3AccessState) error {
 	mode := acl.OwnerEnforced
 	if c.acls == "on" {
 		if mode = acl.ObjectWriter; s.ACLs { // in any mode
 			return nil
 		}
 	}
-	return e.sendGateway(ctx, "PUT", c.target("ownershipControls"),
-		[]byte("<OwnershipControls><Rule><ObjectOwnership>"+mode+"</ObjectOwnership></Rule></OwnershipControls>"), nil)
+	return s3.SetOwnership(ctx, c.bucket, mode)
 }
 
-func (c *s3Access) dropPolicy(ctx context.Context, e *Env, s *s3AccessState) error {
+func (c *s3Access) dropPolicy(ctx context.Context, _ *Env, s3 *gateway.Client, s *s3AccessState) error {
 	if !bytes.Equal(s.policy, c.publicPolicy()) { // a custom policy may also name users, or deny something
 		return nil
 	}
-	return e.callGateway(ctx, "DELETE", c.target("policy"), nil)
+	return s3.Delete(ctx, c.sub("policy"))
 }
 
-func (c *s3Access) block(ctx context.Context, e *Env, s *s3AccessState) error {
+func (c *s3Access) block(ctx context.Context, _ *Env, s3 *gateway.Client, s *s3AccessState) error {
 	if !s.Public && !s.PublicACLs {
 		return nil
 	}
-	return e.sendGateway(ctx, "PUT", c.target("publicAccessBlock"), []byte("<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls>"+
-		"<IgnorePublicAcls>true</IgnorePublicAcls><BlockPublicPolicy>true</BlockPublicPolicy><RestrictPublicBuckets>true</RestrictPublicBuckets>"+
-		"</PublicAccessBlockConfiguration>"), nil)
+	all := xmlbody.PublicAccess{BlockACLs: true, IgnoreACLs: true, BlockPolicy: true, RestrictBuckets: true}
+	return s3.Put(ctx, c.sub("publicAccessBlock"), all.AppendXML(nil))
 }
 
 type s3Explain struct {
@@ -190,16 +187,18 @@ func (c *s3Explain) Check(args []string) error {
 }
 
 func (c *s3Explain) Run(ctx context.Context, e *Env) error {
-	params := []string{"x-user", c.user, "x-action", c.action, "x-key", c.prefix}
-	for _, fact := range c.facts {
-		params = append(params, "x-fact", fact)
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
 	}
+	r := c.sub("explain")
+	r.Query["x-user"], r.Query["x-action"], r.Query["x-key"], r.Query["x-fact"] = []string{c.user}, []string{c.action}, []string{c.prefix}, c.facts
 	var why struct {
 		User    string `json:"user"`
 		Allowed bool   `json:"allowed"`
 		Reason  string `json:"reason"`
 	}
-	if err := e.callGateway(ctx, "GET", c.target("explain", params...), &why); err != nil {
+	if err := s3.GetXML(ctx, r, &why); err != nil {
 		return err
 	}
 	return c.print(e, why, func(w io.Writer) {

@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/url"
 	"time"
+
+	"weed/internal/ops/gateway"
 )
 
 var s3BucketCommands = []Spec{
@@ -48,54 +49,35 @@ type s3Usage struct {
 }
 
 // s3UsageOf lists all objects of a bucket.
-func (e *Env) s3UsageOf(ctx context.Context, bucket string) (*s3Usage, error) {
+func s3UsageOf(ctx context.Context, s3 *gateway.Client, bucket string) (*s3Usage, error) {
 	u := &s3Usage{}
-	for token := ""; ; {
-		var page struct {
-			Contents              []struct{ Size int64 }
-			NextContinuationToken string
-		}
-		query := url.Values{"list-type": {"2"}, "encoding-type": {"url"}}
-		if token != "" {
-			query.Set("continuation-token", token)
-		}
-		if err := e.callGateway(ctx, "GET", "/"+url.PathEscape(bucket)+"?"+query.Encode(), &page); err != nil {
+	for from := ""; ; {
+		page, err := s3.List(ctx, bucket, "", "", from)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", bucket, err)
 		}
-		u.Objects += int64(len(page.Contents))
-		for _, o := range page.Contents {
-			u.SizeBytes += o.Size
+		u.Objects += int64(len(page.Objects))
+		for _, o := range page.Objects {
+			u.SizeBytes += int64(o.Size)
 		}
-		if token = page.NextContinuationToken; token == "" {
+		if from = page.Next; from == "" {
 			return u, nil
 		}
 	}
 }
 
 // s3Buckets lists all buckets.
-func (e *Env) s3Buckets(ctx context.Context) ([]s3Bucket, error) {
+func s3Buckets(ctx context.Context, s3 *gateway.Client) ([]s3Bucket, error) {
 	buckets := []s3Bucket{}
-	for token := ""; ; {
-		var page struct {
-			Buckets struct {
-				Bucket []struct {
-					Name         string
-					CreationDate time.Time
-				}
-			}
-			ContinuationToken string
-		}
-		query := url.Values{"max-buckets": {"1000"}}
-		if token != "" {
-			query.Set("continuation-token", token)
-		}
-		if err := e.callGateway(ctx, "GET", "/?"+query.Encode(), &page); err != nil {
+	for from := ""; ; {
+		page, err := s3.Buckets(ctx, "", from)
+		if err != nil {
 			return nil, err
 		}
-		for _, b := range page.Buckets.Bucket {
+		for _, b := range page.List {
 			buckets = append(buckets, s3Bucket{Name: b.Name, CreatedSecond: b.CreationDate.Unix()})
 		}
-		if token = page.ContinuationToken; token == "" {
+		if from = page.Next; from == "" {
 			return buckets, nil
 		}
 	}
@@ -113,10 +95,14 @@ func (c *s3BucketList) Flags(f *Flags) {
 }
 
 func (c *s3BucketList) Run(ctx context.Context, e *Env) error {
-	buckets, err := e.s3Buckets(ctx)
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	buckets, err := s3Buckets(ctx, s3)
 	for i := range buckets {
 		if c.sizes && err == nil {
-			buckets[i].s3Usage, err = e.s3UsageOf(ctx, buckets[i].Name)
+			buckets[i].s3Usage, err = s3UsageOf(ctx, s3, buckets[i].Name)
 		}
 	}
 	if err != nil {
@@ -150,7 +136,11 @@ func (c *s3BucketCreate) Check(args []string) (err error) {
 }
 
 func (c *s3BucketCreate) Run(ctx context.Context, e *Env) error {
-	if err := e.callGateway(ctx, "PUT", "/"+url.PathEscape(c.bucket), nil); err != nil {
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s3.Put(ctx, gateway.Request{Bucket: c.bucket}, nil); err != nil {
 		return err
 	}
 	return c.print(e, map[string]string{"created": c.bucket}, func(w io.Writer) { fmt.Fprintf(w, "The bucket %s is ready.\n", c.bucket) })
@@ -167,14 +157,22 @@ func (c *s3BucketDelete) Check(args []string) (err error) {
 }
 
 func (c *s3BucketDelete) Run(ctx context.Context, e *Env) error {
-	if err := e.callGateway(ctx, "DELETE", "/"+url.PathEscape(c.bucket), nil); err != nil {
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s3.Delete(ctx, gateway.Request{Bucket: c.bucket}); err != nil {
 		return err
 	}
 	return c.print(e, map[string]string{"deleted": c.bucket}, func(w io.Writer) { fmt.Fprintf(w, "%s is deleted.\n", c.bucket) })
 }
 
 func completeBuckets(ctx context.Context, e *Env) (names []string, err error) {
-	buckets, err := e.s3Buckets(ctx)
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return nil, err
+	}
+	buckets, err := s3Buckets(ctx, s3)
 	for _, b := range buckets {
 		names = append(names, b.Name)
 	}

@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -68,14 +67,11 @@ func (c *s3Encryption) Check(args []string) error {
 }
 
 func (c *s3Encryption) Run(ctx context.Context, e *Env) error {
-	var rule sse.Rule
-	var text []byte
-	err := e.callGateway(ctx, "GET", c.target("encryption"), &text)
-	if err == nil {
-		rule, err = xmlbody.ReadEncryption(bytes.NewReader(text))
-	} else if isCode(err, "ServerSideEncryptionConfigurationNotFoundError") {
-		err = nil
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
 	}
+	rule, err := s3.Encryption(ctx, c.bucket)
 	if err == nil && (c.disable || c.key != "" || c.enable && rule.Mode == sse.None) { // -enable alone keeps a named key
 		switch {
 		case c.disable:
@@ -85,7 +81,7 @@ func (c *s3Encryption) Run(ctx context.Context, e *Env) error {
 		default:
 			rule.Mode = sse.S3
 		}
-		err = e.sendGateway(ctx, "PUT", c.target("encryption"), xmlbody.AppendEncryption(nil, rule), nil)
+		err = s3.Put(ctx, c.sub("encryption"), xmlbody.AppendEncryption(nil, rule))
 	}
 	if err != nil {
 		return err

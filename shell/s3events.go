@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -60,11 +59,11 @@ func (c *s3Events) Check(args []string) error {
 }
 
 func (c *s3Events) Run(ctx context.Context, e *Env) error {
-	var text []byte
-	if err := e.callGateway(ctx, "GET", c.target("notification"), &text); err != nil {
+	s3, err := e.openGateway(ctx)
+	if err != nil {
 		return err
 	}
-	rules, err := xmlbody.ReadNotification(bytes.NewReader(text))
+	rules, err := s3.EventRules(ctx, c.bucket)
 	if err != nil {
 		return err
 	}
@@ -80,7 +79,7 @@ func (c *s3Events) Run(ctx context.Context, e *Env) error {
 		rules[i] = c.rule
 	}
 	if c.rule.ID != "" {
-		if err := e.sendGateway(ctx, "PUT", c.target("notification"), xmlbody.AppendNotification(nil, rules), nil); err != nil {
+		if err := s3.Put(ctx, c.sub("notification"), xmlbody.AppendNotification(nil, rules)); err != nil {
 			return err
 		}
 	}
@@ -89,7 +88,7 @@ func (c *s3Events) Run(ctx context.Context, e *Env) error {
 			fmt.Fprintf(w, "%s has no event rules.\n", c.bucket)
 		}
 		for i := range rules {
-			fmt.Fprintf(w, "%s: %s\n", escapedKey(rules[i].ID).shown(), rules[i].Summary())
+			fmt.Fprintf(w, "%s: %s\n", forTerminal(rules[i].ID), rules[i].Summary())
 		}
 	})
 }

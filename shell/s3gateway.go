@@ -1,84 +1,103 @@
 package shell
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
-	"encoding/hex"
-	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"weed/internal/ops/gateway"
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/keyring"
 	"weed/s3/request"
-	"weed/s3/signature"
 )
-
-// maxGatewayAnswer bounds an answer of the gateway. The longest is a step of a dry run, with 2,000 escaped keys.
-const maxGatewayAnswer = 16 << 20
 
 // newKeyPatience is how long a gateway may take to hear of a key that was just made.
 const newKeyPatience = 3 * time.Second
 
-// gatewayError is what a gateway says of a request that it refuses.
-type gatewayError struct {
-	XMLName       xml.Name
-	Code, Message string
-}
-
-func (e *gatewayError) Error() string {
-	if e.Message == "" {
-		return e.Code
-	}
-	return strings.TrimSuffix(e.Message, ".")
-}
-
-// callGateway sends a request without a body to the S3 gateway and decodes the XML of the answer, unless out is nil.
-func (e *Env) callGateway(ctx context.Context, method, target string, out any) error {
-	return e.sendGateway(ctx, method, target, nil, out)
-}
-
-// sendGateway is callGateway with a body.
-func (e *Env) sendGateway(ctx context.Context, method, target string, body []byte, out any) error {
+// openGateway returns the S3 client for one command.
+func (e *Env) openGateway(ctx context.Context) (*gateway.Client, error) {
 	keys, err := e.gatewayKeys(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return e.sendGatewayAs(ctx, keys, method, target, body, out)
+	base := e.shell.gateway
+	if !strings.Contains(base, "://") {
+		if base = "http://" + e.shell.gateway; e.shell.tls != nil && e.shell.trust == nil {
+			base = "https://" + e.shell.gateway
+		}
+	}
+	connection := &http.Transport{DisableKeepAlives: true, TLSClientConfig: e.shell.tls} // and no proxy: it is a server of this cluster
+	if base == "http://"+e.shell.gateway {                                               // a URL is taken as it is: a proxy may stand there
+		connection.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+			return e.shell.trust.Dial(ctx, &net.Dialer{Timeout: newKeyPatience}, address, trust.HTTP)
+		}
+	}
+	link := &gatewayLink{env: e, connection: connection, keys: keys}
+	link.client = gateway.Client{Transport: link, Addresses: []string{base}, AccessKey: keys[0].AccessKey, Secret: keys[0].Secret, Refused: link.refused}
+	return &link.client, nil
 }
 
-// sendGatewayAs signs with the first of the keys that the gateway knows.
-func (e *Env) sendGatewayAs(ctx context.Context, keys []keyring.Key, method, target string, body []byte, out any) error {
-	for begun := time.Now(); ; {
-		for _, key := range keys {
-			err := e.askGateway(ctx, signature.Signer{AccessKey: key.AccessKey, Secret: key.Secret, Region: "us-east-1"}, method, target, body, out)
-			var refused *gatewayError
-			if !errors.As(err, &refused) || refused.Code != "InvalidAccessKeyId" {
-				return err
-			}
-		}
-		if time.Since(begun) > newKeyPatience {
-			return fmt.Errorf("the gateway at %s does not know the key %s: start it with the same -secretFile as this shell, and the same masters, "+
-				"or set one of its keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", e.shell.gateway, keys[0].AccessKey)
-		}
-		select {
-		case <-time.After(e.shell.pollEvery):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// A gatewayLink adds to the S3 client what is the shell's own: the choice among its keys, and its advice in errors.
+type gatewayLink struct {
+	env          *Env
+	client       gateway.Client
+	connection   *http.Transport
+	keys         []keyring.Key
+	unknownKeys  int       // how often the gateway did not know a key
+	unknownSince time.Time // when it first did not
+}
+
+// RoundTrip implements http.RoundTripper.
+func (l *gatewayLink) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := l.connection.RoundTrip(r)
+	switch address := l.env.shell.gateway; {
+	case err == nil:
+	case r.Context().Err() != nil:
+		return nil, r.Context().Err()
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return nil, fmt.Errorf("the gateway at %s: %w. Give -tls.ca, or leave out https:// to connect with the cluster's secret", address, err)
+	default:
+		return nil, fmt.Errorf("no S3 gateway answers at %s (%w): name one with -s3=host:port", address, err)
 	}
+	if reason, err := url.QueryUnescape(response.Header.Get(wire.HeaderPaused)); err == nil {
+		writePaused(l.env.Err, reason)
+	}
+	return response, nil
+}
+
+// refused tries the keys in turn until the gateway knows one. It words other refusals as errors of a command.
+func (l *gatewayLink) refused(ctx context.Context, refusal *gateway.Error) error {
+	if refusal.Code == "" { // not from S3, so a 404 does not mean that a setting is missing
+		return fmt.Errorf("%d %s", refusal.Status, http.StatusText(refusal.Status))
+	}
+	if refusal.Code != "InvalidAccessKeyId" {
+		refusal.Message = strings.TrimSuffix(refusal.Message, ".")
+		return refusal
+	}
+	if l.unknownKeys++; l.unknownKeys == 1 {
+		l.unknownSince = time.Now()
+	}
+	next := l.unknownKeys % len(l.keys)
+	if next == 0 && time.Since(l.unknownSince) > newKeyPatience {
+		return fmt.Errorf("the gateway at %s does not know the key %s: start it with the same -secretFile as this shell, and the same masters, "+
+			"or set one of its keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", l.env.shell.gateway, l.keys[0].AccessKey)
+	}
+	if next == 0 && !pause.For(ctx, l.env.shell.pollEvery) {
+		return ctx.Err()
+	}
+	l.client.AccessKey, l.client.Secret = l.keys[next].AccessKey, l.keys[next].Secret
+	return nil
 }
 
 // gatewayKeys returns the keys to sign with, the best first: one that the secret of the cluster gives, and the shell's own.
@@ -140,66 +159,4 @@ func Login(masters keyring.Masters, find func() (*secret.Secret, error)) func(co
 		key, err := firstAdmin(ctx, &keyring.Records{Masters: masters, Secret: s})
 		return key.AccessKey, key.Secret, err
 	}
-}
-
-func (e *Env) askGateway(ctx context.Context, signer signature.Signer, method, target string, body []byte, out any) error {
-	base := e.shell.gateway
-	if !strings.Contains(base, "://") {
-		if base = "http://" + e.shell.gateway; e.shell.tls != nil && e.shell.trust == nil {
-			base = "https://" + e.shell.gateway
-		}
-	}
-	req, err := http.NewRequestWithContext(ctx, method, base+target, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	head := request.Head{Method: method, Host: req.URL.Host}
-	head.SetTarget(req.URL.RequestURI())
-	sum := sha256.Sum256(body)
-	if _, err := signer.Sign(&head, hex.EncodeToString(sum[:]), time.Now()); err != nil {
-		return err
-	}
-	for _, f := range head.Fields {
-		req.Header.Set(f.Name, f.Value)
-	}
-	connection := http.Transport{DisableKeepAlives: true, TLSClientConfig: e.shell.tls} // and no proxy: it is a server of this cluster
-	if base == "http://"+e.shell.gateway {                                              // a URL is taken as it is: a proxy may stand there
-		connection.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-			return e.shell.trust.Dial(ctx, &net.Dialer{Timeout: newKeyPatience}, address, trust.HTTP)
-		}
-	}
-	answer, err := connection.RoundTrip(req)
-	if err != nil {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if errors.As(err, new(*tls.CertificateVerificationError)) {
-			return fmt.Errorf("the gateway at %s: %w. Give -tls.ca, or leave out https:// to connect with the cluster's secret", e.shell.gateway, err)
-		}
-		return fmt.Errorf("no S3 gateway answers at %s (%w): name one with -s3=host:port", e.shell.gateway, err)
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, maxGatewayAnswer))
-	if err != nil {
-		return err
-	}
-	refused := gatewayError{Code: answer.Status}
-	_ = xml.Unmarshal(text, &refused)                                 // what is no error of S3 has its status
-	if answer.StatusCode >= 300 || refused.XMLName.Local == "Error" { // a long operation has sent 200 before it fails
-		return &refused
-	}
-	if reason, err := url.QueryUnescape(answer.Header.Get(wire.HeaderPaused)); err == nil {
-		writePaused(e.Err, reason)
-	}
-	if raw, ok := out.(*[]byte); ok {
-		*raw = text
-		return nil
-	}
-	if out == nil {
-		return nil
-	}
-	if err := xml.Unmarshal(text, out); err != nil {
-		return fmt.Errorf("what answers at %s is no S3 gateway: %w", e.shell.gateway, err)
-	}
-	return nil
 }

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"weed/internal/bucket/lifecycle"
-	"weed/s3/xmlbody"
+	"weed/internal/ops/gateway"
 )
 
 type s3Lifecycle struct {
@@ -58,44 +57,33 @@ func (c *s3Lifecycle) Check(args []string) (err error) {
 }
 
 func (c *s3Lifecycle) Run(ctx context.Context, e *Env) error {
-	var text rawDocument
-	rules := &lifecycle.Config{}
-	err := e.callGateway(ctx, "GET", c.target("lifecycle"), &text)
-	if err == nil {
-		rules, err = xmlbody.ReadLifecycle(strings.NewReader("<LifecycleConfiguration>" + text.Inner + "</LifecycleConfiguration>"))
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
 	}
-	if err != nil && !isCode(err, "NoSuchLifecycleConfiguration") {
+	rules, err := s3.Lifecycle(ctx, c.bucket)
+	if err != nil {
 		return err
 	}
 	if err := c.edit(rules); err != nil {
 		return err
 	}
-	switch document := xmlbody.AppendLifecycle(nil, rules); {
-	case c.dryRun && len(rules.Rules) > 0:
-		return c.preview(ctx, e, document)
-	case c.dryRun || c.rule.ID == "":
-		err = nil
-	case len(rules.Rules) == 0:
-		err = e.callGateway(ctx, "DELETE", c.target("lifecycle"), nil)
-	default:
-		err = e.sendGateway(ctx, "PUT", c.target("lifecycle"), document, nil)
+	if c.dryRun && len(rules.Rules) > 0 {
+		return c.preview(ctx, e, s3, rules)
 	}
-	if err != nil {
-		return err
+	if !c.dryRun && c.rule.ID != "" {
+		if err := s3.SetLifecycle(ctx, c.bucket, rules); err != nil {
+			return err
+		}
 	}
 	return c.print(e, append([]lifecycle.Rule{}, rules.Rules...), func(w io.Writer) {
 		if len(rules.Rules) == 0 {
 			fmt.Fprintf(w, "%s has no lifecycle rules.\n", c.bucket)
 		}
 		for i := range rules.Rules {
-			fmt.Fprintf(w, "%s: %s\n", escapedKey(rules.Rules[i].ID).shown(), rules.Rules[i].Summary())
+			fmt.Fprintf(w, "%s: %s\n", forTerminal(rules.Rules[i].ID), rules.Rules[i].Summary())
 		}
 	})
-}
-
-// rawDocument is a response that is read by another parser.
-type rawDocument struct {
-	Inner string `xml:",innerxml"`
 }
 
 func (c *s3Lifecycle) edit(rules *lifecycle.Config) error {
@@ -113,13 +101,14 @@ func (c *s3Lifecycle) edit(rules *lifecycle.Config) error {
 	return nil
 }
 
-func (c *s3Lifecycle) preview(ctx context.Context, e *Env, document []byte) error {
-	at, when := "", "now"
+func (c *s3Lifecycle) preview(ctx context.Context, e *Env, s3 *gateway.Client, rules *lifecycle.Config) error {
+	when := "now"
 	if !c.at.IsZero() {
-		at = c.at.UTC().Format(time.RFC3339)
-		when = "at " + at
+		when = "at " + c.at.UTC().Format(time.RFC3339)
 	}
-	sum, err := c.followPlan(ctx, e, "POST", func(marker string) string { return c.target("lifecycle-preview", "x-time", at, "marker", marker) }, document)
+	sum, err := c.followPlan(ctx, e, func(marker string) (gateway.Plan, error) {
+		return s3.PreviewLifecycle(ctx, c.bucket, rules, c.at, marker)
+	})
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"weed/internal/ops/gateway"
+	"weed/s3/xmlbody"
 )
 
 type s3Lock struct {
@@ -59,23 +62,24 @@ func (r s3Retention) String() string {
 }
 
 type s3Locking struct {
-	Enabled   bool        `json:"enabled" xml:"-"`
-	Retention s3Retention `json:"defaultRetention" xml:"Rule>DefaultRetention"`
+	Enabled   bool        `json:"enabled"`
+	Retention s3Retention `json:"defaultRetention"`
 }
 
-func (c *s3Lock) read(ctx context.Context, e *Env) (now s3Locking, err error) {
-	err = e.callGateway(ctx, "GET", c.target("object-lock"), &now)
-	if now.Enabled = err == nil; isCode(err, "ObjectLockConfigurationNotFoundError") {
-		err = nil
-	}
-	return now, err
+func (c *s3Lock) read(ctx context.Context, s3 *gateway.Client) (s3Locking, error) {
+	now, err := s3.Locking(ctx, c.bucket)
+	return s3Locking{Enabled: now.State != "", Retention: s3Retention(now.Default)}, err
 }
 
 func (c *s3Lock) Run(ctx context.Context, e *Env) error {
-	now, err := c.read(ctx, e)
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := c.read(ctx, s3)
 	if err == nil && c.enable && (!now.Enabled || c.mode != "") {
-		if err = c.set(ctx, e, now); err == nil {
-			now, err = c.read(ctx, e)
+		if err = c.set(ctx, e, s3, now); err == nil {
+			now, err = c.read(ctx, s3)
 		}
 	}
 	if err != nil {
@@ -90,7 +94,7 @@ func (c *s3Lock) Run(ctx context.Context, e *Env) error {
 	})
 }
 
-func (c *s3Lock) set(ctx context.Context, e *Env, now s3Locking) error {
+func (c *s3Lock) set(ctx context.Context, e *Env, s3 *gateway.Client, now s3Locking) error {
 	if c.mode == "NONE" {
 		c.mode = ""
 	}
@@ -102,19 +106,11 @@ func (c *s3Lock) set(ctx context.Context, e *Env, now s3Locking) error {
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}
-	if err := c.setVersioning(ctx, e, "Enabled"); err != nil {
+	if err := s3.SetVersioning(ctx, c.bucket, gateway.Enabled); err != nil {
 		return err
 	}
-	rule := ""
-	if c.mode != "" {
-		period := fmt.Sprintf("<Days>%d</Days>", c.days)
-		if c.years > 0 {
-			period = fmt.Sprintf("<Years>%d</Years>", c.years)
-		}
-		rule = "<Rule><DefaultRetention><Mode>" + c.mode + "</Mode>" + period + "</DefaultRetention></Rule>"
-	}
-	return e.sendGateway(ctx, "PUT", c.target("object-lock"),
-		[]byte("<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>"+rule+"</ObjectLockConfiguration>"), nil)
+	retention := xmlbody.DefaultRetention(wanted)
+	return s3.Put(ctx, c.sub("object-lock"), retention.AppendXML(nil))
 }
 
 type s3Quota struct {
@@ -167,23 +163,26 @@ func (c *s3Quota) Check(args []string) (err error) {
 }
 
 func (c *s3Quota) Run(ctx context.Context, e *Env) error {
-	var now s3Limits
-	err := e.callGateway(ctx, "GET", c.target("quota"), &now)
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	q, err := s3.Quota(ctx, c.bucket)
 	if err == nil && c.size+c.objects != "" {
 		if c.size != "" {
-			now.Bytes = c.wanted.Bytes
+			q.Bytes = int64(c.wanted.Bytes)
 		}
 		if c.objects != "" {
-			now.Objects = c.wanted.Objects
+			q.Objects = int64(c.wanted.Objects)
 		}
-		err = e.sendGateway(ctx, "PUT", c.target("quota"), fmt.Appendf(nil, "<BucketQuota><Bytes>%d</Bytes><Objects>%d</Objects></BucketQuota>", now.Bytes, now.Objects), nil)
-		if now = (s3Limits{}); err == nil {
-			err = e.callGateway(ctx, "GET", c.target("quota"), &now)
+		if err = s3.Put(ctx, c.sub("quota"), q.AppendXML(nil)); err == nil {
+			q, err = s3.Quota(ctx, c.bucket)
 		}
 	}
 	if err != nil {
 		return err
 	}
+	now := s3Limits{Bytes: uint64(q.Bytes), Objects: uint64(q.Objects), UsedBytes: uint64(q.UsedBytes), UsedObjects: uint64(q.UsedObjects)}
 	return c.print(e, now, func(w io.Writer) {
 		if now.Bytes == 0 && now.Objects == 0 {
 			fmt.Fprintf(w, "%s has no quota.\n", c.bucket)

@@ -63,6 +63,6 @@ func (c *s3Pause) Run(ctx context.Context, e *Env) error {
 // writePaused writes nothing for the reason "".
 func writePaused(w io.Writer, reason string) {
 	if reason != "" {
-		fmt.Fprintf(w, "Events and lifecycle rules are paused (%s). s3.resume resumes them.\n", escapedKey(reason).shown())
+		fmt.Fprintf(w, "Events and lifecycle rules are paused (%s). s3.resume resumes them.\n", forTerminal(reason))
 	}
 }

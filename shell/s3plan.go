@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weed/internal/ops/gateway"
 )
 
 const timeWithMillis = "2006-01-02T15:04:05.000Z07:00"
@@ -31,11 +33,11 @@ func parseMoment(flag, text string, sign int) (time.Time, error) {
 
 // s3Planned is what a rewind or a lifecycle rule does with a key.
 type s3Planned struct {
-	Action string     `json:"action"`
-	Key    escapedKey `json:"key"`
-	ID     string     `json:"id,omitempty" xml:"Id"`
-	Rule   string     `json:"rule,omitempty"`
-	Size   uint64     `json:"sizeBytes"`
+	Action string `json:"action"`
+	Key    string `json:"key"`
+	ID     string `json:"id,omitempty"`
+	Rule   string `json:"rule,omitempty"`
+	Size   uint64 `json:"sizeBytes"`
 }
 
 // s3PlanSum sums up the steps of a plan.
@@ -47,23 +49,18 @@ type s3PlanSum struct {
 }
 
 // followPlan sends the steps of a plan, and prints their entries. After an error the sum covers the finished steps.
-func (b *inBucket) followPlan(ctx context.Context, e *Env, method string, target func(marker string) string, body []byte) (s3PlanSum, error) {
+func (b *inBucket) followPlan(ctx context.Context, e *Env, send func(marker string) (gateway.Plan, error)) (s3PlanSum, error) {
 	sum := s3PlanSum{Actions: map[string]int{}}
 	for marker, more := "", true; more; more = marker != "" {
-		var step struct {
-			Began        time.Time
-			NextMarker   escapedKey
-			Entry        []s3Planned
-			Omitted      int
-			OmittedBytes uint64
-		}
-		if err := e.sendGateway(ctx, method, target(marker), body, &step); err != nil {
+		step, err := send(marker)
+		if err != nil {
 			return sum, err
 		}
 		if sum.Began.IsZero() {
 			sum.Began = step.Began
 		}
-		for _, p := range step.Entry {
+		for _, entry := range step.Entries {
+			p := s3Planned(entry)
 			sum.Entries, sum.Bytes = sum.Entries+1, sum.Bytes+p.Size
 			sum.Actions[p.Action]++
 			if err := b.print(e, p, p.write); err != nil {
@@ -73,7 +70,7 @@ func (b *inBucket) followPlan(ctx context.Context, e *Env, method string, target
 		if step.Omitted > 0 {
 			fmt.Fprintf(e.Err, "%d more entries of that key are only counted.\n", step.Omitted)
 		}
-		sum.Entries, sum.Bytes, marker = sum.Entries+step.Omitted, sum.Bytes+step.OmittedBytes, string(step.NextMarker)
+		sum.Entries, sum.Bytes, marker = sum.Entries+int(step.Omitted), sum.Bytes+step.OmittedBytes, step.Next
 	}
 	return sum, nil
 }
@@ -84,9 +81,9 @@ func (p s3Planned) write(w io.Writer) {
 		details = append(details, p.ID, size(p.Size))
 	}
 	if p.Rule != "" {
-		details = append(details, "rule "+escapedKey(p.Rule).shown())
+		details = append(details, "rule "+forTerminal(p.Rule))
 	}
-	if fmt.Fprintf(w, "%-10s  %s", p.Action, p.Key.shown()); len(details) > 0 {
+	if fmt.Fprintf(w, "%-10s  %s", p.Action, forTerminal(p.Key)); len(details) > 0 {
 		fmt.Fprintf(w, "  (%s)", strings.Join(details, ", "))
 	}
 	fmt.Fprintln(w)
@@ -116,19 +113,20 @@ func (c *s3Rewind) Check(args []string) (err error) {
 }
 
 func (c *s3Rewind) Run(ctx context.Context, e *Env) error {
-	method, to := "POST", c.to.UTC().Format(timeWithMillis)
-	if c.dryRun {
-		method = "GET"
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
 	}
+	to := c.to.UTC().Format(timeWithMillis)
 	began := time.Now().Add(-time.Millisecond) // if the first step fails, the gateway's time is not known
-	sum, err := c.followPlan(ctx, e, method, func(marker string) string {
-		return c.target("rewind", "x-time", to, "prefix", c.prefix, "marker", marker)
-	}, nil)
+	sum, err := c.followPlan(ctx, e, func(marker string) (gateway.Plan, error) {
+		return s3.Rewind(ctx, c.bucket, c.prefix, c.to.Truncate(time.Millisecond), c.dryRun, marker) // the time that is printed
+	})
 	undo := fmt.Sprintf("s3.bucket.rewind -to=%s %s%s", cmp.Or(sum.Began, began).UTC().Format(timeWithMillis), c.bucket, quotedArg(c.prefix))
 	switch {
-	case isCode(err, "InvalidBucketState"):
+	case gateway.HasCode(err, "InvalidBucketState"):
 		return fmt.Errorf("%w: s3.bucket.versioning -enable keeps versions from now on", err)
-	case err != nil && (c.dryRun || isCode(err, "NoSuchBucket") || isCode(err, "InvalidArgument")):
+	case err != nil && (c.dryRun || gateway.HasCode(err, "NoSuchBucket") || gateway.HasCode(err, "InvalidArgument")):
 		return err
 	case err != nil:
 		return fmt.Errorf("%w. Some keys may be done. To go on, repeat the command with -to=%s. To undo it: %s", err, to, undo)

@@ -172,7 +172,7 @@ func (c *s3TargetList) Run(ctx context.Context, e *Env) error {
 
 func writeTargetNotes(w io.Writer, t *wire.Target) {
 	if t.Problem != "" {
-		fmt.Fprintf(w, "%s is failing: %s.\n", t.Name, escapedKey(t.Problem).shown())
+		fmt.Fprintf(w, "%s is failing: %s.\n", t.Name, forTerminal(t.Problem))
 	}
 	if t.Waiting >= t.Limit && t.WhenFull == wire.SlowDown {
 		fmt.Fprintf(w, "%s is full: changes that have an event for it get SlowDown.\n", t.Name)
@@ -180,7 +180,7 @@ func writeTargetNotes(w io.Writer, t *wire.Target) {
 		fmt.Fprintf(w, "%s is full: each new event drops the oldest one.\n", t.Name)
 	}
 	if len(t.Buckets) > 0 {
-		fmt.Fprintf(w, "%s is only for the buckets %s.\n", t.Name, escapedKey(strings.Join(t.Buckets, ",")).shown())
+		fmt.Fprintf(w, "%s is only for the buckets %s.\n", t.Name, forTerminal(strings.Join(t.Buckets, ",")))
 	}
 }
 

@@ -3,13 +3,13 @@ package shell
 import (
 	"cmp"
 	"context"
-	"encoding/xml"
-	"errors"
 	"fmt"
 	"io"
-	"net/url"
+	"strconv"
 	"strings"
 	"time"
+
+	"weed/internal/ops/gateway"
 )
 
 var s3VersionCommands = []Spec{
@@ -73,43 +73,17 @@ func (b *inBucket) checkWithPrefix(args []string) error {
 	return b.Check(args)
 }
 
-// target returns the path and the query of a subresource. Empty parameters are left out.
-func (b *inBucket) target(subresource string, params ...string) string {
-	target := "/" + url.PathEscape(b.bucket) + "?" + subresource
-	for i := 0; i < len(params); i += 2 {
-		if params[i+1] != "" {
-			target += "&" + params[i] + "=" + strings.ReplaceAll(url.QueryEscape(params[i+1]), "+", "%20")
-		}
-	}
-	return target
+// sub returns the request for a subresource of the bucket.
+func (b *inBucket) sub(name string) gateway.Request {
+	return gateway.Request{Bucket: b.bucket, Query: gateway.Sub(name)}
 }
 
-// isCode reports whether the gateway has answered with an error of S3.
-func isCode(err error, code string) bool {
-	var refused *gatewayError
-	return errors.As(err, &refused) && refused.Code == code
-}
-
-// escapedKey is a percent-encoded text of a response.
-type escapedKey string
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (k *escapedKey) UnmarshalText(text []byte) error {
-	plain, err := url.PathUnescape(string(text))
-	*k = escapedKey(plain)
-	return err
-}
-
-// shown returns the key for a terminal: in quotes if it has control characters.
-func (k escapedKey) shown() string {
-	if quoted := fmt.Sprintf("%q", string(k)); quoted[1:len(quoted)-1] != string(k) {
+// forTerminal returns a key or another text of a user, in quotes if it has control characters.
+func forTerminal(text string) string {
+	if quoted := strconv.Quote(text); quoted[1:len(quoted)-1] != text {
 		return quoted
 	}
-	return string(k)
-}
-
-func (b *inBucket) setVersioning(ctx context.Context, e *Env, status string) error {
-	return e.sendGateway(ctx, "PUT", b.target("versioning"), []byte("<VersioningConfiguration><Status>"+status+"</Status></VersioningConfiguration>"), nil)
+	return text
 }
 
 type s3Versioning struct {
@@ -130,20 +104,24 @@ func (c *s3Versioning) Check(args []string) error {
 	return c.inBucket.Check(args)
 }
 
-func (c *s3Versioning) Run(ctx context.Context, e *Env) (err error) {
-	if c.enable {
-		err = c.setVersioning(ctx, e, "Enabled")
-	} else if c.suspend {
-		err = c.setVersioning(ctx, e, "Suspended")
+func (c *s3Versioning) Run(ctx context.Context, e *Env) error {
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
 	}
-	var now struct{ Status string }
+	if c.enable {
+		err = s3.SetVersioning(ctx, c.bucket, gateway.Enabled)
+	} else if c.suspend {
+		err = s3.SetVersioning(ctx, c.bucket, gateway.Suspended)
+	}
+	var now string
 	if err == nil {
-		err = e.callGateway(ctx, "GET", c.target("versioning"), &now)
+		now, err = s3.Versioning(ctx, c.bucket)
 	}
 	if err != nil {
 		return err
 	}
-	status := cmp.Or(strings.ToLower(now.Status), "off")
+	status := cmp.Or(strings.ToLower(now), "off")
 	return c.print(e, map[string]string{"bucket": c.bucket, "versioning": status}, func(w io.Writer) {
 		fmt.Fprintf(w, "Versioning of %s is %s.\n", c.bucket, status)
 	})
@@ -153,35 +131,30 @@ type s3Versions struct{ inBucket }
 
 // s3Version is an entry of a listing of versions.
 type s3Version struct {
-	XMLName      xml.Name   `json:"-"`
-	Key          escapedKey `json:"key"`
-	ID           string     `json:"versionId" xml:"VersionId"`
-	IsLatest     bool       `json:"latest"`
-	Marker       bool       `json:"deleteMarker" xml:"-"`
-	LastModified time.Time  `json:"modified"`
-	Size         uint64     `json:"sizeBytes"`
+	Key          string    `json:"key"`
+	ID           string    `json:"versionId"`
+	IsLatest     bool      `json:"latest"`
+	Marker       bool      `json:"deleteMarker"`
+	LastModified time.Time `json:"modified"`
+	Size         uint64    `json:"sizeBytes"`
 }
 
 func (c *s3Versions) Check(args []string) error { return c.checkWithPrefix(args) }
 
 // Run prints page by page, because a bucket may have any number of versions.
 func (c *s3Versions) Run(ctx context.Context, e *Env) error {
-	for key, version, more := "", "", true; more; {
-		var page struct {
-			IsTruncated bool
-			NextKey     escapedKey  `xml:"NextKeyMarker"`
-			NextVersion string      `xml:"NextVersionIdMarker"`
-			Entries     []s3Version `xml:",any"` // two kinds of element, whose order counts
-		}
-		target := c.target("versions", "encoding-type", "url", "prefix", c.prefix, "key-marker", key, "version-id-marker", version)
-		if err := e.callGateway(ctx, "GET", target, &page); err != nil {
+	s3, err := e.openGateway(ctx)
+	if err != nil {
+		return err
+	}
+	query := gateway.VersionQuery{Prefix: c.prefix, Limit: 1000}
+	for more := true; more; {
+		page, err := s3.Versions(ctx, c.bucket, query)
+		if err != nil {
 			return err
 		}
-		for _, v := range page.Entries {
-			if v.ID == "" { // another element of the document
-				continue
-			}
-			v.Marker = v.XMLName.Local == "DeleteMarker"
+		for _, listed := range page.Versions {
+			v := s3Version{Key: listed.Key, ID: listed.ID, IsLatest: listed.IsLatest, Marker: listed.IsMarker(), LastModified: listed.LastModified, Size: listed.Size}
 			what, state := size(v.Size), "old"
 			if v.Marker {
 				what = "deleted"
@@ -190,12 +163,12 @@ func (c *s3Versions) Run(ctx context.Context, e *Env) error {
 				state = "latest"
 			}
 			if err := c.print(e, v, func(w io.Writer) {
-				fmt.Fprintf(w, "%s  %-26s  %-6s  %8s  %s\n", v.LastModified.UTC().Format(timeWithMillis), v.ID, state, what, v.Key.shown())
+				fmt.Fprintf(w, "%s  %-26s  %-6s  %8s  %s\n", v.LastModified.UTC().Format(timeWithMillis), v.ID, state, what, forTerminal(v.Key))
 			}); err != nil {
 				return err
 			}
 		}
-		key, version, more = string(page.NextKey), page.NextVersion, page.IsTruncated
+		query.AfterKey, query.AfterVersion, more = page.NextKey, page.NextVersion, page.IsTruncated
 	}
 	return nil
 }

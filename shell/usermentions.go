@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"time"
 
+	"weed/internal/ops/gateway"
 	"weed/internal/wire"
 	"weed/s3/access"
 )
@@ -33,22 +33,21 @@ func (e *Env) bucketsNaming(ctx context.Context, user string) (names []string, e
 	case e.shell.gateway == "":
 		e.shell.gateway = running[0]
 	}
-	buckets, err := e.s3Buckets(ctx)
+	s3, err := e.openGateway(ctx)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := e.gatewayKeys(ctx)
+	buckets, err := s3Buckets(ctx, s3)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range buckets {
-		var text []byte
 		var policy *access.Policy
-		err := e.sendGatewayAs(ctx, keys, "GET", "/"+url.PathEscape(b.Name)+"?policy", nil, &text)
-		if err == nil {
+		text, err := s3.Policy(ctx, b.Name)
+		if len(text) > 0 && err == nil {
 			policy, err = access.ReadPolicy(text, b.Name)
 		}
-		if err != nil && !isCode(err, "NoSuchBucketPolicy") && !isCode(err, "NoSuchBucket") {
+		if err != nil && !gateway.HasCode(err, "NoSuchBucket") {
 			return names, fmt.Errorf("%s: %w", b.Name, err)
 		}
 		if policy.Names(user) {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weed/s3/xmlbody"
 )
 
 // The states of versioning. A bucket that never had versioning has the state "".
@@ -17,21 +19,16 @@ const (
 	Suspended = "Suspended"
 )
 
-type versioning struct {
-	XMLName xml.Name
-	Status  string
-}
-
 // Versioning returns the state of a bucket's versioning.
 func (c *Client) Versioning(ctx context.Context, bucket string) (string, error) {
-	var v versioning
+	var v struct{ Status string }
 	err := c.GetXML(ctx, Request{Bucket: bucket, Query: Sub("versioning")}, &v)
 	return v.Status, err
 }
 
 // SetVersioning enables or suspends versioning.
 func (c *Client) SetVersioning(ctx context.Context, bucket, state string) error {
-	return c.PutXML(ctx, Request{Bucket: bucket, Query: Sub("versioning")}, versioning{xml.Name{Local: "VersioningConfiguration"}, state})
+	return c.Put(ctx, Request{Bucket: bucket, Query: Sub("versioning")}, xmlbody.AppendNested(nil, state, "VersioningConfiguration", "Status"))
 }
 
 // Version is a version or a delete marker in a listing.
@@ -63,12 +60,9 @@ type VersionListing struct {
 
 // Versions returns a page of versions and delete markers.
 func (c *Client) Versions(ctx context.Context, bucket string, q VersionQuery) (page VersionListing, err error) {
-	query := url.Values{"versions": {""}, "encoding-type": {"url"}, "prefix": {q.Prefix}, "max-keys": {strconv.Itoa(q.Limit)}}
-	for name, value := range map[string]string{"delimiter": q.Delimiter, "key-marker": q.AfterKey, "version-id-marker": q.AfterVersion} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := queryOf("encoding-type", "url", "max-keys", strconv.Itoa(q.Limit), "delimiter", q.Delimiter, "key-marker", q.AfterKey, "version-id-marker", q.AfterVersion)
+	query.Set("versions", "")
+	query.Set("prefix", q.Prefix)
 	if err := c.GetXML(ctx, Request{Bucket: bucket, Query: query}, &page); err != nil {
 		return page, err
 	}
@@ -103,7 +97,7 @@ func (c *Client) Restore(ctx context.Context, bucket, key, id string, described 
 	if to := described.Get(redirect); to != "" {
 		r.Header.Set(redirect, to)
 	}
-	return c.sendCopy(ctx, r)
+	return c.doXML(ctx, r, nil)
 }
 
 // IsLocked reports whether object lock has refused a request. S3 has no code for that, so only the message tells.

@@ -80,12 +80,8 @@ type Listing struct {
 
 // List returns a page of a bucket. from is "", or Next of the page before.
 func (c *Client) List(ctx context.Context, bucket, prefix, delimiter, from string) (page Listing, err error) {
-	query := url.Values{"list-type": {"2"}, "encoding-type": {"url"}, "prefix": {prefix}} // XML can't hold every character of a key
-	for name, value := range map[string]string{"delimiter": delimiter, "continuation-token": from} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := queryOf("list-type", "2", "encoding-type", "url", "delimiter", delimiter, "continuation-token", from) // XML can't hold every character of a key
+	query.Set("prefix", prefix)
 	err = c.GetXML(ctx, Request{Bucket: bucket, Query: query}, &page)
 	for i := 0; i < len(page.Objects) && err == nil; i++ {
 		page.Objects[i].Key, err = url.QueryUnescape(page.Objects[i].Key)
@@ -116,16 +112,7 @@ func (c *Client) Describe(ctx context.Context, bucket, key, etag string, header 
 	r.Header.Set("X-Amz-Copy-Source", r.head("").Path)
 	r.Header.Set("X-Amz-Copy-Source-If-Match", etag)
 	r.Header.Set("X-Amz-Metadata-Directive", "REPLACE")
-	return c.sendCopy(ctx, r)
-}
-
-func (c *Client) sendCopy(ctx context.Context, r Request) error {
-	body, err := c.Do(ctx, r)
-	late := &Error{Status: http.StatusBadGateway}
-	if err == nil && xml.Unmarshal(body, late) == nil && late.Code != "" { // a slow copy gets 200 before its outcome is known
-		return late
-	}
-	return err
+	return c.doXML(ctx, r, nil)
 }
 
 // Pair is a tag, or an entry of metadata.

@@ -1,7 +1,6 @@
-// Package gateway is the console's S3 client.
+// Package gateway is the S3 client with which the shell and the console call a cluster's own gateways.
 //
-// A Client signs every request with one key, and names the visitor for which it asks. The gateway decides what that key may do: this
-// package knows no rights.
+// A Client signs every request with one key. The gateway decides what that key may do: this package knows no rights.
 package gateway
 
 import (
@@ -23,7 +22,6 @@ import (
 	"strings"
 	"time"
 
-	"weed/internal/http/httpx"
 	"weed/internal/security/auth"
 	"weed/internal/security/trust"
 	"weed/s3/request"
@@ -35,13 +33,13 @@ const Region = "us-east-1"
 
 const (
 	dialTimeout = 3 * time.Second
-	// maxDocumentBytes bounds a response that is decoded. A page of 1,000 keys of the greatest length fits.
-	maxDocumentBytes = 8 << 20
+	// maxDocumentBytes bounds a response that is decoded. The longest is a step of a dry run, with 2,000 escaped keys.
+	maxDocumentBytes = 16 << 20
 )
 
 var errUnreachable = errors.New("the S3 gateway does not respond")
 
-// Error is a response with a status from 300 on.
+// Error is a refusal by the gateway.
 type Error struct {
 	Status        int `xml:"-"`
 	Code, Message string
@@ -56,10 +54,15 @@ func HasStatus(err error, status int) bool {
 	return errors.As(err, &refused) && refused.Status == status
 }
 
+// HasCode reports whether err is an Error with that S3 code.
+func HasCode(err error, code string) bool {
+	var refused *Error
+	return errors.As(err, &refused) && refused.Code == code
+}
+
 // IsWrongKey reports whether the gateway does not know the key, or knows another secret for it.
 func IsWrongKey(err error) bool {
-	var refused *Error
-	return errors.As(err, &refused) && (refused.Code == "InvalidAccessKeyId" || refused.Code == "InvalidToken" || refused.Code == "SignatureDoesNotMatch")
+	return HasCode(err, "InvalidAccessKeyId") || HasCode(err, "InvalidToken") || HasCode(err, "SignatureDoesNotMatch")
 }
 
 // NewTransport returns the connections that all Clients share. The secret of the cluster only protects the connection: a gateway
@@ -81,13 +84,15 @@ func NewTransport(t *trust.Trust) *http.Transport {
 	}
 }
 
-// A Client sends the requests of one visitor.
+// A Client sends the requests of one user.
 type Client struct {
 	Transport         http.RoundTripper
-	Addresses         []string     // of gateways, at least one; the first one that accepts a connection is asked
-	AccessKey, Secret string       // of a temporary key as auth.WithToken gives it
-	Visitor           httpx.Client // for the conditions of policies, and for the audit log
-	UserAgent         string
+	Addresses         []string    // host:port or URL of gateways, at least one; the first one that accepts a connection is asked
+	AccessKey, Secret string      // of a temporary key as auth.WithToken gives it
+	Header            http.Header // is added to each request, and is not signed
+	// Refused may be nil. It returns the error that the caller gets for a refusal, or nil to send the request again, such as after
+	// it has changed the key. A Request with Content can't be sent again.
+	Refused func(context.Context, *Error) error
 }
 
 // A Request is about all buckets, about one Bucket, or about the object with a Key.
@@ -102,6 +107,17 @@ type Request struct {
 
 // Sub returns the query for a subresource, such as "cors".
 func Sub(name string) url.Values { return url.Values{name: {""}} }
+
+// queryOf returns the parameters that are given as names and values, without those that have no value.
+func queryOf(pairs ...string) url.Values {
+	query := url.Values{}
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			query.Add(pairs[i], pairs[i+1])
+		}
+	}
+	return query
+}
 
 func escape(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
@@ -120,10 +136,23 @@ func (c *Client) signer() signature.Signer {
 }
 
 // Open returns a successful response. The caller closes its body.
-func (c *Client) Open(ctx context.Context, r Request) (response *http.Response, err error) {
+func (c *Client) Open(ctx context.Context, r Request) (*http.Response, error) {
+	for {
+		response, err := c.send(ctx, &r)
+		var refused *Error
+		if c.Refused == nil || !errors.As(err, &refused) {
+			return response, err
+		}
+		if err := c.Refused(ctx, refused); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (c *Client) send(ctx context.Context, r *Request) (response *http.Response, err error) {
 	for _, address := range c.Addresses {
 		var signed *http.Request
-		if signed, err = c.sign(ctx, address, &r); err != nil {
+		if signed, err = c.sign(ctx, address, r); err != nil {
 			return nil, err
 		}
 		if response, err = c.Transport.RoundTrip(signed); !errors.Is(err, errUnreachable) { // else nothing was sent
@@ -140,11 +169,15 @@ func (c *Client) Open(ctx context.Context, r Request) (response *http.Response, 
 }
 
 func (c *Client) sign(ctx context.Context, address string, r *Request) (*http.Request, error) {
-	head, sum := r.head(address), sha256.Sum256(r.Document)
-	out, err := http.NewRequestWithContext(ctx, r.Method, "http://"+address+head.Path+"?"+head.Query, bytes.NewReader(r.Document))
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	head, sum := r.head(""), sha256.Sum256(r.Document)
+	out, err := http.NewRequestWithContext(ctx, r.Method, address+head.Path+"?"+head.Query, bytes.NewReader(r.Document))
 	if err != nil {
 		return nil, err
 	}
+	head.Host, head.Path = out.URL.Host, out.URL.EscapedPath() // with the path of a proxy's URL
 	maps.Copy(out.Header, r.Header)
 	if r.Document != nil {
 		digest := md5.Sum(r.Document)
@@ -164,8 +197,7 @@ func (c *Client) sign(ctx context.Context, address string, r *Request) (*http.Re
 	for _, f := range head.Fields {
 		out.Header.Set(f.Name, f.Value)
 	}
-	out.Header.Set(httpx.HeaderVisitor, c.Visitor.AsVisitor())
-	out.Header.Set("User-Agent", c.UserAgent)
+	maps.Copy(out.Header, c.Header)
 	return out, nil
 }
 
@@ -182,11 +214,33 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 // GetXML sends a GET, and decodes the response into out.
 func (c *Client) GetXML(ctx context.Context, r Request, out any) error {
 	r.Method = http.MethodGet
+	return c.doXML(ctx, r, out)
+}
+
+// doXML decodes the response into out, unless out is nil.
+func (c *Client) doXML(ctx context.Context, r Request, out any) error {
 	body, err := c.Do(ctx, r)
 	if err != nil {
 		return err
 	}
-	return xml.Unmarshal(body, out)
+	// A slow copy or rewind gets 200 before its outcome is known.
+	late := struct {
+		XMLName xml.Name `xml:"Error"`
+		Error
+	}{Error: Error{Status: http.StatusBadGateway}}
+	if xml.Unmarshal(body, &late) == nil {
+		if c.Refused != nil {
+			return cmp.Or(c.Refused(ctx, &late.Error), error(&late.Error))
+		}
+		return &late.Error
+	}
+	if out == nil {
+		return nil
+	}
+	if err := xml.Unmarshal(body, out); err != nil {
+		return fmt.Errorf("what answers at %s is no S3 gateway: %w", strings.Join(c.Addresses, " or "), err)
+	}
+	return nil
 }
 
 // PutXML sends a PUT with in as its document.
@@ -220,7 +274,7 @@ func (c *Client) Link(endpoint *url.URL, bucket, key string, life time.Duration)
 	return endpoint.Scheme + "://" + head.Host + head.Path + "?" + head.Query, err
 }
 
-// Endpoint returns the URL at which clients reach a gateway. The console's own connections have TLS in any case, so it asks without.
+// Endpoint returns the URL at which clients reach a gateway. A Client's own connections have TLS in any case, so it asks without.
 func Endpoint(ctx context.Context, address string) *url.URL {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
