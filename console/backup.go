@@ -10,7 +10,7 @@ import (
 const lateAfter = 10 * time.Minute
 
 // showBackup says how old the last good point is.
-func (v *visit) showBackup(b wire.BackupStatus, now time.Time) {
+func (v *clusterVisit) showBackup(b wire.BackupStatus, now time.Time) {
 	shown, age := fact{"Last backup", "none", "weed backup -all saves the whole store."}, now.Sub(time.Unix(b.Time, 0))
 	if b.Time != 0 {
 		shown = fact{"Last backup", duration(age) + " ago", time.Unix(b.Time, 0).UTC().Format(time.DateTime) + " UTC"}

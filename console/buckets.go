@@ -38,12 +38,12 @@ func targetOf(at string) filer.Target {
 }
 
 // inBucket reports whether a path is a bucket or is in one. Only the filer knows: /buckets may hold plain directories, too.
-func (v *visit) inBucket(f *filer.Client, at string) bool {
+func (v *fileVisit) inBucket(at string) bool {
 	bucket, key, ok := splitKey(at)
 	if !ok {
 		return false
 	}
-	_, err := f.Keys(v.asking, bucket, key, "")
+	_, err := v.files.Keys(v.asking, bucket, key, "")
 	return err == nil
 }
 
@@ -63,37 +63,37 @@ func bucketsOf(ctx context.Context, f *filer.Client) (all []filer.Entry, err err
 }
 
 // listKeys shows a directory of a bucket, as S3 clients see it.
-func (v *visit) listKeys(f *filer.Client, bucket, prefix string) error {
+func (v *fileVisit) listKeys(bucket, prefix string) error {
 	var rows [][]cell
 	top, from := bucketsDir+bucket+"/", v.param("first")
 	for more := true; more && len(rows) < maxEntries; more = from != "" {
-		page, err := f.Keys(v.asking, bucket, prefix, from)
+		page, err := v.files.Keys(v.asking, bucket, prefix, from)
 		if err != nil {
 			return err
 		}
 		for _, dir := range page.Prefixes {
-			rows = append(rows, entryRow(f, top+dir, 0, cell{}))
+			rows = append(rows, entryRow(v.files, top+dir, 0, cell{}))
 		}
 		for _, o := range page.Objects {
 			if o.Key != prefix {
-				rows = append(rows, entryRow(f, top+o.Key, o.Bytes, moment(o.Modified)))
+				rows = append(rows, entryRow(v.files, top+o.Key, o.Bytes, moment(o.Modified)))
 			} else if o.Bytes > 0 { // an empty one only marks the directory
-				name := cell{Text: "(no name)", Link: link("content", "filer", f.Address(), "path", top+o.Key), order: 1}
+				name := cell{Text: "(no name)", Link: link("content", "filer", v.files.Address(), "path", top+o.Key), order: 1}
 				rows = append(rows, []cell{name, size(uint64(o.Bytes)), moment(o.Modified)})
 			}
 		}
 		from = page.Next
 	}
 	if from != "" {
-		v.Links = []cell{{Text: "More names", Link: link("files", "filer", f.Address(), "path", top+prefix, "first", from)}}
+		v.Links = []cell{{Text: "More names", Link: link("files", "filer", v.files.Address(), "path", top+prefix, "first", from)}}
 	}
 	if v.tabulate("item", rows, "Name", "Size", "Modified"); prefix == "" {
-		v.drawBucket(f.Address(), bucket)
+		v.drawBucket(v.files.Address(), bucket)
 	}
 	return nil
 }
 
-func (v *visit) drawBucket(address, name string) {
+func (v *fileVisit) drawBucket(address, name string) {
 	v.Live = true
 	c, ok := v.sizes.of(address, name)
 	if !ok {

@@ -104,7 +104,8 @@ func asset(name, kind string) func(*visit) error {
 	}
 }
 
-// visit is one request.
+// A visit is one request, with what every page needs. Each area of pages has a type that adds its own: clusterVisit, fileVisit,
+// jobVisit, loginVisit, and place and object for buckets.
 type visit struct {
 	*Console
 	page

@@ -58,7 +58,7 @@ func TestHistory(t *testing.T) {
 			t.Error(all)
 		}
 		time.Sleep(2 * day)
-		v := visit{Console: c}
+		v := clusterVisit{visit: &visit{Console: c}}
 		v.drawHistory(subject{"server", "v:1"}, server().Usage)
 		if got := v.Charts[0]; got.Now != "49.5 GiB" || strings.Count(got.Points, ",") != 98 || !strings.HasSuffix(got.Points, " 300,2 ") || len(c.history.series) != 3 {
 			t.Errorf("%+v, %d series", got, len(c.history.series))
@@ -96,7 +96,7 @@ func TestBucketHistory(t *testing.T) {
 			return census{filer: "f:1", buckets: map[string]bucketSize{"photos": {Objects: counts, More: true}}}
 		}
 		go c.recordBuckets()
-		v := visit{Console: c}
+		v := fileVisit{visit: &visit{Console: c}}
 		for range 1000 { // a page is open
 			v.drawBucket("f:1", "photos")
 			time.Sleep(time.Second)

@@ -13,7 +13,7 @@ import (
 var replicationField = field{Name: "-replication", Label: "Replication, such as 001 for two copies or 000 for one"}
 
 // showCopies says on the overview how much data has one copy although new data gets more, and offers to change that.
-func (v *visit) showCopies(o *wire.Overview) {
+func (v *clusterVisit) showCopies(o *wire.Overview) {
 	if o.Changing > 0 {
 		v.Findings = append(v.Findings, finding{Level: warning, What: "The replication of " + several(o.Changing, "volume") + " is being changed.",
 			Then: sentence(cmp.Or(o.ChangeStuck, "all data is served meanwhile"))})

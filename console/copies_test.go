@@ -8,7 +8,7 @@ import (
 
 func TestDataWithOneCopy(t *testing.T) {
 	o := wire.Overview{DefaultReplication: "000", OneCopy: wire.Usage{Volumes: 7, Blobs: 1, Bytes: 900}}
-	v := newVisit(t, "")
+	v := &clusterVisit{visit: newVisit(t, "")}
 	if v.showCopies(&o); len(v.Findings)+len(v.Forms) > 0 {
 		t.Errorf("a cluster that wants one copy shows %v and %v", v.Findings, v.Forms)
 	}

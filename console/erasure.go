@@ -66,7 +66,7 @@ func shardRows(e *client.ErasureVolume) (rows [][]cell) {
 }
 
 // showPolicy adds the policy of a collection to its page.
-func (v *visit) showPolicy(collection string) {
+func (v *clusterVisit) showPolicy(collection string) {
 	v.offer("collectionErasure", "-collection", collection)
 	volumes, err := v.volumes.get(v.asking)
 	if err != nil || len(volumes) == 0 {

@@ -132,7 +132,7 @@ func dataMargin(o *wire.Overview, volumes []client.Volume) margin {
 	return margin{copies - 1, "All data is on at least " + several(copies, "machine") + "."}
 }
 
-func (v *visit) marginFact(masters *client.ClusterStatus, o *wire.Overview) fact {
+func (v *clusterVisit) marginFact(masters *client.ClusterStatus, o *wire.Overview) fact {
 	const name = "Machines that may fail"
 	volumes, err := v.volumes.get(v.asking)
 	stores, storesErr := v.cfg.Client.Stores(v.asking)

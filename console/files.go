@@ -26,25 +26,41 @@ func isPicture(kind string) bool {
 
 func kindOf(name string) string { return mime.TypeByExtension(path.Ext(name)) }
 
-func (v *visit) showFiles() error {
+// A fileVisit is a visit to the pages about the files of a filer.
+type fileVisit struct {
+	*visit
+	files *filer.Client // nil until open
+}
+
+func inFiles(serve func(*fileVisit) error) func(*visit) error {
+	return func(v *visit) error { return serve(&fileVisit{visit: v}) }
+}
+
+// open connects to the filer. The page closes the client, or hands it to a download.
+func (v *fileVisit) open() (err error) {
+	v.files, err = v.openFiler()
+	return err
+}
+
+func (v *fileVisit) showFiles() error {
 	at := "/" + strings.TrimPrefix(v.param("path"), "/")
 	v.Title, v.Section = labelOf(at), "Files"
-	f, err := v.openFiler()
+	err := v.open()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }()
+	defer func() { _ = v.files.Close() }()
 	for i := range len(at) - 1 {
 		if at[i] == '/' {
-			v.Path = append(v.Path, cell{Text: labelOf(at[:i+1]), Link: link("files", "filer", f.Address(), "path", at[:i+1])})
+			v.Path = append(v.Path, cell{Text: labelOf(at[:i+1]), Link: link("files", "filer", v.files.Address(), "path", at[:i+1])})
 		}
 	}
-	content := link("content", "filer", f.Address(), "path", at)
+	content := link("content", "filer", v.files.Address(), "path", at)
 	isDir := strings.HasSuffix(at, "/") // in a bucket a directory and an object can have the same name
 	if isDir {
-		err = v.listDir(f, at)
+		err = v.listDir(at)
 	} else {
-		err = v.describeFile(f, at, content)
+		err = v.describeFile(at, content)
 	}
 	if err != nil {
 		return err
@@ -58,23 +74,23 @@ func (v *visit) showFiles() error {
 		v.offer("count", "name", at)
 	}
 	if at == "/" {
-		v.offerCopies(f) // only here: a rule further down would hide the collection and time to live of the rule above it
+		v.offerCopies() // only here: a rule further down would hide the collection and time to live of the rule above it
 	} else if path.Clean(at) != "/buckets" {
-		if !v.inBucket(f, at) { // the filer moves nothing there
+		if !v.inBucket(at) { // the filer moves nothing there
 			v.offer("rename", "name", at)[1].Value = strings.TrimSuffix(at, "/")
 		}
 		v.offer(map[bool]string{true: "delete", false: "deleteTree"}[v.Upload == ""], "name", at)
 		v.Here = v.Path[len(v.Path)-1].Link // which is still there afterwards
 	}
 	for i := range v.Forms {
-		v.Forms[i].Fields = append(v.Forms[i].Fields, field{Name: "filer", Value: f.Address()})
+		v.Forms[i].Fields = append(v.Forms[i].Fields, field{Name: "filer", Value: v.files.Address()})
 	}
 	return nil
 }
 
 // offerCopies passes the rest of the root's rule along, because fs.configure replaces a rule as a whole.
-func (v *visit) offerCopies(f *filer.Client) {
-	all, err := f.Rules(v.asking)
+func (v *fileVisit) offerCopies() {
+	all, err := v.files.Rules(v.asking)
 	if err != nil { // the listing is still of use
 		return
 	}
@@ -85,13 +101,13 @@ func (v *visit) offerCopies(f *filer.Client) {
 	v.offer("copies", "-collection", root.Collection, "-ttl", root.TTL, "-replication", root.Replication)
 }
 
-func (v *visit) describeFile(f *filer.Client, at, content string) error {
-	e, err := f.StatTarget(v.asking, targetOf(at))
+func (v *fileVisit) describeFile(at, content string) error {
+	e, err := v.files.StatTarget(v.asking, targetOf(at))
 	if err != nil {
 		return err
 	}
 	if e.IsDir() {
-		return v.redirect(link("files", "filer", f.Address(), "path", at+"/"))
+		return v.redirect(link("files", "filer", v.files.Address(), "path", at+"/"))
 	}
 	v.Facts = []fact{{"Size", size(uint64(e.FileSize)).Text, ""}, {"Type", cmp.Or(e.Mime, kindOf(at), "unknown"), ""}, {"Modified", moment(e.Mtime).Text, ""}}
 	v.Links = []cell{{Text: "Download", Link: content}}
@@ -120,14 +136,14 @@ func entryRow(f *filer.Client, at string, bytes int64, changed cell) []cell {
 	return []cell{name, size(uint64(bytes)), changed}
 }
 
-func (v *visit) listDir(f *filer.Client, dir string) error {
+func (v *fileVisit) listDir(dir string) error {
 	if bucket, prefix, ok := splitKey(dir); ok {
-		if err := v.listKeys(f, bucket, prefix); !errors.Is(err, client.ErrNotFound) { // else it may be a plain directory
+		if err := v.listKeys(bucket, prefix); !errors.Is(err, client.ErrNotFound) { // else it may be a plain directory
 			return err
 		}
 	}
 	var rows [][]cell
-	for e, err := range f.List(v.asking, dir, filer.ListOptions{After: v.param("after")}) {
+	for e, err := range v.files.List(v.asking, dir, filer.ListOptions{After: v.param("after")}) {
 		if err != nil {
 			return err
 		}
@@ -135,8 +151,8 @@ func (v *visit) listDir(f *filer.Client, dir string) error {
 		if e.IsDir() {
 			at += "/"
 		}
-		if rows = append(rows, entryRow(f, at, e.FileSize, moment(e.Mtime))); len(rows) == maxEntries {
-			v.Links = []cell{{Text: "Names after " + e.Name(), Link: link("files", "filer", f.Address(), "path", dir, "after", e.Name())}}
+		if rows = append(rows, entryRow(v.files, at, e.FileSize, moment(e.Mtime))); len(rows) == maxEntries {
+			v.Links = []cell{{Text: "Names after " + e.Name(), Link: link("files", "filer", v.files.Address(), "path", dir, "after", e.Name())}}
 			break
 		}
 	}
@@ -158,18 +174,17 @@ func (v *visit) checkFree(f *filer.Client, from, to string) error {
 }
 
 // download sends a file, or a range of it, as an attachment, which an img element shows all the same.
-func (v *visit) download() error {
-	f, err := v.openFiler()
-	if err != nil {
+func (v *fileVisit) download() error {
+	if err := v.open(); err != nil {
 		return err
 	}
 	at := v.param("path")
-	file, err := f.Open(v.ctx, targetOf(at), v.askedRange(), string(v.http.Request.Header.Peek("If-Range")))
+	file, err := v.files.Open(v.ctx, targetOf(at), v.askedRange(), string(v.http.Request.Header.Peek("If-Range")))
 	if err != nil {
-		return errors.Join(err, f.Close())
+		return errors.Join(err, v.files.Close())
 	}
 	v.relay(path.Base(at), file.Status, file.Header)
-	v.http.SetBodyStream(lastDownload{file, f}, int(file.Size))
+	v.http.SetBodyStream(lastDownload{file, v.files}, int(file.Size))
 	return nil
 }
 
@@ -181,20 +196,19 @@ type lastDownload struct {
 
 func (d lastDownload) Close() error { return errors.Join(d.ReadCloser.Close(), d.from.Close()) }
 
-func (v *visit) upload() error {
-	f, err := v.openFiler()
-	if err != nil {
+func (v *fileVisit) upload() error {
+	if err := v.open(); err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }()
+	defer func() { _ = v.files.Close() }()
 	at, h := v.param("path"), &v.http.Request.Header
 	httpx.Concerns(v.http, at)
 	if v.key.Load() != nil {
-		v.inBucket(f, at) // makes the filer ask for the key now: the body can't be sent twice
+		v.inBucket(at) // makes the filer ask for the key now: the body can't be sent twice
 	}
 	options := filer.PutOptions{Mime: string(h.ContentType()), Size: int64(max(h.ContentLength(), 0)), CreateOnly: v.param("replace") == ""}
 	return v.sendBody(func(content io.Reader) error {
-		_, err := f.Put(v.ctx, at, content, options)
+		_, err := v.files.Put(v.ctx, at, content, options)
 		return err
 	})
 }

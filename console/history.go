@@ -125,7 +125,7 @@ func (h *history) fullAt(server string, d wire.Disk, now time.Time) (at time.Tim
 // A chart is a line in a box of 300 by 60, which begins at 0.
 type chart struct{ Name, Now, Note, Points string }
 
-func (v *visit) drawHistory(of subject, u wire.Usage) {
+func (v *clusterVisit) drawHistory(of subject, u wire.Usage) {
 	all := v.history.until(of, sampleOf(u, time.Now()))
 	v.Charts = []chart{
 		draw("Size", all, func(s sample) cell { return size(s.bytes) }),

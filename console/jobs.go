@@ -126,7 +126,17 @@ func (js *jobs) of(who string) []*job {
 	return slices.DeleteFunc(slices.Clone(js.all), func(j *job) bool { return j.who != who })
 }
 
-func (v *visit) startJob() (err error) {
+// A jobVisit is a visit to the pages that start, show and answer actions.
+type jobVisit struct {
+	*visit
+	own []*job // that the visitor has started before this visit; nobody sees another user's jobs
+}
+
+func inJobs(serve func(*jobVisit) error) func(*visit) error {
+	return func(v *visit) error { return serve(&jobVisit{visit: v, own: v.jobs.of(v.Who)}) }
+}
+
+func (v *jobVisit) startJob() (err error) {
 	a, ok := actions[v.param("do")]
 	if !ok {
 		return &refusal{fasthttp.StatusBadRequest, "There is no such action."}
@@ -153,7 +163,7 @@ func (v *visit) startJob() (err error) {
 }
 
 // goTo sends the visitor to the page of a job. Most end in a moment, and that page shows the result then.
-func (v *visit) goTo(j *job) error {
+func (v *jobVisit) goTo(j *job) error {
 	select {
 	case <-j.ended:
 	case <-time.After(300 * time.Millisecond):
@@ -161,8 +171,8 @@ func (v *visit) goTo(j *job) error {
 	return v.redirect(link("action", "id", j.id))
 }
 
-func (v *visit) findJob() (*job, error) {
-	for _, j := range v.jobs.of(v.Who) {
+func (v *jobVisit) findJob() (*job, error) {
+	for _, j := range v.own {
 		if j.id == v.param("id") {
 			return j, nil
 		}
@@ -170,7 +180,7 @@ func (v *visit) findJob() (*job, error) {
 	return nil, &refusal{fasthttp.StatusNotFound, "You have no such action on this master."}
 }
 
-func (v *visit) showJob() error {
+func (v *jobVisit) showJob() error {
 	j, err := v.findJob()
 	if err != nil {
 		return err
@@ -184,7 +194,7 @@ func (v *visit) showJob() error {
 	return nil
 }
 
-func (v *visit) answerJob() error {
+func (v *jobVisit) answerJob() error {
 	j, err := v.findJob()
 	if err != nil {
 		return err
@@ -202,10 +212,10 @@ func (v *visit) answerJob() error {
 	return v.goTo(j)
 }
 
-func (v *visit) showJobs() error {
+func (v *jobVisit) showJobs() error {
 	v.Title, v.Section, v.Live = "Your actions", "Actions", true
 	var rows [][]cell
-	for _, j := range v.jobs.of(v.Who) {
+	for _, j := range v.own {
 		rows = append(rows, []cell{moment(j.begun), {Text: j.line, Link: link("action", "id", j.id)}, j.get().cell()})
 	}
 	v.tabulate("action", rows, "Started", "Command", "State")

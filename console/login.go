@@ -21,6 +21,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/ops/gateway"
 	"weed/internal/security/auth"
+	"weed/internal/security/webid"
 	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
@@ -186,16 +187,26 @@ func (v *visit) hasToken() bool {
 	return v.session != nil && auth.Matches(auth.Hash(v.session.token), token)
 }
 
-func (v *visit) showLogin() error {
+// A loginVisit is a visit to the pages that begin and end a session.
+type loginVisit struct {
+	*visit
+	providers []webid.Provider // at which the visitor can log in
+}
+
+func inLogin(serve func(*loginVisit) error) func(*visit) error {
+	return func(v *visit) error { return serve(&loginVisit{visit: v, providers: v.signOnProviders()}) }
+}
+
+func (v *loginVisit) showLogin() error {
 	v.Title, v.Login, v.Here = "Log in", v.cfg.PasswordFile, v.back()
-	for _, p := range v.providers() {
+	for _, p := range v.providers {
 		v.SignOn = append(v.SignOn, cell{Text: "Log in with " + p.Name, Link: link("signon", "provider", p.Name, "back", v.Here)})
 	}
 	_, err := v.password()
 	return err
 }
 
-func (v *visit) logIn() error {
+func (v *loginVisit) logIn() error {
 	_ = v.showLogin() // for a login that fails. A key works also if there can be no password
 	// The clones free the white space around the texts.
 	s := &session{accessKey: strings.Clone(strings.TrimSpace(v.param("key"))), secret: strings.Clone(strings.TrimSpace(string(v.http.PostArgs().Peek("secret"))))}
@@ -224,7 +235,7 @@ func (v *visit) logIn() error {
 }
 
 // begin starts the session of a visitor whose login is right.
-func (v *visit) begin(s *session, who, back string) error {
+func (v *loginVisit) begin(s *session, who, back string) error {
 	cookie := rand.Text()
 	s.cookie, s.token, s.begun, s.who = auth.Hash(cookie), rand.Text(), time.Now(), who
 	v.sessions.add(s)
@@ -234,7 +245,7 @@ func (v *visit) begin(s *session, who, back string) error {
 	return v.redirect(back)
 }
 
-func (v *visit) setCookie(name, value string) {
+func (v *loginVisit) setCookie(name, value string) {
 	field := name + "=" + value + "; Path=/ui/; HttpOnly; SameSite=Lax"
 	if httpx.ClientOf(v.http).HTTPS {
 		field += "; Secure"
@@ -247,7 +258,7 @@ func isAccessKey(text string) bool {
 	return text != "" && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' || r == ',' })
 }
 
-func (v *visit) logOut() error {
+func (v *loginVisit) logOut() error {
 	v.sessions.drop(v.session)
 	return v.redirect("/ui/")
 }

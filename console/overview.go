@@ -22,7 +22,17 @@ func total(o *wire.Overview) (sum wire.Usage) {
 	return sum
 }
 
-func (v *visit) showOverview() error {
+// A clusterVisit is a visit to the pages about the state of the cluster: its servers, disks, volumes and collections.
+type clusterVisit struct {
+	*visit
+	name string // of the server, volume or collection, on a page about only one
+}
+
+func inCluster(serve func(*clusterVisit) error) func(*visit) error {
+	return func(v *visit) error { return serve(&clusterVisit{visit: v, name: v.param("name")}) }
+}
+
+func (v *clusterVisit) showOverview() error {
 	v.Title, v.Section, v.Live = "Overview", "Overview", true
 	masters, err := v.cfg.Client.ClusterStatus(v.asking)
 	if v.Findings = masterFindings(&masters); err != nil {

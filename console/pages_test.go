@@ -56,7 +56,7 @@ func TestActionsOfPaths(t *testing.T) {
 		"/buckets/plain/a":  "rename delete",
 	} {
 		v := newVisit(t, "path="+at)
-		err := v.showFiles()
+		err := inFiles((*fileVisit).showFiles)(v)
 		var names []string
 		for _, f := range v.Forms {
 			names = append(names, f.Name)
@@ -69,7 +69,7 @@ func TestActionsOfPaths(t *testing.T) {
 
 func TestSettingCopiesKeepsTheRestOfTheRule(t *testing.T) {
 	v := newVisit(t, "path=/")
-	if err := v.showFiles(); err != nil {
+	if err := inFiles((*fileVisit).showFiles)(v); err != nil {
 		t.Fatal(err)
 	}
 	v.http.Request.SetRequestURI(v.Forms[1].Target() + "&-replication=001")
@@ -81,11 +81,11 @@ func TestSettingCopiesKeepsTheRestOfTheRule(t *testing.T) {
 
 func TestDownServerIsNotShownAsEmpty(t *testing.T) {
 	v := newVisit(t, "name=v:1")
-	if err := v.showServer(); err != nil || len(v.Charts) > 0 || v.Table != nil || len(v.Forms) != 2 {
+	if err := inCluster((*clusterVisit).showServer)(v); err != nil || len(v.Charts) > 0 || v.Table != nil || len(v.Forms) != 2 {
 		t.Errorf("%v, %+v", err, v.page)
 	}
 	v = newVisit(t, "q=v:1")
-	if err := v.showServers(); err != nil {
+	if err := inCluster((*clusterVisit).showServers)(v); err != nil {
 		t.Fatal(err)
 	}
 	if got := v.Table.Rows[0][6].Text; got != "" {

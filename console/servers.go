@@ -34,7 +34,7 @@ func stateOf(s *wire.ServerOverview, leader string) cell {
 }
 
 // servers returns those of all roles.
-func (v *visit) servers() (all []wire.ServerOverview, leader string, err error) {
+func (v *clusterVisit) servers() (all []wire.ServerOverview, leader string, err error) {
 	masters, err := v.cfg.Client.ClusterStatus(v.asking)
 	if err != nil {
 		return nil, "", err
@@ -55,7 +55,7 @@ func masterServers(masters *client.ClusterStatus) (all []wire.ServerOverview) {
 }
 
 // showDisks lists the directories of the volume servers that are up.
-func (v *visit) showDisks() error {
+func (v *clusterVisit) showDisks() error {
 	v.Title, v.Section, v.Live = "Disks", "Servers", true
 	o, err := v.overview.get(v.asking)
 	servers := o.Servers
@@ -82,7 +82,7 @@ func (v *visit) showDisks() error {
 	return err
 }
 
-func (v *visit) showServers() error {
+func (v *clusterVisit) showServers() error {
 	v.Title, v.Section, v.Live = "Servers", "Servers", true
 	all, leader, err := v.servers()
 	var rows [][]cell
@@ -131,33 +131,32 @@ func howToAdd(all []wire.ServerOverview, g *httpx.Guard) string {
 	return text
 }
 
-func (v *visit) showServer() error {
-	name := v.param("name")
-	v.Title, v.Section, v.Live = name, "Servers", true
+func (v *clusterVisit) showServer() error {
+	v.Title, v.Section, v.Live = v.name, "Servers", true
 	all, leader, err := v.servers()
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(s wire.ServerOverview) bool { return s.Address == name })
+	i := slices.IndexFunc(all, func(s wire.ServerOverview) bool { return s.Address == v.name })
 	if i < 0 {
 		return &refusal{fasthttp.StatusNotFound, "There is no such server."}
 	}
 	s := &all[i]
 	v.Facts = []fact{{"Role", s.Role, ""}, {"State", stateOf(s, leader).Text, ""}}
 	if s.Role == roleMaster {
-		v.offer("lead", "name", name)
+		v.offer("lead", "name", v.name)
 		return nil
 	}
 	v.Findings = v.history.serverFindings(s, time.Now())
-	if filers, _ := v.filers(v.asking); slices.Contains(filers, name) {
-		v.Links = []cell{{Text: "Browse its files", Link: link("files", "filer", name)}}
+	if filers, _ := v.filers(v.asking); slices.Contains(filers, v.name) {
+		v.Links = []cell{{Text: "Browse its files", Link: link("files", "filer", v.name)}}
 	}
 	if s.Role != wire.RoleVolume {
 		return nil
 	}
 	v.Facts = append(v.Facts, fact{"Rack", s.Rack, "In " + s.DataCenter + "."})
-	v.offer("drain", "name", name)
-	v.offer("undrain", "name", name)
+	v.offer("drain", "name", v.name)
+	v.offer("undrain", "name", v.name)
 	if s.DownSince != 0 { // its figures are unknown, and zeros would look like lost data
 		return nil
 	}
@@ -166,14 +165,14 @@ func (v *visit) showServer() error {
 		f := fact{Name: "Free space in " + d.Dir, Value: size(d.SpareBytes).Text}
 		if d.IsBroken() || d.Use != "" {
 			f = fact{Name: "Disk of " + d.Dir, Value: cmp.Or(d.Use, d.State), Note: sentence(d.Reason)}
-		} else if at, ok := v.history.fullAt(name, d, time.Now()); ok {
+		} else if at, ok := v.history.fullAt(v.name, d, time.Now()); ok {
 			f.Note = "Full on " + at.Format(time.DateOnly) + "."
 		}
 		v.Facts = append(v.Facts, f)
 	}
-	v.drawHistory(subject{"server", name}, s.Usage)
+	v.drawHistory(subject{"server", v.name}, s.Usage)
 	return v.listVolumes(func(vol *client.Volume) bool {
-		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == name }) ||
-			slices.ContainsFunc(vol.Shards(), func(s client.ErasureShard) bool { return s.Server == name })
+		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == v.name }) ||
+			slices.ContainsFunc(vol.Shards(), func(s client.ErasureShard) bool { return s.Server == v.name })
 	})
 }

@@ -35,9 +35,9 @@ const (
 	maxBackBytes = 1500
 )
 
-// providers returns those at which visitors can log in.
-func (v *visit) providers() (all []webid.Provider) {
-	if users, ok := v.cfg.Users.(webUsers); ok && v.cfg.Trust != nil {
+// signOnProviders returns the providers at which visitors can log in.
+func (c *Console) signOnProviders() (all []webid.Provider) {
+	if users, ok := c.cfg.Users.(webUsers); ok && c.cfg.Trust != nil {
 		for _, p := range users.Providers() {
 			if p.ClientID != "" {
 				all = append(all, p)
@@ -47,8 +47,8 @@ func (v *visit) providers() (all []webid.Provider) {
 	return all
 }
 
-func (v *visit) provider(name string) (*webid.Provider, error) {
-	for _, p := range v.providers() {
+func (v *loginVisit) provider(name string) (*webid.Provider, error) {
+	for _, p := range v.providers {
 		if p.Name == name {
 			return &p, nil
 		}
@@ -64,9 +64,9 @@ func (v *visit) callbackURL() string {
 	return "http://" + httpx.Host(v.http) + "/ui/callback"
 }
 
-func (v *visit) signOnCookie() string { return v.cookieName() + "-login" }
+func (v *loginVisit) signOnCookie() string { return v.cookieName() + "-login" }
 
-func (v *visit) beginSignOn() error {
+func (v *loginVisit) beginSignOn() error {
 	_ = v.showLogin() // for a login that fails
 	p, err := v.provider(v.param("provider"))
 	if err != nil {
@@ -89,7 +89,7 @@ func (v *visit) beginSignOn() error {
 }
 
 // takeSignOn returns the login that this browser has begun, and removes its cookie.
-func (v *visit) takeSignOn() (s signOn, found bool) {
+func (v *loginVisit) takeSignOn() (s signOn, found bool) {
 	sealed, err := base64.RawURLEncoding.DecodeString(string(v.http.Request.Header.Cookie(v.signOnCookie())))
 	if err != nil || v.cfg.Trust == nil {
 		return s, false
@@ -100,7 +100,7 @@ func (v *visit) takeSignOn() (s signOn, found bool) {
 	return s, found
 }
 
-func (v *visit) finishSignOn() error {
+func (v *loginVisit) finishSignOn() error {
 	state, code, complaint := v.param("state"), v.param("code"), v.param("error")
 	v.http.QueryArgs().Reset() // the audit log must get no code
 	_ = v.showLogin()          // for a login that fails
@@ -126,7 +126,7 @@ func (v *visit) finishSignOn() error {
 	return v.begin(&session{accessKey: auth.WithToken(key.AccessKey, key.Token), secret: key.Secret}, key.Identity, s.Back)
 }
 
-func (v *visit) failedSignOn(err error) error {
+func (v *loginVisit) failedSignOn(err error) error {
 	if errors.Is(err, webid.ErrUnreachable) {
 		v.cfg.Logger.Warn("a login to the console failed: check the issuer and the authority in oidc.list", "error", err)
 		return &refusal{http.StatusBadGateway, "The identity provider does not respond properly. The master's log says more."}

@@ -58,7 +58,7 @@ func volumeState(v *client.Volume) cell {
 	return cell{Text: "read-only"}
 }
 
-func (v *visit) listVolumes(wanted func(*client.Volume) bool) error {
+func (v *clusterVisit) listVolumes(wanted func(*client.Volume) bool) error {
 	all, err := v.volumes.get(v.asking)
 	if err != nil {
 		return err
@@ -84,17 +84,16 @@ func (v *visit) listVolumes(wanted func(*client.Volume) bool) error {
 	return nil
 }
 
-func (v *visit) showVolumes() error {
+func (v *clusterVisit) showVolumes() error {
 	v.Title, v.Section, v.Live = "Volumes", "Volumes", true
 	v.offer("grow")
 	v.offer("allCopies")
 	return v.listVolumes(func(*client.Volume) bool { return true })
 }
 
-func (v *visit) showVolume() error {
-	name := v.param("name")
-	v.Title, v.Section, v.Live = "Volume "+name, "Volumes", true
-	id, _ := strconv.ParseUint(name, 10, 32) // there is no volume 0
+func (v *clusterVisit) showVolume() error {
+	v.Title, v.Section, v.Live = "Volume "+v.name, "Volumes", true
+	id, _ := strconv.ParseUint(v.name, 10, 32) // there is no volume 0
 	found, err := v.cfg.Client.VolumesOf(v.asking, uint32(id))
 	if err != nil {
 		return err
@@ -114,7 +113,7 @@ func (v *visit) showVolume() error {
 		v.Facts = append(v.Facts, erasureFacts(vol)...)
 	}
 	v.Facts = append(v.Facts, fact{"On disk", size(vol.DiskBytes()).Text, "All copies and shards."})
-	v.drawHistory(subject{"volume", name}, usageOf(vol))
+	v.drawHistory(subject{"volume", v.name}, usageOf(vol))
 	var rows [][]cell
 	var holders []string
 	for _, c := range vol.Copies {
@@ -131,18 +130,18 @@ func (v *visit) showVolume() error {
 		noun, rows = "part", append(rows, shardRows(vol.Erasure)...)
 	}
 	v.tabulate(noun, rows, "Server", "Role", "Blobs", "Size", "Note")
-	move := v.offer("move", "-volumeId", name)
+	move := v.offer("move", "-volumeId", v.name)
 	move[1].Choices, move[2].Choices = holders, v.running(v.asking, wire.RoleVolume)
-	v.offer("vacuum", "-volumeId", name)
-	v.offer("volumeCopies", "-volumeId", name, "-replication", vol.Replication)
-	v.offer("volumeErasure", "-volumeId", name)
+	v.offer("vacuum", "-volumeId", v.name)
+	v.offer("volumeCopies", "-volumeId", v.name, "-replication", vol.Replication)
+	v.offer("volumeErasure", "-volumeId", v.name)
 	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
-		v.offer(action, "name", name)
+		v.offer(action, "name", v.name)
 	}
 	return nil
 }
 
-func (v *visit) showCollections() error {
+func (v *clusterVisit) showCollections() error {
 	v.Title, v.Section, v.Live = "Collections", "Collections", true
 	o, err := v.overview.get(v.asking)
 	var rows [][]cell
@@ -154,21 +153,20 @@ func (v *visit) showCollections() error {
 	return err
 }
 
-func (v *visit) showCollection() error {
-	name := v.param("name")
-	v.Title, v.Section, v.Live = "Collection "+collectionCell(name).Text, "Collections", true
+func (v *clusterVisit) showCollection() error {
+	v.Title, v.Section, v.Live = "Collection "+collectionCell(v.name).Text, "Collections", true
 	o, err := v.overview.get(v.asking)
 	if err != nil {
 		return err
 	}
-	if _, ok := o.Collections[name]; !ok {
+	if _, ok := o.Collections[v.name]; !ok {
 		return &refusal{fasthttp.StatusNotFound, "No running server has a volume of this collection."}
 	}
-	v.drawHistory(subject{"collection", name}, o.Collections[name])
-	v.offer("collectionCopies", "-collection", name)
-	v.showPolicy(name)
-	if name != "" {
-		v.offer("dropCollection", "name", name)
+	v.drawHistory(subject{"collection", v.name}, o.Collections[v.name])
+	v.offer("collectionCopies", "-collection", v.name)
+	v.showPolicy(v.name)
+	if v.name != "" {
+		v.offer("dropCollection", "name", v.name)
 	}
-	return v.listVolumes(func(vol *client.Volume) bool { return vol.Collection == name })
+	return v.listVolumes(func(vol *client.Volume) bool { return vol.Collection == v.name })
 }
