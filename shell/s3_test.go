@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -163,6 +165,37 @@ func TestConvertTakesPaths(t *testing.T) {
 	for _, arg := range []string{"photos", "/buckets/photos", "/buckets/photos/"} {
 		if c := new(s3BucketConvert); c.Check([]string{arg}) != nil || c.bucket != "photos" {
 			t.Errorf("%s: %q", arg, c.bucket)
+		}
+	}
+}
+
+// TestAnswersOfGateways: the shell waits for a gateway to learn its key, and takes no failure for a result.
+func TestAnswersOfGateways(t *testing.T) {
+	var unknown atomic.Int32
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case unknown.Add(-1) >= 0:
+			http.Error(w, "<Error><Code>InvalidAccessKeyId</Code></Error>", http.StatusForbidden)
+		case r.URL.Path == "/proxy/slow":
+			fmt.Fprint(w, "<Error><Code>NoSuchBucket</Code><Message>It is gone.</Message></Error>")
+		case r.URL.Path == "/proxy/photos":
+			fmt.Fprint(w, "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+		default:
+			http.NotFound(w, r)
+		}
+	}))
+	defer gateway.Close()
+	b := newBench(t, func(cfg *Config) {
+		cfg.Gateway = gateway.URL + "/proxy"
+		cfg.Key = func(context.Context) (string, string, error) { return "KEY", "secret", nil }
+	})
+	unknown.Store(1)
+	for _, c := range [][2]string{
+		{"s3.bucket.versioning photos", "is enabled"}, {"s3.bucket.rewind -to=1h slow", "It is gone"}, {"s3.bucket.lifecycle other", "404 Not Found"},
+	} {
+		err := b.Run(bg, c[0])
+		if got := b.out.take() + text(err); !strings.Contains(got, c[1]) {
+			t.Errorf("%s: %q, want %q", c[0], got, c[1])
 		}
 	}
 }

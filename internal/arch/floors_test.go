@@ -178,7 +178,7 @@ func filerPart(name string, uses ...string) floor {
 // s3Part is the floor of a package below s3/internal that may use these others.
 func s3Part(name string, uses ...string) floor {
 	f := floor{packages: "s3/internal/" + name, may: []string{"s3/access", "s3/checksum", "s3/cors", "s3/keyring", "s3/request", "s3/s3err", "s3/signature",
-		"s3/xmlbody", "filer/objects", "filer/store", "client", "internal/..."}}
+		"s3/xmlbody", "filer/objects", "filer/store", "client", "internal/..."}, tests: []string{"filer/objects/objectstest", "filer/store/storetest/..."}}
 	for _, other := range uses {
 		f.may = append(f.may, "s3/internal/"+other)
 	}

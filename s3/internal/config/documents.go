@@ -10,7 +10,7 @@ import (
 	"weed/s3/xmlbody"
 )
 
-// documentOperations returns the operations on settings that are only stored and shown here.
+// documentOperations returns the operations on tags and CORS rules.
 func (h *Handlers) documentOperations() call.Operations {
 	return call.Operations{
 		"GetBucketTagging":    {Serve: getBucketTagging},

@@ -139,7 +139,7 @@ func (h *Handlers) copyContent(ctx context.Context, c *call.Request, from *write
 	})
 }
 
-// redescribe copies an object to itself: its content stays where it is, and its tags are its own or those of the header.
+// redescribe copies an object to itself: its content stays where it is, and it keeps its tags or takes them from the header.
 func (h *Handlers) redescribe(c *call.Request, from *write.Source, describe func(*objects.Object) *objects.Object) error {
 	wanted, check := read.ConditionsOf(&c.Head, "x-amz-copy-source-"), write.Condition(c)
 	o, err := h.Buckets.Versions().Change(c.Ctx, c.Bucket, c.Key, "", objects.ChangeOptions{Unversioned: true}, func(o *objects.Object) error {
