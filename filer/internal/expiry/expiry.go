@@ -18,6 +18,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/meta/lease"
 	"weed/internal/meta/paused"
 	"weed/internal/security/audit"
 	"weed/internal/task/outage"
@@ -145,8 +146,21 @@ func (w *Worker) step(ctx context.Context, in *objects.Bucket) (asOf time.Time, 
 		return p.AsOf, false, err
 	}
 	now, rules := w.Now(), xxhash.Sum64String(fmt.Sprint(in.Created.UnixNano(), in.Lifecycle))
+	save := func(ctx context.Context, was store.Version, holder string, until time.Time) (store.Version, error) {
+		p.Running, p.Owner, p.Until = p.Took == 0, holder, until
+		text, err := json.Marshal(&p)
+		if err != nil {
+			return 0, err
+		}
+		return w.Store.SetSetting(ctx, settingPrefix+in.Name, was, text)
+	}
+	row := lease.Row{Version: version}
+	if p.Running {
+		row.Holder, row.Until = p.Owner, p.Until
+	}
+	held := lease.Claim(lease.Config{Owner: w.Name, Term: w.lease(), Now: w.Now, Write: save}, row)
 	switch {
-	case p.Running && p.Owner != w.Name && now.Before(p.Until):
+	case held == nil:
 		return p.AsOf, false, nil
 	case p.Rules != rules, p.Began.After(now.Add(w.Day)): // a clock that was far ahead must not stop the passes
 		p = progress{Rules: rules, Began: now, AsOf: now}
@@ -155,22 +169,14 @@ func (w *Worker) step(ctx context.Context, in *objects.Bucket) (asOf time.Time, 
 	case !p.Running:
 		p = progress{Rules: rules, Began: now, AsOf: p.AsOf}
 	}
-	save := func() error {
-		p.Running, p.Owner, p.Until = p.Took == 0, w.Name, w.Now().Add(w.lease())
-		text, err := json.Marshal(&p)
-		if err == nil {
-			version, err = w.Store.SetSetting(ctx, settingPrefix+in.Name, version, text)
-		}
-		return err
-	}
-	if p.Owner != w.Name || now.After(p.Until.Add(-w.lease()/2)) {
-		err = save()
+	if p.Owner != w.Name || held.Remaining() < w.lease()/2 { // a new pass has no owner yet
+		err = held.Renew(ctx)
 	}
 	if err == nil {
 		err = w.advance(ctx, in, &p)
 	}
 	if err == nil {
-		err = save()
+		err = held.Renew(ctx) // saves the position, too
 	}
 	if errors.Is(err, store.ErrConflict) { // another server has taken the lease
 		return p.AsOf, false, nil

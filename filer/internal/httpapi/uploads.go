@@ -21,6 +21,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/task/retry"
 )
 
 // uploadsDir holds the resumable uploads. Each upload is a hidden, ordinary file that grows, and is finally renamed to its path. So all filers on the
@@ -101,7 +102,7 @@ func (a tusRoutes) findUpload(ctx context.Context, id string) (*openUpload, erro
 
 // endUpload aborts an upload, or removes the entry of a completed upload.
 func (a tusRoutes) endUpload(ctx context.Context, id string) error {
-	for tries := 0; ; tries++ {
+	return retry.While(tree.IsConflict, func() error {
 		u, err := a.findUpload(ctx, id)
 		if err != nil {
 			return err
@@ -110,10 +111,8 @@ func (a tusRoutes) endUpload(ctx context.Context, id string) error {
 		if err == nil {
 			a.Chunks.Collect()
 		}
-		if !tree.IsConflict(err) || tries == tree.MaxConflicts {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // uploadRequest rebuilds the request that started the upload.
@@ -230,7 +229,9 @@ func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
 	if err := a.notInBucket(ctx, q.Path); err != nil { // the directory may have become a bucket meanwhile
 		return err
 	}
-	for tries := 0; ; tries++ {
+	var raced, renamed bool
+	err = retry.While(func(error) bool { return raced }, func() error {
+		raced = false
 		old, target, err := a.Files.Find(ctx, q.Path)
 		if err = q.Condition.CheckTarget(old, err); err != nil && !tree.IsNotFound(err) {
 			return err
@@ -244,19 +245,20 @@ func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
 			e.MD5 = empty[:]
 		}
 		err = a.Files.RenameTo(ctx, u.path, u.version, q.Path, target, e.Encode(), effects)
-		if err == nil {
-			a.Chunks.Collect()
-			break
-		}
-		if !tree.IsConflict(err) && !tree.IsNotFound(err) || tries == tree.MaxConflicts {
+		if renamed = err == nil; !tree.IsConflict(err) && !tree.IsNotFound(err) {
 			return err
 		}
-		now, err := a.findUpload(ctx, u.id) // another request may have completed it
-		if err != nil || now.done {
-			return err
+		now, failure := a.findUpload(ctx, u.id) // another request may have completed it
+		if failure != nil || now.done {
+			return failure
 		}
-		u.entry, u.version = now.entry, now.version
+		u.entry, u.version, raced = now.entry, now.version, true
+		return err
+	})
+	if !renamed {
+		return err
 	}
+	a.Chunks.Collect()
 	// Keep a marker for a client that missed the response and asks again. If the marker can't be written, that client uploads the file again.
 	left := *u.entry
 	left.Chunks, left.MD5, left.Extended = nil, nil, tree.Merge(u.entry.Extended, map[string]string{tusDone: "true"})

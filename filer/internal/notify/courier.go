@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"weed/filer/store"
 	"weed/internal/bucket/events"
+	"weed/internal/meta/lease"
 	"weed/internal/meta/paused"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
@@ -29,7 +32,10 @@ const (
 // A courier delivers one queue while this server holds its lease.
 type courier struct {
 	targets *Targets
-	lease   *lease
+	queues  store.Queues
+	queue   string
+	lease   *lease.Lease
+	problem atomic.Pointer[string] // the last failure, which other servers read in the lease
 	hook    webhook
 	more    <-chan struct{} // gets a value when the worker sees waiting events
 	failing *outage.Outage
@@ -93,7 +99,7 @@ func (c *courier) await(ctx context.Context) (more bool) {
 
 // read returns the head of the queue. It reads the pause afterwards, so no event is sent that was written during a pause.
 func (c *courier) read(ctx context.Context) (window []parcel, ok bool) {
-	queued, err := c.lease.queues.Events(ctx, c.lease.queue, windowSize)
+	queued, err := c.queues.Events(ctx, c.queue, windowSize)
 	if err != nil {
 		return nil, false
 	}
@@ -137,7 +143,7 @@ func (c *courier) work(ctx context.Context, window []parcel) (result outcome, _ 
 		if len(accepted) > 0 {
 			// A server that stops still records its deliveries, so a restart repeats none.
 			recording, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTime)
-			err := c.lease.queues.Delivered(recording, c.lease.queue, accepted)
+			err := c.queues.Delivered(recording, c.queue, accepted)
 			if cancel(); err != nil {
 				return result, err
 			}
@@ -156,7 +162,7 @@ func (c *courier) work(ctx context.Context, window []parcel) (result outcome, _ 
 }
 
 func (c *courier) valid(ctx context.Context) error {
-	if c.lease.remaining() <= 0 {
+	if c.lease.Remaining() <= 0 {
 		return context.DeadlineExceeded
 	}
 	return ctx.Err()
@@ -232,6 +238,6 @@ func (c *courier) report() {
 	} else {
 		text = c.lastErr.Error()
 	}
-	c.lease.problem.Store(&text)
-	c.failing.Note(c.lastErr, "target", c.lease.queue)
+	c.problem.Store(&text)
+	c.failing.Note(c.lastErr, "target", c.queue)
 }

@@ -246,7 +246,7 @@ func TestAnotherServerGoesOn(t *testing.T) {
 		stop := x.start("two", x.targets)
 		x.put("k", 2)
 		x.put("k", 3)
-		x.want(x.after(usableTime, "t"), "k=2")
+		x.want(x.after(leaseTime*4/5, "t"), "k=2")
 		x.want(x.after(2*time.Second, "t"), "k=2 k=3")
 
 		// A server that stops hands over at once, and nothing is repeated.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/meta/lease"
 	"weed/internal/meta/paused"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
@@ -183,18 +184,20 @@ func (w *Worker) dispatch(ctx context.Context, q *store.Queue, l *line, hook web
 		return
 	}
 	stored := readLease(q)
-	if stored.Holder != "" && stored.Holder != w.Name && time.Since(l.leaseSeen) < leaseTime {
+	c := &courier{targets: w.Targets, queues: w.queues, queue: q.Name, hook: hook, failing: l.failing}
+	c.problem.Store(&stored.Problem)
+	c.lease = lease.Claim(lease.Config{Owner: w.Name, Term: leaseTime, Now: time.Now, Write: c.writeLease},
+		lease.Row{Version: q.LeaseVersion, Holder: stored.Holder, Until: l.leaseSeen.Add(leaseTime)})
+	if c.lease == nil {
 		return
 	}
 	ctx, stop := context.WithCancel(ctx)
 	done := make(chan struct{})
 	l.config, l.stop, l.more, l.done = q.Version, stop, make(chan struct{}, 1), done
-	c := &courier{targets: w.Targets, hook: hook, more: l.more, failing: l.failing,
-		lease: &lease{queues: w.queues, queue: q.Name, owner: w.Name, version: q.LeaseVersion}}
-	c.lease.problem.Store(&stored.Problem)
+	c.more = l.more
 	w.couriers.Go(func() {
 		defer close(done)
 		defer stop()
-		c.lease.hold(ctx, c.run)
+		c.lease.Hold(ctx, c.run) // if another server is faster, or the store fails, the next survey tries again
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"weed/filer/store"
+	"weed/internal/task/retry"
 )
 
 // Load stores a saved entry at a path, replacing any entry there. The entry keeps the chunks that it lists.
@@ -12,7 +13,7 @@ func (t *Tree) Load(ctx context.Context, path store.Path, e *Entry) error {
 	if path == "/" {
 		return nil
 	}
-	for tries := 0; ; tries++ {
+	return retry.While(IsConflict, func() error {
 		old, version, err := t.Find(ctx, path)
 		if err != nil && !IsNotFound(err) {
 			return err
@@ -25,8 +26,6 @@ func (t *Tree) Load(ctx context.Context, path store.Path, e *Entry) error {
 			_, err := t.PutRecord(ctx, path, version, store.Record{Dir: e.IsDir(), Value: e.Encode()}, effects)
 			return err
 		})
-		if !IsConflict(err) || tries == MaxConflicts {
-			return err
-		}
-	}
+		return err
+	})
 }

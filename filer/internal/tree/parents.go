@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"weed/filer/store"
+	"weed/internal/task/retry"
 )
 
 // PutRecord is like store.Put, but also creates missing parent directories.
@@ -13,30 +14,27 @@ func (t *Tree) PutRecord(ctx context.Context, path store.Path, was store.Version
 	return t.withParents(ctx, path, func() (store.Version, error) { return t.store.Put(ctx, path, was, rec, effects) })
 }
 
-// withParents runs do, which needs the parent of path, and creates the parent if it is missing. It gives up after MaxConflicts retries if another
-// client keeps removing the parent.
-func (t *Tree) withParents(ctx context.Context, path store.Path, do func() (store.Version, error)) (store.Version, error) {
-	for tries := 0; ; tries++ {
-		version, err := do()
-		missing := errors.Is(err, store.ErrNoParent) || errors.Is(err, store.ErrNotDirectory)
-		if !missing || tries == MaxConflicts {
-			return version, err
+// withParents runs do, which needs the parent of path, and creates the parent if it is missing. Another client may remove the parent again.
+func (t *Tree) withParents(ctx context.Context, path store.Path, do func() (store.Version, error)) (version store.Version, _ error) {
+	var missing bool // the last error is that of do, and says so
+	err := retry.While(func(error) bool { return missing }, func() (err error) {
+		if missing {
+			if err := t.EnsureDir(ctx, parent(path)); err != nil {
+				missing = false
+				return err
+			}
 		}
-		if err := t.EnsureDir(ctx, parent(path)); err != nil {
-			return 0, err
-		}
-	}
+		version, err = do()
+		missing = errors.Is(err, store.ErrNoParent) || errors.Is(err, store.ErrNotDirectory)
+		return err
+	})
+	return version, err
 }
 
 // EnsureDir creates a directory and its parents. Errors: store.ErrNotDirectory if a file is in the way.
 func (t *Tree) EnsureDir(ctx context.Context, path store.Path) error {
-	for tries := 0; ; tries++ {
-		err := t.ensureOnce(ctx, path)
-		raced := errors.Is(err, store.ErrNoParent) || IsConflict(err)
-		if !raced || tries == MaxConflicts {
-			return err
-		}
-	}
+	raced := func(err error) bool { return errors.Is(err, store.ErrNoParent) || IsConflict(err) }
+	return retry.While(raced, func() error { return t.ensureOnce(ctx, path) })
 }
 
 func (t *Tree) ensureOnce(ctx context.Context, path store.Path) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"weed/filer/store"
+	"weed/internal/task/retry"
 )
 
 // Remove deletes the entry at a path if the condition holds. A missing entry is not an error.
@@ -16,7 +17,9 @@ func (t *Tree) Remove(ctx context.Context, path store.Path, recursive bool, c Co
 	if IsReserved(path) {
 		return ErrReserved
 	}
-	for tries := 0; ; tries++ {
+	emptied := false // the directory had only expired entries
+	raced := func(err error) bool { return IsConflict(err) || emptied && errors.Is(err, store.ErrNotEmpty) }
+	return retry.While(raced, func() error {
 		e, version, err := t.Find(ctx, path)
 		if (err == nil || IsNotFound(err)) && c.check(e, err) != nil {
 			return ErrPrecondition
@@ -36,19 +39,17 @@ func (t *Tree) Remove(ctx context.Context, path store.Path, recursive bool, c Co
 				t.chunks.Collect()
 			}
 		}
-		switch {
-		case err == nil || IsNotFound(err):
-			return nil
-		case IsConflict(err) && tries < MaxConflicts:
-		case errors.Is(err, store.ErrNotEmpty) && tries < MaxConflicts:
-			gone, e := t.removeExpired(ctx, path)
-			if e != nil || !gone {
-				return errors.Join(e, err)
+		if errors.Is(err, store.ErrNotEmpty) {
+			var failure error
+			if emptied, failure = t.removeExpired(ctx, path); failure != nil || !emptied {
+				emptied, err = false, errors.Join(failure, err)
 			}
-		default:
-			return err
 		}
-	}
+		if IsNotFound(err) {
+			return nil
+		}
+		return err
+	})
 }
 
 // removeExpired removes expired entries from a directory, and reports whether the directory had no other entries.

@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"weed/filer/store"
+	"weed/internal/task/retry"
 )
 
 // Rename moves a file or a directory. The condition applies to the entry that is replaced.
 func (t *Tree) Rename(ctx context.Context, from, to store.Path, c Condition) error {
-	for tries := 0; ; tries++ {
+	return retry.While(IsConflict, func() error {
 		e, version, err := t.Find(ctx, from)
 		if err != nil {
 			return err
@@ -19,10 +20,8 @@ func (t *Tree) Rename(ctx context.Context, from, to store.Path, c Condition) err
 			return nil
 		}
 		err = t.renameOnce(ctx, from, version, to, c, e.IsDir())
-		if !IsConflict(err) || tries == MaxConflicts {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 func (t *Tree) renameOnce(ctx context.Context, from store.Path, version store.Version, to store.Path, c Condition, dir bool) error {

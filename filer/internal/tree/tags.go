@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"weed/filer/store"
+	"weed/internal/task/retry"
 )
 
 // The prefix and the size limit of tags.
@@ -57,7 +58,7 @@ func (t *Tree) ChangeTags(ctx context.Context, path store.Path, c Condition, cha
 	if IsReserved(path) {
 		return ErrReserved
 	}
-	for tries := 0; ; tries++ {
+	return retry.While(IsConflict, func() error {
 		e, version, err := t.Find(ctx, path)
 		if err != nil {
 			return err
@@ -70,8 +71,6 @@ func (t *Tree) ChangeTags(ctx context.Context, path store.Path, c Condition, cha
 			return err
 		}
 		_, err = t.store.Put(ctx, path, version, store.Record{Dir: e.IsDir(), Value: e.Encode()}, store.Effects{})
-		if !IsConflict(err) || tries == MaxConflicts {
-			return err
-		}
-	}
+		return err
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/task/retry"
 )
 
 // Write describes a write to a file, without its content.
@@ -51,29 +52,31 @@ type Change struct {
 // Commit applies a change, and retries if other clients change the path meanwhile. It always settles the upload. old and version are the results of
 // the caller's last Find.
 func (t *Tree) Commit(ctx context.Context, in *chunks.Pending, c Change, old *Entry, version store.Version) (*Entry, error) {
-	uses := in.Uses()
-	for tries := 0; ; tries++ {
-		e, effects, err := c.Compose(old)
-		if err == nil {
-			effects.Uses = uses
-			_, err = t.PutRecord(ctx, c.Path, version, store.Record{Value: e.Encode()}, effects)
-		}
-		switch {
-		case err == nil:
-			in.Settle(nil)
-			if len(effects.Drops) > 0 {
-				t.chunks.Collect()
-			}
-			return e, nil
-		case IsConflict(err) && tries < MaxConflicts:
+	var e *Entry
+	var effects store.Effects
+	uses, stale := in.Uses(), false
+	err := retry.While(IsConflict, func() (err error) {
+		if stale {
 			old, version, err = t.Find(ctx, c.Path)
-			if err = c.Check(old, err); err == nil || IsNotFound(err) {
-				continue
+			if err = c.Check(old, err); err != nil && !IsNotFound(err) {
+				return err
 			}
 		}
-		in.Settle(err)
+		stale = true
+		if e, effects, err = c.Compose(old); err != nil {
+			return err
+		}
+		effects.Uses = uses
+		_, err = t.PutRecord(ctx, c.Path, version, store.Record{Value: e.Encode()}, effects)
+		return err
+	})
+	if in.Settle(err); err != nil {
 		return nil, err
 	}
+	if len(effects.Drops) > 0 {
+		t.chunks.Collect()
+	}
+	return e, nil
 }
 
 // Compose builds the entry that results from the write and replaces old. old may be nil or expired.

@@ -12,14 +12,14 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/security/secret"
+	"weed/internal/task/retry"
 )
 
 const (
 	// Setting is the name of the ring in the store.
 	Setting = "encryption"
 	// ringLife is how long a change that another server makes may go unseen.
-	ringLife     = time.Second
-	maxConflicts = 100
+	ringLife = time.Second
 )
 
 // Settings is the part of a store.Store that keeps a ring.
@@ -121,7 +121,7 @@ func (r *Ring) change(ctx context.Context, edit func(*document, *secret.Secret) 
 	if s == nil {
 		return ErrNoSecret
 	}
-	for tries := 0; ; tries++ {
+	return retry.While(func(err error) bool { return errors.Is(err, store.ErrConflict) }, func() error {
 		text, stored, err := r.settings.Setting(ctx, Setting)
 		if err != nil {
 			return err
@@ -140,12 +140,11 @@ func (r *Ring) change(ctx context.Context, edit func(*document, *secret.Secret) 
 		if err != nil || string(next) == string(text) || len(d.Keys) == 0 && stored == 0 {
 			return err
 		}
-		if _, err = r.settings.SetSetting(ctx, Setting, stored, next); err == nil {
-			return r.Refresh(ctx)
-		} else if !errors.Is(err, store.ErrConflict) || tries == maxConflicts {
+		if _, err = r.settings.SetSetting(ctx, Setting, stored, next); err != nil {
 			return err
 		}
-	}
+		return r.Refresh(ctx)
+	})
 }
 
 // NewKey draws the key of a new object. The key is unlocked. Errors: ErrNoSecret, ErrSecret, ErrNoKey, ErrDeleting.
