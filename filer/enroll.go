@@ -13,6 +13,7 @@ import (
 	"weed/filer/internal/identity"
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/meta/capability"
 	"weed/internal/meta/fence"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
@@ -51,7 +52,8 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 	if err != nil {
 		return err
 	}
-	r := &storeReporter{Enrollment: e, store: deps.Store, alone: cfg.Alone, masters: masters, log: deps.Logger, identity: identity.New(deps.Store, deps.Logger, deps.Now)}
+	r := &storeReporter{Enrollment: e, store: deps.Store, can: capability.Of(deps.Store), alone: cfg.Alone, masters: masters, log: deps.Logger,
+		identity: identity.New(deps.Store, deps.Logger, deps.Now)}
 	if err := r.awaitVerdict(ctx); err != nil {
 		return errors.Join(err, masters.Close())
 	}
@@ -80,6 +82,7 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 type storeReporter struct {
 	Enrollment
 	store    store.Store
+	can      capability.Store
 	alone    bool
 	masters  *client.Client
 	log      *slog.Logger
@@ -147,8 +150,8 @@ func (r *storeReporter) keepReporting(ctx context.Context) error {
 
 // noteFence logs once why the store refuses this server.
 func (r *storeReporter) noteFence(ctx context.Context) {
-	if s, ok := r.store.(fence.Store); ok {
-		if now, err := s.Fence(ctx); err == nil && now.Phase != r.phase && now.Phase != fence.None {
+	if r.can.Fence != nil {
+		if now, err := r.can.Fence.Fence(ctx); err == nil && now.Phase != r.phase && now.Phase != fence.None {
 			r.phase = now.Phase
 			r.log.Warn(now.Err().Error())
 		}
@@ -167,11 +170,11 @@ func (r *storeReporter) look(ctx context.Context) error {
 	}
 	r.report.Empty, r.report.Joined, r.report.Shared = s.Empty, s.Joined, s.Shared
 	r.report.Forced = r.report.Applies && r.AcceptEmpty
-	if several, ok := r.store.(store.Degradable); ok {
-		r.report.Degraded = oneLine(several.Degraded())
+	if r.can.Degradable != nil {
+		r.report.Degraded = oneLine(r.can.Degradable.Degraded())
 	}
-	if replicated, ok := r.store.(store.Replicated); ok {
-		r.report.Copies = replicated.Copies()
+	if r.can.Replicated != nil {
+		r.report.Copies = r.can.Replicated.Copies()
 	} else if r.alone {
 		r.report.Copies = 1
 	}

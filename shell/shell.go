@@ -183,7 +183,8 @@ func (s *Shell) runLine(ctx context.Context, line string) error {
 // findServer finds the filer or the gateway that a command needs.
 func (s *Shell) findServer(ctx context.Context, command string) (err error) {
 	switch {
-	case strings.HasPrefix(command, "fs.") || strings.HasPrefix(command, "s3.kms.") || strings.HasPrefix(command, "s3.target.") || slices.Contains([]string{"s3.bucket.convert", "s3.pause", "s3.resume"}, command):
+	case strings.HasPrefix(command, "fs.") || strings.HasPrefix(command, "s3.kms.") || strings.HasPrefix(command, "s3.target.") ||
+		slices.Contains([]string{"s3.bucket.convert", "s3.pause", "s3.resume", "store.upgrade"}, command):
 		if s.findFiler != nil {
 			s.env.Filer, err = s.findFiler(ctx)
 		}

@@ -2,12 +2,14 @@ package shell
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 
+	"weed/client"
 	"weed/internal/wire"
 )
 
@@ -24,6 +26,12 @@ var storeCommands = []Spec{
 			"files stay on the volumes. If a server starts with the store again, the store is known again.",
 		Example: "store.forget 5f0c2a9e41d7b386", Complete: completeStores,
 		New: func() Command { return new(storeForget) },
+	},
+	{
+		Name: "store.upgrade", Short: "Raise the format of the metadata store, once all servers are upgraded.",
+		Long: "Afterwards objects keep a legal hold that is OFF, the ARN of their key, and BucketKeyEnabled. Release 0.3.0 can no longer\n" +
+			"use the store, and there is no way back. The command changes nothing while a server of that release uses the store.",
+		Example: "store.upgrade -yes", New: func() Command { return new(storeUpgrade) },
 	},
 }
 
@@ -93,6 +101,38 @@ func (c *storeForget) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, map[string]string{"forgotten": c.id}, func(w io.Writer) { fmt.Fprintf(w, "The store %s is forgotten.\n", c.id) })
+}
+
+type storeUpgrade struct {
+	noArgs
+	output
+	consent
+}
+
+func (c *storeUpgrade) Flags(f *Flags) {
+	c.output.Flags(f)
+	c.consent.Flags(f)
+}
+
+func (c *storeUpgrade) Run(ctx context.Context, e *Env) error {
+	now, err := e.Filer.StoreFormat(ctx)
+	if errors.Is(err, client.ErrNotFound) || err == nil && now.Latest == 0 {
+		return errors.New("this filer runs an older release: upgrade all servers first")
+	}
+	if err == nil && now.Obstacle != "" {
+		err = errors.New(now.Obstacle)
+	}
+	if err == nil && now.Format < now.Latest {
+		if err = c.obtain(ctx, e, "This raises the format of the metadata store. Release 0.3.0 can't use the store afterwards, and there is no way back"); err == nil {
+			now, err = e.Filer.UpgradeStore(ctx)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.print(e, now, func(w io.Writer) {
+		fmt.Fprintf(w, "The metadata store has format %d, which is the latest.\n", now.Format)
+	})
 }
 
 func completeStores(ctx context.Context, e *Env) (ids []string, err error) {

@@ -11,11 +11,10 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
+	"weed/internal/meta/capability"
 	"weed/internal/task/lanes"
+	"weed/internal/task/retry"
 )
-
-// maxConflicts is how many changes of others a change of the same object lives through.
-const maxConflicts = 1000
 
 // Blobs keeps the bytes of objects: what this package needs of a filer.
 type Blobs interface {
@@ -54,15 +53,31 @@ type Buckets struct {
 	catalog catalog
 	crypter crypter
 
-	ringReadAfter sync.Map // bucket -> store.Version: see Keys.keeps
-
-	eventsWritten chan struct{}
+	contents contents
+	keys     Keys
+	events   Events
 }
 
-// New returns the buckets of a store.
+// Open returns the buckets of a store. Errors: store.ErrNoBuckets.
+func Open(s store.Store, blobs Blobs, now func() time.Time) (*Buckets, error) {
+	rows, err := s.Buckets()
+	if err != nil {
+		return nil, err
+	}
+	b := New(rows, blobs, now)
+	if capability.Of(s).Census != nil {
+		b.catalog.gate.store = s
+	}
+	return b, nil
+}
+
+// New is Open without access to the store's settings. The buckets read all formats, and write only the first.
 func New(rows store.Buckets, blobs Blobs, now func() time.Time) *Buckets {
-	return &Buckets{rows: rows, blobs: blobs, now: now, catalog: catalog{rows: rows}, eventsWritten: make(chan struct{}, 1),
-		crypter: crypter{hashes: newHashes()}}
+	b := &Buckets{rows: rows, blobs: blobs, now: now, catalog: catalog{rows: rows, can: capability.OfBuckets(rows)}, crypter: crypter{hashes: newHashes()}}
+	b.contents = contents{blobs: blobs, rows: rows, crypter: &b.crypter, now: now}
+	b.keys = Keys{crypter: &b.crypter, ringReadAfter: &sync.Map{}, b: b}
+	b.events = Events{queues: b.catalog.can.Queues, written: make(chan struct{}, 1), b: b}
+	return b
 }
 
 // Create makes a bucket. Errors: ErrBucketExists, with the bucket that is there; ErrInTree, ErrConverting.
@@ -99,26 +114,29 @@ func (b *Buckets) Bucket(ctx context.Context, name string) (*Bucket, error) {
 // ChangeBucket changes a bucket's owner or settings. change is called again when somebody else was faster; its error
 // ends it. Errors: ErrNoBucket, ErrPermanent, ErrNotVersioned, ErrNotExtended.
 func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bucket) error) (*Bucket, error) {
-	for tries := 0; ; tries++ {
+	var next Bucket
+	err := retry.While(isConflict, func() error {
 		old, err := b.catalog.read(ctx, name)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		next := *old
+		next = *old
 		if err := change(&next); err != nil {
-			return nil, err
+			return err
 		}
-		next.Name = name
-		if err = b.catalog.write(ctx, old, &next); !isConflict(err) || tries == maxConflicts {
-			return &next, err
-		}
+		next.Name, next.unknown = name, old.unknown
+		return b.catalog.write(ctx, old, &next)
+	})
+	if err != nil {
+		return nil, err
 	}
+	return &next, nil
 }
 
 // RemoveBucket removes a bucket that holds no objects. Uploads that are open go with it. Errors: ErrNoBucket,
 // ErrBucketNotEmpty.
 func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
-	for tries := 0; ; tries++ {
+	return retry.While(isConflict, func() error {
 		rec, err := b.rows.Bucket(ctx, name)
 		if err != nil {
 			return err
@@ -131,15 +149,13 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 		if err = b.catalog.remove(ctx, name, rec.Version); err == nil {
 			b.blobs.Collect(true)
 		}
-		if !isConflict(err) || tries == maxConflicts {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // Ping returns nil if the store answers and takes writes.
 func (b *Buckets) Ping(ctx context.Context) error {
-	if s, ok := b.rows.(interface{ Ping(context.Context) error }); ok {
+	if s := b.catalog.can.Pinger; s != nil {
 		return s.Ping(ctx)
 	}
 	_, err := b.Buckets(ctx, "", "", 1)

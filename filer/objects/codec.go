@@ -20,6 +20,7 @@ const (
 	contentLayout  = 0x82
 	bucketLayout   = 0x83
 	extendedLayout = 0x84 // of a bucket
+	fieldsLayout   = 0x85 // of an extended bucket with numbered fields
 )
 
 // errValue says that a value is none that this program writes.
@@ -32,6 +33,7 @@ const (
 	flagLineage               // the head has a lineage, and the fraction of a second of its lock
 	flagACL                   // the head has an access control list
 	flagEncrypted             // the head has the fields of encryption. Older releases refuse it, and so never serve ciphertext
+	flagFields                // the head has numbered fields. Release 0.3.0 refuses it
 	flagsKnown    = 1<<iota - 1
 )
 
@@ -192,6 +194,10 @@ func (o *Object) encode() (head, body []byte) {
 		b = codec.AppendText(append(b, byte(o.Encryption.Mode)), o.Encryption.Key)
 		b = codec.AppendText(codec.AppendText(b, string(o.veil.envelope)), o.veil.digests)
 	}
+	if o.hasFields() {
+		b[1] |= flagFields
+		b = objectFields.append(b, o, o.unknown)
+	}
 	for _, texts := range []map[string]string{o.Headers, o.Metadata, o.Tags} {
 		b = codec.AppendTexts(b, texts)
 	}
@@ -215,7 +221,7 @@ func (o *Object) encode() (head, body []byte) {
 
 // decodeBrief reads what listings of S3 show of an object, which is the first part of its head. The rest of the head is left in
 // the decoder. Texts lie in the head from now on: a store gives each row away.
-func (o *Object) decodeBrief(head []byte) (*codec.Decoder, error) {
+func (o *Object) decodeBrief(head []byte) (_ *codec.Decoder, err error) {
 	if len(head) < 2 || head[0] != headLayout || head[1] > flagsKnown {
 		return nil, fmt.Errorf("%w: unknown layout", errValue)
 	}
@@ -246,6 +252,11 @@ func (o *Object) decodeBrief(head []byte) (*codec.Decoder, error) {
 		o.veil = &veil{etag: o.ETag, envelope: sse.Envelope(d.Text()), digests: d.Text()}
 		if o.Encryption.Mode == sse.None || o.Encryption.Mode > sse.Customer {
 			d.Fail()
+		}
+	}
+	if head[1]&flagFields != 0 { // listings read them, too: a required field may change what the fields above mean
+		if o.unknown, err = objectFields.decode(d, o); err != nil {
+			return nil, err
 		}
 	}
 	if d.Bad() {
@@ -336,7 +347,11 @@ func (b *Bucket) encode() []byte {
 		v = binary.AppendUvarint(v, uint64(n))
 	}
 	v = codec.AppendText(codec.AppendText(v, b.Lifecycle), b.Ownership)
-	return appendRule(v, b.Encryption)
+	if v = appendRule(v, b.Encryption); !b.hasFields() {
+		return v
+	}
+	v[0] = fieldsLayout
+	return bucketFields.append(v, b, b.unknown)
 }
 
 // Flags of a bucket's encryption.
@@ -364,8 +379,8 @@ func decodeRule(d *codec.Decoder) sse.Rule {
 	return sse.Rule{Mode: mode, KeyID: d.Text(), BucketKey: flags&ruleBucketKey != 0, BlocksCustomer: flags&ruleBlocksCustomer != 0}
 }
 
-func decodeBucket(name string, value []byte) (*Bucket, error) {
-	if len(value) == 0 || value[0] != bucketLayout && value[0] != extendedLayout {
+func decodeBucket(name string, value []byte) (_ *Bucket, err error) {
+	if len(value) == 0 || value[0] != bucketLayout && !IsExtended(value) {
 		return nil, fmt.Errorf("bucket %s: %w: unknown layout", name, errValue)
 	}
 	d := codec.NewDecoder(value[1:])
@@ -376,6 +391,11 @@ func decodeBucket(name string, value []byte) (*Bucket, error) {
 		b.Quota, b.Lifecycle, b.Ownership = store.Usage{Objects: d.Size(), Bytes: d.Size()}, d.Text(), d.Text()
 		b.Encryption = decodeRule(d)
 	}
+	if value[0] == fieldsLayout {
+		if b.unknown, err = bucketFields.decode(d, b); err != nil {
+			return nil, fmt.Errorf("bucket %s: %w", name, err)
+		}
+	}
 	if !d.Done() || b.Versioning != Unversioned && b.Versioning != Enabled && b.Versioning != Suspended {
 		return nil, fmt.Errorf("bucket %s: %w", name, errValue)
 	}
@@ -383,7 +403,9 @@ func decodeBucket(name string, value []byte) (*Bucket, error) {
 }
 
 // IsExtended is store.Options.IsExtended.
-func IsExtended(value []byte) bool { return len(value) > 0 && value[0] == extendedLayout }
+func IsExtended(value []byte) bool {
+	return len(value) > 0 && (value[0] == extendedLayout || value[0] == fieldsLayout)
+}
 
 // IsMarker is store.Options.IsMarker.
 func IsMarker(head []byte) bool {

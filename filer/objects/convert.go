@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func (b *Buckets) Adopt(ctx context.Context, bucket string, files []File) error 
 		for i := range f.Chunks {
 			o.Size += f.Chunks[i].Size
 		}
-		err := checkKey(o.Key)
+		err := cmp.Or(checkKey(o.Key), b.catalog.gate.fit(ctx, &o))
 		if err == nil {
 			var edit store.Edit
 			edit, err = o.write(store.Objects, "", 0)

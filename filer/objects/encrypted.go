@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weed/filer/codec"
+	"weed/filer/store"
 	"weed/internal/bucket/sse"
 )
 
@@ -165,7 +166,7 @@ func (c *crypter) revealed(ctx context.Context, o *Object, err error) (*Object, 
 // begin gives a new object or upload its encryption, and a new key if it needs one.
 func (c *crypter) begin(ctx context.Context, in *Bucket, o *Object) error {
 	choice := in.Encryption.Apply(o.Encryption)
-	o.Encryption, o.veil = sse.Choice{Mode: choice.Mode, Key: choice.Key}, nil
+	o.Encryption, o.veil = choice.Stored(), nil
 	switch {
 	case choice.Mode == sse.None:
 		return nil
@@ -182,23 +183,28 @@ func (c *crypter) begin(ctx context.Context, in *Bucket, o *Object) error {
 }
 
 // contents moves the bytes of objects to and from Blobs, and encrypts and decrypts them on the way.
-type contents struct{ b *Buckets }
+type contents struct {
+	blobs   Blobs
+	rows    store.Buckets // has the chunks of parts
+	crypter *crypter
+	now     func() time.Time
+}
 
 // upload stores a body, and describes it in o. If o has a veil, its key must be unlocked.
-func (c contents) upload(ctx context.Context, bucket, key string, o *Object, body io.Reader, size int64) (*Upload, error) {
+func (c *contents) upload(ctx context.Context, bucket, key string, o *Object, body io.Reader, size int64) (*Upload, error) {
 	if o.veil == nil {
-		up, err := c.b.blobs.Upload(ctx, bucket, key, body, size)
+		up, err := c.blobs.Upload(ctx, bucket, key, body, size)
 		if err == nil {
 			o.Size, o.ETag, o.content = up.Size, hex.EncodeToString(up.MD5[:]), content{chunks: up.Chunks}
 		}
 		return up, err
 	}
-	sums := c.b.crypter.hashes.begin(body, size)
+	sums := c.crypter.hashes.begin(body, size)
 	encrypter := o.veil.key.Encrypt(body, sums.add)
 	if size > 0 {
 		size = sse.StoredSize(size)
 	}
-	up, err := c.b.blobs.Upload(ctx, bucket, key, ciphertext{encrypter}, size)
+	up, err := c.blobs.Upload(ctx, bucket, key, ciphertext{encrypter}, size)
 	stream, md5 := encrypter.Finish(), sums.finish()
 	if err == nil {
 		o.Size, o.ETag, o.content = stream.Size, hex.EncodeToString(md5), content{chunks: up.Chunks, streams: []sse.Stream{stream}}
@@ -212,7 +218,7 @@ type ciphertext struct{ io.Reader }
 func (ciphertext) SkipMD5() {}
 
 // openPlain reads plain bytes of an object.
-func (c contents) openPlain(ctx context.Context, bucket string, o *Object, start, length int64) (io.ReadCloser, error) {
+func (c *contents) openPlain(ctx context.Context, bucket string, o *Object, start, length int64) (io.ReadCloser, error) {
 	if o.veil == nil {
 		return c.open(ctx, bucket, o, start, length)
 	}
@@ -229,12 +235,12 @@ func (c contents) openPlain(ctx context.Context, bucket string, o *Object, start
 
 // Stored opens the content of a version as it is stored, without decrypting it. o is a result of Head. See PutOptions.CopyOf. Errors: ErrGone.
 func (v Versions) Stored(ctx context.Context, bucket string, o *Object) (io.ReadCloser, error) {
-	return contents(v).open(ctx, bucket, o, 0, o.StoredSize())
+	return v.contents.open(ctx, bucket, o, 0, o.StoredSize())
 }
 
 // uploadCopy stores the encrypted content of from again, and describes it in o. It needs no key.
-func (c contents) uploadCopy(ctx context.Context, bucket string, o, from *Object, stored io.Reader) (*Upload, error) {
-	up, err := c.b.blobs.Upload(ctx, bucket, o.Key, ciphertext{stored}, from.StoredSize())
+func (c *contents) uploadCopy(ctx context.Context, bucket string, o, from *Object, stored io.Reader) (*Upload, error) {
+	up, err := c.blobs.Upload(ctx, bucket, o.Key, ciphertext{stored}, from.StoredSize())
 	if err != nil {
 		return nil, err
 	}

@@ -30,19 +30,20 @@ func (b *Bucket) EventRules() (events.Rules, error) {
 }
 
 // Events are the event notifications of the buckets.
-type Events struct{ b *Buckets }
-
-// Events returns the event notifications.
-func (b *Buckets) Events() Events { return Events{b} }
-
-// Queues returns the queues of the targets. ok is false if the store has none.
-func (e Events) Queues() (_ store.Queues, ok bool) {
-	queues, ok := e.b.rows.(store.Queues)
-	return queues, ok
+type Events struct {
+	queues  store.Queues // nil for a store without queues
+	written chan struct{}
+	b       *Buckets // has the rules
 }
 
+// Events returns the event notifications.
+func (b *Buckets) Events() Events { return b.events }
+
+// Queues returns the queues of the targets. ok is false if the store has none.
+func (e Events) Queues() (_ store.Queues, ok bool) { return e.queues, e.queues != nil }
+
 // Written gets a value after this process has written events. It is for one receiver.
-func (e Events) Written() <-chan struct{} { return e.b.eventsWritten }
+func (e Events) Written() <-chan struct{} { return e.written }
 
 // SetRules replaces the rules of a bucket. Errors: ErrNoBucket, ErrNoTarget, ErrNotExtended.
 func (e Events) SetRules(ctx context.Context, bucket string, rules events.Rules) (err error) {

@@ -73,11 +73,11 @@ func (b *Buckets) PartsOf(ctx context.Context, bucket string, o *Object, after, 
 }
 
 // open reads bytes of a content as it is stored.
-func (c contents) open(ctx context.Context, bucket string, o *Object, start, length int64) (io.ReadCloser, error) {
+func (c *contents) open(ctx context.Context, bucket string, o *Object, start, length int64) (io.ReadCloser, error) {
 	if o.content.upload == "" {
-		return c.b.blobs.Open(ctx, o.content.chunks, start, length)
+		return c.blobs.Open(ctx, o.content.chunks, start, length)
 	}
-	r := &partsReader{ctx: ctx, b: c.b, bucket: bucket, upload: o.content.upload, parts: o.content.parts, skip: start, left: length}
+	r := &partsReader{ctx: ctx, from: c, bucket: bucket, upload: o.content.upload, parts: o.content.parts, skip: start, left: length}
 	if o.veil != nil {
 		r.parts = slices.Clone(r.parts)
 		for i := range r.parts {
@@ -94,7 +94,7 @@ func (c contents) open(ctx context.Context, bucket string, o *Object, start, len
 // partsReader reads the parts of an object one after the other. It looks their chunks up as it comes to them.
 type partsReader struct {
 	ctx    context.Context
-	b      *Buckets
+	from   *contents
 	bucket string
 	upload string
 	parts  []partSize    // that were not opened yet
@@ -128,7 +128,7 @@ func (r *partsReader) next() error {
 		return err
 	}
 	length := min(r.left, size-r.skip)
-	if r.now, err = r.b.blobs.Open(r.ctx, chunks, r.skip, length); err != nil {
+	if r.now, err = r.from.blobs.Open(r.ctx, chunks, r.skip, length); err != nil {
 		return err
 	}
 	r.parts, r.skip, r.left = r.parts[n:], 0, r.left-length
@@ -139,7 +139,7 @@ func (r *partsReader) next() error {
 func (r *partsReader) chunks(parts []partSize) (chunks []codec.Chunk, size int64, err error) {
 	opts := store.PageOptions{Prefix: r.upload, From: store.Name{Key: r.upload, ID: partID(parts[0].number)}, Limit: len(parts), Bodies: true}
 	for more := true; more && len(parts) > 0; {
-		page, err := r.b.rows.Rows(r.ctx, r.bucket, store.Parts, opts)
+		page, err := r.from.rows.Rows(r.ctx, r.bucket, store.Parts, opts)
 		if err != nil {
 			return nil, 0, err
 		}

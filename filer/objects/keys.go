@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"weed/internal/bucket/sse"
 )
@@ -16,10 +17,14 @@ func (b *Buckets) WithKeys(ring *sse.Ring) *Buckets {
 }
 
 // Keys does what concerns both the named encryption keys and the objects.
-type Keys struct{ b *Buckets }
+type Keys struct {
+	crypter       *crypter
+	ringReadAfter *sync.Map // bucket -> store.Version: see keeps
+	b             *Buckets  // whose objects need the keys
+}
 
 // Keys returns the encryption keys of the buckets.
-func (b *Buckets) Keys() Keys { return Keys{b} }
+func (b *Buckets) Keys() Keys { return b.keys }
 
 // SetRule sets the encryption of a bucket's new objects. It refuses a rule that would make every write fail.
 // Errors: those of ChangeBucket and of sse.Ring.NewKey.
@@ -27,7 +32,7 @@ func (k Keys) SetRule(ctx context.Context, bucket string, rule sse.Rule) error {
 	_, err := k.b.ChangeBucket(ctx, bucket, func(in *Bucket) error {
 		in.Encryption = rule
 		var trial Object
-		if err := k.b.crypter.begin(ctx, in, &trial); err != nil {
+		if err := k.crypter.begin(ctx, in, &trial); err != nil {
 			return err
 		}
 		return k.keeps(ctx, in, &trial)
@@ -37,7 +42,14 @@ func (k Keys) SetRule(ctx context.Context, bucket string, rule sse.Rule) error {
 
 // Admit returns the error that Put would return for the encryption of an object, before it reads the body.
 func (k Keys) Admit(ctx context.Context, in *Bucket, asked sse.Choice) error {
-	return k.b.crypter.begin(ctx, in, &Object{Encryption: asked})
+	return k.crypter.begin(ctx, in, &Object{Encryption: asked})
+}
+
+// Chosen returns the encryption that a new object would show.
+func (k Keys) Chosen(ctx context.Context, in *Bucket, asked sse.Choice) (sse.Choice, error) {
+	o := Object{Encryption: in.Encryption.Apply(asked).Stored()}
+	err := k.b.catalog.gate.fit(ctx, &o)
+	return o.Encryption, err
 }
 
 // keeps refuses an object whose named key is being deleted, or is gone. The change that relies on it must be conditional on in.
@@ -45,18 +57,18 @@ func (k Keys) Admit(ctx context.Context, in *Bucket, asked sse.Choice) error {
 // A deletion marks the key, gives every bucket a new version, and then looks for objects. The ring is read after each version of a bucket.
 // So a change either sees the mark, or is committed before the search.
 func (k Keys) keeps(ctx context.Context, in *Bucket, o *Object) error {
-	ring := k.b.crypter.ring
+	ring := k.crypter.ring
 	if o.Encryption.Mode != sse.KMS || o.Encryption.Key == sse.DefaultKey {
 		return nil
 	}
 	if ring == nil {
 		return sse.ErrNoSecret
 	}
-	if seen, _ := k.b.ringReadAfter.Load(in.Name); seen != in.version {
+	if seen, _ := k.ringReadAfter.Load(in.Name); seen != in.version {
 		if err := ring.Refresh(ctx); err != nil {
 			return err
 		}
-		k.b.ringReadAfter.Store(in.Name, in.version)
+		k.ringReadAfter.Store(in.Name, in.version)
 	}
 	return ring.Keeps(ctx, o.veil.envelope)
 }
@@ -84,7 +96,7 @@ func (u *KeyUse) refusal(name string, force bool) error {
 // Delete deletes a named key. With force it deletes a key that versions need, unless one of them is locked. It reads all buckets twice.
 // Errors: ErrKeyInUse, and those of sse.Ring.Delete.
 func (k Keys) Delete(ctx context.Context, name string, force bool) (use KeyUse, err error) {
-	ring := k.b.crypter.ring
+	ring := k.crypter.ring
 	if ring == nil {
 		return use, sse.ErrNoSecret
 	}

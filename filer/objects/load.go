@@ -9,6 +9,7 @@ import (
 	"weed/filer/codec"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/task/retry"
 )
 
 // Chunks returns the chunks that a row refers to.
@@ -41,7 +42,7 @@ func (b *Buckets) LoadBucket(ctx context.Context, name string, value []byte) err
 	if err != nil {
 		return err
 	}
-	for tries := 0; ; tries++ {
+	return retry.While(isConflict, func() error {
 		rec, err := b.rows.Bucket(ctx, name)
 		if err != nil && !errors.Is(err, ErrNoBucket) {
 			return err
@@ -59,10 +60,8 @@ func (b *Buckets) LoadBucket(ctx context.Context, name string, value []byte) err
 		if err = b.catalog.write(ctx, old, &next); err == nil && next.Quota != (store.Usage{}) {
 			_, err = b.Quotas().Held(ctx, name)
 		}
-		if !isConflict(err) || tries == maxConflicts {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // LoadRow puts a row that was saved in place of the one that is there, with the chunks that it refers to. A version takes its place among the
@@ -75,6 +74,9 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 		return fmt.Errorf("%q: %w", row.Key, ErrTooLarge)
 	}
 	next, err := objectOf(row)
+	if err == nil {
+		err = b.catalog.gate.admitSaved(ctx, next)
+	}
 	if err != nil {
 		return err
 	}
@@ -171,7 +173,7 @@ func (v Versions) Has(ctx context.Context, bucket string, set store.Set, row *st
 	var there *Object
 	if set != store.Parts {
 		there, err = v.find(ctx, bucket, saved.Key, saved.Version())
-	} else if part, failure := v.b.rows.Row(ctx, bucket, set, row.Name); failure == nil {
+	} else if part, failure := v.rowStore.Row(ctx, bucket, set, row.Name); failure == nil {
 		there, err = objectOf(&part)
 	} else if !isMissing(failure) {
 		err = failure

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
+	"weed/internal/task/retry"
 )
 
 // A mutation plans one atomic change of a bucket. No other code removes or replaces a version, so locks are enforced here.
@@ -34,27 +36,31 @@ func (b *Buckets) mutate(ctx context.Context, bucket string, plan func(*mutation
 	if err != nil {
 		return 0, err
 	}
-	for tries := 0; ; tries++ {
+	var again bool
+	err = retry.While(func(error) bool { return again }, func() error {
 		m := &mutation{ctx: ctx, b: b, in: in, now: b.now()}
+		version, again = 0, false
 		err := plan(m)
 		commits := err == nil && len(m.change.Edits) > 0
 		if commits {
-			if version, err = m.commit(); !isConflict(err) || tries == maxConflicts {
-				return version, err
+			if version, err = m.commit(); !isConflict(err) {
+				return err
 			}
 		} else if !stale || err == nil && m.probes || errors.Is(err, ErrUnavailable) {
-			return 0, err
+			return err
 		}
 		// Without a commit the store has not compared the settings. The refusal, or the empty plan, may be the result of stale ones.
 		fresh, failure := b.catalog.refresh(ctx, bucket)
 		if failure != nil {
-			return 0, failure
+			return failure
 		}
 		if !commits && fresh.version == in.version {
-			return 0, err
+			return err
 		}
-		in, stale = fresh, false
-	}
+		in, stale, again = fresh, false, true
+		return cmp.Or(err, store.ErrConflict)
+	})
+	return version, err
 }
 
 func (m *mutation) commit() (store.Version, error) {
@@ -73,7 +79,7 @@ func (m *mutation) commit() (store.Version, error) {
 	}
 	if err == nil && len(c.Events) > 0 {
 		select {
-		case m.b.eventsWritten <- struct{}{}:
+		case m.b.events.written <- struct{}{}:
 		default:
 		}
 	}
@@ -155,6 +161,10 @@ func (o *Object) lacksContent() bool {
 func (m *mutation) place(o *Object, latest bool) error {
 	if o.lacksContent() {
 		return errPartial
+	}
+	o.HoldOff = o.HoldOff && m.in.Locking.Enabled && !o.Lock.Hold
+	if err := m.b.catalog.gate.fit(m.ctx, o); err != nil {
+		return err
 	}
 	set, id := store.Objects, ""
 	if !latest || o.DeleteMarker {

@@ -13,6 +13,7 @@
 //   - The content of an encrypted object, its MD5 and its checksums reach Blobs and the store only as ciphertext (encrypted.go).
 //   - Completing an upload writes one record, however many parts it has.
 //   - Every change of a version is a mutation (mutation.go), which enforces locks and quotas, and follows the bucket's settings of that moment.
+//   - No row gets a numbered field (fields.go) before the format of the store is raised (gate.go).
 //   - The latest version of a key is in the set Objects, unless it is a delete marker. All other versions are in History.
 package objects
 
@@ -40,6 +41,7 @@ type Bucket struct {
 
 	extended bool // the bucket has or has had one of those settings, and older releases can't open it
 	version  store.Version
+	unknown  unknownFields
 
 	eventRules events.Rules // of its settings; only a bucket that a mutation works in has them
 }
@@ -60,6 +62,7 @@ type Object struct {
 	Metadata     map[string]string // the user's, by their names without x-amz-meta-
 	Tags         map[string]string
 	Lock         Lock
+	HoldOff      bool   // the legal hold was set to OFF, which S3 tells from one that was never set
 	ACL          string // in its stored form; "" if only the owner is named
 	WriteID      string // of the request that wrote it
 	Parts        int    // that it was uploaded in; 0 for an object that came as a whole
@@ -70,6 +73,7 @@ type Object struct {
 	content content
 	lineage lineage
 	version store.Version
+	unknown unknownFields
 	rowID   string // in History; "" in Objects
 }
 

@@ -59,7 +59,7 @@ func (b *Buckets) Put(ctx context.Context, bucket string, o *Object, body io.Rea
 		return nil, err
 	}
 	next := *o
-	up, err := contents{b}.uploadObject(ctx, seenIn, &next, body, size, &opts)
+	up, err := b.contents.uploadObject(ctx, seenIn, &next, body, size, &opts)
 	if err != nil {
 		return nil, err
 	}
@@ -91,17 +91,17 @@ func (b *Buckets) Put(ctx context.Context, bucket string, o *Object, body io.Rea
 }
 
 // uploadObject stores the body of a Put, and completes the description in o. After an error there is nothing to settle.
-func (c contents) uploadObject(ctx context.Context, in *Bucket, o *Object, body io.Reader, size int64, opts *PutOptions) (up *Upload, err error) {
+func (c *contents) uploadObject(ctx context.Context, in *Bucket, o *Object, body io.Reader, size int64, opts *PutOptions) (up *Upload, err error) {
 	asStored := opts.CopyOf != nil && opts.CopyOf.veil != nil
 	if asStored {
 		up, err = c.uploadCopy(ctx, in.Name, o, opts.CopyOf, body)
-	} else if err = c.b.crypter.begin(ctx, in, o); err == nil {
+	} else if err = c.crypter.begin(ctx, in, o); err == nil {
 		up, err = c.upload(ctx, in.Name, o.Key, o, body, size)
 	}
 	if err != nil {
 		return nil, err
 	}
-	o.Modified, o.WriteID, o.Parts, o.DeleteMarker = c.b.now(), opts.WriteID, 0, false
+	o.Modified, o.WriteID, o.Parts, o.DeleteMarker = c.now(), opts.WriteID, 0, false
 	if opts.CopyOf != nil { // also those of a multipart upload: clients compare them with what they had
 		o.ETag, o.Checksums = opts.CopyOf.ETag, opts.CopyOf.Checksums
 	}

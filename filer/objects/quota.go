@@ -11,19 +11,21 @@ import (
 const earlyQuotaBytes = 1 << 20
 
 // Quotas sets the quotas of buckets, and reports what counts against them.
-type Quotas struct{ b *Buckets }
+type Quotas struct {
+	counts store.Extended // nil for a store without quotas
+	b      *Buckets
+}
 
 // Quotas returns the quotas of the buckets.
-func (b *Buckets) Quotas() Quotas { return Quotas{b} }
+func (b *Buckets) Quotas() Quotas { return Quotas{counts: b.catalog.can.Extended, b: b} }
 
 // Held returns what counts against the quota of a bucket: all versions but delete markers, and unfinished uploads. The bytes of these uploads are
 // known only while the bucket has a quota. Errors: ErrNoBucket, ErrNotExtended, store.ErrNotCounted.
 func (q Quotas) Held(ctx context.Context, bucket string) (store.Usage, error) {
-	extended, ok := q.b.rows.(store.Extended)
-	if !ok {
+	if q.counts == nil {
 		return store.Usage{}, ErrNotExtended
 	}
-	return extended.Held(ctx, bucket)
+	return q.counts.Held(ctx, bucket)
 }
 
 // Set sets the quota of a bucket. The zero quota is none. A bucket that holds more already keeps it. Errors: ErrNoBucket, ErrNotExtended.

@@ -48,10 +48,16 @@ func (v Versions) EachSaved(ctx context.Context, bucket, only string, visit func
 }
 
 // Restorer writes the items of a backup into buckets.
-type Restorer struct{ b *Buckets }
+type Restorer struct {
+	contents *contents
+	gate     *gate
+	b        *Buckets
+}
 
 // NewRestorer returns the restorer of some buckets.
-func NewRestorer(b *Buckets) Restorer { return Restorer{b} }
+func NewRestorer(b *Buckets) Restorer {
+	return Restorer{contents: &b.contents, gate: &b.catalog.gate, b: b}
+}
 
 // harmlessSettings are the settings of the gateway that grant nothing.
 var harmlessSettings = []string{"region", "tags", "cors", "public"}
@@ -65,11 +71,11 @@ func (r Restorer) Bucket(ctx context.Context, item *wire.RestoreItem) (wire.Rest
 	if err != nil {
 		return "", err
 	}
-	next := Bucket{Owner: saved.Owner, Versioning: saved.Versioning, Encryption: saved.Encryption}
-	if next.Settings = saved.Settings; item.Private {
+	next := *saved // so a new setting is restored unless it is cleared here
+	if next.Lifecycle, next.extended = "", false; item.Private {
+		next.Locking, next.Quota, next.Ownership = Locking{}, store.Usage{}, ""
 		maps.DeleteFunc(next.Settings, func(name, _ string) bool { return !slices.Contains(harmlessSettings, name) })
 	} else {
-		next.Locking, next.Quota, next.Ownership = saved.Locking, saved.Quota, saved.Ownership
 		delete(next.Settings, settingConverting)
 		delete(next.Settings, settingEvents)
 	}
@@ -84,7 +90,7 @@ func (r Restorer) Bucket(ctx context.Context, item *wire.RestoreItem) (wire.Rest
 func (r Restorer) withKeys(ctx context.Context, item *wire.RestoreItem, check func() error) error {
 	err := check()
 	if errors.Is(err, sse.ErrNoKey) && len(item.EncryptionKeys) > 0 {
-		if err = r.b.crypter.ring.Import(ctx, item.EncryptionKeys); err == nil {
+		if err = r.contents.crypter.ring.Import(ctx, item.EncryptionKeys); err == nil {
 			err = check()
 		}
 	}
@@ -143,6 +149,9 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 	if err = cmp.Or(checkKey(item.Key), err); err != nil {
 		return "", err
 	}
+	if err := r.gate.admitSaved(ctx, saved); err != nil {
+		return "", err
+	}
 	var in *Bucket
 	decide := func(m *mutation) (how joining, latest *Object, err error) {
 		if latest, err = m.latest(saved.Key); err == nil {
@@ -182,20 +191,19 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 
 // upload stores the content of a saved version, and returns the version with its new chunks.
 func (r Restorer) upload(ctx context.Context, in *Bucket, saved *Object, item *wire.RestoreItem, content io.Reader) (*Object, *Upload, error) {
-	next := &Object{Key: saved.Key, Owner: saved.Owner, StorageClass: saved.StorageClass, Headers: saved.Headers, Metadata: saved.Metadata,
-		Tags: saved.Tags, DeleteMarker: saved.DeleteMarker}
+	next := saved.description()
 	if saved.DeleteMarker {
 		return next, &Upload{Settle: func(error) {}}, nil
 	}
-	if !item.Private && in.Ownership != "" {
-		next.ACL = saved.ACL
+	if item.Private || in.Ownership == "" {
+		next.ACL = ""
 	}
-	if ring := r.b.crypter.ring; saved.veil != nil && ring != nil {
+	if ring := r.contents.crypter.ring; saved.veil != nil && ring != nil {
 		if err := r.withKeys(ctx, item, func() error { return ring.Keeps(ctx, saved.veil.envelope) }); err != nil {
 			return nil, nil, err
 		}
 	}
-	up, err := contents(r).uploadObject(ctx, in, next, content, saved.Size, &PutOptions{CopyOf: saved, Seal: func(o *Object) error {
+	up, err := r.contents.uploadObject(ctx, in, next, content, saved.Size, &PutOptions{CopyOf: saved, Seal: func(o *Object) error {
 		if o.Size != saved.Size {
 			return io.ErrUnexpectedEOF
 		}

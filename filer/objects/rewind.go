@@ -96,7 +96,7 @@ func (v Versions) planRewind(ctx context.Context, bucket string, opts *RewindOpt
 			key = past{latest: &one.Object}
 		}
 		if key.then == nil { // a plain version is restored as an encrypted one in a bucket with a default, and must then look like it
-			if err := v.b.crypter.reveal(ctx, &one.Object, time.Now()); err != nil {
+			if err := v.contents.crypter.reveal(ctx, &one.Object, time.Now()); err != nil {
 				return nil, "", err
 			}
 		}
@@ -150,7 +150,7 @@ func (p *past) isKnown(end int64) bool {
 
 func (o *Object) looksLike(other *Object) bool {
 	return !o.DeleteMarker && o.ETag == other.ETag && o.Size == other.Size && o.StorageClass == other.StorageClass && o.ACL == other.ACL &&
-		(o.Encryption == other.Encryption || other.veil == nil) &&
+		(o.Encryption.Same(other.Encryption) || other.veil == nil) &&
 		maps.Equal(o.Headers, other.Headers) && maps.Equal(o.Metadata, other.Metadata) && maps.Equal(o.Tags, other.Tags)
 }
 
@@ -195,9 +195,9 @@ func (v Versions) restore(ctx context.Context, bucket string, r *Rewound, owner 
 		return err
 	}
 	defer body.Close()
-	next := &Object{Key: r.Key, Owner: owner, StorageClass: old.StorageClass, Headers: old.Headers, Metadata: old.Metadata, Tags: old.Tags}
-	if old.ACL != "" { // a list is about the owner, too
-		next.ACL, next.Owner = old.ACL, old.Owner
+	next := old.description()
+	if old.ACL == "" { // a list is about the owner, too
+		next.Owner = owner
 	}
 	_, err = v.b.Put(ctx, bucket, next, body, old.Size, PutOptions{Check: check, onlyAdds: true, CopyOf: old})
 	return err

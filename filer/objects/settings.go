@@ -8,6 +8,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
+	"weed/internal/meta/capability"
 )
 
 // Versioning says whether a bucket keeps the versions of its objects. The values are the words of S3.
@@ -24,7 +25,7 @@ const (
 const maxExtendedBytes = 512 << 10
 
 func (b *Bucket) isExtended() bool {
-	return b.extended || b.Versioning != Unversioned || b.Locking != Locking{} || b.Quota != store.Usage{} || b.Lifecycle != "" || b.Ownership != "" ||
+	return b.extended || b.hasFields() || b.Versioning != Unversioned || b.Locking != Locking{} || b.Quota != store.Usage{} || b.Lifecycle != "" || b.Ownership != "" ||
 		b.Encryption != sse.Rule{} || b.Settings[settingEvents] != "" // an older release would write without events
 }
 
@@ -43,6 +44,8 @@ func (b *Bucket) mayFollow(old *Bucket) error {
 type catalog struct {
 	rows       store.Buckets
 	cache      bucketCache
+	can        capability.Buckets
+	gate       gate
 	watermarks sync.Map // name -> *watermark
 }
 
@@ -103,9 +106,14 @@ func (c *catalog) write(ctx context.Context, old, next *Bucket) (err error) {
 	if err := next.mayFollow(old); err != nil {
 		return err
 	}
+	if next.hasFields() {
+		if err := c.gate.check(ctx); err != nil {
+			return fmt.Errorf("bucket %s: %w", next.Name, err)
+		}
+	}
 	limit := store.MaxHeadBytes
 	if next.extended = old.extended || next.isExtended(); next.extended {
-		if _, ok := c.rows.(store.Extended); !ok {
+		if c.can.Extended == nil {
 			return ErrNotExtended
 		}
 		limit = maxExtendedBytes

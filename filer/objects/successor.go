@@ -103,7 +103,7 @@ func (c *catalog) watermarkOf(name string, created time.Time) *watermark {
 
 // raise records that a bucket existed when a row with this version had been written.
 func (c *catalog) raise(in *Bucket, row store.Version) {
-	if _, grows := c.rows.(store.Extended); !grows {
+	if c.can.Extended == nil { // only its versions are known to grow
 		return
 	}
 	w := c.watermarkOf(in.Name, in.Created)

@@ -51,6 +51,9 @@ func (b *Buckets) Begin(ctx context.Context, bucket string, o *Object) (upload s
 		if err := b.Keys().keeps(ctx, m.in, &next); err != nil {
 			return err
 		}
+		if err := b.catalog.gate.fit(ctx, &next); err != nil {
+			return err
+		}
 		edit, err := next.write(store.Uploads, upload, 0)
 		m.edit(edit)
 		return err
@@ -122,7 +125,7 @@ func (b *Buckets) PutPartWith(ctx context.Context, bucket, key, upload string, n
 	if open.veil != nil {
 		part.veil = &veil{key: open.veil.key}
 	}
-	up, err := contents{b}.upload(ctx, bucket, key, &part.Object, body, size)
+	up, err := b.contents.upload(ctx, bucket, key, &part.Object, body, size)
 	if err != nil {
 		return nil, err
 	}

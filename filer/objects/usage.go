@@ -21,7 +21,7 @@ type Usage struct {
 
 // Usage returns the count of the store. Without one it lists about limit objects at most.
 func (b *Buckets) Usage(ctx context.Context, bucket string, limit int64) (sum Usage, err error) {
-	if counter, ok := b.rows.(store.Counter); ok {
+	if counter := b.catalog.can.Counter; counter != nil {
 		if sum.Usage, err = counter.Usage(ctx, bucket); !errors.Is(err, store.ErrNotCounted) {
 			return sum, err
 		}

@@ -17,12 +17,12 @@ const scannedAtOnce = 1000
 
 // pages reads pages of one moment. A store that is not extended has no versions, so its pages may be read one by one.
 func (v Versions) pages(ctx context.Context, bucket string, wanted ...store.PageRequest) (pages []store.Page, err error) {
-	if extended, ok := v.b.rows.(store.Extended); ok {
-		return extended.Pages(ctx, bucket, wanted)
+	if v.extended != nil {
+		return v.extended.Pages(ctx, bucket, wanted)
 	}
 	pages = make([]store.Page, len(wanted))
 	for i := range wanted {
-		if pages[i], err = v.b.rows.Rows(ctx, bucket, wanted[i].Set, wanted[i].PageOptions); err != nil {
+		if pages[i], err = v.rowStore.Rows(ctx, bucket, wanted[i].Set, wanted[i].PageOptions); err != nil {
 			return nil, err
 		}
 	}
@@ -192,14 +192,14 @@ func (v Versions) List(ctx context.Context, bucket string, opts VersionOptions) 
 	}
 	page, err := v.Rows(ctx, bucket, store.PageOptions{Prefix: opts.Prefix, Delimiter: opts.Delimiter, From: from, Limit: opts.Limit})
 	if err == nil {
-		err = v.b.catalog.confirm(ctx, bucket, 0)
+		err = v.catalog.confirm(ctx, bucket, 0)
 	}
 	if err != nil {
 		return VersionPage{}, err
 	}
 	list, err := versionsOf(page.Rows, from, true)
 	for i, read := 0, time.Now(); i < len(list) && err == nil; i++ {
-		err = v.b.crypter.reveal(ctx, &list[i].Object, read)
+		err = v.contents.crypter.reveal(ctx, &list[i].Object, read)
 	}
 	return VersionPage{Versions: list, Prefixes: page.Prefixes, More: page.More}, err
 }

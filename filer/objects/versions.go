@@ -12,10 +12,18 @@ import (
 )
 
 // Versions reads and changes single versions of objects. In its methods the version id "" is the current object.
-type Versions struct{ b *Buckets }
+type Versions struct {
+	rowStore store.Buckets
+	extended store.Extended // nil for a store without versions
+	catalog  *catalog
+	contents *contents
+	b        *Buckets // makes the changes
+}
 
 // Versions returns the versions of the objects.
-func (b *Buckets) Versions() Versions { return Versions{b} }
+func (b *Buckets) Versions() Versions {
+	return Versions{rowStore: b.rows, extended: b.catalog.can.Extended, catalog: &b.catalog, contents: &b.contents, b: b}
+}
 
 // Latest returns the latest version of a key, which may be a delete marker. It is nil if the key has no version. Errors: ErrNoBucket.
 func (v Versions) Latest(ctx context.Context, bucket, key string) (*Object, error) {
@@ -27,7 +35,7 @@ func (v Versions) Latest(ctx context.Context, bucket, key string) (*Object, erro
 	for i := range pages {
 		if rows := pages[i].Rows; len(rows) > 0 && rows[0].Key == key {
 			o, err := versionOf(&rows[0])
-			return v.b.crypter.revealed(ctx, o, err)
+			return v.contents.crypter.revealed(ctx, o, err)
 		}
 	}
 	return nil, err
@@ -72,7 +80,7 @@ func (v Versions) at(ctx context.Context, bucket, key string, generation uint64)
 	for i := range pages {
 		if rows := pages[i].Rows; len(rows) > 0 && rows[0].Key == key {
 			if o, err := versionOf(&rows[0]); err != nil || o.lineage.generation == generation {
-				return v.b.crypter.revealed(ctx, o, err)
+				return v.contents.crypter.revealed(ctx, o, err)
 			}
 		}
 	}
@@ -127,7 +135,7 @@ func (v Versions) findNull(ctx context.Context, bucket, key string) (*Object, er
 func (v Versions) Head(ctx context.Context, bucket, key, versionID string) (*Object, error) {
 	o, err := v.find(ctx, bucket, key, versionID)
 	if err == nil {
-		err = v.b.catalog.confirm(ctx, bucket, o.was())
+		err = v.catalog.confirm(ctx, bucket, o.was())
 	}
 	switch {
 	case err != nil:
@@ -171,7 +179,10 @@ func (v Versions) Change(ctx context.Context, bucket, key, versionID string, opt
 			return ErrNoLocking
 		}
 		next.Key, next.Size, next.VersionID, next.DeleteMarker = old.Key, old.Size, old.VersionID, false
-		next.content, next.lineage, next.rowID, next.Encryption, next.veil = old.content, old.lineage, old.rowID, old.Encryption, old.veil
+		next.content, next.lineage, next.rowID, next.veil, next.unknown = old.content, old.lineage, old.rowID, old.veil, old.unknown
+		if next.Encryption = next.Encryption.Stored(); !next.Encryption.Same(old.Encryption) { // only the spelling of the key can change in place
+			next.Encryption = old.Encryption
+		}
 		m.notifyChanged(old, &next)
 		return m.rewrite(old, &next, old.IsCurrent())
 	})
@@ -243,7 +254,7 @@ func (v Versions) Get(ctx context.Context, bucket, key, versionID string, choose
 		if start < 0 || length < 0 || length > o.Size-start {
 			return nil, nil, fmt.Errorf("%d bytes from %d on, of %d", length, start, o.Size)
 		}
-		body, err := contents(v).openPlain(ctx, bucket, o, start, length)
+		body, err := v.contents.openPlain(ctx, bucket, o, start, length)
 		if !errors.Is(err, ErrGone) || o.version == last {
 			return o, body, err
 		}
@@ -262,7 +273,7 @@ func (v Versions) EachChunks(ctx context.Context, bucket string, o *Object, visi
 	}
 	opts := store.PageOptions{Prefix: o.content.upload, Limit: scannedAtOnce, Bodies: true}
 	for more := true; more; {
-		page, err := v.b.rows.Rows(ctx, bucket, store.Parts, opts)
+		page, err := v.rowStore.Rows(ctx, bucket, store.Parts, opts)
 		for i := 0; i < len(page.Rows) && err == nil; i++ {
 			var chunks []codec.Chunk
 			if chunks, err = Chunks(&page.Rows[i]); err == nil && wanted[page.Rows[i].Name] {

@@ -25,3 +25,10 @@ type Degradable interface {
 	// Degraded says which copies are not sound, and why. It returns "" while all are.
 	Degraded() string
 }
+
+// Wrapper is a store that passes its calls to another store. It has that store's optional interfaces, such as SharedReads, unless it implements
+// them itself. A struct that embeds the interface Store is a wrapper even without this method.
+type Wrapper interface {
+	// Unwrap returns the other store, or nil to hide its optional interfaces.
+	Unwrap() Store
+}

@@ -34,16 +34,19 @@ var floors = []floor{
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature", "s3/xmlbody"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
 	{packages: "internal/meta/kv", may: []string{"filer/store"}},
-	{packages: "internal/meta/kv/...", may: []string{"internal/meta/kv", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/meta/kv/...", may: []string{"internal/meta/kv", "internal/meta/format", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/meta/kvstore", may: []string{"internal/meta/fence", "internal/meta/kv", "internal/meta/kv/raw", "filer/store"}},
-	{packages: "internal/meta/pgstore", may: []string{"internal/meta/kv/...", "internal/meta/kvstore", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
-	{packages: "internal/bucket/sse", may: []string{"filer/store", "internal/task/pause", "internal/security/secret"}, tests: []string{"filer/store/storetest/..."}},
-	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	{packages: "internal/meta/pgstore", may: []string{"internal/meta/kv/...", "internal/meta/kvstore", "internal/meta/format", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/bucket/sse", may: []string{"filer/store", "internal/task/pause", "internal/task/retry", "internal/security/secret"}, tests: []string{"filer/store/storetest/..."}},
+	{packages: "internal/meta/format", may: []string{"filer/store", "internal/meta/kv"}},
+	{packages: "internal/meta/lease", may: []string{"filer/store", "internal/task/pause"}},
+	{packages: "internal/meta/capability", may: []string{"filer/store", "internal/meta/fence", "internal/meta/format", "internal/meta/kv/raw"}, tests: []string{"internal/meta/forward"}},
+	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/meta/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	// A migration sees only the contracts of stores.
 	{packages: "internal/meta/fence", may: []string{"filer/store"}},
 	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
-	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
+	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
 	// The S3 client of the shell and the console knows the protocol, and nothing of the server.
 	{packages: "internal/ops/gateway", may: []string{"s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/..."}},
 	// A backup is a tool above all servers. Its target and the files there know no server.

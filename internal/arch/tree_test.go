@@ -303,6 +303,7 @@ func TestChecksFindWhatIsBroken(t *testing.T) {
 		files map[string]string
 		want  string
 	}{
+		{"assertion", checkAssertions, map[string]string{"p/a.go": sound + "\nvar _ = s.(store.Checker)\n"}, "asks for store.Checker"},
 		{"comment", checkComments, map[string]string{"p/a.go": sound, "p/b.go": "package p\n"}, ""},
 		{"comment of tests alone", checkComments, map[string]string{"p/a_test.go": sound}, ""},
 		{"comment of main", checkComments, map[string]string{"p/a.go": "// Weed stores.\npackage main\n"}, ""},

@@ -36,7 +36,8 @@ func cutExpiry(stored []string) (actions []string, expires time.Time) {
 }
 
 func hasOwnRights(k *wire.S3Key) bool {
-	actions, _ := cutExpiry(k.Actions)
+	actions, _, _ := cutFields(k.Actions)
+	actions, _ = cutExpiry(actions)
 	return len(actions) > 0
 }
 

@@ -16,6 +16,7 @@ package keyring
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -62,7 +63,9 @@ type Key struct {
 	Created   time.Time
 	Expires   time.Time // zero for never
 	Disabled  bool
-	Err       error // why the secret can't be opened
+	Err       error // why the secret can't be opened, or the record is refused
+
+	fields []string // see fields.go
 }
 
 // about is what a secret is sealed with: each text after its length as a big-endian u16.
@@ -76,13 +79,18 @@ func about(k *wire.S3Key) (b []byte) {
 // open returns the key of a record.
 func (r *Records) open(k *wire.S3Key) Key {
 	key := Key{AccessKey: k.AccessKey, Identity: k.Identity, Created: time.Unix(k.CreatedSecond, 0), Disabled: k.Disabled}
-	key.Actions, key.Expires = cutExpiry(k.Actions)
+	var refusal error
+	key.Actions, key.fields, refusal = cutFields(k.Actions)
+	key.Actions, key.Expires = cutExpiry(key.Actions)
 	if r.Secret == nil {
 		key.Err = errNoSecret
 		return key
 	}
 	text, err := r.Secret.Open(purpose, k.Secret, about(k))
-	key.Secret, key.Err = string(text), err
+	if key.Err = cmp.Or(err, refusal); key.Err != nil {
+		return key
+	}
+	key.Secret = string(text)
 	if hash, hashed := bytes.CutPrefix(text, []byte(hashMark)); hashed {
 		key.Secret, key.Hash = "", hash
 	}
@@ -132,6 +140,9 @@ func (r *Records) seal(k Key) (wire.S3Key, error) {
 	}
 	if k.Hash != nil {
 		k.Secret = hashMark + string(k.Hash)
+	}
+	if len(k.fields) > 0 {
+		k.Actions = slices.Concat(k.Actions, k.fields)
 	}
 	record := wire.S3Key{AccessKey: k.AccessKey, Identity: k.Identity, Actions: withExpiry(k.Actions, k.Expires), CreatedSecond: k.Created.Unix(), Disabled: k.Disabled}
 	record.Secret = r.Secret.Seal(purpose, []byte(k.Secret), about(&record))

@@ -44,6 +44,9 @@ func (d *directory) resolve(name, id string, actions, needed []string) (*access.
 	var policies []*access.Policy
 	for i := 0; i < len(needed); i++ {
 		record, found := d.records[needed[i]]
+		if errors.Is(record.Err, errLaterRelease) {
+			return nil, fmt.Errorf("%s: %w", needed[i], record.Err)
+		}
 		if !found || record.Err != nil {
 			return nil, fmt.Errorf("%s is missing, or sealed with another secret", needed[i])
 		}

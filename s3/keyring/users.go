@@ -199,9 +199,12 @@ func (r *Records) Update(ctx context.Context, kind Kind, name string, change fun
 	err = r.change(ctx, func(now *wire.S3Keys) error {
 		e = Entry{Kind: kind, Name: name, Created: birth(now, kind.record(name), name)}
 		record, missing := find(now, kind.record(name))
+		var fields []string
 		if missing == nil {
 			if old := r.open(&record); old.Err == nil { // what this secret has not sealed must not get its seal
-				e = entryOf(&old)
+				e, fields = entryOf(&old), old.fields
+			} else if errors.Is(old.Err, errLaterRelease) {
+				return fmt.Errorf("%s %s: %w", kind.noun(), name, old.Err)
 			}
 		}
 		created, wasDisabled := e.Created, e.Disabled
@@ -218,6 +221,7 @@ func (r *Records) Update(ctx context.Context, kind Kind, name string, change fun
 			e.ID = readTraces(now).id(name)
 		}
 		key, err := e.key()
+		key.fields = fields
 		for _, needed := range e.refers() {
 			err = errors.Join(err, need(now, needed))
 		}
@@ -340,11 +344,17 @@ func (r *Records) KeyFor(ctx context.Context, user string, hashed bool) (Key, er
 // Import keeps a key of a user that was made elsewhere.
 func (r *Records) Import(ctx context.Context, k Key) error {
 	return r.change(ctx, func(now *wire.S3Keys) error {
-		if old, missing := find(now, k.AccessKey); !isKey(k.AccessKey) || k.Secret == "" || missing == nil && old.Identity != k.Identity {
+		old, missing := find(now, k.AccessKey)
+		if !isKey(k.AccessKey) || k.Secret == "" || missing == nil && old.Identity != k.Identity {
 			return fmt.Errorf("the key %s of %s has a slash, has no secret, or belongs to another user", k.AccessKey, k.Identity)
 		}
 		if err := need(now, User.record(k.Identity)); err != nil && len(k.Actions) == 0 { // the user may have been deleted just now
 			return err
+		}
+		if there := r.open(&old); errors.Is(there.Err, errLaterRelease) {
+			return fmt.Errorf("the key %s: %w", k.AccessKey, there.Err)
+		} else if there.Err == nil {
+			k.fields = there.fields
 		}
 		k.Created = birth(now, k.AccessKey, k.Identity)
 		return r.put(ctx, now, k)

@@ -16,6 +16,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/filer"
+	"weed/internal/meta/capability"
 
 	"weed/cmd/internal/consul"
 	filerstore "weed/filer/store"
@@ -163,7 +164,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	registry := prometheus.NewRegistry()
-	if measured, ok := s.(interface{ Register(prometheus.Registerer) }); ok {
+	if measured := capability.Of(s).Metrics; measured != nil {
 		measured.Register(registry)
 	}
 	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Secret: keys.secret, Console: toConsole}

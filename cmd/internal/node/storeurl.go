@@ -16,7 +16,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	filerstore "weed/filer/store"
-	"weed/internal/meta/fence"
+	"weed/internal/meta/capability"
 	"weed/internal/meta/group"
 	"weed/internal/meta/kv/boltkv"
 	"weed/internal/ops/migrate"
@@ -24,8 +24,8 @@ import (
 
 // checkFence keeps a server from starting on a store that takes part in a migration. A group is not asked: its members must run for the migration.
 func (f *storeFlags) checkFence(ctx context.Context, s filerstore.Store) error {
-	movable, ok := s.(fence.Store)
-	if !ok || f.group != nil {
+	movable := capability.Of(s).Fence
+	if movable == nil || f.group != nil {
 		return nil
 	}
 	now, err := movable.Fence(ctx)

@@ -14,6 +14,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/meta/capability"
 )
 
 // bucketBlobs stores the contents of objects in the same way as the contents of files.
@@ -64,16 +65,16 @@ func (b bucketBlobs) placeOf(bucket, key string) chunks.Placement {
 	at := chunks.Placement{Collection: cmp.Or(rule.Collection, defaults.Collection), Replication: cmp.Or(rule.Replication, defaults.Replication), Bucket: true}
 	if replication := cmp.Or(at.Replication, defaults.MastersReplication); replication != "" && at.Collection == "" {
 		p, err := blob.ParsePlacement(replication)
-		s, ok := b.service.Store.(store.ContentStore)
-		at.Inline = err == nil && ok && s.TakesContents() && hasCopiesFor(s, p)
+		can := b.service.Chunks.Capabilities()
+		at.Inline = err == nil && can.Contents != nil && can.Contents.TakesContents() && hasCopiesFor(can, p)
 	}
 	return at
 }
 
-func hasCopiesFor(s store.ContentStore, p blob.Placement) bool {
+func hasCopiesFor(can *capability.Store, p blob.Placement) bool {
 	has := store.Spread{DataCenters: 1, Racks: 1, Servers: 1}
-	if several, ok := s.(store.SpreadStore); ok {
-		has = several.Spread()
+	if can.Spread != nil {
+		has = can.Spread.Spread()
 	}
 	return has.DataCenters > int(p.DataCenters) && has.Racks > int(p.DataCenters)+int(p.Racks) && has.Servers >= p.Copies()
 }

@@ -5,6 +5,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/meta/capability"
 )
 
 type spreadStore struct {
@@ -28,7 +29,7 @@ func TestContentsAreStoredInRowsOnlyWithEnoughCopies(t *testing.T) {
 		{group(1, 2, 3), "011", true}, {group(1, 3, 3), "100", false}, {group(2, 2, 3), "110", false}, {group(3, 3, 3), "200", true},
 	} {
 		p, err := blob.ParsePlacement(c.replication)
-		if err != nil || hasCopiesFor(c.store, p) != c.want {
+		if err != nil || hasCopiesFor(new(capability.Of(c.store)), p) != c.want {
 			t.Errorf("%s in %+v: want %v (%v)", c.replication, c.store, c.want, err)
 		}
 	}

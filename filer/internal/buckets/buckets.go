@@ -38,11 +38,11 @@ type Service struct {
 // Objects returns the S3 buckets of the store. Errors: store.ErrNoBuckets.
 func (b *Service) Objects() (*objects.Buckets, error) {
 	if b.objects.Load() == nil {
-		rows, err := b.Store.Buckets()
+		all, err := objects.Open(b.Store, b.Blobs(), b.Now)
 		if err != nil {
 			return nil, err
 		}
-		b.objects.CompareAndSwap(nil, objects.New(rows, b.Blobs(), b.Now).WithKeys(b.Keys))
+		b.objects.CompareAndSwap(nil, all.WithKeys(b.Keys))
 	}
 	return b.objects.Load(), nil
 }

@@ -132,8 +132,8 @@ func (d *dropper) pass(ctx context.Context) (left int, err error) {
 
 // notHeld returns the first drops of a list, as far as no backup needs their chunks. A lease that begins later holds only later drops.
 func (d *dropper) notHeld(ctx context.Context, list []store.Drop) ([]store.Drop, error) {
-	s, ok := d.owner.cfg.Store.(raw.Store)
-	if !ok {
+	s := d.owner.can.Raw
+	if s == nil {
 		return list, nil
 	}
 	r, err := s.Raw(ctx, raw.Request{Op: raw.AskHeld})

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weed/filer/store"
 	"weed/internal/blob"
 
 	"weed/filer/codec"
@@ -59,11 +58,10 @@ func (r *reads) among(fids []string) (held []string) {
 // beingRead returns the chunks among fids that a read needs, in any process that the store knows of.
 func (s *Store) beingRead(ctx context.Context, fids []string) ([]string, error) {
 	held := s.reads.among(fids)
-	shared, ok := s.cfg.Store.(store.SharedReads)
-	if !ok {
+	if s.can.Reads == nil {
 		return held, nil
 	}
-	elsewhere, err := shared.BeingRead(ctx, fids)
+	elsewhere, err := s.can.Reads.BeingRead(ctx, fids)
 	return append(held, elsewhere...), err
 }
 

@@ -11,6 +11,7 @@ import (
 	"weed/client"
 	"weed/filer/internal/buffers"
 	"weed/filer/store"
+	"weed/internal/meta/capability"
 	"weed/internal/task/lanes"
 	"weed/internal/task/outage"
 )
@@ -38,6 +39,7 @@ type Config struct {
 // Store writes contents as chunks, reads them, and deletes the chunks that nothing refers to.
 type Store struct {
 	cfg  Config
+	can  capability.Store
 	life context.Context // ends the background work
 	end  context.CancelFunc
 
@@ -55,17 +57,20 @@ type Store struct {
 
 // New returns a Store. The Store works only while Run is running.
 func New(cfg Config) *Store {
-	s := &Store{cfg: cfg, md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers()}
+	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers()}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.drops = newDropper(s)
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
 	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), lifetime: cfg.ClaimTime, cleaner: s.cleaner,
 		now: cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
-	if shared, ok := cfg.Store.(store.SharedReads); ok {
-		shared.ShareReads(s.reads.among)
+	if s.can.Reads != nil {
+		s.can.Reads.ShareReads(s.reads.among)
 	}
 	return s
 }
+
+// Capabilities returns what the metadata store can do. The caller must not change it.
+func (s *Store) Capabilities() *capability.Store { return &s.can }
 
 // Run renews claims and deletes garbage until ctx ends. Then it releases the claims.
 func (s *Store) Run(ctx context.Context) {

@@ -25,6 +25,7 @@ import (
 	"weed/internal/http/unserved"
 	"weed/internal/http/upload"
 	"weed/internal/meta/fence"
+	"weed/internal/meta/format"
 	"weed/internal/security/auth"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
@@ -105,6 +106,9 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: objects.ErrConverting, Status: http.StatusServiceUnavailable, Text: "the directory is becoming an S3 bucket: try again when s3.bucket.convert is done", RetryAfterSeconds: 5},
 	{Kind: buckets.ErrNoDirectory, Status: http.StatusNotFound},
 	{Kind: buckets.ErrBucketName, Status: http.StatusBadRequest},
+	{Kind: format.ErrOld, Status: http.StatusConflict},
+	{Kind: format.ErrFrozen, Status: http.StatusConflict},
+	{Kind: format.ErrInUse, Status: http.StatusConflict},
 	{Kind: buckets.ErrIsBucket, Status: http.StatusConflict},
 	{Kind: store.ErrInBucket, Status: http.StatusConflict, Text: "an S3 bucket is at this path: try again, with a key of S3 clients"},
 	{Kind: objects.ErrBucketNotEmpty, Status: http.StatusConflict, Text: "the bucket is not empty: empty it, or add ?recursive=true"},

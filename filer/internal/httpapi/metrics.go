@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"weed/filer/store"
 )
 
 // metrics are the figures of /metrics.
@@ -73,7 +71,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	counter(sweptDesc, float64(now.Swept))
 	ch <- prometheus.MustNewConstMetric(waitingDesc, prometheus.GaugeValue, float64(now.Waiting))
 	damaged := 0.0
-	if s, ok := m.api.Store.(store.Checker); ok && s.Damage() != nil {
+	if s := m.api.can.Checker; s != nil && s.Damage() != nil {
 		damaged = 1
 	}
 	ch <- prometheus.MustNewConstMetric(damagedDesc, prometheus.GaugeValue, damaged)

@@ -37,8 +37,8 @@ func withSecret(serve func(adminRoutes, *call) error) func(adminRoutes, *call) {
 
 // serveRaw answers wire.PathRawRows.
 func (a adminRoutes) serveRaw(r *call) error {
-	rows, ok := a.Store.(raw.Store)
-	if !ok {
+	rows := a.can.Raw
+	if rows == nil {
 		return errNoSnapshot
 	}
 	var request raw.Request

@@ -139,6 +139,7 @@ var (
 		"/.weed/console":    {methods: readOnly, open: true, serve: adminRoutes.serveConsole},
 		wire.PathLockedIn:   {methods: readOnly, right: auth.Administer, serve: adminRoutes.serveLockedIn},
 		wire.PathPause:      {methods: readWrite, right: auth.Administer, serve: adminRoutes.servePause},
+		wire.PathFormat:     {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveFormat},
 		wire.PathTargets:    {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveTargets},
 		wire.PathKeys:       {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).listKeys)},
 		wire.PathObject:     {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).getByKey)},

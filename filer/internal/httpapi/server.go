@@ -22,6 +22,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
+	"weed/internal/meta/capability"
 	"weed/internal/task/outage"
 )
 
@@ -67,6 +68,7 @@ type Parts struct {
 type Server struct {
 	Parts
 	cfg     Config
+	can     capability.Store
 	rights  rights
 	metrics *metrics
 	scrape  fasthttp.RequestHandler
@@ -82,7 +84,7 @@ type (
 
 // New returns the handlers, and registers their metrics.
 func New(cfg Config, p Parts) *Server {
-	a := &Server{Parts: p, cfg: cfg, rights: rights{guard: cfg.Guard, keys: cfg.Keys, buckets: p.Buckets},
+	a := &Server{Parts: p, cfg: cfg, can: capability.Of(p.Store), rights: rights{guard: cfg.Guard, keys: cfg.Keys, buckets: p.Buckets},
 		scrape: httpx.Std(promhttp.HandlerFor(cfg.Registry, promhttp.HandlerOpts{}))}
 	a.metrics = &metrics{api: a}
 	cfg.Registry.MustRegister(a.metrics)

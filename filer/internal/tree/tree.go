@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
+	"weed/internal/meta/capability"
 )
 
 // Tree is the directory tree. It caches no entries, so two Trees on one store see the same data.
@@ -49,8 +50,6 @@ func NewDirectory(now time.Time) *Entry {
 const (
 	DefaultFileMode = fs.FileMode(0o644)
 	DefaultDirMode  = fs.FileMode(0o755)
-
-	MaxConflicts = 1000 // retries of a write when other clients change the same path
 )
 
 // Find returns the entry at a path. For an expired entry it returns store.ErrNotFound together with the entry and its version, so that the caller can
@@ -75,7 +74,7 @@ func (t *Tree) Find(ctx context.Context, path store.Path) (*Entry, store.Version
 
 // CheckStore looks for damage that would hide entries from a walk, if the store can do that.
 func (t *Tree) CheckStore(ctx context.Context) error {
-	if s, ok := t.store.(store.Checker); ok {
+	if s := capability.Of(t.store).Checker; s != nil {
 		return s.Check(ctx)
 	}
 	return nil

@@ -55,16 +55,16 @@ func Open(disk *Disk, s store.Store) (*objects.Buckets, error) {
 }
 
 func open(disk *Disk, s store.Store) (*objects.Buckets, *filer, error) {
-	rows, err := s.Buckets()
-	if err != nil {
-		return nil, nil, err
-	}
 	disk.mu.Lock()
 	disk.volume++
 	f := &filer{disk: disk, store: s, first: blob.FileID{Volume: disk.volume, Key: 1, Cookie: 1}}
 	disk.mu.Unlock()
 	f.claim = store.Claim{ID: fmt.Sprint("claim", f.first.Volume), FID: f.first.String(), Count: store.MaxClaimFIDs, Until: time.Now()}
-	return objects.New(rows, f, time.Now), f, s.AddClaim(context.Background(), f.claim)
+	b, err := objects.Open(s, f, time.Now)
+	if err != nil {
+		return nil, nil, err
+	}
+	return b, f, s.AddClaim(context.Background(), f.claim)
 }
 
 // Upload implements objects.Blobs.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"weed/filer/store"
+	"weed/internal/meta/capability"
 )
 
 // Lossy is a store whose buckets lose the answer to one in OneIn changes, 0 for none: it has come about, or not, and nobody
@@ -18,7 +19,7 @@ type Lossy struct {
 // Buckets implements store.Store.
 func (l Lossy) Buckets() (store.Buckets, error) {
 	b, err := l.Store.Buckets()
-	if extended, ok := b.(store.Extended); ok {
+	if extended := capability.OfBuckets(b).Extended; extended != nil {
 		return struct {
 			lossyBuckets
 			store.Extended

@@ -14,6 +14,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/disk/reserve"
 	"weed/internal/meta/fence"
+	"weed/internal/meta/format"
 	"weed/internal/meta/kv/boltkv"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/meta/kvstore"
@@ -87,6 +88,14 @@ func (s *Store) SetFence(ctx context.Context, was, next fence.Fence) error {
 		return errors.New("filer.db still has the format of an older release, which would ignore the fence: free enough disk space for a copy of the file")
 	}
 	return s.movable.SetFence(ctx, was, next)
+}
+
+// Outdated implements format.Census. No other process can have the store open.
+func (s *Store) Outdated(context.Context, format.Number) ([]string, error) {
+	if !s.engine.HasChecksums() {
+		return []string{"filer.db still has the format of 0.2.0 or earlier, and the log of the last start says why"}, nil
+	}
+	return nil, nil
 }
 
 // TakesContents implements store.ContentStore.

@@ -83,7 +83,32 @@ type Choice struct {
 	Mode     Mode
 	Key      string       // the named key of the mode KMS
 	Customer *CustomerKey // for a write in the mode Customer
+
+	// These two are only read back, in the mode KMS.
+	KeyID     string // as the client wrote it, if that is an ARN: see KeyName
+	BucketKey bool
 }
+
+// NamedKey returns the choice of the mode KMS, with the id of a key as a client has written it.
+func NamedKey(id string, bucketKey bool) Choice {
+	c := Choice{Mode: KMS, Key: KeyName(id), BucketKey: bucketKey}
+	if strings.HasPrefix(id, "arn:") && len(id) <= maxARNBytes {
+		c.KeyID = id
+	}
+	return c
+}
+
+// maxARNBytes is the limit of AWS for the id of a key.
+const maxARNBytes = 2048
+
+// Stored returns the choice without the client's key.
+func (c Choice) Stored() Choice {
+	c.Customer = nil
+	return c
+}
+
+// Same reports whether two choices encrypt with the same named key, or in the same other mode.
+func (c Choice) Same(other Choice) bool { return c.Mode == other.Mode && c.Key == other.Key }
 
 // Rule is the encryption setting of a bucket.
 type Rule struct {
@@ -99,7 +124,7 @@ func (r Rule) Apply(asked Choice) Choice {
 	case asked.Mode != None:
 		return asked
 	case r.Mode == KMS:
-		return Choice{Mode: KMS, Key: KeyName(r.KeyID)}
+		return NamedKey(r.KeyID, r.BucketKey)
 	}
 	return Choice{Mode: r.Mode}
 }

@@ -39,16 +39,16 @@ var (
 		return l.Buckets.Row(ctx, a.Bucket, a.Set, a.Name)
 	})
 	opPages = define(37, reads, func(ctx context.Context, l leader, a *pagesArgs) ([]store.Page, error) {
-		return l.Extended.Pages(ctx, a.Bucket, a.Wanted)
+		return l.Rows.Extended.Pages(ctx, a.Bucket, a.Wanted)
 	})
 	opChange = define(38, changes, func(ctx context.Context, l leader, a *changeArgs) (store.Version, error) {
 		return l.Buckets.Change(ctx, a.Bucket, a.Change)
 	})
 	opUsage = define(39, reads, func(ctx context.Context, l leader, name *string) (store.Usage, error) {
-		return l.Counter.Usage(ctx, *name)
+		return l.Rows.Counter.Usage(ctx, *name)
 	})
 	opBucketHeld = define(40, reads, func(ctx context.Context, l leader, name *string) (store.Usage, error) {
-		return l.Extended.Held(ctx, *name)
+		return l.Rows.Extended.Held(ctx, *name)
 	})
 )
 

@@ -111,9 +111,9 @@ func (c *Client) talkTo(address string) error {
 		return err
 	}
 	var l *link
-	l = newLink(c.life, conn, end{serve: c.serve, status: func() ([]byte, <-chan struct{}) { return nil, nil }, hear: func(payload []byte) error {
+	l = newLink(c.life, conn, end{serve: c.serve, status: func(version) ([]byte, <-chan struct{}) { return nil, nil }, hear: func(v version, payload []byte) error {
 		p := &peer{address: address, link: l}
-		if err := decode(payload, &p.status); err != nil {
+		if err := decode(v, payload, &p.status, skip); err != nil {
 			return err
 		}
 		c.mu.Lock()
@@ -148,12 +148,12 @@ func (c *Client) dial(address string) (net.Conn, error) {
 }
 
 // serve answers the only call of a server: which chunks this process is reading.
-func (c *Client) serve(_ context.Context, _ byte, args []byte) []byte {
+func (c *Client) serve(_ context.Context, v version, _ byte, args []byte) []byte {
 	var fids, held []string
-	if reading := c.reading.Load(); reading != nil && decode(args, &fids) == nil {
+	if reading := c.reading.Load(); reading != nil && decode(v, args, &fids, refuse) == nil {
 		held = (*reading)(fids)
 	}
-	return encode(&held)
+	return encode(v, &held)
 }
 
 // chooseLocked finds the leader among the peers.

@@ -3,20 +3,24 @@ package forward
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
-	"sync"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"weed/filer/store"
 	"weed/internal/meta/fence"
 )
 
-// Protocol is the first byte of a connection, and the version of the protocol. The caller of Server.Serve takes it off.
+// Protocol is the first byte of a connection, in every version. The caller of Server.Serve takes it off.
 const Protocol = 0x04
 
 // ErrNotLeader says that a member does not serve an operation now, and that nothing has changed.
 var ErrNotLeader = errors.New("this member is not the leader")
+
+// These two frame what a leader of an earlier release refuses. Nothing has changed then.
+var (
+	errUnknown = errors.New("the group does not know")
+	errUpgrade = errors.New("upgrade its members first")
+)
 
 // kinds are the errors that keep their identity, by their number on the wire. If an error is of two kinds, it keeps both. Earlier releases
 // ignore the kinds that were added at the end.
@@ -57,30 +61,37 @@ type reply[R any] struct {
 	Result R
 }
 
-var (
-	format = func() *codec.MsgpackHandle {
-		h := &codec.MsgpackHandle{WriteExt: true}
-		h.StructToArray, h.ErrorIfNoField = true, true
-		return h
-	}()
-	encoders = sync.Pool{New: func() any { return codec.NewEncoderBytes(new([]byte), format) }}
-	decoders = sync.Pool{New: func() any { return codec.NewDecoderBytes(nil, format) }}
+// version is that of the protocol. The two ends of a link use the highest version that both know.
+type version byte
+
+const (
+	positional version = iota // see positional.go
+	numbered                  // see numbered.go
+
+	latestVersion = numbered
 )
 
-func encode[T any](value *T) []byte {
-	e, b := encoders.Get().(*codec.Encoder), make([]byte, 0, 256)
-	e.ResetBytes(&b)
-	e.MustEncode(value) // all types of this package can be encoded
-	encoders.Put(e)
-	return b
+const messageBytes = 256 // most messages are shorter
+
+func encode[T any](v version, value *T) []byte {
+	if v == positional {
+		return encodePositional(value)
+	}
+	return appendValue(make([]byte, 0, messageBytes), reflect.ValueOf(value).Elem())
 }
 
-func decode[T any](b []byte, into *T) error {
-	d := decoders.Get().(*codec.Decoder)
-	defer decoders.Put(d)
-	d.ResetBytes(b)
-	if err := d.Decode(into); err != nil {
+func decode[T any](v version, b []byte, into *T, unknown unknownFields) (err error) {
+	if v == positional {
+		err = decodePositional(b, into)
+	} else {
+		r := reader{rest: b, unknown: unknown}
+		if r.value(reflect.ValueOf(into).Elem()); len(r.rest) > 0 {
+			r.fail(errMalformed)
+		}
+		err = r.err
+	}
+	if err != nil && !errors.Is(err, errUnknown) {
 		return fmt.Errorf("a message of the group is malformed: %w", err)
 	}
-	return nil
+	return err
 }

@@ -9,6 +9,13 @@
 //
 // # On the wire
 //
-// Both ends send frames (link.go): calls, replies, and a status at regular times. An end that is silent for two seconds counts as gone. Arguments and
-// results are MessagePack, with structs as arrays. So a change to a struct of package store changes the protocol, and needs a new Protocol byte.
+// Both ends send frames (link.go): calls, replies, and a status at regular times. An end that is silent for two seconds counts as gone.
+//
+// Each status names the highest version of the protocol that its sender knows, in bytes that release 0.3.0 sets to zero and ignores. An end uses
+// version 0 until it has heard the other end, and then the highest common version. Each frame names its version, and a reply has that of its call.
+//
+// # A new field or operation
+//
+// Neither needs a new version. Add a field at the end of its struct, with the tag `codec:"-"`, and run go test -update. While the field has
+// its zero value it is not sent. A leader that does not know it refuses the call by name, and a client skips it in a result.
 package forward

@@ -42,19 +42,19 @@ type (
 
 // These operations may all be repeated, as a read may.
 var (
-	opFence    = define(112, reads, func(ctx context.Context, l leader, _ *none) (fence.Fence, error) { return l.Fence.Fence(ctx) })
+	opFence    = define(112, reads, func(ctx context.Context, l leader, _ *none) (fence.Fence, error) { return l.Can.Fence.Fence(ctx) })
 	opSetFence = define(113, reads, func(ctx context.Context, l leader, a *setFenceArgs) (none, error) {
-		return none{}, l.Fence.SetFence(ctx, a.Was, a.Next)
+		return none{}, l.Can.Fence.SetFence(ctx, a.Was, a.Next)
 	})
-	opLedger    = define(114, reads, func(ctx context.Context, l leader, _ *none) (fence.Ledger, error) { return l.Fence.Ledger(ctx) })
+	opLedger    = define(114, reads, func(ctx context.Context, l leader, _ *none) (fence.Ledger, error) { return l.Can.Fence.Ledger(ctx) })
 	opSetLedger = define(115, reads, func(ctx context.Context, l leader, a *fence.Ledger) (none, error) {
-		return none{}, l.Fence.SetLedger(ctx, *a)
+		return none{}, l.Can.Fence.SetLedger(ctx, *a)
 	})
 	opEventsFrom = define(116, reads, func(ctx context.Context, l leader, a *eventsFromArgs) ([]store.Queued, error) {
-		return l.Events.EventsFrom(ctx, a.Queue, a.From, a.Limit)
+		return l.Can.Events.EventsFrom(ctx, a.Queue, a.From, a.Limit)
 	})
 	opLoadEvents = define(117, reads, func(ctx context.Context, l leader, a *loadEventsArgs) (none, error) {
-		return none{}, l.Events.LoadEvents(ctx, a.Queue, a.Events, a.Delivered, a.Dropped)
+		return none{}, l.Can.Events.LoadEvents(ctx, a.Queue, a.Events, a.Delivered, a.Dropped)
 	})
 )
 

@@ -17,6 +17,7 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest"
 	"weed/filer/store/storetest/memory"
+	"weed/internal/meta/capability"
 )
 
 // fakeMember leads while its term is above 0.
@@ -24,6 +25,8 @@ type fakeMember struct {
 	backend *Backend
 	server  *Server
 	term    atomic.Uint64
+	old     atomic.Bool // new connections speak as release 0.3.0 does
+	raised  atomic.Bool
 	after   atomic.Pointer[func()] // runs once, between an operation and its reply
 
 	mu    sync.Mutex
@@ -65,7 +68,8 @@ func newGroupWith(t *testing.T, opts store.Options) (g fakeGroup) {
 		t.Fatal(err)
 	}
 	for i := range g {
-		g[i] = &fakeMember{backend: &Backend{Store: s, Buckets: buckets, Counter: buckets.(store.Counter), Extended: buckets.(store.Extended), Queues: buckets.(store.Queues)}}
+		g[i] = &fakeMember{}
+		g[i].backend = &Backend{Store: s, Buckets: buckets, Rows: capability.OfBuckets(buckets), Members: noMembers{}, Raised: g[i].raised.Load}
 		g[i].server = NewServer(g[i])
 	}
 	g[0].term.Store(1)
@@ -85,6 +89,9 @@ func (g fakeGroup) client(t *testing.T) *Client {
 				m.server.Serve(context.Background(), theirs)
 			}
 		})
+		if m.old.Load() {
+			return asOld(ours, &servers), nil
+		}
 		return ours, nil
 	}})
 	t.Cleanup(func() {
@@ -104,6 +111,15 @@ func TestClientIsAStore(t *testing.T) {
 	storetest.RunBuckets(t, one)
 	storetest.RunShared(t, 100, two)
 	storetest.RunSharedBuckets(t, 100, two)
+}
+
+func TestClientOfAnOldMemberIsAStore(t *testing.T) {
+	one := func(t *testing.T) store.Store {
+		g := newGroup(t)
+		g[0].old.Store(true)
+		return g.client(t)
+	}
+	storetest.RunSteps(t, 30, one)
 }
 
 func TestRefusedChangeGoesToTheNextLeader(t *testing.T) {
@@ -147,12 +163,12 @@ func TestReadsOfOtherClientsAreKnown(t *testing.T) {
 	}
 }
 
-// Members of different releases share these bytes. If this test fails, the protocol needs a new version.
+// Release 0.3.0 reads and writes these bytes.
 func TestProtocolIsUnchanged(t *testing.T) {
-	got := fmt.Sprintf("%x\n%x\n%x\n%x\n%x\n%x\n%x\n%x", encode(&Status{}), encode(&reply[store.Page]{Result: store.Page{Rows: make([]store.Row, 1)}}),
-		encode(&changeArgs{Change: store.Change{Edits: make([]store.Edit, 1), Detach: make([]store.Run, 1), Takes: make([]store.TreeFile, 1)}}),
-		encode(&putArgs{Effects: store.Effects{Uses: make([]store.Use, 1)}}), encode(&listArgs{}), encode(&pagesArgs{Wanted: make([]store.PageRequest, 1)}), encode(&store.Claim{}),
-		encode(&remoteError{Kinds: describe(store.ErrNotCounted).Kinds}))
+	got := fmt.Sprintf("%x\n%x\n%x\n%x\n%x\n%x\n%x\n%x", encode(positional, &Status{}), encode(positional, &reply[store.Page]{Result: store.Page{Rows: make([]store.Row, 1)}}),
+		encode(positional, &changeArgs{Change: store.Change{Edits: make([]store.Edit, 1), Detach: make([]store.Run, 1), Takes: make([]store.TreeFile, 1)}}),
+		encode(positional, &putArgs{Effects: store.Effects{Uses: make([]store.Use, 1)}}), encode(positional, &listArgs{}), encode(positional, &pagesArgs{Wanted: make([]store.PageRequest, 1)}), encode(positional, &store.Claim{}),
+		encode(positional, &remoteError{Kinds: describe(store.ErrNotCounted).Kinds}))
 	const want = `98c200a00093000000c2a0a0
 9292a000949195a0a000c0c0c0c292a0a0
 92a09a91960092a0a00000c0c09193a0a0a09192a000c0c000c0920000c2c0
@@ -167,16 +183,15 @@ func TestProtocolIsUnchanged(t *testing.T) {
 }
 
 func FuzzServe(f *testing.F) {
-	f.Add(opChange.id, encode(&changeArgs{Bucket: "b"}))
-	f.Add(byte(255), []byte{0xc1})
-	f.Fuzz(func(t *testing.T, op byte, args []byte) {
-		g := newGroup(t)
+	for v := range latestVersion + 1 {
+		f.Add(byte(v), opChange.id, encode(v, &changeArgs{Bucket: "b"}))
+		f.Add(byte(v), byte(255), []byte{0xc1})
+	}
+	f.Fuzz(func(t *testing.T, n, op byte, args []byte) {
+		g, v := newGroup(t), version(n)%(latestVersion+1)
 		g[0].term.Store(0)
-		var r struct {
-			Error  remoteError
-			Result any
-		}
-		if answer := g[0].server.serve(t.Context(), op, args); decode(answer, &r) != nil || r.Error.Text == "" {
+		var r reply[any] // in the numbered form an empty result is not sent
+		if answer := g[0].server.serve(t.Context(), v, op, args); decode(v, answer, &r, refuse) != nil || r.Error.Text == "" {
 			t.Errorf("a follower replied %s", hex.EncodeToString(answer))
 		}
 	})

@@ -10,12 +10,16 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"weed/internal/meta/format"
 )
 
-// A frame is the length of its payload (4 bytes), its kind (1), an operation (1), the number of the call (4), and the payload.
+// A frame is the length of its payload (4 bytes), its version and its kind (4 bits each), an operation (1), the number of the call (4), and the payload.
+// A status has its sender's abilities in place of the operation and the number.
 const (
 	frameCall = iota
 	frameReply
@@ -43,17 +47,32 @@ var (
 )
 
 type frame struct {
+	version  version
 	kind, op byte
 	id       uint32
 	payload  []byte
 }
 
+func parseHeader(h *[headerBytes]byte) (f frame, length uint32) {
+	return frame{version: version(h[4] >> 4), kind: h[4] & 0xf, op: h[5], id: binary.BigEndian.Uint32(h[6:])}, binary.BigEndian.Uint32(h[:])
+}
+
+// abilities are the latest version of the protocol and the latest format of a store that an end knows.
+type abilities struct {
+	version version
+	format  format.Number
+}
+
+func (f *frame) abilities() abilities {
+	return abilities{version(f.op), max(format.Number(f.id), format.First)}
+}
+
 // end is what uses a link.
 type end struct {
-	serve func(ctx context.Context, op byte, args []byte) (reply []byte)
+	serve func(ctx context.Context, v version, op byte, args []byte) (reply []byte)
 	// status returns the own status, and a channel that is closed when it should be sent again early.
-	status func() (payload []byte, changed <-chan struct{})
-	hear   func(status []byte) error
+	status func(version) (payload []byte, changed <-chan struct{})
+	hear   func(v version, status []byte) error
 }
 
 // link is a connection on which each end may call the other.
@@ -66,6 +85,7 @@ type link struct {
 	work    chan frame // to an idle worker
 	serving *semaphore.Weighted
 	group   sync.WaitGroup
+	theirs  atomic.Pointer[abilities] // nil until the first status
 
 	mu      sync.Mutex
 	lastID  uint32
@@ -90,15 +110,23 @@ func (l *link) run() error {
 	return context.Cause(l.life)
 }
 
+// version returns the highest version that both ends are known to speak.
+func (l *link) version() version {
+	if theirs := l.theirs.Load(); theirs != nil {
+		return min(theirs.version, latestVersion)
+	}
+	return positional
+}
+
 // call returns the reply of the other end. Errors: errNotSent, errBroken, that of ctx.
-func (l *link) call(ctx context.Context, op byte, args []byte) ([]byte, error) {
+func (l *link) call(ctx context.Context, v version, op byte, args []byte) ([]byte, error) {
 	reply := make(chan []byte, 1)
 	l.mu.Lock()
 	l.lastID++
 	id := l.lastID
 	l.pending[id] = reply
 	l.mu.Unlock()
-	err := l.send(ctx, frame{kind: frameCall, op: op, id: id, payload: args})
+	err := l.send(ctx, frame{version: v, kind: frameCall, op: op, id: id, payload: args})
 	if err == nil {
 		select {
 		case payload := <-reply:
@@ -149,8 +177,9 @@ func (l *link) sendStatus() {
 	tick := time.NewTicker(statusEvery)
 	defer tick.Stop()
 	for {
-		payload, changed := l.status()
-		if l.send(l.life, frame{kind: frameStatus, payload: payload}) != nil {
+		v := l.version()
+		payload, changed := l.status(v)
+		if l.send(l.life, frame{version: v, kind: frameStatus, op: byte(latestVersion), id: uint32(format.Latest), payload: payload}) != nil {
 			return
 		}
 		select {
@@ -168,7 +197,7 @@ func (l *link) write() error {
 		case <-l.life.Done():
 			return nil
 		case f := <-l.out:
-			header := append(binary.BigEndian.AppendUint32(w.AvailableBuffer(), uint32(len(f.payload))), f.kind, f.op)
+			header := append(binary.BigEndian.AppendUint32(w.AvailableBuffer(), uint32(len(f.payload))), byte(f.version)<<4|f.kind, f.op)
 			_, _ = w.Write(binary.BigEndian.AppendUint32(header, f.id)) // Flush returns the first error
 			_, _ = w.Write(f.payload)
 		}
@@ -191,9 +220,9 @@ func (l *link) read() error {
 		if _, err := io.ReadFull(r, header[:]); err != nil {
 			return err
 		}
-		f, length := frame{kind: header[4], op: header[5], id: binary.BigEndian.Uint32(header[6:])}, binary.BigEndian.Uint32(header[:])
-		if length > maxPayloadBytes || f.kind > frameStatus {
-			return fmt.Errorf("a frame of kind %d and %d bytes is not part of the protocol", f.kind, length)
+		f, length := parseHeader(&header)
+		if length > maxPayloadBytes || f.kind > frameStatus || f.version > latestVersion {
+			return fmt.Errorf("a frame of kind %d and %d bytes is not part of the protocol", header[4], length)
 		}
 		if f.kind == frameCall {
 			if err := l.serving.Acquire(l.life, weight(int(length))); err != nil {
@@ -215,7 +244,9 @@ func weight(payloadBytes int) int64 { return int64(min(max(payloadBytes, callByt
 func (l *link) dispatch(f frame) error {
 	switch f.kind {
 	case frameStatus:
-		return l.hear(f.payload)
+		theirs := f.abilities()
+		l.theirs.Store(&theirs)
+		return l.hear(f.version, f.payload)
 	case frameReply:
 		if reply := l.take(f.id); reply != nil {
 			reply <- f.payload
@@ -233,7 +264,7 @@ func (l *link) dispatch(f frame) error {
 // worker serves calls until the link ends. A new goroutine for each call would have to grow its stack each time.
 func (l *link) worker(f frame) {
 	for {
-		_ = l.send(l.life, frame{kind: frameReply, id: f.id, payload: l.serve(l.life, f.op, f.payload)}) // fails only after the end
+		_ = l.send(l.life, frame{version: f.version, kind: frameReply, id: f.id, payload: l.serve(l.life, f.version, f.op, f.payload)}) // fails only after the end
 		l.serving.Release(weight(len(f.payload)))
 		select {
 		case f = <-l.work:

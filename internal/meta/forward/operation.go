@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"weed/filer/store"
@@ -33,28 +34,35 @@ type operation[A, R any] struct {
 	do     func(context.Context, leader, *A) (R, error)
 }
 
-// handlers serve encoded operations, by id.
-var handlers [256]func(ctx context.Context, s *Server, args []byte) (reply []byte)
+// served is an operation with encoded arguments and results.
+type served interface {
+	serve(ctx context.Context, s *Server, v version, args []byte) (reply []byte)
+}
+
+// operations are all operations, by id.
+var operations [256]served
 
 func define[A, R any](id byte, e effect, do func(context.Context, leader, *A) (R, error)) *operation[A, R] {
 	o := &operation[A, R]{id: id, effect: e, do: do}
-	if handlers[id] != nil {
+	if operations[id] != nil {
 		panic(fmt.Sprintf("two operations have the number %d", id))
 	}
-	handlers[id] = func(ctx context.Context, s *Server, encoded []byte) []byte {
-		var args A
-		var r reply[R]
-		err := decode(encoded, &args)
-		if err == nil {
-			r.Result, err = o.run(ctx, s, &args)
-		}
-		if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // the server is stopping; the client is not
-			err = fmt.Errorf("%w: %w", store.ErrUnavailable, err)
-		}
-		r.Error = describe(err)
-		return encode(&r)
-	}
+	operations[id] = o
 	return o
+}
+
+func (o *operation[A, R]) serve(ctx context.Context, s *Server, v version, encoded []byte) []byte {
+	var args A
+	var r reply[R]
+	err := decode(v, encoded, &args, refuse)
+	if err == nil {
+		r.Result, err = o.run(ctx, s, v, &args)
+	}
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // the server is stopping; the client is not
+		err = fmt.Errorf("%w: %w", store.ErrUnavailable, err)
+	}
+	r.Error = describe(err)
+	return encode(v, &r)
 }
 
 // defineChange is define for a change without a result.
@@ -62,8 +70,11 @@ func defineChange[A any](id byte, do func(context.Context, leader, *A) error) *o
 	return define(id, changes, func(ctx context.Context, l leader, args *A) (none, error) { return none{}, do(ctx, l, args) })
 }
 
-func (o *operation[A, R]) run(ctx context.Context, s *Server, args *A) (result R, err error) {
+func (o *operation[A, R]) run(ctx context.Context, s *Server, v version, args *A) (result R, err error) {
 	err = s.member.Serve(ctx, func(b *Backend) (err error) {
+		if v == positional && b.Raised() { // a client calls only after it has heard this member, so a later release never uses this version
+			return errLockedOut
+		}
 		result, err = o.do(ctx, leader{b, s}, args)
 		return err
 	})
@@ -72,14 +83,13 @@ func (o *operation[A, R]) run(ctx context.Context, s *Server, args *A) (result R
 
 // call runs the operation on the leader, wherever that is.
 func (o *operation[A, R]) call(ctx context.Context, c *Client, args A) (result R, err error) {
-	var encoded []byte
 	var began time.Time // of the first wait for a leader
 	for {
 		if err := c.admit(ctx); err != nil {
 			return result, err
 		}
 		if c.cfg.Local != nil {
-			if result, err = o.run(ctx, c.cfg.Local, &args); !errors.Is(err, ErrNotLeader) {
+			if result, err = o.run(ctx, c.cfg.Local, latestVersion, &args); !errors.Is(err, ErrNotLeader) {
 				return result, err
 			}
 		}
@@ -87,14 +97,17 @@ func (o *operation[A, R]) call(ctx context.Context, c *Client, args A) (result R
 		if err != nil {
 			return result, err
 		}
-		if encoded == nil {
-			encoded = encode(&args)
+		v := p.link.version()
+		if v == positional {
+			if name := lostField(reflect.ValueOf(&args).Elem()); name != "" {
+				return result, fmt.Errorf("%w %s: %w", errUnknown, name, errUpgrade)
+			}
 		}
 		var r reply[R]
-		id, message := attachToken(ctx, o.id, encoded)
-		answer, err := p.link.call(ctx, id, message)
+		id, message := attachToken(ctx, o.id, encode(v, &args))
+		answer, err := p.link.call(ctx, v, id, message)
 		if err == nil {
-			err = decode(answer, &r)
+			err = decode(v, answer, &r, skip)
 		}
 		switch {
 		case errors.Is(err, errNotSent), errors.Is(err, errBroken) && o.effect == reads, err == nil && errors.Is(r.Error, ErrNotLeader):

@@ -23,22 +23,22 @@ type (
 )
 
 var (
-	opQueues   = define(64, reads, func(ctx context.Context, l leader, _ *none) ([]store.Queue, error) { return l.Queues.Queues(ctx) })
+	opQueues   = define(64, reads, func(ctx context.Context, l leader, _ *none) ([]store.Queue, error) { return l.Rows.Queues.Queues(ctx) })
 	opPutQueue = defineChange(65, func(ctx context.Context, l leader, a *putQueueArgs) error {
-		return l.Queues.PutQueue(ctx, a.Name, a.Was, a.Config)
+		return l.Rows.Queues.PutQueue(ctx, a.Name, a.Was, a.Config)
 	})
-	opRemoveQueue = defineChange(66, func(ctx context.Context, l leader, name *string) error { return l.Queues.RemoveQueue(ctx, *name) })
+	opRemoveQueue = defineChange(66, func(ctx context.Context, l leader, name *string) error { return l.Rows.Queues.RemoveQueue(ctx, *name) })
 	opSetLease    = define(67, changes, func(ctx context.Context, l leader, a *namedValue) (store.Version, error) {
-		return l.Queues.SetLease(ctx, a.Name, a.Version, a.Value)
+		return l.Rows.Queues.SetLease(ctx, a.Name, a.Version, a.Value)
 	})
 	opEvents = define(68, reads, func(ctx context.Context, l leader, a *nameAndCount) ([]store.Queued, error) {
-		return l.Queues.Events(ctx, a.Name, a.Count)
+		return l.Rows.Queues.Events(ctx, a.Name, a.Count)
 	})
 	opDelivered = defineChange(69, func(ctx context.Context, l leader, a *deliveredArgs) error {
-		return l.Queues.Delivered(ctx, a.Name, a.IDs)
+		return l.Rows.Queues.Delivered(ctx, a.Name, a.IDs)
 	})
 	opTrim = define(70, changes, func(ctx context.Context, l leader, a *trimArgs) (int64, error) {
-		return l.Queues.Trim(ctx, a.Name, a.Keep)
+		return l.Rows.Queues.Trim(ctx, a.Name, a.Keep)
 	})
 )
 

@@ -10,21 +10,19 @@ import (
 	"sync"
 
 	"weed/filer/store"
-	"weed/internal/meta/fence"
-	"weed/internal/meta/kv/raw"
+	"weed/internal/meta/capability"
+	"weed/internal/meta/format"
 )
 
 // Backend is the store of a member that leads.
 type Backend struct {
-	Store    store.Store
-	Buckets  store.Buckets
-	Counter  store.Counter
-	Extended store.Extended
-	Queues   store.Queues
-	Checker  store.Checker
-	Raw      raw.Store
-	Fence    fence.Store
-	Events   fence.Queues
+	Store   store.Store
+	Buckets store.Buckets
+	Can     capability.Store
+	Rows    capability.Buckets
+	Members format.Census // asks the members of the group, but not their clients
+	// Raised reports whether the store has a format after the first. It is called for every operation of release 0.3.0.
+	Raised func() bool
 }
 
 // Status is what a member tells its clients.
@@ -61,9 +59,9 @@ func NewServer(m Member) *Server { return &Server{member: m, links: map[*link]st
 
 // Serve serves a connection until it or ctx ends, and closes the connection.
 func (s *Server) Serve(ctx context.Context, conn net.Conn) {
-	l := newLink(ctx, conn, end{serve: s.serve, hear: func([]byte) error { return nil }, status: func() ([]byte, <-chan struct{}) {
+	l := newLink(ctx, conn, end{serve: s.serve, hear: func(version, []byte) error { return nil }, status: func(v version) ([]byte, <-chan struct{}) {
 		status, changed := s.member.Status()
-		return encode(&status), changed
+		return encode(v, &status), changed
 	}})
 	s.mu.Lock()
 	s.links[l] = struct{}{}
@@ -83,26 +81,31 @@ func (s *Server) Disconnect() {
 	}
 }
 
-func (s *Server) serve(ctx context.Context, op byte, args []byte) []byte {
+func (s *Server) serve(ctx context.Context, v version, op byte, args []byte) []byte {
 	ctx, op, args = detachToken(ctx, op, args)
-	if serve := handlers[op]; serve != nil {
-		return serve(ctx, s, args)
+	if o := operations[op]; o != nil {
+		return o.serve(ctx, s, v, args)
 	}
-	return encode(&reply[none]{Error: describe(fmt.Errorf("the group does not know operation %d: upgrade its members first", op))})
+	return encode(v, &reply[none]{Error: describe(fmt.Errorf("%w operation %d: %w", errUnknown, op, errUpgrade))})
+}
+
+func (s *Server) connected() []*link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.links))
 }
 
 // held asks all clients which of some chunks they are reading. A client that does not answer is gone, and so are its reads.
 func (s *Server) held(ctx context.Context, fids []string) (held []string, _ error) {
-	s.mu.Lock()
-	links := slices.Collect(maps.Keys(s.links))
-	s.mu.Unlock()
-	args, answers := encode(&fids), make([][]string, len(links))
+	links := s.connected()
+	answers := make([][]string, len(links))
 	var group sync.WaitGroup
 	errs := make([]error, len(links))
 	for i, l := range links {
 		group.Go(func() {
-			if answer, err := l.call(ctx, heldID, args); err == nil {
-				errs[i] = decode(answer, &answers[i])
+			v := l.version()
+			if answer, err := l.call(ctx, v, heldID, encode(v, &fids)); err == nil {
+				errs[i] = decode(v, answer, &answers[i], skip)
 			}
 		})
 	}

@@ -103,7 +103,7 @@ var (
 		return l.Store.SetSetting(ctx, a.Name, a.Version, a.Value)
 	})
 	opPing  = define(19, reads, func(ctx context.Context, l leader, _ *none) (none, error) { return none{}, l.Store.Ping(ctx) })
-	opCheck = define(20, reads, func(ctx context.Context, l leader, _ *none) (none, error) { return none{}, l.Checker.Check(ctx) })
+	opCheck = define(20, reads, func(ctx context.Context, l leader, _ *none) (none, error) { return none{}, l.Can.Checker.Check(ctx) })
 	opHeld  = define(heldID, reads, func(ctx context.Context, l leader, fids *[]string) ([]string, error) {
 		return l.server.held(ctx, *fids)
 	})

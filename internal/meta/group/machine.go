@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/meta/capability"
+	"weed/internal/meta/format"
 	"weed/internal/meta/forward"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/boltkv"
@@ -26,6 +28,7 @@ type machine struct {
 	opts    store.Options
 	log     *slog.Logger
 	propose func(record []byte) error
+	members format.Census
 	halted  func() <-chan struct{} // see raftstore.Store.Stalled
 	fault   func(write bool) error // see Config
 	life    context.Context        // after its end, a commit that fails is not tried again
@@ -50,8 +53,9 @@ func (m *machine) open() error {
 	}
 	rules := kvstore.New(r, m.opts)
 	buckets, _ := rules.Buckets() // never fails
-	m.files.Store(&files{r, forward.Backend{Store: rules, Buckets: buckets, Counter: buckets.(store.Counter), Extended: buckets.(store.Extended),
-		Queues: buckets.(store.Queues), Checker: r, Raw: rules, Fence: rules, Events: rules}})
+	can := capability.Of(rules)
+	can.Checker = r
+	m.files.Store(&files{r, forward.Backend{Store: rules, Buckets: buckets, Can: can, Rows: capability.OfBuckets(buckets), Members: m.members, Raised: r.Raised}})
 	return nil
 }
 

@@ -125,6 +125,9 @@ func (m *Member) ServeConn(conn net.Conn) {
 	defer context.AfterFunc(m.life, func() { _ = conn.SetReadDeadline(time.Now()) })()
 	_ = conn.SetReadDeadline(time.Now().Add(greetingTime)) // a closed connection fails below
 	_, err := io.ReadFull(conn, purpose[:])
+	if err == nil && purpose[0] == raisedByte {
+		_, err = io.ReadFull(conn, purpose[:])
+	}
 	switch err = cmp.Or(err, conn.SetReadDeadline(time.Time{})); {
 	case err == nil && purpose[0] == raftstore.DialByte:
 		m.replica.Load().incoming.offer(conn)

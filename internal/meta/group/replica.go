@@ -22,6 +22,7 @@ const checkpointEntries = 1 << 16
 
 // replica is a member's files and its Raft, from their opening until they are closed. A member that replaces damaged files gets a new replica.
 type replica struct {
+	cfg      *Config
 	machine  *machine
 	raft     *raftstore.Store
 	office   *office
@@ -31,8 +32,8 @@ type replica struct {
 }
 
 func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
-	r := &replica{incoming: newListener(), fatal: make(chan error, 1)}
-	r.machine = &machine{dir: cfg.Dir, opts: cfg.Options, log: cfg.Log, propose: r.propose, halted: r.stalled, fault: cfg.engineFault}
+	r := &replica{cfg: cfg, incoming: newListener(), fatal: make(chan error, 1)}
+	r.machine = &machine{dir: cfg.Dir, opts: cfg.Options, log: cfg.Log, propose: r.propose, members: r, halted: r.stalled, fault: cfg.engineFault}
 	r.machine.life, r.stop = context.WithCancel(context.Background())
 	if err := r.machine.open(); err != nil {
 		r.stop()
@@ -45,7 +46,7 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 			Dial: func(address string, timeout time.Duration) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(context.Background(), timeout)
 				defer cancel()
-				return cfg.Dial(ctx, address)
+				return r.dialRaft(ctx, address)
 			}},
 		Seed: seed, KeepBytes: cfg.KeepBytes, Probe: r.machine.probe, Close: r.machine.close,
 		Fail: func(err error) {

@@ -28,6 +28,10 @@ const (
 	Tables = iota // their number
 )
 
+// FormatKey is the row of Settings that holds the store's format, if that is not the first. An engine that older releases can use locks them
+// out no later than it commits this row.
+const FormatKey = "format"
+
 var tableNames = [Tables]string{"tree", "removed", "drops", "claims", "used", "settings", "s3.buckets", "s3.rows", "s3.bodies", "s3.removed"}
 
 // String returns the name under which the table is stored.

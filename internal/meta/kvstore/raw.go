@@ -128,12 +128,12 @@ func (s *Store) load(ctx context.Context, r raw.Request) error {
 	})
 }
 
-// isUnused reports whether the store has only what a server writes at its start. Servers cache other rows, such as encryption keys, so
+// isUnused reports whether the store has only its format, and what a server writes at its start. Servers cache other rows, such as encryption keys, so
 // those must not be replaced.
 func (r reader) isUnused() bool {
 	for t := range kv.Table(kv.Tables) {
 		for key := range r.Scan(t, "", "") {
-			if t != kv.Settings || key != raw.SettingID && key != raw.SettingCluster && !isTransient(t, key) {
+			if t != kv.Settings || key != raw.SettingID && key != raw.SettingCluster && key != kv.FormatKey && !isTransient(t, key) {
 				return false
 			}
 		}

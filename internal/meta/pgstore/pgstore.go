@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/filer/store"
+	"weed/internal/meta/format"
 	"weed/internal/meta/kv/pgkv"
 	"weed/internal/meta/kvstore"
 )
@@ -31,6 +32,11 @@ func Open(ctx context.Context, cfg pgkv.Config, opts store.Options) (*Store, err
 		}
 	}
 	return &Store{kvstore.New(engine, opts), pgkv.NewReaders(engine), engine}, nil
+}
+
+// Outdated implements format.Census.
+func (s *Store) Outdated(ctx context.Context, to format.Number) ([]string, error) {
+	return s.Engine.Outdated(ctx, to)
 }
 
 // Register adds the store's metrics to a registry.

@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"weed/filer/store"
+	"weed/internal/meta/capability"
 	"weed/internal/meta/fence"
+	"weed/internal/meta/format"
 	"weed/internal/meta/kv/raw"
 )
 
@@ -53,6 +55,17 @@ func (s Side) hasID(ctx context.Context, id string) bool {
 
 // checkFits refuses a target that can't hold what the source has. A store with buckets has all their features.
 func (m *Migration) checkFits(ctx context.Context) error {
+	needed, _, err := format.Read(ctx, m.From.Store)
+	if err != nil {
+		return fmt.Errorf("%s: %w", m.From.Location, err)
+	}
+	if needed > format.First { // the setting moves with the rows, and locks older releases out of the target
+		if err := format.Check(ctx, capability.Of(m.To.Store).Census, needed); errors.Is(err, format.ErrFrozen) {
+			return fmt.Errorf("%s keeps the format of weed 0.3.0, and store.upgrade has raised the source: choose the embedded store or PostgreSQL", m.To.Location)
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", m.To.Location, err)
+		}
+	}
 	if _, err := m.To.Buckets(); !errors.Is(err, store.ErrNoBuckets) {
 		return err
 	}
@@ -94,7 +107,7 @@ func (s Side) content(ctx context.Context) (string, error) {
 		return "reservations of file ids", err
 	}
 	for name := range l.Settings {
-		if name != raw.SettingID && name != raw.SettingCluster {
+		if name != raw.SettingID && name != raw.SettingCluster && name != format.Setting {
 			return fmt.Sprintf("the setting %q", name), nil
 		}
 	}
@@ -132,5 +145,5 @@ func (s Side) s3() (s3Side, bool) {
 	if err != nil {
 		return s3Side{}, false
 	}
-	return s3Side{b, b.(store.Queues), s.Store.(fence.Queues)}, true
+	return s3Side{b, capability.OfBuckets(b).Queues, capability.Of(s.Store).Events}, true
 }

@@ -5,7 +5,10 @@
 package memory
 
 import (
+	"context"
+
 	"weed/filer/store"
+	"weed/internal/meta/format"
 	"weed/internal/meta/kv/memkv"
 	"weed/internal/meta/kvstore"
 )
@@ -27,3 +30,6 @@ func New(opts store.Options) *Store {
 
 // Fail makes every call fail with err from now on. Fail(nil) lets calls work again.
 func (s *Store) Fail(err error) { s.engine.Fail(err) }
+
+// Outdated implements format.Census. No other process can use the store.
+func (s *Store) Outdated(context.Context, format.Number) ([]string, error) { return nil, nil }

@@ -160,6 +160,12 @@ func (e *Engine) keep(t *txn) error {
 		}
 	}
 	commit := t.changed.commit()
+	if !e.Raised() && slices.ContainsFunc(commit.Writes, raises) {
+		if err := e.db.raise(); err != nil {
+			return err
+		}
+		e.raised.Store(true)
+	}
 	if e.cfg.plain {
 		e.mu.Lock() // the file gets ahead of the position
 		defer e.mu.Unlock()

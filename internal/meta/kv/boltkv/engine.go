@@ -34,6 +34,7 @@ type Engine struct {
 	tasks           chan func() // of a Replica, for the committer
 	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
+	raised          atomic.Bool               // see Raised
 	appending       atomic.Pointer[time.Time] // when the append to the log that is in flight began
 
 	life    context.Context // ended by Close
@@ -120,6 +121,10 @@ func openWith(dir string, cfg config) (*Engine, error) {
 	}
 	e.feed = kv.NewFeed(e.Position)
 	e.life, e.end = context.WithCancel(context.Background())
+	if err := e.findRaised(); err != nil {
+		e.end()
+		return nil, errors.Join(err, e.journal.close(), e.db.Close())
+	}
 	e.lookAtSpace()
 	e.group.Go(e.commit)
 	if cfg.scrubEvery > 0 {

@@ -115,11 +115,11 @@ func (l *layout) read(tx *bbolt.Tx) error {
 	switch {
 	case tables.err != nil:
 		return tables.err
-	case l.format > format:
-		return fmt.Errorf("open %s: its format is %d, this version of weed knows 1 to %d only", db.path, l.format, format)
+	case l.format > raisedFormat:
+		return fmt.Errorf("open %s: its format is %d, this version of weed knows 1 to %d only", db.path, l.format, raisedFormat)
 	case unknown != "":
 		return db.damaged(fmt.Sprintf("it has the unknown name %.40q", unknown))
-	case (l.format == format) != (copies > 0), l.format == format && !l.whole:
+	case (l.format >= format) != (copies > 0), l.format >= format && !l.whole:
 		return db.damaged("its header does not fit its format")
 	case copies == 1:
 		_ = db.damaged("one of its two headers has a wrong checksum") // the other header is used
@@ -163,7 +163,7 @@ func (f *file) prepare(first header) error {
 	if !l.empty {
 		f.legacy = l.format < format
 	}
-	if l.whole && (l.format == format || l.format == legacyTree || l.format == legacyS3) {
+	if l.whole && (l.format >= format || l.format == legacyTree || l.format == legacyS3) {
 		return nil
 	}
 	err := f.Update(func(tx *bbolt.Tx) error {

@@ -30,6 +30,11 @@ type builder struct {
 }
 
 func (b *builder) add(w kv.Write) error {
+	if raises(w) {
+		if err := b.raise(); err != nil {
+			return err
+		}
+	}
 	w.Value = bytes.Clone(w.Value)
 	b.batch = append(b.batch, w)
 	if b.bytes += 64 + len(w.Key) + len(w.Value); b.bytes < copyBytes {
@@ -188,6 +193,9 @@ func Downgrade(ctx context.Context, dir string, omit func(kv.Write) (bool, error
 		return err
 	}
 	defer func() { err = errors.Join(err, e.Close()) }()
+	if e.Raised() {
+		return errRaised
+	}
 	if err := e.Check(ctx); err != nil || !e.HasChecksums() {
 		return withAdvice(err)
 	}

@@ -102,6 +102,9 @@ func (t *txn) write() {
 		}
 		w.queue(t.session, table)
 	}
+	if _, raises := t.changes[kv.Settings][kv.FormatKey]; raises {
+		t.session.exec("UPDATE weed_control SET version = $1 WHERE one AND version < $1", schemaVersion)
+	}
 	if t.floor != 0 {
 		t.session.exec("UPDATE weed_control SET id_floor = $1 WHERE one", t.floor)
 	}

@@ -91,7 +91,7 @@ func schema(t *testing.T, server *pgtest.Server, database string) {
 	must(t, group.Wait())
 
 	// A later release changes the tables during an update.
-	running, upgrade := open(t, server.URL(database)), sync.OnceFunc(func() { server.Query(database, "UPDATE weed_control SET version = version + 1") })
+	running, upgrade := open(t, server.URL(database)), sync.OnceFunc(func() { server.Query(database, "UPDATE weed_control SET version = 3") })
 	update := running.Update(t.Context(), kv.Cost{}, func(txn kv.Txn) error {
 		upgrade()
 		txn.Put(kv.Tree, "key", nil)
@@ -99,7 +99,7 @@ func schema(t *testing.T, server *pgtest.Server, database string) {
 	})
 	_, start := Open(t.Context(), cfg)
 	for _, err := range []error{update, start, running.View(t.Context(), func(kv.Reader) error { return nil })} {
-		if !strings.Contains(fmt.Sprint(err), "version 2, and this release knows only version 1") {
+		if !strings.Contains(fmt.Sprint(err), "version 3, and this release knows only versions 1 to 2") {
 			t.Error(err)
 		}
 	}

@@ -37,7 +37,7 @@ type Readers struct {
 var _ store.SharedReads = (*Readers)(nil)
 
 // NewReaders returns the Readers of this process. They stop with the engine.
-func NewReaders(e *Engine) *Readers { return &Readers{engine: e, id: rand.Int64()} }
+func NewReaders(e *Engine) *Readers { return &Readers{engine: e, id: newProcessID()} }
 
 // ShareReads implements store.SharedReads. From the first call on, other processes wait for the answers of this one.
 func (r *Readers) ShareReads(reading func(fids []string) []string) {

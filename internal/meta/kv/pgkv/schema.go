@@ -52,12 +52,13 @@ CREATE FUNCTION weed_conflict() RETURNS void LANGUAGE plpgsql AS
 	return []string{first.String()}
 }
 
-// schemaVersion is the number of migrations.
-const schemaVersion = 1
+// schemaVersion is the latest version that this release knows. Version 2 has the tables of version 1 and the setting kv.FormatKey. Open never
+// sets it, because release 0.3.0 then fails in every transaction, even if it is running.
+const schemaVersion = 2
 
 func checkVersion(version int) error {
 	if version > schemaVersion {
-		return fmt.Errorf("the tables have version %d, and this release knows only version %d: upgrade weed", version, schemaVersion)
+		return fmt.Errorf("the tables have version %d, and this release knows only versions 1 to %d: upgrade weed", version, schemaVersion)
 	}
 	return nil
 }
@@ -80,7 +81,8 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 		if err := checkVersion(version); err != nil {
 			return err
 		}
-		for _, step := range migrations()[version:] {
+		steps := migrations()
+		for _, step := range steps[min(version, len(steps)):] {
 			if _, err := tx.Exec(ctx, step+"UPDATE weed_control SET version = version + 1"); err != nil {
 				return fmt.Errorf("create the tables, for which the user needs the privilege CREATE on a schema of its search_path: %w", err)
 			}

@@ -1,0 +1,34 @@
+package boltkv
+
+import (
+	"errors"
+	"testing"
+
+	"go.etcd.io/bbolt"
+
+	"weed/internal/disk/vfs"
+	"weed/internal/meta/kv"
+)
+
+func TestFormatSettingLocksOlderReleasesOut(t *testing.T) {
+	dir, cfg := t.TempDir(), config{disk: vfs.NewMem()}
+	s := small(t, dir, cfg)
+	if _, err := s.SetSetting(t.Context(), "other", 0, []byte("2")); err != nil || formatOf(t, s) != format || s.Raised() {
+		t.Fatalf("another setting: %v, format %d", err, formatOf(t, s))
+	}
+	if _, err := s.SetSetting(t.Context(), kv.FormatKey, 0, []byte("2")); err != nil || formatOf(t, s) != raisedFormat || !s.Raised() {
+		t.Fatalf("while the setting is only in the log: %v, format %d", err, formatOf(t, s))
+	}
+	// A member of an older release has applied the commit.
+	if err := s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte(metaName)).Put(formatKey, key64(format)) }); err != nil {
+		t.Fatal(err)
+	}
+	mustClose(t, s)
+	if s = small(t, dir, cfg); formatOf(t, s) != raisedFormat || !s.Raised() {
+		t.Errorf("the next start leaves format %d", formatOf(t, s))
+	}
+	mustClose(t, s)
+	if err := Downgrade(t.Context(), dir, func(kv.Write) (bool, error) { return false, nil }); !errors.Is(err, errRaised) {
+		t.Errorf("a downgrade: %v", err)
+	}
+}
