@@ -138,13 +138,13 @@ func start(t *testing.T, cfg Config) *gateway {
 func startWith(t *testing.T, cfg Config, prepare func(*Server)) *gateway {
 	t.Helper()
 	g := &gateway{t: t, now: time.Now(), store: memory.New(store.Options{FIDs: objects.FIDs, Size: objects.SizeOf, IsMarker: objects.IsMarker})}
-	rows, err := g.store.Buckets()
+	g.blobs = &blobs{data: map[blob.FileID][]byte{}}
+	g.ring = g.newRing()
+	buckets, err := objects.Open(g.store, g.blobs, g.time)
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.blobs = &blobs{data: map[blob.FileID][]byte{}}
-	g.ring = g.newRing()
-	g.buckets = objects.New(rows, g.blobs, g.time).WithKeys(g.ring)
+	g.buckets = buckets.WithKeys(g.ring)
 	keys, err := access.ReadIdentities(strings.NewReader(identities))
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,7 @@ const (
 	Encryption        = "x-amz-server-side-encryption"
 	KMSKeyID          = Encryption + "-aws-kms-key-id"
 	KMSContext        = Encryption + "-context"
+	BucketKey         = Encryption + "-bucket-key-enabled"
 	CustomerAlgorithm = Encryption + "-customer-algorithm"
 )
 

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"net/url"
 
 	"weed/filer/objects"
@@ -54,7 +55,9 @@ func (c *Request) ShowEncryption(e sse.Choice) {
 			c.Reply.Set(arg.OwnKey.MD5, sum)
 		}
 	case sse.KMS:
-		c.Reply.Set(arg.KMSKeyID, e.Key)
+		if c.Reply.Set(arg.KMSKeyID, cmp.Or(e.KeyID, e.Key)); e.BucketKey {
+			c.Reply.Set(arg.BucketKey, "true")
+		}
 		fallthrough
 	case sse.S3:
 		c.Reply.Set(arg.Encryption, e.Mode.Algorithm())

@@ -42,12 +42,16 @@ func (h *Handlers) createUpload(c *call.Request) error {
 			next.Headers[name] = value
 		}
 	}
+	shown, err := h.Buckets.Keys().Chosen(c.Ctx, &c.In.Bucket, next.Encryption)
+	if err != nil {
+		return err
+	}
 	id, err := h.Buckets.Begin(c.Ctx, c.Bucket, next)
 	if err != nil {
 		return err
 	}
 	showAbortDate(c, c.Now)
-	c.ShowEncryption(c.In.Encryption.Apply(next.Encryption))
+	c.ShowEncryption(shown)
 	return c.Reply.XML(xmlbody.AppendUpload(nil, c.Bucket, c.Key, id))
 }
 

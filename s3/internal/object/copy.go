@@ -157,14 +157,15 @@ func (h *Handlers) redescribe(c *call.Request, from *write.Source, describe func
 			}
 		}
 		next := describe(o)
-		if o.Encryption.Mode == sse.Customer || c.In.Encryption.Apply(next.Encryption) != o.Encryption {
+		chosen := c.In.Encryption.Apply(next.Encryption)
+		if o.Encryption.Mode == sse.Customer || !chosen.Same(o.Encryption) {
 			return errReencrypt
 		}
 		if err := c.Unlock(o, &arg.SourceKey); err != nil {
 			return err
 		}
 		o.Headers, o.Metadata, o.Tags, o.Owner, o.StorageClass, o.Modified = next.Headers, next.Metadata, next.Tags, next.Owner, next.StorageClass, c.Now
-		o.ACL = next.ACL
+		o.ACL, o.Encryption = next.ACL, chosen
 		return nil
 	})
 	if errors.Is(err, objects.ErrNoKey) && from.Permit(c, nil) != nil {

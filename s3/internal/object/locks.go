@@ -21,8 +21,12 @@ func showLock(c *call.Request, o *objects.Object) {
 		c.Reply.Set(arg.LockMode, o.Lock.Mode)
 		c.Reply.Set(arg.LockUntil, o.Lock.Until.UTC().Format("2006-01-02T15:04:05.000Z"))
 	}
-	if o.Lock.Hold && c.Rights.Allowed("GetObjectLegalHold", c.Key) {
-		c.Reply.Set(arg.LockHold, "ON")
+	if (o.Lock.Hold || o.HoldOff) && c.Rights.Allowed("GetObjectLegalHold", c.Key) {
+		status := "OFF"
+		if o.Lock.Hold {
+			status = "ON"
+		}
+		c.Reply.Set(arg.LockHold, status)
 	}
 }
 
@@ -108,5 +112,6 @@ func (h *Handlers) putLegalHold(c *call.Request) error {
 	if err != nil {
 		return err
 	}
-	return h.changeVersion(c, objects.Overrides{Hold: c.Rights.Allowed(access.LiftLegalHold, c.Key)}, func(o *objects.Object) { o.Lock.Hold = on })
+	return h.changeVersion(c, objects.Overrides{Hold: c.Rights.Allowed(access.LiftLegalHold, c.Key)},
+		func(o *objects.Object) { o.Lock.Hold, o.HoldOff = on, !on })
 }

@@ -74,6 +74,7 @@ func (p *Preparer) Draft(c *call.Request) (o *objects.Object, err error) {
 	if o.Lock, err = readLock(c); err != nil {
 		return nil, err
 	}
+	o.HoldOff = c.Get(arg.LockHold) == "OFF"
 	if o.Encryption, err = readEncryption(c); err != nil {
 		return nil, err
 	}
@@ -209,7 +210,8 @@ func readEncryption(c *call.Request) (sse.Choice, error) {
 	case customer != nil:
 		return sse.Choice{Mode: sse.Customer, Customer: customer}, nil
 	case mode == sse.KMS:
-		return sse.Choice{Mode: mode, Key: strings.Clone(sse.KeyName(id))}, nil
+		bucketKey := c.Get(arg.BucketKey)
+		return sse.NamedKey(strings.Clone(id), strings.EqualFold(bucketKey, "true") || bucketKey == "" && c.In.Encryption.BucketKey), nil
 	default:
 		return sse.Choice{Mode: mode}, nil
 	}
