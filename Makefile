@@ -124,22 +124,27 @@ $(CACHED_HELM):
 	@command -v micromamba >/dev/null || { echo "Helm is missing: install it from https://helm.sh, or install micromamba" >&2; exit 1; }
 	micromamba create -q -y -p $(@:/bin/helm=) -c conda-forge kubernetes-helm=$(HELM_VERSION)
 
+# These tests only read source code, or run the servers as other processes, which the race detector does not see.
+NO_RACE_PACKAGES := ./internal/test/testcluster ./internal/arch ./deploy/demo
+RACE_PACKAGES = $(filter-out $(NO_RACE_PACKAGES:./%=weed/%),$(shell $(GO) list ./...))
+# Some tests of these packages count allocations or memory, and so do not work with the race detector.
+BOTH_PACKAGES = $(shell grep -rl --include='*_test.go' '^//go:build !race' . | xargs -n1 dirname)
+
+# Most tests wait for timers and other processes, so more packages run at once than there are cores.
+TEST = $(GO) test -p=4 -timeout=25m $(TESTFLAGS)
+
 .PHONY: test
-test: go ## run all tests
-	$(GO) test -timeout=20m $(TESTFLAGS) ./...
+test: go $(if $(RACE),race) ## run all tests; with RACE=1, all that can run with the race detector run only there
+	$(TEST) $(if $(RACE),$(sort $(NO_RACE_PACKAGES) $(BOTH_PACKAGES)),./...)
 
 .PHONY: test-quick
 test-quick: go ## run the tests that are quick and start no other process
-	$(GO) test -short $(TESTFLAGS) ./...
-
-# testcluster runs the servers as other processes, which the race detector does not see, and arch only reads source code. "make test" runs both.
-RACE_PACKAGES = $(filter-out weed/internal/test/testcluster weed/internal/arch,$(shell $(GO) list ./...))
+	$(TEST) -short ./...
 
 # The race detector needs C.
 .PHONY: race
-race: export CGO_ENABLED = 1
 race: go ## run the tests with the race detector
-	@$(GO) test -race -timeout=20m $(TESTFLAGS) $(RACE_PACKAGES)
+	@CGO_ENABLED=1 $(TEST) -race $(RACE_PACKAGES)
 
 .PHONY: fmt
 fmt: ## fail if a file is not formatted

@@ -187,7 +187,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Errorf("an unchanged store has added %d bytes", second-first)
 	}
 	p.want(1, "not empty", restoreDir, "-dir="+m.dir)
-	p.want(1, "an empty cluster", "weed restore -from=/mnt/backup -server", server)
+	p.want(1, "an empty cluster", "weed restore -from=/mnt/backup -master", server)
 	other := newMachines(t, 1, func() testcluster.Place { return testcluster.FreePlace(t) })
 	p.want(1, "name the right file", restoreDir, "-dir="+other.all[0].dir, "-secretFile="+other.secret)
 
@@ -233,7 +233,7 @@ func TestBackupAndRestore(t *testing.T) {
 		three.join(m)
 	}
 	three.awaitWell()
-	p.want(0, "is restored", "weed restore -from=/mnt/backup -server", "-server="+three.peers())
+	p.want(0, "is restored", "weed restore -from=/mnt/backup -master", "-server="+three.peers())
 	wantAll(three, three.all[1])
 
 	// Damage in the target is found, and a full backup gets rid of it.

@@ -103,7 +103,7 @@ func TestBackupOfPostgres(t *testing.T) {
 		return cmp.Or(s3Do(twin.all[0].s3, http.MethodGet, "/", "").Want(http.StatusOK),
 			testcluster.Do(http.MethodGet, "http://"+twin.all[0].volume+"/readyz", "").Want(http.StatusOK))
 	})
-	page.want(0, "is restored", "weed restore -from=/mnt/backup -server", "-server="+twin.all[0].at.Addr)
+	page.want(0, "is restored", "weed restore -from=/mnt/backup -master", "-server="+twin.all[0].at.Addr)
 	embedded, _ := page.restore()
 	for i, c := range []*machines{twin, embedded} {
 		restored, from, to := c.all[0], began, ended

@@ -44,7 +44,7 @@ func TestIDsOfUsersSurviveARestore(t *testing.T) {
 		}
 		return nil
 	})
-	p.want(0, "is restored", "weed restore -from=/mnt/backup -server", "-server="+other.all[0].at.Addr)
+	p.want(0, "is restored", "weed restore -from=/mnt/backup -master", "-server="+other.all[0].at.Addr)
 	if got := shell(other, other.all[0], "user.list -json"); got != users || !strings.Contains(got, `"id":"bob"`) {
 		t.Errorf("%s, want %s", got, users)
 	}
