@@ -106,7 +106,7 @@ func (c *s3Lifecycle) preview(ctx context.Context, e *Env, s3 *gateway.Client, r
 	if !c.at.IsZero() {
 		when = "at " + c.at.UTC().Format(time.RFC3339)
 	}
-	sum, err := c.followPlan(ctx, e, func(marker string) (gateway.Plan, error) {
+	sum, err := c.followPlan(e, func(marker string) (gateway.Plan, error) {
 		return s3.PreviewLifecycle(ctx, c.bucket, rules, c.at, marker)
 	})
 	if err != nil {

@@ -49,7 +49,7 @@ type s3PlanSum struct {
 }
 
 // followPlan sends the steps of a plan, and prints their entries. After an error the sum covers the finished steps.
-func (b *inBucket) followPlan(ctx context.Context, e *Env, send func(marker string) (gateway.Plan, error)) (s3PlanSum, error) {
+func (b *inBucket) followPlan(e *Env, send func(marker string) (gateway.Plan, error)) (s3PlanSum, error) {
 	sum := s3PlanSum{Actions: map[string]int{}}
 	for marker, more := "", true; more; more = marker != "" {
 		step, err := send(marker)
@@ -119,7 +119,7 @@ func (c *s3Rewind) Run(ctx context.Context, e *Env) error {
 	}
 	to := c.to.UTC().Format(timeWithMillis)
 	began := time.Now().Add(-time.Millisecond) // if the first step fails, the gateway's time is not known
-	sum, err := c.followPlan(ctx, e, func(marker string) (gateway.Plan, error) {
+	sum, err := c.followPlan(e, func(marker string) (gateway.Plan, error) {
 		return s3.Rewind(ctx, c.bucket, c.prefix, c.to.Truncate(time.Millisecond), c.dryRun, marker) // the time that is printed
 	})
 	undo := fmt.Sprintf("s3.bucket.rewind -to=%s %s%s", cmp.Or(sum.Began, began).UTC().Format(timeWithMillis), c.bucket, quotedArg(c.prefix))
