@@ -4,7 +4,7 @@ package wire
 const (
 	PathRecords        = "/internal/records"         // GET, of the leader: Records
 	PathRecordsRestore = "/internal/records/restore" // POST Records, to the leader: {}
-	PathBackupStatus   = "/internal/ops/backup"      // POST BackupStatus, to each master: {}
+	PathBackupStatus   = "/internal/backup"          // POST BackupStatus, to each master: {}
 	// PathVolumeImport creates a volume from its whole log: POST ?volumeId=&collection=&damaged=, to a volume server.
 	PathVolumeImport = "/internal/volume/import"
 	// PathRawRows is a filer's path for package raw: POST a request, and get a response, both in gob.
