@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"weed/internal/task/pause"
@@ -45,6 +46,40 @@ type admitRequest struct {
 	traits
 }
 
+// messenger sends and serves the requests of channelAdmit.
+type messenger struct {
+	part
+
+	mu   sync.Mutex
+	idle map[string]net.Conn // for the next roll call, by member
+}
+
+func (ms *messenger) takeConn(id string) net.Conn {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	conn := ms.idle[id]
+	delete(ms.idle, id)
+	return conn
+}
+
+func (ms *messenger) keepConn(id string, conn net.Conn) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.idle[id] = conn
+}
+
+// closeIdle closes the connections to all servers but the members that have responded.
+func (ms *messenger) closeIdle(responded map[string]admitReply) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	for id, conn := range ms.idle {
+		if _, member := responded[id]; !member {
+			_ = conn.Close()
+			delete(ms.idle, id)
+		}
+	}
+}
+
 // traits are what a server says about itself in every request and reply.
 type traits struct {
 	NeverVotes bool   `json:"neverVotes,omitempty"`
@@ -57,10 +92,10 @@ type traits struct {
 	Seed bool `json:"seed,omitempty"`
 }
 
-func (s *Store) traits() traits {
-	trouble := s.diskTrouble()
-	return traits{NeverVotes: s.cfg.NeverVotes, Place: s.cfg.Place, Trouble: trouble, Sick: trouble != "" || s.onDisk != nil && !s.onDisk.isHealthy(),
-		Seed: s.onDisk != nil && s.onDisk.Seed && s.stream.origin.Load() == nil}
+func (ms *messenger) traits() traits {
+	trouble := ms.store.diskTrouble()
+	return traits{NeverVotes: ms.cfg.NeverVotes, Place: ms.cfg.Place, Trouble: trouble, Sick: trouble != "" || ms.store.onDisk != nil && !ms.store.onDisk.isHealthy(),
+		Seed: ms.store.onDisk != nil && ms.store.onDisk.Seed && ms.store.stream.origin.Load() == nil}
 }
 
 // Stages of a server's own state.
@@ -94,108 +129,108 @@ type admitReply struct {
 const maxAdmitBytes = 64 << 10
 
 // about describes this server.
-func (s *Store) about() admitReply {
-	reply := admitReply{ID: s.cfg.ID, Stage: stageRunning, Incarnation: s.incarnation, LastIndex: s.raft.LastIndex(),
-		Cluster: s.cfg.Cluster(), Version: LatestVersion, traits: s.traits()}
-	for _, server := range s.configuration() {
+func (ms *messenger) about() admitReply {
+	reply := admitReply{ID: ms.cfg.ID, Stage: stageRunning, Incarnation: ms.store.joiner.incarnation, LastIndex: ms.store.raft.LastIndex(),
+		Cluster: ms.cfg.Cluster(), Version: LatestVersion, traits: ms.traits()}
+	for _, server := range ms.store.configuration() {
 		reply.Members = append(reply.Members, string(server.ID))
 	}
 	slices.Sort(reply.Members)
-	if reply.Leader, _ = s.Leader(); reply.Leader == "" {
-		reply.standing = s.standing()
+	if reply.Leader, _ = ms.store.Leader(); reply.Leader == "" {
+		reply.standing = ms.store.joiner.standing()
 	}
-	if s.onDisk != nil {
-		reply.Received = s.onDisk.received.Load()
+	if ms.store.onDisk != nil {
+		reply.Received = ms.store.onDisk.received.Load()
 	}
-	if o := s.stream.origin.Load(); o != nil {
+	if o := ms.store.stream.origin.Load(); o != nil {
 		reply.Origin = hex.EncodeToString(o[:])
 	}
 	switch {
-	case len(reply.Members) == 0 && len(s.aside) > 0: // it is no founder
+	case len(reply.Members) == 0 && len(ms.store.salvage.aside) > 0: // it is no founder
 		reply.Stage = stageEmpty
 	case len(reply.Members) == 0:
-		reply.Stage, reply.Members = stageEmpty, s.peers
-	case s.raft.LastIndex() <= 1: // the bootstrap entry is the first, a leader's first entry the second
+		reply.Stage, reply.Members = stageEmpty, ms.peers
+	case ms.store.raft.LastIndex() <= 1: // the bootstrap entry is the first, a leader's first entry the second
 		reply.Stage = stageFormed
-		reply.Founders, _ = s.disk.founders() // without them others wait, which is safe
+		reply.Founders, _ = ms.store.disk.founders() // without them others wait, which is safe
 	}
 	return reply
 }
 
 // serveAdmission answers one request of another server. It reports whether a member of this cluster may ask again.
-func (s *Store) serveAdmission(conn net.Conn) (again bool) {
-	_ = conn.SetDeadline(time.Now().Add(s.cfg.Timeouts.Request))
+func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
+	_ = conn.SetDeadline(time.Now().Add(ms.cfg.Timeouts.Request))
 	var request admitRequest
 	line, err := bufio.NewReader(io.LimitReader(conn, maxAdmitBytes)).ReadBytes('\n')
 	if err != nil || json.Unmarshal(line, &request) != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.Timeouts.Request)
+	ctx, cancel := context.WithTimeout(context.Background(), ms.cfg.Timeouts.Request)
 	defer cancel()
 	switch request.Op {
 	case opHello:
-		if request.Seed && request.From != s.cfg.ID && s.traits().Seed {
-			defer func() { _ = s.onDisk.meetState(request.From) }() // after the reply, from which the other seed learns the same
+		if request.Seed && request.From != ms.cfg.ID && ms.traits().Seed {
+			defer func() { _ = ms.store.onDisk.meetState(request.From) }() // after the reply, from which the other seed learns the same
 		}
-		if own := s.about(); request.Member && own.Origin != "" && own.Origin != request.Origin {
-			s.cfg.Claimed(request.From, request.Cluster)
+		if own := ms.about(); request.Member && own.Origin != "" && own.Origin != request.Origin {
+			ms.cfg.Claimed(request.From, request.Cluster)
 		}
 	case opForget:
-		if err = s.cfg.Admit(request.Version); err == nil {
-			err = s.RemoveServer(ctx, request.From)
+		if err = ms.cfg.Admit(request.Version); err == nil {
+			err = ms.store.RemoveServer(ctx, request.From)
 		}
 	case opJoin:
-		if err = s.cfg.Admit(request.Version); err == nil {
-			err = s.admit(ctx, &request)
+		if err = ms.cfg.Admit(request.Version); err == nil {
+			err = ms.admit(ctx, &request)
 		}
 	case opProbe:
-		within, cancel := context.WithTimeout(ctx, s.cfg.Timeouts.Heartbeat*3/4)
+		within, cancel := context.WithTimeout(ctx, ms.cfg.Timeouts.Heartbeat*3/4)
 		defer cancel()
-		err = s.health.test(within)
+		err = ms.store.health.test(within)
 	default:
 		err = unknownRequest(request.Op)
 	}
-	reply := s.about()
+	reply := ms.about()
 	if err != nil {
 		reply.Error = err.Error()
 	}
 	if request.Op != opHello && request.Op != opProbe {
-		s.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
+		ms.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
 	}
 	return json.NewEncoder(conn).Encode(reply) == nil && request.Member && request.Origin != "" && request.Origin == reply.Origin
 }
 
 // admit makes a server a member. It takes the place of one that is the same server under another address.
-func (s *Store) admit(ctx context.Context, request *admitRequest) error {
+func (ms *messenger) admit(ctx context.Context, request *admitRequest) error {
 	if err := checkAddress(request.From); err != nil {
 		return err
 	}
-	for _, m := range s.Members() {
-		if m.ID == request.From || m.ID == s.cfg.ID {
+	for _, m := range ms.store.Members() {
+		if m.ID == request.From || m.ID == ms.cfg.ID {
 			continue
 		}
 		moved := false
 		if m.ID == request.Was { // unless somebody is still there, say because the directory was copied
-			_, err := s.ask(ctx, m.ID, opHello)
+			_, err := ms.ask(ctx, m.ID, opHello)
 			moved = err != nil
 		}
-		if !moved && !s.resolver.same(ctx, m.ID, request.From) {
+		if !moved && !ms.resolver.same(ctx, m.ID, request.From) {
 			continue
 		}
-		s.logger.Info("raft: a "+s.words.server+" has a new address", "old", m.ID, "new", request.From)
-		if err := s.RemoveServer(ctx, m.ID); err != nil {
+		ms.logger.Info("raft: a "+ms.words.server+" has a new address", "old", m.ID, "new", request.From)
+		if err := ms.store.RemoveServer(ctx, m.ID); err != nil {
 			return err
 		}
 	}
-	if err := s.add(ctx, request.From, false); err != nil || request.NeverVotes || s.onDisk != nil {
+	if err := ms.store.balancer.add(ctx, request.From, false); err != nil || request.NeverVotes || ms.store.onDisk != nil {
 		return err
 	}
 	// The server votes when it has caught up. A master does so within moments, and need not wait for the next roll call.
-	defer s.callAgain()
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeouts.Heartbeat)
+	defer ms.store.attendance.callAgain()
+	ctx, cancel := context.WithTimeout(ctx, ms.cfg.Timeouts.Heartbeat)
 	defer cancel()
-	for goal := s.raft.LastIndex(); pause.For(ctx, s.cfg.Timeouts.Heartbeat/50); {
-		if reply, err := s.ask(ctx, request.From, opHello); err != nil || reply.LastIndex >= goal {
+	for goal := ms.store.raft.LastIndex(); pause.For(ctx, ms.cfg.Timeouts.Heartbeat/50); {
+		if reply, err := ms.ask(ctx, request.From, opHello); err != nil || reply.LastIndex >= goal {
 			break
 		}
 	}
@@ -203,34 +238,34 @@ func (s *Store) admit(ctx context.Context, request *admitRequest) error {
 }
 
 // ask sends a request to another server.
-func (s *Store) ask(ctx context.Context, address, op string) (admitReply, error) {
-	return s.send(ctx, address, admitRequest{Op: op})
+func (ms *messenger) ask(ctx context.Context, address, op string) (admitReply, error) {
+	return ms.send(ctx, address, admitRequest{Op: op})
 }
 
 // send keeps the connection of a roll call for the next one, because a TLS handshake for each would be most of what an idle server does.
-func (s *Store) send(ctx context.Context, address string, request admitRequest) (reply admitReply, err error) {
-	request.From, request.Was, request.Version, request.traits = s.cfg.ID, s.was, LatestVersion, s.traits()
+func (ms *messenger) send(ctx context.Context, address string, request admitRequest) (reply admitReply, err error) {
+	request.From, request.Was, request.Version, request.traits = ms.cfg.ID, ms.store.joiner.was, LatestVersion, ms.traits()
 	var conn net.Conn
 	if request.Member {
-		conn = s.attendance.takeConn(address)
+		conn = ms.takeConn(address)
 	}
 	if conn != nil {
 		// The other server may have restarted, or be of a release that takes one request.
-		if reply, err = s.exchange(ctx, conn, &request); err != nil && ctx.Err() == nil {
+		if reply, err = ms.exchange(ctx, conn, &request); err != nil && ctx.Err() == nil {
 			conn = nil
 		}
 	}
 	if conn == nil {
-		if conn, err = s.stream.dialChannel(address, channelAdmit, min(s.cfg.Timeouts.Request, 2*s.cfg.Timeouts.Heartbeat)); err != nil {
+		if conn, err = ms.store.stream.dialChannel(address, channelAdmit, min(ms.cfg.Timeouts.Request, 2*ms.cfg.Timeouts.Heartbeat)); err != nil {
 			return reply, err
 		}
-		reply, err = s.exchange(ctx, conn, &request)
+		reply, err = ms.exchange(ctx, conn, &request)
 	}
 	if err != nil {
 		return reply, fmt.Errorf("%s to %s: %w", request.Op, address, err)
 	}
 	if request.Member {
-		s.attendance.keepConn(address, conn)
+		ms.keepConn(address, conn)
 	} else {
 		_ = conn.Close()
 	}
@@ -241,9 +276,9 @@ func (s *Store) send(ctx context.Context, address string, request admitRequest) 
 }
 
 // exchange closes the connection if it fails.
-func (s *Store) exchange(ctx context.Context, conn net.Conn, request *admitRequest) (reply admitReply, err error) {
+func (ms *messenger) exchange(ctx context.Context, conn net.Conn, request *admitRequest) (reply admitReply, err error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	_ = conn.SetDeadline(time.Now().Add(s.cfg.Timeouts.Request))
+	_ = conn.SetDeadline(time.Now().Add(ms.cfg.Timeouts.Request))
 	if err = json.NewEncoder(conn).Encode(request); err == nil {
 		err = json.NewDecoder(io.LimitReader(conn, maxAdmitBytes)).Decode(&reply)
 	}

@@ -3,7 +3,6 @@ package raftstore
 import (
 	"context"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -26,16 +25,16 @@ const leaderless = 3
 
 // attendance knows which members are missing.
 type attendance struct {
+	part
 	due      chan struct{} // a send asks for a round now
 	stuck    atomic.Bool   // this server makes no progress
 	caughtUp atomic.Bool   // this server has the log that the leader had a moment ago
 
 	mu       sync.Mutex
 	absent   map[string]absence
-	troubled map[string]absence  // members that respond, and are of no use; this server may be one
-	leader   string              // the other member that has said that it leads
-	conns    map[string]net.Conn // idle, for the next roll call
-	traits   map[string]traits   // as members have last said
+	troubled map[string]absence // members that respond, and are of no use; this server may be one
+	leader   string             // the other member that has said that it leads
+	traits   map[string]traits  // as members have last said
 
 	// Owned by attend.
 	heard    map[string]admitReply // by members in the last round
@@ -45,7 +44,6 @@ type attendance struct {
 	told     string                // members that the log names as missing, "" while there is a leader
 	long     map[string]bool       // members that the log has named as missing for long
 	unwell   map[string]string     // troubles that the log has named, by member
-	evenness int                   // rounds in which the number of voters was even for no good reason
 }
 
 type absence struct {
@@ -53,8 +51,8 @@ type absence struct {
 	reason string
 }
 
-func newAttendance() *attendance {
-	return &attendance{due: make(chan struct{}, 1), absent: map[string]absence{}, conns: map[string]net.Conn{}, traits: map[string]traits{}, long: map[string]bool{}}
+func newAttendance(p part) *attendance {
+	return &attendance{part: p, due: make(chan struct{}, 1), absent: map[string]absence{}, traits: map[string]traits{}, long: map[string]bool{}}
 }
 
 // of returns since when a member is missing and why, the zero value if it is not.
@@ -70,20 +68,6 @@ func (a *attendance) otherLeader() string {
 	return a.leader
 }
 
-func (a *attendance) takeConn(id string) net.Conn {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	conn := a.conns[id]
-	delete(a.conns, id)
-	return conn
-}
-
-func (a *attendance) keepConn(id string, conn net.Conn) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.conns[id] = conn
-}
-
 func (a *attendance) traitsOf(id string) traits {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -92,44 +76,44 @@ func (a *attendance) traitsOf(id string) traits {
 
 // attend asks after the other members again and again until ctx ends, says who is missing, and has the right
 // number of them vote.
-func (s *Store) attend(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat)
+func (a *attendance) attend(ctx context.Context) {
+	tick := time.NewTicker(a.cfg.Timeouts.Heartbeat)
 	defer tick.Stop()
 	for {
-		s.callRoll(ctx)
+		a.callRoll(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		s.tellOfMajority()
-		s.tellOfLongAbsence()
-		s.tellOfTroubles()
-		s.balance(ctx)
+		a.tellOfMajority()
+		a.tellOfLongAbsence()
+		a.tellOfTroubles()
+		a.store.balancer.balance(ctx)
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-s.attendance.due:
+		case <-a.due:
 		}
 	}
 }
 
 // callRoll says hello to all other members at once.
-func (s *Store) callRoll(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.Timeouts.Heartbeat)
+func (a *attendance) callRoll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*a.cfg.Timeouts.Heartbeat)
 	defer cancel()
-	own := s.about()
-	voters, _ := s.voters()
+	own := a.store.messenger.about()
+	voters, _ := a.store.voters()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	var refusals []string
 	heard, absent := map[string]admitReply{}, map[string]string{}
 	for _, id := range own.Members {
 		// There may be many servers that never vote. They do not ask each other.
-		if own.Stage == stageEmpty || id == s.cfg.ID || own.NeverVotes && !slices.Contains(voters, id) {
+		if own.Stage == stageEmpty || id == a.cfg.ID || own.NeverVotes && !slices.Contains(voters, id) {
 			continue
 		}
 		calls.Go(func() {
-			reply, err := s.send(ctx, id, admitRequest{Op: opHello, Member: true, Origin: own.Origin, Cluster: own.Cluster})
+			reply, err := a.store.messenger.send(ctx, id, admitRequest{Op: opHello, Member: true, Origin: own.Origin, Cluster: own.Cluster})
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -139,9 +123,9 @@ func (s *Store) callRoll(ctx context.Context) {
 				}
 			case reply.Origin != "" && reply.Origin != own.Origin:
 				absent[id] = ReasonStranger
-				s.cfg.Meet(id, reply.Cluster)
-				if s.onDisk != nil {
-					s.onDisk.meetStranger(id, reply.Origin, own.Origin)
+				a.cfg.Meet(id, reply.Cluster)
+				if a.store.onDisk != nil {
+					a.store.onDisk.meetStranger(id, reply.Origin, own.Origin)
 				}
 			default:
 				heard[id] = reply
@@ -149,17 +133,11 @@ func (s *Store) callRoll(ctx context.Context) {
 		})
 	}
 	calls.Wait()
-	a := s.attendance
+	a.store.messenger.closeIdle(heard)
 	a.heard, a.refusals = heard, refusals
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.traits, func(id string, _ traits) bool { return !slices.Contains(own.Members, id) })
-	for id, conn := range a.conns {
-		if _, member := heard[id]; !member {
-			_ = conn.Close()
-			delete(a.conns, id)
-		}
-	}
 	leader := ""
 	for id, reply := range heard {
 		if a.traits[id] = reply.traits; reply.Leader == id && (leader == "" || reply.LastIndex > heard[leader].LastIndex) {
@@ -168,7 +146,7 @@ func (s *Store) callRoll(ctx context.Context) {
 	}
 	if a.leader != leader {
 		a.leader = leader
-		s.announce() // Leader may go by it
+		a.store.announce() // Leader may go by it
 	}
 	a.noteProgress(heard, own)
 	before := a.absent
@@ -184,16 +162,15 @@ func (s *Store) callRoll(ctx context.Context) {
 
 // tellOfMajority tells the log once which voters are missing when there is no leader for want of them, again when
 // others are, and when it is over.
-func (s *Store) tellOfMajority() {
-	a := s.attendance
-	if leader, led := s.Leader(); led {
+func (a *attendance) tellOfMajority() {
+	if leader, led := a.store.Leader(); led {
 		if a.told != "" {
-			s.logger.Info("raft: the "+s.words.server+"s have a leader again", "leader", leader)
+			a.logger.Info("raft: the "+a.words.server+"s have a leader again", "leader", leader)
 		}
 		a.rounds, a.told = 0, ""
 		return
 	}
-	voters, _ := s.voters()
+	voters, _ := a.store.voters()
 	missing := slices.DeleteFunc(slices.Sorted(slices.Values(voters)), func(id string) bool { return a.of(id).since.IsZero() })
 	a.rounds++
 	names := strings.Join(missing, " ")
@@ -202,34 +179,41 @@ func (s *Store) tellOfMajority() {
 	}
 	a.told = names
 	for _, refusal := range a.refusals {
-		s.logger.Warn("raft: a "+s.words.server+" runs, but the connection fails", "reason", refusal)
+		a.logger.Warn("raft: a "+a.words.server+" runs, but the connection fails", "reason", refusal)
 	}
-	s.logger.Warn("raft: there is no leader, because too many of the "+s.words.server+"s that vote are missing", "missing", names,
-		"voters", len(voters), "needed", len(voters)/2+1, "do", "start them again; weed help "+s.words.recover+" says what to do if they are lost for good")
+	a.logger.Warn("raft: there is no leader, because too many of the "+a.words.server+"s that vote are missing", "missing", names,
+		"voters", len(voters), "needed", len(voters)/2+1, "do", "start them again; weed help "+a.words.recover+" says what to do if they are lost permanently")
 }
 
 // tellOfLongAbsence has the leader's log name each voter once that is missing for long, and say when it is back.
-func (s *Store) tellOfLongAbsence() {
-	a := s.attendance
-	if !s.IsLeader() {
+func (a *attendance) tellOfLongAbsence() {
+	if !a.store.IsLeader() {
 		clear(a.long)
 		return
 	}
-	voters, _ := s.voters()
+	voters, _ := a.store.voters()
 	for _, id := range voters {
 		switch gone := a.of(id); {
-		case gone.since.IsZero() || time.Since(gone.since) < s.cfg.LongAbsence || a.long[id]:
+		case gone.since.IsZero() || time.Since(gone.since) < a.cfg.LongAbsence || a.long[id]:
 		default:
 			a.long[id] = true
-			s.logger.Warn("raft: a "+s.words.server+" that votes has been missing for a long time: another failure may lose the quorum",
-				s.words.server, id, "reason", gone.reason, "since", gone.since.Format(time.RFC3339), "do", "start it again, or "+s.words.remove)
+			a.logger.Warn("raft: a "+a.words.server+" that votes has been missing for a long time: another failure may lose the quorum",
+				a.words.server, id, "reason", gone.reason, "since", gone.since.Format(time.RFC3339), "do", "start it again, or "+a.words.remove)
 		}
 	}
 	maps.DeleteFunc(a.long, func(id string, _ bool) bool {
 		back := a.of(id).since.IsZero()
 		if back && slices.Contains(voters, id) {
-			s.logger.Info("raft: a "+s.words.server+" that was missing for long is back", s.words.server, id)
+			a.logger.Info("raft: a "+a.words.server+" that was missing for long is back", a.words.server, id)
 		}
 		return back
 	})
+}
+
+// callAgain asks for a round of attendance now.
+func (a *attendance) callAgain() {
+	select {
+	case a.due <- struct{}{}:
+	default:
+	}
 }

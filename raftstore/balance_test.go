@@ -45,7 +45,7 @@ func TestSecondServerDoesNotVote(t *testing.T) {
 func rounds(t *testing.T, n *node, count int) {
 	t.Helper()
 	for range count {
-		n.callAgain()
+		n.attendance.callAgain()
 		await(t, "a round", func() bool { return len(n.attendance.due) == 0 })
 	}
 }

@@ -14,85 +14,85 @@ import (
 // prepare settles what Raft will find in the directory, before it starts: a server on its own is
 // bootstrapped, a lone voter that changed its address is moved to the new one. It returns the configuration, an
 // empty one if there is none yet.
-func (s *Store) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM) (raft.Configuration, error) {
+func (j *joiner) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM) (raft.Configuration, error) {
 	none := raft.Configuration{}
-	owner, err := s.disk.ownID()
+	owner, err := j.store.disk.ownID()
 	if err != nil {
-		return none, fmt.Errorf("read own id in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("read own id in %s: %w", j.cfg.Dir, err)
 	}
-	next, err := s.disk.text(keyNextID)
+	next, err := j.store.disk.text(keyNextID)
 	if err != nil {
-		return none, fmt.Errorf("read next id in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("read next id in %s: %w", j.cfg.Dir, err)
 	}
-	hasState, err := raft.HasExistingState(s.disk.logs, s.disk.stable, s.disk.snapshots)
+	hasState, err := raft.HasExistingState(j.store.disk.logs, j.store.disk.stable, j.store.disk.snapshots)
 	if err != nil {
-		return none, fmt.Errorf("look for raft state in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("look for raft state in %s: %w", j.cfg.Dir, err)
 	}
 	stored := none
 	if hasState {
-		if stored, err = storedConfiguration(s.cfg.Dir, s.disk, rc, transport); err != nil {
+		if stored, err = storedConfiguration(j.cfg.Dir, j.store.disk, rc, transport); err != nil {
 			return none, err
 		}
 	}
-	member := slices.ContainsFunc(stored.Servers, func(m raft.Server) bool { return string(m.ID) == s.cfg.ID })
+	member := slices.ContainsFunc(stored.Servers, func(m raft.Server) bool { return string(m.ID) == j.cfg.ID })
 	voters := votersOf(stored)
 	switch {
-	case len(stored.Servers) == 0 && len(s.peers) == 1 && len(s.aside) > 0:
-		return none, fmt.Errorf("name the other masters in -peers: %w", s.awaitsLeader())
-	case len(stored.Servers) == 0 && len(s.peers) == 1 && s.onDisk == nil:
-		stored = configurationOf([]string{s.cfg.ID})
+	case len(stored.Servers) == 0 && len(j.peers) == 1 && len(j.store.salvage.aside) > 0:
+		return none, fmt.Errorf("name the other masters in -peers: %w", j.store.salvage.awaitsLeader())
+	case len(stored.Servers) == 0 && len(j.peers) == 1 && j.store.onDisk == nil:
+		stored = configurationOf([]string{j.cfg.ID})
 		// The id comes first: without it a process that ends here could not come back under another address.
-		err = errors.Join(s.disk.setOrigin(newOrigin([]string{s.cfg.ID})), s.disk.setOwnID(s.cfg.ID))
+		err = errors.Join(j.store.disk.setOrigin(newOrigin([]string{j.cfg.ID})), j.store.disk.setOwnID(j.cfg.ID))
 		if err == nil {
-			err = raft.BootstrapCluster(&rc, s.disk.logs, s.disk.stable, s.disk.snapshots, transport, stored)
+			err = raft.BootstrapCluster(&rc, j.store.disk.logs, j.store.disk.stable, j.store.disk.snapshots, transport, stored)
 		}
-	case len(voters) == 1 && voters[0] != s.cfg.ID && (voters[0] == owner || voters[0] == next):
-		s.logger.Warn("raft: the only "+s.words.server+" that votes has a new address, its cluster moves along", "old", voters[0], "new", s.cfg.ID)
-		stored = renamed(stored, voters[0], s.cfg.ID)
-		if err = s.disk.stable.Set(keyNextID, []byte(s.cfg.ID)); err == nil {
+	case len(voters) == 1 && voters[0] != j.cfg.ID && (voters[0] == owner || voters[0] == next):
+		j.logger.Warn("raft: the only "+j.words.server+" that votes has a new address, its cluster moves along", "old", voters[0], "new", j.cfg.ID)
+		stored = renamed(stored, voters[0], j.cfg.ID)
+		if err = j.store.disk.stable.Set(keyNextID, []byte(j.cfg.ID)); err == nil {
 			// The machine is left with all that was ever logged; Raft replaces that by the snapshot which
 			// RecoverCluster writes.
-			err = raft.RecoverCluster(&rc, fsm, s.disk.logs, s.disk.stable, s.disk.snapshots, transport, stored)
+			err = raft.RecoverCluster(&rc, fsm, j.store.disk.logs, j.store.disk.stable, j.store.disk.snapshots, transport, stored)
 		}
 	case len(stored.Servers) == 0, member:
-	case len(s.peers) == 1:
-		return none, &AddressChangedError{Dir: s.cfg.Dir, Old: owner, New: s.cfg.ID, Members: idsOf(stored)}
-	case owner != s.cfg.ID:
-		s.was = owner // until the others have taken in the new address
-		return stored, s.takeOrigin()
+	case len(j.peers) == 1:
+		return none, &AddressChangedError{Dir: j.cfg.Dir, Old: owner, New: j.cfg.ID, Members: idsOf(stored)}
+	case owner != j.cfg.ID:
+		j.was = owner // until the others have taken in the new address
+		return stored, j.takeOrigin()
 	}
 	if err != nil {
-		return none, fmt.Errorf("prepare raft state in %s: %w", s.cfg.Dir, err)
+		return none, fmt.Errorf("prepare raft state in %s: %w", j.cfg.Dir, err)
 	}
 	if len(stored.Servers) > 0 {
-		if err := s.takeOrigin(); err != nil {
+		if err := j.takeOrigin(); err != nil {
 			return none, err
 		}
 	}
-	return stored, s.ownDirectory()
+	return stored, j.ownDirectory()
 }
 
 // ownDirectory records the present address as the one under which the directory was last used.
-func (s *Store) ownDirectory() error {
-	owner, err := s.disk.ownID()
-	if err == nil && owner != s.cfg.ID {
-		err = s.disk.setOwnID(s.cfg.ID)
+func (j *joiner) ownDirectory() error {
+	owner, err := j.store.disk.ownID()
+	if err == nil && owner != j.cfg.ID {
+		err = j.store.disk.setOwnID(j.cfg.ID)
 	}
 	if err != nil {
-		return fmt.Errorf("record own id in %s: %w", s.cfg.Dir, err)
+		return fmt.Errorf("record own id in %s: %w", j.cfg.Dir, err)
 	}
 	return nil
 }
 
 // takeOrigin opens Raft's channel to the servers of the origin that the directory has.
-func (s *Store) takeOrigin() error {
-	o, err := s.disk.origin()
+func (j *joiner) takeOrigin() error {
+	o, err := j.store.disk.origin()
 	if err != nil {
-		return fmt.Errorf("read origin in %s: %w", s.cfg.Dir, err)
+		return fmt.Errorf("read origin in %s: %w", j.cfg.Dir, err)
 	}
-	s.stream.origin.Store(&o)
-	if s.onDisk != nil {
-		return s.onDisk.mark() // the process may have ended right after a bootstrap
+	j.store.stream.origin.Store(&o)
+	if j.store.onDisk != nil {
+		return j.store.onDisk.mark() // the process may have ended right after a bootstrap
 	}
 	return nil
 }
@@ -110,16 +110,16 @@ func newOrigin(members []string) (o origin) {
 }
 
 // enter opens Raft's channel to the servers of one origin, now and after a restart.
-func (s *Store) enter(o origin) error {
-	if s.onDisk != nil {
-		if err := s.onDisk.mark(); err != nil {
+func (j *joiner) enter(o origin) error {
+	if j.store.onDisk != nil {
+		if err := j.store.onDisk.mark(); err != nil {
 			return err
 		}
 	}
-	if err := s.disk.setOrigin(o); err != nil {
-		return fmt.Errorf("record origin in %s: %w", s.cfg.Dir, err)
+	if err := j.store.disk.setOrigin(o); err != nil {
+		return fmt.Errorf("record origin in %s: %w", j.cfg.Dir, err)
 	}
-	s.stream.origin.Store(&o)
+	j.store.stream.origin.Store(&o)
 	return nil
 }
 

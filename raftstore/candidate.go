@@ -14,8 +14,8 @@ func (v voting) SetHeartbeatHandler(handle func(raft.RPC)) {
 
 // followAgain repeats the last heartbeat of a leader, as the network might have. That makes a follower of this server, and
 // followers forget a leader that is silent.
-func (s *Store) followAgain(leader string, term uint64) {
-	s.heartbeat(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: headerOf(leader), Term: term}, RespChan: make(chan raft.RPCResponse, 1)})
+func (e *electionTimer) followAgain(leader string, term uint64) {
+	e.heartbeat(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: headerOf(leader), Term: term}, RespChan: make(chan raft.RPCResponse, 1)})
 }
 
 func headerOf(id string) raft.RPCHeader {

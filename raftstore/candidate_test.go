@@ -21,7 +21,7 @@ func TestCandidateForgetsALeaderThatIsGone(t *testing.T) {
 			if n.transport.TimeoutNow(raft.ServerID(n.id), raft.ServerAddress(n.id), order, &raft.TimeoutNowResponse{}) != nil {
 				return false
 			}
-			n.followAgain(gone.id, n.Term())
+			n.timer.followAgain(gone.id, n.Term())
 			_, led := n.Leader()
 			return led && n.raft.State() == raft.Candidate
 		})

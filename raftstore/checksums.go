@@ -89,21 +89,24 @@ func isSound(e *raft.Log, needsSum bool) bool {
 
 // summedBolt is raft.db with checksums. Raft never sees them.
 type summedBolt struct {
-	bolt     reservedBolt
 	path     string
 	readOnly bool
-	complete bool // everything has its checksum; it does not change after Open
+	complete atomic.Bool   // everything has its checksum
+	last     atomic.Uint64 // the index of the last entry, for rewrite
 	damage   atomic.Pointer[error]
 
-	mu    sync.Mutex
-	plain map[string][]byte
-	sums  sums
+	mu     sync.Mutex        // taken before replacing
+	values map[string][]byte // as they are stored, without trailers
+	sums   sums
+
+	replacing sync.RWMutex
+	bolt      reservedBolt
 }
 
 // completeSums adds the checksums that an earlier release has not written. On a full disk the file stays as it is for that release.
 func (b *summedBolt) completeSums(found *survey) error {
 	const batch = 256
-	err := b.storeSums(sums{Before: sumOfPlain(b.plain), After: sumOfPlain(b.plain)})
+	err := b.storeSums(sums{Before: sumOfPlain(b.values), After: sumOfPlain(b.values)})
 	for indexes := range slices.Chunk(found.unsummed, batch) {
 		entries := make([]*raft.Log, len(indexes))
 		for i := 0; i < len(indexes) && err == nil; i++ {
@@ -123,7 +126,7 @@ func (b *summedBolt) completeSums(found *survey) error {
 			err = b.bolt.Set(key, withTrailer(key, value))
 		}
 	}
-	if b.complete = err == nil; reserve.IsNoSpace(err) {
+	if b.complete.Store(err == nil); reserve.IsNoSpace(err) {
 		return nil
 	}
 	return err
@@ -137,7 +140,7 @@ func (b *summedBolt) storeSums(next sums) error {
 	return err
 }
 
-// Damage returns the first damage that was found since Open, or nil.
+// Damage returns the first damage that was found in the present file, or nil.
 func (b *summedBolt) Damage() error {
 	if err := b.damage.Load(); err != nil {
 		return *err
@@ -145,14 +148,23 @@ func (b *summedBolt) Damage() error {
 	return nil
 }
 
-func (b *summedBolt) damaged(what string) error {
-	err := fmt.Errorf("%w: %s: %s", ErrDamaged, b.path, what)
+func (b *summedBolt) damaged(what string) error { return b.damagedAt(b.path, what) }
+
+func (b *summedBolt) damagedAt(path, what string) error {
+	err := fmt.Errorf("%w: %s: %s", ErrDamaged, path, what)
 	b.damage.CompareAndSwap(nil, &err)
 	return err
 }
 
-// guard runs a call of bbolt, which panics or faults on a page that is damaged or can't be read.
-func (b *summedBolt) guard(do func() error) (err error) {
+// guard is catch for a call that may meet a rewrite.
+func (b *summedBolt) guard(do func() error) error {
+	b.replacing.RLock()
+	defer b.replacing.RUnlock()
+	return b.catch(do)
+}
+
+// catch runs a call of bbolt, which panics or faults on a page that is damaged or can't be read.
+func (b *summedBolt) catch(do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if reason := recover(); reason != nil {
@@ -189,23 +201,27 @@ func (b *summedBolt) GetUint64(key []byte) (uint64, error) {
 
 // Set implements raft.StableStore.
 func (b *summedBolt) Set(key, value []byte) error {
-	if isAmong(trailedKeys, key) {
-		if b.complete {
-			value = withTrailer(key, value)
-		}
-		return b.guard(func() error { return b.bolt.Set(key, value) })
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	next := maps.Clone(b.plain)
-	next[string(key)] = value
-	if err := b.storeSums(sums{Before: sumOfPlain(b.plain), After: sumOfPlain(next), Reached: b.sums.Reached}); err != nil {
+	next := maps.Clone(b.values)
+	next[string(key)] = bytes.Clone(value)
+	if isAmong(trailedKeys, key) {
+		if b.complete.Load() {
+			value = withTrailer(key, value)
+		}
+		err := b.guard(func() error { return b.bolt.Set(key, value) })
+		if err == nil {
+			b.values = next
+		}
+		return err
+	}
+	if err := b.storeSums(sums{Before: sumOfPlain(b.values), After: sumOfPlain(next), Reached: b.sums.Reached}); err != nil {
 		return err
 	}
 	err := b.guard(func() error { return b.bolt.Set(key, value) })
 	// A commit that has failed may be in the file all the same.
 	if stored, readErr := b.Get(key); readErr == nil && bytes.Equal(stored, value) {
-		b.plain = next
+		b.values = next
 	}
 	return err
 }
@@ -216,14 +232,14 @@ func (b *summedBolt) SetUint64(key []byte, value uint64) error {
 }
 
 // FirstIndex implements raft.LogStore.
-func (b *summedBolt) FirstIndex() (uint64, error) { return b.index(b.bolt.FirstIndex) }
+func (b *summedBolt) FirstIndex() (uint64, error) { return b.index(reservedBolt.FirstIndex) }
 
 // LastIndex implements raft.LogStore.
-func (b *summedBolt) LastIndex() (uint64, error) { return b.index(b.bolt.LastIndex) }
+func (b *summedBolt) LastIndex() (uint64, error) { return b.index(reservedBolt.LastIndex) }
 
-func (b *summedBolt) index(read func() (uint64, error)) (index uint64, err error) {
+func (b *summedBolt) index(read func(reservedBolt) (uint64, error)) (index uint64, err error) {
 	err = b.guard(func() (err error) {
-		index, err = read()
+		index, err = read(b.bolt)
 		return err
 	})
 	return index, err
@@ -231,10 +247,14 @@ func (b *summedBolt) index(read func() (uint64, error)) (index uint64, err error
 
 // GetLog implements raft.LogStore.
 func (b *summedBolt) GetLog(index uint64, into *raft.Log) error {
+	return b.guard(func() error { return b.readEntry(index, into) })
+}
+
+func (b *summedBolt) readEntry(index uint64, into *raft.Log) error {
 	*into = raft.Log{}
-	err := b.guard(func() error { return b.bolt.GetLog(index, into) })
+	err := b.bolt.GetLog(index, into)
 	var malformed interface{ Cause() error } // an error of the decoder
-	if errors.As(err, &malformed) || err == nil && (into.Index != index || !isSound(into, b.complete)) {
+	if errors.As(err, &malformed) || err == nil && (into.Index != index || !isSound(into, b.complete.Load())) {
 		return b.damaged(fmt.Sprintf("entry %d has a wrong checksum", index))
 	}
 	into.Extensions = nil
@@ -254,7 +274,13 @@ func (b *summedBolt) StoreLogs(entries []*raft.Log) error {
 		own := *e
 		own.Extensions, summed[i] = sumOfEntry(e), &own
 	}
-	return b.guard(func() error { return b.bolt.StoreLogs(summed) })
+	return b.guard(func() error {
+		err := b.bolt.StoreLogs(summed)
+		if err == nil && len(summed) > 0 {
+			b.last.Store(max(b.last.Load(), summed[len(summed)-1].Index))
+		}
+		return err
+	})
 }
 
 // DeleteRange implements raft.LogStore.
@@ -266,15 +292,21 @@ func (b *summedBolt) DeleteRange(from, to uint64) error {
 			return err
 		}
 	}
-	return b.guard(func() error { return b.bolt.DeleteRange(from, to) })
+	return b.guard(func() error {
+		err := b.bolt.DeleteRange(from, to)
+		if last := b.last.Load(); err == nil && from <= last && last <= to {
+			b.last.CompareAndSwap(last, max(from, 1)-1) // unless an entry was stored while the start of the log was cut
+		}
+		return err
+	})
 }
 
 // Close records the end of the log.
 func (b *summedBolt) Close() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if last, err := b.LastIndex(); err == nil && b.complete && !b.readOnly && b.Damage() == nil && last != b.sums.Reached {
-		_ = b.storeSums(sums{Before: sumOfPlain(b.plain), After: sumOfPlain(b.plain), Reached: last}) // it only sharpens a check
+	if last, err := b.LastIndex(); err == nil && b.complete.Load() && !b.readOnly && b.Damage() == nil && last != b.sums.Reached {
+		_ = b.storeSums(sums{Before: sumOfPlain(b.values), After: sumOfPlain(b.values), Reached: last}) // it only sharpens a check
 	}
 	return b.bolt.Close()
 }

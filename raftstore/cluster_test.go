@@ -59,7 +59,7 @@ func TestLoneServerOfThreeNeverLeads(t *testing.T) {
 	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
 		lone := ns[0].start()
 		for range 5 {
-			if added, err := lone.admission(t.Context()); added || err == nil {
+			if added, err := lone.joiner.admission(t.Context()); added || err == nil {
 				t.Fatal("a lone server found itself admitted")
 			}
 		}
@@ -226,10 +226,10 @@ func TestWipedFounderDoesNotFoundAgain(t *testing.T) {
 			n.adapt = func(c *Config) { c.Timeouts = Timeouts{Heartbeat: time.Hour} } // no election for now
 		}
 		ns[:2].start()
-		await(t, "one to found", func() bool { return wiped.about().Stage == stageFormed })
+		await(t, "one to found", func() bool { return wiped.messenger.about().Stage == stageFormed })
 		await(t, "the other to found", func() bool {
-			_, _ = idle.admission(t.Context()) // its own next attempt is an hour away
-			return idle.about().Stage == stageFormed
+			_, _ = idle.joiner.admission(t.Context()) // its own next attempt is an hour away
+			return idle.messenger.about().Stage == stageFormed
 		})
 		for _, n := range ns[:2] {
 			n.stop()
@@ -253,7 +253,7 @@ func TestWipedFounderDoesNotFoundAgain(t *testing.T) {
 		idle.start()
 		await(t, "the wiped server to know why it waits, which is no trouble yet", func() bool {
 			var early waitingError
-			_, err := wiped.admission(t.Context())
+			_, err := wiped.joiner.admission(t.Context())
 			return errors.As(err, &early) && strings.Contains(err.Error(), "without this master")
 		})
 		await(t, "a lost election", func() bool { return idle.log.count("entering candidate state") > 1 })

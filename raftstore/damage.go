@@ -123,7 +123,11 @@ func (s *survey) judge() error {
 }
 
 // checkSnapshots checks that the log continues the snapshot which Raft is going to choose. Errors: ErrDamaged, or those of the disk.
-func (s *survey) checkSnapshots(snapshots raft.SnapshotStore) error {
+func (s *survey) checkSnapshots(snapshots summedSnapshots) error {
+	newest, err := snapshots.newestIndex()
+	if err != nil {
+		return err
+	}
 	all, err := snapshots.List()
 	if err != nil {
 		return err
@@ -134,7 +138,7 @@ func (s *survey) checkSnapshots(snapshots raft.SnapshotStore) error {
 		if err != nil {
 			continue
 		}
-		if _ = content.Close(); !strings.HasPrefix(meta.ID, fmt.Sprintf("%d-%d-", meta.Term, meta.Index)) {
+		if _ = content.Close(); !isNamedAfter(meta) {
 			return fmt.Errorf("%w: the snapshot %s has another term or index than its name", ErrDamaged, meta.ID)
 		}
 		after = meta.Index
@@ -148,8 +152,8 @@ func (s *survey) checkSnapshots(snapshots raft.SnapshotStore) error {
 		reached = max(reached, index)
 	}
 	switch {
-	case len(all) > 0 && (after == 0 || reached < all[0].Index):
-		return fmt.Errorf("%w: the snapshot %s can't be read", ErrDamaged, all[0].ID)
+	case len(all) > 0 && after == 0, reached < newest:
+		return fmt.Errorf("%w: the snapshot at entry %d can't be read", ErrDamaged, newest)
 	case len(all) > 0 && s.values[string(keyOrigin)] == nil:
 		return fmt.Errorf("%w: there are snapshots, but %s is empty", ErrDamaged, logName)
 	}
@@ -159,16 +163,22 @@ func (s *survey) checkSnapshots(snapshots raft.SnapshotStore) error {
 // asidePattern matches the directories with damaged files. While one exists, the server has had a cluster, and must not found another one.
 const asidePattern = "damaged-*"
 
+// salvage deals with the damaged files of a master.
+type salvage struct {
+	part
+	aside []string // directories with damaged files that Open has found
+}
+
 // openOrStartOver opens the directory of a master. A damaged master with peers sets its files aside, and joins again as an empty master.
-func (s *Store) openOrStartOver(machine StateMachine, bridge *logBridge) (err error) {
-	dir := s.cfg.Dir
-	if s.disk, err = openDisk(dir, machine, bridge); errors.Is(err, ErrDamaged) && len(s.peers) > 1 {
+func (sv *salvage) openOrStartOver(machine StateMachine, bridge *logBridge) (err error) {
+	dir := sv.cfg.Dir
+	if sv.store.disk, err = openDisk(dir, machine, bridge); errors.Is(err, ErrDamaged) && len(sv.peers) > 1 {
 		aside := filepath.Join(dir, strings.Replace(asidePattern, "*", time.Now().UTC().Format("20060102-150405.000"), 1))
 		if moveErr := moveAside(dir, aside); moveErr != nil {
 			return fmt.Errorf("set damaged files aside: %w; the damage: %w", moveErr, err)
 		}
-		s.logger.Error("raft: this master's state is damaged: it is fetched again when the other masters have a leader; check the disk", "setAside", aside, "error", err)
-		s.disk, err = openDisk(dir, machine, bridge)
+		sv.logger.Error("raft: this master's state is damaged: it is fetched again when the other masters have a leader; check the disk", "setAside", aside, "error", err)
+		sv.store.disk, err = openDisk(dir, machine, bridge)
 	}
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%w. Nothing was changed. Check the disk. If there are other masters, name them in -peers, and this master fetches its state from "+
@@ -180,7 +190,7 @@ func (s *Store) openOrStartOver(machine StateMachine, bridge *logBridge) (err er
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		if matches, _ := filepath.Match(asidePattern, entry.Name()); matches {
-			s.aside = append(s.aside, filepath.Join(dir, entry.Name()))
+			sv.aside = append(sv.aside, filepath.Join(dir, entry.Name()))
 		}
 	}
 	return err
@@ -191,7 +201,7 @@ func moveAside(dir, aside string) error {
 	if err := errors.Join(os.Mkdir(aside, 0o700), vfs.OS.SyncDir(dir)); err != nil {
 		return err
 	}
-	for _, name := range []string{"snapshots", logName} {
+	for _, name := range []string{snapshotsName, logName} {
 		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -200,27 +210,27 @@ func moveAside(dir, aside string) error {
 }
 
 // awaitsLeader says why a master that has set its files aside founds no cluster.
-func (s *Store) awaitsLeader() error {
+func (sv *salvage) awaitsLeader() error {
 	return fmt.Errorf("this master has set damaged files aside, and needs the leader of the other masters: if they are lost, too, see weed help %s, "+
-		"or move %s away to begin an empty cluster", s.words.recover, strings.Join(s.aside, " and "))
+		"or move %s away to begin an empty cluster", sv.words.recover, strings.Join(sv.aside, " and "))
 }
 
 // removeAside deletes the damaged files when this server has caught up. Until then they may be all that is left.
-func (s *Store) removeAside(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat)
+func (sv *salvage) removeAside(ctx context.Context) {
+	tick := time.NewTicker(sv.cfg.Timeouts.Heartbeat)
 	defer tick.Stop()
-	for !s.settled() || !s.attendance.caughtUp.Load() {
+	for !sv.store.joiner.settled() || !sv.store.attendance.caughtUp.Load() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
 	}
-	for _, dir := range s.aside {
+	for _, dir := range sv.aside {
 		if err := os.RemoveAll(dir); err != nil {
-			s.logger.Warn("raft: the state was fetched again, but the damaged files could not be deleted", "dir", dir, "error", err)
+			sv.logger.Warn("raft: the state was fetched again, but the damaged files could not be deleted", "dir", dir, "error", err)
 		} else {
-			s.logger.Info("raft: the state was fetched again, and the damaged files are deleted", "dir", dir)
+			sv.logger.Info("raft: the state was fetched again, and the damaged files are deleted", "dir", dir)
 		}
 	}
 }

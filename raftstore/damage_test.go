@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,7 +55,7 @@ func TestEveryFlipIsFoundOrHarmless(t *testing.T) {
 		if err != nil {
 			return "", err
 		}
-		return fmt.Sprint(found), found.checkSnapshots(raft.NewInmemSnapshotStore())
+		return fmt.Sprint(found), found.checkSnapshots(d.files.snapshots)
 	}
 	want, err := read()
 	must(t, err)
@@ -143,12 +144,82 @@ func TestDamageIsNotPassedOn(t *testing.T) {
 		ns.start()
 		ns.agree(t, []string{"precious"})
 		damaged := ns.leader(t)
+		obstacle := filepath.Join(damaged.dir, rewrittenName)
+		must(t, os.MkdirAll(filepath.Join(obstacle, "file"), 0o755))
 		damaged.flipText("precious")
 		if err := damaged.disk.logs.GetLog(3, new(raft.Log)); !errors.Is(err, ErrDamaged) {
 			t.Fatal(err)
 		}
 		next := ns.without(damaged).leader(t)
 		await(t, "the report", func() bool { return strings.Contains(next.member(damaged.id).Trouble, "has a damaged log") })
+		await(t, "a try", func() bool { return damaged.log.count("can't write them again") == 1 })
+		must(t, os.RemoveAll(obstacle))
+		await(t, "the repair", func() bool { return damaged.Damage() == nil && next.member(damaged.id).Trouble == "" })
+		ns.propose(t, "later")
+		ns.agree(t, []string{"precious", "later"})
+	})
+}
+
+// TestRunningMasterRewritesItsFiles has a single master, so nothing can come from a peer.
+func TestRunningMasterRewritesItsFiles(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 1, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		n, want := ns[0], []string{"precious", "later"}
+		bolt := n.disk.files.bolt
+		before, term := maps.Clone(bolt.values), n.Term()
+		n.flipText("precious")
+		n.flipText(n.joiner.incarnation)
+		if err := bolt.GetLog(n.raft.LastIndex(), new(raft.Log)); !errors.Is(err, ErrDamaged) {
+			t.Fatal(err)
+		}
+		if err := bolt.rewrite(0); !errors.Is(err, ErrDamaged) {
+			t.Fatalf("a rewrite that lacks an entry: %v", err)
+		}
+		await(t, "the repair", func() bool { return n.Damage() == nil })
+		ns.propose(t, "later")
+		must(t, bolt.rewrite(n.raft.LastIndex()-1)) // this entry is in no snapshot
+		n.stop()
+		found, err := surveyBolt(filepath.Join(n.dir, logName), 1)
+		must(t, err)
+		for _, key := range append([][]byte{keyTerm, keyVote, keyVoteTerm}, plainKeys...) {
+			if got := found.values[string(key)]; !bytes.Equal(got, before[string(key)]) || !found.complete {
+				t.Errorf("%s is %q, and was %q", key, got, before[string(key)])
+			}
+		}
+		n.start()
+		await(t, "both commands", func() bool { return slices.Equal(n.machine.list(), want) && n.Term() > term })
+	})
+}
+
+func TestDamagedMetaOfASnapshot(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 1, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		n := ns[0]
+		damageAll := func() {
+			metas, _ := filepath.Glob(filepath.Join(n.dir, snapshotsName, "*", metaName))
+			for _, name := range metas { // Raft would take it for a group in which this server has no vote
+				text, _ := os.ReadFile(name)
+				must(t, os.WriteFile(name, bytes.Replace(text, []byte(`"Suffrage":0`), []byte(`"Suffrage":1`), 1), 0o644))
+			}
+		}
+		must(t, n.raft.Snapshot().Error())
+		damageAll()
+		if all, _ := n.disk.snapshots.List(); len(all) > 0 || n.Damage() == nil {
+			t.Fatalf("snapshots %v, damage %v", all, n.Damage())
+		}
+		await(t, "the repair", func() bool { return n.Damage() == nil })
+		n.stop()
+		n.start()
+		ns.agree(t, []string{"precious"})
+		n.stop()
+		damageAll()
+		if err := n.open(); !errors.Is(err, ErrDamaged) {
+			t.Errorf("a start without an intact snapshot: %v", err)
+		}
 	})
 }
 

@@ -47,10 +47,17 @@ type disk struct {
 	watched   *watchedLogs // under logs
 	snapshots raft.SnapshotStore
 	damage    func() error // of the log, since Open
+	files     masterFiles  // below stable, logs and snapshots; zero with a DiskMachine
 	machine   StateMachine // says which format is needed; nil with a DiskMachine
 
 	mu     sync.Mutex // guards format, and the values that it seals
 	format uint64
+}
+
+// masterFiles are the stores of a StateMachine.
+type masterFiles struct {
+	bolt      *summedBolt
+	snapshots summedSnapshots
 }
 
 // stableStore keeps the term, the vote and the keys above. Close also closes the log.
@@ -73,18 +80,26 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 	if err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
 	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger)
-	if err == nil {
+	snapshots := summedSnapshots{dir: filepath.Join(dir, snapshotsName), damaged: func(string) {}} // checkSnapshots decides what matters
+	if snapshots.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger); err == nil {
 		err = found.checkSnapshots(snapshots)
+	}
+	if err == nil && !readOnly {
+		err = snapshots.removeWrong()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open raft snapshots in %s: %w", dir, err)
 	}
-	bolt := &summedBolt{path: path, readOnly: readOnly, complete: found.complete, plain: found.values, sums: found.sums}
-	if bolt.bolt, err = openBolt(dir, readOnly); err != nil {
+	bolt := &summedBolt{path: path, readOnly: readOnly, values: found.values, sums: found.sums}
+	bolt.complete.Store(found.complete)
+	if n := len(found.indexes); n > 0 {
+		bolt.last.Store(found.indexes[n-1])
+	}
+	snapshots.damaged = func(what string) { _ = bolt.damagedAt(snapshots.dir, what) }
+	if bolt.bolt, err = openBolt(path, readOnly); err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
 	}
-	d := &disk{stable: bolt, machine: machine, snapshots: snapshots, damage: bolt.Damage}
+	d := &disk{stable: bolt, machine: machine, snapshots: snapshots, damage: bolt.Damage, files: masterFiles{bolt, snapshots}}
 	if err = d.loadFormat(); err == nil && !found.complete && !readOnly {
 		err = bolt.completeSums(found)
 	}
@@ -98,11 +113,11 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 	return d, nil
 }
 
-func openBolt(dir string, readOnly bool) (reservedBolt, error) {
-	bolt := reservedBolt{reserve: reserve.New(vfs.OS, filepath.Join(dir, reserveName), reserveBytes)}
+func openBolt(path string, readOnly bool) (reservedBolt, error) {
+	bolt := reservedBolt{reserve: reserve.New(vfs.OS, filepath.Join(filepath.Dir(path), reserveName), reserveBytes)}
 	err := bolt.reserve.Spend(func() (err error) { // opening writes, too
 		bolt.BoltStore, err = raftboltdb.New(raftboltdb.Options{
-			Path: filepath.Join(dir, logName),
+			Path: path,
 			BoltOptions: &bbolt.Options{
 				Timeout:        lockWait,
 				ReadOnly:       readOnly,

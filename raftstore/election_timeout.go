@@ -17,47 +17,53 @@ import (
 // time-out that they miss it. watchLeader has them look when the time has come: the wait can be long enough for a
 // busy machine, and the service be back soon all the same.
 
+// electionTimer has a follower stand for election on time.
+type electionTimer struct {
+	part
+	heartbeat func(raft.RPC) // Raft's handler of heartbeats
+}
+
 // patience is how long a follower waits for word of the leader before it stands for election: at least
 // Heartbeat, at most half as long again. Each member draws from a part of that time which is its own, with a gap
 // to the next, so that two rarely stand at once: they would share the votes, and begin again after another
 // time-out.
-func (s *Store) patience() time.Duration {
-	least, members := s.cfg.Timeouts.Heartbeat, s.Members()
-	rank := max(0, slices.IndexFunc(members, func(m Member) bool { return m.ID == s.cfg.ID }))
+func (e *electionTimer) patience() time.Duration {
+	least, members := e.cfg.Timeouts.Heartbeat, e.store.Members()
+	rank := max(0, slices.IndexFunc(members, func(m Member) bool { return m.ID == e.cfg.ID }))
 	part := least * 49 / 100 / time.Duration(max(1, len(members)))
 	return least + least/100 + time.Duration(rank)*part + rand.N(max(1, part/2))
 }
 
 // watchLeader has this server look for word of the leader as soon as its patience ends, until ctx ends.
-func (s *Store) watchLeader(ctx context.Context) {
-	again := s.cfg.Timeouts.Heartbeat / 10
+func (e *electionTimer) watchLeader(ctx context.Context) {
+	again := e.cfg.Timeouts.Heartbeat / 10
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	patience, heard := s.patience(), time.Time{}
+	patience, heard := e.patience(), time.Time{}
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
 		}
-		term := s.Term()
-		leader, led := s.Leader()
-		role := s.raft.State()
+		term := e.store.Term()
+		leader, led := e.store.Leader()
+		role := e.store.raft.State()
 		if !led || role != raft.Follower && role != raft.Candidate {
 			timer.Reset(again)
 			continue
 		}
-		if last := s.raft.LastContact(); last != heard {
-			patience, heard = s.patience(), last
+		if last := e.store.raft.LastContact(); last != heard {
+			patience, heard = e.patience(), last
 		}
 		if left := patience - time.Since(heard); left > 0 {
 			timer.Reset(left)
 			continue
 		}
 		if role == raft.Candidate {
-			s.followAgain(leader, term)
+			e.followAgain(leader, term)
 		} else {
-			s.look()
+			e.look()
 		}
 		timer.Reset(again)
 	}
@@ -65,12 +71,12 @@ func (s *Store) watchLeader(ctx context.Context) {
 
 // look has Raft, if it follows, compare the time since it last heard of the leader with the time-out, now. It
 // does so whenever the time-out becomes shorter.
-func (s *Store) look() {
-	rc := s.raft.ReloadableConfig()
-	for _, timeout := range []time.Duration{s.cfg.Timeouts.Heartbeat + time.Millisecond, s.cfg.Timeouts.Heartbeat} {
+func (e *electionTimer) look() {
+	rc := e.store.raft.ReloadableConfig()
+	for _, timeout := range []time.Duration{e.cfg.Timeouts.Heartbeat + time.Millisecond, e.cfg.Timeouts.Heartbeat} {
 		rc.HeartbeatTimeout = timeout
-		if err := s.raft.ReloadConfig(rc); err != nil {
-			s.logger.Warn("raft: elections take longer", "error", err)
+		if err := e.store.raft.ReloadConfig(rc); err != nil {
+			e.logger.Warn("raft: elections take longer", "error", err)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestLongerLogLeadsThoughItAskedTooEarly(t *testing.T) {
 		ns.start()
 		leader := ns.leader(t)
 		rest := ns.without(leader)
-		slices.SortFunc(rest, func(a, b *node) int { return cmp.Compare(a.patience(), b.patience()) })
+		slices.SortFunc(rest, func(a, b *node) int { return cmp.Compare(a.timer.patience(), b.timer.patience()) })
 		first, second := rest[0], rest[1]
 		ns.propose(t, "a")
 		ns.agree(t, []string{"a"})
@@ -88,7 +88,7 @@ func TestLookingChangesNothing(t *testing.T) {
 		term := leader.Term()
 		for range 1000 {
 			for _, n := range ns {
-				n.look()
+				n.timer.look()
 			}
 			if _, err := leader.VerifyLeader(t.Context()); err != nil {
 				t.Fatal(err)

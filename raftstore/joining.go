@@ -11,6 +11,14 @@ import (
 	"time"
 )
 
+// joiner makes this server a member: it founds a cluster, joins one, or has its new address recorded.
+type joiner struct {
+	part
+	// Both are set before Raft starts.
+	incarnation string // of the directory
+	was         string // the address under which the directory was last used, if it is another one and still a member
+}
+
 // startTogether is how long the masters of a cluster may take to start one after the other. Until then a waitingError is
 // no trouble.
 const startTogether = 10 * time.Second
@@ -21,17 +29,17 @@ type waitingError string
 func (e waitingError) Error() string { return string(e) }
 
 // seekAdmission asks around until this server is a member of a cluster with a leader.
-func (s *Store) seekAdmission(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat / 2)
+func (j *joiner) seekAdmission(ctx context.Context) {
+	tick := time.NewTicker(j.cfg.Timeouts.Heartbeat / 2)
 	defer tick.Stop()
 	began := time.Now()
 	for complaint := ""; ; {
-		changed := s.LeaderChanges()
-		added, err := s.admission(ctx)
+		changed := j.store.LeaderChanges()
+		added, err := j.admission(ctx)
 		// After a request to join that failed, being listed proves nothing: the entry may be taken back.
-		if added || err == nil && s.settled() {
-			if err := s.ownDirectory(); err != nil {
-				s.logger.Warn("raft: the next start may not know this server's last address", "error", err)
+		if added || err == nil && j.settled() {
+			if err := j.ownDirectory(); err != nil {
+				j.logger.Warn("raft: the next start may not know this server's last address", "error", err)
 			}
 			return
 		}
@@ -41,7 +49,7 @@ func (s *Store) seekAdmission(ctx context.Context) {
 		}
 		if err != nil && err.Error() != complaint && ctx.Err() == nil {
 			complaint = err.Error()
-			s.logger.Warn("raft: "+s.words.server+"s disagree or are missing", "reason", err)
+			j.logger.Warn("raft: "+j.words.server+"s disagree or are missing", "reason", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -53,36 +61,36 @@ func (s *Store) seekAdmission(ctx context.Context) {
 }
 
 // settled says whether this server is a member of a cluster that has a leader.
-func (s *Store) settled() bool {
-	own := s.about()
-	return own.Stage != stageEmpty && own.Leader != "" && slices.Contains(own.Members, s.cfg.ID)
+func (j *joiner) settled() bool {
+	own := j.store.messenger.about()
+	return own.Stage != stageEmpty && own.Leader != "" && slices.Contains(own.Members, j.cfg.ID)
 }
 
 // admission takes one step of the table in the package comment. It says whether the leader has added this
 // server to the members, which is the last step: all that is left is to wait for its log. An error says
 // what is in the way.
-func (s *Store) admission(ctx context.Context) (added bool, err error) {
-	own := s.about()
-	replies, silent, odd := s.survey(ctx, own)
+func (j *joiner) admission(ctx context.Context) (added bool, err error) {
+	own := j.store.messenger.about()
+	replies, silent, odd := j.survey(ctx, own)
 	if own.Seed {
-		return false, s.seed(replies, cmp.Or(odd, s.waitingFor(silent)))
+		return false, j.seed(replies, cmp.Or(odd, j.waitingFor(silent)))
 	}
-	peers := s.founding(ctx, replies)
+	peers := j.founding(ctx, replies)
 	var running []admitReply // of one cluster; this server's, if it is part of one
 	leader, member := "", false
-	founders := []string{s.incarnation} // servers that would form a cluster of just these peers
+	founders := []string{j.incarnation} // servers that would form a cluster of just these peers
 	for _, r := range replies {
 		switch {
 		case r.Stage != stageRunning && (own.Stage != stageEmpty || own.NeverVotes):
 		case r.Seed:
 			odd = waitingError(r.ID + " has the data, and founds the cluster when all peers have responded")
-		case r.Stage != stageRunning && !slices.Equal(r.Members, peers) && (r.Stage == stageFormed || slices.Equal(peers, s.peers)):
+		case r.Stage != stageRunning && !slices.Equal(r.Members, peers) && (r.Stage == stageFormed || slices.Equal(peers, j.peers)):
 			// Lists with names and addresses differ until all masters have said what they call themselves.
-			odd = waitingError(fmt.Sprintf("%s has peers %v, this %s has %v", r.ID, r.Members, s.words.server, s.peers))
-		case r.Stage == stageFormed && !slices.Contains(r.Founders, s.incarnation):
+			odd = waitingError(fmt.Sprintf("%s has peers %v, this %s has %v", r.ID, r.Members, j.words.server, j.peers))
+		case r.Stage == stageFormed && !slices.Contains(r.Founders, j.incarnation):
 			// It may have been bypassed by a cluster that this server was part of, and has forgotten. Mostly this server
 			// has only been started last, and the others elect a leader within a moment.
-			odd = waitingError(r.ID + " has founded the cluster without this " + s.words.server + ", which waits for a leader")
+			odd = waitingError(r.ID + " has founded the cluster without this " + j.words.server + ", which waits for a leader")
 		case r.Stage != stageRunning:
 			founders = append(founders, r.Incarnation)
 		case own.Stage != stageEmpty && r.Origin != own.Origin:
@@ -92,39 +100,39 @@ func (s *Store) admission(ctx context.Context) (added bool, err error) {
 			return false, fmt.Errorf("%s and %s belong to different clusters", running[0].ID, r.ID)
 		default:
 			running = append(running, r)
-			if r.Leader != "" && r.Leader != s.cfg.ID {
-				leader, member = r.Leader, slices.Contains(r.Members, s.cfg.ID)
+			if r.Leader != "" && r.Leader != j.cfg.ID {
+				leader, member = r.Leader, slices.Contains(r.Members, j.cfg.ID)
 			}
 		}
 	}
 	switch {
 	case own.Stage != stageEmpty && leader != "" && !member:
-		return s.join(ctx, leader)
+		return j.join(ctx, leader)
 	case own.Stage != stageEmpty && leader == "" && own.Leader == "":
-		done, err := s.regroup(ctx, own, running)
+		done, err := j.regroup(ctx, own, running)
 		return done && err == nil, err
 	case own.Stage != stageEmpty:
 		return false, nil
 	case leader != "":
-		return s.comeBack(ctx, leader)
+		return j.comeBack(ctx, leader)
 	case len(running) > 0:
-		return false, waitingError(fmt.Sprintf("the cluster of %v has no leader; this %s has no state and waits", running[0].Members, s.words.server))
-	case len(s.aside) > 0:
-		return false, waitingError(s.awaitsLeader().Error())
+		return false, waitingError(fmt.Sprintf("the cluster of %v has no leader; this %s has no state and waits", running[0].Members, j.words.server))
+	case len(j.store.salvage.aside) > 0:
+		return false, waitingError(j.store.salvage.awaitsLeader().Error())
 	case own.NeverVotes:
-		return false, cmp.Or(odd, s.waitingFor(silent), error(waitingError("the peers have not founded the cluster yet")))
-	case s.cfg.WaitForAll && len(founders) < len(peers):
-		return false, cmp.Or(s.waitingFor(silent), odd, error(waitingError(fmt.Sprintf("%v names a server twice", s.peers))))
-	case len(founders) <= len(s.peers)/2 && odd != nil:
+		return false, cmp.Or(odd, j.waitingFor(silent), error(waitingError("the peers have not founded the cluster yet")))
+	case j.cfg.WaitForAll && len(founders) < len(peers):
+		return false, cmp.Or(j.waitingFor(silent), odd, error(waitingError(fmt.Sprintf("%v names a server twice", j.peers))))
+	case len(founders) <= len(j.peers)/2 && odd != nil:
 		return false, odd
-	case len(founders) <= len(s.peers)/2:
-		return false, waitingError(fmt.Sprintf("%d of %d masters of %v are up", len(founders), len(s.peers), s.peers))
+	case len(founders) <= len(j.peers)/2:
+		return false, waitingError(fmt.Sprintf("%d of %d masters of %v are up", len(founders), len(j.peers), j.peers))
 	}
-	return false, s.form(peers, founders)
+	return false, j.form(peers, founders)
 }
 
 // waitingFor names the peers that have not answered. It returns nil if all have.
-func (s *Store) waitingFor(silent []string) error {
+func (j *joiner) waitingFor(silent []string) error {
 	if len(silent) == 0 {
 		return nil
 	}
@@ -132,71 +140,71 @@ func (s *Store) waitingFor(silent []string) error {
 }
 
 // seed founds a cluster with this server's state, alone, when all peers have said that they have none. They join afterwards.
-func (s *Store) seed(replies []admitReply, missing error) error {
+func (j *joiner) seed(replies []admitReply, missing error) error {
 	for _, r := range replies {
 		if r.Seed || r.Stage != stageEmpty {
-			return s.onDisk.meetState(r.ID)
+			return j.store.onDisk.meetState(r.ID)
 		}
 	}
 	if missing != nil {
 		return missing
 	}
-	return s.form([]string{s.cfg.ID}, []string{s.incarnation})
+	return j.form([]string{j.cfg.ID}, []string{j.incarnation})
 }
 
 // founding returns the ids with which this server would bootstrap: its own list, unless masters that advertise names
 // and addresses in a mixture make different lists of the same peers, so that no majority has one in common. Then it is
 // what they advertise, which all know once all are up. Lists don't change while a server runs, so all decide alike.
-func (s *Store) founding(ctx context.Context, replies []admitReply) []string {
-	ids := []string{s.cfg.ID}
+func (j *joiner) founding(ctx context.Context, replies []admitReply) []string {
+	ids := []string{j.cfg.ID}
 	for _, r := range replies {
 		ids = append(ids, r.ID)
 	}
-	if slices.Sort(ids); len(ids) != len(s.peers) {
-		return s.peers
+	if slices.Sort(ids); len(ids) != len(j.peers) {
+		return j.peers
 	}
-	alike := map[string]int{strings.Join(s.peers, ","): 1}
+	alike := map[string]int{strings.Join(j.peers, ","): 1}
 	for _, r := range replies {
 		if r.Stage == stageFormed && slices.Equal(r.Members, ids) {
 			continue
 		}
 		list := strings.Join(r.Members, ",")
 		alike[list]++
-		if r.Stage != stageEmpty || alike[list] > len(ids)/2 || !s.resolver.sameList(ctx, r.Members, s.peers) {
-			return s.peers
+		if r.Stage != stageEmpty || alike[list] > len(ids)/2 || !j.resolver.sameList(ctx, r.Members, j.peers) {
+			return j.peers
 		}
 	}
 	return ids
 }
 
 // form bootstraps the cluster of peers. The other founders do the same.
-func (s *Store) form(peers, founders []string) error {
+func (j *joiner) form(peers, founders []string) error {
 	o := newOrigin(peers)
-	if err := errors.Join(s.prepareMachine(), s.disk.setOrigin(o), s.disk.setFounders(founders)); err != nil {
-		return fmt.Errorf("prepare bootstrap in %s: %w", s.cfg.Dir, err)
+	if err := errors.Join(j.prepareMachine(), j.store.disk.setOrigin(o), j.store.disk.setFounders(founders)); err != nil {
+		return fmt.Errorf("prepare bootstrap in %s: %w", j.cfg.Dir, err)
 	}
-	if err := s.raft.BootstrapCluster(configurationOf(peers)).Error(); err != nil {
+	if err := j.store.raft.BootstrapCluster(configurationOf(peers)).Error(); err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
-	s.logger.Info("raft: cluster formed", "members", peers)
-	err := s.enter(o)
+	j.logger.Info("raft: cluster formed", "members", peers)
+	err := j.enter(o)
 	if err == nil && len(peers) == 1 {
-		s.look()
+		j.store.timer.look()
 	}
 	return err
 }
 
 // prepareMachine is called before a server without Raft's state takes part in a cluster.
-func (s *Store) prepareMachine() error {
-	if s.onDisk == nil || s.stream.origin.Load() != nil {
+func (j *joiner) prepareMachine() error {
+	if j.store.onDisk == nil || j.store.stream.origin.Load() != nil {
 		return nil
 	}
-	return s.onDisk.begin()
+	return j.store.onDisk.begin()
 }
 
 // comeBack makes a server without state a member, be it a new one or one that lost its directory.
-func (s *Store) comeBack(ctx context.Context, leader string) (added bool, err error) {
-	reply, err := s.ask(ctx, leader, opForget)
+func (j *joiner) comeBack(ctx context.Context, leader string) (added bool, err error) {
+	reply, err := j.store.messenger.ask(ctx, leader, opForget)
 	if err != nil {
 		return false, err
 	}
@@ -205,25 +213,25 @@ func (s *Store) comeBack(ctx context.Context, leader string) (added bool, err er
 	if err != nil || len(o) != len(origin{}) {
 		return false, fmt.Errorf("%s reported a malformed origin %q", leader, reply.Origin)
 	}
-	if err := s.prepareMachine(); err != nil {
+	if err := j.prepareMachine(); err != nil {
 		return false, err
 	}
-	if err := s.enter(origin(o)); err != nil {
+	if err := j.enter(origin(o)); err != nil {
 		return false, err
 	}
-	return s.join(ctx, leader)
+	return j.join(ctx, leader)
 }
 
-func (s *Store) join(ctx context.Context, leader string) (added bool, err error) {
-	_, err = s.ask(ctx, leader, opJoin)
+func (j *joiner) join(ctx context.Context, leader string) (added bool, err error) {
+	_, err = j.store.messenger.ask(ctx, leader, opJoin)
 	return err == nil, err
 }
 
 // survey says hello to all peers at once, and to the members that this server knows of. A peer may be listed under
 // another name than it advertises, if both are the same place. The error tells of one where they are not, which is left
 // out of the replies. silent has a line for each server that has not answered.
-func (s *Store) survey(ctx context.Context, own admitReply) (replies []admitReply, silent []string, odd error) {
-	addresses := slices.Concat(s.peers, own.Members)
+func (j *joiner) survey(ctx context.Context, own admitReply) (replies []admitReply, silent []string, odd error) {
+	addresses := slices.Concat(j.peers, own.Members)
 	slices.Sort(addresses)
 	addresses = slices.Compact(addresses)
 	type answer struct {
@@ -234,12 +242,12 @@ func (s *Store) survey(ctx context.Context, own admitReply) (replies []admitRepl
 	answers := make(chan answer, len(addresses))
 	asked := 0
 	for _, address := range addresses {
-		if address == s.cfg.ID {
+		if address == j.cfg.ID {
 			continue
 		}
 		asked++
 		go func() {
-			reply, err := s.ask(ctx, address, opHello)
+			reply, err := j.store.messenger.ask(ctx, address, opHello)
 			answers <- answer{address, reply, err}
 		}()
 	}
@@ -250,9 +258,9 @@ func (s *Store) survey(ctx context.Context, own admitReply) (replies []admitRepl
 		case a.err != nil:
 			silent = append(silent, whySilent(a.address, a.err))
 		case a.reply.Incarnation == own.Incarnation, slices.ContainsFunc(replies, known):
-		case a.reply.ID == s.cfg.ID || !s.resolver.same(ctx, a.reply.ID, a.address):
+		case a.reply.ID == j.cfg.ID || !j.resolver.same(ctx, a.reply.ID, a.address):
 			odd = fmt.Errorf("the %s at %s advertises %s: list peers by the addresses that they advertise",
-				s.words.server, a.address, a.reply.ID)
+				j.words.server, a.address, a.reply.ID)
 		default:
 			replies = append(replies, a.reply)
 		}

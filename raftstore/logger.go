@@ -141,7 +141,7 @@ type words struct {
 
 var (
 	mastersWords = words{server: "master", recover: "master.recover", remove: "cluster.remove it",
-		damaged: "check the disk, and restart this master: it then fetches its state from the others"}
+		damaged: "check the disk; the master writes its files again. If this lasts, restart a master that has peers, and back up a single master"}
 	onDiskWords = words{server: "member", recover: "recover", remove: "start an empty machine in its place",
 		damaged: "check the disk; the copy is fetched again when all other members are up"}
 )

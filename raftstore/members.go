@@ -40,7 +40,7 @@ func (s *Store) Members() []Member {
 		id := string(server.ID)
 		gone, said := s.attendance.of(id), s.attendance.traitsOf(id)
 		if id == s.cfg.ID {
-			said = s.traits()
+			said = s.messenger.traits()
 		}
 		trouble := s.attendance.troubleOf(id)
 		if id == s.cfg.ID && said.Trouble != "" { // this is newer than the last roll call
@@ -56,7 +56,7 @@ func (s *Store) Members() []Member {
 // RemoveServer takes a server out of the cluster; one that is no member is nothing new. A leader that takes
 // itself out stops leading. Errors are those of Propose, and ErrConfig for the last voter.
 func (s *Store) RemoveServer(ctx context.Context, id string) error {
-	defer s.callAgain()
+	defer s.attendance.callAgain()
 	return s.await(ctx, func() error {
 		voters, known := s.voters()
 		switch {
@@ -93,7 +93,7 @@ func (s *Store) TransferLeadership(ctx context.Context, to string) error {
 			if to == "" {
 				to = others[0]
 			}
-			if !s.promote(ctx, to) {
+			if !s.balancer.promote(ctx, to) {
 				return ErrNoLeader
 			}
 		}
@@ -105,7 +105,7 @@ func (s *Store) TransferLeadership(ctx context.Context, to string) error {
 		case len(others) == 0:
 			return fmt.Errorf("%w: there is no other voter to hand leadership to", ErrConfig)
 		case to == "":
-			return s.explain(s.handOver())
+			return s.explain(s.office.handOver())
 		case !slices.Contains(others, to):
 			return fmt.Errorf("%w: %s is not one of the other voters %v", ErrConfig, to, others)
 		}

@@ -205,7 +205,7 @@ func (o *onDisk) meetStranger(id, theirs, ours string) {
 	}
 }
 
-// Damage returns the damage that was found in the log since Open, or nil.
+// Damage returns the damage that was found in the log since Open and is not repaired, or nil.
 func (s *Store) Damage() error { return s.disk.damage() }
 
 // Resign has the leader, which must be another server, take this server out of the cluster. After nil the others have a majority without it, and its
@@ -215,7 +215,7 @@ func (s *Store) Resign(ctx context.Context) error {
 	if !led || leader == s.cfg.ID {
 		return ErrNoLeader
 	}
-	_, err := s.ask(ctx, leader, opForget)
+	_, err := s.messenger.ask(ctx, leader, opForget)
 	return err
 }
 

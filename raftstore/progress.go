@@ -79,17 +79,17 @@ func (a *attendance) lackOf(id string) time.Time {
 }
 
 // tellOfTroubles logs when a trouble begins and ends: the leader for all members, and the others for themselves.
-func (s *Store) tellOfTroubles() {
-	a, now := s.attendance, map[string]string{}
-	for _, m := range s.Members() {
+func (a *attendance) tellOfTroubles() {
+	now := map[string]string{}
+	for _, m := range a.store.Members() {
 		switch told := a.unwell[m.ID]; {
-		case m.ID != s.cfg.ID && !s.IsLeader():
+		case m.ID != a.cfg.ID && !a.store.IsLeader():
 		case m.Trouble != "":
 			if now[m.ID] = m.Trouble; told == "" {
-				s.logger.Warn("raft: "+m.ID+" "+m.Trouble, s.words.server, m.ID)
+				a.logger.Warn("raft: "+m.ID+" "+m.Trouble, a.words.server, m.ID)
 			}
 		case told != "" && m.MissingSince.IsZero():
-			s.logger.Info("raft: a "+s.words.server+" works again", s.words.server, m.ID)
+			a.logger.Info("raft: a "+a.words.server+" works again", a.words.server, m.ID)
 		}
 	}
 	a.unwell = now

@@ -43,8 +43,8 @@ func (s *Store) Ready(ctx context.Context) error {
 	if s.IsLeader() && s.readyTerm.Load() == s.raft.CurrentTerm() {
 		return nil
 	}
-	for s.isRegrouping() && s.IsLeader() && pause.For(ctx, s.cfg.Timeouts.Heartbeat/20) {
-		s.callAgain()
+	for s.office.isRegrouping() && s.IsLeader() && pause.For(ctx, s.cfg.Timeouts.Heartbeat/20) {
+		s.attendance.callAgain()
 	}
 	select {
 	case s.readySlot <- struct{}{}:
@@ -90,8 +90,8 @@ func (s *Store) await(ctx context.Context, call func() error) error {
 	}
 	stalled := s.Stalled()
 	// One call that is stuck in Raft is enough.
-	if s.isSilenced() || isClosed(stalled) && s.office.abandoned.Load() > 0 {
-		return fmt.Errorf("%w: %w", s.explain(raft.ErrNotLeader), s.stallError())
+	if s.office.isSilenced() || isClosed(stalled) && s.office.abandoned.Load() > 0 {
+		return fmt.Errorf("%w: %w", s.explain(raft.ErrNotLeader), s.office.stallError())
 	}
 	if err := s.begin(); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (s *Store) await(ctx context.Context, call func() error) error {
 			stalled, grace = nil, time.After(s.cfg.Timeouts.Heartbeat/2)
 			continue
 		case <-grace:
-			why = s.stallError()
+			why = s.office.stallError()
 		case <-ctx.Done():
 			why = ctx.Err()
 		}

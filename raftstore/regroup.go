@@ -30,17 +30,17 @@ type standing struct {
 	LastTerm uint64 `json:"lastTerm,omitempty"` // of its log; earlier releases do not send it
 }
 
-func (s *Store) standing() standing {
-	stats := s.raft.Stats()
+func (j *joiner) standing() standing {
+	stats := j.store.raft.Stats()
 	inLog, _ := strconv.ParseUint(stats["last_log_term"], 10, 64)
 	inSnapshot, _ := strconv.ParseUint(stats["last_snapshot_term"], 10, 64)
-	return standing{Was: s.was, Term: s.Term(), LastTerm: max(inLog, inSnapshot)}
+	return standing{Was: j.was, Term: j.store.Term(), LastTerm: max(inLog, inSnapshot)}
 }
 
 // regroup takes one step, for a server that has a state and no leader. others are the running servers of its cluster. done says that this
 // server is now the only voter. An error says what is in the way.
-func (s *Store) regroup(ctx context.Context, own admitReply, others []admitReply) (done bool, err error) {
-	voters, _ := s.voters()
+func (j *joiner) regroup(ctx context.Context, own admitReply, others []admitReply) (done bool, err error) {
+	voters, _ := j.store.voters()
 	met := slices.DeleteFunc(append(slices.Clone(others), own), func(r admitReply) bool {
 		return r.LastTerm == 0 || !slices.Contains(voters, cmp.Or(r.Was, r.ID))
 	})
@@ -51,12 +51,12 @@ func (s *Store) regroup(ctx context.Context, own admitReply, others []admitReply
 		}
 	}
 	switch {
-	case s.was == "" && stayed == len(met), stayed > len(voters)/2, own.LastTerm == 0:
+	case j.was == "" && stayed == len(met), stayed > len(voters)/2, own.LastTerm == 0:
 		return false, nil // an ordinary election can help
 	case len(met) != len(voters):
 		return false, waitingError(fmt.Sprintf("%ss have new addresses, and the cluster has no leader that could record them: %d of the %d voters %v have "+
 			"responded. Start all of them with the new addresses in -peers, or start enough of them with their old addresses. Do not empty any directory",
-			s.words.server, len(met), len(voters), voters))
+			j.words.server, len(met), len(voters), voters))
 	}
 	byLog := func(a, b admitReply) int {
 		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
@@ -70,11 +70,11 @@ func (s *Store) regroup(ctx context.Context, own admitReply, others []admitReply
 	if best.ID != own.ID {
 		return false, waitingError(best.ID + " has the most recent log, and is about to record the new addresses")
 	}
-	return true, s.appendAlone(ctx, own, met)
+	return true, j.appendAlone(ctx, own, met)
 }
 
 // appendAlone hands this server's own Raft the new configuration, as a leader would.
-func (s *Store) appendAlone(ctx context.Context, own admitReply, met []admitReply) error {
+func (j *joiner) appendAlone(ctx context.Context, own admitReply, met []admitReply) error {
 	next, term := configurationOf([]string{own.ID}), uint64(0)
 	follow := func(id string) {
 		if !slices.Contains(idsOf(next), id) {
@@ -85,33 +85,33 @@ func (s *Store) appendAlone(ctx context.Context, own admitReply, met []admitRepl
 		follow(r.ID)
 		term = max(term, r.Term+1)
 	}
-	for _, m := range s.Members() {
+	for _, m := range j.store.Members() {
 		if !m.Voter { // a standby that has moved asks to be added
 			follow(m.ID)
 		}
 	}
-	s.office.aloneUntil.Store(int64(time.Since(s.office.began) + regroupBeats*s.cfg.Timeouts.Heartbeat))
+	j.store.office.aloneUntil.Store(int64(time.Since(j.store.office.began) + regroupBeats*j.cfg.Timeouts.Heartbeat))
 	replied := make(chan raft.RPCResponse, 1)
-	s.gate.pass(raft.RPC{RespChan: replied, Command: &raft.AppendEntriesRequest{RPCHeader: headerOf(own.ID), Term: term,
+	j.store.gate.pass(raft.RPC{RespChan: replied, Command: &raft.AppendEntriesRequest{RPCHeader: headerOf(own.ID), Term: term,
 		PrevLogEntry: own.LastIndex, PrevLogTerm: own.LastTerm,
-		Entries: []*raft.Log{{Index: own.LastIndex + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(next)}}}}, s.cfg.Timeouts.Request)
+		Entries: []*raft.Log{{Index: own.LastIndex + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(next)}}}}, j.cfg.Timeouts.Request)
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
 	case reply := <-replied:
 		if answer, _ := reply.Response.(*raft.AppendEntriesResponse); reply.Error != nil || !answer.Success {
-			return fmt.Errorf("the new addresses could not be written to %s", s.cfg.Dir)
+			return fmt.Errorf("the new addresses could not be written to %s", j.cfg.Dir)
 		}
 	}
-	s.logger.Warn("raft: most "+s.words.server+"s have new addresses: this one has the most recent log, and records them", "members", idsOf(next))
+	j.logger.Warn("raft: most "+j.words.server+"s have new addresses: this one has the most recent log, and records them", "members", idsOf(next))
 	return nil
 }
 
 // isRegrouping reports whether this server waits for another voter, so that it acknowledges nothing with one copy.
-func (s *Store) isRegrouping() bool {
-	if time.Since(s.office.began) >= time.Duration(s.office.aloneUntil.Load()) {
+func (o *office) isRegrouping() bool {
+	if time.Since(o.began) >= time.Duration(o.aloneUntil.Load()) {
 		return false
 	}
-	voters, _ := s.voters()
+	voters, _ := o.store.voters()
 	return len(voters) == 1
 }

@@ -11,14 +11,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Heartbeats need no disk, so a leader whose disk hangs would lead for ever. It can't hand over either, because Raft's main loop is the
+// Heartbeats need no disk, so a leader whose disk hangs would lead forever. It can't hand over either, because Raft's main loop is the
 // one that waits. So such a leader falls silent for the rest of its term, and the others elect a new leader. For Raft that is a partition,
 // which is always safe. A write that was stuck completes later, as an entry of a deposed leader.
 
 var errSteppedDown = errors.New("this leader has stepped down")
 
-// office is what a Store knows about its own fitness to lead.
+// office decides whether this server is fit to lead, and ends its term if it is not.
 type office struct {
+	part
 	silenced   atomic.Uint64 // the term in which this server has stepped down
 	ledAt      atomic.Int64  // when a leader was last known, in ns after began
 	aloneUntil atomic.Int64  // see isRegrouping, in ns after began
@@ -27,8 +28,8 @@ type office struct {
 	abandoned  atomic.Int32                  // calls into Raft that have not returned, and that nobody waits for
 }
 
-func newOffice() *office {
-	o, stall := &office{began: time.Now()}, make(chan struct{})
+func newOffice(p part) *office {
+	o, stall := &office{part: p, began: time.Now()}, make(chan struct{})
 	o.stall.Store(&stall)
 	return o
 }
@@ -54,7 +55,7 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // Stalled returns a channel that is closed while the disk hangs, or while this server steps down. Whatever waits for a commit here may
-// then wait for ever.
+// then wait forever.
 func (s *Store) Stalled() <-chan struct{} { return *s.office.stall.Load() }
 
 // Trouble is Member.Trouble of this server. It never waits for the disk.
@@ -68,6 +69,9 @@ func (s *Store) Trouble() string {
 // DiskWorks reports whether the disk takes writes, as far as is known.
 func (s *Store) DiskWorks() bool { return s.health.files.Status().State.Writable() }
 
+// DiskIsBroken reports whether the disk is read-only, has failed or is missing.
+func (s *Store) DiskIsBroken() bool { return s.health.status().State.Broken() }
+
 func (s *Store) diskTrouble() string {
 	if trouble := s.health.trouble(); trouble != "" {
 		return trouble
@@ -79,22 +83,22 @@ func (s *Store) diskTrouble() string {
 }
 
 // isSilenced reports whether Raft still believes that it leads, although this server has stepped down.
-func (s *Store) isSilenced() bool {
-	return s.raft.State() == raft.Leader && s.raft.CurrentTerm() == s.office.silenced.Load()
+func (o *office) isSilenced() bool {
+	return o.store.raft.State() == raft.Leader && o.store.raft.CurrentTerm() == o.silenced.Load()
 }
 
 // watchOffice keeps Stalled up to date, and has a troubled leader step down, until ctx ends.
-func (s *Store) watchOffice(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.Timeouts.Heartbeat / 10)
+func (o *office) watchOffice(ctx context.Context) {
+	tick := time.NewTicker(o.cfg.Timeouts.Heartbeat / 10)
 	defer tick.Stop()
 	for next := time.Now(); ; {
-		s.office.setStalled(s.health.stalls() || s.isSilenced())
-		if _, led := s.Leader(); led {
-			s.office.ledAt.Store(int64(time.Since(s.office.began)))
+		o.setStalled(o.store.health.stalls() || o.isSilenced())
+		if _, led := o.store.Leader(); led {
+			o.ledAt.Store(int64(time.Since(o.began)))
 		}
-		if s.IsLeader() && s.diskTrouble() != "" && time.Until(next) <= 0 {
-			s.stepDown(ctx)
-			next = time.Now().Add(s.cfg.Timeouts.Heartbeat)
+		if o.store.IsLeader() && o.store.diskTrouble() != "" && time.Until(next) <= 0 {
+			o.stepDown(ctx)
+			next = time.Now().Add(o.cfg.Timeouts.Heartbeat)
 			continue
 		}
 		select {
@@ -106,42 +110,42 @@ func (s *Store) watchOffice(ctx context.Context) {
 }
 
 // stepDown ends this server's term, if the others are better off without it.
-func (s *Store) stepDown(ctx context.Context) {
-	term := s.Term()
-	if !s.othersHaveDisks(ctx) {
+func (o *office) stepDown(ctx context.Context) {
+	term := o.store.Term()
+	if !o.othersHaveDisks(ctx) {
 		return
 	}
 	// If all members share a device, the others have passed because it has just come back. The watch needs a tick to learn that.
 	select {
 	case <-ctx.Done():
 		return
-	case <-time.After(s.cfg.Timeouts.Heartbeat * 2 / 5):
+	case <-time.After(o.cfg.Timeouts.Heartbeat * 2 / 5):
 	}
-	trouble := s.diskTrouble()
-	if trouble == "" || !s.IsLeader() || s.Term() != term {
+	trouble := o.store.diskTrouble()
+	if trouble == "" || !o.store.IsLeader() || o.store.Term() != term {
 		return
 	}
-	s.office.silenced.Store(term)
-	s.confirmed.renounce()
-	s.office.setStalled(true)
-	s.announce()
-	s.logger.Warn("raft: this leader steps down, because it "+trouble, "self", s.cfg.ID) // last: the log may be on that disk
+	o.silenced.Store(term)
+	o.store.confirmed.renounce()
+	o.setStalled(true)
+	o.store.announce()
+	o.logger.Warn("raft: this leader steps down, because it "+trouble, "self", o.cfg.ID) // last: the log may be on that disk
 }
 
 // othersHaveDisks reports whether the other voters that can write right now are a majority.
-func (s *Store) othersHaveDisks(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeouts.Heartbeat)
+func (o *office) othersHaveDisks(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, o.cfg.Timeouts.Heartbeat)
 	defer cancel()
-	voters, _ := s.voters()
+	voters, _ := o.store.voters()
 	var able atomic.Int32
 	var calls sync.WaitGroup
 	for _, id := range voters {
-		if id == s.cfg.ID {
+		if id == o.cfg.ID {
 			continue
 		}
 		calls.Go(func() {
 			// An earlier release does not know the request. It responds, and that has to do.
-			reply, err := s.ask(ctx, id, opProbe)
+			reply, err := o.store.messenger.ask(ctx, id, opProbe)
 			if (err == nil || reply.Error == unknownRequest(opProbe).Error()) && reply.Stage != stageEmpty && !reply.Sick {
 				able.Add(1)
 			}
@@ -153,18 +157,18 @@ func (s *Store) othersHaveDisks(ctx context.Context) bool {
 
 // shouldNotLead reports whether this server has a bad disk, and leaves an election to a voter with a good disk. If no leader comes of that,
 // this server may have the only complete log. It then stands, passes its log on, and steps down again.
-func (s *Store) shouldNotLead() bool {
-	leaderless := time.Since(s.office.began) - time.Duration(s.office.ledAt.Load())
-	if s.diskTrouble() == "" || leaderless > sickTime*s.cfg.Timeouts.Heartbeat {
+func (o *office) shouldNotLead() bool {
+	leaderless := time.Since(o.began) - time.Duration(o.ledAt.Load())
+	if o.store.diskTrouble() == "" || leaderless > sickTime*o.cfg.Timeouts.Heartbeat {
 		return false
 	}
-	return s.started.Load() != nil && len(s.fitHeirs()) > 0
+	return o.store.started.Load() != nil && len(o.fitHeirs()) > 0
 }
 
 // fitHeirs returns the other voters that respond and have no trouble.
-func (s *Store) fitHeirs() (ids []string) {
-	for _, m := range s.Members() {
-		if m.ID != s.cfg.ID && m.Voter && m.isFit() {
+func (o *office) fitHeirs() (ids []string) {
+	for _, m := range o.store.Members() {
+		if m.ID != o.cfg.ID && m.Voter && m.isFit() {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -172,18 +176,18 @@ func (s *Store) fitHeirs() (ids []string) {
 }
 
 // handOver transfers leadership to the most advanced voter. Raft does not know which voters are unfit, so then the choice is made here.
-func (s *Store) handOver() error {
-	voters, _ := s.voters()
-	if fit := s.fitHeirs(); len(fit) > 0 && len(fit) < len(voters)-1 {
-		return s.raft.LeadershipTransferToServer(raft.ServerID(fit[0]), raft.ServerAddress(fit[0])).Error()
+func (o *office) handOver() error {
+	voters, _ := o.store.voters()
+	if fit := o.fitHeirs(); len(fit) > 0 && len(fit) < len(voters)-1 {
+		return o.store.raft.LeadershipTransferToServer(raft.ServerID(fit[0]), raft.ServerAddress(fit[0])).Error()
 	}
-	return s.raft.LeadershipTransfer().Error()
+	return o.store.raft.LeadershipTransfer().Error()
 }
 
 // stallError is the error of a call that Stalled has ended.
-func (s *Store) stallError() error {
-	if trouble := s.diskTrouble(); trouble != "" {
-		return errors.New(s.cfg.ID + " " + trouble)
+func (o *office) stallError() error {
+	if trouble := o.store.diskTrouble(); trouble != "" {
+		return errors.New(o.cfg.ID + " " + trouble)
 	}
 	return errSteppedDown
 }

@@ -15,32 +15,39 @@ import (
 	diskstate "weed/internal/disk"
 )
 
-// Store is one server of a Raft cluster. Its methods may be called concurrently.
-type Store struct {
+// settings are what a Store and its parts know from the start.
+type settings struct {
 	cfg    Config
 	logger *slog.Logger
 	peers  []string // ids of the cluster to be, this one's among them
-	disk   *disk
-	onDisk *onDisk // nil with a StateMachine
 	words  words
-	health *health
-	office *office
 	// resolver tells whether two spellings mean the same server.
 	resolver resolver
-	// incarnation is that of the directory.
-	incarnation string
-	was         string   // the address under which the directory was last used, if it is another one and still a member
-	aside       []string // directories with damaged files that Open has found
-	gate        gate
-	recovered   atomic.Bool
-	attendance  *attendance
-	stream      *stream
-	raft        *raft.Raft
-	started     atomic.Pointer[raft.Raft] // raft, for the code that Raft calls; nil until Raft has started
-	transport   *raft.NetworkTransport
-	heartbeat   func(raft.RPC)                              // Raft's handler of heartbeats
-	offered     atomic.Pointer[raft.InstallSnapshotRequest] // see anchoredLogs
-	confirmed   confirmed
+}
+
+// Store is one server of a Raft cluster. Its methods may be called concurrently.
+type Store struct {
+	settings
+	disk      *disk
+	onDisk    *onDisk // nil with a StateMachine
+	health    *health
+	gate      gate
+	recovered atomic.Bool
+	stream    *stream
+	raft      *raft.Raft
+	started   atomic.Pointer[raft.Raft] // raft, for the code that Raft calls; nil until Raft has started
+	transport *raft.NetworkTransport
+	offered   atomic.Pointer[raft.InstallSnapshotRequest] // see anchoredLogs
+	confirmed confirmed
+
+	// Each part does one job that Raft leaves to its user.
+	joiner     *joiner
+	messenger  *messenger
+	attendance *attendance
+	balancer   *balancer
+	office     *office
+	timer      *electionTimer
+	salvage    *salvage
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
 	readyTerm atomic.Uint64
@@ -61,6 +68,12 @@ type Store struct {
 	closeErr  error
 }
 
+// part is what each part of a Store has. The parts are created before Raft starts, so they reach Raft and each other through the Store.
+type part struct {
+	*settings
+	store *Store
+}
+
 // Open opens or creates the server's state under cfg.Dir and takes part in the cluster. It returns at once;
 // a leader may come later, or never while a majority is missing. machine must be empty: it is brought to the
 // state of the last snapshot before Open returns, and to that of the log once there is a leader.
@@ -69,7 +82,7 @@ type Store struct {
 func Open(cfg Config, machine StateMachine) (*Store, error) {
 	return open(cfg, func(s *Store, bridge *logBridge) (fsm raft.FSM, err error) {
 		s.words, s.health = mastersWords, newHealth(&s.cfg, logName, nil)
-		err = s.openOrStartOver(machine, bridge)
+		err = s.salvage.openOrStartOver(machine, bridge)
 		return raisingMachine{machineAdapter{machine}, s.disk}, err
 	})
 }
@@ -85,15 +98,17 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Store{
-		cfg: cfg, logger: cfg.Logger,
-		peers:  memberList(ctx, cfg.ID, cfg.Peers, net.DefaultResolver.LookupHost),
-		stream: newStream(cfg), attendance: newAttendance(), resolver: resolver{net.DefaultResolver.LookupHost},
-		office:    newOffice(),
+		settings: settings{cfg: cfg, logger: cfg.Logger, peers: memberList(ctx, cfg.ID, cfg.Peers, net.DefaultResolver.LookupHost),
+			resolver: resolver{net.DefaultResolver.LookupHost}},
+		stream:    newStream(cfg),
 		readySlot: make(chan struct{}, 1),
 		cancel:    cancel,
 		changed:   make(chan struct{}),
 	}
-	s.stream.admit = s.serveAdmission
+	p := part{&s.settings, s}
+	s.joiner, s.messenger, s.attendance, s.balancer = &joiner{part: p}, &messenger{part: p, idle: map[string]net.Conn{}}, newAttendance(p), &balancer{part: p}
+	s.office, s.timer, s.salvage = newOffice(p), &electionTimer{part: p}, &salvage{part: p}
+	s.stream.admit = s.messenger.serveAdmission
 	bridge := &logBridge{to: cfg.Logger, name: "raft"}
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.stream, MaxPool: 3, Timeout: cfg.Timeouts.Request, Logger: bridge, MsgpackUseNewTimeFormat: true,
@@ -114,7 +129,7 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	if err != nil {
 		return nil, err
 	}
-	if s.incarnation, err = s.disk.incarnation(); err != nil {
+	if s.joiner.incarnation, err = s.disk.incarnation(); err != nil {
 		return nil, fmt.Errorf("read incarnation in %s: %w", cfg.Dir, err)
 	}
 	recovered, err := s.disk.text(keyRecovered)
@@ -123,13 +138,13 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	s.recovered.Store(recovered != "")
 	rc := s.raftConfig(bridge)
-	stored, err := s.prepare(*rc, s.transport, fsm)
+	stored, err := s.joiner.prepare(*rc, s.transport, fsm)
 	if err != nil {
 		return nil, err
 	}
 	s.gate = gate{s, make(chan raft.RPC)}
-	votes := voting{NetworkTransport: s.transport, sick: s.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
-		heartbeat: &s.heartbeat, gate: s.gate}
+	votes := voting{NetworkTransport: s.transport, sick: s.office.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
+		heartbeat: &s.timer.heartbeat, gate: s.gate}
 	var transport raft.Transport = retrying{votes, s}
 	if s.onDisk != nil {
 		transport = shipping{retrying{votes, s}, s.onDisk}
@@ -161,9 +176,9 @@ func (s *Store) follows() bool {
 }
 
 // isSick reports whether another server would be a better leader.
-func (s *Store) isSick() bool {
-	return s.disk.watched.sickAt(time.Now(), sickTime*s.cfg.Timeouts.Heartbeat) || s.onDisk != nil && !s.onDisk.isHealthy() ||
-		s.shouldNotLead()
+func (o *office) isSick() bool {
+	return o.store.disk.watched.sickAt(time.Now(), sickTime*o.cfg.Timeouts.Heartbeat) || o.store.onDisk != nil && !o.store.onDisk.isHealthy() ||
+		o.shouldNotLead()
 }
 
 // raftConfig returns the configuration with time-outs one millisecond longer than asked for, so that look can
@@ -205,22 +220,24 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 		defer s.raft.DeregisterObserver(observer)
 		s.followLeadership(ctx, observations)
 	})
-	s.background.Go(func() { s.watchLeader(ctx) })
-	s.background.Go(func() { s.attend(ctx) })
-	s.background.Go(func() { s.watchOffice(ctx) })
+	s.background.Go(func() { s.timer.watchLeader(ctx) })
+	s.background.Go(func() { s.attendance.attend(ctx) })
+	s.background.Go(func() { s.office.watchOffice(ctx) })
 	if s.onDisk != nil {
 		s.background.Go(func() { s.onDisk.checkpointRegularly(ctx) })
+	} else {
+		s.background.Go(func() { s.salvage.rewriteWhenDamaged(ctx) })
 	}
-	if len(s.aside) > 0 {
-		s.background.Go(func() { s.removeAside(ctx) })
+	if len(s.salvage.aside) > 0 {
+		s.background.Go(func() { s.salvage.removeAside(ctx) })
 	}
 	s.keepQuiet(ctx, len(stored.Servers))
 	s.stream.start()
 	if len(s.peers) > 1 || s.onDisk != nil {
-		s.background.Go(func() { s.seekAdmission(ctx) })
+		s.background.Go(func() { s.joiner.seekAdmission(ctx) })
 	}
 	if voters := votersOf(stored); len(voters) == 1 && voters[0] == s.cfg.ID {
-		s.look() // nobody else can lead, so there is nobody to wait for
+		s.timer.look() // nobody else can lead, so there is nobody to wait for
 	}
 }
 
@@ -275,7 +292,7 @@ func (s *Store) Leader() (string, bool) {
 	_, known := s.raft.LeaderWithID()
 	id := string(known)
 	// A server that can't store a term does not learn of the next leader from Raft.
-	if s.isSilenced() || id != s.cfg.ID && s.health.stalls() && time.Since(s.raft.LastContact()) > s.cfg.Timeouts.Heartbeat {
+	if s.office.isSilenced() || id != s.cfg.ID && s.health.stalls() && time.Since(s.raft.LastContact()) > s.cfg.Timeouts.Heartbeat {
 		id = s.attendance.otherLeader()
 	}
 	return id, id != ""
@@ -333,7 +350,7 @@ func (s *Store) close() error {
 	s.cancel()
 	s.background.Wait()
 	if voters, _ := s.voters(); s.IsLeader() && len(voters) > 1 {
-		if err := s.handOver(); err != nil {
+		if err := s.office.handOver(); err != nil {
 			s.logger.Info("raft: leadership not handed over: the others elect a leader by themselves", "error", err)
 		}
 	}

@@ -21,9 +21,9 @@ func (s *Store) CheckSynced(ctx context.Context) error {
 	if !led {
 		return errors.New("knows no leader")
 	}
-	said, err := s.about(), error(nil)
+	said, err := s.messenger.about(), error(nil)
 	if leader != s.cfg.ID {
-		said, err = s.ask(ctx, leader, opHello)
+		said, err = s.messenger.ask(ctx, leader, opHello)
 	}
 	switch {
 	case err != nil || said.Leader != leader:
@@ -36,18 +36,18 @@ func (s *Store) CheckSynced(ctx context.Context) error {
 			return fmt.Errorf("is catching up, at entry %d of %d", s.raft.AppliedIndex(), said.LastIndex)
 		}
 	}
-	if s.awaitsVote() {
+	if s.balancer.awaitsVote() {
 		return errors.New("does not vote yet")
 	}
 	return nil
 }
 
 // awaitsVote reports whether this server lacks a vote that balance is going to give it.
-func (s *Store) awaitsVote() bool {
-	voters, _ := s.voters()
-	if s.cfg.NeverVotes || slices.Contains(voters, s.cfg.ID) {
+func (b *balancer) awaitsVote() bool {
+	voters, _ := b.store.voters()
+	if b.cfg.NeverVotes || slices.Contains(voters, b.cfg.ID) {
 		return false
 	}
-	standbys := slices.DeleteFunc(s.Members(), func(m Member) bool { return m.Voter || m.NeverVotes || !m.isFit() })
-	return s.onDisk != nil || len(voters)%2 == 0 || len(standbys) > 1
+	standbys := slices.DeleteFunc(b.store.Members(), func(m Member) bool { return m.Voter || m.NeverVotes || !m.isFit() })
+	return b.store.onDisk != nil || len(voters)%2 == 0 || len(standbys) > 1
 }
