@@ -66,6 +66,8 @@ func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
 		text := "the store of the buckets does not respond, or refuses writes"
 		if errors.Is(err, store.ErrDamaged) {
 			text = store.DamageAdvice
+		} else if errors.Is(err, store.ErrDiskFailed) {
+			text = store.ErrDiskFailed.Error()
 		}
 		ctx.Response.SetBodyString(`{"error":"` + text + `"}`)
 		return

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,5 +78,26 @@ func TestNotReadyWhileAWriteHangs(t *testing.T) {
 		if err := errors.Join(busy, <-stored, s.Ping(ctx)); err != nil || !errors.Is(hung, store.ErrDiskFailed) {
 			t.Errorf("while it hangs: %v; before and after: %v", hung, err)
 		}
+	})
+}
+
+func TestNotReadyWhileTheDiskFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, disk := t.Context(), vfs.NewMem()
+		s := small(t, t.TempDir(), config{disk: disk, logBytes: logBytes})
+		// No change shows the failure or its end.
+		for _, fault := range []error{nil, syscall.EIO, nil, syscall.EROFS, syscall.ENOSPC} {
+			disk.SetFault(func(vfs.Op) error { return fault })
+			time.Sleep(2 * probeAfter)
+			if err := s.Ping(ctx); errors.Is(err, store.ErrDiskFailed) != (fault == syscall.EIO || fault == syscall.EROFS) {
+				t.Errorf("with %v: %v", fault, err)
+			}
+		}
+		disk.SetFault(func(vfs.Op) error { return syscall.EIO })
+		_, putErr := s.Put(ctx, "/a", 0, store.Record{}, store.Effects{})
+		if err := s.Ping(ctx); putErr == nil || !errors.Is(err, store.ErrDiskFailed) {
+			t.Errorf("right after a change that gave %v: %v", putErr, err)
+		}
+		disk.SetFault(nil)
 	})
 }

@@ -31,11 +31,11 @@ type Engine struct {
 	feed            *kv.Feed
 	reserve         *reserve.File
 	changes         chan *change
-	tasks           chan func() // of a Replica, for the committer
+	tasks           chan func() // for the committer
 	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
-	raised          atomic.Bool               // see Raised
-	appending       atomic.Pointer[time.Time] // when the append to the log that is in flight began
+	raised          atomic.Bool // see Raised
+	writes          logWrites
 
 	life    context.Context // ended by Close
 	end     context.CancelFunc
@@ -236,22 +236,6 @@ func (e *Engine) groupStall() <-chan struct{} {
 		return nil
 	}
 	return e.cfg.stalled()
-}
-
-// hungAppend is how long one write to the log may take before the store is not ready. Changes keep waiting, because there is no other copy.
-const hungAppend = 10 * time.Second
-
-// Stalled returns an error while changes wait for a disk that does not respond. Reads may still work, from memory.
-func (e *Engine) Stalled() error {
-	select {
-	case <-e.groupStall():
-		return ErrStalled
-	default:
-	}
-	if began := e.appending.Load(); began != nil && time.Since(*began) > hungAppend {
-		return fmt.Errorf("%w: %w: a write to %s has not returned", store.ErrUnavailable, store.ErrDiskFailed, e.dir)
-	}
-	return nil
 }
 
 func (e *Engine) admitCall(ctx context.Context) error {

@@ -103,12 +103,17 @@ func (j *journal) cut() error {
 	if !j.uncut {
 		return nil
 	}
-	log := j.ends[j.now]
-	if err := log.Append(nil, log.End()+headBytes); err != nil {
+	if err := j.writeEnd(); err != nil {
 		return fmt.Errorf("truncate the log: %w", err)
 	}
 	j.uncut = false
 	return nil
+}
+
+// writeEnd writes zeros where the next record would begin.
+func (j *journal) writeEnd() error {
+	log := j.ends[j.now]
+	return log.Append(nil, log.End()+headBytes)
 }
 
 func (j *journal) close() error {

@@ -79,12 +79,7 @@ func (e *Engine) cutLog() error { return e.reserve.Spend(e.journal.cut) }
 
 // appendLog makes a record durable. If the log can't grow, it is drained into the file and rewound.
 func (e *Engine) appendLog(record []byte) error {
-	write := func() error {
-		began := time.Now()
-		e.appending.Store(&began)
-		defer e.appending.Store(nil)
-		return e.journal.append(record)
-	}
+	write := func() error { return e.writes.watch(func() error { return e.journal.append(record) }) }
 	err := e.reserve.Spend(write)
 	if reserve.IsNoSpace(err) {
 		e.space.retryAt = time.Time{}
