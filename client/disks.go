@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"time"
 
 	"weed/internal/wire"
 )
 
-// Disks lists the directories of all volume servers that are up. Masters up to release 0.3.0 give ErrNotFound.
+// Disks lists the directories of all servers that are up. Masters up to release 0.3.0 give ErrNotFound.
 func (c *Client) Disks(ctx context.Context) (list wire.DiskList, err error) {
 	if err := c.askMaster(ctx, wire.PathDisks, &list); err != nil {
 		return list, fmt.Errorf("list the disks: %w", err)
@@ -31,4 +32,24 @@ func (c *Client) CommandDisk(ctx context.Context, server string, command wire.Di
 		return answer, fmt.Errorf("disk.%s on %s: %w", command.Op, server, err)
 	}
 	return answer, nil
+}
+
+// ReportDisk sends the state of a master's or a filer's directory to the leading master. It tries each master for at most patience.
+func (c *Client) ReportDisk(ctx context.Context, disk *wire.ServerDisk, patience time.Duration) (err error) {
+	for _, master := range c.cfg.Masters {
+		within, cancel := context.WithTimeout(ctx, patience)
+		err = c.PostJSON(within, master, wire.PathStateDisk, disk, nil)
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// ForgetVolume has the masters give up a volume of which no server has files. A refusal is a *StatusError.
+func (c *Client) ForgetVolume(ctx context.Context, id uint32) error {
+	if err := c.tellMaster(ctx, fmt.Sprint("/vol/forget?volumeId=", id), &struct{}{}); err != nil {
+		return fmt.Errorf("forget volume %d: %w", id, err)
+	}
+	return nil
 }

@@ -11,10 +11,13 @@ import (
 // One failure shows in many places: a dead machine is a missing master, a volume server, a filer and a gateway that are down, and
 // degraded volumes. The overview shows the cause as one banner, and its effects as the text of that banner.
 
-// A cause is a machine with servers that are down, or a broken disk.
+// A cause is a machine with servers that are down, or a disk that is broken or full.
 type cause struct {
 	finding
 	names []string // a finding that has one of these words is an effect
+	// A finding that names the host and has one of these words is an effect too. Other machines may have the same paths.
+	host   string
+	onHost []string
 }
 
 func hostOf(address string) string {
@@ -44,6 +47,29 @@ func diskFinding(server string, d *wire.Disk) finding {
 	return f
 }
 
+func fullFinding(server string, d *wire.Disk) finding {
+	f := finding{Level: bad, What: "The disk of " + d.Dir + " on " + server + " is full.", Then: "It accepts writes again when it has more free space.",
+		Links: []cell{serverCell(server)}}
+	if d.ShortBytes > 0 {
+		f.Then = "It accepts writes again when it has " + size(d.ShortBytes).Text + " more free space."
+	}
+	return f
+}
+
+// diskCause returns the cause for a disk that is broken or full.
+func diskCause(server string, d *wire.Disk) cause {
+	c := cause{finding: fullFinding(server, d), names: []string{d.Dir + " on " + server, "copy on " + server}, host: hostOf(server)}
+	if d.IsBroken() {
+		c.finding = diskFinding(server, d)
+	}
+	if d.HoldsState {
+		if c.onHost = []string{d.Dir}; d.IsFull() {
+			c.onHost = append(c.onHost, "full disk")
+		}
+	}
+	return c
+}
+
 // causesOf returns the causes. servers has those of all roles.
 func causesOf(servers []wire.ServerOverview) (all []cause) {
 	down, up := map[string][]string{}, map[string]bool{}
@@ -56,20 +82,30 @@ func causesOf(servers []wire.ServerOverview) (all []cause) {
 			hosts = append(hosts, host)
 		}
 	}
+	var full []cause // they come last, because a missing copy more likely has another cause
 	for i := range servers {
 		s := &servers[i]
 		for _, d := range s.Disks {
-			if !d.IsBroken() {
+			if !d.IsBroken() && (!d.IsFull() || d.Use != "") {
 				continue
 			}
-			c := cause{diskFinding(s.Address, &d), []string{d.Dir + " on " + s.Address, "copy on " + s.Address}}
-			// The other servers of a machine stop with the disk that holds their state.
-			if host := hostOf(s.Address); d.HoldsState {
-				c.names = append(c.names, down[host]...)
-				c.names = append(c.names, d.Dir+"/master", d.Dir+"/filer")
-				delete(down, host)
+			c, list := diskCause(s.Address, &d), &full
+			if d.IsBroken() {
+				list = &all
 			}
-			all = append(all, c)
+			// The other servers of a machine stop with the disk that holds their state.
+			if d.IsBroken() && d.HoldsState {
+				c.names = append(c.names, down[c.host]...)
+				delete(down, c.host)
+			}
+			// The directories of a machine's master and filer are usually on one disk.
+			k := slices.IndexFunc(*list, func(had cause) bool { return had.host == c.host && had.onHost != nil })
+			if k >= 0 && d.HoldsState {
+				first := &(*list)[k]
+				first.names, first.onHost = append(first.names, c.names...), append(first.onHost, c.onHost...)
+			} else {
+				*list = append(*list, c)
+			}
 		}
 	}
 	for _, host := range hosts {
@@ -82,12 +118,16 @@ func causesOf(servers []wire.ServerOverview) (all []cause) {
 			all = append(all, c)
 		}
 	}
-	return all
+	return append(all, full...)
 }
 
-// mentions reports whether a text has one of the names, and not only a longer port or path that begins with it.
 func (c *cause) mentions(text string) bool {
-	return slices.ContainsFunc(c.names, func(name string) bool {
+	return hasName(text, c.names...) || hasName(text, c.onHost...) && strings.Contains(text, net.JoinHostPort(c.host, ""))
+}
+
+// hasName reports whether a text has one of the names, and not only a longer port or path that begins with it.
+func hasName(text string, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
 		return slices.ContainsFunc(strings.Split(text, name)[1:], func(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], " .,:;/)") })
 	})
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +51,28 @@ func TestAdviceForABrokenDisk(t *testing.T) {
 	} {
 		if got := diskFinding("10.0.0.3:8080", &c.disk).Then; !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
 			t.Errorf("%+v: %s", c.disk, got)
+		}
+	}
+}
+
+func TestFullStateDiskGivesOneBanner(t *testing.T) {
+	full := wire.Disk{Dir: "/data", State: "full", HoldsState: true}
+	for _, o := range []wire.Overview{
+		{Servers: []wire.ServerOverview{{Role: wire.RoleVolume, Address: "10.0.0.3:8080", Disks: []wire.Disk{full}}}, Settling: true},
+		{StateDisks: []wire.ServerDisk{{Server: "10.0.0.3:8888", Role: wire.RoleFiler, Disk: wire.Disk{Dir: "/data/filer", State: "full", HoldsState: true}},
+			{Server: "10.0.0.3:9333", Role: wire.RoleMaster, Disk: wire.Disk{Dir: "/data/master", State: "full", HoldsState: true}}},
+			Troubles: []wire.Trouble{{Volumes: 4, Reason: "it has 1 of 2 copies: volume.replicate creates the missing copies now"}}},
+	} {
+		o.StoreWarnings = []wire.StoreWarning{{What: "The metadata lacks a healthy copy: 10.0.0.3:9333 has a damaged copy or a full disk."}}
+		all := masterFindings(&client.ClusterStatus{Leader: "a:1", Advice: []string{"the master 10.0.0.3:9333 has a full disk, at /data/master/raft: free some space there",
+			"the master 10.0.0.4:9333 has a failed disk, at /data/master/raft"}})
+		servers := append(o.Servers, stateServers(&o)...)
+		for i := range servers {
+			all = append(all, new(history).serverFindings(&servers[i], time.Now())...)
+		}
+		got := byCause(slices.Concat(all, volumeFindings(&o, 1, 1), storeFindings(&o)), servers)
+		if len(got) != 2 || !strings.HasSuffix(got[0].What, "is full.") || strings.Contains(got[0].Then, "within seconds") || !strings.Contains(got[1].What, "10.0.0.4") {
+			t.Errorf("%+v", got)
 		}
 	}
 }

@@ -2,10 +2,12 @@ package console
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"weed/client"
+	"weed/internal/disk/roster"
 	"weed/internal/wire"
 )
 
@@ -45,10 +47,11 @@ func (v *clusterVisit) showOverview() error {
 	if err != nil {
 		return err
 	}
+	servers := slices.Concat(o.Servers, stateServers(&o))
 	var up, slots int
 	var garbage uint64
-	for i := range o.Servers {
-		s := &o.Servers[i]
+	for i := range servers {
+		s := &servers[i]
 		v.Findings = append(v.Findings, v.history.serverFindings(s, time.Now())...)
 		if s.Role == wire.RoleVolume && s.DownSince == 0 {
 			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
@@ -59,7 +62,7 @@ func (v *clusterVisit) showOverview() error {
 	v.Findings = append(v.Findings, storeFindings(&o)...)
 	v.Findings = append(v.Findings, backupFindings(o.Backup, time.Now())...)
 	v.Findings = append(v.Findings, v.filerFindings(v.asking)...)
-	v.Findings = byCause(v.Findings, append(masterServers(&masters), o.Servers...))
+	v.Findings = byCause(v.Findings, append(masterServers(&masters), servers...))
 	if more := len(v.Findings) - maxFindings; more > 0 {
 		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})
 	}
@@ -132,6 +135,10 @@ func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []f
 			all = append(all, diskFinding(s.Address, &d))
 			continue
 		}
+		if d.OldState {
+			note(warning, " has an earlier state of the server, which is not in use.", "The buckets, files and keys of that state are not served. To use it again, stop "+
+				"the server, and put its files in the place of the new ones. Otherwise delete them: "+strings.Join(roster.StateNames, ", ")+".")
+		}
 		if d.Warning != "" {
 			note(warning, " may not be mounted.", sentence(d.Warning))
 		}
@@ -142,8 +149,8 @@ func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []f
 		case d.Stuck != "":
 			note(warning, " can't be drained.", sentence(d.Stuck))
 		case d.Use != "":
-		case d.ShortBytes > 0:
-			note(bad, " is full.", "It accepts writes again when it has "+size(d.ShortBytes).Text+" more free space.")
+		case d.IsFull():
+			all = append(all, fullFinding(s.Address, &d))
 		case fills && at.Sub(now) < warnAhead:
 			note(warning, " will be full on "+at.Format(time.DateOnly)+".", size(d.SpareBytes).Text+" are left. After that, new blobs go to other disks.")
 		}

@@ -15,7 +15,7 @@ import (
 	"weed/internal/wire"
 )
 
-const roleMaster = "master"
+const roleMaster = wire.RoleMaster
 
 func serverCell(address string) cell {
 	return cell{Text: address, Link: link("server", "name", address)}
@@ -54,11 +54,19 @@ func masterServers(masters *client.ClusterStatus) (all []wire.ServerOverview) {
 	return all
 }
 
-// showDisks lists the directories of the volume servers that are up.
+// stateServers returns a server for each directory of a master or a filer.
+func stateServers(o *wire.Overview) (all []wire.ServerOverview) {
+	for _, d := range o.StateDisks {
+		all = append(all, wire.ServerOverview{Role: d.Role, Address: d.Server, Disks: []wire.Disk{d.Disk}})
+	}
+	return all
+}
+
+// showDisks lists the directories of the servers that are up.
 func (v *clusterVisit) showDisks() error {
 	v.Title, v.Section, v.Live = "Disks", "Servers", true
 	o, err := v.overview.get(v.asking)
-	servers := o.Servers
+	servers := slices.Concat(o.Servers, stateServers(&o))
 	var rows [][]cell
 	for i := range servers {
 		for _, d := range servers[i].Disks {
@@ -74,6 +82,9 @@ func (v *clusterVisit) showDisks() error {
 			row := []cell{serverCell(servers[i].Address), {Text: d.Dir}, state, {}, {}, {}}
 			if d.TotalBytes > 0 {
 				copy(row[3:], []cell{number(d.Volumes), size(d.TotalBytes), size(d.FreeBytes)})
+			}
+			if servers[i].Role != wire.RoleVolume {
+				row[3] = cell{}
 			}
 			rows = append(rows, row)
 		}

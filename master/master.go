@@ -177,7 +177,7 @@ func New(cfg Config, deps Deps) (*Master, error) {
 		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Cut: cfg.cut, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
 		n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
-	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, &n.Backups); err != nil {
+	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, n); err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)
 	}
 	return m, nil

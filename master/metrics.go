@@ -14,7 +14,8 @@ import (
 )
 
 // newMetrics registers what /metrics shows of a master, and returns the counters among that.
-func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, backups *node.Backups) (node.Counters, error) {
+func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.Node) (node.Counters, error) {
+	backups := &n.Backups
 	var errs []error
 	add := func(c prometheus.Collector) { errs = append(errs, registry.Register(c)) }
 	counter := func(name, help string) prometheus.Counter {
@@ -46,11 +47,21 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, backups *
 		}
 		return 0
 	})
-	gauge("broken_disks", "Disks of volume servers that are read-only, have failed or are missing.", func() (n float64) {
-		if t := ls.Latest(); t != nil {
-			t.Term.Tree.WalkServers(func(s topology.ServerStatus) { n += float64(len(topology.BrokenDisks(s.Disks))) })
+	gauge("broken_disks", "Disks that are read-only, have failed or are missing. Without a leader, each master counts its own.", func() (broken float64) {
+		t := ls.Latest()
+		if t == nil {
+			if _, led := n.Store.Leader(); !led && n.Store.DiskIsBroken() {
+				return 1
+			}
+			return 0
 		}
-		return n
+		t.Term.Tree.WalkServers(func(s topology.ServerStatus) { broken += float64(len(topology.BrokenDisks(s.Disks))) })
+		for _, d := range t.Registry.StateDisks.List(t.Term.Now(), t.Term.Cfg.Pulse) {
+			if d.IsBroken() {
+				broken++
+			}
+		}
+		return broken
 	})
 	gauge("copyings", "Copies of volumes that are being created or are catching up.", func() float64 {
 		if t := ls.Latest(); t != nil {

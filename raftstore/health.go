@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
 	diskstate "weed/internal/disk"
 	"weed/internal/disk/vfs"
@@ -19,8 +18,6 @@ const (
 	hungBeats = 4
 	// machineHungBeats is that time for a DiskMachine, whose calls also wait for the processor.
 	machineHungBeats = 6
-	// With less than fullBytes, or less than one part in fullShare of a small disk, the reserves can't be refilled.
-	fullBytes, fullShare = 8 << 20, 16
 )
 
 // health knows whether the disk below a Store works. Only call and probe touch the disk.
@@ -51,11 +48,8 @@ func newHealth(cfg *Config, marker string, probeMachine func()) *health {
 		if err := write(); err != nil {
 			return err
 		}
-		// The probe overwrites its block, and so works on a full disk.
-		if u, err := vfs.OS.Usage(cfg.Dir); err == nil && u.FreeBytes < min(fullBytes, u.TotalBytes/fullShare) {
-			return syscall.ENOSPC
-		}
-		return nil
+		_, err := diskstate.CheckSpace(vfs.OS, cfg.Dir)
+		return err
 	}
 	h.files = diskstate.NewWatch(diskstate.Config{Probe: h.probe, Progress: progress, HungAfter: hungBeats * cfg.Timeouts.Heartbeat})
 	machine := diskstate.Config{Progress: progress, HungAfter: machineHungBeats * cfg.Timeouts.Heartbeat}

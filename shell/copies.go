@@ -46,6 +46,12 @@ var copyCommands = []Spec{
 		New:     func() Command { return new(volumeAdopt) },
 	},
 	{
+		Name: "volume.forget", Short: "Give up a volume whose only copies were lost with their disks.",
+		Long:    "The command is refused while a server has a copy, is down, or has a broken disk that disk.forget has not given up.",
+		Example: "volume.forget -volumeId=3",
+		New:     func() Command { return new(volumeForget) },
+	},
+	{
 		Name: "server.drain", Args: "server", Short: "Move everything off a volume server, so that it can be stopped for good.",
 		Long: "The server gets no new data meanwhile. If you interrupt the command, the drain continues until the leader changes.\n" +
 			"The drain is refused if the other servers have too little free space. Shards move too, and each needs a server\n" +

@@ -15,7 +15,7 @@ import (
 
 var diskCommands = []Spec{
 	{
-		Name: "disk.list", Short: "List the directories of all volume servers with their space and state.",
+		Name: "disk.list", Short: "List the directories of all servers with their space and state.",
 		Long: "The states are ok, slow, full, read-only, failed and missing. A disk in one of the last three states takes nothing new, and\n" +
 			"the masters rebuild its copies elsewhere after -repairDelay. It is used again by itself when it works.",
 		Example: "disk.list",
@@ -55,7 +55,9 @@ func (e *Env) disks(ctx context.Context) (wire.DiskList, error) {
 func completeDisks(ctx context.Context, e *Env) (words []string, err error) {
 	list, err := e.disks(ctx)
 	for _, d := range list.Disks {
-		words = append(words, d.Server, d.Dir)
+		if d.Role == "" {
+			words = append(words, d.Server, d.Dir)
+		}
 	}
 	slices.Sort(words)
 	return slices.Compact(words), err
@@ -74,7 +76,10 @@ func (c *diskList) Run(ctx context.Context, e *Env) error {
 	return c.print(e, list, func(w io.Writer) {
 		t := newTable("SERVER", "DIRECTORY", ">VOLUMES", ">SHARDS", ">SIZE", ">FREE", "STATE")
 		for _, d := range list.Disks {
-			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", stateOfDisk(&d.Disk)}
+			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", stateOfDisk(&d)}
+			if d.Role != "" {
+				row[2], row[3] = "", ""
+			}
 			if d.TotalBytes > 0 {
 				row[4], row[5] = size(d.TotalBytes), size(d.FreeBytes)
 			} else if d.State == "" && d.Use == "" { // an earlier release reports no more
@@ -89,13 +94,16 @@ func (c *diskList) Run(ctx context.Context, e *Env) error {
 	})
 }
 
-func stateOfDisk(d *wire.Disk) string {
+func stateOfDisk(d *wire.ServerDisk) string {
 	words := []string{d.Condition()}
 	if d.Use == wire.DiskDraining {
 		words = append(words, d.Use)
 	}
 	if d.HoldsState {
-		words = append(words, "holds the server's state")
+		words = append(words, "holds the "+cmp.Or(d.Role, "server")+"'s state")
+	}
+	if d.OldState {
+		words = append(words, "has an earlier state that is not in use")
 	}
 	text := strings.Join(words, ", ")
 	if why := cmp.Or(d.Reason, d.Stuck, d.Warning); why != "" {
@@ -131,6 +139,9 @@ func (c *oneDisk) find(ctx context.Context, e *Env) (found wire.Disk, err error)
 	var servers []string
 	for _, d := range list.Disks {
 		if d.Dir == strings.TrimSuffix(c.dir, "/") && (c.server == "" || c.server == d.Server) {
+			if d.Role != "" {
+				return found, fmt.Errorf("%s is the directory of the %s %s, and has no volumes: stop that server to change its disk", d.Dir, d.Role, d.Server)
+			}
 			found, servers = d.Disk, append(servers, d.Server)
 		}
 	}
@@ -186,7 +197,7 @@ func (c *diskDrain) Run(ctx context.Context, e *Env) error {
 		d := &answer.Disk
 		why := d.Stuck
 		if why == "" && d.IsBroken() && d.Volumes+d.Shards == 0 {
-			why = "it is " + stateOfDisk(d)
+			why = "it is " + stateOfDisk(&wire.ServerDisk{Disk: *d})
 		}
 		if stuck++; why == "" {
 			stuck = 0
@@ -243,6 +254,37 @@ func (c *diskForget) Run(ctx context.Context, e *Env) error {
 	return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskForget}, "%s on %s is given up.\n")
 }
 
+type volumeForget struct {
+	oneVolume
+	output
+	consent
+}
+
+func (c *volumeForget) Flags(f *Flags) {
+	c.oneVolume.Flags(f)
+	c.consent.Flags(f)
+	c.output.Flags(f)
+}
+
+func (c *volumeForget) Check(args []string) error { return c.check(args) }
+
+func (c *volumeForget) Run(ctx context.Context, e *Env) error {
+	if _, err := listVolumes(ctx, e, c.id); err != nil {
+		return err
+	}
+	if err := c.obtain(ctx, e, fmt.Sprintf("The blobs of volume %d are lost, even if its disk comes back", c.id)); err != nil {
+		return err
+	}
+	if err := e.Client.ForgetVolume(ctx, c.id); err != nil {
+		return explain(err)
+	}
+	return c.print(e, struct {
+		ID uint32 `json:"id"`
+	}{c.id}, func(w io.Writer) {
+		fmt.Fprintf(w, "Volume %d is given up. fs.verify lists the files and objects that had blobs in it.\n", c.id)
+	})
+}
+
 // diskMove is a move of volume.balance within a server.
 type diskMove struct {
 	Server string `json:"server"`
@@ -257,7 +299,7 @@ func (e *Env) planDiskMoves(ctx context.Context) (moves []diskMove, err error) {
 	}
 	inUse := map[string]int{}
 	for _, d := range list.Disks {
-		if d.State == "" || d.IsBroken() || d.Use != "" {
+		if d.State == "" || d.IsBroken() || d.Use != "" || d.Role != "" {
 			continue
 		}
 		if inUse[d.Server]++; inUse[d.Server] != 2 {

@@ -90,6 +90,7 @@ func TestBrokenDiskIsSkippedAndComesBack(t *testing.T) {
 		"hung":      {nil, true, "failed"},
 		"errors":    {syscall.EIO, true, "failed"},
 		"read-only": {syscall.EROFS, false, "read-only"},
+		"forbidden": {syscall.EACCES, false, "read-only"}, // as for a user other than root
 		"missing":   {syscall.ENOENT, true, "missing"},
 	} {
 		for _, atStart := range []bool{false, true} {
@@ -231,6 +232,7 @@ func TestDrainSavesVolumes(t *testing.T) {
 		n = run(t, d.configure)
 		n.master.awaitDisk(t, wire.DiskDrained)
 		n.finish(wire.DiskCommand{Op: wire.DiskUndrain, Dir: "/a"})
+		eventually(t, "the old log is deleted when the disk can be written", func() bool { return !d.has("/a/3.dat") })
 		for path, content := range stored {
 			n.get(path).want(200).is(content)
 		}
@@ -275,7 +277,7 @@ func TestRemovedDirectoryIsReportedUntilForgotten(t *testing.T) {
 	}
 }
 
-// TestMovesAvoidOldCopies: a disk that was drained while it was read-only keeps its files, and is used again.
+// TestMovesAvoidOldCopies: a disk that was drained while it was read-only is used again, and its old files can't be deleted.
 func TestMovesAvoidOldCopies(t *testing.T) {
 	t.Parallel()
 	d := newFaultyDisks()
@@ -288,7 +290,12 @@ func TestMovesAvoidOldCopies(t *testing.T) {
 	n.create(4, "")
 	n.create(5, "")
 	n.stop()
-	d.SetFault(nil)
+	d.SetFault(func(op vfs.Op) error {
+		if strings.HasPrefix(op.Path, "/a/3.") && op.Kind == vfs.OpRemove {
+			return syscall.EPERM
+		}
+		return nil
+	})
 	n = run(t, d.configure)
 	n.finish(wire.DiskCommand{Op: wire.DiskReplace, Dir: "/a"})
 	var plan wire.DiskAnswer

@@ -22,7 +22,7 @@ import (
 // Calls on names and on small files return when the disk hangs, because heartbeats and commands make them. Reads and writes of other
 // files stay in the caller's goroutine: a second goroutine would cost more than a small write, and would outlive the caller's buffer.
 //
-// An FS can be fenced, for good. Then it changes no name and no small file any more. It fences itself when it abandons a change. So
+// An FS can be fenced, permanently. Then it changes no name and no small file any more. It fences itself when it abandons a change. So
 // the directory is left as a crash would leave it, and may be opened again through a new FS once this FS is Quiet.
 type FS struct {
 	inner vfs.FS

@@ -61,3 +61,15 @@ func ProbeState(err error) State {
 	}
 	return Failed
 }
+
+// With less than fullBytes, or less than one part in fullShare of a small disk, the reserves of a master or a filer can't be refilled.
+const fullBytes, fullShare = 8 << 20, 16
+
+// CheckSpace returns ENOSPC if the disk of a master's or a filer's directory is full. A probe overwrites its block, and so does not notice that.
+func CheckSpace(fsys vfs.FS, dir string) (vfs.Usage, error) {
+	u, err := fsys.Usage(dir)
+	if err == nil && u.FreeBytes < min(fullBytes, u.TotalBytes/fullShare) {
+		return u, syscall.ENOSPC
+	}
+	return u, nil
+}

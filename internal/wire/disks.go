@@ -6,6 +6,9 @@ const PathDisk = "/internal/disk"
 // PathDisks lists all disks: GET, by the leading master -> DiskList.
 const PathDisks = "/disk/list"
 
+// PathStateDisk takes the state of a master's or a filer's directory: server -> leading master, POST ServerDisk.
+const PathStateDisk = "/internal/statedisk"
+
 // DiskList has the disks of the servers that are up, and the addresses of the servers that are down.
 type DiskList struct {
 	Disks []ServerDisk `json:"disks"`
@@ -15,6 +18,8 @@ type DiskList struct {
 // ServerDisk is a disk with the address of its server.
 type ServerDisk struct {
 	Server string `json:"server"`
+	// Role is set for the directory of a master, a filer or a gateway. Such a disk has no volumes, and takes no DiskCommand.
+	Role string `json:"role,omitempty"`
 	Disk
 }
 
@@ -63,6 +68,9 @@ type PlannedMove struct {
 func (d *Disk) IsBroken() bool {
 	return d.State == "read-only" || d.State == "failed" || d.State == "missing"
 }
+
+// IsFull reports whether the disk refuses new data for lack of space.
+func (d *Disk) IsFull() bool { return d.Condition() == "full" }
 
 // Condition returns the state in one word, also for a disk that is out of use, and for a server of an earlier release.
 func (d *Disk) Condition() string {

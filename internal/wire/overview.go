@@ -43,6 +43,8 @@ type Overview struct {
 	Troubles    []Trouble        `json:"troubles"`
 	Copyings    []Copying        `json:"copyings"`
 	Awaits      string           `json:"awaits,omitempty"` // which servers a leader without records waits for
+	// StateDisks are the directories of masters and filers that are not below a directory of volumes.
+	StateDisks []ServerDisk `json:"stateDisks,omitempty"`
 	// StoreWarnings concern the metadata stores.
 	StoreWarnings []StoreWarning `json:"storeWarnings,omitempty"`
 	Backup        BackupStatus   `json:"backup,omitzero"`
@@ -58,8 +60,11 @@ type Overview struct {
 	ChangeStuck string `json:"changeStuck,omitempty"` // why the first of them does not advance
 }
 
-// RoleVolume is that of a volume server in an Overview.
-const RoleVolume = "volume server"
+// The roles of the other servers.
+const (
+	RoleVolume = "volume server"
+	RoleMaster = "master"
+)
 
 // ServerOverview is a volume server or a Front.
 type ServerOverview struct {

@@ -234,6 +234,8 @@ type Disk struct {
 	// Mount is the mount point of its file system. HoldsState says that `weed server` keeps its state there.
 	Mount      string `json:"mount,omitempty"`
 	HoldsState bool   `json:"holdsState,omitempty"`
+	// OldState says that the directory has an earlier state of `weed server`, which is not in use.
+	OldState   bool   `json:"oldState,omitempty"`
 	TotalBytes uint64 `json:"totalBytes,omitempty"`
 	FreeBytes  uint64 `json:"freeBytes,omitempty"`
 	Volumes    int    `json:"volumes,omitempty"`

@@ -21,7 +21,7 @@ import (
 
 // checkDirs makes sure that a server can use the directories that its flags name, before it starts. It creates none: they
 // are empty until the first write.
-func checkDirs(flags *pflag.FlagSet) error {
+func checkDirs(flags *pflag.FlagSet, skipped ...string) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		paths := []string{f.Value.String()}
@@ -46,6 +46,9 @@ func checkDirs(flags *pflag.FlagSet) error {
 			return
 		}
 		for _, path := range paths {
+			if slices.ContainsFunc(skipped, func(dir string) bool { return roster.Within(path, dir) }) {
+				continue
+			}
 			err := checkDir(path)
 			if f.Name == "dir" && flags.Lookup("max") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {
 				continue // a volume server serves reads from it

@@ -117,7 +117,9 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 			if err := n.join(ctx, list, g.keys, logger); err != nil {
 				return err
 			}
-			return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
+			return n.withDisks(ctx, list, stores.disks(wire.RoleFiler, n.advertise(own.port)), func() error {
+				return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
+			})
 		}, listed...))
 	}
 	common.register(command.Flags())

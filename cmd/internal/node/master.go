@@ -119,17 +119,19 @@ func Master(version string, command *cobra.Command) *cobra.Command {
 			if conf != "" {
 				logger.Warn("-conf is ignored: data centers and racks come from the volume servers", "conf", conf)
 			}
-			if err := n.open(append([]string{reachable(cfg.Bind)}, cfg.Peers...), nil, logger); err != nil {
+			masters := append([]string{reachable(cfg.Bind)}, cfg.Peers...)
+			if err := n.open(masters, nil, logger); err != nil {
 				return err
 			}
 			cfg.Guard = n.guardOf("master")
+			disks := []*stateDisk{masterDisk(cfg.Address, cfg.MetaDir)}
 			return withConsole(ctx, &cfg, nil, logger, func() error {
 				return withBackups(ctx, schedule, &cfg, logger, func() error {
 					server, err := master.New(cfg, master.Deps{Logger: logger})
 					if err != nil {
 						return err
 					}
-					return server.Run(ctx)
+					return n.withDisks(ctx, masters, disks, func() error { return server.Run(ctx) })
 				})
 			})
 		}, listed))

@@ -35,7 +35,8 @@ type nodeFlags struct {
 	guard        guardFlags
 	wholeStore   bool // they are those of `weed server`
 
-	version string // of the program
+	version  string   // of the program
+	skipDirs []string // directories on bad disks, without which the server starts
 
 	protected *protection // from parse on
 }
@@ -130,7 +131,7 @@ func (n node) listen(port int) string { return net.JoinHostPort(n.bind, strconv.
 // serve runs a server with what belongs to the whole process around it: the limit of open files and the
 // profiles. run must return once its context has ended and requests have been answered.
 func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slog.Logger) error) error {
-	if err := errors.Join(checkDirs(cmd.Flags()), checkPorts(cmd.Flags())); err != nil {
+	if err := errors.Join(checkDirs(cmd.Flags(), common.skipDirs...), checkPorts(cmd.Flags())); err != nil {
 		return err
 	}
 	if cmd.Flags().Changed("secretFile") && common.protected.guard.Trust == nil { // as from a variable that is not set

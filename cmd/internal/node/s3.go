@@ -23,6 +23,7 @@ import (
 	"weed/internal/bucket/lifecycle"
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
+	"weed/internal/wire"
 	"weed/s3"
 	"weed/s3/access"
 
@@ -269,7 +270,9 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 			if err := n.join(ctx, list, g.keys, logger); err != nil {
 				return err
 			}
-			return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
+			return n.withDisks(ctx, list, stores.disks(wire.RoleGateway, n.advertise(own.port)), func() error {
+				return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
+			})
 		}, own.service(n)))
 	}
 	common.register(command.Flags())

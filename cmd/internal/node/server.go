@@ -17,6 +17,7 @@ import (
 	"weed/cmd/internal/consul"
 	"weed/internal/http/httpx"
 	"weed/internal/security/secret"
+	"weed/internal/wire"
 	"weed/master"
 	"weed/shell"
 	"weed/volume"
@@ -86,13 +87,26 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		g.alone = !isFiler
 		f.MastersReplication = m.DefaultReplication.String()
 		g.cfg.MaxConns, g.dir = m.MaxConns, state.path
-		if state.missing != nil {
+		disks := []*stateDisk{masterDisk(m.Address, m.MetaDir)}
+		switch {
+		case m.NeverVotes: // it keeps no metadata
+		case isFiler:
+			disks = append(disks, stores.disks(wire.RoleFiler, n.advertise(filers.port))...)
+		case s3.on:
+			disks = append(disks, stores.disks(wire.RoleGateway, g.address)...)
+		}
+		if peers.isSet() {
+			state.checkDisks(disks)
+		}
+		disks = outside(disks, state.dirs)
+		common.skipDirs = state.skipped()
+		if state.missing != nil || len(state.broken) > 0 {
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 				if err := n.join(ctx, allMasters, nil, logger); err != nil {
 					return err
 				}
 				v.Logger, v.Guard = logger, n.guardOf("volume")
-				return state.serveVolumesOnly(ctx, v, logger)
+				return n.withDisks(ctx, allMasters, disks, func() error { return state.serveVolumesOnly(ctx, v, logger) })
 			}, volumeService(n, &v)))
 		}
 		v.StateDir, v.StatePaths = state.inUse(), []string{m.MetaDir}
@@ -148,7 +162,9 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			}
 			return g.welcome.during(ctx, cmd.OutOrStdout(), func() error {
 				return withConsole(ctx, &m, g.keys, logger, func() error {
-					return withBackups(ctx, schedule, &m, logger, func() error { return stores.group.during(ctx, logger, run) })
+					return withBackups(ctx, schedule, &m, logger, func() error {
+						return n.withDisks(ctx, allMasters, disks, func() error { return stores.group.during(ctx, logger, run) })
+					})
 				})
 			})
 		}, parts...))

@@ -1,10 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -33,6 +36,12 @@ type stateDir struct {
 	missing *roster.MissingStateError // nil if path has the state, or may begin one
 	bad     error                     // path can't be created
 	ignored *roster.MissingStateError // what acceptMissing has overridden
+
+	surveyor *roster.Surveyor
+	found    []roster.Finding
+	broken   []*stateDisk // directories of the master or the metadata, with which the server can't start
+	why      error        // of the first of them
+	readOnly []string     // directories of volumes that are only read
 }
 
 func (s *stateDir) register(flags *pflag.FlagSet) {
@@ -43,11 +52,12 @@ func (s *stateDir) register(flags *pflag.FlagSet) {
 
 // find looks for the directory.
 func (s *stateDir) find(dirs []string, needed, withPeers, hasSecret bool) {
-	*s = stateDir{acceptMissing: s.acceptMissing, dirs: dirs, needed: needed}
+	*s = stateDir{acceptMissing: s.acceptMissing, dirs: dirs, needed: needed, surveyor: cmp.Or(s.surveyor, new(roster.Surveyor))}
 	if len(dirs) == 0 { // volumeFlags.config refuses that
 		return
 	}
-	found := roster.Survey(vfs.OS, dirs, surveyPatience)
+	found := s.surveyor.Survey(vfs.OS, dirs, surveyPatience)
+	s.found = found
 	i, err := roster.StateDir(found)
 	s.path = dirs[max(i, 0)]
 	s.usable = []string{s.path}
@@ -71,6 +81,35 @@ func (s *stateDir) find(dirs []string, needed, withPeers, hasSecret bool) {
 	case s.acceptMissing && i >= 0:
 		s.missing, s.ignored = nil, s.missing
 	}
+}
+
+// checkDisks is for a machine with peers, which serves what it can. Where no directory was used before, a bad one is more likely a typing error.
+func (s *stateDir) checkDisks(disks []*stateDisk) {
+	if !slices.ContainsFunc(s.found, func(f roster.Finding) bool { return f.Used }) {
+		return
+	}
+	for _, d := range disks {
+		if s.missing != nil && roster.Within(d.path, s.path) { // the state is not there, and nothing may be written in its place
+			continue
+		}
+		if err := d.check(); err != nil {
+			s.broken, s.why = append(s.broken, d), cmp.Or(s.why, fmt.Errorf("the %s's directory %s can't be used: %w", d.role, d.path, err))
+		}
+	}
+	for _, f := range s.found {
+		if f.Err == nil && f.Used && (!s.needed || len(s.broken) > 0) && errors.Is(checkDir(f.Path), syscall.EROFS) {
+			s.readOnly = append(s.readOnly, f.Path)
+		}
+	}
+}
+
+// skipped returns the directories whose faults must not end the start.
+func (s *stateDir) skipped() []string {
+	dirs := slices.Clone(s.readOnly)
+	for _, d := range s.broken {
+		dirs = append(dirs, d.path)
+	}
+	return dirs
 }
 
 // inUse returns the directory for volume.Config.StateDir.
@@ -115,8 +154,12 @@ var errStateIsBack = errors.New("the directory with the state can be used")
 // The machine does not begin a new state on another disk by itself. If the disks of two machines were only mounted late, their empty
 // members would outvote the real store.
 func (s *stateDir) serveVolumesOnly(ctx context.Context, v volume.Config, logger *slog.Logger) error {
-	logger.Error("this machine serves only the volumes of its other disks, without master, filer and gateway: mount the disk, or run disk.replace "+
-		"or disk.forget in weed shell", "reason", s.missing.Error())
+	const without = "this machine serves only its volumes, without master, filer and gateway: "
+	if s.missing != nil {
+		logger.Error(without+"mount the disk, or run disk.replace or disk.forget in weed shell", "reason", s.missing.Error())
+	} else {
+		logger.Error(without+"repair the disk, or restart the server with an empty directory there", "reason", s.why.Error())
+	}
 	v.StateDir, v.StatePaths = "", nil
 	server, err := volume.New(v)
 	if err != nil {
@@ -134,12 +177,22 @@ func (s *stateDir) serveVolumesOnly(ctx context.Context, v volume.Config, logger
 			return err
 		case <-look.C:
 		}
-		// An empty disk that appears while the server runs needs disk.replace, which records it.
-		again := stateDir{}
-		if again.find(s.dirs, true, false, false); again.missing == nil && ctx.Err() == nil {
+		if s.isBack() && ctx.Err() == nil {
 			stop(errStateIsBack)
-			logger.Info("the directory for this machine's state can be used: all its servers start", "directory", again.path)
+			logger.Info("the directory for this machine's state can be used: all its servers start")
 			return errors.Join(errStateIsBack, <-done)
 		}
 	}
+}
+
+// isBack reports whether all directories with state can be used again.
+func (s *stateDir) isBack() bool {
+	if s.missing != nil {
+		// An empty disk that appears while the server runs needs disk.replace, which records it.
+		again := stateDir{surveyor: s.surveyor}
+		if again.find(s.dirs, true, false, false); again.missing != nil {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(s.broken, func(d *stateDisk) bool { return d.check() != nil })
 }

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"weed/internal/disk"
@@ -105,8 +106,18 @@ func read[T any](fsys vfs.FS, name string, into *T) error {
 	return err
 }
 
-// Survey looks at directories concurrently. A directory that has not responded within patience has the error disk.ErrHung.
+// Survey is Surveyor.Survey for a single look.
 func Survey(fsys vfs.FS, dirs []string, patience time.Duration) []Finding {
+	return new(Surveyor).Survey(fsys, dirs, patience)
+}
+
+// Surveyor looks at one list of directories repeatedly. At most one of its calls is stuck in each directory.
+type Surveyor struct {
+	stuck sync.Map // the ordinals of the directories with a look in flight
+}
+
+// Survey looks at directories concurrently. A directory that has not responded within patience has the error disk.ErrHung.
+func (s *Surveyor) Survey(fsys vfs.FS, dirs []string, patience time.Duration) []Finding {
 	type result struct {
 		i int
 		Finding
@@ -114,7 +125,15 @@ func Survey(fsys vfs.FS, dirs []string, patience time.Duration) []Finding {
 	found, results := make([]Finding, len(dirs)), make(chan result, len(dirs))
 	for i, dir := range dirs {
 		found[i] = Finding{Path: absolute(dir), Err: disk.ErrHung}
-		go func() { results <- result{i, Look(fsys, dir)} }()
+		if _, stuck := s.stuck.LoadOrStore(i, nil); stuck {
+			results <- result{i, found[i]}
+			continue
+		}
+		go func() {
+			f := Look(fsys, dir)
+			s.stuck.Delete(i)
+			results <- result{i, f}
+		}()
 	}
 	late := time.NewTimer(patience)
 	defer late.Stop()

@@ -22,6 +22,14 @@ type Entry struct {
 	Secret    bool `json:"secret,omitempty"` // the state includes the secret of the cluster
 	Draining  bool `json:"draining,omitempty"`
 	Forgotten bool `json:"forgotten,omitempty"`
+	// Left lists the volumes that were moved away while the directory could not be written. It is replaced, and never changed in place.
+	Left []Leftover `json:"left,omitempty"`
+}
+
+// Leftover is the old copy of a volume that was moved.
+type Leftover struct {
+	Volume    uint32 `json:"volume"`
+	LogLength int64  `json:"logLength"`
 }
 
 // Roster lists the directories of a server. The highest revision is the current list.

@@ -3,10 +3,14 @@ package roster
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weed/internal/disk"
+	"weed/internal/disk/vfs"
 )
 
 // known returns the findings of a server that has its state on the disk a, and volumes on a and b.
@@ -90,4 +94,27 @@ func TestStateDir(t *testing.T) {
 			t.Errorf("%s: %d, %v", name, got, err)
 		}
 	}
+}
+
+func TestOneLookIsStuckInAHungDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys, thaw := vfs.NewMem(), make(chan struct{})
+		var stuck atomic.Int32
+		fsys.SetFault(func(vfs.Op) error {
+			stuck.Add(1)
+			<-thaw
+			return nil
+		})
+		var s Surveyor
+		for range 5 {
+			if err := s.Survey(fsys, []string{"/a"}, time.Second)[0].Err; !errors.Is(err, disk.ErrHung) || stuck.Load() != 1 {
+				t.Errorf("%v, with %d calls", err, stuck.Load())
+			}
+		}
+		close(thaw)
+		synctest.Wait()
+		if err := s.Survey(fsys, []string{"/a"}, time.Second)[0].Err; err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
+	"time"
 
 	"weed/internal/test/testcluster"
 )
@@ -61,59 +61,37 @@ func TestFailedCopyBlocksNoVacuum(t *testing.T) {
 			return testcluster.Do(http.MethodDelete, primary.URL("/"+fid), "").Want(http.StatusAccepted)
 		})
 	}
+	deleted := time.Now()
 	for range 20 {
 		testcluster.WaitFor(t, "a put works", func() error { return s.put().Want(http.StatusCreated) })
 	}
+	t.Logf("20 blobs were stored within %v of the last delete", time.Since(deleted).Round(100*time.Millisecond))
 }
 
 // TestServerFindsItsState starts a single server with its directories in other orders, and with disks that are not mounted.
 func TestServerFindsItsState(t *testing.T) {
 	t.Parallel()
-	root := t.TempDir()
-	backing := map[string]string{}
-	mount := func(dir string) {
-		if err := syscall.Mount(backing[dir], dir, "", syscall.MS_BIND, ""); err != nil {
-			t.Skipf("a directory can't be mounted here (root is needed): %v", err)
-		}
-	}
-	unmount := func(dir string) {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Fatal(err)
-		}
-	}
-	a, b, added := filepath.Join(root, "a"), filepath.Join(root, "b"), filepath.Join(root, "new")
-	for _, dir := range []string{a, b} {
-		if backing[dir] = t.TempDir(); os.Mkdir(dir, 0o755) != nil {
-			t.Fatal("no mount point")
-		}
-		mount(dir)
-		t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
-	}
-	wantBare := func(dir string) {
-		t.Helper()
-		if files, _ := os.ReadDir(dir); len(files) > 0 {
-			t.Fatalf("the bare mount point %s has %v", dir, files)
-		}
-	}
+	first, second := newBoundDisk(t), newBoundDisk(t)
+	a, b, added := first.dir, second.dir, filepath.Join(t.TempDir(), "new")
 	c := testcluster.New(t)
 	m, v := c.StartServer("-dir=" + a + "," + b)
 	c.WaitWritable()
 	fid := testcluster.Do(http.MethodPost, m.URL("/submit"), "kept", "Content-Type: application/octet-stream").Field(t, "fid")
 	m.Term()
 
-	unmount(a)
+	first.unmount()
 	m.Process.Restart()
 	if code := m.Wait(); code == 0 || !strings.Contains(m.Log(), "nothing is mounted at "+a) || !strings.Contains(m.Log(), "-acceptMissingState") {
 		t.Fatalf("without its state the server ends with %d:\n%s", code, m.Log())
 	}
-	wantBare(a)
+	first.wantBare()
 
-	mount(a)
-	unmount(b)
+	first.mount()
+	second.unmount()
 	m.Restart("-dir=" + added + "," + b + "," + a)
 	awaitPrinted(t, m, "disk.list", "missing: nothing is mounted at "+b)
 	expect(t, http.StatusOK, "*", http.MethodGet, m.URL("/vol/grow?count=4"), "")
-	wantBare(b)
+	second.wantBare()
 	if _, err := os.Stat(filepath.Join(added, "master")); err == nil {
 		t.Fatal("a new state has begun in the first directory")
 	}
@@ -123,7 +101,26 @@ func TestServerFindsItsState(t *testing.T) {
 	if got := shellOf(t, m, "disk.drain "+a); !strings.Contains(got, "also holds this server's state") {
 		t.Fatal(got)
 	}
-	mount(b)
+	second.mount()
 	awaitPrinted(t, m, "disk.list -json", `"state":"ok","mount":"`+b)
 	expect(t, http.StatusOK, "kept", http.MethodGet, v.URL("/"+fid), "")
+
+	m.Term()
+	first.unmount()
+	m.Restart("-acceptMissingState")
+	first.mount()
+	const ignored = "has an earlier state"
+	awaitPrinted(t, m, "disk.list", "ok, "+ignored)
+	awaitText(t, "the console", pageOf(m, "/ui/"), "The disk of "+a+" on "+v.Addr+" "+ignored)
+	for _, name := range []string{"master", "cluster.secret"} {
+		if err := os.RemoveAll(filepath.Join(a, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testcluster.WaitFor(t, "the warning ends", func() error {
+		if got := shellOf(t, m, "disk.list"); strings.Contains(got, ignored) {
+			return fmt.Errorf("it prints %s", got)
+		}
+		return nil
+	})
 }

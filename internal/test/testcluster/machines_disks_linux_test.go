@@ -185,7 +185,7 @@ func (c diskChaos) isNamed(victim *machine, role int, stopping bool) bool {
 	if stopping || ended(victim.Server()) {
 		return strings.Contains(page, victim.at.Addr) && !strings.Contains(page, "Everything is all right")
 	}
-	command, counted := "cluster.status", false
+	counted := false
 	switch role {
 	case masterDisk:
 		counted = !strings.Contains(metrics, fmt.Sprintf("weed_master_member_missing_seconds{master=%q} 0\n", victim.at.Addr))
@@ -193,14 +193,14 @@ func (c diskChaos) isNamed(victim *machine, role int, stopping bool) bool {
 		counted = strings.Contains(metrics, fmt.Sprintf("weed_metadata_member_votes{member=%q} 0\n", victim.at.Addr))
 	case volumeDisk:
 		own := testcluster.DoWithin(time.Second, http.MethodGet, "http://"+victim.volume+"/metrics", "", s3Login)
-		command, counted = "disk.list", strings.Contains(string(own.Body), fmt.Sprintf(`weed_volume_disk_state{dir=%q,state="ok"} 0`, name))
+		counted = strings.Contains(string(own.Body), fmt.Sprintf(`weed_volume_disk_state{dir=%q,state="ok"} 0`, name))
 	}
 	if !counted || !strings.Contains(page, name) {
 		return false
 	}
-	printed, _ := c.shell(other, command)
+	printed, _ := c.shell(other, "disk.list")
 	return slices.ContainsFunc(strings.Split(printed, "\n"), func(line string) bool {
-		return strings.Contains(line, name) && !slices.Contains(strings.Fields(line), "ok")
+		return strings.Contains(line, name) && !strings.Contains(line+",", " ok,")
 	})
 }
 

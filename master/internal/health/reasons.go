@@ -114,7 +114,7 @@ func (h *Controller) whyAway(v *state.Volume) string {
 	if broken := h.brokenDisksOf(v); len(without) > 0 && broken != "" {
 		parts = append(parts, broken+": bring that disk back, or restore the volume from a backup")
 	} else if len(without) > 0 {
-		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it, or restore the volume from a backup", strings.Join(without, ", ")))
+		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it, restore the volume from a backup, or give it up with volume.forget", strings.Join(without, ", ")))
 	}
 	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
 		at := term.Best(orphans).At.URL

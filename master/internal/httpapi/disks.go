@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"path"
 
 	"github.com/valyala/fasthttp"
@@ -24,6 +26,7 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 			list.Disks = append(list.Disks, wire.ServerDisk{Server: s.URL, Disk: d})
 		}
 	})
+	list.Disks = append(list.Disks, h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
 	for _, s := range h.Registry.Down() {
 		list.Down = append(list.Down, s.URL)
 	}
@@ -62,4 +65,38 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	default:
 		httpx.Error(ctx, fasthttp.StatusBadGateway, fmt.Sprintf("the volume server %s does not respond: start it, and repeat the command", address))
 	}
+}
+
+// serveStateDisk answers wire.PathStateDisk.
+func (h internalRoutes) serveStateDisk(ctx *fasthttp.RequestCtx) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, 4<<10)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	var d wire.ServerDisk
+	if err = json.Unmarshal(body.Bytes, &d); err == nil {
+		_, _, err = net.SplitHostPort(d.Server)
+	}
+	if err != nil || d.Dir == "" || d.Role != wire.RoleMaster && d.Role != wire.RoleFiler && d.Role != wire.RoleGateway {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "this is not the directory of a master, a filer or a gateway")
+		return
+	}
+	h.Registry.StateDisks.Note(&d, h.Term.Now())
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
+// serveForget answers POST /vol/forget.
+func (h adminRoutes) serveForget(ctx *fasthttp.RequestCtx) {
+	h.Term.AwaitServers()
+	v, ok := h.namedVolume(ctx)
+	if !ok {
+		return
+	}
+	if err := h.Cleanup.Forget(v); err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
 }

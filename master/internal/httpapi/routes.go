@@ -113,6 +113,7 @@ var leaderRoutes = map[string]leaderRoute{
 	"/vol/move":         {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveMove)},
 	"/vol/replicate":    {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveReplicate)},
 	"/vol/adopt":        {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveAdopt)},
+	"/vol/forget":       {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveForget)},
 	"/server/drain":     {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveDrain)},
 	"/server/giveup":    {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveGiveUp)},
 	"/cluster/remove":   {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveRemove), passing: passing{grace: node.RaftTimeout}},
@@ -134,9 +135,10 @@ var leaderRoutes = map[string]leaderRoute{
 	"/disk/" + wire.DiskPlan:    diskRoute,
 	"/disk/" + wire.DiskMove:    diskRoute,
 
-	wire.PathOverview: {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
-	wire.PathFront:    {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
-	wire.PathFronts:   {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},
+	wire.PathStateDisk: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStateDisk), passing: asIs},
+	wire.PathOverview:  {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
+	wire.PathFront:     {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
+	wire.PathFronts:    {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},
 
 	wire.PathStores:      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveStores), passing: asIs},
 	wire.PathStoreForget: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveStoreForget)},

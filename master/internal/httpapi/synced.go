@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/client"
 	"weed/internal/http/httpx"
+	"weed/internal/wire"
 )
 
 const (
@@ -66,7 +69,48 @@ func (api *Server) checkSynced(ownOnly bool) error {
 			return fmt.Errorf("this volume server is not ready: %w", err)
 		}
 	}
-	return api.checkCopies(ctx, ownOnly)
+	if err := api.checkCopies(ctx, ownOnly); err != nil || ownOnly { // a server that is ready serves its own shards
+		return err
+	}
+	leader, _ := api.node.Store.Leader()
+	if err := checkShards(ctx, api.node.Client, leader); err != nil || api.cfg.MetadataSynced != nil { // the copy in this process has answered
+		return err
+	}
+	return checkStores(ctx, api.node.Client, leader)
+}
+
+// checkShards returns an error if a coded volume lacks a shard, or a holder has not reported its shard yet.
+func checkShards(ctx context.Context, c *client.Client, leader string) error {
+	for from := uint32(1); from != 0; {
+		var page client.ErasureStatus
+		// A leader without that route has no coded volumes.
+		if err := c.GetJSON(ctx, leader, fmt.Sprint("/vol/erasure?from=", from), &page); err != nil && !errors.Is(err, client.ErrNotFound) {
+			return fmt.Errorf("the leader does not list the shards: %w", err)
+		}
+		for i := range page.Volumes {
+			for _, s := range page.Volumes[i].Shards {
+				if s.State != "intact" {
+					return fmt.Errorf("shard %d of volume %d is %s: erasure.status in the shell says why", s.Number, page.Volumes[i].VolumeID, s.State)
+				}
+			}
+		}
+		from = page.Next
+	}
+	return nil
+}
+
+// checkStores covers the copies of the metadata in separate filers and gateways, which report to the leader.
+func checkStores(ctx context.Context, c *client.Client, leader string) error {
+	var stores wire.Stores
+	if err := c.GetJSON(ctx, leader, wire.PathStores, &stores); err != nil && !errors.Is(err, client.ErrNotFound) {
+		return fmt.Errorf("the leader does not list the metadata stores: %w", err)
+	}
+	for _, s := range stores.Stores {
+		if s.Degraded != "" && len(s.UsedBy) > 0 {
+			return errors.New("the metadata lacks a healthy copy: " + s.Degraded)
+		}
+	}
+	return nil
 }
 
 // checkCopies uses /vol/status, because a leader of an earlier release has that route, too.

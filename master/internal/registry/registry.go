@@ -32,6 +32,7 @@ type Controller struct {
 	places      places
 	peers       peers
 	Fronts      Fronts
+	StateDisks  StateDisks
 }
 
 // New returns the controller of a term.

@@ -35,6 +35,11 @@ func (st *starvation) IsStarved(v *state.Volume) bool {
 	return slices.ContainsFunc(st.rp.term.Tree.Strays(v.ID), func(s topology.Stray) bool { return st.leavesAlone(v.ID, s.At.Name) })
 }
 
+func (st *starvation) hasCopyOnFullDisk(id blob.VolumeID) bool {
+	v, ok := st.rp.term.Machine.Volume(id)
+	return ok && slices.ContainsFunc(st.rp.term.Tree.Strays(id), func(s topology.Stray) bool { return st.isStarved(v, &s) })
+}
+
 const (
 	// starvedAfter is how long a copy on a full disk may make no progress. A primary does not compact while it brings a copy up to date.
 	starvedAfter = 3 * time.Second
@@ -72,14 +77,9 @@ func (st *starvation) settleStarved(v *state.Volume, copies []topology.Stray) []
 }
 
 func (st *starvation) deleteStarved(seen *state.Volume, at term.CopyKey) {
-	defer st.rp.groups.Veto(at.Volume, at.Server)()
-	if v, ok := st.rp.term.Machine.Volume(at.Volume); !ok || v.Epoch != seen.Epoch {
+	if !deleteOrphan(st.rp, seen, at.Server) {
 		return
 	}
-	if st.rp.term.DeleteCopy(string(at.Server), at.Volume, seen.Collection) != nil {
-		return // the next pulse tries again
-	}
-	st.rp.term.Tree.Forget(at.Volume, string(at.Server))
 	st.starved.Delete(at)
 	st.rp.Copies.mu.Lock()
 	delete(st.rp.Copies.avoid, at)

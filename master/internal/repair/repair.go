@@ -135,7 +135,13 @@ func (rp *Controller) Outlook(id blob.VolumeID) string {
 		return "repair: not possible now: " + reason
 	}
 	wait := since.Sub(rp.repairsDue()).Round(time.Second)
-	return "repair: begins in " + max(wait, 0).String()
+	switch {
+	case wait <= 0 || rp.isOverdue(id):
+		return "repair: waits for its turn"
+	case rp.hasCopyOnFullDisk(id): // the repair delay would mislead, because free space ends the wait at once
+		return "repair: the copy on the full disk catches up when that disk has space; otherwise it is replaced in " + wait.String()
+	}
+	return "repair: begins in " + wait.String()
 }
 
 var surplusKept = outage.Kind{Began: "a volume keeps more members than copies"}

@@ -39,6 +39,8 @@ func (rp *Controller) Start(reuse func(...blob.VolumeID)) {
 	rp.reuse = reuse
 	rp.term.Jobs.Start(func() { rp.term.EveryPulseOr(rp.Copies.Due, rp.advanceJobs) })
 	rp.term.Jobs.Start(func() { rp.term.EveryPulse(rp.Changes.due, rp.Changes.advance) })
+	returned := &returnedDisks{rp: rp, brokenAt: map[diskKey]time.Time{}}
+	rp.term.Jobs.Start(func() { rp.term.EveryPulse(nil, returned.sweep) })
 }
 
 // Touch says that there is news about some volumes. Their jobs advance at once.

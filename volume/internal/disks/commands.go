@@ -113,10 +113,10 @@ func (s *site) refuseState() error {
 			"it again. A machine with -peers then fetches its state from the others; a single server needs a backup", s.path)
 	}
 	other := "another directory of -dir"
-	if to := s.m.roomiest(s, 0); to != nil {
+	if to := s.m.emptiest(s, 0); to != nil {
 		other = to.path
 	}
-	return refusef("%s also holds this server's state, which can't move while the server runs. Stop the server, move those of %s that exist from %s to %s, run sync, "+
+	return refusef("%s also holds this server's state, which can't move while the server runs. Stop the server, move %s (as far as they exist) from %s to %s, run sync, "+
 		"and start it again. It finds them there, unless -master.mdir, -filer.dir or -secretFile names the old place. Then repeat this command",
 		s.path, strings.Join(roster.StateNames, ", "), s.path, other)
 }
@@ -190,7 +190,7 @@ func (s *site) undrain() error {
 }
 
 func (s *site) look() roster.Finding {
-	return roster.Survey(s.m.raw, []string{s.path}, commandPatience)[0]
+	return s.surveyor.Survey(s.m.raw, []string{s.path}, commandPatience)[0]
 }
 
 func (s *site) forget() error {

@@ -177,13 +177,19 @@ func (m *Manager) Serve() (err error) {
 // markOldStates notes which directories have files of a state beside the real one. A later start must not take them for a state that was moved.
 func (m *Manager) markOldStates() {
 	for _, s := range m.all {
-		if m.cfg.StateDir == "" || s.path == m.cfg.StateDir || s.phase.Load() != serving {
-			continue
+		if m.cfg.StateDir != "" && s.phase.Load() == serving {
+			s.noteOldState(roster.Look(s.fs.Load(), s.path))
 		}
-		has := roster.Look(s.fs.Load(), s.path).State
-		if m.change(func() { s.entry.OldState = has }); has {
-			m.node.Log.Warn("a directory has the files of another state, which is not in use", "directory", s.path, "inUse", m.cfg.StateDir)
-		}
+	}
+}
+
+func (s *site) noteOldState(found roster.Finding) {
+	m := s.m
+	if m.cfg.StateDir == "" || samePath(s.path, m.cfg.StateDir) || found.Err != nil {
+		return
+	}
+	if m.change(func() { s.entry.OldState = found.State }); found.State && !s.holdsState() {
+		m.node.Log.Warn("a directory has the files of another state, which is not in use", "directory", s.path, "inUse", m.cfg.StateDir)
 	}
 }
 
@@ -301,7 +307,7 @@ func (m *Manager) List() []wire.Disk {
 		if slices.ContainsFunc(given, func(g *roster.Entry) bool { return g.Path == e.Path }) {
 			reason = "another disk has taken its path, and is listed too. disk.forget gives up only the missing disk"
 		}
-		all = append(all, wire.Disk{Dir: e.Path, State: string(disk.Missing), Reason: reason, Use: wire.DiskRemoved, Mount: e.Mount})
+		all = append(all, wire.Disk{Dir: e.Path, State: string(disk.Missing), Reason: reason, Use: wire.DiskRemoved, Mount: e.Mount, OldState: e.OldState})
 	}
 	return all
 }

@@ -91,6 +91,9 @@ func (m *Manager) move(ctx context.Context, v *replica.Volume, to *site) error {
 			if m.node.Changed(); err == nil {
 				m.node.Log.Info("a volume was moved to another disk", "volume", v.ID(), "from", from.path, "to", to.path)
 				m.store.CheckSpace()
+				if from.phase.Load() != serving { // the old files are left. The end of the drain saves this
+					m.change(func() { from.entry.Left = append(slices.Clip(from.entry.Left), leftoverOf(v.Volume)) })
+				}
 			}
 			return err
 		case <-look.C:
@@ -161,18 +164,18 @@ func (s *site) hasOldCopy(v *replica.Volume) bool {
 
 // targetFor returns the disk that a drain moves a volume to, nil for none.
 func (m *Manager) targetFor(v *replica.Volume, from *site) *site {
-	if to := m.roomiestOf(v.StoredBytes(), func(s *site) bool { return s != from && !s.hasOldCopy(v) }); to != nil {
+	if to := m.emptiestOf(v.StoredBytes(), func(s *site) bool { return s != from && !s.hasOldCopy(v) }); to != nil {
 		return to
 	}
-	return m.roomiest(from, v.StoredBytes()) // that move fails, and its error names the file that is in the way
+	return m.emptiest(from, v.StoredBytes()) // that move fails, and its error names the file that is in the way
 }
 
-// roomiest returns the other disk with the most free space, if so many bytes fit there.
-func (m *Manager) roomiest(from *site, bytes int64) *site {
-	return m.roomiestOf(bytes, func(s *site) bool { return s != from })
+// emptiest returns the other disk with the most free space, if so many bytes fit there.
+func (m *Manager) emptiest(from *site, bytes int64) *site {
+	return m.emptiestOf(bytes, func(s *site) bool { return s != from })
 }
 
-func (m *Manager) roomiestOf(bytes int64, eligible func(*site) bool) (best *site) {
+func (m *Manager) emptiestOf(bytes int64, eligible func(*site) bool) (best *site) {
 	most := uint64(bytes)
 	for i, d := range m.store.Directories() {
 		if s := m.sites[i].Load(); s.takesVolumes() && d.FreeSlots > 0 && d.SpareBytes >= most && eligible(s) {
@@ -222,7 +225,7 @@ func (s *site) empty(ctx context.Context) (first error) {
 }
 
 func (s *site) moveShard(shard erasure.Status) error {
-	to := s.m.roomiest(s, shard.Bytes)
+	to := s.m.emptiest(s, shard.Bytes)
 	if to == nil {
 		return fmt.Errorf("no other disk has space for %s", shard.ShardID)
 	}

@@ -135,6 +135,7 @@ func (s *site) admitLate(l loaded) {
 	m.node.Log.Info("a disk is in service", "directory", s.path, "volumes", len(m.node.Store.In(s.path)), "readOnly", l.readOnly != nil)
 	found := roster.Look(s.fs.Load(), s.path)
 	m.change(func() { s.entry.Mount = found.Mount })
+	s.noteOldState(found)
 	m.store.CheckSpace()
 	m.save()
 	m.node.Changed()
@@ -191,6 +192,11 @@ func (s *site) examine() error {
 	a := s.anchor.Load()
 	if a != nil {
 		if err := a.check(raw, s.path); err == nil {
+			if entry.OldState { // the warning ends when an operator has removed those files
+				if found := roster.Look(raw, s.path); !found.State {
+					s.noteOldState(found)
+				}
+			}
 			return disk.Probe(raw, s.path, a.marker)()
 		} else if !errors.Is(err, disk.ErrMissing) {
 			return err

@@ -25,11 +25,12 @@ const (
 
 // site is one disk at one path of -dir.
 type site struct {
-	m     *Manager
-	n     int // ordinal of the directory
-	path  string
-	entry *roster.Entry // guarded by Manager.mu
-	watch *disk.Watch
+	m        *Manager
+	n        int // ordinal of the directory
+	path     string
+	entry    *roster.Entry // guarded by Manager.mu
+	watch    *disk.Watch
+	surveyor roster.Surveyor // for commands
 
 	fs      atomic.Pointer[disk.FS] // of the latest opening
 	anchor  atomic.Pointer[anchor]  // of the latest opening
@@ -224,19 +225,32 @@ func (s *site) closeLater(volumes []*replica.Volume) {
 	})
 }
 
-// dropSuperseded removes the old copies that were rebuilt in another directory while this disk was away. s.mu is held.
+// dropSuperseded removes the old copies that were rebuilt in another directory, or moved there, while this disk was broken. s.mu is held.
 func (s *site) dropSuperseded() {
 	var passed []*storage.Volume
 	s.m.change(func() { passed = slices.Clone(s.passed) })
 	for _, old := range passed {
-		if v, ok := s.m.node.Store.Volume(old.ID()); !ok || v.Directory() == s.path || !s.m.node.Store.Supersedes(old) {
+		if v, ok := s.m.node.Store.Volume(old.ID()); !ok || v.Directory() == s.path || !s.m.node.Store.Supersedes(old) && !s.wasMovedTo(old, v) {
 			continue
 		}
-		s.m.change(func() { s.passed = slices.DeleteFunc(s.passed, func(v *storage.Volume) bool { return v == old }) })
+		s.m.change(func() {
+			s.passed = slices.DeleteFunc(s.passed, func(v *storage.Volume) bool { return v == old })
+			s.entry.Left = slices.DeleteFunc(slices.Clone(s.entry.Left), func(l roster.Leftover) bool { return l == leftoverOf(old) })
+		})
 		err := storage.Files{FS: s.files(), Dir: s.path, Collection: old.Collection(), ID: old.ID()}.Remove()
-		s.m.node.Log.Info("removed an old copy of a volume that was rebuilt in another directory", "volume", old.ID(), "directory", s.path, "error", err)
+		s.m.node.Log.Info("removed an old copy of a volume that is in another directory now", "volume", old.ID(), "directory", s.path, "error", err)
 		return // one at a time, so that a failure of the disk is noticed in between
 	}
+}
+
+func leftoverOf(v *storage.Volume) roster.Leftover {
+	return roster.Leftover{Volume: uint32(v.ID()), LogLength: v.LogLength()}
+}
+
+// wasMovedTo reports whether an old copy is unchanged since a move has copied it, and the served copy has no known damage.
+func (s *site) wasMovedTo(old *storage.Volume, served *replica.Volume) bool {
+	return slices.Contains(s.remembered().Left, leftoverOf(old)) && served.Collection() == old.Collection() && !served.LostEnd() &&
+		served.ReadOnly()&(storage.CauseDamaged|storage.CauseDisk) == 0
 }
 
 // describe returns the directory as heartbeats show it.
@@ -250,7 +264,7 @@ func (s *site) describe(d *storage.DirectoryStatus) wire.Disk {
 	}
 	out := wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes, Punches: true,
 		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
-		TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
+		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
 		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots}
 	switch {
 	case entry.Forgotten && entry.Draining:

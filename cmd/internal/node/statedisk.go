@@ -1,0 +1,141 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/client"
+	"weed/internal/disk"
+	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/wire"
+)
+
+// stateDisk is the directory of a master, or of the embedded metadata store.
+type stateDisk struct {
+	role, server string
+	path         string
+	marker       string // a name that the directory has once its server has started
+
+	watch *disk.Watch
+	// inUse says that the marker is expected. Before the first start a directory is empty, and not missing.
+	inUse atomic.Bool
+	usage atomic.Pointer[vfs.Usage]
+	// checking gets the result of the check that is in flight. So only one check is stuck in a disk that hangs.
+	checking chan error
+}
+
+func newStateDisk(role, server, path, marker string) *stateDisk {
+	if abs, err := filepath.Abs(path); err == nil {
+		path = abs
+	}
+	d := &stateDisk{role: role, server: server, path: path, marker: marker}
+	d.usage.Store(&vfs.Usage{})
+	d.watch = disk.NewWatch(disk.Config{Probe: d.probe, Progress: disk.DeviceProgress(path)})
+	return d
+}
+
+func masterDisk(server, dir string) *stateDisk {
+	return newStateDisk(wire.RoleMaster, server, dir, "raft")
+}
+
+// disks returns the directory of the store, or nothing if this process keeps no metadata.
+func (f *storeFlags) disks(role, server string) []*stateDisk {
+	if f.isExternal() || f.group != nil && f.group.bind == "" {
+		return nil
+	}
+	return []*stateDisk{newStateDisk(role, server, f.dir, boltkv.FileName)}
+}
+
+func (d *stateDisk) probe() error {
+	err := disk.Probe(vfs.OS, d.path, d.marker)()
+	if errors.Is(err, disk.ErrMissing) && !d.inUse.Load() {
+		return nil
+	}
+	if d.inUse.Store(true); err != nil {
+		return err
+	}
+	usage, err := disk.CheckSpace(vfs.OS, d.path)
+	d.usage.Store(&usage)
+	return err
+}
+
+// check returns why a server could not start with the directory, or nil. It gives up on a disk that hangs.
+func (d *stateDisk) check() error {
+	if d.checking == nil {
+		result := make(chan error, 1)
+		d.checking = result
+		go func() { result <- d.probe() }()
+	}
+	err := disk.ErrHung
+	select {
+	case err = <-d.checking:
+		d.checking = nil
+	case <-time.After(surveyPatience):
+	}
+	if !disk.ProbeState(err).Broken() {
+		return nil
+	}
+	d.inUse.Store(true)
+	d.watch.Report(err)
+	return err
+}
+
+func (d *stateDisk) describe() *wire.ServerDisk {
+	status, usage := d.watch.Status(), d.usage.Load()
+	return &wire.ServerDisk{Server: d.server, Role: d.role, Disk: wire.Disk{Dir: d.path, State: string(status.State), Reason: status.Reason,
+		HoldsState: true, TotalBytes: usage.TotalBytes, FreeBytes: usage.FreeBytes}}
+}
+
+// outside returns the disks that are not stored below a directory of volumes. The volume server reports the others.
+func outside(disks []*stateDisk, dirs []string) []*stateDisk {
+	return slices.DeleteFunc(slices.Clone(disks), func(d *stateDisk) bool {
+		return slices.ContainsFunc(dirs, func(dir string) bool { return roster.Within(d.path, dir) })
+	})
+}
+
+// withDisks watches directories while run runs, and reports their states to the masters.
+func (n node) withDisks(ctx context.Context, masters []string, disks []*stateDisk, run func() error) error {
+	if len(disks) == 0 {
+		return run()
+	}
+	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var all sync.WaitGroup
+	for _, d := range disks {
+		all.Go(func() { d.watch.Run(ctx) })
+		all.Go(func() { d.report(ctx, c, n.pulse) })
+	}
+	err = run()
+	cancel()
+	all.Wait()
+	return errors.Join(err, c.Close())
+}
+
+// report sends the state at each change and once per heartbeat interval. Only the console, the shell and a metric depend on that, so
+// a failure is not logged.
+func (d *stateDisk) report(ctx context.Context, c *client.Client, pulse time.Duration) {
+	for {
+		changed, wait := d.watch.Changed(), pulse
+		now := d.describe()
+		// A bad disk often costs the masters their leader, and the next leader has to learn of it soon.
+		if c.ReportDisk(ctx, now, time.Second) != nil || now.State != string(disk.OK) || now.TotalBytes == 0 {
+			wait = min(pulse, time.Second)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-time.After(wait):
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package cleanup
+
+import (
+	"fmt"
+	"slices"
+
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// Forget removes the record of a volume whose files are lost. It deletes no file: a copy that turns up later is an orphan replica.
+// It fails with node.ErrRefused unless every member has said that it lacks the volume, and has no disk that may bring the volume back.
+func (cl *Controller) Forget(v *state.Volume) error {
+	if why := cl.whyNotLost(v); why != "" {
+		return fmt.Errorf("%w: volume %d may not be lost: %s", node.ErrRefused, v.ID, why)
+	}
+	for _, member := range v.Members {
+		cl.Gone.Add(v.ID, member)
+	}
+	if err := cl.term.Records.SetState(v, state.Deleting); err != nil {
+		cl.Gone.forget(v.ID)
+		return err
+	}
+	cl.term.Log.Warn("an operator has given up a lost volume", "volume", uint32(v.ID), "collection", v.Collection)
+	return cl.DeleteVolume(v.ID)
+}
+
+func (cl *Controller) whyNotLost(v *state.Volume) string {
+	t := cl.term
+	for _, member := range v.Members {
+		address, broken := t.AddressOf(member), topology.BrokenDisks(t.Tree.DisksOf(string(member)))
+		switch p := t.Tree.Presence(v.ID, string(member)); {
+		case !p.Here || !p.Heard:
+			return address + " is down: start it, with an empty directory if its disks are lost"
+		case p.Holds:
+			return address + " has a copy"
+		case len(broken) > 0:
+			return fmt.Sprintf("the disk of %s on %s %s: bring it back, or give it up with disk.forget", broken[0].Dir, address, broken[0].Predicate())
+		}
+	}
+	if orphans := t.Tree.Strays(v.ID); len(orphans) > 0 {
+		return orphans[0].At.URL + " has an orphan replica, which volume.adopt accepts"
+	}
+	if slices.ContainsFunc(v.Coding().Code.Holders, func(holder state.ServerID) bool { return holder != "" }) {
+		return "it has shards: erasure.status shows them"
+	}
+	return ""
+}
