@@ -48,9 +48,13 @@ func (s *Set) Disable(dir string) (evicted []*Volume) {
 	return evicted
 }
 
+// Disabled returns a context that ends when the volume's disk is taken out of service. Calls that are under way may then never return.
+func (v *Volume) Disabled() context.Context { return v.enabled }
+
 // disable refuses the operations that wait for a turn, and all later operations.
 func (v *Volume) disable() {
 	_ = v.SetReadOnly(storage.CauseDisk, true) // only the operator's mark can fail
+	v.endEnabled()
 	v.mu.Lock()
 	waiting := v.waiting
 	v.waiting, v.disabled = nil, true

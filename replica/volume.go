@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,9 @@ type Volume struct {
 	joinsLate   atomic.Bool  // see Set.Join
 	movingUntil atomic.Int64 // an Instant until which its member keeps its promises without a writer: see Set.Move
 	unflushed   atomic.Bool  // checksums of the only copy wait for the clock
+
+	enabled    context.Context //nolint:containedctx // see Disabled
+	endEnabled context.CancelFunc
 
 	wake    chan struct{} // capacity 1
 	stopped chan struct{} // closed when run has ended
@@ -87,6 +91,7 @@ func ServeUnder(d Decider, failed func(error), v *storage.Volume) *Volume {
 func newVolume(v *storage.Volume) *Volume {
 	w := &Volume{Volume: v, wake: make(chan struct{}, 1), stopped: make(chan struct{})}
 	w.gather.limit = maxGather
+	w.enabled, w.endEnabled = context.WithCancel(context.Background())
 	w.log, w.Keeper = v.Log(), upkeep.New(v, w.Exclusive, w.mayCompact)
 	return w
 }

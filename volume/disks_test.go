@@ -340,3 +340,29 @@ func TestDiskThatLostItsPathIsToldApart(t *testing.T) {
 		t.Fatalf("%+v", disks)
 	}
 }
+
+// TestStuckCallsHoldNothingOfOtherDisks: a put with the whole budget of uploads, and a scrub, are stuck in /a.
+func TestStuckCallsHoldNothingOfOtherDisks(t *testing.T) {
+	t.Parallel()
+	d := newFaultyDisks()
+	n := start(t, func(c *Config) {
+		d.configure(c)
+		c.UploadBudgetBytes, c.FileSizeLimitBytes, c.DiskTimeout = 1<<20, 1<<20, 2*time.Second
+	})
+	n.put("/3,01637037d6", "read by the scrub")
+	n.create(4, "")
+	n.finish(wire.DiskCommand{Op: wire.DiskMove, Dir: "/b", Volume: 4})
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer d.hang(t, true)()
+	large := noise(1<<20, 1)
+	n.do("POST", wire.PathVolumeScrub+"?volumeId=3", "").want(200)
+	requests.Go(func() { n.do("PUT", "/3,02637037d6", large) })
+	n.master.awaitDisk(t, "failed")
+
+	eventually(t, "the other disk takes a put", func() bool { return n.do("PUT", "/4,01637037d6", large).StatusCode == 201 })
+	if got := n.scrubNow(4); got.Error != "" {
+		t.Errorf("the scrub of the other disk: %+v", got)
+	}
+	n.get("/readyz").want(200)
+}

@@ -56,6 +56,14 @@ func (b *Body) Release() {
 	budget.release(held)
 }
 
+// Uncount stops counting the body against its budget. Bytes stays valid until Release. The call must not overlap with Release.
+func (b *Body) Uncount() {
+	if b != nil {
+		b.budget.release(b.claim.held)
+		b.claim.held = 0
+	}
+}
+
 // ReadBody reads the request's body, of declared length or chunked, of limitBytes at most (and never more
 // than the whole budget). A body of up to 128 KiB takes its memory from the budget before it is read, a larger
 // one in steps of up to 1 MiB as it really arrives. ReadBody may wait for the client and for the budget. The

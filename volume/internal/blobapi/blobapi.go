@@ -55,7 +55,7 @@ type Handler struct {
 	healer  Healer
 	metrics *Counters
 	chunks  *chunkStore
-	keys    keyLocks
+	keys    diskLocks
 }
 
 // New returns a handler that counts its requests in metrics.

@@ -41,6 +41,10 @@ func (s *Handler) dropGzip(w *writer) {
 	if cap(w.gzip) > MaxPooledGzip {
 		w.gzip = nil
 	}
+	s.releaseDeflating(w)
+}
+
+func (s *Handler) releaseDeflating(w *writer) {
 	if w.reserved > 0 {
 		s.cfg.Deflating.Release(w.reserved)
 		w.reserved = 0

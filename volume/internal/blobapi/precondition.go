@@ -2,7 +2,9 @@ package blobapi
 
 import (
 	"errors"
+	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
 
@@ -22,10 +24,29 @@ func (l *keyLocks) of(id blob.VolumeID, key blob.Key) *sync.RWMutex {
 	return &l[(uint64(key)+uint64(id)<<32)*golden>>56]
 }
 
+// diskLocks has the keyLocks of each directory, so that a write which is stuck in one disk holds no lock of another disk.
+type diskLocks struct {
+	all atomic.Pointer[map[string]*keyLocks] // replaced, and never changed
+}
+
+func (d *diskLocks) in(dir string) *keyLocks {
+	for {
+		old := d.all.Load()
+		if old != nil && (*old)[dir] != nil {
+			return (*old)[dir]
+		}
+		next := map[string]*keyLocks{dir: new(keyLocks)}
+		if old != nil {
+			maps.Copy(next, *old)
+		}
+		d.all.CompareAndSwap(old, &next)
+	}
+}
+
 // write runs a put or delete if its conditions hold, and returns ErrPrecondition otherwise. wanted is nil without conditions. do must not
 // wait for another write to this server.
 func (s *Handler) write(wanted *wanted, v *replica.Volume, p *blob.Path, do func() error) error {
-	lock := s.keys.of(p.Volume, p.Key)
+	lock := s.keys.in(v.Directory()).of(p.Volume, p.Key)
 	if wanted == nil {
 		lock.RLock()
 		defer lock.RUnlock()

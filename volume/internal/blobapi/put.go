@@ -2,6 +2,7 @@ package blobapi
 
 import (
 	"bytes"
+	"context"
 	"crypto/md5" //nolint:gosec // Content-MD5 is what RFC 1864 and the clients of this API use
 	"encoding/base64"
 	"errors"
@@ -38,7 +39,8 @@ type writer struct {
 	durable bool    // it is synced, whatever the policy
 	wanted  *wanted // nil without conditions
 
-	gzip     []byte // the content's compressed form
+	body     *httpx.Body // nil for a put from this process
+	gzip     []byte      // the content's compressed form
 	text     []byte
 	reserved int64 // bytes acquired from Config.Deflating
 	// upright releases the memory of a rotated picture. It is nil if no picture was rotated.
@@ -49,7 +51,7 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 
 // release gives back what w holds.
 func (s *Handler) release(w *writer) {
-	w.needle, w.hashed, w.durable, w.wanted = storage.Needle{}, false, false, nil
+	w.needle, w.hashed, w.durable, w.wanted, w.body = storage.Needle{}, false, false, nil, nil
 	s.dropGzip(w)
 	if w.upright != nil {
 		w.upright()
@@ -83,6 +85,7 @@ func (s *Handler) put(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	w := writers.Get().(*writer)
 	defer s.release(w)
+	w.body = body
 	var size int64
 	if err = s.fill(ctx, w, &p, body.Bytes); err == nil {
 		size, err = s.keep(v, &p, w)
@@ -120,6 +123,9 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 	if err = checkTTL(v, w.needle.TTL); err != nil {
 		return 0, err
 	}
+	if size >= minUncountedBytes {
+		defer s.uncountIfStuck(v, w)()
+	}
 	err = s.write(w.wanted, v, p, func() error {
 		if w.durable {
 			return v.PutDurable(&w.needle)
@@ -138,6 +144,25 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 	}
 	s.metrics.PutBytes.Add(uint64(size))
 	return size, nil
+}
+
+// minUncountedBytes is the size from which a put pays for uncountIfStuck. Smaller puts would run out of connections before they fill a budget.
+const minUncountedBytes = 16 << 10
+
+// uncountIfStuck takes the memory of a put out of the budgets if its disk is taken out of service before end is called. The put may be stuck
+// there, and the other disks need the budgets. Such a disk takes no further puts, so each disk keeps at most one budget's worth of memory.
+func (s *Handler) uncountIfStuck(v *replica.Volume, w *writer) (end func()) {
+	done := make(chan struct{})
+	stop := context.AfterFunc(v.Disabled(), func() {
+		defer close(done)
+		w.body.Uncount()
+		s.releaseDeflating(w)
+	})
+	return func() {
+		if !stop() {
+			<-done
+		}
+	}
 }
 
 // find returns the blob that a path names, and its volume. ok is false if find has sent a response.

@@ -134,6 +134,8 @@ func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 
 // Run scrubs until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
+	var passes sync.WaitGroup
+	defer passes.Wait()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -144,7 +146,7 @@ func (s *Scrubber) Run(ctx context.Context) {
 		case <-s.wake:
 		}
 		for id := s.next(); id != 0 && ctx.Err() == nil; id = s.next() {
-			s.pass(ctx, id)
+			s.passUnlessStuck(ctx, id, &passes)
 		}
 		timer.Reset(scrubLook)
 	}
@@ -186,9 +188,47 @@ func (s *Scrubber) state(id blob.VolumeID) *scrubState {
 	return state
 }
 
-// pass reads one volume.
-func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID) {
+// stuckAfter is how long a pass on a disk that is out of service may read nothing.
+const stuckAfter = 2 * time.Second
+
+var errStuck = errors.New("its disk does not respond")
+
+// passUnlessStuck leaves a pass behind that is stuck in its disk, because the volumes of other disks wait for their turn. Such a disk refuses
+// further reads at once, so few passes are left behind.
+func (s *Scrubber) passUnlessStuck(ctx context.Context, id blob.VolumeID, passes *sync.WaitGroup) {
 	v, of, end, err := s.target.Extent(id)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	done := make(chan struct{})
+	passes.Go(func() {
+		defer close(done)
+		s.pass(ctx, id, v, of, end, err)
+	})
+	look := time.NewTicker(stuckAfter)
+	defer look.Stop()
+	for {
+		before := s.bytes.Load()
+		select {
+		case <-done:
+			return
+		case <-look.C:
+		}
+		if err == nil && v.Disabled().Err() != nil && s.bytes.Load() == before {
+			cancel(errStuck)
+			s.finish(s.stateOf(id), nil, errStuck, nil)
+			return
+		}
+	}
+}
+
+func (s *Scrubber) stateOf(id blob.VolumeID) *scrubState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state(id)
+}
+
+// pass reads one volume. v, of, end and err are the results of Target.Extent.
+func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume, of string, end int64, err error) {
 	s.mu.Lock()
 	state := s.state(id)
 	state.underWay, state.ordered = state.ordered, false
@@ -210,6 +250,9 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID) {
 		shardsErr = s.passShards(ctx, v)
 		entries, err = v.Scrub(upkeep.ScrubOptions{End: end, Found: found, Others: s.target.SumsOfOthers(ctx, v), Reached: s.reached,
 			Pace: func(n int) error { return s.pace.Wait(ctx, n) }})
+	}
+	if errors.Is(context.Cause(ctx), errStuck) { // another pass may be running by now
+		return
 	}
 	s.found.Add(uint64(entries))
 	s.repaired.Add(uint64(entries))

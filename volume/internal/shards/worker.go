@@ -23,6 +23,9 @@ const (
 	namesEvery = 5 * time.Second
 	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory.
 	maxBulk = 2
+	// A step that has read nothing for stuckAfter, while a disk is out of service, may be stuck there. Up to maxStuck such steps do not count
+	// for maxBulk, because the shards of that disk have to be rebuilt on other disks.
+	stuckAfter, maxStuck = 5 * time.Second, 4 * maxBulk
 	// maxPlans bounds the plans in memory. A master needs a plan only until the first shard of its code is built.
 	maxPlans = 256
 )
@@ -33,6 +36,7 @@ type Worker struct {
 	network *Network
 	pace    *pause.Pacer // nil for no limit
 	bulk    chan struct{}
+	stuck   chan struct{}
 	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
 	Damaged func(blob.VolumeID)
 
@@ -56,7 +60,7 @@ type job struct {
 
 // NewWorker returns a worker that is not running yet. Its steps read at most so many bytes per second together; 0 is no limit.
 func NewWorker(node *core.Node, network *Network, bytesPerSecond int64) *Worker {
-	w := &Worker{node: node, network: network, bulk: make(chan struct{}, maxBulk), jobs: map[string]*job{}}
+	w := &Worker{node: node, network: network, bulk: make(chan struct{}, maxBulk), stuck: make(chan struct{}, maxStuck), jobs: map[string]*job{}}
 	if bytesPerSecond > 0 {
 		w.pace = &pause.Pacer{BytesPerSecond: bytesPerSecond}
 	}
@@ -166,10 +170,29 @@ func (j *job) run() error {
 func (j *job) inBulk(step func() error) error {
 	select {
 	case j.bulk <- struct{}{}:
-		defer func() { <-j.bulk }()
-		return step()
 	case <-j.ctx.Done():
 		return j.ctx.Err()
+	}
+	result := make(chan error, 1)
+	go func() { result <- step() }()
+	look := time.NewTicker(stuckAfter)
+	defer look.Stop()
+	for slot := j.bulk; ; {
+		before := j.bytes.Load()
+		select {
+		case err := <-result:
+			<-slot
+			return err
+		case <-look.C:
+		}
+		if slot == j.bulk && j.bytes.Load() == before && j.node.AnyDiskOut() {
+			select {
+			case j.stuck <- struct{}{}:
+				<-slot
+				slot = j.stuck
+			default:
+			}
+		}
 	}
 }
 

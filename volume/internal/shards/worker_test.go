@@ -1,0 +1,39 @@
+package shards
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weed/volume/internal/core"
+)
+
+func TestStuckStepsAreBoundedAndLeaveTheirSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var diskOut atomic.Bool
+		var begun atomic.Int32
+		var steps sync.WaitGroup
+		w, thaw := NewWorker(&core.Node{AnyDiskOut: diskOut.Load}, nil, 0), make(chan struct{})
+		for range 2 * (maxBulk + maxStuck) {
+			steps.Go(func() {
+				_ = (&job{Worker: w, ctx: t.Context()}).inBulk(func() error {
+					begun.Add(1)
+					<-thaw
+					return nil
+				})
+			})
+		}
+		for _, want := range []int32{maxBulk, maxBulk + maxStuck} {
+			if time.Sleep(time.Hour); begun.Load() != want {
+				t.Errorf("a disk is out: %v; %d steps have begun, want %d", diskOut.Load(), begun.Load(), want)
+			}
+			diskOut.Store(true)
+		}
+		close(thaw)
+		if steps.Wait(); len(w.bulk)+len(w.stuck) > 0 {
+			t.Error("a slot is still taken")
+		}
+	})
+}
