@@ -102,7 +102,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		common.skipDirs = state.skipped()
 		if state.missing != nil || len(state.broken) > 0 {
 			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				if err := n.join(ctx, allMasters, nil, logger); err != nil {
+				if err := n.join(ctx, allMasters, g.keys, logger); err != nil {
 					return err
 				}
 				v.Logger, v.Guard = logger, n.guardOf("volume")

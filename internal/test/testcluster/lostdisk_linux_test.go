@@ -101,6 +101,7 @@ func TestPeerStartsWithoutItsState(t *testing.T) {
 		case 0:
 			awaitText(t, "disk.list", shell("disk.list"), "read-only, holds the master's state")
 			awaitText(t, "the console", pageOf(other.Server(), "/ui/"), "The disk of "+d.dir+" on "+m.at.Addr+" is read-only.")
+			awaitText(t, "the metrics", pageOf(&testcluster.Server{Addr: m.volume}, "/metrics"), "weed_volume_disk_state") // with a key of -s3.config
 			d.remount(0)
 		case 1:
 			awaitText(t, "disk.list", shell("disk.list"), "nothing is mounted at "+d.dir)
