@@ -39,7 +39,7 @@ var strictDecoding = func() *codec.MsgpackHandle {
 	return h
 }()
 
-// surveyBolt reads all of raft.db. known is the latest format that the program knows. Errors: ErrDamaged, ErrInUse, or those of the disk.
+// surveyBolt reads all of raft.db. known is the latest format that the program knows. Errors: ErrDamaged, ErrInUse, or an error of the disk.
 func surveyBolt(path string, known uint64) (*survey, error) {
 	s := &survey{values: map[string][]byte{}}
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
@@ -122,7 +122,7 @@ func (s *survey) judge() error {
 	return fmt.Errorf("%w: %s", boltwalk.ErrDamaged, problem)
 }
 
-// checkSnapshots checks that the log continues the snapshot which Raft is going to choose. Errors: ErrDamaged, or those of the disk.
+// checkSnapshots checks that the log continues the snapshot which Raft is going to choose. Errors: ErrDamaged, or an error of the disk.
 func (s *survey) checkSnapshots(snapshots summedSnapshots) error {
 	newest, err := snapshots.newestIndex()
 	if err != nil {

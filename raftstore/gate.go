@@ -12,7 +12,7 @@ import (
 var errBusy = errors.New("this member waits for its disk")
 
 // gate passes the requests of other servers to Raft's main loop. While that loop waits for the disk, each request would hold a goroutine,
-// a connection and its entries for ever. The gate refuses them instead.
+// a connection and its entries forever. The gate refuses them instead.
 type gate struct {
 	store *Store
 	out   chan raft.RPC

@@ -21,7 +21,7 @@ var (
 	keyVote     = []byte("LastVoteCand")
 )
 
-// insist repeats a call that has failed. If the Store closes first, it ends the goroutine of Raft, which can take neither an error nor a lie.
+// insist repeats a call that has failed. If the Store closes first, it ends the goroutine of Raft, because Raft would panic on an error.
 func (s *Store) insist(call func() error) {
 	s.health.waiting.Add(1)
 	defer s.health.waiting.Add(-1)

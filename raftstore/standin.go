@@ -9,7 +9,7 @@ import (
 
 // A follower that has installed a snapshot lacks the snapshot's last entry. The next append names that entry as its predecessor. Raft
 // compares it with the snapshot only while no entry follows. So if the reply to that append is lost, the follower refuses the repetition,
-// gets the snapshot again, and refuses again, for ever. A stand-in for the entry gives Raft the term that it wants to compare.
+// gets the snapshot again, and refuses again, forever. A stand-in for the entry gives Raft the term that it wants to compare.
 
 // logStandIn is the type of a stand-in. Raft has no such type.
 const logStandIn raft.LogType = 255

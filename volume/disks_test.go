@@ -105,9 +105,9 @@ func TestBrokenDiskIsSkippedAndComesBack(t *testing.T) {
 				if atStart {
 					n.stop()
 				}
-				mend := func() { d.SetFault(nil) }
+				heal := func() { d.SetFault(nil) }
 				if c.err == nil {
-					mend = d.hang(t, c.readsToo)
+					heal = d.hang(t, c.readsToo)
 				} else {
 					d.fail(c.readsToo, func() error { return c.err })
 				}
@@ -117,7 +117,7 @@ func TestBrokenDiskIsSkippedAndComesBack(t *testing.T) {
 				} else if c.err == nil {
 					stuck.Go(func() { _, _ = n.try("PUT", "/3,02637037d6", strings.NewReader("stuck")) })
 				}
-				t.Cleanup(mend)
+				t.Cleanup(heal)
 				n.create(4, "") // it may meet the fault before the probe does
 				n.put("/4,01637037d6", "meanwhile")
 				beat, _ := n.master.await(t, n.master.count(), func(b wire.Heartbeat) bool {
@@ -132,7 +132,7 @@ func TestBrokenDiskIsSkippedAndComesBack(t *testing.T) {
 					n.get("/3,01637037d6").want(200).is("before")
 				}
 
-				mend()
+				heal()
 				stuck.Wait()
 				n.master.await(t, n.master.count(), func(b wire.Heartbeat) bool { return b.Disks[0].State == "ok" && b.Disks[0].SpareBytes > 0 })
 				n.awaitBlob("/3,01637037d6", "before")

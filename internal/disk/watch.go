@@ -188,7 +188,7 @@ func (w *Watch) tick() {
 	w.publish(turned)
 }
 
-// publish works out the status. It wakes those who wait if the status has changed, or if wake is set.
+// publish works out the status. It wakes the waiters if the status has changed, or if wake is set.
 func (w *Watch) publish(wake bool) {
 	next := cmp.Or(w.fault, Status{State: OK})
 	for k, s := range w.stalls {

@@ -343,9 +343,19 @@ func TestMachinesOfFilers(t *testing.T) {
 	if got := download(); got != content {
 		t.Errorf("the download has %d of %d bytes", len(got), len(content))
 	}
+	synced := func() testcluster.Answer {
+		return testcluster.Do(http.MethodGet, c.Masters[0].URL("/cluster/synced"), "")
+	}
+	testcluster.WaitFor(t, "the filers are in sync", func() error { return synced().Want(http.StatusOK) })
 	filers[0].Kill()
 	filers = filers[1:]
 	put("/after", "after")
+	testcluster.WaitFor(t, "the check names the missing copy", func() error {
+		if got := string(synced().Body); !strings.Contains(got, "lacks a healthy copy: "+places[0].Addr) {
+			return errors.New(got)
+		}
+		return nil
+	})
 	expect(t, http.StatusOK, "after", http.MethodGet, filers[1].URL("/after"), "", s3Login)
 }
 

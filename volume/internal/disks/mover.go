@@ -18,7 +18,7 @@ import (
 	"weed/storage"
 )
 
-// mover holds the move that an operator waits for. One goroutine does all moves, those of drains too.
+// mover holds the move that an operator waits for. One goroutine does all moves, also for drains.
 type mover struct {
 	wake chan struct{}
 	job  *job // guarded by Manager.mu

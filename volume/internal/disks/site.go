@@ -215,7 +215,7 @@ func (s *site) closeLater(volumes []*replica.Volume) {
 	}
 	s.closing.Add(1)
 	for _, v := range volumes {
-		v.Quit() // those who wait for a volume get their answers, even if another volume is stuck
+		v.Quit() // the requests for a volume get their responses, even if another volume is stuck
 	}
 	s.m.closing.Go(func() {
 		defer s.closing.Add(-1)
