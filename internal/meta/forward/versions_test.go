@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -182,10 +183,11 @@ func TestOldClientBlocksTheUpgradeAndIsLockedOutAfterIt(t *testing.T) {
 	}
 	g[0].old.Store(true)
 	old := g.client(t)
-	if _, err := old.BeingRead(t.Context(), []string{"a"}); err != nil { // its answer follows its status
+	if err := old.Ping(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for format.Check(t.Context(), current, format.Latest) == nil { // until the member has heard the client
+	for end := time.Now().Add(time.Minute); format.Check(t.Context(), current, format.Latest) == nil && time.Now().Before(end); {
+		runtime.Gosched() // the member has not heard the client's status yet
 	}
 	if err := format.Raise(t.Context(), current, current); !errors.Is(err, format.ErrInUse) || !strings.Contains(err.Error(), "a filer or gateway") {
 		t.Errorf("beside an old client: %v", err)

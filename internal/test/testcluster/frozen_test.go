@@ -43,14 +43,7 @@ func startFrozen(t *testing.T, name string) *frozenStore {
 	flags := []string{"-dir=" + filepath.Join(s.dir, "data"), "-filer", "-filer.port=" + port(s.filer), "-s3", "-s3.port=" + port(s.gateway),
 		"-s3.uploadTime=1000000h"} // the open upload is as old as the archive
 	if name == "redis" {
-		redis := redistest.Start(t).Addr()
-		host, _, _ := net.SplitHostPort(redis)
-		load := exec.Command("redis-cli", "-h", host, "-p", port(redis), "--pipe")
-		load.Stdin = strings.NewReader(s.file("redis.aof"))
-		if out, err := load.CombinedOutput(); err != nil {
-			t.Fatal(err, string(out))
-		}
-		flags = append(flags, "-filer.redis.server="+redis)
+		flags = append(flags, "-filer.redis.server="+s.loadRedis())
 	}
 	c := testcluster.New(t)
 	_, v := c.StartServer(flags...)
@@ -59,6 +52,18 @@ func startFrozen(t *testing.T, name string) *frozenStore {
 	testcluster.WaitFor(t, "the gateway knows the first key", func() error { return s.s3("first", http.MethodGet, "/", "").Want(http.StatusOK) })
 	testcluster.WaitFor(t, "the filer is ready", func() error { return s.get(s.filer, "/readyz").Want(http.StatusOK) })
 	return s
+}
+
+// loadRedis starts a Redis with the frozen keys, and returns its address.
+func (s *frozenStore) loadRedis() string {
+	redis := redistest.Start(s.T).Addr()
+	host, port, _ := net.SplitHostPort(redis)
+	load := exec.Command("redis-cli", "-h", host, "-p", port, "--pipe")
+	load.Stdin = strings.NewReader(s.file("redis.aof"))
+	if out, err := load.CombinedOutput(); err != nil {
+		s.Fatal(err, string(out))
+	}
+	return redis
 }
 
 func (s *frozenStore) get(addr, target string, headers ...string) testcluster.Answer {
@@ -108,8 +113,8 @@ func repeatedLine(line string, size int) string {
 	return strings.Repeat(line+"\n", size/len(line)+1)[:size]
 }
 
-// TestDataOfTheLastRelease reads all that the release 6260e50 has stored, and goes on writing.
-func TestDataOfTheLastRelease(t *testing.T) {
+// TestDataOf020 reads all that the release 6260e50 has stored, and goes on writing.
+func TestDataOf020(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"embedded", "redis"} {
 		t.Run(name, func(t *testing.T) {

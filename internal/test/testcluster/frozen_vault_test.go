@@ -1,0 +1,129 @@
+package testcluster_test
+
+import (
+	"errors"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weed/internal/test/pgtest"
+	"weed/internal/test/testcluster"
+)
+
+// thaw unpacks what testdata/81ea3c7/freeze.sh has stored with that release, for machines that are not started yet.
+func thaw(t *testing.T, name string, n int) (*frozenStore, *machines) {
+	s, c := &frozenStore{T: t, dir: t.TempDir()}, newMachines(t, n, func() testcluster.Place { return testcluster.FreePlace(t) })
+	if out, err := exec.Command("tar", "-C", s.dir, "-xzf", "testdata/81ea3c7/"+name+".tar.gz").CombinedOutput(); err != nil {
+		t.Fatal(err, string(out))
+	}
+	c.secret, s.gateway = filepath.Join(s.dir, "cluster.secret"), c.all[0].s3
+	for i, m := range c.all {
+		m.dir = filepath.Join(s.dir, "data"+string(rune('1'+i)))
+	}
+	return s, c
+}
+
+// TestDataOf030 reads what the release 81ea3c7 has stored, raises the format, and goes on writing.
+func TestDataOf030(t *testing.T) {
+	t.Parallel()
+	alone := func(name string, flags func(*frozenStore, *machines) []string) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, c := thaw(t, strings.Replace(name, "backup", "cluster", 1), 1)
+			c.alone(c.all[0], append(flags(s, c), "-secretFile="+c.secret)...)
+			s.checkVault()
+			s.checkUpgrade(c, name != "redis")
+		})
+	}
+	alone("embedded", func(*frozenStore, *machines) []string { return nil })
+	alone("redis", func(s *frozenStore, _ *machines) []string { return []string{"-filer.redis.server=" + s.loadRedis()} })
+	alone("postgres", func(s *frozenStore, _ *machines) []string {
+		server := pgtest.Start(s.T, "fsync=off")
+		server.Query("postgres", s.file("postgres.sql"))
+		return []string{"-filer.postgres=" + server.URL("postgres")}
+	})
+	alone("backup", func(s *frozenStore, c *machines) []string {
+		c.all[0].dir = filepath.Join(s.dir, "restored")
+		if run := testcluster.Start(s.T, "restore", "-from="+filepath.Join(s.dir, "backup"), "-dir="+c.all[0].dir, "-secretFile="+c.secret); run.Wait() != 0 {
+			s.Fatal(run.Log())
+		}
+		return nil
+	})
+	t.Run("cluster", func(t *testing.T) {
+		t.Parallel()
+		s, c := thaw(t, "cluster", 3)
+		for _, m := range c.all {
+			c.alone(m, "-peers="+c.peers(), "-secretFile="+c.secret)
+		}
+		s.checkVault()
+		c.awaitShell(c.all[0], "erasure.status -json -collection=cold", `"state":"coded"`)
+		s.checkUpgrade(c, true)
+	})
+}
+
+// awaitShell repeats a command until it succeeds, and prints a text.
+func (c *machines) awaitShell(m *machine, command, text string) (printed string) {
+	c.t.Helper()
+	testcluster.WaitFor(c.t, command+" prints "+text, func() error {
+		var code int
+		if printed, code = c.shell(m, command); code != 0 || !strings.Contains(printed, text) {
+			return errors.New(printed)
+		}
+		return nil
+	})
+	return printed
+}
+
+func (s *frozenStore) checkVault() {
+	get := func(target string) (a testcluster.Answer) {
+		testcluster.WaitFor(s.T, "the gateway serves "+target, func() error {
+			a = s.s3("first", http.MethodGet, "/vault"+target, "")
+			return a.Want(http.StatusOK)
+		})
+		return a
+	}
+	s.wantContent(get("/cold"), repeatedLine("cold", 1500000))
+	s.want(get("/versions"), http.StatusOK, repeatedLine("new", 100), "X-Amz-Meta-Camera: new")
+	s.want(get("/versions?acl"), http.StatusOK, "AuthenticatedUsers")
+	ids := regexp.MustCompile(`<VersionId>([^<]+)`).FindAllStringSubmatch(string(get("?versions&prefix=versions").Body), -1)
+	if len(ids) != 2 {
+		s.Fatalf("versions: %q", ids)
+	}
+	s.wantContent(get("/versions?versionId="+ids[1][1]), repeatedLine("old", 70000))
+	s.want(get("/versions?tagging&versionId="+ids[1][1]), http.StatusOK, "<Key>age</Key><Value>old</Value>")
+	s.want(get("?versions&prefix=deleted"), http.StatusOK, "<DeleteMarker>", "<Version>")
+	locked := get("/locked")
+	s.want(locked, http.StatusOK, repeatedLine("locked", 9000), "Legal-Hold: ON", "Mode: COMPLIANCE", "Date: 2200-01-01")
+	s.want(s.s3("first", http.MethodDelete, "/vault/locked?versionId="+locked.Header.Get("X-Amz-Version-Id"), ""), http.StatusForbidden)
+	s.want(get("/sealed"), http.StatusOK, repeatedLine("sealed", 9000), "Encryption: AES256")
+	s.want(get("/named"), http.StatusOK, repeatedLine("named", 100), "Key-Id: payroll")
+	s.want(get("?lifecycle"), http.StatusOK, "<Prefix>tmp/</Prefix>")
+	s.want(s.s3("alice", http.MethodGet, "/vault/sealed", ""), http.StatusOK)
+	s.want(s.s3("alice", http.MethodPut, "/vault/new", "text"), http.StatusForbidden)
+}
+
+// checkUpgrade gives a row of 0.3.0 a new field, which it keeps only after store.upgrade.
+func (s *frozenStore) checkUpgrade(c *machines, raises bool) {
+	readsBack := func() bool {
+		testcluster.WaitFor(s.T, "the hold is set", func() error {
+			return s.s3("first", http.MethodPut, "/vault/named?legal-hold", "<LegalHold><Status>OFF</Status></LegalHold>").Want(http.StatusOK)
+		})
+		a := s.s3("first", http.MethodGet, "/vault/named", "")
+		s.wantContent(a, repeatedLine("named", 100))
+		return a.Header.Get("X-Amz-Object-Lock-Legal-Hold") == "OFF"
+	}
+	if readsBack() {
+		s.Error("a new field was written before store.upgrade")
+	}
+	if raises {
+		c.awaitShell(c.all[0], "store.upgrade -yes", "has format 2")
+	} else if printed, code := c.shell(c.all[0], "store.upgrade -yes"); code == 0 || !strings.Contains(printed, "gets no new fields") {
+		s.Errorf("exit code %d: %s", code, printed)
+	}
+	if got := readsBack(); got != raises {
+		s.Errorf("after store.upgrade the hold reads back: %v", got)
+	}
+}
