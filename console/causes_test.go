@@ -66,7 +66,7 @@ func TestFullStateDiskGivesOneBanner(t *testing.T) {
 		o.StoreWarnings = []wire.StoreWarning{{What: "The metadata lacks a healthy copy: 10.0.0.3:9333 has a damaged copy or a full disk."}}
 		all := masterFindings(&client.ClusterStatus{Leader: "a:1", Advice: []string{"the master 10.0.0.3:9333 has a full disk, at /data/master/raft: free some space there",
 			"the master 10.0.0.4:9333 has a failed disk, at /data/master/raft"}})
-		servers := append(o.Servers, stateServers(&o)...)
+		servers := slices.Concat(o.Servers, stateServers(&o))
 		for i := range servers {
 			all = append(all, new(history).serverFindings(&servers[i], time.Now())...)
 		}
