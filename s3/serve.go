@@ -71,6 +71,7 @@ func (s *Server) newExchange(ctx *fasthttp.RequestCtx) *exchange {
 	c := exchanges.Get().(*exchange)
 	c.id = httpx.Trace(ctx)
 	c.server, c.http, c.Ctx, c.Now, c.Client = s, ctx, trace.With(s.life, c.id), s.now(), httpx.ClientOf(ctx)
+	c.TLS = httpx.ClientTLS(ctx)
 	c.Rights, c.Reply, c.Document.Parsers = rights.New(c.Ctx, &c.Attempt, s.buckets), reply.To(ctx, c), s.parsers
 	return c
 }

@@ -116,6 +116,9 @@ func readActions(value json.RawMessage, bucket string) (all [][]action, err erro
 		return nil, invalid("Policy has invalid action")
 	}
 	for _, p := range patterns {
+		if bucket == ofUser && otherServiceOfAction(p) != "" {
+			continue
+		}
 		pattern, isS3 := strings.CutPrefix(strings.ToLower(p), "s3:")
 		if p == "*" {
 			pattern, isS3 = "*", true
@@ -137,7 +140,10 @@ func readActions(value json.RawMessage, bucket string) (all [][]action, err erro
 }
 
 // readOtherActions reads NotAction. An alias stays out of the result: it would give an operation whose action of AWS is excluded.
-func readOtherActions(value json.RawMessage) ([][]action, error) {
+func readOtherActions(value json.RawMessage, bucket string) ([][]action, error) {
+	if _, err := readActions(value, bucket); err != nil { // only a user's policy may name other services
+		return nil, err
+	}
 	excluded, err := readActions(value, ofUser)
 	if err != nil {
 		return nil, err

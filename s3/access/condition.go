@@ -243,6 +243,9 @@ func (c *condition) isNarrow() bool {
 		if c.key == "aws:username" || c.key == "aws:principalarn" {
 			return strings.ContainsAny(t.shape(), "*?")
 		}
+		if c.key == "aws:principalaccount" { // a wildcard or a word may match the account "anonymous"
+			return strings.Trim(t.shape(), "0123456789") != ""
+		}
 		r, _ := readRange(t.text)
 		return c.kind != addressKey || r.Bits() < 8 || r.Addr().Is6() && r.Bits() < 32
 	})

@@ -58,7 +58,8 @@ func CheckPolicy(text []byte, bucket string) error {
 	return err
 }
 
-// ReadUserPolicy is ReadPolicy for that of a user or a group. It has no Principal, and may name any bucket.
+// ReadUserPolicy is ReadPolicy for that of a user or a group. It has no Principal, and may name any bucket. As in AWS, its actions need
+// not fit its resources or its condition keys, and it may name other services.
 func ReadUserPolicy(text []byte) (*Policy, error) { return ReadPolicy(text, ofUser) }
 
 // ofUser stands for the bucket of a user's policy.
@@ -99,6 +100,9 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 			return s, invalid("A statement has %s or Not%[1]s, not both", name)
 		}
 	}
+	if bucket == ofUser && allowsOnlyOtherServices(members) {
+		return statement{actions: new(actionSet)}, nil // it grants nothing, and keeps its number
+	}
 	var covered [][]action
 	for name, value := range members {
 		switch name {
@@ -114,7 +118,7 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 		case "Action":
 			covered, err = readActions(value, bucket)
 		case "NotAction":
-			covered, err = readOtherActions(value)
+			covered, err = readOtherActions(value, bucket)
 		case "Resource", "NotResource":
 			s.otherResources = name == "NotResource"
 			err = s.readResources(value, bucket)
@@ -132,12 +136,18 @@ func readStatement(value json.RawMessage, bucket string) (s statement, err error
 			s.actions[a] = true
 		}
 	}
+	if bucket == ofUser {
+		if err := s.checkEnforced(members); err != nil || !s.isAboutS3() {
+			return s, err // the condition keys of other services are not read
+		}
+		covered = nil // any key may stand beside any action: it is absent where the operation lacks it
+	}
 	if value := members["Condition"]; value != nil {
 		if s.conditions, err = readConditions(value, covered); err != nil {
 			return s, err
 		}
 	}
-	if !s.otherResources && !s.applies(bucket) {
+	if bucket != ofUser && !s.otherResources && !s.applies(bucket) {
 		return s, invalid("Action does not apply to any resource(s) in statement")
 	}
 	return s, nil
@@ -152,8 +162,7 @@ func (s *statement) applies(bucket string) bool {
 	}
 	for i := range s.resources {
 		r := s.resources[i].shape()
-		isBucket := match(r, bucket, true) || bucket == ofUser && !strings.Contains(r, "/")
-		if isBucket && (scopes[ofBucket] || scopes[ofAccount] && bucket == ofUser) || scopes[ofObject] && strings.ContainsAny(r, "/*") {
+		if match(r, bucket, true) && scopes[ofBucket] || scopes[ofObject] && strings.ContainsAny(r, "/*") {
 			return true
 		}
 	}
@@ -166,6 +175,9 @@ func (s *statement) readResources(value json.RawMessage, bucket string) error {
 		return invalid("Policy has invalid resource")
 	}
 	for _, arn := range arns {
+		if bucket == ofUser && otherServiceOfResource(arn) != "" {
+			continue
+		}
 		resource, isS3 := strings.CutPrefix(arn, "arn:aws:s3:::")
 		if arn == "*" {
 			resource, isS3 = "*", true

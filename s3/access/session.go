@@ -1,11 +1,5 @@
 package access
 
-import (
-	"encoding/json"
-	"slices"
-	"strings"
-)
-
 // beyondSession decides what a session policy does not allow. It counts as a Deny, so that no ACL allows the request.
 var beyondSession = &statement{deny: true}
 
@@ -23,34 +17,5 @@ func (i *Identity) Temporary(policies ...*Policy) *Identity {
 	return &one
 }
 
-// ReadSessionPolicy is ReadUserPolicy, but skips statements that only allow actions of other services. Catalogs of tables add
-// such statements for KMS, and they can give nothing here.
-func ReadSessionPolicy(text []byte) (*Policy, error) {
-	members, err := object(text)
-	var statements []json.RawMessage
-	if err != nil || json.Unmarshal(members["Statement"], &statements) != nil || !slices.ContainsFunc(statements, allowsOtherService) {
-		return ReadUserPolicy(text)
-	}
-	if statements = slices.DeleteFunc(statements, allowsOtherService); len(statements) == 0 {
-		return nil, invalid("The policy has no statement about S3")
-	}
-	if members["Statement"], err = json.Marshal(statements); err != nil {
-		return nil, err
-	}
-	if text, err = json.Marshal(members); err != nil {
-		return nil, err
-	}
-	return ReadUserPolicy(text)
-}
-
-func allowsOtherService(statement json.RawMessage) bool {
-	members, err := object(statement)
-	if err != nil || string(members["Effect"]) != `"Allow"` || members["Action"] == nil {
-		return false
-	}
-	names, err := texts(members["Action"])
-	return err == nil && !slices.ContainsFunc(names, func(name string) bool {
-		service, _, named := strings.Cut(name, ":")
-		return !named || strings.EqualFold(service, "s3")
-	})
-}
+// ReadSessionPolicy reads the policy of a temporary key. The rules are the same as for a user's policy.
+func ReadSessionPolicy(text []byte) (*Policy, error) { return ReadUserPolicy(text) }

@@ -25,6 +25,11 @@ func (i *Identity) fact(key string) (value string, found, isOwn bool) {
 		return i.Account, true, true
 	case "aws:principalarn":
 		return userARN + i.Name, signed, true
+	case "aws:principalaccount":
+		if signed {
+			return AccountNumber, true, true
+		}
+		return Anonymous, true, true
 	case "aws:principaltype":
 		if signed {
 			return "User", true, true
@@ -67,7 +72,7 @@ func readTemplate(text string) (t template, err error) {
 		case closed && (inner == "*" || inner == "?" || inner == "$"):
 			v.key, v.fallback = "", &inner
 		case !closed || !known:
-			return t, invalid("This server does not evaluate the variable ${%.80s}: it has aws:username, aws:userid, aws:PrincipalArn and aws:PrincipalType", inner)
+			return t, invalid("This server does not evaluate the variable ${%.80s}: it has aws:username, aws:userid, aws:PrincipalAccount, aws:PrincipalArn and aws:PrincipalType", inner)
 		case hasDefault && (len(quoted) < 2 || quoted[0] != '\'' || quoted[len(quoted)-1] != '\''):
 			return t, invalid("The default of the variable ${%.80s} must be in single quotes", inner)
 		case hasDefault:

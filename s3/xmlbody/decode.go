@@ -25,6 +25,9 @@ type document struct {
 	maxItems int
 }
 
+// otherRoots are names that clients send for the root of a document. Older SDKs for JavaScript send the name of the model's type.
+var otherRoots = map[string]string{"CompletedMultipartUpload": "CompleteMultipartUpload"}
+
 // config returns the kind of a small document.
 func config(root string) *document { return &document{root: root, maxBytes: MaxConfigBytes} }
 
@@ -80,7 +83,7 @@ func (p *parser) root() (element, error) {
 		case xml.Directive:
 			return element{}, invalid("it has a document type")
 		case xml.StartElement:
-			if name := p.gate.kind.root; t.Name.Local != name {
+			if name := p.gate.kind.root; t.Name.Local != name && otherRoots[t.Name.Local] != name {
 				return element{}, invalid("it begins with " + t.Name.Local + " where " + name + " belongs")
 			}
 			e, err := p.element(t, 1)

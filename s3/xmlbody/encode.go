@@ -97,8 +97,8 @@ var isPlain = func() (t [256]bool) {
 	return t
 }()
 
-// appendText appends text between elements. Control characters become references: XML 1.0 has none for most of them, and a
-// parser that refuses them is better served than one that gets another key. With encoding-type=url this can't happen.
+// appendText appends text between elements. Control characters, U+FFFE and U+FFFF become references: XML 1.0 has none for most of
+// them, and a parser that refuses them is better served than one that gets another key. With encoding-type=url this can't happen.
 func appendText(dst []byte, s string) []byte {
 	i := 0
 	for i < len(s) && isPlain[s[i]] {
@@ -122,8 +122,10 @@ func appendText(dst []byte, s string) []byte {
 			escape = "&#x" + strconv.FormatUint(uint64(c), 16) + ";"
 		case c >= utf8.RuneSelf:
 			var r rune
-			if r, size = utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && size == 1 || r == 0xfffe || r == 0xffff {
+			if r, size = utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && size == 1 {
 				escape = "\uFFFD"
+			} else if r == 0xfffe || r == 0xffff {
+				escape = "&#x" + strconv.FormatUint(uint64(r), 16) + ";"
 			}
 		}
 		if escape != "" {

@@ -233,6 +233,7 @@ func readPart(e *element) (p CompletedPart, err error) {
 			}
 		case "ETag":
 			p.ETag = strings.Trim(strings.TrimSpace(c.text), `"`)
+		case "Size", "LastModified": // clients send back the entries of ListParts; the ETag identifies the part
 		default:
 			name, isChecksum := strings.CutPrefix(c.name, "Checksum")
 			a, err := checksum.ByName(name)

@@ -210,7 +210,7 @@ func TestTime(t *testing.T) {
 }
 
 func TestText(t *testing.T) {
-	for in, want := range map[string]string{"a\r\n\x01": "a&#xd;&#xa;&#x1;", "\xffa": "\uFFFDa", "🐟\uFFFF\"": "🐟\uFFFD\"", "<&>": "&lt;&amp;&gt;"} {
+	for in, want := range map[string]string{"a\r\n\x01": "a&#xd;&#xa;&#x1;", "\xffa": "\uFFFDa", "🐟\uFFFD\uFFFE\uFFFF\"": "🐟\uFFFD&#xfffe;&#xffff;\"", "<&>": "&lt;&amp;&gt;"} {
 		if got := string(appendText(nil, in)); got != want {
 			t.Errorf("%q: %s", in, got)
 		}

@@ -2,6 +2,7 @@ package httpx
 
 import (
 	"cmp"
+	"crypto/tls"
 	"net/netip"
 	"slices"
 	"strings"
@@ -37,6 +38,20 @@ func ClientOf(ctx *fasthttp.RequestCtx) Client {
 		return direct
 	}
 	return forwarded(direct, &ctx.Request.Header, c.srv.cfg.Guard.Proxies)
+}
+
+// ClientTLS returns the client's own TLS connection. It returns nil without TLS, and if the peer may speak for another client.
+func ClientTLS(ctx *fasthttp.RequestCtx) *tls.Conn {
+	c, ok := ctx.Conn().(*tlsConn)
+	if !ok || Proxied(ctx) {
+		return nil
+	}
+	if c.under.trusted {
+		if _, named := visitorOf(&ctx.Request.Header); named {
+			return nil
+		}
+	}
+	return c.Conn
 }
 
 // Host returns the host that the client of a request asked for.

@@ -2,6 +2,7 @@ package rights
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"maps"
 	"math"
@@ -15,6 +16,7 @@ import (
 	"weed/s3/access"
 	"weed/s3/internal/arg"
 	"weed/s3/request"
+	"weed/s3/signature"
 	"weed/s3/xmlbody"
 )
 
@@ -75,6 +77,13 @@ func (r *requestFacts) Fact(key string) (value string, found bool) {
 		return r.Lookup("user-agent")
 	case "aws:currenttime", "aws:epochtime":
 		return strconv.FormatInt(r.Now.Unix(), 10), true
+	case "s3:tlsversion":
+		if r.TLS == nil {
+			return "", false
+		}
+		return strings.CutPrefix(tls.VersionName(r.TLS.ConnectionState().Version), "TLS ")
+	case "s3:authtype", "s3:signatureversion", "s3:signatureage":
+		return r.signatureFact(key)
 	}
 	if !r.actsOn(key) {
 		return "", false
@@ -100,6 +109,20 @@ func (r *requestFacts) Fact(key string) (value string, found bool) {
 		return value, value != ""
 	}
 	return r.askedFor().fact(key, r.Now)
+}
+
+func (r *requestFacts) signatureFact(key string) (value string, found bool) {
+	if r.Signer == "" {
+		return "", false
+	}
+	switch d := signature.Describe(&r.Call, r.Now); key {
+	case "s3:authtype":
+		return d.AuthType, true
+	case "s3:signatureversion":
+		return d.Version, true
+	default:
+		return strconv.FormatInt(d.Age.Milliseconds(), 10), d.HasAge
+	}
 }
 
 // actsOn reports whether the operation acts on the header or parameter of a condition key. If not, the fact is absent, as in AWS.

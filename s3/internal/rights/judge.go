@@ -9,6 +9,7 @@ package rights
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ import (
 type Attempt struct {
 	request.Call
 	Client httpx.Client
+	TLS    *tls.Conn // the client's own connection; nil without TLS, and behind a proxy
 	Now    time.Time
 	Signer string           // the access key of a verified signature, or ""
 	Who    *access.Identity // nil until Identify
