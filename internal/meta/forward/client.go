@@ -35,11 +35,17 @@ type Config struct {
 
 // Client is a store.Store whose operations run on the leader of a group.
 type Client struct {
+	members
+	reading atomic.Pointer[func(fids []string) []string]
+}
+
+// members keeps a connection to each member of a group, and knows which one leads.
+type members struct {
 	cfg     Config
+	answer  func(ctx context.Context, v version, op byte, args []byte) []byte // for the calls of a member
 	life    context.Context
 	end     context.CancelFunc
 	group   sync.WaitGroup
-	reading atomic.Pointer[func(fids []string) []string]
 	current atomic.Pointer[peer] // the leader; nil if none is known
 	last    atomic.Pointer[peer] // the latest leader
 
@@ -59,7 +65,8 @@ type peer struct {
 
 // NewClient returns a client that has begun to connect.
 func NewClient(cfg Config) *Client {
-	c := &Client{cfg: cfg, peers: map[string]*peer{}, failures: map[string]string{}, leaderless: time.Now(), changed: make(chan struct{})}
+	c := &Client{members: members{cfg: cfg, peers: map[string]*peer{}, failures: map[string]string{}, leaderless: time.Now(), changed: make(chan struct{})}}
+	c.answer = c.serve
 	c.life, c.end = context.WithCancel(context.Background())
 	c.last.Store(&peer{status: Status{Copies: len(cfg.Peers)}})
 	c.mu.Lock()
@@ -80,63 +87,63 @@ func (c *Client) Close() error {
 	return nil
 }
 
-func (c *Client) admit(ctx context.Context) error {
-	if c.life.Err() != nil {
+func (m *members) admit(ctx context.Context) error {
+	if m.life.Err() != nil {
 		return store.ErrClosed
 	}
 	return ctx.Err()
 }
 
 // connectLocked keeps a connection to an address from now on.
-func (c *Client) connectLocked(address string) {
-	if _, known := c.peers[address]; known || address == "" || len(c.peers) > len(c.cfg.Peers)+maxAddresses {
+func (m *members) connectLocked(address string) {
+	if _, known := m.peers[address]; known || address == "" || len(m.peers) > len(m.cfg.Peers)+maxAddresses {
 		return
 	}
-	c.peers[address] = nil
-	c.group.Go(func() {
-		for again := true; again; again = pause.For(c.life, redialTime) {
-			err := c.talkTo(address)
-			c.mu.Lock()
-			c.peers[address], c.failures[address] = nil, err.Error()
-			c.chooseLocked()
-			c.mu.Unlock()
+	m.peers[address] = nil
+	m.group.Go(func() {
+		for again := true; again; again = pause.For(m.life, redialTime) {
+			err := m.talkTo(address)
+			m.mu.Lock()
+			m.peers[address], m.failures[address] = nil, err.Error()
+			m.chooseLocked()
+			m.mu.Unlock()
 		}
 	})
 }
 
 // talkTo returns why the connection has ended.
-func (c *Client) talkTo(address string) error {
-	conn, err := c.dial(address)
+func (m *members) talkTo(address string) error {
+	conn, err := m.dial(address)
 	if err != nil {
 		return err
 	}
 	var l *link
-	l = newLink(c.life, conn, end{serve: c.serve, status: func(version) ([]byte, <-chan struct{}) { return nil, nil }, hear: func(v version, payload []byte) error {
+	l = newLink(m.life, conn, end{serve: m.answer, status: func(version) ([]byte, <-chan struct{}) { return nil, nil }, hear: func(v version, payload []byte) error {
 		p := &peer{address: address, link: l}
 		if err := decode(v, payload, &p.status, skip); err != nil {
 			return err
 		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.peers[address] = p
-		delete(c.failures, address)
-		if c.chooseLocked(); c.current.Load() == nil && time.Since(c.leaderless) > time.Second {
-			c.connectLocked(p.status.Leader) // the leader is not among the peers
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.peers[address] = p
+		delete(m.failures, address)
+		if m.chooseLocked(); m.current.Load() == nil && time.Since(m.leaderless) > time.Second {
+			m.connectLocked(p.status.Leader) // the leader is not among the peers
 		}
 		return nil
 	}})
 	return l.run()
 }
 
-func (c *Client) dial(address string) (net.Conn, error) {
+func (m *members) dial(address string) (net.Conn, error) {
 	if address == localAddress {
 		ours, theirs := net.Pipe()
-		c.group.Go(func() { c.cfg.Local.Serve(c.life, theirs) })
+		m.group.Go(func() { m.cfg.Local.Serve(m.life, theirs) })
 		return ours, nil
 	}
-	ctx, cancel := context.WithTimeout(c.life, silence)
+	ctx, cancel := context.WithTimeout(m.life, silence)
 	defer cancel()
-	conn, err := c.cfg.Dial(ctx, address)
+	conn, err := m.cfg.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -157,71 +164,71 @@ func (c *Client) serve(_ context.Context, v version, _ byte, args []byte) []byte
 }
 
 // chooseLocked finds the leader among the peers.
-func (c *Client) chooseLocked() {
+func (m *members) chooseLocked() {
 	var best *peer
-	for _, p := range c.peers {
+	for _, p := range m.peers {
 		if p != nil && p.status.Leads && (best == nil || p.status.Term > best.status.Term) {
 			best = p
 		}
 	}
 	if best != nil {
-		c.last.Store(best)
+		m.last.Store(best)
 	}
-	switch before := c.current.Swap(best); {
+	switch before := m.current.Swap(best); {
 	case before != nil && best == nil:
-		c.leaderless = time.Now()
+		m.leaderless = time.Now()
 	case before == nil && best != nil:
-		close(c.changed)
-		c.changed = make(chan struct{})
+		close(m.changed)
+		m.changed = make(chan struct{})
 	}
 }
 
 // doubt sends nothing more to a peer until its next status.
-func (c *Client) doubt(p *peer) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.peers[p.address] == p {
-		c.peers[p.address] = nil
-		c.chooseLocked()
+func (m *members) doubt(p *peer) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.peers[p.address] == p {
+		m.peers[p.address] = nil
+		m.chooseLocked()
 	}
 }
 
 // leader waits until a leader is known. began is when the operation first asked; the first call sets it.
-func (c *Client) leader(ctx context.Context, began *time.Time) (*peer, error) {
+func (m *members) leader(ctx context.Context, began *time.Time) (*peer, error) {
 	if began.IsZero() {
 		*began = time.Now()
 	} else if time.Since(*began) > electionTime {
-		return nil, c.noLeader()
+		return nil, m.noLeader()
 	}
 	for {
-		if p := c.current.Load(); p != nil {
+		if p := m.current.Load(); p != nil {
 			return p, nil
 		}
-		c.mu.Lock()
-		found, changed := c.current.Load() != nil, c.changed
-		wait := max(min(time.Until(c.leaderless.Add(electionTime)), time.Until(began.Add(electionTime))), time.Until(began.Add(briefTime)))
-		c.mu.Unlock()
+		m.mu.Lock()
+		found, changed := m.current.Load() != nil, m.changed
+		wait := max(min(time.Until(m.leaderless.Add(electionTime)), time.Until(began.Add(electionTime))), time.Until(began.Add(briefTime)))
+		m.mu.Unlock()
 		if found {
 			continue
 		}
 		select {
 		case <-changed:
 		case <-time.After(wait):
-			return nil, c.noLeader()
+			return nil, m.noLeader()
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-c.life.Done():
+		case <-m.life.Done():
 			return nil, store.ErrClosed
 		}
 	}
 }
 
-func (c *Client) noLeader() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (m *members) noLeader() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	var why strings.Builder
-	for _, address := range slices.Sorted(maps.Keys(c.failures)) {
-		fmt.Fprintf(&why, "; %s: %s", address, c.failures[address])
+	for _, address := range slices.Sorted(maps.Keys(m.failures)) {
+		fmt.Fprintf(&why, "; %s: %s", address, m.failures[address])
 	}
 	return fmt.Errorf("%w: the machines that keep the metadata have no leader: a majority of -peers must run, and all of them for the first start%s",
 		store.ErrUnavailable, why.String())
