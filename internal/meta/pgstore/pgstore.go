@@ -22,6 +22,7 @@ type Store struct {
 
 // Open opens the store, and creates its tables if necessary. opts.Log gets a warning for each setting of the server that can lose data.
 func Open(ctx context.Context, cfg pgkv.Config, opts store.Options) (*Store, error) {
+	cfg.Log = opts.Log
 	engine, err := pgkv.Open(ctx, cfg)
 	if err != nil {
 		return nil, err

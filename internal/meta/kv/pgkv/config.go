@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"slices"
 	"strconv"
@@ -23,7 +24,10 @@ const (
 )
 
 // Config says how to reach a database.
-type Config struct{ pool *pgxpool.Config }
+type Config struct {
+	Log  *slog.Logger // for failures of the background work; may be nil
+	pool *pgxpool.Config
+}
 
 // ParseConfig reads a connection string of libpq, which is a URL or a list of keyword=value. The PG variables of the environment
 // supply what the string lacks. A password that is not empty replaces any other. No error quotes the string.
@@ -48,7 +52,7 @@ func ParseConfig(text, password string) (Config, error) {
 		pool.MaxConns = defaultConnections
 	}
 	pool.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // a session replaces a dead connection itself
-	return Config{pool}, nil
+	return Config{pool: pool}, nil
 }
 
 // hasStrayAt reports whether a URL has an @ that does not end its user and password.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -58,12 +59,21 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	e.life, e.stop = context.WithCancel(context.Background())
 	e.batcher = batcher{engine: e, wake: make(chan struct{}, 1)}
 	e.running.Go(e.batcher.run)
-	e.running.Go(func() {
-		for pause.For(e.life, tidyEvery) {
-			_ = e.tidy(e.life) // requests report an outage, and the next round makes up for this one
-		}
-	})
+	e.running.Go(func() { e.keepTidy(cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))) })
 	return e, nil
+}
+
+// keepTidy logs each new failure once. The next round tries again.
+func (e *Engine) keepTidy(log *slog.Logger) {
+	for last := ""; pause.For(e.life, tidyEvery); {
+		switch err := e.tidy(e.life); {
+		case err == nil:
+			last = ""
+		case e.life.Err() == nil && oneLine(err) != last:
+			last = oneLine(err)
+			log.Warn("the cleanup of PostgreSQL's tables has failed, so they may grow", "error", last)
+		}
+	}
 }
 
 func (e *Engine) connect(ctx context.Context, cfg Config) error {

@@ -210,6 +210,25 @@ func readers(t *testing.T, server *pgtest.Server, database string) {
 	}
 }
 
+// A tool for change data capture publishes all tables, maybe after an earlier release has created them.
+func TestWithAPublication(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t, "fsync=off")
+	database := server.NewDatabase()
+	old := open(t, server.URL(database))
+	server.Query(database, "ALTER TABLE weed_changed REPLICA IDENTITY DEFAULT")
+	server.Query(database, "CREATE PUBLICATION everything FOR ALL TABLES")
+	server.Query(database, "INSERT INTO weed_changed VALUES ('', '{}')")
+	if err := old.tidy(t.Context()); err == nil {
+		t.Error("the publication has no effect")
+	}
+	must(t, open(t, server.URL(database)).tidy(t.Context()))
+	var left int
+	if server.Query(database, "SELECT count(*) FROM weed_changed", &left); left != 0 {
+		t.Errorf("%d rows are left", left)
+	}
+}
+
 func TestWarnings(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)

@@ -87,8 +87,19 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 				return fmt.Errorf("create the tables, for which the user needs the privilege CREATE on a schema of its search_path: %w", err)
 			}
 		}
-		return nil
+		return allowPublications(ctx, tx)
 	})
+}
+
+// allowPublications gives weed_changed a replica identity. The table has no key, and PostgreSQL deletes no row from such a table while a
+// publication covers it. The version of the tables stays, because nothing changes for their users.
+func allowPublications(ctx context.Context, tx pgx.Tx) error {
+	var lacks bool
+	err := tx.QueryRow(ctx, "SELECT relreplident = 'd' AND pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = 'weed_changed'::regclass", pgx.QueryExecModeExec).Scan(&lacks)
+	if err == nil && lacks {
+		_, err = tx.Exec(ctx, "ALTER TABLE weed_changed REPLICA IDENTITY FULL")
+	}
+	return err
 }
 
 // statements are those of one table.
