@@ -124,17 +124,21 @@ class Pod:
 
         root = scratch / disks / self.name
         args = [re.sub(r"\$\((\w+)\)", lambda m: self.env[m[1]], arg).replace("0.0.0.0", self.address) for arg in self.container["args"]]
-        secrets = {v["name"]: v["secret"]["secretName"] for v in spec["template"]["spec"]["volumes"]}
+        secrets = {v["name"]: v["secret"]["secretName"] for v in spec["template"]["spec"]["volumes"] if "secret" in v}
         claims = [claim["metadata"]["name"] for claim in spec["volumeClaimTemplates"]]
+        self.env["TMPDIR"] = "/nonexistent"  # the root of a pod is read-only, unless a volume is mounted at /tmp
         for mount in self.container["volumeMounts"]:
             directory = root / mount["name"]
+            if mount["mountPath"] == "/tmp":
+                self.env["TMPDIR"] = str(directory)
             directory.mkdir(parents=True, exist_ok=True)
             if mount["name"] in claims:
                 (directory / "lost+found").mkdir(exist_ok=True)
-            else:
+            elif mount["name"] in secrets:
                 for key in objects["Secret", secrets[mount["name"]]]["data"]:
                     (directory / key).write_text(secret(objects, secrets[mount["name"]], key))
             args = [arg.replace("=" + mount["mountPath"], f"={directory}") for arg in args]
+        assert os.path.isdir(self.env["TMPDIR"]), "backups and restores need a place for temporary files"
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(["unshare", "--pid", "--fork", "--mount-proc", WEED, *args],
                                             env=self.env | {"PATH": os.environ["PATH"]}, cwd=root, stdin=subprocess.DEVNULL, stdout=log, stderr=log)

@@ -102,7 +102,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: identities, mountPath: /etc/weed, readOnly: true}
+            - {name: tmp, mountPath: /tmp} # backups and restores sort the metadata there
       volumes:
+        - {name: tmp, emptyDir: {}}
         - name: identities
           secret: {secretName: {{ $name }}-identities}
   volumeClaimTemplates:
