@@ -19,6 +19,7 @@ import (
 	"weed/cmd/internal/node"
 	"weed/internal/ops/backup"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/backup/target"
 )
 
 // wholeBackupFlags are the flags of `weed backup` that concern a whole cluster.
@@ -68,6 +69,7 @@ func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error 
 	if err != nil {
 		return err
 	}
+	defer func() { warnOfTarget(cmd, target.TakeWarnings(r.Target)) }()
 	steps := &cli.Steps{W: cmd.ErrOrStderr()}
 	defer steps.End()
 	opts.Progress, opts.Full = steps.At, f.full
@@ -89,8 +91,17 @@ func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error 
 		if steps.End(); result.Point != nil {
 			fmt.Fprint(cmd.OutOrStdout(), describeBackup(&result, time.Since(began)))
 		}
+		warnOfTarget(cmd, result.Warnings)
 		return err
 	})
+}
+
+func warnOfTarget(cmd *cobra.Command, w target.Warnings) {
+	for _, text := range []string{w.Tampered, w.Unprotected} {
+		if text != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s: warning: %s\n", cmd.CommandPath(), text)
+		}
+	}
 }
 
 func withCluster(of *clusterFlags, do func(*backup.Cluster) error) error {
@@ -112,10 +123,10 @@ func describeBackup(result *backup.Result, took time.Duration) string {
 	text := fmt.Sprintf("The point %s is saved. It has %s, and %s were sent in %v.\n", p.Time.Format(repo.TimeLayout), sizeText(p.Bytes()), sizeText(p.Added),
 		took.Round(100*time.Millisecond))
 	if thinned.Points > 0 || thinned.Bytes > 0 {
-		text += fmt.Sprintf("Thinning has removed %s, and freed %s.\n", english.Plural(thinned.Points, "point", ""), sizeText(thinned.Bytes))
+		text += fmt.Sprintf("This run has deleted %s, and freed %s.\n", english.Plural(thinned.Points, "point", ""), sizeText(thinned.Bytes))
 	}
 	if thinned.Locked > 0 {
-		text += fmt.Sprintf("The target refuses to remove %s now. A later run tries again.\n", english.Plural(thinned.Locked, "old file", ""))
+		text += fmt.Sprintf("A lock keeps %s for now. A later run tries again.\n", english.Plural(thinned.Locked, "old file", ""))
 	}
 	if len(p.Skipped) > 0 {
 		text += fmt.Sprintf("The point lacks the files and objects of the store %s, and has only their chunks.\n", strings.Join(p.Skipped, ", "))

@@ -14,6 +14,7 @@ import (
 	"weed/cmd/internal/node"
 	"weed/internal/ops/backup"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/backup/target"
 	s3request "weed/s3/request"
 )
 
@@ -102,6 +103,7 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	defer func() { warnOfTarget(cmd, target.TakeWarnings(r.Target)) }()
 	steps := &cli.Steps{W: cmd.ErrOrStderr()}
 	opts.Progress = steps.At
 	s := &backup.Source{Repo: r, Pace: opts.Pace}

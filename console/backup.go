@@ -22,7 +22,7 @@ func (v *clusterVisit) showBackup(b wire.BackupStatus, now time.Time) {
 func backupFindings(b wire.BackupStatus, now time.Time) []finding {
 	switch age := now.Sub(time.Unix(b.Time, 0)); {
 	case b.Failure != "":
-		return []finding{{Level: warning, What: "The last backup has failed.", Then: b.Failure}}
+		return []finding{{Level: warning, What: "The last backup has reported a problem.", Then: b.Failure}}
 	case b.Time != 0 && age > 2*time.Duration(b.IntervalSeconds)*time.Second+lateAfter:
 		return []finding{{Level: warning, What: "The last good backup is " + duration(age) + " old.", Then: "Run weed backup -all, or read the log of the leading master."}}
 	}

@@ -10,6 +10,7 @@ import (
 	"weed/internal/cluster/clusterid"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
+	"weed/master/internal/erasure"
 	"weed/master/internal/node"
 	"weed/master/internal/recovery"
 	"weed/master/internal/stores"
@@ -36,7 +37,12 @@ func Restore(ctx context.Context, mdir string, old *wire.Records, keys []wire.S3
 	_, idErr := state.Do(ctx, raft, state.SetClusterID(state.ClusterID(clusterid.New())))
 	_, keyErr := state.Do(ctx, raft, state.RaiseKeys(key))
 	_, volumeErr := state.Do(ctx, raft, state.RaiseVolumeID(id))
-	err = errors.Join(idErr, keyErr, volumeErr)
+	// The policies of single volumes have no place yet: the master learns of the volumes at its first start.
+	policies, policyErr := erasure.RestoreCommands(old.Erasure)
+	err = errors.Join(idErr, keyErr, volumeErr, policyErr)
+	for i := 0; i < len(policies) && err == nil; i++ {
+		_, err = state.Do(ctx, raft, policies[i])
+	}
 	for i := 0; i < len(keys) && err == nil; i++ {
 		_, err = state.Do(ctx, raft, state.PutS3Key(n.Machine.S3Keys().Revision, state.S3Key(keys[i])))
 	}

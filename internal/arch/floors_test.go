@@ -51,7 +51,7 @@ var floors = []floor{
 	{packages: "internal/ops/gateway", may: []string{"s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/..."}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/ops/backup/target"},
-	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/meta/kv", "internal/meta/kv/raw", "internal/wire"}},
+	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/meta/kv", "internal/meta/kv/raw", "internal/text/plaintext", "internal/wire"}},
 	{packages: "internal/ops/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.

@@ -19,6 +19,13 @@ type Records struct {
 	LastKey      uint64        `json:"lastKey"`
 	LastVolumeID uint32        `json:"lastVolumeId"`
 	Stores       []StoreRecord `json:"stores,omitempty"`
+	Erasure      *Policies     `json:"erasure,omitempty"`
+}
+
+// Policies are the policies of erasure coding that an operator has set.
+type Policies struct {
+	Collections map[string]string `json:"collections,omitempty"`
+	Volumes     map[uint32]string `json:"volumes,omitempty"`
 }
 
 // BackupStatus is what a master has heard of backups. In a report, a zero Time or IntervalSeconds changes nothing.

@@ -49,7 +49,7 @@ func (f *TargetFlags) Register(flags *pflag.FlagSet, prefix, placeFlag, placeUsa
 
 // RegisterWriting adds the flags of a run, after Register.
 func (f *TargetFlags) RegisterWriting(flags *pflag.FlagSet) {
-	flags.StringVar(&f.keep, f.prefix+"keep", "", "Thin the points after a backup, by `rules` such as 10,7d,4w,12m: the last 10 points stay, and the last point of "+
+	flags.StringVar(&f.keep, f.prefix+"keep", "", "Delete old points after a backup, by `rules` such as 10,7d,4w,12m: the last 10 points stay, and the last point of "+
 		"7 days, 4 weeks and 12 months. By default all points stay.")
 	flags.StringVar(&f.skip, f.prefix+"skipStores", "", "A comma `list` of the ids of metadata stores that the backup leaves out, such as those in Redis.")
 }

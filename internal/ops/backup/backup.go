@@ -32,25 +32,31 @@ type Result struct {
 	Point   *repo.Point
 	First   bool // the target has no other point
 	Thinned repo.Thinned
+	target.Warnings
 }
 
-// Backup adds a point to a repository, and then thins the repository. An error may come with a point: thinning has failed, or the cluster has damaged blobs.
+// Backup adds a point to a repository, and then thins the repository. An error may come with a point: thinning has failed, or the cluster or an
+// earlier point is damaged.
 func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (result Result, err error) {
 	records, err := c.client.Records(ctx)
 	if err != nil {
 		return result, err
 	}
 	var status wire.BackupStatus
-	if result.Point, err = c.addPoint(ctx, to, records.Cluster, &opts); err == nil {
-		status.Time = result.Point.Time.Unix()
+	j := &job{Options: &opts, cluster: c, repo: to}
+	if err = j.addPoint(ctx, records.Cluster); err == nil {
+		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
 		result.Thinned, err = to.Thin(ctx, opts.Keep)
-		if err != nil {
-			err = fmt.Errorf("the point is saved, but old points were not thinned: %w", err)
+		if len(opts.Keep) == 0 && errors.Is(err, target.ErrRefused) { // a key that only adds leaves some drafts, and that is all
+			err = nil
+		} else if err != nil {
+			err = fmt.Errorf("the point is saved, but old points were not deleted: %w", err)
 		}
 		points, _ := to.Points(ctx) // only for a hint
-		result.First, err = len(points)+result.Thinned.Points == 1, cmp.Or(err, damageOf(result.Point))
+		result.First, err = len(points)+result.Thinned.Points == 1, cmp.Or(damageOf(result.Point), j.damage, err)
 	}
-	if err != nil {
+	result.Warnings = target.TakeWarnings(to.Target)
+	if status.Failure = result.Tampered; err != nil {
 		status.Failure = err.Error()
 	}
 	c.report(ctx, status)
@@ -64,27 +70,23 @@ func damageOf(p *repo.Point) error {
 	return nil
 }
 
-func (c *Cluster) addPoint(ctx context.Context, to *repo.Repo, cluster string, opts *Options) (*repo.Point, error) {
-	if err := checkDir(to.Target); err != nil {
-		return nil, err
+func (j *job) addPoint(ctx context.Context, cluster string) (err error) {
+	if err := checkDir(j.repo.Target); err != nil {
+		return err
 	}
-	stores, err := c.stores(ctx, opts.SkipStores)
-	if err != nil {
-		return nil, err
+	if j.stores, err = j.cluster.stores(ctx, j.SkipStores); err != nil {
+		return err
 	}
-	run, err := to.Begin(ctx, cluster, opts.Full)
-	if err != nil {
-		return nil, err
+	if j.run, err = j.repo.Begin(ctx, cluster, j.Full); err != nil {
+		return err
 	}
-	j := &job{Options: opts, cluster: c, repo: to, run: run, stores: stores}
 	if err = j.checkBucket(ctx); err == nil {
 		err = j.do(ctx)
 	}
 	if err != nil {
-		run.Abort(ctx)
-		return nil, err
+		j.run.Abort(ctx)
 	}
-	return &run.Draft, nil
+	return err
 }
 
 // job is one backup.
@@ -94,9 +96,18 @@ type job struct {
 	repo    *repo.Repo
 	run     *repo.Run
 	stores  []*remoteStore
+	damage  error // of an earlier point
 }
 
 func (j *job) do(ctx context.Context) error {
+	m := j.begin("verifying a share", -1)
+	damage, err := j.run.CheckShare(ctx, func(bytes int64) error { return m.add(ctx, bytes) })
+	if err != nil {
+		return err
+	}
+	if damage != nil {
+		j.damage = fmt.Errorf("the point is saved, with a new copy of what was damaged. But earlier points can't be restored (%w): check the target, and run weed backup -verify", damage)
+	}
 	// Most blobs are copied before the lease, so that deletions wait only for a short time.
 	if len(j.stores) > 0 {
 		if err := j.copyVolumes(ctx, "blobs"); err != nil {

@@ -144,7 +144,7 @@ func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remoteStore, erro
 
 func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 	sequences := s.Point.Masters
-	sequences.Stores = nil
+	sequences.Stores, sequences.Erasure = nil, nil
 	if err := c.client.RestoreRecords(ctx, &sequences); err != nil {
 		return err
 	}

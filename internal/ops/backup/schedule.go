@@ -18,6 +18,8 @@ type Schedule struct {
 	Every   time.Duration
 	Leads   func() bool // whether this master leads
 	Log     *slog.Logger
+
+	warned string // about the target, which a run would repeat
 }
 
 const (
@@ -71,6 +73,13 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 	result, err := s.Cluster.Backup(ctx, s.Repo, s.Options)
 	if err != nil && ctx.Err() == nil {
 		s.Log.Error("the backup has failed", "error", err)
+	}
+	if result.Tampered != "" {
+		s.Log.Error(result.Tampered)
+	}
+	if result.Unprotected != s.warned && result.Unprotected != "" {
+		s.warned = result.Unprotected
+		s.Log.Warn(s.warned)
 	}
 	if result.Point == nil {
 		return time.Now().Add(soon)

@@ -127,6 +127,8 @@ func (c *Cluster) findStores(ctx context.Context, skip []string) (found []*remot
 		case isDenied(err):
 			return nil, fmt.Errorf("the metadata store %s needs the cluster's secret, also in an open cluster: give the same -secretFile here and to %s, "+
 				"with -secretOptional if other servers have no secret", s.location, s.server())
+		case statusOf(err) >= http.StatusInternalServerError: // its server runs, so it is not lost
+			return nil, notYet{fmt.Errorf("the metadata store %s fails: %w", s.location, err)}
 		}
 		if err != nil {
 			return nil, notYet{fmt.Errorf("the metadata store %s is missing: %w. Start its server. If it is lost, run store.forget in weed shell", s.location, err)}

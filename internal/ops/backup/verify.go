@@ -3,12 +3,13 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"weed/internal/ops/backup/repo"
 )
 
-// Verify reads all files of all points, and tells judged about each point. It fails if there is no point, or if one is damaged.
+// Verify reads all files of all points, and calls judged for each point. It fails if there is no point, or if one is damaged.
 func Verify(ctx context.Context, r *repo.Repo, pace Pace, judged func(repo.Entry, error)) error {
 	m, all, bad := pace.begin("verifying", -1), 0, 0
 	var first error
@@ -21,8 +22,10 @@ func Verify(ctx context.Context, r *repo.Repo, pace Pace, judged func(repo.Entry
 	switch {
 	case err == nil && all == 0:
 		return fmt.Errorf("%s has no backup: check the place", r.Target)
+	case err == nil && errors.Is(first, repo.ErrNotMarked):
+		return fmt.Errorf("%d of %d points can't be restored: %w. Later points could share the damage: run a backup with -full", bad, all, first)
 	case err == nil && bad > 0:
-		return fmt.Errorf("%d of %d points can't be restored: %w. Later points would share the damage: run a backup with -full", bad, all, first)
+		return fmt.Errorf("%d of %d points can't be restored: %w. Run a backup now: it sends the damaged parts again", bad, all, first)
 	}
 	return err
 }

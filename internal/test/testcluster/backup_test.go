@@ -172,7 +172,9 @@ func TestBackupAndRestore(t *testing.T) {
 	p, m := oneMachine(t)
 	server, long := "-server="+m.at.Addr, noise(9<<20) // longer than a segment
 	fid := submitBlob(t, m, long)
-	if out, code := p.cluster.shell(m, "user.set -actions=Read:photos alice; fs.configure -prefix=/buckets/vault/ -collection=records"); code != 0 {
+	volume, _, _ := strings.Cut(fid, ",")
+	if out, code := p.cluster.shell(m, "user.set -actions=Read:photos alice; fs.configure -prefix=/buckets/vault/ -collection=records; "+
+		"erasure.set -collection=records off; erasure.set -volumeId="+volume+" copies"); code != 0 {
 		t.Fatal(out)
 	}
 	wantAnswer(t, s3Do(m.s3, http.MethodPut, "/vault", "", "X-Amz-Bucket-Object-Lock-Enabled: true"), http.StatusOK, "")
@@ -214,6 +216,9 @@ func TestBackupAndRestore(t *testing.T) {
 		if out, _ := c.shell(m, "user.list; collection.delete -yes records"); !strings.Contains(out, "alice") || !strings.Contains(out, "has object lock") {
 			t.Error(out)
 		}
+		if out, _ := c.shell(m, "erasure.status -json"); !strings.Contains(out, `"records":"off"`) {
+			t.Errorf("the policy of a collection is lost: %s", out)
+		}
 		if id, err := blob.ParseFileID(submitBlob(t, m, "new")); err != nil || id.Key < 1<<38 {
 			t.Errorf("the new blob %s is not far above the old ones", id)
 		}
@@ -235,15 +240,18 @@ func TestBackupAndRestore(t *testing.T) {
 	three.awaitWell()
 	p.want(0, "is restored", "weed restore -from=/mnt/backup -master", "-server="+three.peers())
 	wantAll(three, three.all[1])
+	if out, _ := three.shell(three.all[1], "erasure.status -json "+volume); !strings.Contains(out, `"wish":"copies"`) {
+		t.Errorf("the policy of a volume is lost: %s", out)
+	}
 
-	// Damage in the target is found, and a full backup gets rid of it.
+	// Damage in the target is found, and the next run does not share it.
 	_, largest := filesBelow(p.dir)
 	flipByte(t, largest, 100)
 	p.want(1, "2 of 2 points can't be restored", "weed backup -verify")
 	p.want(1, "does not match its checksum", restoreDir, "-dir="+other.all[0].dir)
 	other.alone(other.all[0])
 	other.refused(other.all[0], "is not complete")
-	p.want(0, "removed 2 points", backUpAll, server, "-full", "-keep=1")
+	p.want(0, "deleted 2 points", backUpAll, server, "-keep=1")
 	p.want(0, "can be restored", "weed backup -verify")
 	if now, _ := filesBelow(p.dir); now > first+8<<10 {
 		t.Errorf("thinning has left %d bytes of %d", now, first)
@@ -337,8 +345,22 @@ func TestBackupToS3(t *testing.T) {
 	wantAnswer(t, s3Do(far.s3, http.MethodPut, "/backups", "", "X-Amz-Bucket-Object-Lock-Enabled: true"), http.StatusOK, "")
 	wantAnswer(t, s3Do(far.s3, http.MethodPut, "/backups?object-lock", "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"+
 		"<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"), http.StatusOK, "")
-	p.want(0, "is saved", toS3, at(far, server)...)
-	p.want(0, "The target refuses to remove", toS3, at(far, server, "-keep=1")...) // the first point, and the indexes of drafts if a run was slow
+	if out := p.want(0, "is saved", toS3, at(far, server)...); strings.Contains(out, "warning") {
+		t.Errorf("a locked bucket: %s", out)
+	}
+	// An intruder overwrites the points, and deletes the data.
+	for _, key := range regexp.MustCompile(`<Key>([^<]+)`).FindAllStringSubmatch(string(s3Do(far.s3, http.MethodGet, "/backups", "").Body), -1) {
+		if strings.Contains(key[1], "points/") {
+			wantAnswer(t, s3Do(far.s3, http.MethodPut, "/backups/"+key[1], "ransom"), http.StatusOK, "")
+		} else {
+			wantAnswer(t, s3Do(far.s3, http.MethodDelete, "/backups/"+key[1], ""), http.StatusNoContent, "")
+		}
+	}
+	p.want(0, "somebody has tampered", "weed backup -verify", at(far, "-to=s3://backups/weed", "-keyFile="+p.dir+"/backup.key")...)
+	if out := p.want(0, "A lock keeps", toS3, at(far, server, "-keep=1")...); !strings.Contains(out, "somebody has tampered") || !strings.Contains(out, "KiB were sent") &&
+		!strings.Contains(out, " B were sent") {
+		t.Errorf("the run after the intruder: %s", out)
+	}
 	p.want(1, "wrong key", "weed backup -list", at(far, "-to=s3://backups/weed")...)
 	restored, twin := p.restore(at(far, "-from=s3://backups/weed", "-keyFile="+p.dir+"/backup.key")...)
 	restored.wantObjects(twin.s3, "/photos")

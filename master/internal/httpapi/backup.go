@@ -5,13 +5,14 @@ import (
 
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/master/internal/erasure"
 )
 
 // serveRecords answers wire.PathRecords.
 func (h internalRoutes) serveRecords(ctx *fasthttp.RequestCtx) {
 	m := h.Term.Machine
 	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Records{Cluster: h.Term.ClusterID().String(), LastKey: uint64(m.LastKey()),
-		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records()})
+		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records(), Erasure: erasure.Saved(m.View())})
 }
 
 // serveRecordsRestore answers wire.PathRecordsRestore.
@@ -23,6 +24,9 @@ func (h internalRoutes) serveRecordsRestore(ctx *fasthttp.RequestCtx) {
 	err := h.Recovery.Follow(&old)
 	if err == nil {
 		err = h.api.leadership.Stores.Restore(old.Stores)
+	}
+	if err == nil && old.Erasure != nil {
+		err = h.Erasure.Restore(old.Erasure)
 	}
 	if err != nil {
 		h.api.fail(ctx, err)

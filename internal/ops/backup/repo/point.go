@@ -23,7 +23,8 @@ type Point struct {
 	Stores  []Names      `json:"stores"`
 	Skipped []string     `json:"skipped,omitempty"` // the ids of stores that the operator has left out
 	Volumes []Volume     `json:"volumes"`           // by id
-	Owner   *Owner       `json:"owner,omitempty"`   // of a draft whose run may go on
+	Checked Check        `json:"checked,omitzero"`
+	Owner   *Owner       `json:"owner,omitempty"` // of a draft whose run may go on
 }
 
 // Owner is the process of a run.

@@ -20,6 +20,8 @@ import (
 var (
 	// ErrDamaged says that a file is missing, or is not what was written.
 	ErrDamaged = errors.New("the backup is damaged")
+	// ErrNotMarked says that later runs will not know of a damaged file.
+	ErrNotMarked = errors.New("the target does not take a note of that")
 	// ErrKey says that the key does not fit the backup.
 	ErrKey = errors.New("wrong key")
 )

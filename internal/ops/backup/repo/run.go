@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -61,7 +60,7 @@ func (r *Repo) Begin(ctx context.Context, cluster string, fresh bool) (*Run, err
 		}
 		run := r.newRun()
 		if run.Draft.Masters.Cluster = cluster; !fresh {
-			run.Draft.Volumes, run.Draft.Stores = inherited.Volumes, inherited.Stores
+			run.Draft.Volumes, run.Draft.Stores, run.Draft.Checked = inherited.Volumes, inherited.Stores, inherited.Checked
 		}
 		if err := run.Save(ctx); err != nil {
 			return nil, err
@@ -79,32 +78,6 @@ func (r *Repo) Begin(ctx context.Context, cluster string, fresh bool) (*Run, err
 			return nil, err
 		}
 	}
-}
-
-// dropIncomplete takes the volumes and stores out of a draft whose files are not all there. Otherwise the new point would inherit the loss, and
-// thinning could then remove the last good point.
-func (r *Repo) dropIncomplete(ctx context.Context, p *Point) (failure error) {
-	present := refSet{}
-	for file, err := range r.Target.List(ctx, dataDir) {
-		if err != nil {
-			return err
-		}
-		if ref, ok := parseRef(file.Name); ok && file.Bytes > int64(headerBytes) && !strings.HasSuffix(file.Name, target.Unfinished) {
-			present.add(ref)
-		}
-	}
-	incomplete := func(c Chain) bool {
-		segments, err := r.Segments(ctx, c)
-		if !errors.Is(err, ErrDamaged) {
-			failure = cmp.Or(failure, err)
-		}
-		return err != nil || slices.ContainsFunc(segments, func(s Segment) bool { return !present.has(s.Ref) })
-	}
-	p.Volumes = slices.DeleteFunc(p.Volumes, func(v Volume) bool { return failure == nil && incomplete(v.Log) })
-	p.Stores = slices.DeleteFunc(p.Stores, func(n Names) bool {
-		return slices.ContainsFunc(n.Layers, func(l Layer) bool { return failure == nil && incomplete(l.Chain) })
-	})
-	return failure
 }
 
 func (r *Repo) newRun() *Run {
@@ -225,7 +198,7 @@ func (run *Run) advance(ctx context.Context, name string, p *Point) error {
 		return errors.Join(err, files.Remove(ctx, name))
 	}
 	if run.last != "" {
-		_ = files.Remove(ctx, run.last) // thinning removes what is locked now
+		_ = files.Remove(ctx, run.last) // thinning tries again, and reports a failure
 	}
 	run.last, run.lastContent, run.saved = name, content, time.Now()
 	return nil
@@ -250,9 +223,14 @@ func (run *Run) Abort(ctx context.Context) {
 	if run.failure = nil; run.files == 0 && run.repo.Target.Remove(ctx, run.last) == nil {
 		return
 	}
-	var ended Point
-	if unpackJSON(run.last, run.lastContent, &ended) == nil {
-		ended.Owner = nil
-		_ = run.advance(ctx, run.nextDraft(), &ended)
-	}
+	ended := run.lastDraft()
+	ended.Owner = nil
+	_ = run.advance(ctx, run.nextDraft(), ended)
+}
+
+// lastDraft returns the draft as it was saved. Draft itself may be in the middle of a change.
+func (run *Run) lastDraft() *Point {
+	p := &Point{}
+	_ = unpackJSON(run.last, run.lastContent, p) // this run has packed it
+	return p
 }

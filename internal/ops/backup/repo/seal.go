@@ -9,8 +9,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/minio/crc64nvme"
+	"golang.org/x/text/encoding/unicode"
+
+	"weed/internal/text/plaintext"
 )
 
 const (
@@ -29,21 +33,43 @@ const (
 )
 
 // Key encrypts a backup. A nil *Key only adds checksums.
-type Key struct{ root, id []byte }
+type Key struct {
+	root, id []byte
+	misread  []*Key // only open files
+}
 
-// ParseKey takes the content of a key file. Blanks around it, and a byte order mark, do not count.
+// ParseKey takes the content of a key file. Blanks around it and a byte order mark do not count, and text may be in UTF-16.
 func ParseKey(file []byte) (*Key, error) {
-	text := bytes.TrimSpace(bytes.TrimPrefix(file, []byte("\ufeff")))
-	if len(text) < minKeyBytes {
+	text := file
+	// A file of random bytes may begin like UTF-16, but is then no text.
+	if decoded := plaintext.Decode(file); bytes.IndexByte(file, 0) >= 0 && isText(decoded, file) {
+		text = decoded
+	}
+	if len(trimKey(text)) < minKeyBytes && len(trimKey(file)) < minKeyBytes {
 		return nil, errors.New("the key is too short: create one with openssl rand -base64 32")
 	}
-	root, err := hkdf.Extract(sha256.New, text, []byte("weed backup"))
-	if err != nil {
-		return nil, err
+	k := newKey(text)
+	// Release 0.3.0 took the bytes of UTF-16 for the key. Its backups open with that file, and with the same text saved as UTF-8.
+	k.misread = []*Key{newKey(file)}
+	for _, end := range []string{"\r\n", "\n", ""} {
+		saved, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(slices.Concat(trimKey(text), []byte(end))) // it replaces what is no text
+		k.misread = append(k.misread, newKey(saved))
 	}
+	return k, nil
+}
+
+// isText reports whether a file was text in UTF-16. Random bytes decode to letters, too, but few of those are in ASCII.
+func isText(decoded, file []byte) bool {
+	return !bytes.ContainsAny(decoded, "\x00\ufffd") && len(decoded) < len(file)*3/4
+}
+
+func trimKey(file []byte) []byte { return bytes.TrimSpace(bytes.TrimPrefix(file, []byte("\ufeff"))) }
+
+func newKey(text []byte) *Key {
+	root, _ := hkdf.Extract(sha256.New, trimKey(text), []byte("weed backup")) // fails only in FIPS mode, for a short key
 	k := &Key{root: root}
 	k.id = k.derive("id")[:keyIDBytes]
-	return k, nil
+	return k
 }
 
 func (k *Key) derive(purpose string) []byte {
@@ -89,6 +115,9 @@ func (k *Key) open(name string, file []byte) ([]byte, error) {
 			return content, nil
 		}
 	case !bytes.HasPrefix(body, k.id):
+		if i := slices.IndexFunc(k.misread, func(old *Key) bool { return bytes.HasPrefix(body, old.id) }); i >= 0 {
+			return k.misread[i].open(name, file)
+		}
 		return nil, fmt.Errorf("%w: the backup was encrypted with another key file", ErrKey)
 	default:
 		sealed := body[keyIDBytes:]

@@ -103,13 +103,7 @@ func (r *Repo) sweep(ctx context.Context, done *Thinned) error {
 	var mu sync.Mutex // guards done
 	removals, ctx := errgroup.WithContext(ctx)
 	removals.SetLimit(uploadsAtOnce)
-	for file, err := range r.Target.List(ctx, dataDir) {
-		if err != nil {
-			return cmp.Or(removals.Wait(), err)
-		}
-		if ref, ok := parseRef(file.Name); !ok || !over[ref.Run] || needed.has(ref) {
-			continue
-		}
+	remove := func(file target.File) {
 		removals.Go(func() error {
 			err := r.Target.Remove(ctx, file.Name)
 			mu.Lock()
@@ -121,6 +115,17 @@ func (r *Repo) sweep(ctx context.Context, done *Thinned) error {
 			done.Bytes += file.Bytes
 			return err
 		})
+	}
+	// The marks go first: a run counts as over only while it has data.
+	for _, dir := range []string{damagedDir, dataDir} {
+		for file, err := range r.Target.List(ctx, dir) {
+			if err != nil {
+				return cmp.Or(removals.Wait(), err)
+			}
+			if ref, ok := parseIn(dir, file.Name); ok && over[ref.Run] && !needed.has(ref) {
+				remove(file)
+			}
+		}
 	}
 	return removals.Wait()
 }

@@ -6,8 +6,8 @@ import (
 	"io/fs"
 )
 
-// Verify reads every file of every point, each intact file once. It tells judged about each point: the error is nil, or ErrDamaged.
-// read is told the bytes of each file, and its error ends the work.
+// Verify reads every file of every point, each intact file once. It calls judged for each point: the error is nil, or ErrDamaged.
+// read is called with the bytes of each file, and its error ends the work.
 func (r *Repo) Verify(ctx context.Context, read func(bytes int64) error, judged func(Entry, error)) error {
 	points, err := r.Points(ctx)
 	if err != nil {
@@ -16,7 +16,7 @@ func (r *Repo) Verify(ctx context.Context, read func(bytes int64) error, judged 
 	intact := refSet{}
 	for _, e := range points {
 		err := r.visit(ctx, e, intact, func(s Segment) error {
-			if _, err := r.ReadSegment(ctx, s); err != nil {
+			if err := r.readChecked(ctx, s); err != nil {
 				return err
 			}
 			return read(s.Bytes)

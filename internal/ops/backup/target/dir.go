@@ -130,8 +130,11 @@ func unlessMissing(err error) error {
 // Remove implements Target. It also removes directories that have become empty, except those at the top, which other runs may be writing to.
 func (d Dir) Remove(_ context.Context, name string) error {
 	err := unlessMissing(os.Remove(d.path(name)))
-	if errors.Is(err, fs.ErrPermission) {
+	// EPERM is how a file system refuses an immutable file, and EACCES how it refuses the user.
+	if errors.Is(err, syscall.EPERM) {
 		return fmt.Errorf("%w: %w", ErrLocked, err)
+	} else if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	for dir := path.Dir(name); strings.Contains(dir, "/"); dir = path.Dir(dir) {
 		if os.Remove(d.path(dir)) != nil {

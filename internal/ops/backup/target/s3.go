@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
-	"net/http"
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -29,9 +30,12 @@ type Bucket struct {
 	Name   string
 	Prefix string // "", or ends in a slash
 	client *minio.Client
+
+	warnings        sharedWarnings
+	noVersionsUntil atomic.Int64 // in Unix seconds
 }
 
-func openBucket(path string, cfg S3Config) (*Bucket, error) {
+func openBucket(path string, cfg S3Config, stallTime time.Duration) (*Bucket, error) {
 	b := &Bucket{}
 	b.Name, b.Prefix, _ = strings.Cut(path, "/")
 	if b.Prefix = strings.Trim(b.Prefix, "/"); b.Prefix != "" {
@@ -53,7 +57,11 @@ func openBucket(path string, cfg S3Config) (*Bucket, error) {
 	if key, err := keys.GetWithContext(nil); err != nil || key.AccessKeyID == "" {
 		return nil, fmt.Errorf("%s needs a key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give a file of credentials with a section [default]", b)
 	}
-	b.client, err = minio.New(endpoint.Host, &minio.Options{Creds: keys, Secure: endpoint.Scheme == "https",
+	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
+	if err != nil {
+		return nil, err
+	}
+	b.client, err = minio.New(endpoint.Host, &minio.Options{Creds: keys, Secure: endpoint.Scheme == "https", Transport: watchedTransport{transport, stallTime},
 		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))})
 	return b, err
 }
@@ -64,7 +72,7 @@ func (b *Bucket) explain(err error) error {
 	switch refusal := minio.ToErrorResponse(err); {
 	case err == nil:
 		return nil
-	case refusal.Code == minio.NoSuchKey:
+	case refusal.Code == minio.NoSuchKey, refusal.Code == minio.NoSuchVersion:
 		return fs.ErrNotExist
 	case refusal.Code == minio.NoSuchBucket:
 		return fmt.Errorf("the bucket %s does not exist at %s: create it first", b.Name, b.client.EndpointURL())
@@ -83,9 +91,17 @@ func (b *Bucket) Put(ctx context.Context, name string, content []byte) error {
 }
 
 // Get implements Target.
-func (b *Bucket) Get(ctx context.Context, name string) (content []byte, err error) {
+func (b *Bucket) Get(ctx context.Context, name string) ([]byte, error) {
+	version, err := b.versionOf(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return b.read(ctx, name, version)
+}
+
+func (b *Bucket) read(ctx context.Context, name, version string) (content []byte, err error) {
 	for range 3 { // the library repeats a request, but not a body that breaks off
-		body, info, _, failure := minio.Core{Client: b.client}.GetObject(ctx, b.Name, b.Prefix+name, minio.GetObjectOptions{})
+		body, info, _, failure := minio.Core{Client: b.client}.GetObject(ctx, b.Name, b.Prefix+name, minio.GetObjectOptions{VersionID: version})
 		if failure != nil {
 			return nil, b.explain(failure)
 		}
@@ -100,6 +116,16 @@ func (b *Bucket) Get(ctx context.Context, name string) (content []byte, err erro
 // List implements Target.
 func (b *Bucket) List(ctx context.Context, dir string) iter.Seq2[File, error] {
 	return func(yield func(File, error) bool) {
+		found := false
+		for h, err := range b.histories(ctx, dir+"/") {
+			if found = true; !yield(File{strings.TrimPrefix(h.oldest.Key, b.Prefix), h.oldest.Size, h.oldest.LastModified}, err) || err != nil {
+				return
+			}
+		}
+		if found {
+			return
+		}
+		// A server without versions refuses to list them, or lists nothing.
 		for o := range b.client.ListObjectsIter(ctx, b.Name, minio.ListObjectsOptions{Prefix: b.Prefix + dir + "/", Recursive: true}) {
 			if !yield(File{strings.TrimPrefix(o.Key, b.Prefix), o.Size, o.LastModified}, b.explain(o.Err)) || o.Err != nil {
 				return
@@ -109,17 +135,4 @@ func (b *Bucket) List(ctx context.Context, dir string) iter.Seq2[File, error] {
 			yield(File{}, err)
 		}
 	}
-}
-
-// Remove implements Target. It removes the file's version, because a delete marker would free nothing, and would hide a locked file.
-func (b *Bucket) Remove(ctx context.Context, name string) error {
-	info, err := b.client.StatObject(ctx, b.Name, b.Prefix+name, minio.StatObjectOptions{})
-	if err == nil {
-		err = b.client.RemoveObject(ctx, b.Name, b.Prefix+name, minio.RemoveObjectOptions{VersionID: info.VersionID})
-	}
-	// AWS refuses a locked version with 403, and MinIO with 400.
-	if refusal := minio.ToErrorResponse(err); refusal.StatusCode == http.StatusForbidden || refusal.StatusCode == http.StatusBadRequest {
-		return fmt.Errorf("%w: %w", ErrLocked, err)
-	}
-	return unlessMissing(b.explain(err))
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -16,8 +17,10 @@ import (
 const MaxFileBytes = 64 << 20
 
 var (
-	// ErrLocked says that the target refuses to remove a file now.
-	ErrLocked = errors.New("the file can't be removed now")
+	// ErrLocked says that a lock keeps a file for now.
+	ErrLocked = errors.New("the file is locked")
+	// ErrRefused says that the target will never remove a file for this user.
+	ErrRefused = errors.New("the target refuses to remove files")
 	// ErrTooLarge says that a file is longer than MaxFileBytes.
 	ErrTooLarge = errors.New("the file is too large")
 )
@@ -37,16 +40,46 @@ type Target interface {
 	Get(ctx context.Context, name string) ([]byte, error)
 	// List yields all files below a directory, which need not exist.
 	List(ctx context.Context, dir string) iter.Seq2[File, error]
-	// Remove frees a file's space. A missing file is no error. Errors: ErrLocked.
+	// Remove frees a file's space. A missing file is no error. Errors: ErrLocked, ErrRefused.
 	Remove(ctx context.Context, name string) error
 	// String names the target for people.
 	String() string
 }
 
+// Warnings are what an operator has to know about a target. Each is "" if there is nothing to say.
+type Warnings struct {
+	Tampered    string // somebody has deleted or overwritten files
+	Unprotected string // that would go unnoticed
+}
+
+// TakeWarnings returns what the calls since the last TakeWarnings have found.
+func TakeWarnings(t Target) (taken Warnings) {
+	if b, ok := t.(*Bucket); ok {
+		b.warnings.note(func(w *Warnings) { taken, *w = *w, Warnings{} })
+	}
+	return taken
+}
+
+type sharedWarnings struct {
+	mu sync.Mutex
+	Warnings
+}
+
+func (s *sharedWarnings) note(change func(*Warnings)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.Warnings)
+}
+
+func (s *sharedWarnings) get() (now Warnings) {
+	s.note(func(w *Warnings) { now = *w })
+	return now
+}
+
 // Open returns the target at a directory's path, or at s3://bucket/prefix. It touches nothing there.
 func Open(place string, s3 S3Config) (Target, error) {
 	if path, ok := strings.CutPrefix(place, "s3://"); ok {
-		return openBucket(path, s3)
+		return openBucket(path, s3, stallTime)
 	}
 	if place == "" || strings.Contains(place, "://") {
 		return nil, fmt.Errorf("%q is no target: give a directory, or s3://bucket/prefix", place)
