@@ -88,7 +88,7 @@ func (o *object) restore(id string) error {
 	}
 	if state, _ := o.s3.Versioning(o.asking, o.bucket); state != gateway.Enabled && !o.isConfirmed() { // an unknown state may be Suspended
 		o.ask(panel{Title: "Restore this version?", Button: "Restore",
-			Help: "While versioning is suspended, the restored copy replaces the version “null” for good. Enable versioning first to keep that version."}, o.objectLink())
+			Help: "While versioning is suspended, the restored copy replaces the version “null” permanently. Enable versioning first to keep that version."}, o.objectLink())
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(o.ctx, copyTimeout)
@@ -113,11 +113,11 @@ func (o *object) deleteVersion(id string) error {
 	if o.param("step") == "unmark" {
 		return o.done(next, notice{Text: "The delete marker was removed."})
 	}
-	return o.done(next, notice{Text: "The version was deleted for good."})
+	return o.done(next, notice{Text: "The version was deleted permanently."})
 }
 
 func (o *object) askToDeleteVersion(id string) error {
-	box := panel{Title: "Delete this version for good?", Button: "Delete for good",
+	box := panel{Title: "Delete this version permanently?", Button: "Delete permanently",
 		Help:  "Nobody can undo this. If this is the current version, the next older version becomes current.",
 		Facts: []fact{{Name: "Object", Value: o.key}, {Name: "Version", Value: id}}}
 	switch header, err := o.head(id); {
@@ -142,11 +142,11 @@ func (p *place) deletionEffect() string {
 	const back = " “Show deleted” in the list of objects leads to the versions."
 	switch state, err := p.s3.Versioning(p.asking, p.bucket); {
 	case err != nil:
-		return "Unless the bucket has versioning, the objects are deleted for good."
+		return "Unless the bucket has versioning, the objects are deleted permanently."
 	case state == gateway.Enabled:
 		return "This bucket has versioning: deleted objects are only hidden, and their versions still use space." + back
 	case state == gateway.Suspended:
-		return "Versioning is suspended: the version “null” of each object is deleted for good. Other versions are only hidden." + back
+		return "Versioning is suspended: the version “null” of each object is deleted permanently. Other versions are only hidden." + back
 	}
 	return "The console can't undo this."
 }

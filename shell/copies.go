@@ -52,7 +52,7 @@ var copyCommands = []Spec{
 		New:     func() Command { return new(volumeForget) },
 	},
 	{
-		Name: "server.drain", Args: "server", Short: "Move everything off a volume server, so that it can be stopped for good.",
+		Name: "server.drain", Args: "server", Short: "Move everything off a volume server, so that you can remove it.",
 		Long: "The server gets no new data meanwhile. If you interrupt the command, the drain continues until the leader changes.\n" +
 			"The drain is refused if the other servers have too little free space. Shards move too, and each needs a server\n" +
 			"without another shard of its volume.",

@@ -214,7 +214,7 @@ type erasureGiveUp struct {
 
 func (c *erasureGiveUp) Flags(f *Flags) {
 	c.oneVolume.Flags(f)
-	f.List(&c.lost, "lost", "The servers that are lost for good, each as host:port. Needed to destroy locked versions.", completeServers)
+	f.List(&c.lost, "lost", "The servers that are lost permanently, each as host:port. Needed to destroy locked versions.", completeServers)
 	c.consent.Flags(f)
 	c.output.Flags(f)
 }

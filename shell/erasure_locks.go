@@ -113,5 +113,5 @@ func (c *erasureGiveUp) checkLost(ctx context.Context, e *Env, v *client.Volume,
 		return nil
 	}
 	return fmt.Errorf("nothing was deleted, because that could destroy locked versions that come back with the servers that are down. "+
-		"Start these servers. Only if they are lost for good, add -lost=%s", strings.Join(silent, ","))
+		"Start these servers. Only if they are lost permanently, add -lost=%s", strings.Join(silent, ","))
 }

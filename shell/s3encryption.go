@@ -192,7 +192,7 @@ func (c *kmsDelete) Flags(f *Flags) {
 
 func (c *kmsDelete) Run(ctx context.Context, e *Env) error {
 	if c.force {
-		if err := c.obtain(ctx, e, "This deletes the key "+c.name+". All objects and versions that it encrypts become unreadable for good"); err != nil {
+		if err := c.obtain(ctx, e, "This deletes the key "+c.name+". All objects and versions that it encrypts become unreadable permanently"); err != nil {
 			return err
 		}
 	}

@@ -21,7 +21,7 @@ var storeCommands = []Spec{
 		New:     func() Command { return new(storeList) },
 	},
 	{
-		Name: "store.forget", Args: "id", Short: "Give up a metadata store that is gone for good.",
+		Name: "store.forget", Args: "id", Short: "Give up a metadata store that is gone permanently.",
 		Long: "The warning about the store ends, and an empty store may take its place. Nothing is deleted: the chunks of its\n" +
 			"files stay on the volumes. If a server starts with the store again, the store is known again.",
 		Example: "store.forget 5f0c2a9e41d7b386", Complete: completeStores,

@@ -87,7 +87,7 @@ func (u *KeyUse) refusal(name string, force bool) error {
 	case u.DefaultOf != "":
 		return fmt.Errorf("%w: %s is the default of the bucket %s: change that with s3.bucket.encryption", ErrKeyInUse, name, u.DefaultOf)
 	case u.Versions > 0 && !force:
-		return fmt.Errorf("%w: objects, versions or uploads need %s, such as %q (%d in all). With -force they become unreadable for good",
+		return fmt.Errorf("%w: objects, versions or uploads need %s, such as %q (%d in all). With -force they become unreadable permanently",
 			ErrKeyInUse, name, u.Example, u.Versions)
 	}
 	return nil

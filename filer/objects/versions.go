@@ -195,7 +195,7 @@ func (v Versions) Change(ctx context.Context, bucket, key, versionID string, opt
 
 // DeleteOptions say what is deleted, and on which conditions.
 type DeleteOptions struct {
-	VersionID string // the version to delete for good. With "" a bucket that keeps versions gets a delete marker
+	VersionID string // the version to delete permanently. With "" a bucket that keeps versions gets a delete marker
 	Overrides
 	// Check, unless nil, judges the version or the current object, which is nil if there is none. Its error ends the deletion.
 	Check func(now *Object) error

@@ -84,7 +84,7 @@ func (s statement) isPublic() bool {
 	return !s.deny && !s.principals.isNamed() && !slices.ContainsFunc(s.conditions, func(c condition) bool { return c.isNarrow() })
 }
 
-// A question is what a policy is asked.
+// A question names the identity and the resource for which a policy is evaluated.
 type question struct {
 	who         *Identity
 	bucket, key string

@@ -50,7 +50,7 @@ type Side struct {
 // Migration is one run of the command.
 type Migration struct {
 	From, To Side
-	// Say is told the steps and the progress, a sentence each.
+	// Say is called with one sentence for each step, and for the progress within a step.
 	Say func(string)
 }
 

@@ -44,7 +44,7 @@ type Options struct {
 	Blobs Blobs // nil: the entries are only counted, and the lines are of no use
 	// CheckPolicy refuses a bucket's policy that gateways can't evaluate.
 	CheckPolicy func(text []byte, bucket string) error
-	Refused     func(why string) // is told of each thing that does not come over; may be nil
+	Refused     func(why string) // is called for each entry that is not converted; may be nil
 }
 
 // maxEntryBytes bounds an entry, and so the memory that a damaged file takes. A list of chunks has 10,000 at most there

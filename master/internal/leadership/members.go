@@ -50,7 +50,7 @@ func ReportMembers(store *raftstore.Store) []MemberReport {
 func Advise(members []MemberReport, led bool) (advice []string) {
 	voters, missing, orElse := 0, 0, ""
 	if led {
-		orElse = ", or remove it with cluster.remove if it is gone for good"
+		orElse = ", or remove it with cluster.remove if it is gone permanently"
 	}
 	for _, m := range members {
 		if m.Voter {
@@ -74,7 +74,7 @@ func Advise(members []MemberReport, led bool) (advice []string) {
 		}
 	}
 	if !led && voters-missing <= voters/2 {
-		advice = append(advice, fmt.Sprintf("%d of the %d masters that vote must be up: if too many are lost for good, weed master.recover creates a new cluster from a "+
+		advice = append(advice, fmt.Sprintf("%d of the %d masters that vote must be up: if too many are lost permanently, weed master.recover creates a new cluster from a "+
 			"remaining master (weed recover for a weed server)", voters/2+1, voters))
 	}
 	return advice

@@ -82,14 +82,14 @@ func (rc *Controller) WhatIsAwaited() string {
 	servers := rc.Awaited()
 	if unheard := rc.term.AddressesOf(rc.unheard()); len(servers) == 0 && len(unheard) > 0 {
 		return fmt.Sprintf("the masters were recovered, and serve volumes of several copies when %d more volume servers have reported: %s. Start them, "+
-			"or run server.giveup in weed shell for each that is gone for good", len(unheard), strings.Join(unheard[:min(len(unheard), maxListed)], " "))
+			"or run server.giveup in weed shell for each that is gone permanently", len(unheard), strings.Join(unheard[:min(len(unheard), maxListed)], " "))
 	}
 	if len(servers) == 0 {
 		return ""
 	}
 	some := strings.Join(servers[:min(len(servers), maxListed)], " ")
 	return fmt.Sprintf("the masters have lost their records, and wait for %d volume servers that others remember: %s. Start them, or run "+
-		"server.giveup in weed shell for each that is gone for good", len(servers), some)
+		"server.giveup in weed shell for each that is gone permanently", len(servers), some)
 }
 
 // Remember accepts the memory of a server that comes from a cluster whose records this cluster does not have.

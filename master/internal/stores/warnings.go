@@ -67,7 +67,7 @@ func (c *Controller) review() {
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
 	if len(unused) > 0 && len(used) > 0 && c.term.Now().Sub(c.term.Started) >= silence {
 		warn(wire.StoreMissing, "No server uses a metadata store that has held entries", unused,
-			"Its files and objects can't be read. Start its server, or restore the store from a backup. If it is gone for good, run store.forget "+
+			"Its files and objects can't be read. Start its server, or restore the store from a backup. If it is gone permanently, run store.forget "+
 				unused[0].ID+" in weed shell.")
 	}
 	if len(used) > 1 {
