@@ -100,11 +100,7 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 
 // openGateway returns a client of the filer that a gateway serves on its own port.
 func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
-	address := s.findGateway(ctx)
-	if _, rest, isURL := strings.Cut(address, "://"); isURL {
-		address = strings.TrimSuffix(rest, "/")
-	}
-	f, err := s.open(address, s.gatewayNamed)
+	f, err := s.open(hostPortOf(s.findGateway(ctx)), s.gatewayNamed)
 	if err != nil {
 		return nil, err
 	}
@@ -116,21 +112,29 @@ func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
 
 // open returns a client of the filer at an address. named says that a person has chosen the address.
 func (s *shellServers) open(address string, named bool) (*filer.Client, error) {
-	login := shell.Login(s.masters, s.secret)
-	return filer.New(filer.Config{Address: address, Trust: s.known.Trust, TLS: s.known.TLS, Login: func(ctx context.Context) (string, string, error) {
-		// In an open cluster anybody can claim to be a filer, and the key is sent as it is.
-		if host, _, _ := net.SplitHostPort(address); !named && !node.IsLoopback(host) {
-			return "", "", errors.New("the server at " + address + " asks for a key: if you trust it, name it with -filer=" + address)
+	return filer.New(filer.Config{Address: address, Trust: s.known.Trust, TLS: s.known.TLS,
+		Login: func(ctx context.Context) (string, string, error) { return s.login(ctx, address, named) }})
+}
+
+// mayGetKey reports whether a server may be sent a key. In an open cluster anybody can claim to be a filer, and the key is sent as it is.
+func mayGetKey(address string, named bool) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return named || node.IsLoopback(host)
+}
+
+// login finds a key for the server at an address, which has asked for one.
+func (s *shellServers) login(ctx context.Context, address string, named bool) (accessKey, secret string, err error) {
+	if !mayGetKey(address, named) {
+		return "", "", errors.New("the server at " + address + " asks for a key: if you trust it, name it with -filer=" + address)
+	}
+	accessKey, secret, err = shell.Login(s.masters, s.secret)(ctx)
+	if err != nil { // the filer may know other keys than the masters
+		if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
+			return own, secret, nil
 		}
-		key, secret, err := login(ctx)
-		if err != nil { // the filer may know other keys than the masters
-			if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
-				return own, secret, nil
-			}
-			err = fmt.Errorf("%w. %s and %s may also hold a key", err, node.KeyVariables[0][0], node.KeyVariables[0][1])
-		}
-		return key, secret, err
-	}})
+		err = fmt.Errorf("%w. %s and %s may also hold a key", err, node.KeyVariables[0][0], node.KeyVariables[0][1])
+	}
+	return accessKey, secret, err
 }
 
 func (s *shellServers) close() error {

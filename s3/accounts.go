@@ -70,6 +70,9 @@ func (c *exchange) serveAccountCall() {
 	}
 	httpx.SetCaller(c.http, who)
 	httpx.Concerns(c.http, ic.Concerns())
+	if c.span != nil {
+		c.describeAccountCall(ic, err, body)
+	}
 	c.server.metrics.count(c.method(), status)
 }
 
@@ -105,6 +108,7 @@ func (c *exchange) answerAccountCall(ic *iam.Call) (_ []byte, err error) {
 		ic.AccessKey, ic.Token = strings.Clone(accessKey), strings.Clone(signature.SessionToken(&c.Call))
 		ic.Who = c.server.keys.Of(auth.WithToken(ic.AccessKey, ic.Token))
 	}
+	c.span.Checked()
 	ctx, cancel := context.WithTimeout(c.Ctx, accountCallTimeout)
 	defer cancel()
 	body, err := c.server.accounts.Serve(ctx, ic)

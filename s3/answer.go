@@ -54,6 +54,9 @@ func (c *exchange) fail(err error) {
 func (c *exchange) LateError(err error) []byte {
 	e := s3err.From(reply.S3Error(err))
 	c.logFailure(e.Code.Status(), err)
+	if c.span != nil {
+		c.span.Fail(c.reason(err))
+	}
 	return e.AppendXML(nil, c.path(), c.id)
 }
 
@@ -93,6 +96,7 @@ func refuse(ctx *fasthttp.RequestCtx, status int, why string) {
 	case why == httpx.EndedEarlyText:
 		code = s3err.IncompleteBody
 	}
+	httpx.Span(ctx).Fail(why)
 	id := httpx.Trace(ctx)
 	_, body := s3err.Answer(code.Because("%s", why), "", "", id)
 	ctx.Response.Header.Set("x-amz-request-id", id)

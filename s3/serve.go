@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/bucket/events"
+	"weed/internal/cluster/live"
 	"weed/internal/cluster/trace"
 	"weed/internal/http/httpx"
 	"weed/s3/internal/call"
@@ -25,6 +26,7 @@ type exchange struct {
 	server *Server
 	http   *fasthttp.RequestCtx
 	id     string
+	span   *live.Span    // nil unless the request is traced
 	counts *bucketCounts // nil unless the bucket exists
 
 	wrongLogin   httpx.Caller // has an Err if the signature is wrong
@@ -69,8 +71,8 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 
 func (s *Server) newExchange(ctx *fasthttp.RequestCtx) *exchange {
 	c := exchanges.Get().(*exchange)
-	c.id = httpx.Trace(ctx)
-	c.server, c.http, c.Ctx, c.Now, c.Client = s, ctx, trace.With(s.life, c.id), s.now(), httpx.ClientOf(ctx)
+	c.id, c.span = httpx.Trace(ctx), httpx.Span(ctx)
+	c.server, c.http, c.Ctx, c.Now, c.Client = s, ctx, trace.With(c.span.With(s.life), c.id), s.now(), httpx.ClientOf(ctx)
 	c.TLS = httpx.ClientTLS(ctx)
 	c.Rights, c.Reply, c.Document.Parsers = rights.New(c.Ctx, &c.Attempt, s.buckets), reply.To(ctx, c), s.parsers
 	return c
@@ -84,6 +86,9 @@ func (c *exchange) finish(err error) {
 	c.answerOrigin()
 	c.Reply.Set("x-amz-request-id", c.id)
 	c.audit()
+	if c.span != nil {
+		c.describe(err)
+	}
 	c.server.metrics.count(c.Method, c.http.Response.StatusCode())
 	c.counts.count(c.http)
 }
@@ -120,6 +125,7 @@ func (c *exchange) serve() error {
 		// Every change gets its origin, also in a bucket without event rules, because the cached rules may be stale.
 		c.Ctx = events.With(c.Ctx, events.Origin{Who: c.Who.Name, Addr: c.Client.Addr, Intent: op.Event})
 	}
+	c.span.Checked()
 	return op.Serve(&c.Request)
 }
 

@@ -22,6 +22,7 @@ import (
 	"weed/s3/internal/call"
 	"weed/s3/internal/iam"
 	"weed/s3/internal/settings"
+	"weed/s3/keyring"
 	"weed/s3/request"
 	"weed/s3/signature"
 )
@@ -39,6 +40,7 @@ type Server struct {
 	keys     Keys
 	verifier *signature.Verifier
 	accounts *iam.Service
+	ring     *keyring.Ring // may be nil
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler
 	console  fasthttp.RequestHandler // may be nil
@@ -78,7 +80,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		guard.Users = users
 	}
 	cfg.Guard = &guard
-	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, listener: deps.Listener,
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{}),
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
@@ -115,7 +117,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() { s.makeBuckets(beside) })
 	err := httpx.New(s.withFiler(httpx.Config{
 		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
-		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Refuse: refuse, Logger: s.log,
+		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Traced: true, Refuse: refuse, Logger: s.log,
 		Registry: s.metrics.registry, Unhandled: func(ctx *fasthttp.RequestCtx) { s.metrics.count(string(ctx.Method()), ctx.Response.StatusCode()) },
 	})).Serve(ctx, ln)
 	stop()

@@ -87,6 +87,12 @@ func (r *Ring) Secret(accessKey string) (secret string, found bool) {
 	return "", false
 }
 
+// Stores reports whether the masters keep an access key, even if it is disabled or has expired.
+func (r *Ring) Stores(accessKey string) bool {
+	_, kept := r.now.Load().credential(accessKey)
+	return kept
+}
+
 // Of returns the identity of an access key, and for "", a disabled and an unknown one that of everybody.
 func (r *Ring) Of(accessKey string) *access.Identity {
 	if key, token := auth.CutToken(accessKey); token != "" {

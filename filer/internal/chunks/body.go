@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
+	"weed/internal/cluster/live"
 	"weed/internal/task/outage"
 )
 
@@ -71,6 +72,9 @@ var brokenOff = outage.Kind{Began: "a response was interrupted", Level: slog.Lev
 func (b *contentBody) moved(n int64, err error) {
 	b.left -= n
 	b.owner.getBytes.Add(uint64(n))
+	if b.span != nil && err != nil && err != io.EOF {
+		b.span.Fail("the content could not be read: " + err.Error())
+	}
 	if err != nil && err != io.EOF && b.gone == nil && b.name != "" && b.ctx.Err() == nil {
 		b.owner.cfg.Troubles.Note(&brokenOff, b.name, err, "path", b.name)
 	}
@@ -120,6 +124,9 @@ func NameBody(body io.ReadCloser, name string) {
 
 // ReadSmall reads a chunk that is a whole blob into buf.
 func (s *Store) ReadSmall(ctx context.Context, chunks []codec.Chunk, buf []byte) ([]byte, error) {
+	span := live.Of(ctx)
+	span.Enter(live.Blobs)
+	defer span.Leave(live.Blobs)
 	defer s.Hold(chunks).Release()
 	c := &chunks[0]
 	data, err := s.cfg.Client.GetBytes(ctx, c.FID.String(), buf)

@@ -13,6 +13,7 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
+	"weed/internal/cluster/live"
 	"weed/internal/task/pause"
 )
 
@@ -69,7 +70,8 @@ type Reader struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	owner  *Store
-	pieces []piece // the remaining pieces; the first is being read
+	span   *live.Span // nil unless the request is traced
+	pieces []piece    // the remaining pieces; the first is being read
 	now    source
 	next   chan opened // delivers pieces[1]; nil if that piece was not requested yet
 }
@@ -87,7 +89,9 @@ type source interface {
 
 // OpenReader opens length bytes from start. On success the first bytes are already in flight.
 func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, length int64) (*Reader, error) {
-	r := &Reader{owner: s}
+	r := &Reader{owner: s, span: live.Of(ctx)}
+	r.span.Enter(live.Blobs)
+	defer r.span.Leave(live.Blobs)
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	var at int64
 	for i := range chunks {
@@ -144,6 +148,8 @@ func (r *Reader) Read(b []byte) (int, error) {
 // move calls take to consume up to most bytes of the current source, and returns the number of bytes consumed. If a connection breaks, move
 // reconnects, to another replica if there is one.
 func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, error) {
+	r.span.Enter(live.Blobs)
+	defer r.span.Leave(live.Blobs)
 	for failures := 0; ; {
 		if len(r.pieces) == 0 {
 			return 0, io.EOF

@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/internal/buffers"
+	"weed/internal/cluster/live"
 	"weed/internal/http/upload"
 	"weed/internal/task/lanes"
 )
@@ -26,6 +27,9 @@ var ErrSource = errors.New("the body ended early: send it again")
 // Write cuts the bytes of r into chunks and uploads them. After an error there is nothing to settle: the uploaded chunks are abandoned. declared is
 // the expected length, or -1 if it is unknown. It affects only the sizes of buffers and chunks.
 func (s *Store) Write(ctx context.Context, r io.Reader, declared int64, at Placement, chunkBytes int64, mime string) (Pending, error) {
+	span := live.Of(ctx)
+	span.Enter(live.Blobs)
+	defer span.Leave(live.Blobs)
 	if held, ok := r.(*heldBody); ok {
 		guessed := guess(mime, held.data)
 		in, err := s.writeOne(ctx, held.data, hashing{}, at, mime+guessed)

@@ -72,6 +72,7 @@ func (a *Server) serveBucket(r *call, path store.Path, dir bool) bool {
 	}
 	if err == nil {
 		c.noteOrigin()
+		r.span.Checked()
 		err = serve()
 	}
 	if err != nil {

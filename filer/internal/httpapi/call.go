@@ -15,6 +15,7 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/cluster/live"
 	"weed/internal/cluster/trace"
 	"weed/internal/http/field"
 	"weed/internal/http/httpx"
@@ -27,6 +28,7 @@ const mimeJSON = "application/json"
 type call struct {
 	http      *fasthttp.RequestCtx
 	ctx       context.Context // ends with the filer, not with the connection: a client may half-close and still read the response
+	span      *live.Span      // nil unless the request is traced
 	method    string
 	path      string     // decoded
 	rawQuery  string     // as it was sent
@@ -41,7 +43,8 @@ type call struct {
 
 // newCall parses the request line. All work for the request ends with ctx.
 func newCall(ctx context.Context, req *fasthttp.RequestCtx) *call {
-	r := &call{http: req, ctx: trace.With(ctx, httpx.Trace(req)), method: methodOf(req.Method())}
+	span := httpx.Span(req)
+	r := &call{http: req, span: span, ctx: trace.With(span.With(ctx), httpx.Trace(req)), method: methodOf(req.Method())}
 	path, query, _ := strings.Cut(string(req.Request.Header.RequestURI()), "?")
 	if _, rest, full := strings.Cut(path, "://"); full && path[0] != '/' { // absolute form, as sent to proxies
 		_, path, _ = strings.Cut(rest, "/")

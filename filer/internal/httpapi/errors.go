@@ -176,6 +176,9 @@ func (a *Server) fail(r *call, err error) {
 		return
 	}
 	row := ErrorTable.Find(err)
+	if r.span != nil {
+		r.traceFailure(row.Status, err)
+	}
 	if row.Logged {
 		a.Troubles.Note(&requestFailed, failure{r.method, r.path, row}, err, "method", r.method, "path", r.path)
 	} else if errors.Is(err, store.ErrFull) {

@@ -23,7 +23,7 @@ const maxHeadBytes = 256 << 10
 func (a *Server) Serve(ctx context.Context, ln net.Listener) error {
 	return httpx.New(httpx.Config{
 		Name: "filer", Handler: a.Handle, Expect: a.Expect, IdleTimeout: a.cfg.IdleTimeout, DrainTimeout: a.cfg.DrainTimeout,
-		MaxConns: a.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: a.cfg.Guard, NamesAreFree: true, Access: a.rights.access, Logger: a.Log,
+		MaxConns: a.cfg.MaxConns, MaxHeadBytes: maxHeadBytes, Guard: a.cfg.Guard, NamesAreFree: true, Traced: true, Access: a.rights.access, Logger: a.Log,
 		Registry: a.cfg.Registry, Unhandled: func(ctx *fasthttp.RequestCtx) { a.metrics.count(string(ctx.Method()), ctx.Response.StatusCode()) },
 	}).Serve(ctx, ln)
 }
@@ -47,12 +47,16 @@ func (a *Server) Expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 }
 
 func (a *Server) route(r *call) {
+	if r.span != nil {
+		r.nameSpan()
+	}
 	if r.malformed != nil && (r.path == "" || !isRead(r.method)) {
 		a.fail(r, r.malformed)
 		return
 	}
 	if page, ok := pages[r.path]; ok {
 		if (page.open || a.cfg.Guard.Demand(r.http, page.right)) && httpx.AllowOnly(r.http, page.methods...) {
+			r.span.Checked()
 			page.serve(adminRoutes{a}, r)
 		}
 		return
@@ -85,6 +89,7 @@ func (a *Server) route(r *call) {
 		a.fail(r, err)
 		return
 	}
+	r.span.Checked()
 	switch r.method {
 	case http.MethodGet, http.MethodHead:
 		readRoutes{a}.get(r, path, dir)

@@ -65,6 +65,7 @@ func (a tusRoutes) serveTus(r *call) bool {
 	if open && version == tusVersion {
 		err = a.mayUpload(r, id)
 	}
+	r.span.Checked()
 	switch {
 	case err != nil:
 	case version != tusVersion:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/cluster/live"
 	"weed/internal/http/tcpwatch"
 	"weed/internal/http/zerocopy"
 	"weed/internal/security/trust"
@@ -63,6 +64,7 @@ type conn struct {
 
 	began    time.Time // when the first byte of the request was read
 	exchange exchange
+	span     *live.Span  // nil unless somebody listened when the request began
 	token    *trust.Memo // nil until a request needs a token
 
 	tail io.ReadCloser // of the last answer, see Unsized
@@ -91,10 +93,14 @@ func connState(nc net.Conn, state fasthttp.ConnState) {
 	switch state {
 	case fasthttp.StateActive:
 		c.phase, c.unread, c.headBy, c.windowBy = phaseHead, false, 0, 0
-		c.began = time.Now()
+		c.began, c.span = time.Now(), nil
+		if c.srv.hub.Listening() {
+			c.span = live.Begin(c.began)
+		}
 		c.idle.Store(false)
 		c.out.Hurry(false)
 	case fasthttp.StateIdle:
+		c.endSpan()
 		c.phase, c.idleSince = phaseIdle, c.srv.clock.now()
 		c.idle.Store(true)
 	}
@@ -133,6 +139,10 @@ func (c *conn) Read(p []byte) (int, error) {
 		n := copy(p, c.again)
 		c.again = c.again[n:]
 		return n, nil
+	}
+	if c.span != nil {
+		c.span.Enter(live.Client)
+		defer c.span.Leave(live.Client)
 	}
 	switch c.phase {
 	case phaseIdle:
@@ -256,9 +266,14 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	if c.rereading {
 		return len(p), nil
 	}
+	c.span.Enter(live.Client)
 	c.out.Begin()
 	n, err = c.TCPConn.Write(p)
 	c.out.End()
+	c.span.Leave(live.Client)
+	if err != nil {
+		c.span.Fail("the client did not take the whole response")
+	}
 	return n, err
 }
 
@@ -268,7 +283,8 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	if !ok {
 		lr = &io.LimitedReader{R: r, N: 1<<63 - 1}
 	}
-	if body, ok := lr.R.(Relay); ok {
+	// In a relay the kernel waits for both ends, so a trace could not tell a slow client from a slow volume server.
+	if body, ok := lr.R.(Relay); ok && c.span == nil {
 		return c.relay(body, lr)
 	}
 	if _, ok := lr.R.(*os.File); !ok {
@@ -325,6 +341,7 @@ func (c *conn) Close() error {
 	if c.tail != nil {
 		c.sendTail(c)
 	}
+	c.endSpan()
 	if c.unread {
 		c.linger()
 	}

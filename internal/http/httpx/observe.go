@@ -44,6 +44,9 @@ func (s *Server) observe(ctx *fasthttp.RequestCtx) {
 	if g := s.cfg.Guard; g != nil && g.AccessLog != nil {
 		s.logAccess(ctx, took)
 	}
+	if c.span != nil {
+		s.describe(ctx, c)
+	}
 }
 
 // observer measures and logs how long requests take.

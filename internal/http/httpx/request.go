@@ -22,7 +22,9 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	defer s.observe(ctx) // last, so that it sees the response to a panic
 	defer s.recovered(ctx)
 	if s.refuse(ctx) == 0 && !s.cfg.Guard.preflight(ctx) {
-		s.cfg.Handler(ctx)
+		if !s.serveTrace(ctx) {
+			s.cfg.Handler(ctx)
+		}
 	} else {
 		s.cfg.Unhandled(ctx)
 	}
@@ -160,6 +162,7 @@ func (s *Server) malformed(ctx *fasthttp.RequestCtx, err error) {
 		status, text = fasthttp.StatusBadRequest, "malformed HTTP request: check the request line and the headers"
 	}
 	ctx.Response.SkipBody = ctx.IsHead()
+	Span(ctx).Fail(text)
 	s.cfg.Refuse(ctx, status, text)
 	s.cfg.Unhandled(ctx)
 	s.observe(ctx)

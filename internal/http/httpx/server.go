@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/cluster/live"
 	"weed/internal/http/tcpwatch"
 )
 
@@ -53,6 +54,8 @@ type Config struct {
 	Expect func(ctx *fasthttp.RequestCtx) (wanted bool)
 	// NamesAreFree says that no path needs a listed address for reading: all of them are names that users chose.
 	NamesAreFree bool
+	// Traced says that administrators may follow the requests at live.Path.
+	Traced bool
 	// Signed says that the handler checks a signature of each request: Guard's list of addresses does not count.
 	Signed bool
 	// Changes reports whether a request belongs into the audit log. Default: those for which IsRead is false.
@@ -83,6 +86,7 @@ type Server struct {
 	tls      *tls.Config      // see tlsConfig
 	clock    clock
 	observer *observer
+	hub      live.Hub
 	watch    *tcpwatch.Watch
 	draining atomic.Bool
 	rejects  chan struct{} // slots of connections being told 503
@@ -294,6 +298,7 @@ func (s *Server) serveConn(c *conn) {
 		if c.rereading {
 			err = c.serveWide()
 		}
+		c.endSpan()
 		if !c.parked {
 			if err != nil {
 				s.log.Debug("connection ended", "peer", c.RemoteAddr(), "err", err)
@@ -307,6 +312,7 @@ func (s *Server) serveConn(c *conn) {
 // drain lets running requests finish and closes everything else.
 func (s *Server) drain() {
 	s.draining.Store(true)
+	s.hub.Close()
 	s.mu.Lock()
 	for c := range s.conns {
 		// A request that has already arrived is still answered.

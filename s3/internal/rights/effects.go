@@ -22,11 +22,11 @@ var askedBy = map[string]string{effect.PutObjectTagging: "x-amz-tagging", effect
 func (j *Judge) permit(in *settings.Bucket, e *effect.Effect, facts access.Facts, found *objects.Object) error {
 	refused := effect.Judge(e, func(op string) bool {
 		q := question{in: in, op: request.Operation(op), key: e.Key, version: e.Version, facts: facts, object: found}
-		if allowed := q.ask(j.Who).allowed; !allowed || op != effect.GetObject && op != effect.GetObjectTagging {
+		if allowed := j.ask(&q).allowed; !allowed || op != effect.GetObject && op != effect.GetObjectTagging {
 			return allowed
 		}
 		q.facts = j.facts.factsOfRead(facts)
-		return q.ask(j.Who).allowed
+		return j.ask(&q).allowed
 	})
 	switch {
 	case refused == nil:
@@ -63,7 +63,7 @@ func (j *Judge) PermitPlan(prefix string) error {
 		op = request.ListObjectsV2
 	}
 	q := question{in: j.In, op: op, key: prefix, facts: assuming{&j.facts, map[string]string{"s3:prefix": prefix}}}
-	if !q.ask(j.Who).allowed {
+	if !j.ask(&q).allowed {
 		return s3err.AccessDenied.For("the response shows keys, so it needs the right to %s", op)
 	}
 	return nil
@@ -100,7 +100,7 @@ func (j *Judge) PermitSettings(b *objects.Bucket, defaultOwnership string) error
 // AdmitSource is the first check of a copy's source, before the source is read. The copy calls PermitOn when it has the object.
 func (j *Judge) AdmitSource(in *settings.Bucket, key, version string) error {
 	q := question{in: in, op: request.GetObject, key: key, version: version, facts: ofSource{Facts: &j.facts, early: true}}
-	if v, owner := q.ask(j.Who), j.Get("x-amz-source-expected-bucket-owner"); owner != "" && owner != in.Owner || !v.allowed && !q.mayChangeWithACL(v) {
+	if v, owner := j.ask(&q), j.Get("x-amz-source-expected-bucket-owner"); owner != "" && owner != in.Owner || !v.allowed && !q.mayChangeWithACL(v) {
 		return s3err.AccessDenied
 	}
 	return nil

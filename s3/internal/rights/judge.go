@@ -39,6 +39,7 @@ type Judge struct {
 	*Attempt
 	facts    requestFacts
 	confirms LateFacts // the handler calls Confirm when it knows these
+	last     refused
 }
 
 // New returns the judge of an attempt, which the caller may fill in later. ctx must not be one of objects.Judged: reading a fact
@@ -62,6 +63,7 @@ func (j *Judge) FormAsks(tags map[string]string) {
 // Begin starts the checks in j.In, and discards the results for other settings. confirms are the facts that the handler learns later.
 func (j *Judge) Begin(confirms LateFacts) {
 	j.confirms, j.facts.provisional, j.facts.undecided = confirms, false, nil
+	j.last = refused{}
 }
 
 // Allowed reports whether the client may do op in this bucket. For listings key is their prefix.
@@ -73,7 +75,7 @@ func (j *Judge) AllowedVersion(op request.Operation, key, version string) bool {
 	if key == j.Key {
 		q.object = j.facts.subject
 	}
-	return q.ask(j.Who).allowed
+	return j.ask(&q).allowed
 }
 
 // ownQuestion returns the question whether the client may do the request's own operation.
@@ -92,7 +94,7 @@ func (j *Judge) ownQuestion() question {
 func (j *Judge) Admit() bool {
 	q := j.ownQuestion()
 	j.facts.deferring = j.confirms
-	a := q.ask(j.Who)
+	a := j.ask(&q)
 	j.facts.deferring = 0
 	if !a.allowed && j.confirms&OfObject != 0 && q.mayChangeWithACL(a) {
 		j.facts.provisional = true
@@ -137,7 +139,7 @@ func (j *Judge) Refusal(cache *settings.Cache) error {
 	q := j.ownQuestion()
 	j.facts.deferring = j.confirms // as in Admit
 	defer func() { j.facts.deferring = 0 }()
-	if v := q.ask(j.Who); j.Signer != "" && v.Denied() {
+	if v := j.ask(&q); j.Signer != "" && v.Denied() {
 		return s3err.AccessDenied.Because("%s", v.Refusal(j.Who, q.op, q.target(), j.Bucket, j.Key))
 	}
 	return j.Denied()
@@ -169,7 +171,7 @@ func (j *Judge) MayList(key string) bool {
 	dir := key[:strings.LastIndexByte(key, '/')+1]
 	for _, l := range []struct{ prefix, delimiter string }{{"", ""}, {key, ""}, {key, "/"}, {dir, ""}, {dir, "/"}} {
 		facts := assuming{&j.facts, map[string]string{"s3:prefix": l.prefix, "s3:delimiter": l.delimiter}}
-		if q := (question{in: j.In, op: request.ListObjectsV2, key: l.prefix, facts: facts}); q.ask(j.Who).allowed {
+		if q := (question{in: j.In, op: request.ListObjectsV2, key: l.prefix, facts: facts}); j.ask(&q).allowed {
 			return true
 		}
 	}

@@ -1,0 +1,36 @@
+package rights
+
+import (
+	"fmt"
+
+	"weed/s3/internal/settings"
+	"weed/s3/request"
+)
+
+// refused is a question whose answer was no. The zero value is none.
+type refused struct {
+	in  *settings.Bucket
+	op  request.Operation
+	key string
+	by  verdict
+}
+
+// ask answers a question about the client, and remembers a refusal for the trace.
+func (j *Judge) ask(q *question) verdict {
+	v := q.ask(j.Who)
+	if !v.allowed {
+		j.last = refused{q.in, q.op, q.key, v}
+	} else if j.last.op == q.op && j.last.key == q.key { // with more facts it is allowed after all
+		j.last = refused{}
+	}
+	return v
+}
+
+// LastRefusal says which right the client was last refused, and why, in the words of Explain. It returns "" if none was refused.
+func (j *Judge) LastRefusal() string {
+	r := &j.last
+	if r.in == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s on %q: %s", r.op, r.in.Name+"/"+r.key, r.by.Reason())
+}
