@@ -155,6 +155,21 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
+func TestLostShardsAreAwaitedBriefly(t *testing.T) {
+	m := &fakeMaster{}
+	m.place("3", deadAddr(t), serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "5")
+		writeError(w, 503, "too few shards of this erasure-coded volume can be read")
+	}))
+	c, clock := newTestClient(t, Config{Masters: []string{m.serve(t)}})
+	if _, err := c.GetBytes(bg, fid1, nil); !errors.Is(err, ErrShardsLost) || !errors.Is(err, ErrUnavailable) {
+		t.Error(err)
+	}
+	if got := clock.Slept(); !slices.Equal(got, []time.Duration{time.Second, time.Second}) {
+		t.Errorf("slept %v", got)
+	}
+}
+
 func TestRetryAfterIsBounded(t *testing.T) {
 	addr := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Retry-After", "4")

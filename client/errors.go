@@ -22,6 +22,8 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 	// ErrNotReached says, besides ErrUnavailable, that there was no connection: nothing was asked for.
 	ErrNotReached = errors.New("not reached")
+	// ErrShardsLost says, besides ErrUnavailable, that too few shards of an erasure-coded volume can be read for this blob.
+	ErrShardsLost = errors.New("too few shards")
 	// ErrInvalid says that a parameter is malformed: a fid, ttl, replication, header or data center.
 	ErrInvalid = errors.New("invalid")
 	// ErrForbidden says that the cookie does not fit the blob that is there, or that access is denied.
@@ -70,6 +72,11 @@ func (e *StatusError) Unwrap() error {
 		return ErrUnavailable
 	}
 	return nil
+}
+
+// Is reports whether target is ErrShardsLost, and the server has said so.
+func (e *StatusError) Is(target error) bool {
+	return target == ErrShardsLost && e.Status == http.StatusServiceUnavailable && strings.HasPrefix(e.Message, "too few shards")
 }
 
 // unavailable wraps a failure of the transport: it is ErrUnavailable and what the system said.

@@ -137,6 +137,9 @@ func (c *Client) order(locs []Location) []Location {
 // lookupFreshness is the age up to which locations are not asked for again just because a blob is missing.
 const lookupFreshness = time.Second
 
+// lostShardsWait bounds how long one call waits for shards to come back.
+const lostShardsWait = 2 * time.Second
+
 // onReplicas calls try with one holder of the fid's volume after the other until one succeeds or says
 // something final. watched tells try that another holder may do better than a silent one. Locations that proved wrong are dropped, and asked for once more.
 func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try func(host string, watched bool) error) error {
@@ -185,8 +188,13 @@ func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try fu
 			return last
 		}
 		c.lookups.forget(volume, at)
+		wait := retryAfter(waitFor)
+		if elsewhere && errors.Is(waitFor, ErrShardsLost) {
+			// A holder that has just come back is found within a moment. Any other loss lasts longer than a caller should wait.
+			last, wait, p.left = waitFor, time.Second, min(p.left, lostShardsWait)
+		}
 		switch {
-		case elsewhere && waitFor != nil && p.wait(ctx, waitFor):
+		case elsewhere && p.sleep(ctx, wait):
 		case again || !old:
 			return orContext(ctx, last)
 		}

@@ -76,7 +76,7 @@ func showBuckets(v *visit) error {
 	}
 	heads := []string{"Name", "Access", "Features", "Created"}
 	if v.Admin { // the sizes are counted with the cluster's secret, and cover objects that another user may not list
-		heads = []string{"Name", "Access", "Features", "Objects", "Size", "Created"}
+		heads = []string{"Name", "Access", "Features", "Objects", "Size", "Old versions", "Open uploads", "Created"}
 	}
 	var rows [][]cell
 	filer := v.firstFiler(v.asking)
@@ -87,6 +87,8 @@ func showBuckets(v *visit) error {
 			if c, ok := v.sizes.of(filer, b.Name); ok {
 				row[3], row[4] = c.qualify(number(c.Objects)), c.qualify(size(c.Bytes))
 			}
+			versions, uploads := v.sizes.unlistedOf(filer, b.Name)
+			row = append(row, versions, uploads)
 		}
 		rows = append(rows, append(row, moment(b.CreationDate)))
 	}

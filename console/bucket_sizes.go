@@ -23,9 +23,10 @@ type bucketSizes struct {
 
 // A census is one count of the buckets of a filer. Another filer may have another store.
 type census struct {
-	filer   string
-	buckets map[string]bucketSize
-	listed  bool // false if the buckets could not be listed
+	filer    string
+	buckets  map[string]bucketSize
+	unlisted map[string]wire.UnlistedCount // by bucket; an older filer counts none
+	listed   bool                          // false if the buckets could not be listed
 }
 
 type bucketSize wire.BucketSize
@@ -59,6 +60,17 @@ func (s *bucketSizes) of(address, bucket string) (b bucketSize, ok bool) {
 	return b, ok
 }
 
+// unlistedOf returns the sizes of a bucket's old versions and open uploads at the last count. The cells are empty without a count.
+func (s *bucketSizes) unlistedOf(address, bucket string) (versions, uploads cell) {
+	if last := s.last.Load(); last != nil && last.filer == address {
+		if u, ok := last.unlisted[bucket]; ok {
+			b := bucketSize{More: u.More}
+			return b.qualify(size(u.OldVersionBytes)), b.qualify(size(u.UploadBytes))
+		}
+	}
+	return cell{}, cell{}
+}
+
 // recordBuckets counts for pages and for the history, until the Console ends.
 func (c *Console) recordBuckets() {
 	for due := time.Now().Add(time.Minute); ; {
@@ -83,6 +95,9 @@ func (c *Console) recordBuckets() {
 				rest += time.Duration(b.Objects) * restPerObject
 			}
 		}
+		for _, u := range counted.unlisted {
+			rest += time.Duration(u.Rows) * restPerObject
+		}
 		select {
 		case <-c.ctx.Done():
 		case <-time.After(rest):
@@ -94,7 +109,7 @@ func (c *Console) recordBuckets() {
 func (c *Console) countBuckets(ctx context.Context) census {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	counted := census{filer: c.firstFiler(ctx), buckets: map[string]bucketSize{}}
+	counted := census{filer: c.firstFiler(ctx), buckets: map[string]bucketSize{}, unlisted: map[string]wire.UnlistedCount{}}
 	f, err := c.connect(ctx, counted.filer)
 	if err != nil {
 		return counted
@@ -105,6 +120,9 @@ func (c *Console) countBuckets(ctx context.Context) census {
 	for i := range buckets {
 		if sum, err := f.BucketSize(ctx, buckets[i].Name()); err == nil {
 			counted.buckets[buckets[i].Name()] = bucketSize(sum)
+		}
+		if sum, err := f.Unlisted(ctx, buckets[i].Name(), ""); err == nil {
+			counted.unlisted[buckets[i].Name()] = sum
 		}
 	}
 	return counted

@@ -101,7 +101,7 @@ func (v *fileVisit) drawBucket(address, name string) {
 	}
 	all := v.history.until(subject{"bucket", name}, c.sample(time.Now()))
 	v.Charts = []chart{
-		draw("Size", all, func(s sample) cell { return c.qualify(size(s.bytes)) }),
+		draw("Size of current objects", all, func(s sample) cell { return c.qualify(size(s.bytes)) }),
 		draw("Objects", all, func(s sample) cell { return c.qualify(number(s.blobs)) }),
 	}
 }

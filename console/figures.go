@@ -44,7 +44,15 @@ func bucketFacts(counted *census) []fact {
 	}
 	buckets := bucketSize{More: len(counted.buckets) >= maxEntries}
 	sum.More = sum.More || buckets.More
-	return []fact{{"Buckets", buckets.qualify(number(len(counted.buckets))).Text, ""}, {"Objects", sum.qualify(number(sum.Objects)).Text, sum.qualify(size(sum.Bytes)).Text}}
+	var unlisted bucketSize
+	for _, u := range counted.unlisted {
+		unlisted.Bytes, unlisted.More = unlisted.Bytes+u.OldVersionBytes+u.UploadBytes, unlisted.More || u.More
+	}
+	bytes := sum.qualify(size(sum.Bytes)).Text
+	if unlisted.Bytes > 0 {
+		bytes += ", and " + unlisted.qualify(size(unlisted.Bytes)).Text + " in old versions and open uploads"
+	}
+	return []fact{{"Buckets", buckets.qualify(number(len(counted.buckets))).Text, ""}, {"Objects", sum.qualify(number(sum.Objects)).Text, bytes}}
 }
 
 // A margin is how many machines may fail, and which part of the cluster sets that limit.

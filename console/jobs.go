@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -38,6 +39,7 @@ type job struct {
 
 type jobState struct {
 	Asks, Ended bool
+	warns       bool // the command has succeeded, and says that it may not have the effect that was meant
 	failure     error
 }
 
@@ -65,6 +67,8 @@ func (s jobState) cell() cell {
 	switch {
 	case s.failure != nil:
 		return cell{Text: s.failure.Error(), Class: bad}
+	case s.warns:
+		return cell{Text: "The command has run, but read its warning.", Class: warning}
 	case s.Ended:
 		return cell{Text: "Done.", Class: good}
 	case s.Asks:
@@ -97,7 +101,14 @@ func (j *job) run(ctx context.Context, cfg shell.Config) {
 	} else if err != nil && ctx.Err() != nil {
 		err = &refusal{text: "Stopped. The servers finish what they had started."}
 	}
-	j.set(jobState{Ended: true, failure: err})
+	j.set(jobState{Ended: true, failure: err, warns: j.warns()})
+}
+
+// warns reports whether a line of the output is a warning of the shell.
+func (j *job) warns() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return bytes.HasPrefix(j.output, []byte("Warning: ")) || bytes.Contains(j.output, []byte("\nWarning: "))
 }
 
 type jobs struct {

@@ -163,6 +163,8 @@ func (w *way) allows(caller string, op request.Operation, r *route) bool {
 	hasPolicies, temporary := caller != "key" && caller != "admin", caller == "session" || caller == "web"
 	right, bucket, _ := strings.Cut(w.right, ":")
 	switch {
+	case op == request.ListBuckets && caller != "anonymous" && (hasPolicies && w.ownPolicy == allowingOthers || temporary && w.sessionPolicy == allowingOthers):
+		return true // the caller lacks ListAllMyBuckets, and may use the bucket
 	case caller == "anonymous" && (op == request.ListBuckets || op == "PutBucketAcl" || op == "PutObjectAcl"),
 		temporary && w.sessionPolicy == allowingOthers,
 		hasPolicies && w.ownPolicy == denying,

@@ -34,8 +34,8 @@ func (r Rights) ForRequest(accessKey string) func(in *objects.Bucket, operation,
 			return who.Administers(in.Name), nil
 		case "ExportBucket":
 			return who.Administers(in.Name) && !who.IsKeptFromReading(in.Name), nil
-		case string(request.ListBuckets): // in which the policy of a bucket has no say
-			return access.Allowed(who, nil, op, in.Name, key), nil
+		case string(request.ListBuckets):
+			return settings.IsListed(in, who, nil), nil
 		case "GetObjectVersion":
 			op, target = request.GetObject, access.History
 		case "GetObjectVersionTagging":

@@ -87,7 +87,26 @@ type policyReport struct {
 	Collection string `json:"collection"`
 	VolumeID   uint32 `json:"volumeId,omitempty"`
 	Policy     string `json:"policy"`
-	InForce    string `json:"inForce"` // differs from Policy for inherit
+	InForce    string `json:"inForce"`         // differs from Policy for inherit
+	Waits      string `json:"waits,omitempty"` // why the cluster is too small for the policy
+}
+
+// fewestShards is the size of the smallest scheme that auto chooses, 2+1.
+const fewestShards = 3
+
+// checkServers notes if the cluster has too few servers for the policy. The policy stays, because servers may be added later.
+func (r *policyReport) checkServers(ctx context.Context, e *Env) error {
+	needed := fewestShards
+	if scheme, err := erasure.ParseScheme(r.InForce); err == nil {
+		needed = scheme.Shards()
+	} else if r.InForce != "auto" {
+		return nil
+	}
+	servers, err := e.Client.AllServers(ctx)
+	if err == nil && len(servers) < needed {
+		r.Waits = fmt.Sprintf("%s needs at least %d volume servers, and the cluster has %d", r.InForce, needed, len(servers))
+	}
+	return err
 }
 
 func (c *erasureSet) Run(ctx context.Context, e *Env) error {
@@ -104,6 +123,9 @@ func (c *erasureSet) Run(ctx context.Context, e *Env) error {
 	r := policyReport{Collection: c.collection, Policy: c.policy, InForce: status.Default}
 	if policy, ok := status.Collections[c.collection]; ok {
 		r.InForce = policy
+	}
+	if err := r.checkServers(ctx, e); err != nil {
+		return err
 	}
 	var notes volumeNotes
 	for i := range status.Volumes {
@@ -132,6 +154,9 @@ func (c *erasureSet) setVolume(ctx context.Context, e *Env) error {
 		when = whenEncoded(&status)
 	}
 	r := policyReport{Collection: v.Collection, VolumeID: c.id, Policy: c.policy, InForce: v.Policy}
+	if err := r.checkServers(ctx, e); err != nil {
+		return err
+	}
 	return c.print(e, r, func(w io.Writer) { r.write(w, fmt.Sprint("volume ", c.id), "the volume", when) })
 }
 
@@ -141,6 +166,10 @@ func (r *policyReport) write(w io.Writer, owner, volumes, when string) {
 		fmt.Fprintf(w, "The policy of %s is inherited now: %s.\n", owner, r.InForce)
 	} else {
 		fmt.Fprintf(w, "The policy of %s is %s now.\n", owner, r.InForce)
+	}
+	if r.Waits != "" {
+		fmt.Fprintf(w, "Warning: %s. Nothing is encoded with this policy until you add servers.\n", r.Waits)
+		return
 	}
 	switch r.InForce {
 	case "off":

@@ -12,6 +12,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/text/termtext"
+	"weed/internal/wire"
 )
 
 var fsCommands = []Spec{
@@ -21,7 +22,8 @@ var fsCommands = []Spec{
 	},
 	{
 		Name: "fs.du", Args: "[path]", Short: "Count the files below a directory, and their bytes and chunks.",
-		Long:    "Copies are not counted: a file of 1 MiB is 1 MiB, however many volume servers hold it. Nor are the chunks of S3 objects.",
+		Long: "Copies are not counted: a file of 1 MiB is 1 MiB, however many volume servers hold it. In buckets, old versions and\n" +
+			"open uploads are shown beside the current objects.",
 		Example: "fs.du /pictures", Complete: completePaths, New: func() Command { return new(fsDu) },
 	},
 	{
@@ -222,11 +224,42 @@ func (c *fsDu) Check(args []string) (err error) {
 
 // fsUsage is what fs.du prints.
 type fsUsage struct {
-	Path        string `json:"path"`
-	Files       int    `json:"files"`
-	Directories int    `json:"directories"`
-	Bytes       int64  `json:"bytes"`
-	Chunks      int    `json:"chunks"`
+	Path           string `json:"path"`
+	Files          int    `json:"files"`
+	Directories    int    `json:"directories"`
+	Bytes          int64  `json:"bytes"`
+	Chunks         int    `json:"chunks"`
+	*wire.Unlisted        // nil unless a bucket was counted
+	More           bool   `json:"more,omitempty"` // there are more old versions or open uploads than were counted
+}
+
+// countUnlisted adds the old versions and open uploads below a directory to sums, if the directory is in a bucket.
+func countUnlisted(ctx context.Context, e *Env, dir string, sums ...*fsUsage) error {
+	inside, ok := strings.CutPrefix(dir+"/", "/buckets/")
+	if !ok || inside == "" {
+		return nil
+	}
+	bucket, prefix, _ := strings.Cut(inside, "/")
+	counted, err := e.Filer.Unlisted(ctx, bucket, prefix)
+	switch {
+	case errors.Is(err, client.ErrNotFound): // a plain directory, or an older filer
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil: // as for a key without Admin for the bucket; the other figures are still right
+		fmt.Fprintf(e.Err, "Note: the old versions and open uploads of %s are not counted: %v.\n", dir, err)
+		return nil
+	case counted.More:
+		fmt.Fprintf(e.Err, "Note: %s has more old versions or open uploads than a filer counts. s3.bucket.list -sizes counts all.\n", dir)
+	}
+	for _, u := range sums {
+		if u.Unlisted == nil {
+			u.Unlisted = new(wire.Unlisted)
+		}
+		u.Add(counted.Unlisted)
+		u.More = u.More || counted.More
+	}
+	return nil
 }
 
 func (u *fsUsage) add(entry *filer.Entry) {
@@ -256,8 +289,18 @@ func (c *fsDu) Run(ctx context.Context, e *Env) error {
 			case depth > 0:
 				parts[len(parts)-1].add(entry)
 			}
+			switch {
+			case !entry.IsDir():
+			case path.Dir(entry.FullPath) == "/buckets":
+				return countUnlisted(ctx, e, entry.FullPath, &total, parts[len(parts)-1])
+			case depth == 0 && !c.json: // in a bucket, the total is counted by itself: it includes directories without current objects
+				return countUnlisted(ctx, e, entry.FullPath, parts[len(parts)-1])
+			}
 			return nil
 		})
+		if err == nil {
+			err = countUnlisted(ctx, e, total.Path, &total)
+		}
 	} else {
 		total.add(&at)
 	}
@@ -265,9 +308,20 @@ func (c *fsDu) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, total, func(w io.Writer) {
-		t := newTable(">SIZE", ">FILES", ">DIRECTORIES", ">CHUNKS", "PATH")
+		titles := []string{">SIZE", ">FILES", ">DIRECTORIES", ">CHUNKS"}
+		hasUnlisted := total.Unlisted != nil && *total.Unlisted != wire.Unlisted{}
+		if hasUnlisted {
+			titles = append(titles, ">OLD VERSIONS", ">OPEN UPLOADS")
+		}
+		t := newTable(append(titles, "PATH")...)
 		for _, u := range append(parts, &total) {
-			t.add(size(uint64(u.Bytes)), u.Files, u.Directories, u.Chunks, u.Path)
+			cells := []any{size(uint64(u.Bytes)), u.Files, u.Directories, u.Chunks}
+			if hasUnlisted && u.Unlisted != nil {
+				cells = append(cells, unlistedCells(u.Unlisted)...)
+			} else if hasUnlisted {
+				cells = append(cells, "-", "-")
+			}
+			t.add(append(cells, u.Path)...)
 		}
 		t.write(w)
 	})

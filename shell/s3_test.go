@@ -75,6 +75,9 @@ func (s *s3Cluster) serveGateway(w http.ResponseWriter, r *http.Request) {
 			next = ""
 		}
 		fmt.Fprintf(w, "<ListBucketResult>%s<Contents><Key>a</Key><Size>1024</Size></Contents></ListBucketResult>", next)
+	case c.Op == "GetBucketVersioning": // the key may only list objects
+		w.WriteHeader(403)
+		fmt.Fprint(w, "<Error><Code>AccessDenied</Code></Error>")
 	case c.Op == request.DeleteBucket && at < 0:
 		w.WriteHeader(404)
 		fmt.Fprint(w, "<Error><Code>NoSuchBucket</Code><Message>The specified bucket does not exist.</Message></Error>")
@@ -140,7 +143,7 @@ func TestS3(t *testing.T) {
 	run("s3.bucket.create photos; s3.bucket.create 'a b'", "The bucket photos is ready.\nThe bucket a b is ready.\n")
 	run("s3.bucket.list -json", `[{"name":"photos","createdSecond":1767323045},{"name":"a b","createdSecond":1767323045}]`)
 	run("s3.bucket.list -json -sizes", `{"name":"a b","createdSecond":1767323045,"objects":2,"sizeBytes":2048}]`)
-	run("s3.bucket.list -sizes", "2  2.0 KiB")
+	run("s3.bucket.list -sizes", "2  2.0 KiB       unknown       unknown")
 	run("s3.bucket.delete photos; s3.bucket.delete photos", "photos is deleted.\ns3.bucket.delete: The specified bucket does not exist")
 	if got := run("s3.key.list", "alice  Read:photos"); strings.Contains(got, root.SecretKey) {
 		t.Error("a list shows secrets that nobody has asked for")

@@ -4,15 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"weed/internal/ops/gateway"
+	"weed/internal/wire"
 )
 
 var s3BucketCommands = []Spec{
 	{
 		Name: "s3.bucket.list", Short: "List the buckets of the S3 gateway.",
-		Long:    "With -sizes it lists all objects of all buckets and counts them: some seconds for each million.",
+		Long:    "With -sizes it counts all current objects, old versions and open uploads: some seconds for each million.",
 		Example: "s3.bucket.list -sizes",
 		New:     func() Command { return new(s3BucketList) },
 	},
@@ -44,8 +46,9 @@ type s3Bucket struct {
 
 // s3Usage is what a bucket holds.
 type s3Usage struct {
-	Objects   int64 `json:"objects"`
-	SizeBytes int64 `json:"sizeBytes"`
+	Objects        int64 `json:"objects"`
+	SizeBytes      int64 `json:"sizeBytes"`
+	*wire.Unlisted       // nil if the key may not list versions and uploads
 }
 
 // s3UsageOf lists all objects of a bucket.
@@ -61,9 +64,23 @@ func s3UsageOf(ctx context.Context, s3 *gateway.Client, bucket string) (*s3Usage
 			u.SizeBytes += int64(o.Size)
 		}
 		if from = page.Next; from == "" {
-			return u, nil
+			break
 		}
 	}
+	if unlisted, err := s3.Unlisted(ctx, bucket); err == nil {
+		u.Unlisted = new(wire.Unlisted(unlisted))
+	} else if !gateway.HasStatus(err, http.StatusForbidden) {
+		return nil, fmt.Errorf("%s: %w", bucket, err)
+	}
+	return u, nil
+}
+
+// unlistedCells returns the cells for the old versions and the open uploads.
+func unlistedCells(u *wire.Unlisted) []any {
+	if u == nil {
+		return []any{"unknown", "unknown"}
+	}
+	return []any{size(u.OldVersionBytes), size(u.UploadBytes)}
 }
 
 // s3Buckets lists all buckets.
@@ -111,13 +128,13 @@ func (c *s3BucketList) Run(ctx context.Context, e *Env) error {
 	return c.print(e, buckets, func(w io.Writer) {
 		titles := []string{"BUCKET", "CREATED"}
 		if c.sizes {
-			titles = append(titles, ">OBJECTS", ">SIZE")
+			titles = append(titles, ">OBJECTS", ">SIZE", ">OLD VERSIONS", ">OPEN UPLOADS")
 		}
 		t := newTable(titles...)
 		for _, b := range buckets {
 			cells := []any{b.Name, time.Unix(b.CreatedSecond, 0).UTC().Format(time.DateTime)}
 			if c.sizes {
-				cells = append(cells, b.Objects, size(uint64(b.SizeBytes)))
+				cells = append(append(cells, b.Objects, size(uint64(b.SizeBytes))), unlistedCells(b.Unlisted)...)
 			}
 			t.add(cells...)
 		}

@@ -117,6 +117,7 @@ func (c *s3KeyCreate) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
+	e.noteMissingBuckets(ctx, c.actions)
 	return c.printKey(e, &key)
 }
 

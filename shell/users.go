@@ -154,13 +154,17 @@ func (c *entrySet) Check(args []string) error {
 }
 
 func (c *entrySet) Run(ctx context.Context, e *Env) error {
-	return c.set(ctx, e, func(now *keyring.Entry) {
+	err := c.set(ctx, e, func(now *keyring.Entry) {
 		for field, given := range map[*[]string][]string{&now.Actions: c.actions, &now.Policies: c.policies, &now.Groups: c.groups} {
 			if given != nil {
 				*field = given
 			}
 		}
 	})
+	if err == nil {
+		e.noteMissingBuckets(ctx, c.actions)
+	}
+	return err
 }
 
 type policySet struct {

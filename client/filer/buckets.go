@@ -24,6 +24,12 @@ func (c *Client) BucketSize(ctx context.Context, bucket string) (sum wire.Bucket
 	return sum, err
 }
 
+// Unlisted returns the old versions and open uploads of a bucket's keys with a prefix. The filer lists up to a million of each.
+func (c *Client) Unlisted(ctx context.Context, bucket, prefix string) (sum wire.UnlistedCount, err error) {
+	_, err = c.call(ctx, request{method: http.MethodGet, path: wire.PathUnlisted, query: url.Values{"bucket": {bucket}, "prefix": {prefix}}}, &sum)
+	return sum, err
+}
+
 // A Target is a file by its Path, or else an object by Bucket and Key.
 type Target struct{ Path, Bucket, Key string }
 

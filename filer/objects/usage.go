@@ -41,6 +41,54 @@ func (b *Buckets) Usage(ctx context.Context, bucket string, limit int64) (sum Us
 	return sum, nil
 }
 
+// Unlisted sums up what takes space in a bucket, and is in no listing of objects.
+type Unlisted struct {
+	OldVersions store.Usage // without delete markers
+	Uploads     store.Usage // the open uploads, with the bytes of their parts
+	Rows        int64       // that were read
+	More        bool        // the count has stopped before the end
+}
+
+// Unlisted counts the old versions and the open uploads of the keys with a prefix. It reads about limit rows for each of the two.
+func (q Quotas) Unlisted(ctx context.Context, in *Bucket, prefix string, limit int64) (sum Unlisted, err error) {
+	each := func(set store.Set, prefix string, visit func(*store.Row)) error {
+		opts := store.PageOptions{Prefix: prefix, Limit: countedAtOnce}
+		for more := true; more; {
+			if sum.Rows >= limit {
+				sum.More = true
+				break
+			}
+			page, err := q.b.rows.Rows(ctx, in.Name, set, opts)
+			if err != nil {
+				return err
+			}
+			for i := range page.Rows {
+				visit(&page.Rows[i])
+			}
+			sum.Rows, opts.From, more = sum.Rows+int64(len(page.Rows)), page.Next, page.More
+		}
+		return nil
+	}
+	// The row of an upload has a size only while the bucket has a quota, so its parts are read.
+	var failed error
+	err = each(store.Uploads, prefix, func(upload *store.Row) {
+		if sum.Uploads.Objects++; failed == nil {
+			failed = each(store.Parts, upload.ID, func(part *store.Row) { sum.Uploads.Bytes += SizeOf(part.Head) })
+		}
+	})
+	if err = errors.Join(err, failed); err != nil || in.Versioning == Unversioned {
+		return sum, err
+	}
+	limit += sum.Rows
+	err = each(store.History, prefix, func(version *store.Row) {
+		if !IsMarker(version.Head) {
+			sum.OldVersions.Objects++
+			sum.OldVersions.Bytes += SizeOf(version.Head)
+		}
+	})
+	return sum, err
+}
+
 // CountChunks returns the number of blobs of an object that List has returned. Content that lies in the store itself is no blob.
 func (b *Buckets) CountChunks(ctx context.Context, bucket string, o *Object) (n int, err error) {
 	if o.Parts == 0 && (o.Size == 0 || len(o.content.chunks) > 0) {

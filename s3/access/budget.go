@@ -46,15 +46,20 @@ func (i *Identity) ForMany() *Identity {
 }
 
 // decide answers a question within the budget of the batch.
-func (b *batch) decide(n *need, policy *Policy, q *question) Decision {
+func (b *batch) decide(n *need, policy *Policy, q *question) (d Decision) {
+	b.lend(q, func() { d = n.answer(policy, q) })
+	return d
+}
+
+// lend gives a question its share of the batch's budget while work runs.
+func (b *batch) lend(q *question, work func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.left += budget(stepsPerKey + stepsPerKeyByte*min(len(q.bucket)+len(q.key), maxNameBytes))
 	q.left = min(q.left, b.left)
 	b.left -= q.left
-	d := n.answer(policy, q)
+	work()
 	b.left += max(q.left, 0)
-	return d
 }
 
 // isShared reports whether all questions of a batch have the same value for a condition key.

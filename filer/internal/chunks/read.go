@@ -104,8 +104,11 @@ func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, len
 	if len(r.pieces) == 0 {
 		return r, nil
 	}
-	var err error
-	if r.now, err = s.openPiece(r.ctx, r.pieces[0]); err != nil {
+	err := s.checkLost(r.ctx, r.pieces[1:])
+	if err == nil {
+		r.now, err = s.openPiece(r.ctx, r.pieces[0])
+	}
+	if err != nil {
 		r.cancel()
 		return nil, err
 	}
@@ -127,6 +130,9 @@ func (s *Store) openPiece(ctx context.Context, p piece) (source, error) {
 	}
 	d, err := s.cfg.Client.Download(ctx, p.chunk.FID.String(), opts)
 	if err != nil {
+		if errors.Is(err, client.ErrShardsLost) {
+			s.lost.add(p.chunk.FID)
+		}
 		return nil, err
 	}
 	if d.Total >= 0 && d.Total != p.chunk.BlobSize() || d.Size >= 0 && d.Size != p.length || part && d.Offset != p.offset {
@@ -181,13 +187,18 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			continue
 		}
 		var gone *client.ReceiverError
-		if failures++; failures == readAttempts || r.ctx.Err() != nil || errors.As(err, &gone) || errors.Is(err, ErrMismatch) || errors.Is(err, client.ErrNotFound) {
+		if failures++; failures == readAttempts || r.ctx.Err() != nil || errors.As(err, &gone) || isLasting(err) {
 			return 0, err
 		}
 		if failures > 1 && !pause.For(r.ctx, 100*time.Millisecond<<failures) {
 			return 0, r.ctx.Err()
 		}
 	}
+}
+
+// isLasting reports whether another attempt would fail alike. The client has already waited for lost shards.
+func isLasting(err error) bool {
+	return errors.Is(err, ErrMismatch) || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrShardsLost)
 }
 
 // prefetch opens the next piece in the background.

@@ -49,6 +49,7 @@ type Store struct {
 	cleaner       *cleaner
 	drops         *dropper
 	reads         reads
+	lost          lostChunks
 	marks         atomic.Pointer[Marks]
 
 	largeChunks        atomic.Uint32 // counts the large chunks, to choose their stripe

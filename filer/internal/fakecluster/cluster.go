@@ -53,6 +53,7 @@ type Stored struct {
 	Pairs http.Header
 	At    time.Time
 	TTL   string
+	Lost  bool // too few shards can be read
 }
 
 // New starts a cluster that ends with the test.
@@ -225,7 +226,7 @@ func (v *VolumeServer) put(w http.ResponseWriter, r *http.Request, fid blob.File
 		answer(w, 503, map[string]any{"error": "copies are missing"})
 		return
 	}
-	v.Blobs[fid] = Stored{data, r.Header, time.Now(), r.FormValue("ttl")}
+	v.Blobs[fid] = Stored{Data: data, Pairs: r.Header, At: time.Now(), TTL: r.FormValue("ttl")}
 	answer(w, 201, map[string]any{"size": len(data), "eTag": `"12345678"`})
 }
 
@@ -239,6 +240,11 @@ func (v *VolumeServer) get(w http.ResponseWriter, r *http.Request, fid blob.File
 	v.Mu.Unlock()
 	if !ok {
 		answer(w, 404, map[string]any{"error": "not found"})
+		return
+	}
+	if b.Lost {
+		w.Header().Set("Retry-After", "5")
+		answer(w, 503, map[string]any{"error": "too few shards of this erasure-coded volume can be read"})
 		return
 	}
 	if cut {

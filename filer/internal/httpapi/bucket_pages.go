@@ -82,3 +82,18 @@ func (c *bucketCall) count() error {
 	httpx.JSON(c.http, http.StatusOK, &wire.BucketSize{Objects: uint64(sum.Objects), Bytes: uint64(sum.Bytes), More: sum.More, Kept: !sum.Listed})
 	return nil
 }
+
+// countUnlisted answers wire.PathUnlisted.
+func (c *bucketCall) countUnlisted() error {
+	if err := c.api.rights.requireAdminOf(c.call, c.in, opAdminister); err != nil { // as in count
+		return err
+	}
+	sum, err := c.buckets.Quotas().Unlisted(c.ctx, c.in, c.query.Get("prefix"), maxCounted)
+	if err != nil {
+		return err
+	}
+	httpx.JSON(c.http, http.StatusOK, &wire.UnlistedCount{Rows: uint64(sum.Rows), More: sum.More, Unlisted: wire.Unlisted{
+		OldVersions: uint64(sum.OldVersions.Objects), OldVersionBytes: uint64(sum.OldVersions.Bytes),
+		Uploads: uint64(sum.Uploads.Objects), UploadBytes: uint64(sum.Uploads.Bytes)}})
+	return nil
+}

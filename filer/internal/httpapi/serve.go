@@ -149,6 +149,7 @@ var (
 		wire.PathKeys:       {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).listKeys)},
 		wire.PathObject:     {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).getByKey)},
 		wire.PathBucketSize: {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).count)},
+		wire.PathUnlisted:   {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).countUnlisted)},
 
 		wire.PathEncryptionKeys: {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveEncryption},
 		wire.PathRawRows:        {methods: []string{http.MethodPost}, open: true, serve: withSecret(adminRoutes.serveRaw)},

@@ -315,14 +315,15 @@ func TestAdministratorsAtTheFilersPort(t *testing.T) {
 				return d.root.s3("PUT", "/private/a", "secret", "x-amz-server-side-encryption: AES256").Want(200)
 			})
 			for route, inOpenCluster := range map[string][]string{
-				"GET /.weed/entries?path=/buckets/private": {"bucket", "every bucket"},
-				"GET /.weed/bucket/size?bucket=private":    {"bucket", "every bucket", "blind bucket"},
-				"GET /.weed/entries?path=/":                nil,
-				"GET /.weed/entries?path=/buckets":         nil,
-				"GET /.weed/encryption":                    nil,
-				"POST /.weed/encryption?do=create&name=k":  nil,
-				"GET /.weed/locked?volumeId=1":             nil,
-				"POST /.weed/verify":                       nil,
+				"GET /.weed/entries?path=/buckets/private":  {"bucket", "every bucket"},
+				"GET /.weed/bucket/unlisted?bucket=private": {"bucket", "every bucket", "blind bucket"},
+				"GET /.weed/bucket/size?bucket=private":     {"bucket", "every bucket", "blind bucket"},
+				"GET /.weed/entries?path=/":                 nil,
+				"GET /.weed/entries?path=/buckets":          nil,
+				"GET /.weed/encryption":                     nil,
+				"POST /.weed/encryption?do=create&name=k":   nil,
+				"GET /.weed/locked?volumeId=1":              nil,
+				"POST /.weed/verify":                        nil,
 			} {
 				method, target, _ := strings.Cut(route, " ")
 				for _, who := range slices.Sorted(maps.Keys(users)) {

@@ -45,7 +45,7 @@ func (h *Handlers) listBuckets(c *call.Request) error {
 		for i := range page {
 			b := settings.Bucket{Bucket: page[i]}
 			last = b.Name
-			if !access.Allowed(c.Who, nil, request.ListBuckets, b.Name, "") || region != "" && region != b.Region() {
+			if region != "" && region != b.Region() || !c.Rights.MaySee(&page[i]) {
 				continue
 			}
 			if len(answer.List) == limit { // there is one more

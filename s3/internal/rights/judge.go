@@ -177,3 +177,6 @@ func (j *Judge) MayList(key string) bool {
 	}
 	return false
 }
+
+// MaySee reports whether a listing of buckets shows a bucket to the client.
+func (j *Judge) MaySee(b *objects.Bucket) bool { return settings.IsListed(b, j.Who, &j.facts) }

@@ -1,6 +1,8 @@
 package rights
 
 import (
+	"maps"
+
 	"weed/filer/objects"
 	"weed/internal/bucket/acl"
 	"weed/s3/access"
@@ -89,7 +91,30 @@ func Explain(who *access.Identity, in *settings.Bucket, op request.Operation, ke
 	if v.allowed && !v.Allowed {
 		return true, "an ACL allows it, and no statement denies it"
 	}
+	if !v.allowed && !v.Denied() {
+		if reason := q.blocked(who); reason != "" {
+			return false, reason
+		}
+	}
 	return v.allowed, v.Reason()
+}
+
+// blocked says how the public access block has refused a question, or returns "" if the question is also refused without the block.
+func (q question) blocked(who *access.Identity) string {
+	record := q.in.Bucket
+	record.Settings = maps.Clone(record.Settings)
+	delete(record.Settings, settings.Public)
+	var err error
+	if q.in, err = settings.Parse(&record); err != nil {
+		return ""
+	}
+	switch v := q.ask(who); {
+	case v.Allowed:
+		return "the bucket's public access block (RestrictPublicBuckets) refuses it. Without the block, " + v.Reason()
+	case v.allowed:
+		return "the bucket's public access block (IgnorePublicAcls) refuses it. Without the block, an ACL allows it"
+	}
+	return ""
 }
 
 // given are facts that a person has typed.

@@ -72,6 +72,20 @@ func Parse(record *objects.Bucket) (*Bucket, error) {
 	return b, err
 }
 
+// IsListed reports whether a listing of buckets shows a bucket to who. facts may be nil.
+func IsListed(record *objects.Bucket, who *access.Identity, facts access.Facts) bool {
+	return access.Lists(who, record.Name, func() (*access.Policy, bool) {
+		if record.Settings[Policy] == "" {
+			return nil, true
+		}
+		b, err := Parse(record)
+		if err != nil {
+			return nil, false // such a bucket refuses every request
+		}
+		return b.Policy.For(facts), true
+	})
+}
+
 // Encode returns the stored form of a setting that is JSON.
 func Encode(v any) string {
 	text, _ := json.Marshal(v) // lists of strings and numbers always encode

@@ -63,7 +63,7 @@ var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: v
 // unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
 const unsureText = "this copy of the volume is disconnected from the other copies, or is catching up: try again or ask a master for another copy"
 
-// lostText is for a blob whose shard is missing, with more other shards than the scheme bears.
+// lostText is for a blob whose shard is missing, with more other shards than the scheme bears. Clients recognize its first three words.
 const lostText = "too few shards of this erasure-coded volume can be read: erasure.status of weed shell shows where they are missing"
 
 // Table maps kinds of errors to answers.
