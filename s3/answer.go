@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"encoding/xml"
 	"net/http"
 
 	"github.com/valyala/fasthttp"
@@ -23,6 +24,9 @@ func (c *exchange) fail(err error) {
 	r.Header.SetNoDefaultContentType(true)
 	status, body := s3err.Answer(known, c.method(), c.path(), c.id)
 	c.Reply.SetStatus(status)
+	if body != nil && c.IsControl() { // its SDKs find the code only inside ErrorResponse
+		body = append(s3err.From(known).AppendXML([]byte(xml.Header+"<ErrorResponse>"), c.path(), c.id), "</ErrorResponse>"...)
+	}
 	if body != nil {
 		r.Header.SetContentType("application/xml")
 		r.SetBodyRaw(body)

@@ -38,6 +38,7 @@ type route struct {
 const (
 	anyRight = "Read Write List Tagging"
 	copied   = " x-amz-copy-source: source/a"
+	control  = "/v20180820/tags/arn:aws:s3:::bkt x-amz-account-id: 000000000000"
 )
 
 // The requests that change settings have no document. An allowed one fails with 400, and changes nothing.
@@ -50,6 +51,9 @@ var routes = map[request.Operation]route{
 	"GetBucketTagging":        {"GET /bkt?tagging", "GetBucketTagging", "Read Tagging", toEverybody, false},
 	"PutBucketTagging":        {"PUT /bkt?tagging", "PutBucketTagging", "Tagging", toEverybody, false},
 	"DeleteBucketTagging":     {"DELETE /bkt?tagging", "PutBucketTagging", "Tagging", toEverybody, false},
+	"ListTagsForResource":     {"GET " + control, "GetBucketTagging", "Read Tagging", toEverybody, false},
+	"TagResource":             {"POST " + control, "PutBucketTagging", "Tagging", toEverybody, false},
+	"UntagResource":           {"DELETE " + control, "PutBucketTagging", "Tagging", toEverybody, false},
 	"GetBucketCors":           {"GET /bkt?cors", "GetBucketCORS", "Read", toEverybody, false},
 	"PutBucketCors":           {"PUT /bkt?cors", "PutBucketCORS", "", toEverybody, false},
 	"DeleteBucketCors":        {"DELETE /bkt?cors", "PutBucketCORS", "", toEverybody, false},

@@ -242,3 +242,12 @@ func (o *Object) write(set store.Set, id string, was store.Version) (store.Edit,
 	}
 	return store.Edit{Set: set, Name: store.Name{Key: o.Key, ID: id}, Was: was, Head: head, Body: body}, nil
 }
+
+// SetVersioning sets the state of a bucket's versioning. mfaDeleteOff stays set once it was given, as in AWS. Errors are those of ChangeBucket.
+func SetVersioning(ctx context.Context, b *Buckets, bucket string, state Versioning, mfaDeleteOff bool) error {
+	_, err := b.ChangeBucket(ctx, bucket, func(in *Bucket) error {
+		in.Versioning, in.MFADeleteOff = state, in.MFADeleteOff || mfaDeleteOff
+		return b.catalog.gate.fitBucket(ctx, in)
+	})
+	return err
+}

@@ -24,7 +24,10 @@ var (
 		textField(4, func(o *Object) *string { return &o.Encryption.KeyID }),
 		flagField(6, func(o *Object) *bool { return &o.Encryption.BucketKey }),
 	}
-	bucketFields = fieldSet[Bucket]{}
+	bucketFields = fieldSet[Bucket]{
+		flagField(2, func(b *Bucket) *bool { return &b.MFADeleteOff }),
+		flagField(4, func(b *Bucket) *bool { return &b.Encryption.BlocksNone }),
+	}
 )
 
 // errLaterRelease says that a row has a required field that this release does not know.

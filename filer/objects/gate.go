@@ -49,6 +49,19 @@ func (g *gate) fit(ctx context.Context, o *Object) error {
 	return err
 }
 
+// fitBucket is fit for a bucket whose settings a request changes.
+func (g *gate) fitBucket(ctx context.Context, b *Bucket) error {
+	if !bucketFields.anySet(b) {
+		return nil
+	}
+	err := g.check(ctx)
+	if errors.Is(err, format.ErrOld) || errors.Is(err, format.ErrFrozen) {
+		bucketFields.clearOptional(b)
+		return nil
+	}
+	return err
+}
+
 // admitSaved refuses a saved row that would lose its fields here.
 func (g *gate) admitSaved(ctx context.Context, saved *Object) error {
 	if !saved.hasFields() {

@@ -31,6 +31,9 @@ func (b *Buckets) Keys() Keys { return b.keys }
 func (k Keys) SetRule(ctx context.Context, bucket string, rule sse.Rule) error {
 	_, err := k.b.ChangeBucket(ctx, bucket, func(in *Bucket) error {
 		in.Encryption = rule
+		if err := k.b.catalog.gate.fitBucket(ctx, in); err != nil {
+			return err
+		}
 		var trial Object
 		if err := k.crypter.begin(ctx, in, &trial); err != nil {
 			return err

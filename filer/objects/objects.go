@@ -39,6 +39,8 @@ type Bucket struct {
 	Ownership  string      // the mode of object ownership in which ACLs count; "" if they are disabled
 	Encryption sse.Rule    // see Keys.SetRule
 
+	MFADeleteOff bool // only read back: a client has set MfaDelete to Disabled. See SetVersioning
+
 	extended bool // the bucket has or has had one of those settings, and older releases can't open it
 	version  store.Version
 	unknown  unknownFields

@@ -56,6 +56,12 @@ func ofNamed(n *need) *need {
 	return n
 }
 
+// alsoDeniedBy is a need that a Deny of another action refuses, too.
+func alsoDeniedBy(name string, n *need) *need {
+	n.denied = named(name)
+	return n
+}
+
 // visible is the need of an operation that any right in the bucket allows.
 func visible(r reach, way string) *need {
 	n := needOf(read|write|list|tagging, r, way)
@@ -93,6 +99,10 @@ var needs = map[request.Operation]*need{
 	request.ListObjectsV2:  needOf(list, allowsAndDenies, "ListBucket"),
 	"ListObjectVersions":   needOf(list, allowsAndDenies, "ListBucketVersions"),
 	"ListMultipartUploads": needOf(list|write, allowsAndDenies, "ListBucketMultipartUploads"),
+
+	request.ListTagsForResource: alsoDeniedBy("ListTagsForResource", needOf(read|tagging, allowsAndDenies, "GetBucketTagging")),
+	request.TagResource:         alsoDeniedBy("TagResource", needOf(tagging, allowsAndDenies, "PutBucketTagging")),
+	request.UntagResource:       alsoDeniedBy("UntagResource", needOf(tagging, allowsAndDenies, "PutBucketTagging")),
 
 	request.GetObject:               needOf(read, allowsAndDenies, "GetObject"),
 	request.HeadObject:              needOf(read, allowsAndDenies, "GetObject"),

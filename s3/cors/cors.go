@@ -24,7 +24,8 @@ type Rule struct {
 	Headers []string `json:"headers,omitempty"` // that a request may have
 	Expose  []string `json:"expose,omitempty"`  // that a page may read from the answer
 
-	MaxAgeSeconds int `json:"maxAgeSeconds,omitempty"` // for which a browser remembers a preflight; S3 takes less than 0, too
+	MaxAgeSeconds int  `json:"maxAgeSeconds,omitempty"` // for which a browser remembers a preflight; S3 takes less than 0, too
+	ZeroMaxAge    bool `json:"zeroMaxAge,omitempty"`    // MaxAgeSeconds was given as 0, and is not absent
 }
 
 // methods are those that a rule may allow. Their case counts.
@@ -106,7 +107,7 @@ func Preflight(rules []Rule, origin, method, headers string) ([]Field, error) {
 			if len(names) > 0 {
 				fields = append(fields, Field{"Access-Control-Allow-Headers", strings.Join(names, ", ")})
 			}
-			if r.MaxAgeSeconds > 0 {
+			if r.MaxAgeSeconds > 0 || r.ZeroMaxAge {
 				fields = append(fields, Field{"Access-Control-Max-Age", strconv.Itoa(r.MaxAgeSeconds)})
 			}
 			return fields, nil

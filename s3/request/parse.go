@@ -44,6 +44,9 @@ func Parse(h Head, domains []string) (Call, error) {
 	if err := c.hoist(); err != nil {
 		return c, err
 	}
+	if c.IsControl() {
+		return c, c.locateControl()
+	}
 	if c.Op, err = c.operation(); err != nil {
 		return c, err
 	}

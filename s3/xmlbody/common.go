@@ -81,16 +81,20 @@ func AppendLocation(dst []byte, region string) []byte {
 // AppendTagging appends the tags of a bucket or an object.
 func AppendTagging(dst []byte, tags []Tag) []byte {
 	w := root(dst, "Tagging")
-	w.open("TagSet")
+	w.tags("TagSet", tags)
+	w.close("Tagging")
+	return w.text
+}
+
+func (w *writer) tags(list string, tags []Tag) {
+	w.open(list)
 	for _, t := range tags {
 		w.open("Tag")
 		w.str("Key", t.Key)
 		w.str("Value", t.Value)
 		w.close("Tag")
 	}
-	w.close("TagSet")
-	w.close("Tagging")
-	return w.text
+	w.close(list)
 }
 
 // AppendCORS appends the rules of a bucket.
@@ -108,7 +112,7 @@ func AppendCORS(dst []byte, rules []cors.Rule) []byte {
 				w.str(list.name, v)
 			}
 		}
-		if r.MaxAgeSeconds != 0 {
+		if r.MaxAgeSeconds != 0 || r.ZeroMaxAge {
 			w.num("MaxAgeSeconds", int64(r.MaxAgeSeconds))
 		}
 		w.close("CORSRule")

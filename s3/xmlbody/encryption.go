@@ -37,6 +37,7 @@ func ReadEncryption(r io.Reader) (rule sse.Rule, err error) {
 		if rule.BlocksCustomer = rule.BlocksCustomer || e.trimmed() == "SSE-C"; e.trimmed() != "SSE-C" && e.trimmed() != "NONE" {
 			return invalid("EncryptionType is SSE-C or NONE")
 		}
+		rule.BlocksNone = !rule.BlocksCustomer
 		return nil
 	}
 	if len(root.children) == 0 {
@@ -60,9 +61,13 @@ func AppendEncryption(dst []byte, rule sse.Rule) []byte {
 		w.close("ApplyServerSideEncryptionByDefault")
 	}
 	w.str("BucketKeyEnabled", strconv.FormatBool(rule.BucketKey))
-	if rule.BlocksCustomer {
+	if rule.BlocksCustomer || rule.BlocksNone {
+		blocked := "NONE"
+		if rule.BlocksCustomer {
+			blocked = "SSE-C"
+		}
 		w.open("BlockedEncryptionTypes")
-		w.str("EncryptionType", "SSE-C")
+		w.str("EncryptionType", blocked)
 		w.close("BlockedEncryptionTypes")
 	}
 	w.close("Rule")

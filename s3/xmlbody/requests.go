@@ -290,6 +290,7 @@ func readRule(e *element) (r cors.Rule, err error) {
 			if r.MaxAgeSeconds, err = strconv.Atoi(strings.TrimSpace(c.text)); err != nil {
 				return r, invalid("MaxAgeSeconds is a number")
 			}
+			r.ZeroMaxAge = r.MaxAgeSeconds == 0
 		default:
 			return r, unknown(e, c)
 		}

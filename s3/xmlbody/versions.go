@@ -65,23 +65,46 @@ func (w *writer) version(o *Object) {
 
 // ReadVersioning reads VersioningConfiguration, and returns Enabled or Suspended.
 func ReadVersioning(r io.Reader) (status string, err error) {
+	v, err := ReadVersioningConfig(r)
+	return v.Status, err
+}
+
+// A VersioningConfig is a VersioningConfiguration.
+type VersioningConfig struct {
+	Status       string // Enabled or Suspended; "" if versioning was never set
+	MFADeleteOff bool   // the document has MfaDelete with the value Disabled
+}
+
+// AppendXML appends the response to GetBucketVersioning.
+func (v VersioningConfig) AppendXML(dst []byte) []byte {
+	w := root(dst, "VersioningConfiguration")
+	if w.optional("Status", v.Status); v.MFADeleteOff {
+		w.str("MfaDelete", "Disabled")
+	}
+	w.close("VersioningConfiguration")
+	return w.text
+}
+
+// ReadVersioningConfig is ReadVersioning for the whole document.
+func ReadVersioningConfig(r io.Reader) (v VersioningConfig, err error) {
 	root, err := decode(r, config("VersioningConfiguration"))
 	if err != nil {
-		return "", err
+		return v, err
 	}
 	err = root.each(fields{
-		"Status": text(&status),
+		"Status": text(&v.Status),
 		"MfaDelete": func(e *element) error {
 			if e.trimmed() == "Enabled" {
 				return s3err.NotImplemented.Because("MFA delete is not implemented: object lock protects versions")
 			}
+			v.MFADeleteOff = e.trimmed() == "Disabled"
 			return nil
 		},
 		// mc sends MinIO's ExcludeFolders even if it is false.
 		"ExcludeFolders": onlyFalse,
 	})
-	if err == nil && status != "Enabled" && status != "Suspended" {
+	if err == nil && v.Status != "Enabled" && v.Status != "Suspended" {
 		err = s3err.MalformedXML.Detail("Status is Enabled or Suspended")
 	}
-	return status, err
+	return v, err
 }

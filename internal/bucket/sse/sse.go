@@ -116,6 +116,7 @@ type Rule struct {
 	KeyID          string // as the client wrote it: see KeyName
 	BucketKey      bool   // only read back: no request goes to an outside service, so there is nothing to save
 	BlocksCustomer bool   // new objects may not use the mode Customer
+	BlocksNone     bool   // only read back: the client has said that no mode is blocked
 }
 
 // Apply returns the encryption of a new object.

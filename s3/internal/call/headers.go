@@ -9,6 +9,7 @@ import (
 	"weed/internal/bucket/sse"
 	"weed/internal/http/httprange"
 	"weed/s3/internal/arg"
+	"weed/s3/request"
 )
 
 // This file sets the headers about an object that depend on the bucket's settings or on the request.
@@ -57,6 +58,10 @@ func (c *Request) ShowEncryption(e sse.Choice) {
 	case sse.KMS:
 		if c.Reply.Set(arg.KMSKeyID, cmp.Or(e.KeyID, e.Key)); e.BucketKey {
 			c.Reply.Set(arg.BucketKey, "true")
+		}
+		// As in AWS, only the response to the write that has named a context shows it.
+		if context := c.Get(arg.KMSContext); context != "" && (c.Op == request.PutObject || c.Op == request.CopyObject || c.Op == "CreateMultipartUpload") {
+			c.Reply.Set(arg.KMSContext, context)
 		}
 		fallthrough
 	case sse.S3:

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"encoding/json"
 	"net/http"
 
 	"weed/s3/internal/call"
@@ -24,13 +23,12 @@ func (h *Handlers) documentOperations() call.Operations {
 }
 
 func getBucketTagging(c *call.Request) error {
-	text := c.In.Settings[settings.Tags]
-	if text == "" {
-		return s3err.NoSuchTagSet.With("BucketName", c.Bucket)
-	}
-	var tags []xmlbody.Tag
-	if err := json.Unmarshal([]byte(text), &tags); err != nil {
+	tags, err := tagsOf(&c.In.Bucket)
+	if err != nil {
 		return err
+	}
+	if len(tags) == 0 {
+		return s3err.NoSuchTagSet.With("BucketName", c.Bucket)
 	}
 	return c.Reply.XML(xmlbody.AppendTagging(nil, tags))
 }

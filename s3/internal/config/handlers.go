@@ -34,7 +34,7 @@ type Handlers struct {
 // Operations returns the operations of this package.
 func (h *Handlers) Operations() call.Operations {
 	all := unsupportedOperations()
-	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations()} {
+	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations(), h.controlOperations()} {
 		maps.Copy(all, group)
 	}
 	return all

@@ -30,18 +30,15 @@ func (h *Handlers) storageOperations() call.Operations {
 }
 
 func getVersioning(c *call.Request) error {
-	if c.In.Versioning == objects.Unversioned {
-		return c.Reply.XML(xmlbody.AppendNested(nil, "", "VersioningConfiguration"))
-	}
-	return c.Reply.XML(xmlbody.AppendNested(nil, string(c.In.Versioning), "VersioningConfiguration", "Status"))
+	return c.Reply.XML(xmlbody.VersioningConfig{Status: string(c.In.Versioning), MFADeleteOff: c.In.MFADeleteOff}.AppendXML(nil))
 }
 
 func (h *Handlers) putVersioning(c *call.Request) error {
-	status, err := call.Parse(c, xmlbody.ReadVersioning)
+	v, err := call.Parse(c, xmlbody.ReadVersioningConfig)
 	if err != nil {
 		return err
 	}
-	return h.edit(c, func(b *objects.Bucket) { b.Versioning = objects.Versioning(status) })
+	return objects.SetVersioning(c.Ctx, h.Buckets, c.Bucket, objects.Versioning(v.Status), v.MFADeleteOff)
 }
 
 func getLockConfig(c *call.Request) error {
