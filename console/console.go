@@ -58,6 +58,7 @@ type Console struct {
 	tokens   webid.Verifier
 	jobs     jobs
 	history  history
+	tails    tails
 	sizes    bucketSizes
 	key      atomic.Pointer[serverKey] // nil until an administrator gives one
 	overview cached[wire.Overview]

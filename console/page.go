@@ -50,7 +50,7 @@ type page struct {
 // Menu returns the sections that the visitor can open. A visitor without a login sees all, and is asked for one.
 func (p *page) Menu() (menu []cell) {
 	for _, item := range [][2]string{{"Overview", ""}, {"Buckets", "buckets"}, {usersAndKeys, "keys"}, {"Files", "files"},
-		{"Servers", "servers"}, {"Volumes", "volumes"}, {"Collections", "collections"}, {"Actions", "actions"}} {
+		{"Servers", "servers"}, {"Volumes", "volumes"}, {"Collections", "collections"}, {"Trace", "trace"}, {"Actions", "actions"}} {
 		if to := link(item[1]); p.may >= routes["GET "+to].needs || p.Who == "" && p.may == viewer {
 			menu = append(menu, cell{Text: item[0], Link: to})
 		}

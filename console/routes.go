@@ -52,6 +52,7 @@ var routes = map[string]route{
 	"GET /ui/files":      {needs: admin, serve: inFiles((*fileVisit).showFiles)},
 	"GET /ui/content":    {needs: admin, serve: inFiles((*fileVisit).download)},
 	"PUT /ui/content":    {needs: admin, serve: inFiles((*fileVisit).upload)},
+	"GET /ui/trace":      {needs: admin, serve: showTrace},
 	"POST /ui/key":       {needs: admin, serve: (*visit).takeKey},
 	"GET /ui/keys":       {needs: admin, serve: showKeys},
 	"GET /ui/newkey":     {needs: admin, serve: showNewKey},

@@ -138,6 +138,9 @@ func TestTasks(t *testing.T) {
 		"docs/tasks/replace-disk.md":  taskReplaceDisk,
 		"docs/tasks/from-minio.md":    taskFromMinIO,
 		"docs/tasks/mount.md":         taskMount,
+
+		"docs/tasks/tls.md":                taskTLS,
+		"docs/tasks/something-is-wrong.md": taskSomethingIsWrong,
 	}
 	pages, _ := filepath.Glob("../../../docs/tasks/*.md")
 	for _, page := range pages {
