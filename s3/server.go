@@ -86,7 +86,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
 	s.settings = settings.NewCache(deps.Buckets, deps.Now, s.cfg.LifecycleDay)
 	if s.accounts = iam.New(deps.Ring, deps.Logger); deps.Ring != nil {
-		s.verifier.Sessions = deps.Ring
+		s.verifier.Sessions, s.verifier.Late = deps.Ring, deps.Ring
 	}
 	if cfg.ACLs {
 		s.ownership = acl.ObjectWriter

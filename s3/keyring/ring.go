@@ -93,6 +93,9 @@ func (r *Ring) Stores(accessKey string) bool {
 	return kept
 }
 
+// Complete implements signature.LateKeys. A gateway with keys of its own serves before the masters have reported theirs.
+func (r *Ring) Complete() bool { return r.now.Load().all != nil }
+
 // Of returns the identity of an access key, and for "", a disabled and an unknown one that of everybody.
 func (r *Ring) Of(accessKey string) *access.Identity {
 	if key, token := auth.CutToken(accessKey); token != "" {

@@ -20,6 +20,12 @@ type Keys interface {
 	Secret(accessKey string) (secret string, found bool)
 }
 
+// LateKeys are Keys that learn of some keys only after their start.
+type LateKeys interface {
+	// Complete reports whether a key that is not found does not exist.
+	Complete() bool
+}
+
 // Sessions finds the secret of a temporary key. It may be asked by many goroutines at once.
 type Sessions interface {
 	// SessionSecret returns an error of package s3err if the token is not valid for the key.
@@ -30,6 +36,8 @@ type Sessions interface {
 type Verifier struct {
 	// Sessions is set before the first request. If it is nil, every token is refused.
 	Sessions Sessions
+	// Late is set before the first request, if the keys are not all known from the start.
+	Late LateKeys
 
 	keys  Keys
 	cache keyCache
@@ -200,7 +208,11 @@ func (v *Verifier) secret(c *request.Call, accessKey string) (string, error) {
 	case token != "":
 		return v.Sessions.SessionSecret(accessKey, token)
 	}
+	complete := v.Late == nil || v.Late.Complete() // before the search, or keys that arrive in between would be missed
 	secret, found := v.keys.Secret(accessKey)
+	if !found && !complete { // clients retry this error, but not an unknown key
+		return "", s3err.ServiceUnavailable.For("no master has reported the keys yet")
+	}
 	if !found || accessKey == "" {
 		return "", s3err.InvalidAccessKeyID.With("AWSAccessKeyId", strings.Clone(accessKey))
 	}
