@@ -82,7 +82,7 @@ func (c *Controller) review() {
 	for _, s := range used {
 		if s.Degraded != "" {
 			now = append(now, wire.StoreWarning{Kind: wire.StoreDegraded, What: "The metadata lacks a healthy copy: " + s.Degraded + ".",
-				Advice: "Stop no other machine. Start a missing machine again, or an empty one in its place. A damaged copy is fetched again when all others are up."})
+				Advice: "Stop no other machine. If a disk is full or hangs, repair that. Start a missing machine again, or an empty one in its place. A damaged copy is fetched again when all others are up."})
 		}
 	}
 	if len(single) > 0 {
