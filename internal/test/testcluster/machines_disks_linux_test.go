@@ -216,24 +216,34 @@ func TestMachinesChaosOfLoad(t *testing.T) {
 	c.putObjects(c.all[0].s3, objectBucket)
 	c.putObjects(c.all[0].s3, ackedBucket)
 	c.awaitWell()
-	count := func(pattern string) (n int) {
+	// Only the end of a log is kept, so the lines are collected as they come.
+	changes, alarms := map[string]bool{}, map[string]bool{}
+	alarming := regexp.MustCompile(`has a \S+ disk|disk that does not respond|makes no progress`)
+	collect := func() {
 		for _, m := range c.all {
-			n += len(regexp.MustCompile(pattern).FindAllString(m.Log(), -1))
+			for line := range strings.Lines(m.Log()) {
+				if strings.Contains(line, "raft: leader changed") {
+					changes[line] = true
+				} else if alarming.MatchString(line) {
+					alarms[line] = true
+				}
+			}
 		}
-		return n
 	}
-	const changes, alarms = "raft: leader changed", `has a \S+ disk|disk that does not respond|makes no progress`
-	before, load := count(changes), &ackedLoad{t: t, keys: 50}
+	collect()
+	before, load := len(changes), &ackedLoad{t: t, keys: 50}
 	stop, alarmed := load.start(c.all, 32), 0
 	for began, tick := time.Now(), time.Tick(time.Second); time.Since(began).Minutes() < *chaosMinutes; <-tick {
-		if !strings.Contains(c.all[0].get("/ui/"), "Everything is all right") {
+		if page := c.all[0].get("/ui/"); !strings.Contains(page, "Everything is all right") {
+			t.Logf("a banner: %q", regexp.MustCompile(`(?s)id="findings".{0,400}`).FindString(page))
 			alarmed++
 		}
+		collect()
 	}
 	pause := stop()
 	t.Logf("%d requests, longest pause %.1f s; lines about a change of leader: %d; alarms in the logs: %d; seconds with a banner: %d",
-		load.requests, pause.Seconds(), count(changes)-before, count(alarms), alarmed)
-	if count(changes) > before || count(alarms)+alarmed > 0 {
+		load.requests, pause.Seconds(), len(changes)-before, len(alarms), alarmed)
+	if len(changes) > before || len(alarms)+alarmed > 0 {
 		t.Error("a busy cluster was taken for a broken one")
 	}
 }
