@@ -20,6 +20,7 @@ func TestTraceSaysWhy(t *testing.T) {
 	_, port, _ := net.SplitHostPort(filer)
 	r, s3 := withStore(t, "docs/tasks/bucket-key.md", []string{"-filer", "-filer.port=" + port})
 	r.write("deny.json", `{"Statement":[{"Sid":"KeepOut","Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/private/*"}]}`)
+	r.write("block.xml", "<PublicAccessBlockConfiguration><RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>")
 	r.run("", limitedKey, keyWorks(s3), "( "+firstKey+"; signed 204 -X PUT -T deny.json '"+s3+"/photos?policy=' )", startTrace,
 		"eventually grep -q 'tracing .*:"+port+"' notes", "eventually grep -q 'tracing .*:"+portOf(s3[len("http://"):])+"' notes",
 		// Where the time goes: a volume server stores and sends this object, and its client pauses.
@@ -32,6 +33,8 @@ func TestTraceSaysWhy(t *testing.T) {
 		"AWS_SECRET_ACCESS_KEY=wrong signed 403 -H 'x-amz-meta-a: TOPSECRET' '"+s3+"/photos/big?token=TOPSECRET'",
 		`shows '403 app\? GetObject'; shows 'secret key is wrong'; shows '\| x-amz-meta-a:\[hidden\]'`,
 		"AWS_ACCESS_KEY_ID=TOPSECRET signed 403 "+s3+"/photos/big", "shows 'knows no such access key'",
+		"( "+firstKey+"; weed shell -c 's3.bucket.create site; s3.bucket.access -public site'; signed 200 -T block.xml '"+s3+"/site?publicAccessBlock=' )",
+		"eventually status 403 "+s3+"/site/a", "shows 'public access block .RestrictPublicBuckets. refuses it'",
 		// Only administrators may trace, also in this open cluster. Without the header, the path is a bucket's.
 		"for at in "+s3+" http://"+filer+`; do status 401 -m 9 -H Weed-Trace:1 $at/.weed/trace
 		   status 403 -m 9 -H Weed-Trace:1 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" $at/.weed/trace; done`,

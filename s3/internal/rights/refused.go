@@ -1,6 +1,7 @@
 package rights
 
 import (
+	"cmp"
 	"fmt"
 
 	"weed/s3/internal/settings"
@@ -9,17 +10,17 @@ import (
 
 // refused is a question whose answer was no. The zero value is none.
 type refused struct {
-	in  *settings.Bucket
-	op  request.Operation
-	key string
-	by  verdict
+	in           *settings.Bucket
+	op           request.Operation
+	key, version string
+	by           verdict
 }
 
 // ask answers a question about the client, and remembers a refusal for the trace.
 func (j *Judge) ask(q *question) verdict {
 	v := q.ask(j.Who)
 	if !v.allowed {
-		j.last = refused{q.in, q.op, q.key, v}
+		j.last = refused{q.in, q.op, q.key, q.version, v}
 	} else if j.last.op == q.op && j.last.key == q.key { // with more facts it is allowed after all
 		j.last = refused{}
 	}
@@ -32,5 +33,10 @@ func (j *Judge) LastRefusal() string {
 	if r.in == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s on %q: %s", r.op, r.in.Name+"/"+r.key, r.by.Reason())
+	reason := r.by.Reason()
+	q := question{in: r.in, op: r.op, key: r.key, version: r.version, facts: &j.facts, object: j.facts.subject}
+	if !r.by.Denied() && r.in.Settings[settings.Public] != "" && !q.ask(j.Who).allowed {
+		reason = cmp.Or(q.blocked(j.Who), reason)
+	}
+	return fmt.Sprintf("%s on %q: %s", r.op, r.in.Name+"/"+r.key, reason)
 }
