@@ -88,11 +88,19 @@ func TestS3AdminClients(t *testing.T) {
 	WaitFor(t, "a target for events is created", func() error {
 		return Do("POST", url+wire.PathTargets, `{"do":"set","name":"primary","url":"`+target.URL+`"}`, testerLogin, wire.HeaderForFiler+": 1").Want(200)
 	})
+	WaitFor(t, "the format is raised", func() error {
+		return Do("POST", url+wire.PathFormat, "", testerLogin, wire.HeaderForFiler+": 1").Want(200)
+	})
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("a client has tried to reach %s", r.Host)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(elsewhere.Close)
 	for _, client := range []string{"mc.sh", "terraform.sh", "users.sh"} {
 		t.Run(client, func(t *testing.T) {
 			t.Parallel()
-			// Go programs use no proxy for loopback. A request for any other host ends at the gateway, and does not leave the machine.
-			runS3Client(t, client, url, "PATH="+path, "HTTP_PROXY="+url, "HTTPS_PROXY="+url)
+			// Go programs use no proxy for loopback. A request for any other host fails the test, and does not leave the machine.
+			runS3Client(t, client, url, "PATH="+path, "HTTP_PROXY="+elsewhere.URL, "HTTPS_PROXY="+elsewhere.URL)
 		})
 	}
 }

@@ -1,21 +1,10 @@
-variable "endpoint" {}
 variable "until" {}
 variable "content" { default = "first" }
-
-provider "aws" {
-  s3_use_path_style           = true
-  skip_credentials_validation = true
-  skip_metadata_api_check     = true
-  skip_requesting_account_id  = true
-  endpoints {
-    s3 = var.endpoint
-  }
-}
 
 resource "aws_s3_bucket" "history" {
   bucket        = "tf-history"
   force_destroy = true
-  tags          = { team = "a" }
+  tags          = { team = "a", (var.content) = "b" }
 }
 
 resource "aws_s3_bucket_versioning" "history" {
@@ -152,4 +141,23 @@ resource "aws_s3_bucket_notification" "history" {
     events              = ["s3:ObjectRemoved:*"]
     filter_prefix       = "photos/"
   }
+}
+
+resource "aws_s3_bucket_server_side_encryption_configuration" "history" {
+  bucket = aws_s3_bucket.history.id
+  rule {
+    blocked_encryption_types = ["NONE"]
+    apply_server_side_encryption_by_default { sse_algorithm = "AES256" }
+  }
+}
+
+resource "aws_s3_object" "encrypted" {
+  bucket                        = aws_s3_bucket_object_lock_configuration.vault.bucket
+  key                           = "encrypted"
+  content                       = var.content
+  kms_key_id                    = "arn:aws:kms:us-east-1:000000000000:key/default"
+  bucket_key_enabled            = true
+  object_lock_legal_hold_status = "OFF"
+  force_destroy                 = true
+  lifecycle { ignore_changes = [object_lock_mode, object_lock_retain_until_date] } # the bucket's default
 }

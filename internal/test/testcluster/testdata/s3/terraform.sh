@@ -3,7 +3,8 @@
 set -euo pipefail
 export CHECKPOINT_DISABLE=1 TF_IN_AUTOMATION=1 TF_INPUT=0 TF_CLI_ARGS=-no-color
 TF_VAR_until=$(date -u -d tomorrow +%FT%TZ)
-export TF_VAR_until TF_VAR_endpoint=$AWS_ENDPOINT_URL
+export TF_VAR_until
+. "$(dirname "$0")/provider.sh"
 cp "$(dirname "$0")/buckets.tf" .
 
 terraform init -plugin-dir="$(dirname "$(command -v terraform)")/../plugins"

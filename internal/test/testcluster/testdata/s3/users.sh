@@ -4,7 +4,8 @@ set -euo pipefail
 export MC_HOST_weed=${AWS_ENDPOINT_URL/:\/\//://$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY@} MC_UPDATE=off
 (mc admin user list weed 2>&1 || true) | grep 'aws iam'
 
-export CHECKPOINT_DISABLE=1 TF_IN_AUTOMATION=1 TF_INPUT=0 TF_CLI_ARGS=-no-color TF_VAR_endpoint=$AWS_ENDPOINT_URL
+export CHECKPOINT_DISABLE=1 TF_IN_AUTOMATION=1 TF_INPUT=0 TF_CLI_ARGS=-no-color
+. "$(dirname "$0")/provider.sh"
 cp "$(dirname "$0")/users.tf" .
 terraform init -plugin-dir="$(dirname "$(command -v terraform)")/../plugins"
 terraform apply -auto-approve

@@ -1,15 +1,4 @@
-variable "endpoint" {}
 variable "action" { default = "s3:GetObject" }
-
-provider "aws" {
-  s3_use_path_style       = true
-  skip_metadata_api_check = true
-  endpoints {
-    s3  = var.endpoint
-    iam = var.endpoint
-    sts = var.endpoint
-  }
-}
 
 data "aws_iam_policy_document" "work" {
   statement {
