@@ -113,7 +113,7 @@ func busyTime() (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	var user, nice, system time.Duration // in hundredths of a second
+	var user, nice, system int64 // in hundredths of a second
 	_, err = fmt.Sscanf(string(stat), "cpu %d %d %d", &user, &nice, &system)
-	return (user + nice + system) * time.Second / 100, err
+	return time.Duration(user+nice+system) * 10 * time.Millisecond, err
 }
