@@ -56,7 +56,7 @@ func TestConsoleVersions(t *testing.T) {
 	if got := string(s.get(data).Body); got != "first" || !strings.Contains(page, "text/x-first") || !strings.Contains(page, `value="kept"`) {
 		t.Error(got, page)
 	}
-	page = s.confirm(targets(page, "Delete")[1], "for good?", "a delete marker hides", "do", "versions")
+	page = s.confirm(targets(page, "Delete")[1], "permanently?", "a delete marker hides", "do", "versions")
 	page = s.confirm(targets(page, "Remove marker")[0], "this delete marker?", "marker was removed", "do", "versions")
 	if got := string(s.get(data).Body); got != "50" {
 		t.Error(got)
