@@ -205,7 +205,8 @@ func TestNeedsAreOperations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := []request.Operation{request.PostObject, LiftLegalHold, BypassGovernance, GrantToOthers, "ExplainAccess", "GetBucketQuota", "PutBucketQuota", "PreviewLifecycle", "PreviewRewind", "RewindBucket"}
+	own := []request.Operation{request.PostObject, LiftLegalHold, BypassGovernance, GrantToOthers, "ExplainAccess", "GetBucketQuota", "PutBucketQuota", "PreviewLifecycle", "PreviewRewind", "RewindBucket",
+		request.ListTagsForResource, request.TagResource, request.UntagResource} // S3 Control has these three
 	for op := range needs {
 		if !slices.Contains(own, op) && !strings.Contains("\n"+string(text), fmt.Sprintf("\n%s\t", op)) {
 			t.Errorf("%s is no operation", op)

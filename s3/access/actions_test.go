@@ -66,8 +66,8 @@ func TestEverything(t *testing.T) {
 	want := strings.Fields(`AbortMultipartUpload CompleteMultipartUpload CopyObject CreateMultipartUpload DeleteBucket DeleteBucketCors
 		DeleteBucketTagging DeleteObject DeleteObjectTagging DeleteObjects GetBucketAcl GetBucketCors GetBucketLocation GetBucketTagging
 		GetBucketVersioning GetObject GetObjectAcl GetObjectAttributes GetObjectLegalHold GetObjectRetention GetObjectTagging GrantToOthers HeadBucket HeadObject ListMultipartUploads
-		ListObjectVersions ListObjects ListObjectsV2 ListParts PostObject PutBucketAcl PutBucketCors PutBucketTagging PutObject PutObjectAcl
-		PutObjectTagging UploadPart UploadPartCopy`)
+		ListObjectVersions ListObjects ListObjectsV2 ListParts ListTagsForResource PostObject PutBucketAcl PutBucketCors PutBucketTagging PutObject PutObjectAcl
+		PutObjectTagging TagResource UntagResource UploadPart UploadPartCopy`)
 	if got := allowedOps(NewIdentities().Of(""), everything("Allow")); !slices.Equal(got, want) {
 		t.Errorf("everybody may %v", got)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -179,10 +180,16 @@ func TestPausedReader(t *testing.T) {
 	}
 	<-time.After(pause)
 	for path, c := range waiting {
-		got, err := io.ReadAll(c.TCPConn)
-		if err != nil || len(got) < bigBytes || string(got[len(got)-4:]) != "end!" {
-			t.Errorf("%s: %d bytes of %d and a head, %v", path, len(got), bigBytes, err)
+		_ = c.SetDeadline(time.Now().Add(6 * deadline)) // the earlier responses have used the time since the dial
+		resp, err := http.ReadResponse(c.br, nil)
+		if err != nil {
+			t.Fatalf("%s: %v", path, err)
 		}
+		n, _ := io.CopyN(io.Discard, resp.Body, bigBytes-4)
+		if end, err := io.ReadAll(resp.Body); err != nil || string(end) != "end!" {
+			t.Errorf("%s: %d bytes of %d, %v", path, n+int64(len(end)), bigBytes, err)
+		}
+		resp.Body.Close()
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"weed/filer/objects"
@@ -38,7 +39,8 @@ type Attempt struct {
 type Judge struct {
 	*Attempt
 	facts    requestFacts
-	confirms LateFacts // the handler calls Confirm when it knows these
+	confirms LateFacts  // the handler calls Confirm when it knows these
+	lastMu   sync.Mutex // DeleteObjects asks about many keys at once
 	last     refused
 }
 

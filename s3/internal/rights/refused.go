@@ -19,6 +19,8 @@ type refused struct {
 // ask answers a question about the client, and remembers a refusal for the trace.
 func (j *Judge) ask(q *question) verdict {
 	v := q.ask(j.Who)
+	j.lastMu.Lock()
+	defer j.lastMu.Unlock()
 	if !v.allowed {
 		j.last = refused{q.in, q.op, q.key, q.version, v}
 	} else if j.last.op == q.op && j.last.key == q.key { // with more facts it is allowed after all
