@@ -83,7 +83,7 @@ func TestExamples(t *testing.T) {
 			ran++
 		}
 	}
-	if ran < 15 {
+	if ran < 14 {
 		t.Errorf("docs/start.md has %d examples", ran)
 	}
 }

@@ -121,7 +121,8 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 	WaitFor(t, "the overview closes with the rights", func() error { return Do("GET", m.URL("/ui/"), "", watcher.cookie).Want(303) })
 	_, asked = root.act("do=dropUser&name=watcher", "needs your confirmation")
 	root.post(asked, "answer=yes")
-	waitShown(t, m, asked, "Done.", root.cookie)
+	waitShown(t, m, asked, "watcher is deleted.", root.cookie)
+	waitShown(t, m, asked, "read its warning", root.cookie) // without a gateway, no bucket's policy was checked
 	_ = os.Remove(passwordFile)
 	want(303, Do("GET", m.URL("/ui/"), "", root.cookie))
 

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/disk"
 	"weed/internal/security/secret"
 	"weed/internal/test/testcluster"
 )
@@ -179,7 +180,7 @@ func sumsOf(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	sums := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || d.IsDir() || d.Name() == disk.ProbeName { // every start tests its disks
 			return err
 		}
 		content, err := os.ReadFile(path)

@@ -14,8 +14,8 @@ import (
 // TestWhatOneServerReports checks the sizes of old versions and open uploads, and the notes about commands that have no effect yet.
 func TestWhatOneServerReports(t *testing.T) {
 	t.Parallel()
-	gateway := testcluster.FreeAddr(t)
-	master, _ := testcluster.New(t).StartServer("-filer", "-filer.port="+portIn(testcluster.FreeAddr(t)), "-s3", "-s3.port="+portIn(gateway), "-s3.config="+s3Config(t))
+	gateway, filer := testcluster.FreeAddr(t), testcluster.FreeAddr(t)
+	master, volume := testcluster.New(t).StartServer("-filer", "-filer.port="+portIn(filer), "-s3", "-s3.port="+portIn(gateway), "-s3.config="+s3Config(t))
 	do := func(method, target, body string) string {
 		t.Helper()
 		a := s3Do(gateway, method, "/photos"+target, body)
@@ -25,6 +25,7 @@ func TestWhatOneServerReports(t *testing.T) {
 		return string(a.Body)
 	}
 	testcluster.WaitFor(t, "a bucket", func() error { return s3Do(gateway, http.MethodPut, "/photos", "").Want(http.StatusOK) })
+	testcluster.WaitFor(t, "the volume server", func() error { return testcluster.Do(http.MethodGet, volume.URL("/readyz"), "").Want(http.StatusOK) })
 	do("PUT", "?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 	do("PUT", "/a/kept", strings.Repeat("1", 100))
 	do("PUT", "/a/kept", "1")
@@ -37,7 +38,7 @@ func TestWhatOneServerReports(t *testing.T) {
 
 	shell := func(script string) (stdout, stderr string) {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), testcluster.Binary(t), "shell", "-master="+master.Addr, "-s3="+gateway,
+		cmd := exec.CommandContext(t.Context(), testcluster.Binary(t), "shell", "-master="+master.Addr, "-s3="+gateway, "-filer="+filer,
 			"-secretFile="+filepath.Join(master.Dir, "..", "cluster.secret"), "-c", script)
 		var notes strings.Builder
 		cmd.Stderr = &notes
