@@ -131,13 +131,14 @@ class Pod:
             directory = root / mount["name"]
             if mount["mountPath"] == "/tmp":
                 self.env["TMPDIR"] = str(directory)
+            else:
+                args = [arg.replace("=" + mount["mountPath"], f"={directory}") for arg in args]
             directory.mkdir(parents=True, exist_ok=True)
             if mount["name"] in claims:
                 (directory / "lost+found").mkdir(exist_ok=True)
             elif mount["name"] in secrets:
                 for key in objects["Secret", secrets[mount["name"]]]["data"]:
                     (directory / key).write_text(secret(objects, secrets[mount["name"]], key))
-            args = [arg.replace("=" + mount["mountPath"], f"={directory}") for arg in args]
         assert os.path.isdir(self.env["TMPDIR"]), "backups and restores need a place for temporary files"
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(["unshare", "--pid", "--fork", "--mount-proc", WEED, *args],
