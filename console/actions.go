@@ -23,6 +23,7 @@ type field struct {
 	Required           bool
 	Lines              int // of a text area
 	Choices            []string
+	Meanings           map[string]string // shown beside Choices
 	Checks             []check
 	Pairs              []gateway.Pair
 	Always             bool // the flag is given also when its value is empty
@@ -32,13 +33,10 @@ func named(label string, more ...field) []field {
 	return append([]field{{Name: "name", Label: label}}, more...)
 }
 
-var rightsField = field{Name: "-actions", Label: "Rights. An empty field keeps them, and “none” removes them", Hint: "Read:photos,List:photos,Write:photos"}
-
-var policiesField = field{Name: "-policies", Label: "Policies. An empty field keeps them, and “none” removes them"}
-
 var actions = map[string]action{
 	"vacuum":  {"Vacuum", "volume.vacuum", []field{{Name: "-volumeId"}, {Name: "-garbageThreshold", Label: "Minimum share of garbage", Value: "0.01"}}},
 	"balance": {"Balance the servers", "volume.balance", nil},
+	"backup":  {"Back up now", "cluster.backup", nil},
 	"grow": {"Create volumes", "volume.grow", []field{{Name: "-count", Label: "How many", Value: "1"}, {Name: "-collection", Label: "Collection"},
 		{Name: "-replication", Label: "Replication, such as 001 for two copies"}}},
 	"move":           {"Move a copy", "volume.move", []field{{Name: "-volumeId"}, {Name: "-from", Label: "From"}, {Name: "-to", Label: "To"}}},
@@ -66,8 +64,6 @@ var actions = map[string]action{
 	"delete":     {"Delete", "fs.rm", named("")},
 	"deleteTree": {"Delete with all contents", "fs.rm -r", named("")},
 
-	"setUser":      {"Create or change a user", "user.set", named("Name", rightsField, field{Name: "-groups", Label: "Groups. An empty field keeps them, and “none” removes them"}, policiesField)},
-	"setGroup":     {"Create or change a group", "group.set", named("Name", rightsField, policiesField)},
 	"dropUser":     {"Delete a user", "user.delete", named("")},
 	"dropGroup":    {"Delete a group", "group.delete", named("")},
 	"disableKey":   {"Disable a key", "s3.key.disable", named("")},
@@ -82,10 +78,17 @@ var actions = map[string]action{
 	"dropKey": {"Delete a key", "s3.key.delete", named("")},
 }
 
+// outcomes replace the output of the actions that change one record. The visitor returns to the list, which shows the change.
+var outcomes = map[string]string{
+	"dropUser": "The user was deleted.", "disableUser": "The user was disabled.", "enableUser": "The user was enabled.",
+	"dropKey": "The key was deleted.", "disableKey": "The key was disabled.", "enableKey": "The key was enabled.",
+	"dropGroup": "The group was deleted.", "dropPolicy": "The policy was deleted.", "dropProvider": "The provider was deleted.",
+	"map": "The mapping was saved.", "unmap": "The mapping was deleted.",
+}
+
 type form struct {
 	Name, Title, Help string
 	Fields            []field
-	Open              bool
 }
 
 // Target has the hidden fields. In a form a browser would change the line ends in the name of a file.
@@ -120,8 +123,6 @@ func (a *action) line(value func(name string) string) string {
 		quoted := `"` + escapes.Replace(value(f.Name)) + `"`
 		if !strings.HasPrefix(f.Name, "-") {
 			args += " " + quoted
-		} else if (f.Name == "-actions" || f.Name == "-groups" || f.Name == "-policies") && quoted == `"none"` {
-			flags += " " + f.Name + "="
 		} else if quoted != `""` || f.Always {
 			flags += " " + f.Name + "=" + quoted
 		}

@@ -39,7 +39,7 @@ func saveEvents(p *place) (string, error) {
 		if err := save(slices.DeleteFunc(rules, func(r events.Rule) bool { return r.ID == id })); err != nil {
 			return "", err
 		}
-		return "", p.done(link("settings", "bucket", p.bucket), notice{Text: "The event rule was removed."})
+		return "", p.done(p.Here, notice{Text: "The event rule was removed."})
 	}
 	if err := events.CheckName(target); err != nil {
 		return "", badInput("Enter the name of a target, such as thumbnails.")

@@ -64,20 +64,19 @@ func saveLifecycle(p *place) (string, error) {
 }
 
 func (p *place) removeRule(config *lifecycle.Config, id string) error {
-	settings := link("settings", "bucket", p.bucket)
 	i := slices.IndexFunc(config.Rules, func(r lifecycle.Rule) bool { return r.ID == id })
 	if i < 0 {
 		return &refusal{http.StatusNotFound, "There is no such rule."}
 	}
 	if !p.isConfirmed() {
-		p.ask(panel{Title: "Remove this rule?", Button: "Remove rule", Facts: []fact{{Name: "Name", Value: id}, {Name: "Rule", Value: config.Rules[i].Summary()}}}, settings)
+		p.ask(panel{Title: "Remove this rule?", Button: "Remove rule", Facts: []fact{{Name: "Name", Value: id}, {Name: "Rule", Value: config.Rules[i].Summary()}}}, p.Here)
 		return nil
 	}
 	config.Rules = slices.Delete(config.Rules, i, i+1)
 	if err := p.s3.SetLifecycle(p.asking, p.bucket, config); err != nil {
 		return err
 	}
-	return p.done(settings, notice{Text: "The rule was removed."})
+	return p.done(p.Here, notice{Text: "The rule was removed."})
 }
 
 func (p *place) typedRule() (*lifecycle.Rule, error) {

@@ -12,22 +12,54 @@ import (
 	"weed/internal/ops/gateway"
 )
 
+// A settingsTab is one tab of a bucket's settings.
+type settingsTab struct {
+	title    string
+	sections []section[*place]
+}
+
 // bucketSettings are the boxes on the page Settings of a bucket.
-var bucketSettings = []section[*place]{
-	{name: "access", title: "Access", show: showAccess, save: saveAccess},
-	{name: "acls", title: "ACLs", show: showACLs, save: saveACLs},
-	{name: "copies", title: "Copies", adminOnly: true, show: showBucketCopies, save: saveBucketCopies},
-	{name: "versioning", title: "Versioning", show: showVersioning, save: saveVersioning},
-	{name: "lock", title: "Object lock", show: showLocking, save: saveLocking},
-	{name: "encryption", title: "Encryption", show: showEncryption, save: saveEncryption},
-	{name: "quota", title: "Quota", show: showQuota, save: saveQuota},
-	{name: "policy", title: "Bucket policy", show: showPolicy, save: savePolicy},
-	{name: "cors", title: "CORS", show: showCORS, save: saveCORS},
-	tagsSection,
-	{name: "lifecycle", title: "Lifecycle rules", show: showLifecycle, save: saveLifecycle},
-	{name: "events", title: "Events", show: showEvents, save: saveEvents},
-	{name: "targets", title: "Event targets", adminOnly: true, show: showTargets},
-	{name: "delete", title: "Delete the bucket", show: showDeleteBucket, save: deleteBucket},
+var bucketSettings = []settingsTab{
+	{"Access", []section[*place]{
+		{name: "access", title: "Access", show: showAccess, save: saveAccess},
+		{name: "acls", title: "ACLs", show: showACLs, save: saveACLs},
+		{name: "policy", title: "Bucket policy", show: showPolicy, save: savePolicy},
+		{name: "cors", title: "CORS", show: showCORS, save: saveCORS},
+	}},
+	{"Protection", []section[*place]{
+		{name: "versioning", title: "Versioning", show: showVersioning, save: saveVersioning},
+		{name: "lock", title: "Object lock", show: showLocking, save: saveLocking},
+		{name: "encryption", title: "Encryption", show: showEncryption, save: saveEncryption},
+		{name: "copies", title: "Copies", adminOnly: true, show: showBucketCopies, save: saveBucketCopies},
+	}},
+	{"Lifecycle", []section[*place]{
+		{name: "lifecycle", title: "Lifecycle rules", show: showLifecycle, save: saveLifecycle},
+	}},
+	{"Events", []section[*place]{
+		{name: "events", title: "Events", show: showEvents, save: saveEvents},
+		{name: "targets", title: "Event targets", adminOnly: true, show: showTargets},
+	}},
+	{"General", []section[*place]{
+		{name: "quota", title: "Quota", show: showQuota, save: saveQuota},
+		tagsSection,
+		{name: "delete", title: "Delete the bucket", show: showDeleteBucket, save: deleteBucket},
+	}},
+}
+
+// settingLink leads to the tab that has a section.
+func (p *place) settingLink(section string) string {
+	return link("settings", "bucket", p.bucket, "show", section)
+}
+
+// settingsTab returns the tab with the section that a form or a link names, or else the first tab.
+func (p *place) settingsTab() settingsTab {
+	name := p.param("show")
+	if p.http.IsPost() {
+		name = p.param("do")
+	}
+	return bucketSettings[max(0, slices.IndexFunc(bucketSettings, func(tab settingsTab) bool {
+		return slices.ContainsFunc(tab.sections, func(s section[*place]) bool { return s.name == name })
+	}))]
 }
 
 func showSettings(p *place) error {
@@ -37,11 +69,19 @@ func showSettings(p *place) error {
 	} else if err != nil {
 		return err
 	}
-	showSections(p.visit, p, bucketSettings)
+	for _, tab := range bucketSettings {
+		p.Subtabs = append(p.Subtabs, cell{Text: tab.title, Link: p.settingLink(tab.sections[0].name)})
+	}
+	tab := p.settingsTab()
+	p.Subtab = tab.title
+	showSections(p.visit, p, tab.sections)
 	return nil
 }
 
-func saveSetting(p *place) error { return saveSection(p.visit, p, bucketSettings) }
+func saveSetting(p *place) error {
+	p.Here = p.settingLink(p.param("do")) // the result is shown on the tab of the form
+	return saveSection(p.visit, p, p.settingsTab().sections)
+}
 
 // policy returns the bucket's policy with indentation, or "" if it has none.
 func (p *place) policy() (string, error) {

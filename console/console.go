@@ -129,9 +129,10 @@ const (
 	patience       = 10 * time.Second
 	loginFormBytes = 16 << 10
 	formBytes      = 1 << 20 // a page of selected objects with long keys
-	policy         = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; connect-src 'self'; form-action 'self'; " +
-		"frame-ancestors 'none'; base-uri 'none'"
 )
+
+var policy = "default-src 'none'; style-src 'self'; script-src 'self' " + pdfScriptSource() + "; img-src 'self' data:; connect-src 'self'; " +
+	"form-action 'self'; media-src 'self'; frame-src data: blob:; frame-ancestors 'none'; base-uri 'none'"
 
 // Serve answers a request below /ui/.
 func (c *Console) Serve(ctx *fasthttp.RequestCtx) {

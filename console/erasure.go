@@ -10,8 +10,6 @@ import (
 	"weed/client"
 )
 
-var erasurePolicyField = field{Name: "policy", Label: "Policy: auto, a scheme such as 4+2, copies, off or inherit", Hint: "auto", Required: true}
-
 // codingOf names the state and the scheme of a volume, such as "coded 4+2".
 func codingOf(e *client.ErasureVolume) string { return strings.TrimSpace(e.State + " " + e.Scheme) }
 
@@ -67,7 +65,6 @@ func shardRows(e *client.ErasureVolume) (rows [][]cell) {
 
 // showPolicy adds the policy of a collection to its page.
 func (v *clusterVisit) showPolicy(collection string) {
-	v.offer("collectionErasure", "-collection", collection)
 	volumes, err := v.volumes.get(v.asking)
 	if err != nil || len(volumes) == 0 {
 		return
@@ -81,6 +78,8 @@ func (v *clusterVisit) showPolicy(collection string) {
 		f.Value, f.Note = policy, "The policy of this collection."
 	}
 	v.Facts = append(v.Facts, f)
+	own := slices.DeleteFunc(slices.Clone(volumes), func(vol client.Volume) bool { return vol.Collection != collection })
+	v.chooseErasure(&v.offer("collectionErasure", "-collection", collection)[1], cmp.Or(status.Collections[collection], "inherit"), own)
 }
 
 // shardMargin returns how many machines may fail before a volume has too few shards.

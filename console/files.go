@@ -111,9 +111,7 @@ func (v *fileVisit) describeFile(at, content string) error {
 	}
 	v.Facts = []fact{{"Size", size(uint64(e.FileSize)).Text, ""}, {"Type", cmp.Or(e.Mime, kindOf(at), "unknown"), ""}, {"Modified", moment(e.Mtime).Text, ""}}
 	v.Links = []cell{{Text: "Download", Link: content}}
-	if isPicture(e.Mime) || isPicture(kindOf(at)) {
-		v.Picture = content
-	}
+	v.Preview = mediaPreview(at, e.Mime, content)
 	return nil
 }
 

@@ -27,6 +27,7 @@ const (
 type job struct {
 	id, title, line, back string
 	who                   string // sees it, and nobody else
+	outcome               string // see outcomes
 	begun                 time.Time
 	stop                  context.CancelFunc
 	yes                   chan struct{}
@@ -62,6 +63,9 @@ func (j *job) get() jobState {
 	defer j.mu.Unlock()
 	return j.state
 }
+
+// isClean reports whether the job has succeeded without a warning. Only then may an outcome replace its output.
+func (s jobState) isClean() bool { return s.Ended && s.failure == nil && !s.warns }
 
 func (s jobState) cell() cell {
 	switch {
@@ -152,7 +156,8 @@ func (v *jobVisit) startJob() (err error) {
 	if !ok {
 		return &refusal{fasthttp.StatusBadRequest, "There is no such action."}
 	}
-	j := &job{id: rand.Text(), title: a.title, line: a.line(v.param), back: v.back(), who: v.Who, begun: time.Now(),
+	line := a.line(func(name string) string { return strings.Join(v.params(name), ",") }) // checkboxes make a list
+	j := &job{id: rand.Text(), title: a.title, line: line, outcome: outcomes[v.param("do")], back: v.back(), who: v.Who, begun: time.Now(),
 		yes: make(chan struct{}, 1), ended: make(chan struct{})}
 	cfg := v.shellConfig(j)
 	if strings.HasPrefix(a.command, "fs.") {
@@ -177,6 +182,9 @@ func (v *jobVisit) startJob() (err error) {
 func (v *jobVisit) goTo(j *job) error {
 	select {
 	case <-j.ended:
+		if j.outcome != "" && j.get().isClean() {
+			return v.done(j.back, notice{Text: j.outcome})
+		}
 	case <-time.After(300 * time.Millisecond):
 	}
 	return v.redirect(link("action", "id", j.id))
@@ -200,8 +208,16 @@ func (v *jobVisit) showJob() error {
 	defer j.mu.Unlock()
 	state := j.state
 	v.Title, v.Section, v.Live, v.Job = j.title, "Actions", !state.Ended, &state
-	v.Findings = []finding{{Level: state.cell().Class, What: state.cell().Text}}
-	v.Text, v.Links = "weed> "+j.line+"\n"+string(j.output), []cell{{Text: "Back", Link: j.back}}
+	result := finding{Level: state.cell().Class, What: state.cell().Text}
+	switch output := strings.TrimSpace(string(j.output)); {
+	case state.isClean() && j.outcome != "":
+		result.What = j.outcome
+	case strings.Contains(output, "  "): // a table needs its columns
+		v.Text = output
+	default:
+		result.Then = output
+	}
+	v.Findings, v.Links = []finding{result}, []cell{{Text: "Back", Link: j.back}}
 	return nil
 }
 

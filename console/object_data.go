@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,7 +15,7 @@ import (
 	"weed/internal/ops/gateway"
 )
 
-// attach marks the response as a download. An img element shows a picture all the same, and nothing in it can run as a page.
+// attach marks the response as a download. An img, audio or video element shows it all the same, and nothing in it can run as a page.
 func (v *visit) attach(name, kind string) {
 	h := &v.http.Response.Header
 	h.SetContentType(kind)
@@ -31,13 +32,7 @@ func (v *visit) relay(name string, status int, stored http.Header) {
 			v.http.Response.Header.Set(header, value)
 		}
 	}
-	kind := "application/octet-stream"
-	for _, claimed := range []string{kindOf(name), stored.Get("Content-Type")} {
-		if isPicture(claimed) {
-			kind = claimed
-		}
-	}
-	v.attach(name, kind)
+	v.attach(name, cmp.Or(shownType(name, stored.Get("Content-Type")), "application/octet-stream"))
 }
 
 // askedRange returns the Range header. Several ranges are ignored: each part would carry the content's own type.

@@ -109,12 +109,12 @@ func showObject(p *place) error {
 		p.Tools = []button{{Text: "Download", Link: data},
 			{Text: "Delete", Name: "delete", Danger: true, Target: link("objects", "bucket", p.bucket, "prefix", folderOf(p.key), "pick", pick(pickObject, p.key))}}
 	}
+	showSections(p.visit, o, objectSections) // first, because a slow preview could use up the time
 	if o.lacksKey() {
 		p.Tools = p.Tools[1:] // all but Download
-	} else if !o.isDeleted() && (isPicture(o.header.Get("Content-Type")) || isPicture(kindOf(p.key))) {
-		p.Picture = data
+	} else if !o.isDeleted() {
+		p.Preview = o.preview(data)
 	}
-	showSections(p.visit, o, objectSections)
 	return nil
 }
 

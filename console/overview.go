@@ -92,6 +92,9 @@ func (v *clusterVisit) showOverview() error {
 	if rows != nil {
 		v.tabulate("transfer", rows, "Volume", "Progress")
 	}
+	if v.Admin {
+		v.Tools = []button{{Text: actions["backup"].title, Name: "backup", Target: link("actions")}}
+	}
 	v.offer("vacuum")
 	v.offer("balance")
 	return nil

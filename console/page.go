@@ -25,6 +25,8 @@ type page struct {
 	Tools    []button // beside the title
 	Tabs     []cell
 	Tab      string // the current one
+	Subtabs  []cell // of the current tab
+	Subtab   string
 	Notice   *notice
 	Findings []finding
 	Facts    []fact
@@ -35,7 +37,7 @@ type page struct {
 	Quick    []panel // forms of one line, above the table
 	Table    *table
 	Text     string // of commands
-	Picture  string // its link
+	Preview  preview
 	Panels   []panel
 	Links    []cell
 	Upload   string // the link to which the name of a file is appended

@@ -6,6 +6,7 @@ import (
 
 	"weed/internal/http/httpx"
 	"weed/internal/security/webid"
+	"weed/s3/keyring"
 )
 
 func showProviders(v *visit) error {
@@ -36,7 +37,12 @@ func showProviders(v *visit) error {
 				{Text: "Delete", Name: "unmap", Danger: true, Target: link("actions", "name", m.Provider, "-subject", m.Subject, "-group", m.Group)}}}})
 		}
 		v.Panels = []panel{{Title: "Mappings", Table: t}}
-		v.offer("map", "name", cmp.Or(edited.Name, providers[0].Name))
+		all, err := records.Snapshot(v.asking)
+		if err != nil {
+			return err
+		}
+		fields := v.offer("map", "name", cmp.Or(edited.Name, providers[0].Name))
+		fields[len(fields)-1].Checks = choices(all.Entries(keyring.Group), nil)
 	}
 	v.Panels = append(v.Panels, v.refill(panel{Name: "provider", Title: "Create or change a provider", Button: "Save",
 		Help: "For a login to the console, register the redirect URL " + v.callbackURL() + " at the provider.", Fields: []field{

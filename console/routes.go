@@ -1,5 +1,7 @@
 package console
 
+import "weed/s3/keyring"
+
 // A level is what a visitor may do. With a login, each level includes the levels below it.
 type level int
 
@@ -58,6 +60,8 @@ var routes = map[string]route{
 	"GET /ui/newkey":     {needs: admin, serve: showNewKey},
 	"POST /ui/newkey":    {needs: admin, serve: createKey, showsAgain: true},
 	"GET /ui/users":      {needs: admin, serve: showUsers},
+	"POST /ui/users":     {needs: admin, serve: saveEntry(keyring.User), showsAgain: true},
+	"POST /ui/groups":    {needs: admin, serve: saveEntry(keyring.Group), showsAgain: true},
 	"GET /ui/groups":     {needs: admin, serve: showGroups},
 	"GET /ui/policies":   {needs: admin, serve: showPolicies},
 	"POST /ui/policies":  {needs: admin, serve: saveUserPolicy, showsAgain: true},

@@ -47,7 +47,7 @@ func TestUsersReachOnlyTheGatewayWithTheirKey(t *testing.T) {
 		c.sessions.all = []*session{{cookie: auth.Hash("c"), token: "t", accessKey: accessKey, secret: "s", begun: time.Now()}}
 		method, path, _ := strings.Cut(route, " ")
 		ctx := &fasthttp.RequestCtx{}
-		ctx.Request.SetRequestURI("http://console" + path + "?bucket=photos&key=a&name=b&pick=folder:a&confirmed=yes&do=" + do)
+		ctx.Request.SetRequestURI("http://console" + path + "?bucket=photos&key=a&name=b&pick=folder:a&confirmed=yes&do=" + do + "&show=" + do)
 		ctx.Request.Header.SetMethod(method)
 		ctx.Request.Header.SetContentType("application/x-www-form-urlencoded")
 		ctx.Request.Header.Set("X-Form-Token", "t")
@@ -60,8 +60,10 @@ func TestUsersReachOnlyTheGatewayWithTheirKey(t *testing.T) {
 		return ctx.Response.StatusCode()
 	}
 	actions := []string{"folder", "download", "vacuum"}
-	for _, s := range bucketSettings {
-		actions = append(actions, s.name)
+	for _, tab := range bucketSettings {
+		for _, s := range tab.sections {
+			actions = append(actions, s.name)
+		}
 	}
 	for _, s := range objectSections {
 		actions = append(actions, s.name)

@@ -3,11 +3,13 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"weed/client"
+	"weed/internal/http/httpx"
 	"weed/s3/keyring"
 )
 
@@ -82,8 +84,7 @@ func showUsers(v *visit) error {
 	}
 	v.tabulate("user", rows, "Name", "Rights", "Groups", "Policies", "Keys", "State", "Manage")
 	v.Table.Empty = "There are no users here. A user gives several keys the same rights. A single key needs no user."
-	v.offerEntry("setUser", users)
-	return nil
+	return v.offerEntry(records, keyring.User)
 }
 
 func showGroups(v *visit) error {
@@ -108,19 +109,74 @@ func showGroups(v *visit) error {
 	}
 	v.tabulate("group", rows, "Name", "Rights", "Policies", "Members", "Manage")
 	v.Table.Empty = "There are no groups here. A group gives several users the same rights."
-	v.offerEntry("setGroup", groups)
+	return v.offerEntry(records, keyring.Group)
+}
+
+// choices returns a checkbox for each entry.
+func choices(all []*keyring.Entry, chosen []string) (checks []check) {
+	for _, e := range all {
+		checks = append(checks, check{Value: e.Name, Label: e.Name, On: slices.Contains(chosen, e.Name)})
+	}
+	return checks
+}
+
+// offerEntry shows the form for a new user or group. If the request names an entry, the page shows only the form for that entry.
+func (v *visit) offerEntry(records *keyring.Records, kind keyring.Kind) error {
+	all, err := records.Snapshot(v.asking)
+	if err != nil {
+		return err
+	}
+	box := panel{Name: "create", Title: "New " + string(kind), Button: "Create " + string(kind), Fields: []field{{Name: "name", Label: "Name", Required: true}},
+		Help: "Rights are Read, List, Write, Tagging or Admin, each for a bucket. Policies give finer rights."}
+	edited := &keyring.Entry{}
+	for _, e := range all.Entries(kind) {
+		if e.Name == v.param("edit") {
+			edited, v.Table, v.Links = e, nil, []cell{{Text: "Cancel", Link: link(string(kind) + "s")}}
+			box.Name, box.Title, box.Button, box.Fields = "change", "Change the "+string(kind)+" "+e.Name, "Save", []field{{Name: "name", Value: e.Name}}
+		}
+	}
+	box.Fields = append(box.Fields, field{Name: "rights", Label: "Rights, with commas between them", Hint: "Read:photos,List:photos,Write:photos",
+		Value: strings.Join(edited.Actions, ",")})
+	if checks := choices(all.Entries(keyring.Group), edited.Groups); checks != nil && kind == keyring.User {
+		box.Fields = append(box.Fields, field{Name: "groups", Label: "Groups", Checks: checks})
+	}
+	if checks := choices(all.Entries(keyring.Policy), edited.Policies); checks != nil {
+		box.Fields = append(box.Fields, field{Name: "policies", Label: "Policies", Checks: checks})
+	}
+	v.Panels = []panel{v.refill(box)}
 	return nil
 }
 
-// offerEntry offers the form for a user or a group, filled in if the request names one.
-func (v *visit) offerEntry(action string, all []keyring.Entry) {
-	fields := v.offer(action)
-	i := slices.IndexFunc(all, func(e keyring.Entry) bool { return e.Name == v.param("edit") })
-	if v.Forms[0].Open = i >= 0 || len(all) == 0; i < 0 {
-		return
-	}
-	values := map[string][]string{"name": {all[i].Name}, "-actions": all[i].Actions, "-groups": all[i].Groups, "-policies": all[i].Policies}
-	for j := range fields {
-		fields[j].Value = strings.Join(values[fields[j].Name], ",")
+// saveEntry returns the handler for the form of offerEntry.
+func saveEntry(kind keyring.Kind) func(*visit) error {
+	return func(v *visit) error {
+		records, err := v.records()
+		if err != nil {
+			return err
+		}
+		name, isNew := strings.TrimSpace(v.param("name")), v.param("do") != "change"
+		saved, err := records.Update(v.asking, kind, name, func(e *keyring.Entry, exists bool) error {
+			switch {
+			case exists && isNew: // the empty form would remove all rights
+				return errors.New("the name exists already. Press Edit in its row")
+			case !exists && !isNew:
+				return errors.New("it was deleted meanwhile")
+			}
+			e.Actions, e.Policies = nil, v.params("policies")
+			for right := range strings.SplitSeq(v.param("rights"), ",") {
+				if right = strings.TrimSpace(right); right != "" {
+					e.Actions = append(e.Actions, right)
+				}
+			}
+			if kind == keyring.User {
+				e.Groups = v.params("groups")
+			}
+			return nil
+		})
+		if err != nil {
+			return notSaved("The "+string(kind)+" was not saved", err)
+		}
+		httpx.Concerns(v.http, fmt.Sprintf("%s %s with rights %v, groups %v and policies %v", kind, name, saved.Actions, saved.Groups, saved.Policies))
+		return v.done(link(string(kind)+"s"), notice{Text: "The " + string(kind) + " " + name + " was saved."})
 	}
 }

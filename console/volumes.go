@@ -134,7 +134,9 @@ func (v *clusterVisit) showVolume() error {
 	move[1].Choices, move[2].Choices = holders, v.running(v.asking, wire.RoleVolume)
 	v.offer("vacuum", "-volumeId", v.name)
 	v.offer("volumeCopies", "-volumeId", v.name, "-replication", vol.Replication)
-	v.offer("volumeErasure", "-volumeId", v.name)
+	if vol.Erasure != nil {
+		v.chooseErasure(&v.offer("volumeErasure", "-volumeId", v.name)[1], vol.Erasure.Wish, found)
+	}
 	for _, action := range []string{"readonly", "writable", "replicate", "check"} {
 		v.offer(action, "name", v.name)
 	}

@@ -16,6 +16,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
+	"weed/internal/wire"
 	"weed/master/internal/httpapi"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
@@ -69,6 +70,8 @@ type Config struct {
 	Version string
 	// Console serves all paths below /ui/ (nil: there is none).
 	Console fasthttp.RequestHandler
+	// Backups starts a backup when an administrator asks (nil: this master has no target for backups).
+	Backups wire.BackupRunner
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
 	OnLead func(leads bool)
 	// VolumeServer and MetadataSynced are the other servers of this process, for /cluster/synced: the volume server's host:port (""), and a
@@ -174,7 +177,7 @@ func New(cfg Config, deps Deps) (*Master, error) {
 	abandoned := submit.NewLeftovers(n)
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{DefaultReplication: cfg.DefaultReplication, SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
-		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Cut: cfg.cut, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
+		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Backups: cfg.Backups, Cut: cfg.cut, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
 		n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
 	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, n); err != nil {

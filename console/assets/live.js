@@ -1,4 +1,4 @@
-// Keeps the figures of a page current, uploads files, and helps to select and to copy. Everything else works without a script.
+// Keeps the figures of a page current, uploads files, shows PDFs, and helps to select and to copy. Everything else works without a script.
 'use strict';
 
 // refresh loads the page again and swaps the parts that have changed. It leaves alone what is selected, and keeps the focus.
@@ -48,6 +48,20 @@ document.addEventListener('click', e => {
   if (document.execCommand('copy')) e.target.textContent = 'Copied';
 });
 
+// showPDF passes the content to a frame without an origin. A blob: URL that is created here would have the console's origin.
+async function showPDF(frame) {
+  if (navigator.pdfViewerEnabled === false) throw new Error('This browser has no PDF viewer.');
+  const response = await fetch(frame.dataset.content, {redirect: 'error'});
+  if (!response.ok) throw new Error(`The download got status ${response.status}.`);
+  const content = await response.blob();
+  frame.addEventListener('load', () => frame.contentWindow.postMessage(content, '*'), {once: true});
+  frame.src = frame.dataset.frame;
+  frame.hidden = false;
+}
+const pdf = document.getElementById('pdf');
+if (pdf) showPDF(pdf).catch(error => pdf.replaceWith(Object.assign(document.createElement('p'),
+  {className: 'caption', textContent: `The preview failed. ${error.message}`})));
+
 const drop = document.getElementById('drop');
 
 // put uses XMLHttpRequest because fetch does not say how far an upload is.
@@ -86,11 +100,11 @@ async function upload(files) {
   await refresh();
 }
 
-// walk yields the files of what was dropped.
+// walk yields the files of what was dropped or chosen.
 async function* walk(entries) {
   for (const entry of entries) {
     if (entry instanceof File) {
-      yield [entry.name, entry];
+      yield [entry.webkitRelativePath || entry.name, entry];
     } else if (entry.isFile) {
       yield [entry.fullPath.slice(1), await new Promise((resolve, reject) => entry.file(resolve, reject))];
     } else {
@@ -102,7 +116,7 @@ async function* walk(entries) {
 
 if (drop) {
   const start = entries => upload(walk(entries)).catch(error => drop.querySelector('output').value += `\nStopped: ${error.message}`);
-  drop.querySelector('input').onchange = e => {
+  drop.onchange = e => {
     start([...e.target.files]);
     e.target.value = '';
   };

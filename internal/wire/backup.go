@@ -35,6 +35,32 @@ type BackupStatus struct {
 	Failure         string `json:"failure,omitempty"` // of the last run
 }
 
+// Paths of the leading master, for administrators. Both respond with a BackupRun.
+const (
+	PathBackupStart = "/backup/start" // POST, without parameters
+	PathBackupRun   = "/backup/run"   // GET ?id=
+)
+
+// BackupRun is one backup by a master's schedule.
+type BackupRun struct {
+	ID      string `json:"id"`
+	Joined  bool   `json:"joined,omitempty"` // it had begun before the request to start one
+	Running bool   `json:"running,omitempty"`
+	Time    int64  `json:"time,omitempty"` // of the saved point, in Unix seconds; 0 for none
+	Bytes   int64  `json:"bytes"`          // of the point
+	Added   int64  `json:"added"`          // bytes that were sent
+	Failure string `json:"failure,omitempty"`
+	Warning string `json:"warning,omitempty"`
+}
+
+// BackupRunner is the schedule of a master.
+type BackupRunner interface {
+	// Start begins a backup, or returns the backup that is running.
+	Start() BackupRun
+	// Find returns one of the latest backups.
+	Find(id string) (BackupRun, bool)
+}
+
 // A RestoreItem is a directory, a file, a bucket or a version, as a backup has it.
 type RestoreItem struct {
 	Path        string // of a file or a directory

@@ -136,7 +136,7 @@ func withBackups(ctx context.Context, s *backup.Schedule, m *master.Config, logg
 			told(now)
 		}
 	}
-	s.Leads, s.Log = leads.Load, logger
+	s.Leads, s.Log, m.Backups = leads.Load, logger, &s.Runs
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { s.Run(ctx) })

@@ -10,7 +10,7 @@ import (
 	"weed/internal/wire"
 )
 
-// Schedule lets a master back its cluster up at an interval.
+// Schedule lets a master back its cluster up at an interval, and when an administrator asks.
 type Schedule struct {
 	Cluster *Cluster
 	Repo    *repo.Repo
@@ -18,6 +18,7 @@ type Schedule struct {
 	Every   time.Duration
 	Leads   func() bool // whether this master leads
 	Log     *slog.Logger
+	Runs    Runs
 
 	warned string // about the target, which a run would repeat
 }
@@ -31,19 +32,22 @@ const (
 
 // Run works until ctx ends. Only the leader begins a run. The target says when the next one is due, so a new leader needs no record.
 func (s *Schedule) Run(ctx context.Context) {
-	var next time.Time
+	var ready, next time.Time
 	for leading := false; pause.For(ctx, time.Second/4); {
 		was := leading
 		if leading = s.Leads(); leading && !was {
-			next = time.Now().Add(min(startDelay, s.Every))
+			ready = time.Now().Add(min(startDelay, s.Every))
+			next = ready
+		} else if was && !leading {
+			s.Runs.end(wire.BackupRun{Failure: "the leading master has changed: try again"})
 		}
-		if leading && time.Now().After(next) {
+		if now := time.Now(); leading && (now.After(next) || now.After(ready) && s.Runs.isStarted()) {
 			next = s.step(ctx)
 		}
 	}
 }
 
-// step runs a backup if one is due, and returns when to look again.
+// step runs a backup if one is due or was asked for, and returns when to look again.
 func (s *Schedule) step(ctx context.Context) time.Time {
 	status, soon := wire.BackupStatus{IntervalSeconds: int64((s.Every + time.Second - 1) / time.Second)}, min(s.Every, retryAfter)
 	points, err := s.Repo.Points(ctx)
@@ -54,6 +58,7 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 	if err != nil {
 		status.Failure = err.Error()
 		s.Cluster.report(ctx, status)
+		s.Runs.end(wire.BackupRun{Failure: status.Failure})
 		s.Log.Error("the backup has failed", "error", err)
 		return time.Now().Add(soon)
 	}
@@ -65,12 +70,15 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 	}
 	s.Cluster.report(ctx, status)
 	switch {
-	case time.Since(last) < s.Every:
+	case time.Since(last) < s.Every && !s.Runs.isStarted():
 		return last.Add(s.Every)
 	case running: // the previous leader, or an operator
+		s.Runs.end(wire.BackupRun{Failure: "another backup is writing to the target, from weed backup or from the previous leader: try again when it has ended"})
 		return time.Now().Add(min(soon, startDelay))
 	}
+	s.Runs.Start()
 	result, err := s.Cluster.Backup(ctx, s.Repo, s.Options)
+	s.Runs.end(outcomeOf(&result, err))
 	if err != nil && ctx.Err() == nil {
 		s.Log.Error("the backup has failed", "error", err)
 	}

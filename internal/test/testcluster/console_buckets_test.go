@@ -202,33 +202,36 @@ func TestConsoleObjects(t *testing.T) {
 
 func TestConsoleUsersAndGroups(t *testing.T) {
 	s := startConsoleStore(t)
-	s.act(formOf("do", "setGroup", "name", "team", "-actions", "List:photos/team/*,Read:photos/team/*"), "Done.")
-	s.act("do=setUser&name=ann&-groups=team", "Done.")
+	s.save("groups", "create", "team", "rights", "List:photos/team/*, Read:photos/team/*")
+	s.save("users", "create", "ann", "groups", "team")
+	s.submit("/ui/users", "exists already", "do", "create", "name", "ann")
+	s.submit("/ui/users", "deleted meanwhile", "do", "change", "name", "bob")
+	s.submit("/ui/users", `value="team" checked`, "do", "create", "name", "bob", "rights", "Fly", "groups", "team") // refused, and kept
 	waitShown(t, s.m, "/ui/groups", ">ann</td>", s.cookie)
-	waitShown(t, s.m, "/ui/users?edit=ann", `name="-groups" value="team"`, s.cookie)
+	waitShown(t, s.m, "/ui/users?edit=ann", `name="groups" value="team" checked`, s.cookie)
 	WaitFor(t, "the bucket exists", func() error { return s.put("photos", "team/a", "content").Want(201) })
 
 	key := s.createKey("ann", "The rights of the user with this name")
 	ann := logInAt(t, s.m, key.AccessKey, key.Secret)
 	waitShown(t, s.m, "/ui/objects?bucket=photos", "Open folder", ann.cookie) // she may not list the top
 	ann.submit("/ui/objects?bucket=photos", "1 item", "do", "open", "name", "team")
-	s.act("do=setUser&name=ann&-groups=none", "Done.")
+	s.save("users", "change", "ann")
 	WaitFor(t, "the rights of the group end", func() error { return ann.get("/ui/data?bucket=photos&key=team/a").Want(403) })
 
 	waitShown(t, s.m, "/ui/buckets", ">private<", s.cookie)
-	s.act("do=setUser&name=anonymous&-actions=Read:photos/team/*", "Done.")
+	s.save("users", "create", "anonymous", "rights", "Read:photos/team/*")
 	waitShown(t, s.m, "/ui/buckets", ">public<", s.cookie)
 	waitShown(t, s.m, "/ui/settings?bucket=photos", "“anonymous” has rights", s.cookie)
 }
 
 func TestConsoleLoginEndsForGood(t *testing.T) {
 	s := startConsoleStore(t)
-	s.act("do=setUser&name=ann&-actions=List:photos", "Done.")
+	s.save("users", "create", "ann", "rights", "List:photos")
 	key := s.createKey("ann", "The rights of the user with this name")
 	for kind, name := range map[string]string{"Key": key.AccessKey, "User": "ann"} {
 		ann := logInAt(t, s.m, key.AccessKey, key.Secret)
-		s.act("do=disable"+kind+"&name="+name, "Done.")
-		s.act("do=enable"+kind+"&name="+name, "Done.")
+		s.act("do=disable"+kind+"&name="+name, "was disabled.")
+		s.act("do=enable"+kind+"&name="+name, "was enabled.")
 		again := logInAt(t, s.m, key.AccessKey, key.Secret)
 		waitShown(t, s.m, "/ui/buckets", "ann", again.cookie)
 		ann.want(303, ann.get("/ui/buckets"))
@@ -272,7 +275,7 @@ func TestConsoleJudgesUsersByTheirKeys(t *testing.T) {
 			owner.want(201, owner.put("mine", "new", "content"))
 			owner.wantOwnConnectionJudged(s.gateway)
 
-			root.act("do=disableKey&name="+keys[0].AccessKey, "Done.")
+			root.act("do=disableKey&name="+keys[0].AccessKey, "was disabled.")
 			expire(t, s, keys[1])
 			for i, u := range users {
 				WaitFor(t, "the login ends", func() error { return u.get("/ui/buckets").Want(303) })
@@ -324,7 +327,9 @@ func (v *visitor) wantNoChange(bucket string) {
 		"objects" + in:  {"do=folder&name=x", "do=delete&pick=object:p.png&confirmed=yes"},
 		"object" + in:   {"do=tags", "do=metadata"},
 		"settings" + in: {"do=policy", "do=cors", "do=tags", "do=delete&confirm=" + bucket, formOf("do", "access", "access", "Public: anybody can download objects")},
-		"actions":       {"do=vacuum", "do=setUser&name=x&-actions=Admin"},
+		"actions":       {"do=vacuum", "do=backup"},
+		"users":         {"do=create&name=x&rights=Admin"},
+		"groups":        {"do=create&name=x&rights=Admin"},
 		"action":        {"answer=yes"},
 		"key":           {"key=a&secret=b"},
 		"newkey":        {formOf("name", "x", "rights", "Administrator of the whole cluster", "expiry", "Never", "endpoint", "http://a")},

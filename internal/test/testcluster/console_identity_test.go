@@ -64,7 +64,7 @@ func TestConsoleSingleSignOn(t *testing.T) {
 	s, idp := startConsoleStore(t), oidctest.Start(t)
 	act := func(pairs ...string) {
 		t.Helper()
-		waitShown(t, s.m, s.want(303, s.post("/ui/actions", formOf(pairs...))).Header.Get("Location"), "Done.", s.cookie)
+		waitShown(t, s.m, s.want(303, s.post("/ui/actions", formOf(pairs...))).Header.Get("Location"), "The mapping was", s.cookie)
 	}
 	provider := []string{"do", "provider", "name", "corp", "client", oidctest.ClientID, "nameClaim", "email", "ca", idp.CA(), "issuer"}
 	s.submit("/ui/providers", "must be a URL with https", append(provider, "http://login.test")...)
@@ -72,8 +72,8 @@ func TestConsoleSingleSignOn(t *testing.T) {
 	s.submit("/ui/providers", "was saved", append(provider, idp.URL)...) // which keeps the secret
 	s.submit("/ui/policies", "invalid action", "do", "policy", "name", "see", "document", `{"Statement": {"Effect": "Allow", "Action": "x", "Resource": "*"}}`)
 	s.submit("/ui/policies", "was saved", "do", "policy", "name", "see", "document", `{"Statement": {"Effect": "Allow", "Action": "s3:List*", "Resource": "*"}}`)
-	act("do", "setGroup", "name", "admins", "-actions", "Admin")
-	act("do", "setGroup", "name", "staff", "-policies", "see")
+	s.save("groups", "create", "admins", "rights", "Admin")
+	s.save("groups", "create", "staff", "policies", "see")
 	act("do", "map", "name", "corp", "-group", "everybody", "-to", "staff")
 	act("do", "map", "name", "corp", "-subject", "1", "-to", "admins")
 	if page := string(s.get("/ui/providers?edit=corp").Body); !strings.Contains(page, "everybody") || strings.Contains(page, "s secret") {

@@ -57,6 +57,12 @@ func (v *visitor) act(form, text string) (page, path string) {
 	return waitShown(v.t, v.m, path, text, v.cookie), path
 }
 
+// save creates or changes a user or a group.
+func (v *visitor) save(page, do, name string, pairs ...string) {
+	v.t.Helper()
+	v.submit("/ui/"+page, name+" was saved.", append(pairs, "do", do, "name", name)...)
+}
+
 // The console works with the secret of the cluster, so it must keep out all others itself.
 func TestConsoleOfClosedCluster(t *testing.T) {
 	t.Parallel()
@@ -104,11 +110,17 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 		t.Errorf("%v: %s", a.Header, a.Body)
 	}
 
-	root.act("do=setUser&name=watcher&-actions=Monitor", "Done.")
+	root.save("users", "create", "watcher", "rights", "Monitor")
 	_, made := root.act("do=vacuum", "Done.")
 	key := root.createKey("watcher", "The rights of the user with this name")
 	watcher := logInAt(t, m, key.AccessKey, key.Secret)
-	want(403, watcher.post("/ui/actions", "do=setUser&name=watcher&-actions=Admin"))
+	want(403, watcher.post("/ui/users", "do=change&name=watcher&rights=Admin"))
+	want(403, watcher.post("/ui/actions", "do=backup"))
+	for path, method := range map[string]string{"/backup/start": "POST", "/backup/run?id=a": "GET"} {
+		want(401, Do(method, m.URL(path), ""))
+		want(403, Do(method, m.URL(path), "", "Authorization: Bearer "+key.AccessKey+":"+key.Secret))
+	}
+	root.act("do=backup", "start all masters with -backup.to")
 	want(403, Do("GET", m.URL(made), "", watcher.cookie))
 	want(403, Do("GET", content, "", watcher.cookie))
 
@@ -117,7 +129,7 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 	waitShown(t, m, asked, "Nothing was changed", root.cookie)
 	filer.Kill()
 	waitShown(t, m, "/ui/", "The filer "+filer.Addr+" is down", watcher.cookie)
-	root.act("do=setUser&name=watcher&-actions=none", "Done.")
+	root.save("users", "change", "watcher")
 	WaitFor(t, "the overview closes with the rights", func() error { return Do("GET", m.URL("/ui/"), "", watcher.cookie).Want(303) })
 	_, asked = root.act("do=dropUser&name=watcher", "needs your confirmation")
 	root.post(asked, "answer=yes")
@@ -129,6 +141,37 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 	log, _ := os.ReadFile(audit)
 	if !bytes.Contains(log, []byte("yes: user.delete")) || bytes.Contains(log, bytes.TrimSpace(password)) || bytes.Contains(log, []byte(root.token)) {
 		t.Errorf("the audit log:\n%s", log)
+	}
+}
+
+func TestConsoleBacksUpThroughFollower(t *testing.T) {
+	t.Parallel()
+	file, target, other := filepath.Join(t.TempDir(), "secret"), t.TempDir(), t.TempDir()
+	if err := secret.Write(file, secret.New()); err != nil {
+		t.Fatal(err)
+	}
+	c := New(t)
+	places, peers := Peers(t, 2)
+	for _, at := range places {
+		c.StartMasterAt(at, "-peers="+peers, "-secretFile="+file, "-backup.to="+target)
+	}
+	waitShown(t, c.Masters[0], "/ui/login", "console.password") // the page creates the file
+	waitShown(t, c.Masters[1], "/ui/login", "console.password")
+	logIn := func(m *Server) *visitor {
+		password, _ := os.ReadFile(filepath.Join(m.Dir, "console.password"))
+		return logInAt(t, m, "", string(password))
+	}
+	follower, root := c.Masters[0], logIn(c.Masters[0])
+	if strings.Contains(waitShown(t, follower, "/ui/", "Leader: ", root.cookie), "Leader: "+follower.Addr) {
+		follower, root = c.Masters[1], logIn(c.Masters[1])
+	}
+	// The first backup may be the schedule's own. The second is not due for a day.
+	for range 2 {
+		root.act(formOf("do", "backup", "to", other, "-to", other), "UTC is saved")
+	}
+	waitShown(t, follower, "/ui/", " ago</b>", root.cookie)
+	if files, err := os.ReadDir(other); err != nil || len(files) > 0 {
+		t.Errorf("the request has chosen the target: %v, %v", files, err)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestConsoleLocksAndLimits(t *testing.T) {
 	s.submit("/ui/buckets", "was created", "name", "films")
 	s.submit(settings, "1 day to 100 years", "do", "lock", "mode", governance, "period", "101", "unit", "Years", "confirmed", "yes")
 	s.submit(settings, "Enable object lock?", "do", "lock", "mode", "None")
-	waitShown(t, s.m, settings, "Enable versioning", s.cookie) // neither form has changed anything
+	waitShown(t, s.m, settings+"&show=versioning", "Enable versioning", s.cookie) // neither form has changed anything
 	s.confirm(settings, "ever be turned off", "keeps versioning enabled", "do", "lock", "mode", governance, "period", "2", "unit", "Days")
 
 	s.want(201, s.put("films", "a", "content"))
@@ -139,7 +139,7 @@ func TestConsoleEvents(t *testing.T) {
 	s.want(200, Do("POST", "http://"+s.filer+"/.weed/targets", `{"do":"set","name":"hook","url":"http://al:hush@`+FreeAddr(t)+`/in"}`, "Authorization: Bearer TESTER:secret"))
 	page := s.submit(settings, "created; suffix &#34;&lt;b&gt;&#34;; to hook", rule...)
 	s.want(201, s.put("films", "<b>", "bold"))
-	if shown := waitShown(t, s.m, settings, "connection refused", s.cookie); !strings.Contains(shown, "1 of 100000") || strings.Contains(shown, "hush") {
+	if shown := waitShown(t, s.m, settings+"&show=events", "connection refused", s.cookie); !strings.Contains(shown, "1 of 100000") || strings.Contains(shown, "hush") {
 		t.Error(shown)
 	}
 	s.submit(targets(page, "Remove")[0], "sends no events", "do", "events")

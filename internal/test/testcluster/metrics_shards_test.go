@@ -42,6 +42,7 @@ func (m meter) shards() {
 	waitShown(m.T, master, "/ui/login", "console.password") // the page creates the file
 	password, _ := os.ReadFile(filepath.Join(master.Dir, "console.password"))
 	admin := logInAt(m.T, master, "", string(password))
+	waitShown(m.T, master, "/ui/volume?name=1", "2&#43;1: 1.5× the space, survives 1 lost server", admin.cookie)
 	admin.act("do=volumeErasure&-volumeId=1&policy=4%2B2", "needs 6 volume servers")
 	admin.act("do=collectionErasure&-collection=cold&policy=auto", "Done.")
 	waitShown(m.T, master, "/ui/collection?name=cold", "The policy of this collection.")

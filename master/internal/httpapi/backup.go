@@ -47,3 +47,26 @@ func (api *Server) serveBackupStatus(ctx *fasthttp.RequestCtx) {
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
 }
+
+// serveBackupStart answers wire.PathBackupStart. It reads no parameters: only the master's flags choose the target.
+func (h adminRoutes) serveBackupStart(ctx *fasthttp.RequestCtx) {
+	if h.api.cfg.Backups == nil {
+		httpx.Error(ctx, fasthttp.StatusConflict, "the leading master has no target for backups: start all masters with -backup.to=DIRECTORY or -backup.to=s3://BUCKET/PREFIX")
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, new(h.api.cfg.Backups.Start()))
+}
+
+// serveBackupRun answers wire.PathBackupRun.
+func (h adminRoutes) serveBackupRun(ctx *fasthttp.RequestCtx) {
+	if !h.api.cfg.Guard.Permit(ctx) {
+		return
+	}
+	if backups := h.api.cfg.Backups; backups != nil {
+		if run, ok := backups.Find(param(ctx, "id")); ok {
+			httpx.JSON(ctx, fasthttp.StatusOK, &run)
+			return
+		}
+	}
+	httpx.Error(ctx, fasthttp.StatusNotFound, "the leading master has changed, and does not know how this backup has ended: weed backup -list shows the saved points")
+}

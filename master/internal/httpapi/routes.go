@@ -148,6 +148,9 @@ var leaderRoutes = map[string]leaderRoute{
 	wire.PathRecords:        {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveRecords), passing: asIs},
 	wire.PathRecordsRestore: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveRecordsRestore)},
 
+	wire.PathBackupStart: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveBackupStart)},
+	wire.PathBackupRun:   {methods: onlyGet, access: httpx.AccessAdmin, serve: by(adminRoutes.serveBackupRun)},
+
 	wire.PathStalled: {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveStalled)},
 	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveAbandon)},
 

@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
+	"weed/internal/wire"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/master/internal/submit"
@@ -34,6 +35,7 @@ type Config struct {
 	TokenLife          time.Duration
 	Version            string
 	Console            fasthttp.RequestHandler
+	Backups            wire.BackupRunner
 	Cut                Cut // of large files
 	VolumeServer       string
 	MetadataSynced     func(context.Context) error

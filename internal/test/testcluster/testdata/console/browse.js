@@ -1,15 +1,40 @@
 // Uses the console as an operator does. Arguments: the URL of the master, and a directory for screenshots.
 // A line on stdout asks the test to do something to the cluster.
 'use strict';
-const assert = require('assert'), fs = require('fs');
+const assert = require('assert'), fs = require('fs'), os = require('os');
 const {chromium} = require('playwright-core'), axe = require('axe-core');
 const [url, shots] = process.argv.slice(2);
+
+// samples returns files for the previews. A script in one of them would leave a mark on the console's origin.
+function samples() {
+  const script = '<script>localStorage.ran = "yes"</script>', html = `\n<!doctype html></pre>${script}<img src=x onerror="localStorage.ran = 1">`;
+  const sound = Buffer.alloc(44 + 60 * 8000, 128); // a minute of silence: 8 kHz, 8 bits, mono
+  sound.write('RIFF....WAVEfmt \x10\0\0\0\x01\0\x01\0\x40\x1f\0\0\x40\x1f\0\0\x01\0\x08\0data', 'latin1');
+  sound.writeUInt32LE(sound.length - 8, 4);
+  sound.writeUInt32LE(sound.length - 44, 40);
+  return {
+    'page.html': html, 'page.pdf': html, 'forged.pdf': '%PDF-' + html,
+    'drawing.svg': `<svg xmlns="http://www.w3.org/2000/svg">${script}</svg>`,
+    'long.txt': 'a line\n'.repeat(20000), 'sound.wav': sound,
+    'report.pdf': `%PDF-1.4\n%${script}\n1 0 obj<</Type/Catalog/Pages 2 0 R/OpenAction<</S/JavaScript/JS(localStorage.ran = 1)>>>>endobj\n` +
+      '2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 200 100]>>endobj\ntrailer<</Root 1 0 R>>\n',
+  };
+}
+
+// frameOf waits for a frame in which test returns true. It polls, because the frames of a PDF navigate and change processes while they load.
+async function frameOf(page, test) {
+  const pause = ms => new Promise(resolve => setTimeout(resolve, ms).unref());
+  for (const end = Date.now() + 60000; Date.now() < end; await pause(100)) {
+    for (const frame of page.frames()) if (await Promise.race([frame.evaluate(test).catch(() => false), pause(2000)])) return frame;
+  }
+  throw new Error(`no frame with ${test} among ${page.frames().map(frame => frame.url().slice(0, 40))}`);
+}
 
 async function browse(page) {
   const faults = [];
   page.on('pageerror', error => faults.push(error.message));
   page.on('console', line => line.text().includes('Content Security Policy') && faults.push(line.text()));
-  page.on('request', request => request.url().startsWith(url) || faults.push(request.url()));
+  page.on('request', request => request.url().startsWith(url) || !request.url().startsWith('http') || faults.push(request.url()));
   const see = text => page.getByText(text).first().waitFor();
   const leave = async how => {
     await page.waitForLoadState();
@@ -26,7 +51,7 @@ async function browse(page) {
   // look checks contrast, labels and width: light on a desk, and dark on a telephone.
   const look = async name => {
     await page.evaluate(axe.source);
-    for (const [colorScheme, width] of [['dark', 375], ['light', 1200]]) {
+    for (const [colorScheme, width] of [['dark', 390], ['light', 1200]]) {
       await page.emulateMedia({colorScheme});
       await page.setViewportSize({width, height: 700});
       // The page must hold still meanwhile. One that is hidden does.
@@ -37,6 +62,7 @@ async function browse(page) {
       });
       faults.push(...violations.map(v => `${name}, ${colorScheme}: ${v.id}: ${v.nodes[0].html}`));
       assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`);
+      assert(await page.$$eval('.tabs a, .subtabs a', tabs => tabs.every(tab => tab.offsetHeight < 40)), `a tab of ${name} has two lines`);
       if (shots) await page.screenshot({path: `${shots}/${name}-${colorScheme}.png`, fullPage: true});
     }
   };
@@ -63,6 +89,10 @@ async function browse(page) {
   await page.getByText(/is down|Degraded:/).first().waitFor({state: 'detached'});
   await see('the metadata of files and objects has only one');
 
+  await press('Back up now');
+  await see('start all masters with -backup.to');
+  await look('backup');
+
   await follow('Servers');
   await see('S3 gateway');
   await look('servers');
@@ -71,6 +101,8 @@ async function browse(page) {
   await follow('Volume');
   assert.equal(await page.textContent('td'), last);
   await follow(last);
+  await page.getByText('Set erasure coding').first().click();
+  await see('No common scheme fits');
   await look('volume');
 
   await follow('Buckets');
@@ -96,8 +128,11 @@ async function browse(page) {
   await see('There are no objects here');
 
   await follow('Settings');
+  await look('access');
+  await follow('Protection');
   await press('Enable object lock');
   await press('Enable object lock');
+  await follow('Lifecycle');
   await page.getByLabel('Name of a new rule').fill('old');
   await page.getByLabel('Remove old versions after days').fill('30');
   await press('Preview rule');
@@ -114,6 +149,56 @@ async function browse(page) {
   await press('Restore');
   await see('The version was restored');
   await look('versions');
+
+  await follow('photos');
+  const folder = fs.mkdtempSync(os.tmpdir() + '/upload');
+  try {
+    fs.mkdirSync(folder + '/trip/day', {recursive: true});
+    for (const [name, content] of Object.entries(samples())) fs.writeFileSync(`${folder}/trip/day/${name}`, content);
+    await page.getByLabel('Upload folder').setInputFiles(folder + '/trip');
+    await see(`${Object.keys(samples()).length} uploaded`);
+  } finally {
+    fs.rmSync(folder, {recursive: true});
+  }
+  await follow('trip/');
+  await follow('day/');
+  for (const name of ['page.html', 'drawing.svg', 'page.pdf']) {
+    await follow(name);
+    assert.equal(await page.textContent('pre.preview'), samples()[name]);
+    if (name === 'page.html') await look('text');
+    // A link may also lead straight to the content.
+    const direct = await page.context().newPage();
+    await assert.rejects(direct.goto(page.url().replace('/object?', '/data?')), /Download|ABORTED/);
+    await direct.close();
+    await follow('day');
+  }
+  await follow('long.txt');
+  await see('These are the first 64.0 KiB');
+  assert.equal((await page.textContent('pre.preview')).length, 65536);
+  await follow('day');
+  await follow('sound.wav');
+  await page.waitForFunction(() => document.querySelector('audio').seekable.length && document.querySelector('audio').seekable.end(0) === 60);
+  await page.$eval('audio', audio => new Promise(resolve => Object.assign(audio, {onseeked: resolve, currentTime: 50})));
+  await look('sound');
+  for (const name of ['forged.pdf', 'report.pdf']) {
+    await follow('day');
+    await follow(name);
+    // The probe is a script in the PDF's own document, so it has more power than any script in the PDF.
+    const shown = await frameOf(page, () => document.contentType === 'application/pdf');
+    assert.deepEqual(await shown.evaluate(() => [() => document.cookie, () => localStorage.length, () => top.document.title].map(reach => {
+      try {
+        return reach();
+      } catch (error) {
+        return error.name;
+      }
+    }).concat(origin)), ['SecurityError', 'SecurityError', 'SecurityError', 'null'], `${name} can reach the console`);
+    assert.equal(await page.$eval('iframe', frame => frame.contentDocument), null, 'the document has the origin of the console');
+  }
+  // The browser's viewer shows the number of pages once it has read the document.
+  const viewer = await frameOf(page, () => location.protocol === 'chrome-extension:');
+  await viewer.locator('#pagelength', {hasText: '1'}).waitFor({state: 'attached'});
+  await look('pdf');
+  assert.equal(await page.evaluate(() => localStorage.ran), undefined);
 
   await follow('Files');
   const name = '<b> "a"; -r &\né.html', content = '<script>document.title = "ran"</script>';
@@ -141,11 +226,25 @@ async function browse(page) {
   await see('1 item');
 
   await follow('Users and keys');
+  await follow('Policies');
+  await page.getByRole('textbox', {name: 'Name'}).fill('listing');
+  await page.getByRole('textbox', {name: 'Policy'}).fill('{"Statement": {"Effect": "Allow", "Action": "s3:List*", "Resource": "*"}}');
+  await press('Save');
+  await follow('Groups');
+  await page.getByRole('textbox', {name: 'Name'}).fill('team');
+  await press('Create group');
   await follow('Users');
-  await act('Create or change a user', {Name: 'app', Rights: 'Read:photos'});
-  await see('Done.');
-  await follow('Back');
-  assert.match(await page.innerText('tbody'), /app\s+Read:photos/);
+  await page.getByRole('textbox', {name: 'Name'}).fill('app');
+  await page.getByLabel('Rights').fill('Read:photos');
+  await page.getByLabel('team').check();
+  await page.getByLabel('listing').check();
+  await press('Create user');
+  assert.match(await page.innerText('tbody'), /app\s+Read:photos\s+team\s+listing/);
+  await look('users');
+  await follow('Edit');
+  await page.getByLabel('team').uncheck();
+  await press('Save');
+  assert.match(await page.innerText('tbody'), /app\s+Read:photos\s+listing/);
 
   await follow('Access keys');
   await follow('Create key');
@@ -166,7 +265,7 @@ async function browse(page) {
 
 (async () => {
   const browser = await chromium.launch({executablePath: process.env.CHROMIUM, args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*']});
-  const page = await browser.newPage();
+  const page = await (await browser.newContext()).newPage();
   page.setDefaultTimeout(60000);
   try {
     await browse(page);
