@@ -79,8 +79,9 @@ var actions = map[string]action{
 }
 
 // outcomes replace the output of the actions that change one record. The visitor returns to the list, which shows the change.
+// dropUser has none, because its output lists the bucket policies that still name the user.
 var outcomes = map[string]string{
-	"dropUser": "The user was deleted.", "disableUser": "The user was disabled.", "enableUser": "The user was enabled.",
+	"disableUser": "The user was disabled.", "enableUser": "The user was enabled.",
 	"dropKey": "The key was deleted.", "disableKey": "The key was disabled.", "enableKey": "The key was enabled.",
 	"dropGroup": "The group was deleted.", "dropPolicy": "The policy was deleted.", "dropProvider": "The provider was deleted.",
 	"map": "The mapping was saved.", "unmap": "The mapping was deleted.",
