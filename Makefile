@@ -134,7 +134,7 @@ BOTH_PACKAGES = $(shell grep -rl --include='*_test.go' '^//go:build !race' . | x
 TEST = $(GO) test -p=4 -timeout=25m $(TESTFLAGS)
 
 .PHONY: test
-test: go $(if $(RACE),race) ## run all tests; with RACE=1, all that can run with the race detector run only there
+test: go $(if $(filter-out done,$(RACE)),race) ## run all tests; with RACE=1, all that can run with the race detector run only there; RACE=done leaves those out
 	$(TEST) $(if $(RACE),$(sort $(NO_RACE_PACKAGES) $(BOTH_PACKAGES)),./...)
 
 .PHONY: test-quick
