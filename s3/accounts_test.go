@@ -330,3 +330,60 @@ func TestPrincipalsOfIAM(t *testing.T) {
 		}
 	}
 }
+
+func TestInlinePolicyHasOneOwner(t *testing.T) {
+	a := startAccounts(t)
+	const star, name = "UserName=star", "PolicyName=p"
+	a.iam(200, "", "CreateUser", star)
+	a.iam(200, "", "PutUserPolicy", star, name, "PolicyDocument="+statement("Allow", "Action", "GetObject", "bkt/*"))
+	give := func(kind keyring.Kind, name, policy string) error {
+		_, err := a.records.Set(t.Context(), kind, name, func(e *keyring.Entry) { e.Policies = []string{policy} })
+		return err
+	}
+	for kind, name := range map[keyring.Kind]string{keyring.User: "u1", keyring.Group: "star"} {
+		if err := give(kind, name, "user:star:p"); err == nil || !strings.Contains(err.Error(), "inline policy of another") {
+			t.Errorf("the %s %s gets the policy: %v", kind, name, err)
+		}
+	}
+	a.must(give(keyring.User, "star", "user:star:p"))
+
+	// Release 0.3.0 has given the policy to another user.
+	now, _ := a.masters.S3Keys(t.Context(), wire.S3Keys{})
+	a.must(a.masters.PutS3Key(t.Context(), now.Revision, wire.S3Key{AccessKey: "user/u1", Identity: "u1", Actions: []string{"policy/user:star:p"}}))
+	a.iam(409, "The user u1 also has", "DeleteUserPolicy", star, name)
+	a.iam(200, "<member>p</member>", "ListUserPolicies", star)
+	a.must(a.records.Remove(t.Context(), keyring.User, "u1"))
+	a.iam(200, "", "DeleteUserPolicy", star, name)
+}
+
+func TestARNOfAWSGivesNoOtherDocument(t *testing.T) {
+	a := startAccounts(t)
+	const (
+		user       = "UserName=ann"
+		ofAWS, own = "arn:aws:iam::aws:policy/AmazonS3FullAccess", "arn:aws:iam::000000000000:policy/AmazonS3FullAccess"
+	)
+	save := func(action string) error {
+		_, err := a.records.Set(t.Context(), keyring.Policy, "AmazonS3FullAccess", func(e *keyring.Entry) {
+			e.Document = []byte(statement("Allow", "Action", action, "bkt/*"))
+		})
+		return err
+	}
+	a.iam(200, "", "CreateUser", user)
+	a.must(save("GetObject"))
+	a.iam(400, own, "AttachUserPolicy", user, "PolicyArn="+ofAWS)
+	a.iam(200, "<AttachedPolicies></AttachedPolicies>", "ListAttachedUserPolicies", user)
+	a.call(rootKey, "sts", "AssumeRole", "PolicyArns.member.1.arn="+ofAWS).want(400, own)
+
+	a.call(rootKey, "sts", "AssumeRole", "PolicyArns.member.1.arn="+own).want(200, "")
+	a.iam(200, "", "AttachUserPolicy", user, "PolicyArn="+own)
+	a.iam(200, own, "ListAttachedUserPolicies", user)
+	a.must(save("PutObject"))
+	a.iam(200, "", "DetachUserPolicy", user, "PolicyArn="+own)
+	a.iam(200, "", "DeletePolicy", "PolicyArn="+own)
+
+	a.iam(200, "", "AttachUserPolicy", user, "PolicyArn="+ofAWS)
+	a.call(rootKey, "sts", "AssumeRole", "PolicyArns.member.1.arn="+ofAWS).want(200, "")
+	if err := save("GetObject"); err == nil || !strings.Contains(err.Error(), "can't be changed") {
+		t.Errorf("the attached policy of AWS is replaced: %v", err)
+	}
+}

@@ -48,8 +48,21 @@ func importUsers(ctx context.Context, e *Env, files map[string][]byte) (users in
 		return 0, err
 	}
 	iam, err := seaweed.ReadIAM(files)
+	kept := map[keyring.Kind][]string{} // names whose stored entry could not be replaced, and so gives other rights than the file
 	set := func(entry keyring.Entry) bool {
-		_, failed := records.Set(ctx, entry.Kind, entry.Name, func(now *keyring.Entry) { *now = entry })
+		existed := false
+		_, failed := records.Update(ctx, entry.Kind, entry.Name, func(now *keyring.Entry, exists bool) error {
+			*now, existed = entry, exists
+			for kind, names := range map[keyring.Kind][]string{keyring.Policy: entry.Policies, keyring.Group: entry.Groups} {
+				if i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(kept[kind], name) }); i >= 0 {
+					return fmt.Errorf("its %s %s was not imported", kind, names[i])
+				}
+			}
+			return nil
+		})
+		if failed != nil && existed {
+			kept[entry.Kind] = append(kept[entry.Kind], entry.Name)
+		}
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s %s: %w", entry.Kind, entry.Name, failed))
 		}

@@ -41,6 +41,7 @@ type Terms struct {
 	Life     time.Duration
 	Policy   []byte   // a session policy; may be nil
 	Policies []string // stored policies that count as session policies, too
+	OfAWS    []string // the Policies that the client has named by an ARN of AWS
 }
 
 // A Session is a temporary key.
@@ -96,6 +97,11 @@ func (r *Ring) issue(now *opened, t *ticket, terms Terms) (Session, error) {
 		}
 		if t.Policy = short.Bytes(); short.Len() > MaxSessionPolicyBytes {
 			return Session{}, s3err.EntityTooLarge.Because("The session policy has %d bytes without white space, and may have %d.", short.Len(), MaxSessionPolicyBytes)
+		}
+	}
+	for _, name := range terms.OfAWS {
+		if now.all != nil && now.all.hasOwnPolicy(name) {
+			return Session{}, s3err.InvalidArgument.Because("%v", NotOfAWS(name))
 		}
 	}
 	if len(terms.Policies) > MaxSessionPolicies {

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"fmt"
 	"sync"
 
 	"weed/s3/access"
@@ -14,6 +15,17 @@ const MaxSessionPolicies = 10
 var AWSPolicies = map[string]string{
 	"AmazonS3FullAccess":     `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}`,
 	"AmazonS3ReadOnlyAccess": `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:Get*","s3:List*"],"Resource":"*"}]}`,
+}
+
+// NotOfAWS is the error for an ARN of AWS whose name a stored policy with another document has taken.
+func NotOfAWS(name string) error {
+	return fmt.Errorf("the stored policy %s is not the policy of AWS with that name: to use the stored policy, give arn:aws:iam::%s:policy/%[1]s", name, access.AccountNumber)
+}
+
+// hasOwnPolicy reports whether a policy with a name is stored, and is not one of AWSPolicies.
+func (d *directory) hasOwnPolicy(name string) bool {
+	record, stored := d.records[Policy.record(name)]
+	return stored && !new(entryOf(&record)).IsOfAWS()
 }
 
 // readAWSPolicies parses them once for all sessions.

@@ -55,6 +55,18 @@ func InlinePolicy(owner Kind, ownerName, name string) string {
 	return string(owner) + ":" + ownerName + ":" + name
 }
 
+// MayGet reports whether a policy can be given to the entry: the inline policy of another user or group can't.
+func (e *Entry) MayGet(policy string) bool {
+	owner, _, isInline := strings.Cut(policy, ":")
+	return !isInline || Kind(owner) != User && Kind(owner) != Group || strings.HasPrefix(policy, InlinePolicy(e.Kind, e.Name, ""))
+}
+
+// IsOfAWS reports whether the entry is one of AWSPolicies. A stored policy may have such a name and another document.
+func (e *Entry) IsOfAWS() bool {
+	document, found := AWSPolicies[e.Name]
+	return found && e.Kind == Policy && string(e.Document) == document
+}
+
 func (k Kind) record(name string) string { return string(k) + "/" + name }
 
 func (k Kind) noun() string {
@@ -207,7 +219,7 @@ func (r *Records) Update(ctx context.Context, kind Kind, name string, change fun
 				return fmt.Errorf("%s %s: %w", kind.noun(), name, old.Err)
 			}
 		}
-		created, wasDisabled := e.Created, e.Disabled
+		created, wasDisabled, wasOfAWS, held := e.Created, e.Disabled, e.IsOfAWS(), slices.Clone(e.Policies)
 		if err := change(&e, missing == nil); err != nil {
 			return err
 		}
@@ -222,6 +234,15 @@ func (r *Records) Update(ctx context.Context, kind Kind, name string, change fun
 		}
 		key, err := e.key()
 		key.fields = fields
+		if err == nil && wasOfAWS && !e.IsOfAWS() { // its holders have attached the document of AWS
+			err = fmt.Errorf("%s is a policy of AWS, and can't be changed: choose another name", name)
+		}
+		for _, policy := range e.Policies {
+			// Earlier releases have accepted such a policy. It may stay, so that the entry can still be changed or disabled.
+			if !e.MayGet(policy) && !slices.Contains(held, policy) {
+				err = errors.Join(err, fmt.Errorf("%s is an inline policy of another user or group: to share it, save its document under a plain name", policy))
+			}
+		}
 		for _, needed := range e.refers() {
 			err = errors.Join(err, need(now, needed))
 		}

@@ -19,11 +19,14 @@ func (k kind) title() string { return strings.ToUpper(string(k[:1])) + string(k[
 
 // arn leaves out the path, so that an ARN is what aws:PrincipalArn and principals compare.
 func arn(k keyring.Kind, name string) string {
-	account := access.AccountNumber
-	if k == keyring.Policy && keyring.AWSPolicies[name] != "" {
-		account = "aws"
+	return "arn:aws:iam::" + access.AccountNumber + ":" + string(k) + "/" + name
+}
+
+func arnOf(e *keyring.Entry) string {
+	if e.IsOfAWS() {
+		return awsPolicyPrefix + e.Name
 	}
-	return "arn:aws:iam::" + account + ":" + string(k) + "/" + name
+	return arn(e.Kind, e.Name)
 }
 
 // name returns the name of the entry that the call is about.
@@ -114,7 +117,7 @@ func (v *view) id(e *keyring.Entry) string {
 // describe returns the elements of an entry.
 func (v *view) describe(e *keyring.Entry) []element {
 	n, title := v.note(e), kind(e.Kind).title()
-	all := []element{text(title+"Name", e.Name), text(title+"Id", v.id(e)), text("Arn", arn(e.Kind, e.Name)), text("Path", n.path()), date("CreateDate", e.Created)}
+	all := []element{text(title+"Name", e.Name), text(title+"Id", v.id(e)), text("Arn", arnOf(e)), text("Path", n.path()), date("CreateDate", e.Created)}
 	if len(n.Tags) > 0 {
 		all = append(all, n.tags().all("Tags"))
 	}
@@ -196,7 +199,7 @@ func (k kind) list(r *request) ([]element, error) {
 	}
 	l, scope := listing{}, r.Params.Get("Scope")
 	for _, e := range v.Entries(keyring.Kind(k)) {
-		ofAWS := k == ofPolicy && keyring.AWSPolicies[e.Name] != ""
+		ofAWS := e.IsOfAWS()
 		if isInline(e.Name) || scope == "AWS" && !ofAWS || scope == "Local" && ofAWS || r.Params.Get("OnlyAttached") == "true" && v.holders[e.Name] == 0 {
 			continue
 		}

@@ -10,7 +10,10 @@ import (
 	"weed/s3/keyring"
 )
 
-// policyName returns the name in the ARN of a policy. The account and the path do not matter.
+// awsPolicyPrefix begins the ARNs of the policies that AWS manages.
+const awsPolicyPrefix = "arn:aws:iam::aws:policy/"
+
+// policyName returns the name in the ARN of a policy. The account and the path do not matter for finding the policy.
 func policyName(arn string) (string, error) {
 	name := arn[strings.LastIndexByte(arn, '/')+1:]
 	if !strings.HasPrefix(arn, "arn:aws:iam::") || !strings.Contains(arn, ":policy/") || keyring.CheckName(name) != nil {
@@ -56,13 +59,27 @@ func listHolders(r *request) ([]element, error) {
 
 func (k kind) attach(r *request) ([]element, error) {
 	v, p, err := ofPolicy.find(r)
-	if err == nil && v.Entry(keyring.Policy, p.Name) == nil { // one of AWS
-		if _, _, err = k.find(r); err == nil {
-			_, err = r.records.Set(r.ctx, keyring.Policy, p.Name, func(e *keyring.Entry) { e.Document = p.Document })
-		}
-	}
 	if err != nil {
 		return nil, err
+	}
+	notOfAWS := validationError.because("%v", keyring.NotOfAWS(p.Name))
+	if strings.HasPrefix(r.Params.Get("PolicyArn"), awsPolicyPrefix) && !p.IsOfAWS() {
+		return nil, notOfAWS
+	}
+	if v.Entry(keyring.Policy, p.Name) == nil { // one of AWS
+		if _, _, err := k.find(r); err != nil {
+			return nil, err
+		}
+		_, err := r.records.Update(r.ctx, keyring.Policy, p.Name, func(e *keyring.Entry, exists bool) error {
+			if exists && !e.IsOfAWS() { // somebody has saved it just now
+				return notOfAWS
+			}
+			e.Document = p.Document
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
 	return nil, k.give(r, p.Name)
 }
@@ -93,14 +110,14 @@ func (k kind) detach(r *request) ([]element, error) {
 }
 
 func (k kind) listAttached(r *request) ([]element, error) {
-	_, e, err := k.find(r)
+	v, e, err := k.find(r)
 	if err != nil {
 		return nil, err
 	}
 	l := listing{}
 	for _, name := range e.Policies {
 		if !isInline(name) {
-			l.add(name, text("PolicyName", name), text("PolicyArn", arn(keyring.Policy, name)))
+			l.add(name, text("PolicyName", name), text("PolicyArn", arnOf(cmp.Or(v.Entry(keyring.Policy, name), &keyring.Entry{Kind: keyring.Policy, Name: name}))))
 		}
 	}
 	return r.page("AttachedPolicies", l)
@@ -146,11 +163,17 @@ func (k kind) getInline(r *request) ([]element, error) {
 }
 
 func (k kind) deleteInline(r *request) ([]element, error) {
-	_, _, policy, err := k.inline(r)
-	if err == nil {
-		err = k.take(r, policy)
-	}
+	v, owner, policy, err := k.inline(r)
 	if err != nil {
+		return nil, err
+	}
+	// Earlier releases let others hold an inline policy. Remove refuses it then, and the owner must not have lost it by that time.
+	for _, e := range slices.Concat(v.Entries(keyring.User), v.Entries(keyring.Group)) {
+		if e != owner && slices.Contains(e.Policies, policy) && slices.Contains(owner.Policies, policy) {
+			return nil, deleteConflict.because("The %s %s also has the policy %s. Remove it there first, in the console or with %[1]s.set -policies.", e.Kind, e.Name, policy)
+		}
+	}
+	if err := k.take(r, policy); err != nil {
 		return nil, err
 	}
 	return nil, r.records.Remove(r.ctx, keyring.Policy, policy)

@@ -54,6 +54,9 @@ func (r *request) terms() (keyring.Terms, error) {
 			return terms, err
 		}
 		terms.Policies = append(terms.Policies, name)
+		if strings.HasPrefix(arn, awsPolicyPrefix) {
+			terms.OfAWS = append(terms.OfAWS, name)
+		}
 	}
 	return terms, nil
 }

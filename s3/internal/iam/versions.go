@@ -71,7 +71,7 @@ func createVersion(r *request) ([]element, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case keyring.AWSPolicies[p.Name] != "":
+	case p.IsOfAWS():
 		return nil, accessDenied.because("The policy %s is one of AWS, and can't be changed. Create your own.", p.Name)
 	case len(v.versions(p)) >= maxVersions:
 		return nil, limitExceeded.because("A policy has at most %d versions. Delete one first.", maxVersions)
