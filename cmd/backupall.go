@@ -91,13 +91,17 @@ func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error 
 		if steps.End(); result.Point != nil {
 			fmt.Fprint(cmd.OutOrStdout(), describeBackup(&result, time.Since(began)))
 		}
-		warnOfTarget(cmd, result.Warnings)
+		warnOfBackup(cmd, result.Tampered, result.Unreadable, result.Unprotected)
 		return err
 	})
 }
 
 func warnOfTarget(cmd *cobra.Command, w target.Warnings) {
-	for _, text := range []string{w.Tampered, w.Unprotected} {
+	warnOfBackup(cmd, w.Tampered, w.Unprotected)
+}
+
+func warnOfBackup(cmd *cobra.Command, texts ...string) {
+	for _, text := range texts {
 		if text != "" {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%s: warning: %s\n", cmd.CommandPath(), text)
 		}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"weed/internal/meta/kv/boltkv"
@@ -33,7 +34,19 @@ type Result struct {
 	First   bool // the target has no other point
 	Thinned repo.Thinned
 	target.Warnings
+	Unreadable string // a warning of a point that can't be read, or ""
 }
+
+// joinProblems returns one text for some texts and an error. Each may be missing.
+func joinProblems(err error, texts ...string) string {
+	if err != nil {
+		texts = append(texts, err.Error())
+	}
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ". Also, ")
+}
+
+// failure is what the console shows of a run. Tampering comes first: it is the worst news, and often the cause of the error.
+func (r *Result) failure(err error) string { return joinProblems(err, r.Tampered, r.Unreadable) }
 
 // Backup adds a point to a repository, and then thins the repository. An error may come with a point: thinning has failed, or the cluster or an
 // earlier point is damaged.
@@ -54,11 +67,12 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 		}
 		points, _ := to.Points(ctx) // only for a hint
 		result.First, err = len(points)+result.Thinned.Points == 1, cmp.Or(damageOf(result.Point), j.damage, err)
+		if damage := to.CheckPoints(ctx); damage != nil {
+			result.Unreadable = fmt.Sprintf("a point in %s can't be read (%v). %s. While it is the latest point, a restore needs -at", to.Target, damage, pointAdvice)
+		}
 	}
 	result.Warnings = target.TakeWarnings(to.Target)
-	if status.Failure = result.Tampered; err != nil {
-		status.Failure = err.Error()
-	}
+	status.Failure = result.failure(err)
 	c.report(ctx, status)
 	return result, err
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"crypto/rand"
 	"slices"
-	"strings"
 	"sync"
 
 	"weed/internal/wire"
@@ -64,10 +63,7 @@ func (r *Runs) end(outcome wire.BackupRun) {
 }
 
 func outcomeOf(result *Result, err error) wire.BackupRun {
-	run := wire.BackupRun{Failure: result.Tampered, Warning: result.Unprotected}
-	if err != nil {
-		run.Failure = strings.TrimSpace(result.Tampered + " " + err.Error())
-	}
+	run := wire.BackupRun{Failure: joinProblems(err, result.Tampered), Warning: joinProblems(nil, result.Unreadable, result.Unprotected)}
 	if p := result.Point; p != nil {
 		run.Time, run.Bytes, run.Added = p.Time.Unix(), p.Bytes(), p.Added
 	}

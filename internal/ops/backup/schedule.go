@@ -2,10 +2,13 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/backup/target"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
@@ -55,18 +58,16 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 	if err == nil {
 		running, err = s.Repo.IsRunning(ctx)
 	}
-	if err != nil {
-		status.Failure = err.Error()
+	// A report replaces the last failure, so it must repeat the tampering that the listing has found.
+	if status.Failure = joinProblems(err, target.PeekWarnings(s.Repo.Target).Tampered); err != nil {
 		s.Cluster.report(ctx, status)
 		s.Runs.end(wire.BackupRun{Failure: status.Failure})
 		s.Log.Error("the backup has failed", "error", err)
 		return time.Now().Add(soon)
 	}
-	var last time.Time
-	for _, p := range points {
-		if p.Time.Before(time.Now().Add(s.Every)) { // a wrong clock must not end all backups
-			last, status.Time = p.Time, p.Time.Unix()
-		}
+	last := s.lastGood(ctx, points)
+	if !last.IsZero() {
+		status.Time = last.Unix()
 	}
 	s.Cluster.report(ctx, status)
 	switch {
@@ -85,6 +86,9 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 	if result.Tampered != "" {
 		s.Log.Error(result.Tampered)
 	}
+	if result.Unreadable != "" {
+		s.Log.Warn(result.Unreadable)
+	}
 	if result.Unprotected != s.warned && result.Unprotected != "" {
 		s.warned = result.Unprotected
 		s.Log.Warn(s.warned)
@@ -97,4 +101,17 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 		s.Log.Warn("the cluster's secret is not in the backup, and a restore needs it: keep a copy elsewhere", "secret", result.Point.Secrets[0])
 	}
 	return result.Point.Time.Add(s.Every)
+}
+
+// lastGood returns the time from which the interval counts, or zero. Neither a wrong clock nor a damaged point may postpone backups.
+func (s *Schedule) lastGood(ctx context.Context, points []repo.Entry) time.Time {
+	for _, e := range slices.Backward(points) {
+		if !e.Time.Before(time.Now().Add(s.Every)) {
+			continue
+		}
+		if _, err := s.Repo.Load(ctx, e); !errors.Is(err, repo.ErrDamaged) {
+			return e.Time
+		}
+	}
+	return time.Time{}
 }

@@ -3,7 +3,9 @@ package repo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"regexp"
 	"slices"
@@ -139,14 +141,45 @@ func pointsOf(all []Entry) []Entry {
 	return points
 }
 
-// Load reads a point or a draft. Errors: fs.ErrNotExist, ErrDamaged, ErrKey.
+// A PointError is an ErrDamaged of the file of a point or a draft, as opposed to its data.
+type PointError struct{ error }
+
+func (e *PointError) Unwrap() error { return e.error }
+
+// Load reads a point or a draft. Errors: fs.ErrNotExist, a *PointError, ErrKey.
 func (r *Repo) Load(ctx context.Context, e Entry) (*Point, error) {
+	p := &Point{}
 	packed, err := r.get(ctx, e.name)
-	if err != nil {
+	if err == nil {
+		err = unpackJSON(e.name, packed, p)
+	}
+	if errors.Is(err, ErrDamaged) {
+		return nil, &PointError{err}
+	} else if err != nil {
 		return nil, err
 	}
-	p := &Point{}
-	return p, unpackJSON(e.name, packed, p)
+	return p, nil
+}
+
+// isUnreadable reports whether an error of Load is about the content of the file.
+func isUnreadable(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrKey) }
+
+// checkedPoints bounds the work of CheckPoints, because a target that is never thinned has any number of points.
+const checkedPoints = 32
+
+// CheckPoints reads the files of the latest points, and of the points that were written last. It returns the error of the first file that is
+// unreadable. It ignores failures of the target, which say nothing about a point.
+func (r *Repo) CheckPoints(ctx context.Context) error {
+	points, _ := r.Points(ctx)
+	slices.Reverse(points)
+	older := points[min(len(points), checkedPoints):]
+	slices.SortStableFunc(older, func(a, b Entry) int { return b.modified.Compare(a.modified) })
+	for _, e := range points[:min(len(points), 2*checkedPoints)] {
+		if _, err := r.Load(ctx, e); isUnreadable(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // TimeLayout is how the time of a point is shown.
@@ -161,10 +194,32 @@ func (r *Repo) Find(ctx context.Context, at time.Time) (*Point, error) {
 	if len(points) == 0 {
 		return nil, fmt.Errorf("%s has no backup: check the place", r.Target)
 	}
-	for _, e := range slices.Backward(points) {
+	for i, e := range slices.Backward(points) {
 		if at.IsZero() || !e.Time.After(at) {
-			return r.Load(ctx, e)
+			return r.loadLast(ctx, points[:i+1])
 		}
 	}
 	return nil, fmt.Errorf("%s has no point at or before %s: its first one is %s", r.Target, at.UTC().Format(TimeLayout), points[0].Time.Format(TimeLayout))
+}
+
+// loadLast loads the last of some points. If that point is unreadable, the error names the latest readable point. Only the operator may
+// choose an older state.
+func (r *Repo) loadLast(ctx context.Context, points []Entry) (*Point, error) {
+	last := points[len(points)-1]
+	p, failure := r.Load(ctx, last)
+	if !isUnreadable(failure) {
+		return p, failure
+	}
+	for _, e := range slices.Backward(points[:len(points)-1]) {
+		switch p, err := r.Load(ctx, e); {
+		case err == nil && e.Time.Equal(last.Time): // it is not older, and -at could not choose it
+			return p, nil
+		case err == nil:
+			return nil, fmt.Errorf("the point %s can't be read: %w. The latest readable point before it is %s: to restore that point, give -at=%[3]s",
+				last.Time.Format(TimeLayout), failure, e.Time.Format(TimeLayout))
+		case !isUnreadable(err) && !errors.Is(err, fs.ErrNotExist):
+			return nil, errors.Join(failure, err)
+		}
+	}
+	return nil, failure
 }

@@ -77,7 +77,7 @@ func (b *Bucket) explain(err error) error {
 	case refusal.Code == minio.NoSuchBucket:
 		return fmt.Errorf("the bucket %s does not exist at %s: create it first", b.Name, b.client.EndpointURL())
 	case refusal.Code != "":
-		return fmt.Errorf("%s: %s: %w", b, refusal.Code, err)
+		return fmt.Errorf("%s: %s: %s", b, refusal.Code, strings.TrimSuffix(err.Error(), ".")) // callers add sentences
 	}
 	return fmt.Errorf("%s: %w", b, err)
 }

@@ -115,6 +115,7 @@ func TestALockIsNoRefusal(t *testing.T) {
 		{409, "ObjectLockedByBucketPolicy", "", "", ErrLocked},
 		{403, "AccessDenied", "Access Denied", "2200-01-01T00:00:00Z", ErrLocked},
 		{403, "AccessDenied", "Access Denied", "2000-01-01T00:00:00Z", ErrRefused},
+		{403, "AccessDenied", "Access Denied.", "", ErrRefused},
 		{403, "AccessDenied", "not authorized on arn:aws:s3:::object-lock-worm/d/f", "", ErrRefused},
 	} {
 		var tried []string
@@ -130,7 +131,7 @@ func TestALockIsNoRefusal(t *testing.T) {
 			}
 		})
 		// While the newer version stays, the oldest one must stay, too.
-		if err := b.Remove(t.Context(), "d/f"); !errors.Is(err, c.want) || fmt.Sprint(tried) != "[2]" {
+		if err := b.Remove(t.Context(), "d/f"); !errors.Is(err, c.want) || fmt.Sprint(tried) != "[2]" || strings.Contains(err.Error(), "..") {
 			t.Errorf("%+v: %v, after trying %v", c, err, tried)
 		}
 	}

@@ -60,6 +60,14 @@ func TakeWarnings(t Target) (taken Warnings) {
 	return taken
 }
 
+// PeekWarnings is TakeWarnings that leaves the warnings for the next call.
+func PeekWarnings(t Target) Warnings {
+	if b, ok := t.(*Bucket); ok {
+		return b.warnings.get()
+	}
+	return Warnings{}
+}
+
 type sharedWarnings struct {
 	mu sync.Mutex
 	Warnings
