@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"weed/internal/ops/gateway"
+	"weed/internal/text/jsonfile"
 )
 
 // A settingsTab is one tab of a bucket's settings.
@@ -167,12 +169,12 @@ func savePolicy(p *place) (string, error) {
 
 // corsRule has the names of AWS in both forms: JSON for people, and XML for the gateway.
 type corsRule struct {
-	ID             string   `json:",omitempty" xml:",omitempty"`
-	AllowedOrigins []string `xml:"AllowedOrigin"`
-	AllowedMethods []string `xml:"AllowedMethod"`
-	AllowedHeaders []string `json:",omitempty" xml:"AllowedHeader"`
-	ExposeHeaders  []string `json:",omitempty" xml:"ExposeHeader"`
-	MaxAgeSeconds  *int     `json:",omitempty" xml:",omitempty"`
+	ID             string   `json:"ID,omitempty" xml:",omitempty"`
+	AllowedOrigins []string `json:"AllowedOrigins" xml:"AllowedOrigin"`
+	AllowedMethods []string `json:"AllowedMethods" xml:"AllowedMethod"`
+	AllowedHeaders []string `json:"AllowedHeaders,omitempty" xml:"AllowedHeader"`
+	ExposeHeaders  []string `json:"ExposeHeaders,omitempty" xml:"ExposeHeader"`
+	MaxAgeSeconds  *int     `json:"MaxAgeSeconds,omitempty" xml:",omitempty"`
 }
 
 type corsRules struct {
@@ -192,21 +194,34 @@ func showCORS(p *place, box *panel) error {
 	return err
 }
 
-func saveCORS(p *place) (string, error) {
-	var cors corsRules
-	if text := strings.TrimSpace(p.param("rules")); text != "" {
-		decoder := json.NewDecoder(strings.NewReader(text))
-		decoder.DisallowUnknownFields()
-		if err := decoder.Decode(&cors.Rules); err != nil {
-			return "", badInput("The CORS rules must be a JSON list like the example: " + err.Error() + ".")
-		} else if decoder.InputOffset() < int64(len(text)) {
-			return "", badInput("Some text follows the list of CORS rules.")
-		}
+// readCORS takes a list of rules, or the aws CLI's object around such a list. An empty text has no rules.
+func readCORS(text string) ([]corsRule, error) {
+	var all struct {
+		Rules []corsRule `json:"CORSRules"`
 	}
-	if len(cors.Rules) == 0 {
+	var err error
+	if trimmed := strings.TrimSpace(text); strings.HasPrefix(trimmed, "{") {
+		if err = jsonfile.Decode([]byte(text), &all); err == nil && all.Rules == nil {
+			err = errors.New("CORSRules is missing")
+		}
+	} else if trimmed != "" {
+		err = jsonfile.Decode([]byte(text), &all.Rules)
+	}
+	if err != nil {
+		return nil, badInput(`The CORS rules must be a JSON list like the example, or {"CORSRules": LIST}: ` + err.Error())
+	}
+	return all.Rules, nil
+}
+
+func saveCORS(p *place) (string, error) {
+	rules, err := readCORS(p.param("rules"))
+	if err != nil {
+		return "", err
+	}
+	if len(rules) == 0 {
 		return "The CORS rules were removed.", p.s3.Delete(p.asking, p.sub("cors"))
 	}
-	return "The CORS rules were saved.", p.s3.PutXML(p.asking, p.sub("cors"), cors)
+	return "The CORS rules were saved.", p.s3.PutXML(p.asking, p.sub("cors"), corsRules{Rules: rules})
 }
 
 // tagsSection serves buckets and objects.

@@ -120,6 +120,11 @@ func choices(all []*keyring.Entry, chosen []string) (checks []check) {
 	return checks
 }
 
+// policyChoices returns a checkbox for each policy that a user or a group has, or may get.
+func policyChoices(all []*keyring.Entry, holder *keyring.Entry) []check {
+	return slices.DeleteFunc(choices(all, holder.Policies), func(c check) bool { return !c.On && !holder.MayGet(c.Value) })
+}
+
 // offerEntry shows the form for a new user or group. If the request names an entry, the page shows only the form for that entry.
 func (v *visit) offerEntry(records *keyring.Records, kind keyring.Kind) error {
 	all, err := records.Snapshot(v.asking)
@@ -140,7 +145,7 @@ func (v *visit) offerEntry(records *keyring.Records, kind keyring.Kind) error {
 	if checks := choices(all.Entries(keyring.Group), edited.Groups); checks != nil && kind == keyring.User {
 		box.Fields = append(box.Fields, field{Name: "groups", Label: "Groups", Checks: checks})
 	}
-	if checks := choices(all.Entries(keyring.Policy), edited.Policies); checks != nil {
+	if checks := policyChoices(all.Entries(keyring.Policy), edited); len(checks) > 0 {
 		box.Fields = append(box.Fields, field{Name: "policies", Label: "Policies", Checks: checks})
 	}
 	v.Panels = []panel{v.refill(box)}
