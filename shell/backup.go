@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"strings"
 	"time"
 
+	"weed/client"
 	"weed/internal/wire"
 )
 
@@ -24,7 +26,10 @@ type clusterBackup struct {
 
 func (c *clusterBackup) Run(ctx context.Context, e *Env) error {
 	masters, err := e.Client.ClusterStatus(ctx)
-	if err != nil {
+	// The search for the leader needs less than the backup, so its refusal would name the wrong action.
+	if refused, ok := errors.AsType[*client.StatusError](err); ok && strings.Contains(refused.Message, "the action Monitor") {
+		return errors.New("a backup needs a lasting key with the action Admin, or the secret of the cluster (-secretFile)")
+	} else if err != nil {
 		return err
 	}
 	if masters.Leader == "" {

@@ -181,6 +181,8 @@ func TestAnswersOfGateways(t *testing.T) {
 			http.Error(w, "<Error><Code>InvalidAccessKeyId</Code></Error>", http.StatusForbidden)
 		case r.URL.Path == "/proxy/slow":
 			fmt.Fprint(w, "<Error><Code>NoSuchBucket</Code><Message>It is gone.</Message></Error>")
+		case r.URL.Path == "/proxy/newb":
+			http.Error(w, "<Error><Code>NoSuchBucket</Code><Message>It is gone.</Message></Error>", http.StatusNotFound)
 		case r.URL.Path == "/proxy/photos":
 			fmt.Fprint(w, "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 		default:
@@ -195,6 +197,7 @@ func TestAnswersOfGateways(t *testing.T) {
 	unknown.Store(1)
 	for _, c := range [][2]string{
 		{"s3.bucket.versioning photos", "is enabled"}, {"s3.bucket.rewind -to=1h slow", "It is gone"}, {"s3.bucket.lifecycle other", "404 Not Found"},
+		{"s3.policy.explain ann s3:CreateBucket newb", "the name newb is free"}, {"s3.policy.explain ann s3:GetObject newb/k", "It is gone"},
 	} {
 		err := b.Run(bg, c[0])
 		if got := b.out.take() + text(err); !strings.Contains(got, c[1]) {

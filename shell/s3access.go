@@ -198,7 +198,11 @@ func (c *s3Explain) Run(ctx context.Context, e *Env) error {
 		Allowed bool   `json:"allowed"`
 		Reason  string `json:"reason"`
 	}
-	if err := s3.GetXML(ctx, r, &why); err != nil {
+	err = s3.GetXML(ctx, r, &why)
+	if gateway.HasCode(err, "NoSuchBucket") && strings.TrimPrefix(strings.ToLower(c.action), "s3:") == "createbucket" {
+		return fmt.Errorf("the name %s is free, but this command explains only existing buckets. The user's own actions and policies decide s3:CreateBucket: "+
+			"user.list and policy.list show them, and weed trace gives the reason for a refusal", c.bucket)
+	} else if err != nil {
 		return err
 	}
 	return c.print(e, why, func(w io.Writer) {

@@ -118,7 +118,9 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 	want(403, watcher.post("/ui/actions", "do=backup"))
 	for path, method := range map[string]string{"/backup/start": "POST", "/backup/run?id=a": "GET"} {
 		want(401, Do(method, m.URL(path), ""))
-		want(403, Do(method, m.URL(path), "", "Authorization: Bearer "+key.AccessKey+":"+key.Secret))
+		if a := want(403, Do(method, m.URL(path), "", "Authorization: Bearer "+key.AccessKey+":"+key.Secret)); !bytes.Contains(a.Body, []byte("the action Admin")) {
+			t.Errorf("%s: %s", path, a.Body)
+		}
 	}
 	root.act("do=backup", "start all masters with -backup.to")
 	want(403, Do("GET", m.URL(made), "", watcher.cookie))

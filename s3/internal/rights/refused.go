@@ -3,7 +3,9 @@ package rights
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
+	"weed/s3/access"
 	"weed/s3/internal/settings"
 	"weed/s3/request"
 )
@@ -40,5 +42,16 @@ func (j *Judge) LastRefusal() string {
 	if !r.by.Denied() && r.in.Settings[settings.Public] != "" && !q.ask(j.Who).allowed {
 		reason = cmp.Or(q.blocked(j.Who), reason)
 	}
-	return fmt.Sprintf("%s on %q: %s", r.op, r.in.Name+"/"+r.key, reason)
+	return fmt.Sprintf("%s on %q: %s", q.name(), r.in.Name+"/"+r.key, reason)
+}
+
+// name returns the operation. If a version needs an action of its own, such as DeleteObjectVersion, it returns that action.
+func (q *question) name() string {
+	if q.version != "" && q.target() == access.History {
+		action := strings.NewReplacer("Head", "Get", "Object", "ObjectVersion").Replace(string(q.op))
+		if _, _, exists := access.OperationOf(action); exists {
+			return action
+		}
+	}
+	return string(q.op)
 }
