@@ -23,6 +23,13 @@ type Config struct {
 	DataCenter string   // "DefaultDataCenter"
 	Rack       string   // "DefaultRack"
 
+	// Machine names the machine of this server, within its rack. With "" the server is a machine of its own.
+	Machine string
+	// Machines is the least number of machines in the rack, whether they have reported or not. It needs Machine.
+	Machines int
+	// Disk says that the server is one disk of `weed server -disks`. Only such a server opens a directory that was split.
+	Disk bool
+
 	Fsync               storage.SyncPolicy
 	FileSizeLimitBytes  int64         // 256 MiB
 	UploadBudgetBytes   int64         // memory of uploads in flight; 256 MiB
