@@ -235,9 +235,10 @@ type Server struct {
 	PublicURL  string `json:"publicUrl"`
 	DataCenter string `json:"dataCenter"`
 	Rack       string `json:"rack"`
-	Volumes    int    `json:"volumes"` // copies that it holds
-	Free       int    `json:"free"`    // slots for more
-	Max        int    `json:"max"`     // slots in all
+	Machine    string `json:"machine,omitempty"` // "" for a machine of its own
+	Volumes    int    `json:"volumes"`           // copies that it holds
+	Free       int    `json:"free"`              // slots for more
+	Max        int    `json:"max"`               // slots in all
 	// Down says that the server does not answer, since DownSinceSecond (unix seconds), or for longer if DownEarlier. Volumes
 	// counts what it holds that has not been made elsewhere.
 	Down            bool  `json:"down,omitempty"`

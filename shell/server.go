@@ -77,14 +77,23 @@ func (c *serverList) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, servers, func(w io.Writer) {
-		titles := []string{"SERVER", "PUBLIC URL", "DATA CENTER", "RACK", ">VOLUMES", ">FREE", ">MAX"}
+		titles := []string{"SERVER", "PUBLIC URL", "DATA CENTER", "RACK"}
+		named := slices.ContainsFunc(servers, func(s client.Server) bool { return s.Machine != "" })
+		if named {
+			titles = append(titles, "MACHINE")
+		}
+		titles = append(titles, ">VOLUMES", ">FREE", ">MAX")
 		coded := slices.ContainsFunc(servers, func(s client.Server) bool { return s.Shards > 0 })
 		if coded {
 			titles = append(titles, ">SHARDS", ">IN SHARDS")
 		}
 		t := newTable(append(titles, "STATE")...)
 		for _, s := range servers {
-			row := []any{s.URL, s.PublicURL, s.DataCenter, s.Rack, s.Volumes, s.Free, s.Max}
+			row := []any{s.URL, s.PublicURL, s.DataCenter, s.Rack}
+			if named {
+				row = append(row, s.Machine)
+			}
+			row = append(row, s.Volumes, s.Free, s.Max)
 			if coded && s.Down {
 				row = append(row, "", "")
 			} else if coded {

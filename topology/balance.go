@@ -99,6 +99,17 @@ func (t *Tree) mayMove(v *volume, from, to *node) bool {
 		after = append(after, at)
 	}
 	p := v.layout.key.Placement
+	if t.machines != nil {
+		var others []Location
+		for _, r := range v.copies {
+			if r.node != from {
+				others = append(others, *r.node.at)
+			}
+		}
+		if !t.machines.Admits(p, others, to.at) {
+			return false
+		}
+	}
 	return fits(p, after) || !fits(p, before) && shortOf(p, after) <= shortOf(p, before)
 }
 
@@ -116,5 +127,6 @@ func (t *Tree) Suits(p blob.Placement, others []Location, server string) (fittin
 		at = append(at, rackName{others[i].DataCenter, others[i].Rack})
 	}
 	whole := fits(p, at)
-	return fits(p, append(at, rackName{n.at.DataCenter, n.at.Rack})) || !whole, n.free() > 0, nil
+	fitting = fits(p, append(at, rackName{n.at.DataCenter, n.at.Rack})) || !whole
+	return fitting && t.machines.Admits(p, others, n.at), n.free() > 0, nil
 }

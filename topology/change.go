@@ -48,6 +48,11 @@ func (t *Tree) StalePlacements() map[blob.VolumeID][]string {
 
 // Keep returns the most copies that can stay where they are under a placement. Among equal choices it prefers the first ones.
 func Keep(p blob.Placement, copies []Location) (best []Location) {
+	return (*Machines)(nil).Keep(p, copies)
+}
+
+// Keep is the function Keep under the rule for machines.
+func (m *Machines) Keep(p blob.Placement, copies []Location) (best []Location) {
 	var chosen []Location
 	var racks []rackName
 	var extend func(from int)
@@ -56,6 +61,9 @@ func Keep(p blob.Placement, copies []Location) (best []Location) {
 			best = slices.Clone(chosen)
 		}
 		for i := from; i < len(copies) && len(best) < min(p.Copies(), len(chosen)+len(copies)-i); i++ {
+			if !m.Admits(p, chosen, &copies[i]) {
+				continue
+			}
 			chosen, racks = append(chosen, copies[i]), append(racks, rackName{copies[i].DataCenter, copies[i].Rack})
 			if fits(p, racks) {
 				extend(i + 1)

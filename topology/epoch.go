@@ -44,7 +44,7 @@ func (t *Tree) Outdated(server string, limit int) []blob.VolumeID {
 	}
 	var ids []blob.VolumeID
 	for id := range n.outdated {
-		if t.isOutdated(n, id) {
+		if n.isOutdated(t.volumes[id]) {
 			ids = append(ids, id)
 		} else {
 			delete(n.outdated, id)
@@ -62,15 +62,14 @@ func (t *Tree) hasOutdated(server string) bool {
 	return n != nil && len(n.outdated) > 0
 }
 
-func (t *Tree) isOutdated(n *node, id blob.VolumeID) bool {
-	v := t.volumes[id]
+func (n *node) isOutdated(v *volume) bool {
 	if v == nil {
 		return false
 	}
-	if r := n.volumes[id]; r != nil {
+	if r := n.volumes[v.id]; r != nil {
 		return r.epoch < v.epoch
 	}
-	s := n.strays[id]
+	s := n.strays[v.id]
 	if s == nil {
 		return false
 	}

@@ -43,11 +43,14 @@ func (t *Tree) chooseCopy(p blob.Placement, others []Location, avoid func(*node)
 	for _, c := range t.dataCenters {
 		for _, r := range c.racks {
 			suits := func(n *node) bool {
-				return !slices.ContainsFunc(others, func(l Location) bool { return l.URL == n.at.URL }) && !avoid(n)
+				return !holdsOne(others, n) && t.machines.Admits(p, others, n.at) && !avoid(n)
 			}
 			if n := t.firstOpen(r, suits); n != nil {
 				name := rackName{c.name, r.name}
 				firsts[name], shop.room[name] = n, r.openNodes
+				if t.machines != nil {
+					shop.room[name] = t.machines.capacity(r, p, others)
+				}
 			}
 		}
 	}
@@ -55,7 +58,7 @@ func (t *Tree) chooseCopy(p blob.Placement, others []Location, avoid func(*node)
 	for i := range others {
 		name := rackName{others[i].DataCenter, others[i].Rack}
 		at = append(at, name)
-		if n := t.addresses[others[i].URL]; n != nil && n.free() > 0 && shop.room[name] > 0 {
+		if n := t.addresses[others[i].URL]; t.machines == nil && n != nil && n.free() > 0 && shop.room[name] > 0 {
 			shop.room[name]--
 		}
 	}

@@ -42,7 +42,7 @@ func (c Conflict) String() string {
 
 // LocationOf returns where a heartbeat says that its server is, with the defaults filled in.
 func LocationOf(hb *wire.Heartbeat) Location {
-	at := Location{Name: hb.URL, URL: hb.Address, PublicURL: hb.PublicURL, DataCenter: hb.DataCenter, Rack: hb.Rack}
+	at := Location{Name: hb.URL, URL: hb.Address, PublicURL: hb.PublicURL, DataCenter: hb.DataCenter, Rack: hb.Rack, Machine: hb.Machine}
 	if at.URL == "" {
 		at.URL = at.Name
 	}

@@ -202,7 +202,7 @@ func (t *Tree) checkPreference(p Preference) error {
 	if p.DataCenter != "" && t.dataCenters[p.DataCenter] == nil {
 		return ErrUnknownDataCenter
 	}
-	if p.Rack != "" && !t.hasRack(p.DataCenter, p.Rack) {
+	if p.Rack != "" && !hasRack(t.dataCenters, p.DataCenter, p.Rack) {
 		return ErrUnknownRack
 	}
 	if p.DataNode != "" {
@@ -214,11 +214,11 @@ func (t *Tree) checkPreference(p Preference) error {
 	return nil
 }
 
-func (t *Tree) hasRack(dc, name string) bool {
+func hasRack(centers map[string]*dataCenter, dc, name string) bool {
 	if dc != "" {
-		return t.dataCenters[dc].racks[name] != nil
+		return centers[dc].racks[name] != nil
 	}
-	for _, c := range t.dataCenters {
+	for _, c := range centers {
 		if c.racks[name] != nil {
 			return true
 		}

@@ -184,7 +184,7 @@ func (p *placer) place() []*node {
 			return nil
 		}
 		taken[c] = true
-		nodes = append(nodes, p.anyServer(best(p, c.racks, isOpen, nil), nil))
+		nodes = append(nodes, p.anyServer(best(p, c.racks, isOpen, nil), noServer))
 	}
 	for _, n := range nodes {
 		if p.given[n] == 0 {
@@ -202,12 +202,12 @@ func (p *placer) placeInCenter(c *dataCenter) []*node {
 	main := best(p, c.racks, p.isMainRack, nil)
 	first := p.tree.addresses[p.pref.DataNode]
 	if p.pref.DataNode == "" {
-		first = p.anyServer(main, nil)
+		first = p.anyServer(main, noServer)
 	}
 	nodes := []*node{first}
 	taken := map[*node]bool{first: true}
 	for range int(p.placement.Servers) {
-		n := p.anyServer(main, taken)
+		n := p.anyServer(main, func(n *node) bool { return taken[n] || p.hasShare(nodes, n) })
 		taken[n] = true
 		nodes = append(nodes, n)
 	}
@@ -215,21 +215,35 @@ func (p *placer) placeInCenter(c *dataCenter) []*node {
 	for range int(p.placement.Racks) {
 		r := best(p, c.racks, isOpen, racks)
 		racks[r] = true
-		nodes = append(nodes, p.anyServer(r, nil))
+		nodes = append(nodes, p.anyServer(r, noServer))
 	}
 	return nodes
 }
 
+// hasShare reports whether the chosen servers already give the machine of n its share of the copies.
+func (p *placer) hasShare(chosen []*node, n *node) bool {
+	if p.tree.machines == nil {
+		return false
+	}
+	others := make([]Location, len(chosen))
+	for i := range chosen {
+		others[i] = *chosen[i].at
+	}
+	return !p.tree.machines.Admits(p.placement, others, n.at)
+}
+
+func noServer(*node) bool { return false }
+
 // anyServer is best for the servers of a rack, of which there may be thousands: one that this go gave nothing yet is the first
 // in their order, and the others are few.
-func (p *placer) anyServer(r *rack, taken map[*node]bool) *node {
-	chosen := p.tree.firstOpen(r, func(n *node) bool { return !taken[n] && p.given[n] == 0 })
+func (p *placer) anyServer(r *rack, barred func(*node) bool) *node {
+	chosen := p.tree.firstOpen(r, func(n *node) bool { return p.given[n] == 0 && !barred(n) })
 	bestScore := 0.0
 	if chosen != nil {
 		bestScore = float64(chosen.free())
 	}
 	for _, n := range p.nodes {
-		if n.rack != r || taken[n] || n.free() == 0 {
+		if n.rack != r || n.free() == 0 || barred(n) {
 			continue
 		}
 		if score := p.score(n.free(), p.given[n]); chosen == nil || score > bestScore {
@@ -248,6 +262,9 @@ func isOpen(r *rack) bool { return r.openNodes > 0 }
 // isMainRack reports whether a rack can hold the first copy and those that go beside it.
 func (p *placer) isMainRack(r *rack) bool {
 	if r.openNodes <= int(p.placement.Servers) || p.pref.Rack != "" && p.pref.Rack != r.name {
+		return false
+	}
+	if p.tree.machines != nil && p.tree.machines.capacity(r, p.placement, nil) <= int(p.placement.Servers) {
 		return false
 	}
 	if p.pref.DataNode == "" {

@@ -17,6 +17,7 @@
 //     ones are picked: each directory of a server that holds a writable volume holds an active one, and
 //     no more are active than there are such directories. Puts that arrive together then share the
 //     volumes' group commits. A volume that leaves is followed by the next of its directories.
+//   - No copy is placed on a machine that has its share of the volume: see Machines.
 //   - A heartbeat that arrives twice changes nothing the second time.
 //
 // Use:
@@ -124,6 +125,7 @@ type Location struct {
 	PublicURL  string // host:port that clients use
 	DataCenter string
 	Rack       string
+	Machine    string // within the rack; "" for a machine of its own
 }
 
 // Target is a volume to put blobs into, as it was when it became active. It never changes and may be
@@ -155,6 +157,7 @@ type Tree struct {
 	absent          map[string]Absence         // servers that were here, by name
 	lastDisks       map[string][]wire.Disk     // as they were last reported from each address
 	draining        map[string]bool            // names of servers that get nothing new, here or not
+	machines        *Machines                  // nil unless a server on record names its machine
 	area                                       // sums over all data centers
 
 	unreadable atomic.Int64 // how many of troubled can't be read

@@ -131,7 +131,7 @@ func TestHeartbeatProtocol(t *testing.T) {
 	if out := f.beat(s.delta(nil, info(1, "", "000"))); !out.Resend || f.urls(1) != nil {
 		t.Fatalf("a change from an unknown server was taken in: %+v", out)
 	}
-	if out := f.beat(s.full()); !out.Joined || out.Resend || *out.At != (Location{"a:1", "a:1", "a:1", "dc1", "r1"}) {
+	if out := f.beat(s.full()); !out.Joined || out.Resend || *out.At != (Location{"a:1", "a:1", "a:1", "dc1", "r1", ""}) {
 		t.Fatalf("%+v", out)
 	}
 	if out := f.beat(s.delta(nil, info(2, "", "000"))); out.Joined || out.Resend {

@@ -25,7 +25,7 @@ type Config struct {
 
 	// Machine names the machine of this server, within its rack. With "" the server is a machine of its own.
 	Machine string
-	// Machines is the least number of machines in the rack, whether they have reported or not. It needs Machine.
+	// Machines is the least number of machines in the cluster, whether they have reported or not. It needs Machine.
 	Machines int
 	// Disk says that the server is one disk of `weed server -disks`. Only such a server opens a directory that was split.
 	Disk bool
@@ -90,6 +90,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, errors.New("no address to listen on is given")
 	case len(c.Masters) == 0:
 		return c, errors.New("no master is given: name one with -master=host:port")
+	case c.Machines < 0 || c.Machines > 0 && c.Machine == "":
+		return c, fmt.Errorf("a cluster of %d machines needs a positive number, and the name of this server's machine", c.Machines)
 	case c.FileSizeLimitBytes < 0 || c.FileSizeLimitBytes > storage.MaxDataSizeBytes:
 		return c, fmt.Errorf("file size limit of %d MB: at most %d", c.FileSizeLimitBytes>>20, storage.MaxDataSizeBytes>>20)
 	case c.UploadBudgetBytes < c.FileSizeLimitBytes:

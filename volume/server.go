@@ -91,6 +91,7 @@ func (s *Server) assemble() {
 	s.scrub = scrubber
 	s.beat = heartbeat.New(heartbeat.Config{
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
+		Machine: cfg.Machine, Machines: cfg.Machines,
 	}, s.node, s.reporting, s.scrub.IsDamaged)
 	s.node.Changed = s.beat.Kick
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }

@@ -18,6 +18,8 @@ type DiskList struct {
 // ServerDisk is a disk with the address of its server.
 type ServerDisk struct {
 	Server string `json:"server"`
+	// Machine is set if the volume server names its machine.
+	Machine string `json:"machine,omitempty"`
 	// Role is set for the directory of a master, a filer or a gateway. Such a disk has no volumes, and takes no DiskCommand.
 	Role string `json:"role,omitempty"`
 	Disk

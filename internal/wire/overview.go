@@ -58,6 +58,20 @@ type Overview struct {
 	OneCopy     Usage  `json:"oneCopy"`               // the volumes with the replication 000 that are not being changed
 	Changing    int    `json:"changing,omitempty"`    // volumes whose replication is being changed
 	ChangeStuck string `json:"changeStuck,omitempty"` // why the first of them does not advance
+
+	// Survival is nil unless a volume server names its machine.
+	Survival *Survival `json:"survival,omitempty"`
+}
+
+// Survival counts volumes by the losses that they survive. Only copies and shards count that are present and in sync now.
+type Survival struct {
+	// Machines[n] is the number of volumes that survive the loss of any n machines, but not of n+1. Disks is the same for volume servers.
+	Machines []int `json:"machines"`
+	Disks    []int `json:"disks"`
+	// Unreadable counts the volumes that lack too much already. They are in neither list.
+	Unreadable int `json:"unreadable,omitempty"`
+	// Partial says that the leader still waits for reports, so the volumes may survive more.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // The roles of the other servers.
@@ -72,6 +86,7 @@ type ServerOverview struct {
 	Address    string `json:"address"`
 	DataCenter string `json:"dataCenter,omitempty"`
 	Rack       string `json:"rack,omitempty"`
+	Machine    string `json:"machine,omitempty"`
 	DownSince  int64  `json:"downSince,omitempty"`
 	Draining   bool   `json:"draining,omitempty"`
 	Empty      bool   `json:"empty,omitempty"` // it holds no blobs that anybody would miss

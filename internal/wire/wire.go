@@ -175,6 +175,9 @@ type Heartbeat struct {
 	DataCenter string `json:"dataCenter"`
 	Rack       string `json:"rack"`
 	Max        int    `json:"max"` // volume slots in all directories
+	// Machine names the server's machine within its rack, "" for a machine of its own. The cluster has at least Machines machines.
+	Machine  string `json:"machine,omitempty"`
+	Machines int    `json:"machines,omitempty"`
 	// Unserved are the ids of volumes that have files here and are not open. Only full heartbeats have them.
 	Unserved []uint32 `json:"unserved,omitempty"`
 	// Blocked counts those slots without a volume that can't get one, as their disk has no room.
@@ -312,6 +315,9 @@ type ServerIdentity struct {
 type KnownCommands struct {
 	Kinds int `json:"kinds"`
 }
+
+// MachineKinds is how many kinds of commands a master knows that understands Heartbeat.Machine.
+const MachineKinds = 20
 
 // CreateVolume orders a new, empty volume.
 type CreateVolume struct {

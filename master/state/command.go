@@ -55,18 +55,21 @@ const (
 	kindChangePlacements  kind = 17
 	kindSetErasure        kind = 18
 	kindSetPolicy         kind = 19
+	kindPutMachineServer  kind = 20
 )
 
 // LastKind is how many kinds of commands this program knows: those from 1 on. SetPlaceKind is that of a SetPlace,
 // S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
-	LastKind     = int(kindSetPolicy)
+	LastKind     = int(kindPutMachineServer)
 	SetPlaceKind = int(kindSetPlace)
 	S3KeyKind    = int(kindRemoveS3Key)
 	// ChangePlacementsKind is the kind of ChangePlacements.
 	ChangePlacementsKind = int(kindChangePlacements)
 	// ErasureKind is the last kind of erasure coding.
 	ErasureKind = int(kindSetPolicy)
+	// MachineKind is the last kind for servers that name a machine.
+	MachineKind = int(kindPutMachineServer)
 )
 
 // KnownKinds is how many kinds of commands the second release knows.

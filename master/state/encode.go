@@ -104,10 +104,12 @@ func RemoveVolumes(ids []blob.VolumeID) Command[[]Outcome] {
 }
 
 // PutServer writes a server's record, unless it is there just so. Result: the record in force; ErrExhausted.
+// For a server that names a machine, all masters must know MachineKind.
 func PutServer(s Server) Command[*Server] {
-	b := appendText(head(kindPutServer, 64), string(s.ID))
-	b = appendText(appendText(appendText(b, s.PublicURL), s.DataCenter), s.Rack)
-	return Command[*Server]{binary.BigEndian.AppendUint32(b, s.Slots)}
+	if s.Machine == "" && s.Machines == 0 {
+		return Command[*Server]{appendServer(head(kindPutServer, 64), &s)}
+	}
+	return Command[*Server]{appendMachine(appendServer(head(kindPutMachineServer, 96), &s), &s)}
 }
 
 // RemoveServer takes out a server's record. Result: whether there was one; ErrServerInUse while the server

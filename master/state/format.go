@@ -10,10 +10,15 @@ const (
 	formatChanges = 3
 	// formatErasure has erasure coding, too.
 	formatErasure = 4
+	// formatMachines has the machines of servers, too.
+	formatMachines = 5
 )
 
 // FormatOf returns the lowest format that has a command.
 func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindPutMachineServer {
+		return formatMachines
+	}
 	if len(command) >= 2 && kind(command[1]) >= kindSetErasure {
 		return formatErasure
 	}
@@ -28,14 +33,20 @@ func (*Machine) FormatOf(command []byte) uint64 {
 
 // Format returns the lowest format that can hold the state, and the highest one that this program knows.
 func (m *Machine) Format() (needed, known uint64) {
+	m.mu.RLock()
+	named := m.live.named
+	m.mu.RUnlock()
+	if named > 0 {
+		return formatMachines, formatMachines
+	}
 	if m.HasErasure() {
-		return formatErasure, formatErasure
+		return formatErasure, formatMachines
 	}
 	if m.HasChanges() {
-		return formatChanges, formatErasure
+		return formatChanges, formatMachines
 	}
 	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
-		return formatKeys, formatErasure
+		return formatKeys, formatMachines
 	}
-	return FirstFormat, formatErasure
+	return FirstFormat, formatMachines
 }

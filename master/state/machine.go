@@ -52,6 +52,7 @@ type records struct {
 	volumes     *table
 	count       int                     // of volumes
 	changes     int                     // of volumes with a Change
+	named       int                     // of servers that name a machine
 	collections index[string]           // volumes by collection
 	held        index[uint32]           // volumes by the number of a member
 	servers     tree[ServerID, *member] // every member of a volume is here

@@ -75,6 +75,8 @@ func parse(command []byte) (operation, error) {
 		op = removeVolumes{batch(&f, f.volumeID, func(id *blob.VolumeID) blob.VolumeID { return *id })}
 	case kindPutServer:
 		op = f.putServer()
+	case kindPutMachineServer:
+		op = putServer{f.machine(f.putServer().server)}
 	case kindRemoveServer:
 		id := ServerID(f.text())
 		f.check(id.check)

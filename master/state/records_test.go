@@ -193,8 +193,8 @@ func TestRecordBytes(t *testing.T) {
 	layout := pinnedLayout
 	layout.Placement = blob.Placement{Racks: 1}
 	m := New()
-	apply(t, m, PutServer(Server{"b:2", "q", "d", "r", 258}))
-	apply(t, m, PutServer(Server{"a:1", "p", "d", "", 7}))
+	apply(t, m, PutServer(Server{"b:2", "q", "d", "r", 258, "", 0}))
+	apply(t, m, PutServer(Server{"a:1", "p", "d", "", 7, "", 0}))
 	apply(t, m, CreateVolumes(Token{0xaa, 15: 0xbb}, layout, []Group{{"b:2", []ServerID{"a:1", "b:2"}}, {"a:1", []ServerID{"a:1", "b:2"}}}))
 	apply(t, m, SetStates([]StateChange{{1, 1, Creating, Deleting}, {2, 1, Creating, Writable}}))
 	apply(t, m, RemoveVolumes([]blob.VolumeID{1}))

@@ -48,6 +48,7 @@ var maxContent = map[section]uint32{
 	sectionChanges:     blockRecords * changeBytes,
 	sectionErasures:    blockRecords * maxErasureBytes,
 	sectionPolicies:    blockRecords * (2 + MaxTextBytes + 3),
+	sectionMachines:    blockRecords * (2*(2+MaxTextBytes) + 4),
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -149,6 +150,7 @@ type restoration struct {
 	places      map[ServerID]Place
 	lastPlace   ServerID
 	lastPolicy  string
+	lastNamed   ServerID        // the last server that names a machine
 	taken       map[string]bool // addresses of places
 }
 
@@ -190,6 +192,8 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		full = f.each(r.erasure)
 	case sectionPolicies:
 		full = f.each(r.policy)
+	case sectionMachines:
+		full = f.each(r.machine)
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)

@@ -35,6 +35,8 @@ func (l *live) putServer(known *member, s Server) *Server {
 		now.number = l.spare
 		l.spare++
 	}
+	l.countMachine(known, -1)
+	l.countMachine(now, 1)
 	l.servers.set(l.edit, s.ID, now)
 	l.known[s.ID] = now
 	l.public.Store(s.ID, &s)
@@ -53,6 +55,7 @@ func (op removeServer) apply(m *Machine) any {
 	if shards := l.shards.ids(op.id).len(); shards > 0 {
 		return fmt.Errorf("%w: %s has %d shards", ErrServerInUse, op.id, shards)
 	}
+	l.countMachine(known, -1)
 	l.servers.delete(l.edit, op.id)
 	delete(l.known, op.id)
 	l.public.Delete(op.id)

@@ -38,6 +38,7 @@ const (
 	sectionChanges     section = 13
 	sectionErasures    section = 14
 	sectionPolicies    section = 15
+	sectionMachines    section = 16
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -95,6 +96,7 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	w.changes(r)
 	w.erasures(r)
 	w.policies(r)
+	w.machines(r)
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))
 	if w.err == nil {

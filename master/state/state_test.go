@@ -156,7 +156,7 @@ func TestCommandBytes(t *testing.T) {
 		{"Reconfigure", Reconfigure([]GroupChange{{7, 9, Group{"b:2", []ServerID{"b:2"}}}}).Bytes(),
 			"0109" + "00000001" + "00000007" + "0000000000000009" + "0003623a32" + "01" + "0003623a32"},
 		{"RemoveVolumes", RemoveVolumes([]blob.VolumeID{7, 8}).Bytes(), "010a" + "00000002" + "00000007" + "00000008"},
-		{"PutServer", PutServer(Server{"a:1", "p:1", "d", "r", 258}).Bytes(),
+		{"PutServer", PutServer(Server{"a:1", "p:1", "d", "r", 258, "", 0}).Bytes(),
 			"010b" + "0003613a31" + "0003703a31" + "000164" + "000172" + "00000102"},
 		{"RemoveServer", RemoveServer("a:1").Bytes(), "010c" + "0003613a31"},
 		{"SetDraining", SetDraining("a:1", true).Bytes(), "010d" + "0003613a31" + "01"},

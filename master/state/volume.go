@@ -34,6 +34,9 @@ type Server struct {
 	DataCenter string
 	Rack       string
 	Slots      uint32 // volumes that it may hold
+	// Machine names its machine within the rack, "" for a machine of its own. The cluster has at least Machines machines.
+	Machine  string
+	Machines uint32
 }
 
 // VolumeState says what a volume is there for.
@@ -166,7 +169,7 @@ func (s *Server) check() error {
 	if err := s.ID.check(); err != nil {
 		return err
 	}
-	for _, text := range [...]string{s.PublicURL, s.DataCenter, s.Rack} {
+	for _, text := range [...]string{s.PublicURL, s.DataCenter, s.Rack, s.Machine} {
 		if err := checkText(text); err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 var mainFlags = map[string]string{
 	"server": "dir s3 filer ip peers secretFile s3.port s3.buckets backup.to configFile",
 	"master": "mdir ip port peers defaultReplication secretFile configFile",
-	"volume": "dir master ip port max dataCenter rack secretFile configFile",
+	"volume": "dir master ip port max dataCenter rack machine secretFile configFile",
 	"filer":  "dir master ip port peers s3 secretFile configFile",
 	"s3":     "dir master ip port peers buckets secretFile configFile",
 }

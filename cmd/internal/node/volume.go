@@ -32,6 +32,7 @@ type volumeFlags struct {
 	publicURL               string
 	max, idxDir             string
 	dataCenter, rack        string
+	machine                 string
 	fsync, index            string
 	fileSizeLimitMB         int
 	concurrentUploadLimitMB int
@@ -52,6 +53,8 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.idxDir, prefix+"dir.idx", "", IdxDirUsage)
 	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "DefaultDataCenter", "The `name` of this server's data center, for the placement of copies.")
 	flags.StringVar(&f.rack, prefix+"rack", "DefaultRack", "The `name` of the rack within the data center.")
+	flags.StringVar(&f.machine, prefix+"machine", "", "The `name` of this server's machine within the rack. Servers of one machine do not hold all "+
+		"copies of a volume if there is another machine. By default each server counts as a machine.")
 	flags.StringVar(&f.fsync, prefix+"fsync", "always", "The `policy` for syncing writes to disk. always: before the response; concurrent writes share one "+
 		"sync. interval: within a second. never: when the operating system decides.")
 	flags.StringVar(&f.index, prefix+"index", "memory", "Where the index of a volume is kept; memory is the only `kind`.")
@@ -74,7 +77,7 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Config, error) {
 	cfg := volume.Config{
 		Bind: n.listen(f.port), URL: n.advertise(f.port), PublicURL: f.publicURL,
-		Masters: masters, DataCenter: f.dataCenter, Rack: f.rack,
+		Masters: masters, DataCenter: f.dataCenter, Rack: f.rack, Machine: f.machine,
 		ReadRedirect: f.readRedirect, FixOrientation: f.fixOrientation, Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
 	}
 	errs := []error{
@@ -83,6 +86,9 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 		cli.CheckLabel(f.prefix+"rack", f.rack),
 	}
 	check := func(err error) { errs = append(errs, err) }
+	if f.machine != "" {
+		check(cli.CheckLabel(f.prefix+"machine", f.machine))
+	}
 	if f.publicURL != "" {
 		check(cli.CheckHostPort(f.prefix+"publicUrl", f.publicURL))
 	}

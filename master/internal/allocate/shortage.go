@@ -1,8 +1,10 @@
 package allocate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"weed/internal/blob"
@@ -17,7 +19,8 @@ func (al *Controller) Explain(err error, placement blob.Placement, pref topology
 	case errors.Is(err, topology.ErrNoFreeSlots):
 		return node.WithDetail(err, al.surveySlots(pref).whyNone())
 	case errors.Is(err, topology.ErrCannotPlace):
-		return node.WithDetail(err, al.surveySlots(pref).whyNotPlaced(placement))
+		survey := al.surveySlots(pref)
+		return node.WithDetail(err, survey.whyNotPlaced(placement, al.machinesLacking(survey, placement)))
 	case errors.Is(err, node.ErrOrder):
 		return node.WithDetail(err, firstLine(err))
 	}
@@ -38,6 +41,8 @@ type slotSurvey struct {
 	full           []string // disks without free space
 	broken         []string // disks that are out of service
 	open           []string // racks with free slots
+	// named are the servers with free slots that name their machine, ordered by rack.
+	named []*topology.Location
 }
 
 func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
@@ -57,7 +62,9 @@ func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
 			if here := at.DataCenter + "/" + at.Rack; here != rack {
 				s.open, rack, inRack = append(s.open, ""), here, 0
 			}
-			inRack++
+			if inRack++; at.Machine != "" {
+				s.named = append(s.named, at.Location)
+			}
 			s.open[len(s.open)-1] = fmt.Sprintf("%d in %s", inRack, rack)
 		case at.Copies >= at.Max && (len(at.Disks) == 0 || len(topology.BrokenDisks(at.Disks)) < len(at.Disks)):
 			s.taken++
@@ -107,8 +114,29 @@ func (s *slotSurvey) whyNone() string {
 	return strings.Join(causes, " ")
 }
 
-// whyNotPlaced says which servers a placement lacks.
-func (s *slotSurvey) whyNotPlaced(p blob.Placement) string {
+// machinesLacking says which machines or disks the first rack with named machines lacks for a placement, or returns "".
+func (al *Controller) machinesLacking(s *slotSurvey, p blob.Placement) string {
+	if len(s.named) == 0 || p.DataCenters+p.Racks > 0 && al.term.MachineRule(p, s.named[0].DataCenter, s.named[0].Rack) == "" {
+		return ""
+	}
+	first := s.named[0]
+	var machines []string
+	disks := 0
+	for _, at := range s.named {
+		if at.DataCenter == first.DataCenter && at.Rack == first.Rack {
+			if disks++; !slices.Contains(machines, at.Machine) {
+				machines = append(machines, at.Machine)
+			}
+		}
+	}
+	if rule := al.term.MachineRule(p, first.DataCenter, first.Rack); rule != "" {
+		return fmt.Sprintf("%s. Machines with free slots there: %s. Start the other machines, or give them a disk with free slots", rule, some(machines))
+	}
+	return fmt.Sprintf("Each copy needs a disk of its own, and the machine %s has free slots on %d. Add or replace a disk", first.Machine, disks)
+}
+
+// whyNotPlaced says which servers a placement lacks. machines is the result of machinesLacking.
+func (s *slotSurvey) whyNotPlaced(p blob.Placement, machines string) string {
 	var needs []string
 	if p.DataCenters > 0 {
 		needs = append(needs, fmt.Sprintf("in %d data centers", p.DataCenters+1))
@@ -119,8 +147,8 @@ func (s *slotSurvey) whyNotPlaced(p blob.Placement) string {
 	if p.Servers > 0 {
 		needs = append(needs, fmt.Sprintf("on %d servers of one rack", p.Servers+1))
 	}
-	text := fmt.Sprintf("Replication %s needs free slots %s. Volume servers with free slots: %s. Add servers where they are missing (-dataCenter, -rack)",
-		p, strings.Join(needs, " and "), some(s.open))
+	text := fmt.Sprintf("Replication %s needs free slots %s. Volume servers with free slots: %s. %s",
+		p, strings.Join(needs, " and "), some(s.open), cmp.Or(machines, "Add servers where they are missing (-dataCenter, -rack)"))
 	if s.taken > 0 {
 		text += fmt.Sprintf(", or start the %d without a free slot with a higher -max", s.taken)
 	}

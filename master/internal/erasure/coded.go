@@ -189,6 +189,10 @@ func (c *coded) build(number int) {
 		c.stuck = c.stuck || !moving
 		c.waits = fmt.Sprintf("no volume server can take shard %d of %s: each shard needs a server of its own with free space, within the limits "+
 			"for racks and data centers. Start another volume server, or choose a smaller scheme", number, c.code.Scheme)
+		if c.machines != nil {
+			c.waits = fmt.Sprintf("no disk can take shard %d of %s: each shard needs a disk of its own with free space, within the limits for machines, "+
+				"racks and data centers. Add or replace a disk, or start the machine that is down", number, c.code.Scheme)
+		}
 		return
 	}
 	order := c.order(wire.StepBuild, c.code)
@@ -254,6 +258,8 @@ func (c *coded) explain() {
 	switch {
 	case c.margin < 0:
 		c.trouble += fmt.Sprintf(", but needs %d, so some blobs can't be read: start those servers again with their directories", c.code.Scheme.Data)
+	case c.stuck && c.machines != nil:
+		c.trouble += ", and no other disk can take a shard: start those servers again, or add or replace a disk of their machines"
 	case c.stuck:
 		c.trouble += ", and no other volume server can take a shard: start those servers again, or add a volume server"
 	default:

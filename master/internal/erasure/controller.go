@@ -30,6 +30,9 @@ const (
 	sweepVolumes = 4096
 	// maxWaiting bounds the volumes that are examined in each round although they only wait. The sweep finds the others.
 	maxWaiting = 256
+	// growthPulses is for how many heartbeat intervals no scheme is chosen after a new disk has joined. The disks of a machine start
+	// together, but report one by one, and a volume would keep the weaker scheme that fits the first of them.
+	growthPulses = 2
 )
 
 // Controller encodes, repairs, vacuums and decodes volumes.
@@ -48,11 +51,12 @@ type Controller struct {
 	last     *cluster    // of the last round
 	view     *state.View // of the last round; nil before the first
 	cursor   blob.VolumeID
-	volumes  map[blob.VolumeID]*work    // those that are not at rest
-	running  int                        // steps
-	turns    map[blob.VolumeID]struct{} // volumes that are being compacted, or have a draft
-	expanded map[blob.VolumeID]struct{} // volumes that have had shards, and have plain copies again
-	unfit    map[string]time.Time       // reasons that were logged, and when they were last met
+	volumes  map[blob.VolumeID]*work      // those that are not at rest
+	running  int                          // steps
+	turns    map[blob.VolumeID]struct{}   // volumes that are being compacted, or have a draft
+	expanded map[blob.VolumeID]struct{}   // volumes that have had shards, and have plain copies again
+	unfit    map[string]time.Time         // reasons that were logged, and when they were last met
+	joined   map[state.ServerID]time.Time // when servers that name a machine were first seen
 }
 
 // work is what the controller keeps for a volume that is not at rest.
@@ -75,7 +79,12 @@ type rest struct {
 func New(t *term.Term, rc *recovery.Controller, rp *repair.Controller, vc *vacuum.Controller) *Controller {
 	c := &Controller{term: t, recovery: rc, repair: rp, vacuum: vc, due: make(chan struct{}, 1), news: map[blob.VolumeID]struct{}{},
 		last: &cluster{}, volumes: map[blob.VolumeID]*work{}, turns: map[blob.VolumeID]struct{}{}, expanded: map[blob.VolumeID]struct{}{},
-		unfit: map[string]time.Time{}}
+		unfit: map[string]time.Time{}, joined: map[state.ServerID]time.Time{}}
+	for s := range t.Machine.View().Servers() {
+		if s.Machine != "" {
+			c.joined[s.ID] = time.Time{} // before this term
+		}
+	}
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })
 	return c
 }

@@ -51,6 +51,10 @@ func (d *decision) encode() {
 
 // fit chooses a scheme and holders. If there are none, it notes why.
 func (d *decision) fit() (state.Code, bool) {
+	if d.growing {
+		d.waits = "a disk has just joined, and more may follow"
+		return state.Code{}, false
+	}
 	code, err := d.choose()
 	if err != nil {
 		d.waits, d.unfit = err.Error(), !errors.Is(err, errNotReady)

@@ -7,6 +7,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/state"
+	"weed/topology"
 )
 
 // presence says whether a server can be used.
@@ -24,6 +25,7 @@ type server struct {
 	name             state.ServerID
 	address          string
 	dataCenter, rack string
+	machine          string // within the rack; "" for a machine of its own
 	presence         presence
 	codes            bool // it can hold shards
 	draining         bool
@@ -35,6 +37,9 @@ type server struct {
 type cluster struct {
 	servers []*server // in the order of their names
 	byName  map[state.ServerID]*server
+	// machines is nil unless a server names its machine. growing says that such a server has just joined, so more may follow.
+	machines *topology.Machines
+	growing  bool
 
 	now              time.Time
 	flag             state.Policy

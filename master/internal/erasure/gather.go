@@ -17,12 +17,12 @@ import (
 func (c *Controller) survey() *cluster {
 	t, view := c.term, c.term.Machine.View()
 	now := &cluster{byName: map[state.ServerID]*server{}, now: t.Now(), flag: t.Cfg.Erasure, policies: view.Policies(), after: t.Cfg.ErasureAfter,
-		sizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, garbageThreshold: t.Cfg.GarbageThreshold}
+		sizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, garbageThreshold: t.Cfg.GarbageThreshold, machines: t.Tree.Machines()}
 	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that
 	// server still counts for the choice of a scheme.
 	for s := range view.Servers() {
 		if node.HasReported(s) {
-			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, codes: true, freeSlot: true, spareBytes: math.MaxUint64}
+			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, machine: s.Machine, codes: true, freeSlot: true, spareBytes: math.MaxUint64}
 		}
 	}
 	for _, s := range c.last.servers {
@@ -41,7 +41,7 @@ func (c *Controller) survey() *cluster {
 			return
 		}
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
-			freeSlot: s.Free > 0, spareBytes: math.MaxUint64}
+			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64}
 		for i, disk := range s.Disks {
 			if i == 0 || disk.SpareBytes > at.spareBytes {
 				at.spareBytes = disk.SpareBytes
@@ -50,8 +50,17 @@ func (c *Controller) survey() *cluster {
 		if s.Codes && !c.inventory.knows(at.name) {
 			at.presence = unknown
 		}
+		if _, known := c.joined[at.name]; !known && s.Machine != "" {
+			c.joined[at.name] = now.now
+		}
 		now.byName[at.name] = at
 	})
+	for name, at := range c.joined {
+		if now.byName[name] == nil {
+			delete(c.joined, name)
+		}
+		now.growing = now.growing || now.now.Sub(at) < growthPulses*t.Cfg.Pulse
+	}
 	for _, name := range view.Draining() {
 		if s := now.byName[name]; s != nil {
 			s.draining = true

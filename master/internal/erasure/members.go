@@ -34,7 +34,9 @@ func (f *facts) raised(copies int) (blob.Placement, bool) {
 		for y := max(0, int(asked.DataCenters+asked.Racks)-x); x+y < copies; y++ {
 			p := blob.Placement{DataCenters: uint8(x), Racks: uint8(y), Servers: uint8(copies - 1 - x - y)}
 			if p == blob.PlacementFromByte(p.Byte()) && // three digits, up to 255
-				slices.ContainsFunc(slices.Collect(maps.Keys(may.racks)), func(main place) bool { return reachable(p, main, has, may) }) {
+				slices.ContainsFunc(slices.Collect(maps.Keys(may.racks)), func(main place) bool {
+					return reachable(p, main, has, may) && f.machinesSuffice(p, main, all)
+				}) {
 				return p, true
 			}
 		}

@@ -75,6 +75,10 @@ func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
 			asked, asked.Copies()-1, scheme, scheme.Parity)
 	}
 	offered := slices.DeleteFunc(slices.Clone(f.servers), func(s *server) bool { return !f.offers(s, f.shardBytes(scheme)) })
+	if len(offered) < scheme.Shards() && f.machines != nil {
+		return nil, fmt.Errorf("%s needs %d disks, each with a volume server of its own, and %d can take a shard: add or replace disks, and check that "+
+			"they have free space and are not being drained", scheme, scheme.Shards(), len(offered))
+	}
 	if len(offered) < scheme.Shards() {
 		where := " in the volume's data center"
 		if asked.DataCenters > 0 {
@@ -99,11 +103,14 @@ func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
 			}
 		}
 	}
+	if f.machines.Survived(asked) > int(asked.DataCenters+asked.Racks) {
+		return nil, f.errMachines(scheme)
+	}
 	return nil, fmt.Errorf("the replication %s survives the loss of %d data centers or %d racks, so these may hold at most %d of the %d shards of %s: "+
 		"add volume servers in other racks or data centers", asked, asked.DataCenters, asked.DataCenters+asked.Racks, scheme.Parity, scheme.Shards(), scheme)
 }
 
-// spread picks one holder after the other, and returns nil if that breaks the rule for racks and data centers. Members get data shards,
+// spread picks one holder after the other, and returns nil if that breaks the rule for machines, racks and data centers. Members get data shards,
 // so that they read those from their own disks.
 func (f *facts) spread(scheme state.Scheme, among []*server, membersFirst bool) (holders []state.ServerID) {
 	for len(holders) < scheme.Shards() {
@@ -133,12 +140,17 @@ func firstIf(a, b bool) int {
 // best returns the best server for one more shard beside some holders, among the servers that suit. It returns nil if none suits.
 func (f *facts) best(among []*server, holders []state.ServerID, membersFirst bool, suits func(*server) bool) (best *server) {
 	centers, racks := f.tally(holders)
+	var machines map[machine]int
+	if f.machines != nil {
+		machines = f.byMachine(holders)
+	}
 	for _, s := range among {
 		if (best == nil || cmp.Or(
 			firstIf(!slices.Contains(f.memory.avoid, s.name), !slices.Contains(f.memory.avoid, best.name)),
 			firstIf(membersFirst && f.isMember(s.name), membersFirst && f.isMember(best.name)),
 			cmp.Compare(centers[place{dataCenter: s.dataCenter}], centers[place{dataCenter: best.dataCenter}]),
 			cmp.Compare(racks[place{s.dataCenter, s.rack}], racks[place{best.dataCenter, best.rack}]),
+			cmp.Compare(machines[s.machineOf()], machines[best.machineOf()]),
 			cmp.Compare(best.spareBytes, s.spareBytes)) < 0) && suits(s) {
 			best = s
 		}
@@ -162,7 +174,7 @@ func (c *cluster) tally(servers []state.ServerID) (centers, racks map[place]int)
 }
 
 // excess returns how many shards too many are lost in the failures that the asked placement survives. The placement xyz survives the
-// loss of x data centers, of x+y racks, or of x+y+z servers.
+// loss of x data centers, of x+y racks, or of x+y+z servers or machines.
 func (f *facts) excess(scheme state.Scheme, holders []state.ServerID) int {
 	return f.excessUnder(f.volume.Asked(), scheme, holders)
 }
@@ -177,10 +189,11 @@ func (c *cluster) excessUnder(p blob.Placement, scheme state.Scheme, holders []s
 		return max(0, sum-scheme.Parity)
 	}
 	centers, racks := c.tally(holders)
-	return over(centers, p.DataCenters) + over(racks, p.DataCenters+p.Racks) + max(0, p.Copies()-1-scheme.Parity)
+	return over(centers, p.DataCenters) + over(racks, p.DataCenters+p.Racks) + max(0, p.Copies()-1-scheme.Parity) +
+		c.machineExcess(p, scheme, holders)
 }
 
-// noWorse reports whether other holders keep the rule for racks and data centers at least as well as the holders of a code.
+// noWorse reports whether other holders keep the rule for machines, racks and data centers at least as well as the holders of a code.
 func (f *facts) noWorse(code *state.Code, holders []state.ServerID) bool {
 	return f.excess(code.Scheme, holders) <= f.excess(code.Scheme, code.Holders)
 }
@@ -202,13 +215,13 @@ func (f *facts) mayTake(code *state.Code, number int, s *server) bool {
 }
 
 // movedTo returns the server to which an intact shard is to move, or nil. Either an operator wants it there, or too many shards are in
-// its rack or data center. That happens if servers get other racks, or if shards turn up after a loss.
+// its machine, rack or data center. That happens if machines are added, if servers get other racks, or if shards turn up after a loss.
 func (f *facts) movedTo(code *state.Code, number int) *server {
 	if move := f.memory.move; move != nil && move.number == number && move.to != code.Holders[number] && f.mayTake(code, number, f.server(move.to)) {
 		return f.server(move.to)
 	}
 	excess := f.excess(code.Scheme, code.Holders)
-	if excess == 0 || f.condition(code, number) != intact {
+	if excess == 0 || f.condition(code, number) != intact || f.outgrown(code.Scheme) {
 		return nil
 	}
 	others := slices.Delete(slices.Clone(code.Holders), number, number+1)

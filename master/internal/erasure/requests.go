@@ -141,7 +141,7 @@ func (c *Controller) Move(id blob.VolumeID, number int, to state.ServerID) (repa
 	case at.presence != unknown && !f.mayTake(&code, number, at):
 		c.workOf(id).memory.move = nil
 		return p, fmt.Errorf("%w: %s can't take shard %d of volume %d. It must be up, upgraded and not being drained, have free space and no "+
-			"other shard of the volume, and keep the limits for racks and data centers", node.ErrRefused, at.address, number, id)
+			"other shard of the volume, and keep the limits for machines, racks and data centers", node.ErrRefused, at.address, number, id)
 	}
 	w := c.workOf(id)
 	if w.memory.move == nil && w.failure != "" && slices.Contains(w.memory.avoid, to) {

@@ -23,7 +23,7 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
 	h.Term.Tree.WalkServers(func(s topology.ServerStatus) {
 		for _, d := range s.Disks {
-			list.Disks = append(list.Disks, wire.ServerDisk{Server: s.URL, Disk: d})
+			list.Disks = append(list.Disks, wire.ServerDisk{Server: s.URL, Machine: s.Machine, Disk: d})
 		}
 	})
 	list.Disks = append(list.Disks, h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)...)

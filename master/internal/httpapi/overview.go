@@ -21,7 +21,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	if len(changes.Stuck) > 0 {
 		o.ChangeStuck = fmt.Sprintf("volume %d waits: %s", changes.Stuck[0].VolumeID, changes.Stuck[0].Reason)
 	}
-	o.Settling = h.Health.AnyDegraded()
+	o.Settling, o.Survival = h.Health.AnyDegraded(), h.Erasure.Survival()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	counted := map[uint32]bool{}
@@ -29,7 +29,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	var names []state.ServerID            // of o.Servers
 	h.Term.Tree.Walk(func(s topology.ServerStatus) {
 		server := wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
-			Disks: s.Disks, Draining: h.Term.Tree.Draining(s.Name)}
+			Machine: s.Machine, Disks: s.Disks, Draining: h.Term.Tree.Draining(s.Name)}
 		for i := range s.Volumes {
 			v := &s.Volumes[i]
 			share := float64(v.DeletedByteCount) / float64(max(v.SizeBytes, 1))
@@ -62,7 +62,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	}
 	for _, s := range h.Registry.Down() {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,
-			DownSince: s.DownSinceSecond, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
+			Machine: s.Machine, DownSince: s.DownSinceSecond, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
 	}
 	h.Registry.Fronts.DropListed(o.Servers)
 	o.Servers = append(o.Servers, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse)...)

@@ -20,6 +20,7 @@ import (
 type nodeReport struct {
 	URL       string `json:"Url"`
 	PublicURL string `json:"PublicUrl"`
+	Machine   string `json:",omitempty"`
 	Max       int
 	Free      int
 	Volumes   int
@@ -68,7 +69,7 @@ func (h statusRoutes) report() treeReport {
 		}
 		rack := &center.Racks[len(center.Racks)-1]
 		shards, shardBytes := h.Erasure.ShardsOn(state.ServerID(s.Name))
-		rack.DataNodes = append(rack.DataNodes, nodeReport{URL: s.URL, PublicURL: s.PublicURL,
+		rack.DataNodes = append(rack.DataNodes, nodeReport{URL: s.URL, PublicURL: s.PublicURL, Machine: s.Machine,
 			Max: s.Max, Free: s.Free, Volumes: len(s.Volumes), VolumeIDs: idRanges(s.Volumes), Shards: shards, ShardBytes: shardBytes})
 		for _, sum := range []struct{ max, free *int }{{&r.Max, &r.Free}, {&center.Max, &center.Free}, {&rack.Max, &rack.Free}} {
 			*sum.max += s.Max

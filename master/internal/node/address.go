@@ -28,7 +28,7 @@ func (n *Node) AddressesOf(servers []state.ServerID) []string {
 
 // LocationOf returns where a volume server is, according to the records. URL is empty if another server has taken over its address.
 func (n *Node) LocationOf(s *state.Server) topology.Location {
-	at := topology.Location{Name: string(s.ID), URL: n.AddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack}
+	at := topology.Location{Name: string(s.ID), URL: n.AddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack, Machine: s.Machine}
 	if at.URL == state.Nowhere {
 		at.URL = ""
 	}

@@ -16,7 +16,8 @@ type DownServer struct {
 	PublicURL  string `json:"PublicUrl"`
 	DataCenter string
 	Rack       string
-	Volumes    int // the number of these copies, as far as the leader knows
+	Machine    string `json:",omitempty"`
+	Volumes    int    // the number of these copies, as far as the leader knows
 	Down       bool
 	// DownSinceSecond is in unix seconds. DownEarlier says that the server was already down when this leader's term began.
 	DownSinceSecond int64
@@ -38,7 +39,7 @@ func (rg *Controller) Down() (servers []DownServer) {
 		}
 		if volumes, missed := rg.missedOf(s.ID, &absence); missed {
 			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack,
-				Volumes: volumes, Down: true, DownSinceSecond: absence.Since.Unix(), DownEarlier: absence.Earlier})
+				Machine: s.Machine, Volumes: volumes, Down: true, DownSinceSecond: absence.Since.Unix(), DownEarlier: absence.Earlier})
 		}
 	}
 	return servers
@@ -75,6 +76,7 @@ var notForgotten = outage.Kind{Began: "could not remove the record of a volume s
 
 // ForgetServers removes the records of servers that are down and whose copies are not missed, so that the next leader does not wait for
 // them. A server that returns gets a new record. Draining servers and moved servers keep their records, which hold the mark and the name.
+// So does the last server of a named machine, because the number of machines must not follow from which servers are up.
 func (rg *Controller) ForgetServers() {
 	// An awaited server needs its record, or nobody could give it up.
 	if rg.term.Warming() || rg.term.CatchingUp() || rg.to.Recovery.Waits() {
@@ -86,7 +88,7 @@ func (rg *Controller) ForgetServers() {
 		if _, moved := places.Of[s.ID]; !away || moved || rg.term.Tree.Draining(string(s.ID)) || view.VolumeCountOn(s.ID)+view.ShardCountOn(s.ID) > 0 {
 			continue
 		}
-		if _, missed := rg.missedOf(s.ID, &absence); missed {
+		if _, missed := rg.missedOf(s.ID, &absence); missed || rg.isLastOfMachine(s) {
 			continue
 		}
 		if node.HasReported(s) && len(absence.Held) == 0 { // a server that had copies was already shown until those were replaced
@@ -95,4 +97,17 @@ func (rg *Controller) ForgetServers() {
 		_, err := node.Propose(rg.term.Ctx, rg.term.Store, state.RemoveServer(s.ID))
 		rg.term.Troubles.Note(&notForgotten, s.ID, err, "server", rg.term.AddressOf(s.ID))
 	}
+}
+
+// isLastOfMachine reports whether a server names a machine that would no longer count without the server's record.
+func (rg *Controller) isLastOfMachine(s *state.Server) bool {
+	if s.Machine == "" {
+		return false
+	}
+	for other := range rg.term.Machine.View().Servers() {
+		if other.ID != s.ID && other.Machine == s.Machine && other.Rack == s.Rack && other.DataCenter == s.DataCenter && !rg.term.Tree.Draining(string(other.ID)) {
+			return false
+		}
+	}
+	return true
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"weed/internal/blob"
@@ -186,6 +187,13 @@ func (rg *Controller) putServer(hb *wire.Heartbeat) error {
 	at := topology.LocationOf(hb)
 	s := state.Server{ID: state.ServerID(at.Name), PublicURL: at.PublicURL, DataCenter: at.DataCenter, Rack: at.Rack,
 		Slots: uint32(min(hb.Max, topology.MaxSlots))}
+	if at.Machine != "" {
+		s.Machine, s.Machines = at.Machine, uint32(min(max(hb.Machines, 0), state.MaxServers))
+		if err := rg.mastersKnowMachines(); err != nil {
+			return err
+		}
+		defer rg.term.SyncMachines() // before the topology places a copy on this server
+	}
 	if known, ok := rg.term.Machine.Server(s.ID); !ok {
 		rg.term.Newcomers.Add(at.Name)
 	} else {
@@ -201,6 +209,18 @@ func (rg *Controller) putServer(hb *wire.Heartbeat) error {
 	}
 	if err != nil {
 		return fmt.Errorf("record server %s: %w", at.URL, err)
+	}
+	return nil
+}
+
+// mastersKnowMachines returns a refusal unless all masters can record the machine of a server.
+func (rg *Controller) mastersKnowMachines() error {
+	if rg.term.Machine.View().NamesMachines() { // all masters knew the command when it was first used
+		return nil
+	}
+	if lacking := rg.term.MastersLacking(state.MachineKind); len(lacking) > 0 {
+		return refusal(fmt.Sprintf("this volume server names its machine (-machine or -disks), which can't be recorded yet: the masters %s don't respond, "+
+			"or are too old. Start or upgrade them, or remove them with cluster.remove if they are gone", strings.Join(lacking, ", ")))
 	}
 	return nil
 }

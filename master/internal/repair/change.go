@@ -154,8 +154,8 @@ func (ch *Changes) decide(v *state.Volume, stale []string, r *round) error {
 // keepers returns the members that stay under a placement. The primary stays if it can. Damaged copies and those on servers
 // that are being emptied go first.
 func (ch *Changes) keepers(v *state.Volume, p blob.Placement) []topology.Location {
-	places := ch.term.PlacesOf(v, "")
-	if p == v.Placement && len(places) == p.Copies() && ch.term.SpreadOf(v.Members).Keeps(p) {
+	places, machines := ch.term.PlacesOf(v, ""), ch.term.Tree.Machines()
+	if p == v.Placement && len(places) == p.Copies() && ch.term.SpreadOf(v.Members).Keeps(p) && len(machines.Excess(p, places)) == 0 {
 		return places // they may be further apart than the placement asks for
 	}
 	damaged := ch.blocked(v, "damaged")
@@ -169,7 +169,7 @@ func (ch *Changes) keepers(v *state.Volume, p blob.Placement) []topology.Locatio
 		return 0
 	}
 	slices.SortStableFunc(places, func(a, b topology.Location) int { return cmp.Compare(rank(a), rank(b)) })
-	return topology.Keep(p, places)
+	return machines.Keep(p, places)
 }
 
 // blocked returns the members whose copies are read-only for a cause.

@@ -170,6 +170,10 @@ func (ch *Changes) explainNoPlace(err error, v *state.Volume, p blob.Placement, 
 	if all := ch.term.Tree.Strays(v.ID); len(all) > 0 {
 		strays = fmt.Sprintf(". %s has an orphan replica with this id: volume.list shows what to do", all[0].At.URL)
 	}
+	if hint := ch.term.MachineHint(p, keep); hint != "" {
+		return fmt.Errorf("replication %s needs copies %s, and too few servers with a free slot fit beside %s: %s%s", p, strings.Join(needs, " and "),
+			strings.Join(has, ", "), hint, strays)
+	}
 	return fmt.Errorf("replication %s needs copies %s, and too few servers with a free slot fit beside %s. Start more volume servers "+
 		"(-dataCenter, -rack), raise their -max, or volume.move the volume%s", p, strings.Join(needs, " and "), strings.Join(has, ", "), strays)
 }

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -198,8 +199,8 @@ func (rp *Controller) checkSpace(server state.ServerID) error {
 	if homeless == nil {
 		return nil
 	}
-	return fmt.Errorf("%w for %d of the %d volumes on %s, such as volume %d of replication %s: add servers or slots", node.ErrNoSpace,
-		n, all, rp.term.AddressOf(server), homeless.ID, homeless.Placement)
+	return fmt.Errorf("%w for %d of the %d volumes on %s, such as volume %d of replication %s: %s", node.ErrNoSpace, n, all, rp.term.AddressOf(server),
+		homeless.ID, homeless.Placement, cmp.Or(rp.term.MachineHint(homeless.Placement, rp.term.PlacesOf(homeless, server)), "add servers or slots"))
 }
 
 // DrainReport is the progress of a drain.

@@ -37,11 +37,12 @@ const (
 	forDrain   Purpose = "drain"   // a server is to be emptied
 	forReplica Purpose = "replica" // an operator does not want to wait for the repair
 	forChange  Purpose = "change"  // the volume is to have another placement
+	forSpread  Purpose = "spread"  // a machine holds more than its share of the copies
 )
 
 // limited reports whether a copy waits for replication capacity. An operator's job does not wait, but it counts.
 func (p Purpose) limited() bool {
-	return p == ForRepair || p == forDrain || p == ForReturn || p == forChange
+	return p == ForRepair || p == forDrain || p == ForReturn || p == forChange || p == forSpread
 }
 
 // needless reports whether the copy is no longer needed, because the volume has enough members.
@@ -49,7 +50,7 @@ func (p Purpose) needless(v *state.Volume) bool {
 	if p == forChange {
 		return !v.Change.Pending()
 	}
-	return p != forMove && p != forDrain && len(v.Members) >= v.Copies()
+	return p != forMove && p != forDrain && p != forSpread && len(v.Members) >= v.Copies()
 }
 
 // A Job makes a server a member of a volume, and then removes the member that it replaces, if any. Records and reports drive
@@ -169,6 +170,7 @@ func (rp *Controller) advanceJobs(pulse bool) {
 	rp.startDrains()
 	rp.startRepairs()
 	rp.dropSurplus()
+	rp.spreader.start(pulse)
 	for _, c := range rp.Copies.next(pulse) {
 		rp.Copies.steps.Start(c.ID, func() error {
 			over, err := rp.advance(c)
@@ -228,6 +230,8 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 		c.mu.Unlock()
 		isMember := slices.Contains(v.Members, c.To)
 		switch {
+		case c.Why == forSpread && isMember && len(v.Members) <= v.Copies() && slices.Contains(v.Members, c.from):
+			return true, nil // another member was lost meanwhile, so the volume needs the old copy
 		case !isMember && (canceled || c.Why.needless(v) || rp.isGone(c) || c.Why == ForReturn && rp.term.Deserted(v)):
 			rp.abandon(c)
 			return true, nil
@@ -258,7 +262,7 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 // as gone while its server is down: otherwise waiting for it would block the repair. A new job begins when that server is back.
 func (rp *Controller) isGone(c *Job) bool {
 	switch {
-	case c.Why == forChange: // another server may take the copy at once
+	case c.Why == forChange || c.Why == forSpread: // another server may take the copy at once
 		return !rp.term.Tree.Serves(string(c.To))
 	case c.Why != ForReturn && c.Why != forAdopt:
 		return false

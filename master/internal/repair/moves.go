@@ -44,6 +44,10 @@ func (rp *Controller) mayTake(v *state.Volume, from state.ServerID, to string) e
 	case err != nil:
 		return err
 	case !fitting:
+		if s, ok := rp.term.Machine.Server(state.ServerID(to)); ok && !rp.term.Tree.Machines().Admits(v.Placement, rp.term.PlacesOf(v, from), new(rp.term.LocationOf(s))) {
+			return fmt.Errorf("%w: the machine %s of %s has its share of the copies of replication %s: choose a server of another machine", node.ErrRefused,
+				s.Machine, rp.term.AddressOf(s.ID), v.Placement)
+		}
 		return fmt.Errorf("%w: its replication %s does not allow a copy on %s", node.ErrRefused, v.Placement, rp.term.AddressOf(state.ServerID(to)))
 	case rp.term.Tree.Draining(to):
 		return fmt.Errorf("%w: %s is being drained", node.ErrRefused, rp.term.AddressOf(state.ServerID(to)))

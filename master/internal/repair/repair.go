@@ -116,6 +116,11 @@ func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bound
 	if errors.Is(err, topology.ErrNoRoom) {
 		return nil, rp.noSpaceForCopy(size, on)
 	}
+	if errors.Is(err, topology.ErrCannotPlace) {
+		if hint := rp.term.MachineHint(v.Placement, rp.term.PlacesOf(v, without)); hint != "" {
+			return nil, fmt.Errorf("%w: %s", err, hint)
+		}
+	}
 	return plan, err
 }
 
@@ -152,7 +157,7 @@ func (rp *Controller) dropSurplus() {
 	for _, id := range rp.term.Records.WithSurplus() {
 		v, ok := rp.term.Machine.Volume(id)
 		if !ok || !node.Served(v) || len(v.Members) <= v.Copies() || v.Change.Pending() || rp.Copies.Of(id) != nil ||
-			rp.notInSync(v, "") != "" {
+			rp.notInSync(v, "") != "" || rp.spreader.finish(v) {
 			continue
 		}
 		drop := rp.surplusOf(v)
@@ -197,6 +202,14 @@ func (rp *Controller) TakeBack(v *state.Volume, orphans []topology.Stray) {
 		return s.Silent || term.Newer(&s.Info, v) || open != nil && open.To == server || rp.Copies.Avoids(v.ID, server, now) ||
 			rp.term.Tree.Draining(s.At.Name)
 	})
+	// A copy on a machine that has its share is better than none, and is moved later. But it does not displace a copy that keeps the rule.
+	if machines := rp.term.Tree.Machines(); machines != nil {
+		members := rp.term.PlacesOf(v, "")
+		apart := slices.DeleteFunc(slices.Clone(copies), func(s topology.Stray) bool { return !machines.Admits(v.Placement, members, s.At) })
+		if len(apart) > 0 || open != nil {
+			copies = apart
+		}
+	}
 	switch {
 	case len(copies) == 0:
 	case open == nil:

@@ -19,9 +19,10 @@ type Controller struct {
 	Changes   Changes
 	Allowance Allowance
 	starvation
-	drains drains
-	hurry  atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
-	reuse  func(...blob.VolumeID)    // see Start
+	drains   drains
+	spreader spreader
+	hurry    atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
+	reuse    func(...blob.VolumeID)    // see Start
 }
 
 // New returns the controller of a term.
@@ -30,7 +31,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 	rp.Copies.steps.Jobs = &t.Jobs
 	rp.Changes = Changes{rp: rp, term: t, due: make(chan struct{}, 1)}
 	rp.Allowance = Allowance{rp}
-	rp.starvation.rp = rp
+	rp.starvation.rp, rp.spreader.rp = rp, rp
 	return rp
 }
 

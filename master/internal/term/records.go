@@ -65,6 +65,7 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 // Fill builds the topology from the records at the start of a term. Each server counts as up until it has been silent for the usual timeout.
 // Fill calls enough as soon as an assign is likely to find a volume.
 func (r *Records) Fill(view *state.View, enough func()) {
+	r.term.SyncMachines()
 	now := r.term.Now()
 	for s := range view.Servers() {
 		if !node.HasReported(s) && view.VolumeCountOn(s.ID) == 0 {
@@ -102,6 +103,7 @@ func (r *Records) Follow(seen *state.View, then func()) {
 			}
 			r.Sync(after.ID)
 		}
+		r.term.SyncMachines()
 		then()
 		seen = view
 		select {

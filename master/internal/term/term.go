@@ -22,6 +22,7 @@ type Term struct {
 	News      async.News // of heartbeats
 	Lag       Lag
 	Newcomers *Newcomers
+	census    census
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool
 	// A send triggers the pending deletions at once, or the decisions on half-created volumes and orphan replicas.

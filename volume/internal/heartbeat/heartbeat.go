@@ -70,6 +70,8 @@ type Reporter struct {
 type Config struct {
 	URL, PublicURL   string
 	DataCenter, Rack string
+	Machine          string
+	Machines         int
 	Masters          []string
 	Pulse            time.Duration
 }
@@ -204,12 +206,17 @@ func (h *Reporter) noteRefusal(master string, err error) bool {
 }
 
 // checkMaster refuses to report to an older master if this server has moved. That master would send clients to the address
-// that is the server's name.
+// that is the server's name. Likewise, an older master would ignore the server's machine, and put all copies on that machine.
 func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire.Heartbeat) error {
-	if message.Address == "" || h.upgraded[master] {
+	if message.Address == "" && message.Machine == "" || h.upgraded[master] {
 		return nil
 	}
-	err := h.reporting.GetJSON(ctx, master, wire.PathCommands, nil)
+	var known wire.KnownCommands
+	err := h.reporting.GetJSON(ctx, master, wire.PathCommands, &known)
+	if message.Machine != "" && (errors.Is(err, client.ErrNotFound) || err == nil && known.Kinds < wire.MachineKinds) {
+		return &client.StatusError{Status: http.StatusConflict, Message: "this server names its machine (-machine or -disks), and a master of this " +
+			"version knows no machines: upgrade all masters, " + master + " first"}
+	}
 	if errors.Is(err, client.ErrNotFound) {
 		return &client.StatusError{Status: http.StatusConflict, Message: "this server was at " + message.URL + " before, and a master of this " +
 			"version does not accept a server that has moved: upgrade the masters, " + master + " first, or start this server at its former address"}
@@ -222,6 +229,7 @@ func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire
 func (h *Reporter) compose() *wire.Heartbeat {
 	message := &wire.Heartbeat{
 		URL: h.node.Self.Name, Identity: h.node.Self.ID, PublicURL: h.cfg.PublicURL, DataCenter: h.cfg.DataCenter, Rack: h.cfg.Rack,
+		Machine: h.cfg.Machine, Machines: h.cfg.Machines,
 		Places: h.node.Places.Load().Hash, Cluster: h.cluster.cluster().String(), Shards: h.node.Shelf.Revision(),
 	}
 	if h.cfg.URL != h.node.Self.Name {
