@@ -18,6 +18,7 @@ func (c *Client) Overview(ctx context.Context) (o wire.Overview, err error) {
 func (c *Client) Announce(ctx context.Context, front wire.Front, pulse time.Duration) {
 	const moment = 200 * time.Millisecond
 	masters := c.cfg.Masters
+	front.KnowsDisks = true
 	tell := func(ctx context.Context, turn int, patience time.Duration) error {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()

@@ -148,6 +148,6 @@ func TestMachineIsRefusedUntilAllMastersKnowMachines(t *testing.T) {
 	if needed, _ := leader.m.node.Machine.Format(); needed != state.FirstFormat {
 		t.Errorf("a cluster without machines has format %d", needed)
 	}
-	hb, _ := json.Marshal(wire.Heartbeat{URL: "127.0.0.1:1", Machine: "a", Max: 1, Incarnation: 1, Sequence: 1, Full: true})
+	hb, _ := json.Marshal(wire.Heartbeat{URL: leader.volumeServer("dc1", "r1", 1).url, Machine: "a", Max: 1, Incarnation: 1, Sequence: 1, Full: true})
 	leader.do("POST", wire.PathHeartbeat, "application/json", string(hb)).want(t, 409, "the masters "+masters[2].cfg.Address+" don't respond")
 }

@@ -128,7 +128,7 @@ func (s *Set) Admit(l *storage.Listing, readOnly bool, yields func(served *stora
 		defer s.ids.Lock(found.ID())()
 		served, twice := s.Volume(found.ID())
 		if twice {
-			order := compareCopies(found, served.Volume)
+			order := CompareCopies(found, served.Volume)
 			if order < 0 || order == 0 && !yields(served.Volume) {
 				passed = append(passed, found)
 				continue
@@ -163,8 +163,8 @@ func wholeIn(v *storage.Volume) uint64 {
 	return kept.WholeIn(replication.Origin(v.Origin()), v.LogLength())
 }
 
-// compareCopies orders two copies of a volume by how current they are. Unrelated volumes with the same id are equal.
-func compareCopies(a, b *storage.Volume) int {
+// CompareCopies orders two copies of a volume by how current they are. Unrelated volumes with the same id are equal.
+func CompareCopies(a, b *storage.Volume) int {
 	if a.Collection() != b.Collection() || a.TTL() != b.TTL() {
 		return 0
 	}

@@ -38,7 +38,8 @@ type Links interface {
 // Config tells how a Set works.
 type Config struct {
 	Self    replication.Server
-	Life    uint64 // of this process, higher than those before: see replication.NewLeases. 0 takes the time
+	Former  replication.Server // that held the volumes before it was split, "" for none
+	Life    uint64             // of this process, higher than those before: see replication.NewLeases. 0 takes the time
 	Links   Links
 	Masters Masters
 	Logger  *slog.Logger
@@ -115,6 +116,7 @@ func NewSet(store *storage.Store, cfg Config) *Set {
 	s := &Set{Store: store, cfg: cfg, born: time.Now(), asking: make(chan struct{}, 64), ready: map[replication.Server][]*Member{},
 		departures: map[blob.VolumeID]departure{}, stopSync: make(chan struct{}), syncDone: make(chan struct{})}
 	s.leases = replication.NewLeases(cmp.Or(cfg.Life, uint64(s.born.UnixNano())), replication.Times{Lease: cfg.Lease}, s.now())
+	s.leases.SetFormer(cfg.Former)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	volumes := map[blob.VolumeID]*Volume{}
 	s.volumes.Store(&volumes)

@@ -90,6 +90,9 @@ type Durable struct {
 	Complete uint64 `json:"complete"`
 	// Asked is the configuration of the next epoch, without some members, that the masters were asked for.
 	Asked *Config `json:"asked,omitempty"`
+	// Own says that a primary has aligned the log since the server was split. It no longer stands for the former server, which may have
+	// become a member with another copy.
+	Own bool `json:"own,omitempty"`
 }
 
 // WholeIn returns the last epoch at whose begin a log of this origin and length had all that had been acknowledged.

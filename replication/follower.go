@@ -74,7 +74,7 @@ func (g *Group) align(m *Message) {
 	case !g.bugs.keepTail:
 		g.cut(m.Offset)
 	}
-	g.durable.History = m.History
+	g.durable.History, g.durable.Own = m.History, g.leases.former != ""
 	g.save()
 	g.aligned = true
 	// Of what lies below, nothing but the primary's word tells what is committed.

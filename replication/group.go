@@ -160,11 +160,15 @@ func (g *Group) adopt(c Config, now Instant) {
 	if old.Has(g.self) && g.complete() && c.Has(g.self) && c.Epoch == old.Epoch+1 {
 		next.Complete = c.Epoch
 	}
+	if inherits(g) && c.Has(g.self) != c.Has(g.leases.former) && c.Epoch == old.Epoch+1 {
+		next.Complete = c.Epoch
+	}
 	if len(c.Members) == 1 && c.Has(g.self) {
 		next.Complete = c.Epoch // who is left alone has everything, or all that is left of it
 	}
 	next.Config, next.Asked = c, nil
 	wasPrimary := g.role == Primary && g.stage != returning
+	renamed := renames(old, &c)
 	for i := range g.members {
 		g.leases.claim(g.volume, 0, g.members[i].server)
 	}
@@ -180,6 +184,12 @@ func (g *Group) adopt(c Config, now Instant) {
 	}
 	if g.failed { // it begins no epoch, but looks for who can
 		g.stage = returning
+		return
+	}
+	if renamed && !wasPrimary && len(g.members) > 0 {
+		// It has restarted, and nobody has compared the logs for this epoch. Another member may have what this server had not synced.
+		g.stage = returning
+		g.save()
 		return
 	}
 	if wasPrimary {

@@ -52,5 +52,6 @@ func (g *Group) Due() Instant {
 // Stands reports whether a snapshot still tells the group's standing: all but its lengths and learners.
 func (g *Group) Stands(s *Status) bool {
 	return s.Config.Epoch == g.durable.Config.Epoch && s.Role == g.role && s.Active == (g.stage == active) &&
-		s.InSync == g.inSync() && s.Returning == (g.stage == returning) && s.Failed == g.failed && s.WholeIn == g.wholeIn()
+		s.InSync == g.inSync() && s.Returning == (g.stage == returning) && s.Failed == g.failed && s.WholeIn == g.wholeIn() &&
+		s.Inherits == inherits(g)
 }

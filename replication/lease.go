@@ -65,6 +65,7 @@ type Leases struct {
 	times   Times
 	started Instant
 	life    uint64
+	former  Server // see SetFormer
 	limits  limits
 	bugs    bugs
 

@@ -29,6 +29,8 @@ type Status struct {
 	// stand for the volume only if that is the epoch in force.
 	WholeIn  uint64
 	Learners []LearnerStatus
+	// Inherits says that the masters may put this server in the place of its former server, in the next epoch: see Leases.SetFormer.
+	Inherits bool
 }
 
 // LearnerStatus says how far a server is that is being made a member.
@@ -87,7 +89,7 @@ func (g *Group) Status() Status {
 	s := Status{
 		Config: g.durable.Config, Role: g.role, Active: g.stage == active, InSync: g.inSync(), Returning: g.stage == returning,
 		Failed: g.failed, Length: g.length, Persisted: g.persisted, Committed: g.committed, Cuts: g.cuts, Origin: g.origin,
-		WholeIn: g.wholeIn(),
+		WholeIn: g.wholeIn(), Inherits: inherits(g),
 	}
 	for _, l := range g.learners {
 		status := LearnerStatus{Server: l}

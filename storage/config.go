@@ -50,6 +50,8 @@ type Config struct {
 	ReserveForCompaction bool
 	// Shards reads the shards of coded copies. By default they are looked for in the directory of the copy.
 	Shards erasure.Network
+	// Disk says that the store is one disk of `weed server -disks`: see MarkDisk.
+	Disk bool
 }
 
 func (c Config) withDefaults() Config {

@@ -83,7 +83,7 @@ func (s *Store) OpenDirectory(dir int, fsys vfs.FS, readOnly bool) (*Listing, er
 		if err := MakeDirectory(fsys, name); err != nil {
 			return nil, fmt.Errorf("directory %s can't be created: %w", name, err)
 		}
-		lock, err := fsys.Lock(path.Join(name, LockName))
+		lock, err := fsys.Lock(lockIn(fsys, name))
 		if errors.Is(err, vfs.ErrLocked) {
 			return nil, fmt.Errorf("directory %s is in use by another process: stop it or choose another directory: %w", name, err)
 		}
@@ -232,7 +232,7 @@ func LockDirectory(fsys vfs.FS, dir string) (io.Closer, error) {
 	} else if !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a directory", dir)
 	}
-	lock, err := fsys.Lock(path.Join(dir, LockName))
+	lock, err := fsys.Lock(lockIn(fsys, dir))
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("directory %s: %w", dir, ErrInUse)
 	}

@@ -16,7 +16,8 @@ import (
 const identityName = ".weed.id"
 
 // The versions of that file. The second one has the same fields. It keeps programs that know no shards away from the directory.
-const identityVersion, identityVersionShards = 1, 2
+// The third version marks a disk of `weed server -disks`. It may lack the name, and may name a former server.
+const identityVersion, identityVersionShards, identityVersionDisk = 1, 2, 3
 
 // ErrNewer says that a newer program wrote a file.
 var ErrNewer = errors.New("was written by a newer version of this program: use that")
@@ -25,17 +26,24 @@ var ErrNewer = errors.New("was written by a newer version of this program: use t
 type Identity struct {
 	ID   string // drawn at random when the directories were first opened
 	Name string // that masters and other servers know it by
+	// Former is the name of the server that the directory belonged to before that server was split, "" for none.
+	Former string
 }
 
 type identityFile struct {
 	Version int    `json:"version"`
 	ID      string `json:"id"`
 	Name    string `json:"name"`
+	Former  string `json:"former,omitempty"`
+}
+
+func (own Identity) file(version int) identityFile {
+	return identityFile{version, own.ID, own.Name, own.Former}
 }
 
 // Identify returns the identity that the directories have: that of the first one that has any. The others get it, and if
 // there is none, a new one of a name. What can't be written down is logged, and drawn anew by the next process. The
-// error is ErrNewer.
+// error is ErrNewer, or says that a directory does not match Config.Disk.
 func (s *Store) Identify(name string) (Identity, error) {
 	kept := make([]Identity, len(s.dirs))
 	var own Identity
@@ -54,6 +62,9 @@ func (s *Store) Identify(name string) (Identity, error) {
 	}
 	if own.ID == "" {
 		own = Identity{ID: rand.Text(), Name: name}
+	}
+	if own.Name == "" {
+		own.Name = own.firstName(name)
 	}
 	for i, d := range s.dirs {
 		if kept[i] == own {
@@ -90,10 +101,10 @@ func (s *Store) HoldShards(dir string, own Identity) error {
 func (d *directory) holdShards(disk vfs.FS, own Identity) error {
 	d.keeping.Lock()
 	defer d.keeping.Unlock()
-	if identityVersionIn(disk, d.Path) == identityVersionShards {
+	if identityVersionIn(disk, d.Path) >= identityVersionShards {
 		return nil
 	}
-	return record.DiskError(saveIdentity(disk, d.Path, identityFile{identityVersionShards, own.ID, own.Name}))
+	return record.DiskError(saveIdentity(disk, d.Path, own.file(identityVersionShards)))
 }
 
 // identityVersionIn returns the version that a directory has, or would get.
@@ -116,28 +127,48 @@ func (s *Store) writeIdentity(d *directory, own Identity) {
 	if disk == nil {
 		return
 	}
-	if err := saveIdentity(disk, d.Path, identityFile{identityVersionIn(disk, d.Path), own.ID, own.Name}); err != nil {
+	if err := saveIdentity(disk, d.Path, own.file(s.cfg.identityVersion(disk, d.Path))); err != nil {
 		s.cfg.Logger.Error("the identity of this server is not in its directory: keep its address until it is", "directory", d.Path,
 			"error", record.DiskError(err))
 	}
 }
 
+// identityVersion returns the version with which a store writes the identity of a directory.
+func (c Config) identityVersion(disk vfs.FS, dir string) int {
+	if c.Disk {
+		return identityVersionDisk
+	}
+	return identityVersionIn(disk, dir)
+}
+
 // readIdentity returns what the file of a directory says. One that is missing or damaged says nothing.
 func (s *Store) readIdentity(disk vfs.FS, dir string) (Identity, error) {
+	own, isDisk, err := IdentityOf(disk, dir)
+	switch {
+	case errors.Is(err, ErrNewer):
+		return Identity{}, err
+	case err != nil:
+		s.cfg.Logger.Error("the identity of a directory can't be read", "error", err)
+	case isDisk && !s.cfg.Disk:
+		return Identity{}, fmt.Errorf("the directory %s is a disk of weed server -disks: start it with -disks, not with -dir", dir)
+	case !isDisk && s.cfg.Disk && own.ID != "":
+		return Identity{}, fmt.Errorf("the directory %s belongs to a server with -dir, and was not converted: restart weed server -disks with it", dir)
+	}
+	return own, nil
+}
+
+// IdentityOf reads the identity of a directory, which is zero if there is none. isDisk says that MarkDisk has marked the directory.
+// The error is ErrNewer, a *CorruptError, or the disk's.
+func IdentityOf(fsys vfs.FS, dir string) (own Identity, isDisk bool, err error) {
 	name := path.Join(dir, identityName)
 	var f identityFile
-	ok, err := readJSON(disk, name, &f)
-	switch {
-	case err == nil && !ok:
-		return Identity{}, nil
-	case err == nil && f.Version > identityVersionShards:
-		return Identity{}, fmt.Errorf("%s %w", name, ErrNewer)
-	case err == nil && (f.Version < identityVersion || f.ID == "" || f.Name == ""):
-		err = &CorruptError{Path: name, Offset: 0, Reason: "no identity of this version"}
+	switch ok, err := readJSON(fsys, name, &f); {
+	case !ok:
+		return Identity{}, false, err
+	case f.Version > identityVersionDisk:
+		return Identity{}, false, fmt.Errorf("%s %w", name, ErrNewer)
+	case f.Version < identityVersion || f.ID == "" || f.Name == "" && f.Version != identityVersionDisk:
+		return Identity{}, false, &CorruptError{Path: name, Offset: 0, Reason: "no identity of this version"}
 	}
-	if err != nil {
-		s.cfg.Logger.Error("the identity of a directory can't be read", "error", err)
-		return Identity{}, nil
-	}
-	return Identity{f.ID, f.Name}, nil
+	return Identity{f.ID, f.Name, f.Former}, f.Version == identityVersionDisk, nil
 }

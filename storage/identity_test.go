@@ -90,7 +90,7 @@ func TestStrangeIdentities(t *testing.T) {
 		"golden":  {`{"version":1,"id":"SOMEID","name":"old:1"}` + "\n", false, nil},
 		"damaged": {`{"version":1,"id":`, true, nil},
 		"empty":   {`{"version":1}`, true, nil},
-		"newer":   {`{"version":3,"id":"SOMEID","name":"old:1"}`, false, ErrNewer},
+		"newer":   {`{"version":4,"id":"SOMEID","name":"old:1"}`, false, ErrNewer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			disk := vfs.NewMem()
@@ -106,7 +106,7 @@ func TestStrangeIdentities(t *testing.T) {
 			if !errors.Is(err, row.err) || (lines.Len() > 0) != row.logged {
 				t.Fatalf("%+v, %v, log: %s", own, err, &lines)
 			}
-			want := Identity{"SOMEID", "old:1"}
+			want := Identity{ID: "SOMEID", Name: "old:1"}
 			if (own == want) != (name == "golden") || row.logged && (own.Name != "a:1" || own.ID == "") {
 				t.Errorf("%+v", own)
 			}

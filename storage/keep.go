@@ -56,7 +56,7 @@ func (l *Listing) Inherit(own Identity, names ...string) error {
 	dir := l.s.dirs[l.dir].Path
 	kept, err := l.s.readIdentity(l.open.fs, dir)
 	if err == nil && kept != own {
-		err = saveIdentity(l.open.fs, dir, identityFile{identityVersionIn(l.open.fs, dir), own.ID, own.Name})
+		err = saveIdentity(l.open.fs, dir, own.file(l.s.cfg.identityVersion(l.open.fs, dir)))
 	}
 	for _, name := range append(names, limitName) {
 		if contents, _ := l.s.KeptFiles(name); err == nil && len(contents) > 0 { // another disk's error is not this directory's

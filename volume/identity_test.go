@@ -161,6 +161,21 @@ func awaitReady(t *testing.T, n *node) {
 	}
 }
 
+// The fake master knows fewer kinds of commands. It would ignore the machine, and put all copies there.
+func TestMachineAndAnOlderMaster(t *testing.T) {
+	n := run(t, func(c *Config) { c.Machine = "a" })
+	look := time.NewTicker(5 * time.Millisecond)
+	defer look.Stop()
+	for end := time.Now().Add(patience); !strings.Contains(n.do("GET", "/readyz", "").body, "knows no machines: upgrade all masters"); <-look.C {
+		if time.Now().After(end) {
+			t.Fatal("the server does not say that its master is too old")
+		}
+	}
+	if n.master.count() > 0 {
+		t.Error("the server has reported to that master")
+	}
+}
+
 // A master of an older version would send everybody to where the server is no more.
 func TestMovedServerAndAnOlderMaster(t *testing.T) {
 	disk, master := vfs.NewMem(), newFakeMaster(t)

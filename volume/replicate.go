@@ -23,7 +23,7 @@ func (s *Server) serveVolumes(store *storage.Store) {
 	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger})
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.node.Links, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
-		Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
+		Former: replication.Server(s.node.Self.Former), Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
 	})
 }
 

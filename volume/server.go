@@ -210,7 +210,7 @@ func (s *Server) openDisks(name string) (err error) {
 		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout,
 		Inherited: []string{lifeName, heartbeat.ClusterName},
 		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: cfg.Now, MinFreePercent: cfg.MinFreePercent,
-			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network},
+			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network, Disk: cfg.Disk},
 	}, s.node)
 	store, err := manager.Open()
 	if err == nil {

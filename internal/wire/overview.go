@@ -21,6 +21,8 @@ type Front struct {
 	Role    string `json:"role"`
 	Address string `json:"address"`
 	Leaves  bool   `json:"leaves,omitempty"` // it stops in order
+	// KnowsDisks says that its release has `weed server -disks`.
+	KnowsDisks bool `json:"knowsDisks,omitempty"`
 }
 
 // Usage sums up volumes, or copies of them.
@@ -92,6 +94,7 @@ type ServerOverview struct {
 	Empty      bool   `json:"empty,omitempty"` // it holds no blobs that anybody would miss
 	FreeSlots  int    `json:"freeSlots"`
 	Disks      []Disk `json:"disks,omitempty"`
+	KnowsDisks bool   `json:"knowsDisks,omitempty"` // of a Front
 	Usage
 }
 

@@ -208,8 +208,18 @@ type Heartbeat struct {
 	Memory  *Memory `json:"memory,omitempty"`
 	// Shards is a hash of the server's list at PathShards, never 0. A server that sends none can't hold shards or coded copies.
 	Shards uint64 `json:"shards,omitempty"`
+	// Former is the server that held this server's directory before it was split. Inherited are the copies here that its name still
+	// stands for. Each heartbeat lists all of them.
+	Former    string      `json:"former,omitempty"`
+	Inherited []Inherited `json:"inherited,omitempty"`
 	// Leaving says that the server is shutting down: it takes no more requests after this.
 	Leaving bool `json:"leaving,omitempty"`
+}
+
+// Inherited is a copy that has everything of the member Heartbeat.Former in an epoch. The epoch is 0 for a volume without a group.
+type Inherited struct {
+	ID    uint32 `json:"id"`
+	Epoch uint64 `json:"epoch,omitempty"`
 }
 
 // Disk is the room in a directory of a volume server.
@@ -309,6 +319,8 @@ type ServerIdentity struct {
 	Incarnation uint64 `json:"incarnation"`
 	// SetsPlacement says that the server knows PathVolumePlacement.
 	SetsPlacement bool `json:"setsPlacement,omitempty"`
+	// KnowsDisks says that the server's release has `weed server -disks`.
+	KnowsDisks bool `json:"knowsDisks,omitempty"`
 }
 
 // KnownCommands says up to which kind a master knows the commands of the masters' log.

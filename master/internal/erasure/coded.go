@@ -85,7 +85,12 @@ func (c *coded) tend() {
 	c.margin, c.missing = c.count(intact, unlisted)-c.code.Scheme.Data, c.count(damaged, absent, lost)
 	c.relocate()
 	c.tellHolders()
-	if (len(c.steps) == 0 || c.steps[0].action != write) && !c.hopeless() { // a shard that has turned up need not be built
+	switch {
+	case c.growing: // after a server was split, its other disks are about to report the shards that it lacks
+		if c.missing > 0 {
+			c.waits = waitsForDisks
+		}
+	case (len(c.steps) == 0 || c.steps[0].action != write) && !c.hopeless(): // a shard that has turned up need not be built
 		c.rebuild()
 	}
 	c.explain()

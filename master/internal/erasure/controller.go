@@ -30,7 +30,7 @@ const (
 	sweepVolumes = 4096
 	// maxWaiting bounds the volumes that are examined in each round although they only wait. The sweep finds the others.
 	maxWaiting = 256
-	// growthPulses is for how many heartbeat intervals no scheme is chosen after a new disk has joined. The disks of a machine start
+	// growthPulses is for how many heartbeat intervals no scheme is chosen, and no shard is rebuilt or moved, after a new disk has joined. The disks of a machine start
 	// together, but report one by one, and a volume would keep the weaker scheme that fits the first of them.
 	growthPulses = 2
 )

@@ -144,3 +144,6 @@ const (
 	waitsForGroup  = "a copy is missing, or is being created or moved"
 	waitsForChange = "its replication is being changed"
 )
+
+// waitsForDisks is the text of outlook.waits while the cluster is growing.
+const waitsForDisks = "a disk has just joined, and more may follow"

@@ -52,7 +52,7 @@ func (d *decision) encode() {
 // fit chooses a scheme and holders. If there are none, it notes why.
 func (d *decision) fit() (state.Code, bool) {
 	if d.growing {
-		d.waits = "a disk has just joined, and more may follow"
+		d.waits = waitsForDisks
 		return state.Code{}, false
 	}
 	code, err := d.choose()

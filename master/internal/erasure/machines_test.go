@@ -135,3 +135,15 @@ func TestWhatAVolumeSurvives(t *testing.T) {
 		}
 	}
 }
+
+// The keeper of a split server reports before the disk that has the shard.
+func TestNoShardIsRebuiltWhileDisksJoin(t *testing.T) {
+	f := onMachines("aaaa", 0, "001")
+	f.encodeOnFirst(state.Scheme{Data: 3, Parity: 1})
+	f.shards = f.shards[1:]
+	for _, f.growing = range []bool{false, true} {
+		if steps := decide(f).steps; (len(steps) == 0) != f.growing {
+			t.Errorf("growing is %v: %+v", f.growing, steps)
+		}
+	}
+}

@@ -20,7 +20,13 @@ const (
 // missed. Those have no record either, but an operator still wants to see them.
 type Fronts struct {
 	mu    sync.Mutex
-	heard map[wire.Front]time.Time
+	heard map[wire.Front]frontReport
+}
+
+// frontReport is the last report of a server.
+type frontReport struct {
+	time.Time
+	knowsDisks bool
 }
 
 // Note takes the report of a filer or gateway.
@@ -28,11 +34,11 @@ func (f *Fronts) Note(front wire.Front, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.heard == nil {
-		f.heard = map[wire.Front]time.Time{}
+		f.heard = map[wire.Front]frontReport{}
 	}
 	key := wire.Front{Role: front.Role, Address: front.Address}
 	if delete(f.heard, key); !front.Leaves && len(f.heard) < maxFronts {
-		f.heard[key] = now
+		f.heard[key] = frontReport{now, front.KnowsDisks}
 	}
 }
 
@@ -43,7 +49,7 @@ func (f *Fronts) Inherit(all []wire.ServerOverview, now time.Time) {
 		if all[i].DownSince != 0 {
 			heard = time.Unix(all[i].DownSince, 0)
 		}
-		f.Note(wire.Front{Role: all[i].Role, Address: all[i].Address}, heard)
+		f.Note(wire.Front{Role: all[i].Role, Address: all[i].Address, KnowsDisks: all[i].KnowsDisks}, heard)
 	}
 }
 
@@ -60,10 +66,10 @@ func (f *Fronts) DropListed(servers []wire.ServerOverview) {
 func (f *Fronts) List(now time.Time, pulse time.Duration) (all []wire.ServerOverview) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.heard, func(_ wire.Front, at time.Time) bool { return now.Sub(at) > frontMemory })
+	maps.DeleteFunc(f.heard, func(_ wire.Front, at frontReport) bool { return now.Sub(at.Time) > frontMemory })
 	for front, at := range f.heard {
-		s := wire.ServerOverview{Role: front.Role, Address: front.Address, Empty: true}
-		if now.Sub(at) > 3*pulse || front.Role == wire.RoleVolume {
+		s := wire.ServerOverview{Role: front.Role, Address: front.Address, Empty: true, KnowsDisks: at.knowsDisks}
+		if now.Sub(at.Time) > 3*pulse || front.Role == wire.RoleVolume {
 			s.DownSince = at.Unix()
 		}
 		all = append(all, s)

@@ -91,6 +91,7 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 		rg.to.Recovery.LoseSight(out.At.Name)
 	}
 	if !out.Resend {
+		rg.to.Reconcile.Inherit(hb)
 		rg.to.Erasure.NoteHeartbeat(hb)
 	}
 	rg.to.Reconcile.TakeStrays(out.Conflicts)

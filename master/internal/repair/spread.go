@@ -68,7 +68,9 @@ func (s *spreader) start(pulse bool) {
 	if rp.term.Warming() || rp.term.CatchingUp() {
 		return
 	}
-	s.find(machines, pulse)
+	if s.find(machines, pulse); !rp.hasCapacity(2 * CopyUnits) {
+		return
+	}
 	var stuck error
 	for _, id := range slices.Sorted(maps.Keys(s.crowded)) {
 		if !rp.hasCapacity(2 * CopyUnits) {

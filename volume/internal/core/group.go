@@ -50,6 +50,20 @@ func (n *Node) epochOf(id blob.VolumeID) (epoch, wholeIn uint64, inSync bool) {
 	return epoch, 0, true
 }
 
+// Inherits reports whether a copy stands for the server that held it before a split, and in which epoch. The epoch is 0 for the only
+// copy of a volume that has no group.
+func (n *Node) Inherits(info *wire.VolumeInfo) (epoch uint64, ok bool) {
+	if n.Self.Former == "" {
+		return 0, false
+	}
+	if r := n.Store.Member(blob.VolumeID(info.ID)); r != nil {
+		status := r.Status()
+		return status.Config.Epoch, status.Inherits
+	}
+	// A copy without blobs may have been created here a moment ago, to be filled.
+	return 0, info.CopyEpoch == 0 && info.InSync && info.MaxKey > 0
+}
+
 // Leads reports whether this server takes the writes of a volume that is here.
 func (n *Node) Leads(id blob.VolumeID) bool {
 	r := n.Store.Member(id)

@@ -249,6 +249,9 @@ func (h *Reporter) compose() *wire.Heartbeat {
 		if _, after := h.node.Store.Volume(v.ID); before == nil || !after {
 			continue
 		}
+		if epoch, ok := h.node.Inherits(&info); ok {
+			message.Former, message.Inherited = h.node.Self.Former, append(message.Inherited, wire.Inherited{ID: info.ID, Epoch: epoch})
+		}
 		if now = append(now, info); h.isDamaged(v.ID) && info.Disk < len(message.Disks) {
 			message.Disks[info.Disk].Damaged++
 		}

@@ -81,7 +81,7 @@ func (h *Reporter) Judged() <-chan struct{} { return h.judgement }
 
 // Identity returns the name, the id and the incarnation of this server.
 func (h *Reporter) Identity() wire.ServerIdentity {
-	return wire.ServerIdentity{Name: h.node.Self.Name, Identity: h.node.Self.ID, Incarnation: h.incarnation, SetsPlacement: true}
+	return wire.ServerIdentity{Name: h.node.Self.Name, Identity: h.node.Self.ID, Incarnation: h.incarnation, SetsPlacement: true, KnowsDisks: true}
 }
 
 // CheckCommand refuses a command from masters of another cluster. The error is ErrOtherMasters.
