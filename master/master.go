@@ -42,6 +42,8 @@ type Config struct {
 	WaitForPeers bool
 	// NeverVotes says that this master is not one of Peers. It follows them, answers lookups and passes other requests on.
 	NeverVotes bool
+	// Seat is set for a master that may move between the disks of its machine.
+	Seat raftstore.Seat
 	// VolumeSizeLimitBytes is the size from which a volume is assigned no more blobs (30000 MiB).
 	VolumeSizeLimitBytes uint64
 	// DefaultReplication is the placement of blobs whose assign names none (000).
@@ -215,7 +217,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 
 	m.node.Store, err = raftstore.Open(raftstore.Config{
 		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,
-		Logger: m.node.Log, WaitForAll: m.cfg.WaitForPeers, NeverVotes: m.cfg.NeverVotes,
+		Logger: m.node.Log, WaitForAll: m.cfg.WaitForPeers, NeverVotes: m.cfg.NeverVotes, Seat: m.cfg.Seat,
 		Cluster: func() string { return m.node.ClusterID().String() }, Meet: m.node.Lineage.Meet, Claimed: m.node.Lineage.Claimed, Admit: m.node.Lineage.Admit,
 	}, m.node.Machine)
 	if err != nil {

@@ -20,6 +20,7 @@ const (
 	opHello  = "hello"  // who are you, and what do you know?
 	opForget = "forget" // to the leader: I lost my state, take me out of the members
 	opJoin   = "join"   // to the leader: add me as a member
+	opRetire = "retire" // from the leader: a seat has a new generation
 	opProbe  = "probe"  // from a leader with a bad disk: can you write right now?
 )
 
@@ -43,6 +44,9 @@ type admitRequest struct {
 	Member  bool   `json:"member,omitempty"`
 	Origin  string `json:"origin,omitempty"`
 	Cluster string `json:"cluster,omitempty"`
+	// Seat asks for a new generation, with opForget. Generations are those of opRetire.
+	Seat        string            `json:"seat,omitempty"`
+	Generations map[string]uint64 `json:"generations,omitempty"`
 	traits
 }
 
@@ -84,6 +88,7 @@ func (ms *messenger) closeIdle(responded map[string]admitReply) {
 type traits struct {
 	NeverVotes bool   `json:"neverVotes,omitempty"`
 	Place      string `json:"place,omitempty"`
+	Machine    string `json:"machine,omitempty"`
 	// Sick says that the server has a damaged state, or a disk that takes no changes.
 	Sick bool `json:"sick,omitempty"`
 	// Trouble is Member.Trouble, as far as the disk is concerned.
@@ -94,7 +99,7 @@ type traits struct {
 
 func (ms *messenger) traits() traits {
 	trouble := ms.store.diskTrouble()
-	return traits{NeverVotes: ms.cfg.NeverVotes, Place: ms.cfg.Place, Trouble: trouble, Sick: trouble != "" || ms.store.onDisk != nil && !ms.store.onDisk.isHealthy(),
+	return traits{NeverVotes: ms.cfg.NeverVotes, Place: ms.cfg.Place, Machine: ms.cfg.Seat.Machine, Trouble: trouble, Sick: trouble != "" || ms.store.onDisk != nil && !ms.store.onDisk.isHealthy(),
 		Seed: ms.store.onDisk != nil && ms.store.onDisk.Seed && ms.store.stream.origin.Load() == nil}
 }
 
@@ -116,12 +121,13 @@ type admitReply struct {
 	Origin  string   `json:"origin,omitempty"`  // in hex; "" from a server that is part of no cluster
 	// Incarnation tells this server's directory from one that it had before. Founders are the incarnations
 	// that it saw empty before it bootstrapped.
-	Incarnation string   `json:"incarnation"`
-	Founders    []string `json:"founders,omitempty"`
-	LastIndex   uint64   `json:"lastIndex,omitempty"` // of its log
-	Received    uint64   `json:"received,omitempty"`  // bytes of state that a DiskMachine has received
-	Version     int      `json:"version,omitempty"`
-	Error       string   `json:"error,omitempty"`
+	Incarnation string            `json:"incarnation"`
+	Founders    []string          `json:"founders,omitempty"`
+	LastIndex   uint64            `json:"lastIndex,omitempty"` // of its log
+	Received    uint64            `json:"received,omitempty"`  // bytes of state that a DiskMachine has received
+	Version     int               `json:"version,omitempty"`
+	Error       string            `json:"error,omitempty"`
+	Generations map[string]uint64 `json:"generations,omitempty"` // by seat
 	standing
 	traits
 }
@@ -131,7 +137,7 @@ const maxAdmitBytes = 64 << 10
 // about describes this server.
 func (ms *messenger) about() admitReply {
 	reply := admitReply{ID: ms.cfg.ID, Stage: stageRunning, Incarnation: ms.store.joiner.incarnation, LastIndex: ms.store.raft.LastIndex(),
-		Cluster: ms.cfg.Cluster(), Version: LatestVersion, traits: ms.traits()}
+		Cluster: ms.cfg.Cluster(), Version: LatestVersion, Generations: ms.store.seats.known(), traits: ms.traits()}
 	for _, server := range ms.store.configuration() {
 		reply.Members = append(reply.Members, string(server.ID))
 	}
@@ -176,9 +182,14 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 			ms.cfg.Claimed(request.From, request.Cluster)
 		}
 	case opForget:
-		if err = ms.cfg.Admit(request.Version); err == nil {
+		if err = ms.cfg.Admit(request.Version); err == nil && request.Seat != "" {
+			err = ms.store.seats.renew(ctx, request.Seat, request.From)
+		}
+		if err == nil {
 			err = ms.store.RemoveServer(ctx, request.From)
 		}
+	case opRetire:
+		err = ms.store.seats.record(request.Generations)
 	case opJoin:
 		if err = ms.cfg.Admit(request.Version); err == nil {
 			err = ms.admit(ctx, &request)

@@ -128,7 +128,9 @@ func (a *attendance) callRoll(ctx context.Context) {
 					a.store.onDisk.meetStranger(id, reply.Origin, own.Origin)
 				}
 			default:
-				heard[id] = reply
+				if heard[id] = reply; reply.Origin != "" {
+					a.store.seats.hear(&reply)
+				}
 			}
 		})
 	}

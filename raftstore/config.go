@@ -30,6 +30,8 @@ type Config struct {
 	NeverVotes bool
 	// Place says where this server stands. Others see it in Members.
 	Place string
+	// Seat is set for a server that may move between the disks of its machine.
+	Seat Seat
 	// Listener yields the incoming connections whose first byte, already consumed, was DialByte. The Store
 	// closes it.
 	Listener net.Listener
@@ -128,6 +130,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Dir == "" {
 		return c, fmt.Errorf("%w: a directory is needed", ErrConfig)
+	}
+	if c.Seat.Name != "" && c.Seat.Retired == nil {
+		return c, fmt.Errorf("%w: a seat needs Retired", ErrConfig)
 	}
 	if c.Listener == nil {
 		return c, fmt.Errorf("%w: a listener is needed", ErrConfig)

@@ -59,6 +59,10 @@
 // The number of voters is odd: see balance.go. The leader gives votes to members and takes them away so that as many as
 // possible of those vote that answer. It never takes a server out of the members by itself.
 //
+// # Several disks
+//
+// A server whose directory may move to another disk has a Seat (seat.go). A directory that was left behind never votes again.
+//
 // # A bad disk
 //
 // Every server watches the disk of its directory (health.go), and tells the others in the roll call. A leader with a bad disk steps down if the

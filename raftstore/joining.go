@@ -204,7 +204,7 @@ func (j *joiner) prepareMachine() error {
 
 // comeBack makes a server without state a member, be it a new one or one that lost its directory.
 func (j *joiner) comeBack(ctx context.Context, leader string) (added bool, err error) {
-	reply, err := j.store.messenger.ask(ctx, leader, opForget)
+	reply, err := j.store.messenger.send(ctx, leader, admitRequest{Op: opForget, Seat: j.cfg.Seat.Name})
 	if err != nil {
 		return false, err
 	}
@@ -213,7 +213,7 @@ func (j *joiner) comeBack(ctx context.Context, leader string) (added bool, err e
 	if err != nil || len(o) != len(origin{}) {
 		return false, fmt.Errorf("%s reported a malformed origin %q", leader, reply.Origin)
 	}
-	if err := j.prepareMachine(); err != nil {
+	if err := errors.Join(j.store.seats.take(reply.Generations), j.prepareMachine()); err != nil {
 		return false, err
 	}
 	if err := j.enter(origin(o)); err != nil {
@@ -231,7 +231,7 @@ func (j *joiner) join(ctx context.Context, leader string) (added bool, err error
 // another name than it advertises, if both are the same place. The error tells of one where they are not, which is left
 // out of the replies. silent has a line for each server that has not answered.
 func (j *joiner) survey(ctx context.Context, own admitReply) (replies []admitReply, silent []string, odd error) {
-	addresses := slices.Concat(j.peers, own.Members)
+	addresses := slices.Concat(j.peers, own.Members, j.cfg.Seat.Contacts)
 	slices.Sort(addresses)
 	addresses = slices.Compact(addresses)
 	type answer struct {

@@ -23,9 +23,10 @@ type Member struct {
 	// Trouble says why the cluster can't count on a member that responds, and what to do. It continues a sentence that begins with the ID.
 	Trouble      string
 	TroubleSince time.Time
-	// NeverVotes and Place are from the member's Config, once it has answered.
+	// NeverVotes, Place and Machine are from the member's Config, once it has answered.
 	NeverVotes bool
 	Place      string
+	Machine    string
 }
 
 // isFit reports whether the member responds, and could lead.
@@ -47,7 +48,7 @@ func (s *Store) Members() []Member {
 			trouble = absence{cmp.Or(trouble.since, time.Now()), said.Trouble}
 		}
 		members = append(members, Member{ID: id, Voter: server.Suffrage == raft.Voter, Leader: id == leader,
-			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place, Sick: said.Sick,
+			MissingSince: gone.since, Reason: gone.reason, NeverVotes: said.NeverVotes, Place: said.Place, Machine: said.Machine, Sick: said.Sick,
 			Trouble: trouble.reason, TroubleSince: trouble.since})
 	}
 	return members

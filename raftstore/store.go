@@ -48,6 +48,7 @@ type Store struct {
 	office     *office
 	timer      *electionTimer
 	salvage    *salvage
+	seats      *seats
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
 	readyTerm atomic.Uint64
@@ -107,7 +108,7 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	p := part{&s.settings, s}
 	s.joiner, s.messenger, s.attendance, s.balancer = &joiner{part: p}, &messenger{part: p, idle: map[string]net.Conn{}}, newAttendance(p), &balancer{part: p}
-	s.office, s.timer, s.salvage = newOffice(p), &electionTimer{part: p}, &salvage{part: p}
+	s.office, s.timer, s.salvage, s.seats = newOffice(p), &electionTimer{part: p}, &salvage{part: p}, &seats{part: p}
 	s.stream.admit = s.messenger.serveAdmission
 	bridge := &logBridge{to: cfg.Logger, name: "raft"}
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -132,6 +133,9 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	if s.joiner.incarnation, err = s.disk.incarnation(); err != nil {
 		return nil, fmt.Errorf("read incarnation in %s: %w", cfg.Dir, err)
 	}
+	if err := s.seats.load(); err != nil {
+		return nil, fmt.Errorf("read the generations in %s: %w", cfg.Dir, err)
+	}
 	recovered, err := s.disk.text(keyRecovered)
 	if err != nil {
 		return nil, fmt.Errorf("read mark of recovery in %s: %w", cfg.Dir, err)
@@ -141,6 +145,9 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	stored, err := s.joiner.prepare(*rc, s.transport, fsm)
 	if err != nil {
 		return nil, err
+	}
+	if cfg.Seat.Name == "" || len(stored.Servers) == 0 {
+		close(s.stream.seated)
 	}
 	s.gate = gate{s, make(chan raft.RPC)}
 	votes := voting{NetworkTransport: s.transport, sick: s.office.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
@@ -233,6 +240,9 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	}
 	s.keepQuiet(ctx, len(stored.Servers))
 	s.stream.start()
+	if s.cfg.Seat.Name != "" && len(stored.Servers) > 0 {
+		s.background.Go(func() { s.seats.confirm(ctx, votersOf(stored)) })
+	}
 	if len(s.peers) > 1 || s.onDisk != nil {
 		s.background.Go(func() { s.joiner.seekAdmission(ctx) })
 	}

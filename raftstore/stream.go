@@ -38,6 +38,7 @@ type stream struct {
 	origin    atomic.Pointer[origin]           // only servers of this origin reach Raft; nil: none do
 	raftIn    chan net.Conn                    // to raft.NetworkTransport
 	quiet     <-chan struct{}                  // closed when connections may go there
+	seated    chan struct{}                    // closed when this directory may take part in Raft: see Seat
 	strangers chan struct{}                    // semaphore
 	done      chan struct{}                    // closed by Close
 	wg        sync.WaitGroup                   // accept loop and accepted connections
@@ -52,7 +53,7 @@ func newStream(cfg Config) *stream {
 	return &stream{
 		ln: cfg.Listener, id: cfg.ID, dial: cfg.Dial, timeout: min(cfg.Timeouts.Request, 2*cfg.Timeouts.Heartbeat),
 		raftIn: make(chan net.Conn), strangers: make(chan struct{}, maxStrangers),
-		done: make(chan struct{}), conns: map[*peerConn]struct{}{},
+		seated: make(chan struct{}), done: make(chan struct{}), conns: map[*peerConn]struct{}{},
 	}
 }
 
@@ -103,7 +104,7 @@ func (s *stream) sort(c *peerConn) {
 		member = s.admit(c)
 	}
 	switch ours := s.origin.Load(); {
-	case err != nil, ours == nil || *ours != theirs:
+	case err != nil, ours == nil || *ours != theirs, !s.awaitSeat(s.timeout):
 	case channel[0] == channelState && s.receive != nil:
 		s.receive(c)
 	case channel[0] == channelRaft:
@@ -118,6 +119,17 @@ func (s *stream) sort(c *peerConn) {
 		}
 	}
 	_ = c.Close()
+}
+
+// awaitSeat reports whether seated is closed within a time.
+func (s *stream) awaitSeat(patience time.Duration) bool {
+	select {
+	case <-s.seated:
+		return true
+	case <-s.done:
+	case <-time.After(patience):
+	}
+	return false
 }
 
 // Accept returns the next connection of Raft's channel.
@@ -136,6 +148,9 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 }
 
 func (s *stream) dialChannel(address string, channel byte, timeout time.Duration) (net.Conn, error) {
+	if channel != channelAdmit && !s.awaitSeat(timeout) {
+		return nil, fmt.Errorf("dial %s: too few voters have confirmed that this directory is current", address)
+	}
 	conn, err := s.dial(address, timeout)
 	if err != nil {
 		return nil, err

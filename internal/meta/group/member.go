@@ -36,6 +36,8 @@ type Config struct {
 	DataCenter, Rack string
 	// Seed says that the machine has data, even if its store has no names. A store with names always counts as a seed.
 	Seed bool
+	// Seat is set for a member that may move between the disks of its machine.
+	Seat raftstore.Seat
 	// Dial opens a connection that ServeConn of the member at the address gets.
 	Dial    func(ctx context.Context, address string) (net.Conn, error)
 	Options store.Options
@@ -117,6 +119,15 @@ func (m *Member) CheckSynced(ctx context.Context) error {
 		return err
 	}
 	return errors.New("is damaged, or can't be written: see the log")
+}
+
+// Leave has the other members take this member out of the group. It joins again at its next start. After an error, call it again.
+func (m *Member) Leave(ctx context.Context) error {
+	r := m.replica.Load()
+	if r.raft.IsLeader() {
+		m.handOver(ctx, r)
+	}
+	return r.raft.Resign(ctx)
 }
 
 // ServeConn serves a connection from another server, which has the secret of the cluster. It may return before the connection ends, and closes it.

@@ -42,7 +42,7 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 	r.raft, err = raftstore.OpenOnDisk(raftstore.DiskConfig{
 		Config: raftstore.Config{Dir: filepath.Join(cfg.Dir, boltkv.GroupDir), ID: cfg.Address, Peers: cfg.Peers, WaitForAll: true,
 			Place: cfg.DataCenter + "/" + cfg.Rack, Listener: r.incoming, Timeouts: cfg.Timeouts, SnapshotEvery: checkpointEntries, Logger: cfg.Log,
-			Fault: cfg.raftFault,
+			Fault: cfg.raftFault, Seat: cfg.Seat,
 			Dial: func(address string, timeout time.Duration) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(context.Background(), timeout)
 				defer cancel()
