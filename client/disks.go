@@ -35,15 +35,17 @@ func (c *Client) CommandDisk(ctx context.Context, server string, command wire.Di
 }
 
 // ReportDisk sends the state of a master's or a filer's directory to the leading master. It tries each master for at most patience.
-func (c *Client) ReportDisk(ctx context.Context, disk *wire.ServerDisk, patience time.Duration) (err error) {
+// It returns the command that waits for the disk, or nil.
+func (c *Client) ReportDisk(ctx context.Context, disk *wire.DiskReport, patience time.Duration) (_ *wire.DiskCommand, err error) {
+	var order wire.DiskOrder
 	for _, master := range c.cfg.Masters {
 		within, cancel := context.WithTimeout(ctx, patience)
-		err = c.PostJSON(within, master, wire.PathStateDisk, disk, nil)
+		err = c.PostJSON(within, master, wire.PathStateDisk, disk, &order)
 		if cancel(); err == nil {
 			break
 		}
 	}
-	return err
+	return order.Command, err
 }
 
 // ForgetVolume has the masters give up a volume of which no server has files. A refusal is a *StatusError.

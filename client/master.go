@@ -101,6 +101,8 @@ type Member struct {
 	MissingSeconds int64 `json:"MissingSeconds"`
 	// Trouble says why the cluster can't count on a master that responds, such as a bad disk. It is "" for a healthy master.
 	Trouble string `json:"Trouble"`
+	// Machine names the machine of a master of `weed server -disks`.
+	Machine string `json:"Machine,omitempty"`
 }
 
 // ClusterStatus asks one of the masters who they are and who leads.

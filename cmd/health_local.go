@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/cmd/internal/settings"
@@ -34,6 +36,9 @@ func localServers(proc string) (targets []healthTarget, err error) {
 			continue // a container, seen from its host
 		}
 		environment, _ := os.ReadFile(filepath.Join(process, "environ")) // empty for a process of another user
+		if bytes.Contains(environment, []byte("\x00"+child.Variable+"=")) {
+			continue // its parent has the same flags
+		}
 		ports, err := portsOf(args[1:], settings.Process{Environment: strings.Split(string(environment), "\x00"), Dir: filepath.Join(process, "cwd"), Foreign: true})
 		if err != nil {
 			return nil, fmt.Errorf("can't read the settings of process %s, so give its host:port: %w", filepath.Base(process), err)
@@ -62,8 +67,10 @@ func portsOf(args []string, p settings.Process) (targets []healthTarget, err err
 	if _, err := settings.Apply(command, p); err != nil {
 		return nil, err
 	}
+	disks, _ := flags.GetString("disks") // only weed server has it
 	flags.VisitAll(func(f *pflag.Flag) {
-		if port := node.PortOf(flags, f); port != 0 {
+		// With -disks that port belongs to one disk, and the store works without it.
+		if port := node.PortOf(flags, f); port != 0 && (disks == "" || f.Name != "volume.port") {
 			role := cmp.Or(strings.TrimSuffix(strings.TrimSuffix(f.Name, "port"), "."), command.Name())
 			at := net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port)) // to dial 0.0.0.0 reaches this machine
 			targets = append(targets, healthTarget{name: role + " at " + at, url: url.URL{Host: at, Path: "/readyz"}})

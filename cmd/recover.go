@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/diskset"
 	"weed/internal/meta/group"
 	"weed/internal/meta/kv/boltkv"
 	"weed/master"
@@ -19,8 +20,8 @@ import (
 
 func newRecover() *cobra.Command {
 	var (
-		dirs, mdir, storeDir string
-		yes                  bool
+		dirs, disks, mdir, storeDir string
+		yes                         bool
 	)
 	command := &cobra.Command{
 		Use:   "recover [flags]",
@@ -29,7 +30,7 @@ func newRecover() *cobra.Command {
 			"those machines can come back, start them instead. The command shows what the machine has, and then asks. The last changes before the loss may be " +
 			"missing. Afterwards, start this machine with its old flags, and new machines in place of the lost ones. Machines that only have new addresses need " +
 			"no recovery: start all of them with their new -ip and -peers.",
-		Example: "weed recover -dir=/data",
+		Example: "weed recover -dir=/data\nweed recover -disks='/mnt/d{1...4}'",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			dir := append(cli.SplitList(dirs), ".")[0]
@@ -42,6 +43,12 @@ func newRecover() *cobra.Command {
 				}
 				return askYes(cmd.InOrStdin(), cmd.ErrOrStderr())
 			}
+			if disks != "" {
+				return recoverDisks(cmd, disks, agree)
+			}
+			if disk := diskset.HasLayout(cli.SplitList(dirs)); disk != "" {
+				return fmt.Errorf("-dir: %s is one disk of a store that was started with -disks: give -disks with all its disks", disk)
+			}
 			err := recoverMachine(cmd.OutOrStdout(), cmp.Or(mdir, filepath.Join(dir, "master")), cmp.Or(storeDir, filepath.Join(dir, "filer")), agree)
 			if errors.Is(err, raftstore.ErrInUse) || errors.Is(err, boltkv.ErrInUse) {
 				return fmt.Errorf("a server runs on %s: stop it first, and continue only if its cluster has no leader", dir)
@@ -50,6 +57,8 @@ func newRecover() *cobra.Command {
 		},
 	}
 	command.Flags().StringVar(&dirs, "dir", "./data", "The `directory` that the server was started with.")
+	command.Flags().StringVar(&disks, "disks", "", "Instead of -dir: the `list` of disks that the server was started with. On a single machine, use it when two of "+
+		"the three disks with the metadata are lost.")
 	command.Flags().StringVar(&mdir, "master.mdir", "", "The master's `directory`, if the server was started with this flag.")
 	command.Flags().StringVar(&storeDir, "filer.dir", "", "The `directory` of the metadata, if the server was started with this flag.")
 	command.Flags().BoolVar(&yes, "yes", false, "Do not ask for confirmation.")

@@ -11,11 +11,12 @@ func newServer() *cobra.Command {
 	return node.Server(Version(), &cobra.Command{
 		Use:   "server [flags]",
 		Short: "Run a whole store in one process.",
-		Long: "Run a whole store in one process: a master and a volume server. -s3 adds an S3 gateway, and -filer adds a filer. With -peers, several machines " +
-			"form a cluster that survives the loss of one machine. The flags of each part begin with its name. SIGTERM finishes the running requests, and " +
+		Long: "Run a whole store in one process: a master and a volume server. -s3 adds an S3 gateway, and -filer adds a filer. With -disks, any one disk may " +
+			"fail. With -peers, several machines form a cluster that survives the loss of one machine. The flags of each part begin with its name. SIGTERM finishes the running requests, and " +
 			"stops the process.",
 		Example: "weed server -dir=./data -volume.max=20\n" +
 			"weed server -dir=./data -s3\n" +
+			"weed server -disks='/mnt/d{1...4}' -s3\n" +
 			"weed server -dir=/data -ip=10.0.0.1 -peers=10.0.0.1,10.0.0.2,10.0.0.3 -secretFile=cluster.secret -s3 -filer",
 		Args: cli.NoArgs,
 	})

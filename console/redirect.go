@@ -22,7 +22,14 @@ func Redirect(ctx context.Context, masters *client.Client, secure bool) fasthttp
 			httpx.Error(r, fasthttp.StatusServiceUnavailable, "no master responds, or there is no leader: every running master has the console at /ui/")
 			return
 		}
-		to := url.URL{Scheme: "http", Host: s.Leader, Path: "/ui/"}
+		RedirectTo(s.Leader, secure)(r)
+	}
+}
+
+// RedirectTo is Redirect for the console at a host:port.
+func RedirectTo(address string, secure bool) fasthttp.RequestHandler {
+	return func(r *fasthttp.RequestCtx) {
+		to := url.URL{Scheme: "http", Host: address, Path: "/ui/"}
 		if secure {
 			to.Scheme = "https"
 		}

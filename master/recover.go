@@ -20,6 +20,8 @@ type Survivor struct {
 	LastVolumeID blob.VolumeID
 	Volumes      int
 	Servers      int // volume servers
+	// ServerAddresses are where those servers were last.
+	ServerAddresses []string
 	// KeyChanges counts the changes of S3 keys, users and policies. Sealed has the sealed part of each of these records.
 	KeyChanges uint64
 	Sealed     [][]byte
@@ -29,6 +31,11 @@ func survivorOf(found raftstore.Remains, machine *state.Machine) Survivor {
 	view, keys := machine.View(), machine.S3Keys()
 	s := Survivor{Remains: found, LastKey: machine.LastKey(), LastVolumeID: machine.LastVolumeID(), Volumes: view.VolumeCount(),
 		Servers: view.ServerCount(), KeyChanges: keys.Revision}
+	for server := range view.Servers() {
+		if address := machine.Places().AddressOf(server.ID); address != state.Nowhere {
+			s.ServerAddresses = append(s.ServerAddresses, address)
+		}
+	}
 	for _, key := range keys.Keys {
 		s.Sealed = append(s.Sealed, key.Secret)
 	}

@@ -55,7 +55,7 @@ func (e *Env) disks(ctx context.Context) (wire.DiskList, error) {
 func completeDisks(ctx context.Context, e *Env) (words []string, err error) {
 	list, err := e.disks(ctx)
 	for _, d := range list.Disks {
-		if d.Role == "" {
+		if d.Role == "" || d.Role == wire.RoleMachine {
 			words = append(words, d.Server, d.Dir)
 		}
 	}
@@ -139,7 +139,7 @@ func (c *oneDisk) find(ctx context.Context, e *Env) (found wire.Disk, err error)
 	var servers []string
 	for _, d := range list.Disks {
 		if d.Dir == strings.TrimSuffix(c.dir, "/") && (c.server == "" || c.server == d.Server) {
-			if d.Role != "" {
+			if d.Role != "" && d.Role != wire.RoleMachine {
 				return found, fmt.Errorf("%s is the directory of the %s %s, and has no volumes: stop that server to change its disk", d.Dir, d.Role, d.Server)
 			}
 			found, servers = d.Disk, append(servers, d.Server)

@@ -1,13 +1,37 @@
 package wire
 
+import "time"
+
 // PathDisk carries out an operator's command for a disk: master -> volume server, POST DiskCommand -> DiskAnswer. A refusal is 409.
 const PathDisk = "/internal/disk"
 
 // PathDisks lists all disks: GET, by the leading master -> DiskList.
 const PathDisks = "/disk/list"
 
-// PathStateDisk takes the state of a master's or a filer's directory: server -> leading master, POST ServerDisk.
+// PathStateDisk takes the state of a master's or a filer's directory: server -> leading master, POST DiskReport -> DiskOrder.
 const PathStateDisk = "/internal/statedisk"
+
+// RoleMachine is the role of a disk of `weed server -disks` on which no volume server runs. The machine's first process reports it.
+const RoleMachine = "machine"
+
+// DiskOrderTime is how long the leader waits for the outcome of a DiskOrder.
+const DiskOrderTime = 20 * time.Second
+
+// DiskReport is the state of a disk that no volume server reports.
+type DiskReport struct {
+	ServerDisk
+	Outcome *DiskOutcome `json:"outcome,omitempty"` // of the last order
+}
+
+// DiskOrder answers a DiskReport. The first process of a machine has no port for commands, so it gets them in this way.
+type DiskOrder struct {
+	Command *DiskCommand `json:"command,omitempty"`
+}
+
+// DiskOutcome says how a DiskOrder has ended.
+type DiskOutcome struct {
+	Refusal string `json:"refusal,omitempty"`
+}
 
 // DiskList has the disks of the servers that are up, and the addresses of the servers that are down.
 type DiskList struct {

@@ -81,6 +81,7 @@ var parts = []part{
 	{"cluster", (*bench).cpuOfCluster},
 	{"garage", (*bench).againstGarage},
 	{"stores", (*bench).againstStores},
+	{"disks", (*bench).fourDisks},
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},

@@ -125,16 +125,19 @@ func (b *bench) startOneGarage() (*gateway, error) {
 	return nodes[0], nil
 }
 
-// startMinIO runs MinIO on one drive with its default durability. Its console, update check and call-home are off.
-func (b *bench) startMinIO() (*gateway, error) {
+func (b *bench) startMinIO() (*gateway, error) { return b.startMinIOOn("data") }
+
+// startMinIOOn runs MinIO on some drives with its default durability. Its console, update check and call-home are off.
+// With MINIO_CI_CD it accepts several directories of one file system.
+func (b *bench) startMinIOOn(drives string) (*gateway, error) {
 	dir, err1 := os.MkdirTemp(b.dir, "minio-")
 	addr, err2 := freeAddr()
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
 	return b.startWithBucket(addr, "HOME="+dir, "MINIO_ROOT_USER="+s3Key.AccessKey, "MINIO_ROOT_PASSWORD="+s3Key.Secret,
-		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
-		b.minio, "server", "--quiet", "--address="+addr, filepath.Join(dir, "data"))
+		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_CI_CD=on",
+		b.minio, "server", "--quiet", "--address="+addr, filepath.Join(dir, drives))
 }
 
 // startSeaweedFS runs its `weed server -s3` with the default durability, which does not sync. Telemetry is off.

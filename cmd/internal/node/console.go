@@ -53,7 +53,11 @@ func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Fro
 			all.Go(func() { c.Announce(ctx, front, n.pulse) })
 		}
 	}
-	return console.Redirect(ctx, c, n.flags.tls.cert != "" || n.tls["filer"] != nil), func() error {
+	secure := n.flags.tls.cert != "" || n.tls["filer"] != nil
+	if toConsole = console.Redirect(ctx, c, secure); n.console != "" {
+		toConsole = console.RedirectTo(n.console, secure)
+	}
+	return toConsole, func() error {
 		cancel()
 		all.Wait()
 		return c.Close()

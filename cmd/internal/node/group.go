@@ -31,6 +31,8 @@ type metadataGroup struct {
 	trust *trust.Trust
 	bind  string // the port that the member shares with a server; "" if this process is no member
 	idle  time.Duration
+	// listener is the port of bind, if the process has got it from its parent.
+	listener net.Listener
 
 	// These are set while during runs, for a member.
 	member *group.Member
@@ -38,16 +40,18 @@ type metadataGroup struct {
 }
 
 // during runs the member while run runs. If the member fails, run's context ends.
-func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run func(context.Context) error) error {
+func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run func(context.Context) error) (err error) {
 	if g == nil || g.bind == "" {
 		return run(ctx)
 	}
 	if err := checkForeignTree(g.cfg.Dir); err != nil {
 		return err
 	}
-	ln, err := httpx.Listen(g.bind)
-	if err != nil {
-		return err
+	ln := g.listener
+	if ln == nil {
+		if ln, err = httpx.Listen(g.bind); err != nil {
+			return err
+		}
 	}
 	g.cfg.Log, g.cfg.Options, g.cfg.Dial = logger.With("group", "metadata"), filer.StoreOptions(), g.dial
 	if g.member, err = group.Open(ctx, g.cfg); err != nil {

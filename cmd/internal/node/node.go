@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,8 @@ type nodeFlags struct {
 
 	version  string   // of the program
 	skipDirs []string // directories on bad disks, without which the server starts
+	// memoryShare is the part of MemoryLimit that this process may use; 0 for all.
+	memoryShare int64
 
 	protected *protection // from parse on
 }
@@ -72,6 +75,8 @@ type node struct {
 	pulse, idle time.Duration
 	seaweed     bool
 	secret      *SecretFlag
+	// console is the address to which visitors are sent; "" for that of the leading master.
+	console string
 }
 
 // parse checks the flags of a process with servers of these roles.
@@ -139,7 +144,7 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 	}
 	logger := cli.NewLogger()
 	RaiseFileLimit(logger, enoughFiles)
-	respectMemoryLimit(MemoryLimit(), logger)
+	respectMemoryLimit(cmp.Or(common.memoryShare, MemoryLimit()), logger)
 	if cmd.Name() != "filer" { // no client is told where a filer is
 		ip, _ := cmd.Flags().GetString("ip") // every server has both
 		bind, _ := cmd.Flags().GetString("ip.bind")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/diskset"
 	"weed/internal/ops/backup"
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
@@ -19,7 +20,7 @@ import (
 
 const (
 	// secretName is the name of the file in which `weed server` keeps the secret of the cluster, in its stateDir.
-	secretName = "cluster.secret"
+	secretName = diskset.SecretName
 	// secretVariable is the environment variable that holds the secret itself, SecretFileVariable one that names its file.
 	secretVariable     = "WEED_SECRET"
 	SecretFileVariable = "WEED_SECRET_FILE"

@@ -23,32 +23,43 @@ import (
 	"weed/volume"
 )
 
+// serverFlags are the flags of `weed server`.
+type serverFlags struct {
+	common  nodeFlags
+	masters masterFlags
+	volumes volumeFlags
+	filers  filerFlags
+	stores  storeFlags
+	s3      s3Flags
+	peers   peersFlag
+	backups backupFlags
+	disks   disksFlags
+	dirs    string
+	isFiler bool
+}
+
 // Server gives a command the flags of all servers of one machine, and the code that runs it.
 func Server(version string, command *cobra.Command) *cobra.Command {
 	var (
-		common  = nodeFlags{wholeStore: true}
-		masters masterFlags
-		volumes volumeFlags
-		filers  filerFlags
-		stores  storeFlags
-		s3      s3Flags
-		dirs    string
-		isFiler bool
-		peers   peersFlag
-		backups backupFlags
-		state   stateDir
+		all   = serverFlags{common: nodeFlags{wholeStore: true}}
+		state stateDir
 	)
+	common, masters, volumes, filers, stores, s3, peers := &all.common, &all.masters, &all.volumes, &all.filers, &all.stores, &all.s3, &all.peers
 	common.version = version
 	var findState func()
 	// These defaults depend on other settings. "weed config" shows them, too.
 	command.PreRun = func(cmd *cobra.Command, _ []string) {
-		if peers.isSet() && !cmd.Flags().Changed("master.defaultReplication") {
+		if (peers.isSet() || all.disks.isSet()) && !cmd.Flags().Changed("master.defaultReplication") {
 			masters.defaultReplication = "001"
 		}
+		if all.disks.isSet() {
+			all.shareMemory()
+			return
+		}
 		masterDir, storeDir := masters.mdir, stores.dir
-		needed := masterDir == "" || storeDir == "" && (isFiler || s3.on) && !stores.isExternal() || !common.secret.isGiven() && !peers.isSet()
+		needed := masterDir == "" || storeDir == "" && (all.isFiler || s3.on) && !stores.isExternal() || !common.secret.isGiven() && !peers.isSet()
 		findState = func() {
-			if state.find(cli.SplitList(dirs), needed, peers.isSet(), common.secret.isGiven()); peers.isSet() && state.missing == nil {
+			if state.find(cli.SplitList(all.dirs), needed, peers.isSet(), common.secret.isGiven()); peers.isSet() && state.missing == nil {
 				common.secret.requireOwn(state.path)
 			}
 			masters.mdir = cmp.Or(masterDir, filepath.Join(state.path, "master"))
@@ -64,19 +75,19 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		n, nodeErr := common.parse("master", "volume", "filer")
 		m, masterErr := masters.config(n)
 		allMasters, peersErr := peers.forMaster(cmd.Context(), n, &m)
-		v, volumeErr := volumes.config(n, dirs, allMasters)
+		v, volumeErr := volumes.config(n, all.dirs, allMasters)
 		f, filerErr := filers.config(n, allMasters)
 		g, s3Err := s3.parse(n)
-		if filerErr == nil && (isFiler || s3.on) {
+		if filerErr == nil && (all.isFiler || s3.on) {
 			filerErr = stores.check()
 		}
-		schedule, backupErr := backups.schedule(cmd.Flags(), cli.SplitList(dirs)...)
+		schedule, backupErr := all.backups.schedule(cmd.Flags(), cli.SplitList(all.dirs)...)
 		if err := errors.Join(nodeErr, masterErr, peersErr, volumeErr, filerErr, s3Err, backupErr); err != nil {
 			return err
 		}
 		// They share the limit of open files.
 		parts := []consul.Service{masterService(n, &m), volumeService(n, &v)}
-		if isFiler {
+		if all.isFiler {
 			parts = append(parts, filerService(n, filers.port))
 		}
 		if s3.on {
@@ -84,13 +95,13 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		}
 		m.MaxConns = httpx.DefaultMaxConns() / len(parts)
 		v.MaxConns, f.MaxConns, m.VolumeServer = m.MaxConns, m.MaxConns, v.URL
-		g.alone = !isFiler
+		g.alone = !all.isFiler
 		f.MastersReplication = m.DefaultReplication.String()
 		g.cfg.MaxConns, g.dir = m.MaxConns, state.path
 		disks := []*stateDisk{masterDisk(m.Address, m.MetaDir)}
 		switch {
 		case m.NeverVotes: // it keeps no metadata
-		case isFiler:
+		case all.isFiler:
 			disks = append(disks, stores.disks(wire.RoleFiler, n.advertise(filers.port))...)
 		case s3.on:
 			disks = append(disks, stores.disks(wire.RoleGateway, g.address)...)
@@ -101,7 +112,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		disks = outside(disks, state.dirs)
 		common.skipDirs = state.skipped()
 		if state.missing != nil || len(state.broken) > 0 {
-			return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+			return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 				if err := n.join(ctx, allMasters, g.keys, logger); err != nil {
 					return err
 				}
@@ -110,10 +121,10 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			}, volumeService(n, &v)))
 		}
 		v.StateDir, v.StatePaths = state.inUse(), []string{m.MetaDir}
-		if (isFiler || s3.on) && !stores.isExternal() {
+		if (all.isFiler || s3.on) && !stores.isExternal() {
 			v.StatePaths = append(v.StatePaths, stores.dir)
 		}
-		return serve(cmd, &common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+		return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 			v.Logger = logger
 			state.warn(logger)
 			own, err := common.secret.ofServer(state.path, len(m.Peers) == 0, logger)
@@ -134,14 +145,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			}
 			m.Guard, v.Guard = n.guardOf("master"), n.guardOf("volume")
 			g.secret = func() (*secret.Secret, error) { return own, nil }
-			if !s3.on {
-				for _, name := range setWithPrefix(cmd.Flags(), "s3.") {
-					if name == "s3.config" && isFiler { // which asks for keys below buckets
-						continue
-					}
-					logger.Warn("a flag has no effect, because no S3 gateway runs without -s3", "flag", "-"+name)
-				}
-			}
+			all.warnOfUnused(cmd.Flags(), logger)
 			volumeServer, err := volume.New(v)
 			if err != nil {
 				return err
@@ -149,12 +153,9 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			f.Local = volumeServer
 			runOthers := func(ctx context.Context) error { return runBoth(ctx, m, stores.group, volumeServer, logger) }
 			run := func(ctx context.Context) error {
-				return runWithFiler(ctx, runOthers, func(ctx context.Context) error { return runFiler(ctx, n, f, &stores, g, cmd.OutOrStdout(), logger) })
+				return runWithFiler(ctx, runOthers, func(ctx context.Context) error { return runFiler(ctx, n, f, stores, g, cmd.OutOrStdout(), logger) })
 			}
-			if !isFiler && !s3.on {
-				for _, name := range setWithPrefix(cmd.Flags(), "filer.") {
-					logger.Warn("a flag has no effect, because no filer runs without -filer", "flag", "-"+name)
-				}
+			if !all.isFiler && !s3.on {
 				run = runOthers
 			}
 			if shell.IsTerminal() && !cli.LogsJSON() {
@@ -170,6 +171,12 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		}, parts...))
 	}
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		if all.disks.isSet() {
+			return runDisks(cmd, &all)
+		}
+		if err := all.disks.checkWithout(cli.SplitList(all.dirs)); err != nil {
+			return err
+		}
 		for ; ; findState() {
 			if err := start(cmd); !errors.Is(err, errStateIsBack) {
 				return err
@@ -177,6 +184,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		}
 	}
 	state.register(command.Flags())
+	all.disks.register(command.Flags())
 	common.register(command.Flags())
 	common.registerHTTP(command.Flags())
 	masters.register(command.Flags(), "master.", "", "The master's data `directory`. The default is \"master\" in the directory of -dir that holds the state: the first, at the first start. It is created "+
@@ -186,12 +194,28 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 	stores.register(command.Flags(), "filer.", "", "The `directory` for the metadata, unless a database stores it. The default is \"filer\" in the "+
 		"directory of -dir that holds the state. It is created if needed.")
 	s3.register(command.Flags(), "s3.")
-	backups.register(command.Flags())
+	all.backups.register(command.Flags())
 	peers.register(command.Flags(), serverPeersUsage)
 	cli.Spelled.Set(command.Flags(), "peers", "peers master.peers")
-	command.Flags().BoolVar(&isFiler, "filer", false, "Also run a filer, on -filer.port.")
-	command.Flags().StringVar(&dirs, "dir", "./data", dirUsage)
+	command.Flags().BoolVar(&all.isFiler, "filer", false, "Also run a filer, on -filer.port.")
+	command.Flags().StringVar(&all.dirs, "dir", "./data", dirUsage)
 	return command
+}
+
+func (f *serverFlags) warnOfUnused(flags *pflag.FlagSet, logger *slog.Logger) {
+	if f.s3.on {
+		return
+	}
+	for _, name := range setWithPrefix(flags, "s3.") {
+		if name != "s3.config" || !f.isFiler { // which asks for keys below buckets
+			logger.Warn("a flag has no effect, because no S3 gateway runs without -s3", "flag", "-"+name)
+		}
+	}
+	for _, name := range setWithPrefix(flags, "filer.") {
+		if !f.isFiler {
+			logger.Warn("a flag has no effect, because no filer runs without -filer", "flag", "-"+name)
+		}
+	}
 }
 
 // setWithPrefix returns the names of the flags that were given and begin so.

@@ -128,7 +128,7 @@ func (d *stateDisk) report(ctx context.Context, c *client.Client, pulse time.Dur
 		changed, wait := d.watch.Changed(), pulse
 		now := d.describe()
 		// A bad disk often costs the masters their leader, and the next leader has to learn of it soon.
-		if c.ReportDisk(ctx, now, time.Second) != nil || now.State != string(disk.OK) || now.TotalBytes == 0 {
+		if _, err := c.ReportDisk(ctx, &wire.DiskReport{ServerDisk: *now}, time.Second); err != nil || now.State != string(disk.OK) || now.TotalBytes == 0 {
 			wait = min(pulse, time.Second)
 		}
 		select {

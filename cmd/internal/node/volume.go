@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/diskset"
 	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/takeover/view"
@@ -144,6 +145,15 @@ func ParseDirs(dirs, maxName, maxText string) ([]storage.Directory, error) {
 	case len(numbers) != 1 && len(numbers) != len(paths):
 		return nil, fmt.Errorf("-%s: %q has %d numbers for %d directories: give one, or one for each",
 			maxName, maxText, len(numbers), len(paths))
+	}
+	for _, path := range paths {
+		if !diskset.HasRange(path) {
+			continue
+		}
+		if _, err := os.Stat(path); err != nil {
+			return nil, fmt.Errorf("-dir: %q has a range, and only weed server -disks takes ranges: give -disks to survive the loss of a disk, "+
+				"or list the directories with commas", path)
+		}
 	}
 	seen := make(map[string]bool)
 	list := make([]storage.Directory, len(paths))

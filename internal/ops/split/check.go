@@ -49,6 +49,15 @@ func CheckCluster(ctx context.Context, c *client.Client) error {
 	return checkServers(ctx, c, overview.Servers)
 }
 
+// CheckVolumeServers is CheckCluster for the volume servers at some addresses, and needs no master.
+func CheckVolumeServers(ctx context.Context, c *client.Client, addresses []string) error {
+	var servers []wire.ServerOverview
+	for _, address := range addresses {
+		servers = append(servers, wire.ServerOverview{Role: wire.RoleVolume, Address: address})
+	}
+	return checkServers(ctx, c, servers)
+}
+
 func checkServers(ctx context.Context, c *client.Client, servers []wire.ServerOverview) error {
 	names := make([]string, len(servers))
 	var questions errgroup.Group

@@ -13,6 +13,7 @@ package freeport
 
 import (
 	"errors"
+	"math"
 	"net"
 	"net/netip"
 	"strconv"
@@ -30,7 +31,7 @@ func Addr(t testing.TB) string {
 // Addr6 is Addr on ::1. It skips the test on a machine that has no such address.
 func Addr6(t testing.TB) string {
 	t.Helper()
-	port, release, err := reserve(netip.IPv6Loopback())
+	port, release, err := reserve(netip.IPv6Loopback(), 0)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
 		t.Skipf("no IPv6: %v", err)
 	}
@@ -40,8 +41,41 @@ func Addr6(t testing.TB) string {
 // Port returns the port of an Addr.
 func Port(t testing.TB) int {
 	t.Helper()
-	port, release, err := reserve(loopback)
+	port, release, err := reserve(loopback, 0)
 	return keep(t, port, release, err)
+}
+
+// Ports is Port for count ports in a row. It returns the first.
+func Ports(t testing.TB, count int) int {
+	t.Helper()
+	first, release, err := ReserveRow(count)
+	return keep(t, first, release, err)
+}
+
+// ReserveRow is Reserve for count ports in a row.
+func ReserveRow(count int) (first int, release func(), err error) {
+	var releases []func()
+	release = func() {
+		for _, release := range releases {
+			release()
+		}
+		releases = nil
+	}
+	for len(releases) < count {
+		wanted := 0
+		if len(releases) > 0 {
+			wanted = first + len(releases)
+		}
+		port, one, err := reserve(loopback, min(wanted, math.MaxUint16)) // beyond the last port, that one is in use
+		if err != nil {
+			if release(); wanted == 0 || !errors.Is(err, syscall.EADDRINUSE) {
+				return 0, nil, err
+			}
+			continue
+		}
+		first, releases = port-len(releases), append(releases, one)
+	}
+	return first, release, nil
 }
 
 func keep(t testing.TB, port int, release func(), err error) int {
@@ -56,4 +90,4 @@ func keep(t testing.TB, port int, release func(), err error) int {
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 // Reserve is Port for who outlives a test: the port is kept until release is called.
-func Reserve() (port int, release func(), err error) { return reserve(loopback) }
+func Reserve() (port int, release func(), err error) { return reserve(loopback, 0) }

@@ -10,12 +10,13 @@ import (
 
 // reserve binds a socket that never listens. Linux gives a port that is bound to nobody who leaves the choice to
 // it, but lets a socket with SO_REUSEADDR, which Go's listeners have, listen on it by name.
-func reserve(ip netip.Addr) (port int, release func(), err error) {
+// With wanted 0 the system chooses the port.
+func reserve(ip netip.Addr, wanted int) (port int, release func(), err error) {
 	family, at := unix.AF_INET, unix.Sockaddr(nil)
 	if ip.Is4() {
-		at = &unix.SockaddrInet4{Addr: ip.As4()}
+		at = &unix.SockaddrInet4{Addr: ip.As4(), Port: wanted}
 	} else {
-		family, at = unix.AF_INET6, &unix.SockaddrInet6{Addr: ip.As16()}
+		family, at = unix.AF_INET6, &unix.SockaddrInet6{Addr: ip.As16(), Port: wanted}
 	}
 	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -26,10 +27,11 @@ func reserve(ip netip.Addr) (port int, release func(), err error) {
 			err = errors.Join(err, unix.Close(fd))
 		}
 	}()
-	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
+	if err := unix.Bind(fd, at); err != nil {
 		return 0, nil, err
 	}
-	if err := unix.Bind(fd, at); err != nil {
+	// Only now, so that the call above fails for a port that another test has reserved.
+	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return 0, nil, err
 	}
 	name, err := unix.Getsockname(fd)

@@ -7,8 +7,8 @@ import (
 	"net/netip"
 )
 
-func reserve(ip netip.Addr) (port int, release func(), err error) {
-	ln, err := net.Listen("tcp", netip.AddrPortFrom(ip, 0).String())
+func reserve(ip netip.Addr, wanted int) (port int, release func(), err error) {
+	ln, err := net.Listen("tcp", netip.AddrPortFrom(ip, uint16(wanted)).String())
 	if err != nil {
 		return 0, nil, err
 	}

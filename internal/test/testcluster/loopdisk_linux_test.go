@@ -3,6 +3,7 @@ package testcluster_test
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -59,14 +60,21 @@ func newLoopDisk(t *testing.T) *loopDisk {
 	base := t.TempDir()
 	d := &loopDisk{t: t, image: filepath.Join(base, "image"), dir: filepath.Join(base, "disk")}
 	d.must(os.Mkdir(d.dir, 0o755))
-	for _, command := range [][]string{{"mkfs.ext4", "-q", "-m0", "-T", "largefile", "-N", "4096", d.image, "2G"}, {"mount", "-o", "loop", d.image, d.dir}} {
-		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Skipf("no disk can be mounted here: %s: %v: %s", command[0], err, out)
-		}
+	if err := d.mountEmpty(); err != nil {
+		t.Skipf("no disk can be mounted here: %v", err)
 	}
 	d.openRoot()
 	t.Cleanup(func() { d.must(errors.Join(d.root.Close(), syscall.Unmount(d.dir, syscall.MNT_DETACH))) })
 	return d
+}
+
+func (d *loopDisk) mountEmpty() error {
+	for _, command := range [][]string{{"mkfs.ext4", "-q", "-m0", "-T", "largefile", "-N", "4096", d.image, "2G"}, {"mount", "-o", "loop", d.image, d.dir}} {
+		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w: %s", command[0], err, out)
+		}
+	}
+	return nil
 }
 
 func (d *loopDisk) must(err error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path"
+	"slices"
 
 	"github.com/valyala/fasthttp"
 
@@ -28,7 +29,9 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 	})
 	list.Disks = append(list.Disks, h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
 	for _, s := range h.Registry.Down() {
-		list.Down = append(list.Down, s.URL)
+		if !slices.ContainsFunc(list.Disks, func(d wire.ServerDisk) bool { return d.Server == s.URL }) { // its machine may report the disk
+			list.Down = append(list.Down, s.URL)
+		}
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, &list)
 }
@@ -37,11 +40,19 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	server := h.api.serverParam(ctx, "server")
 	address := h.Term.AddressOf(server)
+	command := wire.DiskCommand{Op: path.Base(string(ctx.Path())), Dir: param(ctx, "dir"), Force: param(ctx, "force") == "true"}
+	if outcome, ours := h.Registry.StateDisks.Order(h.api.node.Calls, param(ctx, "server"), command); ours && outcome.Refusal != "" {
+		httpx.Error(ctx, fasthttp.StatusConflict, address+": "+outcome.Refusal)
+		return
+	} else if ours { // it has replaced the disk, or given it up
+		h.Repair.RepairAll(h.Health.ReasonOf)
+		httpx.JSON(ctx, fasthttp.StatusOK, &wire.DiskAnswer{Done: true, Disk: wire.Disk{Dir: command.Dir}})
+		return
+	}
 	if _, known := h.Term.Machine.Server(server); !known {
 		h.api.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", address, node.ErrNotFound))
 		return
 	}
-	command := wire.DiskCommand{Op: path.Base(string(ctx.Path())), Dir: param(ctx, "dir"), Force: param(ctx, "force") == "true"}
 	if command.Op == wire.DiskMove {
 		id, err := blob.ParseVolumeID(param(ctx, "volumeId"))
 		if err != nil {
@@ -75,16 +86,15 @@ func (h internalRoutes) serveStateDisk(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	defer body.Release()
-	var d wire.ServerDisk
+	var d wire.DiskReport
 	if err = json.Unmarshal(body.Bytes, &d); err == nil {
 		_, _, err = net.SplitHostPort(d.Server)
 	}
-	if err != nil || d.Dir == "" || d.Role != wire.RoleMaster && d.Role != wire.RoleFiler && d.Role != wire.RoleGateway {
+	if err != nil || d.Dir == "" || !slices.Contains([]string{wire.RoleMaster, wire.RoleFiler, wire.RoleGateway, wire.RoleMachine}, d.Role) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "this is not the directory of a master, a filer or a gateway")
 		return
 	}
-	h.Registry.StateDisks.Note(&d, h.Term.Now())
-	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+	httpx.JSON(ctx, fasthttp.StatusOK, wire.DiskOrder{Command: h.Registry.StateDisks.Note(&d, h.Term.Now())})
 }
 
 // serveForget answers POST /vol/forget.

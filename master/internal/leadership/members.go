@@ -17,7 +17,8 @@ import (
 type MemberReport struct {
 	Address string
 	Voter   bool
-	Leader  bool // as far as the responding master knows
+	Leader  bool   // as far as the responding master knows
+	Machine string `json:",omitempty"` // of a master of weed server -disks
 	// MissingSeconds is how long the responding master has had no contact with this member, or 0 if it has contact.
 	// Reason says what is wrong with the member.
 	MissingSeconds int64  `json:",omitempty"`
@@ -34,7 +35,7 @@ func (ls *Watcher) Members() []MemberReport { return ReportMembers(ls.node.Store
 func ReportMembers(store *raftstore.Store) []MemberReport {
 	reports := []MemberReport{}
 	for _, member := range store.Members() {
-		r := MemberReport{Address: member.ID, Voter: member.Voter, Leader: member.Leader, Reason: member.Reason}
+		r := MemberReport{Address: member.ID, Machine: member.Machine, Voter: member.Voter, Leader: member.Leader, Reason: member.Reason}
 		if !member.MissingSince.IsZero() {
 			r.MissingSeconds = max(1, int64(time.Since(member.MissingSince).Seconds()))
 		}

@@ -2,7 +2,9 @@ package registry
 
 import (
 	"cmp"
+	"context"
 	"maps"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -10,10 +12,11 @@ import (
 	"weed/internal/wire"
 )
 
-// StateDisks are the directories of masters and filers that no volume server reports.
+// StateDisks are the directories that no volume server reports: those of masters and filers, and the disks of a machine that are out of service.
 type StateDisks struct {
-	mu    sync.Mutex
-	heard map[[2]string]stateDisk // by server and directory
+	mu     sync.Mutex
+	heard  map[[2]string]stateDisk // by server and directory
+	orders map[[2]string]*diskOrder
 }
 
 type stateDisk struct {
@@ -21,17 +24,59 @@ type stateDisk struct {
 	at time.Time
 }
 
-// Note takes a report.
-func (s *StateDisks) Note(d *wire.ServerDisk, now time.Time) {
+type diskOrder struct {
+	command *wire.DiskCommand // nil once it was sent
+	outcome chan wire.DiskOutcome
+}
+
+// Note takes a report, and returns the command that waits for the disk, or nil.
+func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.DiskCommand) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.heard == nil {
-		s.heard = map[[2]string]stateDisk{}
+		s.heard, s.orders = map[[2]string]stateDisk{}, map[[2]string]*diskOrder{}
 	}
-	key := [2]string{d.Server, d.Dir}
-	if delete(s.heard, key); len(s.heard) < maxFronts {
-		s.heard[key] = stateDisk{*d, now}
+	key := [2]string{r.Server, r.Dir}
+	delete(s.heard, key)
+	if back := r.Role == wire.RoleMachine && (!r.IsBroken() || r.Outcome != nil && r.Outcome.Refusal == ""); !back && len(s.heard) < maxFronts {
+		s.heard[key] = stateDisk{r.ServerDisk, now}
 	}
+	switch order := s.orders[key]; {
+	case order == nil:
+	case r.Outcome == nil:
+		command, order.command = order.command, nil
+	case order.command == nil:
+		order.outcome <- *r.Outcome
+		delete(s.orders, key)
+	}
+	return command
+}
+
+// Order has a machine carry out a command for a disk that it reports itself. ours is false for any other disk.
+func (s *StateDisks) Order(ctx context.Context, server string, command wire.DiskCommand) (outcome wire.DiskOutcome, ours bool) {
+	key, order := [2]string{server, path.Clean(command.Dir)}, &diskOrder{&command, make(chan wire.DiskOutcome, 1)}
+	s.mu.Lock()
+	ours, busy := s.heard[key].Role == wire.RoleMachine, s.orders[key] != nil
+	if ours && !busy {
+		s.orders[key] = order
+	}
+	s.mu.Unlock()
+	if !ours || busy {
+		return wire.DiskOutcome{Refusal: "another command for this disk is running"}, ours
+	}
+	ctx, cancel := context.WithTimeout(ctx, wire.DiskOrderTime)
+	defer cancel()
+	select {
+	case outcome = <-order.outcome:
+		return outcome, true
+	case <-ctx.Done():
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.orders[key] == order {
+		delete(s.orders, key)
+	}
+	return wire.DiskOutcome{Refusal: "its machine has not responded in time: disk.list shows whether the command has taken effect"}, true
 }
 
 // List returns the directories that were reported within three heartbeat intervals, sorted by server.

@@ -1,0 +1,202 @@
+// Package diskset knows the disks of `weed server -disks`: which disk is at which path, whether it works, and which disks hold the
+// machine's members of Raft. It starts no server.
+//
+// Every disk has the whole layout in the file .weed.machine, and the highest revision counts. The layout only chooses what to start.
+// If it is outdated, Raft and the replication of volumes still refuse old data.
+//
+// Invariants:
+//   - Nothing is written to a path that does not lead to its disk.
+//   - A new store begins only if no directory has a layout.
+//   - No call waits long for a disk, and at most two calls are stuck in each.
+package diskset
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
+	"weed/internal/security/secret"
+)
+
+const (
+	// FileName is the name of the layout on each disk.
+	FileName = ".weed.machine"
+	// SecretName is the name of a generated secret on each disk.
+	SecretName = "cluster.secret"
+
+	version = 1
+	// maxLeft bounds Layout.Left, because a disk may never come back.
+	maxLeft = 32
+)
+
+// Layout is what a machine remembers.
+type Layout struct {
+	Machine  string `json:"machine"` // its name, which never changes
+	Revision uint64 `json:"revision"`
+	Disks    []Disk `json:"disks"`
+	Seats    []Seat `json:"seats"`
+	// Left are the directories that seats had before. They are deleted when the seats have caught up.
+	Left []Seat `json:"left,omitempty"`
+	// Pending is set until every disk has the first layout, and is split from its former server. No server starts before that.
+	Pending bool `json:"pending,omitempty"`
+	// Clustered says that a majority needs other machines.
+	Clustered bool `json:"clustered,omitempty"`
+}
+
+// Disk is what a machine remembers of one disk.
+type Disk struct {
+	ID     string `json:"id"`
+	Path   string `json:"path"`             // where it was seen last
+	Mount  string `json:"mount,omitempty"`  // the mount point that it was stored below
+	Server string `json:"server,omitempty"` // the id of its volume server, once that is known
+}
+
+// unmounted reports whether a directory is on the file system above the disk's mount point.
+func (d *Disk) unmounted(f *finding) bool {
+	return (&roster.Entry{Mount: d.Mount}).Unmounted(f.Finding)
+}
+
+// A Seat is a master together with a member of the metadata group. Its address stays when it moves to another disk.
+type Seat struct {
+	Name string `json:"name"`
+	Disk string `json:"disk,omitempty"` // stays until the seat has moved, also if that disk was replaced: it may come back
+	// Dir is the directory on that disk with "master" and "filer". Each move gets a new one, so a seat never finds what it has left behind.
+	Dir string `json:"dir,omitempty"`
+}
+
+// ConvertedDir is the Dir of a seat whose state is from the time with -dir.
+const ConvertedDir = "."
+
+func newName() string { return strings.ToLower(rand.Text()[:8]) }
+
+func (l *Layout) disk(id string) *Disk {
+	if i := slices.IndexFunc(l.Disks, func(d Disk) bool { return d.ID == id }); i >= 0 {
+		return &l.Disks[i]
+	}
+	return nil
+}
+
+// move gives a seat an empty directory on a disk.
+func (l *Layout) move(seat int, disk string) {
+	s := &l.Seats[seat]
+	if s.Disk != "" {
+		l.Left = append(l.Left[max(len(l.Left)-maxLeft+1, 0):], *s)
+	}
+	s.Disk, s.Dir = disk, "member-"+newName()
+}
+
+// file is the content of FileName. The layout is kept as text, because the checksum covers those bytes.
+type file struct {
+	Version int             `json:"version"`
+	Disk    string          `json:"disk"`
+	CRC     uint32          `json:"crc"`
+	Text    json.RawMessage `json:"layout"`
+
+	layout Layout
+}
+
+func (f *file) sum() uint32 { return crc32.ChecksumIEEE(append([]byte(f.Disk), f.Text...)) }
+
+func encode(l *Layout, disk string) []byte {
+	f := file{Version: version, Disk: disk}
+	f.Text, _ = json.Marshal(l) // it has only strings, numbers and booleans
+	f.CRC = f.sum()
+	text, _ := json.Marshal(f)
+	return append(text, '\n')
+}
+
+var errDamaged = errors.New(FileName + " is damaged")
+
+func decode(text []byte) (*file, error) {
+	var f file
+	if json.Unmarshal(text, &f) != nil {
+		return nil, errDamaged
+	}
+	if f.Version > version {
+		return nil, fmt.Errorf("%s %w", FileName, roster.ErrNewer)
+	}
+	if f.CRC != f.sum() || json.Unmarshal(f.Text, &f.layout) != nil || f.Disk == "" || f.layout.Machine == "" || len(f.layout.Seats) == 0 {
+		return nil, errDamaged
+	}
+	for _, s := range slices.Concat(f.layout.Seats, f.layout.Left) { // a seat's directory is deleted in the end
+		if s.Disk != "" && s.Dir != ConvertedDir && (!strings.HasPrefix(s.Dir, "member-") || filepath.Base(s.Dir) != s.Dir) {
+			return nil, errDamaged
+		}
+	}
+	return &f, nil
+}
+
+// readFile returns nil if a directory has no layout.
+func readFile(dir string) (*file, error) {
+	text, err := os.ReadFile(filepath.Join(dir, FileName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return decode(text)
+}
+
+// Check returns an error unless a path leads to the disk with an id.
+func Check(dir, id string) error {
+	f, err := readFile(dir)
+	if err == nil && (f == nil || f.Disk != id) {
+		return fmt.Errorf("%s: %w", dir, errGone)
+	}
+	return err
+}
+
+// A finding is what a look at a directory has found.
+type finding struct {
+	roster.Finding
+	file    *file // nil if there is none, or if it is damaged
+	damaged bool
+	secret  *secret.Secret // nil if there is none that can be read
+	devices []string
+}
+
+// isEmpty reports whether no server has had the directory.
+func (f *finding) isEmpty() bool { return f.file == nil && !f.damaged && !f.Used && !f.State }
+
+func look(dir string) (f finding) {
+	if f.Finding = roster.Look(vfs.OS, dir); f.Err != nil {
+		return f
+	}
+	if f.file, f.Err = readFile(dir); errors.Is(f.Err, errDamaged) {
+		f.damaged, f.Err = true, nil
+	}
+	f.secret, _ = secret.Read(filepath.Join(dir, SecretName)) // the other disks have it too
+	f.devices = devicesOf(dir, f.Mount)
+	return f
+}
+
+// write stores the layout and the secret, which may be nil. Unless adopt is set, the path must lead to the disk already.
+func write(dir, id string, content []byte, s *secret.Secret, adopt bool) error {
+	var err error
+	if !adopt {
+		err = Check(dir, id)
+	} else if err = os.MkdirAll(dir, 0o755); err == nil {
+		err = vfs.OS.SyncDir(filepath.Dir(dir))
+	}
+	if err == nil {
+		err = vfs.Replace(vfs.OS, filepath.Join(dir, FileName), 0o644, content)
+	}
+	if err != nil || s == nil {
+		return err
+	}
+	name, text := filepath.Join(dir, SecretName), []byte(s.Text()+"\n")
+	if old, _ := os.ReadFile(name); bytes.Equal(old, text) {
+		return nil
+	}
+	return vfs.Replace(vfs.OS, name, 0o600, text)
+}

@@ -1,0 +1,82 @@
+package diskset
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestExpand(t *testing.T) {
+	for list, want := range map[string]string{
+		"/a,/b/":                "/a /b",
+		"/mnt/d{1...3}/weed,/x": "/mnt/d1/weed /mnt/d2/weed /mnt/d3/weed /x",
+		"/d{08...11}":           "/d08 /d09 /d10 /d11",
+		"/d{9...10}":            "/d9 /d10",
+		"/sd{b...c}{1...2}":     "/sdb1 /sdb2 /sdc1 /sdc2",
+		"/{plain}":              "/{plain}",
+		"/d{1..4}":              "three dots",
+		"/d{4...1}":             "is empty",
+		"/d{a...4}":             "two numbers or two letters",
+		"/d{1...999999999}":     "more than 128",
+		"/{1...99}/{1...99}":    "more than 128",
+		"/d{1...2},/d2":         "twice",
+		"/d,/d/e":               "inside the other",
+	} {
+		paths, err := Expand(strings.Split(list, ","))
+		if strings.HasPrefix(want, "/") && strings.Join(paths, " ") != want || !strings.HasPrefix(want, "/") && !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %q, %v, want %s", list, paths, err, want)
+		}
+	}
+}
+
+func TestEachNumberOfARangeIsThere(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 50 {
+		from, count := random.IntN(2000), 1+random.IntN(MaxDisks)
+		paths, err := Expand([]string{fmt.Sprintf("/d{%d...%d}", from, from+count-1)})
+		if k := random.IntN(count); err != nil || len(paths) != count || paths[k] != fmt.Sprint("/d", from+k) {
+			t.Fatalf("%d from %d: %q, %v", count, from, paths, err)
+		}
+	}
+}
+
+func FuzzExpand(f *testing.F) {
+	f.Add("/mnt/d{01...4}/{a...c}")
+	f.Fuzz(func(t *testing.T, item string) {
+		paths, err := Expand([]string{item})
+		if again, _ := Expand(paths); err == nil && (len(paths) > MaxDisks || !slices.Equal(again, paths)) {
+			t.Errorf("%q, and then %q", paths, again)
+		}
+	})
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add(encode(&Layout{Machine: "m", Seats: []Seat{{Name: "a", Disk: "d", Dir: "member-a"}}}, "d"))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if got, err := decode(text); err == nil && len(got.layout.Seats) == 0 {
+			t.Error("a layout without seats was accepted")
+		}
+	})
+}
+
+// A volume of LVM on two partitions is lost with either drive.
+func TestDrivesBelow(t *testing.T) {
+	sys := t.TempDir()
+	for _, name := range []string{"sda/sda1/partition", "sdb/sdb2/partition", "dm-0/slaves"} {
+		if err := os.MkdirAll(filepath.Join(sys, name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, partition := range []string{"sda/sda1", "sdb/sdb2"} {
+		if err := os.Symlink(filepath.Join(sys, partition), filepath.Join(sys, "dm-0/slaves", filepath.Base(partition))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := drivesBelow(filepath.Join(sys, "dm-0")); !slices.Equal(got, []string{"the device sda", "the device sdb"}) {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,349 @@
+package diskset
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/disk"
+	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
+	"weed/internal/security/secret"
+	"weed/storage"
+)
+
+// patience is how long a look or a write may take before the disk counts as hung for that call.
+const patience = 2 * disk.HungAfter
+
+// Config says which disks a machine has.
+type Config struct {
+	Paths []string // from Expand
+	// SameDevice counts directories on one device as separate disks.
+	SameDevice bool
+	Log        *slog.Logger
+}
+
+// Set is the disks of a machine. One goroutine at a time may use it.
+type Set struct {
+	Layout
+	cfg    Config
+	places []*place
+	found  []finding
+	// secret is stored on every disk; nil if the operator keeps the secret elsewhere.
+	secret *secret.Secret
+	saved  []byte // the layout of the current revision
+}
+
+// place is one path of the list.
+type place struct {
+	verdict
+	path     string
+	revision uint64      // of the layout that it has
+	busy     atomic.Bool // a look or a write has not returned
+
+	watch     *disk.Watch // nil while the path must not be used
+	stopWatch context.CancelFunc
+	usage     atomic.Pointer[vfs.Usage]
+	brokenAt  time.Time // zero while it works
+}
+
+func placesAt(paths []string) (places []*place) {
+	for _, path := range paths {
+		places = append(places, &place{path: path})
+	}
+	return places
+}
+
+// Survey looks at the disks, and changes nothing. The set has no Machine if no disk has a layout.
+func Survey(cfg Config) (*Set, error) {
+	s := &Set{cfg: cfg, places: placesAt(cfg.Paths)}
+	s.survey()
+	for _, f := range s.found {
+		if errors.Is(f.Err, roster.ErrNewer) {
+			return nil, fmt.Errorf("%s: %w", f.Path, f.Err)
+		}
+	}
+	l, err := latest(s.found)
+	if l == nil {
+		return s, err
+	}
+	s.Layout, s.saved = *l, encode(l, "")
+	s.Disks, s.Seats, s.Left = slices.Clone(l.Disks), slices.Clone(l.Seats), slices.Clone(l.Left)
+	s.take(s.match(s.found, func(_ int, unmounted *Disk) bool { return s.Pending && unmounted == nil }))
+	return s, nil
+}
+
+// HasLayout returns a directory that is a disk of a machine, or "".
+func HasLayout(dirs []string) string {
+	has := onEach(placesAt(dirs), disk.HungAfter, false, func(p *place) bool {
+		f, err := readFile(p.path)
+		return f != nil || errors.Is(err, errDamaged) || errors.Is(err, roster.ErrNewer)
+	})
+	if i := slices.Index(has, true); i >= 0 {
+		return dirs[i]
+	}
+	return ""
+}
+
+// onEach calls do for all places at once. A place whose call does not return in time, or is still stuck in an earlier one, gets hung.
+func onEach[T any](places []*place, within time.Duration, hung T, do func(*place) T) []T {
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	results := slices.Repeat([]T{hung}, len(places))
+	for i, p := range places {
+		if p.busy.CompareAndSwap(false, true) {
+			calls.Go(func() {
+				defer p.busy.Store(false)
+				result := do(p)
+				mu.Lock()
+				defer mu.Unlock()
+				results[i] = result
+			})
+		}
+	}
+	done := make(chan struct{})
+	go func() {
+		calls.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-time.After(within):
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	return slices.Clone(results)
+}
+
+func (s *Set) survey() {
+	s.found = onEach(s.places, patience, finding{Finding: roster.Finding{Err: disk.ErrHung}}, func(p *place) finding { return look(p.path) })
+	for i, p := range s.places {
+		s.found[i].Path = p.path
+	}
+}
+
+// take gives each place its verdict.
+func (s *Set) take(verdicts []verdict) {
+	for i, p := range s.places {
+		if v := verdicts[i]; v.disk != p.disk || v.err != nil || v.adopt {
+			p.unwatch()
+		}
+		if p.verdict, p.revision = verdicts[i], 0; s.found[i].file != nil {
+			p.revision = s.found[i].file.layout.Revision
+		}
+	}
+}
+
+func (p *place) unwatch() {
+	if p.watch != nil {
+		p.stopWatch()
+		p.watch = nil
+	}
+}
+
+// Secret returns the secret of the disk with the latest layout, or nil if no disk has one.
+func (s *Set) Secret() (found *secret.Secret) {
+	var revision uint64
+	for i, p := range s.places {
+		if own := s.found[i].secret; own != nil && p.err == nil && (found == nil || p.revision > revision) {
+			found, revision = own, p.revision
+		}
+	}
+	return found
+}
+
+// Open takes the empty directories as new disks, and begins to watch the disks. own is the secret to keep on each disk, or nil.
+func (s *Set) Open(ctx context.Context, own *secret.Secret) error {
+	s.secret = own
+	s.take(s.match(s.found, func(i int, unmounted *Disk) bool { return unmounted == nil }))
+	if err := s.checkApart(); err != nil {
+		return err
+	}
+	for _, p := range s.places {
+		if p.adopt {
+			s.cfg.Log.Warn("a directory is used as a new disk", "directory", p.path)
+		}
+	}
+	s.Save(ctx)
+	return nil
+}
+
+func (s *Set) checkApart() error {
+	if s.cfg.SameDevice {
+		return nil
+	}
+	return checkApart(s.found, func(i int) bool { return s.places[i].err == nil })
+}
+
+// Close ends the watches. It waits for no disk.
+func (s *Set) Close() {
+	for _, p := range s.places {
+		p.unwatch()
+	}
+}
+
+// Refresh looks for disks that have left or come back.
+func (s *Set) Refresh(ctx context.Context) {
+	for i, p := range s.places {
+		if broken := s.Status(i).State.Broken(); !broken {
+			p.brokenAt = time.Time{}
+		} else if p.brokenAt.IsZero() {
+			p.brokenAt = time.Now()
+		}
+	}
+	// A look lists the directory, which costs too much to do it all the time.
+	if !slices.ContainsFunc(s.places, func(p *place) bool { return !p.brokenAt.IsZero() || s.disk(p.disk).Server == "" }) {
+		s.Save(ctx)
+		return
+	}
+	s.survey()
+	s.take(s.match(s.found, func(int, *Disk) bool { return false }))
+	s.Save(ctx)
+}
+
+// Save writes the layout to the disks that lack it, and returns the error of each. A disk that fails keeps an older revision.
+func (s *Set) Save(ctx context.Context) []error {
+	if !bytes.Equal(encode(&s.Layout, ""), s.saved) {
+		s.Revision++
+		s.saved = encode(&s.Layout, "")
+	}
+	var due []*place
+	writes := map[*place]func() error{}
+	errs := make([]error, len(s.places))
+	for i, p := range s.places {
+		lacksSecret := s.secret != nil && s.found[i].secret == nil
+		if errs[i] = p.err; p.err != nil || p.revision == s.Revision && !lacksSecret {
+			continue
+		}
+		if p.watch != nil && !p.watch.Status().State.Writable() {
+			errs[i] = errors.New(p.watch.Status().Reason)
+			continue
+		}
+		id, adopt, content, own := p.disk, p.adopt, encode(&s.Layout, p.disk), s.secret
+		due, writes[p] = append(due, p), func() error { return write(p.path, id, content, own, adopt) }
+	}
+	for k, err := range onEach(due, patience, disk.ErrHung, func(p *place) error { return writes[p]() }) {
+		p := due[k]
+		i := slices.Index(s.places, p)
+		if errs[i] = err; err == nil {
+			p.revision, p.adopt, s.found[i].secret = s.Revision, false, s.secret
+		} else if p.adopt {
+			p.err = err
+		}
+	}
+	for _, p := range s.places {
+		if p.watch == nil && p.err == nil {
+			p.startWatch(ctx)
+		}
+	}
+	return errs
+}
+
+func (p *place) startWatch(ctx context.Context) {
+	id, probe := p.disk, disk.Probe(vfs.OS, p.path, FileName)
+	p.watch = disk.NewWatch(disk.Config{Progress: disk.DeviceProgress(p.path), Probe: func() error {
+		if err := Check(p.path, id); err != nil {
+			return err
+		}
+		usage, full := disk.CheckSpace(vfs.OS, p.path)
+		p.usage.Store(&usage)
+		return errors.Join(probe(), full)
+	}})
+	ctx, p.stopWatch = context.WithCancel(ctx)
+	go p.watch.Run(ctx) // it ends with its context, and nobody may wait for a disk that hangs
+}
+
+// At returns the id of the disk at the path with an ordinal, or "" if no server may start there.
+func (s *Set) At(i int) string {
+	if p := s.places[i]; p.err == nil {
+		return p.disk
+	}
+	return ""
+}
+
+// ServerAt returns the id of the volume server whose disk is at the path with an ordinal, or "" if that is not known.
+func (s *Set) ServerAt(i int) string {
+	if d := s.disk(s.At(i)); d != nil {
+		return d.Server
+	}
+	return ""
+}
+
+// Ordinal returns the path at which a disk is or was last, or -1 if it is not in the list.
+func (s *Set) Ordinal(id string) int {
+	return slices.IndexFunc(s.places, func(p *place) bool { return id != "" && p.disk == id })
+}
+
+// Status returns the state of the disk at the path with an ordinal.
+func (s *Set) Status(i int) disk.Status {
+	switch p := s.places[i]; {
+	case p.err != nil && disk.ProbeState(p.err).Broken():
+		return disk.Status{State: disk.ProbeState(p.err), Reason: p.err.Error()}
+	case p.err != nil: // such as a new disk that is full
+		return disk.Status{State: disk.Failed, Reason: p.err.Error()}
+	case p.watch == nil:
+		return disk.Status{State: disk.OK}
+	default:
+		return p.watch.Status()
+	}
+}
+
+// Removed returns the disks that are no longer in the list.
+func (s *Set) Removed() []Disk {
+	return slices.DeleteFunc(slices.Clone(s.Disks), func(d Disk) bool { return s.Ordinal(d.ID) >= 0 })
+}
+
+// Replace takes the empty directory at the path with an ordinal as a new disk. With force it may be a bare mount point.
+func (s *Set) Replace(ctx context.Context, i int, force bool) error {
+	s.survey()
+	f := &s.found[i]
+	var refusal error
+	s.take(s.match(s.found, func(k int, unmounted *Disk) bool {
+		switch {
+		case k != i:
+			return false
+		case unmounted != nil && !force:
+			refusal = fmt.Errorf("nothing is mounted at %s, so data would fill the file system of %s: mount the new disk, or add -force", unmounted.Mount, f.Mount)
+		case !s.cfg.SameDevice:
+			refusal = checkApart(s.found, func(k int) bool { return k == i || s.places[k].err == nil })
+		}
+		return refusal == nil
+	}))
+	if err := s.Save(ctx)[i]; refusal == nil && err != nil {
+		return fmt.Errorf("%s can't be used: %w", f.Path, err)
+	}
+	return refusal
+}
+
+// Forget gives up a disk that is not there.
+func (s *Set) Forget(ctx context.Context, id string) {
+	if i := s.Ordinal(id); i >= 0 {
+		s.places[i].disk = ""
+	}
+	s.forget(id)
+	s.Save(ctx)
+}
+
+// InUse reports whether other processes have all disks that are there. One disk may be held by a process that is stuck in it.
+func (s *Set) InUse() bool {
+	there := slices.DeleteFunc(slices.Clone(s.places), func(p *place) bool { return p.err != nil })
+	// The children of a server that was killed need a moment to end.
+	for end := time.Now().Add(2 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+		locked := onEach(there, time.Second, false, func(p *place) bool {
+			lock, err := storage.LockDirectory(vfs.OS, p.path)
+			if err == nil {
+				_ = lock.Close() // it holds no data
+			}
+			return errors.Is(err, vfs.ErrLocked)
+		})
+		if all := len(locked) > 0 && !slices.Contains(locked, false); !all || time.Now().After(end) {
+			return all
+		}
+	}
+}

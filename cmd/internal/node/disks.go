@@ -1,0 +1,308 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/child"
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/consul"
+	"weed/cmd/internal/diskset"
+	"weed/filer"
+	"weed/internal/disk/vfs"
+	"weed/internal/http/httpx"
+	"weed/internal/meta/group"
+	"weed/internal/ops/backup"
+	"weed/internal/security/secret"
+	"weed/master"
+	"weed/shell"
+	"weed/takeover/view"
+	"weed/volume"
+)
+
+const (
+	sameDeviceFlag = "disks.sameDevice"
+	// loneSeats is the number of masters, and of copies of the metadata, on a machine without peers.
+	loneSeats = 3
+)
+
+// disksFlags make each directory of `weed server` a failure domain.
+type disksFlags struct {
+	list       string
+	sameDevice bool
+}
+
+func (f *disksFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.list, "disks", "", "Instead of -dir: a comma `list` of directories on separate disks, of which any one may fail. It takes ranges such as "+
+		"'/mnt/d{1...4}'. One machine needs three disks or more. The flag changes the default replication to 001.")
+	flags.BoolVar(&f.sameDevice, sameDeviceFlag, false, "Count directories of -disks as separate disks although they are on one device. Only for trials and "+
+		"tests: the loss of that device loses data.")
+}
+
+func (f *disksFlags) isSet() bool { return f.list != "" }
+
+// checkWithout is for a start with -dir.
+func (f *disksFlags) checkWithout(dirs []string) error {
+	if f.sameDevice {
+		return errors.New("-" + sameDeviceFlag + " needs -disks")
+	}
+	if dir := diskset.HasLayout(dirs); dir != "" {
+		return fmt.Errorf("-dir: %s is one disk of a store that was started with -disks: give -disks with all its disks", dir)
+	}
+	return nil
+}
+
+// A diskPlan is what the flags of a machine with -disks mean. The first process and each of its children work out the same plan.
+type diskPlan struct {
+	node
+	flags    *serverFlags
+	paths    []string
+	master   master.Config // with the addresses of -master.port and -peers
+	peers    []string      // the masters of -peers, this machine's first
+	volume   volume.Config // with all directories, and the addresses of the first
+	filer    filer.Config
+	gateway  *gateway
+	schedule *backup.Schedule
+}
+
+func (f *serverFlags) planDisks(cmd *cobra.Command, paths []string) (*diskPlan, error) {
+	p := &diskPlan{flags: f, paths: paths}
+	var errs [8]error
+	p.node, errs[0] = f.common.parse("master", "volume", "filer")
+	p.master, errs[1] = f.masters.config(p.node)
+	p.peers, errs[2] = f.peers.forMaster(cmd.Context(), p.node, &p.master)
+	p.volume, errs[3] = f.volumes.config(p.node, strings.Join(paths, ","), p.peers)
+	p.filer, errs[4] = f.filers.config(p.node, p.peers)
+	p.gateway, errs[5] = f.s3.parse(p.node)
+	p.schedule, errs[6] = f.backups.schedule(cmd.Flags(), paths...)
+	if f.isFiler || f.s3.on {
+		errs[7] = f.stores.check()
+	}
+	return p, errors.Join(errs[:]...)
+}
+
+func (p *diskPlan) isLone() bool { return len(p.master.Peers) == 0 }
+
+// seatPort returns the port of a seat. The seats of a lone machine follow -master.port, so that this port outlives each of them.
+func (p *diskPlan) seatPort(seat int) int {
+	if seat == 0 && !p.isLone() {
+		return p.flags.masters.port
+	}
+	return p.flags.masters.port + 1 + seat
+}
+
+// masters returns the addresses of all masters that a machine with so many seats knows of, its own first.
+func (p *diskPlan) masters(seats int) (all []string) {
+	for seat := range seats {
+		all = append(all, p.advertise(p.seatPort(seat)))
+	}
+	return append(all, p.peers[1:]...)
+}
+
+// volumeAt returns the configuration of the volume server of a disk, without its Guard and its Logger.
+func (p *diskPlan) volumeAt(i, seats int) volume.Config {
+	v, port := p.volume, p.flags.volumes.port+i
+	v.Dirs, v.Bind, v.URL, v.Masters = v.Dirs[i:i+1], p.listen(port), p.advertise(port), p.masters(seats)
+	v.FS = view.FS{FS: vfs.OS, Dirs: p.paths[i : i+1]}
+	if host, public, err := net.SplitHostPort(v.PublicURL); err == nil {
+		first, _ := strconv.Atoi(public) // the flag was checked
+		v.PublicURL = net.JoinHostPort(host, strconv.Itoa(first+i))
+	}
+	return v
+}
+
+// checkFlags refuses what does not go together with -disks.
+func (f *serverFlags) checkFlags(flags *pflag.FlagSet, paths []string) error {
+	for _, name := range []string{"master.mdir", "filer.dir", "volume.dir.idx", "volume.machine", newStateFlag} {
+		if flags.Changed(name) {
+			return fmt.Errorf("-%s does not go together with -disks, which chooses the place of everything: leave it out", name)
+		}
+	}
+	switch alone := !f.peers.isSet(); {
+	case alone && len(paths) < loneSeats:
+		return fmt.Errorf("-disks: one machine needs %d disks to survive the loss of one, and the list has %d: add disks, or give -dir and make backups, "+
+			"or use three machines with -peers", loneSeats, len(paths))
+	case len(paths) < 2:
+		return errors.New("-disks: the list has only one directory: give it to -dir")
+	case !alone && len(cli.SplitList(f.peers.text)) == 1:
+		return errors.New("-peers has only one machine: leave the flag out, and -disks keeps three copies of the metadata on this machine")
+	}
+	// The package and the image set -dir. It may only be ignored if nothing would be missed.
+	for _, dir := range cli.SplitList(f.dirs) {
+		abs, _ := filepath.Abs(dir) // it is only compared
+		if flags.Changed("dir") && !slices.Contains(paths, abs) && holdsData(dir) {
+			return fmt.Errorf("-dir: %s holds a store, and -disks does not list it: add it to -disks to convert that store, or leave -dir out", dir)
+		}
+	}
+	return nil
+}
+
+func holdsData(dir string) bool {
+	names, _ := group.HoldsNames(filepath.Join(dir, "filer")) // a store that can't be read has volumes too, as a rule
+	return names || machine{dirs: []string{dir}}.hasVolumes()
+}
+
+// checkCopies refuses a replication that a lone machine could not write any more after it has lost a disk.
+func (p *diskPlan) checkCopies() error {
+	wanted := p.master.DefaultReplication
+	if need := int(wanted.Servers) + 2; p.isLone() && len(p.paths) < need {
+		return fmt.Errorf("-master.defaultReplication: %s needs %d disks, because a write needs all its copies after a disk is lost: add disks, or give 001", wanted, need)
+	}
+	return nil
+}
+
+// checkPorts tries the ports that no flag names. serve tries the others.
+func (p *diskPlan) checkPorts(flags *pflag.FlagSet, seats int) error {
+	users := map[int]string{}
+	flags.VisitAll(func(f *pflag.Flag) { users[PortOf(flags, f)] = "-" + f.Name })
+	try := func(flag string, first, count int) error {
+		need := fmt.Sprintf("-disks also needs the %d ports after -%s, up to %d", count, flag, first+count)
+		for port := first + 1; port <= first+count; port++ {
+			if other := users[port]; other != "" || port > 65535 {
+				return fmt.Errorf("%s: choose a port that is further from %s", need, max(other, "the last port"))
+			}
+			users[port] = "-" + flag
+			ln, err := httpx.Listen(p.listen(port))
+			if err != nil {
+				return fmt.Errorf("%s: %w", need, withPortFlag(err, flag))
+			}
+			_ = ln.Close() // nobody has connected
+		}
+		return nil
+	}
+	err := try("volume.port", p.flags.volumes.port, len(p.paths)-1)
+	if err == nil && seats > 1 {
+		err = try("master.port", p.flags.masters.port, seats)
+	}
+	return err
+}
+
+// shareMemory divides the limit of a container among the processes: half for the volume servers, and a quarter each for the seats and the first process.
+func (f *serverFlags) shareMemory() {
+	paths, _ := diskset.Expand(cli.SplitList(f.disks.list)) // runDisks reports it
+	limit := MemoryLimit()
+	f.volumes.fitMemory(limit / 2 / int64(max(len(paths), 1)))
+	f.common.memoryShare = limit / 4
+	if me, isChild := readPart(); isChild && me.Seat == nil {
+		f.common.memoryShare = limit / 2 / int64(max(len(paths), 1))
+	} else if isChild {
+		f.common.memoryShare /= int64(me.Seats)
+	}
+}
+
+// runDisks runs `weed server -disks`, or the part of it that this process is.
+func runDisks(cmd *cobra.Command, f *serverFlags) error {
+	paths, err := diskset.Expand(cli.SplitList(f.disks.list))
+	if err != nil {
+		return cli.BadValue("disks", err)
+	}
+	f.masters.mdir, f.stores.dir = "unused", "unused" // each seat has its own
+	if _, isChild := os.LookupEnv(child.Variable); isChild {
+		return runPart(cmd, f, paths)
+	}
+	if err := f.checkFlags(cmd.Flags(), paths); err != nil {
+		return err
+	}
+	set, err := diskset.Survey(diskset.Config{Paths: paths, SameDevice: f.disks.sameDevice, Log: cli.NewLogger()})
+	if err != nil {
+		return cli.BadValue("disks", err)
+	}
+	defer set.Close()
+	var own *secret.Secret // the disks keep it
+	if !f.common.secret.isGiven() {
+		// Not by the name of its file, which is read again and again, and whose disk may hang.
+		if own = set.Secret(); own != nil && f.peers.isSet() {
+			err = os.Setenv(secretVariable, own.Text())
+		}
+	}
+	p, planErr := f.planDisks(cmd, paths)
+	if err = errors.Join(err, planErr); err != nil {
+		return err
+	}
+	seats := max(len(set.Seats), 1)
+	if p.isLone() {
+		seats = loneSeats
+	}
+	if err := errors.Join(p.checkCopies(), p.checkPorts(cmd.Flags(), seats)); err != nil {
+		return err
+	}
+	f.common.skipDirs = cli.SplitList(f.dirs)
+	return serve(cmd, &f.common, f.common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+		if own, err = p.openDisks(ctx, set, seats, own, logger); errors.Is(err, diskset.ErrSameDevice) {
+			return fmt.Errorf("-disks: %w: check that all disks are mounted, and list one directory for each. For a trial, add -%s", err, sameDeviceFlag)
+		} else if err != nil {
+			return err
+		}
+		f.warnOfUnused(cmd.Flags(), logger)
+		return p.run(ctx, cmd, set, own, logger)
+	}, p.services(seats)...))
+}
+
+func (p *diskPlan) services(seats int) []consul.Service {
+	all := []consul.Service{{Name: "weed-master", Address: p.master.Address, Ready: "/readyz", TLS: p.tls["master"] != nil}}
+	for i := range p.paths {
+		all = append(all, volumeService(p.node, new(p.volumeAt(i, seats))))
+	}
+	if p.flags.isFiler {
+		all = append(all, filerService(p.node, p.flags.filers.port))
+	}
+	if p.flags.s3.on {
+		all = append(all, p.flags.s3.service(p.node))
+	}
+	return all
+}
+
+// run runs the children, and in this process the filer and the gateway. Neither needs a disk.
+func (p *diskPlan) run(ctx context.Context, cmd *cobra.Command, set *diskset.Set, own *secret.Secret, logger *slog.Logger) error {
+	f, g, masters := p.flags, p.gateway, p.masters(len(set.Seats))
+	if err := p.adopt(own); err != nil {
+		return err
+	}
+	if err := p.open(masters, g.keys, logger); err != nil {
+		return err
+	}
+	// The disk for the files of a first key. A converted store may have such a file beside its state.
+	first := max(set.Ordinal(set.Seats[0].Disk), 0)
+	for tries := len(p.paths); set.At(first) == "" && tries > 0; tries-- {
+		first = (first + 1) % len(p.paths)
+	}
+	s, err := newSupervisor(p, set, own, logger)
+	if err != nil {
+		return err
+	}
+	if !f.stores.isExternal() {
+		f.stores.group = &metadataGroup{trust: p.guard.Trust, cfg: group.Config{Peers: masters}}
+	}
+	if p.filer.Masters, p.filer.MastersReplication = masters, p.master.DefaultReplication.String(); p.isLone() {
+		p.console = p.master.Address
+	}
+	p.filer.MaxConns = httpx.DefaultMaxConns() / 2
+	g.alone, g.dir, g.cfg.MaxConns = !f.isFiler, p.paths[first], p.filer.MaxConns
+	g.secret = func() (*secret.Secret, error) { return p.guard.Trust.Secret(), nil }
+	if shell.IsTerminal() && !cli.LogsJSON() {
+		g.welcome = newWelcome(p.node, &p.master, new(p.volumeAt(first, len(set.Seats))), p.filer.Bind, g, g.dir)
+	}
+	return g.welcome.during(ctx, cmd.OutOrStdout(), func() error {
+		if !f.isFiler && !f.s3.on {
+			return s.run(ctx)
+		}
+		return runWithFiler(ctx, s.run, func(ctx context.Context) error {
+			return runFiler(ctx, p.node, p.filer, &f.stores, g, cmd.OutOrStdout(), logger)
+		})
+	})
+}
+
+// moveAfter is how long a disk is broken before its seat moves. A disk that is mounted late should not cost a copy of all metadata.
+func (p *diskPlan) moveAfter() time.Duration { return min(p.master.RepairDelay, 30*time.Second) }
