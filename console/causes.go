@@ -31,7 +31,7 @@ func diskFinding(server string, d *wire.Disk) finding {
 	f.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. "
 	switch {
 	case d.Use == wire.DiskRemoved:
-		f.Then = "Reason: " + d.Reason + ". Add its directory to -dir, or give it up with disk.forget in the shell."
+		f.Then = "Reason: " + d.Reason + ". Add its directory to -dir or -disks, or give it up with disk.forget in the shell."
 	case d.HoldsState: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
 		f.Then += "It holds the server's state. To replace it on a machine with -peers, stop the server, change the disk, and start the server: " +
 			"it fetches its state from the other machines. On a single machine, restore a backup."
@@ -92,6 +92,11 @@ func causesOf(servers []wire.ServerOverview) (all []cause) {
 			c, list := diskCause(s.Address, &d), &full
 			if d.IsBroken() {
 				list = &all
+			}
+			// A machine reports a disk on which no volume server runs.
+			if s.Role == wire.RoleMachine {
+				c.names = append(c.names, s.Address)
+				down[c.host] = slices.DeleteFunc(down[c.host], func(address string) bool { return address == s.Address })
 			}
 			// The other servers of a machine stop with the disk that holds their state.
 			if d.IsBroken() && d.HoldsState {

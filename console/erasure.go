@@ -98,7 +98,7 @@ func shardMargin(e *client.ErasureVolume) margin {
 		if spare -= lost; spare < 0 {
 			break
 		}
-		m.machines++
+		m.losses++
 	}
 	return m
 }

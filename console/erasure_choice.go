@@ -68,15 +68,17 @@ func fits(scheme erasure.Scheme, p blob.Placement, servers []wire.ServerOverview
 	if scheme.Parity < p.Copies()-1 || len(servers) < scheme.Shards() {
 		return false
 	}
-	centers, racks := map[string]int{}, map[string]int{}
+	centers, racks, machines := map[string]int{}, map[string]int{}, map[string]int{}
+	onMachine := func(s *wire.ServerOverview) string { return cmp.Or(s.Machine, s.Address) }
 	rackOf := func(s *wire.ServerOverview) string { return s.DataCenter + "\x00" + s.Rack }
 	left := slices.Clone(servers)
 	for range scheme.Shards() {
 		slices.SortFunc(left, func(a, b wire.ServerOverview) int {
-			return cmp.Or(centers[a.DataCenter]-centers[b.DataCenter], racks[rackOf(&a)]-racks[rackOf(&b)])
+			return cmp.Or(centers[a.DataCenter]-centers[b.DataCenter], racks[rackOf(&a)]-racks[rackOf(&b)], machines[onMachine(&a)]-machines[onMachine(&b)])
 		})
 		centers[left[0].DataCenter]++
 		racks[rackOf(&left[0])]++
+		machines[onMachine(&left[0])]++
 		left = left[1:]
 	}
 	worstLoss := func(shards map[string]int, places uint8) (lost int) {
@@ -86,5 +88,6 @@ func fits(scheme erasure.Scheme, p blob.Placement, servers []wire.ServerOverview
 		}
 		return lost
 	}
-	return max(worstLoss(centers, p.DataCenters), worstLoss(racks, p.DataCenters+p.Racks)) <= scheme.Parity
+	lostMachines := uint8(min(p.Copies(), len(machines)) - 1) // the copies of a single machine survive only its disks
+	return max(worstLoss(centers, p.DataCenters), worstLoss(racks, p.DataCenters+p.Racks), worstLoss(machines, lostMachines)) <= scheme.Parity
 }

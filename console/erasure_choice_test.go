@@ -29,4 +29,14 @@ func TestFittingSchemes(t *testing.T) {
 			t.Errorf("%s with %s: %s, want %s", c.servers, c.replication, got, c.want)
 		}
 	}
+	// Each letter is the machine of a disk.
+	for disks, want := range map[string]string{"aaaa": "[2+1 3+1 2+2]", "aabbcc": "[2+1 2+2 3+2 4+2 3+3]"} {
+		var servers []wire.ServerOverview
+		for i, machine := range disks {
+			servers = append(servers, wire.ServerOverview{Role: wire.RoleVolume, Address: fmt.Sprint(i), Machine: string(machine)})
+		}
+		if got := fmt.Sprint(fittingSchemes(servers, []client.Volume{{Primary: "0", Replication: "001"}})); got != want {
+			t.Errorf("%s: %s, want %s", disks, got, want)
+		}
+	}
 }

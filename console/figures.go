@@ -2,14 +2,10 @@ package console
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
-	"weed/client"
 	"weed/console/internal/traffic"
-	"weed/internal/blob"
 	"weed/internal/wire"
 )
 
@@ -53,102 +49,6 @@ func bucketFacts(counted *census) []fact {
 		bytes += ", and " + unlisted.qualify(size(unlisted.Bytes)).Text + " in old versions and open uploads"
 	}
 	return []fact{{"Buckets", buckets.qualify(number(len(counted.buckets))).Text, ""}, {"Objects", sum.qualify(number(sum.Objects)).Text, bytes}}
-}
-
-// A margin is how many machines may fail, and which part of the cluster sets that limit.
-type margin struct {
-	machines int
-	reason   string
-}
-
-// marginOf returns the number of machines that may fail at once, whichever they are, while all data stays readable.
-func marginOf(masters *client.ClusterStatus, o *wire.Overview, volumes []client.Volume, stores []wire.StoreStatus) margin {
-	var all []margin
-	for i := range volumes {
-		if len(volumes[i].Shards()) > 0 {
-			all = append(all, shardMargin(volumes[i].Erasure))
-		}
-	}
-	all = append(all, dataMargin(o, volumes), masterMargin(masters))
-	for _, s := range stores {
-		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
-			continue
-		}
-		m := margin{(s.Copies - 1) / 2, "The metadata is on " + several(s.Copies, "machine") + ", and needs a majority."}
-		if s.Copies == 1 {
-			m.reason = "The metadata has one copy."
-		} else if s.Degraded != "" {
-			m = margin{max(m.machines-1, 0), "A copy of the metadata is missing or behind."}
-		}
-		all = append(all, m)
-	}
-	return slices.MinFunc(all, func(a, b margin) int { return a.machines - b.machines })
-}
-
-func masterMargin(masters *client.ClusterStatus) margin {
-	voters, up, on := 0, 0, map[string]int{}
-	for _, m := range masters.Members {
-		if m.Voter {
-			if voters++; m.MissingSeconds == 0 && m.Trouble == "" {
-				up++
-				on[machineOf(m.Address)]++
-			}
-		}
-	}
-	m := margin{reason: fmt.Sprintf("%d of %s up. The cluster needs a majority.", up, several(voters, "master"))}
-	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
-		if up -= lost; up <= voters/2 {
-			break
-		}
-		m.machines++
-	}
-	return m
-}
-
-func dataMargin(o *wire.Overview, volumes []client.Volume) margin {
-	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
-	machines := map[string]bool{}
-	for _, address := range o.Running(wire.RoleVolume) {
-		machines[machineOf(address)] = true
-	}
-	copies := len(machines)
-	hasData := false
-	for i := range volumes {
-		v := &volumes[i]
-		if len(v.Copies) > 0 && v.Copies[0].FileCount == 0 {
-			continue
-		}
-		clear(machines)
-		for _, c := range v.Copies {
-			if !c.Stray {
-				machines[machineOf(c.Server)] = true
-			}
-		}
-		copies, hasData = min(copies, len(machines)), true
-	}
-	if !hasData {
-		copies = min(copies, fresh.Copies())
-	}
-	switch {
-	case o.OneCopy.Blobs > 0 || copies == 1: // the list of volumes may be cut short
-		return margin{0, "Some data is on one machine only."}
-	case copies == 0:
-		return margin{0, "Some data has no copy that is up."}
-	case o.Settling: // a copy that is catching up is listed, but can't replace another copy yet
-		return margin{copies - 2, "A copy of some data is missing or behind."}
-	}
-	return margin{copies - 1, "All data is on at least " + several(copies, "machine") + "."}
-}
-
-func (v *clusterVisit) marginFact(masters *client.ClusterStatus, o *wire.Overview) fact {
-	const name = "Machines that may fail"
-	volumes, err := v.volumes.get(v.asking)
-	stores, storesErr := v.cfg.Client.Stores(v.asking)
-	if err != nil || storesErr != nil {
-		return fact{name, "–", "The leader has not reported the copies."}
-	}
-	m := marginOf(masters, o, volumes, stores.Stores)
-	return fact{name, number(m.machines).Text, m.reason}
 }
 
 func duration(d time.Duration) string {

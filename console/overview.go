@@ -75,7 +75,7 @@ func (v *clusterVisit) showOverview() error {
 		v.Facts = append(v.Facts, bucketFacts(v.sizes.latest())...)
 		v.Traffic = trafficCharts(v.traffic.Read(v.asking, v.gateways, gateways))
 	}
-	v.Facts = append(v.Facts, v.marginFact(&masters, &o))
+	v.Facts = append(v.Facts, v.marginFacts(&masters, &o)...)
 	v.Cluster = []fact{
 		{"Masters", number(len(masters.Members)).Text, "Leader: " + masters.Leader},
 		{"Volume servers", number(up).Text, several(total(&o).Volumes, "volume")},

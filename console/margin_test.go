@@ -47,8 +47,49 @@ func TestMachinesThatMayFail(t *testing.T) {
 			three.o.Servers = append(three.o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: address})
 		}
 		c.change(&three)
-		if got := marginOf(&three.masters, &three.o, []client.Volume{three.volume}, []wire.StoreStatus{three.store}); got.machines != c.want {
+		if got := marginOf(&three.masters, &three.o, []client.Volume{three.volume}, []wire.StoreStatus{three.store}); got.losses != c.want {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestDisksThatMayFail(t *testing.T) {
+	type cluster struct {
+		masters client.ClusterStatus
+		o       wire.Overview
+		store   wire.StoreStatus
+	}
+	threeMachines := func(c *cluster) {
+		for i := range c.masters.Members {
+			c.masters.Members[i].Machine = c.masters.Members[i].Address
+		}
+		c.o.Survival.Machines = []int{0, 6}
+	}
+	for name, c := range map[string]struct {
+		change          func(*cluster)
+		disks, machines int
+		reason          string // of the disks
+	}{
+		"one machine":                     {func(*cluster) {}, 1, 0, "6 volumes would be lost with 2 disks."},
+		"no volumes yet":                  {func(c *cluster) { c.o.Survival = &wire.Survival{} }, 1, 0, "New data will be on 2 disks."},
+		"shards survive two disks":        {func(c *cluster) { c.o.Survival.Disks = []int{0, 0, 6} }, 1, 0, "3 of 3 masters up. The cluster needs a majority."},
+		"a converted volume":              {func(c *cluster) { c.o.Survival.Disks[0] = 1 }, 0, 0, "1 volume would be lost with one disk."},
+		"the metadata catches up":         {func(c *cluster) { c.store.Degraded = "x" }, 0, 0, "A copy of the metadata is missing or behind."},
+		"three machines":                  {threeMachines, 1, 1, "6 volumes would be lost with 2 disks."},
+		"copies are moved after a growth": {func(c *cluster) { threeMachines(c); c.o.Survival.Machines[0] = 1 }, 1, 0, "6 volumes would be lost with 2 disks."},
+		"voters are moved after a growth": {func(c *cluster) { c.o.Survival.Machines = []int{0, 6} }, 1, 0, "6 volumes would be lost with 2 disks."},
+	} {
+		one := cluster{o: wire.Overview{DefaultReplication: "001", Survival: &wire.Survival{Machines: []int{6}, Disks: []int{0, 6}}},
+			store: wire.StoreStatus{Copies: 3, UsedBy: []string{"127.0.0.1:1"}}}
+		for _, address := range []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"} {
+			one.masters.Members = append(one.masters.Members, client.Member{Address: address, Voter: true, Machine: "a"})
+			one.o.Servers = append(one.o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: address, Machine: "a"})
+		}
+		c.change(&one)
+		stores := []wire.StoreStatus{one.store}
+		disks, machines := diskMarginOf(&one.masters, &one.o, stores), marginOf(&one.masters, &one.o, nil, stores)
+		if disks != (margin{c.disks, c.reason}) || machines.losses != c.machines {
+			t.Errorf("%s: disks %+v, machines %+v", name, disks, machines)
 		}
 	}
 }

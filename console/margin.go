@@ -1,0 +1,160 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
+)
+
+// A margin is how many machines or disks may fail, and which part of the cluster sets that limit.
+type margin struct {
+	losses int
+	reason string
+}
+
+// marginOf returns the number of machines that may fail at once, whichever they are, while all data stays readable.
+func marginOf(masters *client.ClusterStatus, o *wire.Overview, volumes []client.Volume, stores []wire.StoreStatus) margin {
+	var all []margin
+	if o.Survival != nil { // the leader knows which servers share a machine
+		all = append(all, survivalMargin(o, o.Survival.Machines, "machine", func(s *wire.ServerOverview) string { return cmp.Or(s.Machine, s.Address) }))
+	} else {
+		for i := range volumes {
+			if len(volumes[i].Shards()) > 0 {
+				all = append(all, shardMargin(volumes[i].Erasure))
+			}
+		}
+		all = append(all, dataMargin(o, volumes))
+	}
+	all = append(all, masterMargin(masters, func(m *client.Member) string { return cmp.Or(m.Machine, machineOf(m.Address)) }))
+	return weakest(append(all, storeMargins(stores, "machine")...))
+}
+
+// diskMarginOf is marginOf for the disks of a cluster whose servers name their machines.
+func diskMarginOf(masters *client.ClusterStatus, o *wire.Overview, stores []wire.StoreStatus) margin {
+	return weakest(append([]margin{survivalMargin(o, o.Survival.Disks, "disk", func(s *wire.ServerOverview) string { return s.Address }),
+		masterMargin(masters, func(m *client.Member) string { return m.Address })}, storeMargins(stores, "disk")...))
+}
+
+func weakest(all []margin) margin {
+	return slices.MinFunc(all, func(a, b margin) int { return a.losses - b.losses })
+}
+
+// survivalMargin reads counts of wire.Survival. unit is what they count, and unitOf names that of a server.
+func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wire.ServerOverview) string) margin {
+	losses := slices.IndexFunc(counts, func(volumes int) bool { return volumes > 0 })
+	switch {
+	case o.Survival.Partial:
+		return margin{0, "The leader waits for the reports of volume servers."}
+	case o.Survival.Unreadable > 0:
+		return margin{0, "The data of " + several(o.Survival.Unreadable, "volume") + " can't be read now."}
+	case losses == 0:
+		return margin{0, several(counts[0], "volume") + " would be lost with one " + unit + "."}
+	case losses > 0:
+		return margin{losses, several(counts[losses], "volume") + " would be lost with " + several(losses+1, unit) + "."}
+	}
+	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
+	units := map[string]bool{}
+	for i := range o.Servers {
+		if s := &o.Servers[i]; s.Role == wire.RoleVolume && s.DownSince == 0 {
+			units[unitOf(s)] = true
+		}
+	}
+	copies := min(len(units), fresh.Copies())
+	return margin{max(copies-1, 0), "New data will be on " + several(copies, unit) + "."}
+}
+
+func storeMargins(stores []wire.StoreStatus, unit string) (all []margin) {
+	for _, s := range stores {
+		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
+			continue
+		}
+		m := margin{(s.Copies - 1) / 2, "The metadata is on " + several(s.Copies, unit) + ", and needs a majority."}
+		if s.Copies == 1 {
+			m.reason = "The metadata has one copy."
+		} else if s.Degraded != "" {
+			m = margin{max(m.losses-1, 0), "A copy of the metadata is missing or behind."}
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// masterMargin counts the units that unitOf names.
+func masterMargin(masters *client.ClusterStatus, unitOf func(*client.Member) string) margin {
+	voters, up, on := 0, 0, map[string]int{}
+	for _, m := range masters.Members {
+		if m.Voter {
+			if voters++; m.MissingSeconds == 0 && m.Trouble == "" {
+				up++
+				on[unitOf(&m)]++
+			}
+		}
+	}
+	m := margin{reason: fmt.Sprintf("%d of %s up. The cluster needs a majority.", up, several(voters, "master"))}
+	if len(on) < up {
+		m.reason = fmt.Sprintf("%d of %s up, on %s. The cluster needs a majority.", up, several(voters, "master"), several(len(on), "machine"))
+	}
+	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
+		if up -= lost; up <= voters/2 {
+			break
+		}
+		m.losses++
+	}
+	return m
+}
+
+func dataMargin(o *wire.Overview, volumes []client.Volume) margin {
+	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
+	machines := map[string]bool{}
+	for _, address := range o.Running(wire.RoleVolume) {
+		machines[machineOf(address)] = true
+	}
+	copies := len(machines)
+	hasData := false
+	for i := range volumes {
+		v := &volumes[i]
+		if len(v.Copies) > 0 && v.Copies[0].FileCount == 0 {
+			continue
+		}
+		clear(machines)
+		for _, c := range v.Copies {
+			if !c.Stray {
+				machines[machineOf(c.Server)] = true
+			}
+		}
+		copies, hasData = min(copies, len(machines)), true
+	}
+	if !hasData {
+		copies = min(copies, fresh.Copies())
+	}
+	switch {
+	case o.OneCopy.Blobs > 0 || copies == 1: // the list of volumes may be cut short
+		return margin{0, "Some data is on one machine only."}
+	case copies == 0:
+		return margin{0, "Some data has no copy that is up."}
+	case o.Settling: // a copy that is catching up is listed, but can't replace another copy yet
+		return margin{copies - 2, "A copy of some data is missing or behind."}
+	}
+	return margin{copies - 1, "All data is on at least " + several(copies, "machine") + "."}
+}
+
+func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overview) []fact {
+	const name = "Machines that may fail"
+	volumes, err := v.volumes.get(v.asking)
+	stores, storesErr := v.cfg.Client.Stores(v.asking)
+	if err != nil || storesErr != nil {
+		return []fact{{name, "–", "The leader has not reported the copies."}}
+	}
+	m := marginOf(masters, o, volumes, stores.Stores)
+	facts := []fact{{name, number(m.losses).Text, m.reason}}
+	if o.Survival != nil {
+		m = diskMarginOf(masters, o, stores.Stores)
+		facts = slices.Insert(facts, 0, fact{"Disks that may fail", number(m.losses).Text, m.reason})
+	}
+	return facts
+}
