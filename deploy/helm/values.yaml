@@ -11,8 +11,10 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The volume of each pod. Kubernetes can't change these values after the installation.
+# The volumes of each pod. Kubernetes can't change these values after the installation.
 persistence:
+  # With more than 1, any one volume may fail. A single pod needs 3 or more.
+  disks: 1
   size: 10Gi
   storageClass: ""
 

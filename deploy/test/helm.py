@@ -12,6 +12,7 @@ import os
 import pathlib
 import re
 import shutil
+import shutil
 import signal
 import subprocess
 import sys
@@ -139,6 +140,7 @@ class Pod:
             elif mount["name"] in secrets:
                 for key in objects["Secret", secrets[mount["name"]]]["data"]:
                     (directory / key).write_text(secret(objects, secrets[mount["name"]], key))
+        args = [arg.replace("-disks=/", f"-disks={root}/") for arg in args]  # each claim is named like its mount point
         assert os.path.isdir(self.env["TMPDIR"]), "backups and restores need a place for temporary files"
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(["unshare", "--pid", "--fork", "--mount-proc", WEED, *args],
@@ -217,7 +219,8 @@ def check_values():
     assert ("Secret", "weed") not in own and spec["containers"][0]["env"][1]["valueFrom"]["secretKeyRef"]["name"] == "own"
     assert own["PodDisruptionBudget", "weed"]["spec"]["maxUnavailable"] == 1
     user = {"name": "a", "actions": ["Read"]}
-    for values, why in [({"replicas": 2}, "3 and more"), ({"replica": 3}, "replica"), ({"buckets": ["A"]}, "buckets"),
+    for values, why in [({"replicas": 2}, "3 and more"), ({"replica": 3}, "replica"), ({"persistence": {"disks": 2}}, "3 disks"),
+                        ({"buckets": ["A"]}, "buckets"),
                         ({"ingress": {"enabled": True}}, "ingress.host"), ({"users": [user, user]}, "twice")]:
         done = helm(values, "template", "weed")
         assert done.returncode != 0 and why in done.stderr, (values, done.stderr)
@@ -265,6 +268,21 @@ def check_three_pods():
     get(three, running[0], "/photos/later")
 
 
+def check_disks():
+    print("one pod with four disks")
+    installed.clear()
+    four = render(VALUES | {"persistence": {"disks": 4}, "extraArgs": ["-disks.sameDevice"]})
+    pod = Pod(four, 0, "third")
+    all_ready([pod])
+    put(four, pod, "/photos/kept")
+    pod.stop()
+    shutil.rmtree(scratch / "third" / pod.name / "disk1")
+    pod = Pod(four, 0, "third")
+    all_ready([pod])
+    get(four, pod, "/photos/kept")
+    pod.stop()
+
+
 def main():
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     (scratch / "hosts").write_text("127.0.0.1 localhost\n")
@@ -278,6 +296,7 @@ def main():
         "clusters": [{"name": "mock", "cluster": {"server": f"http://127.0.0.1:{api.server_port}"}}]}))
     try:
         check_values()
+        check_disks()
         check_one_pod_and_upgrade()
         check_three_pods()
     except AssertionError:

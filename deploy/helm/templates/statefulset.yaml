@@ -1,3 +1,14 @@
+{{- $disks := int (.Values.persistence.disks | default 1) }}
+{{- if and (eq $disks 2) (eq (int .Values.replicas) 1) }}
+{{- fail "persistence.disks: a single pod needs 3 disks or more to survive the loss of one" }}
+{{- end }}
+{{- $claims := dict "data" "/data" }}
+{{- if gt $disks 1 }}
+{{- $claims = dict }}
+{{- range until $disks }}
+{{- $_ := set $claims (printf "disk%d" (add1 .)) (printf "/disk%d" (add1 .)) }}
+{{- end }}
+{{- end }}
 {{- $name := include "weed.name" . }}
 {{- $domain := include "weed.domain" . }}
 {{- $replicas := int .Values.replicas }}
@@ -51,7 +62,11 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - server
+            {{- if gt $disks 1 }}
+            - -disks=/disk{1...{{ $disks }}}
+            {{- else }}
             - -dir=/data
+            {{- end }}
             - -ip=$(POD_NAME).{{ $domain }}
             - -ip.bind=0.0.0.0
             {{- if gt $replicas 1 }}
@@ -100,7 +115,9 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
-            - {name: data, mountPath: /data}
+            {{- range $claim, $path := $claims }}
+            - {name: {{ $claim }}, mountPath: {{ $path }}}
+            {{- end }}
             - {name: identities, mountPath: /etc/weed, readOnly: true}
             - {name: tmp, mountPath: /tmp} # backups and restores sort the metadata there
       volumes:
@@ -108,12 +125,14 @@ spec:
         - name: identities
           secret: {secretName: {{ $name }}-identities}
   volumeClaimTemplates:
+    {{- range $claim, $path := $claims }}
     - metadata:
-        name: data
+        name: {{ $claim }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
+        {{- with $.Values.persistence.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: {storage: {{ quote .Values.persistence.size }}}
+          requests: {storage: {{ quote $.Values.persistence.size }}}
+    {{- end }}
