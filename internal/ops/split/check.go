@@ -30,7 +30,7 @@ func CheckCluster(ctx context.Context, c *client.Client) error {
 		return fmt.Errorf("ask which releases the servers run: %w", err)
 	}
 	var servers []wire.ServerOverview
-	masters := append(status.Peers, status.Leader) // all that the first release names
+	masters := append([]string{status.Leader}, status.Peers...) // all that the first release names
 	for _, m := range status.Members {
 		masters = append(masters, m.Address)
 	}
