@@ -268,8 +268,8 @@ func TestMovesWaitForAllMasters(t *testing.T) {
 
 func TestWhatMastersKnow(t *testing.T) {
 	f := start(t, nil)
-	if known := f.m.node.AskCommands(f.cfg.Address); known != state.LastKind {
-		t.Errorf("a master of this version knows %d commands, not %d", known, state.LastKind)
+	if known := f.m.node.AskCommands(f.cfg.Address); known != state.Kinds() {
+		t.Errorf("a master of this version knows %d commands, not %d", known, state.Kinds())
 	}
 	if known := f.m.node.AskCommands(f.volumeServer("", "", 1).url); known != 0 { // whoever does not know the question
 		t.Errorf("%d", known)

@@ -58,10 +58,11 @@ const (
 	kindPutMachineServer  kind = 20
 )
 
-// LastKind is how many kinds of commands this program knows: those from 1 on. SetPlaceKind is that of a SetPlace,
-// S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
+// Kinds returns how many kinds of commands this program knows: those from 1 on. It is no constant, because it grows with releases.
+func Kinds() int { return int(kindPutMachineServer) }
+
+// SetPlaceKind is the kind of a SetPlace, S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
-	LastKind     = int(kindPutMachineServer)
 	SetPlaceKind = int(kindSetPlace)
 	S3KeyKind    = int(kindRemoveS3Key)
 	// ChangePlacementsKind is the kind of ChangePlacements.
@@ -74,8 +75,13 @@ const (
 
 // KnownKinds is how many kinds of commands the second release knows.
 //
-// Deprecated: use LastKind.
+// Deprecated: use Kinds.
 const KnownKinds int = 16
+
+// LastKind is how many kinds of commands the third release knows.
+//
+// Deprecated: use Kinds.
+const LastKind int = 19
 
 // MaxKey is the last key of the sequence: some are left even when it was raised to blob.MaxKey. Keys above it are never
 // leased.

@@ -94,7 +94,7 @@
 // ErrExhausted, ErrNoServer, ErrServerInUse, ErrS3KeysChanged. Kinds 07 to 0a are for many volumes at once, each of which succeeds
 // or not by itself, once the command as a whole is sound: see Outcome. New records come as new kinds; a kind's
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
-// since one that does not would let the state of the others go on without its own: LastKind is what a master tells.
+// since one that does not would let the state of the others go on without its own: Kinds is what a master tells.
 // Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses. Kind 11 raises it to 3,
 // kinds 12 and 13 to 4, and kinds from 14 on to 5. See FormatOf.
 //

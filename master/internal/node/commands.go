@@ -36,7 +36,7 @@ func (n *Node) MastersLacking(kind int) (lacking []string) {
 func (k *knowledge) of(master string, ask func(master string) int) int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.kinds[master] < state.LastKind {
+	if k.kinds[master] < state.Kinds() {
 		if k.kinds == nil {
 			k.kinds = map[string]int{}
 		}

@@ -14,9 +14,9 @@ func TestMastersAreAskedUntilTheyKnowAll(t *testing.T) {
 			t.Error("forgotten")
 		}
 	}
-	k.of("a:1", func(string) int { asked++; return state.LastKind })
+	k.of("a:1", func(string) int { asked++; return state.Kinds() })
 	k.of("a:1", func(string) int { asked++; return 0 })
-	if asked != 4 || k.of("a:1", nil) != state.LastKind {
+	if asked != 4 || k.of("a:1", nil) != state.Kinds() {
 		t.Errorf("asked %d times", asked)
 	}
 }
