@@ -16,8 +16,8 @@ import (
 const benchDisks = 4
 
 // fourDisks compares one machine with four disks with MinIO on four directories of the same file system, in turns.
-func (b *bench) fourDisks() error {
-	ours, err := b.startDisks()
+func fourDisks(b *bench) error {
+	ours, err := startDisks(b)
 	if err != nil {
 		return err
 	}
@@ -26,9 +26,16 @@ func (b *bench) fourDisks() error {
 		return err
 	}
 	b.atMost("idle memory of all processes, per disk", float64(idle)/benchDisks/1e6, 25, "MB")
-	theirs, err := b.startMinIOOn(fmt.Sprintf("d{1...%d}", benchDisks))
+	theirs, err := b.startMinIO(fmt.Sprintf("d{1...%d}", benchDisks))
 	if err != nil {
 		return fmt.Errorf("MinIO: %w", err)
+	}
+	theirIdle, err := theirs.proportionalMemory()
+	if err != nil {
+		return err
+	}
+	for _, bytes := range []int64{idle, theirIdle} {
+		b.rows.add("memory after the start, in MB", float64(bytes)/1e6)
 	}
 	stores := []*gateway{ours, theirs}
 	for _, l := range objectLoads[:2] {
@@ -46,15 +53,16 @@ func (b *bench) fourDisks() error {
 				}
 			}
 		}
-		for what, rates := range map[string][2][]float64{"PUT": puts, "GET": gets} {
-			b.note(fmt.Sprintf("%ss of %s", what, l.name), median(rates[0]), "/s")
-			b.ratio(fmt.Sprintf("%ss of %s against MinIO", what, l.name), median(rates[0])/median(rates[1]), 3)
+		for i := range stores {
+			b.rows.add("PUTs / GETs of "+l.name+" per second", median(puts[i]), median(gets[i]))
 		}
+		b.ratio("PUTs of "+l.name+" per second, against MinIO", median(puts[0])/median(puts[1]), 3)
+		b.ratio("GETs of "+l.name+" per second, against MinIO", median(gets[0])/median(gets[1]), 3)
 	}
 	return nil
 }
 
-func (b *bench) startDisks() (*gateway, error) {
+func startDisks(b *bench) (*gateway, error) {
 	s3, err1 := freeAddr()
 	masters, _, err2 := freeport.ReserveRow(4)
 	volumes, _, err3 := freeport.ReserveRow(benchDisks)

@@ -81,7 +81,7 @@ var parts = []part{
 	{"cluster", (*bench).cpuOfCluster},
 	{"garage", (*bench).againstGarage},
 	{"stores", (*bench).againstStores},
-	{"disks", (*bench).fourDisks},
+	{"disks", fourDisks},
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},

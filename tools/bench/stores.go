@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -102,7 +103,7 @@ func (b *bench) startStores() ([]*gateway, error) {
 	for _, other := range []struct {
 		name, binary string
 		start        func() (*gateway, error)
-	}{{"MinIO", b.minio, b.startMinIO}, {"Garage", b.garage, b.startOneGarage}, {"SeaweedFS", b.seaweedfs, b.startSeaweedFS}} {
+	}{{"MinIO", b.minio, func() (*gateway, error) { return b.startMinIO("data") }}, {"Garage", b.garage, b.startOneGarage}, {"SeaweedFS", b.seaweedfs, b.startSeaweedFS}} {
 		if _, err := exec.LookPath(other.binary); err != nil {
 			fmt.Printf("  %s is left out: name its binary with a flag (conda-forge has it)\n", other.name)
 			continue
@@ -125,18 +126,19 @@ func (b *bench) startOneGarage() (*gateway, error) {
 	return nodes[0], nil
 }
 
-func (b *bench) startMinIO() (*gateway, error) { return b.startMinIOOn("data") }
-
-// startMinIOOn runs MinIO on some drives with its default durability. Its console, update check and call-home are off.
-// With MINIO_CI_CD it accepts several directories of one file system.
-func (b *bench) startMinIOOn(drives string) (*gateway, error) {
+// startMinIO runs MinIO on some drives with its default durability. Its console, update check and call-home are off.
+func (b *bench) startMinIO(drives string) (*gateway, error) {
 	dir, err1 := os.MkdirTemp(b.dir, "minio-")
 	addr, err2 := freeAddr()
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
+	ci := "MINIO_CI_CD="
+	if strings.Contains(drives, "...") { // then it accepts several directories of one file system
+		ci += "on"
+	}
 	return b.startWithBucket(addr, "HOME="+dir, "MINIO_ROOT_USER="+s3Key.AccessKey, "MINIO_ROOT_PASSWORD="+s3Key.Secret,
-		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_CI_CD=on",
+		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", ci,
 		b.minio, "server", "--quiet", "--address="+addr, filepath.Join(dir, drives))
 }
 
