@@ -36,6 +36,7 @@ fi
 part deb "$work/debian"
 part cluster "$work/debian"
 part filter "$work/debian"
+part disks "$work/debian"
 if [[ -n $last ]]; then
 	install -m 755 "$last" "$work/debian/opt/weed-6260e50"
 	part upgrade-last "$work/debian"
