@@ -41,7 +41,9 @@ func TestDirectoryThatWasLeftBehindNeverVotes(t *testing.T) {
 		moved.dir = oldDir
 		behind.start()
 		moved.start()
-		await(t, "lost elections", func() bool { return behind.log.count("entering candidate state") >= 4 || behind.IsLeader() || moved.IsLeader() })
+		await(t, "lost elections", func() bool {
+			return behind.log.count("entering candidate state") >= 4 || behind.IsLeader() || moved.IsLeader()
+		})
 		if behind.IsLeader() || moved.IsLeader() {
 			t.Fatal("a cluster without the acknowledged command elected a leader")
 		}

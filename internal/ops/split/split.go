@@ -27,12 +27,6 @@ func Split(dirs []string, keeper string) error {
 	return split(view.FS{FS: vfs.OS, Dirs: dirs}, dirs, keeper)
 }
 
-// IsDisk reports whether Split has marked a directory.
-func IsDisk(dir string) (bool, error) {
-	_, is, err := storage.IdentityOf(vfs.OS, dir)
-	return is, err
-}
-
 // directory is a directory that is not a disk yet.
 type directory struct {
 	path    string

@@ -21,7 +21,9 @@ type diskMachines struct{ *machines }
 
 func newDiskMachines(t *testing.T, n int) diskMachines {
 	t.Helper()
-	c := diskMachines{newMachines(t, n, func() testcluster.Place { return testcluster.Place{Addr: fmt.Sprint("127.0.0.1:", freeport.Ports(t, 4))} })}
+	c := diskMachines{newMachines(t, n, func() testcluster.Place {
+		return testcluster.Place{Addr: fmt.Sprint("127.0.0.1:", freeport.Ports(t, 4))}
+	})}
 	for _, m := range c.all {
 		m.volume = fmt.Sprint("127.0.0.1:", freeport.Ports(t, 4))
 	}
