@@ -55,7 +55,7 @@ func Start(part string, listener *net.TCPListener) (_ *Process, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer theirs.Close()
+	defer theirs.Close() //nolint:errcheck // it is a duplicate of a socket
 	p.command = &exec.Cmd{Path: program, Args: os.Args, Env: append(os.Environ(), Variable+"="+part), Stdout: os.Stdout, Stderr: os.Stderr,
 		ExtraFiles: []*os.File{theirs}}
 	if listener != nil {
@@ -63,7 +63,7 @@ func Start(part string, listener *net.TCPListener) (_ *Process, err error) {
 		if err != nil {
 			return nil, err
 		}
-		defer socket.Close()
+		defer socket.Close() //nolint:errcheck // it is a duplicate of a socket
 		p.command.ExtraFiles = append(p.command.ExtraFiles, socket)
 	}
 	if err := p.command.Start(); err != nil {
@@ -103,7 +103,7 @@ func (p *Process) connect() (*os.File, error) {
 
 func linkAt(descriptor int) (*net.UnixConn, error) {
 	f := os.NewFile(uintptr(descriptor), "link")
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // it is a duplicate of a socket
 	conn, err := net.FileConn(f)
 	if err != nil {
 		return nil, err

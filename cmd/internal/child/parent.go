@@ -57,7 +57,7 @@ func connectionIn(control []byte) net.Conn {
 		return nil
 	}
 	f := os.NewFile(uintptr(descriptors[0]), "passed")
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // it is a duplicate of a socket
 	conn, _ := net.FileConn(f) // nil after an error
 	return conn
 }
@@ -70,7 +70,7 @@ func (p *Parent) Say(word byte) {
 // Listen returns the socket that the parent has given to Start. It also yields the connections of Process.Pass.
 func (p *Parent) Listen() (net.Listener, error) {
 	f := os.NewFile(listenerFile, "listener")
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // it is a duplicate of a socket
 	own, err := net.FileListener(f)
 	if err != nil {
 		return nil, err

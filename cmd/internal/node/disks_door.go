@@ -34,7 +34,7 @@ func (d *door) offer(seats []doorSeat) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	kept := slices.DeleteFunc(slices.Clone(d.seats), func(s doorSeat) bool { return !slices.Contains(seats, s) })
-	d.seats = append(kept, slices.DeleteFunc(seats, func(s doorSeat) bool { return slices.Contains(kept, s) })...)
+	d.seats = slices.Concat(kept, slices.DeleteFunc(seats, func(s doorSeat) bool { return slices.Contains(kept, s) }))
 }
 
 func (d *door) candidates() []doorSeat {
