@@ -102,7 +102,11 @@ func (v *clusterVisit) showOverview() error {
 
 func masterFindings(s *client.ClusterStatus) (all []finding) {
 	if s.Leader == "" {
-		all = append(all, finding{Level: bad, What: "The masters have no leader.", Then: "Nothing new can be stored until a majority of the masters is up."})
+		f := finding{Level: bad, What: "The masters have no leader.", Then: "Nothing new can be stored until a majority of the masters is up."}
+		if slices.ContainsFunc(s.Members, func(m client.Member) bool { return m.Machine != "" }) {
+			f.Then += " If their disks are lost, bring those back. Empty disks do not help: see weed help recover."
+		}
+		all = append(all, f)
 	}
 	for _, m := range s.Members {
 		if m.MissingSeconds > 0 {

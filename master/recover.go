@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
+	"weed/master/internal/node"
 	"weed/master/internal/recovery"
 	"weed/master/state"
 	"weed/raftstore"
@@ -22,6 +23,8 @@ type Survivor struct {
 	Servers      int // volume servers
 	// ServerAddresses are where those servers were last.
 	ServerAddresses []string
+	// Copies lists the volumes of which each server has a copy, by the server's name.
+	Copies map[string][]blob.VolumeID
 	// KeyChanges counts the changes of S3 keys, users and policies. Sealed has the sealed part of each of these records.
 	KeyChanges uint64
 	Sealed     [][]byte
@@ -31,6 +34,14 @@ func survivorOf(found raftstore.Remains, machine *state.Machine) Survivor {
 	view, keys := machine.View(), machine.S3Keys()
 	s := Survivor{Remains: found, LastKey: machine.LastKey(), LastVolumeID: machine.LastVolumeID(), Volumes: view.VolumeCount(),
 		Servers: view.ServerCount(), KeyChanges: keys.Revision}
+	s.Copies = map[string][]blob.VolumeID{}
+	for v := range view.Volumes() {
+		for _, member := range v.Members {
+			if node.Served(v) {
+				s.Copies[string(member)] = append(s.Copies[string(member)], v.ID)
+			}
+		}
+	}
 	for server := range view.Servers() {
 		if address := machine.Places().AddressOf(server.ID); address != state.Nowhere {
 			s.ServerAddresses = append(s.ServerAddresses, address)

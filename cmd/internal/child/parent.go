@@ -57,7 +57,7 @@ func connectionIn(control []byte) net.Conn {
 		return nil
 	}
 	f := os.NewFile(uintptr(descriptors[0]), "passed")
-	defer f.Close() //nolint:errcheck // it is a duplicate of a socket
+	defer f.Close()            //nolint:errcheck // it is a duplicate of a socket
 	conn, _ := net.FileConn(f) // nil after an error
 	return conn
 }

@@ -30,6 +30,9 @@ func (s *Set) Former() (former Former, err error) {
 		if err := errors.Join(f.Err, s.places[i].err); err != nil {
 			return former, fmt.Errorf("the first start needs all disks, and %s can't be used: %w", f.Path, err)
 		}
+		if mount := bareMountPoint(s.found, i); mount != "" {
+			return former, fmt.Errorf("the first start needs all disks, and nothing is mounted at %s: mount its disk, or take %s out of the list", mount, f.Path)
+		}
 		if f.damaged {
 			return former, fmt.Errorf("%s: %w, and no other disk has that file: mount the other disks", f.Path, errDamaged)
 		}

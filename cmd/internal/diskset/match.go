@@ -4,9 +4,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"weed/internal/disk"
+	"weed/internal/disk/roster"
 )
 
 // absence is a disk.ErrMissing with its reason.
@@ -18,7 +21,7 @@ func (a absence) Is(target error) bool { return target == disk.ErrMissing }
 const (
 	errGone    absence = "its disk is not there"
 	errEmpty   absence = "an empty directory is at its path"
-	errForeign absence = "it has the files of another server: empty it to use it as a new disk"
+	errForeign absence = "it has the files of another server, which are left alone: take it out of the list, or mount an empty disk there"
 )
 
 // A verdict says which disk is at a path.
@@ -79,6 +82,9 @@ func (l *Layout) match(found []finding, accept func(i int, unmounted *Disk) bool
 		before := absent(func(d *Disk) bool { return d.Path == f.Path })
 		own := absent(func(d *Disk) bool { return d.Server != "" && d.Server == f.Server })
 		unmounted := absent(func(d *Disk) bool { return d.unmounted(f) })
+		if mount := bareMountPoint(found, i); unmounted == nil && mount != "" {
+			unmounted = &Disk{Mount: mount}
+		}
 		switch {
 		case v.err != nil:
 		case l.Pending && before != nil && !before.unmounted(f): // the first start was interrupted
@@ -108,6 +114,21 @@ func (l *Layout) match(found []finding, accept func(i int, unmounted *Disk) bool
 		}
 	}
 	return verdicts
+}
+
+// bareMountPoint returns where a disk should be mounted for an empty directory, or "". No layout may know the directory yet, so the
+// others tell: /mnt/d2 is a bare mount point if /mnt/d1 is on a mount of its own.
+func bareMountPoint(found []finding, i int) string {
+	f := &found[i]
+	parts := strings.Split(f.Path, "/")
+	for k := range found {
+		other := &found[k]
+		if f.isEmpty() && (&Disk{Mount: other.Mount}).unmounted(f) && roster.Within(f.Path, filepath.Dir(other.Mount)) &&
+			roster.Within(other.Path, other.Mount) && strings.Count(other.Path, "/") == len(parts)-1 {
+			return strings.Join(parts[:strings.Count(other.Mount, "/")+1], "/")
+		}
+	}
+	return ""
 }
 
 // matchByID comes first, because disks may have changed places.

@@ -124,6 +124,15 @@ func TestBareMountPointIsMissing(t *testing.T) {
 	}
 }
 
+func TestBareMountPointBesideOtherDisks(t *testing.T) {
+	for path, want := range map[string]string{"/mnt/d2/weed": "/mnt/d2", "/var/lib/weed": "", "/mnt/weed": ""} {
+		found := []finding{{Finding: roster.Finding{Path: "/mnt/d1/weed", Mount: "/mnt/d1"}}, {Finding: roster.Finding{Path: path, Mount: "/"}}}
+		if got := bareMountPoint(found, 1); got != want || bareMountPoint(found, 0) != "" {
+			t.Errorf("%s: %q, want %q", path, got, want)
+		}
+	}
+}
+
 func TestDisksOfOthersAreLeftAlone(t *testing.T) {
 	_, paths := machine(t)
 	_, others := machine(t)

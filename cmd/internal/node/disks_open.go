@@ -67,14 +67,17 @@ func (p *diskPlan) begin(ctx context.Context, set *diskset.Set, seats int, own *
 		}
 		logger.Info("the store is converted for -disks: run volume.copies in weed shell to give its blobs more copies", "directories", former.Dirs)
 	}
-	if own == nil && !p.secret.isGiven() {
+	creates := own == nil && !p.secret.isGiven()
+	if creates {
 		own = secret.New()
-		defer logger.Info("a secret for the cluster was created, and each disk has it: keep a copy, because the S3 keys can't be read without it",
-			"file", filepath.Join(p.paths[0], secretName))
 	}
 	keeper := cmp.Or(former.StateDir, append(former.Dirs, p.paths[0])[0])
 	if err := set.Begin(ctx, former, seats, own, func() error { return split.Split(p.paths, keeper) }); err != nil {
 		return nil, err
+	}
+	if creates {
+		logger.Info("a secret for the cluster was created, and each disk has it: keep a copy, because the S3 keys can't be read without it",
+			"file", filepath.Join(p.paths[0], secretName))
 	}
 	set.AddSeats(seats)
 	set.Clustered = len(set.Seats) == 1
@@ -114,6 +117,9 @@ func (p *diskPlan) checkFormer(ctx context.Context, former diskset.Former, own *
 		return errors.New("this machine is part of a cluster: give -peers")
 	case !p.isLone() && len(records.Members) == 1:
 		return errors.New("this store has one machine: convert it with one start without -peers, and then add -peers")
+	}
+	if err := split.CheckVolumes(former.Dirs, p.volume.URL, records.Copies); err != nil {
+		return cli.BadValue("disks", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

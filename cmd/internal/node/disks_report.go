@@ -58,6 +58,21 @@ func (s *supervisor) reportDisks(ctx context.Context) {
 	s.reported = now
 }
 
+// warnOfMajority says once what to do when a lone machine lacks too many of the disks with its seats. No master can say it then.
+func (s *supervisor) warnOfMajority() {
+	lost := 0
+	for _, seat := range s.set.Seats {
+		if i := s.set.Ordinal(seat.Disk); seat.Disk != "" && (i < 0 || s.set.Status(i).State.Broken()) {
+			lost++
+		}
+	}
+	was := s.lacksMajority
+	if s.lacksMajority = s.plan.isLone() && lost > len(s.seats)/2; s.lacksMajority && !was {
+		s.log.Error("too many of the disks with the metadata are out of service: bring them back. Empty disks do not help. "+
+			"If they are lost permanently, stop the server, and see weed help recover", "lost", lost, "of", len(s.seats))
+	}
+}
+
 // command is for the path with an ordinal, on which no volume server runs.
 func (s *supervisor) command(ctx context.Context, i int, c wire.DiskCommand) error {
 	path := s.plan.paths[i]

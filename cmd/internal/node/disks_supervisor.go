@@ -38,9 +38,10 @@ type supervisor struct {
 	client *client.Client
 	door   *door // nil with -peers: the seat has the master's port then
 
-	volumes  []job // by ordinal
-	seats    []job
-	reported map[string]wire.ServerDisk // the disks that were out of service in the last round
+	volumes       []job // by ordinal
+	seats         []job
+	reported      map[string]wire.ServerDisk // the disks that were out of service in the last round
+	lacksMajority bool                       // as the log has said
 }
 
 // A job is a child that is started again when it ends.
@@ -80,6 +81,7 @@ func (s *supervisor) run(ctx context.Context) error {
 		s.moveSeat(ctx)
 		s.startChildren(ctx)
 		s.reportDisks(ctx)
+		s.warnOfMajority()
 		s.finishGrowth(ctx)
 		if s.set.HasLeftovers() && s.areSynced(ctx, s.plan.masters(len(s.seats))[:len(s.seats)]) {
 			s.set.Sweep(ctx)

@@ -3,12 +3,14 @@ package split
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
 	"weed/replica"
 	"weed/storage"
+	"weed/takeover/view"
 )
 
 // duplicateExtension ends the name of a log that was set aside.
@@ -72,4 +74,28 @@ func byAge(a, b storage.Files) (newer, older storage.Files, err error) {
 		a, b = b, a
 	}
 	return a, b, errors.Join(first.Close(), second.Close())
+}
+
+// CheckVolumes refuses directories that lack a volume of their server, because a directory that is left out of a split can't be added later.
+// copies are the volumes on record, by server. name is the server's name if its directories have none.
+func CheckVolumes(dirs []string, name string, copies map[string][]blob.VolumeID) error {
+	fsys, found := view.FS{FS: vfs.OS, Dirs: dirs}, map[blob.VolumeID]bool{}
+	for _, dir := range dirs {
+		if own, _, _ := storage.IdentityOf(fsys, dir); own.Name != "" { // Split reports an error
+			name = own.Name
+		}
+		volumes, err := volumesIn(fsys, dir)
+		if err != nil {
+			return err
+		}
+		for _, v := range volumes {
+			found[v.ID] = true
+		}
+	}
+	lacking := slices.DeleteFunc(slices.Clone(copies[name]), func(id blob.VolumeID) bool { return found[id] })
+	if len(lacking) == 0 {
+		return nil
+	}
+	return fmt.Errorf("no directory has %d of the server's volumes, such as %v: mount all disks of -dir, and list them in -disks. If a disk is lost, "+
+		"first start with -dir, and run volume.replicate or volume.forget", len(lacking), lacking[:min(len(lacking), 5)])
 }

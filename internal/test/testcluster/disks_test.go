@@ -193,6 +193,9 @@ func TestDisksNeverBeginAgain(t *testing.T) {
 		if a := testcluster.Do(http.MethodGet, "http://"+m.at.Addr+"/readyz", ""); a.Status != http.StatusServiceUnavailable || !strings.Contains(string(a.Body), "no master runs") {
 			return fmt.Errorf("%d %s", a.Status, a.Body)
 		}
+		if !strings.Contains(m.Log(), "see weed help recover") {
+			return errors.New("the log gives no advice")
+		}
 		return nil
 	})
 	m.Term()
@@ -251,6 +254,10 @@ func TestDisksGrow(t *testing.T) {
 	if c.refused(first, "also had the directory "+first.disk(1)); !maps.Equal(before, sumsOf(t, first.dir)) {
 		t.Error("a conversion that was refused has changed files")
 	}
+	// A release that keeps no list of its directories.
+	c.must(errors.Join(os.Remove(filepath.Join(first.disk(1), ".weed.disk")), os.Remove(filepath.Join(first.disk(2), ".weed.disk"))))
+	c.start(first, 3, "-disks="+first.dir+"/d{2...4}")
+	c.refused(first, "of the server's volumes")
 	c.start(first, 3)
 	c.wantObjects(first.s3, "/old")
 	c.awaitShell(first, "volume.copies -replication=001")
