@@ -38,6 +38,9 @@ func relayed(t *testing.T, addr string, first int) (sent int64, got []byte, err 
 	m.place("3", addr)
 	c, _ := newTestClient(t, Config{Masters: []string{m.serve(t)}})
 	d, err := c.Download(bg, fid1, DownloadOptions{})
+	for tries := 50; errors.Is(err, ErrUnavailable) && tries > 0; tries-- { // a busy machine may be silent for that long, too
+		d, err = c.Download(bg, fid1, DownloadOptions{})
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

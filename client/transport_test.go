@@ -18,9 +18,10 @@ import (
 
 // serveOnce answers the first request of every connection with text and hangs up.
 func serveOnce(t *testing.T, text string) string {
+	response := []byte(text) // not while the client waits: a large text takes long
 	return serveRaw(t, func(_ int, nc net.Conn, br *bufio.Reader) {
 		if readRequest(br) != nil {
-			io.WriteString(nc, text)
+			nc.Write(response)
 		}
 	})
 }
