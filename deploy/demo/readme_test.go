@@ -60,7 +60,7 @@ func TestExamples(t *testing.T) {
 		if block[0] == "./weed server -dir=./data -filer=true" {
 			block = block[1:]
 		}
-		if !strings.Contains(block[len(block)-1], "curl") && !strings.Contains(block[0], "curl") {
+		if !strings.Contains(strings.Join(block, "\n"), "curl") {
 			continue
 		}
 		for _, line := range block {
@@ -83,7 +83,7 @@ func TestExamples(t *testing.T) {
 			ran++
 		}
 	}
-	if ran < 14 {
+	if ran < 15 {
 		t.Errorf("docs/start.md has %d examples", ran)
 	}
 }
