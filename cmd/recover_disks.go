@@ -96,7 +96,7 @@ func bestSeat(set *diskset.Set) (best int, err error) {
 	return best, nil
 }
 
-// logLength returns the last entry of a seat's metadata, or without that of its master.
+// logLength returns the last entry of a seat's metadata. If a database keeps the metadata, it returns the master's last entry.
 func logLength(dir string) (length uint64, err error) {
 	records, err := master.Inspect(filepath.Join(dir, "master"))
 	if storeDir := filepath.Join(dir, "filer"); err == nil && group.IsMember(storeDir) {

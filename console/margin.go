@@ -44,7 +44,7 @@ func weakest(all []margin) margin {
 	return slices.MinFunc(all, func(a, b margin) int { return a.losses - b.losses })
 }
 
-// survivalMargin reads counts of wire.Survival. unit is what they count, and unitOf names that of a server.
+// survivalMargin reads counts of wire.Survival. unit is what they count, and unitOf names a server's unit.
 func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wire.ServerOverview) string) margin {
 	losses := slices.IndexFunc(counts, func(volumes int) bool { return volumes > 0 })
 	switch {

@@ -44,7 +44,7 @@ type admitRequest struct {
 	Member  bool   `json:"member,omitempty"`
 	Origin  string `json:"origin,omitempty"`
 	Cluster string `json:"cluster,omitempty"`
-	// Seat asks for a new generation, with opForget. Generations are those of opRetire.
+	// Seat asks for a new generation, with opForget. opRetire sends Generations.
 	Seat        string            `json:"seat,omitempty"`
 	Generations map[string]uint64 `json:"generations,omitempty"`
 	traits

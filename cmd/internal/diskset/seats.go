@@ -53,7 +53,7 @@ func (s *Set) spare() (best int) {
 	return best
 }
 
-// Move gives the seat that Homeless has returned an empty directory on another disk. The caller has made sure that the other members
+// Move gives the seat that Homeless has returned an empty directory on another disk. The caller has made sure that the other masters
 // have a leader: otherwise the empty directory could not join, and the old one may be all that a majority lacks.
 func (s *Set) Move(ctx context.Context, seat int) {
 	to := s.places[s.spare()]

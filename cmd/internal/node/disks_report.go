@@ -24,7 +24,7 @@ func (s *supervisor) reportDisks(ctx context.Context) {
 			if err := command(*order); err != nil {
 				r.Outcome.Refusal = err.Error()
 			}
-			_, _ = s.client.ReportDisk(ctx, r, askTime) // without it the operator is told to look at disk.list
+			_, _ = s.client.ReportDisk(ctx, r, askTime) // after a failure the shell points to disk.list
 		}
 	}
 	for i, path := range s.plan.paths {

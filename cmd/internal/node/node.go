@@ -75,7 +75,7 @@ type node struct {
 	pulse, idle time.Duration
 	seaweed     bool
 	secret      *SecretFlag
-	// console is the address to which visitors are sent; "" for that of the leading master.
+	// console is the address to which visitors are sent; "" for the leading master's address.
 	console string
 }
 

@@ -12,7 +12,7 @@ import (
 	"weed/internal/wire"
 )
 
-// StateDisks are the directories that no volume server reports: those of masters and filers, and the disks of a machine that are out of service.
+// StateDisks are the directories that no volume server reports: masters' and filers' directories, and the disks of a machine that are out of service.
 type StateDisks struct {
 	mu     sync.Mutex
 	heard  map[[2]string]stateDisk // by server and directory
