@@ -186,7 +186,14 @@ performance: build $(STORES)/bin/minio ## measure on an idle machine, and write 
 	$(GO) run ./tools/bench -pages=docs/performance.md,README.md -duration=1s -rounds=5 -names=1000000 \
 		-minio=$(STORES)/bin/minio -garage=$(STORES)/bin/garage -seaweedfs=$(STORES)/bin/weed $(BENCHFLAGS)
 
+.PHONY: stores
+stores: $(STORES)/bin/minio $(STORES)/bin/mc ## install MinIO, mc, Garage and SeaweedFS, which tests run, into a cache, with micromamba
+
+$(STORES)/bin/mc: | $(STORES)/bin/minio
+	micromamba install -q -y -p $(STORES) -c conda-forge minio-client=$(MC_VERSION)
+
 $(STORES)/bin/minio:
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, see https://mamba.readthedocs.io" >&2; exit 1; }
 	micromamba create -q -y -p $(STORES) -c conda-forge minio-server=2025.01.20.14.49.07 garage=2.2.0 seaweedfs=4.18
 
 # make scale SCALEFLAGS='-sizes=1000x100 -masters=1'
