@@ -82,6 +82,7 @@ type member struct {
 	resigned  uint64  // the life that has said that it can't go on
 	unclaimed bool    // this server asks for a configuration without it: what it grants from now on does not cover the volume
 	last      Instant // while unclaimed: when the newest ask was made that covers it
+	absent    bool    // its server answers, but has taken no part in this epoch of the volume since it said so
 }
 
 // covers reports whether the member's promise holds for the volume.
@@ -240,7 +241,7 @@ func (g *Group) member(s Server) *member {
 // epoch, or not at all. So the two compare configurations.
 func (g *Group) Uncovered(by Server, now Instant) []Effect {
 	if m := g.member(by); m != nil {
-		m.after = now
+		m.after, m.absent = now, true
 		g.sendConfig(by)
 	}
 	return g.flush()
@@ -294,6 +295,9 @@ func (g *Group) receive(from Server, m *Message, now Instant) {
 	if m.Epoch != epoch {
 		g.sendConfig(from) // the one of us who is behind learns the other's
 		return
+	}
+	if member := g.member(from); member != nil {
+		member.absent = false
 	}
 	if m.Kind == MsgHello || m.Kind == MsgReport {
 		g.leases.alive(from, m.Life)

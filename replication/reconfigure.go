@@ -80,7 +80,7 @@ func (g *Group) watch(now Instant) {
 	for i := range g.members {
 		m := &g.members[i]
 		if m.pair.inTouch(m.after, now, g.times) {
-			m.apart = -1
+			m.apart, m.absent = -1, m.absent && m.unclaimed
 		} else if m.apart < 0 {
 			m.apart = now
 		}
@@ -244,10 +244,11 @@ func (g *Group) pursue(now Instant) {
 	}
 }
 
-// allBack reports whether those who seemed gone are there again.
+// allBack reports whether those who seemed gone are there again. While the volume is not claimed, a promise shows only that the
+// server runs. It may have restarted without its copy.
 func (g *Group) allBack(left []Server) bool {
 	for _, s := range left {
-		if m := g.member(s); m.out() || m.apart >= 0 || g.wishes.drop == s {
+		if m := g.member(s); m.out() || m.absent || m.apart >= 0 || g.wishes.drop == s {
 			return false
 		}
 	}

@@ -24,6 +24,9 @@ func (n *pairNet) carry(from Server, effects []Effect) {
 				n.held = append(n.held, e.Message)
 				continue
 			}
+			if n.groups[e.To] == nil { // the server has no copy
+				continue
+			}
 			m := e.Message
 			m.Bytes = make([]byte, m.Size)
 			n.carry(e.To, n.groups[e.To].Receive(from, m, n.now))
@@ -40,7 +43,9 @@ func (n *pairNet) letters(from Server, ls []Letter) {
 	for _, l := range ls {
 		to := l.To
 		n.letters(to, n.leases[to].Receive(from, l.Message, n.now, func(volumeID) {
-			n.carry(to, n.groups[to].Uncovered(from, n.now))
+			if g := n.groups[to]; g != nil {
+				n.carry(to, g.Uncovered(from, n.now))
+			}
 		}))
 	}
 }
@@ -49,7 +54,42 @@ func (n *pairNet) tick() {
 	n.now += simLease / 10
 	for _, s := range []Server{"a", "b"} {
 		n.letters(s, n.leases[s].Tick(n.now))
-		n.carry(s, n.groups[s].Tick(n.now))
+		if g := n.groups[s]; g != nil {
+			n.carry(s, g.Tick(n.now))
+		}
+	}
+}
+
+// TestMemberRestartsWithoutItsCopy: a server is back within a lease, and has lost the disk of one volume. It renews the lease for
+// another volume, which must not keep it in the first group.
+func TestMemberRestartsWithoutItsCopy(t *testing.T) {
+	for lost, left := range map[Server]Server{"a": "b", "b": "a"} {
+		n := &pairNet{t: t, now: 100 * simLease, groups: map[Server]*Group{}, leases: map[Server]*Leases{}}
+		start := func(s, other Server, life uint64) {
+			n.leases[s] = NewLeases(life, Times{Lease: simLease}, n.now)
+			n.leases[s].claim(8, 1, other)
+		}
+		start(lost, left, 1<<20)
+		start(left, lost, 1<<20)
+		kept := Durable{Config: Config{Epoch: 1, Primary: "a", Members: []Server{"a", "b"}, Copies: 2}, Complete: 1, History: History{{1, LogStart}}}
+		for s, leases := range n.leases {
+			n.groups[s] = NewGroup(7, s, leases, kept, Origin{}, 1000, true, n.now)
+		}
+		for range 20 {
+			n.tick()
+		}
+		if !n.groups[left].Readable(n.now) || len(n.asked) > 0 {
+			t.Fatalf("not in sync: %+v, asked for %+v", n.groups[left].Status(), n.asked)
+		}
+
+		delete(n.groups, lost)
+		start(lost, left, 2<<20)
+		for range 40 {
+			n.tick()
+		}
+		if len(n.asked) == 0 || n.asked[0].Primary != left || len(n.asked[0].Members) != 1 {
+			t.Errorf("%s has no copy, and after four leases %s has asked for %+v", lost, left, n.asked)
+		}
 	}
 }
 

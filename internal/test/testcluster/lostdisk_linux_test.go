@@ -113,7 +113,10 @@ func TestPeerStartsWithoutItsState(t *testing.T) {
 			awaitText(t, "disk.forget", shell("disk.forget -yes "+d.dir), "is given up")
 		}
 		testcluster.WaitFor(t, "the machine is in sync again", func() error {
-			return testcluster.Do(http.MethodGet, m.Server().URL("/cluster/synced"), "").Want(http.StatusOK)
+			if err := testcluster.Do(http.MethodGet, m.Server().URL("/cluster/synced"), "").Want(http.StatusOK); err != nil {
+				return fmt.Errorf("%w\n%s", err, shell("volume.list")())
+			}
+			return nil
 		})
 	}
 	disks[2].wantBare()
