@@ -131,7 +131,7 @@ const (
 	formBytes      = 1 << 20 // a page of selected objects with long keys
 )
 
-var policy = "default-src 'none'; style-src 'self'; script-src 'self' " + pdfScriptSource() + "; img-src 'self' data:; connect-src 'self'; " +
+var policy = "default-src 'none'; style-src 'self'; script-src 'self' " + scriptSource(pdfScript) + " " + scriptSource(browserScript) + "; img-src 'self' data:; connect-src 'self'; " +
 	"form-action 'self'; media-src 'self'; frame-src data: blob:; frame-ancestors 'none'; base-uri 'none'"
 
 // Serve answers a request below /ui/.

@@ -47,6 +47,7 @@ type session struct {
 	ofGateway         bool   // the masters did not know the key at the login, but an S3 gateway did
 	who               string // has logged in
 	stamp             string // of the key at the login
+	browser           string // that has logged in; see browserScript
 
 	notice   atomic.Pointer[notice]
 	endpoint atomic.Pointer[url.URL] // of S3, as the visitor has typed it
@@ -162,12 +163,27 @@ func (v *visit) cookieName() string {
 	return fmt.Sprintf("weed-%x", auth.Hash(string(v.http.Host()))[:4])
 }
 
+// sessionOfCookie returns the session of the first cookie that has one. A page at another port of this host can add cookies of the same name.
+func (v *visit) sessionOfCookie() *session {
+	own := v.cookieName()
+	for name, value := range v.http.Request.Header.Cookies() {
+		if string(name) != own {
+			continue
+		}
+		if s := v.sessions.find(string(value)); s != nil {
+			return s
+		}
+	}
+	return nil
+}
+
 // identify finds the session of a visit, and what the visitor may do.
 func (v *visit) identify() {
-	if s := v.sessions.find(string(v.http.Request.Header.Cookie(v.cookieName()))); s != nil {
+	if s := v.sessionOfCookie(); s != nil {
 		switch who, may, err := v.judge(s); {
 		case who != "" && s.stamp == v.stamp(s):
 			v.session, v.may, v.Who, v.Token, v.Admin = s, may, who, s.token, may == admin
+			v.Browser = s.browser
 			httpx.SetCaller(v.http, httpx.Caller{Proof: httpx.ByKey, Name: who, Key: s.accessKey})
 			return
 		case err == nil: // a stolen cookie stays worthless when the key is enabled again
@@ -210,7 +226,7 @@ func (v *loginVisit) logIn() error {
 	_ = v.showLogin() // for a login that fails. A key works also if there can be no password
 	// The clones free the white space around the texts.
 	s := &session{accessKey: strings.Clone(strings.TrimSpace(v.param("key"))), secret: strings.Clone(strings.TrimSpace(string(v.http.PostArgs().Peek("secret"))))}
-	if len(s.accessKey)+len(s.secret) > maxLoginBytes {
+	if s.browser = v.param("browser"); len(s.accessKey)+len(s.secret)+len(s.browser) > maxLoginBytes {
 		return badInput("The key or the password is too long.")
 	}
 	v.LoginKey = s.accessKey

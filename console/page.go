@@ -15,6 +15,7 @@ type page struct {
 	Title, Section string // Section is the name of a Menu item
 	Version, Here  string
 	Who, Token     string // of the login
+	Browser        string // that has made the login
 	Admin          bool
 	may            level
 	Live           bool // the script loads it again and again

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"crypto/sha256"
 	"encoding/base64"
 	"strconv"
 )
@@ -19,12 +18,6 @@ const pdfScript = `onmessage = e => {
   viewer.src = URL.createObjectURL(new Blob([e.data], {type: 'application/pdf'})) + '#navpanes=0&view=FitH';
   document.body.replaceChildren(viewer);
 };`
-
-// pdfScriptSource allows pdfScript in the console's Content-Security-Policy, which the frame inherits.
-func pdfScriptSource() string {
-	sum := sha256.Sum256([]byte(pdfScript))
-	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
-}
 
 // maxPDFBytes bounds what a browser downloads when it opens an object's page.
 const maxPDFBytes = 32 << 20

@@ -23,6 +23,7 @@ type route struct {
 var routes = map[string]route{
 	"GET /ui/login":     {needs: stranger, serve: inLogin((*loginVisit).showLogin)},
 	"POST /ui/login":    {needs: stranger, serve: inLogin((*loginVisit).logIn)},
+	"POST /ui/disown":   {needs: stranger, serve: disown},
 	"GET /ui/signon":    {needs: stranger, serve: inLogin((*loginVisit).beginSignOn)},
 	"GET /ui/callback":  {needs: stranger, serve: inLogin((*loginVisit).finishSignOn)},
 	"GET /ui/style.css": {needs: stranger, serve: asset("style.css", "text/css")},

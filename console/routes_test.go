@@ -71,7 +71,7 @@ func TestUsersReachOnlyTheGatewayWithTheirKey(t *testing.T) {
 	forUsers := []string{"buckets", "settings", "objects", "object", "data", "thumbnail", "logout"}
 	for name, r := range routes {
 		_, page, _ := strings.Cut(name, "/ui/")
-		if slices.Contains([]string{"login", "signon", "callback", "style.css", "live.js"}, page) {
+		if slices.Contains([]string{"login", "disown", "signon", "callback", "style.css", "live.js"}, page) {
 			continue
 		}
 		if r.showsAgain && routes["GET /ui/"+page].needs > r.needs {

@@ -26,6 +26,7 @@ type signOn struct {
 	webid.Login
 	Provider, Back string
 	Ends           time.Time
+	Browser        string // see browserScript
 }
 
 const (
@@ -72,7 +73,10 @@ func (v *loginVisit) beginSignOn() error {
 	if err != nil {
 		return err
 	}
-	s := signOn{Login: webid.NewLogin(v.callbackURL()), Provider: p.Name, Back: v.back(), Ends: time.Now().Add(signOnLife)}
+	s := signOn{Login: webid.NewLogin(v.callbackURL()), Provider: p.Name, Back: v.back(), Browser: v.param("browser"), Ends: time.Now().Add(signOnLife)}
+	if len(s.Browser) > maxBrowserBytes {
+		return badInput("The link is damaged. Open the login page again.")
+	}
 	if len(s.Back) > maxBackBytes {
 		s.Back = "/ui/"
 	}
@@ -123,7 +127,7 @@ func (v *loginVisit) finishSignOn() error {
 	if err != nil {
 		return v.failedSignOn(err)
 	}
-	return v.begin(&session{accessKey: auth.WithToken(key.AccessKey, key.Token), secret: key.Secret}, key.Identity, s.Back)
+	return v.begin(&session{accessKey: auth.WithToken(key.AccessKey, key.Token), secret: key.Secret, browser: s.Browser}, key.Identity, s.Back)
 }
 
 func (v *loginVisit) failedSignOn(err error) error {

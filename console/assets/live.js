@@ -6,6 +6,7 @@ async function refresh() {
   const answer = await fetch(location.href, {signal: AbortSignal.timeout(15000)});
   if (answer.redirected) return location.assign(answer.url); // the login is over
   const fresh = new DOMParser().parseFromString(await answer.text(), 'text/html');
+  if (fresh.getElementById('browser').dataset.token !== document.getElementById('browser').dataset.token) return location.replace(answer.url); // another login
   for (const part of document.querySelectorAll('[data-part]')) {
     const next = fresh.getElementById(part.id);
     const selected = !getSelection().isCollapsed && getSelection().containsNode(part, true);

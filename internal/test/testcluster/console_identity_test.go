@@ -89,6 +89,7 @@ func TestConsoleSingleSignOn(t *testing.T) {
 	WaitFor(t, "the gateway knows the member", func() error { return member.open(signOn("/ui/buckets"), "photos") })
 	member.sees(s.m.URL("/ui/keys"), "This page is for administrators")
 	member.sees(s.m.URL("/ui/buckets"), "corp:member@a.test")
+	member.sees(signOn("/ui/buckets")+"&browser=mine", `data-browser="mine"`)
 
 	stolen := member.callback(signOn("/ui/"))
 	other.sees(stolen, "has begun no login")
