@@ -28,6 +28,9 @@ var bucketSettings = []settingsTab{
 		{name: "policy", title: "Bucket policy", show: showPolicy, save: savePolicy},
 		{name: "cors", title: "CORS", show: showCORS, save: saveCORS},
 	}},
+	{"Website", []section[*place]{
+		{name: "website", title: "Website", show: showWebsite, save: saveWebsite},
+	}},
 	{"Protection", []section[*place]{
 		{name: "versioning", title: "Versioning", show: showVersioning, save: saveVersioning},
 		{name: "lock", title: "Object lock", show: showLocking, save: saveLocking},

@@ -26,11 +26,20 @@ type Config struct {
 	ACLs    bool         // new buckets have ACLs enabled, unless their creator says otherwise
 	Origins []string     // whose pages may use a bucket that has no CORS rules; * for all
 
+	Website WebsiteConfig
+
 	IdleTimeout  time.Duration // how long a client may send nothing; 30 s
 	DrainTimeout time.Duration // how long requests may go on after the end; 10 s
 	SlowAfter    time.Duration // how long a client hears nothing of a copy that takes long; 10 s
 	LifecycleDay time.Duration // the length of a day in lifecycle rules, as the filer has it; 24 h
 	MaxConns     int           // open connections; what the limit of open files allows by default
+}
+
+// WebsiteConfig is the port on which buckets are websites.
+type WebsiteConfig struct {
+	Bind    string      // host:port to listen on; "": no websites are served
+	TLS     *tls.Config // nil: plain HTTP
+	Domains []string    // under which a bucket is a host: bucket.domain; in lower case, without ports. Clients are shown the first
 }
 
 // Deps are what a gateway works with.
@@ -44,6 +53,8 @@ type Deps struct {
 	Listener net.Listener            // nil: one on Config.Bind; Run closes it
 	Console  fasthttp.RequestHandler // sends a browser to the console; nil: there is none
 	Filer    Filer                   // nil: the port serves S3 only
+	// WebsiteListener replaces Config.Website.Bind. Run closes it. It may be nil.
+	WebsiteListener net.Listener
 	// Paused returns why events and lifecycle rules are paused, for the responses that show rules. It may be nil.
 	Paused func(context.Context) (reason string, err error)
 }

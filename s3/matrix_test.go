@@ -118,6 +118,7 @@ var routes = map[request.Operation]route{
 	"GetBucketReplication":                       setting("GET replication", "GetReplicationConfiguration"),
 	"DeleteBucketReplication":                    setting("DELETE replication", "PutReplicationConfiguration"),
 	"GetBucketWebsite":                           setting("GET website", "GetBucketWebsite"),
+	"PutBucketWebsite":                           setting("PUT website", "PutBucketWebsite"),
 	"DeleteBucketWebsite":                        setting("DELETE website", "DeleteBucketWebsite"),
 	"GetBucketAccelerateConfiguration":           setting("GET accelerate", "GetAccelerateConfiguration"),
 	"GetBucketLogging":                           setting("GET logging", "GetBucketLogging"),

@@ -147,6 +147,7 @@ func TestEverySettingAndHeaderReadsBack(t *testing.T) {
 		{"?lifecycle", lifecycle(el("Prefix"), el("Expiration/Days", "1"), el("AbortIncompleteMultipartUpload/DaysAfterInitiation", "2"))},
 		{"?lifecycle", lifecycle(el("Filter/And", el("Prefix", "a"), tag, el("ObjectSizeGreaterThan", "0"), el("ObjectSizeLessThan", "9")),
 			el("Expiration/Date", "2099-01-01T00:00:00.000Z"), el("NoncurrentVersionExpiration", el("NoncurrentDays", "1"), el("NewerNoncurrentVersions", "2")))},
+		{"?website", el("WebsiteConfiguration", el("IndexDocument/Suffix", "i"), el("RoutingRules/RoutingRule/Redirect/ReplaceKeyPrefixWith"))},
 		{"?ownershipControls", el("OwnershipControls/Rule/ObjectOwnership", "BucketOwnerPreferred")},
 		{"?publicAccessBlock", el("PublicAccessBlockConfiguration", el("BlockPublicAcls", "true"), el("IgnorePublicAcls", "false"),
 			el("BlockPublicPolicy", "false"), el("RestrictPublicBuckets", "true"))},

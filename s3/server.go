@@ -22,6 +22,7 @@ import (
 	"weed/s3/internal/call"
 	"weed/s3/internal/iam"
 	"weed/s3/internal/settings"
+	"weed/s3/internal/site"
 	"weed/s3/keyring"
 	"weed/s3/request"
 	"weed/s3/signature"
@@ -46,6 +47,9 @@ type Server struct {
 	console  fasthttp.RequestHandler // may be nil
 	filer    Filer                   // may be nil
 	listener net.Listener
+
+	sites        *site.Handler
+	siteListener net.Listener // nil without websites, and until Run listens
 
 	operations  call.Operations // all others are refused by name
 	ownership   string          // of new buckets that ask for none
@@ -91,6 +95,8 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	if cfg.ACLs {
 		s.ownership = acl.ObjectWriter
 	}
+	s.siteListener = deps.WebsiteListener
+	s.sites = &site.Handler{Buckets: s.buckets, Settings: s.settings, Domains: cfg.Website.Domains, Anonymous: func() *access.Identity { return s.keys.Of("") }}
 	s.operations = s.newOperations(deps)
 	s.life, s.end = context.WithCancel(context.Background())
 	cfg.Guard.Register(deps.Registry)
@@ -109,20 +115,42 @@ func (s *Server) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	if s.siteListener == nil && s.cfg.Website.Bind != "" {
+		var err error
+		if s.siteListener, err = httpx.Listen(s.cfg.Website.Bind); err != nil {
+			return errors.Join(err, ln.Close())
+		}
+	}
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
 	s.log.Info("S3 gateway listens", "address", ln.Addr().String(), "tls", s.cfg.TLS != nil)
 
 	beside, stop := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	group.Go(func() { s.makeBuckets(beside) })
-	err := httpx.New(s.withFiler(httpx.Config{
-		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: s.cfg.MaxConns,
+	maxConns := s.cfg.MaxConns
+	if s.siteListener != nil { // the visitors of a site must not take the connections of S3 clients
+		maxConns = max(cmp.Or(maxConns, httpx.DefaultMaxConns())/2, 1)
+	}
+	port := httpx.New(s.withFiler(httpx.Config{
+		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: maxConns,
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Traced: true, Refuse: refuse, Logger: s.log,
-		Registry: s.metrics.registry, Unhandled: func(ctx *fasthttp.RequestCtx) { s.metrics.count(string(ctx.Method()), ctx.Response.StatusCode()) },
-	})).Serve(ctx, ln)
+		Registry: s.metrics.registry, Unhandled: s.countUnhandled,
+	}))
+	var siteErr error
+	if s.siteListener != nil {
+		group.Go(func() {
+			defer stop() // a gateway with one dead port must not look healthy
+			siteErr = s.serveSites(beside, port, maxConns)
+		})
+	}
+	err := port.Serve(beside, ln)
 	stop()
 	group.Wait()
-	return err
+	return errors.Join(err, siteErr)
+}
+
+func (s *Server) countUnhandled(ctx *fasthttp.RequestCtx) {
+	s.metrics.count(string(ctx.Method()), ctx.Response.StatusCode())
 }
 
 // Addr returns the address that the gateway listens on. It waits until Run listens, or ctx ends.

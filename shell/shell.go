@@ -86,7 +86,7 @@ func New(cfg Config) *Shell {
 
 // catalogue joins the commands of all nouns.
 func catalogue() []Spec {
-	specs := slices.Concat(generalCommands, clusterCommands, backupCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3EventCommands, s3PauseCommands, userCommands, oidcCommands, storeCommands)
+	specs := slices.Concat(generalCommands, clusterCommands, backupCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3WebsiteCommands, s3EventCommands, s3PauseCommands, userCommands, oidcCommands, storeCommands)
 	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }

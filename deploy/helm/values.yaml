@@ -46,6 +46,19 @@ ingress:
   tlsSecret: ""
   annotations: {}
 
+# Serves buckets as websites on port 8334 of the Service.
+website:
+  enabled: false
+  # With sites.example.com, the host blog.sites.example.com is the bucket blog. Any other host is the bucket of the same name.
+  domains: []
+  ingress:
+    enabled: false
+    className: ""
+    # Besides the subdomains of "domains".
+    hosts: []
+    tlsSecret: ""
+    annotations: {}
+
 # Needs the Prometheus Operator. It adds the user "metrics".
 serviceMonitor:
   enabled: false

@@ -34,6 +34,7 @@ VALUES = {
     "users": [{"name": "app", "actions": ["Read:photos", "Write:photos"]}, {"name": "anonymous", "actions": ["Read:photos/public"]}],
     "serviceMonitor": {"enabled": True},
     "ingress": {"enabled": True, "host": "s3.example.com", "tlsSecret": "tls"},
+    "website": {"enabled": True, "domains": ["sites.example.com"], "ingress": {"enabled": True, "hosts": ["www.example.org"], "tlsSecret": "sites"}},
     "extraEnv": [{"name": "WEED_PULSE_SECONDS", "value": "1"}],
 }
 KINDS = {"v1": ["Secret", "Service"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"], "networking.k8s.io/v1": ["Ingress"],
@@ -220,7 +221,7 @@ def check_values():
     assert own["PodDisruptionBudget", "weed"]["spec"]["maxUnavailable"] == 1
     user = {"name": "a", "actions": ["Read"]}
     for values, why in [({"replicas": 2}, "3 and more"), ({"replica": 3}, "replica"), ({"persistence": {"disks": 2}}, "3 disks"),
-                        ({"buckets": ["A"]}, "buckets"),
+                        ({"buckets": ["A"]}, "buckets"), ({"website": {"ingress": {"enabled": True}}}, "website.enabled"),
                         ({"ingress": {"enabled": True}}, "ingress.host"), ({"users": [user, user]}, "twice")]:
         done = helm(values, "template", "weed")
         assert done.returncode != 0 and why in done.stderr, (values, done.stderr)
@@ -232,6 +233,8 @@ def check_one_pod_and_upgrade():
     pod = Pod(one, 0, "first")
     all_ready([pod])
     check_access(one, [pod])
+    assert b"No website" in curl("-H", "Host: photos.sites.example.com", pod.url("website", "/"))[1]
+    assert [rule["host"] for rule in one["Ingress", "weed-website"]["spec"]["rules"]] == ["www.example.org", "*.sites.example.com"]
     pod.stop()
 
     print("an upgrade to three pods keeps the secrets and the data")

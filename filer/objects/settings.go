@@ -21,12 +21,17 @@ const (
 	Suspended   Versioning = "Suspended" // a write replaces the null version, and leaves all others
 )
 
+// settingWebsite needs the raised format. A gateway of release 0.3.0 would report that the bucket has no website, and would
+// acknowledge the removal of a website that stays public.
+const settingWebsite = "website"
+
 // maxExtendedBytes bounds the record of an extended bucket. It holds the 1,000 lifecycle rules that S3 allows.
 const maxExtendedBytes = 512 << 10
 
 func (b *Bucket) isExtended() bool {
 	return b.extended || b.hasFields() || b.Versioning != Unversioned || b.Locking != Locking{} || b.Quota != store.Usage{} || b.Lifecycle != "" || b.Ownership != "" ||
-		b.Encryption != sse.Rule{} || b.Settings[settingEvents] != "" // an older release would write without events
+		b.Encryption != sse.Rule{} || b.Settings[settingWebsite] != "" ||
+		b.Settings[settingEvents] != "" // an older release would write without events
 }
 
 // mayFollow refuses settings that break what the earlier settings have promised.
@@ -106,7 +111,7 @@ func (c *catalog) write(ctx context.Context, old, next *Bucket) (err error) {
 	if err := next.mayFollow(old); err != nil {
 		return err
 	}
-	if next.hasFields() {
+	if next.hasFields() || next.Settings[settingWebsite] != "" {
 		if err := c.gate.check(ctx); err != nil {
 			return fmt.Errorf("bucket %s: %w", next.Name, err)
 		}

@@ -173,6 +173,7 @@ var needs = map[request.Operation]*need{
 	"DeletePublicAccessBlock":       needOf(admin, onlyDenies, "PutBucketPublicAccessBlock", "DeletePublicAccessBlock"),
 	"PutBucketEncryption":           needOf(admin, onlyDenies, "PutEncryptionConfiguration"),
 	"PutBucketOwnershipControls":    needOf(admin, onlyDenies, "PutBucketOwnershipControls"),
+	"PutBucketWebsite":              needOf(admin, onlyDenies, "PutBucketWebsite"),
 	"PutPublicAccessBlock":          needOf(admin, onlyDenies, "PutBucketPublicAccessBlock", "PutPublicAccessBlock"),
 }
 

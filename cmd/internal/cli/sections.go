@@ -25,6 +25,7 @@ type subject struct{ title, names string }
 var partSubjects = []subject{{"S3 gateway", "s3"}, {"Filer", "filer"}, {"Volume server", "volume"}, {"Master", "master erasure"}}
 
 var sharedSubjects = []subject{
+	{"Websites", "website s3.website"},
 	{"Backups", "backup"},
 	{"Access", "secretOptional tls readTokens whiteList trustedProxies allowedOrigins"},
 	{"Network and operation", "ip idleTimeout pulseSeconds consul seaweedAnswers acceptMissingState disks accessLog auditLog cpuprofile memprofile"},

@@ -72,7 +72,8 @@ func PortOf(flags *pflag.FlagSet, f *pflag.Flag) int {
 		return 0
 	}
 	if server != "" {
-		if on, err := flags.GetBool(server[1:]); err == nil && !on {
+		name, _, _ := strings.Cut(server[1:], ".") // -s3 also switches -s3.website.port
+		if on, err := flags.GetBool(name); err == nil && !on {
 			return 0
 		}
 	}
@@ -85,7 +86,8 @@ func PortOf(flags *pflag.FlagSet, f *pflag.Flag) int {
 
 // HostOf returns the address on which the port of a flag is opened: -s3.port on that of -s3.ip.bind, if there is one.
 func HostOf(flags *pflag.FlagSet, f *pflag.Flag) string {
-	for _, name := range []string{strings.TrimSuffix(f.Name, "port") + "ip.bind", "ip.bind", "ip"} {
+	own := strings.TrimSuffix(f.Name, "port")
+	for _, name := range []string{own + "ip.bind", strings.TrimSuffix(own, websitePrefix) + "ip.bind", "ip.bind", "ip"} {
 		if host, err := flags.GetString(name); err == nil && host != "" {
 			return cli.PlainHost(host)
 		}

@@ -44,6 +44,7 @@ type s3Flags struct {
 	uploadTime   time.Duration
 	lifecycleDay time.Duration
 	acls         bool
+	website      websiteFlags
 }
 
 func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
@@ -65,6 +66,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 		"Only for tests: a shorter day deletes objects early, in all buckets. Object locks are not affected.")
 	flags.DurationVar(&f.uploadTime, prefix+"uploadTime", 7*24*time.Hour, "Remove an unfinished multipart upload when no part has "+
 		"arrived for this `time`. The minimum is 1h.")
+	f.website.register(flags, prefix)
 }
 
 // gateway is what s3Flags mean. A filer without one has its keys all the same: it asks for them below buckets.
@@ -126,6 +128,8 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 	if g.cfg.TLS, err = files.config(); err != nil {
 		errs = append(errs, cli.BadValue(name, err))
 	}
+	g.cfg.Website, err = f.website.parse(host, g.cfg.TLS)
+	errs = append(errs, err)
 	_, secretErr := n.secret.given()
 	g.keys, err = f.identities()
 	return g, errors.Join(append(errs, secretErr, err)...)

@@ -11,6 +11,9 @@ spec:
   selector: {{- include "weed.selector" . | nindent 4 }}
   ports:
     - {name: s3, port: 8333, targetPort: s3}
+    {{- if .Values.website.enabled }}
+    - {name: website, port: 8334, targetPort: website}
+    {{- end }}
     - {name: filer, port: 8888, targetPort: filer}
     - {name: master, port: 9333, targetPort: master}
 ---

@@ -79,6 +79,12 @@ spec:
             {{- with .Values.buckets }}
             - -s3.buckets={{ join "," . }}
             {{- end }}
+            {{- if .Values.website.enabled }}
+            - -s3.website.port=8334
+            {{- with .Values.website.domains }}
+            - -s3.website.domainName={{ join "," . }}
+            {{- end }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -94,6 +100,9 @@ spec:
             {{- end }}
           ports:
             - {name: s3, containerPort: 8333}
+            {{- if .Values.website.enabled }}
+            - {name: website, containerPort: 8334}
+            {{- end }}
             - {name: filer, containerPort: 8888}
             - {name: master, containerPort: 9333}
             - {name: volume, containerPort: 8080}

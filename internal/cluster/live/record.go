@@ -36,7 +36,7 @@ type Line struct {
 type Record struct {
 	Time       time.Time `json:"time"`             // of the request's first byte
 	Server     string    `json:"server,omitempty"` // host:port; the listener sets it
-	API        string    `json:"api"`              // s3 or filer
+	API        string    `json:"api"`              // s3, website or filer
 	Request    string    `json:"request,omitempty"`
 	From       string    `json:"from"`
 	User       string    `json:"user,omitempty"`

@@ -56,6 +56,8 @@ type Config struct {
 	NamesAreFree bool
 	// Traced says that administrators may follow the requests at live.Path.
 	Traced bool
+	// TracedAt is another server of this process, whose trace shows the requests of this server, too. It may be nil.
+	TracedAt *Server
 	// Signed says that the handler checks a signature of each request: Guard's list of addresses does not count.
 	Signed bool
 	// Changes reports whether a request belongs into the audit log. Default: those for which IsRead is false.
@@ -86,7 +88,7 @@ type Server struct {
 	tls      *tls.Config      // see tlsConfig
 	clock    clock
 	observer *observer
-	hub      live.Hub
+	hub      *live.Hub
 	watch    *tcpwatch.Watch
 	draining atomic.Bool
 	rejects  chan struct{} // slots of connections being told 503
@@ -132,6 +134,9 @@ func New(cfg Config) *Server {
 		conns:    make(map[*conn]struct{}),
 		rejects:  make(chan struct{}, maxRejects),
 		watch:    tcpwatch.New(cfg.IdleTimeout),
+	}
+	if s.hub = new(live.Hub); cfg.TracedAt != nil {
+		s.hub = cfg.TracedAt.hub
 	}
 	s.tls = s.tlsConfig()
 	s.clock.init(cfg.IdleTimeout)

@@ -99,5 +99,16 @@ func (c *Client) EventRules(ctx context.Context, bucket string) (events.Rules, e
 	return setting(ctx, c, bucket, "notification", xmlbody.ReadNotification)
 }
 
+// Website returns the website configuration of a bucket, or nil. url is where the gateway serves the site, or "" if it serves none.
+func (c *Client) Website(ctx context.Context, bucket string) (config *xmlbody.Website, url string, err error) {
+	response, err := c.Open(ctx, Request{Method: http.MethodGet, Bucket: bucket, Query: Sub("website")})
+	if err != nil {
+		return nil, "", Optional(err)
+	}
+	defer response.Body.Close()
+	config, err = xmlbody.ReadWebsite(response.Body)
+	return config, response.Header.Get(xmlbody.WebsiteURLHeader), err
+}
+
 // IsOverQuota reports whether the quota of a bucket has refused a write.
 func IsOverQuota(err error) bool { return HasCode(err, "QuotaExceeded") }

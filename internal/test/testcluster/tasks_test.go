@@ -138,6 +138,7 @@ func TestTasks(t *testing.T) {
 		"docs/tasks/replace-disk.md":  taskReplaceDisk,
 		"docs/tasks/from-minio.md":    taskFromMinIO,
 		"docs/tasks/mount.md":         taskMount,
+		"docs/tasks/website.md":       taskWebsite,
 
 		"docs/tasks/tls.md":                taskTLS,
 		"docs/tasks/something-is-wrong.md": taskSomethingIsWrong,

@@ -28,13 +28,14 @@ type Handlers struct {
 	Keys    Keys
 	Named   func(user string) *access.Identity               // returns nil unless one identity has the name; may be nil
 	Paused  func(context.Context) (reason string, err error) // why events and lifecycle rules are paused; may be nil
+	SiteURL func(bucket string) string                       // returns "" if the gateway has no port for websites
 	Day     time.Duration                                    // the length of a day in lifecycle rules
 }
 
 // Operations returns the operations of this package.
 func (h *Handlers) Operations() call.Operations {
 	all := unsupportedOperations()
-	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations(), h.controlOperations()} {
+	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations(), h.controlOperations(), h.websiteOperations()} {
 		maps.Copy(all, group)
 	}
 	return all

@@ -27,7 +27,6 @@ var unsets = map[request.Operation]unset{
 	"ListBucketMetricsConfigurations":            {document: []string{"ListMetricsConfigurationsResult", "IsTruncated"}, text: "false"},
 
 	"GetBucketReplication":                     {code: s3err.ReplicationConfigurationNotFound},
-	"GetBucketWebsite":                         {code: s3err.NoSuchWebsiteConfiguration},
 	"GetBucketAnalyticsConfiguration":          {code: s3err.NoSuchConfiguration},
 	"GetBucketIntelligentTieringConfiguration": {code: s3err.NoSuchConfiguration},
 	"GetBucketInventoryConfiguration":          {code: s3err.NoSuchConfiguration},
@@ -37,7 +36,6 @@ var unsets = map[request.Operation]unset{
 func unsupportedOperations() call.Operations {
 	all := call.Operations{
 		"DeleteBucketReplication": {Serve: removeUnset},
-		"DeleteBucketWebsite":     {Serve: removeUnset},
 	}
 	for op := range unsets {
 		all[op] = call.Operation{Serve: getUnset}

@@ -13,6 +13,7 @@ import (
 	"weed/internal/bucket/sse"
 	"weed/internal/http/httprange"
 	"weed/internal/meta/fence"
+	"weed/internal/meta/format"
 	"weed/s3/s3err"
 )
 
@@ -45,6 +46,8 @@ var kinds = []struct {
 	{objects.ErrQueueFull, s3err.SlowDown, queueFull},
 	{objects.ErrQuota, s3err.QuotaExceeded, ownText},
 	{objects.ErrNotExtended, s3err.NotImplemented, ownText},
+	{format.ErrOld, s3err.InvalidBucketState, ownText},
+	{format.ErrFrozen, s3err.NotImplemented, ownText},
 	{client.ErrNoStores, s3err.NotImplemented, "object lock needs masters that protect the volumes of locked data: upgrade the masters first"},
 	{objects.ErrNowEncrypted, s3err.ServiceUnavailable, ownText},
 	{objects.ErrCustomerKeysBlocked, s3err.AccessDenied, ownText},

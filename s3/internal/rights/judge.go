@@ -105,6 +105,9 @@ func (j *Judge) Admit() bool {
 	return a.allowed
 }
 
+// IsProvisional reports whether the result of Admit depends on the object or on the body.
+func (j *Judge) IsProvisional() bool { return j.facts.provisional }
+
 // Confirm checks a provisional request again. o is the object or version that it has found, or nil.
 func (j *Judge) Confirm(o *objects.Object) error {
 	// An operation on a lock was admitted without the object's tags. A Deny may name them.

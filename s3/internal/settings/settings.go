@@ -1,4 +1,4 @@
-// Package settings parses the record of a bucket into what requests need: its policy, its ACL, and its CORS and lifecycle rules.
+// Package settings parses the record of a bucket into what requests need: its policy, its ACL, its website, and its CORS and lifecycle rules.
 package settings
 
 import (
@@ -25,6 +25,7 @@ const (
 	ACL    = "acl"    // see acl.List.Encode
 	Public = "public" // JSON of xmlbody.PublicAccess
 
+	Website     = "website"     // JSON of xmlbody.Website; package objects knows the name, too
 	NoOwnership = "noOwnership" // "true" after the ownership controls were deleted
 )
 
@@ -38,6 +39,7 @@ type Bucket struct {
 	Policy   *access.Policy // as limited by the public access block; nil without a policy or a block
 	ACL      acl.List
 	Public   xmlbody.PublicAccess
+	Website  *xmlbody.Website   // nil unless the bucket is a website
 	Rules    *lifecycle.Config  // nil without lifecycle rules
 	Schedule lifecycle.Schedule // of those rules; only a Cache sets it
 }
@@ -54,6 +56,9 @@ func Parse(record *objects.Bucket) (*Bucket, error) {
 	}
 	if text := record.Settings[Public]; text != "" && err == nil {
 		err = json.Unmarshal([]byte(text), &b.Public)
+	}
+	if text := record.Settings[Website]; text != "" && err == nil {
+		err = json.Unmarshal([]byte(text), &b.Website)
 	}
 	if record.Lifecycle != "" && err == nil {
 		b.Rules, err = lifecycle.Decode(record.Lifecycle)

@@ -161,3 +161,27 @@ resource "aws_s3_object" "encrypted" {
   force_destroy                 = true
   lifecycle { ignore_changes = [object_lock_mode, object_lock_retain_until_date] } # the bucket's default
 }
+
+resource "aws_s3_bucket_website_configuration" "history" {
+  bucket = aws_s3_bucket.history.id
+  index_document { suffix = "index.html" }
+  error_document { key = "404.html" }
+  routing_rule {
+    condition { key_prefix_equals = "docs/" }
+    redirect { replace_key_prefix_with = "manual/" }
+  }
+  routing_rule {
+    condition { http_error_code_returned_equals = "404" }
+    redirect {
+      host_name          = "example.com"
+      protocol           = "https"
+      http_redirect_code = "302"
+      replace_key_with   = "missing.html"
+    }
+  }
+}
+
+resource "aws_s3_bucket_website_configuration" "vault" {
+  bucket = aws_s3_bucket_object_lock_configuration.vault.bucket
+  redirect_all_requests_to { host_name = "example.com" }
+}
