@@ -76,6 +76,7 @@ var parts = []part{
 	{"largefile", (*bench).largeFile},
 	{"s3", (*bench).s3Gateway},
 	{"encryption", (*bench).s3Encrypted},
+	{"website", websitePage},
 	{"versions", (*bench).versions},
 	{"backup", (*bench).backups},
 	{"cluster", (*bench).cpuOfCluster},
