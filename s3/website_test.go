@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"crypto/tls"
 	"net"
 	"net/netip"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/format"
+	"weed/internal/test/testcert"
 	"weed/s3/request"
 	"weed/s3/xmlbody"
 )
@@ -139,6 +141,25 @@ func TestWebsiteHosts(t *testing.T) {
 	}
 }
 
+// The port for websites has its own TLS, which policies and redirects see.
+func TestWebsiteOverTLS(t *testing.T) {
+	files, err := testcert.Write(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert, err := tls.LoadX509KeyPair(files.CertFile, files.KeyFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := startWebsite(t, Config{Website: WebsiteConfig{TLS: &tls.Config{Certificates: []tls.Certificate{cert}}}})
+	w.port.client.DialContext = (&tls.Dialer{Config: &tls.Config{RootCAs: files.Trust}}).DialContext
+	w.setPolicy(publicAll + ` , "Condition": {"Bool": {"aws:SecureTransport": "true"}}`)
+	w.configure(siteIndex + routingRules("<Condition><KeyPrefixEquals>x</KeyPrefixEquals></Condition><Redirect><HostName>other.test</HostName></Redirect>"))
+	w.get("/").want(200, "page index.html")
+	w.get("/x").has("Location: https://other.test/x")
+	w.as(nobody, "GET", "/bkt/index.html", "").want(403, "")
+}
+
 func TestWebsiteRules(t *testing.T) {
 	w := startWebsite(t, Config{})
 	rules := routingRules(
@@ -188,7 +209,7 @@ func TestWebsiteShowsOnlyWhatIsPublic(t *testing.T) {
 	// A private folder, redirect or error document shows nothing, also to a request with a key.
 	w.as(rootKey, "PUT", "/bkt/a/moved", "", "x-amz-website-redirect-location: /secret").want(200, "")
 	w.setPolicy(publicAll, "Deny s3:GetObject bkt/a/*", "Deny s3:GetObject bkt/404.html")
-	w.get("/a").want(404, "NoSuchKey")
+	w.get("/a").want(404, "Code: NoSuchKey. Request")
 	w.get("/a/", "If-None-Match: *").want(403, "AccessDenied")
 	w.get("/a/moved").want(403, "AccessDenied").has("Location: ")
 	w.as(rootKey, "DELETE", "/bkt?policy", "").want(204, "")

@@ -17,5 +17,5 @@ func ErrorPage(e *s3err.Error, requestID string) []byte {
 	}
 	title := fmt.Sprintf("%d %s", status, http.StatusText(status))
 	return fmt.Appendf(nil, "<!doctype html>\n<html lang=\"en\">\n<title>%s</title>\n<h1>%s</h1>\n<p>%s</p>\n<p>Code: %s. Request: %s.</p>\n",
-		title, title, html.EscapeString(text), e.Code, html.EscapeString(requestID))
+		title, title, html.EscapeString(text), string(e.Code), html.EscapeString(requestID))
 }
