@@ -36,7 +36,7 @@ func taskWebsite(t *testing.T, page string) {
 			t.Skipf("%v: make browser-tools installs them", err)
 		}
 		visitor := *r
-		visitor.t, visitor.env = t, slices.Concat(r.env, []string{"NODE_PATH="+modules, "CHROMIUM="+program(t, "chromium"), "TMPDIR="+os.TempDir()})
+		visitor.t, visitor.env = t, slices.Concat(r.env, []string{"NODE_PATH=" + modules, "CHROMIUM=" + program(t, "chromium"), "TMPDIR=" + os.TempDir()})
 		visitor.run("", firstKey, "weed shell -c 's3.bucket.create store.test; s3.bucket.create other'", "signed 200 -T public/404.html -H 'Content-Type: text/html' "+s3+"/store.test/index.html",
 			"weed shell -c 's3.bucket.website -publish store.test'", `export VISITOR="$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY"`,
 			`eval "$(weed shell -c 's3.key.create -actions=Admin:blog author')"`, "eventually signed 200 "+s3+"/blog/",
