@@ -16,13 +16,15 @@ import (
 	"weed/internal/meta/kv/boltkv"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
+	"weed/internal/ops/remote"
 	"weed/internal/security/secret"
+	"weed/internal/task/pace"
 	"weed/internal/wire"
 )
 
 // Options are those of one backup.
 type Options struct {
-	Pace
+	pace.Pace
 	Keep       repo.Keep
 	Full       bool     // relies on no earlier point
 	SkipStores []string // ids of metadata stores that are left out
@@ -51,7 +53,7 @@ func (r *Result) failure(err error) string { return joinProblems(err, r.Tampered
 // Backup adds a point to a repository, and then thins the repository. An error may come with a point: thinning has failed, or the cluster or an
 // earlier point is damaged.
 func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (result Result, err error) {
-	records, err := c.client.Records(ctx)
+	records, err := c.Client.Records(ctx)
 	if err != nil {
 		return result, err
 	}
@@ -88,7 +90,7 @@ func (j *job) addPoint(ctx context.Context, cluster string) (err error) {
 	if err := checkDir(j.repo.Target); err != nil {
 		return err
 	}
-	if j.stores, err = j.cluster.stores(ctx, j.SkipStores); err != nil {
+	if j.stores, err = j.cluster.Stores(ctx, j.SkipStores); err != nil {
 		return err
 	}
 	if j.run, err = j.repo.Begin(ctx, cluster, j.Full); err != nil {
@@ -109,13 +111,13 @@ type job struct {
 	cluster *Cluster
 	repo    *repo.Repo
 	run     *repo.Run
-	stores  []*remoteStore
+	stores  []*remote.Store
 	damage  error // of an earlier point
 }
 
 func (j *job) do(ctx context.Context) error {
-	m := j.begin("verifying a share", -1)
-	damage, err := j.run.CheckShare(ctx, func(bytes int64) error { return m.add(ctx, bytes) })
+	m := j.Begin("verifying a share", -1)
+	damage, err := j.run.CheckShare(ctx, func(bytes int64) error { return m.Add(ctx, bytes) })
 	if err != nil {
 		return err
 	}
@@ -146,7 +148,7 @@ func (j *job) do(ctx context.Context) error {
 func (j *job) copyMoment(ctx context.Context) error {
 	p := &j.run.Draft
 	p.Stores = slices.DeleteFunc(p.Stores, func(n repo.Names) bool {
-		return !slices.ContainsFunc(j.stores, func(s *remoteStore) bool { return s.id == n.ID })
+		return !slices.ContainsFunc(j.stores, func(s *remote.Store) bool { return s.ID == n.ID })
 	})
 	p.Time, p.Skipped = time.Now(), j.SkipStores
 	for _, s := range j.stores {
@@ -155,8 +157,8 @@ func (j *job) copyMoment(ctx context.Context) error {
 		}
 	}
 	var keys wire.S3Keys
-	err := persist(ctx, patience, func() (err error) {
-		keys, err = j.cluster.client.S3Keys(ctx, keys)
+	err := remote.Persist(ctx, remote.Patience, func() (err error) {
+		keys, err = j.cluster.Client.S3Keys(ctx, keys)
 		return err
 	})
 	if err == nil {
@@ -166,8 +168,8 @@ func (j *job) copyMoment(ctx context.Context) error {
 		return err
 	}
 	p.Keys, p.Secrets = keys.Keys, j.secretsOf(keys.Keys)
-	return persist(ctx, patience, func() error {
-		records, err := j.cluster.client.Records(ctx)
+	return remote.Persist(ctx, remote.Patience, func() error {
+		records, err := j.cluster.Client.Records(ctx)
 		if err == nil && records.Cluster != p.Masters.Cluster {
 			return errors.New("the masters were replaced during the backup: run it again")
 		}
@@ -181,7 +183,7 @@ func (j *job) copyMoment(ctx context.Context) error {
 // secretsOf returns the ids of the secrets that a restore needs. A store has accepted this tool's secret, and seals its own keys with it.
 func (j *job) secretsOf(keys []wire.S3Key) (ids []string) {
 	if len(j.stores) > 0 {
-		ids = append(ids, j.cluster.secret.ID())
+		ids = append(ids, j.cluster.Secret.ID())
 	}
 	for i := range keys {
 		if id := secret.SealerID(keys[i].Secret); id != "" && !wire.IsRetired(keys[i].AccessKey) && !slices.Contains(ids, id) {
@@ -233,12 +235,12 @@ func (j *job) checkBucket(ctx context.Context) error {
 		return nil
 	}
 	for _, s := range j.stores {
-		err := j.cluster.send(ctx, request{method: http.MethodHead, server: s.server(), path: wire.PathObject,
-			query: url.Values{"bucket": {b.Name}, "key": {b.Prefix + j.run.DraftName()}}}, nil)
+		err := j.cluster.Send(ctx, remote.Request{Method: http.MethodHead, Server: s.Server(), Path: wire.PathObject,
+			Query: url.Values{"bucket": {b.Name}, "key": {b.Prefix + j.run.DraftName()}}}, nil)
 		if err == nil {
 			return fmt.Errorf("%s is a bucket of this cluster, and %s", b, insideAdvice)
 		}
-		if statusOf(err) != http.StatusNotFound {
+		if remote.StatusOf(err) != http.StatusNotFound {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"weed/client"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
+	"weed/internal/task/pace"
 	"weed/internal/wire"
 )
 
@@ -72,7 +73,7 @@ func TestAnUnreadablePoint(t *testing.T) {
 	if p, err := r.Find(ctx, good); err != nil || !p.Time.Equal(good) {
 		t.Errorf("the restore with -at: %+v, %v", p, err)
 	}
-	if err := Verify(ctx, r, Pace{}, func(repo.Entry, error) {}); err == nil || !strings.HasSuffix(err.Error(), pointAdvice) {
+	if err := Verify(ctx, r, pace.Pace{}, func(repo.Entry, error) {}); err == nil || !strings.HasSuffix(err.Error(), pointAdvice) {
 		t.Errorf("the verification: %v", err)
 	}
 	points, err := r.Points(ctx)

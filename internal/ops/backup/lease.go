@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/meta/kv/raw"
+	"weed/internal/ops/remote"
 	"weed/internal/task/pause"
 )
 
@@ -20,13 +21,13 @@ const (
 // A lease keeps all gateways from deleting chunks that the names of some stores refer to, now or later.
 type lease struct {
 	name    string
-	stores  []*remoteStore
+	stores  []*remote.Store
 	cancel  context.CancelCauseFunc
 	renewer sync.WaitGroup
 }
 
 // takeLease returns a context that ends if the lease lapses.
-func takeLease(ctx context.Context, name string, stores []*remoteStore) (context.Context, *lease, error) {
+func takeLease(ctx context.Context, name string, stores []*remote.Store) (context.Context, *lease, error) {
 	l := &lease{name: name, stores: stores}
 	ctx, l.cancel = context.WithCancelCause(ctx)
 	if err := l.send(ctx, raw.TakeLease); err != nil {
@@ -35,7 +36,7 @@ func takeLease(ctx context.Context, name string, stores []*remoteStore) (context
 	}
 	l.renewer.Go(func() {
 		for pause.For(ctx, renewEvery) {
-			if err := l.confirm(ctx); statusOf(err) == http.StatusConflict {
+			if err := l.confirm(ctx); remote.StatusOf(err) == http.StatusConflict {
 				l.cancel(err)
 			}
 		}

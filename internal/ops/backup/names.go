@@ -15,6 +15,8 @@ import (
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/remote"
+	"weed/internal/task/pace"
 	"weed/internal/task/pause"
 )
 
@@ -26,15 +28,15 @@ const (
 var errFeedLost = errors.New("its changes could not be followed")
 
 // copyNames brings the draft's layers of a store to one moment.
-func (j *job) copyNames(ctx context.Context, s *remoteStore) (err error) {
+func (j *job) copyNames(ctx context.Context, s *remote.Store) (err error) {
 	p := &j.run.Draft
-	i := slices.IndexFunc(p.Stores, func(n repo.Names) bool { return n.ID == s.id })
+	i := slices.IndexFunc(p.Stores, func(n repo.Names) bool { return n.ID == s.ID })
 	if i < 0 {
-		i, p.Stores = len(p.Stores), append(p.Stores, repo.Names{ID: s.id})
+		i, p.Stores = len(p.Stores), append(p.Stores, repo.Names{ID: s.ID})
 	}
 	names := &p.Stores[i]
 	for range scanTries {
-		scan := &namesScan{job: j, store: s, names: names, meter: j.begin("names", -1)}
+		scan := &namesScan{job: j, store: s, names: names, meter: j.Begin("names", -1)}
 		switch err = scan.run(ctx); {
 		case errors.Is(err, repo.ErrDamaged): // the new point does without the old layers
 			names.Layers = nil
@@ -45,7 +47,7 @@ func (j *job) copyNames(ctx context.Context, s *remoteStore) (err error) {
 			return err
 		}
 	}
-	return fmt.Errorf("the metadata store %s: %w", s.location, err)
+	return fmt.Errorf("the metadata store %s: %w", s.Location, err)
 }
 
 // A namesScan reads all rows of a store, page by page, while the store changes. It writes their difference to the old layers, and on top of that
@@ -54,7 +56,7 @@ type namesScan struct {
 	job   *job
 	store raw.Store
 	names *repo.Names
-	meter *meter
+	meter *pace.Meter
 }
 
 func (s *namesScan) run(ctx context.Context) error {
@@ -117,7 +119,7 @@ func (s *namesScan) compare(ctx context.Context, changes *follower) error {
 		if next.From += "\x00"; err != nil {
 			return err
 		}
-		if err := cmp.Or(s.meter.add(ctx, int64(len(page.Rows))), s.job.saveIfDue(ctx, update)); err != nil {
+		if err := cmp.Or(s.meter.Add(ctx, int64(len(page.Rows))), s.job.saveIfDue(ctx, update)); err != nil {
 			return err
 		}
 	}
@@ -182,7 +184,7 @@ func follow(ctx context.Context, s raw.Store, from kv.Point) *follower {
 
 func (f *follower) step(ctx context.Context, s raw.Store) error {
 	r, err := s.Raw(ctx, raw.Request{Op: raw.ReadChanges, After: f.at.Position})
-	if statusOf(err) == http.StatusConflict {
+	if remote.StatusOf(err) == http.StatusConflict {
 		return errFeedLost
 	}
 	if err != nil {

@@ -81,7 +81,7 @@ func TestScanEndsWithOneState(t *testing.T) {
 		run, err := r.Begin(ctx, "000102030405060708090a0b0c0d0e0f", true)
 		check(t, err)
 		j := &job{Options: &Options{}, repo: r, run: run}
-		check(t, errors.Join((&namesScan{job: j, store: s, names: &names, meter: j.begin("", -1)}).run(ctx), run.Publish(ctx)))
+		check(t, errors.Join((&namesScan{job: j, store: s, names: &names, meter: j.Begin("", -1)}).run(ctx), run.Publish(ctx)))
 		rows, err := r.ReadLayers(ctx, names.Layers)
 		check(t, err)
 		got := map[string]string{}

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"sync"
 
@@ -22,6 +21,8 @@ import (
 	"weed/filer/store/bolt"
 	"weed/internal/meta/kv"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/remote"
+	"weed/internal/task/pace"
 	"weed/internal/wire"
 )
 
@@ -47,7 +48,7 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 	if len(s.Point.Stores) == 0 {
 		return Tally{}, errors.New("the point has only blobs, and no files or buckets")
 	}
-	stores, err := c.storesToFill(ctx)
+	stores, err := c.StoresToFill(ctx)
 	if err != nil {
 		return Tally{}, err
 	}
@@ -55,7 +56,7 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 		names := &s.Point.Stores[i]
 		r := &partRestore{Part: part, source: s, blobs: blobs{source: s}}
 		for _, running := range stores {
-			if running.id == names.ID || len(stores) == 1 {
+			if running.ID == names.ID || len(stores) == 1 {
 				r.into = running
 			}
 		}
@@ -75,9 +76,9 @@ var errNotSaved = errors.New("the point has no such bucket or path")
 type partRestore struct {
 	Part
 	source *Source
-	into   *remoteStore
+	into   *remote.Store
 	blobs  blobs
-	meter  *meter
+	meter  *pace.Meter
 
 	mu    sync.Mutex
 	tally Tally
@@ -107,7 +108,7 @@ func (r *partRestore) from(ctx context.Context, names *repo.Names) (err error) {
 	var plan plan
 	defer plan.order.Close()
 	var restore unit
-	if r.meter = (Pace{}).begin("", -1); r.Bucket != "" {
+	if r.meter = (pace.Pace{}).Begin("", -1); r.Bucket != "" {
 		restore, err = r.planBucket(ctx, saved, &plan)
 	} else {
 		restore, err = r.planTree(ctx, saved, &plan)
@@ -115,7 +116,7 @@ func (r *partRestore) from(ctx context.Context, names *repo.Names) (err error) {
 	if err != nil {
 		return err
 	}
-	r.meter = r.source.begin("contents", plan.bytes)
+	r.meter = r.source.Begin("contents", plan.bytes)
 	workers, ctx := errgroup.WithContext(ctx)
 	workers.SetLimit(partWorkers)
 	units := plan.order.Sorted()
@@ -155,7 +156,7 @@ func sizeOf(chunks []codec.Chunk) (n int64) {
 func (r *partRestore) restore(ctx context.Context, name string, item *wire.RestoreItem, chunks []codec.Chunk) error {
 	item.Overwrite, item.Bytes = r.Overwrite, sizeOf(chunks)
 	var outcome wire.RestoreOutcome
-	err := persist(ctx, patience, func() (err error) {
+	err := remote.Persist(ctx, remote.Patience, func() (err error) {
 		if item.Probe = item.Bytes > 0 && chunks[0].Data == ""; item.Probe {
 			outcome, err = r.send(ctx, item, nil)
 		}
@@ -180,7 +181,7 @@ func (r *partRestore) restore(ctx context.Context, name string, item *wire.Resto
 	case outcome == wire.Kept:
 		t.Kept++
 	}
-	r.meter.skip(item.Bytes)
+	r.meter.Skip(item.Bytes)
 	return nil
 }
 
@@ -189,12 +190,8 @@ func (r *partRestore) send(ctx context.Context, item *wire.RestoreItem, chunks [
 	if err := gob.NewEncoder(&head).Encode(item); err != nil {
 		return "", err
 	}
-	content, turn := r.meter.reader(ctx, r.blobs.content(ctx, chunks)), r.into.turn.Load()
-	err = r.into.cluster.send(ctx, request{method: http.MethodPost, server: r.into.server(), path: wire.PathRestoreItem,
-		bytes: int64(head.Len()) + sizeOf(chunks), body: io.MultiReader(&head, content)},
+	content := r.meter.Reader(ctx, r.blobs.content(ctx, chunks))
+	err = r.into.Post(ctx, wire.PathRestoreItem, io.MultiReader(&head, content), int64(head.Len())+sizeOf(chunks),
 		func(in io.Reader) error { return json.NewDecoder(in).Decode(&outcome) })
-	if err = content.explain(err); isPassing(err) {
-		r.into.turn.CompareAndSwap(turn, turn+1)
-	}
-	return outcome, err
+	return outcome, content.Explain(err)
 }

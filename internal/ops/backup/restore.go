@@ -15,6 +15,7 @@ import (
 	"weed/internal/meta/paused"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/security/secret"
+	"weed/internal/task/pace"
 	"weed/storage/record"
 )
 
@@ -27,7 +28,7 @@ const (
 type Source struct {
 	Repo  *repo.Repo
 	Point *repo.Point
-	Pace
+	pace.Pace
 }
 
 func (s *Source) name() string { return s.Point.Time.Format(repo.TimeLayout) }
@@ -46,16 +47,16 @@ func (s *Source) checkSecret(given *secret.Secret) error {
 	return nil
 }
 
-func (s *Source) beginVolumes() *meter {
+func (s *Source) beginVolumes() *pace.Meter {
 	var total int64
 	for i := range s.Point.Volumes {
 		total += s.Point.Volumes[i].Length()
 	}
-	return s.begin("blobs", total)
+	return s.Begin("blobs", total)
 }
 
 // openLog returns the whole log of a volume. It gets the replication 000 if it had more copies than there are servers.
-func (s *Source) openLog(ctx context.Context, v *repo.Volume, servers int, m *meter) (*meteredReader, error) {
+func (s *Source) openLog(ctx context.Context, v *repo.Volume, servers int, m *pace.Meter) (*pace.Reader, error) {
 	super, err := record.ParseSuperblock(v.Head)
 	if err = cmp.Or(err, blob.CheckCollection(v.Collection)); err != nil {
 		return nil, fmt.Errorf("%w: volume %d: %w", repo.ErrDamaged, v.ID, err)
@@ -65,7 +66,7 @@ func (s *Source) openLog(ctx context.Context, v *repo.Volume, servers int, m *me
 		head[record.PlacementOffset] = 0
 	}
 	segments, err := s.Repo.Segments(ctx, v.Log)
-	return m.reader(ctx, io.MultiReader(bytes.NewReader(head), s.Repo.NewReader(ctx, segments, readAhead))), err
+	return m.Reader(ctx, io.MultiReader(bytes.NewReader(head), s.Repo.NewReader(ctx, segments, readAhead))), err
 }
 
 // beginLoad gives an empty store the id of a saved one, and pauses its events and lifecycle rules.
@@ -81,7 +82,7 @@ func (s *Source) load(ctx context.Context, names *repo.Names, into raw.Store, wa
 	if err != nil {
 		return err
 	}
-	l := loader{into: into, request: raw.Request{Op: raw.Load, Name: s.name()}, meter: s.begin("names", -1)}
+	l := loader{into: into, request: raw.Request{Op: raw.Load, Name: s.name()}, meter: s.Begin("names", -1)}
 	// The store may be running. Its workers must not see a bucket before its rows, or a reservation before its used ids.
 	var last repo.Spool
 	defer last.Close()
@@ -115,7 +116,7 @@ func allTables(kv.Table) bool { return true }
 type loader struct {
 	into    raw.Store
 	request raw.Request
-	meter   *meter
+	meter   *pace.Meter
 }
 
 func (l *loader) add(ctx context.Context, row kv.Write) error {
@@ -131,5 +132,5 @@ func (l *loader) flush(ctx context.Context) error {
 	}
 	sent := len(l.request.Rows)
 	l.request.Rows = l.request.Rows[:0]
-	return l.meter.add(ctx, int64(sent))
+	return l.meter.Add(ctx, int64(sent))
 }

@@ -12,12 +12,14 @@ import (
 
 	"weed/client"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/remote"
+	"weed/internal/task/pace"
 	"weed/internal/wire"
 )
 
 // RestoreCluster restores a whole point into a running cluster that has no volumes and no names. The same call continues after an interruption.
 func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
-	if err := s.checkSecret(c.secret); err != nil {
+	if err := s.checkSecret(c.Secret); err != nil {
 		return err
 	}
 	present, err := s.presentVolumes(ctx, c)
@@ -38,7 +40,7 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	m := s.beginVolumes()
 	for i := range s.Point.Volumes {
 		if v := &s.Point.Volumes[i]; present[v.ID] {
-			m.skip(v.Length())
+			m.Skip(v.Length())
 		} else if err := s.sendVolume(ctx, c, v, servers, m); err != nil {
 			return err
 		}
@@ -52,10 +54,10 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		}
 	}
 	// The protected collections come after their buckets. Before that, a filer would tell the masters that these buckets are deleted.
-	if err := c.client.RestoreRecords(ctx, &s.Point.Masters); err != nil {
+	if err := c.Client.RestoreRecords(ctx, &s.Point.Masters); err != nil {
 		return err
 	}
-	_, _ = c.client.ReplicateAll(ctx) // otherwise the masters add the other copies after their -repairDelay
+	_, _ = c.Client.ReplicateAll(ctx) // otherwise the masters add the other copies after their -repairDelay
 	return nil
 }
 
@@ -63,7 +65,7 @@ const notEmptyAdvice = "a whole point needs an empty cluster. -bucket and -path 
 
 // presentVolumes returns the volumes that an interrupted restore has finished. It refuses a cluster with any other volume.
 func (s *Source) presentVolumes(ctx context.Context, c *Cluster) (map[uint32]bool, error) {
-	records, err := c.client.Records(ctx)
+	records, err := c.Client.Records(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func (s *Source) presentVolumes(ctx context.Context, c *Cluster) (map[uint32]boo
 	for i := range s.Point.Volumes {
 		saved[s.Point.Volumes[i].ID] = &s.Point.Volumes[i]
 	}
-	volumes, err := c.client.VolumeList(ctx)
+	volumes, err := c.Client.VolumeList(ctx)
 	for i := range volumes {
 		v := &volumes[i]
 		// Pending deletions may have made it longer. A restore raises the ids before its first volume.
@@ -98,8 +100,8 @@ type volumeServer struct {
 
 // volumeServers returns at least one server.
 func (c *Cluster) volumeServers(ctx context.Context) (servers []volumeServer, err error) {
-	err = persist(ctx, startTime, func() error {
-		o, err := c.client.Overview(ctx)
+	err = remote.Persist(ctx, remote.StartTime, func() error {
+		o, err := c.Client.Overview(ctx)
 		if err != nil {
 			return err
 		}
@@ -113,7 +115,7 @@ func (c *Cluster) volumeServers(ctx context.Context) (servers []volumeServer, er
 			}
 		}
 		if len(servers) == 0 {
-			return notYet{errors.New("the cluster has no volume server: start one")}
+			return remote.NotYet(errors.New("the cluster has no volume server: start one"))
 		}
 		return nil
 	})
@@ -121,11 +123,11 @@ func (c *Cluster) volumeServers(ctx context.Context) (servers []volumeServer, er
 }
 
 // emptyStore begins the load of the cluster's store. It returns nil if the point has no names.
-func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remoteStore, error) {
+func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remote.Store, error) {
 	if len(s.Point.Stores) == 0 {
 		return nil, nil
 	}
-	stores, err := c.storesToFill(ctx)
+	stores, err := c.StoresToFill(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +136,9 @@ func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remoteStore, erro
 			"restore with -dir", len(s.Point.Stores), len(stores))
 	}
 	store := stores[0]
-	store.id = ""
+	store.ID = ""
 	err = s.beginLoad(ctx, &s.Point.Stores[0], store)
-	if statusOf(err) == http.StatusConflict {
+	if remote.StatusOf(err) == http.StatusConflict {
 		err = fmt.Errorf("%w: %s", err, notEmptyAdvice)
 	}
 	return store, err
@@ -145,10 +147,10 @@ func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remoteStore, erro
 func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 	sequences := s.Point.Masters
 	sequences.Stores, sequences.Erasure = nil, nil
-	if err := c.client.RestoreRecords(ctx, &sequences); err != nil {
+	if err := c.Client.RestoreRecords(ctx, &sequences); err != nil {
 		return err
 	}
-	now, err := c.client.S3Keys(ctx, wire.S3Keys{})
+	now, err := c.Client.S3Keys(ctx, wire.S3Keys{})
 	if err != nil {
 		return err
 	}
@@ -159,7 +161,7 @@ func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 				now.Revision++
 				return err
 			}
-			if now, err = c.client.S3Keys(ctx, wire.S3Keys{}); err != nil {
+			if now, err = c.Client.S3Keys(ctx, wire.S3Keys{}); err != nil {
 				return err
 			}
 		}
@@ -168,13 +170,13 @@ func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 	// cluster has: a name that was deleted here must not change the id of a restored user.
 	for _, key := range now.Keys {
 		if err == nil && wire.IsRetired(key.AccessKey) {
-			err = change(func() error { return c.client.RemoveS3Key(ctx, now.Revision, key.AccessKey) })
+			err = change(func() error { return c.Client.RemoveS3Key(ctx, now.Revision, key.AccessKey) })
 		}
 	}
 	for _, retired := range []bool{true, false} {
 		for _, key := range s.Point.Keys {
 			if err == nil && wire.IsRetired(key.AccessKey) == retired {
-				err = change(func() error { return c.client.PutS3Key(ctx, now.Revision, key) })
+				err = change(func() error { return c.Client.PutS3Key(ctx, now.Revision, key) })
 			}
 		}
 	}
@@ -182,7 +184,7 @@ func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 }
 
 // sendVolume gives a volume to the server with the most free space.
-func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, servers []volumeServer, m *meter) error {
+func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, servers []volumeServer, m *pace.Meter) error {
 	slices.SortStableFunc(servers, func(a, b volumeServer) int {
 		return cmp.Or(cmp.Compare(min(b.slots, 1), min(a.slots, 1)), cmp.Compare(b.freeBytes, a.freeBytes))
 	})
@@ -192,10 +194,10 @@ func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, ser
 	if err != nil {
 		return err
 	}
-	err = c.send(ctx, request{method: http.MethodPost, server: to.address, path: wire.PathVolumeImport, body: log, bytes: v.Length(),
-		query: url.Values{"volumeId": {fmt.Sprint(v.ID)}, "collection": {v.Collection}, "damaged": {strconv.FormatBool(v.Damage != 0)}}}, nil)
+	err = c.Send(ctx, remote.Request{Method: http.MethodPost, Server: to.address, Path: wire.PathVolumeImport, Body: log, Bytes: v.Length(),
+		Query: url.Values{"volumeId": {fmt.Sprint(v.ID)}, "collection": {v.Collection}, "damaged": {strconv.FormatBool(v.Damage != 0)}}}, nil)
 	if err != nil {
-		return log.explain(fmt.Errorf("restore volume %d: %w", v.ID, err))
+		return log.Explain(fmt.Errorf("restore volume %d: %w", v.ID, err))
 	}
 	return nil
 }
@@ -204,9 +206,9 @@ func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, ser
 func (s *Source) awaitVolumes(ctx context.Context, c *Cluster) error {
 	for i := range s.Point.Volumes {
 		v := &s.Point.Volumes[i]
-		err := persist(ctx, patience, func() error {
-			if _, err := c.client.OpenVolumeLog(ctx, v.ID, v.Collection); err != nil && (v.Damage == 0 || errors.Is(err, client.ErrNotFound)) {
-				return notYet{fmt.Errorf("the masters have not adopted the restored volume: %w", err)}
+		err := remote.Persist(ctx, remote.Patience, func() error {
+			if _, err := c.Client.OpenVolumeLog(ctx, v.ID, v.Collection); err != nil && (v.Damage == 0 || errors.Is(err, client.ErrNotFound)) {
+				return remote.NotYet(fmt.Errorf("the masters have not adopted the restored volume: %w", err))
 			}
 			return nil
 		})

@@ -18,6 +18,7 @@ import (
 	"weed/internal/meta/kv"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/security/secret"
+	"weed/internal/task/pace"
 	"weed/master"
 	"weed/storage"
 	"weed/storage/offline"
@@ -109,7 +110,7 @@ func writeDurably(dir, name, text string) error {
 	return errors.Join(err, f.Sync(), f.Close(), vfs.OS.SyncDir(dir))
 }
 
-func (s *Source) writeVolume(ctx context.Context, dir string, v *repo.Volume, m *meter) error {
+func (s *Source) writeVolume(ctx context.Context, dir string, v *repo.Volume, m *pace.Meter) error {
 	log, err := s.openLog(ctx, v, 1, m)
 	if err != nil {
 		return err
@@ -119,14 +120,14 @@ func (s *Source) writeVolume(ctx context.Context, dir string, v *repo.Volume, m 
 		return err
 	}
 	if _, err := os.Stat(f.Base() + ".dat"); err == nil { // an earlier call has finished it
-		m.skip(v.Length())
+		m.Skip(v.Length())
 		return nil
 	}
 	if err := cmp.Or(f.Partial().Remove(), f.Room(v.Length())); err != nil {
 		return err
 	}
 	if err := offline.Receive(f.Partial(), log, v.Length(), v.Damage != 0); err != nil {
-		return log.explain(fmt.Errorf("volume %d: %w", v.ID, err))
+		return log.Explain(fmt.Errorf("volume %d: %w", v.ID, err))
 	}
 	return f.Swap()
 }

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
+	"weed/internal/ops/remote"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
@@ -30,7 +31,7 @@ const (
 	// A failed run is repeated after the interval, or after retryAfter if that is sooner.
 	retryAfter = 5 * time.Minute
 	// startDelay lets filers and volume servers report to a new leader.
-	startDelay = 2 * reportTime
+	startDelay = 2 * remote.ReportTime
 )
 
 // Run works until ctx ends. Only the leader begins a run. The target says when the next one is due, so a new leader needs no record.

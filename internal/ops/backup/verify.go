@@ -7,15 +7,16 @@ import (
 	"fmt"
 
 	"weed/internal/ops/backup/repo"
+	"weed/internal/task/pace"
 )
 
 const pointAdvice = "No backup repairs the file of a point: delete that file from the target"
 
 // Verify reads all files of all points, and calls judged for each point. It fails if there is no point, or if one is damaged.
-func Verify(ctx context.Context, r *repo.Repo, pace Pace, judged func(repo.Entry, error)) error {
-	m, all, bad := pace.begin("verifying", -1), 0, 0
+func Verify(ctx context.Context, r *repo.Repo, speed pace.Pace, judged func(repo.Entry, error)) error {
+	m, all, bad := speed.Begin("verifying", -1), 0, 0
 	var first, unreadable error // of the data, and of the file of a point
-	err := r.Verify(ctx, func(bytes int64) error { return m.add(ctx, bytes) }, func(e repo.Entry, err error) {
+	err := r.Verify(ctx, func(bytes int64) error { return m.Add(ctx, bytes) }, func(e repo.Entry, err error) {
 		all++
 		if _, ok := errors.AsType[*repo.PointError](err); ok {
 			bad, unreadable = bad+1, cmp.Or(unreadable, err)

@@ -13,6 +13,8 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/remote"
+	"weed/internal/task/pace"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/storage/record"
@@ -31,8 +33,8 @@ const (
 // copyVolumes brings the draft's volumes up to date with all that was acknowledged before the call.
 func (j *job) copyVolumes(ctx context.Context, step string) error {
 	var all []client.Volume
-	err := persist(ctx, patience, func() (err error) {
-		all, err = j.cluster.client.VolumeList(ctx)
+	err := remote.Persist(ctx, remote.Patience, func() (err error) {
+		all, err = j.cluster.Client.VolumeList(ctx)
 		return err
 	})
 	if err != nil {
@@ -56,7 +58,7 @@ func (j *job) copyVolumes(ctx context.Context, step string) error {
 			total += size // it was compacted
 		}
 	}
-	m, buffer, gone := j.begin(step, total), make([]byte, segmentBytes), map[uint32]bool{}
+	m, buffer, gone := j.Begin(step, total), make([]byte, segmentBytes), map[uint32]bool{}
 	for i := range p.Volumes {
 		c := &volumeCopy{job: j, volume: &p.Volumes[i], meter: m, buffer: buffer}
 		if gone[all[i].ID], err = c.run(ctx); err != nil {
@@ -71,7 +73,7 @@ func (j *job) copyVolumes(ctx context.Context, step string) error {
 type volumeCopy struct {
 	job    *job
 	volume *repo.Volume
-	meter  *meter
+	meter  *pace.Meter
 	buffer []byte
 
 	log      *client.VolumeLog
@@ -98,7 +100,7 @@ func (c *volumeCopy) run(ctx context.Context) (gone bool, err error) {
 			return true, nil
 		case !errors.As(err, new(sourceError)):
 			return false, err
-		case isDenied(err) || time.Since(progress) > patience || compactions > maxCompactions || !pause.For(ctx, retryPause):
+		case remote.IsDenied(err) || time.Since(progress) > remote.Patience || compactions > maxCompactions || !pause.For(ctx, remote.RetryPause):
 			return false, fmt.Errorf("volume %d can't be copied: %w", c.volume.ID, err)
 		}
 	}
@@ -112,7 +114,7 @@ type sourceError struct{ error }
 func (e sourceError) Unwrap() error { return e.error }
 
 func (c *volumeCopy) try(ctx context.Context) (err error) {
-	switch c.log, err = c.job.cluster.client.OpenVolumeLog(ctx, c.volume.ID, c.volume.Collection); {
+	switch c.log, err = c.job.cluster.Client.OpenVolumeLog(ctx, c.volume.ID, c.volume.Collection); {
 	case errors.Is(err, client.ErrNotFound):
 		return errVolumeGone
 	case err != nil:
@@ -145,7 +147,7 @@ func (c *volumeCopy) read(ctx context.Context, p []byte, offset int64) error {
 		if err := c.log.Read(ctx, piece, offset); err != nil {
 			return sourceError{err}
 		}
-		if err := c.meter.add(ctx, int64(len(piece))); err != nil {
+		if err := c.meter.Add(ctx, int64(len(piece))); err != nil {
 			return err
 		}
 		offset += int64(len(piece))

@@ -1,4 +1,5 @@
-package backup
+// Package pace bounds the speed of long work, and shows its progress.
+package pace
 
 import (
 	"cmp"
@@ -18,8 +19,8 @@ type Pace struct {
 	Progress func(step string, done, total int64)
 }
 
-// meter applies a Pace to one step. It may be used concurrently.
-type meter struct {
+// Meter applies a Pace to one step. It may be used concurrently.
+type Meter struct {
 	Pace
 	step  string
 	total int64
@@ -29,14 +30,15 @@ type meter struct {
 	done int64
 }
 
-func (p Pace) begin(step string, total int64) *meter {
-	m := &meter{Pace: p, step: step, total: total, pacer: pause.Pacer{BytesPerSecond: p.BytesPerSecond, Credit: time.Second / 10}}
-	m.skip(0)
+// Begin starts a step. total is negative if it is unknown.
+func (p Pace) Begin(step string, total int64) *Meter {
+	m := &Meter{Pace: p, step: step, total: total, pacer: pause.Pacer{BytesPerSecond: p.BytesPerSecond, Credit: time.Second / 10}}
+	m.Skip(0)
 	return m
 }
 
-// skip counts bytes that need no work.
-func (m *meter) skip(bytes int64) {
+// Skip counts bytes that need no work.
+func (m *Meter) Skip(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.done += bytes; m.total >= 0 {
@@ -47,28 +49,30 @@ func (m *meter) skip(bytes int64) {
 	}
 }
 
-// add counts bytes that were moved, and waits until the rate allows more.
-func (m *meter) add(ctx context.Context, bytes int64) error {
-	if m.skip(bytes); m.BytesPerSecond == 0 {
+// Add counts bytes that were moved, and waits until the rate allows more.
+func (m *Meter) Add(ctx context.Context, bytes int64) error {
+	if m.Skip(bytes); m.BytesPerSecond == 0 {
 		return ctx.Err()
 	}
 	// The second call waits for the bytes of the first, which have been moved already.
 	return cmp.Or(m.pacer.Wait(ctx, int(bytes)), m.pacer.Wait(ctx, 0))
 }
 
-// reader counts what is read from r.
-func (m *meter) reader(ctx context.Context, r io.Reader) *meteredReader {
-	return &meteredReader{r: r, add: func(n int) error { return m.add(ctx, int64(n)) }}
+// Reader counts what is read from r.
+func (m *Meter) Reader(ctx context.Context, r io.Reader) *Reader {
+	return &Reader{r: r, add: func(n int) error { return m.Add(ctx, int64(n)) }}
 }
 
-type meteredReader struct {
+// Reader is a reader with a Meter.
+type Reader struct {
 	r   io.Reader
 	add func(int) error
 	// failure is the error of r. Whoever reads may report only that the body has ended early.
 	failure atomic.Pointer[error]
 }
 
-func (r *meteredReader) Read(p []byte) (int, error) {
+// Read implements io.Reader.
+func (r *Reader) Read(p []byte) (int, error) {
 	n, err := r.r.Read(p)
 	if err != nil && err != io.EOF {
 		r.failure.Store(&err)
@@ -76,8 +80,8 @@ func (r *meteredReader) Read(p []byte) (int, error) {
 	return n, cmp.Or(err, r.add(n))
 }
 
-// explain returns the reader's own failure in place of its consequence.
-func (r *meteredReader) explain(err error) error {
+// Explain returns the reader's own failure in place of its consequence.
+func (r *Reader) Explain(err error) error {
 	if failure := r.failure.Load(); failure != nil {
 		return *failure
 	}
