@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5" //nolint:gosec // S3's ETags
 	"errors"
@@ -112,7 +114,7 @@ func (b *Buckets) Bucket(ctx context.Context, name string) (*Bucket, error) {
 }
 
 // ChangeBucket changes a bucket's owner or settings. change is called again when somebody else was faster; its error
-// ends it. Errors: ErrNoBucket, ErrPermanent, ErrNotVersioned, ErrNotExtended.
+// ends it. Errors: ErrNoBucket, ErrPermanent, ErrNotVersioned, ErrNotExtended, ErrReadOnly.
 func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bucket) error) (*Bucket, error) {
 	var next Bucket
 	err := retry.While(isConflict, func() error {
@@ -120,11 +122,15 @@ func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bu
 		if err != nil {
 			return err
 		}
+		before := old.encode() // change may write into the map that next shares with old
 		next = *old
 		if err := change(&next); err != nil {
 			return err
 		}
 		next.Name, next.unknown = name, old.unknown
+		if err := old.admitsWriter(ctx); err != nil && !bytes.Equal(before, next.encode()) {
+			return err
+		}
 		return b.catalog.write(ctx, old, &next)
 	})
 	if err != nil {
@@ -142,7 +148,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			return err
 		}
 		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
-			if err := judgedIn(ctx, name).meet(in); err != nil {
+			if err := cmp.Or(judgedIn(ctx, name).meet(in), in.admitsWriter(ctx)); err != nil {
 				return err
 			}
 		}

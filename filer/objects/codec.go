@@ -21,6 +21,7 @@ const (
 	bucketLayout   = 0x83
 	extendedLayout = 0x84 // of a bucket
 	fieldsLayout   = 0x85 // of an extended bucket with numbered fields
+	aliasLayout    = 0x86
 )
 
 // errValue says that a value is none that this program writes.
@@ -418,6 +419,9 @@ func IsRow(value []byte) bool { return len(value) > 0 && value[0] >= 0x80 }
 // FIDs returns the chunks that the head or the body of a row refers to. Those of parts are their own rows'.
 func FIDs(value []byte) ([]string, error) {
 	var c content
+	if len(value) > 0 && value[0] == aliasLayout {
+		return nil, nil
+	}
 	if len(value) > 0 && value[0] == contentLayout {
 		var err error
 		if c, err = decodeContent(value); err != nil {

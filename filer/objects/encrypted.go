@@ -239,8 +239,8 @@ func (v Versions) Stored(ctx context.Context, bucket string, o *Object) (io.Read
 }
 
 // uploadCopy stores the encrypted content of from again, and describes it in o. It needs no key.
-func (c *contents) uploadCopy(ctx context.Context, bucket string, o, from *Object, stored io.Reader) (*Upload, error) {
-	up, err := c.blobs.Upload(ctx, bucket, o.Key, ciphertext{stored}, from.StoredSize())
+func (c *contents) uploadCopy(ctx context.Context, bucket, key string, o, from *Object, stored io.Reader) (*Upload, error) {
+	up, err := c.blobs.Upload(ctx, bucket, key, ciphertext{stored}, from.StoredSize())
 	if err != nil {
 		return nil, err
 	}

@@ -25,8 +25,11 @@ var (
 		flagField(6, func(o *Object) *bool { return &o.Encryption.BucketKey }),
 	}
 	bucketFields = fieldSet[Bucket]{
+		flagField(1, func(b *Bucket) *bool { return &b.ForeignIDs }),
 		flagField(2, func(b *Bucket) *bool { return &b.MFADeleteOff }),
+		flagField(3, func(b *Bucket) *bool { return &b.Importing }),
 		flagField(4, func(b *Bucket) *bool { return &b.Encryption.BlocksNone }),
+		textField(6, func(b *Bucket) *string { return &b.ImportedFrom }),
 	}
 )
 

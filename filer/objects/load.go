@@ -51,6 +51,9 @@ func (b *Buckets) LoadBucket(ctx context.Context, name string, value []byte) err
 		if there, err := decodeBucket(name, rec.Value); err == nil { // a damaged record may be replaced
 			old = there
 		}
+		if err == nil { // an old dump must not close a bucket that clients write
+			next.ImportedFrom, next.Importing = old.ImportedFrom, old.Importing
+		}
 		if old.version = rec.Version; old.Locking.Enabled {
 			// Masters know a bucket with locks by its time of creation.
 			next.Versioning, next.Locking, next.Created = old.Versioning, old.Locking, old.Created
@@ -74,8 +77,11 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 		return fmt.Errorf("%q: %w", row.Key, ErrTooLarge)
 	}
 	next, err := objectOf(row)
-	if err == nil {
+	if ctx = asKeeper(ctx); err == nil {
 		err = b.catalog.gate.admitSaved(ctx, next)
+	}
+	if err == nil {
+		err = b.Versions().allowAlias(ctx, bucket, next)
 	}
 	if err != nil {
 		return err
@@ -119,46 +125,21 @@ func (m *mutation) loadOther(set store.Set, row *store.Row, next *Object) error 
 	return nil
 }
 
-// errTaken says that a saved version can't be told apart from another version.
-var errTaken = errors.New("another version has the id or the place of the saved version")
-
 func (m *mutation) loadVersion(next *Object) error {
-	latest, err := m.latest(next.Key)
+	old, err := m.latest(next.Key)
+	if old != nil && m.in.Versioning != Unversioned {
+		old, err = m.rival(next)
+	}
 	if err != nil {
 		return err
 	}
-	old := latest
-	if m.in.Versioning != Unversioned && latest != nil {
-		if old, err = m.rival(next); err != nil {
-			return err
-		}
-	}
-	if old != nil {
-		return m.rewrite(old, next, old.lineage.generation == latest.lineage.generation)
-	}
-	if next.Lock.Active(m.now) {
-		m.locked = append(m.locked, next)
-	}
-	if latest != nil && latest.lineage.generation > next.lineage.generation {
-		m.at(latest, store.Touch) // whoever deletes the latest version has to look again for the next one
-		return m.place(next, false)
-	}
-	if m.in.Versioning != Unversioned {
-		if err := m.demote(next.Key, latest); err != nil {
-			return err
-		}
-	}
-	return m.place(next, true)
+	return m.settle(old, next)
 }
 
-// rival returns the stored version that a saved version replaces, or nil. A load destroys no other version.
+// rival returns the stored version that a saved version replaces, or nil. A load destroys and moves no other version.
 func (m *mutation) rival(saved *Object) (*Object, error) {
-	v := m.b.Versions()
-	old, err := v.at(m.ctx, m.in.Name, saved.Key, saved.lineage.generation)
-	if err == nil && old == nil && saved.isNull() {
-		old, err = v.findNull(m.ctx, m.in.Name, saved.Key)
-	}
-	if old != nil && (old.Version() != saved.Version() || old.lineage.generation != saved.lineage.generation || old.DeleteMarker != saved.DeleteMarker) {
+	old, err := m.namesake(saved)
+	if old != nil && (old.lineage.generation != saved.lineage.generation || old.DeleteMarker != saved.DeleteMarker) {
 		return nil, errTaken
 	}
 	return old, err
@@ -172,7 +153,9 @@ func (v Versions) Has(ctx context.Context, bucket string, set store.Set, row *st
 	}
 	var there *Object
 	if set != store.Parts {
-		there, err = v.find(ctx, bucket, saved.Key, saved.Version())
+		if there, err = v.find(ctx, bucket, saved.Key, saved.Version()); there == nil && saved.needsAlias() { // a load repairs a lost alias
+			there, err = v.at(ctx, bucket, saved.Key, saved.lineage.generation)
+		}
 	} else if part, failure := v.rowStore.Row(ctx, bucket, set, row.Name); failure == nil {
 		there, err = objectOf(&part)
 	} else if !isMissing(failure) {

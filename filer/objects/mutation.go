@@ -40,7 +40,10 @@ func (b *Buckets) mutate(ctx context.Context, bucket string, plan func(*mutation
 	err = retry.While(func(error) bool { return again }, func() error {
 		m := &mutation{ctx: ctx, b: b, in: in, now: b.now()}
 		version, again = 0, false
-		err := plan(m)
+		err := in.admitsWriter(ctx)
+		if err == nil {
+			err = plan(m)
+		}
 		commits := err == nil && len(m.change.Edits) > 0
 		if commits {
 			if version, err = m.commit(); !isConflict(err) {
@@ -200,7 +203,9 @@ func (m *mutation) destroy(o *Object) error {
 		return err
 	}
 	m.at(o, store.Remove)
-	o.letGo(&m.change)
+	if o.letGo(&m.change); o.needsAlias() {
+		return m.setAlias(o, false)
+	}
 	return nil
 }
 

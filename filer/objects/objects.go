@@ -13,6 +13,7 @@
 //   - The content of an encrypted object, its MD5 and its checksums reach Blobs and the store only as ciphertext (encrypted.go).
 //   - Completing an upload writes one record, however many parts it has.
 //   - Every change of a version is a mutation (mutation.go), which enforces locks and quotas, and follows the bucket's settings of that moment.
+//   - A version with a given identity has one way in (arrival.go), which no S3 request reaches.
 //   - No row gets a numbered field (fields.go) before the format of the store is raised (gate.go).
 //   - The latest version of a key is in the set Objects, unless it is a delete marker. All other versions are in History.
 package objects
@@ -40,6 +41,10 @@ type Bucket struct {
 	Encryption sse.Rule    // see Keys.SetRule
 
 	MFADeleteOff bool // only read back: a client has set MfaDelete to Disabled. See SetVersioning
+
+	ImportedFrom string // the source of the import that has created the bucket, or ""
+	Importing    bool   // that import has not finished, so clients can't write
+	ForeignIDs   bool   // versions may have the ids of another server. It is never cleared
 
 	extended bool // the bucket has or has had one of those settings, and older releases can't open it
 	version  store.Version

@@ -94,7 +94,7 @@ func (b *Buckets) Put(ctx context.Context, bucket string, o *Object, body io.Rea
 func (c *contents) uploadObject(ctx context.Context, in *Bucket, o *Object, body io.Reader, size int64, opts *PutOptions) (up *Upload, err error) {
 	asStored := opts.CopyOf != nil && opts.CopyOf.veil != nil
 	if asStored {
-		up, err = c.uploadCopy(ctx, in.Name, o, opts.CopyOf, body)
+		up, err = c.uploadCopy(ctx, in.Name, o.Key, o, opts.CopyOf, body)
 	} else if err = c.crypter.begin(ctx, in, o); err == nil {
 		up, err = c.upload(ctx, in.Name, o.Key, o, body, size)
 	}

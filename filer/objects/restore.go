@@ -19,6 +19,7 @@ type Saved struct {
 	Row    *store.Row
 	Latest bool
 	Chunks []codec.Chunk // of its whole content, as that is stored
+	Parts  []wire.RestorePart
 }
 
 // EachSaved visits the versions of a bucket that nobody changes, or only those of one key. The latest version of a key comes first.
@@ -30,8 +31,10 @@ func (v Versions) EachSaved(ctx context.Context, bucket, only string, visit func
 			saved := &Saved{Row: &page.Rows[i], Latest: page.Rows[i].Key != previous}
 			var o *Object
 			if o, err = objectOf(saved.Row); err == nil {
-				err = v.EachChunks(ctx, bucket, o, func(chunks []codec.Chunk) error {
+				saved.Chunks = o.content.chunks
+				err = v.eachPart(ctx, bucket, o, func(part *store.Row, chunks []codec.Chunk) error {
 					saved.Chunks = append(saved.Chunks, chunks...)
+					saved.Parts = append(saved.Parts, wire.RestorePart{Number: PartNumber(part.ID), Head: part.Head})
 					return nil
 				})
 			}
@@ -73,7 +76,7 @@ func (r Restorer) Bucket(ctx context.Context, item *wire.RestoreItem) (wire.Rest
 	}
 	next := *saved // so a new setting is restored unless it is cleared here
 	if next.Lifecycle, next.extended = "", false; item.Private {
-		next.Locking, next.Quota, next.Ownership = Locking{}, store.Usage{}, ""
+		next.Locking, next.Quota, next.Ownership, next.ImportedFrom, next.Importing = Locking{}, store.Usage{}, "", "", false
 		maps.DeleteFunc(next.Settings, func(name, _ string) bool { return !slices.Contains(harmlessSettings, name) })
 	} else {
 		delete(next.Settings, settingConverting)
@@ -152,6 +155,7 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 	if err := r.gate.admitSaved(ctx, saved); err != nil {
 		return "", err
 	}
+	ctx = asKeeper(ctx)
 	var in *Bucket
 	decide := func(m *mutation) (how joining, latest *Object, err error) {
 		if latest, err = m.latest(saved.Key); err == nil {
@@ -169,47 +173,40 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 	if err != nil || outcome != wire.Restored || item.Probe {
 		return outcome, err
 	}
-	next, up, err := r.upload(ctx, in, saved, item, content)
+	a, err := r.prepare(ctx, in, saved, item)
 	if err != nil {
 		return "", err
 	}
-	_, err = r.b.mutate(ctx, item.Bucket, func(m *mutation) error {
+	a.content = content
+	err = a.run(ctx, func(m *mutation, next Object) error {
 		how, latest, err := decide(m)
 		if err != nil || how == notAtAll {
 			return err
 		}
-		m.change.Uses = up.Uses
-		return m.join(how, *next, saved, latest)
+		if item.Private || m.in.Ownership == "" {
+			next.ACL = ""
+		}
+		return m.join(how, next, saved, latest)
 	})
-	if err == nil && outcome != wire.Restored {
-		up.Settle(errOutdated)
-	} else {
-		up.Settle(err)
-	}
 	return outcome, err
 }
 
-// upload stores the content of a saved version, and returns the version with its new chunks.
-func (r Restorer) upload(ctx context.Context, in *Bucket, saved *Object, item *wire.RestoreItem, content io.Reader) (*Object, *Upload, error) {
-	next := saved.description()
-	if saved.DeleteMarker {
-		return next, &Upload{Settle: func(error) {}}, nil
-	}
-	if item.Private || in.Ownership == "" {
-		next.ACL = ""
-	}
+// prepare gives a bucket and the ring what a saved version needs, and returns its arrival.
+func (r Restorer) prepare(ctx context.Context, in *Bucket, saved *Object, item *wire.RestoreItem) (*arrival, error) {
 	if ring := r.contents.crypter.ring; saved.veil != nil && ring != nil {
 		if err := r.withKeys(ctx, item, func() error { return ring.Keeps(ctx, saved.veil.envelope) }); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
-	up, err := r.contents.uploadObject(ctx, in, next, content, saved.Size, &PutOptions{CopyOf: saved, Seal: func(o *Object) error {
-		if o.Size != saved.Size {
-			return io.ErrUnexpectedEOF
+	a := &arrival{b: r.b, bucket: in.Name, version: saved, encrypt: in.Encryption.Apply(sse.Choice{})}
+	for _, p := range item.Parts {
+		part, err := decodeObject(p.Head, nil)
+		if err != nil {
+			return nil, err
 		}
-		return nil
-	}})
-	return next, up, err
+		a.parts = append(a.parts, Part{Number: p.Number, Object: *part})
+	}
+	return a, r.b.Versions().allowAlias(ctx, in.Name, saved)
 }
 
 func (m *mutation) join(how joining, next Object, saved, latest *Object) error {
@@ -228,12 +225,5 @@ func (m *mutation) join(how joining, next Object, saved, latest *Object) error {
 		return err
 	}
 	next.VersionID, next.lineage, next.Modified = saved.VersionID, saved.lineage, saved.Modified
-	if next.Lock.Active(m.now) {
-		m.locked = append(m.locked, &next)
-	}
-	if latest == nil {
-		return cmp.Or(m.demote(next.Key, nil), m.place(&next, true))
-	}
-	m.at(latest, store.Touch) // whoever deletes the latest version has to look again for the next one
-	return m.place(&next, false)
+	return m.settle(nil, &next)
 }

@@ -111,7 +111,7 @@ func (c *catalog) write(ctx context.Context, old, next *Bucket) (err error) {
 	if err := next.mayFollow(old); err != nil {
 		return err
 	}
-	if next.hasFields() || next.Settings[settingWebsite] != "" {
+	if next.ForeignIDs = next.ForeignIDs || old.ForeignIDs; next.hasFields() || next.Settings[settingWebsite] != "" {
 		if err := c.gate.check(ctx); err != nil {
 			return fmt.Errorf("bucket %s: %w", next.Name, err)
 		}

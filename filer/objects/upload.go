@@ -11,6 +11,7 @@ import (
 	"io"
 	"iter"
 	"strings"
+	"time"
 
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
@@ -38,8 +39,7 @@ func (b *Buckets) Begin(ctx context.Context, bucket string, o *Object) (upload s
 	}
 	next := *o
 	next.Modified, next.Size, next.content = b.now(), 0, content{}
-	// Uploads of a key are listed in the order in which they were begun.
-	upload = fmt.Sprintf("%016x%s", next.Modified.UnixNano(), strings.ToLower(rand.Text()[:16]))
+	upload = newUploadID(next.Modified)
 	_, err = b.mutate(ctx, bucket, func(m *mutation) error {
 		if _, err := m.in.Locking.lockOf(next.Lock, m.now); err != nil {
 			return err
@@ -59,6 +59,11 @@ func (b *Buckets) Begin(ctx context.Context, bucket string, o *Object) (upload s
 		return err
 	})
 	return upload, err
+}
+
+// newUploadID begins with the time, so that the uploads of a key are listed in the order in which they were begun.
+func newUploadID(begun time.Time) string {
+	return fmt.Sprintf("%016x%s", begun.UnixNano(), strings.ToLower(rand.Text()[:16]))
 }
 
 // uploadName returns the name of an upload's row, if there can be one.
@@ -94,6 +99,9 @@ func (b *Buckets) Upload(ctx context.Context, bucket, key, upload string) (*Obje
 		return nil, noUpload(key, err)
 	}
 	o, err := objectOf(&row)
+	if err == nil && o.WriteID == arrivalID {
+		return nil, fmt.Errorf("%q: %w", key, ErrNoUpload)
+	}
 	return b.crypter.revealed(ctx, o, err)
 }
 

@@ -38,7 +38,7 @@ func generationOf(versionID string) (uint64, error) {
 	return 0, fmt.Errorf("%.100q: %w", versionID, ErrVersionID)
 }
 
-// CheckVersionID returns ErrVersionID for a text that no version can have as its id.
+// CheckVersionID returns ErrVersionID for a text that no version can have as its id, in a bucket without ForeignIDs.
 func CheckVersionID(versionID string) (err error) {
 	if versionID != NullVersion {
 		_, err = generationOf(versionID)
@@ -62,9 +62,9 @@ func (o *Object) Version() string {
 }
 
 // Marker returns the version id marker of a listing that goes on after this version. Tools delete a page before they ask for the next one. So
-// a null version among other versions gets a marker that names its place.
+// a version whose id does not name its place gets a marker that does.
 func (o *Object) Marker() string {
-	if o.VersionID == NullVersion {
+	if o.VersionID == NullVersion || o.needsAlias() {
 		return idText.EncodeToString(binary.BigEndian.AppendUint64(make([]byte, idBytes-8), o.lineage.generation))
 	}
 	return o.Version()

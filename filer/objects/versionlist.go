@@ -215,12 +215,26 @@ func (v Versions) after(ctx context.Context, bucket string, opts *VersionOptions
 		return nextKey, nil //nolint:nilerr // a marker may be any text
 	}
 	if opts.AfterVersion != NullVersion {
-		generation, err := generationOf(opts.AfterVersion)
-		return store.Name{Key: key, ID: historyID(generation) + "\x00"}, err
+		return v.afterVersion(ctx, bucket, key, opts.AfterVersion)
 	}
 	null, err := v.findNull(ctx, bucket, key)
 	if null == nil { // it was the oldest version: others have a marker of their own
 		return nextKey, err
 	}
 	return store.Name{Key: key, ID: historyID(null.lineage.generation) + "\x00"}, nil
+}
+
+// afterVersion returns the first name after a version other than the null version.
+func (v Versions) afterVersion(ctx context.Context, bucket, key, versionID string) (store.Name, error) {
+	generation, malformed := generationOf(versionID)
+	has, err := v.hasAliases(ctx, bucket, malformed)
+	if has {
+		var found alias
+		if found, err = v.alias(ctx, bucket, key, versionID); found != (alias{}) {
+			generation = found.generation
+		} else if malformed != nil { // the place of a deleted version is unknown: to repeat entries is better than to skip some
+			return store.Name{Key: key}, err
+		}
+	}
+	return store.Name{Key: key, ID: historyID(generation) + "\x00"}, err
 }

@@ -98,14 +98,13 @@ func (v Versions) find(ctx context.Context, bucket, key, versionID string) (o *O
 	case NullVersion:
 		return v.findNull(ctx, bucket, key)
 	}
-	generation, err := generationOf(versionID)
-	if err == nil {
-		o, err = v.at(ctx, bucket, key, generation)
+	generation, malformed := generationOf(versionID)
+	if malformed == nil {
+		if o, err = v.at(ctx, bucket, key, generation); err != nil || o != nil && o.VersionID == versionID {
+			return o, err
+		}
 	}
-	if o == nil || o.VersionID != versionID {
-		return nil, err
-	}
-	return o, nil
+	return v.findByAlias(ctx, bucket, key, versionID, malformed)
 }
 
 // findNull finds the null version, whose id names no row. It is mostly from before versioning, and else it takes a scan of the key's versions.
@@ -267,17 +266,22 @@ func (v Versions) EachChunks(ctx context.Context, bucket string, o *Object, visi
 	if o.content.upload == "" {
 		return visit(o.content.chunks)
 	}
+	return v.eachPart(ctx, bucket, o, func(_ *store.Row, chunks []codec.Chunk) error { return visit(chunks) })
+}
+
+// eachPart visits the rows of the parts of a version, if it has any.
+func (v Versions) eachPart(ctx context.Context, bucket string, o *Object, visit func(*store.Row, []codec.Chunk) error) error {
 	wanted := make(map[store.Name]bool, len(o.content.parts))
 	for _, p := range o.content.parts {
 		wanted[store.Name{Key: o.content.upload, ID: partID(p.number)}] = true
 	}
 	opts := store.PageOptions{Prefix: o.content.upload, Limit: scannedAtOnce, Bodies: true}
-	for more := true; more; {
+	for more := len(wanted) > 0; more; {
 		page, err := v.rowStore.Rows(ctx, bucket, store.Parts, opts)
 		for i := 0; i < len(page.Rows) && err == nil; i++ {
 			var chunks []codec.Chunk
 			if chunks, err = Chunks(&page.Rows[i]); err == nil && wanted[page.Rows[i].Name] {
-				err = visit(chunks)
+				err = visit(&page.Rows[i], chunks)
 			}
 		}
 		if err != nil {

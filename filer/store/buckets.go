@@ -47,6 +47,11 @@ const (
 	History                // key, in the order in which versions are listed: older versions and delete markers
 	Uploads                // key, upload: multipart uploads that are open
 	Parts                  // upload, number: parts of open uploads, and of the objects that were made of them
+	// Aliases lead from the version ids of other servers to rows in Objects and History. Only a store with a raised format has any.
+	Aliases
+
+	// LastSet is the highest set. The rows of the sets after Parts do not count as usage.
+	LastSet = Aliases
 )
 
 // Name is that of a row. Rows are in byte order of their keys, and those of one key in byte order of their IDs. A key
@@ -147,7 +152,7 @@ type Page struct {
 }
 
 // Buckets is the part of a store that keeps S3 buckets. It shares transactions, claims, drops and sweeps with the tree,
-// and promises the same. A bucket is rows with raw names in four sets:
+// and promises the same. A bucket is rows with raw names in several sets:
 //
 //	Objects  photos/a.jpg            the object, what its chunks are (or which parts)
 //	History  photos/a.jpg, 1         what it was before

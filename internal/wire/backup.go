@@ -11,6 +11,8 @@ const (
 	PathRawRows = "/.weed/rows"
 	// PathRestoreItem is a filer's path: POST a RestoreItem in gob, followed by its content: RestoreOutcome in JSON.
 	PathRestoreItem = "/.weed/restore"
+	// PathImport is a filer's path: POST an objects.ImportCall, followed by its content, and get an objects.ImportResult, both in gob.
+	PathImport = "/.weed/import"
 )
 
 // Records are what the masters know and can't learn again from volume servers, besides the S3 keys.
@@ -67,12 +69,20 @@ type RestoreItem struct {
 	Bucket, Key string // Key is "" for the bucket itself
 	Value, Body []byte // its record; of a version, the head and the body of its row
 	Bytes       int64  // of its content as it is stored
+	// Parts are those of a version, in the order of the content. Without them the version is stored as a whole.
+	Parts []RestorePart
 
 	Latest         bool   // it was the latest version of its key
 	Private        bool   // it gets no policy, ACL or lock
 	EncryptionKeys []byte // of the saved store, sealed
 	Overwrite      bool
 	Probe          bool // asks for the outcome, without the content and without a change
+}
+
+// RestorePart is a part of a version, with the head of its row.
+type RestorePart struct {
+	Number int
+	Head   []byte
 }
 
 // RestoreOutcome is what has become of a RestoreItem.

@@ -24,8 +24,22 @@ func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, bucke
 			v.fail("%s: %v", at.Path(), err)
 			return nil
 		}
+		if v.first && at.Set <= store.History {
+			v.checkAlias(ctx, at, row)
+		}
 		return visit(ctx, at, &tree.Entry{Chunks: chunks})
 	})
+}
+
+// checkAlias reports an imported version that clients can't find by its id.
+func (v *Run) checkAlias(ctx context.Context, at buckets.RowRef, row *store.Row) {
+	all, err := v.checker.Buckets.Objects()
+	if err == nil {
+		err = retry(ctx, func() error { return all.Versions().CheckAlias(ctx, at.Bucket, row) })
+	}
+	if err != nil && !errors.Is(err, store.ErrNoBucket) {
+		v.fail("%s: %v", at.Path(), err)
+	}
 }
 
 // visitRow marks the chunks of a row, and records the chunks that were not listed.

@@ -83,6 +83,8 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: objects.ErrNoVersion, Status: http.StatusNotFound},
 	{Kind: objects.ErrDeleteMarker, Status: http.StatusNotFound},
 	{Kind: objects.ErrLocked, Status: http.StatusForbidden},
+	{Kind: objects.ErrReadOnly, Status: http.StatusForbidden},
+	{Kind: objects.ErrNotImporting, Status: http.StatusConflict},
 	{Kind: objects.ErrQuota, Status: http.StatusInsufficientStorage},
 	{Kind: objects.ErrNowEncrypted, Status: http.StatusServiceUnavailable, Text: objects.ErrNowEncrypted.Error(), RetryAfterSeconds: 1},
 	{Kind: sse.ErrCustomerKeyNeeded, Status: http.StatusBadRequest},

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errSecretNeeded = errors.New("backups and restores need the secret of the cluster, also in an open cluster: give -secretFile to the tool and to this server")
+	errSecretNeeded = errors.New("backups, restores and imports need the secret of the cluster, also in an open cluster: give -secretFile to the tool and to this server")
 	errNoSnapshot   = errors.New("Redis and Cassandra have no snapshot") //nolint:staticcheck // names
 )
 

@@ -58,3 +58,28 @@ func (a adminRoutes) restoreEntry(r *call, item *wire.RestoreItem, content io.Re
 	a.Rules.Place(q, nil)
 	return a.Files.Restore(r.ctx, q, saved, item, content)
 }
+
+// serveImport answers wire.PathImport.
+func (a adminRoutes) serveImport(r *call) error {
+	var asked objects.ImportCall
+	body := bufio.NewReader(r.body())
+	if err := gob.NewDecoder(body).Decode(&asked); err != nil {
+		return fmt.Errorf("%w: %w", tree.ErrBody, err)
+	}
+	all, err := a.Buckets.Objects()
+	if err == nil && asked.Op == objects.ImportConfigure {
+		err = buckets.CheckName(asked.Bucket)
+	}
+	if err != nil {
+		return err
+	}
+	asked.Settings.Owner = buckets.DefaultOwner
+	result, err := asked.Serve(r.ctx, all, body)
+	if err != nil {
+		return err
+	}
+	if result.Refusal != "" { // the sender hears the reason only after it has sent the content
+		_, _ = io.Copy(io.Discard, body)
+	}
+	return gob.NewEncoder(r.http).Encode(&result)
+}

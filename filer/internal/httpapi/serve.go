@@ -154,6 +154,7 @@ var (
 		wire.PathEncryptionKeys: {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveEncryption},
 		wire.PathRawRows:        {methods: []string{http.MethodPost}, open: true, serve: withSecret(adminRoutes.serveRaw)},
 		wire.PathRestoreItem:    {methods: []string{http.MethodPost}, open: true, serve: withSecret(adminRoutes.serveRestore)},
+		wire.PathImport:         {methods: []string{http.MethodPost}, open: true, serve: withSecret(adminRoutes.serveImport)},
 	}
 )
 

@@ -48,7 +48,7 @@ type tally struct {
 
 // add adds a row with sign 1, and takes it off with sign -1.
 func (c *tally) add(set store.Set, head []byte, sign int64) {
-	if c.opts.Size == nil || set == store.Parts || c.opts.IsMarker != nil && c.opts.IsMarker(head) {
+	if c.opts.Size == nil || set >= store.Parts || c.opts.IsMarker != nil && c.opts.IsMarker(head) {
 		return
 	}
 	bytes := sign * c.opts.Size(head)

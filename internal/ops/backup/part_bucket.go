@@ -43,7 +43,7 @@ func (r *partRestore) planBucket(ctx context.Context, saved store.Store, p *plan
 	return func(ctx context.Context, key string) error {
 		return versions.EachSaved(ctx, r.Bucket, key, func(v *objects.Saved) error {
 			item := common
-			item.Key, item.Value, item.Body, item.Latest = key, v.Row.Head, v.Row.Body, v.Latest
+			item.Key, item.Value, item.Body, item.Latest, item.Parts = key, v.Row.Head, v.Row.Body, v.Latest, v.Parts
 			return r.restore(ctx, key, &item, v.Chunks)
 		})
 	}, err

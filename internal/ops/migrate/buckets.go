@@ -63,7 +63,7 @@ func (p *pass) bucket(ctx context.Context, d difference[store.Record]) (err erro
 func (p *pass) allRows(ctx context.Context, bucket string, inSource bool) error {
 	from, _ := p.from.s3()
 	to, _ := p.to.s3()
-	for set := store.Objects; set <= store.Parts; set++ {
+	for set := store.Objects; set <= store.LastSet; set++ {
 		m := mirror[store.Row]{what: fmt.Sprintf("set %d of the bucket %s", set, bucket), to: to.rows(bucket, set), key: (*store.Row).Text}
 		if inSource {
 			m.from = from.rows(bucket, set)

@@ -43,7 +43,7 @@ type pass struct {
 // counts are what a pass has found in the source.
 type counts struct {
 	files, directories, buckets, events, settings, reservations, drops atomic.Int64
-	rows                                                               [store.Parts + 1]atomic.Int64
+	rows                                                               [store.LastSet + 1]atomic.Int64
 }
 
 func (c *counts) String() string {

@@ -39,6 +39,7 @@ var kinds = []struct {
 	{objects.ErrVersionID, s3err.InvalidArgument, "Invalid version id specified"},
 	{objects.ErrDeleteMarker, s3err.MethodNotAllowed, ""},
 	{objects.ErrLocked, s3err.AccessDenied, "Access Denied because object protected by object lock."},
+	{objects.ErrReadOnly, s3err.AccessDenied, ownText},
 	{objects.ErrNoLocking, s3err.InvalidRequest, "Bucket is missing ObjectLockConfiguration"},
 	{objects.ErrPermanent, s3err.InvalidBucketState, "An Object Lock configuration is present on this bucket, so the versioning state cannot be changed."},
 	{objects.ErrNotVersioned, s3err.InvalidBucketState, ownText},

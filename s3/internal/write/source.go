@@ -47,7 +47,7 @@ func (p *Preparer) FindSource(c *call.Request) (from Source, err error) {
 	if err := c.Rights.AdmitSource(in, from.Key, from.VersionID); err != nil {
 		return from, err
 	}
-	if from.Versioned = in.Versioning != objects.Unversioned; from.VersionID != "" {
+	if from.Versioned = in.Versioning != objects.Unversioned; from.VersionID != "" && !in.ForeignIDs {
 		err = objects.CheckVersionID(from.VersionID)
 	}
 	return from, err
