@@ -45,6 +45,9 @@ func showKeys(v *visit) error {
 		if rights.Text == "" {
 			rights = cell{Text: "the user's rights", Link: link("users", "q", k.Identity)}
 		}
+		if k.Narrowed {
+			rights.Text += ", narrowed by a policy"
+		}
 		rows = append(rows, []cell{{Text: k.Identity}, {Text: k.AccessKey, Class: "code"}, rights,
 			keyState(k, disabled[k.Identity]), expires, {Buttons: []button{toggle, actionButton("Delete", "dropKey", k.AccessKey)}}})
 	}

@@ -26,7 +26,11 @@ func showPolicies(v *visit) error {
 	name, document := field{Name: "name", Label: "Name", Required: true}, field{Name: "document", Label: "Policy", Lines: 12}
 	var rows [][]cell
 	for _, p := range policies {
-		rows = append(rows, []cell{{Text: p.Name}, listCell(holders[p.Name]),
+		title := p.Name
+		if more := slices.Concat(p.Actions, p.Policies); len(more) > 0 {
+			title += " (with " + strings.Join(more, ", ") + ")"
+		}
+		rows = append(rows, []cell{{Text: title}, listCell(holders[p.Name]),
 			{Buttons: []button{{Text: "Edit", Link: link("policies", "edit", p.Name)}, actionButton("Delete", "dropPolicy", p.Name)}}})
 		if p.Name == v.param("edit") {
 			name.Value, document.Value = p.Name, indented(p.Document)

@@ -3,6 +3,7 @@ package shell
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -41,20 +42,22 @@ var s3KeyCommands = []Spec{
 
 // s3Key is an access key as the commands print it.
 type s3Key struct {
-	AccessKey     string   `json:"accessKey"`
-	SecretKey     string   `json:"secretKey,omitempty"`
-	Name          string   `json:"name"` // of who has it
-	Actions       []string `json:"actions"`
-	CreatedSecond int64    `json:"createdSecond"`
-	ExpiresSecond int64    `json:"expiresSecond,omitempty"`
-	Disabled      bool     `json:"disabled"`
-	Hashed        bool     `json:"hashed,omitempty"`
-	Error         string   `json:"error,omitempty"` // why gateways with the shell's secret refuse it
+	AccessKey     string          `json:"accessKey"`
+	SecretKey     string          `json:"secretKey,omitempty"`
+	Name          string          `json:"name"` // of who has it
+	Actions       []string        `json:"actions"`
+	CreatedSecond int64           `json:"createdSecond"`
+	ExpiresSecond int64           `json:"expiresSecond,omitempty"`
+	Disabled      bool            `json:"disabled"`
+	Hashed        bool            `json:"hashed,omitempty"`
+	Narrowed      bool            `json:"narrowed,omitempty"`
+	Policy        json.RawMessage `json:"policy,omitempty"` // that narrows it; only with the cluster's secret
+	Error         string          `json:"error,omitempty"`  // why gateways with the shell's secret refuse it
 }
 
 func reportOf(k *keyring.Key) s3Key {
 	return s3Key{AccessKey: k.AccessKey, SecretKey: k.Secret, Name: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix(), Disabled: k.Disabled,
-		Hashed: k.Hash != nil, ExpiresSecond: max(k.Expires.Unix(), 0)}
+		Hashed: k.Hash != nil, ExpiresSecond: max(k.Expires.Unix(), 0), Narrowed: k.Narrowed, Policy: k.Policy}
 }
 
 // errNoClusterSecret is what a command says that can't do without the secret.
@@ -80,12 +83,14 @@ func (e *Env) s3Keys(needSecret bool) (keyring.Records, error) {
 
 type s3KeyCreate struct {
 	output
+	chosenKey
 	name, list string
 	actions    []string
 }
 
 func (c *s3KeyCreate) Flags(f *Flags) {
 	c.output.Flags(f)
+	c.chosenKey.Flags(f)
 	c.list = "Admin" // not that of an empty list: a script whose variable is unset would get a key for everything
 	f.String(&c.list, "actions", "list", "What the key may do, with commas between the actions; by default Admin, which is everything.", nil)
 }
@@ -113,7 +118,12 @@ func (c *s3KeyCreate) Run(ctx context.Context, e *Env) error {
 	if slices.Contains(users, c.name) { // by default this key would have more rights than its user
 		return fmt.Errorf("%[1]s is a user: user.key %[1]s makes a key with its rights", c.name)
 	}
-	key, err := records.Create(ctx, c.name, c.actions)
+	key := c.complete(c.name, c.actions)
+	if c.key.AccessKey+c.key.Secret == "" {
+		key, err = records.Create(ctx, c.name, c.actions)
+	} else {
+		err = records.Add(ctx, key)
+	}
 	if err != nil {
 		return err
 	}
@@ -124,7 +134,7 @@ func (c *s3KeyCreate) Run(ctx context.Context, e *Env) error {
 // printKey shows a key that was just made.
 func (o *output) printKey(e *Env, key *keyring.Key) error {
 	return o.print(e, reportOf(key), func(w io.Writer) {
-		fmt.Fprintf(w, "export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n", key.AccessKey, key.Secret)
+		fmt.Fprintf(w, "export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n", forSh(key.AccessKey), forSh(key.Secret))
 	})
 }
 
@@ -177,6 +187,9 @@ func writeS3Keys(w io.Writer, keys []s3Key, secrets bool) {
 		}
 		if k.Hashed {
 			state += ", hashed"
+		}
+		if k.Narrowed {
+			state += ", narrowed by a policy"
 		}
 		if k.Error != "" {
 			state = "refused: " + k.Error

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/minio"
 	"weed/internal/ops/seaweed"
 	"weed/s3/keyring"
 )
@@ -19,10 +20,21 @@ const maxIdentitiesBytes = 32 << 20
 
 type userImport struct {
 	output
-	file string
+	file, source string
+	minio        minio.Options
+}
+
+func (c *userImport) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.Switch(&c.minio.DryRun, "dryRun", "For MinIO's zip: report what would come, and change nothing.")
+	f.Switch(&c.minio.RootServiceAccounts, "rootServiceAccounts", "For MinIO's zip: also import the service accounts of the root user, as keys of an administrator.")
+	f.String(&c.source, "source", "name", "For MinIO's zip: a name for that MinIO, if you import from several.", nil)
 }
 
 func (c *userImport) Check(args []string) (err error) {
+	if err := minio.CheckSource(c.source); err != nil && c.source != "" {
+		return usageErrorf("-source: %v", err)
+	}
 	c.file, err = oneArg(args, "a file is")
 	return err
 }
@@ -35,6 +47,12 @@ func (c *userImport) Run(ctx context.Context, e *Env) error {
 	text, err := io.ReadAll(io.LimitReader(file, maxIdentitiesBytes))
 	if err = errors.Join(err, file.Close()); err != nil {
 		return err
+	}
+	if minio.IsExport(text) {
+		return c.importMinIO(ctx, e, text)
+	}
+	if c.minio != (minio.Options{}) || c.source != "" {
+		return errors.New("-dryRun, -rootServiceAccounts and -source are for the zip of mc admin cluster iam export, and this file is no zip")
 	}
 	users, err := importUsers(ctx, e, map[string][]byte{c.file: text})
 	return errors.Join(err, c.print(e, map[string]int{"users": users}, func(w io.Writer) { fmt.Fprintf(w, "%s imported.\n", count(users, "user")) }))

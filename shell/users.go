@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
+	"weed/internal/security/auth"
 	"weed/s3/access"
 	"weed/s3/keyring"
 )
@@ -29,7 +31,9 @@ var userCommands = []Spec{
 		New: func() Command { return &userKey{entry: entry{kind: keyring.User}} },
 	},
 	{
-		Name: "user.import", Args: "file", Short: "Create users from the identities in SeaweedFS's -s3.config, with their keys.",
+		Name: "user.import", Args: "file", Short: "Create users with their keys, from SeaweedFS's -s3.config or MinIO's export.",
+		Long: "MinIO's export is the zip of \"mc admin cluster iam export\". A later import of a newer zip takes over its changes\n" +
+			"and removals.",
 		Example: "user.import identities.json", New: func() Command { return new(userImport) },
 	},
 	{
@@ -126,6 +130,9 @@ func writeEntries(w io.Writer, kind keyring.Kind, entries ...keyring.Entry) {
 		}
 		if kind == keyring.Policy {
 			cells[1] = string(e.Document)
+			if more := slices.Concat(e.Actions, e.Policies); len(more) > 0 {
+				cells[0] = fmt.Sprintf("%s (with %s)", e.Name, strings.Join(more, ","))
+			}
 		}
 		t.add(cells[:len(titles)]...)
 	}
@@ -273,11 +280,13 @@ func (r *deleteReport) write(w io.Writer) {
 
 type userKey struct {
 	entry
+	chosenKey
 	hashed bool
 }
 
 func (c *userKey) Flags(f *Flags) {
 	c.output.Flags(f)
+	c.chosenKey.Flags(f)
 	f.Switch(&c.hashed, "hashed", "Keep only a hash of its secret. Such a key is not for S3, and is never shown again.")
 }
 
@@ -286,8 +295,12 @@ func (c *userKey) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
-	key, err := records.KeyFor(ctx, c.name, c.hashed)
-	if err != nil {
+	key := c.complete(c.name, nil)
+	kept := key
+	if c.hashed {
+		kept.Hash = auth.Hash(key.Secret)
+	}
+	if err := records.Add(ctx, kept); err != nil {
 		return err
 	}
 	return c.printKey(e, &key)

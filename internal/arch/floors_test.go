@@ -56,6 +56,9 @@ var floors = []floor{
 	{packages: "internal/ops/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
 	{packages: "internal/ops/remote", may: []string{"client", "internal/..."}},
 	{packages: "internal/ops/split", may: []string{"client", "replica", "storage", "takeover/view", "internal/..."}, tests: []string{"master", "volume"}},
+	// What MinIO's users and policies mean here. The import and the gateway's answers to mc admin share it.
+	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
+		tests: []string{"client", "internal/..."}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // A record grows by fields that stand among its actions, as MARK NAME=VALUE. So they are sealed with the record, and masters of every release keep them.
@@ -15,6 +17,60 @@ const (
 	// requiredMark begins a field without which a reader would get the rights wrong. A reader that does not know it refuses the record.
 	requiredMark = "required/"
 )
+
+// The fields that this release knows.
+const (
+	// narrowedField says that policyMark and a policy follow the secret. JSON never has that byte.
+	narrowedField = requiredMark + "policy"
+	policyMark    = "\x00"
+
+	originField      = optionalMark + "origin="
+	labelField       = optionalMark + "label="
+	descriptionField = optionalMark + "note="
+	// maxFieldBytes is the longest action that the masters accept.
+	maxFieldBytes = 255
+)
+
+// readFields moves the known fields into the key, and returns the other stored actions.
+func (k *Key) readFields(stored []string) (others []string) {
+	if !slices.ContainsFunc(stored, isField) {
+		return stored
+	}
+	for _, action := range stored {
+		if action == narrowedField {
+			k.Narrowed = true
+		} else if value, found := strings.CutPrefix(action, originField); found {
+			k.Origin = value
+		} else if value, found := strings.CutPrefix(action, labelField); found {
+			k.Label = value
+		} else if value, found := strings.CutPrefix(action, descriptionField); found {
+			k.Description = value
+		} else {
+			others = append(others, action)
+		}
+	}
+	return others
+}
+
+// writeFields reverses readFields. It shortens a text that does not fit into a field.
+func (k *Key) writeFields() (fields []string) {
+	if k.Narrowed {
+		fields = append(fields, narrowedField)
+	}
+	for _, f := range [][2]string{{originField, k.Origin}, {labelField, k.Label}, {descriptionField, k.Description}} {
+		if f[1] == "" {
+			continue
+		}
+		text := strings.Map(func(r rune) rune {
+			if unicode.IsControl(r) || r == utf8.RuneError {
+				return ' '
+			}
+			return r
+		}, f[0]+f[1])
+		fields = append(fields, strings.ToValidUTF8(text[:min(len(text), maxFieldBytes)], ""))
+	}
+	return fields
+}
 
 // errLaterRelease says that a record has a required field that this release does not know.
 var errLaterRelease = errors.New("a later release has written the record, so upgrade weed here")

@@ -65,6 +65,12 @@ type Key struct {
 	Disabled  bool
 	Err       error // why the secret can't be opened, or the record is refused
 
+	// The rest is stored in fields. Release 0.3.0 refuses such a key, so set them only after store.upgrade.
+	Narrowed           bool   // the key has only the rights that Policy allows, too
+	Policy             []byte // sealed with the secret
+	Origin             string // the mark of the import that has written the key
+	Label, Description string
+
 	fields []string // see fields.go
 }
 
@@ -80,7 +86,7 @@ func about(k *wire.S3Key) (b []byte) {
 func (r *Records) open(k *wire.S3Key) Key {
 	key := Key{AccessKey: k.AccessKey, Identity: k.Identity, Created: time.Unix(k.CreatedSecond, 0), Disabled: k.Disabled}
 	var refusal error
-	key.Actions, key.fields, refusal = cutFields(k.Actions)
+	key.Actions, key.fields, refusal = cutFields(key.readFields(k.Actions))
 	key.Actions, key.Expires = cutExpiry(key.Actions)
 	if r.Secret == nil {
 		key.Err = errNoSecret
@@ -89,6 +95,9 @@ func (r *Records) open(k *wire.S3Key) Key {
 	text, err := r.Secret.Open(purpose, k.Secret, about(k))
 	if key.Err = cmp.Or(err, refusal); key.Err != nil {
 		return key
+	}
+	if at := bytes.LastIndex(text, []byte(policyMark)); key.Narrowed && at >= 0 {
+		text, key.Policy = text[:at], text[at+len(policyMark):]
 	}
 	key.Secret = string(text)
 	if hash, hashed := bytes.CutPrefix(text, []byte(hashMark)); hashed {
@@ -141,8 +150,11 @@ func (r *Records) seal(k Key) (wire.S3Key, error) {
 	if k.Hash != nil {
 		k.Secret = hashMark + string(k.Hash)
 	}
-	if len(k.fields) > 0 {
-		k.Actions = slices.Concat(k.Actions, k.fields)
+	if k.Narrowed {
+		k.Secret += policyMark + string(k.Policy)
+	}
+	if fields := append(k.writeFields(), k.fields...); len(fields) > 0 {
+		k.Actions = slices.Concat(k.Actions, fields)
 	}
 	record := wire.S3Key{AccessKey: k.AccessKey, Identity: k.Identity, Actions: withExpiry(k.Actions, k.Expires), CreatedSecond: k.Created.Unix(), Disabled: k.Disabled}
 	record.Secret = r.Secret.Seal(purpose, []byte(k.Secret), about(&record))

@@ -33,7 +33,16 @@ func (d *directory) identity(k *Key) (*access.Identity, error) {
 	if _, isUser := d.records[User.record(k.Identity)]; isUser {
 		needed = append(needed, User.record(k.Identity))
 	}
-	return d.resolve(k.Identity, d.traces.id(k.Identity), actions, needed)
+	who, err := d.resolve(k.Identity, d.traces.id(k.Identity), actions, needed)
+	if err != nil || !k.Narrowed {
+		return who, err
+	}
+	// A narrowing policy works like a session policy. So the key can't create other keys, which would lack that policy.
+	limit, err := access.ReadSessionPolicy(k.Policy)
+	if err != nil {
+		return nil, err
+	}
+	return who.Temporary(limit), nil
 }
 
 // errDisabled is no fault of a record.

@@ -54,7 +54,8 @@ type credential struct {
 	who     *access.Identity // nil: the key is disabled
 	expires time.Time        // zero for never
 	// created is when the key and its user were created. Disabling moves that time by a second: see stamp.
-	created [2]int64
+	created  [2]int64
+	narrowed bool // see Key
 }
 
 // patience is how long the masters may take for an answer.
@@ -91,6 +92,13 @@ func (r *Ring) Secret(accessKey string) (secret string, found bool) {
 func (r *Ring) Stores(accessKey string) bool {
 	_, kept := r.now.Load().credential(accessKey)
 	return kept
+}
+
+// Configured reports whether the gateway's own configuration has this text as an access key, or as the name of an identity.
+func (r *Ring) Configured(text string) bool {
+	own := cmp.Or(r.cfg.Own, noIdentities)
+	_, found := own.Secret(text)
+	return found || own.Named(text) != nil
 }
 
 // Complete implements signature.LateKeys. A gateway with keys of its own serves before the masters have reported theirs.
@@ -279,7 +287,7 @@ func (r *Ring) refresh(ctx context.Context) error {
 		if key.Secret != "" {
 			key.Hash = auth.Hash(key.Secret)
 		}
-		next.keys[name] = credential{key.Secret, key.Hash, who, key.Expires, [2]int64{key.Created.Unix(), all.records[User.record(key.Identity)].Created.Unix()}}
+		next.keys[name] = credential{key.Secret, key.Hash, who, key.Expires, [2]int64{key.Created.Unix(), all.records[User.record(key.Identity)].Created.Unix()}, key.Narrowed}
 	}
 	r.now.Store(next)
 	return nil

@@ -58,13 +58,13 @@ func (c *credential) stamp() []byte {
 	return auth.Hash(fmt.Sprint(c.created, c.who.Name, " ", c.secret))[:12]
 }
 
-// parent returns a lasting key that can sign.
+// parent returns a lasting key that can sign. A narrowed key is no parent, because a session policy would replace the key's policy.
 func (r *Ring) parent(now *opened, accessKey string) (c credential, valid bool) {
 	if secret, found := r.clusterSecret(accessKey); found {
 		return credential{secret: secret, who: clusterAdmin}, true
 	}
 	if c, kept := now.credential(accessKey); kept {
-		return c, c.secret != ""
+		return c, c.secret != "" && !c.narrowed
 	}
 	own := cmp.Or(r.cfg.Own, noIdentities)
 	secret, found := own.Secret(accessKey)
@@ -84,7 +84,7 @@ func (r *Ring) Assume(accessKey string, terms Terms) (Session, error) {
 	now := r.now.Load()
 	c, valid := r.parent(now, accessKey)
 	if !valid {
-		return Session{}, s3err.AccessDenied.For("only a lasting key can ask for a temporary key")
+		return Session{}, s3err.AccessDenied.For("only a lasting key can ask for a temporary key, and only without a narrowing policy")
 	}
 	return r.issue(now, &ticket{Parent: accessKey, Stamp: c.stamp()}, terms)
 }

@@ -80,6 +80,9 @@ func (d *directory) namedPolicy(t *ticket, i int) (*access.Policy, error) {
 	}
 	record := d.records[Policy.record(name)]
 	e := entryOf(&record)
+	if len(e.Policies) > 0 { // its other parts may deny something
+		return nil, s3err.InvalidToken.For("the policy %.100s is stored in several parts, and so can't be a session policy", name)
+	}
 	return d.policy(&e)
 }
 

@@ -2,6 +2,9 @@ package keyring
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 
 	"weed/internal/wire"
 )
@@ -11,6 +14,7 @@ type Snapshot struct {
 	keys    map[string][]Key // by the name of their holder
 	entries map[Kind][]*Entry
 	named   map[string]*Entry // by the name of their record
+	byKey   map[string]*Key
 	traces  traces
 }
 
@@ -20,10 +24,10 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}, traces: readTraces(&now)}
+	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}, byKey: map[string]*Key{}, traces: readTraces(&now)}
 	for i := range now.Keys {
 		if key := r.open(&now.Keys[i]); isKey(key.AccessKey) {
-			s.keys[key.Identity] = append(s.keys[key.Identity], key)
+			s.keys[key.Identity], s.byKey[key.AccessKey] = append(s.keys[key.Identity], key), &key
 		} else {
 			e := s.traces.entryOf(&key)
 			s.entries[e.Kind], s.named[key.AccessKey] = append(s.entries[e.Kind], &e), &e
@@ -34,6 +38,14 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 
 // KeysOf returns the keys with a name.
 func (s *Snapshot) KeysOf(name string) []Key { return s.keys[name] }
+
+// Key returns nil if there is no such access key.
+func (s *Snapshot) Key(accessKey string) *Key { return s.byKey[accessKey] }
+
+// Keys returns all keys, in the order of their access keys.
+func (s *Snapshot) Keys() []*Key {
+	return slices.SortedFunc(maps.Values(s.byKey), func(a, b *Key) int { return strings.Compare(a.AccessKey, b.AccessKey) })
+}
 
 // ID returns the id of the user or the keys with a name.
 func (s *Snapshot) ID(name string) string { return s.traces.id(name) }

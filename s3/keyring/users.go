@@ -44,6 +44,7 @@ var (
 	ErrInUse    = errors.New("remove it there first")
 	ErrTooLarge = errors.New("bytes without white space")
 	ErrNameUsed = errors.New("delete it, or choose another name")
+	ErrCompound = errors.New("was translated from MinIO, and gives Admin or has several parts")
 )
 
 // disabledMark is an action in the record of a disabled user. Release 0.2.0 refuses the user's keys because of the unknown action. It
@@ -92,6 +93,7 @@ type Entry struct {
 	Document json.RawMessage `json:"document,omitempty"`
 	Disabled bool            `json:"disabled,omitempty"` // only a user can be
 	Created  time.Time       `json:"-"`
+	Origin   string          `json:"-"` // as in a Key
 }
 
 var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_+=.@-]{0,63}$`)
@@ -132,7 +134,7 @@ func (e *Entry) refers() (records []string) {
 // entryOf reads a record. What it refers to stands among its actions, and so is sealed with it.
 func entryOf(k *Key) Entry {
 	kind, name, _ := strings.Cut(k.AccessKey, "/")
-	e := Entry{Kind: Kind(kind), Name: name, Document: []byte(k.Secret), Created: k.Created}
+	e := Entry{Kind: Kind(kind), Name: name, Document: []byte(k.Secret), Created: k.Created, Origin: k.Origin}
 	for _, action := range k.Actions {
 		switch kind, name, _ := strings.Cut(action, "/"); Kind(kind) {
 		case Group:
@@ -161,7 +163,7 @@ func (all traces) entryOf(k *Key) Entry {
 
 // key checks an entry, and returns it as it is sealed.
 func (e *Entry) key() (Key, error) {
-	k := Key{AccessKey: e.Kind.record(e.Name), Identity: e.Name, Actions: slices.Concat(e.Actions, e.refers()), Created: e.Created}
+	k := Key{AccessKey: e.Kind.record(e.Name), Identity: e.Name, Actions: slices.Concat(e.Actions, e.refers()), Created: e.Created, Origin: e.Origin}
 	if e.Disabled {
 		k.Actions = append(k.Actions, disabledMark)
 	}
@@ -208,6 +210,17 @@ func (r *Records) Set(ctx context.Context, kind Kind, name string, change func(*
 
 // Update is Set with a change that may refuse. It is called again if somebody else changes a record meanwhile.
 func (r *Records) Update(ctx context.Context, kind Kind, name string, change func(e *Entry, exists bool) error) (e Entry, err error) {
+	return r.update(ctx, kind, name, func(e *Entry, exists bool) error {
+		isCompound, document := kind == Policy && len(e.Actions)+len(e.Policies) > 0, e.Document
+		if err := change(e, exists); err != nil || !isCompound || bytes.Equal(e.Document, document) {
+			return err
+		}
+		// The author of the new document would not expect that the other rights stay, nor that they go.
+		return fmt.Errorf("the policy %s %w: replace it with mc admin policy create, or create a policy with another name", name, ErrCompound)
+	})
+}
+
+func (r *Records) update(ctx context.Context, kind Kind, name string, change func(e *Entry, exists bool) error) (e Entry, err error) {
 	err = r.change(ctx, func(now *wire.S3Keys) error {
 		e = Entry{Kind: kind, Name: name, Created: birth(now, kind.record(name), name)}
 		record, missing := find(now, kind.record(name))

@@ -51,6 +51,7 @@ var codes = []struct {
 	{keyring.ErrNoKey, noSuchEntity},
 	{keyring.ErrInUse, deleteConflict},
 	{keyring.ErrNameUsed, alreadyExists},
+	{keyring.ErrCompound, validationError},
 	{keyring.ErrTooLarge, limitExceeded},
 	{client.ErrNoSpace, limitExceeded},
 	{client.ErrInvalid, validationError},
