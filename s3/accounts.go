@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -126,15 +125,4 @@ func (c *exchange) verifyAccountCall(service string, form []byte) (string, error
 		return c.server.verifier.VerifyService(&c.Call, service, form, c.Now)
 	}
 	return accessKey, err
-}
-
-// refuseMinIOAdmin answers "mc admin", and reports whether the request was from it. Other clients may use a bucket named minio.
-func refuseMinIOAdmin(ctx *fasthttp.RequestCtx) bool {
-	if !bytes.HasPrefix(ctx.Request.Header.RequestURI(), []byte("/minio/admin/")) || !bytes.Contains(ctx.UserAgent(), []byte("madmin-go")) {
-		return false
-	}
-	httpx.JSON(ctx, http.StatusNotImplemented, struct{ Code, Message string }{string(s3err.NotImplemented),
-		"This server is weed, and has no admin API of MinIO. For users, keys, groups and policies use 'aws iam' at this endpoint, " +
-			"or user.set and user.key in 'weed shell'. For the state of the cluster use 'weed shell -c cluster.status', or the console"})
-	return true
 }

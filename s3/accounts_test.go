@@ -20,6 +20,7 @@ import (
 	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/internal/iam"
+	"weed/s3/internal/mcadmin"
 	"weed/s3/keyring"
 	"weed/s3/signature"
 )
@@ -74,7 +75,7 @@ func startAccounts(t *testing.T) *accounts {
 	a.gateway = startWith(t, Config{}, func(s *Server) {
 		s.operations = s.newOperations(Deps{Keys: a.ring, Ring: a.ring})
 		s.keys, s.verifier, s.accounts = a.ring, signature.New(a.ring), iam.New(a.ring, s.log)
-		s.verifier.Sessions = a.ring
+		s.verifier.Sessions, s.admin = a.ring, mcadmin.New(a.ring, s.buckets, s.log)
 	})
 	return a
 }
@@ -204,7 +205,7 @@ func TestAccountCallsNeedTheirSignature(t *testing.T) {
 	g := start(t, Config{}) // without the secret
 	g.call(al, "sts", "GetCallerIdentity").want(200, ":user/al<")
 	g.call(rootKey, "sts", "AssumeRole").want(400, "-secretFile")
-	g.as(rootKey, "GET", "/minio/admin/v3/info", "", "User-Agent: MinIO (linux; amd64) madmin-go/3.0.70").want(501, "aws iam")
+	g.as(rootKey, "GET", "/minio/admin/v3/list-users", "", mcAgent).want(501, "-secretFile")
 	g.as(rootKey, "GET", "/minio/admin/v3/info", "").want(404, "NoSuchBucket")
 }
 

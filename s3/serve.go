@@ -40,11 +40,15 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
 // handle answers one request.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
-	if s.servePage(ctx) || refuseMinIOAdmin(ctx) {
+	if s.servePage(ctx) {
 		return
 	}
 	c := s.newExchange(ctx)
 	defer c.release()
+	if isAdminCall(ctx) {
+		adminExchange{c}.serveCall()
+		return
+	}
 	if s.isAccountCall(ctx) {
 		c.serveAccountCall()
 		return
@@ -56,7 +60,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 	c := s.newExchange(ctx)
 	defer c.release()
-	if c.length() == 0 || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
+	if c.length() == 0 || isAdminCall(ctx) || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
 		return true
 	}
 	op, err := c.admit()

@@ -21,6 +21,7 @@ import (
 	"weed/s3/cors"
 	"weed/s3/internal/call"
 	"weed/s3/internal/iam"
+	"weed/s3/internal/mcadmin"
 	"weed/s3/internal/settings"
 	"weed/s3/internal/site"
 	"weed/s3/keyring"
@@ -41,6 +42,7 @@ type Server struct {
 	keys     Keys
 	verifier *signature.Verifier
 	accounts *iam.Service
+	admin    *mcadmin.Service
 	ring     *keyring.Ring // may be nil
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler
@@ -89,6 +91,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
 	s.settings = settings.NewCache(deps.Buckets, deps.Now, s.cfg.LifecycleDay)
+	s.admin = mcadmin.New(deps.Ring, deps.Buckets, deps.Logger)
 	if s.accounts = iam.New(deps.Ring, deps.Logger); deps.Ring != nil {
 		s.verifier.Sessions, s.verifier.Late = deps.Ring, deps.Ring
 	}

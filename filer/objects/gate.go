@@ -35,6 +35,9 @@ func (g *gate) check(ctx context.Context) error {
 	return err
 }
 
+// CheckFormat returns nil if store.upgrade has raised the format of the buckets' store. Errors: format.ErrOld, format.ErrFrozen.
+func CheckFormat(ctx context.Context, b *Buckets) error { return b.catalog.gate.check(ctx) }
+
 // fit prepares the object of an ordinary request. Behind a closed gate it loses its optional fields, so the request works as it did in 0.3.0.
 func (g *gate) fit(ctx context.Context, o *Object) error {
 	if !o.hasFields() {

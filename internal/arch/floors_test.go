@@ -143,6 +143,7 @@ var floors = []floor{
 	s3Part("call", "arg", "settings", "reply", "rights"),
 	s3Part("grants", "arg", "reply", "call"),
 	s3Part("write", "arg", "settings", "read", "call", "grants"),
+	s3Part("mcadmin", "reply"),
 	s3Handlers("bucket"),
 	s3Handlers("config"),
 	s3Handlers("object", "read", "write"),

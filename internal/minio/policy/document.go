@@ -125,12 +125,15 @@ func pack(statements []statement, maxBytes int) (documents [][]byte) {
 	return documents
 }
 
-// Join returns one document with the statements of several stored documents.
-func Join(documents [][]byte) []byte {
-	if len(documents) == 1 {
+// Join returns a stored policy as one document. With admin it has MinIO's statement for that, so that Translate gives the policy back.
+func Join(documents [][]byte, admin bool) []byte {
+	if len(documents) == 1 && !admin {
 		return documents[0]
 	}
 	var all []statement
+	if admin {
+		all = append(all, statement{Effect: "Allow", Action: texts{"admin:*"}})
+	}
 	for _, document := range documents {
 		some, _ := read(document) // pack has written it
 		all = append(all, some...)

@@ -12,6 +12,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os/exec"
 	"path/filepath"
@@ -250,7 +251,7 @@ func TestMinIOUsersGetNoMoreRights(t *testing.T) {
 	}
 	here.must("PUT", "/open?policy", string(translated))
 
-	checkAdminClient(t, source, addr)
+	checkAdminClient(t, source)
 	export := filepath.Join(t.TempDir(), "export.zip")
 	source.MC("admin", "cluster", "iam", "export", miniotest.Alias, "--output", export)
 	export = addNotAction(t, source, export)
@@ -311,7 +312,7 @@ func TestMinIOUsersGetNoMoreRights(t *testing.T) {
 	t.Logf("%d callers, %d requests that both servers allow", len(policiesOf), allowed)
 }
 
-func checkAdminClient(t *testing.T, source *miniotest.Server, other string) {
+func checkAdminClient(t *testing.T, source *miniotest.Server) {
 	endpoint, _ := url.Parse(source.Endpoint)
 	client := minio.NewClient(endpoint, "", source.AccessKey, source.SecretKey, http.DefaultClient)
 	if ids, err := client.Identities(t.Context()); err != nil || ids.Source == minio.ExportSource {
@@ -326,7 +327,10 @@ func checkAdminClient(t *testing.T, source *miniotest.Server, other string) {
 	if _, err := minio.NewClient(endpoint, "", "readwrite", "secret of readwrite", http.DefaultClient).Identities(t.Context()); !errors.Is(err, minio.ErrForbidden) {
 		t.Errorf("without the right: %v", err)
 	}
-	if _, err := minio.NewClient(&url.URL{Scheme: "http", Host: other}, "", "TESTER", "secret", http.DefaultClient).Identities(t.Context()); !errors.Is(err, minio.ErrNoAdminAPI) {
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	endpoint, _ = url.Parse(other.URL)
+	if _, err := minio.NewClient(endpoint, "", "key", "secret", http.DefaultClient).Identities(t.Context()); !errors.Is(err, minio.ErrNoAdminAPI) {
 		t.Errorf("another server: %v", err)
 	}
 }

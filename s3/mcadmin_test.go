@@ -1,0 +1,107 @@
+package s3
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weed/internal/minio/envelope"
+	"weed/s3/keyring"
+	"weed/s3/signature"
+)
+
+const mcAgent = "User-Agent: MinIO (linux; amd64) madmin-go/3.0.70"
+
+// mc sends a call of MinIO's admin API. A body that begins with a star is encrypted.
+func (a *accounts) mc(who signature.Signer, call, body string) *answer {
+	a.t.Helper()
+	if text, isSecret := strings.CutPrefix(body, "*"); isSecret {
+		sealed, err := envelope.Seal(who.Secret, []byte(text))
+		a.must(err)
+		body = string(sealed)
+	}
+	method, target, _ := strings.Cut(call, " ")
+	return a.as(who, method, "/minio/admin/v3/"+target, body, mcAgent)
+}
+
+func (a *accounts) addKey(k keyring.Key) signature.Signer {
+	a.t.Helper()
+	k.Draw()
+	a.must(a.records.Add(a.t.Context(), k))
+	return signature.Signer{AccessKey: k.AccessKey, Secret: k.Secret, Region: "x"}
+}
+
+func TestAdminCallsNeedAnAdministrator(t *testing.T) {
+	a := startAccounts(t)
+	everything := []byte(statement("Allow", "Action", "*", "*"))
+	callers := []signature.Signer{
+		nobody, {AccessKey: rootKey.AccessKey, Secret: "wrong", Region: "x"}, a.call(rootKey, "sts", "AssumeRole").key(),
+		a.addKey(keyring.Key{Identity: "buckets", Actions: []string{"Admin:*"}}),
+		a.addKey(keyring.Key{Identity: "narrowed", Actions: []string{"Admin"}, Policy: everything}),
+	}
+	revision := a.masters.now.Revision
+	for i, call := range []string{"PUT add-user?accessKey=x", "GET list-users", "GET user-info", "PUT set-user-status", "DELETE remove-user",
+		"PUT update-group-members", "GET groups", "GET group", "PUT add-service-account", "GET list-service-accounts", "GET list-access-keys-bulk",
+		"GET info-service-account", "GET info-access-key", "DELETE delete-service-account", "PUT add-canned-policy", "GET list-canned-policies",
+		"GET info-canned-policy", "DELETE remove-canned-policy", "POST idp/builtin/policy/attach", "POST idp/builtin/policy/detach", "GET info",
+		"GET get-bucket-quota?bucket=bkt", "PUT set-bucket-quota?bucket=bkt"} {
+		for _, who := range callers {
+			if who.Secret != "wrong" || i == 0 { // failed logins are delayed
+				a.mc(who, call, "not encrypted").want(403, `"Code"`) // which is 400 if the body is looked at first
+			}
+		}
+	}
+	if a.masters.now.Revision != revision {
+		t.Error("a refused call has changed a record")
+	}
+	a.mc(rootKey, "PUT add-user?accessKey=x", "not encrypted").want(400, "not encrypted with")
+}
+
+func TestNarrowedKey(t *testing.T) {
+	a := startAccounts(t)
+	a.as(rootKey, "PUT", "/bkt/a", "x").want(200, "")
+	narrowed := a.addKey(keyring.Key{Identity: "app", Actions: []string{"Admin"}, Policy: []byte(statement("Allow", "Action", "Get*", "bkt*"))})
+	a.as(narrowed, "GET", "/bkt/a", "").want(200, "x")
+	a.as(narrowed, "PUT", "/bkt/a", "y").want(403, "")
+	a.as(narrowed, "DELETE", "/bkt?policy", "").want(403, "")
+	a.call(narrowed, "iam", "CreateUser", "UserName=x").want(403, "")
+	a.call(narrowed, "sts", "AssumeRole", "Policy="+statement("Allow", "Action", "*", "*")).want(403, "narrowing policy")
+	a.call(narrowed, "sts", "GetSessionToken").want(403, "narrowing policy")
+}
+
+func TestAdminCallsFailClosed(t *testing.T) {
+	a := startAccounts(t)
+	const secret = `*{"secretKey": "long enough"}`
+	_, err := a.records.Set(t.Context(), keyring.User, "anonymous", func(*keyring.Entry) {})
+	a.must(err)
+	_, err = a.records.Set(t.Context(), keyring.User, "local", func(e *keyring.Entry) { e.Actions = []string{"Admin"} })
+	a.must(err)
+	own := a.addKey(keyring.Key{AccessKey: "own", Identity: "own", Actions: []string{"Read"}})
+	for _, name := range []string{"anonymous", "root", rootKey.AccessKey, "a/b", "_svc", "local", own.AccessKey, "WEED-SECRET-1"} {
+		a.mc(rootKey, "PUT add-user?accessKey="+name, secret).want(400, "")
+	}
+	a.mc(rootKey, "PUT add-user?accessKey=bob", `*{"secretKey": "short"}`).want(400, "8 to 256")
+	a.mc(rootKey, "GET user-info?accessKey=bob", "").want(404, "NoSuchUser")
+	a.mc(rootKey, "POST idp/builtin/policy/attach", `*{"user": "anonymous", "policies": ["readwrite"]}`).want(404, "")
+	a.mc(rootKey, "PUT update-group-members", `{"group": "g", "members": ["anonymous"]}`).want(404, "")
+	a.mc(rootKey, "PUT add-service-account", `*{"targetUser": "anonymous"}`).want(404, "")
+	for _, body := range []string{`"accessKey": "ROOT"`, `"accessKey": "own"`, `"expiration": "2001-01-01T00:00:00Z"`, `"policy": {"Statment": []}`} {
+		a.mc(rootKey, "PUT add-service-account", "*{"+body+"}").want(400, "")
+	}
+	a.mc(rootKey, "PUT add-canned-policy?name=p", `{"Statement": [{"Effect": "Deny", "Action": "admin:*"}]}`).want(400, "can't limit an administrator")
+
+	// A policy that gives Admin keeps it only with its own document.
+	a.mc(rootKey, "PUT add-user?accessKey=bob", secret).want(200, "")
+	bob := signature.Signer{AccessKey: "bob", Secret: "long enough", Region: "x"}
+	a.mc(rootKey, "POST idp/builtin/policy/attach", `*{"user": "bob", "policies": ["consoleAdmin"]}`).want(200, "")
+	a.mc(bob, "GET groups", "").want(200, "[]")
+	readOnly := statement("Allow", "Action", "GetObject", "*")
+	a.iam(400, "translated from MinIO", "CreatePolicyVersion", "PolicyArn=arn:aws:iam::000000000000:policy/consoleAdmin", "SetAsDefault=true", "PolicyDocument="+readOnly)
+	a.mc(rootKey, "PUT add-canned-policy?name=consoleAdmin", readOnly).want(200, "")
+	a.mc(bob, "GET groups", "").want(403, "")
+
+	a.mc(rootKey, "PUT add-service-account", `*{"targetUser": "bob", "accessKey": "svc", "expiration": "`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`).want(200, "")
+	if all, _ := a.records.Snapshot(t.Context()); all.Key("svc").Expires.IsZero() || all.Key("svc").Identity != "bob" {
+		t.Errorf("%+v", all.Key("svc"))
+	}
+}
