@@ -134,7 +134,7 @@ func newRoot() *cobra.Command {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.FlagError(err) })
 	root.SetHelpCommand(cli.NewHelp())
 	root.AddCommand(newMaster(), newMasterRecover(), newRecover(), newVolume(), newFiler(), newS3(), newServer(), newConfig(), newBenchmark(),
-		newUpload(), newDownload(), newDelete(), newBackup(), newRestore(), newCompact(), newExport(), newFix(), newShell(), newTrace(), newFilerCopy(), newFilerCheck(), newFilerMigrate(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
+		newUpload(), newDownload(), newDelete(), newBackup(), newRestore(), newImport(), newCompact(), newExport(), newFix(), newShell(), newTrace(), newFilerCopy(), newFilerCheck(), newFilerMigrate(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
 	root.InitDefaultHelpCmd()
 	return root
 }

@@ -12,7 +12,6 @@ import (
 	"weed/filer/store"
 	"weed/internal/bucket/events"
 	"weed/internal/bucket/sse"
-	"weed/internal/meta/format"
 )
 
 var errWrongContent = errors.New("the content does not match its ETag")
@@ -25,10 +24,7 @@ type importer struct {
 
 // describe says what an import finds here.
 func (i importer) describe(ctx context.Context, bucket string) (r ImportResult, err error) {
-	if err = i.b.catalog.gate.check(ctx); errors.Is(err, format.ErrOld) || errors.Is(err, format.ErrFrozen) {
-		r.Obstacle, err = err.Error(), nil
-	}
-	if queues, ok := i.b.Events().Queues(); ok && err == nil {
+	if queues, ok := i.b.Events().Queues(); ok {
 		var all []store.Queue
 		all, err = queues.Queues(ctx)
 		for j := range all {

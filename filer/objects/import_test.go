@@ -192,7 +192,7 @@ func TestImportNeedsARaisedStore(t *testing.T) {
 	if _, err := x.tryStep(objects.ImportCall{Op: objects.ImportConfigure}, ""); !errors.Is(err, format.ErrOld) {
 		t.Errorf("got %v", err)
 	}
-	if r := x.step(objects.ImportCall{Op: objects.ImportDescribe}, ""); r.Bucket != nil || !strings.Contains(r.Obstacle, "store.upgrade") {
+	if r := x.step(objects.ImportCall{Op: objects.ImportDescribe}, ""); r.Bucket != nil {
 		t.Errorf("got %+v", r)
 	}
 }

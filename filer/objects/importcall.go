@@ -32,7 +32,7 @@ type ImportOp string
 // The operations, with the fields that they read and set. Each of them may be repeated.
 const (
 	ImportUnfinished ImportOp = "unfinished" // sets Unfinished. It is about no bucket
-	ImportDescribe   ImportOp = "describe"   // sets Bucket, Targets and Obstacle
+	ImportDescribe   ImportOp = "describe"   // sets Bucket and Targets
 	ImportConfigure  ImportOp = "configure"  // creates the bucket with Settings, or changes it. Clients can only read it
 	ImportOpen       ImportOp = "open"       // gives the bucket all Settings and Events, and lets clients write it
 	ImportList       ImportOp = "list"       // sets Versions and Next: a page from From on, of all keys or of Version.Key
@@ -62,7 +62,6 @@ type ImportResult struct {
 	Unfinished []string // the read-only buckets of the source
 	Bucket     *Bucket  // nil if there is none
 	Targets    []string // that event rules of the bucket may name
-	Obstacle   string   // why the store can't hold imported buckets
 	Versions   []Foreign
 	Next       store.Name // zero after the last page
 	Matches    bool       // the content has the version's ETag

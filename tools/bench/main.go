@@ -79,6 +79,7 @@ var parts = []part{
 	{"website", websitePage},
 	{"versions", (*bench).versions},
 	{"backup", (*bench).backups},
+	{"import", importFromMinIO},
 	{"cluster", (*bench).cpuOfCluster},
 	{"garage", (*bench).againstGarage},
 	{"stores", (*bench).againstStores},

@@ -74,13 +74,21 @@ func (f *TargetFlags) Open() (r *repo.Repo, opts backup.Options, err error) {
 		}
 		check("keyFile", err)
 	}
-	if f.rate != "" {
-		rate, err := humanize.ParseBytes(f.rate)
-		if opts.BytesPerSecond = int64(rate); err != nil || rate < 10_000 || rate > math.MaxInt64 {
-			check("rate", fmt.Errorf("%q is no rate: give bytes with a unit, such as 50MB, and at least 10kB", f.rate))
-		}
-	}
+	opts.BytesPerSecond, err = ParseRate(f.rate)
+	check("rate", err)
 	return r, opts, errors.Join(errs...)
+}
+
+// ParseRate reads the bytes in a second of a flag. "" is no limit, which is 0.
+func ParseRate(text string) (int64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	rate, err := humanize.ParseBytes(text)
+	if err != nil || rate < 10_000 || rate > math.MaxInt64 {
+		return 0, fmt.Errorf("%q is no rate: give bytes with a unit, such as 50MB, and at least 10kB", text)
+	}
+	return int64(rate), nil
 }
 
 // backupFlags let a master back its cluster up.

@@ -132,6 +132,11 @@ func (r *Rule) Matches(n Name, key string) bool {
 	return r.selects(n) && passes(strings.HasPrefix, r.Prefix) && passes(strings.HasSuffix, r.Suffix)
 }
 
+// Unsent returns the event types of the rule that this server never sends.
+func (r *Rule) Unsent() []string {
+	return slices.DeleteFunc(slices.Clone(r.Events), func(selector string) bool { return !neverSent.MatchString(selector) })
+}
+
 // Summary describes the rule for people.
 func (r *Rule) Summary() string {
 	var words []string

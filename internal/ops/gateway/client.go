@@ -43,6 +43,7 @@ var errUnreachable = errors.New("the S3 gateway does not respond")
 type Error struct {
 	Status        int `xml:"-"`
 	Code, Message string
+	Region        string      // that the server expects in signatures, if that is why it refuses
 	Header        http.Header `xml:"-"`
 }
 
@@ -89,6 +90,7 @@ type Client struct {
 	Transport         http.RoundTripper
 	Addresses         []string    // host:port or URL of gateways, at least one; the first one that accepts a connection is asked
 	AccessKey, Secret string      // of a temporary key as auth.WithToken gives it
+	Region            string      // of signatures; "" for the constant
 	Header            http.Header // is added to each request, and is not signed
 	// Refused may be nil. It returns the error that the caller gets for a refusal, or nil to send the request again, such as after
 	// it has changed the key. A Request with Content can't be sent again.
@@ -132,7 +134,7 @@ func (r *Request) head(host string) request.Head {
 
 func (c *Client) signer() signature.Signer {
 	accessKey, token := auth.CutToken(c.AccessKey)
-	return signature.Signer{AccessKey: accessKey, Secret: c.Secret, Region: Region, Token: token}
+	return signature.Signer{AccessKey: accessKey, Secret: c.Secret, Region: cmp.Or(c.Region, Region), Token: token}
 }
 
 // Open returns a successful response. The caller closes its body.

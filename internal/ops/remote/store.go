@@ -40,6 +40,11 @@ type Store struct {
 // Server returns the filer or gateway that is asked now.
 func (s *Store) Server() string { return s.servers[int(s.turn.Load())%len(s.servers)] }
 
+// Get sends one request to Server.
+func (s *Store) Get(ctx context.Context, path string, read func(io.Reader) error) error {
+	return s.cluster.Send(ctx, Request{Method: http.MethodGet, Server: s.Server(), Path: path}, read)
+}
+
 // Post sends one request to Server. After a failure that may pass, the next request goes to another server.
 func (s *Store) Post(ctx context.Context, path string, body io.Reader, bytes int64, read func(io.Reader) error) error {
 	turn := s.turn.Load()

@@ -262,14 +262,6 @@ func taskReplaceDisk(t *testing.T, page string) {
 }
 
 // A second weed stands in for MinIO. deploy/test/minio.sh runs the page's Compose file.
-func taskFromMinIO(t *testing.T, page string) {
-	old := startS3(t)
-	r, s3 := withStore(t, page, nil, "127.0.0.1:9000", old)
-	r.run("hello weed!", firstKey, "MINIO_ROOT_USER=TESTER MINIO_ROOT_PASSWORD=secret", r.blocks[0],
-		"echo 'hello weed!' | rclone rcat old:photos/a.txt", r.blocks[1], "signed 200 "+s3+"/photos/a.txt",
-		"echo 'hello weed!' | rclone rcat old:photos/late.txt", r.blocks[2], "rclone cat new:photos/late.txt")
-}
-
 func taskMount(t *testing.T, page string) {
 	r, s3 := withStore(t, page, nil)
 	r.needs("s3fs", "fusermount3")

@@ -70,7 +70,7 @@ func (h *Handlers) createBucket(c *call.Request) error {
 	}
 	next := objects.Bucket{Owner: c.Who.Account, Settings: map[string]string{}}
 	if asked.Region != "" {
-		if !isRegion(asked.Region) {
+		if !settings.IsRegion(asked.Region) {
 			return s3err.InvalidLocationConstraint.For("a region has at most 64 letters, digits and hyphens").With("LocationConstraint", asked.Region)
 		}
 		next.Settings[settings.Region] = asked.Region
@@ -135,16 +135,6 @@ func isRepeated(asked, there *settings.Bucket) bool {
 	tags := asked.Settings[settings.Tags]
 	return asked.Region() == settings.DefaultRegion && there.Region() == settings.DefaultRegion && (tags == "" || tags == there.Settings[settings.Tags]) &&
 		(!asked.Locking.Enabled || there.Locking.Enabled) && (asked.Settings[settings.ACL] == "" || asked.Settings[settings.ACL] == there.Settings[settings.ACL])
-}
-
-// isRegion reports whether a name is safe in a response header.
-func isRegion(name string) bool {
-	for i := range len(name) {
-		if c := name[i]; (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' {
-			return false
-		}
-	}
-	return len(name) <= 64
 }
 
 // arnPrefix turns a bucket's name into its ARN.

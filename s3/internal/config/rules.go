@@ -11,6 +11,7 @@ import (
 	"weed/internal/wire"
 	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
+	"weed/s3/internal/settings"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
 )
@@ -58,8 +59,8 @@ func (h *Handlers) putLifecycle(c *call.Request) error {
 	if err != nil {
 		return err
 	}
-	rules.TransitionMinimum = cmp.Or(c.Get(transitionField), "all_storage_classes_128K")
-	if rules.TransitionMinimum != "all_storage_classes_128K" && rules.TransitionMinimum != "varies_by_storage_class" {
+	rules.TransitionMinimum = cmp.Or(c.Get(transitionField), settings.DefaultTransitionMinimum)
+	if rules.TransitionMinimum != settings.DefaultTransitionMinimum && rules.TransitionMinimum != "varies_by_storage_class" {
 		return arg.Invalid(transitionField, transitionField+" is all_storage_classes_128K or varies_by_storage_class")
 	}
 	c.Reply.Set(transitionField, rules.TransitionMinimum)

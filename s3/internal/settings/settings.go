@@ -32,6 +32,19 @@ const (
 // DefaultRegion is the region of a bucket whose creator has named none. Signatures may name any region.
 const DefaultRegion = "us-east-1"
 
+// DefaultTransitionMinimum is what a lifecycle configuration says about transitions if its writer has said nothing.
+const DefaultTransitionMinimum = "all_storage_classes_128K"
+
+// IsRegion reports whether a name is safe in a response header.
+func IsRegion(name string) bool {
+	for i := range len(name) {
+		if c := name[i]; (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' {
+			return false
+		}
+	}
+	return len(name) <= 64
+}
+
 // A Bucket is a record with its parsed settings. Requests share it, so it is read-only.
 type Bucket struct {
 	objects.Bucket

@@ -49,13 +49,9 @@ func openBucket(path string, cfg S3Config, stallTime time.Duration) (*Bucket, er
 	if err != nil || endpoint.Host == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" || endpoint.User != nil {
 		return nil, fmt.Errorf("%s needs the URL of its server, such as https://s3.eu-west-1.amazonaws.com: give the endpoint, or set AWS_ENDPOINT_URL", b)
 	}
-	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
-	if cfg.CredentialsFile != "" {
-		sources = []credentials.Provider{&credentials.FileAWSCredentials{Filename: cfg.CredentialsFile}}
-	}
-	keys := credentials.NewChainCredentials(sources)
-	if key, err := keys.GetWithContext(nil); err != nil || key.AccessKeyID == "" {
-		return nil, fmt.Errorf("%s needs a key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give a file of credentials with a section [default]", b)
+	_, keys, err := FindKey(cfg.CredentialsFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s %w", b, err)
 	}
 	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
 	if err != nil {
@@ -64,6 +60,20 @@ func openBucket(path string, cfg S3Config, stallTime time.Duration) (*Bucket, er
 	b.client, err = minio.New(endpoint.Host, &minio.Options{Creds: keys, Secure: endpoint.Scheme == "https", Transport: watchedTransport{transport, stallTime},
 		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))})
 	return b, err
+}
+
+// FindKey returns the key in a file in the format of the aws CLI, and where it comes from. Without a file it looks at the usual AWS_ variables and files.
+func FindKey(file string) (credentials.Value, *credentials.Credentials, error) {
+	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
+	if file != "" {
+		sources = []credentials.Provider{&credentials.FileAWSCredentials{Filename: file}}
+	}
+	keys := credentials.NewChainCredentials(sources)
+	key, err := keys.GetWithContext(nil)
+	if err != nil || key.AccessKeyID == "" {
+		return key, nil, errors.New("needs a key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give a file of credentials with a section [default]")
+	}
+	return key, keys, nil
 }
 
 func (b *Bucket) String() string { return strings.TrimSuffix("s3://"+b.Name+"/"+b.Prefix, "/") }

@@ -73,6 +73,7 @@ func Fill(ctx context.Context, s store.Store, s3 bool, objects int) {
 	Must(b.PutBucket(ctx, "photos", 0, []byte("versioned")))
 	c := store.Change{Edits: []store.Edit{
 		{Set: store.History, Name: store.Name{Key: "k\x00", ID: "\x00\x01"}, Head: []byte("3,01")},
+		{Set: store.Aliases, Name: store.Name{Key: "k\x00", ID: "id"}, Head: []byte("3,07")},
 		{Set: store.Uploads, Name: store.Name{Key: "film", ID: "u"}, Head: []byte("3,02")},
 		{Set: store.Parts, Name: store.Name{Key: "u", ID: "\x00\x01"}, Head: []byte("3,03"), Body: []byte("3,04 3,05")},
 		{Set: store.Parts, Name: store.Name{Key: "aborted", ID: "\x00\x01"}, Head: []byte("3,06")},
@@ -123,7 +124,7 @@ func dumpS3(ctx context.Context, b store.Buckets, note func(string, ...any)) {
 		if note("bucket %s %q", r.Name, r.Value); Options().IsExtended(r.Value) {
 			note("held %s %v", r.Name, Must(b.(store.Extended).Held(ctx, r.Name)))
 		}
-		for set := store.Objects; set <= store.Parts; set++ {
+		for set := store.Objects; set <= store.LastSet; set++ {
 			for _, row := range Must(b.Rows(ctx, r.Name, set, store.PageOptions{Limit: store.MaxListLimit, Bodies: true})).Rows {
 				note("row %s %d %q %q %q", r.Name, set, row.Name, row.Head, row.Body)
 			}

@@ -1,0 +1,214 @@
+// Package importer copies the buckets of another S3 server into a cluster, with the identity of every version. It only reads the source.
+//
+// A run keeps no state. It lists the source and the cluster side by side, and removes the differences, so it may be killed and repeated.
+// What it can't take over becomes a line of the report. docs/design/import.md gives the reasons.
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"weed/filer/objects"
+	"weed/internal/task/pace"
+)
+
+// Mode is what a run does.
+type Mode int
+
+// The modes.
+const (
+	Copy   Mode = iota // takes over what the listings show to have changed
+	DryRun             // changes nothing
+	Finish             // asks the source about every version, compares both sides again, and opens the buckets
+)
+
+// Import is one run.
+type Import struct {
+	Source *Source
+	Target Target
+	Report *Report
+	Mode   Mode
+	// Buckets are the names of the buckets, or none for all.
+	Buckets []string
+	// Unlisted has the keys of each bucket that the source does not list.
+	Unlisted map[string][]string
+	Workers  int
+	// SkipETagCheck is for a source whose ETags are no digests of the contents.
+	SkipETagCheck bool
+	Pace          pace.Pace
+	// Users, unless nil, brings the users of a MinIO, or only reports on them. It returns the number of records that it has changed, or would change.
+	Users func(ctx context.Context, dryRun bool) (changes int, err error)
+
+	Tally Tally
+	meter *pace.Meter
+}
+
+// Tally counts what a run has done, or would do.
+type Tally struct {
+	Buckets, Opened                atomic.Int64
+	Copied, Changed, Removed, Same atomic.Int64 // versions and delete markers
+	Bytes                          atomic.Int64 // of the copied versions
+	LengthOnly                     atomic.Int64 // copied versions that no digest could verify
+	Compliance                     atomic.Int64 // copied versions that nobody can delete before their retention ends
+	Outrun                         atomic.Int64 // versions that the source has replaced or deleted after it had listed them
+}
+
+// ErrNotFinished says that a run with the mode Finish has opened no bucket.
+var ErrNotFinished = errors.New("the import is not finished, and no bucket was opened")
+
+// Run returns nil even if the report has differences, except in the mode Finish.
+func (im *Import) Run(ctx context.Context) error {
+	buckets, err := im.choose(ctx)
+	if err != nil {
+		return err
+	}
+	im.meter = im.Pace.Begin("contents", -1)
+	for _, b := range buckets {
+		if err := b.run(ctx); err != nil {
+			return err
+		}
+	}
+	if im.Users != nil {
+		if _, err := im.Users(ctx, im.Mode == DryRun); err != nil {
+			return err
+		}
+	}
+	if im.Mode == Finish {
+		return im.finish(ctx, buckets)
+	}
+	if n := im.Report.Failures(); n > 0 {
+		return fmt.Errorf("the source has failed to deliver what the report marks as failed (%d): run the import again", n)
+	}
+	return nil
+}
+
+// choose returns the buckets that this run may write. It changes nothing, and fails if the operator has named a bucket that can't be imported.
+func (im *Import) choose(ctx context.Context) (chosen []*bucket, err error) {
+	names, named := slices.Compact(slices.Sorted(slices.Values(im.Buckets))), len(im.Buckets) > 0
+	if !named {
+		if names, err = im.Source.buckets(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for name := range im.Unlisted {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("the file of keys names the bucket %q, which is not among the buckets of this run", name)
+		}
+	}
+	var finished []string
+	for _, name := range names {
+		b := &bucket{Import: im, name: name}
+		switch refusal, err := b.look(ctx); {
+		case err != nil:
+			return nil, err
+		case refusal == "":
+			chosen = append(chosen, b)
+		case named:
+			return nil, fmt.Errorf("%s: %s", b, refusal)
+		case refusal == finishedText:
+			finished = append(finished, name)
+			im.Report.Note(b.String(), refusal)
+		default:
+			im.Report.Differs(b.String(), refusal)
+		}
+	}
+	if len(chosen) == 0 && len(finished) > 0 {
+		return nil, fmt.Errorf("the import of %s has finished, so clients may have written there, and nothing is imported again", strings.Join(finished, ", "))
+	}
+	if !named {
+		err = im.reportMissing(ctx, names)
+	}
+	return chosen, err
+}
+
+// reportMissing names the unfinished buckets that the source no longer lists.
+func (im *Import) reportMissing(ctx context.Context, listed []string) error {
+	r, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportUnfinished, Source: im.Source.ID()})
+	for _, name := range r.Unfinished {
+		if !slices.Contains(listed, name) {
+			im.Report.Differs(fmt.Sprintf("bucket %q", name), "the source no longer lists it, so it stays here as it is, and read-only until weed import -abandon")
+		}
+	}
+	return err
+}
+
+// finish compares both sides once more, and opens the buckets if nothing stands against that.
+func (im *Import) finish(ctx context.Context, buckets []*bucket) error {
+	if err := im.Report.obstacle(); err != nil {
+		return err
+	}
+	for _, b := range buckets {
+		if err := b.compare(ctx); err != nil {
+			return err
+		}
+	}
+	if err := im.compareRest(ctx); err != nil {
+		return err
+	}
+	if err := im.Report.obstacle(); err != nil {
+		return err
+	}
+	for _, b := range buckets {
+		if err := b.open(ctx); err != nil {
+			return fmt.Errorf("%w. Run the same command again: it leaves the buckets alone that it has opened", err)
+		}
+	}
+	return nil
+}
+
+// compareRest looks for buckets and users that are new at the source.
+func (im *Import) compareRest(ctx context.Context) error {
+	if len(im.Buckets) == 0 {
+		before := im.Source.listed
+		now, err := im.Source.buckets(ctx)
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(before, now) {
+			im.Report.changed("the list of buckets")
+		}
+	}
+	if im.Users == nil {
+		return nil
+	}
+	changes, err := im.Users(ctx, true)
+	if changes > 0 {
+		im.Report.changed("users, keys or policies")
+	}
+	return err
+}
+
+// Abandon lets clients write the unfinished buckets of a source as they are, and returns their names. It does not ask the source.
+// only has the names of buckets, or none for all.
+func Abandon(ctx context.Context, target Target, sourceID string, only []string) (opened []string, err error) {
+	r, err := target.ask(ctx, &objects.ImportCall{Op: objects.ImportUnfinished, Source: sourceID})
+	for _, name := range only {
+		if err == nil && !slices.Contains(r.Unfinished, name) {
+			err = fmt.Errorf("the bucket %q has no unfinished import from %s", name, sourceID)
+		}
+	}
+	if err != nil || len(r.Unfinished) == 0 {
+		return nil, cmp.Or(err, fmt.Errorf("no bucket has an unfinished import from %s", sourceID))
+	}
+	for _, name := range r.Unfinished {
+		if len(only) > 0 && !slices.Contains(only, name) {
+			continue
+		}
+		call := objects.ImportCall{Op: objects.ImportDescribe, Source: sourceID, Bucket: name}
+		there, err := target.ask(ctx, &call)
+		if err == nil && there.Bucket != nil {
+			call.Op, call.Settings = objects.ImportOpen, *there.Bucket
+			err = target.insist(ctx, &call)
+		}
+		if err != nil {
+			return opened, err
+		}
+		opened = append(opened, name)
+	}
+	return opened, nil
+}

@@ -1,0 +1,218 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weed/filer/objects"
+	"weed/internal/ops/gateway"
+	"weed/internal/ops/remote"
+)
+
+// sourceTries is how often a version is asked for, while the source serves its bucket.
+const sourceTries = 3
+
+// reconcile makes the cluster's versions of a key those of the source. Both lists go from new to old.
+func (p *pass) reconcile(ctx context.Context, there, here []version) error {
+	listed := make(map[string]bool, len(there))
+	for i := range there {
+		listed[there[i].Version()] = true
+	}
+	if len(listed) < len(there) {
+		p.Report.Differs(p.nameKey(there[0].Key), "the source lists a version of it twice, and it is left out")
+		return nil
+	}
+	var staying []version
+	for i := range slices.Backward(here) { // from old to new, so that no reader sees an older version as the current one
+		removed := false
+		if h := &here[i]; !listed[h.Version()] {
+			if err := p.attempt(ctx, h, func() (err error) { removed, err = p.checkUnlisted(ctx, h); return err }); err != nil {
+				return err
+			}
+		}
+		if !removed {
+			staying = append(staying, here[i])
+		}
+	}
+	slices.Reverse(staying)
+	order(there, staying)
+	stored := make(map[string]*version, len(staying))
+	for i := range staying {
+		stored[staying[i].Version()] = &staying[i]
+	}
+	for i := range there {
+		if err := p.attempt(ctx, &there[i], func() error { return p.bring(ctx, &there[i], stored[there[i].Version()]) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// difference is a reason why a version can't be taken over. Another try would not help.
+type difference string
+
+func (d difference) Error() string { return string(d) }
+
+// attempt does the work for one version. It reports what concerns only that version, and returns what ends the run.
+func (p *pass) attempt(ctx context.Context, v *version, work func() error) error {
+	for try := 1; ; try++ {
+		err := remote.Persist(ctx, remote.Patience, work)
+		var differs difference
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, &differs):
+			p.Report.Differs(p.nameVersion(v), string(differs))
+			return nil
+		case !isOfSource(err):
+			return err
+		case p.Mode != Finish && (isGone(err) || gateway.HasStatus(err, http.StatusPreconditionFailed)):
+			p.Tally.Outrun.Add(1)
+			return nil
+		}
+		if down := p.Source.await(ctx, p.name); down != nil { // then the version is not at fault
+			return down
+		}
+		if isRefusal(err) {
+			p.Report.Differs(p.nameVersion(v), "it can't be read: "+explain(err))
+			return nil
+		}
+		if try == sourceTries {
+			p.Report.failed(p.nameVersion(v), "it can't be read: "+reason(err))
+			return nil
+		}
+	}
+}
+
+// count counts versions, except in the comparison, which sees all of them a second time.
+func (p *pass) count(counter *atomic.Int64, n int) {
+	if !p.compares {
+		counter.Add(int64(n))
+	}
+}
+
+// mayWrite is asked before each change of the cluster.
+func (p *pass) mayWrite(v *version) bool {
+	if p.compares && !p.Report.names(p.nameVersion(v)) {
+		p.Report.changed(p.nameVersion(v))
+	}
+	return !p.compares && p.Mode != DryRun
+}
+
+// change sends a call without content, and counts the version.
+func (p *pass) change(ctx context.Context, op objects.ImportOp, v *version, counter *atomic.Int64) error {
+	if p.mayWrite(v) {
+		call := p.call(op)
+		call.Version = v.Foreign
+		r, err := p.Target(ctx, call, nil)
+		if err != nil {
+			return err
+		}
+		if r.Refusal != "" {
+			return difference("the source has changed or deleted it, but weed keeps it as it was: " + r.Refusal)
+		}
+	}
+	p.count(counter, 1)
+	return nil
+}
+
+// checkUnlisted removes a stored version if the source says that it has no such version. Absence from a listing proves nothing.
+func (p *pass) checkUnlisted(ctx context.Context, here *version) (removed bool, err error) {
+	now, err := p.find(ctx, here.Key, here.Version())
+	if isGone(err) {
+		err = p.change(ctx, objects.ImportRemove, here, &p.Tally.Removed)
+		return err == nil, err
+	}
+	if err != nil {
+		return false, err
+	}
+	now.Generation, now.Previous, now.Born = here.Generation, here.Previous, here.Born
+	return false, p.bring(ctx, now.timedLike(here), here)
+}
+
+// timedLike keeps the exact time of a stored version, if that is the same version. Only listings show fractions of a second.
+func (v *version) timedLike(here *version) *version {
+	if sameContent(v, here) && (v.DeleteMarker || v.Modified.Equal(here.Modified.Truncate(time.Second))) {
+		v.Modified = here.Modified
+	}
+	return v
+}
+
+// bring makes one version the same here. here is nil if the cluster lacks it.
+func (p *pass) bring(ctx context.Context, there, here *version) error {
+	if here == nil || !sameContent(there, here) {
+		return p.copy(ctx, there)
+	}
+	want := *there
+	if !there.DeleteMarker && (p.deep || !looksSame(there, here) || there.Generation != here.Generation) {
+		if err := p.read(ctx, http.MethodHead, &want, nil); err != nil {
+			return err
+		}
+		if want.Encryption != here.Encryption || !slices.Equal(want.Checksums, here.Checksums) { // the same content was written again
+			return p.copy(ctx, there)
+		}
+	} else {
+		want.Object = here.Object
+		want.VersionID, want.Modified = there.VersionID, there.Modified
+	}
+	if want.Generation == here.Generation && want.Modified.Equal(here.Modified) && want.StorageClass == here.StorageClass &&
+		sameMarks(&want.Object, &here.Object) && maps.Equal(want.Metadata, here.Metadata) && maps.Equal(want.Headers, here.Headers) {
+		p.count(&p.Tally.Same, 1)
+		return nil
+	}
+	return p.change(ctx, objects.ImportChange, &want, &p.Tally.Changed)
+}
+
+// copy writes a version with its content.
+func (p *pass) copy(ctx context.Context, listed *version) (err error) {
+	v, verified := *listed, true
+	switch {
+	case v.unreadable != "":
+		return difference("it can't be read: " + v.unreadable)
+	case p.mayWrite(&v) && v.DeleteMarker:
+		verified, err = p.put(ctx, &v, nil)
+	case p.mayWrite(&v):
+		err = p.read(ctx, http.MethodGet, &v, func(response *http.Response) (err error) {
+			verified, err = p.put(ctx, &v, response)
+			return err
+		})
+	case !p.compares && !v.DeleteMarker && !v.hinted: // a dry run says what can't be read
+		err = p.read(ctx, http.MethodHead, &v, nil)
+	}
+	if err != nil || p.compares {
+		return err
+	}
+	p.Tally.Copied.Add(1)
+	if p.Tally.Bytes.Add(v.Size); !verified {
+		p.Tally.LengthOnly.Add(1)
+	}
+	if v.Lock.Mode == objects.Compliance && v.Lock.Until.After(time.Now()) {
+		p.Tally.Compliance.Add(1)
+	}
+	return nil
+}
+
+// put sends a version to the cluster. response has its content, and is nil for a delete marker. put reports whether a digest has verified the content.
+func (p *pass) put(ctx context.Context, v *version, response *http.Response) (verified bool, err error) {
+	call := p.call(objects.ImportPut)
+	var r objects.ImportResult
+	if response == nil {
+		call.Version, verified = v.Foreign, true
+		r, err = p.Target(ctx, call, nil)
+	} else if v.Layout, err = p.layout(ctx, v); err == nil {
+		call.Version, call.MustMatch = v.Foreign, !p.SkipETagCheck && hasDigestAsETag(v)
+		check := newChecker(response.Body, v)
+		content := p.meter.Reader(ctx, check)
+		r, err = p.Target(ctx, call, content)
+		verified, err = r.Matches || check.verifies(), content.Explain(err)
+	}
+	if err == nil && r.Refusal != "" {
+		err = difference("it is not imported: " + r.Refusal)
+	}
+	return verified, err
+}
