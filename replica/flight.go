@@ -13,6 +13,7 @@ import (
 // land ends the flight. It is called in a turn that is followed by another one, which takes the operations that came
 // meanwhile and woke nobody.
 func (v *Volume) land() {
+	v.lent.recall()
 	v.flight = nil
 	v.flying.Store(false)
 }
@@ -20,6 +21,7 @@ func (v *Volume) land() {
 // truncate cuts the log. Operations of this server that go with that wait to be decided anew. Those before the cut stay:
 // another copy may have had the front of the batch only.
 func (v *Volume) truncate(to int64) error {
+	v.lent.recall()
 	err := v.log.Truncate(to)
 	f := v.flight
 	if f == nil || f.end <= v.log.End() { // it may have failed before it changed anything
@@ -119,6 +121,7 @@ func (v *Volume) expire(calls int) {
 		if op.age++; op.age <= calls {
 			return false
 		}
+		v.lent.recall()
 		op.answer(op.outcome(storage.ErrUnsettled))
 		return true
 	}
@@ -141,11 +144,11 @@ func (op *operation) outcome(unsent error) error {
 func (v *Volume) giveUp() {
 	v.askAgain()
 	if f := v.flight; f != nil {
+		v.land()
 		for _, op := range f.ops {
 			op.answer(storage.ErrOutcomeUnknown)
 		}
 		v.queue = append(v.queue, f.mates...)
-		v.land()
 	}
 	closed := fmt.Errorf("volume %d: %w", v.ID(), storage.ErrClosed)
 	v.answerQueue(func(op *operation) error { return op.outcome(closed) })

@@ -123,6 +123,9 @@ func (v *Volume) appendNext() bool {
 	}
 
 	// The other copies get the bytes while they are synced here.
+	if v.shared.Load() {
+		v.lent.offer(from, v.flight.ops)
+	}
 	if v.flight.durable {
 		v.decider.Sync(v.log.End())
 	}

@@ -111,11 +111,13 @@ func (v *Volume) help(task func()) bool {
 	v.mu.Unlock()
 	v.askAgain()
 	v.persist()
-	if !v.appendNext() {
+	// A large batch is left to the volume's goroutine: all volumes wait for this reader while it writes.
+	large := v.flight == nil && v.queuesMuch()
+	if !large && !v.appendNext() {
 		v.idle()
 	}
 	v.helped = false
-	v.rest(v.unsynced != nothing || v.goesOn())
+	v.rest(large || v.unsynced != nothing || v.goesOn())
 	return true
 }
 

@@ -17,6 +17,7 @@ import (
 type Volume struct {
 	*storage.Volume
 	*upkeep.Keeper
+	lent
 	gather      gather
 	member      atomic.Pointer[Member]
 	record      atomic.Pointer[replication.Config]

@@ -9,7 +9,8 @@ type limits struct {
 	near     int64 // that a server may lack to become a member: the new epoch waits for the rest
 }
 
-var defaultLimits = limits{shipment: 1 << 20, window: 4 << 20, near: 1 << 20}
+// The window is a little more than a chunk of 4 MiB. Otherwise the last bytes of its record would wait for a round trip and a sync.
+var defaultLimits = limits{shipment: 1 << 20, window: 4<<20 + 64<<10, near: 1 << 20}
 
 // progress is what the primary knows of the log of another server.
 type progress struct {

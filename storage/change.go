@@ -56,6 +56,11 @@ func (c *Change) Clear() {
 // Length returns how many bytes of the log the change takes.
 func (c *Change) Length() int64 { return c.rec.Length }
 
+// AppendPieces appends the memory that holds the record of a change that was appended. The data is not copied.
+func (c *Change) AppendPieces(dst [][]byte) [][]byte {
+	return append(dst, c.rec.Prefix[:c.rec.PrefixN], c.rec.Data, c.rec.Suffix)
+}
+
 // End returns the offset after its record in the log, where that was appended last.
 func (c *Change) End() int64 { return c.offset + c.rec.Length }
 

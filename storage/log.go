@@ -37,7 +37,8 @@ type Log struct {
 	lastNs uint64 // timestamp of the last record
 	uncut  bool   // bytes of a failed append are still in the file after end
 
-	pending pending // whole records that are not published
+	running record.Running // of the record that begins at whole, if another copy has sent a part of it
+	pending pending        // whole records that are not published
 
 	// Memory of Append.
 	buf      []byte

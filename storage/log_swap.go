@@ -94,6 +94,7 @@ func (l *Log) install(s *Successor, published int64) error {
 	_ = l.idx.Idx.Close() // nobody needs what is in it
 	s.idx.CRCName = l.idx.CRCName
 	l.idx, l.end, l.uncut, s.phase = s.idx, s.end, false, installed
+	l.running = record.Running{} // its offsets are those of the old file
 	return err
 }
 

@@ -37,7 +37,7 @@ func (l *Log) Truncate(to int64) error {
 		l.whole = entries[n-1].end
 	}
 	l.pending.keep(n)
-	l.end, l.uncut = to, true
+	l.end, l.uncut, l.running = to, true, record.Running{}
 	if err := l.cut(); err != nil {
 		err = fmt.Errorf("truncate volume %d: %w", v.id, record.DiskError(err))
 		l.diskFailed(err)

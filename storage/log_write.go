@@ -38,7 +38,7 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 	if err == nil {
 		return nil
 	}
-	l.end, l.whole = at, whole
+	l.end, l.whole, l.running = at, whole, record.Running{}
 	l.pending.keep(entries)
 	err = fmt.Errorf("append to volume %d: %w", l.v.id, record.DiskError(err))
 	if !errors.Is(err, ErrCorrupt) {
@@ -59,16 +59,23 @@ func onlyTombstones(b []byte, version Version) bool {
 	return len(b) == 0
 }
 
+// aroundBytes is the window for the header and the attributes of a record.
+const aroundBytes = 4 << 10
+
 // parse notes the records that are whole now; b are the file's bytes from at on, and old is that of Write.
 func (l *Log) parse(b []byte, at int64, old bool) error {
 	version := l.v.superblock.Version
 	inMemory := record.ScannerOver(l.v.dat(), version, b, at)
+	l.running.Add(b, at)
 	for l.end-l.whole >= record.HeaderSize {
 		s := &inMemory
 		if l.whole < at { // the record came in more than one piece
 			window := record.Scratch.Get().(*[]byte)
 			defer record.Scratch.Put(window) // only the first record can be such
-			s = &record.Scanner{File: l.v.dat(), Version: version, End: l.end, Window: *window}
+			s = &record.Scanner{File: l.v.dat(), Version: version, End: l.end, Window: *window, Running: l.running}
+			if l.running.Begun() { // only what lies around the data is read
+				s.Window = s.Window[:aroundBytes]
+			}
 		}
 		r, verdict, err := s.Check(l.whole)
 		switch {
@@ -77,8 +84,12 @@ func (l *Log) parse(b []byte, at int64, old bool) error {
 		case verdict == record.Bad || !r.Plausible(version, MaxVolumeSizeBytes-l.whole):
 			return &CorruptError{Path: l.v.dat().Name(), Offset: l.whole, Reason: "another copy sent an invalid needle"}
 		case verdict == record.Incomplete:
+			if l.whole >= at {
+				l.running = record.BeginRunning(version, b[l.whole-at:], l.whole)
+			}
 			return l.checkFront(&r)
 		}
+		l.running = record.Running{}
 		e := idxfile.EntryOf(r.Header, l.whole, s.Sum(r))
 		if old {
 			e.Sum |= record.Secondhand

@@ -17,10 +17,15 @@ import (
 	"weed/volume/internal/core"
 )
 
+// receiveBytes is more than two volumes ship before an acknowledgement. A gateway streams to two volumes of its server, and leases must
+// not wait behind their bytes while the disk here is slow.
+const receiveBytes = 12 << 20
+
 // serveVolumes creates the set that gives volumes their writers, and their part in their groups.
 func (s *Server) serveVolumes(store *storage.Store) {
 	self := replication.Server(s.node.Self.Name)
-	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger})
+	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
+		ReceiveBytes: receiveBytes})
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.node.Links, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Former: replication.Server(s.node.Self.Former), Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
@@ -38,6 +43,8 @@ func (s *Server) dial(ctx context.Context, server string) (net.Conn, error) {
 
 // logSource reads the bytes that are shipped.
 type logSource struct{ node *core.Node }
+
+var _ link.Lender = logSource{}
 
 func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replication.Origin) (int, error) {
 	v, ok := l.node.Store.Volume(id)
@@ -67,6 +74,13 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 		}
 	}
 	return 0, v.Unwritable()
+}
+
+func (l logSource) LendLog(id blob.VolumeID, offset, size int64, dst [][]byte) (pieces [][]byte, giveBack func()) {
+	if v, ok := l.node.Store.Volume(id); ok {
+		return v.LendLog(offset, size, dst)
+	}
+	return dst, nil
 }
 
 // frames takes what other servers send.

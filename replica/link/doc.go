@@ -14,7 +14,7 @@
 //     the connection takes them at once; the rest is for the writer, and for it there is a queue.
 //     Under TLS that holds for a connection from package trust, which encrypts without sending.
 //   - A queue is bounded in frames, and does not hold the bytes of appends: the writer reads them from the log when
-//     their turn comes.
+//     their turn comes, or borrows them from a Lender while it encrypts them.
 //   - A writer takes all that waits and writes it by one system call. Nothing is delayed for the sake of that.
 //   - Frames in memory that the Handler has not released are bounded for each connection; at the bound the reader
 //     waits, and TCP makes the sender wait.

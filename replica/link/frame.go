@@ -108,7 +108,8 @@ func appendFrame(dst []byte, f *Frame, source Source) ([]byte, error) {
 	return b, nil
 }
 
-func appendMessage(b []byte, f *Frame, source Source) ([]byte, error) {
+// appendFields appends a message without the bytes of an append.
+func appendFields(b []byte, f *Frame) ([]byte, error) {
 	m := &f.Message
 	if m.Kind == 0 || m.Size < 0 || m.Size > MaxFrame || m.Size > 0 && m.Kind != replication.MsgAppend {
 		return nil, fmt.Errorf("%w: message of kind %d with %d bytes", ErrFrame, m.Kind, m.Size)
@@ -159,8 +160,14 @@ func appendMessage(b []byte, f *Frame, source Source) ([]byte, error) {
 		b = binary.AppendVarint(b, o.AsOf)
 		b = binary.AppendUvarint(b, uint64(o.Sum))
 	}
-	if m.Size == 0 {
-		return b, nil
+	return b, nil
+}
+
+func appendMessage(b []byte, f *Frame, source Source) ([]byte, error) {
+	m := &f.Message
+	b, err := appendFields(b, f)
+	if err != nil || m.Size == 0 {
+		return b, err
 	}
 	end := len(b) + int(m.Size)
 	n, err := source.ReadLog(f.Volume, m.Offset, b[len(b):end:end], m.Origin)

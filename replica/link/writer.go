@@ -16,6 +16,8 @@ type writer struct {
 	conn    net.Conn      // below TLS
 	sealer  *trust.Sealer // nil without TLS
 	source  Source
+	lender  Lender   // the source, if it is one
+	pieces  [][]byte // memory for what is borrowed
 	count   *counters
 	log     *slog.Logger
 	timeout time.Duration
@@ -30,8 +32,9 @@ type writer struct {
 func newWriter(p *peer, conn net.Conn) *writer {
 	cfg := &p.links.cfg
 	conn, sealer := trust.Split(conn)
+	lender, _ := cfg.Source.(Lender)
 	return &writer{
-		conn: conn, sealer: sealer, source: cfg.Source, count: &p.count, log: cfg.Logger.With("server", p.to),
+		conn: conn, sealer: sealer, source: cfg.Source, lender: lender, count: &p.count, log: cfg.Logger.With("server", p.to),
 		timeout: cfg.StallTimeout, direct: newDirect(conn),
 	}
 }
@@ -45,6 +48,14 @@ func (w *writer) write(batch []Frame) error {
 	defer func() { out.release() }()
 	for i := range batch {
 		f := &batch[i]
+		if pieces, giveBack := w.borrow(f); giveBack != nil {
+			if err := w.writeLent(out, frames, f, pieces, giveBack); err != nil {
+				w.count.dropped.Add(uint64(len(batch) - i - 1))
+				return err
+			}
+			frames = 0
+			continue
+		}
 		need := f.bound()
 		if len(out.b)+need > cap(out.b) {
 			if err := w.flush(out, frames); err != nil {

@@ -58,6 +58,9 @@ type Scanner struct {
 	Needle   Needle
 	DataSize int64
 
+	// Running is used in place of the data of a record that is longer than the window, if it covers that data.
+	Running Running
+
 	// Batched says that the timestamps number the needles of a commit as ours do, from offset batchedFrom on.
 	Batched     bool
 	batchedFrom int64
@@ -182,8 +185,11 @@ func (s *Scanner) decodeLarge(r Record) (ok bool, err error) {
 	if err != nil {
 		return false, IgnoreCorrupt(err)
 	}
-	crc, err := ChecksumRange(s.File, layout.DataOffset, layout.DataLength, s.Window)
-	s.Valid = 0 // the window was used as scratch
+	crc := s.Running.crc
+	if !s.Running.covers(&layout) {
+		crc, err = ChecksumRange(s.File, layout.DataOffset, layout.DataLength, s.Window)
+		s.Valid = 0 // the window was used as scratch
+	}
 	s.Needle, s.DataSize = layout.Needle, layout.DataLength
 	if ok = err == nil && ChecksumMatches(layout.Checksum, crc); !ok {
 		s.Work += layout.DataLength
