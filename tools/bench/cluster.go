@@ -10,14 +10,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
+	"weed/client"
 	"weed/internal/security/secret"
 )
 
 // cluster is three machines that keep the metadata as a group.
 type cluster struct {
 	machines []*machine
-	secret   string // the flag that names it
+	secret   string   // the flag that names it
+	flags    []string // further flags of all machines
 }
 
 // newCluster chooses directories, addresses and a secret. It starts nothing.
@@ -46,7 +49,8 @@ func (b *bench) join(c *cluster, machines ...*machine) error {
 	}
 	for _, m := range machines {
 		// The white list opens /metrics without a key. S3 requests are still signed.
-		if err := b.startMachine(m, c.secret, "-peers="+strings.Join(peers, ","), "-whiteList=127.0.0.1"); err != nil {
+		flags := append([]string{c.secret, "-peers=" + strings.Join(peers, ","), "-whiteList=127.0.0.1"}, c.flags...)
+		if err := b.startMachine(m, flags...); err != nil {
 			return err
 		}
 	}
@@ -60,12 +64,53 @@ func (b *bench) startCluster() (*cluster, error) {
 		err = b.join(c, c.machines...)
 	}
 	if err == nil {
-		err = b.waitReady(c.gateways()...)
+		err = c.waitServing(b)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return c, b.wait(c.caughtUp)
+}
+
+// masters returns a client with the cluster's secret. The caller closes it.
+func (c *cluster) masters() (*client.Client, error) {
+	trust, err := client.ReadSecret(strings.TrimPrefix(c.secret, "-secretFile="))
+	if err != nil {
+		return nil, err
+	}
+	return client.New(client.Config{Masters: []string{c.machines[0].master}, Trust: trust})
+}
+
+// waitServing waits until the cluster is as it would be after some time in service. The first blob creates the volumes, so all servers
+// must be there before. And a gateway keeps the volumes that it gets first for many writes, so all volumes must be ready before the load.
+func (c *cluster) waitServing(b *bench) error {
+	masters, err := c.masters()
+	if err != nil {
+		return err
+	}
+	defer masters.Close() //nolint:errcheck // it returns nil
+	err = b.waitFor(time.Minute, func() error {
+		servers, err := masters.ServerList(b.ctx)
+		if err == nil && len(servers) < len(c.machines) {
+			err = fmt.Errorf("the masters know %d volume servers", len(servers))
+		}
+		return err
+	})
+	if err = errors.Join(err, b.waitReady(c.gateways()...)); err != nil {
+		return err
+	}
+	if err := b.wait(func() error { return newS3Client(c.machines[0].gateway, 1).put("blob", make([]byte, 64<<10)) }); err != nil {
+		return err
+	}
+	return b.waitFor(time.Minute, func() error {
+		volumes, err := masters.VolumeList(b.ctx)
+		for _, v := range volumes {
+			if !v.Writable && !v.Sealed {
+				err = fmt.Errorf("volume %d is not writable: %s", v.ID, v.Reason)
+			}
+		}
+		return err
+	})
 }
 
 func (c *cluster) gateways() (all []*gateway) {

@@ -5,16 +5,18 @@
 // server from /proc. Processor time per request is what counts: it hardly depends on what else the machine
 // does. Rates are compared only with rates of the same run, taken in turns.
 //
-//	go run ./tools/bench -weed ./weed                 everything, about twenty minutes
+//	go run ./tools/bench -weed ./weed                 everything, about half an hour
 //	go run ./tools/bench -weed ./weed -only put,get   parts
 //	go run ./tools/bench -weed ./weed -against ./old  what requests cost with two binaries
 //
 // It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. S3 is compared with
 // Versity's gateway over plain files, and driven by the aws cli, if those are installed. A cluster is compared with Garage, and
-// a single server with MinIO, Garage and SeaweedFS.
+// a single server with MinIO, Garage and SeaweedFS. The parts objects, stream and memory run in namespaces of their own, and need unshare,
+// ip and mount. The first two also need MinIO.
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -41,6 +43,7 @@ type bench struct {
 	entries  int // of the large directory, and of the large bucket
 	objects  int // that an empty member catches up with
 	names    int // of the largest metadata store
+	largeMB  int // of the object of one stream
 	failed   int
 	rows     rows // for the manual
 
@@ -84,6 +87,9 @@ var parts = []part{
 	{"garage", (*bench).againstGarage},
 	{"stores", (*bench).againstStores},
 	{"disks", fourDisks},
+	isolated("objects", isolatedBench.largeObjects),
+	isolated("stream", isolatedBench.oneStream),
+	isolated("memory", isolatedBench.limitedMemory),
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},
@@ -119,6 +125,7 @@ func run() (err error) {
 	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory, and objects of the large bucket")
 	flag.IntVar(&b.objects, "objects", 3_000_000, "objects that an empty member of a cluster catches up with")
 	flag.IntVar(&b.names, "names", 10_000_000, "objects of the largest metadata store; it is measured at a tenth of that, too")
+	flag.IntVar(&b.largeMB, "largeMB", 1024, "MiB of the object of one stream; a round with objects of 16 MiB moves half of that")
 	flag.StringVar(&b.garage, "garage", "garage", "the binary of Garage, which a cluster and a single server are compared with")
 	flag.StringVar(&b.minio, "minio", "minio", "the binary of MinIO, which a single server is compared with")
 	flag.StringVar(&b.seaweedfs, "seaweedfs", "", "the binary of SeaweedFS, which a single server is compared with; no default, because it is named weed, too")
@@ -126,13 +133,14 @@ func run() (err error) {
 	flag.StringVar(&b.aws, "aws", "aws", "the aws cli, which moves a large object")
 	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")
 	flag.StringVar(&b.fsync, "fsync", "never", "the sync policy of volume servers with -against")
-	pages := flag.String("pages", "", "comma list of the manual's pages: run the parts that their tables need, and write the figures into them")
+	pages := flag.String("pages", "", "comma list of the manual's pages: run the parts that their tables need, or those of -only, and write the figures into them")
 	flag.Parse()
+	measured := measurement{rows: b.rows, whole: *only == ""}
 	if *pages != "" {
-		if err := b.rows.describeRun(b.weed); err != nil {
+		if measured.stamp, err = describeRun(b.weed); err != nil {
 			return err
 		}
-		*only = pageParts
+		*only = cmp.Or(*only, pageParts)
 	}
 	if b.against != "" {
 		parts = []part{{"s3", (*bench).compareS3}, {"volumes", (*bench).compare}}
@@ -152,19 +160,23 @@ func run() (err error) {
 			err = e
 		}
 	}()
-	fmt.Printf("machine: %s, %d CPUs, %s %s/%s\n", cpuName(), runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	announce := fmt.Printf
+	if os.Getenv(insideEnv) != "" { // the parent has said it
+		announce = func(string, ...any) (int, error) { return 0, nil }
+	}
+	_, _ = announce("machine: %s, %d CPUs, %s %s/%s\n", cpuName(), runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	for _, p := range parts {
 		if *only != "" && !slices.Contains(strings.Split(*only, ","), p.name) {
 			continue
 		}
-		fmt.Printf("\n%s\n", p.name)
+		_, _ = announce("\n%s\n", p.name)
 		if err := p.run(b); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
 		b.stopAll()
 	}
 	if *pages != "" { // the manual has the figures as they are, whatever the goals
-		return b.rows.write(strings.Split(*pages, ","))
+		return measured.write(strings.Split(*pages, ","))
 	}
 	if b.failed > 0 {
 		return fmt.Errorf("%d figures are not what they must be", b.failed)

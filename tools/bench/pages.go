@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -16,7 +17,7 @@ import (
 )
 
 // pageParts are the parts whose figures are in docs/performance.md.
-const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,growth,postgres-growth"
+const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,memory,growth,postgres-growth"
 
 // rows are the rows of the manual's tables that a run has measured. The key is the text of a row's first cell.
 type rows map[string][]string
@@ -43,23 +44,49 @@ func rounded(f float64) string {
 	return text
 }
 
-// fill replaces the rows of a page's tables that r has. With exact, the page and r must have the same rows, so that no figure of an
-// older run stays.
-func (r rows) fill(page string, exact bool) (string, error) {
-	lines, unused := strings.Split(page, "\n"), maps.Clone(r)
+// A measurement is what a run writes into the manual.
+type measurement struct {
+	rows  rows
+	stamp string // the line below a table that says when and where it was measured
+	whole bool   // all parts have run
+}
+
+// isStamp matches the line of a stamp, also that of a table that has no figures yet.
+var isStamp = regexp.MustCompile(`^\*(Measured on |Not measured yet).*\*$`).MatchString
+
+// fill replaces the rows of a page's tables that were measured. With exact, a table is replaced as a whole or not at all, so that its
+// stamp is true for all its figures, and each measured row must have its table.
+func (m measurement) fill(page string, exact bool) (string, error) {
+	lines, unused := strings.Split(page, "\n"), maps.Clone(m.rows)
 	var errs []error
-	for i, line := range lines {
-		cells := strings.Split(strings.Trim(line, "| "), " | ")
-		label := cells[0]
-		isHeader := i+1 < len(lines) && strings.HasPrefix(lines[i+1], "|--")
-		switch measured := r[label]; {
-		case !strings.HasPrefix(line, "| ") || isHeader || measured == nil && !exact:
-		case len(measured) != len(cells)-1:
-			errs = append(errs, fmt.Errorf("the row %q has %d figures, and the run has measured %d", label, len(cells)-1, len(measured)))
-		default:
-			lines[i] = "| " + label + " | " + strings.Join(measured, " | ") + " |"
+	for i := range lines {
+		if !strings.HasPrefix(lines[i], "|--") {
+			continue
 		}
-		delete(unused, label)
+		end := i + 1
+		for end < len(lines) && strings.HasPrefix(lines[end], "| ") {
+			end++
+		}
+		table := lines[i+1 : end]
+		if !m.whole && !slices.ContainsFunc(table, func(line string) bool { return m.rows[cellsOf(line)[0]] != nil }) {
+			continue
+		}
+		for k, line := range table {
+			cells := cellsOf(line)
+			switch label, measured := cells[0], m.rows[cells[0]]; {
+			case measured == nil && !exact:
+			case len(measured) != len(cells)-1:
+				errs = append(errs, fmt.Errorf("the row %q has %d figures, and the run has measured %d", label, len(cells)-1, len(measured)))
+			default:
+				table[k] = "| " + label + " | " + strings.Join(measured, " | ") + " |"
+			}
+			delete(unused, cells[0])
+		}
+		if end+1 < len(lines) && isStamp(lines[end+1]) {
+			lines[end+1] = m.stamp
+		} else if exact {
+			errs = append(errs, fmt.Errorf("no line below the table %q says when it was measured", lines[i-1]))
+		}
 	}
 	if exact && len(unused) > 0 {
 		errs = append(errs, fmt.Errorf("no table has the rows %q", slices.Sorted(maps.Keys(unused))))
@@ -67,14 +94,16 @@ func (r rows) fill(page string, exact bool) (string, error) {
 	return strings.Join(lines, "\n"), errors.Join(errs...)
 }
 
+func cellsOf(line string) []string { return strings.Split(strings.Trim(line, "| "), " | ") }
+
 // write fills the first page exactly, and then the rows that the other pages repeat.
-func (r rows) write(pages []string) error {
+func (m measurement) write(pages []string) error {
 	for i, name := range pages {
 		old, err := os.ReadFile(name)
 		if err != nil {
 			return err
 		}
-		filled, err := r.fill(string(old), i == 0)
+		filled, err := m.fill(string(old), i == 0)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -85,26 +114,24 @@ func (r rows) write(pages []string) error {
 	return nil
 }
 
-// describeRun adds the rows that say what is measured, and where. It refuses a busy machine.
-func (r rows) describeRun(weed string) error {
+// describeRun returns the stamp that says what is measured, and where. It refuses a busy machine.
+func describeRun(weed string) (string, error) {
 	version, err := exec.Command(weed, "version").Output()
 	if err != nil {
-		return err
+		return "", err
 	}
 	const window = 3 * time.Second
 	before, err1 := busyTime()
 	time.Sleep(window)
 	after, err2 := busyTime()
 	if err := errors.Join(err1, err2); err != nil {
-		return err
+		return "", err
 	}
 	if cores := float64(after-before) / float64(window); cores > 0.1 {
-		return fmt.Errorf("other programs use %.2f cores: the manual's figures need an idle machine", cores)
+		return "", fmt.Errorf("other programs use %.2f cores: the manual's figures need an idle machine", cores)
 	}
-	r["program"] = []string{strings.TrimSpace(string(version))}
-	r["machine"] = []string{fmt.Sprintf("%d cores of %s", runtime.NumCPU(), cpuName())}
-	r["date"] = []string{time.Now().UTC().Format(time.DateOnly)}
-	return nil
+	return fmt.Sprintf("*Measured on %s with %s, on %d cores of %s.*", time.Now().UTC().Format(time.DateOnly),
+		strings.TrimSpace(string(version)), runtime.NumCPU(), cpuName()), nil
 }
 
 // busyTime returns the CPU time that all programs of this machine have used.

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/hex"
 	"encoding/xml"
 	"fmt"
@@ -18,12 +19,15 @@ import (
 // s3Client signs requests as current SDKs do over plain HTTP: with the hash of the body.
 type s3Client struct {
 	addr        string
+	scheme      string // with its ://
 	http        *http.Client
 	connections int
 }
 
 func newS3Client(g *gateway, connections int) *s3Client {
-	return &s3Client{addr: g.addr, http: uploader(connections), connections: connections}
+	c := &s3Client{addr: g.addr, scheme: g.scheme, http: uploader(connections), connections: connections}
+	c.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: g.roots}
+	return c
 }
 
 // An s3Body is sent again and again, and hashed once.
@@ -47,7 +51,7 @@ func (c *s3Client) do(method, target string, body s3Body, read func(http.Header,
 	if _, err := s3Key.Sign(&h, body.hash, time.Now()); err != nil {
 		return err
 	}
-	req, err := http.NewRequest(method, "http://"+c.addr+"/"+s3Bucket+target, bytes.NewReader(body.bytes)) //nolint:noctx // ends with the run
+	req, err := http.NewRequest(method, c.scheme+c.addr+"/"+s3Bucket+target, bytes.NewReader(body.bytes)) //nolint:noctx // ends with the run
 	if err != nil {
 		return err
 	}

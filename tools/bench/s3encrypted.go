@@ -25,7 +25,7 @@ func (b *bench) s3Encrypted() error {
 	c, m := newS3Client(g, 1), ownMover{}
 	for round := range 2 * b.rounds {
 		mode, key := sse.Mode(round%2), fmt.Sprint("encrypted/", round)
-		if err := errors.Join(c.do(http.MethodPut, "?encryption", newS3Body(xmlbody.AppendEncryption(nil, sse.Rule{Mode: mode})), skip), recycleMemory()); err != nil {
+		if err := errors.Join(c.do(http.MethodPut, "?encryption", newS3Body(xmlbody.AppendEncryption(nil, sse.Rule{Mode: mode})), skip), recycleMemory(3*largeBytes)); err != nil {
 			return err
 		}
 		up, err1 := g.seconds(func() error { return m.upload(g, key) })

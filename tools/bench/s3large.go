@@ -72,7 +72,7 @@ func (b *bench) s3LargeBy(m mover, prefix string, g, peer *gateway) error {
 		}
 	}
 	for round := range b.rounds {
-		if err := ours.upload(m, g, fmt.Sprint(prefix, "recycled/", round), recycleMemory, &ours.recycled); err != nil {
+		if err := ours.upload(m, g, fmt.Sprint(prefix, "recycled/", round), func() error { return recycleMemory(3 * largeBytes) }, &ours.recycled); err != nil {
 			return err
 		}
 	}
@@ -117,20 +117,17 @@ func (f *largeFigures) upload(m mover, g *gateway, key string, prepare func() er
 	return err
 }
 
-// recycleMemory touches 3 GiB and frees it. Some virtual machines give free memory back to their host. The process that next
+// recycleMemory touches so many bytes and frees them. Some virtual machines give free memory back to their host. The process that next
 // writes to the page cache then pays for the host's page faults.
-func recycleMemory() error {
-	for range 3 { // the host takes some of it back during the upload
-		memory, err := syscall.Mmap(-1, 0, largeBytes, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
-		if err != nil {
-			return err
-		}
-		defer syscall.Munmap(memory) //nolint:errcheck // it was mapped
-		for page := range slices.Chunk(memory, os.Getpagesize()) {
-			page[0] = 1
-		}
+func recycleMemory(bytes int) error {
+	memory, err := syscall.Mmap(-1, 0, bytes, syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+	if err != nil {
+		return err
 	}
-	return nil
+	for page := range slices.Chunk(memory, os.Getpagesize()) {
+		page[0] = 1
+	}
+	return syscall.Munmap(memory)
 }
 
 // seconds returns the processor time that a server spends on something.

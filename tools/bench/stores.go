@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -49,6 +48,9 @@ func (b *bench) againstStores() error {
 			b.note(fmt.Sprintf("CPU of %s per %s PUT", g.name, l.name), median(puts[i]), "µs")
 			b.note(fmt.Sprintf("CPU of %s per %s GET", g.name, l.name), median(gets[i]), "µs")
 			b.rows.add("CPU per PUT / GET of "+l.name+", in ms", median(puts[i])/1000, median(gets[i])/1000)
+			if g.name == "Garage" && l.size == 1<<10 {
+				b.atMost("CPU per signed GET of 1 KiB against Garage", median(gets[0])/median(gets[i]), 0.5, "x")
+			}
 		}
 	}
 	return nil
@@ -80,15 +82,7 @@ func objectCosts(g *gateway, prefix string, bodies []s3Body) (put, get float64, 
 	if put, err = cost(func(i int) error { return c.do(http.MethodPut, fmt.Sprint(prefix, i), bodies[i], skip) }); err != nil {
 		return 0, 0, err
 	}
-	get, err = cost(func(i int) error {
-		return c.do(http.MethodGet, fmt.Sprint(prefix, i), newS3Body(nil), func(_ http.Header, body io.Reader) error {
-			n, err := io.Copy(io.Discard, body)
-			if err == nil && n != int64(len(bodies[i].bytes)) {
-				err = fmt.Errorf("an object of %d bytes came back with %d", len(bodies[i].bytes), n)
-			}
-			return err
-		})
-	})
+	get, err = cost(func(i int) error { return c.getSized(fmt.Sprint(prefix, i), len(bodies[i].bytes)) })
 	return put, get, err
 }
 
@@ -137,9 +131,12 @@ func (b *bench) startMinIO(drives string) (*gateway, error) {
 	if strings.Contains(drives, "...") { // then it accepts several directories of one file system
 		ci += "on"
 	}
-	return b.startWithBucket(addr, "HOME="+dir, "MINIO_ROOT_USER="+s3Key.AccessKey, "MINIO_ROOT_PASSWORD="+s3Key.Secret,
-		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", ci,
-		b.minio, "server", "--quiet", "--address="+addr, filepath.Join(dir, drives))
+	return b.startWithBucket(addr, append(minioEnv(dir), ci, b.minio, "server", "--quiet", "--address="+addr, filepath.Join(dir, drives))...)
+}
+
+func minioEnv(home string) []string {
+	return []string{"HOME=" + home, "MINIO_ROOT_USER=" + s3Key.AccessKey, "MINIO_ROOT_PASSWORD=" + s3Key.Secret,
+		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off"}
 }
 
 // startSeaweedFS runs its `weed server -s3` with the default durability, which does not sync. Telemetry is off.

@@ -30,15 +30,15 @@ type Certificate struct {
 	Trust             *x509.CertPool // of who believes it
 }
 
-// Write makes a certificate for 127.0.0.1 to 127.0.0.9 and puts it into a directory. Errors are those of the disk.
+// Write makes a certificate for 127.0.0.1 to 127.0.0.9 and some other addresses, and puts it into a directory. Errors are those of the disk.
 //
 // An authority signs it, whose certificate is in the same file: some clients take no certificate that signs itself from a server.
-func Write(dir string) (*Certificate, error) {
+func Write(dir string, others ...net.IP) (*Certificate, error) {
 	authority, authorityKey, err := sign(&x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true}, nil, nil)
 	if err != nil {
 		return nil, err
 	}
-	server := &x509.Certificate{Subject: pkix.Name{CommonName: "test"}}
+	server := &x509.Certificate{Subject: pkix.Name{CommonName: "test"}, IPAddresses: others}
 	for i := range byte(9) {
 		server.IPAddresses = append(server.IPAddresses, net.IPv4(127, 0, 0, i+1))
 	}

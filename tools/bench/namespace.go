@@ -1,0 +1,119 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+)
+
+// insideEnv marks a bench that runs in namespaces of its own. Its value is the file for the results.
+const insideEnv = "WEED_BENCH_RESULTS"
+
+// secondAddress is on the loopback interface of the namespace. In a container, MinIO refuses peers on 127.0.0.1.
+const secondAddress = "198.18.0.1"
+
+// results are what a bench in namespaces reports to its parent.
+type results struct {
+	Rows   rows
+	Failed int
+}
+
+// isolatedBench is a bench that runs in namespaces of its own.
+type isolatedBench struct{ *bench }
+
+// isolated runs a part in a child process with its own network and mounts. The part may then add addresses and mount file systems
+// without root, and nothing of that outlives it.
+func isolated(name string, run func(isolatedBench) error) part {
+	return part{name, func(b *bench) error {
+		if file := os.Getenv(insideEnv); file != "" {
+			return isolatedBench{b}.runInside(file, run)
+		}
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		file := filepath.Join(b.dir, name+".json")
+		args := append([]string{"--map-root-user", "--net", "--mount", self}, os.Args[1:]...)
+		child := exec.CommandContext(b.ctx, "unshare", append(args, "-only="+name, "-pages=", "-dir="+b.dir)...)
+		child.Env, child.Stdout, child.Stderr = append(os.Environ(), insideEnv+"="+file), os.Stdout, os.Stderr
+		child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }
+		if err := child.Run(); err != nil {
+			return fmt.Errorf("in its own namespaces: %w", err)
+		}
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		got := results{Rows: b.rows}
+		err = json.Unmarshal(text, &got)
+		b.failed += got.Failed
+		return err
+	}}
+}
+
+func (b isolatedBench) runInside(file string, run func(isolatedBench) error) error {
+	err := errors.Join(command("ip", "link", "set", "lo", "up"), command("ip", "address", "add", secondAddress+"/32", "dev", "lo"))
+	if err == nil {
+		err = run(b)
+	}
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(results{b.rows, b.failed})
+	b.failed = 0 // the parent reports them
+	return errors.Join(err, os.WriteFile(file, text, 0o600))
+}
+
+func command(name string, args ...string) error {
+	if text, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %q: %w: %s", name, args, err, text)
+	}
+	return nil
+}
+
+// A medium is where the stores keep their data. The difference between the two shows what the disk limits, and what the store does.
+type medium string
+
+const (
+	onDisk  medium = "the disk"
+	onTmpfs medium = "tmpfs"
+)
+
+// on calls measure with an empty scratch directory on a medium. Then it stops all servers, and removes their data.
+func (b isolatedBench) on(m medium, measure func() error) (err error) {
+	outer := b.dir
+	if b.dir, err = os.MkdirTemp(outer, "medium-"); err != nil {
+		b.dir = outer
+		return err
+	}
+	defer func() { err, b.dir = errors.Join(err, os.RemoveAll(b.dir)), outer }()
+	if m == onTmpfs {
+		if err := command("mount", "-t", "tmpfs", "-o", "size=90%", "tmpfs", b.dir); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, command("umount", b.dir)) }()
+	}
+	defer b.stopAll()
+	return measure()
+}
+
+// withMemoryLimit calls start, whose servers see a limit as in a container. The kernel does not enforce the limit, so a server that
+// takes more shows that in its figures.
+func withMemoryLimit(bytes int, start func() error) error {
+	const groups = "/sys/fs/cgroup"
+	if err := command("mount", "-t", "tmpfs", "tmpfs", groups); err != nil {
+		return err
+	}
+	limit := []byte(strconv.Itoa(bytes))
+	err := errors.Join(os.WriteFile(groups+"/memory.max", limit, 0o600),
+		os.Mkdir(groups+"/memory", 0o700), os.WriteFile(groups+"/memory/memory.limit_in_bytes", limit, 0o600)) // cgroup v1
+	if err == nil {
+		err = start()
+	}
+	return errors.Join(err, command("umount", groups))
+}
