@@ -50,7 +50,7 @@ type Config struct {
 	// TLS is for servers that have a certificate, and a client without the secret. Default nil: plain HTTP.
 	TLS *tls.Config
 	// Local is a volume server of the same cluster in this process, nil for none. UploadTo, and Download with BytesOnly, go
-	// to it without a connection where it takes them.
+	// to it without a connection where it takes them. If it is a Primary, UploadNew also does so for volumes with several copies.
 	Local Local
 }
 
@@ -118,12 +118,14 @@ func (systemClock) Sleep(ctx context.Context, d time.Duration) error {
 
 // Client talks to one cluster. All methods may be called concurrently.
 type Client struct {
-	cfg     Config
-	clock   clock
-	pool    *pool
-	lookups lookupCache
-	stalls  singleflight.Group // questions about puts that hang
-	silent  silentServers
+	cfg      Config
+	clock    clock
+	pool     *pool
+	lookups  lookupCache
+	stalls   singleflight.Group // questions about puts that hang
+	silent   silentServers
+	progress progress
+	local    localPuts
 
 	master  atomic.Int32  // index of the master that answered last
 	replica atomic.Uint32 // rotates reads over the replicas

@@ -21,6 +21,12 @@ type AssignOptions struct {
 	DataCenter  string
 	Rack        string
 	DataNode    string // host:port of a volume server
+
+	// Near names a volume server (host:port) or a machine beside the caller. The masters prefer volumes whose primary is there, as long
+	// as the servers fill evenly. Unlike DataNode it is never a reason to fail, or to create volumes.
+	Near string
+	// Streams says, with Near, that large blobs are written in parallel. The masters then take turns over two volumes of each disk.
+	Streams bool
 }
 
 // Assignment is a place to write to.
@@ -80,6 +86,10 @@ func (o *AssignOptions) query() string {
 	add("dataCenter", o.DataCenter)
 	add("rack", o.Rack)
 	add("dataNode", o.DataNode)
+	add("near", o.Near)
+	if o.Streams {
+		add("streams", "true")
+	}
 	return string(b)
 }
 

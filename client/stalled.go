@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,32 +27,50 @@ var errStalled = fmt.Errorf("%w: a server of the volume does not respond", ErrUn
 // wait for a volume server that has failed if the masters know a better place. Then the error is ErrUnavailable, and the next
 // Assign names that place. As after any ErrUnavailable, fid may hold the blob all the same.
 func (c *Client) UploadNew(ctx context.Context, opts AssignOptions, host, fid string, b *Blob) (UploadResult, error) {
-	return c.uploadBy(ctx, host, fid, b, func(ctx context.Context, o *outgoing) (res UploadResult, err error) {
-		err = c.sendNew(ctx, opts, fid, o, &res)
-		return res, err
-	})
+	res, taken, err := c.local.put(ctx, c, opts, host, fid, b)
+	if !taken {
+		var o *outgoing
+		if o, err = c.uploadRequest(fid, b); err == nil {
+			o.host = host
+			err = c.sendNew(ctx, opts, fid, o, &res)
+		}
+	}
+	if err != nil {
+		return UploadResult{}, fmt.Errorf("upload %s: %w", fid, err)
+	}
+	return res, nil
 }
 
-// sendNew is send that gives up when the masters advise it. A put that is only slow goes on.
+// sendNew is send that gives up when the masters advise it.
 func (c *Client) sendNew(ctx context.Context, opts AssignOptions, fid string, o *outgoing, res *UploadResult) error {
-	host := o.host
+	o.header = append(o.header, Field{wire.HeaderWhileConnected, "1"})
+	return c.unlessStalled(ctx, opts, o.host, fid, func(attempt context.Context) error { return c.send(attempt, o, res) })
+}
+
+// unlessStalled calls put with a context that ends when the masters advise to give up. A put that is only slow goes on.
+func (c *Client) unlessStalled(ctx context.Context, opts AssignOptions, host, fid string, put func(context.Context) error) error {
 	attempt, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	watch := time.AfterFunc(stallAfter, func() {
 		defer giveUp()
-		for !c.goesElsewhere(attempt, opts, host, fid) {
+		for {
+			wait := c.progress.untilStalled(host, fid)
+			if wait == 0 && c.goesElsewhere(attempt, opts, host, fid) {
+				return
+			}
 			select {
-			case <-time.After(stallAfter):
+			case <-time.After(cmp.Or(wait, stallAfter)):
 			case <-attempt.Done():
 				return
 			}
 		}
 	})
 	defer watch.Stop()
-	o.header = append(o.header, Field{wire.HeaderWhileConnected, "1"})
-	err := c.send(attempt, o, res)
+	err := put(attempt)
 	switch {
-	case err == nil || ctx.Err() != nil:
+	case err == nil:
+		c.progress.note(host, fid)
+	case ctx.Err() != nil:
 	case attempt.Err() != nil:
 		return fmt.Errorf("%s: %w", host, errStalled)
 	case errors.Is(err, ErrUnavailable):

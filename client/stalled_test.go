@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weed/internal/wire"
 )
@@ -23,6 +25,20 @@ func TestAbandonsUnlessRefused(t *testing.T) {
 			t.Errorf("after %v the masters were told: %v", failure, !want)
 		}
 	}
+}
+
+// Only a success of the same volume on the same server shows that a waiting put is merely slow.
+func TestProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p progress
+		p.note("a:1", "1,01637037d6")
+		<-time.After(stallAfter / 3)
+		got := []time.Duration{p.untilStalled("a:1", "1,02637037d6"), p.untilStalled("b:1", "1,02637037d6"), p.untilStalled("a:1", "2,02637037d6")}
+		<-time.After(stallAfter)
+		if got = append(got, p.untilStalled("a:1", "1,02637037d6")); !slices.Equal(got, []time.Duration{stallAfter / 3 * 2, 0, 0, 0}) {
+			t.Error(got)
+		}
+	})
 }
 
 // A put is given up, and its fid named to the masters, only on their advice.

@@ -35,6 +35,10 @@ type Blob struct {
 	TTL      string            // as AssignOptions.TTL; it must be the volume's
 	Pairs    map[string]string // told again by Download.Header
 	MD5      []byte            // 16 bytes that the server checks the upload against, nil for none
+
+	// Forfeit, if not nil, lets UploadNew return while a server in this process still reads Data, as when its disk hangs. Forfeit is
+	// called before such a return. The caller may then read Data and send it again, but must never change it.
+	Forfeit func()
 }
 
 // UploadResult is what the server stored.
@@ -49,17 +53,12 @@ type UploadResult struct {
 // ErrTooLarge, ErrForbidden (the key is taken by another cookie), ErrNotFound (the volume is not there),
 // ErrNoSpace, ErrUnavailable (then the outcome is unknown), ErrInvalid.
 func (c *Client) UploadTo(ctx context.Context, host, fid string, b *Blob) (UploadResult, error) {
-	return c.uploadBy(ctx, host, fid, b, c.upload)
-}
-
-// uploadBy has the server in this process store a blob, or else hands the request to send.
-func (c *Client) uploadBy(ctx context.Context, host, fid string, b *Blob, send func(context.Context, *outgoing) (UploadResult, error)) (UploadResult, error) {
 	res, taken, err := c.putLocal(ctx, fid, b)
 	if !taken {
 		var o *outgoing
 		if o, err = c.uploadRequest(fid, b); err == nil {
 			o.host = host
-			res, err = send(ctx, o)
+			res, err = c.upload(ctx, o)
 		}
 	}
 	if err != nil {

@@ -75,7 +75,7 @@ func (b *Backend) connect() {
 	p.Listings, p.Images = semaphore.NewWeighted(httpapi.ListedAtOnce), imaging.NewWorkers()
 
 	p.Chunks = chunks.New(chunks.Config{Store: s, Client: p.Client, Uploads: b.uploads, Buffers: b.buffers, Windows: p.Windows, Log: log,
-		Troubles: p.Troubles, Now: now, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone})
+		Troubles: p.Troubles, Now: now, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone, Near: cfg.Near})
 	p.Files = tree.New(s, p.Chunks, log, now)
 	p.Rules = rules.NewBook(s, rules.Defaults{Collection: cfg.Collection, Replication: cfg.Replication, MastersReplication: cfg.MastersReplication}, log, now)
 	p.Buckets = &buckets.Service{Store: s, Masters: p.Client, Chunks: p.Chunks, Files: p.Files, Rules: p.Rules, Log: log, Now: now, ChunkBytes: cfg.ChunkBytes,

@@ -69,6 +69,8 @@ type Config struct {
 	Version string       // of the program, for /.weed/status
 	Guard   *httpx.Guard // who may change things; nil for everyone
 	Local   client.Local // a volume server in this process, which needs no connection; nil for none
+	// Near is the volume server (host:port) or the machine beside this process. Chunks go to volumes that it leads, where that is possible.
+	Near string
 }
 
 // Deps are what a filer works with.

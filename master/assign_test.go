@@ -71,6 +71,7 @@ func TestAssignParameters(t *testing.T) {
 		{"dataCenter=dc2", 400, "data center"},
 		{"dataCenter=dc1&rack=r2", 400, "rack"},
 		{"dataNode=1.2.3.4:5", 400, "data node"},
+		{"near=1.2.3.4:5&streams=true", 200, `"fid"`},
 		{"unknown=1&count=&ttl=&collection=", 200, `"count":1`},
 	}
 	for _, row := range rows {

@@ -36,13 +36,25 @@ type slot struct {
 }
 
 // place names a ring: of a data center, of a rack in a data center, of a rack by its name alone, of a
-// server by its URL alone.
-type place struct{ dataCenter, rack, node string }
+// server by its URL alone, of the volumes whose primary has a URL or a machine.
+type place struct{ dataCenter, rack, node, primary string }
 
 // ring hands out its targets in turn.
 type ring struct {
 	targets []*Target
 	next    int
+}
+
+// turn returns the next target, or nil for a ring that does not exist.
+func (r *ring) turn() *Target {
+	if r == nil {
+		return nil
+	}
+	if r.next >= len(r.targets) {
+		r.next = 0
+	}
+	r.next++
+	return r.targets[r.next-1]
 }
 
 // String names the key for people.
@@ -213,7 +225,7 @@ func (l *layout) deactivate(v *volume) {
 
 // places returns the rings that a target belongs to: those of every place that has a copy.
 func (t *Target) places() map[place]struct{} {
-	set := map[place]struct{}{{}: {}}
+	set := map[place]struct{}{{}: {}, {primary: t.Locations[0].URL}: {}, {primary: t.Locations[0].Machine}: {}}
 	for _, at := range t.Locations {
 		set[place{dataCenter: at.DataCenter}] = struct{}{}
 		set[place{dataCenter: at.DataCenter, rack: at.Rack}] = struct{}{}
@@ -253,18 +265,9 @@ func (l *layout) pick(pref Preference) *Target {
 		p = place{node: pref.DataNode}
 	}
 	l.mu.Lock()
-	r := l.rings[p]
-	if r == nil {
-		l.mu.Unlock()
-		return nil
-	}
-	if r.next >= len(r.targets) {
-		r.next = 0
-	}
-	target := r.targets[r.next]
-	r.next++
+	target := l.rings[p].turn()
 	l.mu.Unlock()
-	if pref.DataNode != "" && !slices.ContainsFunc(target.Locations, pref.admits) {
+	if target != nil && pref.DataNode != "" && !slices.ContainsFunc(target.Locations, pref.admits) {
 		return nil // the server is not where the rest of the preference says
 	}
 	return target

@@ -138,6 +138,9 @@ func (t *Tree) attach(now time.Time, at *Location) *node {
 		t.addresses[at.URL] = n
 	}
 	t.publics[at.PublicURL] = append(t.publics[at.PublicURL], n)
+	if at.Machine != "" {
+		t.onMachine[at.Machine] = append(t.onMachine[at.Machine], n)
+	}
 	t.present.Store(at.Name, at)
 	delete(t.absent, at.Name)
 	return n
@@ -163,12 +166,17 @@ func (t *Tree) detach(n *node) {
 	}
 	delete(t.nodes, n.at.Name)
 	delete(t.addresses, n.at.URL)
-	rest := slices.DeleteFunc(t.publics[n.at.PublicURL], func(other *node) bool { return other == n })
-	if t.publics[n.at.PublicURL] = rest; len(rest) == 0 {
-		delete(t.publics, n.at.PublicURL)
-	}
+	n.unlist(t.publics, n.at.PublicURL)
+	n.unlist(t.onMachine, n.at.Machine)
 	t.present.Delete(n.at.Name)
 	n.rack = nil
+}
+
+// unlist takes a server out of an index.
+func (n *node) unlist(index map[string][]*node, key string) {
+	if index[key] = slices.DeleteFunc(index[key], func(other *node) bool { return other == n }); len(index[key]) == 0 {
+		delete(index, key)
+	}
 }
 
 // Sharing returns another server to which clients are sent by an address of the one at a location, nil if there is none.

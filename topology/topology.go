@@ -146,6 +146,7 @@ type Tree struct {
 	nodes       map[string]*node   // by name
 	addresses   map[string]*node   // by URL
 	publics     map[string][]*node // by PublicURL
+	onMachine   map[string][]*node // by Machine, without the servers that name none
 	looks       int                // at servers, to find places: see TestWorkOfPlaces
 	volumes     map[blob.VolumeID]*volume
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
@@ -178,6 +179,7 @@ func New(cfg Config) *Tree {
 		nodes:       map[string]*node{},
 		addresses:   map[string]*node{},
 		publics:     map[string][]*node{},
+		onMachine:   map[string][]*node{},
 		volumes:     make(map[blob.VolumeID]*volume, cfg.Volumes),
 		mortal:      map[blob.VolumeID]*volume{},
 		strays:      map[blob.VolumeID][]*stray{},

@@ -10,7 +10,7 @@ import (
 // A filer or gateway in this process puts and reads blobs without a connection: below the handlers of HTTP both ways are
 // one. What needs another server, or the repair of a damaged blob, is left to the way over the network. Config.Guard is not
 // asked: `weed server` lists its own address there.
-var _ client.Local = (*Server)(nil)
+var _ client.Primary = (*Server)(nil)
 
 // PutBlob implements client.Local.
 func (s *Server) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
@@ -19,6 +19,24 @@ func (s *Server) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResu
 	}
 	defer s.open.RUnlock()
 	return s.blobs.PutBlob(fid, b)
+}
+
+// IsPrimary implements client.Primary.
+func (s *Server) IsPrimary(id blob.VolumeID) bool {
+	if !s.open.TryRLock() {
+		return false
+	}
+	defer s.open.RUnlock()
+	return s.blobs.IsPrimary(id)
+}
+
+// PutAsPrimary implements client.Primary.
+func (s *Server) PutAsPrimary(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
+	if !s.open.TryRLock() {
+		return res, false, nil
+	}
+	defer s.open.RUnlock()
+	return s.blobs.PutAsPrimary(fid, b)
 }
 
 // OpenBlob implements client.Local.

@@ -104,6 +104,7 @@ func (s *Server) assemble() {
 	s.blobs = blobapi.New(blobapi.Config{
 		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, FixOrientation: cfg.FixOrientation,
 		Budget: s.budget, Deflating: s.deflating, Images: s.images,
+		CodedBuffers: semaphore.NewWeighted(cfg.UploadBudgetBytes / 4 / blobapi.CodedBufferBytes),
 	}, s.node, s.beat, healer, &s.metrics.Counters)
 	s.pages = adminapi.Pages(adminapi.Config{
 		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,

@@ -288,7 +288,7 @@ func (p *diskPlan) run(ctx context.Context, cmd *cobra.Command, set *diskset.Set
 	if p.filer.Masters, p.filer.MastersReplication = masters, p.master.DefaultReplication.String(); p.isLone() {
 		p.console = p.master.Address
 	}
-	p.filer.MaxConns = httpx.DefaultMaxConns() / 2
+	p.filer.MaxConns, p.filer.Near = httpx.DefaultMaxConns()/2, set.Machine
 	g.alone, g.dir, g.cfg.MaxConns = !f.isFiler, p.paths[first], p.filer.MaxConns
 	g.secret = func() (*secret.Secret, error) { return p.guard.Trust.Secret(), nil }
 	if shell.IsTerminal() && !cli.LogsJSON() {

@@ -133,10 +133,6 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 	return command
 }
 
-// gatewayBufferBytes has a whole chunk for each of sixteen uploads, and some memory left for further ones. With less, an object is cut into
-// more and smaller chunks.
-const gatewayBufferBytes = 80 << 20
-
 // runFiler opens the store and runs a filer, an S3 gateway or both on it, until ctx ends.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
 	s, alone, err := stores.open(ctx, logger)
@@ -147,7 +143,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	if g.serves {
-		cfg.UploadTime, cfg.LifecycleDay, cfg.BufferBytes = g.uploadTime, g.cfg.LifecycleDay, gatewayBufferBytes
+		cfg.UploadTime, cfg.LifecycleDay, cfg.BufferBytes = g.uploadTime, g.cfg.LifecycleDay, gatewayBuffers(MemoryLimit())
 		defer holdHeapRoom()()
 	}
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()

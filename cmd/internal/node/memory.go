@@ -38,6 +38,18 @@ func (f *volumeFlags) fitMemory(limit int64) {
 	f.concurrentUploadLimitMB = min(f.concurrentUploadLimitMB, max(shareMB, f.fileSizeLimitMB))
 }
 
+// gatewayBufferBytes has a whole chunk for each of sixteen uploads, and some memory left for further ones. With less, an object is cut into
+// more and smaller chunks.
+const gatewayBufferBytes = 80 << 20
+
+// gatewayBuffers returns the memory for a gateway's chunks: an eighth of a limit at most. Spare buffers and garbage can double that.
+func gatewayBuffers(limit int64) int64 {
+	if limit == 0 {
+		return gatewayBufferBytes
+	}
+	return min(max(limit/8, minUploadMB<<20), gatewayBufferBytes)
+}
+
 // ballastBytes is how much garbage may gather between two collections, at least.
 const ballastBytes = 32 << 20
 

@@ -43,3 +43,11 @@ func TestUploadsFitMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestGatewayBuffers(t *testing.T) {
+	for limitMB, wantMB := range map[int64]int64{0: 80, 64: 16, 256: 32, 512: 64, 4096: 80} {
+		if got := gatewayBuffers(limitMB<<20) >> 20; got != wantMB {
+			t.Errorf("a limit of %d MiB: %d MiB, want %d", limitMB, got, wantMB)
+		}
+	}
+}

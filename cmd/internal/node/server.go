@@ -150,7 +150,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			f.Local = volumeServer
+			f.Local, f.Near = volumeServer, v.URL
 			runOthers := func(ctx context.Context) error { return runBoth(ctx, m, stores.group, volumeServer, logger) }
 			run := func(ctx context.Context) error {
 				return runWithFiler(ctx, runOthers, func(ctx context.Context) error { return runFiler(ctx, n, f, stores, g, cmd.OutOrStdout(), logger) })

@@ -139,6 +139,15 @@ func (p *Pool) Put(b []byte) {
 	p.available.Release(int64(len(b)))
 }
 
+// Forget is Put for a buffer that somebody else still reads. The pool counts it as free, and leaves it to the garbage collector.
+func (p *Pool) Forget(b []byte) {
+	p.mu.Lock()
+	p.used -= int64(cap(b))
+	p.allocated -= int64(cap(b))
+	p.mu.Unlock()
+	p.available.Release(int64(cap(b)))
+}
+
 // InUse returns the bytes of the buffers that were not given back.
 func (p *Pool) InUse() int64 {
 	p.mu.Lock()

@@ -36,9 +36,9 @@ type Placement struct {
 	Inline bool   // a small content may be stored in its record
 }
 
-func (at *Placement) options() client.AssignOptions {
+func (at *Placement) options(near string) client.AssignOptions {
 	return client.AssignOptions{Collection: at.Collection, Replication: at.Replication, TTL: at.TTL,
-		DataCenter: at.DataCenter, Rack: at.Rack, DataNode: at.DataNode}
+		DataCenter: at.DataCenter, Rack: at.Rack, DataNode: at.DataNode, Near: near, Streams: at.large && near != ""}
 }
 
 // slot is a fid to upload to. Every slot must be settled, used or not.
@@ -71,6 +71,7 @@ type claims struct {
 	client   *client.Client
 	store    store.Store
 	owner    string
+	near     string // see Config.Near
 	lifetime time.Duration
 	cleaner  *cleaner
 	now      func() time.Time
@@ -172,8 +173,10 @@ func (c *claims) make(ctx context.Context, at Placement, avoid blob.VolumeID) (*
 	if at.large {
 		count = largeClaim
 	}
-	opts := at.options()
-	opts.Count = count
+	opts := at.options(c.near)
+	if opts.Count = count; avoid != 0 { // the trouble may be on this machine, or all its volumes may be the one to avoid
+		opts.Near, opts.Streams = "", false
+	}
 	var a client.Assignment
 	var first blob.FileID
 	for range 4 {

@@ -3,12 +3,13 @@ package chunks
 import (
 	"crypto/md5"
 	"io"
+	"sync"
 
+	"weed/filer/internal/buffers"
 	"weed/internal/task/lanes"
 )
 
-// digests holds the hashes of one content. The caller waits for them only after each chunk is stored, so that chunks of several uploads are hashed
-// together.
+// digests holds the hashes of one content.
 type digests struct {
 	md5    *lanes.Stream // nil if no hash is wanted
 	sha256 *lanes.Stream // nil unless the content's reader has left this hash to the filer
@@ -36,6 +37,23 @@ func (s *Store) takeSHA256(r io.Reader, declared int64) *lanes.Stream {
 		return nil
 	}
 	return signed.DeferSHA256(s.sha256s)
+}
+
+// fewUploads are too few to fill the lanes of MD5.
+const fewUploads = 2
+
+// hash adds the next bytes of a content to its digests. They must stay as they are until wait has returned.
+//
+// With many uploads the work is left to wait, so that chunks of other uploads are hashed along. With few, nothing is gained by that, and
+// the hash is what limits the upload. So it begins at once, beside the storing of the chunk.
+func (s *Store) hash(d digests, data []byte) (wait func()) {
+	wait = d.add(data)
+	if d.md5 == nil || len(data) < largeFromBytes || s.cfg.Windows.InUse() > fewUploads*buffers.WindowBytes {
+		return wait
+	}
+	var hashing sync.WaitGroup
+	hashing.Go(wait)
+	return hashing.Wait
 }
 
 // add queues the next bytes. They must stay as they are until wait has returned.

@@ -21,9 +21,6 @@ const (
 	// Bytes that are not relayed are copied through one of a few large buffers. If all large buffers are in use, a small buffer is used.
 	wideBytes, wideBuffers = 256 << 10, 16
 	narrowBytes            = 32 << 10
-	// aheadBytes is how far before the end of a chunk the next chunk is requested, so that the response is in flight when it is needed. The bytes
-	// wait in the kernel, bounded by the connection's window.
-	aheadBytes = 1 << 20
 	// readAttempts bounds the attempts at one position in a chunk. Any progress resets the count.
 	readAttempts = 5
 )
@@ -73,12 +70,7 @@ type Reader struct {
 	span   *live.Span // nil unless the request is traced
 	pieces []piece    // the remaining pieces; the first is being read
 	now    source
-	next   chan opened // delivers pieces[1]; nil if that piece was not requested yet
-}
-
-type opened struct {
-	d   source
-	err error
+	ahead  readAhead
 }
 
 // source yields the bytes of a piece: a *client.Download, or zeros.
@@ -106,7 +98,7 @@ func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, len
 	}
 	err := s.checkLost(r.ctx, r.pieces[1:])
 	if err == nil {
-		r.now, err = s.openPiece(r.ctx, r.pieces[0])
+		r.now, err = r.openFirst()
 	}
 	if err != nil {
 		r.cancel()
@@ -178,9 +170,7 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			r.closeNow()
 		}
 		if n > 0 {
-			if p.length <= aheadBytes {
-				r.prefetch()
-			}
+			r.prefetch()
 			return n, nil
 		}
 		if err == nil {
@@ -201,31 +191,6 @@ func isLasting(err error) bool {
 	return errors.Is(err, ErrMismatch) || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrShardsLost)
 }
 
-// prefetch opens the next piece in the background.
-func (r *Reader) prefetch() {
-	if r.next != nil || len(r.pieces) < 2 {
-		return
-	}
-	next, p := make(chan opened, 1), r.pieces[1]
-	r.next = next
-	go func() {
-		d, err := r.owner.openPiece(r.ctx, p)
-		next <- opened{d, err}
-	}()
-}
-
-// advance goes to the next piece.
-func (r *Reader) advance() {
-	r.closeNow()
-	next := r.next
-	r.pieces, r.next = r.pieces[1:], nil
-	if next == nil || len(r.pieces) == 0 {
-		return // Read opens it
-	}
-	o := <-next
-	r.now = o.d // nil if opening failed: Read retries, and reports the error
-}
-
 func (r *Reader) closeNow() {
 	if r.now != nil {
 		_ = r.now.Close()
@@ -237,11 +202,10 @@ func (r *Reader) closeNow() {
 func (r *Reader) Close() {
 	r.cancel()
 	r.closeNow()
-	if r.next != nil {
-		if o := <-r.next; o.d != nil {
-			_ = o.d.Close()
+	for len(r.ahead.requests) > 0 {
+		if d := r.takeAhead().source; d != nil {
+			_ = d.Close()
 		}
-		r.next = nil
 	}
 	r.pieces = nil
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"weed/client"
 	"weed/filer/internal/buffers"
 	"weed/filer/store"
@@ -34,6 +36,7 @@ type Config struct {
 	ClaimTime    time.Duration // how long the claims of a stopped process stay valid
 	MissingGrace time.Duration // how long a chunk has to be missing until its deletion counts as done
 	Alone        bool          // no other filer uses the store, so the claims of earlier processes are released at once
+	Near         string        // the volume server or the machine beside this process; "" for none
 }
 
 // Store writes contents as chunks, reads them, and deletes the chunks that nothing refers to.
@@ -45,6 +48,7 @@ type Store struct {
 
 	md5s, sha256s *lanes.Pool
 	copies        *copyBuffers
+	aheads        *semaphore.Weighted // of maxAheadOfAll
 	claims        *claims
 	cleaner       *cleaner
 	drops         *dropper
@@ -58,11 +62,12 @@ type Store struct {
 
 // New returns a Store. The Store works only while Run is running.
 func New(cfg Config) *Store {
-	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers()}
+	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers(),
+		aheads: semaphore.NewWeighted(maxAheadOfAll)}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.drops = newDropper(s)
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
-	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), lifetime: cfg.ClaimTime, cleaner: s.cleaner,
+	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), near: cfg.Near, lifetime: cfg.ClaimTime, cleaner: s.cleaner,
 		now: cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
 	if s.can.Reads != nil {
 		s.can.Reads.ShareReads(s.reads.among)

@@ -7,14 +7,31 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
+	"weed/filer/internal/buffers"
 	"weed/internal/blob"
 	"weed/internal/task/outage"
 )
 
 var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks go to others", Over: "a volume server accepts chunks again"}
 
+// A payload is the bytes of one chunk.
+type payload struct {
+	data      []byte
+	pool      *buffers.Pool // that data is from; nil if data belongs to the caller
+	forfeited bool          // a put that was given up may still read data, so the buffer must not be used again
+}
+
+// release gives the buffer back to its pool.
+func (p *payload) release() {
+	if p.forfeited {
+		p.pool.Forget(p.data)
+	} else {
+		p.pool.Put(p.data)
+	}
+}
+
 // uploadChunk stores data as a blob. If a volume refuses the blob, uploadChunk gives up the claim and tries another volume.
-func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime string) (codec.Chunk, slot, error) {
+func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement, mime string) (codec.Chunk, slot, error) {
 	m, err := s.Marks(ctx)
 	if err != nil {
 		return codec.Chunk{}, slot{}, err
@@ -23,7 +40,11 @@ func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime
 	if at.Bucket {
 		pairs = m.object
 	}
+	data := content.data
 	b := client.Blob{Data: data, Mime: mime, TTL: at.TTL, Pairs: pairs}
+	if content.pool != nil {
+		b.Forfeit = func() { content.forfeited = true }
+	}
 	if at.Inline = false; at.large { // Inline must not be part of the claim's key
 		at.stripe = s.largeChunks.Add(1) % stripes
 	}
@@ -39,7 +60,7 @@ func (s *Store) uploadChunk(ctx context.Context, data []byte, at Placement, mime
 		}
 		var done client.UploadResult
 		if attempt < uploadAttempts-1 {
-			done, err = s.cfg.Uploads.UploadNew(ctx, at.options(), taken.claim.host, taken.fid.String(), &b)
+			done, err = s.cfg.Uploads.UploadNew(ctx, at.options(s.cfg.Near), taken.claim.host, taken.fid.String(), &b)
 		} else { // the last attempt waits for the volume
 			done, err = s.cfg.Uploads.UploadTo(ctx, taken.claim.host, taken.fid.String(), &b)
 		}

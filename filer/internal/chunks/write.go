@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	uploadsAtOnce  = 4 // chunks of one request in flight
+	uploadsAtOnce  = 8 // chunks of one request in flight
 	uploadAttempts = 4 // volumes that are tried for one chunk
 )
 
@@ -32,7 +32,7 @@ func (s *Store) Write(ctx context.Context, r io.Reader, declared int64, at Place
 	defer span.Leave(live.Blobs)
 	if held, ok := r.(*heldBody); ok {
 		guessed := guess(mime, held.data)
-		in, err := s.writeOne(ctx, held.data, hashing{}, at, mime+guessed)
+		in, err := s.writeOne(ctx, &payload{data: held.data}, hashing{}, at, mime+guessed)
 		in.Mime, in.claims = guessed, s.claims
 		return in, err
 	}
@@ -50,7 +50,7 @@ func (s *Store) Write(ctx context.Context, r io.Reader, declared int64, at Place
 	guessed := guess(mime, w.data)
 	var in Pending
 	if w.ended && int64(len(w.data)) <= chunkBytes {
-		in, err = s.writeOne(ctx, w.data, hashes, at, mime+guessed)
+		in, err = s.writeOne(ctx, &payload{data: w.data}, hashes, at, mime+guessed)
 	} else {
 		in, err = s.writeLarge(ctx, w, declared, hashes, at, chunkBytes, mime+guessed)
 	}
@@ -100,23 +100,25 @@ func (w *window) fill() error {
 }
 
 // writeOne uploads a content that fits into one chunk. An empty content gets no chunk.
-func (s *Store) writeOne(ctx context.Context, data []byte, hashes hashing, at Placement, mime string) (in Pending, err error) {
+func (s *Store) writeOne(ctx context.Context, content *payload, hashes hashing, at Placement, mime string) (in Pending, err error) {
+	data := content.data
 	in.Size = int64(len(data))
 	if len(data) < lanes.MinBytes && hashes == (hashing{}) {
 		in.MD5 = md5.Sum(data) //nolint:gosec // see the import
-		in.Chunks, in.slots, err = s.storeOne(ctx, data, at, mime)
+		in.Chunks, in.slots, err = s.storeOne(ctx, content, at, mime)
 		return in, err
 	}
 	sums := s.digestsFor(hashes)
-	hashed := sums.add(data)
-	in.Chunks, in.slots, err = s.storeOne(ctx, data, at, mime)
+	hashed := s.hash(sums, data)
+	in.Chunks, in.slots, err = s.storeOne(ctx, content, at, mime)
 	hashed()
 	in.MD5 = sums.sumMD5()
 	return in, err
 }
 
 // storeOne stores a content of at most one chunk, either in its record or as a blob. An empty content needs no storage.
-func (s *Store) storeOne(ctx context.Context, data []byte, at Placement, mime string) ([]codec.Chunk, []slot, error) {
+func (s *Store) storeOne(ctx context.Context, content *payload, at Placement, mime string) ([]codec.Chunk, []slot, error) {
+	data := content.data
 	if len(data) == 0 {
 		return nil, nil, nil
 	}
@@ -125,7 +127,7 @@ func (s *Store) storeOne(ctx context.Context, data []byte, at Placement, mime st
 		return []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
 	}
 	at.large = len(data) >= largeFromBytes
-	c, taken, err := s.uploadChunk(ctx, data, at, mime)
+	c, taken, err := s.uploadChunk(ctx, content, at, mime)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -138,8 +140,11 @@ type pipeline struct {
 	at     Placement
 	cancel context.CancelFunc
 	group  sync.WaitGroup
-	tokens chan struct{} // one token for each chunk in flight, up to uploadsAtOnce
 	sums   digests
+
+	// Guarded by the chunker's lock.
+	inFlight int           // chunks that were sent, and whose signal on landed was not taken yet
+	landed   chan struct{} // gets a signal for each chunk whose buffer is free again
 
 	mu     sync.Mutex
 	chunks []codec.Chunk
@@ -151,7 +156,7 @@ type pipeline struct {
 func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashes hashing, at Placement, chunkBytes int64, mime string) (Pending, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	v := &pipeline{owner: s, at: at, cancel: cancel, tokens: make(chan struct{}, uploadsAtOnce), sums: s.digestsFor(hashes)}
+	v := &pipeline{owner: s, at: at, cancel: cancel, landed: make(chan struct{}, uploadsAtOnce), sums: s.digestsFor(hashes)}
 	v.at.large = true
 	c := &chunker{pipeline: v, buffers: s.cfg.Buffers, chunkBytes: chunkBytes, want: chunkBytes, declared: declared, fillTime: s.cfg.FillTime}
 	err := c.write(ctx, w.data)
@@ -165,8 +170,9 @@ func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashe
 	case err != nil:
 		s.cfg.Buffers.Put(last)
 	case int64(len(last)) == c.size:
-		defer s.cfg.Buffers.Put(last)
-		return s.writeOne(ctx, last, hashes, at, mime)
+		only := &payload{data: last, pool: s.cfg.Buffers}
+		defer only.release()
+		return s.writeOne(ctx, only, hashes, at, mime)
 	default:
 		v.send(ctx, last)
 	}
@@ -184,20 +190,20 @@ func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashe
 	return Pending{Chunks: v.chunks, slots: v.slots, Size: c.size, MD5: v.sums.sumMD5()}, nil
 }
 
-// nextBuffer waits until fewer than uploadsAtOnce chunks are in flight, and returns a buffer of at most want bytes for the next chunk. All other
-// chunk buffers of this request are in flight, and are freed without its help.
+// nextBuffer waits until another chunk may be in flight, and returns a buffer of at most want bytes for it. All other chunk buffers of
+// this request are in flight, and are freed without its help.
 func (v *pipeline) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
-	select {
-	case v.tokens <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	<-v.tokens // send takes it again
 	buffers := v.owner.cfg.Buffers
-	if buffers.Crowded(int64(len(v.tokens))*want) || buffers.Fair(want) < want {
-		// Reading ahead would leave only small buffers for this upload and others. Each buffer becomes a chunk, which costs a sync now and a lookup
-		// on every read.
-		v.group.Wait()
+	// When memory is short, reading ahead would leave only small buffers for this upload and others. Each buffer becomes a chunk, which costs
+	// a sync now and a lookup on every read.
+	for len(v.landed) > 0 || v.inFlight == uploadsAtOnce ||
+		v.inFlight > 0 && (buffers.Crowded(int64(v.inFlight)*want) || buffers.Fair(want) < want) {
+		select {
+		case <-v.landed:
+			v.inFlight--
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -207,19 +213,20 @@ func (v *pipeline) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 
 // send uploads a chunk in the background, and gives its buffer back.
 func (v *pipeline) send(ctx context.Context, buf []byte) {
-	v.tokens <- struct{}{}
-	hashed := v.sums.add(buf)
+	v.inFlight++
+	hashed := v.owner.hash(v.sums, buf)
 	i := len(v.chunks)
 	v.mu.Lock()
 	v.chunks, v.slots = append(v.chunks, codec.Chunk{}), append(v.slots, slot{})
 	v.mu.Unlock()
 	v.group.Go(func() {
+		content := &payload{data: buf, pool: v.owner.cfg.Buffers}
 		defer func() {
-			hashed() // as late as possible, so that chunks of other uploads are hashed along
-			v.owner.cfg.Buffers.Put(buf)
-			<-v.tokens
+			hashed()
+			content.release()
+			v.landed <- struct{}{}
 		}()
-		c, s, err := v.owner.uploadChunk(ctx, buf, v.at, "")
+		c, s, err := v.owner.uploadChunk(ctx, content, v.at, "")
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		v.chunks[i], v.slots[i] = c, s

@@ -18,8 +18,9 @@ import (
 	"weed/internal/test/testcluster"
 )
 
-// TestMachinesChaos lets each kind of fault happen to one of three machines, while clients of S3 and of the filer use a few names on conditions. All
-// responses fit one order, and afterwards no chunk is lost or leaked. The log has the longest pause that each fault has caused.
+// TestMachinesChaos lets each kind of fault happen to one of three machines, while clients of S3 and of the filer use a few names on conditions. Another
+// client uploads large objects, and cancels some. All responses fit one order, and afterwards no chunk is lost or leaked.
+// The log has the longest pause that each fault has caused.
 func TestMachinesChaos(t *testing.T) {
 	rounds(t, func(t *testing.T, seed uint64) {
 		random, g := rand.New(rand.NewPCG(seed, 0)), newGround(t)
@@ -37,6 +38,7 @@ func TestMachinesChaos(t *testing.T) {
 		if g.cut != nil {
 			faults["cut off"] = c.cutOff
 		}
+		large := largeWork{map[string]bool{}}
 		started := 0 // clients; each writes contents that no other client has
 		for name, fault := range faults {
 			victim, filerSeed := c.victim(), random.Uint64()
@@ -48,6 +50,7 @@ func TestMachinesChaos(t *testing.T) {
 				clients.Go(func() { objects.run(ctx, number) })
 			}
 			clients.Go(func() { files.runOnFilers(ctx, filerSeed) })
+			clients.Go(func() { large.run(ctx, objects.addrs, rand.New(rand.NewPCG(filerSeed, 3))) })
 			progress := func(steps int64) {
 				goal := objects.done.Load() + steps
 				testcluster.WaitFor(t, "clients go on", func() error { return atLeast(objects.done.Load(), goal) })
@@ -63,6 +66,7 @@ func TestMachinesChaos(t *testing.T) {
 		}
 		objects.judge(objects.list())
 		files.judgeFiles()
+		large.judge(t, c.all[0].s3)
 		c.wantObjects(c.all[1].s3, objectBucket)
 		c.awaitClean(c.all[2])
 	})

@@ -63,11 +63,12 @@ type Wish struct {
 	Count uint64
 	Key   topology.LayoutKey
 	Pref  topology.Preference
+	Near  topology.Near // only a preference
 }
 
 // Clone returns a wish that outlives its request.
 func (w Wish) Clone() Wish {
-	for _, s := range []*string{&w.Key.Collection, &w.Pref.DataCenter, &w.Pref.Rack, &w.Pref.DataNode} {
+	for _, s := range []*string{&w.Key.Collection, &w.Pref.DataCenter, &w.Pref.Rack, &w.Pref.DataNode, &w.Near.Name} {
 		*s = strings.Clone(*s)
 	}
 	return w

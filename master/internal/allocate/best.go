@@ -32,6 +32,17 @@ func (al *Controller) penalty(tried *Attempts, target *topology.Target) int {
 	return tried.penalty(target)<<20 + al.suspects.among(target.Locations)
 }
 
+// Nearer returns a volume whose primary is beside the client, or else the picked volume. A wish that names a place gets what it names.
+func (al *Controller) Nearer(w Wish, picked *topology.Target) *topology.Target {
+	if w.Near.Name == "" || !w.Pref.IsZero() {
+		return picked
+	}
+	if near := w.Near.Pick(al.term.Tree, w.Key, picked); near != nil {
+		return near
+	}
+	return picked
+}
+
 // Best returns the picked volume, or a better volume: not tried yet, and on no server that is full or suspect. Picks go round robin, so
 // repeated picks show the alternatives.
 func (al *Controller) Best(w Wish, best *topology.Target, tried *Attempts) *topology.Target {

@@ -52,7 +52,7 @@ func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error
 	if err != nil {
 		return allocate.Assignment{}, err
 	}
-	return h.Allocate.AssignTo(h.Allocate.Best(w, target, &allocate.Attempts{}), w.Count)
+	return h.Allocate.AssignTo(h.Allocate.Best(w, h.Allocate.Nearer(w, target), &allocate.Attempts{}), w.Count)
 }
 
 // serveStalled answers wire.PathStalled. The request has the parameters of an assign, plus the assigned volume and server. The leader probes

@@ -71,6 +71,8 @@ func readWishArgs(w *allocate.Wish, args *fasthttp.Args) (err error) {
 	set(&w.Pref.DataCenter, args.Peek("dataCenter"))
 	set(&w.Pref.Rack, args.Peek("rack"))
 	set(&w.Pref.DataNode, args.Peek("dataNode"))
+	set(&w.Near.Name, args.Peek("near"))
+	w.Near.Streams = w.Near.Streams || args.GetBool("streams")
 	return nil
 }
 

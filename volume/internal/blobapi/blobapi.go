@@ -25,6 +25,8 @@ type Config struct {
 	Budget    *httpx.Budget       // for the bodies of uploads
 	Deflating *semaphore.Weighted // of DeflatingBytes: content whose compressed form is in memory
 	Images    *imaging.Workers
+
+	CodedBuffers *semaphore.Weighted // counts buffers of CodedBufferBytes, for blobs in shards
 }
 
 // Masters is the contact of this server with the masters.

@@ -24,6 +24,7 @@ type reader struct {
 	buf    []byte
 	text   []byte
 	lent   bytes.Reader // what a client in this process reads
+	held   *heldData    // see findCoded
 }
 
 var readers = sync.Pool{New: func() any { return new(reader) }}
@@ -31,6 +32,7 @@ var readers = sync.Pool{New: func() any { return new(reader) }}
 func (r *reader) release() {
 	r.needle = storage.Needle{}
 	r.lent.Reset(nil)
+	r.dropHeld()
 	if cap(r.buf) > 2*CopyLimitBytes { // the blob was replaced by a large one in the middle
 		r.buf = nil
 	}
@@ -52,10 +54,11 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	r := readers.Get().(*reader)
 	defer r.release()
 	copied := s.node.Store.Member(p.Volume)
-	c, ok, err := s.lookUp(r, copied, v, &p)
+	whole := len(ctx.URI().QueryString())+len(ctx.Request.Header.PeekCanonical(headerRange)) == 0
+	c, ok, err := s.lookUp(r, copied, v, &p, whole)
 	if ok && copied != nil && err != nil {
 		if s.healer.HealAfter(v, &p, err) {
-			c, ok, err = s.lookUp(r, copied, v, &p)
+			c, ok, err = s.lookUp(r, copied, v, &p, whole)
 		}
 		if ok && core.IsDamage(err) && s.answerFromOther(ctx, copied) {
 			return
@@ -82,13 +85,19 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	s.send(ctx, &p, &c, r)
 }
 
-// lookUp finds a blob for a read. It returns false if this copy may be stale.
-func (s *Handler) lookUp(r *reader, copied *replica.Member, v *replica.Volume, p *blob.Path) (c content, ok bool, err error) {
+// lookUp finds a blob for a read. whole says that all of it is sent as it is. It returns false if this copy may be stale.
+func (s *Handler) lookUp(r *reader, copied *replica.Member, v *replica.Volume, p *blob.Path, whole bool) (c content, ok bool, err error) {
 	resets := v.Resets()
 	if err := s.node.Current(copied, v, p.Key); err != nil {
 		return c, false, err
 	}
-	c, err = r.find(v, p)
+	var done bool
+	if whole {
+		c, done, err = s.findCoded(r, v, p)
+	}
+	if !done {
+		c, err = r.find(v, p)
+	}
 	return c, v.Resets() == resets, err // else the log was reset meanwhile, and may lack anything
 }
 

@@ -21,12 +21,23 @@ import (
 
 // PutBlob implements client.Local. The store must stay open until it returns.
 func (s *Handler) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
-	if !isPlain(b) {
+	// A replicated put may wait for another server, and this caller can't give it up.
+	if v, ok := s.node.Store.Volume(fid.Volume); !ok || v.Placement().Copies() > 1 {
 		return res, false, nil
 	}
+	return s.PutAsPrimary(fid, b)
+}
+
+// IsPrimary implements client.Primary.
+func (s *Handler) IsPrimary(id blob.VolumeID) bool {
+	_, ok := s.node.Store.Volume(id)
+	return ok && s.node.Leads(id)
+}
+
+// PutAsPrimary implements client.Primary. The store must stay open until it returns.
+func (s *Handler) PutAsPrimary(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
 	v, ok := s.node.Store.Volume(fid.Volume)
-	// A replicated put may wait for another server. A caller can cancel it only over a connection.
-	if !ok || v.Placement().Copies() > 1 || !s.node.Leads(fid.Volume) {
+	if !ok || !isPlain(b) || !s.node.Leads(fid.Volume) {
 		return res, false, nil
 	}
 	w := writers.Get().(*writer)
@@ -117,7 +128,7 @@ var errNotAlone = errors.New("the way over the network answers this")
 
 // openLocal finds a blob and opens a part of it. Small content is in r, which is the body then.
 func (s *Handler) openLocal(r *reader, v *replica.Volume, p *blob.Path, part string) (body io.ReadCloser, at client.Extent, err error) {
-	c, ok, err := s.lookUp(r, s.node.Store.Member(p.Volume), v, p)
+	c, ok, err := s.lookUp(r, s.node.Store.Member(p.Volume), v, p, part == "")
 	if err == nil && (!ok || c.needle.Manifest) {
 		err = errNotAlone
 	}
