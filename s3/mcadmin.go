@@ -18,7 +18,8 @@ import (
 
 // isAdminCall reports whether a request is from "mc admin". Other clients may use a bucket named minio.
 func isAdminCall(ctx *fasthttp.RequestCtx) bool {
-	return bytes.HasPrefix(ctx.Request.Header.RequestURI(), []byte(mcadmin.Prefix)) && bytes.Contains(ctx.UserAgent(), []byte("madmin-go"))
+	uri := ctx.Request.Header.RequestURI()
+	return (bytes.HasPrefix(uri, []byte(mcadmin.Prefix)) || bytes.HasPrefix(uri, []byte("/minio/kms/"))) && bytes.Contains(ctx.UserAgent(), []byte("madmin-go"))
 }
 
 // An adminExchange is a request for MinIO's admin API.

@@ -85,7 +85,7 @@ func TestAdminCallsFailClosed(t *testing.T) {
 	a.mc(rootKey, "POST idp/builtin/policy/attach", `*{"user": "anonymous", "policies": ["readwrite"]}`).want(404, "")
 	a.mc(rootKey, "PUT update-group-members", `{"group": "g", "members": ["anonymous"]}`).want(404, "")
 	a.mc(rootKey, "PUT add-service-account", `*{"targetUser": "anonymous"}`).want(404, "")
-	for _, body := range []string{`"accessKey": "ROOT"`, `"accessKey": "own"`, `"expiration": "2001-01-01T00:00:00Z"`, `"policy": {"Statment": []}`} {
+	for _, body := range []string{`"accessKey": "ROOT"`, `"accessKey": "own"`, `"expiration": "2001-01-01T00:00:00Z"`, `"policy": {"Rules": []}`} {
 		a.mc(rootKey, "PUT add-service-account", "*{"+body+"}").want(400, "")
 	}
 	a.mc(rootKey, "PUT add-canned-policy?name=p", `{"Statement": [{"Effect": "Deny", "Action": "admin:*"}]}`).want(400, "can't limit an administrator")
@@ -100,6 +100,7 @@ func TestAdminCallsFailClosed(t *testing.T) {
 	a.mc(rootKey, "PUT add-canned-policy?name=consoleAdmin", readOnly).want(200, "")
 	a.mc(bob, "GET groups", "").want(403, "")
 
+	a.as(rootKey, "POST", "/minio/kms/v1/key/create", "", mcAgent).want(501, "weed shell")
 	a.mc(rootKey, "PUT add-service-account", `*{"targetUser": "bob", "accessKey": "svc", "expiration": "`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`).want(200, "")
 	if all, _ := a.records.Snapshot(t.Context()); all.Key("svc").Expires.IsZero() || all.Key("svc").Identity != "bob" {
 		t.Errorf("%+v", all.Key("svc"))

@@ -247,6 +247,12 @@ func TestImportFailsClosed(t *testing.T) {
 	c.run(ofRoot, Options{RootServiceAccounts: true})
 	c.rights("R", "svc")
 
+	c.run(identities(t, `"parent":"ann"`, `"parent":"minioadmin"`, `"sessionPolicy":`+reads, `"sessionPolicy":`+allow("*")), Options{}, "service account svc allows less")
+	ring := keyring.New(keyring.Config{Records: c.Records})
+	if ring.Refresh(t.Context()); access.Allowed(ring.Of("svc"), nil, "PutBucketQuota", "b", "") || !access.Allowed(ring.Of("svc"), nil, request.PutObject, "b", "a") {
+		t.Error("a narrowed key of root may raise its quota, or may not write")
+	}
+
 	if _, err := ReadExport(export("svcaccts.json", "other.json")); err == nil {
 		t.Error("a zip without its service accounts is read")
 	}

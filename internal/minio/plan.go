@@ -298,7 +298,7 @@ func (p *plan) narrow(k *keyring.Key, a *serviceAccount) {
 	}
 	k.Policy = t.Documents[0]
 	if t.Admin {
-		t.Less = append(t.Less, "a key with a narrowing policy can't administer the cluster, or the policy of a bucket")
+		t.Less = append(t.Less, "a key with a narrowing policy can't administer the cluster")
 	}
 	for _, text := range t.Less {
 		p.differs("service account", k.AccessKey, "allows less: %s", text)
@@ -322,7 +322,8 @@ func TranslateNarrowing(document []byte) (*policy.Translation, error) {
 		return nil, nil
 	case len(t.Dropped) > 0:
 		return nil, errors.New(t.Dropped[0])
-	case len(t.Documents) > 1:
+	}
+	if t.Documents[0] = policy.WithoutOwnActions(t.Documents[0]); len(t.Documents) > 1 || len(t.Documents[0]) > keyring.MaxKeyPolicyBytes {
 		return nil, fmt.Errorf("its translation has more than %d bytes", keyring.MaxKeyPolicyBytes)
 	}
 	return t, nil

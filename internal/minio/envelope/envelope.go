@@ -11,6 +11,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/secure-io/sio-go"
 	"golang.org/x/crypto/argon2"
@@ -77,7 +78,7 @@ func seal(algorithm byte, secret string, text []byte) ([]byte, error) {
 		return nil, err
 	}
 	sealed, err := io.ReadAll(stream.EncryptReader(bytes.NewReader(text), header[saltBytes+1:], nil))
-	return append(header, sealed...), err
+	return slices.Concat(header, sealed), err
 }
 
 func streamOf(secret string, header []byte) (*sio.Stream, error) {

@@ -81,6 +81,16 @@ func Translate(document []byte, maxBytes int) (*Translation, error) {
 	return t, nil
 }
 
+// WithoutOwnActions returns a document that also denies the operations which only weed has, if its s3:* would cover them. That matters
+// for a narrowed key of an administrator: in MinIO, s3:* does not let a key raise its quota.
+func WithoutOwnActions(document []byte) []byte {
+	all, _ := read(document) // pack has written it
+	if !slices.ContainsFunc(all, func(s statement) bool { return !s.denies() && slices.Contains(s.Action, "s3:*") }) {
+		return document
+	}
+	return write(append(all, statement{Effect: "Deny", Action: texts{"s3:PutBucketQuota", "s3:RewindBucket"}, Resource: texts{"*"}})...)
+}
+
 func (s *statement) translateForUser(maxBytes int) (out []statement, err error) {
 	if pattern, found := s.unknownAction(); found && s.denies() {
 		return nil, fmt.Errorf("%.60q is not an action of MinIO", pattern)
