@@ -153,6 +153,7 @@ func TestImportedBucketOpensOnce(t *testing.T) {
 			return err
 		},
 		"begin":    func() error { _, err := x.Begin(ctx, imported, &objects.Object{Key: "k"}); return err },
+		"abort":    func() error { return x.Abort(ctx, imported, "k", "any") },
 		"delete":   func() error { _, err := x.Delete(ctx, imported, "k", nil); return err },
 		"settings": func() error { return x.Quotas().Set(ctx, imported, store.Usage{Bytes: 1}) },
 		"remove":   func() error { return x.RemoveBucket(ctx, imported) },

@@ -343,8 +343,15 @@ func (b *Buckets) choose(ctx context.Context, bucket string, open *Object, uploa
 	return parts, rest, nil
 }
 
-// Abort gives an upload up. Errors: ErrNoBucket, ErrNoUpload.
+// Abort gives an upload up. Errors: ErrNoBucket, ErrNoUpload, ErrReadOnly.
 func (b *Buckets) Abort(ctx context.Context, bucket, key, upload string) error {
+	in, err := b.catalog.read(ctx, bucket)
+	if err == nil {
+		err = in.admitsWriter(ctx)
+	}
+	if err != nil {
+		return err
+	}
 	return b.abort(ctx, bucket, key, upload, store.Any)
 }
 
