@@ -156,8 +156,7 @@ func readFile(path string, read func(io.Reader) error) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	return read(file)
+	return errors.Join(read(file), file.Close())
 }
 
 // maxKeyListBytes bounds the file of -keys, which is held in memory.

@@ -121,12 +121,15 @@ func runTool(b *bench, name string, args ...string) (*os.ProcessState, error) {
 
 func listVersions(c *s3Client) error {
 	for query := "?versions"; query != ""; {
-		var page struct{ NextKeyMarker, NextVersionIdMarker string } //nolint:revive,staticcheck // names of S3
+		var page struct {
+			Key     string `xml:"NextKeyMarker"`
+			Version string `xml:"NextVersionIdMarker"`
+		}
 		if err := c.do(http.MethodGet, query, newS3Body(nil), func(_ http.Header, body io.Reader) error { return xml.NewDecoder(body).Decode(&page) }); err != nil {
 			return err
 		}
-		if query = ""; page.NextKeyMarker != "" {
-			query = "?versions&key-marker=" + url.QueryEscape(page.NextKeyMarker) + "&version-id-marker=" + page.NextVersionIdMarker
+		if query = ""; page.Key != "" {
+			query = "?versions&key-marker=" + url.QueryEscape(page.Key) + "&version-id-marker=" + page.Version
 		}
 	}
 	return nil
