@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"weed/client"
 	"weed/internal/blob"
@@ -14,6 +15,9 @@ import (
 
 // nobodyListens is the address for puts that must not use a connection.
 const nobodyListens = "not an address"
+
+// steadyLease outlasts the pauses of a busy machine, so that the primary stays the same.
+const steadyLease = 8 * time.Second
 
 // beside returns a client that has the server in its process, and knows no master.
 func (n *node) beside() *client.Client {
@@ -27,7 +31,7 @@ func (n *node) beside() *client.Client {
 
 func TestReplicatedPutWithoutAConnection(t *testing.T) {
 	t.Parallel()
-	p := pairUp(t, nil)
+	p := pairUpWith(t, "", func(_ int, c *Config) { c.Lease = steadyLease })
 	local := p.nodes[0].beside()
 	for fid, b := range map[string]*client.Blob{
 		"3,01637037d6": {Data: []byte(noise(1<<10, 1))},
@@ -55,12 +59,11 @@ func TestLocalPutIsCancelledWhileADiskHangs(t *testing.T) {
 			t.Parallel()
 			d := newFaultyDisks()
 			p := pairUpWith(t, "", func(i int, c *Config) {
-				if i == hung {
+				if c.Lease = steadyLease; i == hung {
 					d.configure(c)
 					c.DiskTimeout = patience // the disk stays in service, so nothing else ends the put
 				}
 			})
-			p.by.keep(true)
 			local := p.nodes[0].beside()
 			ctx, cancel := context.WithCancel(t.Context())
 			thawed := make(chan struct{})

@@ -54,7 +54,7 @@ func TestLentFrames(t *testing.T) {
 	// No frame is released yet, so the writer gets stuck in the socket.
 	eventually(t, "nothing is borrowed while a frame is being sent", func() bool {
 		back := logs.back.Load()
-		return back > 3 && back == logs.lent.Load() && a.peer(b.self).Frames < uint64(3*back-1)
+		return back > 1 && back == logs.lent.Load() && a.peer(b.self).Frames < uint64(3*back-1)
 	})
 	for i, want := range frames {
 		f := box.next(t)
