@@ -27,14 +27,19 @@ type yardsticks struct{ md5, write, read samples }
 func (b isolatedBench) oneStream() error {
 	body := unsignedBody(b.largeMB << 20)
 	mb := float64(len(body.bytes)) / 1e6
+	var coldRead float64
 	for _, m := range []medium{onDisk, onTmpfs} {
 		var bare yardsticks
 		for _, kind := range []fleetKind{oneWeed, oneMinIO, threeWeeds, threeMinIOs} {
 			var f streamFigures
+			rounds := 1 // a round moves a GiB three times, so only the store with most of the goals gets several
+			if kind == oneWeed {
+				rounds = min(b.rounds, maxLargeRounds)
+			}
 			err := b.on(m, func() error {
 				servers, err := b.startFleet(kind)
-				for round := 0; err == nil && round < min(b.rounds, maxLargeRounds); round++ {
-					if kind == oneWeed { // in turns with the store that has goals
+				for round := 0; err == nil && round < rounds; round++ {
+					if kind == oneWeed {
 						err = bare.measure(b.dir, body.bytes)
 					}
 					key := fmt.Sprint("/stream/", round)
@@ -64,17 +69,17 @@ func (b isolatedBench) oneStream() error {
 		fmt.Printf("  without a store, on %s: MD5 %.0f MB/s, synced write %.0f MB/s, cold read %.0f MB/s\n", m, bare.md5.rate(mb), bare.write.rate(mb), bare.read.rate(mb))
 		b.rows.add("MD5 on one core", bare.md5.rate(mb))
 		b.rows.add("a file: write with a sync / first read", bare.write.rate(mb), bare.read.rate(mb))
-
-		var f streamFigures
-		if err := b.on(m, func() error { return b.readShards(&f, body) }); err != nil {
-			return fmt.Errorf("shards: %w", err)
-		}
-		fmt.Printf("  three weeds on %s, from 2+1 shards: cold GET %.0f MB/s, warm GET %.0f MB/s\n", m, f.cold.rate(mb), f.warm.rate(mb))
-		b.rows.add("three weeds, from 2+1 shards: the first / the second GET", f.cold.rate(mb), f.warm.rate(mb))
 		if m == onDisk {
-			b.ratio("its cold GET against the slower of a cold read and the warm GET", f.cold.rate(mb)/min(bare.read.rate(mb), f.warm.rate(mb)), 0.7)
+			coldRead = bare.read.rate(mb)
 		}
 	}
+	var f streamFigures
+	if err := b.on(onDisk, func() error { return b.readShards(&f, body) }); err != nil {
+		return fmt.Errorf("shards: %w", err)
+	}
+	fmt.Printf("  three weeds on the disk, from 2+1 shards: cold GET %.0f MB/s, warm GET %.0f MB/s\n", f.cold.rate(mb), f.warm.rate(mb))
+	b.rows.add("the first / the second GET of 1 GiB, in MB per second", f.cold.rate(mb), f.warm.rate(mb))
+	b.ratio("its cold GET against the slower of a cold read and the warm GET", f.cold.rate(mb)/min(coldRead, f.warm.rate(mb)), 0.7)
 	return nil
 }
 
@@ -158,23 +163,10 @@ func (b isolatedBench) readShards(f *streamFigures, body s3Body) error {
 	if err == nil {
 		err = b.encodeAll(c)
 	}
-	for round := 0; err == nil && round < min(b.rounds, maxLargeRounds); round++ {
-		if round > 0 { // a server remembers which blobs it has verified, and would read less
-			b.stopAll()
-			if err = b.join(c, c.machines...); err != nil {
-				break
-			}
-			// The last byte is enough to see that the shards are served again.
-			err = b.waitFor(time.Minute, func() error {
-				return newS3Client(c.gateways()[0], 1).do(http.MethodGet, key, newS3Body(nil), skip, "range", "bytes=-1")
-			})
-			err = errors.Join(err, c.waitServing(b.bench))
-		}
-		if err == nil {
-			err = f.read(&fleet{name: threeWeeds.name, gateways: c.gateways()}, b.dir, key, len(body.bytes))
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return f.read(&fleet{name: threeWeeds.name, gateways: c.gateways()}, b.dir, key, len(body.bytes))
 }
 
 // encodeAll turns the volumes that hold large chunks into 2+1 shards.
