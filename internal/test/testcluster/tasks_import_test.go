@@ -78,7 +78,7 @@ func startSource(t *testing.T, addr, dir string, env []string, command ...string
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(env, "HOME="+dir), log, log
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append([]string{"HOME=" + dir}, env...), log, log
 	p, err := testproc.Start(cmd)
 	if err != nil {
 		t.Fatal(err)
