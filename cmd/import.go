@@ -220,7 +220,12 @@ func (f *importFlags) runIn(cmd *cobra.Command, im *importer.Import, c *remote.C
 	if f.dryRun {
 		summary += describeSpace(ctx, c)
 	}
-	fmt.Fprint(cmd.ErrOrStderr(), summary+describeOutcome(im, err))
+	if summary += describeOutcome(im, err); f.finish && err == nil {
+		if names, _ := im.Unfinished(ctx); len(names) > 0 {
+			summary += fmt.Sprintf("These imported buckets are still read-only: %s.\n", strings.Join(names, ", "))
+		}
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), summary)
 	return err
 }
 
@@ -270,7 +275,7 @@ func describeOutcome(im *importer.Import, err error) string {
 	case im.Mode == importer.Finish && accepted > 0:
 		return fmt.Sprintf("The import has finished, with %s that you have accepted. Clients can write %s now.\n", plural(int64(accepted), "difference"), opened)
 	case im.Mode == importer.Finish:
-		return fmt.Sprintf("The import has finished, and both sides are the same. Clients can write %s now.\n", opened)
+		return fmt.Sprintf("The import has finished, and weed has all that the source lists. Clients can write %s now.\n", opened)
 	case open > 0:
 		return fmt.Sprintf("The report has %s. -finish succeeds only if they are gone, or accepted with -accept.\n", plural(int64(open), "difference"))
 	case im.Mode == importer.Copy:

@@ -222,7 +222,7 @@ func (p *plan) planKey(noun string, k *keyring.Key) {
 	isUser := p.ids.has(keyring.User, k.AccessKey)
 	switch old := p.here.Key(k.AccessKey); {
 	case old != nil && !p.own.wrote(old.Origin), k.AccessKey != original && (isUser || isAccount), isUser && noun != "user":
-		p.differs(noun, original, "can't log in: its access key belongs to another key here")
+		p.differs(noun, original, "can't log in with MinIO's secret key: its access key was created or changed here")
 	case keyring.CheckSecret(k.Secret) != nil:
 		p.differs(noun, original, "can't log in: %v", keyring.CheckSecret(k.Secret))
 	default:

@@ -28,6 +28,7 @@ func (t *texts) UnmarshalJSON(data []byte) error {
 		}
 		*t = append(*t, text)
 	}
+	slices.Sort(*t) // MinIO writes its sets in a new order each time, and an import must not take that for a change
 	return nil
 }
 

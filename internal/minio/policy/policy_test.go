@@ -96,6 +96,21 @@ func TestBucketPolicyBindsOnlyAnonymous(t *testing.T) {
 	}
 }
 
+func TestOrderOfASetDoesNotChangeTheTranslation(t *testing.T) {
+	var got []string
+	for _, sets := range []string{`["s3:GetObject", "s3:PutObject"], "Resource": ["arn:aws:s3:::a/*", "arn:aws:s3:::b/*"]`,
+		`["s3:PutObject", "s3:GetObject"], "Resource": ["arn:aws:s3:::b/*", "arn:aws:s3:::a/*"]`} {
+		translation, err := Translate([]byte(`{"Statement": {"Effect": "Allow", "Action": `+sets+`}}`), maxBytes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, string(translation.Documents[0]))
+	}
+	if got[0] != got[1] {
+		t.Errorf("the translations differ:\n%s\n%s", got[0], got[1])
+	}
+}
+
 func FuzzTranslate(f *testing.F) {
 	f.Add(one("Allow", "s3:*", "b/${aws:userid}/*", `, "Condition": {"Bool": {"aws:SecureTransport": true}}`))
 	f.Add(one("Deny", "s3:Get*", "*-logs/*", `, "Principal": {"AWS": "*"}`))

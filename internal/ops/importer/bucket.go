@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 
 	"weed/filer/objects"
 	"weed/s3/request"
@@ -17,6 +18,8 @@ type bucket struct {
 	targets  []string // of events
 	settings *settings
 	stopped  bool // its versions could not be compared, so it stays read-only
+
+	reported sync.Map // the digests of the listed versions that the report names
 }
 
 func (b *bucket) String() string { return fmt.Sprintf("bucket %q", b.name) }
@@ -47,6 +50,10 @@ func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
 	}
 	if b.settings, err = b.readSettings(ctx); isRefusal(err) {
 		return "the source does not show it, so nothing of it is changed here: " + reason(err), nil
+	}
+	if err == nil && b.exists && (here.Bucket.Versioning != objects.Unversioned && !b.settings.versioned() || here.Bucket.Locking.Enabled && !b.settings.record.Locking.Enabled) {
+		return "it has lost its versioning or its object lock, so the source has created it anew. " +
+			"Run the import with -abandon for this bucket, delete the bucket here, and import it again", nil
 	}
 	return "", err
 }

@@ -67,6 +67,10 @@ func (im *Import) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if im.Source.isMinIO && im.Unlisted == nil {
+		im.Report.Note("the source", `MinIO does not list the keys below another key, such as "r/s" beside "r", even if "r" has only a delete marker. `+
+			"They come only with -keys: the manual's page \"Come from MinIO\" says how to find them")
+	}
 	im.meter = im.Pace.Begin("contents", -1)
 	for _, b := range buckets {
 		if err := b.run(ctx); err != nil {
@@ -126,10 +130,16 @@ func (im *Import) choose(ctx context.Context) (chosen []*bucket, err error) {
 	return chosen, err
 }
 
+// Unfinished returns the buckets of the source that are read-only here.
+func (im *Import) Unfinished(ctx context.Context) ([]string, error) {
+	r, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportUnfinished, Source: im.Source.ID()})
+	return r.Unfinished, err
+}
+
 // reportMissing names the unfinished buckets that the source no longer lists.
 func (im *Import) reportMissing(ctx context.Context, listed []string) error {
-	r, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportUnfinished, Source: im.Source.ID()})
-	for _, name := range r.Unfinished {
+	unfinished, err := im.Unfinished(ctx)
+	for _, name := range unfinished {
 		if !slices.Contains(listed, name) {
 			im.Report.Differs(fmt.Sprintf("bucket %q", name), "the source no longer lists it, so it stays here as it is, and read-only until weed import -abandon")
 		}

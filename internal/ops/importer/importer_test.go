@@ -215,6 +215,34 @@ func TestFinishNoticesAWriter(t *testing.T) {
 	}
 }
 
+// TestAWriterCannotBeAccepted: a key that is overwritten between the listing and the read must not become a difference that an operator agrees to.
+func TestAWriterCannotBeAccepted(t *testing.T) {
+	w := newWorld(t)
+	w.add("w", fakeVersion{id: "null", content: "first"})
+	w.before = func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == "/photos/w" {
+			w.add("w", fakeVersion{id: "null", content: fmt.Sprint(w.clock)})
+		}
+		return false
+	}
+	_, report, _ := w.run(Finish, "")
+	if _, again, err := w.run(Finish, report); !errors.Is(err, ErrNotFinished) || !strings.HasPrefix(again, kindChanged) || !w.bucket().Importing {
+		t.Errorf("%v\n%s", err, again)
+	}
+}
+
+func TestReportSaysWhatClientsGetInstead(t *testing.T) {
+	w := newWorld(t)
+	w.add("a", fakeVersion{content: "old"})
+	cold := w.add("a", fakeVersion{content: "new"})
+	w.before = func(out http.ResponseWriter, r *http.Request) bool {
+		return r.URL.Query().Get("versionId") == cold.id && refuse(out, http.StatusForbidden, "InvalidObjectState")
+	}
+	w.want(Copy, "restored at the source first. Clients here get an older content as the current one\n")
+	delete(w.settings, "versioning")
+	w.want(Copy, "the source has created it anew. Run the import with -abandon")
+}
+
 func TestOnlyItsOwnBucketsAreWritten(t *testing.T) {
 	w := newWorld(t)
 	w.add("a", fakeVersion{content: "one"})

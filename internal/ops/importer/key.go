@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -45,6 +46,10 @@ func (p *pass) reconcile(ctx context.Context, there, here []version) error {
 	for i := range staying {
 		stored[staying[i].Version()] = &staying[i]
 	}
+	if len(there) > 0 {
+		latest, old := &there[0], stored[there[0].Version()]
+		latest.hidesOlder = old == nil && len(there) > 1 && !there[1].DeleteMarker || old != nil && !old.DeleteMarker && !sameContent(latest, old)
+	}
 	for i := range there {
 		if err := p.attempt(ctx, &there[i], func() error { return p.bring(ctx, &there[i], stored[there[i].Version()]) }); err != nil {
 			return err
@@ -63,30 +68,48 @@ func (p *pass) attempt(ctx context.Context, v *version, work func() error) error
 	for try := 1; ; try++ {
 		err := remote.Persist(ctx, remote.Patience, work)
 		var differs difference
+		outrun := isGone(err) || gateway.HasStatus(err, http.StatusPreconditionFailed)
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return ctx.Err()
 		case errors.As(err, &differs):
-			p.Report.Differs(p.nameVersion(v), string(differs))
+			p.report(p.Report.Differs, v, string(differs))
 			return nil
 		case !isOfSource(err):
 			return err
-		case p.Mode != Finish && (isGone(err) || gateway.HasStatus(err, http.StatusPreconditionFailed)):
+		case outrun && p.Mode != Finish:
 			p.Tally.Outrun.Add(1)
 			return nil
 		}
-		if down := p.Source.await(ctx, p.name); down != nil { // then the version is not at fault
-			return down
+		// If the source is down, the version is not at fault. If it no longer lists the version, a client is writing, which nobody can accept.
+		listed, failure := ofKey(p.listed(ctx, v.Key), v.Key)
+		switch {
+		case failure != nil:
+			return failure
+		case outrun && !slices.ContainsFunc(listed, func(now version) bool { return p.identify(&now) == p.identify(v) }):
+			p.Report.changed(p.nameVersion(v))
+		case isRefusal(err):
+			p.report(p.Report.Differs, v, "it can't be read: "+explain(err))
+		case try == sourceTries:
+			p.report(p.Report.failed, v, "it can't be read: "+reason(err))
+		default:
+			continue
 		}
-		if isRefusal(err) {
-			p.Report.Differs(p.nameVersion(v), "it can't be read: "+explain(err))
-			return nil
-		}
-		if try == sourceTries {
-			p.Report.failed(p.nameVersion(v), "it can't be read: "+reason(err))
-			return nil
-		}
+		return nil
 	}
+}
+
+// identify tells a version from a later one with the same id.
+func (p *pass) identify(v *version) digest {
+	return digestOf(fmt.Sprint(p.nameVersion(v), v.ETag, v.Modified.UnixNano()))
+}
+
+// report writes a line about a version that stays different.
+func (p *pass) report(write func(subject, text string), v *version, text string) {
+	if p.reported.Store(p.identify(v), nil); v.hidesOlder {
+		text += ". Clients here get an older content as the current one"
+	}
+	write(p.nameVersion(v), text)
 }
 
 // count counts versions, except in the comparison, which sees all of them a second time.
@@ -98,8 +121,10 @@ func (p *pass) count(counter *atomic.Int64, n int) {
 
 // mayWrite is asked before each change of the cluster.
 func (p *pass) mayWrite(v *version) bool {
-	if p.compares && !p.Report.names(p.nameVersion(v)) {
-		p.Report.changed(p.nameVersion(v))
+	if p.compares {
+		if _, known := p.reported.Load(p.identify(v)); !known {
+			p.Report.changed(p.nameVersion(v))
+		}
 	}
 	return !p.compares && p.Mode != DryRun
 }

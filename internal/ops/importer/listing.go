@@ -24,6 +24,8 @@ type version struct {
 	hinted bool
 	// unreadable says why the source can't deliver the content, if its listing tells.
 	unreadable string
+	// hidesOlder says that clients of the cluster get an older content of the key while this version is missing.
+	hidesOlder bool
 }
 
 // listedVersion is an element Version, DeleteMarker or Contents.

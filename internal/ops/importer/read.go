@@ -35,7 +35,7 @@ func explain(err error) string {
 	case refused.Status == http.StatusBadRequest && strings.Contains(strings.ToLower(refused.Message), "encrypt"):
 		return customerKeyText
 	case refused.Status == http.StatusPreconditionFailed || isGone(err):
-		return "the source lists it, but has deleted or replaced it"
+		return "the source lists it, but does not deliver it"
 	}
 	return reason(err)
 }

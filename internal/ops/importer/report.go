@@ -34,7 +34,7 @@ type Report struct {
 	Out io.Writer
 
 	mu                            sync.Mutex
-	accepted, written, subjects   map[digest]struct{}
+	accepted, written             map[digest]struct{}
 	differences, failures, agreed int
 	changes                       int
 }
@@ -76,14 +76,13 @@ func (r *Report) write(kind, subject, text string) {
 		return
 	}
 	if r.written == nil {
-		r.written, r.subjects = map[digest]struct{}{}, map[digest]struct{}{}
+		r.written = map[digest]struct{}{}
 	}
 	r.written[id] = struct{}{}
 	fmt.Fprintln(r.Out, line)
 	_, accepted := r.accepted[id]
 	switch {
 	case kind == kindNote:
-		return
 	case accepted:
 		r.agreed++
 	case kind == kindDiffers:
@@ -93,15 +92,6 @@ func (r *Report) write(kind, subject, text string) {
 	default:
 		r.changes++
 	}
-	r.subjects[digestOf(subject)] = struct{}{}
-}
-
-// names reports whether a line other than a note is about a subject.
-func (r *Report) names(subject string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	_, has := r.subjects[digestOf(subject)]
-	return has
 }
 
 // Differences returns the number of differences that are not accepted, and of those that are.

@@ -96,7 +96,6 @@ func (b *bucket) readQuota(ctx context.Context, s *settings) error {
 	if !b.Source.isMinIO {
 		return nil
 	}
-	s.notes = append(s.notes, `MinIO does not list a key below another key, such as "r/s" beside "r": name such keys with -keys`)
 	return b.Source.persist(ctx, func() (err error) {
 		s.record.Quota.Bytes, err = b.Source.Admin().Quota(ctx, b.name)
 		if errors.Is(err, minio.ErrForbidden) || errors.Is(err, minio.ErrNoAdminAPI) {
@@ -148,6 +147,8 @@ func (s *settings) takePolicy(document []byte, isMinIO bool) error {
 		if s.notes = append(s.notes, notes...); translated == nil {
 			return err
 		}
+		s.notes = append(s.notes, "its policy binds only anonymous clients, by a condition that mc anonymous can't read or remove: "+
+			"to close the bucket, use aws s3api delete-bucket-policy")
 		document = translated
 	} else if namesUsers(document) {
 		return errors.New("it names users of the source, and a user of the same name here may be somebody else")

@@ -75,6 +75,8 @@ func (s *Source) Connect(ctx context.Context) error {
 		_ = response.Body.Close()
 	case gateway.IsWrongKey(err):
 		return fmt.Errorf("%s does not accept the key %s: %s", s.endpoint, s.key.AccessKey, reason(err))
+	case gateway.HasStatus(err, http.StatusBadRequest) && gateway.HasCode(err, "") && s.endpoint.Scheme == "http":
+		return fmt.Errorf("%s does not answer as an S3 server: if it has TLS, give https://%s", s.endpoint, s.endpoint.Host)
 	case !errors.As(err, &refused) || refused.Code != "AccessDenied": // a key for some buckets may be unable to list all
 		return fmt.Errorf("%s does not answer as an S3 server: %s", s.endpoint, reason(err))
 	default:

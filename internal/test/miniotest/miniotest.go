@@ -99,6 +99,7 @@ func (c *Client) File(content string) string {
 // Server is a MinIO with one drive. Its Client has the root user's key.
 type Server struct {
 	*Client
+	Drive   string // the directory of its data
 	process *testproc.Process
 }
 
@@ -107,7 +108,7 @@ type Server struct {
 func Start(t testing.TB, env ...string) *Server {
 	t.Helper()
 	program, addr, dir := Program(t, "minio"), freeport.Addr(t), t.TempDir()
-	s := &Server{Client: NewClient(t, "http://"+addr, "minio-root", rand.Text())}
+	s := &Server{Client: NewClient(t, "http://"+addr, "minio-root", rand.Text()), Drive: filepath.Join(dir, "data")}
 	log, err := os.Create(filepath.Join(dir, "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +116,7 @@ func Start(t testing.TB, env ...string) *Server {
 	defer func() { _ = log.Close() }()
 	kmsKey := make([]byte, 32)
 	rand.Read(kmsKey)
-	cmd := exec.Command(program, "server", "--quiet", "--address="+addr, filepath.Join(dir, "data"))
+	cmd := exec.Command(program, "server", "--quiet", "--address="+addr, s.Drive)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append([]string{"HOME=" + dir, "MINIO_ROOT_USER=" + s.AccessKey, "MINIO_ROOT_PASSWORD=" + s.SecretKey,
 		"MINIO_KMS_SECRET_KEY=" + KMSKey + ":" + base64.StdEncoding.EncodeToString(kmsKey),

@@ -38,7 +38,7 @@ func taskFromMinIO(t *testing.T, _ string) {
 	r.run("", "client fill $OLD")
 	const store = miniotest.Alias
 	old.MC("admin", "user", "add", store, "app", "app-secret-1")
-	old.MC("admin", "policy", "attach", store, "readwrite", "--user=app")
+	old.MC("admin", "policy", "attach", store, "readwrite", "diagnostics", "writeonly", "--user=app") // MinIO exports these in a new order each time
 	old.MC("quota", "set", store+"/vault", "--size=1KiB") // less than it holds
 	old.MC("ilm", "rule", "add", store+"/history", "--expire-days=90", "--expire-all-object-versions")
 	const app = "export AWS_ACCESS_KEY_ID=app AWS_SECRET_ACCESS_KEY=app-secret-1"
@@ -54,7 +54,7 @@ func taskFromMinIO(t *testing.T, _ string) {
 
 	r.run("changed 3 and removed 1", "client change $OLD", r.blocks[1])
 	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", r.blocks[1])
-	r.run("Copied 1 version", "echo photos/r/s > keys.txt", "weed import -from=$OLD -keys=keys.txt")
+	r.run("Copied 1 version", strings.Replace(r.blocks[4], "/mnt/drive1", old.Drive, 1), "grep -x photos/r/s keys.txt", "weed import -from=$OLD -keys=keys.txt")
 	r.run("no bucket was opened", "if "+r.blocks[2]+"then exit 1; fi", `grep 'differs: bucket "history": left out: its lifecycle rule' report.txt`,
 		app, "signed 403 -X PUT -d x $NEW/photos/new")
 	r.run("The import has finished", r.blocks[3])
