@@ -152,6 +152,15 @@ func TestS3(t *testing.T) {
 	run("s3.key.disable "+root.AccessKey+"; s3.key.list", "disabled\n")
 	run("s3.bucket.list", "a b") // with the key that the secret stands for
 	run("s3.key.disable -undo "+root.AccessKey+"; s3.bucket.list", "a b")
+	narrowed := keyring.Key{AccessKey: "A-narrowed", Secret: "a long secret", Identity: "bob", Actions: []string{"Admin"}, Narrowed: true,
+		Policy: []byte(`{"Statement":{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}}`)}
+	if err := cluster.records.Add(bg, narrowed); err != nil {
+		t.Fatal(err)
+	}
+	if first, err := firstAdmin(bg, &cluster.records); err != nil || first.AccessKey != root.AccessKey {
+		t.Errorf("the shell signs with %s: %v", first.AccessKey, err)
+	}
+	run("s3.key.delete -yes A-narrowed", "is deleted")
 	run("s3.key.delete "+root.AccessKey, "add -yes")
 	run("s3.key.delete -yes "+root.AccessKey, "is deleted")
 	run("s3.key.delete -yes "+root.AccessKey, "no such access key")

@@ -132,7 +132,15 @@ func (c *s3Access) makePublic(ctx context.Context, e *Env, s3 *gateway.Client, s
 	if len(s.policy) > 0 && !bytes.Equal(s.policy, c.publicPolicy()) {
 		return errors.New("the bucket has a custom policy, which this command would replace: edit or delete the policy with an S3 client or the console")
 	}
-	if s.blocked.BlockPolicy || s.blocked.RestrictBuckets {
+	// The block may be all that keeps an old public ACL from letting everybody list or write.
+	switch forACLs := (xmlbody.PublicAccess{BlockACLs: s.blocked.BlockACLs, IgnoreACLs: s.blocked.IgnoreACLs}); {
+	case forACLs == s.blocked:
+	case s.ACLs && forACLs != xmlbody.PublicAccess{}:
+		if err := s3.Put(ctx, c.sub("publicAccessBlock"), forACLs.AppendXML(nil)); err != nil {
+			return err
+		}
+		fmt.Fprintln(e.Err, "The public access block now applies only to ACLs.")
+	default:
 		if err := s3.Delete(ctx, c.sub("publicAccessBlock")); err != nil {
 			return err
 		}

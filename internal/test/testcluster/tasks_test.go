@@ -220,6 +220,8 @@ func taskPublicBucket(t *testing.T, page string) {
 	r, s3 := withStore(t, page, nil)
 	r.run("hello weed!", firstKey, r.blocks[0], r.blocks[1], "status 403 "+s3+"/site/", "status 403 -X DELETE "+s3+"/site/hello.txt",
 		r.blocks[2], "status 403 "+s3+"/site/hello.txt")
+	r.run("only to ACLs", firstKey, "weed shell -c 's3.bucket.access -acls=on site'", "signed 200 -X PUT -H x-amz-acl:public-read-write "+s3+"/site?acl=",
+		r.blocks[2], "weed shell -c 's3.bucket.access -public site'", "status 200 "+s3+"/site/hello.txt", "status 403 -X PUT -d x "+s3+"/site/new")
 }
 
 func taskShareLink(t *testing.T, page string) {
