@@ -218,8 +218,9 @@ fuzz: ## run every fuzz target for FUZZTIME (60s) each
 	done <<<"$$targets"
 
 .PHONY: sim
-sim: ## run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults
+sim: ## run simulated clusters of the replication protocol, and pairs of sites, under SIM_SEEDS (10000) schedules of faults
 	$(GO) test -count=1 -run='Sim$$' ./replication -sim.seeds=$(SIM_SEEDS)
+	$(GO) test -count=1 -timeout=0 -run='Sim$$' ./filer/internal/sites -sim.seeds=$(SIM_SEEDS)
 
 .PHONY: faults
 faults: ## fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
@@ -227,7 +228,7 @@ faults: ## fail every operation of disks below volumes of one, two and three cop
 
 .PHONY: chaos
 chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, replicated volumes, whose bits flip, S3 gateways, and whole machines; root adds cuts, and five faults of the disks of each role
-	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos)' ./internal/test/testcluster \
+	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos)' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
 
 .PHONY: chaos-race

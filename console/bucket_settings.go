@@ -42,6 +42,7 @@ var bucketSettings = []settingsTab{
 	}},
 	{"Events", []section[*place]{
 		{name: "events", title: "Events", show: showEvents, save: saveEvents},
+		{name: "site", title: "Second site", adminOnly: true, show: showSite},
 		{name: "targets", title: "Event targets", adminOnly: true, show: showTargets},
 	}},
 	{"General", []section[*place]{

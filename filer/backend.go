@@ -20,6 +20,7 @@ import (
 	"weed/filer/internal/httpapi"
 	"weed/filer/internal/notify"
 	"weed/filer/internal/rules"
+	"weed/filer/internal/sites"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/internal/bucket/sse"
@@ -39,6 +40,7 @@ type Backend struct {
 	expired          *expiry.Metrics
 	notifier         *notify.Worker
 	webhooks         *http.Transport
+	links            *sites.Metrics
 	end, stopServing context.CancelFunc
 }
 
@@ -84,6 +86,8 @@ func (b *Backend) connect() {
 	b.webhooks = notify.NewTransport()
 	p.Targets = &notify.Targets{Store: s, Buckets: p.Buckets.Objects, Transport: b.webhooks, Now: now, Secret: b.deps.Secret}
 	b.notifier = &notify.Worker{Targets: p.Targets, Name: chunks.NewID(), Log: log, Metrics: notify.NewMetrics(b.deps.Registry, now)}
+	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Log: log, Now: now}
+	b.links = sites.NewMetrics(b.deps.Registry)
 	p.Checker = &fsck.Checker{Store: s, Client: p.Client, Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets, Log: log, Now: now}
 	p.Dumper = &dump.Dumper{Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets}
 	b.api = httpapi.New(httpapi.Config{ChunkBytes: cfg.ChunkBytes, BufferBytes: cfg.BufferBytes, DirListLimit: cfg.DirListLimit, MaxConns: cfg.MaxConns,
@@ -99,6 +103,7 @@ func (b *Backend) Run(ctx context.Context) error {
 	group.Go(func() { b.parts.Files.Run(b.parts.Life, b.cfg.ExpireEvery) })
 	group.Go(func() { b.watch(b.parts.Life) })
 	group.Go(func() { b.notifier.Run(b.parts.Life) })
+	group.Go(func() { b.parts.Sites.Run(b.parts.Life, chunks.NewID(), b.links) })
 	if b.cfg.UploadTime != 0 {
 		group.Go(func() { b.parts.Buckets.AbortIdleUploads(b.parts.Life, b.cfg.UploadTime, b.cfg.ExpireEvery) })
 	}
@@ -123,6 +128,11 @@ func (b *Backend) close() error {
 
 // Buckets returns the S3 buckets of the store. They work while the backend runs. Errors: store.ErrNoBuckets.
 func (b *Backend) Buckets() (*objects.Buckets, error) { return b.parts.Buckets.Objects() }
+
+// Sites returns what the S3 port needs for other sites. It works while the backend runs.
+func (b *Backend) Sites() SitePort {
+	return SitePort{b.parts.Sites, b.parts.Life, b.cfg.Guard, b.deps.Logger}
+}
 
 // GatewayPort returns the handlers for administrators. They work while the backend runs.
 func (b *Backend) GatewayPort() GatewayPort { return GatewayPort{b.api} }

@@ -66,3 +66,6 @@ func (f *Filer) Addr(ctx context.Context) (net.Addr, error) {
 
 // Buckets returns the S3 buckets of the filer's store. They work while the filer runs. Errors: store.ErrNoBuckets.
 func (f *Filer) Buckets() (*objects.Buckets, error) { return f.backend.Buckets() }
+
+// Sites returns what the S3 port needs for other sites. It works while the filer runs.
+func (f *Filer) Sites() SitePort { return f.backend.Sites() }

@@ -53,6 +53,7 @@ type Deps struct {
 	Listener net.Listener            // nil: one on Config.Bind; Run closes it
 	Console  fasthttp.RequestHandler // sends a browser to the console; nil: there is none
 	Filer    Filer                   // nil: the port serves S3 only
+	Sites    Sites                   // nil: no other site is served
 	// WebsiteListener replaces Config.Website.Bind. Run closes it. It may be nil.
 	WebsiteListener net.Listener
 	// Paused returns why events and lifecycle rules are paused, for the responses that show rules. It may be nil.

@@ -61,6 +61,8 @@ func (c *exchange) checkRights(op call.Operation) error {
 	switch owner := c.Get("x-amz-expected-bucket-owner"); {
 	case owner != "" && owner != c.In.Owner && c.Bucket != "" && c.Op != request.CreateBucket:
 		return s3err.AccessDenied
+	case c.Op == "PutBucketReplication":
+		return s3err.NotImplemented.Because("PutBucketReplication is not implemented: site.mirror in weed shell mirrors a bucket to another weed")
 	case op.Serve == nil:
 		return s3err.NotImplemented.Because("%s is not implemented", c.Op)
 	case c.Signer == "" && (c.Op == "PutBucketAcl" || c.Op == "PutObjectAcl"): // as in AWS, whatever a policy or an ACL says

@@ -40,7 +40,7 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
 // handle answers one request.
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
-	if s.servePage(ctx) {
+	if s.servePage(ctx) || s.serveSite(ctx) {
 		return
 	}
 	c := s.newExchange(ctx)
@@ -60,7 +60,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 	c := s.newExchange(ctx)
 	defer c.release()
-	if c.length() == 0 || isAdminCall(ctx) || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
+	if c.length() == 0 || isSiteCall(ctx) || isAdminCall(ctx) || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
 		return true
 	}
 	op, err := c.admit()

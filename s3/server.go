@@ -48,6 +48,7 @@ type Server struct {
 	scrape   fasthttp.RequestHandler
 	console  fasthttp.RequestHandler // may be nil
 	filer    Filer                   // may be nil
+	links    Sites                   // may be nil
 	listener net.Listener
 
 	sites        *site.Handler
@@ -86,7 +87,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		guard.Users = users
 	}
 	cfg.Guard = &guard
-	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
+	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, links: deps.Sites, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
 		verifier: signature.New(deps.Keys), ready: make(chan struct{}),
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
@@ -137,7 +138,7 @@ func (s *Server) Run(ctx context.Context) error {
 	port := httpx.New(s.withFiler(httpx.Config{
 		Name: "s3", Handler: s.handle, Expect: s.expect, IdleTimeout: s.cfg.IdleTimeout, DrainTimeout: s.cfg.DrainTimeout, MaxConns: maxConns,
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Traced: true, Refuse: refuse, Logger: s.log,
-		Registry: s.metrics.registry, Unhandled: s.countUnhandled,
+		Registry: s.metrics.registry, Unhandled: s.countUnhandled, Changes: isAudited,
 	}))
 	var siteErr error
 	if s.siteListener != nil {

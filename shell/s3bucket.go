@@ -25,6 +25,7 @@ var s3BucketCommands = []Spec{
 	},
 	{
 		Name: "s3.bucket.delete", Args: "bucket", Short: "Delete an empty bucket.",
+		Long:    "A mirror of the bucket at another site is not deleted.",
 		Example: "s3.bucket.delete photos", Complete: completeBuckets,
 		New: func() Command { return new(s3BucketDelete) },
 	},

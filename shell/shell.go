@@ -86,7 +86,7 @@ func New(cfg Config) *Shell {
 
 // catalogue joins the commands of all nouns.
 func catalogue() []Spec {
-	specs := slices.Concat(generalCommands, clusterCommands, backupCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3WebsiteCommands, s3EventCommands, s3PauseCommands, userCommands, oidcCommands, storeCommands)
+	specs := slices.Concat(generalCommands, clusterCommands, backupCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3WebsiteCommands, s3EventCommands, s3PauseCommands, siteCommands, userCommands, oidcCommands, storeCommands)
 	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }
@@ -183,7 +183,7 @@ func (s *Shell) runLine(ctx context.Context, line string) error {
 // findServer finds the filer or the gateway that a command needs.
 func (s *Shell) findServer(ctx context.Context, command string) (err error) {
 	switch {
-	case strings.HasPrefix(command, "fs.") || strings.HasPrefix(command, "s3.kms.") || strings.HasPrefix(command, "s3.target.") ||
+	case strings.HasPrefix(command, "fs.") || strings.HasPrefix(command, "s3.kms.") || strings.HasPrefix(command, "s3.target.") || strings.HasPrefix(command, "site.") ||
 		slices.Contains([]string{"s3.bucket.convert", "s3.pause", "s3.resume", "store.upgrade"}, command):
 		if s.findFiler != nil {
 			s.env.Filer, err = s.findFiler(ctx)

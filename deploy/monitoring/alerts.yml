@@ -114,6 +114,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has replaced its damaged copy of the metadata. Check its disk."
+      - alert: WeedMirrorIsBehind
+        expr: max by (site, bucket) (weed_site_lag_seconds) > 900 or max by (site, bucket) (weed_site_trouble) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link of the bucket {{ $labels.bucket }} with {{ $labels.site }} is behind, or needs an administrator. site.status shows why."
       - alert: WeedEventTargetFails
         expr: max by (target) (weed_s3_events_failing) == 1
         for: 5m

@@ -12,7 +12,7 @@ import (
 )
 
 // This file is the one way in for a version that has an identity already: an id, a time, an ETag, parts and a place among the versions of
-// its key. A restore, an import and a load use it. No request of an S3 client reaches it.
+// its key. A restore, an import, a load and a mirror use it. No request of an S3 client reaches it.
 
 // arrivalID is the WriteID of the upload that owns the parts of an arrival until its row is written. Clients can only abort such an upload.
 const arrivalID = "\x00arrival"

@@ -127,7 +127,7 @@ func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bu
 		if err := change(&next); err != nil {
 			return err
 		}
-		next.Name, next.unknown = name, old.unknown
+		next.Name, next.unknown, next.Site = name, old.unknown, old.Site
 		if err := old.admitsWriter(ctx); err != nil && !bytes.Equal(before, next.encode()) {
 			return err
 		}
@@ -148,7 +148,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			return err
 		}
 		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
-			if err := cmp.Or(judgedIn(ctx, name).meet(in), in.admitsWriter(ctx)); err != nil {
+			if err := cmp.Or(judgedIn(ctx, name).meet(in), in.admitsWriter(ctx), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
 				return err
 			}
 		}

@@ -22,6 +22,8 @@ const (
 	extendedLayout = 0x84 // of a bucket
 	fieldsLayout   = 0x85 // of an extended bucket with numbered fields
 	aliasLayout    = 0x86
+	markLayout     = 0x87
+	noteLayout     = 0x88
 )
 
 // errValue says that a value is none that this program writes.
@@ -419,7 +421,7 @@ func IsRow(value []byte) bool { return len(value) > 0 && value[0] >= 0x80 }
 // FIDs returns the chunks that the head or the body of a row refers to. Those of parts are their own rows'.
 func FIDs(value []byte) ([]string, error) {
 	var c content
-	if len(value) > 0 && value[0] == aliasLayout {
+	if len(value) > 0 && value[0] >= aliasLayout && value[0] <= noteLayout {
 		return nil, nil
 	}
 	if len(value) > 0 && value[0] == contentLayout {

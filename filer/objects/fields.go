@@ -29,6 +29,7 @@ var (
 		flagField(2, func(b *Bucket) *bool { return &b.MFADeleteOff }),
 		flagField(3, func(b *Bucket) *bool { return &b.Importing }),
 		flagField(4, func(b *Bucket) *bool { return &b.Encryption.BlocksNone }),
+		{5, func(b *Bucket) string { return b.Site.encode() }, func(b *Bucket, text string) { b.Site = decodeSite(text) }},
 		textField(6, func(b *Bucket) *string { return &b.ImportedFrom }),
 	}
 )

@@ -77,7 +77,7 @@ func (i importer) configure(ctx context.Context, want *Bucket) error {
 		err = i.owns(there)
 	}
 	if err == nil {
-		err = i.createKey(ctx, want.Encryption.Apply(sse.Choice{}))
+		err = i.b.Keys().create(ctx, want.Encryption.Apply(sse.Choice{}))
 	}
 	if err == nil && there == nil {
 		_, err = i.b.Create(ctx, want.Name, closed)
@@ -123,9 +123,9 @@ func (i importer) replace(ctx context.Context, want *Bucket) error {
 	return err
 }
 
-// createKey creates the named key of a choice, unless it exists. The source's own key can't be read.
-func (i importer) createKey(ctx context.Context, c sse.Choice) error {
-	ring := i.b.crypter.ring
+// create creates the named key of a choice, unless it exists. The source's own key can't be read.
+func (k Keys) create(ctx context.Context, c sse.Choice) error {
+	ring := k.crypter.ring
 	if c.Mode != sse.KMS || c.Key == sse.DefaultKey || ring == nil {
 		return nil
 	}
@@ -202,7 +202,7 @@ func (i importer) put(ctx context.Context, bucket string, f *Foreign, content io
 	if err := i.mutate(ctx, bucket, func(m *mutation) error { m.probes = true; return nil }); err != nil {
 		return false, err
 	}
-	if err := i.createKey(ctx, f.Encryption); err != nil {
+	if err := i.b.Keys().create(ctx, f.Encryption); err != nil {
 		return false, err
 	}
 	a := arrival{b: i.b, bucket: bucket, version: &f.Object, parts: f.Layout, content: content, encrypt: f.Encryption, verify: func(etag string) error {

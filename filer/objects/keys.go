@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"weed/filer/store"
 	"weed/internal/bucket/sse"
 )
 
@@ -171,6 +172,12 @@ func (k Keys) searchBucket(ctx context.Context, in *Bucket, key *sse.Info, use *
 			return err
 		}
 		note(&one.Object, one.Lock.Active(now))
+	}
+	for kept, err := range LinkOf(k.b, in.Name).Aside(ctx, "", store.Name{}) { // last, because versions move there
+		if err != nil {
+			return err
+		}
+		note(&kept.Object, kept.isRetained(now))
 	}
 	return nil
 }

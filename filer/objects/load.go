@@ -53,7 +53,12 @@ func (b *Buckets) LoadBucket(ctx context.Context, name string, value []byte) err
 		}
 		if err == nil { // an old dump must not close a bucket that clients write
 			next.ImportedFrom, next.Importing = old.ImportedFrom, old.Importing
+			if old.Created.IsZero() { // the record is damaged
+				old.Site = saved.Site
+			}
+			next.Site = old.Site
 		}
+		next.Site = next.Site.loaded()
 		if old.version = rec.Version; old.Locking.Enabled {
 			// Masters know a bucket with locks by its time of creation.
 			next.Versioning, next.Locking, next.Created = old.Versioning, old.Locking, old.Created
@@ -87,7 +92,7 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 		return err
 	}
 	_, err = b.mutate(ctx, bucket, func(m *mutation) error {
-		if set == store.Uploads || set == store.Parts {
+		if set == store.Uploads || set == store.Parts || set == store.Aside {
 			return m.loadOther(set, row, next)
 		}
 		if m.in.Versioning == Unversioned && (set == store.History || next.DeleteMarker || next.lineage != lineage{}) {
@@ -104,7 +109,7 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 	return nil
 }
 
-// loadOther loads an upload or a part.
+// loadOther loads an upload, a part, or what a mirror has set aside.
 func (m *mutation) loadOther(set store.Set, row *store.Row, next *Object) error {
 	var old *Object
 	there, err := m.b.rows.Row(m.ctx, m.in.Name, set, row.Name)
@@ -113,6 +118,9 @@ func (m *mutation) loadOther(set store.Set, row *store.Row, next *Object) error 
 	}
 	if err != nil && !isMissing(err) {
 		return err
+	}
+	if set == store.Aside && (len(row.ID) != asideIDBytes || m.in.Site.Role == "" || old != nil && !old.hasContentOf(next)) {
+		return fmt.Errorf("%w: it does not fit among what this bucket has set aside", errValue)
 	}
 	if m.in.Locking.Enabled && set == store.Parts { // a part does not know whether its object is locked
 		if old != nil && !old.hasContentOf(next) {
@@ -152,7 +160,7 @@ func (v Versions) Has(ctx context.Context, bucket string, set store.Set, row *st
 		return false, err
 	}
 	var there *Object
-	if set != store.Parts {
+	if set <= store.History {
 		if there, err = v.find(ctx, bucket, saved.Key, saved.Version()); there == nil && saved.needsAlias() { // a load repairs a lost alias
 			there, err = v.at(ctx, bucket, saved.Key, saved.lineage.generation)
 		}
@@ -171,6 +179,14 @@ func (v Versions) EachLocked(ctx context.Context, bucket string, visit func(o *O
 	for one, err := range v.scan(ctx, bucket, all, false) {
 		if err == nil && one.Lock.Active(now) {
 			err = visit(&one.Object, one.content.upload)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for kept, err := range LinkOf(v.b, bucket).Aside(ctx, "", store.Name{}) {
+		if err == nil && kept.isRetained(now) {
+			err = visit(&kept.Object, kept.content.upload)
 		}
 		if err != nil {
 			return err

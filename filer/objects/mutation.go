@@ -28,6 +28,8 @@ type mutation struct {
 	probes bool
 	// expires says that lifecycle rules make the change, so its events have other names.
 	expires bool
+	// spares says that removed versions are set aside, and so keep their contents.
+	spares bool
 }
 
 // mutate plans a change and commits it, and starts again after a conflict. It returns the version of the written rows.
@@ -39,8 +41,11 @@ func (b *Buckets) mutate(ctx context.Context, bucket string, plan func(*mutation
 	var again bool
 	err = retry.While(func(error) bool { return again }, func() error {
 		m := &mutation{ctx: ctx, b: b, in: in, now: b.now()}
-		version, again = 0, false
 		err := in.admitsWriter(ctx)
+		if err == nil && again {
+			err = feedOf(ctx).holds(ctx)
+		}
+		version, again = 0, false
 		if err == nil {
 			err = plan(m)
 		}
@@ -75,6 +80,11 @@ func (m *mutation) commit() (store.Version, error) {
 	c := &m.change
 	if c.Bucket = m.in.version; !c.Frees {
 		c.Quota = m.in.Quota
+	}
+	if m.in.Site.Role.IsHome() {
+		m.mark()
+	} else if m.in.Site.Role == Mirror { // the home has applied the quota, and sends the events
+		c.Quota, c.Events, c.Edits = store.Usage{}, nil, feedOf(m.ctx).fence(c.Edits)
 	}
 	version, err := m.b.rows.Change(m.ctx, m.in.Name, *c)
 	if err == nil {
@@ -203,7 +213,10 @@ func (m *mutation) destroy(o *Object) error {
 		return err
 	}
 	m.at(o, store.Remove)
-	if o.letGo(&m.change); o.needsAlias() {
+	if !m.spares {
+		o.letGo(&m.change)
+	}
+	if o.needsAlias() {
 		return m.setAlias(o, false)
 	}
 	return nil
@@ -214,7 +227,7 @@ func (m *mutation) rewrite(old, next *Object, latest bool) error {
 	if err := old.Lock.permits(next.Lock, m.now, m.may); err != nil {
 		return err
 	}
-	if !old.hasContentOf(next) {
+	if !m.spares && !old.hasContentOf(next) {
 		if err := old.Lock.permits(Lock{}, m.now, Overrides{}); err != nil {
 			return err
 		}

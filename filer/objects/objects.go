@@ -14,6 +14,7 @@
 //   - Completing an upload writes one record, however many parts it has.
 //   - Every change of a version is a mutation (mutation.go), which enforces locks and quotas, and follows the bucket's settings of that moment.
 //   - A version with a given identity has one way in (arrival.go), which no S3 request reaches.
+//   - A mutation at a bucket's home marks its keys in the same change (marks.go). A mirror deletes no content that a change replaces (aside.go).
 //   - No row gets a numbered field (fields.go) before the format of the store is raised (gate.go).
 //   - The latest version of a key is in the set Objects, unless it is a delete marker. All other versions are in History.
 package objects
@@ -45,6 +46,8 @@ type Bucket struct {
 	ImportedFrom string // the source of the import that has created the bucket, or ""
 	Importing    bool   // that import has not finished, so clients can't write
 	ForeignIDs   bool   // versions may have the ids of another server. It is never cleared
+
+	Site Site // the link with another site; zero if the bucket has never had one. See Link
 
 	extended bool // the bucket has or has had one of those settings, and older releases can't open it
 	version  store.Version

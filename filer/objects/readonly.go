@@ -16,7 +16,21 @@ func asKeeper(ctx context.Context) context.Context { return context.WithValue(ct
 
 // admitsWriter is asked before each change of a bucket's rows or settings. The change is conditional on this record.
 func (b *Bucket) admitsWriter(ctx context.Context) error {
-	if !b.Importing || ctx.Value(keeperKey{}) != nil {
+	if term, linked := ctx.Value(termKey{}).(string); linked {
+		if term != b.Site.Term || feedOf(ctx) != nil && b.Site.Role != Mirror {
+			return ErrStale
+		}
+		return nil
+	}
+	keeps := ctx.Value(keeperKey{}) != nil
+	switch {
+	case keeps && b.Site.Life == loadedLife: // the link rests until the sites are compared
+		return nil
+	case b.Site.Role == Mirror:
+		return fmt.Errorf("%w: %s is a mirror. Write to its home, the site %s", ErrReadOnly, b.Name, b.Site.Peer)
+	case b.Site.Role == Leaving:
+		return fmt.Errorf("%w: the home of %s is moving to the site %s. Write to that site", ErrReadOnly, b.Name, b.Site.Peer)
+	case keeps || !b.Importing:
 		return nil
 	}
 	return fmt.Errorf("%w: %s is being imported from another server. Write to that server until weed import -finish has opened the bucket", ErrReadOnly, b.Name)

@@ -75,7 +75,8 @@ func (r Restorer) Bucket(ctx context.Context, item *wire.RestoreItem) (wire.Rest
 		return "", err
 	}
 	next := *saved // so a new setting is restored unless it is cleared here
-	if next.Lifecycle, next.extended = "", false; item.Private {
+	if next.Lifecycle, next.extended, next.Site = "", false, saved.Site.loaded(); item.Private {
+		next.Site = Site{}
 		next.Locking, next.Quota, next.Ownership, next.ImportedFrom, next.Importing = Locking{}, store.Usage{}, "", "", false
 		maps.DeleteFunc(next.Settings, func(name, _ string) bool { return !slices.Contains(harmlessSettings, name) })
 	} else {

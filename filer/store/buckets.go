@@ -49,9 +49,13 @@ const (
 	Parts                  // upload, number: parts of open uploads, and of the objects that were made of them
 	// Aliases lead from the version ids of other servers to rows in Objects and History. Only a store with a raised format has any.
 	Aliases
+	// The next sets belong to buckets that are linked with another site, and need a raised format, too.
+	Marks // key, "": keys whose changes the mirror has not confirmed
+	Aside // key, time: what a mirror has removed or replaced. These rows own chunks and parts
+	Notes // name, "": the state of the link
 
 	// LastSet is the highest set. The rows of the sets after Parts do not count as usage.
-	LastSet = Aliases
+	LastSet = Notes
 )
 
 // Name is that of a row. Rows are in byte order of their keys, and those of one key in byte order of their IDs. A key
@@ -87,7 +91,13 @@ const (
 	Remove               // takes the row away
 	Touch                // gives the row a new version, and leaves its value
 	Check                // only compares the version. It needs an Extended store
+	// The next actions never conflict, are for rows without a body, and need a raised format.
+	Mark   // writes Head, whatever Was is. A row that is there keeps the first MarkBytes of its head
+	Unmark // removes the row if it has the version Was. Otherwise a row that is there gets the first MarkBytes of Head
 )
+
+// MarkBytes is the part of a head that says since when a row is marked. The heads of Mark and Unmark are at least that long.
+const MarkBytes = 9
 
 // Edit is the part of a change that concerns one row.
 type Edit struct {

@@ -80,6 +80,7 @@ var parts = []part{
 	{"s3", (*bench).s3Gateway},
 	{"encryption", (*bench).s3Encrypted},
 	{"website", websitePage},
+	{"sites", secondSite},
 	{"versions", (*bench).versions},
 	{"backup", (*bench).backups},
 	{"import", importFromMinIO},

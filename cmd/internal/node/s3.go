@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/filer"
 	"weed/filer/objects"
 
 	filerstore "weed/filer/store"
@@ -222,6 +223,7 @@ func reachable(bind string) string {
 // backend is a filer.Backend, or a filer.Filer that shares its backend with the gateway.
 type backend interface {
 	Buckets() (*objects.Buckets, error)
+	Sites() filer.SitePort
 	Run(context.Context) error
 }
 
@@ -231,7 +233,7 @@ func (g *gateway) run(ctx context.Context, core backend, keys *gatewayKeys, deps
 	if err != nil {
 		return err
 	}
-	deps.Buckets, deps.Keys, deps.Ring = buckets, keys, keys.ring
+	deps.Buckets, deps.Keys, deps.Ring, deps.Sites = buckets, keys, keys.ring, core.Sites()
 	server, err := s3.New(g.cfg, deps)
 	if err != nil {
 		return err

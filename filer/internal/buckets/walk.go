@@ -14,7 +14,7 @@ import (
 var Sets = []struct {
 	Set  store.Set
 	Name string
-}{{store.Objects, "objects"}, {store.History, "history"}, {store.Uploads, "uploads"}, {store.Parts, "parts"}}
+}{{store.Objects, "objects"}, {store.History, "history"}, {store.Uploads, "uploads"}, {store.Parts, "parts"}, {store.Aside, "aside"}}
 
 // RowRef identifies a row of a bucket.
 type RowRef struct {
@@ -37,7 +37,7 @@ func (b *Service) VisitBuckets(ctx context.Context, only string, try func(contex
 	bucket func(*store.Record) error, row func(RowRef, *store.Row) error) error {
 	return b.EachBucket(ctx, try, only, func(rec *store.Record) error {
 		err := bucket(rec)
-		for _, set := range []store.Set{store.Objects, store.Uploads, store.Parts} {
+		for _, set := range []store.Set{store.Objects, store.Aside, store.Uploads, store.Parts} { // versions move from Objects to Aside
 			if err == nil {
 				err = b.VisitRows(ctx, try, RowRef{Bucket: rec.Name, Set: set}, row)
 			}

@@ -123,7 +123,7 @@ func (w *Worker) withRules(ctx context.Context) (list []*objects.Bucket, _ error
 			return list, err
 		}
 		for _, in := range page {
-			if after = max(after, in.Name); in.Lifecycle != "" {
+			if after = max(after, in.Name); in.Lifecycle != "" && !in.Site.IsReadOnly() {
 				list = append(list, &in)
 			}
 		}

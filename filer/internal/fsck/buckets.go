@@ -50,6 +50,8 @@ func (v *Run) visitRow(ctx context.Context, at buckets.RowRef, e *tree.Entry) er
 	path := at.Path()
 	if at.Set == store.History {
 		path += " (a noncurrent version)"
+	} else if at.Set == store.Aside {
+		path += " (set aside)"
 	}
 	return v.match(ctx, suspect{path: path, row: &at}, e)
 }
@@ -86,7 +88,7 @@ func (v *Run) reportParts(ctx context.Context) error {
 		}
 		return nil
 	}
-	for _, set := range []store.Set{store.Uploads, store.Objects} { // parts change owners in this order
+	for _, set := range []store.Set{store.Uploads, store.Objects, store.Aside} { // parts change owners in this order
 		if err := v.checker.Buckets.VisitRows(ctx, retry, buckets.RowRef{Bucket: parts[0].row.Bucket, Set: set}, name); err != nil {
 			return err
 		}

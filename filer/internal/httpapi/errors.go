@@ -94,6 +94,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: sse.ErrSecret, Status: http.StatusInternalServerError, Text: sse.ErrSecret.Error(), Logged: true},
 	{Kind: sse.ErrDamaged, Status: http.StatusInternalServerError, Text: "encrypted data is damaged: the server's log says more", Logged: true},
 	{Kind: objects.ErrQueueFull, Status: http.StatusServiceUnavailable, Text: "the event queue of this bucket's target is full: try again later", RetryAfterSeconds: 2},
+	{Kind: errSitesNeedAdmin, Status: http.StatusUnauthorized},
 	{Kind: errTargetsNeedAdmin, Status: http.StatusUnauthorized},
 	{Kind: notify.ErrInvalid, Status: http.StatusBadRequest},
 	{Kind: notify.ErrNoTarget, Status: http.StatusNotFound},

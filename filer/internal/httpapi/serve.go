@@ -146,6 +146,7 @@ var (
 		wire.PathPause:      {methods: readWrite, right: auth.Administer, serve: adminRoutes.servePause},
 		wire.PathFormat:     {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveFormat},
 		wire.PathTargets:    {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveTargets},
+		wire.PathSites:      {methods: readWrite, right: auth.Administer, serve: adminRoutes.serveSites},
 		wire.PathKeys:       {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).listKeys)},
 		wire.PathObject:     {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).getByKey)},
 		wire.PathBucketSize: {methods: readOnly, right: auth.Administer, serve: inBucket((*bucketCall).count)},

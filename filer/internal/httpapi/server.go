@@ -18,6 +18,7 @@ import (
 	"weed/filer/internal/fsck"
 	"weed/filer/internal/notify"
 	"weed/filer/internal/rules"
+	links "weed/filer/internal/sites"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/http/httpx"
@@ -50,6 +51,7 @@ type Parts struct {
 	Checker *fsck.Checker
 	Dumper  *dump.Dumper
 	Targets *notify.Targets
+	Sites   *links.Service
 
 	Windows  *buffers.Pool       // memory that request bodies are read into
 	Small    *buffers.Pool       // memory for reads of small files; separate, so that uploads can't block those reads

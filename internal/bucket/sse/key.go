@@ -96,10 +96,17 @@ func newKey(c Choice, id []byte, wrapper *root) (*Key, Envelope, error) {
 		}
 		k.check = k.checkOf(c.Customer)
 	}
-	envelope := wrapper.seal(append([]byte{envelopeFormat}, id...), "wrap", append(k.own[:], k.check...), []byte{byte(c.Mode)})
+	envelope := wrap(k.Export(), c.Mode, id, wrapper)
 	k, err := k.Unlock(c.Customer)
-	return k, Envelope(envelope), err
+	return k, envelope, err
 }
+
+func wrap(exported []byte, mode Mode, id []byte, wrapper *root) Envelope {
+	return Envelope(wrapper.seal(append([]byte{envelopeFormat}, id...), "wrap", exported, []byte{byte(mode)}))
+}
+
+// Export returns the key in the clear, for Ring.Wrap at another site. In the mode Customer it opens no content without the client's key.
+func (k *Key) Export() []byte { return append(k.own[:], k.check...) }
 
 func (e Envelope) open(mode Mode, wrapper *root) (*Key, error) {
 	text, err := wrapper.open("wrap", []byte(e[1+idBytes:]), []byte{byte(mode)})

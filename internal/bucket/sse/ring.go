@@ -149,8 +149,29 @@ func (r *Ring) change(ctx context.Context, edit func(*document, *secret.Secret) 
 
 // NewKey draws the key of a new object. The key is unlocked. Errors: ErrNoSecret, ErrSecret, ErrNoKey, ErrDeleting.
 func (r *Ring) NewKey(ctx context.Context, c Choice) (key *Key, envelope Envelope, err error) {
+	err = r.withWrapper(ctx, c, func(id []byte, wrapper *root) (err error) {
+		key, envelope, err = newKey(c, id, wrapper)
+		return err
+	})
+	return key, envelope, err
+}
+
+// Wrap is NewKey for the result of Key.Export. Errors: also ErrDamaged.
+func (r *Ring) Wrap(ctx context.Context, c Choice, exported []byte) (envelope Envelope, err error) {
+	if len(exported) != keyBytes && len(exported) != keyBytes+tagBytes {
+		return "", fmt.Errorf("%w: the key of the object has %d bytes", ErrDamaged, len(exported))
+	}
+	err = r.withWrapper(ctx, c, func(id []byte, wrapper *root) error {
+		envelope = wrap(exported, c.Mode, id, wrapper)
+		return nil
+	})
+	return envelope, err
+}
+
+// withWrapper calls use with the current version of the named key that a choice needs.
+func (r *Ring) withWrapper(ctx context.Context, c Choice, use func(id []byte, wrapper *root) error) (err error) {
 	if r.secret() == nil {
-		return nil, "", ErrNoSecret
+		return ErrNoSecret
 	}
 	name := DefaultKey
 	if c.Mode == KMS {
@@ -167,7 +188,7 @@ func (r *Ring) NewKey(ctx context.Context, c Choice) (key *Key, envelope Envelop
 		wrapper, err := s.byID[k.current().ID].open()
 		if err == nil {
 			id, _ := hex.DecodeString(k.current().ID) // parseDocument has checked it
-			key, envelope, err = newKey(c, id, wrapper)
+			err = use(id, wrapper)
 		}
 		return err
 	}
@@ -176,7 +197,7 @@ func (r *Ring) NewKey(ctx context.Context, c Choice) (key *Key, envelope Envelop
 			err = r.ask(ctx, time.Now(), draw)
 		}
 	}
-	return key, envelope, err
+	return err
 }
 
 func (k *namedKey) deleting() error {

@@ -155,6 +155,9 @@ func (r reader) checkPremises(b bucket, c *store.Change) error {
 func (t txn) edit(b bucket, e *store.Edit, version store.Version) (old row, err error) {
 	key := b.key(e.Set, e.Name.Text())
 	switch old = parseRow(key, t.Get(kv.Rows, key)); {
+	case e.Do == store.Mark || e.Do == store.Unmark:
+		t.mark(key, old, e, version)
+		return old, nil
 	case e.Was == store.Any && old.version == 0:
 		return old, fmt.Errorf("%q: %w", e.Name.Key, store.ErrNotFound)
 	case e.Was != store.Any && e.Was != old.version:
@@ -179,4 +182,22 @@ func (t txn) edit(b bucket, e *store.Edit, version store.Version) (old row, err 
 	}
 	t.Put(kv.Rows, key, next.bytes())
 	return old, nil
+}
+
+// mark carries out store.Mark and store.Unmark.
+func (t txn) mark(key string, old row, e *store.Edit, version store.Version) {
+	join := func(since, rest []byte) []byte {
+		return slices.Concat(since[:min(len(since), store.MarkBytes)], rest[min(len(rest), store.MarkBytes):])
+	}
+	switch {
+	case e.Do == store.Mark && len(old.head) < store.MarkBytes:
+		t.Put(kv.Rows, key, row{version: version, head: e.Head}.bytes())
+	case e.Do == store.Mark:
+		t.Put(kv.Rows, key, row{version: version, head: join(old.head, e.Head)}.bytes())
+	case old.version == 0:
+	case old.version == e.Was:
+		t.Delete(kv.Rows, key)
+	default:
+		t.Put(kv.Rows, key, row{version: version, head: join(e.Head, old.head)}.bytes())
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"slices"
@@ -69,10 +70,10 @@ func (s *Source) openLog(ctx context.Context, v *repo.Volume, servers int, m *pa
 	return m.Reader(ctx, io.MultiReader(bytes.NewReader(head), s.Repo.NewReader(ctx, segments, readAhead))), err
 }
 
-// beginLoad gives an empty store the id of a saved one, and pauses its events and lifecycle rules.
+// beginLoad gives an empty store the id of a saved one, and pauses its events, its lifecycle rules and its links with other sites.
 func (s *Source) beginLoad(ctx context.Context, names *repo.Names, into raw.Store) error {
 	_, err := into.Raw(ctx, raw.Request{Op: raw.Load, Name: s.name(), LastID: names.LastID,
-		Settings: map[string]string{raw.SettingID: names.ID, paused.Setting: "restored from the backup of " + s.name()}})
+		Settings: map[string]string{raw.SettingID: names.ID, paused.Setting: "restored from the backup of " + s.name(), raw.SettingLife: rand.Text()}})
 	return err
 }
 
@@ -88,7 +89,7 @@ func (s *Source) load(ctx context.Context, names *repo.Names, into raw.Store, wa
 	defer last.Close()
 	for err == nil && rows.NextLive() {
 		switch row := rows.Row; {
-		case !wanted(row.Table), row.Table == kv.Settings && slices.Contains([]string{raw.SettingID, raw.SettingCluster, paused.Setting}, row.Key):
+		case !wanted(row.Table), row.Table == kv.Settings && slices.Contains([]string{raw.SettingID, raw.SettingCluster, raw.SettingLife, paused.Setting}, row.Key):
 		case row.Table == kv.Buckets, row.Table == kv.Claims:
 			err = last.Add(kv.Write{Table: row.Table, Key: row.Key, Value: bytes.Clone(row.Value)})
 		default:

@@ -17,11 +17,12 @@ type eventSource struct {
 	*Server // the filer
 	meter
 	accepts atomic.Bool // the target
+	gateway string
 }
 
 func (m meter) startEventSource() *eventSource {
 	s := start{command: "server", flags: []string{"-filer"}, keyIn: "config"}.run(m.T)
-	x := &eventSource{Server: &Server{Addr: s.filer}, meter: m}
+	x := &eventSource{Server: &Server{Addr: s.filer}, meter: m, gateway: s.gateway}
 	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !x.accepts.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)

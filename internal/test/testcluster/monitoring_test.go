@@ -4,6 +4,7 @@ package testcluster
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -41,7 +42,7 @@ func namesIn(text, pattern string) (names []string) {
 }
 
 // startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
-// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, events and shards are kept.
+// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events and shards are kept.
 func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server) (query func(string) error) {
 	dir, address := t.TempDir(), FreeAddr(t)
 	targets := func(servers []*Server) (list string) {
@@ -56,7 +57,7 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
 			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
-			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|s3_events_|s3_paused|master_missing_shards|master_unreadable_coded).*, action: keep}]}]"), 0o600),
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_missing_shards|master_unreadable_coded).*, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
@@ -67,6 +68,29 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		}
 		return nil
 	}
+}
+
+func (x *eventSource) orderSite(order string) (result wire.SiteResult) {
+	x.Helper()
+	for lines := json.NewDecoder(bytes.NewReader(Do("POST", x.URL(wire.PathSites), order, testerLogin).Body)); !result.Done; {
+		if err := lines.Decode(&result); err != nil || result.Failure != "" {
+			x.Fatalf("%s: %v %s", order, err, result.Failure)
+		}
+	}
+	return result
+}
+
+// startMirror mirrors a bucket to a second site, and returns that site.
+func (x *eventSource) startMirror() *eventSource {
+	other := x.startEventSource()
+	for _, site := range []*eventSource{x, other} {
+		x.must(200, Do("POST", site.URL(wire.PathFormat), "", testerLogin))
+	}
+	key := other.orderSite(`{"do":"key","site":"a","accepts":["mirrored"]}`).Key
+	x.orderSite(`{"do":"add","site":"b","endpoint":"http://` + other.gateway + `","key":"` + key + `"}`)
+	askSigned(x.T, "PUT", x.gateway, "/mirrored", "")
+	x.orderSite(`{"do":"mirror","site":"b","bucket":"mirrored"}`)
+	return other
 }
 
 // Every metric has a line in the manual and a panel, every panel has data, and every alert fires with its fault.
@@ -90,6 +114,7 @@ func TestMonitoring(t *testing.T) {
 	servers := append([]*Server{v, other, f}, c.Masters...)
 	group := meter{t, new(sync.Map)}.startGroup()
 	source := meter{t, new(sync.Map)}.startEventSource()
+	mirror := source.startMirror()
 	coded, holders := meter{t, new(sync.Map)}.startCoded()
 	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded))
 
@@ -125,6 +150,7 @@ func TestMonitoring(t *testing.T) {
 	}
 	fire("WeedMetadataAtRisk") // the embedded store has one copy, and a volume has two
 	until(200, "POST", c.Masters[0].URL(wire.PathBackupStatus), `{"intervalSeconds":60}`)
+	mirror.orderSite(`{"do":"unlink","bucket":"mirrored"}`)
 	holders[0].Term()
 	fire("WeedBackupIsOld", "WeedShardsMissing")
 	holders[1].Term()
@@ -132,7 +158,7 @@ func TestMonitoring(t *testing.T) {
 	fire("WeedEventTargetFails", "WeedEventQueueFills", "WeedEventsDropped", "WeedCodedVolumesUnreadable")
 	source.pause("a test")
 	damageLast(t, group)
-	fire("WeedPaused")
+	fire("WeedPaused", "WeedMirrorIsBehind")
 	fire("WeedMetadataUnhealthy", "WeedMetadataNoLeader", "WeedMetadataMemberMissing")
 	group[0].Restart()
 	group[1].Restart()

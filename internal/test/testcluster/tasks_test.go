@@ -137,6 +137,7 @@ func TestTasks(t *testing.T) {
 		"docs/tasks/nginx-tls.md":     taskNginx,
 		"docs/tasks/replace-disk.md":  taskReplaceDisk,
 		"docs/tasks/from-minio.md":    taskFromMinIO,
+		"docs/tasks/second-site.md":   taskSecondSite,
 		"docs/tasks/mount.md":         taskMount,
 		"docs/tasks/website.md":       taskWebsite,
 

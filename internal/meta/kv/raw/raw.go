@@ -73,3 +73,6 @@ const (
 	// SettingCluster is the id of the cluster that used the store last.
 	SettingCluster = "cluster"
 )
+
+// SettingLife is a random text that each restore replaces. Links with other sites remember it, and rest when it has changed.
+const SettingLife = "life"

@@ -1,0 +1,246 @@
+package sites
+
+import (
+	"bytes"
+	"encoding/gob"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"weed/filer/objects"
+	"weed/filer/store"
+	"weed/internal/bucket/sse"
+	"weed/internal/wire"
+)
+
+func mirrored(t *testing.T, settings objects.Bucket) (a, b *node) {
+	a, b = newPair(t, settings)
+	must(a.put("old", "from before the link", objects.Object{}))
+	a.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "b", Bucket: photos})
+	a.work()
+	wantEqual(t, a, b)
+	return a, b
+}
+
+func wantEqual(t *testing.T, a, b *node) {
+	t.Helper()
+	if ours, theirs := a.shown(), b.shown(); ours != theirs || strings.Contains(ours, "error") {
+		t.Fatalf("%s has\n%s%s has\n%s", a.name, ours, b.name, theirs)
+	}
+}
+
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want an error with %q", err, text)
+	}
+}
+
+func TestKeysOfEncryptedObjectsAreWrappedAgain(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	must(0, sse.NewRing(a.Store, a.Secret).Create(ctx, "payroll"))
+	customer := &sse.CustomerKey{1}
+	must(a.put("named", "salaries", objects.Object{Encryption: sse.NamedKey("payroll", false)}))
+	must(a.put("own", "diary", objects.Object{Encryption: sse.Choice{Mode: sse.Customer, Customer: customer}}))
+	a.work()
+	if _, content := b.content(photos, "named", ""); content != "salaries" {
+		t.Errorf("the mirror has %q", content)
+	}
+	if _, content := b.content(photos, "own", ""); !strings.HasPrefix(content, "error") {
+		t.Errorf("without the client's key the mirror shows %q", content)
+	}
+	_, body, err := b.all.Get(ctx, photos, "own", func(o *objects.Object) (int64, int64, error) { return 0, o.Size, o.Unlock(customer) })
+	if err != nil || string(must(io.ReadAll(body))) != "diary" {
+		t.Errorf("with the client's key: %v", err)
+	}
+	must(a.all.Delete(ctx, photos, "named", nil))
+	a.work()
+	if _, err := b.all.Keys().Delete(ctx, "payroll", false); !errors.Is(err, objects.ErrKeyInUse) {
+		t.Errorf("the key of a version that is set aside: %v", err)
+	}
+}
+
+func TestWeakenedComplianceLockIsRefusedAndReported(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{Versioning: objects.Enabled, Locking: objects.Locking{Enabled: true}})
+	unlocked := copyOf(a.Store)
+	locked := must(a.put("ledger", "figures", objects.Object{Lock: objects.Lock{Mode: objects.Compliance, Until: time.Now().Add(time.Hour)}}))
+	a.work()
+	a.restore(unlocked, false) // which is a way around the lock at the home
+	a.work()
+	b.accept()
+	must(a.put("other", "is not blocked", objects.Object{}))
+	a.work()
+	if _, content := b.content(photos, "ledger", locked.VersionID); content != "figures" {
+		t.Errorf("the locked version: %s", content)
+	}
+	if _, content := b.content(photos, "other", ""); content != "is not blocked" {
+		t.Errorf("the other key: %s", content)
+	}
+	for _, failing := range [][]wire.FailingKey{b.link().Failing, a.senders[len(a.senders)-1].failingKeys()} {
+		if len(failing) != 1 || failing[0].Key != "ledger" || !strings.Contains(failing[0].Error, "COMPLIANCE") {
+			t.Errorf("reported: %v", failing)
+		}
+	}
+	if proof := a.photos().verify(ctx, a, false, false); proof.Differing != 1 || proof.Named[0] != "ledger" {
+		t.Errorf("%+v", proof)
+	}
+}
+
+func TestRestoredSitesRestUntilTheOfferIsAccepted(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		for i := range 2 {
+			a, b := mirrored(t, objects.Bucket{})
+			restored := []*node{a, b}[i]
+			snapshot := copyOf(restored.Store)
+			must(a.put("later", "after the snapshot", objects.Object{}))
+			a.work()
+			restored.restore(snapshot, silent)
+			must(a.put("new", "after the restore", objects.Object{}))
+			before := b.shown()
+			a.work()
+			o := b.link().Offer
+			if b.shown() != before || o == nil || o.Added != int64(1+i) || o.Removed != int64(1-i) {
+				t.Fatalf("%s was restored (silent: %v), and the offer is %+v. The mirror has\n%s", restored.name, silent, o, b.shown())
+			}
+			b.accept()
+			a.work()
+			wantEqual(t, a, b)
+		}
+	}
+}
+
+func TestWhatIsSetAsideCanBeRestoredAndExpires(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	must(0, a.putParts("film", "in two parts", objects.Object{}))
+	a.work()
+	for _, ransom := range []string{"pay", "pay now"} {
+		must(a.put("old", ransom, objects.Object{}))
+		a.work()
+	}
+	must(a.all.Delete(ctx, photos, "film", nil))
+	a.work()
+	if held := must(b.all.Quotas().Held(ctx, photos)); held != (store.Usage{Objects: 1, Bytes: 7}) {
+		t.Errorf("the mirror counts %+v", held)
+	}
+	_, err := b.Do(ctx, &wire.SiteOrder{Do: wire.SiteRestore, Bucket: photos})
+	wantError(t, err, "-to")
+	must(b.all.Create(ctx, "saved", objects.Bucket{}))
+	b.order(wire.SiteOrder{Do: wire.SiteRestore, Bucket: photos, To: "saved"})
+	for key, want := range map[string]string{"old": "from before the link", "film": "in two parts"} {
+		if _, got := b.content("saved", key, ""); got != want {
+			t.Errorf("%s is restored as %q", key, got)
+		}
+	}
+	b.order(wire.SiteOrder{Do: wire.SiteUnlink, Bucket: photos})
+	must(b.all.Delete(ctx, photos, "old", nil))
+	wantError(t, b.all.RemoveBucket(ctx, photos), "site.aside")
+	for _, want := range []struct{ days, kept int }{{29, 3}, {31, 0}} {
+		b.Now = func() time.Time { return time.Now().AddDate(0, 0, want.days) }
+		if must(0, b.sweep(ctx)); len(b.aside()) != want.kept {
+			t.Errorf("after %d days, %d are set aside", want.days, len(b.aside()))
+		}
+	}
+	must(0, b.all.RemoveBucket(ctx, photos))
+}
+
+func TestVerifyFindsAndFixesDamage(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	must(a.put("row", "is lost", objects.Object{}))
+	a.work()
+	rows := must(b.Store.Buckets())
+	must(rows.Change(ctx, photos, store.Change{Edits: []store.Edit{{Set: store.Objects, Name: store.Name{Key: "row"}, Was: store.Any, Do: store.Remove}}}))
+	old := must(rows.Row(ctx, photos, store.Objects, store.Name{Key: "old"}))
+	must(0, b.Store.AddDrops(ctx, must(objects.FIDs(old.Body))))
+	settle(t, b)
+	must(a.put("waiting", "is on its way", objects.Object{}))
+	for _, want := range []struct {
+		deep  bool
+		named string
+	}{{false, "row"}, {true, "old row"}} {
+		if proof := a.photos().verify(ctx, a, want.deep, want.deep); strings.Join(proof.Named, " ") != want.named || proof.Waiting != 1 {
+			t.Errorf("deep %v: %+v", want.deep, proof)
+		}
+	}
+	a.work()
+	wantEqual(t, a, b)
+}
+
+func TestKeyOfALinkIsLimited(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	ask := func(from *node, c call) error {
+		_, err := from.ask(ctx, from, &c, nil)
+		return err
+	}
+	must(a.all.Create(ctx, "other", objects.Bucket{}))
+	_, err := a.Do(ctx, &wire.SiteOrder{Do: wire.SiteMirror, Site: "b", Bucket: "other"})
+	wantError(t, err, "not for the bucket other")
+	_, err = a.Do(ctx, &wire.SiteOrder{Do: wire.SiteMirror, Site: "b", All: true})
+	wantError(t, err, "only for named buckets")
+	b.order(wire.SiteOrder{Do: wire.SiteSet, Site: "a", Accepts: []string{everything}})
+	must(b.all.Create(ctx, "other", objects.Bucket{}))
+	for _, op := range []op{opLook, opCreate, opSums, opFence, opApply} {
+		wantError(t, ask(a, call{Op: op, Bucket: "other", Site: a.site()}), "no mirror of this site")
+	}
+	home := a.site()
+	for _, op := range []op{opCreate, opSums, opOffer, opFence, opHave, opApply, opTake, opEnd} {
+		if err := ask(b, call{Op: op, Bucket: photos, Site: home}); !errors.Is(err, objects.ErrStale) || a.site() != home {
+			t.Errorf("%s at the home: %v", op, err)
+		}
+	}
+	in := must(a.photos().read(ctx))
+	if err := ask(a, call{Op: opTake, Bucket: photos, Site: home, Sum: in.SharedSum(), Lanes: must(a.photos().notes(ctx, home.Term)).lanes()}); err == nil {
+		t.Error("the home has promoted the mirror")
+	}
+	_, err = b.put("k", "x", objects.Object{})
+	wantError(t, err, "the site a")
+}
+
+func TestNothingArrivesAfterUnlinking(t *testing.T) {
+	for i := range 2 {
+		a, b := mirrored(t, objects.Bucket{})
+		before, direct := b.shown(), a.network
+		var late []func(func()) *answer
+		a.network = func(c *call, deliver func(func()) *answer) (*answer, error) {
+			if c.Op != opApply {
+				return direct(c, deliver)
+			}
+			late = append(late, deliver)
+			return nil, errLost
+		}
+		must(a.all.Delete(ctx, photos, "old", nil))
+		a.work()
+		[]*node{a, b}[i].order(wire.SiteOrder{Do: wire.SiteUnlink, Bucket: photos})
+		if a := late[0](func() {}); !a.Stale && a.Failure == "" || b.shown() != before {
+			t.Errorf("the late message got %+v, and the mirror has\n%s", a, b.shown())
+		}
+	}
+}
+
+func TestCallsNeedTheKeyOfTheirDirection(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	r, _, _ := a.registry(ctx)
+	key := must(r.Sites[0].key(a.secret))
+	var body bytes.Buffer
+	salt := newSalt()
+	w := sealer(&body, salt, channel{key, false}.aead(salt, nil))
+	must(0, errors.Join(gob.NewEncoder(w).Encode(&call{Op: opLook, Bucket: photos, At: time.Now()}), w.Flush()))
+	if _, name, err := b.Answer(ctx, key.ID(), bytes.NewReader(body.Bytes())); err != nil || name != "a" || bytes.Contains(body.Bytes(), []byte(photos)) {
+		t.Fatal(name, err)
+	}
+	if _, _, err := a.Answer(ctx, key.ID(), bytes.NewReader(body.Bytes())); !errors.Is(err, ErrUnknown) {
+		t.Errorf("a call that came back to its sender: %v", err)
+	}
+	for i := 0; i < body.Len(); i += 7 {
+		changed := bytes.Clone(body.Bytes())
+		changed[i] ^= 1
+		if _, _, err := b.Answer(ctx, key.ID(), bytes.NewReader(changed)); !errors.Is(err, ErrUnknown) {
+			t.Fatalf("byte %d is changed: %v", i, err)
+		}
+	}
+	b.order(wire.SiteOrder{Do: wire.SiteKey, Site: "a"})
+	if _, _, err := b.Answer(ctx, key.ID(), bytes.NewReader(body.Bytes())); !errors.Is(err, ErrUnknown) {
+		t.Errorf("a replaced key: %v", err)
+	}
+}

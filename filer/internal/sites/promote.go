@@ -1,0 +1,124 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weed/filer/objects"
+	"weed/internal/task/pause"
+)
+
+// promoteTime is how long a promotion waits for the home. Its token lapses a little later, if the command has not withdrawn it.
+const promoteTime = time.Minute
+
+func newToken(now time.Time) string { return strconv.FormatInt(now.Unix(), 10) + "-" + newID() }
+
+func hasLapsed(token string, now time.Time) bool {
+	text, _, _ := strings.Cut(token, "-")
+	issued, _ := strconv.ParseInt(text, 10, 64)
+	return now.Sub(time.Unix(issued, 0)) > 2*promoteTime
+}
+
+// setToken asks the home of a mirror to hand over. The token "" withdraws that.
+func (b *bucket) setToken(ctx context.Context, token string) (isHome bool, err error) {
+	err = b.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
+		next := in.Site
+		if isHome = next.Role.IsHome(); next.Role == objects.Mirror {
+			next.Token = token
+		}
+		return next, nil
+	})
+	return isHome, err
+}
+
+// force makes a bucket a home without the other site. A home that was handing over takes writes again, in its old epoch: the mirror may
+// have taken over.
+func (b *bucket) force(ctx context.Context) error {
+	return b.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
+		next := in.Site
+		if next.Role == objects.Mirror {
+			return promoted(next), nil
+		} else if next.Role == objects.Leaving {
+			next.Role, next.Token = objects.Home, ""
+		}
+		return next, nil
+	})
+}
+
+func (a *admin) promote(ctx context.Context) error {
+	list, err := a.linked(ctx)
+	if err == nil && a.Bucket != "" && list[0].Site.Role == objects.Home {
+		a.say("The home of %s is here already.", a.Bucket)
+	}
+	var waiting []*bucket
+	for i := 0; i < len(list) && err == nil; i++ {
+		b, _ := a.bucket(list[i].Name) // Do has seen that the store has buckets
+		switch role := list[i].Site.Role; {
+		case role == objects.Home:
+			continue
+		case a.Force:
+			err = b.force(ctx)
+		case role == objects.Leaving:
+			err = fmt.Errorf("the home of %s is moving to %s. If that site is gone, -force takes writes here again", b.name, list[i].Site.Peer)
+		default:
+			waiting = append(waiting, b)
+			_, err = b.setToken(ctx, newToken(a.Now()))
+		}
+		a.result.Count++
+	}
+	for end := time.Now().Add(promoteTime); err == nil && len(waiting) > 0 && time.Now().Before(end) && pause.For(ctx, pollEvery); {
+		waiting = slices.DeleteFunc(waiting, func(b *bucket) bool {
+			in, err := b.read(ctx)
+			return err == nil && in.Site.Role.IsHome()
+		})
+	}
+	return errors.Join(err, withdraw(ctx, waiting))
+}
+
+// withdraw ends the promotions that have not happened, so that their homes take writes again.
+func withdraw(ctx context.Context, waiting []*bucket) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTime)
+	defer cancel()
+	var late []string
+	for _, b := range waiting {
+		if isHome, _ := b.setToken(ctx, ""); !isHome { // a token that stays lapses
+			late = append(late, b.name)
+		}
+	}
+	if len(late) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the home has not handed over %s. It is down, cut off or far behind: site.status shows that at both sites. "+
+		"If the home is gone, use -force", short(strings.Join(late, ", "), maxProblemBytes))
+}
+
+// demote makes a bucket a mirror that follows nobody. The other site then offers its state, and all that differs is set aside as unsent.
+func (a *admin) demote(ctx context.Context) error {
+	if _, err := a.r.find(a.Site); err != nil {
+		return err
+	}
+	b, _ := a.bucket(a.Bucket)
+	return b.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
+		return objects.Site{Role: objects.Mirror, Peer: a.Site, Epoch: in.Site.Epoch, Life: a.r.life, Unsure: true}, in.Pending()
+	})
+}
+
+// accept lets a mirror follow the term that its administrator has seen.
+func (a *admin) accept(ctx context.Context) error {
+	b, _ := a.bucket(a.Bucket)
+	return b.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
+		next := in.Site
+		n, err := b.notes(ctx, next.Term)
+		o, found := get[offer](n, noteOffer)
+		if err == nil && (!found || o.ID != a.Offer || o.ID == next.Term || next.Role != objects.Mirror) {
+			err = errors.New("the offer has changed: run site.accept again")
+		}
+		next.Pair, next.Epoch, next.Term, next.Life, next.Token = o.Pair, o.Epoch, o.ID, a.r.life, ""
+		return next, err
+	})
+}

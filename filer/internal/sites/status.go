@@ -1,0 +1,181 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weed/filer/objects"
+	"weed/internal/task/pause"
+	"weed/internal/wire"
+)
+
+const (
+	// silentAfter is how long a sender may give no sign of life.
+	silentAfter = 3 * time.Minute
+	// refusedFor is how long a mirror reports a refusal. A home that insists asks again sooner.
+	refusedFor   = 3 * maxBackoff
+	metricsEvery = 5 * time.Second
+)
+
+func (a *admin) status(ctx context.Context) error {
+	a.result.KeepDays = a.r.keepDays()
+	for i := range a.r.Sites {
+		p := &a.r.Sites[i]
+		one := wire.Site{Name: p.Name, Endpoint: p.Endpoint, Accepts: p.Accepts, MirrorsAll: p.MirrorsAll, Rate: p.Rate}
+		if _, err := p.key(a.Secret()); err != nil {
+			one.Problem = err.Error()
+		} else if p.Life != a.r.life {
+			one.Problem = fmt.Sprintf("this site was restored, so no new buckets are mirrored until site.set %s, or site.mirror -all at a home", p.Name)
+		}
+		a.result.Sites = append(a.result.Sites, one)
+	}
+	list, err := a.linked(ctx)
+	for i := 0; i < len(list) && err == nil; i++ {
+		b, _ := a.bucket(list[i].Name) // Do has seen that the store has buckets
+		var link wire.BucketLink
+		if link, err = b.status(ctx, a.r, &list[i]); err == nil {
+			a.result.Buckets = append(a.result.Buckets, link)
+		} else if errors.Is(err, objects.ErrNoBucket) {
+			err = nil
+		}
+	}
+	return err
+}
+
+func (b *bucket) status(ctx context.Context, r *registry, in *objects.Bucket) (link wire.BucketLink, err error) {
+	own := in.Site
+	link = wire.BucketLink{Bucket: b.name, Role: string(own.Role), Site: own.Peer, Epoch: own.Epoch}
+	n, err := b.notes(ctx, own.Term)
+	if err != nil {
+		return link, err
+	}
+	if own.Role == objects.Mirror {
+		b.mirrorStatus(&link, n, own.Life != r.life)
+	} else if err := b.homeStatus(ctx, &link, n); err != nil {
+		return link, err
+	}
+	if _, err := r.find(own.Peer); err != nil {
+		link.Problem = err.Error()
+	}
+	_, link.Unsent = n.rows[objects.NoteUnsent]
+	return link, nil
+}
+
+// homeStatus reads the lag from the marks themselves, so it is true also while no server sends. The report adds what a long queue hides.
+func (b *bucket) homeStatus(ctx context.Context, link *wire.BucketLink, n notes) error {
+	l, whole, err := b.measure(ctx, marksAtOnce)
+	last, reported := get[report](n, noteReport)
+	p, _ := get[progress](n, noteProgress)
+	if !whole && reported {
+		if l.Keys, l.Bytes = max(l.Keys, last.Lag.Keys), max(l.Bytes, last.Lag.Bytes); last.Lag.Oldest.Before(l.Oldest) {
+			l.Oldest = last.Lag.Oldest
+		}
+	}
+	if p.Copied {
+		link.CompleteAsOf = l.Oldest
+	} else if !p.Began.IsZero() && p.Began.Before(l.Oldest) {
+		l.Oldest = p.Began
+	}
+	link.LagSeconds, link.LagKeys, link.LagBytes, link.Comparing = l.At.Sub(l.Oldest).Seconds(), l.Keys, l.Bytes, p.Compared.IsZero()
+	if link.Problem, link.Failing = last.Problem, last.Failing; reported && l.At.Sub(last.At) > silentAfter {
+		link.Problem = "no server of this site sends the changes: a filer or a gateway needs the secret of the cluster for that"
+	}
+	if proof, found := get[wire.SiteProof](n, noteProof); found {
+		link.Proof = &proof
+	}
+	return err
+}
+
+func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
+	now := b.Now()
+	l, heard := get[lag](n, noteHeard)
+	if link.LagKeys, link.LagBytes, link.Comparing = l.Keys, l.Bytes, !l.Copied; heard {
+		link.LagSeconds = max(now.Sub(l.Oldest).Seconds(), 0)
+	}
+	if l.Copied {
+		link.CompleteAsOf = l.Oldest
+	}
+	if last, found := get[refusal](n, noteRefused); found && now.Sub(last.At) < refusedFor {
+		link.Failing = []wire.FailingKey{last.FailingKey}
+	}
+	o, offered := get[offer](n, noteOffer)
+	if offered {
+		link.Offer = &o.SiteOffer
+	}
+	switch {
+	case offered && (restored || !l.At.After(o.At)):
+		link.Problem = fmt.Sprintf("one of the sites is new or was restored: site.accept %s shows what would change here", b.name)
+	case restored:
+		link.Problem = "this site was restored, and accepts nothing until the home has made an offer for site.accept"
+	case n.term == "":
+		link.Problem = "no home sends to this mirror: site.mirror at the home starts again, and site.promote -force or site.unlink here opens the bucket"
+	case heard && now.Sub(l.At) > silentAfter:
+		link.Problem = "the home has not called since " + l.At.UTC().Format(time.RFC3339)
+	}
+}
+
+// Metrics show the links as this server last read them. All servers of a store show the same figures.
+type Metrics struct {
+	mu    sync.Mutex
+	links []wire.BucketLink
+	read  time.Time
+}
+
+// NewMetrics registers the metrics.
+func NewMetrics(r prometheus.Registerer) *Metrics {
+	m := &Metrics{}
+	r.MustRegister(m)
+	return m
+}
+
+func (m *Metrics) follow(ctx context.Context, s *Service) {
+	for pause.For(ctx, metricsEvery) {
+		if _, version, err := s.Store.Setting(ctx, settingSites); err != nil || version == 0 {
+			continue
+		}
+		if now, err := s.Do(ctx, &wire.SiteOrder{Do: wire.SiteStatus}); err == nil {
+			m.mu.Lock()
+			m.links, m.read = now.Buckets, time.Now()
+			m.mu.Unlock()
+		}
+	}
+}
+
+func ofLink(name, help string) *prometheus.Desc {
+	return prometheus.NewDesc("weed_site_"+name, help, []string{"site", "role", "bucket"}, nil)
+}
+
+var (
+	lagSecondsDesc = ofLink("lag_seconds", "Age of the oldest change that the mirror may lack.")
+	lagBytesDesc   = ofLink("lag_bytes", "About the bytes that the mirror lacks.")
+	lagKeysDesc    = ofLink("lag_keys", "Keys whose changes the mirror has not confirmed.")
+	troubleDesc    = ofLink("trouble", "1 while site.status reports a problem, a failing key, a difference or unsent changes.")
+)
+
+// Describe implements prometheus.Collector.
+func (*Metrics) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{lagSecondsDesc, lagBytesDesc, lagKeysDesc, troubleDesc} {
+		out <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (m *Metrics) Collect(out chan<- prometheus.Metric) {
+	m.mu.Lock()
+	links, stale := m.links, time.Since(m.read) > silentAfter
+	m.mu.Unlock()
+	for i := range links {
+		l, trouble := &links[i], 0.0
+		if stale || l.IsTroubled() {
+			trouble = 1
+		}
+		for d, value := range map[*prometheus.Desc]float64{lagSecondsDesc: l.LagSeconds, lagBytesDesc: float64(l.LagBytes), lagKeysDesc: float64(l.LagKeys), troubleDesc: trouble} {
+			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, l.Site, l.Role, l.Bucket)
+		}
+	}
+}

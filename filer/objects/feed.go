@@ -1,0 +1,309 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"weed/filer/store"
+	"weed/internal/bucket/sse"
+)
+
+// Feed writes one message of a home into a mirror. Each of its changes is conditional on the term, and on the note that has admitted the
+// message. So a message that another message has overtaken changes nothing more. Errors of all methods: ErrStale.
+type Feed struct {
+	link Link
+	term string
+	note Note
+}
+
+// Feed returns the feed of a message.
+func (l Link) Feed(term string, admitted Note) *Feed { return &Feed{l, term, admitted} }
+
+type feedKey struct{}
+
+func (f *Feed) with(ctx context.Context) context.Context {
+	return context.WithValue(context.WithValue(ctx, termKey{}, f.term), feedKey{}, f)
+}
+
+// feedOf returns nil for other writers.
+func feedOf(ctx context.Context) *Feed {
+	f, _ := ctx.Value(feedKey{}).(*Feed)
+	return f
+}
+
+func (f *Feed) fence(edits []store.Edit) []store.Edit {
+	if f == nil {
+		return edits
+	}
+	return append(edits, store.Edit{Set: store.Notes, Name: store.Name{Key: f.note.Name}, Was: f.note.Version, Do: store.Check})
+}
+
+// holds tells after a conflict whether the fence was the cause.
+func (f *Feed) holds(ctx context.Context) error {
+	if f == nil {
+		return nil
+	}
+	row, err := f.link.b.rows.Row(ctx, f.link.bucket, store.Notes, store.Name{Key: f.note.Name})
+	if isMissing(err) || err == nil && row.Version != f.note.Version {
+		return ErrStale
+	}
+	return err
+}
+
+// The home may lift a legal hold, and bypass a retention in governance mode.
+var homeMay = Overrides{Governance: true, Hold: true}
+
+// Configure gives the mirror the settings of its home, and sets the old settings aside. Errors: ErrPermanent.
+func (f *Feed) Configure(ctx context.Context, shared []byte) error {
+	ctx, b := f.with(ctx), f.link.b
+	want, err := decodeShared(f.link.bucket, shared)
+	if err != nil {
+		return err
+	}
+	_, err = b.ChangeBucket(ctx, f.link.bucket, func(in *Bucket) error {
+		if err := cmp.Or(in.admitsWriter(ctx), want.mayFollow(in)); err != nil || in.SharedSum() == want.SharedSum() {
+			return err
+		}
+		if err := b.Keys().createFor(ctx, want); err != nil {
+			return err
+		}
+		if err := f.link.setSettingsAside(ctx, in, false); err != nil { // which is fenced
+			return err
+		}
+		created, from := in.Created, in.ImportedFrom
+		*in = *want
+		in.Created, in.ImportedFrom = created, from
+		return nil
+	})
+	return err
+}
+
+// createFor creates the named key that is the default of a bucket.
+func (k Keys) createFor(ctx context.Context, in *Bucket) error {
+	return k.create(ctx, in.Encryption.Apply(sse.Choice{}))
+}
+
+// Apply carries out the plan for a key. content returns the content of the next step that has Bytes. formerHome says that the bucket may
+// have marks. A failed step stops only the removals. Errors: ErrLocked for a retention in compliance mode, and those of Buckets.Put.
+func (f *Feed) Apply(ctx context.Context, p *Plan, formerHome bool, content func() io.Reader) (failure error) {
+	ctx = f.with(ctx)
+	k := &fedKey{Link: f.link, key: p.Key}
+	refused := checkKey(p.Key)
+	if formerHome && refused == nil {
+		k.mark, refused = f.link.MarkOf(ctx, p.Key)
+	}
+	putFailed := false
+	for i := range p.Steps {
+		s, body, err := &p.Steps[i], io.Reader(strings.NewReader("")), refused
+		if s.Bytes > 0 {
+			body = content() // also after a failure, because the contents of other keys follow
+		}
+		switch {
+		case err != nil:
+		case s.Kind == StepPut:
+			err = k.put(ctx, s, body)
+			putFailed = putFailed || err != nil
+		case s.Kind == StepDescribe:
+			err = k.describe(ctx, s)
+		case s.Kind != StepRemove:
+			err = errLaterRelease
+		case !putFailed:
+			err = k.remove(ctx, s.Generation)
+		}
+		failure = cmp.Or(failure, err)
+	}
+	if failure != nil || k.mark == nil || !p.Whole {
+		return failure
+	}
+	return k.mutate(ctx, func(m *mutation) error {
+		if !k.keptSome { // the change that was never sent may be a deletion, and the key is back now
+			if err := m.keep(&Object{Key: p.Key, Modified: k.mark.Since, DeleteMarker: true}, KeptNote, true); err != nil {
+				return err
+			}
+		}
+		m.change.Edits = append(m.change.Edits, k.mark.edit(store.Unmark))
+		return nil
+	})
+}
+
+// fedKey is a key that a Feed changes.
+type fedKey struct {
+	Link
+	key      string
+	mark     *Mark // from the time when this bucket was the home
+	keptSome bool
+}
+
+func (k *fedKey) mutate(ctx context.Context, plan func(*mutation) error) error {
+	_, err := k.b.mutate(ctx, k.bucket, plan)
+	return err
+}
+
+// spare sets a version aside, and returns it in a form that the mutation can remove. The other site has never seen the lock of an unsent
+// version, so such a lock refuses nothing. It keeps the version among those that are set aside.
+func (k *fedKey) spare(m *mutation, old *Object, repairs bool) (*Object, error) {
+	unsent := k.mark != nil || m.in.Site.Unsure
+	if err := old.Lock.permits(Lock{}, m.now, homeMay); err != nil && !unsent && !repairs {
+		return nil, err
+	}
+	free := *old
+	free.Lock, m.spares, k.keptSome = Lock{}, true, true
+	return &free, m.keep(old, KeptVersion, unsent)
+}
+
+func (k *fedKey) remove(ctx context.Context, generation uint64) error {
+	return k.mutate(ctx, func(m *mutation) error {
+		old, err := k.b.Versions().at(ctx, k.bucket, k.key, generation)
+		if old != nil {
+			old, err = k.spare(m, old, false)
+		}
+		if old == nil || err != nil {
+			return err
+		}
+		return m.remove(old)
+	})
+}
+
+func (k *fedKey) decode(s *Step) (*Object, error) {
+	o, err := objectOf(&store.Row{Name: store.Name{Key: k.key}, Head: s.Head, Body: s.Body})
+	if err != nil {
+		return nil, err
+	}
+	if o.lineage.generation == 0 && !o.isNull() {
+		return nil, ErrVersionID
+	}
+	return o, checkForeignID(o.Version())
+}
+
+// fitsMirror refuses a version that has overtaken the settings which it needs. The home sends it again.
+func (m *mutation) fitsMirror(o *Object) error {
+	switch {
+	case m.in.Versioning == Unversioned && (o.lineage.generation > 0 || o.DeleteMarker):
+		return ErrNotVersioned
+	case o.Lock != Lock{} && !m.in.Locking.Enabled:
+		return ErrNoLocking
+	}
+	return nil
+}
+
+func (k *fedKey) describe(ctx context.Context, s *Step) error {
+	from, err := k.decode(s)
+	if err != nil {
+		return err
+	}
+	return k.mutate(ctx, func(m *mutation) error {
+		old, err := k.b.Versions().at(ctx, k.bucket, k.key, from.lineage.generation)
+		if err == nil && (old == nil || old.identity() != from.identity()) {
+			err = ErrNoVersion
+		}
+		if err = cmp.Or(err, m.fitsMirror(from)); err != nil {
+			return err
+		}
+		next := *from
+		next.content, next.veil, next.rowID, m.may, k.keptSome = old.content, old.veil, old.rowID, homeMay, true
+		if err := m.rewrite(old, &next, old.IsCurrent()); err != nil {
+			return err
+		}
+		return m.keepDescription(old, k.mark != nil || m.in.Site.Unsure)
+	})
+}
+
+func (k *fedKey) put(ctx context.Context, s *Step, content io.Reader) error {
+	from, err := k.decode(s)
+	if err != nil {
+		return err
+	}
+	a, err := k.prepare(ctx, s, from)
+	if err != nil {
+		return err
+	}
+	if a.content = content; from.content.bytes() != "" {
+		a.content = strings.NewReader(from.content.bytes())
+	}
+	return a.run(ctx, func(m *mutation, next Object) error {
+		next.VersionID, next.lineage, next.Modified, next.WriteID, next.Lock = from.VersionID, from.lineage, from.Modified, from.WriteID, from.Lock
+		if err := cmp.Or(m.fitsMirror(&next), m.b.Keys().keeps(ctx, m.in, &next)); err != nil {
+			return err
+		}
+		old, err := k.makeWay(m, &next)
+		if old != nil && err == nil {
+			old, err = k.spare(m, old, k.repairs(m, old, &next))
+		}
+		if err != nil {
+			return err
+		}
+		return m.settle(old, &next)
+	})
+}
+
+// prepare wraps the key of a version with a key of this site, and returns the version's arrival.
+func (k *fedKey) prepare(ctx context.Context, s *Step, from *Object) (*arrival, error) {
+	if from.lacksContent() {
+		return nil, errPartial
+	}
+	if ring := k.b.crypter.ring; from.veil != nil {
+		if ring == nil {
+			return nil, sse.ErrNoSecret
+		}
+		err := k.b.Keys().create(ctx, from.Encryption)
+		if err == nil {
+			from.veil.envelope, err = ring.Wrap(ctx, from.Encryption, s.OwnKey)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	a := &arrival{b: k.b, bucket: k.bucket, version: from}
+	for _, p := range s.Parts {
+		part, err := decodeObject(p.Head, nil)
+		if err != nil {
+			return nil, err
+		}
+		a.parts = append(a.parts, Part{Number: p.Number, Object: *part})
+	}
+	return a, k.b.Versions().allowAlias(ctx, k.bucket, from)
+}
+
+// makeWay returns the version that next replaces, or nil. That is the version at its place, or else the version with its id.
+func (k *fedKey) makeWay(m *mutation, next *Object) (*Object, error) {
+	old, err := m.namesake(next)
+	if !errors.Is(err, errTaken) {
+		return old, err
+	}
+	v := m.b.Versions()
+	if twin, err := v.find(m.ctx, k.bucket, k.key, next.Version()); err != nil {
+		return nil, err
+	} else if twin != nil { // one change replaces only one version
+		if err := k.remove(m.ctx, twin.lineage.generation); err != nil {
+			return nil, err
+		}
+	}
+	if old, err = v.at(m.ctx, k.bucket, k.key, next.lineage.generation); err == nil && old.needsAlias() {
+		err = m.setAlias(old, false)
+	}
+	return old, err
+}
+
+// repairs reports whether next is a locked version again, in place of a content that is lost here. A readable content stays, whatever the home says.
+func (k *fedKey) repairs(m *mutation, old, next *Object) bool {
+	if !old.Lock.Active(m.now) || old.identity() != next.identity() || old.Lock.permits(next.Lock, m.now, homeMay) != nil {
+		return false
+	}
+	_, err := k.withContent(m.ctx, Sum{}, old)
+	return err != nil
+}
+
+// keepsNothing refuses the removal of a bucket while it has something set aside.
+func (l Link) keepsNothing(ctx context.Context, in *Bucket) error {
+	if in.Site.Role == "" {
+		return nil
+	}
+	for _, err := range l.Aside(ctx, "", store.Name{}) {
+		return cmp.Or(err, fmt.Errorf("%w: %s has versions that were set aside. site.aside lists and deletes them", ErrBucketNotEmpty, l.bucket))
+	}
+	return nil
+}

@@ -1,0 +1,53 @@
+//go:build !race && linux
+
+package testcluster
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"testing"
+)
+
+// taskSecondSite types the drill. Before the home is lost, it takes a write that the mirror never gets.
+func taskSecondSite(t *testing.T, page string) {
+	addrA, addrB := FreeAddr(t), FreeAddr(t)
+	start := func(addr string) (*reader, *Server, string) {
+		server, _ := New(t).StartServer("-s3", "-s3.port="+portOf(addr))
+		WaitFor(t, "the gateway is ready", func() error { return Do(http.MethodGet, "http://"+addr+"/readyz", "").Want(http.StatusOK) })
+		r, key := newReader(t, page, server, "https://s3.a.example", "http://"+addrA, "https://s3.b.example", "http://"+addrB), filepath.Join(filepath.Dir(server.Dir), "s3.first-key")
+		r.write("first.key", "set -a; . "+key+"; set +a\n")
+		r.write("weed", fmt.Sprintf("#!/bin/sh\nexec %s \"$@\" -master=%s -s3=%s -filer=%[3]s\n", Binary(t), server.Addr, addr))
+		r.run("", "eventually test -s "+key, firstKey, "eventually signed 200 http://"+addr+"/")
+		return r, server, "http://" + addr + "/photos"
+	}
+	a, serverA, atA := start(addrA)
+	b, serverB, atB := start(addrB)
+	const shows = `shows() { weed shell -c "$1" 2>&1 | grep -e "$2"; }`
+
+	a.run("site.mirror", firstKey, shows, "weed shell -c 's3.bucket.create photos'", "head -c 9000000 /dev/urandom > film", "eventually signed 200 -T film "+atA+"/film",
+		"shows 'site.key -all b' store.upgrade", `curl -s --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -X PUT '`+atA+"?replication='")
+	b.run("", b.blocks[0])
+	a.run("photos: equal as of", shows, "cp "+b.dir+"/b.key .", a.blocks[1], "eventually shows site.status following", a.blocks[2],
+		"shows 'site.verify -deep' equal", "shows 'site.add -endpoint=http://192.0.2.1 -credentials=b.key c' -plainHTTP")
+	b.run("", firstKey, "signed 200 "+atB+"/film", "signed 403 -X PUT -d x "+atB+"/new", "signed 403 -X DELETE "+atB)
+
+	serverB.Kill()
+	a.run("", firstKey, "signed 200 -X PUT -d lonely "+atA+"/lonely")
+	serverA.Kill()
+	serverB.Restart()
+	b.run("may be missing", firstKey, "eventually signed 200 "+atB+"/film", b.blocks[3], "eventually signed 200 -X PUT -d later "+atB+"/later")
+
+	serverA.Restart()
+	a.run("lonely", firstKey, shows, "eventually signed 200 "+atA+"/later", "eventually shows site.status 'never sent'", "signed 404 "+atA+"/lonely",
+		"shows fs.verify ''", a.blocks[4])
+	a.run("home of photos now", firstKey, a.blocks[5], "signed 200 http://"+addrA+"/unsent/lonely", a.blocks[6], "signed 200 -X PUT -d back "+atA+"/back")
+	b.run("", firstKey, "eventually signed 200 "+atB+"/back", "signed 403 -X PUT -d x "+atB+"/new")
+
+	// An administrator's key issues a new key of the link, for all buckets. A limited key can't.
+	b.run("", "weed shell -c 's3.key.create -actions=Admin:photos,Read,Write app' > limited.key", ". ./limited.key", "eventually signed 200 "+atB+"/back")
+	add := "'site.add -endpoint=http://" + addrB + " -as=a -credentials="
+	a.run("", shows, "shows "+add+b.dir+"/limited.key b' 'action Admin'", "weed shell -c "+add+filepath.Dir(serverB.Dir)+"/s3.first-key b'",
+		"weed shell -c 'site.mirror -to=b -all; s3.bucket.create future'")
+	b.run("", firstKey, "eventually signed 200 http://"+addrB+"/future/", "eventually signed 200 http://"+addrB+"/unsent/lonely")
+}

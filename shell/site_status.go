@@ -1,0 +1,218 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"weed/internal/wire"
+)
+
+type siteStatus struct {
+	noArgs
+	output
+}
+
+func (c *siteStatus) Run(ctx context.Context, e *Env) error {
+	now, err := e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteStatus})
+	if err != nil {
+		return err
+	}
+	return c.print(e, now, func(w io.Writer) {
+		if len(now.Sites)+len(now.Buckets) == 0 {
+			fmt.Fprintln(w, "There is no other site. site.add adds one.")
+			return
+		}
+		sites := newTable("SITE", "ENDPOINT", "MAY MIRROR HERE", "GETS ALL BUCKETS", ">MB/S")
+		for i := range now.Sites {
+			s, all, rate := &now.Sites[i], "", ""
+			if s.MirrorsAll {
+				all = "yes"
+			}
+			if s.Rate > 0 {
+				rate = fmt.Sprint(s.Rate >> 20)
+			}
+			sites.add(s.Name, s.Endpoint, someOf(s.Accepts), all, rate)
+		}
+		sites.write(w)
+		links := newTable("BUCKET", "HERE", "OTHER SITE", "STATE", ">LAG", ">KEYS", ">BYTES", "VERIFIED")
+		for i := range now.Buckets {
+			l, verified := &now.Buckets[i], ""
+			if l.Proof != nil && l.Proof.IsEqual() {
+				verified = siteTime(l.Proof.AsOf)
+			}
+			links.add(l.Bucket, l.Role, l.Site, l.State(), (time.Duration(l.LagSeconds) * time.Second).String(), l.LagKeys, l.LagBytes, verified)
+		}
+		if len(now.Buckets) > 0 {
+			fmt.Fprintln(w)
+			links.write(w)
+		}
+		writeNotes(w, now.Troubles())
+	})
+}
+
+type siteVerify struct {
+	output
+	order wire.SiteOrder
+}
+
+func (c *siteVerify) Flags(f *Flags) {
+	c.output.Flags(f)
+	f.String(&c.order.Bucket, "bucket", "bucket", "Only this bucket.", nil)
+	f.Switch(&c.order.Deep, "deep", "Read the contents at both sites, too.")
+	f.Switch(&c.order.Fix, "fix", "Send the keys that differ again.")
+}
+
+func (c *siteVerify) Check(args []string) (err error) {
+	if c.order.Do = wire.SiteVerify; len(args) > 0 {
+		c.order.Site, err = oneArg(args, "a site is")
+	}
+	return err
+}
+
+func (c *siteVerify) Run(ctx context.Context, e *Env) error {
+	done, err := e.Filer.Sites(ctx, c.order)
+	if err != nil {
+		return err
+	}
+	err = c.print(e, done, func(w io.Writer) {
+		for i := range done.Proofs {
+			c.write(w, &done.Proofs[i])
+		}
+		writeNotes(w, done.Notes)
+	})
+	for i := range done.Proofs {
+		if !done.Proofs[i].IsEqual() {
+			return errors.New("not all buckets are shown to be equal")
+		}
+	}
+	if len(done.Proofs) == 0 {
+		return errors.New("no bucket whose home is here is mirrored there")
+	}
+	return err
+}
+
+func (c *siteVerify) write(w io.Writer, p *wire.SiteProof) {
+	switch {
+	case p.Failure != "":
+		fmt.Fprintf(w, "%s: not compared: %s\n", p.Bucket, forTerminal(p.Failure))
+	case p.IsEqual():
+		fmt.Fprintf(w, "%s: equal as of %s (%s, %d on their way)\n", p.Bucket, siteTime(p.AsOf), count(int(p.Keys), "key"), p.Waiting)
+	case p.Settings:
+		fmt.Fprintf(w, "%s: the settings differ: site.status says why\n", p.Bucket)
+	}
+	if p.Differing == 0 {
+		return
+	}
+	advice := "-fix sends them again"
+	if c.order.Fix {
+		advice = "They are sent again now"
+	}
+	fmt.Fprintf(w, "%s: different in %s. %s:\n", p.Bucket, count(int(p.Differing), "key"), advice)
+	for _, key := range p.Named {
+		fmt.Fprintf(w, "  %s\n", forTerminal(key))
+	}
+	if more := p.Differing - int64(len(p.Named)); more > 0 {
+		fmt.Fprintf(w, "  and %d more\n", more)
+	}
+}
+
+type siteAside struct {
+	output
+	consent
+	order             wire.SiteOrder
+	since             string
+	restores, deletes bool
+}
+
+func (c *siteAside) Flags(f *Flags) {
+	c.output.Flags(f)
+	c.consent.Flags(f)
+	f.String(&c.order.Prefix, "prefix", "text", "Only keys that begin with this.", nil)
+	f.String(&c.since, "since", "time", "Only what was set aside since then: 2h, or 2026-01-31T12:00:00Z.", nil)
+	f.String(&c.order.ID, "id", "id", "Only this entry of the list.", nil)
+	f.Switch(&c.order.Unsent, "unsent", "Only changes that this site had never sent when it lost the home.")
+	f.Switch(&c.restores, "restore", "Write copies into the bucket, or into the bucket of -to.")
+	f.String(&c.order.To, "to", "bucket", "With -restore: the bucket that gets the copies.", nil)
+	f.Switch(&c.deletes, "delete", "Delete them permanently.")
+	f.Count(&c.order.Days, "keepDays", "number", "Set for how many days all mirrors of this site keep what they set aside. 30 by default.")
+}
+
+func (c *siteAside) Check(args []string) (err error) {
+	o := &c.order
+	if o.Do = wire.SiteAside; c.since != "" {
+		if ago, err := time.ParseDuration(c.since); err == nil {
+			o.Since = time.Now().Add(-ago)
+		} else if o.Since, err = time.Parse(time.RFC3339, c.since); err != nil {
+			return usageErrorf("-since: %q is neither a duration such as 2h, nor a time such as 2026-01-31T12:00:00Z", c.since)
+		}
+	}
+	switch {
+	case c.restores && c.deletes, o.To != "" && !c.restores, o.Days > 0 && (c.restores || c.deletes || len(args) > 0):
+		return usageErrorf("give one of -restore, -delete and -keepDays. -to needs -restore, and -keepDays takes no bucket")
+	case o.Days > 0:
+		o.Do = wire.SiteKeep
+		return nil
+	case c.restores:
+		o.Do = wire.SiteRestore
+	case c.deletes:
+		o.Do = wire.SiteDiscard
+	}
+	o.Bucket, err = oneArg(args, "a bucket is")
+	return err
+}
+
+func (c *siteAside) Run(ctx context.Context, e *Env) error {
+	plan, outcome := "", "Mirrors keep what they set aside for "+count(c.order.Days, "day")+"."
+	switch c.order.Do {
+	case wire.SiteAside:
+		return c.list(ctx, e)
+	case wire.SiteRestore:
+		plan, outcome = "The copies become the current objects of their keys. Without versioning they replace what is there", "Restored: %d."
+	case wire.SiteDiscard:
+		plan, outcome = "This permanently deletes what the flags select among what "+c.order.Bucket+" has set aside", "Deleted: %d."
+	}
+	if plan != "" {
+		if err := c.obtain(ctx, e, plan); err != nil {
+			return err
+		}
+	}
+	done, err := e.Filer.Sites(ctx, c.order)
+	if writeNotes(e.Err, done.Notes); err != nil {
+		return err
+	}
+	return c.print(e, done, func(w io.Writer) { fmt.Fprintln(w, strings.Replace(outcome, "%d", fmt.Sprint(done.Count), 1)) })
+}
+
+// list prints page by page, because a mirror may have set millions of versions aside.
+func (c *siteAside) list(ctx context.Context, e *Env) error {
+	for first := true; first || c.order.After != nil; first = false {
+		page, err := e.Filer.Sites(ctx, c.order)
+		if err != nil {
+			return err
+		}
+		err = c.print(e, page, func(w io.Writer) {
+			rows := newTable("ID", "SET ASIDE", "KEPT UNTIL", "KIND", ">BYTES", "VERSION", "KEY")
+			for i := range page.Aside {
+				a := &page.Aside[i]
+				until := a.At.UTC().AddDate(0, 0, page.KeepDays).Format(time.DateOnly)
+				if a.Unsent {
+					until = "unsent"
+				}
+				rows.add(a.ID, siteTime(a.At), until, a.Kind, a.Size, a.Version, forTerminal(a.Key))
+			}
+			if len(page.Aside) > 0 {
+				rows.write(w)
+			} else if first {
+				fmt.Fprintln(w, "Nothing that matches is set aside.")
+			}
+		})
+		if c.order.After = page.Next; err != nil {
+			return err
+		}
+	}
+	return nil
+}
