@@ -1,11 +1,13 @@
 package console
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"weed/client"
 	"weed/internal/wire"
 )
 
@@ -19,6 +21,9 @@ func showSite(p *place, box *panel) error {
 	now, err := f.Sites(p.asking, wire.SiteOrder{Do: wire.SiteStatus})
 	now.Sites, now.Buckets = nil, slices.DeleteFunc(now.Buckets, func(l wire.BucketLink) bool { return l.Bucket != p.bucket })
 	if box.Omit = len(now.Buckets) == 0; box.Omit {
+		if errors.Is(err, client.ErrNotFound) { // the server is not upgraded yet, so it has no links
+			return nil
+		}
 		return err
 	}
 	l := &now.Buckets[0]

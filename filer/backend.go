@@ -87,6 +87,10 @@ func (b *Backend) connect() {
 	p.Targets = &notify.Targets{Store: s, Buckets: p.Buckets.Objects, Transport: b.webhooks, Now: now, Secret: b.deps.Secret}
 	b.notifier = &notify.Worker{Targets: p.Targets, Name: chunks.NewID(), Log: log, Metrics: notify.NewMetrics(b.deps.Registry, now)}
 	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Log: log, Now: now}
+	if users := b.deps.Users; users != nil {
+		p.Sites.Users = users
+		users.Confine(p.Sites.IsMirror)
+	}
 	b.links = sites.NewMetrics(b.deps.Registry)
 	p.Checker = &fsck.Checker{Store: s, Client: p.Client, Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets, Log: log, Now: now}
 	p.Dumper = &dump.Dumper{Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets}

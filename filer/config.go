@@ -82,6 +82,7 @@ type Deps struct {
 	Listener net.Listener            // nil: one on Config.Bind; Run closes it
 	Keys     Keys                    // of S3 clients; nil: nobody gets at buckets
 	Console  fasthttp.RequestHandler // sends a browser to the console; nil: there is none
+	Users    SharedUsers             // that are mirrored with all buckets; nil: none are
 	// Secret returns the cluster's secret as it is now, which opens the keys of encrypted objects; nil: encryption is refused.
 	Secret func() *secret.Secret
 }

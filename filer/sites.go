@@ -14,6 +14,9 @@ import (
 	"weed/internal/wire"
 )
 
+// SharedUsers are the users that a site shares with another site, and takes from it. *keyring.Ring is one.
+type SharedUsers = sites.Users
+
 // SitePort serves other sites on the port of an S3 gateway.
 type SitePort struct {
 	sites *sites.Service

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func (c *siteRole) Flags(f *Flags) {
 	switch c.do {
 	case wire.SiteMirror:
 		f.String(&c.order.Site, "to", "site", "The site that gets the mirror.", nil)
-		f.Switch(&c.order.All, "all", "Every bucket, and future buckets, too.")
+		f.Switch(&c.order.All, "all", "Every bucket, future buckets, and the users with their keys and policies.")
 	case wire.SiteDemote:
 		f.String(&c.order.Site, "to", "site", "The site that has the home.", nil)
 	default:
@@ -64,6 +65,11 @@ func (c *siteRole) Run(ctx context.Context, e *Env) error {
 	}
 	links := slices.DeleteFunc(now.Buckets, func(l wire.BucketLink) bool { return o.All && l.Site != o.Site || !o.All && l.Bucket != o.Bucket })
 	if c.do == wire.SiteAccept {
+		for i := range now.Sites {
+			if s := &now.Sites[i]; o.All && s.Name == o.Site { // the offer about users has no bucket
+				links = append(links, wire.BucketLink{Site: s.Name, Offer: s.Offer})
+			}
+		}
 		return c.accept(ctx, e, links)
 	}
 	if plan := c.plan(links); plan != "" {
@@ -100,6 +106,9 @@ func (c *siteRole) plan(links []wire.BucketLink) string {
 				l.Site, count(int(l.LagKeys), "key")))
 		}
 	}
+	if c.do == wire.SiteUnlink && c.order.All {
+		lines = append(lines, "Users are no longer mirrored. Those that were mirrored to this site are deleted here")
+	}
 	if c.order.Force && len(lines) > 0 {
 		lines = append(lines, "A home that is only cut off still takes writes: stop its clients")
 	}
@@ -119,7 +128,7 @@ func (c *siteRole) write(w io.Writer, done *wire.SiteResult) {
 			what = "Every bucket"
 		}
 		fmt.Fprintf(w, "%s is mirrored to %s from now on. site.status shows the progress.\n", what, c.order.Site)
-		fmt.Fprintln(w, "The deletion of a bucket or of an encryption key never follows. Users and their keys are not mirrored.")
+		fmt.Fprintln(w, "The deletion of a bucket or of an encryption key never follows.")
 	case c.do == wire.SiteUnlink:
 		fmt.Fprintf(w, "Unlinked %s.\n", what)
 	case c.do == wire.SiteDemote:
@@ -138,7 +147,7 @@ func (c *siteRole) accept(ctx context.Context, e *Env, links []wire.BucketLink) 
 	var plan strings.Builder
 	for i := range links {
 		l, o := &links[i], links[i].Offer
-		fmt.Fprintf(&plan, "As of %s, following %s adds %s to %s, changes %d and removes %d", siteTime(o.At), l.Site, count(int(o.Added), "key"), l.Bucket, o.Changed, o.Removed)
+		fmt.Fprintf(&plan, "As of %s, following %s adds %s to %s, changes %d and removes %d", siteTime(o.At), l.Site, count(int(o.Added), "key"), cmp.Or(l.Bucket, "the users"), o.Changed, o.Removed)
 		if o.Settings {
 			plan.WriteString(", and changes its settings")
 		}
@@ -147,11 +156,11 @@ func (c *siteRole) accept(ctx context.Context, e *Env, links []wire.BucketLink) 
 			fmt.Fprintf(&plan, "  %s\n", forTerminal(example))
 		}
 	}
-	if err := c.obtain(ctx, e, plan.String()+"All that is changed or removed is set aside"); err != nil {
+	if err := c.obtain(ctx, e, plan.String()+"Objects that are changed or removed are set aside"); err != nil {
 		return err
 	}
 	for i := range links {
-		if _, err := e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteAccept, Bucket: links[i].Bucket, Offer: links[i].Offer.ID}); err != nil {
+		if _, err := e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteAccept, Site: links[i].Site, Bucket: links[i].Bucket, Offer: links[i].Offer.ID}); err != nil {
 			return err
 		}
 	}

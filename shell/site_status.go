@@ -26,7 +26,7 @@ func (c *siteStatus) Run(ctx context.Context, e *Env) error {
 			fmt.Fprintln(w, "There is no other site. site.add adds one.")
 			return
 		}
-		sites := newTable("SITE", "ENDPOINT", "MAY MIRROR HERE", "GETS ALL BUCKETS", ">MB/S")
+		sites := newTable("SITE", "ENDPOINT", "MAY MIRROR HERE", "GETS ALL BUCKETS", "USERS HERE", ">MB/S")
 		for i := range now.Sites {
 			s, all, rate := &now.Sites[i], "", ""
 			if s.MirrorsAll {
@@ -35,7 +35,7 @@ func (c *siteStatus) Run(ctx context.Context, e *Env) error {
 			if s.Rate > 0 {
 				rate = fmt.Sprint(s.Rate >> 20)
 			}
-			sites.add(s.Name, s.Endpoint, someOf(s.Accepts), all, rate)
+			sites.add(s.Name, s.Endpoint, someOf(s.Accepts), all, s.Users, rate)
 		}
 		sites.write(w)
 		links := newTable("BUCKET", "HERE", "OTHER SITE", "STATE", ">LAG", ">KEYS", ">BYTES", "VERIFIED")

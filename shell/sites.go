@@ -42,7 +42,7 @@ var siteCommands = []Spec{
 	},
 	{
 		Name: "site.mirror", Args: "[bucket]", Short: "Mirror a bucket, or all buckets, to another site.",
-		Long:    "The mirror serves reads, and refuses writes. Users and keys are not mirrored.\nThe deletion of a bucket or of an encryption key never follows.",
+		Long:    "The mirror serves reads, and refuses writes. The deletion of a bucket or of an encryption key never follows.",
 		Example: "site.mirror -to=b photos", Complete: completeBuckets, New: func() Command { return &siteRole{do: wire.SiteMirror} },
 	},
 	{
@@ -113,7 +113,7 @@ func (c *siteSetup) Flags(f *Flags) {
 		return
 	}
 	f.List(&o.Accepts, "buckets", "The other site may mirror these buckets to this site.", nil)
-	f.Switch(&c.all, "all", "The other site may mirror all of its buckets to this site.")
+	f.Switch(&c.all, "all", "The other site may mirror all of its buckets to this site, and its users.")
 	if c.do == wire.SiteKey {
 		f.String(&c.out, "o", "file", "Write the key into this new file, and do not print it.", nil)
 	}

@@ -43,7 +43,7 @@ type SiteOrder struct {
 	PlainHTTP bool     `json:"plainHttp,omitempty"` // the endpoint may be http:// beyond loopback
 	CA        string   `json:"ca,omitempty"`        // certificates in PEM
 	Key       string   `json:"key,omitempty"`       // of the link
-	Accepts   []string `json:"accepts,omitzero"`    // the buckets that the other site may mirror to this site; "*" for all
+	Accepts   []string `json:"accepts,omitzero"`    // the buckets that the other site may mirror to this site; "*" for all, with users
 	Rate      *int64   `json:"rate,omitempty"`      // bytes a second; 0 for no limit
 	All       bool     `json:"all,omitempty"`
 
@@ -80,12 +80,14 @@ type SiteResult struct {
 
 // Site is another site, as this site knows it.
 type Site struct {
-	Name       string   `json:"name"`
-	Endpoint   string   `json:"endpoint,omitempty"`
-	Accepts    []string `json:"accepts,omitempty"`
-	MirrorsAll bool     `json:"mirrorsAll,omitempty"`
-	Rate       int64    `json:"rate,omitempty"`
-	Problem    string   `json:"problem,omitempty"`
+	Name       string     `json:"name"`
+	Endpoint   string     `json:"endpoint,omitempty"`
+	Accepts    []string   `json:"accepts,omitempty"`
+	MirrorsAll bool       `json:"mirrorsAll,omitempty"`
+	Rate       int64      `json:"rate,omitempty"`
+	Users      string     `json:"users,omitempty"` // "home" or "mirror" if users are mirrored over the link
+	Offer      *SiteOffer `json:"offer,omitempty"` // about users
+	Problem    string     `json:"problem,omitempty"`
 }
 
 // BucketLink is the state of a bucket that is a home or a mirror.
@@ -163,6 +165,7 @@ type SiteOffer struct {
 	Added    int64     `json:"added"`
 	Changed  int64     `json:"changed"`
 	Removed  int64     `json:"removed"`
+	Skipped  int64     `json:"skipped,omitempty"` // records of users whose names the mirror has itself
 	Settings bool      `json:"settings,omitempty"`
 	Examples []string  `json:"examples,omitempty"`
 }

@@ -6,7 +6,7 @@ import "slices"
 // For the administrator of the cluster, see May.
 func (i *Identity) Administers(bucket string) bool {
 	own := Identity{Name: i.Name, Account: i.Account, grants: i.grants}
-	return !i.temporary && Allowed(&own, nil, "PutBucketPolicy", bucket, "")
+	return !i.temporary && i.confined == nil && Allowed(&own, nil, "PutBucketPolicy", bucket, "")
 }
 
 // readingActions show what a bucket holds.

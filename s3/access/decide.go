@@ -35,6 +35,8 @@ func (d Decision) Reason() string {
 	switch {
 	case d.by == beyondSession:
 		return "the session policy does not allow it"
+	case d.by == beyondMirrors:
+		return "a mirrored user can only read the mirrors of its site, until site.promote -all"
 	case d.by == tooCostly:
 		return "the policies take too much work to evaluate for this request"
 	case d.by == nil && d.Allowed:
@@ -60,6 +62,9 @@ func (d Decision) Refusal(who *Identity, op request.Operation, target Target, bu
 	n := needFor(op, target)
 	all, why := slices.Concat(slices.Concat(n.ways...), n.denied), "with an explicit deny in a resource-based policy"
 	denied := all[0]
+	if d.by == beyondMirrors {
+		return "Access Denied: " + d.Reason() + "."
+	}
 	if d.by == beyondSession {
 		why = "because no session policy allows it"
 	} else if d.by == tooCostly {
@@ -142,6 +147,9 @@ func (n *need) answer(policy *Policy, q *question) Decision {
 // weigh asks the session policy, the user's policies, the bucket's policy and the user's actions.
 func (n *need) weigh(policy *Policy, q *question) Decision {
 	who := q.who
+	if who.confined != nil && (q.bucket != "" || n != needs[request.ListBuckets]) && !who.confined(q.bucket) {
+		return Decision{by: beyondMirrors}
+	}
 	if who.limit != nil {
 		if s := n.judgeOwn(who.limit, q); s == nil || s.deny {
 			return Decision{by: beyondSession}

@@ -74,7 +74,7 @@ func (i *Identity) Who() string { return i.Name }
 // May implements auth.User.
 func (i *Identity) May(wanted auth.Right, at string) bool {
 	// An administrator can create keys, and so could outlive its session. A session policy speaks only of buckets.
-	if i.temporary && wanted == auth.Administer || i.limit != nil {
+	if i.temporary && wanted == auth.Administer || i.limit != nil || i.confined != nil {
 		return false
 	}
 	return slices.ContainsFunc(i.grants, func(g grant) bool {

@@ -20,9 +20,10 @@ type Identity struct {
 	grants  []grant
 	policy  *Policy // all of its own in one, nil for none
 
-	temporary bool    // it is that of a temporary key
-	limit     *Policy // the session policy, which takes rights away and gives none; nil for none
-	batch     *batch  // nil unless a request asks about many keys
+	temporary bool                     // it is that of a temporary key
+	limit     *Policy                  // the session policy, which takes rights away and gives none; nil for none
+	confined  func(bucket string) bool // the only buckets in which it has any right; nil for all
+	batch     *batch                   // nil unless a request asks about many keys
 }
 
 // may reports whether one of rights is granted. With anyKey a grant for some keys of the bucket is enough.

@@ -19,3 +19,13 @@ func (i *Identity) Temporary(policies ...*Policy) *Identity {
 
 // ReadSessionPolicy reads the policy of a temporary key. The rules are the same as for a user's policy.
 func ReadSessionPolicy(text []byte) (*Policy, error) { return ReadUserPolicy(text) }
+
+// beyondMirrors decides what a mirrored user asks outside the mirrors of its site. It counts as a Deny, too.
+var beyondMirrors = &statement{deny: true}
+
+// Confined returns an identity that has the rights of i only in some buckets, and administers nothing.
+func (i *Identity) Confined(in func(bucket string) bool) *Identity {
+	one := *i
+	one.confined = in
+	return &one
+}

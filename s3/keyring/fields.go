@@ -24,6 +24,9 @@ const (
 	narrowedField = requiredMark + "policy"
 	policyMark    = "\x00"
 
+	// siteField says that the record is mirrored from another site. It stays among the fields, so that each change of the record keeps it.
+	siteField = requiredMark + "site="
+
 	originField      = optionalMark + "origin="
 	labelField       = optionalMark + "label="
 	descriptionField = optionalMark + "note="
@@ -90,7 +93,7 @@ func cutFields(stored []string) (actions, fields []string, err error) {
 			continue
 		}
 		fields = append(fields, action)
-		if name, _, _ := strings.Cut(action, "="); strings.HasPrefix(name, requiredMark) {
+		if name, _, _ := strings.Cut(action, "="); strings.HasPrefix(name, requiredMark) && name+"=" != siteField {
 			err = fmt.Errorf("%w (field %.40q)", errLaterRelease, name)
 		}
 	}

@@ -55,7 +55,7 @@ func TestFieldsOfALaterRelease(t *testing.T) {
 		t.Errorf("the field is not skipped: %+v, %+v, %v", keys, user, err)
 	}
 
-	write(requiredMark + "site=b")
+	write(requiredMark + "zone=b")
 	_, err = r.Set(ctx, User, "alice", func(*Entry) {})
 	if imported := r.Import(ctx, Key{AccessKey: "KEY", Identity: "alice", Secret: "t"}); accepted() || !errors.Is(err, errLaterRelease) || !errors.Is(imported, errLaterRelease) {
 		t.Errorf("with a required field: accepted %v, %v, %v", accepted(), err, imported)

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,8 +14,9 @@ import (
 type directory struct {
 	records map[string]Key
 	traces  traces
-	held    map[string]struct{} // the names in use: see heldName
-	web     func() webRecords   // reads them once
+	held    map[string]struct{}            // the names in use: see heldName
+	mirrors func(site, bucket string) bool // see Ring.Confine
+	web     func() webRecords              // reads them once
 
 	mu       sync.Mutex                // temporary keys are resolved during requests
 	policies map[string]*access.Policy // those that were read
@@ -34,6 +36,9 @@ func (d *directory) identity(k *Key) (*access.Identity, error) {
 		needed = append(needed, User.record(k.Identity))
 	}
 	who, err := d.resolve(k.Identity, d.traces.id(k.Identity), actions, needed)
+	if site := k.site(); err == nil && site != "" {
+		who = d.confine(who, site)
+	}
 	if err != nil || !k.Narrowed {
 		return who, err
 	}
@@ -51,6 +56,7 @@ var errDisabled = errors.New("the user is disabled")
 // resolve returns an identity with some actions, and with all that the needed records give.
 func (d *directory) resolve(name, id string, actions, needed []string) (*access.Identity, error) {
 	var policies []*access.Policy
+	site := "" // another site can change a mirrored record, so a local user that has one is confined, too
 	for i := 0; i < len(needed); i++ {
 		record, found := d.records[needed[i]]
 		if errors.Is(record.Err, errLaterRelease) {
@@ -60,6 +66,7 @@ func (d *directory) resolve(name, id string, actions, needed []string) (*access.
 			return nil, fmt.Errorf("%s is missing, or sealed with another secret", needed[i])
 		}
 		e := entryOf(&record)
+		site = cmp.Or(site, record.site())
 		if e.Disabled {
 			return nil, errDisabled
 		}
@@ -79,7 +86,9 @@ func (d *directory) resolve(name, id string, actions, needed []string) (*access.
 	}
 	who, err := access.NewIdentity(name, actions, policies...)
 	if err == nil {
-		who.Account = id
+		if who.Account = id; site != "" {
+			who = d.confine(who, site)
+		}
 	}
 	return who, err
 }

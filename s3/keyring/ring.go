@@ -31,6 +31,8 @@ type Config struct {
 // Ring is the keys that a gateway knows: those of its own configuration, and those that the masters keep. It may be asked by
 // many goroutines at once, and answers from memory.
 type Ring struct {
+	mirrors atomic.Pointer[func(site, bucket string) bool]
+
 	cfg  Config
 	log  *slog.Logger
 	now  atomic.Pointer[opened]
@@ -261,10 +263,13 @@ func (r *Ring) refresh(ctx context.Context) error {
 		return err
 	}
 	all := &directory{records: make(map[string]Key, len(records.Keys)), policies: map[string]*access.Policy{},
-		traces: readTraces(&records), held: map[string]struct{}{}}
+		mirrors: r.isMirror, traces: readTraces(&records), held: map[string]struct{}{}}
 	for i := range records.Keys {
-		all.held[heldName(&records.Keys[i])] = struct{}{}
-		all.records[records.Keys[i].AccessKey] = opener.open(&records.Keys[i])
+		key := opener.open(&records.Keys[i])
+		if key.site() != "" && r.isOwn(&key) { // gateways may have different configurations
+			continue
+		}
+		all.held[heldName(&records.Keys[i])], all.records[key.AccessKey] = struct{}{}, key
 	}
 	all.web = sync.OnceValue(all.readWeb)
 	next := &opened{records: records, with: opener.Secret, all: all, keys: make(map[string]credential, len(records.Keys))}

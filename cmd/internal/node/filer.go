@@ -166,6 +166,9 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		measured.Register(registry)
 	}
 	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Secret: keys.secret, Console: toConsole}
+	if keys.ring != nil {
+		deps.Users = keys.ring
+	}
 	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
 	gatewayDeps.Paused = func(ctx context.Context) (string, error) { return paused.Reason(ctx, s) }
 	if g.alone {

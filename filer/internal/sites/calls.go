@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/wire"
 )
 
 // op is what a call asks for.
@@ -15,6 +16,7 @@ type op string
 
 const (
 	opHello  op = "hello"  // is about no bucket. With List it asks whether the key is for all buckets
+	opUsers  op = "users"  // returns the state of the mirrored users. With List it is a message on their own lane
 	opLook   op = "look"   // returns the state of the link
 	opCreate op = "create" // creates the mirror
 	opOffer  op = "offer"
@@ -41,6 +43,7 @@ type call struct {
 	Plans    []objects.Plan // their contents follow the call
 	Settles  bool           // the mirror has all that the comparison has found
 	Keys     []askedKey
+	Users    []wire.S3Key
 	From, To string
 	Deep     bool
 	List     bool // the digest of each key is wanted, and not only their sum

@@ -48,6 +48,9 @@ func (s *Service) dispatch(ctx context.Context, r *registry, from *site, c *call
 		}
 		return a, nil
 	}
+	if c.Op == opUsers {
+		return s.serveUsers(ctx, r, from, c)
+	}
 	b, err := s.bucket(c.Bucket)
 	if err = cmp.Or(err, s.CheckName(c.Bucket)); err != nil {
 		return a, err

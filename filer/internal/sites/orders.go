@@ -137,6 +137,9 @@ func (a *admin) remove(ctx context.Context) error {
 	if err == nil && len(list) > 0 {
 		err = fmt.Errorf("the bucket %s is linked with %s: run site.unlink first. site.key refuses the old key at once", list[0].Name, a.Site)
 	}
+	if err == nil {
+		err = a.dropUsers(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -213,6 +216,9 @@ func (a *admin) mirror(ctx context.Context) error {
 		if i := slices.IndexFunc(r.Sites, func(other site) bool { return other.MirrorsAll && other.Name != p.Name }); i >= 0 {
 			return fmt.Errorf("all buckets are mirrored to %s, and a bucket has one mirror", r.Sites[i].Name)
 		}
+		if p.Users.Follows {
+			return fmt.Errorf("the home of the users is %s: run site.promote -all first, or mirror single buckets", p.Name)
+		}
 		p.MirrorsAll, p.Life = true, r.life
 		return nil
 	})
@@ -231,7 +237,11 @@ func (a *admin) mirror(ctx context.Context) error {
 func (a *admin) unlink(ctx context.Context) error {
 	list, err := a.linked(ctx)
 	if err == nil && a.All {
-		err = a.changeSite(ctx, a.Site, func(_ *registry, p *site) error { p.MirrorsAll = false; return nil })
+		err = a.changeSite(ctx, a.Site, func(_ *registry, p *site) error {
+			p.MirrorsAll, p.Accepts = false, slices.DeleteFunc(p.Accepts, func(name string) bool { return name == everything })
+			return nil
+		})
+		err = cmp.Or(err, a.dropUsers(ctx))
 	}
 	for i := 0; i < len(list) && err == nil; i++ {
 		b, _ := a.bucket(list[i].Name)

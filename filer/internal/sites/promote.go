@@ -77,7 +77,10 @@ func (a *admin) promote(ctx context.Context) error {
 			return err == nil && in.Site.Role.IsHome()
 		})
 	}
-	return errors.Join(err, withdraw(ctx, waiting))
+	if err = errors.Join(err, withdraw(ctx, waiting)); err == nil && a.All {
+		err = a.promoteUsers(ctx)
+	}
+	return err
 }
 
 // withdraw ends the promotions that have not happened, so that their homes take writes again.
@@ -110,6 +113,9 @@ func (a *admin) demote(ctx context.Context) error {
 
 // accept lets a mirror follow the term that its administrator has seen.
 func (a *admin) accept(ctx context.Context) error {
+	if a.Bucket == "" {
+		return a.acceptUsers(ctx)
+	}
 	b, _ := a.bucket(a.Bucket)
 	return b.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
 		next := in.Site

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"weed/filer/objects"
@@ -43,11 +44,13 @@ type Service struct {
 	Buckets   func() (*objects.Buckets, error)
 	Secret    func() *secret.Secret
 	CheckName func(bucket string) error
+	Users     Users // nil: users are not mirrored
 	Log       *slog.Logger
 	Now       func() time.Time
 
-	dial  func(*site) (peer, error) // nil: HTTP
-	peers httpPeers
+	dial    func(*site) (peer, error) // nil: HTTP
+	peers   httpPeers
+	mirrors sync.Map // bucket -> knownMirror
 }
 
 // registry is the setting with the other sites.
@@ -72,6 +75,8 @@ type site struct {
 	Accepts    []string `json:"accepts,omitempty"`
 	MirrorsAll bool     `json:"mirrorsAll,omitempty"`
 	Rate       int64    `json:"rate,omitempty"`
+
+	Users usersState `json:"users,omitzero"`
 }
 
 func (p *site) accepts(bucket string) bool {

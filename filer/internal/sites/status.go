@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +33,7 @@ func (a *admin) status(ctx context.Context) error {
 		} else if p.Life != a.r.life {
 			one.Problem = fmt.Sprintf("this site was restored, so no new buckets are mirrored until site.set %s, or site.mirror -all at a home", p.Name)
 		}
+		p.Users.describe(p, &one)
 		a.result.Sites = append(a.result.Sites, one)
 	}
 	list, err := a.linked(ctx)
@@ -140,7 +142,7 @@ func (m *Metrics) follow(ctx context.Context, s *Service) {
 		}
 		if now, err := s.Do(ctx, &wire.SiteOrder{Do: wire.SiteStatus}); err == nil {
 			m.mu.Lock()
-			m.links, m.read = now.Buckets, time.Now()
+			m.links, m.read = slices.Concat(now.Buckets, usersOf(now.Sites)), time.Now()
 			m.mu.Unlock()
 		}
 	}

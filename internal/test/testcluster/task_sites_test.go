@@ -50,4 +50,20 @@ func taskSecondSite(t *testing.T, page string) {
 	a.run("", shows, "shows "+add+b.dir+"/limited.key b' 'action Admin'", "weed shell -c "+add+filepath.Dir(serverB.Dir)+"/s3.first-key b'",
 		"weed shell -c 'site.mirror -to=b -all; s3.bucket.create future'")
 	b.run("", firstKey, "eventually signed 200 http://"+addrB+"/future/", "eventually signed 200 http://"+addrB+"/unsent/lonely")
+
+	// Users follow. They only read mirrors, never replace a local user, and go when they are deleted.
+	s3B := "http://" + addrB
+	b.run("", "weed shell -c 's3.bucket.create private'")
+	a.run("", "weed shell -c 's3.key.create -actions=Admin boss' > boss.key", "weed shell -c 's3.key.create -actions=Read,List app' > app.key",
+		"weed shell -c 's3.key.create -actions=Read,List temp' > temp.key")
+	b.run("", shows, ". "+a.dir+"/temp.key", "eventually signed 200 "+atB+"/back", ". "+a.dir+"/boss.key", "signed 200 "+atB+"/back", "signed 200 "+s3B+"/",
+		"signed 403 -X PUT -d x "+atB+"/new", "signed 403 "+s3B+"/private/", "signed 403 -X PUT "+s3B+"/mine", "signed 403 -X POST -d {} "+s3B+"/.weed-site-key",
+		`! status 200 -H 'Weed-For-Filer: 1' -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" `+s3B+"/.weed/sites || exit 1",
+		". "+a.dir+"/app.key", "signed 403 "+atB+"/back", "eventually shows site.status 'this site has their names'")
+	a.run("", ". ./temp.key", `env -u AWS_ACCESS_KEY_ID -u AWS_SECRET_ACCESS_KEY weed shell -c "s3.key.delete -yes $AWS_ACCESS_KEY_ID"`)
+	b.run("", ". "+a.dir+"/temp.key", "eventually signed 403 "+atB+"/back")
+	b.run("full rights", "weed shell -c 'site.promote -all'")
+	b.run("", "eventually weed shell -c 'site.mirror -all -to=a'", "weed shell -c 's3.key.create -actions=Read,List late' > late.key", ". "+a.dir+"/boss.key",
+		"eventually signed 200 -X PUT -d x "+atB+"/new")
+	a.run("", ". "+b.dir+"/late.key", "eventually signed 200 "+atA+"/new")
 }

@@ -1,0 +1,292 @@
+package sites
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"weed/filer/objects"
+	"weed/internal/task/pause"
+	"weed/internal/wire"
+)
+
+// Users are the users, groups, policies and keys of a site. *keyring.Ring has these methods.
+type Users interface {
+	Share(ctx context.Context) ([]wire.S3Key, error)
+	Follow(ctx context.Context, site string, shared []wire.S3Key, yields, dryRun bool) (wire.SiteOffer, error)
+	Adopt(ctx context.Context, site string) error
+	Confine(mirrors func(site, bucket string) bool)
+}
+
+const (
+	usersEvery = 2 * time.Second
+	// All users are sent again after so long. That undoes changes at the mirror.
+	usersAgain = time.Minute
+)
+
+// usersState is the link of the users. They are sent all at once, with a term, an epoch and one lane, as a bucket is.
+type usersState struct {
+	Follows bool        `json:"follows,omitempty"` // their home is the other site
+	Adopted bool        `json:"adopted,omitempty"` // this site has taken their home over
+	Yields  bool        `json:"yields,omitempty"`  // it has lost their home, so the next message replaces its own users
+	Epoch   uint64      `json:"epoch,omitempty"`
+	Term    string      `json:"term,omitempty"`
+	Life    string      `json:"life,omitempty"`
+	Lane    lane        `json:"lane,omitzero"`
+	Sent    objects.Sum `json:"sent,omitzero"` // the digest of what the mirror has confirmed
+
+	Offer   *offer `json:"offer,omitempty"`
+	Problem string `json:"problem,omitempty"`
+}
+
+func (p *site) isUsersHome() bool { return !p.Users.Follows && (p.MirrorsAll || p.Users.Adopted) }
+
+func (u *usersState) describe(p *site, shown *wire.Site) {
+	problem := u.Problem
+	switch {
+	case u.Follows:
+		if shown.Users = string(objects.Mirror); u.Offer != nil {
+			shown.Offer, problem = &u.Offer.SiteOffer, "site.accept -all shows what their home would change here"
+		}
+	case p.isUsersHome():
+		shown.Users = string(objects.Home)
+	default:
+		return
+	}
+	if problem != "" && shown.Problem == "" {
+		shown.Problem = "users: " + problem
+	}
+}
+
+// usersOf shows the links of users in the metrics, under a name that no bucket has.
+func usersOf(sites []wire.Site) (links []wire.BucketLink) {
+	for i := range sites {
+		if s := &sites[i]; s.Users != "" {
+			links = append(links, wire.BucketLink{Bucket: "(users)", Site: s.Name, Role: s.Users, Problem: s.Problem})
+		}
+	}
+	return links
+}
+
+type knownMirror struct {
+	site  string
+	until time.Time
+}
+
+// IsMirror reports whether a bucket is a mirror of another site. A yes holds for a second.
+func (s *Service) IsMirror(site, name string) bool {
+	if known, found := s.mirrors.Load(name); found && known.(knownMirror).site == site && time.Now().Before(known.(knownMirror).until) {
+		return true
+	}
+	s.mirrors.Delete(name)
+	ctx, cancel := context.WithTimeout(context.Background(), lookTime)
+	defer cancel()
+	b, err := s.bucket(name)
+	if err != nil || name == "" {
+		return false
+	}
+	in, err := b.read(ctx)
+	if err != nil || in.Site.Role != objects.Mirror || in.Site.Peer != site {
+		return false
+	}
+	s.mirrors.Store(strings.Clone(name), knownMirror{site, time.Now().Add(time.Second)})
+	return true
+}
+
+// changeUsers replaces the state of the users, if the link is still as p has it. Errors: objects.ErrStale.
+func (s *Service) changeUsers(ctx context.Context, p *site, change func(*site)) error {
+	return s.changeSite(ctx, p.Name, func(_ *registry, now *site) error {
+		if was, is := &p.Users, &now.Users; was.Term != is.Term || was.Lane != is.Lane || was.Epoch != is.Epoch || p.isUsersHome() != now.isUsersHome() {
+			return objects.ErrStale
+		}
+		change(now)
+		return nil
+	})
+}
+
+// stepUsers is changeUsers that also changes p.
+func (s *Service) stepUsers(ctx context.Context, p *site, change func(*site)) error {
+	err := s.changeUsers(ctx, p, change)
+	if err == nil {
+		change(p)
+	}
+	return err
+}
+
+// shareUsers sends the users to the site that mirrors everything, until ctx ends.
+func (s *Service) shareUsers(ctx context.Context) {
+	sentAt := map[string]time.Time{}
+	for s.Users != nil && pause.For(ctx, usersEvery) {
+		r, _, err := s.registry(ctx)
+		for i := 0; err == nil && i < len(r.Sites); i++ {
+			p := &r.Sites[i]
+			if !p.isUsersHome() {
+				continue
+			}
+			again := time.Since(sentAt[p.Name]) > usersAgain
+			problem := s.sendUsers(ctx, r, p, again)
+			if again && problem == nil {
+				sentAt[p.Name] = time.Now()
+			}
+			if text := textOf(problem); text != p.Users.Problem && ctx.Err() == nil && !errors.Is(problem, objects.ErrStale) {
+				_ = s.changeUsers(ctx, p, func(p *site) { p.Users.Problem = text }) // the next round tries again
+			}
+		}
+	}
+}
+
+func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again bool) error {
+	to := s.peerOf(r, p.Name)
+	a, err := s.ask(ctx, to, &call{Op: opUsers}, nil)
+	if err != nil {
+		return err
+	}
+	shared, err := s.Users.Share(ctx)
+	if err != nil {
+		return err
+	}
+	text, _ := json.Marshal(shared) // its fields always encode
+	digest, own, theirs := sha256.Sum256(text), p.Users, a.Site
+	sum, restored := objects.Sum(digest[:]), own.Term != "" && own.Life != r.life
+	switch {
+	case theirs.Role.IsHome() && theirs.Epoch > own.Epoch && checkIDs(theirs.Term) == nil:
+		next := usersState{Follows: true, Yields: true, Epoch: theirs.Epoch, Term: theirs.Term, Life: r.life}
+		if sum != own.Sent || restored { // there are changes that were never sent, so the administrator has to see what goes
+			next.Term = newID()
+		}
+		return s.stepUsers(ctx, p, func(p *site) { p.Users, p.MirrorsAll, p.Accepts = next, false, []string{everything} })
+	case theirs.Role.IsHome():
+		return fmt.Errorf("%s is their home, too. An old home gives up when it can reach this site", p.Name)
+	case !p.MirrorsAll || p.Life != r.life:
+		return fmt.Errorf("they are not sent to %s until site.mirror -all -to=%[1]s", p.Name)
+	}
+	follows := theirs.Term == own.Term && !a.Restored && a.Lanes.fits(&lanes{own.Lane}, &lanes{own.Lane})
+	if own.Term == "" || restored || !follows && (theirs.Term == own.Term || own.Lane.Ended > 0) {
+		term := newID()
+		if err := s.stepUsers(ctx, p, func(p *site) { p.Users = usersState{Adopted: own.Adopted, Epoch: own.Epoch, Term: term, Life: r.life} }); err != nil {
+			return err
+		}
+	} else if follows && sum == own.Sent && !again {
+		return nil
+	}
+	if err := s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Begun++ }); err != nil {
+		return err
+	}
+	own = p.Users
+	c := &call{Op: opUsers, List: true, Users: shared, Site: objects.Site{Term: own.Term, Epoch: own.Epoch}, Lanes: lanes{own.Lane}}
+	if _, err := s.ask(ctx, to, c, nil); err != nil {
+		return err
+	}
+	return s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Ended, p.Users.Sent = own.Lane.Begun, sum })
+}
+
+func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *call) (a answer, _ error) {
+	own := from.Users
+	restored := own.Term != "" && own.Life != r.life || own.Term == "" && from.Life != r.life
+	switch {
+	case from.isUsersHome() && !c.List:
+		return answer{Site: objects.Site{Role: objects.Home, Epoch: own.Epoch, Term: own.Term}}, nil
+	case from.isUsersHome():
+		return a, objects.ErrStale
+	case !from.accepts(everything):
+		return a, errors.New("the key of this link is only for named buckets, and not for users")
+	case s.Users == nil:
+		return a, errors.New("this gateway keeps no users")
+	case !c.List:
+		return answer{Site: objects.Site{Role: objects.Mirror, Term: own.Term}, Restored: restored, Lanes: lanes{own.Lane}}, nil
+	}
+	if err := checkIDs(c.Site.Term); err != nil {
+		return a, err
+	}
+	if restored || own.Term != "" && own.Term != c.Site.Term {
+		return a, s.offerUsers(ctx, from, c)
+	}
+	sent := c.Lanes[0]
+	if err := admit(own.Lane, sent); err != nil {
+		return a, err
+	}
+	err := s.stepUsers(ctx, from, func(p *site) {
+		u := &p.Users
+		u.Follows, u.Term, u.Epoch, u.Life, u.Lane.Begun = true, c.Site.Term, c.Site.Epoch, r.life, sent.Begun
+	})
+	if err != nil {
+		return a, err
+	}
+	done, err := s.Users.Follow(ctx, from.Name, c.Users, own.Yields, false)
+	if err != nil {
+		return a, err
+	}
+	problem := ""
+	if done.Skipped > 0 {
+		problem = short(fmt.Sprintf("%d records are not mirrored, because this site has their names: %s", done.Skipped, skipped(&done)), maxProblemBytes)
+	}
+	return a, s.stepUsers(ctx, from, func(p *site) {
+		p.Users.Lane.Ended, p.Users.Yields, p.Users.Offer, p.Users.Problem = sent.Begun, false, nil, problem
+	})
+}
+
+func skipped(done *wire.SiteOffer) string {
+	var names []string
+	for _, example := range done.Examples {
+		if name, found := strings.CutPrefix(example, "skips "); found {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+func (s *Service) offerUsers(ctx context.Context, from *site, c *call) error {
+	would, err := s.Users.Follow(ctx, from.Name, c.Users, from.Users.Yields, true)
+	if err != nil {
+		return err
+	}
+	for i := range would.Examples {
+		would.Examples[i] = short(would.Examples[i], shownKeyBytes)
+	}
+	would.ID, would.At = c.Site.Term, s.Now()
+	if err := s.changeUsers(ctx, from, func(p *site) { p.Users.Follows, p.Users.Offer = true, &offer{SiteOffer: would, Epoch: c.Site.Epoch} }); err != nil {
+		return err
+	}
+	return errors.New("nothing is taken until its administrator runs site.accept -all")
+}
+
+func (a *admin) acceptUsers(ctx context.Context) error {
+	return a.changeSite(ctx, a.Site, func(r *registry, p *site) error {
+		o := p.Users.Offer
+		if o == nil || o.ID != a.Offer {
+			return errors.New("the offer has changed: run site.accept again")
+		}
+		p.Users = usersState{Follows: true, Yields: p.Users.Yields, Epoch: o.Epoch, Term: o.ID, Life: r.life}
+		return nil
+	})
+}
+
+// promoteUsers makes the mirrored users local. They are not sent back unasked: that would hand this site's own administrators to the other site.
+func (a *admin) promoteUsers(ctx context.Context) error {
+	adopts := false
+	err := a.changeSite(ctx, a.Site, func(r *registry, p *site) error {
+		if p.Users.Follows {
+			p.Users = usersState{Adopted: true, Epoch: p.Users.Epoch + 1, Term: newID(), Life: r.life}
+		}
+		adopts = p.Users.Adopted
+		return nil
+	})
+	if err != nil || !adopts || a.Users == nil {
+		return err
+	}
+	a.say("The mirrored users have their full rights here now. site.mirror -all -to=%s mirrors users and new buckets back.", a.Site)
+	return a.Users.Adopt(ctx, a.Site)
+}
+
+// dropUsers ends the link of the users, and deletes those that are mirrored from the site. Nobody could revoke them any more.
+func (a *admin) dropUsers(ctx context.Context) error {
+	err := a.changeSite(ctx, a.Site, func(_ *registry, p *site) error { p.Users = usersState{}; return nil })
+	if err == nil && a.Users != nil {
+		_, err = a.Users.Follow(ctx, a.Site, nil, false, false)
+	}
+	return err
+}

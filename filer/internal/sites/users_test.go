@@ -1,0 +1,80 @@
+package sites
+
+import (
+	"context"
+	"testing"
+
+	"weed/filer/objects"
+	"weed/internal/wire"
+)
+
+// oneUser stands for the users of a site.
+type oneUser struct{ name string }
+
+func (u *oneUser) Share(context.Context) ([]wire.S3Key, error) {
+	return []wire.S3Key{{AccessKey: u.name}}, nil
+}
+
+func (u *oneUser) Follow(_ context.Context, _ string, shared []wire.S3Key, _, dryRun bool) (wire.SiteOffer, error) {
+	if !dryRun {
+		u.name = shared[0].AccessKey
+	}
+	return wire.SiteOffer{Changed: 1}, nil
+}
+
+func (*oneUser) Adopt(context.Context, string) error { return nil }
+func (*oneUser) Confine(func(string, string) bool)   {}
+
+func TestRevokedUsersDoNotComeBack(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		a, b := newPair(t, objects.Bucket{})
+		atA, atB := &oneUser{"revoked"}, &oneUser{}
+		send := func(from *node, want string) {
+			t.Helper()
+			a.Users, b.Users = atA, atB
+			for range 3 {
+				if r, _, _ := from.registry(ctx); r.Sites[0].isUsersHome() {
+					_ = from.sendUsers(ctx, r, &r.Sites[0], true)
+				}
+			}
+			if got := map[*node]*oneUser{a: atB, b: atA}[from].name; got != want {
+				t.Fatalf("silent: %v. %s has %q, want %q", silent, from.other.name, got, want)
+			}
+		}
+		accept := func(at *node) {
+			at.order(wire.SiteOrder{Do: wire.SiteAccept, Site: at.other.name, Offer: at.order(wire.SiteOrder{Do: wire.SiteStatus}).Sites[0].Offer.ID})
+		}
+		b.order(wire.SiteOrder{Do: wire.SiteSet, Site: "a", Accepts: []string{everything}})
+		a.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "b", All: true})
+		var first func(func()) *answer
+		a.network = func(c *call, deliver func(func()) *answer) (*answer, error) {
+			if first == nil && c.Users != nil {
+				first = deliver
+			}
+			return deliver(func() {}), nil
+		}
+		send(a, "revoked")
+		snapshot := copyOf(a.Store)
+		atA.name = "current"
+		send(a, "current")
+		if first(func() {}); atB.name != "current" {
+			t.Fatal("a repeated message has brought the user back")
+		}
+
+		a.restore(snapshot, silent)
+		atA.name = "revoked"
+		a.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "b", All: true})
+		send(a, "current")
+		accept(b)
+		send(a, "revoked")
+
+		atA.name = "never sent"
+		b.order(wire.SiteOrder{Do: wire.SitePromote, Site: "a", All: true, Force: true})
+		atB.name = "of the new home"
+		send(a, "of the new home") // which deposes a
+		b.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "a", All: true})
+		send(b, "never sent")
+		accept(a)
+		send(b, "of the new home")
+	}
+}
