@@ -244,3 +244,31 @@ func TestCallsNeedTheKeyOfTheirDirection(t *testing.T) {
 		t.Errorf("a replaced key: %v", err)
 	}
 }
+
+func TestLoadedMirrorHasWhatWasSetAsideAndRests(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	must(a.put("old", "replaced", objects.Object{}))
+	a.work()
+	saved, shown := must(b.Store.Buckets()), b.shown()
+	empty := copyOf(b.Store)
+	rows := must(empty.Buckets())
+	row := must(rows.Row(ctx, photos, store.Objects, store.Name{Key: "old"}))
+	must(rows.Change(ctx, photos, store.Change{Edits: []store.Edit{{Set: store.Objects, Name: row.Name, Was: row.Version, Do: store.Remove}}}))
+	must(0, rows.RemoveBucket(ctx, photos, must(rows.Bucket(ctx, photos)).Version))
+	b.start(empty)
+	must(0, b.all.LoadBucket(ctx, photos, must(saved.Bucket(ctx, photos)).Value))
+	for _, set := range []store.Set{store.Objects, store.Aside} {
+		for _, row := range must(saved.Rows(ctx, photos, set, store.PageOptions{Limit: 10, Bodies: true})).Rows {
+			must(0, b.all.LoadRow(ctx, photos, set, &row))
+		}
+	}
+	must(a.put("new", "waits", objects.Object{}))
+	if a.work(); b.shown() != shown || len(b.aside()) != 1 || !b.accept() {
+		t.Fatalf("%d are set aside, the link is %+v, and the mirror has\n%s", len(b.aside()), b.link(), b.shown())
+	}
+	a.work()
+	wantEqual(t, a, b)
+	if err := b.all.LoadRow(ctx, photos, store.Objects, &row); !errors.Is(err, objects.ErrReadOnly) {
+		t.Errorf("a row for a mirror that follows: %v", err)
+	}
+}

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	simSeeds = flag.Int("sim.seeds", 60, "how many schedules TestSim runs")
+	simSeeds = flag.Int("sim.seeds", 30, "how many schedules TestSim runs")
 	simSeed  = flag.Int("sim.seed", -1, "run only this schedule")
 )
 

@@ -56,12 +56,16 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func newStore() store.Store {
-	return memory.New(store.Options{FIDs: objects.FIDs, Size: objects.SizeOf, IsMarker: objects.IsMarker, IsExtended: objects.IsExtended})
-}
+var storeOptions = store.Options{FIDs: objects.FIDs, Size: objects.SizeOf, IsMarker: objects.IsMarker, IsExtended: objects.IsExtended}
+
+func newStore() store.Store { return memory.New(storeOptions) }
 
 // newPair returns two linked sites. a has the bucket, and has not mirrored it yet.
 func newPair(t testing.TB, settings objects.Bucket) (a, b *node) {
+	return newPairOn(t, settings, newStore)
+}
+
+func newPairOn(t testing.TB, settings objects.Bucket, newStore func() store.Store) (a, b *node) {
 	a, b = &node{name: "a"}, &node{name: "b"}
 	a.other, b.other = b, a
 	for _, n := range []*node{a, b} {
