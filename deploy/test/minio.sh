@@ -19,7 +19,7 @@ s3 "$key" -X PUT "$at/photos"
 s3 "$key" -X PUT -d 'an object' "$at/photos/a"
 [[ $(s3 "$key" "$at/photos/a") == 'an object' ]] || fail "the object is not what was stored"
 console=192.0.2.1:$(ask '.ports[1] | split(":")[-1]')
-[[ $(curl -sSL --noproxy '*' --max-time 20 "$console/") == *'Log in'* ]] || fail "the published console does not ask for a login"
+[[ $(curl -sSL --noproxy '*' --max-time 20 -H 'Accept: text/html' "$console/") == *'Log in'* ]] || fail "the published console does not ask for a login"
 [[ -n $(ls "$root$(ask '.volumes[0] | split(":")[1]')") ]] || fail "the data is not in the volume"
 
 kill -STOP "${pids[s3]}"
