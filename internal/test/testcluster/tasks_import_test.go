@@ -39,7 +39,7 @@ func taskFromMinIO(t *testing.T, _ string) {
 	const store = miniotest.Alias
 	old.MC("admin", "user", "add", store, "app", "app-secret-1")
 	old.MC("admin", "policy", "attach", store, "readwrite", "diagnostics", "writeonly", "--user=app") // MinIO exports these in a new order each time
-	old.MC("quota", "set", store+"/vault", "--size=1KiB") // less than it holds
+	old.MC("quota", "set", store+"/vault", "--size=1KiB")                                             // less than it holds
 	old.MC("ilm", "rule", "add", store+"/history", "--expire-days=90", "--expire-all-object-versions")
 	const app = "export AWS_ACCESS_KEY_ID=app AWS_SECRET_ACCESS_KEY=app-secret-1"
 
