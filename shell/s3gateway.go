@@ -135,7 +135,7 @@ func firstAdmin(ctx context.Context, records *keyring.Records) (keyring.Key, err
 	var closed error
 	for _, k := range keys {
 		closed = cmp.Or(closed, k.Err)
-		if who, err := access.NewIdentity(k.Identity, k.Actions); err == nil && k.Err == nil && !k.Disabled && !k.Expired() && !k.Narrowed &&
+		if who, err := access.NewIdentity(k.Identity, k.Actions); err == nil && k.Err == nil && !k.Disabled && !k.Expired() && !k.Narrowed && !k.IsMirrored() &&
 			access.Allowed(who, nil, request.CreateBucket, "*", "") {
 			return k, nil
 		}

@@ -74,6 +74,22 @@ func (e Events) SetRules(ctx context.Context, bucket string, rules events.Rules)
 	return err
 }
 
+// dropRefused removes the rules of a bucket whose targets exist, and are for other buckets.
+func (e Events) dropRefused(ctx context.Context, b *Bucket) error {
+	rules, err := b.EventRules()
+	if err != nil || len(rules) == 0 || e.queues == nil {
+		return err
+	}
+	all, err := e.queues.Queues(ctx)
+	rules = slices.DeleteFunc(rules, func(r events.Rule) bool {
+		return slices.ContainsFunc(all, func(q store.Queue) bool { return q.Name == r.Target() }) && !admits(all, r.Target(), b.Name)
+	})
+	if b.Settings[settingEvents] = rules.Encode(); len(rules) == 0 {
+		delete(b.Settings, settingEvents)
+	}
+	return err
+}
+
 // admits reports whether a target exists, and is for a bucket.
 func admits(all []store.Queue, name, bucket string) bool {
 	i := slices.IndexFunc(all, func(q store.Queue) bool { return q.Name == name })

@@ -122,6 +122,11 @@ func (l Link) SetSite(ctx context.Context, next func(in *Bucket) (Site, error)) 
 		if changed.Site, err = next(old); err != nil || changed.Site == old.Site {
 			return err
 		}
+		if old.Site.Role == Mirror && !changed.Site.IsReadOnly() { // the rules were written at the other site, and take effect here now
+			if err := l.b.Events().dropRefused(ctx, &changed); err != nil {
+				return err
+			}
+		}
 		return l.b.catalog.write(ctx, old, &changed)
 	})
 }

@@ -75,6 +75,19 @@ func TestPublic(t *testing.T) {
 	}
 }
 
+func TestPublicAccessBlockKeepsAConfinement(t *testing.T) {
+	own, err := ReadUserPolicy([]byte(`{"Statement": {"Effect": "Allow", "Action": "s3:*", "Resource": "*", "Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.1/32"}}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	who := (&Identity{Name: Anonymous, Account: Anonymous, policy: own.For(facts{"aws:sourceip": "10.0.0.1"})}).Confined(func(bucket string) bool { return bucket == "mirror" })
+	for bucket, want := range map[string]bool{"mirror": true, "local": false} {
+		if got := Allowed(who, (*Policy)(nil).Restricted(), "GetObject", bucket, "k"); got != want {
+			t.Errorf("a GET in %s is allowed: %v", bucket, got)
+		}
+	}
+}
+
 // TestConditionErrors: the messages are those of S3 where it knows the error.
 func TestConditionErrors(t *testing.T) {
 	for condition, want := range map[string]string{

@@ -72,7 +72,7 @@ func (p *Policy) bind(who *Identity) *Identity {
 	if p == nil || !p.restricted || who.Name != Anonymous {
 		return who
 	}
-	return &Identity{Name: who.Name, Account: who.Account, policy: who.policy.Restricted(), limit: who.limit, batch: who.batch}
+	return &Identity{Name: who.Name, Account: who.Account, policy: who.policy.Restricted(), limit: who.limit, confined: who.confined, batch: who.batch}
 }
 
 // IsPublic reports whether the policy lets everybody do something.

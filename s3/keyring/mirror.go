@@ -26,6 +26,9 @@ func (k *Key) site() string {
 	return ""
 }
 
+// IsMirrored reports whether a record belongs to another site. Such a key only reads mirrors, whatever its actions say.
+func (k *Key) IsMirrored() bool { return k.site() != "" }
+
 func (k Key) from(site string) Key {
 	k.fields = slices.DeleteFunc(slices.Clone(k.fields), func(field string) bool { return strings.HasPrefix(field, siteField) })
 	if site != "" {

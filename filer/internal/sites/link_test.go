@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/bucket/events"
 	"weed/internal/bucket/sse"
 	"weed/internal/wire"
 )
@@ -270,5 +271,23 @@ func TestLoadedMirrorHasWhatWasSetAsideAndRests(t *testing.T) {
 	wantEqual(t, a, b)
 	if err := b.all.LoadRow(ctx, photos, store.Objects, &row); !errors.Is(err, objects.ErrReadOnly) {
 		t.Errorf("a row for a mirror that follows: %v", err)
+	}
+}
+
+func TestPromotionKeepsEventsFromTargetsOfOtherBuckets(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	var rules events.Rules
+	for name, atB := range map[string][]string{"shared": nil, "private": {"local"}} {
+		for n, target := range map[*node]events.Target{a: {}, b: {Buckets: atB}} {
+			queues, _ := n.all.Events().Queues()
+			must(0, queues.PutQueue(ctx, name, 0, store.QueueConfig{Limit: 10, Value: target.Encode()}))
+		}
+		rules = append(rules, events.Rule{ID: name, Form: events.Queue, ARN: events.ARN(name), Events: []string{"s3:ObjectCreated:*"}})
+	}
+	must(0, a.all.Events().SetRules(ctx, photos, rules))
+	a.work()
+	b.order(wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true})
+	if left := must(must(b.all.Bucket(ctx, photos)).EventRules()); len(left) != 1 || left[0].ID != "shared" {
+		t.Errorf("the new home has the rules %+v", left)
 	}
 }

@@ -48,6 +48,9 @@ func (s *Service) Do(ctx context.Context, o *wire.SiteOrder) (wire.SiteResult, e
 	if err == nil {
 		err = do(a, ctx)
 	}
+	if err == nil && o.Accepts != nil {
+		err = a.dropStrandedUsers(ctx)
+	}
 	return a.result, err
 }
 

@@ -158,7 +158,12 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 		if sum != own.Sent || restored { // there are changes that were never sent, so the administrator has to see what goes
 			next.Term = newID()
 		}
-		return s.stepUsers(ctx, p, func(p *site) { p.Users, p.MirrorsAll, p.Accepts = next, false, []string{everything} })
+		return s.stepUsers(ctx, p, func(p *site) {
+			if p.MirrorsAll { // this site's administrator has linked everything, so everything may come back
+				p.Accepts = []string{everything}
+			}
+			p.Users, p.MirrorsAll = next, false
+		})
 	case theirs.Role.IsHome():
 		return fmt.Errorf("%s is their home, too. An old home gives up when it can reach this site", p.Name)
 	case !p.MirrorsAll || p.Life != r.life:
@@ -280,6 +285,20 @@ func (a *admin) promoteUsers(ctx context.Context) error {
 	}
 	a.say("The mirrored users have their full rights here now. site.mirror -all -to=%s mirrors users and new buckets back.", a.Site)
 	return a.Users.Adopt(ctx, a.Site)
+}
+
+// dropStrandedUsers is dropUsers if the key of the link is no longer for everything, so that no revocation would arrive.
+func (a *admin) dropStrandedUsers(ctx context.Context) error {
+	r, _, err := a.registry(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := r.find(a.Site)
+	if err != nil || !p.Users.Follows || p.accepts(everything) {
+		return err
+	}
+	a.say("The key of this link is no longer for users, so the users of %s are deleted here.", a.Site)
+	return a.dropUsers(ctx)
 }
 
 // dropUsers ends the link of the users, and deletes those that are mirrored from the site. Nobody could revoke them any more.

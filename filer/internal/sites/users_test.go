@@ -16,7 +16,9 @@ func (u *oneUser) Share(context.Context) ([]wire.S3Key, error) {
 }
 
 func (u *oneUser) Follow(_ context.Context, _ string, shared []wire.S3Key, _, dryRun bool) (wire.SiteOffer, error) {
-	if !dryRun {
+	if !dryRun && len(shared) == 0 {
+		u.name = ""
+	} else if !dryRun {
 		u.name = shared[0].AccessKey
 	}
 	return wire.SiteOffer{Changed: 1}, nil
@@ -76,5 +78,41 @@ func TestRevokedUsersDoNotComeBack(t *testing.T) {
 		send(b, "never sent")
 		accept(a)
 		send(b, "of the new home")
+	}
+}
+
+// allMirrored returns two sites of which the second has the user of the first, and a function that lets a site send its users.
+func allMirrored(t *testing.T) (a, b *node, send func(from *node)) {
+	a, b = newPair(t, objects.Bucket{})
+	a.Users, b.Users = &oneUser{"of a"}, &oneUser{}
+	b.order(wire.SiteOrder{Do: wire.SiteSet, Site: "a", Accepts: []string{everything}})
+	a.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "b", All: true})
+	send = func(from *node) {
+		r, _, _ := from.registry(ctx)
+		_ = from.sendUsers(ctx, r, &r.Sites[0], true)
+	}
+	if send(a); b.Users.(*oneUser).name != "of a" {
+		t.Fatal("the user has not arrived")
+	}
+	return a, b, send
+}
+
+func TestNarrowedKeyLeavesNoUsersThatNobodyCanRevoke(t *testing.T) {
+	a, b, send := allMirrored(t)
+	b.order(wire.SiteOrder{Do: wire.SiteSet, Site: "a", Accepts: []string{photos}})
+	if send(a); b.Users.(*oneUser).name != "" {
+		t.Error("the mirrored user stays")
+	}
+}
+
+func TestPromotionAtTheOtherSiteDoesNotWidenItsKey(t *testing.T) {
+	a, b, send := allMirrored(t)
+	b.order(wire.SiteOrder{Do: wire.SitePromote, Site: "a", All: true, Force: true})
+	b.order(wire.SiteOrder{Do: wire.SiteSet, Site: "a", Accepts: []string{photos}})
+	send(a)
+	a.order(wire.SiteOrder{Do: wire.SitePromote, Site: "b", All: true, Force: true})
+	send(b)
+	if r, _, _ := b.registry(ctx); !r.Sites[0].Users.Follows || r.Sites[0].accepts(everything) {
+		t.Errorf("got %+v", r.Sites[0])
 	}
 }

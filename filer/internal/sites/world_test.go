@@ -89,14 +89,18 @@ type faultyStore struct {
 type faultyRows struct {
 	rows
 	store.Extended
+	queues
 	n *node
 }
 
-type rows = store.Buckets
+type (
+	rows   = store.Buckets
+	queues = store.Queues
+)
 
 func (s faultyStore) Buckets() (store.Buckets, error) {
 	inner := must(s.Store.Buckets())
-	return faultyRows{inner, inner.(store.Extended), s.n}, nil
+	return faultyRows{inner, inner.(store.Extended), inner.(store.Queues), s.n}, nil
 }
 
 func (r faultyRows) Change(ctx context.Context, bucket string, c store.Change) (store.Version, error) {

@@ -54,12 +54,13 @@ func taskSecondSite(t *testing.T, page string) {
 	// Users follow. They only read mirrors, never replace a local user, and go when they are deleted.
 	s3B := "http://" + addrB
 	b.run("", "weed shell -c 's3.bucket.create private'")
-	a.run("", "weed shell -c 's3.key.create -actions=Admin boss' > boss.key", "weed shell -c 's3.key.create -actions=Read,List app' > app.key",
+	a.run("", "weed shell -c 's3.key.create -actions=Admin -accessKey=000-first boss' > boss.key", "weed shell -c 's3.key.create -actions=Read,List app' > app.key",
 		"weed shell -c 's3.key.create -actions=Read,List temp' > temp.key")
 	b.run("", shows, ". "+a.dir+"/temp.key", "eventually signed 200 "+atB+"/back", ". "+a.dir+"/boss.key", "signed 200 "+atB+"/back", "signed 200 "+s3B+"/",
 		"signed 403 -X PUT -d x "+atB+"/new", "signed 403 "+s3B+"/private/", "signed 403 -X PUT "+s3B+"/mine", "signed 403 -X POST -d {} "+s3B+"/.weed-site-key",
 		`! status 200 -H 'Weed-For-Filer: 1' -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" `+s3B+"/.weed/sites || exit 1",
 		". "+a.dir+"/app.key", "signed 403 "+atB+"/back", "eventually shows site.status 'this site has their names'")
+	b.run("", "weed shell -c 's3.bucket.create second'") // the shell does not sign with a mirrored key
 	a.run("", ". ./temp.key", `env -u AWS_ACCESS_KEY_ID -u AWS_SECRET_ACCESS_KEY weed shell -c "s3.key.delete -yes $AWS_ACCESS_KEY_ID"`)
 	b.run("", ". "+a.dir+"/temp.key", "eventually signed 403 "+atB+"/back")
 	b.run("full rights", "weed shell -c 'site.promote -all'")
