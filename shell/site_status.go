@@ -109,7 +109,7 @@ func (c *siteVerify) write(w io.Writer, p *wire.SiteProof) {
 	}
 	advice := "-fix sends them again"
 	if c.order.Fix {
-		advice = "They are sent again now"
+		advice = "They are marked to be sent again"
 	}
 	fmt.Fprintf(w, "%s: different in %s. %s:\n", p.Bucket, count(int(p.Differing), "key"), advice)
 	for _, key := range p.Named {

@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
+	"slices"
+	"time"
 
 	"weed/filer/store"
 )
@@ -46,6 +48,19 @@ func (l Link) withContent(ctx context.Context, sum Sum, o *Object) (Sum, error) 
 	return sumOf(hash.Sum(sum[:])), err
 }
 
+// withKey changes a digest if this site can't decrypt the version. Each site has its own named keys, and a deletion of one does not follow.
+func (l Link) withKey(ctx context.Context, sum Sum, o *Object, read time.Time) (Sum, error) {
+	if o.veil == nil {
+		return sum, nil
+	}
+	opened := *o
+	opened.Checksums = slices.Clone(o.Checksums) // reveal fills them in
+	if err := l.b.crypter.reveal(ctx, &opened, read); err != nil || opened.veil.failure == nil {
+		return sum, err
+	}
+	return sumOf(append(sum[:], "without its key"...)), nil
+}
+
 // unequal is the digest of what can't be read. It equals no other digest.
 func unequal() Sum { return sumOf([]byte(rand.Text())) }
 
@@ -68,7 +83,7 @@ func (l Link) Sums(ctx context.Context, from, to string, deep bool) (sums []KeyS
 		if err != nil {
 			return nil, "", err
 		}
-		for i := range page.Rows {
+		for i, at := 0, time.Now(); i < len(page.Rows); i++ {
 			row := &page.Rows[i]
 			if len(sums) == 0 || sums[len(sums)-1].Key != row.Key {
 				if to != "" && row.Key >= to {
@@ -82,7 +97,10 @@ func (l Link) Sums(ctx context.Context, from, to string, deep bool) (sums []KeyS
 			key, sum := &sums[len(sums)-1], Sum{}
 			o, damage := objectOf(row)
 			if damage == nil {
-				if sum, key.Bytes = o.shown(), key.Bytes+o.Size; deep {
+				if sum, err = l.withKey(ctx, o.shown(), o, at); err != nil {
+					return nil, "", err
+				}
+				if key.Bytes += o.Size; deep {
 					sum, damage = l.withContent(ctx, sum, o)
 					read += o.Size
 				}
@@ -129,7 +147,9 @@ func (l Link) Entries(ctx context.Context, key string, deep bool) (entries []Ent
 
 func (l Link) entryOf(ctx context.Context, o *Object, deep bool) (e Entry, err error) {
 	if e = (Entry{o.lineage.generation, o.identity(), o.shown()}); deep {
-		e.Identity, err = l.withContent(ctx, e.Identity, o)
+		if e.Identity, err = l.withKey(ctx, e.Identity, o, time.Now()); err == nil {
+			e.Identity, err = l.withContent(ctx, e.Identity, o)
+		}
 	}
 	return e, err
 }

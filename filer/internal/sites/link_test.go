@@ -168,6 +168,21 @@ func TestVerifyFindsAndFixesDamage(t *testing.T) {
 	wantEqual(t, a, b)
 }
 
+func TestVerifyFindsAnObjectThatTheMirrorCannotDecrypt(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	must(0, sse.NewRing(a.Store, a.Secret).Create(ctx, "payroll"))
+	must(a.put("named", "salaries", objects.Object{Encryption: sse.NamedKey("payroll", false)}))
+	a.work()
+	must(b.all.Keys().Delete(ctx, "payroll", true))
+	for _, deep := range []bool{false, true} {
+		if proof := a.photos().verify(ctx, a, deep, deep); strings.Join(proof.Named, " ") != "named" {
+			t.Errorf("deep %v: %+v", deep, proof)
+		}
+	}
+	a.work()
+	wantEqual(t, a, b)
+}
+
 func TestKeyOfALinkIsLimited(t *testing.T) {
 	a, b := mirrored(t, objects.Bucket{})
 	ask := func(from *node, c call) error {

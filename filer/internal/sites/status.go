@@ -30,8 +30,10 @@ func (a *admin) status(ctx context.Context) error {
 		one := wire.Site{Name: p.Name, Endpoint: p.Endpoint, Accepts: p.Accepts, MirrorsAll: p.MirrorsAll, Rate: p.Rate}
 		if _, err := p.key(a.Secret()); err != nil {
 			one.Problem = err.Error()
+		} else if p.Life != a.r.life && p.MirrorsAll {
+			one.Problem = fmt.Sprintf("this site was restored, so it sends no new buckets and no users, also no revocations, until site.mirror -all -to=%s", p.Name)
 		} else if p.Life != a.r.life {
-			one.Problem = fmt.Sprintf("this site was restored, so no new buckets are mirrored until site.set %s, or site.mirror -all at a home", p.Name)
+			one.Problem = "this site was restored, so it takes no new buckets until site.set " + p.Name
 		}
 		p.Users.describe(p, &one)
 		a.result.Sites = append(a.result.Sites, one)
@@ -113,11 +115,12 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 	case offered && (restored || !l.At.After(o.At)):
 		link.Problem = fmt.Sprintf("one of the sites is new or was restored: site.accept %s shows what would change here", b.name)
 	case restored:
-		link.Problem = "this site was restored, and accepts nothing until the home has made an offer for site.accept"
+		link.Problem = "this site was restored, and accepts nothing until the home has made an offer for site.accept. " +
+			"If the other site is a mirror too, run site.promote -force at the site with the better state"
 	case n.term == "":
 		link.Problem = "no home sends to this mirror: site.mirror at the home starts again, and site.promote -force or site.unlink here opens the bucket"
 	case heard && now.Sub(l.At) > silentAfter:
-		link.Problem = "the home has not called since " + l.At.UTC().Format(time.RFC3339)
+		link.Problem = "the home has not called since " + l.At.UTC().Format(time.RFC3339) + ": it is down or cut off, or no longer has the bucket"
 	}
 }
 

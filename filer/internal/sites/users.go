@@ -43,7 +43,10 @@ type usersState struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-func (p *site) isUsersHome() bool { return !p.Users.Follows && (p.MirrorsAll || p.Users.Adopted) }
+// isUsersHome stays true if a restore has ended MirrorsAll: the mirror still has the users, so the status has to say that no revocation reaches it.
+func (p *site) isUsersHome() bool {
+	return !p.Users.Follows && (p.MirrorsAll || p.Users.Adopted || p.Users.Term != "")
+}
 
 func (u *usersState) describe(p *site, shown *wire.Site) {
 	problem := u.Problem
@@ -167,7 +170,7 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	case theirs.Role.IsHome():
 		return fmt.Errorf("%s is their home, too. An old home gives up when it can reach this site", p.Name)
 	case !p.MirrorsAll || p.Life != r.life:
-		return fmt.Errorf("they are not sent to %s until site.mirror -all -to=%[1]s", p.Name)
+		return fmt.Errorf("no change of them, also no revocation, is sent to %s until site.mirror -all -to=%[1]s", p.Name)
 	}
 	follows := theirs.Term == own.Term && !a.Restored && a.Lanes.fits(&lanes{own.Lane}, &lanes{own.Lane})
 	if own.Term == "" || restored || !follows && (theirs.Term == own.Term || own.Lane.Ended > 0) {

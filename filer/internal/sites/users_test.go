@@ -64,6 +64,16 @@ func TestRevokedUsersDoNotComeBack(t *testing.T) {
 		}
 
 		a.restore(snapshot, silent)
+		if a.Users = atA; !silent {
+			for range 2 { // also after a command has confirmed the site
+				r, _, _ := a.registry(ctx)
+				err := a.sendUsers(ctx, r, &r.Sites[0], true)
+				if wantError(t, err, "also no revocation"); !r.Sites[0].isUsersHome() {
+					t.Error("the status no longer shows the users")
+				}
+				a.order(wire.SiteOrder{Do: wire.SiteSet, Site: "b"})
+			}
+		}
 		atA.name = "revoked"
 		a.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "b", All: true})
 		send(a, "current")
