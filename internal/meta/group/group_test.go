@@ -190,7 +190,7 @@ func TestDamagedMembersFetchTheStoreAgain(t *testing.T) {
 	}
 	flipText(t, filepath.Join(leader.cfg.Dir, boltkv.FileName), fileValue(2))
 	wantFiles(t, others[0].client(), 4)
-	_ = leader.replica().machine.files.Load().Check(t.Context()) // in case it has not led any more
+	_ = leader.replica().machine.files.Load().Check(t.Context()) // in case it has not led any more, or has the page in memory
 	repaired(leader)
 
 	for file, text := range map[string]string{"log-*": fileValue(1), "state": "values"} {
@@ -201,6 +201,19 @@ func TestDamagedMembersFetchTheStoreAgain(t *testing.T) {
 		flipText(t, filepath.Join(m.cfg.Dir, boltkv.GroupDir, file), text)
 		m.start()
 		repaired(m)
+	}
+}
+
+func TestCheckDoesNotRelyOnAPageInMemory(t *testing.T) {
+	m := startMembers(t, 1)[0]
+	putFiles(t, m.client(), 0, 4)
+	if err := m.replica().machine.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	wantFiles(t, m.client(), 4) // this reads the table's only page
+	flipText(t, filepath.Join(m.cfg.Dir, boltkv.FileName), fileValue(2))
+	if err := m.replica().machine.files.Load().Check(t.Context()); !errors.Is(err, store.ErrDamaged) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -76,6 +76,8 @@ func (f *file) check(ctx context.Context, rest int) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	// Snapshots keep a copy of each table's root page until the next write. A check has to see what the file has now.
+	_ = f.write(func() error { f.layout.Store(nil); return nil })
 	var dirs directories
 	err := cmp.Or(f.knownDamage(), f.inspect(dirs.begin))
 	for t := kv.Table(0); t < kv.Tables && err == nil; t++ {
