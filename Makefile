@@ -24,6 +24,8 @@ DATA ?= ./data
 GO_NEEDED := $(shell sed -n 's/^go //p' go.mod)
 CHAOS_MINUTES ?= 10
 SIM_SEEDS ?= 10000
+# A schedule of two sites takes ten times as long, because it runs whole stores.
+SITE_SEEDS ?= 200
 
 LINT_VERSION := v2.15.0
 LINT_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/golangci-lint-$(LINT_VERSION)-$(shell $(GO) env GOVERSION 2>/dev/null)
@@ -218,9 +220,9 @@ fuzz: ## run every fuzz target for FUZZTIME (60s) each
 	done <<<"$$targets"
 
 .PHONY: sim
-sim: ## run simulated clusters of the replication protocol, and pairs of sites, under SIM_SEEDS (10000) schedules of faults
+sim: ## run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults, and pairs of sites under SITE_SEEDS (200)
 	$(GO) test -count=1 -run='Sim$$' ./replication -sim.seeds=$(SIM_SEEDS)
-	$(GO) test -count=1 -timeout=0 -run='Sim$$' ./filer/internal/sites -sim.seeds=$(SIM_SEEDS)
+	$(GO) test -count=1 -timeout=0 -run='Sim$$' ./filer/internal/sites -sim.seeds=$(SITE_SEEDS)
 
 .PHONY: faults
 faults: ## fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories

@@ -62,3 +62,13 @@ func (m meter) events() {
 	x.pause("")
 	m.shows(x.Server, figures{"s3_events_waiting": exactly(0), "s3_events_failing": exactly(0), "s3_events_delivered_total": exactly(2)})
 }
+
+// sites lets a home write while its mirror takes nothing.
+func (m meter) sites() {
+	home := m.startEventSource()
+	home.startMirror().orderSite(`{"do":"unlink","bucket":"mirrored"}`)
+	for _, key := range []string{"a", "b"} {
+		askSigned(m.T, "PUT", home.gateway, "/mirrored/"+key, "12345")
+	}
+	m.shows(home.Server, figures{"site_trouble": exactly(1), "site_lag_keys": exactly(2), "site_lag_bytes": exactly(10), "site_lag_seconds": {1, 300}})
+}

@@ -90,6 +90,12 @@ func (x *eventSource) startMirror() *eventSource {
 	x.orderSite(`{"do":"add","site":"b","endpoint":"http://` + other.gateway + `","key":"` + key + `"}`)
 	askSigned(x.T, "PUT", x.gateway, "/mirrored", "")
 	x.orderSite(`{"do":"mirror","site":"b","bucket":"mirrored"}`)
+	WaitFor(x.T, "the mirror exists", func() error {
+		if len(other.orderSite(`{"do":"status"}`).Buckets) == 0 {
+			return errors.New("the other site has no link")
+		}
+		return nil
+	})
 	return other
 }
 
