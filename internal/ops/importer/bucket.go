@@ -52,7 +52,7 @@ func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
 		return "the source does not show it, so nothing of it is changed here: " + reason(err), nil
 	}
 	if err == nil && b.exists && (here.Bucket.Versioning != objects.Unversioned && !b.settings.versioned() || here.Bucket.Locking.Enabled && !b.settings.record.Locking.Enabled) {
-		return "it has lost its versioning or its object lock, so the source has created it anew. " +
+		return "it has lost its versioning or its object lock, so the source has deleted it and created it again. " +
 			"Run the import with -abandon for this bucket, delete the bucket here, and import it again", nil
 	}
 	return "", err

@@ -240,7 +240,7 @@ func TestReportSaysWhatClientsGetInstead(t *testing.T) {
 	}
 	w.want(Copy, "restored at the source first. Clients here get an older content as the current one\n")
 	delete(w.settings, "versioning")
-	w.want(Copy, "the source has created it anew. Run the import with -abandon")
+	w.want(Copy, "the source has deleted it and created it again. Run the import with -abandon")
 }
 
 func TestOnlyItsOwnBucketsAreWritten(t *testing.T) {

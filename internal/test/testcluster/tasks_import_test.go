@@ -48,7 +48,7 @@ func taskFromMinIO(t *testing.T, _ string) {
 	r.run("", "client churn $OLD & writer=$!; trap 'touch stop; wait' EXIT",
 		"for bucket in photos vault; do", "weed import -from=$OLD -bucket=$bucket -rate=300kB & run=$!",
 		"( "+firstKey+`; eventually sh -c "curl -s --aws-sigv4 aws:amz:us-east-1:s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY $NEW/$bucket?uploads= | grep -q UploadId" )`,
-		"kill -9 $run", "done", r.blocks[1], r.blocks[1], "touch stop; wait $writer")
+		"kill -9 $run", "done", r.blocks[1], r.blocks[1], "touch stop; wait $writer", r.blocks[1])
 	r.run("is being imported", app, "eventually signed 200 $NEW/photos/a.txt", "signed 403 -X DELETE $NEW/photos/a.txt",
 		"aws --endpoint-url=$NEW s3 cp - s3://photos/new </dev/null 2>&1 | cat")
 
@@ -59,8 +59,7 @@ func taskFromMinIO(t *testing.T, _ string) {
 		app, "signed 403 -X PUT -d x $NEW/photos/new")
 	r.run("The import has finished", r.blocks[3])
 
-	r.run("all answers are the same", app, "client compare $OLD $NEW photos empty mixed vault contracts",
-		`client compare $OLD $NEW history 2>&1 | grep -v Rules | grep -c 'says' | grep -x 0`)
+	r.run("all answers are the same", app, "client compare $OLD $NEW photos empty mixed vault contracts history")
 	r.run("finished", "! weed import -from=$OLD", app, "signed 200 $NEW/photos/r/s", "status 200 $NEW/photos/a.txt", "status 403 $NEW/photos/film",
 		"signed 200 -X PUT -d x $NEW/photos/new", "signed 403 -X PUT -d x $NEW/vault/over-quota",
 		"version() { aws --endpoint-url=$NEW s3api head-object --bucket contracts --key $1 --query VersionId --output text; }",

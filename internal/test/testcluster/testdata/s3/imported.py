@@ -88,7 +88,7 @@ def fill(s3):
     s3.put_object(Bucket="contracts", Key="free", Body=b"older than the default")
     s3.put_object_lock_configuration(Bucket="contracts", ObjectLockConfiguration={
         "ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}})
-    for key, mode, lasts in (("signed", "COMPLIANCE", 3600), ("draft", "GOVERNANCE", 3600), ("ended", "COMPLIANCE", 5)):
+    for key, mode, lasts in (("signed", "COMPLIANCE", 3600), ("draft", "GOVERNANCE", 3600), ("ended", "COMPLIANCE", 15)):
         until = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) + datetime.timedelta(seconds=lasts)
         s3.put_object(Bucket="contracts", Key=key, Body=b"a contract", ObjectLockMode=mode, ObjectLockRetainUntilDate=until, ObjectLockLegalHoldStatus="ON",
                       ChecksumAlgorithm="CRC32")
@@ -141,7 +141,7 @@ def answers(s3, bucket, is_minio):
     yield "versioning", versioned
     for call, fields in ((s3.get_object_lock_configuration, "ObjectLockConfiguration"), (s3.get_bucket_tagging, "TagSet"),
                          (s3.get_bucket_lifecycle_configuration, "Rules"), (s3.get_bucket_encryption, "ServerSideEncryptionConfiguration")):
-        if is_minio:
+        if is_minio and (bucket, fields) != ("history", "Rules"):  # the report names that rule
             yield fields, json.dumps(answer(call, fields, Bucket=bucket), sort_keys=True).replace(', "BucketKeyEnabled": false', "")
     entries = []
     for page in s3.get_paginator("list_object_versions" if versioned else "list_objects_v2").paginate(Bucket=bucket, PaginationConfig={"PageSize": 7}):
