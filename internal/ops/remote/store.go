@@ -55,7 +55,7 @@ func (s *Store) Post(ctx context.Context, path string, body io.Reader, bytes int
 	return err
 }
 
-// Raw implements raw.Store. It tries the servers in turn while they fail. A refusal for good has the status 409.
+// Raw implements raw.Store. It tries the servers in turn while they fail. A permanent refusal has the status 409.
 func (s *Store) Raw(ctx context.Context, r raw.Request) (response raw.Response, err error) {
 	r.Store = s.ID
 	err = Persist(ctx, Patience, func() error {
