@@ -341,6 +341,31 @@ func TestDiskThatLostItsPathIsToldApart(t *testing.T) {
 	}
 }
 
+// TestReplaceCanBeRepeated: the response to the first command may have been lost.
+func TestReplaceCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	first, second := t.TempDir(), filepath.Join(t.TempDir(), "disk")
+	n := run(t, func(c *Config) {
+		c.FS, c.Dirs = vfs.OS, []storage.Directory{{Path: first, MaxVolumes: 7}, {Path: second, MaxVolumes: 7}}
+	})
+	replace := wire.DiskCommand{Op: wire.DiskReplace, Dir: second}
+	n.command(replace).want(409)
+	for range 2 { // the second new disk is no repetition
+		if err := errors.Join(os.Rename(second, filepath.Join(t.TempDir(), "away")), os.Mkdir(second, 0o755)); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			var a wire.DiskAnswer
+			if n.command(replace).want(200).json(&a); !a.Done || a.Same || a.Disk.IsBroken() {
+				t.Fatalf("%+v", a)
+			}
+			if _, err := os.Stat(filepath.Join(second, ".weed.disk")); err != nil {
+				t.Fatal("the new disk is not in service: ", err)
+			}
+		}
+	}
+}
+
 // TestStuckCallsHoldNothingOfOtherDisks: a put with the whole budget of uploads, and a scrub, are stuck in /a.
 func TestStuckCallsHoldNothingOfOtherDisks(t *testing.T) {
 	t.Parallel()

@@ -73,6 +73,8 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusConflict, fmt.Sprintf("the volume server %s is too old for commands on disks: upgrade it", address))
 	case errors.As(err, &refused):
 		httpx.Error(ctx, fasthttp.StatusConflict, address+": "+refused.Message)
+	case h.Term.Ctx.Err() != nil: // as when this master's own directory was on that disk. The client asks the next leader
+		h.api.fail(ctx, node.ErrNoLeader)
 	default:
 		httpx.Error(ctx, fasthttp.StatusBadGateway, fmt.Sprintf("the volume server %s does not respond: start it, and repeat the command", address))
 	}

@@ -29,6 +29,10 @@ func refusef(format string, args ...any) error { return refusal(fmt.Sprintf(form
 // commandPatience bounds how long a command waits for a look at a disk.
 const commandPatience = 2 * time.Second
 
+// repeatWindow is how long after a replacement the same command succeeds again. Its response may have been lost, and a refusal would
+// advise the operator to drain the new disk.
+const repeatWindow = 5 * time.Minute
+
 // Command carries out an operator's command. Commands that take long are repeated until the answer says that they are done.
 func (m *Manager) Command(c wire.DiskCommand) (answer wire.DiskAnswer, err error) {
 	m.commands.Lock()
@@ -59,8 +63,10 @@ func (m *Manager) Command(c wire.DiskCommand) (answer wire.DiskAnswer, err error
 	case wire.DiskForget:
 		err = s.forget()
 	case wire.DiskReplace:
-		err = s.replace(c.Force)
-		answer.Same = m.sites[s.n].Load() == s
+		if !s.isJustReplaced() {
+			err = s.replace(c.Force)
+			answer.Same = m.sites[s.n].Load() == s
+		}
 	case wire.DiskMove:
 		answer.Done, err = m.follow(c.Volume, s)
 	default:
@@ -213,6 +219,15 @@ func (s *site) forget() error {
 	return nil
 }
 
+// isJustReplaced reports whether the site is the result of a recent replacement, and its disk still works.
+func (s *site) isJustReplaced() bool {
+	if s.phase.Load() != serving || time.Since(s.accepted) > repeatWindow {
+		return false
+	}
+	found := s.look()
+	return found.File != nil && found.File.ID == s.remembered().ID
+}
+
 func (s *site) replace(force bool) error {
 	m, entry, found := s.m, s.remembered(), s.look()
 	same := found.File != nil && found.File.ID == entry.ID
@@ -246,6 +261,7 @@ func (s *site) replace(force bool) error {
 	next := &roster.Entry{ID: rand.Text(), Path: filepath.Clean(found.Path), Mount: found.Mount, Unused: true, State: entry.State}
 	m.change(func() { m.roster.Disks[slices.Index(m.roster.Disks, s.entry)] = next })
 	successor := m.addSite(s.n, next, nil)
+	successor.accepted = time.Now()
 	m.keepers.Go(successor.keep)
 	m.node.Log.Info("an operator has replaced a disk", "directory", s.path)
 	return successor.awaitService()

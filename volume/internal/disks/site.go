@@ -31,6 +31,7 @@ type site struct {
 	entry    *roster.Entry // guarded by Manager.mu
 	watch    *disk.Watch
 	surveyor roster.Surveyor // for commands
+	accepted time.Time       // when a command put this disk in the place of another; guarded by Manager.commands
 
 	fs      atomic.Pointer[disk.FS] // of the latest opening
 	anchor  atomic.Pointer[anchor]  // of the latest opening
