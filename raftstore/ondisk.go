@@ -211,8 +211,9 @@ func (s *Store) Damage() error { return s.disk.damage() }
 // Resign has the leader, which must be another server, take this server out of the cluster. After nil the others have a majority without it, and its
 // directory may be emptied.
 func (s *Store) Resign(ctx context.Context) error {
-	leader, led := s.Leader()
-	if !led || leader == s.cfg.ID {
+	// An earlier call may have taken effect although it failed. No leader calls this server then, and only the roll call tells who leads.
+	leader, _ := s.Leader()
+	if leader = cmp.Or(leader, s.attendance.otherLeader()); leader == "" || leader == s.cfg.ID {
 		return ErrNoLeader
 	}
 	_, err := s.messenger.ask(ctx, leader, opForget)

@@ -204,6 +204,30 @@ func TestDamagedMembersFetchTheStoreAgain(t *testing.T) {
 	}
 }
 
+// TestDamagedMemberMissesItsOwnResignation: the leader takes a member out, and the member never gets the reply. No leader calls it any more.
+func TestDamagedMemberMissesItsOwnResignation(t *testing.T) {
+	members := startMembers(t, 3)
+	putFiles(t, members[0].client(), 0, 4)
+	awaitWhole(t, members)
+	m := members[0]
+	await(t, "the member is out, and knows no leader", func() error {
+		leader, others := leaderOf(t, members)
+		if leader == m {
+			m = others[0]
+		}
+		err := leader.replica().raft.RemoveServer(t.Context(), m.cfg.Address)
+		_, led := m.replica().raft.Leader()
+		return errors.Join(err, is(!led))
+	})
+	if err := m.replica().machine.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	flipText(t, filepath.Join(m.cfg.Dir, boltkv.FileName), fileValue(2))
+	_ = m.replica().machine.files.Load().Check(t.Context()) // it notes the damage
+	awaitWhole(t, members)
+	wantFilesAt(t, m, 4)
+}
+
 func TestCheckDoesNotRelyOnAPageInMemory(t *testing.T) {
 	m := startMembers(t, 1)[0]
 	putFiles(t, m.client(), 0, 4)
