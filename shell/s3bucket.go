@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"weed/internal/ops/gateway"
@@ -179,10 +180,19 @@ func (c *s3BucketDelete) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
+	links := slices.DeleteFunc(e.mirrored(ctx), func(l wire.BucketLink) bool { return l.Bucket != c.bucket })
 	if err := s3.Delete(ctx, gateway.Request{Bucket: c.bucket}); err != nil {
 		return err
 	}
-	return c.print(e, map[string]string{"deleted": c.bucket}, func(w io.Writer) { fmt.Fprintf(w, "%s is deleted.\n", c.bucket) })
+	return c.print(e, map[string]string{"deleted": c.bucket}, func(w io.Writer) {
+		if fmt.Fprintf(w, "%s is deleted.\n", c.bucket); len(links) == 0 {
+			return
+		}
+		fmt.Fprintf(w, "Its mirror at %s stays. site.unlink there lets you delete it.\n", links[0].Site)
+		if waiting := int(links[0].LagKeys); waiting > 0 {
+			fmt.Fprintf(w, "The mirror has not confirmed the last changes of %s, and may still show deleted objects.\n", count(waiting, "key"))
+		}
+	})
 }
 
 func completeBuckets(ctx context.Context, e *Env) (names []string, err error) {

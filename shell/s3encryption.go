@@ -205,6 +205,9 @@ func (c *kmsDelete) Run(ctx context.Context, e *Env) error {
 		if orphaned > 0 {
 			fmt.Fprintf(w, "Objects, versions and uploads that can now only be deleted: %d.\n", orphaned)
 		}
+		if len(e.mirrored(ctx)) > 0 {
+			fmt.Fprintln(w, "The deletion does not follow to mirrors. Their objects stay readable until s3.kms.delete runs there, too.")
+		}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,6 +53,22 @@ func (c *siteStatus) Run(ctx context.Context, e *Env) error {
 		}
 		writeNotes(w, now.Troubles())
 	})
+}
+
+// mirrored returns the links of the buckets whose home is here, for a note about a deletion. The deletion must also work for
+// a key that may not see links, and for an older server, so a failure only leaves the note out.
+func (e *Env) mirrored(ctx context.Context) []wire.BucketLink {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	own := e.Filer
+	if e.shell.findFiler != nil {
+		own, _ = e.shell.findFiler(ctx)
+	}
+	if own == nil {
+		return nil
+	}
+	now, _ := own.Sites(ctx, wire.SiteOrder{Do: wire.SiteStatus})
+	return slices.DeleteFunc(now.Buckets, func(l wire.BucketLink) bool { return l.Role == "mirror" })
 }
 
 type siteVerify struct {

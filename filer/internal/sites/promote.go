@@ -97,7 +97,7 @@ func withdraw(ctx context.Context, waiting []*bucket) error {
 		return nil
 	}
 	return fmt.Errorf("the home has not handed over %s. It is down, cut off or far behind: site.status shows that at both sites. "+
-		"If the home is gone, use -force", short(strings.Join(late, ", "), maxProblemBytes))
+		"If the home is gone, use -force. If it has deleted the bucket, run site.unlink for that bucket here, and repeat the command", short(strings.Join(late, ", "), maxProblemBytes))
 }
 
 // demote makes a bucket a mirror that follows nobody. The other site then offers its state, and all that differs is set aside as unsent.

@@ -122,6 +122,8 @@ func (s *frozenStore) checkUpgrade(c *machines, raises bool) {
 		c.awaitShell(c.all[0], "store.upgrade -yes", "has format 2")
 	} else if printed, code := c.shell(c.all[0], "store.upgrade -yes"); code == 0 || !strings.Contains(printed, "gets no new fields") {
 		s.Errorf("exit code %d: %s", code, printed)
+	} else if printed, code := c.shell(c.all[0], "site.key -all b"); code == 0 || !strings.Contains(printed, "can't have homes and mirrors: this kind of metadata store") {
+		s.Errorf("exit code %d: %s", code, printed)
 	}
 	if got := readsBack(); got != raises {
 		s.Errorf("after store.upgrade the hold reads back: %v", got)

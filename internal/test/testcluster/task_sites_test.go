@@ -5,7 +5,9 @@ package testcluster
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -31,6 +33,15 @@ func taskSecondSite(t *testing.T, page string) {
 	a.run("photos: equal as of", shows, "cp "+b.dir+"/b.key .", a.blocks[1], "eventually shows site.status following", a.blocks[2],
 		"shows 'site.verify -deep' equal", "shows 'site.add -endpoint=http://192.0.2.1 -credentials=b.key c' -plainHTTP")
 	b.run("", firstKey, "signed 200 "+atB+"/film", "signed 403 -X PUT -d x "+atB+"/new", "signed 403 -X DELETE "+atB)
+	b.run("", firstKey, `echo "$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY" > login`)
+	login, err := os.ReadFile(filepath.Join(b.dir, "login"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	key := strings.Fields(string(login))
+	if panel := waitShown(t, serverB, "/ui/settings?bucket=photos&show=site", ">following<", logInAt(t, serverB, key[0], key[1]).cookie); !strings.Contains(panel, ">mirror<") {
+		t.Errorf("the console does not say that the bucket is a mirror:\n%s", panel)
+	}
 
 	serverB.Kill()
 	a.run("", firstKey, "signed 200 -X PUT -d lonely "+atA+"/lonely")
@@ -50,6 +61,11 @@ func taskSecondSite(t *testing.T, page string) {
 	a.run("", shows, "shows "+add+b.dir+"/limited.key b' 'action Admin'", "weed shell -c "+add+filepath.Dir(serverB.Dir)+"/s3.first-key b'",
 		"weed shell -c 'site.mirror -to=b -all; s3.bucket.create future'")
 	b.run("", firstKey, "eventually signed 200 http://"+addrB+"/future/", "eventually signed 200 http://"+addrB+"/unsent/lonely")
+
+	// A deleted bucket or encryption key stays at the mirror.
+	a.run("does not follow to mirrors", "weed shell -c 's3.kms.create payroll; s3.kms.delete payroll'")
+	a.run("Its mirror at b stays", "weed shell -c 's3.bucket.delete future'")
+	b.run("", firstKey, "signed 200 http://"+addrB+"/future/", "weed shell -c 'site.unlink -yes future; s3.bucket.delete future'")
 
 	// Users follow. They only read mirrors, never replace a local user, and go when they are deleted.
 	s3B := "http://" + addrB
