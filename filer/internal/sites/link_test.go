@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -166,6 +167,43 @@ func TestVerifyFindsAndFixesDamage(t *testing.T) {
 	}
 	a.work()
 	wantEqual(t, a, b)
+}
+
+func TestSitesAreComparedDaily(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	now, s := time.Now(), a.senders[0]
+	a.Now = func() time.Time { return now }
+	b.Now = a.Now
+	r := &runner{home: s.home, daily: new(sync.Mutex)}
+	after := func(d time.Duration, compares bool, named string) {
+		t.Helper()
+		now = now.Add(d)
+		r.verifyIfDue(ctx, s.session)
+		link := a.link()
+		if compared := link.Proof != nil && link.Proof.At.Equal(now); compared != compares {
+			t.Fatalf("after %v more: compared is %v in %+v", d, compared, link)
+		}
+		if compares && (strings.Join(link.Proof.Named, " ") != named || link.LagKeys != 0) { // it fixes nothing
+			t.Fatalf("after %v more: %+v with %+v", d, link, link.Proof)
+		}
+	}
+	after(23*time.Hour, false, "")
+	after(2*time.Hour, true, "")
+	lose := store.Edit{Set: store.Objects, Name: store.Name{Key: "old"}, Was: store.Any, Do: store.Remove}
+	must(must(b.Store.Buckets()).Change(ctx, photos, store.Change{Edits: []store.Edit{lose}}))
+	after(23*time.Hour, false, "")
+	after(2*time.Hour, true, "old")
+	after(30*time.Minute, false, "")
+	after(time.Hour, true, "old") // a difference is looked at hourly
+
+	calls := 0
+	a.network = func(*call, func(func()) *answer) (*answer, error) { calls++; return nil, errors.New("cut off") }
+	for range 90 {
+		after(time.Minute, false, "")
+	}
+	if calls != 1 {
+		t.Errorf("a comparison that fails was tried and logged %d times, not hourly", calls)
+	}
 }
 
 func TestVerifyFindsAnObjectThatTheMirrorCannotDecrypt(t *testing.T) {

@@ -33,6 +33,7 @@ type runner struct {
 	outage  *outage.Outage
 	told    string // the problem and the failing keys of the last report
 	toldAt  time.Time
+	triedAt time.Time             // of the last daily comparison. One that fails leaves no proof
 	trouble atomic.Pointer[error] // of a lane
 }
 
@@ -175,6 +176,9 @@ func (r *runner) deliverOn(ctx context.Context, s *session, lane int, batch []ob
 }
 
 func (r *runner) verifyIfDue(ctx context.Context, s *session) {
+	if r.Now().Sub(r.triedAt) < time.Hour {
+		return
+	}
 	n, err := r.notes(ctx, s.site.Term)
 	p, _ := get[progress](n, noteProgress)
 	last, _ := get[wire.SiteProof](n, noteProof)
@@ -186,6 +190,7 @@ func (r *runner) verifyIfDue(ctx context.Context, s *session) {
 		return
 	}
 	defer r.daily.Unlock()
+	r.triedAt = r.Now()
 	if proof := r.verify(ctx, r.peer, false, false); !proof.IsEqual() && ctx.Err() == nil {
 		r.Log.Error("the daily comparison has not shown that a mirror is equal: run site.verify", "bucket", r.name, "keys", proof.Differing, "error", proof.Failure)
 	}
