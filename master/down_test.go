@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/master/internal/node"
 	"weed/master/state"
 )
 
@@ -54,6 +55,21 @@ func (f *fixture) wantDown(v *volumeServer, volumes int, since time.Time, earlie
 func (f *fixture) onRecord(v *volumeServer) bool {
 	_, known := f.m.node.Machine.Server(state.ServerID(v.url))
 	return known
+}
+
+// A server may return between the decision to remove its record and the removal. Without a record it could never get a copy.
+func TestServerThatReturnsAsItIsForgotten(t *testing.T) {
+	f := start(t, nil)
+	v := f.joined("dc1", "r1", 7)
+	if _, err := node.Propose(t.Context(), f.m.node.Store, state.RemoveServer(state.ServerID(v.url))); err != nil {
+		t.Fatal(err)
+	}
+	if !v.beat(false).Resend {
+		t.Fatal("the server is not asked for the full report that gives it a record")
+	}
+	if v.beat(true); !f.onRecord(v) || v.beat(false).Resend {
+		t.Error("the full report has not settled it")
+	}
 }
 
 // A server that is down is listed until its copies are made elsewhere, though the primary leaves it out of the volume at once.

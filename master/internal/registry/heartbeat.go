@@ -111,7 +111,10 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	for _, key := range out.Crowded {
 		rg.to.Allocate.GrowAhead(key)
 	}
-	if s, ok := rg.term.Machine.Server(state.ServerID(hb.URL)); ok && rg.to.Recovery.KnowsOthers() {
+	switch s, ok := rg.term.Machine.Server(state.ServerID(hb.URL)); {
+	case !ok: // ForgetServers may remove the record just after the server has returned. Only a full report gives it a new one
+		out.Resend = out.Resend || !hb.Full && !hb.Leaving
+	case rg.to.Recovery.KnowsOthers():
 		rg.to.Recovery.NoteServer(s)
 		// The record "awaited" may have been proposed just before the server's full report, and committed after it. Only another full report
 		// ends that wait.
