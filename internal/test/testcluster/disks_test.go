@@ -207,7 +207,16 @@ func TestDisksNeverBeginAgain(t *testing.T) {
 		t.Fatal(tool.Log())
 	}
 	m.Restart()
-	testcluster.WaitFor(t, "a small object is served", func() error { return s3Do(m.s3, http.MethodGet, "/first/small", "").Want(http.StatusOK) })
+	// Two disks are lost, so any blob may be. Even a small object has a blob if it was written before all copies of the metadata were known.
+	for key, content := range someObjects {
+		testcluster.WaitFor(t, key+" is known", func() error {
+			a := s3Do(m.s3, http.MethodHead, "/first"+key, "")
+			if got := a.Header.Get("Content-Length"); a.Status == http.StatusOK && got != fmt.Sprint(len(content)) {
+				t.Fatalf("%s has %s bytes", key, got)
+			}
+			return a.Want(http.StatusOK)
+		})
+	}
 	c.putObjects(m.s3, "/second")
 	testcluster.WaitFor(t, "the metadata has three copies again", func() error {
 		if votes := strings.Count(m.get("/metrics"), "weed_metadata_member_votes{"); votes != 3 {

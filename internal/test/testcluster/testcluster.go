@@ -23,6 +23,7 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -32,6 +33,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/task/pause"
 	"weed/internal/test/freeport"
 	"weed/internal/test/testproc"
 )
@@ -39,8 +41,11 @@ import (
 // Patience is how long a test waits for something that should be there at once, on a busy machine.
 const Patience = 60 * time.Second
 
-// pollEvery is how often WaitFor looks.
-const pollEvery = 10 * time.Millisecond
+// WaitFor rests as long as its last look took, within these bounds. Looks without a rest would take the CPU from the servers that it waits for.
+const (
+	shortestRest = 10 * time.Millisecond
+	longestRest  = 250 * time.Millisecond
+)
 
 var binary struct {
 	dir  string // set by Main
@@ -103,10 +108,9 @@ func Binary(t testing.TB) string {
 // WaitFor polls until condition returns nil, and fails the test with its last error after Patience.
 func WaitFor(t testing.TB, what string, condition func() error) {
 	t.Helper()
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
 	deadline := time.Now().Add(Patience)
 	for {
+		began := time.Now()
 		err := condition()
 		if err == nil {
 			return
@@ -114,7 +118,7 @@ func WaitFor(t testing.TB, what string, condition func() error) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%s: not after %v: %v", what, Patience, err)
 		}
-		<-ticker.C
+		pause.For(context.Background(), min(max(time.Since(began), shortestRest), longestRest))
 	}
 }
 
