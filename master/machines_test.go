@@ -69,6 +69,26 @@ func TestOneMachineGrowsIntoThree(t *testing.T) {
 	f.awaitsSurvival(all, 18, []int{0, 6, 2}, []int{0, 6, 2})
 }
 
+// The next machine of a restart one by one must not be stopped while it has all copies of a volume.
+func TestNotSyncedUntilCopiesAreSpread(t *testing.T) {
+	f := start(t, nil)
+	all := f.machine("a", 2, 0)
+	f.get("/vol/grow?replication=001&count=1").want(t, 200, "")
+	f.get("/vol/grow?replication=000&count=1").want(t, 200, "")
+	synced := func() bool { return f.get("/cluster/synced").status == 200 }
+	f.until("a lone machine to be synced", synced, all...)
+
+	b := f.volumeServer("dc1", "r1", 40)
+	b.hb.Machine, b.hb.Identity = "b", b.url
+	goOn := b.standStill()
+	b.beat(true)
+	f.get("/cluster/synced").want(t, 503, "volume 1 has all its copies on the machine of")
+	goOn()
+	if f.until("the copies to be spread", synced, append(all, b)...); !strings.Contains(f.machinesOf(1), "b") {
+		t.Errorf("volume 1 is on %s", f.machinesOf(1))
+	}
+}
+
 // The leader is lost when the new copy is a member, and the old copy still is.
 func TestSpreadIsResumed(t *testing.T) {
 	f := start(t, nil)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,16 +117,44 @@ func checkStores(ctx context.Context, c *client.Client, leader string) error {
 // checkCopies uses /vol/status, because a leader of an earlier release has that route, too.
 func (api *Server) checkCopies(ctx context.Context, ownOnly bool) error {
 	leader, _ := api.node.Store.Leader()
+	var cluster wire.Overview
+	if !ownOnly && api.node.Machine.View().NamesMachines() {
+		if err := api.node.Client.GetJSON(ctx, leader, wire.PathOverview, &cluster); err != nil {
+			return fmt.Errorf("the leader does not list the machines: %w", err)
+		}
+	}
+	machines := machinesWithNeighbors(cluster.Servers)
 	for from := uint32(0); ; {
 		var page struct{ Volumes copiesPage }
 		if err := api.node.Client.GetJSON(ctx, leader, fmt.Sprintf("/vol/status?from=%d&limit=%d", from, maxPage/5), &page); err != nil {
 			return fmt.Errorf("the leader does not list the volumes: %w", err)
 		}
-		if err := page.Volumes.check(api.cfg.VolumeServer, ownOnly); err != nil || page.Volumes.Next == 0 {
+		if err := cmp.Or(page.Volumes.check(api.cfg.VolumeServer, ownOnly), page.Volumes.checkSpread(machines)); err != nil || page.Volumes.Next == 0 {
 			return err
 		}
 		from = page.Volumes.Next
 	}
+}
+
+// machinesWithNeighbors returns the machine of each volume server whose rack has another machine that takes copies.
+func machinesWithNeighbors(servers []wire.ServerOverview) map[string]string {
+	type rack struct{ dataCenter, name string }
+	takers, machines := map[rack]map[string]bool{}, map[string]string{}
+	for i := range servers {
+		if s := &servers[i]; s.Role == wire.RoleVolume && s.DownSince == 0 && !s.Draining {
+			r := rack{s.DataCenter, s.Rack}
+			if takers[r] == nil {
+				takers[r] = map[string]bool{}
+			}
+			takers[r][cmp.Or(s.Machine, s.Address)] = true
+		}
+	}
+	for i := range servers {
+		if s := &servers[i]; s.Machine != "" && len(takers[rack{s.DataCenter, s.Rack}]) > 1 {
+			machines[s.Address] = s.Machine
+		}
+	}
+	return machines
 }
 
 // copiesPage is a page of /vol/status.
@@ -176,4 +205,22 @@ func (p *copiesPage) check(own string, ownOnly bool) error {
 	}
 	slices.Sort(lacking)
 	return fmt.Errorf("volumes lack a copy that is in sync, such as %v: volume.list in the shell says why", lacking[:min(len(lacking), 5)])
+}
+
+// checkSpread returns an error if one machine has all copies of a volume, as after the growth from one machine, or after the loss of a disk.
+func (p *copiesPage) checkSpread(machines map[string]string) error {
+	for _, racks := range p.DataCenters {
+		for _, servers := range racks {
+			for server, copies := range servers {
+				machine := machines[server]
+				for _, c := range copies {
+					if machine != "" && c.Copies > 1 && c.State != "deleting" && len(c.Members) > 1 &&
+						!slices.ContainsFunc(c.Members, func(member string) bool { return machines[member] != machine }) {
+						return fmt.Errorf("volume %d has all its copies on the machine of %s: the masters move one to another machine that has space", c.ID, c.Members[0])
+					}
+				}
+			}
+		}
+	}
+	return nil
 }
