@@ -5,10 +5,12 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/vacuum"
 )
@@ -78,6 +80,30 @@ func garbageVolume(id uint32, deleted uint64, change func(*wire.VolumeInfo)) wir
 	})
 }
 
+// copied waits until a volume has its copies, and the job that has added them is closed. The record lists the new member a moment before
+// that, and a vacuum rightly skips a volume with an open job.
+func (f *fixture) copied(id uint32, servers ...*volumeServer) {
+	f.Helper()
+	f.complete(id, servers...)
+	f.until("the end of the replication job", func() bool { return !f.m.leadership.Latest().Repair.IsCopying(blob.VolumeID(id)) }, servers...)
+}
+
+func TestVacuumNamesVolumesWithoutAPrimary(t *testing.T) {
+	f := start(t, func(c *Config) { c.GarbageThreshold = 1 })
+	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc1", "r1", 7)
+	done := vacuumable(a, nil)
+	a.set(garbageVolume(1, 900, nil))
+	b.set(garbageVolume(2, 900, nil))
+	f.copied(1, a)
+	f.copied(2, b)
+	b.leave()
+	if skipped := f.vacuum("?garbageThreshold=0.4"); len(skipped) != 1 || !strings.Contains(skipped[2].Reason, "its primary does not respond") || done.Load() != 1 {
+		t.Errorf("%d volumes were vacuumed, and these were skipped: %+v", done.Load(), skipped)
+	}
+	f.get("/vol/vacuum?volumeId=2").want(t, 409, "volume 2 is not vacuumed: its primary does not respond")
+	f.get("/vol/vacuum?volumeId=1").want(t, 200, `"Skipped":[]`)
+}
+
 func TestVacuum(t *testing.T) {
 	f := start(t, func(c *Config) { c.Pulse, c.GarbageThreshold = 200*time.Millisecond, 1 })
 	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc2", "r1", 7)
@@ -88,13 +114,15 @@ func TestVacuum(t *testing.T) {
 	a.set(garbageVolume(3, 900, twice))
 	b.set(garbageVolume(3, 900, twice))
 	b.set(garbageVolume(4, 500, nil))
-	f.complete(3, a, b)
+	f.copied(3, a, b)
 	for _, malformed := range []string{"garbageThreshold=x", "garbageThreshold=1.1", "garbageThreshold=NaN", "garbageThreshold=-1",
 		"volumeId=x"} {
 		f.get("/vol/vacuum?"+malformed).want(t, 406, `"error"`)
 	}
 	f.get("/vol/vacuum?volumeId=99").want(t, 404, `volume 99 not found`)
-	f.get("/vol/vacuum?garbageThreshold=0.4").want(t, 200, `"Topology"`)
+	if skipped := f.vacuum("?garbageThreshold=0.4"); len(skipped) != 1 || !strings.Contains(skipped[2].Reason, "less than the threshold") {
+		t.Errorf("skipped: %+v", skipped)
+	}
 	if doneA.Load() != 2 || doneB.Load() != 2 || a.copies()[1].CompactRevision != 1 || a.copies()[3].CompactRevision != 1 ||
 		b.copies()[3].CompactFloor != a.copies()[3].CompactFloor {
 		t.Errorf("%d and %d volumes were vacuumed: %+v", doneA.Load(), doneB.Load(), a.copies())
@@ -120,7 +148,7 @@ func TestVacuumOfCopiesThatLag(t *testing.T) {
 	for id := range uint32(2) {
 		a.set(garbageVolume(id+1, 0, twice))
 		b.set(garbageVolume(id+1, 0, twice))
-		f.complete(id+1, a, b)
+		f.copied(id+1, a, b)
 	}
 	change := func(v *volumeServer, id uint32, how func(*wire.VolumeInfo)) {
 		v.locked(func() {

@@ -17,7 +17,7 @@ import (
 	"weed/topology"
 )
 
-// Now vacuums the volume id, or all volumes if id is 0. It returns the volumes with garbage that it has skipped.
+// Now vacuums the volume id, or all volumes if id is 0. It returns the skipped volumes that have garbage, or may have some.
 // If a single volume fails, it returns the error.
 func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume, error) {
 	vc.term.AwaitServers()
@@ -29,7 +29,10 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 	vc.askForReports(servers)
 	var refused error // set only if id is not 0
 	var mu sync.Mutex // guards skipped
-	skipped := []SkippedVolume{}
+	skipped := vc.unreported(id)
+	if id != 0 && len(skipped) > 0 {
+		return nil, fmt.Errorf("%w: volume %d is not vacuumed: %w", node.ErrRefused, id, errUnreported)
+	}
 	vc.vacuum(threshold, vc.garbage(volumes), func(at garbage, err error) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -49,6 +52,23 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 	return skipped, nil
 }
 
+// errUnreported is why a volume is skipped whose garbage is unknown.
+var errUnreported = fmt.Errorf("%w, or has lost its copy: vacuum the volume again when volume.list shows all its copies", node.ErrNoPrimary)
+
+// unreported returns the volumes whose primaries do not report them: the volume id, or any volume if id is 0. A walk of the reports misses them.
+func (vc *Controller) unreported(id blob.VolumeID) []SkippedVolume {
+	skipped, view := []SkippedVolume{}, vc.term.Machine.View()
+	for v := range view.VolumesFrom(id) {
+		if id != 0 && v.ID != id {
+			break
+		}
+		if p := vc.term.Tree.Presence(v.ID, string(v.Primary)); node.Served(v) && (!p.Heard || !p.Holds) {
+			skipped = append(skipped, SkippedVolume{VolumeID: v.ID, Reason: errUnreported.Error()})
+		}
+	}
+	return skipped
+}
+
 // Compact compacts all copies of a volume, however little garbage they have. If some copies have missed a compaction, they only follow
 // the others.
 func (vc *Controller) Compact(v *state.Volume) error {
@@ -63,7 +83,7 @@ func (vc *Controller) Compact(v *state.Volume) error {
 	return vc.vacuumIfSpace(at)
 }
 
-// SkippedVolume is a volume with garbage that a vacuum has skipped.
+// SkippedVolume is a volume that a vacuum has skipped.
 type SkippedVolume struct {
 	VolumeID blob.VolumeID
 	Reason   string

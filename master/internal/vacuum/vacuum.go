@@ -88,7 +88,7 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 		case !at.complete, at.short && (at.coded || !at.starved && !urgent[at.id]): // a full disk is worse than a long catch-up
 			passed(at, errAway)
 		case vc.copier.IsCopying(at.id):
-			passed(at, fmt.Errorf("volume %d %w", at.id, node.ErrBusy))
+			passed(at, fmt.Errorf("volume %d %w: vacuum it again when the copy is complete", at.id, node.ErrBusy))
 		default:
 			*here = append(*here, at)
 		}
