@@ -57,8 +57,11 @@ func parseFile(path, text string) (file, error) {
 	if err != nil {
 		return nil, syntaxError(path, text, err)
 	}
-	r := tableReader{path: path, meta: &meta}
-	if err := r.read("", top); err != nil {
+	r := tableReader{path: path, meta: &meta, lines: map[string]int{}}
+	if err := r.read(nil, top); err != nil {
+		return nil, err
+	}
+	if err := r.checkNoneDropped(); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(r.file, func(a, b fileEntry) int { return cmp.Or(a.line-b.line, strings.Compare(a.key, b.key)) })
@@ -72,6 +75,8 @@ func parseFile(path, text string) (file, error) {
 	return r.file, nil
 }
 
+const quoteAdvice = `If one key begins with another, quote it ("ip.bind" = ...), and give it no section of its own. In [s3] and [filer], write enabled = true`
+
 var confidential = regexp.MustCompile(`(?i)password|secret`)
 
 func syntaxError(path, text string, err error) error {
@@ -83,7 +88,7 @@ func syntaxError(path, text string, err error) error {
 	message := syntax.Message
 	switch {
 	case strings.Contains(message, "already"):
-		message += ` If one key begins with another, quote it ("ip.bind" = ...). In [s3] and [filer], write enabled = true`
+		message += " " + quoteAdvice
 	case confidential.MatchString(lines[max(0, min(syntax.Position.Line, len(lines))-1)]): // the parser may quote the value
 		message = `write key = "value"`
 	case strings.Contains(message, "expected value"), strings.Contains(strings.ToLower(message), "invalid"), strings.Contains(message, "top-level item"):
@@ -97,29 +102,48 @@ type tableReader struct {
 	path string
 	meta *toml.MetaData
 	file file
+	// lines has the line of each value and each table that was read, by its key in TOML's form.
+	lines map[string]int
 }
 
-func (r *tableReader) read(prefix string, table map[string]toml.Primitive) error {
+func (r *tableReader) read(parent toml.Key, table map[string]toml.Primitive) error {
 	for name, primitive := range table {
 		var p probe
 		var at toml.ParseError
 		errors.As(r.meta.PrimitiveDecode(primitive, &p), &at)
+		key := append(slices.Clone(parent), name)
+		r.lines[key.String()] = at.Position.Line
 		if _, isTable := p.value.(map[string]any); isTable {
 			var inner map[string]toml.Primitive
 			if err := r.meta.PrimitiveDecode(primitive, &inner); err != nil {
 				return err
 			}
-			if err := r.read(prefix+name+".", inner); err != nil {
+			if err := r.read(key, inner); err != nil {
 				return err
 			}
 			continue
 		}
-		e := fileEntry{entry{key: prefix + name, source: fmt.Sprintf("%s:%d", r.path, at.Position.Line)}, at.Position.Line}
+		e := fileEntry{entry{key: strings.Join(key, "."), source: fmt.Sprintf("%s:%d", r.path, at.Position.Line)}, at.Position.Line}
 		var ok bool
 		if e.value, ok = asFlag(p.value); !ok {
 			return fmt.Errorf("%s: %.64q needs a string, a number, true, false, or a list", e.source, e.key)
 		}
 		r.file = append(r.file, e)
+	}
+	return nil
+}
+
+// checkNoneDropped refuses a key that is both a value and a table, as in "ip.bind = ..." followed by "ip = ...". That is invalid TOML, but
+// the library keeps one of the two without an error. It still lists all keys that it has parsed.
+func (r *tableReader) checkNoneDropped() error {
+	for _, long := range r.meta.Keys() {
+		for n := 1; n < len(long); n++ {
+			short := long[:n]
+			_, wasRead := r.lines[long[:n+1].String()]
+			if kind := r.meta.Type(short...); kind != "" && kind != "Hash" || !wasRead {
+				return fmt.Errorf("%s:%d: invalid TOML: %.64s is set, and also begins the key %.64s. %s", r.path, r.lines[short.String()], short, long, quoteAdvice)
+			}
+		}
 	}
 	return nil
 }
