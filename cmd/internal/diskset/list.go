@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
 )
 
 // MaxDisks bounds the disks of a machine. Each has a process and a port.
@@ -18,6 +19,9 @@ var (
 	rangePattern = regexp.MustCompile(`\{(\d{1,9}|[a-z])\.\.\.(\d{1,9}|[a-z])\}`)
 	// nearRange also matches what a shell would have expanded, such as {1..4}.
 	nearRange = regexp.MustCompile(`\{[^{}]*\.\.[^{}]*\}`)
+	// bracePair is removed before looking for a lone brace.
+	bracePair = regexp.MustCompile(`\{[^{}]*\}`)
+	variable  = regexp.MustCompile(`\$[{(A-Za-z_]`)
 )
 
 // HasRange reports whether a path has something like {1...4}.
@@ -51,6 +55,9 @@ func appendPath(paths []string, item string) ([]string, error) {
 	if HasRange(item) {
 		return nil, fmt.Errorf("%q has a malformed range: write it with three dots, as in /mnt/d{1...4}", item)
 	}
+	if advice := unexpanded(item); advice != "" && !holdsStore(item) {
+		return nil, fmt.Errorf("%q %s", item, advice)
+	}
 	path, err := filepath.Abs(item)
 	if err != nil {
 		return nil, err
@@ -66,6 +73,29 @@ func appendPath(paths []string, item string) ([]string, error) {
 		}
 	}
 	return append(paths, path), nil
+}
+
+// unexpanded says what a shell would have expanded in a name, and what to write instead. It returns "" for a plain name.
+// No shell expands a value after "-disks=" or in a file, so the server would create a directory with that very name.
+func unexpanded(item string) string {
+	switch {
+	case strings.HasPrefix(item, "~"):
+		return "begins with ~, which only a shell expands: write the whole path"
+	case variable.MatchString(item):
+		return "has a variable, which only a shell expands: write the whole path"
+	case strings.ContainsAny(bracePair.ReplaceAllString(item, ""), "{}"):
+		return "is a piece of a list in braces, which only a shell expands: write a range, as in /mnt/d{1...3}, or list the whole paths with commas"
+	case strings.ContainsAny(item, "*?["):
+		return "has a wildcard, which only a shell expands: write a range, as in /mnt/d{1...3}, or list the whole paths with commas"
+	}
+	return ""
+}
+
+// holdsStore reports whether an earlier release has accepted a directory. A directory that can't be read may be a failed disk of a store,
+// and the server has to start without it.
+func holdsStore(dir string) bool {
+	f := roster.Survey(vfs.OS, []string{dir}, patience)[0]
+	return f.Err != nil || f.Used || f.State
 }
 
 // valuesOf returns the numbers or letters of a range. Its error continues a sentence about the range.

@@ -19,6 +19,12 @@ func TestExpand(t *testing.T) {
 		"/sd{b...c}{1...2}":     "/sdb1 /sdb2 /sdc1 /sdc2",
 		"/{plain}":              "/{plain}",
 		"/d{1..4}":              "three dots",
+		"x{1,2,3}":              "a piece of a list in braces",
+		"/d{1...2}/{a,b}":       "a piece of a list in braces",
+		"~/x1,~/x2":             "begins with ~",
+		"$HOME/x{1...3}":        "has a variable",
+		"/mnt/d*":               "has a wildcard",
+		"/a~b,/c$":              "/a~b /c$",
 		"/d{4...1}":             "is empty",
 		"/d{a...4}":             "two numbers or two letters",
 		"/d{1...999999999}":     "more than 128",
@@ -30,6 +36,27 @@ func TestExpand(t *testing.T) {
 		if strings.HasPrefix(want, "/") && strings.Join(paths, " ") != want || !strings.HasPrefix(want, "/") && !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %q, %v, want %s", list, paths, err, want)
 		}
+	}
+}
+
+func TestOddNameIsTakenOnlyWithAStore(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"x{1", "~/x1"} {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Expand([]string{dir}); err == nil {
+			t.Errorf("the empty directory %s is accepted", dir)
+		}
+		if err := os.WriteFile(filepath.Join(dir, ".weed.id"), []byte("{}"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Expand([]string{dir}); err != nil {
+			t.Errorf("the store in %s is refused: %v", dir, err)
+		}
+	}
+	if _, err := Expand([]string{"x{1", "2", "3}"}); !strings.Contains(fmt.Sprint(err), `"3}"`) {
+		t.Errorf("beside a store: %v", err)
 	}
 }
 
