@@ -3,6 +3,7 @@ package volume
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,6 +53,9 @@ func TestSupersededMastersAreRefused(t *testing.T) {
 	order(n, clusterid.ID{}, 3).want(409)
 	n.do("POST", wire.PathVolumeCreate+"?cluster=nonsense", `{"id":3,"replication":"000"}`).want(400)
 	order(n, recovered, 3).want(200)
+	if _, err := n.node.Client.GiveUpLost(t.Context(), n.addr, 3); err == nil || !strings.Contains(err.Error(), "not erasure-coded") {
+		t.Errorf("erasure.giveup does not reach the volume of a recovered cluster: %v", err)
+	}
 	tell(recovered, 1000)
 	master.await(t, at+1, func(b wire.Heartbeat) bool { return !b.Full })
 }

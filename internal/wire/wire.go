@@ -3,7 +3,10 @@
 // means what its absence meant before.
 package wire
 
-import "maps"
+import (
+	"maps"
+	"net/url"
+)
 
 // Internal paths between servers. They are not for clients.
 const (
@@ -55,6 +58,12 @@ const (
 	// GET with Upgrade: weed-replication/1, and the sender's address in From.
 	PathReplicate = "/internal/replicate"
 )
+
+// CommandPath returns the path of a command for the volume server with this name, from a member of this cluster. After a recovery,
+// volume servers refuse every command that lacks the cluster's id.
+func CommandPath(path, server, cluster string) string {
+	return path + "?" + ServerParam + "=" + url.QueryEscape(server) + "&" + ClusterParam + "=" + cluster
+}
 
 // Header fields that servers set in requests to each other. Servers of a cluster with a secret refuse them from clients.
 const (
@@ -315,6 +324,8 @@ func (p *Places) After(told *Places) *Places {
 type ServerIdentity struct {
 	Name     string `json:"name"`
 	Identity string `json:"identity"` // of its directories
+	// Cluster is Heartbeat.Cluster. Releases up to 0.4.0 don't send it.
+	Cluster string `json:"cluster,omitempty"`
 	// Incarnation is that of its heartbeats.
 	Incarnation uint64 `json:"incarnation"`
 	// SetsPlacement says that the server knows PathVolumePlacement.

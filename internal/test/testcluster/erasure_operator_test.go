@@ -201,3 +201,17 @@ func TestErasureByAnOperator(t *testing.T) {
 		return nil
 	})
 }
+
+// After a recovery, volume servers refuse commands without the cluster's id. That includes the commands of a primary that seeds a copy.
+func TestErasureAfterARecovery(t *testing.T) {
+	t.Parallel()
+	o := newErasureOperator(t, 3)
+	master := o.c.Masters[0]
+	master.Kill()
+	recoverMaster(t, master)
+	master.Restart()
+	testcluster.WaitFor(t, "the policy is accepted", func() error {
+		return testcluster.Do(http.MethodPost, master.URL(fmt.Sprintf("/vol/erasure/set?volumeId=%d&policy=auto", o.id)), "").Want(http.StatusOK)
+	})
+	o.await(client.ErasureCoded, "2+1", 2)
+}

@@ -30,6 +30,8 @@ type Node struct {
 	Troubles *outage.Set
 	// Changed asks for a heartbeat at once. The owner sets it before anything runs.
 	Changed func()
+	// Cluster returns the id of the server's cluster, "" while the server knows none. The owner sets it, too.
+	Cluster func() string
 	// Disks describes the directories. AnyDiskOut reports whether one is out of service. The owner sets them, too.
 	Disks      func() []wire.Disk
 	AnyDiskOut func() bool
@@ -69,6 +71,11 @@ func (n *Node) AddressOf(server replication.Server) string {
 		return address
 	}
 	return string(server)
+}
+
+// Tell posts a command to another volume server, which it identifies by name.
+func (n *Node) Tell(ctx context.Context, server, path string, order, answer any) error {
+	return n.Client.PostJSON(ctx, n.AddressOf(replication.Server(server)), wire.CommandPath(path, server, n.Cluster()), order, answer)
 }
 
 // VolumeInfo puts a volume's status in the form that masters and clients read.

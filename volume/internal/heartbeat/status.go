@@ -81,8 +81,12 @@ func (h *Reporter) Judged() <-chan struct{} { return h.judgement }
 
 // Identity returns the name, the id and the incarnation of this server.
 func (h *Reporter) Identity() wire.ServerIdentity {
-	return wire.ServerIdentity{Name: h.node.Self.Name, Identity: h.node.Self.ID, Incarnation: h.incarnation, SetsPlacement: true, KnowsDisks: true}
+	return wire.ServerIdentity{Name: h.node.Self.Name, Identity: h.node.Self.ID, Cluster: h.Cluster(), Incarnation: h.incarnation, SetsPlacement: true,
+		KnowsDisks: true}
 }
+
+// Cluster returns the id of the cluster that this server belongs to, "" while it knows none.
+func (h *Reporter) Cluster() string { return h.cluster.cluster().String() }
 
 // CheckCommand refuses a command from masters of another cluster. The error is ErrOtherMasters.
 func (h *Reporter) CheckCommand(cluster string) error { return h.cluster.checkOrder(cluster) }

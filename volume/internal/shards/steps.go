@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 
 	"weed/internal/erasure"
 	"weed/internal/wire"
 	"weed/replica"
-	"weed/replication"
 	"weed/storage"
 	"weed/volume/internal/core"
 )
@@ -139,8 +137,7 @@ func (w *Worker) check(ctx context.Context, r *erasure.Reader, pace storage.Pace
 func (w *Worker) tell(ctx context.Context, server string, order wire.ErasureOrder) (status wire.ErasureStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*answerWithin)
 	defer cancel()
-	path := wire.PathErasure + "?" + wire.ServerParam + "=" + url.QueryEscape(server)
-	if err = w.node.Client.PostJSON(ctx, w.node.AddressOf(replication.Server(server)), path, order, &status); err == nil && status.Error != "" {
+	if err = w.node.Tell(ctx, server, wire.PathErasure, order, &status); err == nil && status.Error != "" {
 		err = errors.New(status.Error)
 	}
 	return status, err
