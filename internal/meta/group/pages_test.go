@@ -46,6 +46,13 @@ func TestEveryDamagedPageCountsAsDamage(t *testing.T) {
 		}
 		try("zeros", page, append(append(image[:page:page], make([]byte, pageBytes)...), image[page+pageBytes:]...))
 	}
+	const metaBytes = 80 // of bbolt's header, which the first two pages have
+	for at := range metaBytes {
+		damaged := append([]byte(nil), image...)
+		damaged[at] ^= 0x10
+		damaged[pageBytes+at] ^= 0x10
+		try("a flip in both header pages", at, damaged)
+	}
 	try("zeros", 0, append(make([]byte, 2*pageBytes), image[2*pageBytes:]...))
 	try("the end", pageBytes, image[:pageBytes])
 	try("the end", 4*pageBytes, image[:4*pageBytes])

@@ -76,7 +76,9 @@ func openBolt(path string, opts bbolt.Options) (*file, error) {
 		return nil, fmt.Errorf("open %s: %w", path, ErrInUse)
 	case errors.Is(err, store.ErrDamaged):
 		return nil, err
-	case errors.Is(err, boltErrors.ErrInvalid), errors.Is(err, boltErrors.ErrChecksum), err != nil && strings.HasPrefix(err.Error(), "file size too small"):
+	// Every release writes the same version of bbolt's format, and bbolt compares the version before the checksum. So another version is damage.
+	case errors.Is(err, boltErrors.ErrInvalid), errors.Is(err, boltErrors.ErrChecksum), errors.Is(err, boltErrors.ErrVersionMismatch),
+		err != nil && strings.HasPrefix(err.Error(), "file size too small"):
 		return nil, f.damaged(fmt.Sprintf("its first pages can't be read (%v)", err))
 	case err != nil:
 		return nil, fmt.Errorf("open %s: %w", path, err)
