@@ -77,7 +77,7 @@ func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.S
 	if err := s.checkApart(); err != nil {
 		return err
 	}
-	if s.secret = own; s.Machine == "" {
+	if s.Machine == "" {
 		host, _ := os.Hostname() // only for people
 		host, _, _ = strings.Cut(host, ".")
 		s.Layout = Layout{Machine: strings.TrimPrefix(host[:min(len(host), 40)]+"-"+newName()[:6], "-"), Pending: true}
@@ -90,6 +90,7 @@ func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.S
 			}
 		}
 	}
+	s.keepSecret(own)
 	for _, d := range s.Removed() {
 		s.forget(d.ID)
 	}

@@ -11,7 +11,6 @@
 package diskset
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -51,6 +50,10 @@ type Layout struct {
 	Pending bool `json:"pending,omitempty"`
 	// Clustered says that a majority needs other machines.
 	Clustered bool `json:"clustered,omitempty"`
+	// Secrets are the ids of the lines of SecretName, in their order. A disk whose file differs from its own list was edited by the operator.
+	Secrets []string `json:"secrets,omitempty"`
+	// RemovedSecrets are the ids of the lines that the operator has removed. A disk that was away must not bring them back.
+	RemovedSecrets []string `json:"removedSecrets,omitempty"`
 }
 
 // Disk is what a machine remembers of one disk.
@@ -84,6 +87,14 @@ func (l *Layout) disk(id string) *Disk {
 		return &l.Disks[i]
 	}
 	return nil
+}
+
+// clone returns a copy that shares no memory with the layout.
+func (l *Layout) clone() *Layout {
+	c := *l
+	c.Disks, c.Seats, c.Left = slices.Clone(l.Disks), slices.Clone(l.Seats), slices.Clone(l.Left)
+	c.Secrets, c.RemovedSecrets = slices.Clone(l.Secrets), slices.Clone(l.RemovedSecrets)
+	return &c
 }
 
 // move gives a seat an empty directory on a disk.
@@ -149,11 +160,16 @@ func readFile(dir string) (*file, error) {
 
 // Check returns an error unless a path leads to the disk with an id.
 func Check(dir, id string) error {
+	_, err := readOwn(dir, id)
+	return err
+}
+
+func readOwn(dir, id string) (*file, error) {
 	f, err := readFile(dir)
 	if err == nil && (f == nil || f.Disk != id) {
-		return fmt.Errorf("%s: %w", dir, errGone)
+		return nil, fmt.Errorf("%s: %w", dir, errGone)
 	}
-	return err
+	return f, err
 }
 
 // A finding is what a look at a directory has found.
@@ -180,23 +196,28 @@ func look(dir string) (f finding) {
 	return f
 }
 
-// write stores the layout and the secret, which may be nil. Unless adopt is set, the path must lead to the disk already.
-func write(dir, id string, content []byte, s *secret.Secret, adopt bool) error {
-	var err error
-	if !adopt {
-		err = Check(dir, id)
-	} else if err = os.MkdirAll(dir, 0o755); err == nil {
-		err = vfs.OS.SyncDir(filepath.Dir(dir))
+// write stores the layout on a disk. Unless adopt is set, the path must lead to the disk already. own is the secret to keep there, or nil.
+func write(dir, id string, l *Layout, own *secret.Secret, adopt bool) error {
+	writeLayout := func() error { return vfs.Replace(vfs.OS, filepath.Join(dir, FileName), 0o644, encode(l, id)) }
+	if adopt { // the layout comes first, because a directory with only a secret looks like the directory of another server
+		err := os.MkdirAll(dir, 0o755)
+		if err == nil {
+			err = vfs.OS.SyncDir(filepath.Dir(dir))
+		}
+		if err == nil {
+			err = writeLayout()
+		}
+		if err != nil {
+			return err
+		}
+		return writeSecret(dir, &Layout{}, l, own)
 	}
-	if err == nil {
-		err = vfs.Replace(vfs.OS, filepath.Join(dir, FileName), 0o644, content)
+	before, err := readOwn(dir, id)
+	if err == nil { // the secret comes first, because a file that differs from the disk's layout counts as the operator's latest edit
+		err = writeSecret(dir, &before.layout, l, own)
 	}
-	if err != nil || s == nil {
+	if err != nil {
 		return err
 	}
-	name, text := filepath.Join(dir, SecretName), []byte(s.Text()+"\n")
-	if old, _ := os.ReadFile(name); bytes.Equal(old, text) {
-		return nil
-	}
-	return vfs.Replace(vfs.OS, name, 0o600, text)
+	return writeLayout()
 }

@@ -73,8 +73,7 @@ func Survey(cfg Config) (*Set, error) {
 	if l == nil {
 		return s, err
 	}
-	s.Layout, s.saved = *l, encode(l, "")
-	s.Disks, s.Seats, s.Left = slices.Clone(l.Disks), slices.Clone(l.Seats), slices.Clone(l.Left)
+	s.Layout, s.saved = *l.clone(), encode(l, "")
 	s.take(s.match(s.found, func(_ int, unmounted *Disk) bool { return s.Pending && unmounted == nil }))
 	return s, nil
 }
@@ -147,20 +146,9 @@ func (p *place) unwatch() {
 	}
 }
 
-// Secret returns the secret of the disk with the latest layout, or nil if no disk has one.
-func (s *Set) Secret() (found *secret.Secret) {
-	var revision uint64
-	for i, p := range s.places {
-		if own := s.found[i].secret; own != nil && p.err == nil && (found == nil || p.revision > revision) {
-			found, revision = own, p.revision
-		}
-	}
-	return found
-}
-
 // Open takes the empty directories as new disks, and begins to watch the disks. own is the secret to keep on each disk, or nil.
 func (s *Set) Open(ctx context.Context, own *secret.Secret) error {
-	s.secret = own
+	s.keepSecret(own)
 	s.take(s.match(s.found, func(i int, unmounted *Disk) bool { return unmounted == nil }))
 	if err := s.checkApart(); err != nil {
 		return err
@@ -217,22 +205,22 @@ func (s *Set) Save(ctx context.Context) []error {
 	writes := map[*place]func() error{}
 	errs := make([]error, len(s.places))
 	for i, p := range s.places {
-		lacksSecret := s.secret != nil && s.found[i].secret == nil
-		if errs[i] = p.err; p.err != nil || p.revision == s.Revision && !lacksSecret {
+		if errs[i] = p.err; p.err != nil || p.revision == s.Revision && s.hasSecret(i) {
 			continue
 		}
 		if p.watch != nil && !p.watch.Status().State.Writable() {
 			errs[i] = errors.New(p.watch.Status().Reason)
 			continue
 		}
-		id, adopt, content, own := p.disk, p.adopt, encode(&s.Layout, p.disk), s.secret
-		due, writes[p] = append(due, p), func() error { return write(p.path, id, content, own, adopt) }
+		id, adopt, layout, own := p.disk, p.adopt, s.clone(), s.secret // a write that hangs outlives this call
+		due, writes[p] = append(due, p), func() error { return write(p.path, id, layout, own, adopt) }
 	}
 	for k, err := range onEach(due, patience, disk.ErrHung, func(p *place) error { return writes[p]() }) {
 		p := due[k]
 		i := slices.Index(s.places, p)
 		if errs[i] = err; err == nil {
-			p.revision, p.adopt, s.found[i].secret = s.Revision, false, s.secret
+			p.revision, p.adopt = s.Revision, false
+			s.found[i].file, s.found[i].secret = &file{Disk: p.disk, layout: *s.clone()}, s.secret
 		} else if p.adopt {
 			p.err = err
 		}

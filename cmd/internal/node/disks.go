@@ -224,7 +224,7 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	if !f.common.secret.isGiven() {
 		// Not by the name of its file, which is read again and again, and whose disk may hang.
 		if own = set.Secret(); own != nil && f.peers.isSet() {
-			err = os.Setenv(secretVariable, own.Text())
+			err = os.Setenv(secretVariable, diskset.SecretText(own))
 		}
 	}
 	p, planErr := f.planDisks(cmd, paths)

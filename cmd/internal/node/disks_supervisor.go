@@ -57,7 +57,7 @@ type job struct {
 func newSupervisor(p *diskPlan, set *diskset.Set, own *secret.Secret, logger *slog.Logger) (s *supervisor, err error) {
 	s = &supervisor{plan: p, set: set, log: logger, volumes: make([]job, len(p.paths)), seats: make([]job, len(set.Seats))}
 	if own != nil {
-		s.secret = own.Text()
+		s.secret = diskset.SecretText(own)
 	}
 	if p.isLone() {
 		s.door = new(door)
