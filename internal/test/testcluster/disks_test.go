@@ -87,6 +87,13 @@ func (m *machine) seats() (all []string) {
 	return all
 }
 
+// volumeServer returns the address of the volume server of a disk, in a list that has no gaps.
+func (m *machine) volumeServer(n int) string {
+	var port int
+	_, _ = fmt.Sscan(portIn(m.volume), &port)
+	return fmt.Sprint("127.0.0.1:", port+n-1)
+}
+
 // awaitMembers waits until exactly the disks with some numbers have a directory of a master and the metadata, and each has one.
 func (c diskMachines) awaitMembers(m *machine, numbers ...int) {
 	c.t.Helper()

@@ -24,6 +24,11 @@ const knowledgeTimeout = time.Second
 
 // MastersLacking returns the masters that do not know a kind of command, or do not respond.
 func (n *Node) MastersLacking(kind int) (lacking []string) {
+	// A record that names a machine proves that all masters know its kind, and so all earlier kinds. A master that is down must not hold
+	// those commands up: with -disks, a master is down whenever its disk is missing.
+	if kind <= state.MachineKind && n.Machine.View().NamesMachines() {
+		return nil
+	}
 	for _, member := range n.Store.Members() {
 		if member.ID != n.Cfg.Address && n.knowledge.of(member.ID, n.AskCommands) < kind {
 			lacking = append(lacking, member.ID)
