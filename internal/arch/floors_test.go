@@ -48,7 +48,7 @@ var floors = []floor{
 	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
 	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
 	// The S3 client of the shell and the console knows the protocol, and nothing of the server.
-	{packages: "internal/ops/gateway", may: []string{"s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/..."}},
+	{packages: "internal/ops/gateway", may: []string{"s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/...", "internal/text/unpack"}},
 	{packages: "internal/ops/follow", may: []string{"internal/cluster/live", "internal/security/trust", "internal/wire"}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/ops/backup/target"},
@@ -58,7 +58,7 @@ var floors = []floor{
 	{packages: "internal/ops/remote", may: []string{"client", "internal/..."}},
 	{packages: "internal/ops/split", may: []string{"client", "replica", "storage", "takeover/view", "internal/..."}, tests: []string{"master", "volume"}},
 	// What MinIO's users and policies mean here. The import and the gateway's answers to mc admin share it.
-	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
+	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "internal/text/unpack", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
 		tests: []string{"client", "internal/..."}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.

@@ -24,6 +24,7 @@ import (
 
 	"weed/internal/security/auth"
 	"weed/internal/security/trust"
+	"weed/internal/text/unpack"
 	"weed/s3/request"
 	"weed/s3/signature"
 )
@@ -35,6 +36,7 @@ const (
 	dialTimeout = 3 * time.Second
 	// maxDocumentBytes bounds a response that is decoded. The longest is a step of a dry run, with 2,000 escaped keys.
 	maxDocumentBytes = 16 << 20
+	maxErrorBytes    = 256 << 10
 )
 
 var errUnreachable = errors.New("the S3 gateway does not respond")
@@ -166,7 +168,7 @@ func (c *Client) send(ctx context.Context, r *Request) (response *http.Response,
 	}
 	defer response.Body.Close()
 	refused := &Error{Status: response.StatusCode, Header: response.Header}
-	_ = xml.NewDecoder(io.LimitReader(response.Body, maxDocumentBytes)).Decode(refused) // without a body the status remains
+	_ = xml.NewDecoder(io.LimitReader(response.Body, maxErrorBytes)).Decode(refused) // without a body the status remains
 	return nil, refused
 }
 
@@ -210,7 +212,11 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
-	return io.ReadAll(io.LimitReader(response.Body, maxDocumentBytes))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxDocumentBytes))
+	if tooLarge := unpack.CheckXML(body); tooLarge != nil {
+		return nil, fmt.Errorf("the response of the gateway: %w", tooLarge)
+	}
+	return body, err
 }
 
 // GetXML sends a GET, and decodes the response into out.

@@ -19,6 +19,7 @@ import (
 	"weed/internal/ops/remote"
 	"weed/internal/security/auth"
 	"weed/internal/task/pause"
+	"weed/internal/text/unpack"
 	"weed/s3/s3err"
 )
 
@@ -184,7 +185,11 @@ func (s *Source) document(ctx context.Context, r gateway.Request) ([]byte, error
 		return nil, err
 	}
 	defer response.Body.Close()
-	return io.ReadAll(io.LimitReader(response.Body, maxDocumentBytes))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxDocumentBytes))
+	if tooLarge := unpack.CheckXML(body); tooLarge != nil {
+		return nil, sourceError{fmt.Errorf("its response: %w", tooLarge)}
+	}
+	return body, err
 }
 
 // decode is document for XML.

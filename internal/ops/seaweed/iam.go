@@ -12,10 +12,14 @@ import (
 
 	"weed/internal/text/jsonfile"
 	"weed/internal/text/plaintext"
+	"weed/internal/text/unpack"
 )
 
 // iamDir is where a filer keeps the users of S3. Its files have their secret keys, so they do not come into the tree.
 const iamDir = "/etc/iam"
+
+// A file may have far more values than the users have for whom the masters have space. The keys of a user are at the fourth level.
+const iamDepth, maxIAMValues = 4, 250_000
 
 // IAM are users, groups and policies.
 type IAM struct {
@@ -45,7 +49,10 @@ func ReadIAM(files map[string][]byte) (*IAM, error) {
 	all := &IAM{Policies: map[string]json.RawMessage{}}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if text := plaintext.Decode(files[name]); !all.read(name, text) { // the parser's own words may quote a key
+		text := plaintext.Decode(files[name])
+		if err := unpack.CheckJSON(text, iamDepth, maxIAMValues); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", name, err))
+		} else if !all.read(name, text) { // the parser's own words may quote a key
 			errs = append(errs, fmt.Errorf("%s has no users, groups or policies that can be read", name), jsonfile.Check(text))
 		}
 	}
