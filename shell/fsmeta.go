@@ -139,8 +139,8 @@ func load(ctx context.Context, e *Env, file io.ReadSeeker) (filer.Loaded, error)
 		return loaded, cause
 	}
 	if err == nil && len(report.IAM) > 0 {
-		users, failed := importUsers(ctx, e, report.IAM)
-		if fmt.Fprintf(e.Err, "%s imported.\n", count(users, "user")); failed != nil {
+		users, failed := importUsers(ctx, e, report.IAM, false)
+		if users.write(e.Err); failed != nil {
 			report.Refused, report.FirstRefusal = report.Refused+1, failed.Error()
 		}
 	}

@@ -49,6 +49,7 @@ type s3Key struct {
 	CreatedSecond int64           `json:"createdSecond"`
 	ExpiresSecond int64           `json:"expiresSecond,omitempty"`
 	Disabled      bool            `json:"disabled"`
+	Parent        string          `json:"parent,omitempty"` // the key that has created it
 	Hashed        bool            `json:"hashed,omitempty"`
 	Narrowed      bool            `json:"narrowed,omitempty"`
 	Policy        json.RawMessage `json:"policy,omitempty"` // that narrows it; only with the cluster's secret
@@ -57,7 +58,7 @@ type s3Key struct {
 
 func reportOf(k *keyring.Key) s3Key {
 	return s3Key{AccessKey: k.AccessKey, SecretKey: k.Secret, Name: k.Identity, Actions: k.Actions, CreatedSecond: k.Created.Unix(), Disabled: k.Disabled,
-		Hashed: k.Hash != nil, ExpiresSecond: max(k.Expires.Unix(), 0), Narrowed: k.Narrowed, Policy: k.Policy}
+		Hashed: k.Hash != nil, ExpiresSecond: max(k.Expires.Unix(), 0), Narrowed: k.Narrowed, Policy: k.Policy, Parent: k.Parent}
 }
 
 // errNoClusterSecret is what a command says that can't do without the secret.
@@ -141,12 +142,13 @@ func (o *output) printKey(e *Env, key *keyring.Key) error {
 type s3KeyList struct {
 	noArgs
 	output
-	secrets bool
+	secrets, withoutParent bool
 }
 
 func (c *s3KeyList) Flags(f *Flags) {
 	c.output.Flags(f)
 	f.Switch(&c.secrets, "secrets", "Show the secret keys, too.")
+	f.Switch(&c.withoutParent, "withoutParent", "Only the keys of administrators that belong to no user and name no parent. No other revocation ends them.")
 }
 
 func (c *s3KeyList) Run(ctx context.Context, e *Env) error {
@@ -157,6 +159,9 @@ func (c *s3KeyList) Run(ctx context.Context, e *Env) error {
 	keys, err := records.List(ctx)
 	if err != nil {
 		return err
+	}
+	if c.withoutParent {
+		keys = slices.DeleteFunc(keys, func(k keyring.Key) bool { return !lacksParent(&k) })
 	}
 	reports := make([]s3Key, len(keys))
 	for i := range keys {
@@ -169,6 +174,26 @@ func (c *s3KeyList) Run(ctx context.Context, e *Env) error {
 		}
 	}
 	return c.print(e, reports, func(w io.Writer) { writeS3Keys(w, reports, c.secrets) })
+}
+
+// lacksParent reports whether a key may be a service account of another key, from a time or a store that records no parents.
+func lacksParent(k *keyring.Key) bool { return k.Parent == "" && slices.Contains(k.Actions, "Admin") }
+
+// noteSurvivors names the keys that may have been created with a revoked key, and that still work. keys were listed before the revocation.
+func noteSurvivors(e *Env, keys []keyring.Key, accessKey string) {
+	i := slices.IndexFunc(keys, func(k keyring.Key) bool { return k.AccessKey == accessKey })
+	if i < 0 || !slices.Contains(keys[i].Actions, "Admin") {
+		return
+	}
+	var names []string
+	for j := range keys {
+		if k := &keys[j]; j != i && lacksParent(k) && !k.Disabled && k.Identity == keys[i].Identity && !k.Created.Before(keys[i].Created) {
+			names = append(names, k.AccessKey)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(e.Err, "Note: these later keys of %s name no parent, and still work: %s\n", keys[i].Identity, strings.Join(names, " "))
+	}
 }
 
 func writeS3Keys(w io.Writer, keys []s3Key, secrets bool) {
@@ -190,6 +215,9 @@ func writeS3Keys(w io.Writer, keys []s3Key, secrets bool) {
 		}
 		if k.Narrowed {
 			state += ", narrowed by a policy"
+		}
+		if k.Parent != "" {
+			state += ", ends with " + k.Parent
 		}
 		if k.Error != "" {
 			state = "refused: " + k.Error
@@ -220,9 +248,16 @@ func (c *s3KeyDisable) Check(args []string) (err error) {
 }
 
 func (c *s3KeyDisable) Run(ctx context.Context, e *Env) error {
-	records := keyring.Records{Masters: e.Client}
+	records, _ := e.s3Keys(false) // which has no error
+	keys, err := records.List(ctx)
+	if err != nil {
+		return err
+	}
 	if err := records.Disable(ctx, c.key, !c.undo); err != nil {
 		return err
+	}
+	if !c.undo {
+		noteSurvivors(e, keys, c.key)
 	}
 	return c.print(e, map[string]any{"accessKey": c.key, "disabled": !c.undo}, func(w io.Writer) {
 		if c.undo {
@@ -255,8 +290,11 @@ func (c *s3KeyDelete) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
-	plan := ""
+	plan, children := "", []string{}
 	for _, k := range keys {
+		if k.Parent == c.key {
+			children = append(children, k.AccessKey)
+		}
 		if k.AccessKey == c.key {
 			plan = fmt.Sprintf("This deletes the key %s of %s, and clients that use it are refused", c.key, k.Identity)
 		}
@@ -264,12 +302,16 @@ func (c *s3KeyDelete) Run(ctx context.Context, e *Env) error {
 	if plan == "" {
 		return fmt.Errorf("%w: %s", keyring.ErrNoKey, c.key)
 	}
+	if len(children) > 0 {
+		plan += ". It also deletes the keys that were created with it: " + someOf(children)
+	}
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}
 	if err := records.Delete(ctx, c.key); err != nil {
 		return err
 	}
+	noteSurvivors(e, keys, c.key)
 	return c.print(e, map[string]string{"deleted": c.key}, func(w io.Writer) { fmt.Fprintf(w, "%s is deleted.\n", c.key) })
 }
 

@@ -51,7 +51,13 @@ func (c *siteStatus) Run(ctx context.Context, e *Env) error {
 			fmt.Fprintln(w)
 			links.write(w)
 		}
-		writeNotes(w, now.Troubles())
+		notes := now.Troubles()
+		for i := range now.Sites {
+			if s := &now.Sites[i]; s.Locked != "" {
+				notes = append(notes, fmt.Sprintf("%s: users and keys that were revoked here stay disabled: %s. user.disable -undo and s3.key.disable -undo end that.", s.Name, s.Locked))
+			}
+		}
+		writeNotes(w, notes)
 	})
 }
 

@@ -47,7 +47,7 @@ func (c *userImport) importMinIO(ctx context.Context, e *Env, file []byte) error
 
 // isUpgraded reports whether store.upgrade has raised the format.
 func (e *Env) isUpgraded(ctx context.Context) (bool, error) {
-	if err := e.shell.findServer(ctx, "store.upgrade"); err != nil {
+	if err := e.shell.findServer(ctx, "store.upgrade"); err != nil || e.Filer == nil {
 		return false, err
 	}
 	now, err := e.Filer.StoreFormat(ctx)

@@ -33,7 +33,7 @@ var userCommands = []Spec{
 	{
 		Name: "user.import", Args: "file", Short: "Create users with their keys, from SeaweedFS's -s3.config or MinIO's export.",
 		Long: "MinIO's export is the zip of \"mc admin cluster iam export\". A later import of a newer zip takes over its changes\n" +
-			"and removals.",
+			"and removals. No import gives back a right that was taken away here, unless you add -overwrite.",
 		Example: "user.import identities.json", New: func() Command { return new(userImport) },
 	},
 	{

@@ -3,15 +3,22 @@ package minio
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"time"
+
+	"weed/internal/text/unpack"
 )
 
 // MaxExportBytes bounds the zip, and each file in it after unpacking. The masters have no space for more.
 const MaxExportBytes = 32 << 20
+
+// maxValues bounds the JSON values in one file of the zip, and maxFiles bounds the files. MinIO writes fewer than ten.
+const maxValues, maxFiles = 250_000, 1000
 
 // ExportSource is the Source of identities that were read from a zip, which does not say where it is from.
 const ExportSource = "export"
@@ -62,6 +69,9 @@ func IsExport(file []byte) bool { return bytes.HasPrefix(file, []byte("PK")) }
 
 // ReadExport reads the zip of "mc admin cluster iam export". A missing file is an error: an import would take it for removals.
 func ReadExport(file []byte) (*Identities, error) {
+	if bytes.Count(file, []byte("PK\x01\x02")) > maxFiles { // this mark begins each entry of the directory
+		return nil, fmt.Errorf("the export of MinIO's users: %w: it has more than %d files", unpack.ErrTooLarge, maxFiles)
+	}
 	archive, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
 		return nil, fmt.Errorf("the export of MinIO's users: %w", err)
@@ -72,7 +82,9 @@ func ReadExport(file []byte) (*Identities, error) {
 		readMember(archive, "svcaccts", &ids.serviceAccounts), readMember(archive, "user_mappings", &ids.ofUsers),
 		readMember(archive, "group_mappings", &ids.ofGroups), readMember(archive, "stsuser_mappings", &ids.ofExternal),
 	} {
-		if err != nil {
+		if errors.Is(err, unpack.ErrTooLarge) {
+			return nil, fmt.Errorf("the export of MinIO's users: %w", err)
+		} else if err != nil {
 			return nil, fmt.Errorf("this is not a complete zip of mc admin cluster iam export: %w", err)
 		}
 	}
@@ -88,9 +100,13 @@ func readMember[T any](archive *zip.Reader, name string, into *map[string]T) err
 	defer func() { _ = member.Close() }()
 	text, err := io.ReadAll(io.LimitReader(member, MaxExportBytes+1))
 	if err == nil && len(text) > MaxExportBytes {
-		err = fmt.Errorf("it has more than %d bytes", MaxExportBytes)
+		err = fmt.Errorf("%w: it has more than %d bytes", unpack.ErrTooLarge, MaxExportBytes)
 	}
-	if err == nil {
+	depth := 3 // of the members of groups, and of the claims of service accounts
+	if _, isText := any(into).(*map[string]json.RawMessage); isText {
+		depth = 1
+	}
+	if err = cmp.Or(err, unpack.CheckJSON(text, depth, maxValues)); err == nil {
 		err = json.Unmarshal(text, into)
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 type Options struct {
 	DryRun              bool // only report
 	RootServiceAccounts bool // bring the service accounts of MinIO's root user, as keys of an administrator
+	Overwrite           bool // also bring back what was changed, disabled or deleted here
 	// Upgraded says that store.upgrade has raised the format. Release 0.3.0 refuses imported users, so only a dry run works before.
 	Upgraded bool
 }
@@ -59,7 +60,7 @@ var errRace = errors.New("it was changed here during the import: run the import 
 
 // Import makes the cluster's imported users equal to the identities. It may be repeated, also after a failure.
 //
-// A later run takes over changes and removals. It leaves alone what was created here, and what somebody has changed here. But a key that
+// A later run takes over changes and removals. It leaves alone what was created, changed or deleted here. But a key that
 // MinIO has revoked always stops working. The records need the cluster's secret. Errors: format.ErrOld.
 func Import(ctx context.Context, records keyring.Records, ids *Identities, opts Options) (*Report, error) {
 	if records.Secret == nil {
@@ -68,7 +69,7 @@ func Import(ctx context.Context, records keyring.Records, ids *Identities, opts 
 	if !opts.Upgraded && !opts.DryRun {
 		return nil, format.ErrOld
 	}
-	r := &run{records: records.Batch(), dry: opts.DryRun}
+	r := &run{records: records.ForImport(), dry: opts.DryRun}
 	here, err := r.records.Snapshot(ctx)
 	if err != nil {
 		return nil, err
@@ -77,7 +78,10 @@ func Import(ctx context.Context, records keyring.Records, ids *Identities, opts 
 	if keys := here.Keys(); len(keys) > 0 && !slices.ContainsFunc(keys, func(k *keyring.Key) bool { return k.Err == nil }) {
 		return nil, fmt.Errorf("the keys of the cluster can't be opened with this secret: %w", keys[0].Err)
 	}
-	r.plan = newPlan(ids, here, opts.RootServiceAccounts)
+	r.plan = newPlan(ids, here, opts)
+	if err := here.CheckSpace(r.newRecords()); err != nil {
+		return nil, err
+	}
 	r.Users, r.Groups, r.Policies, r.Keys = len(r.users), len(ids.groups), len(r.policies), len(r.keys)
 	// Revocations come first, so that a failure further on leaves no revoked key. Everything else follows what it refers to.
 	for _, step := range []func(context.Context) error{r.updateKeys, r.putPolicies, r.putEntries, r.putKeys, r.removeEntries} {
@@ -143,17 +147,22 @@ func (r *run) isDue(e *keyring.Entry) bool {
 	if old == nil {
 		return true
 	}
-	if now := entryDigest(old); !isIntact(old.Origin, now) && now != entryDigest(e) {
-		r.differs(string(e.Kind), e.Name, "was changed here after its import, and is left as it is. Delete it to import it again")
+	now := entryDigest(old)
+	switch isChanged := !isIntact(old.Origin, now) || old.Locked; {
+	case r.overwrite || !isChanged:
+	case now != entryDigest(e):
+		r.differs(string(e.Kind), e.Name, "was changed here after its import, and is left as it is. user.import -overwrite replaces it")
+		return false
+	case old.Disabled: // with a new origin, the user would be enabled when MinIO enables it
 		return false
 	}
-	return old.Origin != e.Origin
+	return old.Origin != e.Origin || now != entryDigest(e)
 }
 
 // isAsPlanned refuses to replace an entry that has changed since the plan was made.
 func (r *run) isAsPlanned(kind keyring.Kind, name string, now *keyring.Entry) error {
 	seen := r.here.Entry(kind, name)
-	if (seen == nil) != (now == nil) || now != nil && (now.Origin != seen.Origin || entryDigest(now) != entryDigest(seen)) {
+	if (seen == nil) != (now == nil) || now != nil && (now.Origin != seen.Origin || entryDigest(now) != entryDigest(seen) || now.Locked != seen.Locked) {
 		return errRace
 	}
 	return nil
@@ -213,17 +222,20 @@ func (r *run) putKeys(ctx context.Context) error {
 func (r *run) putKey(ctx context.Context, k *keyring.Key) error {
 	seen := r.here.Key(k.AccessKey)
 	k.Origin = r.own.origin(keyDigest(k))
-	// Here a key can only be disabled or enabled. A key that the operator has disabled stays so, and gets all other changes.
-	if seen != nil && seen.Disabled && !k.Disabled && !isIntact(seen.Origin, keyDigest(seen)) {
-		r.differs("key", k.AccessKey, "was disabled here after its import, and stays disabled")
-		k.Disabled = true
+	// Here a key can only be disabled or enabled. A key that the operator has disabled stays so, and gets all other changes. Release 0.4.0
+	// has set no lock, so the digest counts, too.
+	if seen != nil && seen.Disabled && !r.overwrite && (seen.Locked || !isIntact(seen.Origin, keyDigest(seen))) {
+		if !k.Disabled {
+			r.differs("key", k.AccessKey, "was disabled here after its import, and stays disabled")
+		}
+		k.Disabled, k.Locked = true, true
 	}
-	if seen != nil && seen.Origin == k.Origin && seen.Secret == k.Secret && seen.Disabled == k.Disabled {
+	if seen != nil && seen.Origin == k.Origin && seen.Secret == k.Secret && seen.Disabled == k.Disabled && seen.Locked == k.Locked {
 		return nil
 	}
 	return r.do(&r.Written, "key", k.AccessKey, func() error {
 		return r.records.Put(ctx, *k, func(now *keyring.Key) error {
-			if (seen == nil) != (now == nil) || now != nil && (now.Origin != seen.Origin || now.Disabled != seen.Disabled) {
+			if (seen == nil) != (now == nil) || now != nil && (now.Origin != seen.Origin || now.Disabled != seen.Disabled || now.Locked != seen.Locked) {
 				return errRace
 			}
 			return nil
@@ -239,7 +251,7 @@ func (r *run) removeEntries(ctx context.Context) error {
 	}
 	for _, kind := range []keyring.Kind{keyring.User, keyring.Group, keyring.Policy} {
 		for _, e := range r.here.Entries(kind) {
-			isOurs := r.own.wrote(e.Origin) && isIntact(e.Origin, entryDigest(e))
+			isOurs := r.own.wrote(e.Origin) && isIntact(e.Origin, entryDigest(e)) && !e.Locked
 			var err error
 			switch {
 			case r.wanted[kind][e.Name] && isOurs:

@@ -13,6 +13,7 @@ import (
 	"weed/client"
 	"weed/internal/meta/format"
 	"weed/internal/security/secret"
+	"weed/internal/text/unpack"
 	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/keyring"
@@ -306,4 +307,38 @@ func FuzzExport(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestImportThatDoesNotFitWritesNothing(t *testing.T) {
+	var users strings.Builder
+	for i := range 4100 { // each takes a record for itself, and one for its key
+		fmt.Fprintf(&users, `"user%d":{"secretKey":"long enough","status":"enabled"},`, i)
+	}
+	c := newCluster(t)
+	_, err := Import(t.Context(), c.Records, identities(t, `"ann":{"secretKey"`, users.String()+`"ann":{"secretKey"`), Options{Upgraded: true})
+	if !errors.Is(err, client.ErrNoSpace) || c.masters.now.Revision != 0 {
+		t.Errorf("%v after %d changes", err, c.masters.now.Revision)
+	}
+	if _, err := ReadExport(export(`"members":["bob"]`, `"members":[`+strings.Repeat(`"",`, maxValues)+`"bob"]`)); !errors.Is(err, unpack.ErrTooLarge) {
+		t.Errorf("a file with too many values: %v", err)
+	}
+}
+
+// MinIO may disable a user or a key before or after the administrator here does. Its later enabling must not count in either case.
+func TestDisabledOnBothSidesStaysDisabled(t *testing.T) {
+	disabled := identities(t, `"bob-secret","status":"enabled"`, `"bob-secret","status":"disabled"`, `"status":"on"`, `"status":"off"`)
+	for _, hereFirst := range []bool{true, false} {
+		c := newCluster(t)
+		c.run(identities(t), Options{})
+		if !hereFirst {
+			c.run(disabled, Options{})
+		}
+		_, err := c.DisableUser(t.Context(), "bob", true)
+		c.must(errors.Join(err, c.Disable(t.Context(), "svc", true)))
+		c.run(disabled, Options{})
+		c.run(identities(t), Options{}, "key svc was disabled here", "user bob was changed here")
+		c.rights("-,-", "bob", "svc")
+		c.run(identities(t), Options{Overwrite: true})
+		c.rights("R,R", "bob", "svc")
+	}
 }

@@ -22,6 +22,8 @@ type plan struct {
 	here *keyring.Snapshot
 	own  owner
 
+	overwrite bool
+
 	policies []*keyring.Compound
 	entries  []*keyring.Entry // groups, then users
 	keys     []*keyring.Key
@@ -38,15 +40,54 @@ type plannedPolicy struct {
 	*policy.Translation        // nil if it can't be taken over
 }
 
-func newPlan(ids *Identities, here *keyring.Snapshot, rootServiceAccounts bool) *plan {
-	p := &plan{Report: &Report{}, ids: ids, here: here, own: findOwner(ids, here), translated: map[string]*plannedPolicy{},
+func newPlan(ids *Identities, here *keyring.Snapshot, opts Options) *plan {
+	p := &plan{Report: &Report{}, ids: ids, here: here, own: findOwner(ids, here), overwrite: opts.Overwrite, translated: map[string]*plannedPolicy{},
 		users: map[string]*keyring.Entry{}, renamed: map[string]bool{},
 		wanted: map[keyring.Kind]map[string]bool{keyring.User: {}, keyring.Group: {}, keyring.Policy: {}}}
 	p.planPolicies()
 	p.planUsers()
-	p.planServiceAccounts(rootServiceAccounts)
+	p.planServiceAccounts(opts.RootServiceAccounts)
 	return p
 }
+
+// newRecords returns how many more records the cluster needs while the plan is carried out. Keys are removed first, and entries last.
+func (p *plan) newRecords() (n int) {
+	add := func(kind keyring.Kind, name string) {
+		if p.here.Entry(kind, name) == nil {
+			n++
+		}
+	}
+	for _, c := range p.policies {
+		for _, name := range append(c.Entry().Policies, c.Name) {
+			add(keyring.Policy, name)
+		}
+	}
+	for _, e := range p.entries {
+		add(e.Kind, e.Name)
+	}
+	for _, k := range p.here.Keys() {
+		if p.own.wrote(k.Origin) {
+			n--
+		}
+	}
+	return n + len(p.keys)
+}
+
+// staysDeleted reports whether an administrator has deleted the user here.
+func (p *plan) staysDeleted(original string) bool {
+	isHere := func(name string) bool {
+		e := p.here.Entry(keyring.User, name)
+		return e != nil && p.own.wrote(e.Origin)
+	}
+	other := substitute(original, 0)
+	if p.overwrite || isHere(original) || isHere(other) {
+		return false
+	}
+	// If the name is in use, the tombstone may be that of a local user, so the import's own key has to have one, too.
+	return p.here.UserWasDeleted(other) || p.here.UserWasDeleted(original) && (p.here.Entry(keyring.User, original) == nil || p.here.KeyWasDeleted(original))
+}
+
+const deletedHere = "was deleted here, and stays deleted. user.import -overwrite brings it back"
 
 func sorted[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }
 
@@ -172,6 +213,10 @@ func (p *plan) planUsers() {
 		p.entries = append(p.entries, e)
 	}
 	for _, original := range sorted(p.ids.users) {
+		if p.staysDeleted(original) {
+			p.differs("user", original, deletedHere)
+			continue
+		}
 		u := p.ids.users[original]
 		e := &keyring.Entry{Kind: keyring.User, Name: p.name(keyring.User, original), Groups: groupsOf[original], Disabled: !isEnabled(u.Status)}
 		p.renamed[original] = e.Name != original
@@ -223,6 +268,8 @@ func (p *plan) planKey(noun string, k *keyring.Key) {
 	switch old := p.here.Key(k.AccessKey); {
 	case old != nil && !p.own.wrote(old.Origin), k.AccessKey != original && (isUser || isAccount), isUser && noun != "user":
 		p.differs(noun, original, "can't log in with MinIO's secret key: its access key was created or changed here")
+	case old == nil && !p.overwrite && p.here.KeyWasDeleted(k.AccessKey):
+		p.differs("key", k.AccessKey, deletedHere)
 	case keyring.CheckSecret(k.Secret) != nil:
 		p.differs(noun, original, "can't log in: %v", keyring.CheckSecret(k.Secret))
 	default:
@@ -255,6 +302,9 @@ func (p *plan) planServiceAccounts(ofRoot bool) {
 	for _, accessKey := range sorted(p.ids.serviceAccounts) {
 		a, old := p.ids.serviceAccounts[accessKey], p.here.Key(accessKey)
 		switch {
+		case p.users[a.Parent] == nil && p.staysDeleted(a.Parent):
+			p.differs(noun, accessKey, "is missing, because its user %.100q was deleted here", a.Parent)
+			continue
 		case p.ids.has(keyring.User, a.Parent):
 		case !p.ids.isOfRoot(accessKey):
 			p.differs(noun, accessKey, "is missing: its parent %.100q is not a user of MinIO itself", a.Parent)

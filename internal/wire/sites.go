@@ -88,6 +88,8 @@ type Site struct {
 	Users      string     `json:"users,omitempty"` // "home" or "mirror" if users are mirrored over the link
 	Offer      *SiteOffer `json:"offer,omitempty"` // about users
 	Problem    string     `json:"problem,omitempty"`
+	// Locked counts and names the mirrored users and keys that are revoked here, and enabled at their home.
+	Locked string `json:"locked,omitempty"`
 }
 
 // BucketLink is the state of a bucket that is a home or a mirror.
@@ -166,6 +168,7 @@ type SiteOffer struct {
 	Changed  int64     `json:"changed"`
 	Removed  int64     `json:"removed"`
 	Skipped  int64     `json:"skipped,omitempty"` // records of users whose names the mirror has itself
+	Locked   int64     `json:"locked,omitempty"`  // users and keys that stay disabled, because the mirror's administrator has revoked them
 	Settings bool      `json:"settings,omitempty"`
 	Examples []string  `json:"examples,omitempty"`
 }

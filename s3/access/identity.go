@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 
 	"weed/internal/security/auth"
 	"weed/internal/text/jsonfile"
@@ -98,6 +99,20 @@ func (s *Identities) AddAdmin(accessKey, secret string) error {
 	s.keys[accessKey], s.accounts[Root] = credential{secret, root}, true
 	return nil
 }
+
+// All returns each access key with its identity.
+func (s *Identities) All() iter.Seq2[string, *Identity] {
+	return func(yield func(string, *Identity) bool) {
+		for accessKey, c := range s.keys {
+			if !yield(accessKey, c.who) {
+				return
+			}
+		}
+	}
+}
+
+// HasRights reports whether the identity has an action or a policy.
+func (i *Identity) HasRights() bool { return len(i.grants) > 0 || i.policy != nil }
 
 // HasAccount reports whether a key belongs to an identity with this id.
 func (s *Identities) HasAccount(id string) bool { return s.accounts[id] }

@@ -82,6 +82,9 @@ func (r *Records) Put(ctx context.Context, k Key, may func(old *Key) error) erro
 				return fmt.Errorf("the key %s: %w", k.AccessKey, old.Err)
 			}
 		}
+		if old != nil && old.IsMirrored() {
+			return cmp.Or(may(old), old.mirroredError())
+		}
 		if err := may(old); err != nil {
 			return err
 		}

@@ -27,6 +27,8 @@ const (
 	// siteField says that the record is mirrored from another site. It stays among the fields, so that each change of the record keeps it.
 	siteField = requiredMark + "site="
 
+	lockedField      = optionalMark + "locked"
+	parentField      = optionalMark + "parent="
 	originField      = optionalMark + "origin="
 	labelField       = optionalMark + "label="
 	descriptionField = optionalMark + "note="
@@ -42,6 +44,10 @@ func (k *Key) readFields(stored []string) (others []string) {
 	for _, action := range stored {
 		if action == narrowedField {
 			k.Narrowed = true
+		} else if action == lockedField {
+			k.Locked = true
+		} else if value, found := strings.CutPrefix(action, parentField); found {
+			k.Parent = value
 		} else if value, found := strings.CutPrefix(action, originField); found {
 			k.Origin = value
 		} else if value, found := strings.CutPrefix(action, labelField); found {
@@ -60,7 +66,10 @@ func (k *Key) writeFields() (fields []string) {
 	if k.Narrowed {
 		fields = append(fields, narrowedField)
 	}
-	for _, f := range [][2]string{{originField, k.Origin}, {labelField, k.Label}, {descriptionField, k.Description}} {
+	if k.Locked && k.isDisabled() {
+		fields = append(fields, lockedField)
+	}
+	for _, f := range [][2]string{{parentField, k.Parent}, {originField, k.Origin}, {labelField, k.Label}, {descriptionField, k.Description}} {
 		if f[1] == "" {
 			continue
 		}

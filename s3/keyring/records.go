@@ -51,6 +51,8 @@ type Masters interface {
 type Records struct {
 	Masters Masters
 	Secret  *secret.Secret // nil: secrets stay closed, and no key can be made
+
+	imports bool // see ForImport
 }
 
 // Key is an access key with what the masters have on record of it.
@@ -70,6 +72,8 @@ type Key struct {
 	Policy             []byte // sealed with the secret
 	Origin             string // the mark of the import that has written the key
 	Label, Description string
+	Parent             string // the access key that has created this key, if the key belongs to no user: see derived.go
+	Locked             bool   // an administrator here has disabled the record, so no import and no mirror enables it
 
 	fields []string // see fields.go
 }
@@ -88,6 +92,7 @@ func (r *Records) open(k *wire.S3Key) Key {
 	var refusal error
 	key.Actions, key.fields, refusal = cutFields(key.readFields(k.Actions))
 	key.Actions, key.Expires = cutExpiry(key.Actions)
+	key.Locked = key.Locked && key.isDisabled() // an earlier release keeps the field when it enables the record
 	if r.Secret == nil {
 		key.Err = errNoSecret
 		return key
@@ -201,25 +206,43 @@ func (r *Records) store(ctx context.Context, now *wire.S3Keys, record wire.S3Key
 func (r *Records) Disable(ctx context.Context, accessKey string, disabled bool) error {
 	return r.change(ctx, func(now *wire.S3Keys) error {
 		record, err := findKey(now, accessKey)
-		if err != nil || record.Disabled == disabled {
+		if err != nil {
 			return err
 		}
-		if record.Disabled = disabled; disabled {
+		key := r.open(&record)
+		locks := disabled && key.isRewritten()
+		if disabled && !record.Disabled {
 			record.CreatedSecond++ // see credential.stamp
 		}
+		switch {
+		case key.Locked != locks && key.Err == nil:
+			key.Disabled, key.Locked, key.Created = disabled, locks, time.Unix(record.CreatedSecond, 0)
+			return r.put(ctx, now, key)
+		case locks && !key.Locked && key.IsMirrored() && r.Secret == nil: // without the lock, the other site would enable the key again
+			return errNoSecret
+		case record.Disabled == disabled:
+			return nil
+		}
+		record.Disabled = disabled
 		return r.Masters.PutS3Key(ctx, now.Revision, record)
 	})
 }
 
-// Delete takes a key out for good. Errors: ErrNoKey.
-func (r *Records) Delete(ctx context.Context, accessKey string) error {
-	return r.change(ctx, func(now *wire.S3Keys) error {
-		record, err := findKey(now, accessKey)
-		if err != nil {
-			return err
-		}
-		return r.remove(ctx, now, record)
-	})
+// Delete deletes a key, and the keys that it has created. Those go first, so that it can be called again after a failure.
+// Errors: ErrNoKey.
+func (r *Records) Delete(ctx context.Context, accessKey string) (err error) {
+	for done := false; !done && err == nil; {
+		err = r.change(ctx, func(now *wire.S3Keys) error {
+			record, err := findKey(now, accessKey)
+			if err != nil {
+				return err
+			}
+			record = youngestOf(now, record)
+			done = record.AccessKey == accessKey
+			return r.remove(ctx, now, record)
+		})
+	}
+	return err
 }
 
 // findKey finds no user, group or policy.

@@ -38,8 +38,10 @@ const (
 // placeOf returns the record that stands for a name, and the name's hash in that record.
 func placeOf(name string) (record, hash string) {
 	sum := auth.Hash(name)
-	return fmt.Sprintf("%s%02d", wire.RetiredPrefix, sum[0]%retiredRecords), base64.RawURLEncoding.EncodeToString(sum[1:7])[:hashBytes]
+	return traceName(sum[0] % retiredRecords), base64.RawURLEncoding.EncodeToString(sum[1:7])[:hashBytes]
 }
+
+func traceName(number byte) string { return fmt.Sprintf("%s%02d", wire.RetiredPrefix, number) }
 
 // A trace is one record of deletions.
 type trace struct {
@@ -125,6 +127,9 @@ func birth(now *wire.S3Keys, record, identity string) time.Time {
 // The traces are written first, so that no failure leaves a free name with its old id. For a moment the old holder then has the next
 // id, and may get grants for it. So the name is retired once more after the deletion.
 func (r *Records) remove(ctx context.Context, now *wire.S3Keys, gone wire.S3Key) error {
+	if err := r.bury(ctx, now, &gone); err != nil {
+		return err
+	}
 	written, err := r.retire(ctx, now, &gone)
 	if err != nil && !errors.Is(err, client.ErrNoSpace) { // an earlier release has used all records: the deletion frees one
 		return err
@@ -158,33 +163,62 @@ func (r *Records) retire(ctx context.Context, now *wire.S3Keys, gone *wire.S3Key
 		return false, nil
 	}
 	if isFree {
-		if t.suffixes == nil {
-			t.suffixes = map[string]string{}
-		} else if len(t.suffixes) >= maxRetiredNames {
-			t.suffixes = t.compacted(now, record)
-		}
+		t = t.withSpace(now, record, 1)
 		_, hash := placeOf(name)
 		t.suffixes[hash] = drawSuffix()
 	}
-	key := Key{AccessKey: record, Identity: "retired", Created: time.Unix(max(t.latestSecond, gone.CreatedSecond), 0)}
+	t.latestSecond = max(t.latestSecond, gone.CreatedSecond)
+	err = r.putTrace(ctx, now, record, t)
+	return err == nil, err
+}
+
+func (t trace) actions() (all []string) {
 	for _, hash := range slices.Sorted(maps.Keys(t.suffixes)) {
-		key.Actions = append(key.Actions, hash+t.suffixes[hash])
+		all = append(all, hash+t.suffixes[hash])
 	}
-	stored := wire.S3Key{AccessKey: record, Identity: key.Identity, Actions: key.Actions, CreatedSecond: key.Created.Unix(), Secret: []byte{0}}
+	return all
+}
+
+func (r *Records) putTrace(ctx context.Context, now *wire.S3Keys, record string, t trace) error {
+	stored := wire.S3Key{AccessKey: record, Identity: "retired", Actions: t.actions(), CreatedSecond: t.latestSecond, Secret: []byte{0}}
 	if r.Secret != nil {
 		stored.Secret = r.Secret.Seal(purpose, nil, about(&stored))
 	}
-	err = r.Masters.PutS3Key(ctx, now.Revision, stored)
-	return err == nil, err
+	return r.Masters.PutS3Key(ctx, now.Revision, stored)
+}
+
+// withSpace returns a copy of the trace to which n entries can be added. It forgets old tombstones first, and retired names last.
+func (t trace) withSpace(now *wire.S3Keys, record string, n int) trace {
+	next := trace{t.latestSecond, map[string]string{}}
+	if maps.Copy(next.suffixes, t.suffixes); len(t.suffixes)+n <= maxRetiredNames {
+		return next
+	}
+	maps.DeleteFunc(next.suffixes, func(_, suffix string) bool { return isTombstone(suffix) })
+	if len(next.suffixes)+n > maxRetiredNames-tombstoneSpace {
+		next.suffixes = t.compacted(now, record)
+	} else {
+		t.keepTombstones(next.suffixes, n)
+	}
+	return next
 }
 
 // compacted forgets which names were retired, and retires all names that are not in use. So the trace stays bounded, no id in use
 // changes, and no id is given twice. The price is that a name gets a suffix at its first use, too.
 func (t trace) compacted(now *wire.S3Keys, record string) map[string]string {
 	kept := map[string]string{otherNames: drawSuffix()}
+	for hash := range heldHashes(now, record) {
+		kept[hash] = t.suffix(hash)
+	}
+	t.keepTombstones(kept, 0)
+	return kept
+}
+
+// heldHashes returns the hashes of the names in use that belong to one record of deletions.
+func heldHashes(now *wire.S3Keys, record string) map[string]bool {
+	held := map[string]bool{}
 	keep := func(name string) {
 		if at, hash := placeOf(name); at == record {
-			kept[hash] = t.suffix(hash)
+			held[hash] = true
 		}
 	}
 	keep(User.record(access.Root))
@@ -196,7 +230,7 @@ func (t trace) compacted(now *wire.S3Keys, record string) map[string]string {
 			keep(name)
 		}
 	}
-	return kept
+	return held
 }
 
 func drawSuffix() string { return strings.ToLower(rand.Text()[:access.SuffixBytes]) }

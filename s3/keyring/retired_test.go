@@ -214,7 +214,7 @@ func TestTracesStayBounded(t *testing.T) {
 	s.must(s.Remove(ctx, User, names[0]))
 	reborn, ids := create(names[0]), map[string]string{}
 	for i, name := range names[1:] {
-		if ids[name] = create(name); i < maxRetiredNames-2 && ids[name] != name {
+		if ids[name] = create(name); i < maxRetiredNames-tombstoneSpace-2 && ids[name] != name {
 			t.Fatalf("user %d has the id %s", i, ids[name])
 		}
 		if err := s.Remove(ctx, User, name); err != nil {
@@ -224,7 +224,8 @@ func TestTracesStayBounded(t *testing.T) {
 	s.must()
 	now := &s.other.now.Load().records
 	trace, _ := find(now, record)
-	if len(now.Keys) != 4 || len(about(&trace))+len(trace.Secret) > 4000 || s.other.Of("KEY").Account != "ann" || create(names[0]) != reborn {
+	others := slices.DeleteFunc(slices.Clone(now.Keys), func(k wire.S3Key) bool { return wire.IsRetired(k.AccessKey) })
+	if len(others) != 3 || len(now.Keys) > 3+retiredRecords || len(about(&trace))+len(trace.Secret) > 4000 || s.other.Of("KEY").Account != "ann" || create(names[0]) != reborn {
 		t.Errorf("%d records, one of %d bytes; ann is %s", len(now.Keys), len(about(&trace)), s.other.Of("KEY").Account)
 	}
 	for name, old := range ids {

@@ -14,6 +14,7 @@ import (
 	"weed/internal/security/auth"
 	"weed/internal/security/secret"
 	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/s3/access"
 )
@@ -176,10 +177,11 @@ var nobody = &access.Identity{Name: access.Anonymous, Account: access.Anonymous}
 
 // Begin waits until the masters have said which keys there are. If there never was one, it makes the first, which may do
 // everything, and returns it: one gateway does, however many begin at once. With former, a key from before the masters kept
-// any, that one is taken over and returned, also when there are others. A gateway with keys of its own neither waits nor
-// makes one. The error is that of ctx.
+// any, that one is taken over and returned, also when there are others. A gateway with keys of its own makes none, and
+// waits only briefly. The error is that of ctx.
 func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
 	if former == nil && r.cfg.Own != nil && r.cfg.Own.HasKeys() {
+		r.awaitRevocations(ctx)
 		return nil, nil
 	}
 	key := draw(access.Root, []string{"Admin"})
@@ -194,7 +196,7 @@ func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
 				r.away.Note(nil)
 				return &key, nil
 			}
-			if former == nil && now.Revision > 0 {
+			if former == nil && now.Revision > 0 || readTraces(now).wasDeleted("", key.AccessKey) {
 				r.away.Note(nil)
 				return nil, nil
 			}
@@ -207,6 +209,18 @@ func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
 		if !r.pause(ctx) {
 			return nil, ctx.Err()
 		}
+	}
+}
+
+// revocationWait is how long a gateway with keys of its own waits for the masters at its start.
+const revocationWait = 3 * time.Second
+
+// awaitRevocations gives the masters a moment to say which keys of the configuration were revoked. It does not wait longer, because
+// the keys of the configuration are the way in while the masters are down.
+func (r *Ring) awaitRevocations(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, revocationWait)
+	defer cancel()
+	for r.refresh(ctx) != nil && pause.For(ctx, revocationWait/30) {
 	}
 }
 
@@ -294,6 +308,8 @@ func (r *Ring) refresh(ctx context.Context) error {
 		}
 		next.keys[name] = credential{key.Secret, key.Hash, who, key.Expires, [2]int64{key.Created.Unix(), all.records[User.record(key.Identity)].Created.Unix()}, key.Narrowed}
 	}
+	r.refuseConfigured(next, before)
+	r.bindDerived(next)
 	r.now.Store(next)
 	return nil
 }

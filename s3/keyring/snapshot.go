@@ -2,6 +2,7 @@ package keyring
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ type Snapshot struct {
 	named   map[string]*Entry // by the name of their record
 	byKey   map[string]*Key
 	traces  traces
+	used    int // records, without those of deletions
 }
 
 // Snapshot asks the masters once.
@@ -25,6 +27,7 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 		return nil, err
 	}
 	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}, byKey: map[string]*Key{}, traces: readTraces(&now)}
+	s.used = len(now.Keys) - len(s.traces)
 	for i := range now.Keys {
 		if key := r.open(&now.Keys[i]); isKey(key.AccessKey) {
 			s.keys[key.Identity], s.byKey[key.AccessKey] = append(s.keys[key.Identity], key), &key
@@ -34,6 +37,14 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 		}
 	}
 	return s, nil
+}
+
+// CheckSpace returns an error if n more records do not fit. Errors: client.ErrNoSpace.
+func (s *Snapshot) CheckSpace(n int) error {
+	if free := max(maxRecords-retiredRecords-s.used, 0); n > free {
+		return fmt.Errorf("nothing was changed: this needs %d more records, and %d are free, so %w", n, free, fullError{})
+	}
+	return nil
 }
 
 // KeysOf returns the keys with a name.

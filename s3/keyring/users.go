@@ -45,6 +45,7 @@ var (
 	ErrTooLarge = errors.New("bytes without white space")
 	ErrNameUsed = errors.New("delete it, or choose another name")
 	ErrCompound = errors.New("was translated from MinIO, and gives Admin or has several parts")
+	ErrMirrored = errors.New("which would undo this change: change it there. Here, user.disable and s3.key.disable lock somebody out")
 )
 
 // disabledMark is an action in the record of a disabled user. Release 0.2.0 refuses the user's keys because of the unknown action. It
@@ -94,6 +95,7 @@ type Entry struct {
 	Disabled bool            `json:"disabled,omitempty"` // only a user can be
 	Created  time.Time       `json:"-"`
 	Origin   string          `json:"-"` // as in a Key
+	Locked   bool            `json:"-"` // as in a Key
 }
 
 var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_+=.@-]{0,63}$`)
@@ -134,7 +136,7 @@ func (e *Entry) refers() (records []string) {
 // entryOf reads a record. What it refers to stands among its actions, and so is sealed with it.
 func entryOf(k *Key) Entry {
 	kind, name, _ := strings.Cut(k.AccessKey, "/")
-	e := Entry{Kind: Kind(kind), Name: name, Document: []byte(k.Secret), Created: k.Created, Origin: k.Origin}
+	e := Entry{Kind: Kind(kind), Name: name, Document: []byte(k.Secret), Created: k.Created, Origin: k.Origin, Locked: k.Locked}
 	for _, action := range k.Actions {
 		switch kind, name, _ := strings.Cut(action, "/"); Kind(kind) {
 		case Group:
@@ -224,12 +226,12 @@ func (r *Records) update(ctx context.Context, kind Kind, name string, change fun
 	err = r.change(ctx, func(now *wire.S3Keys) error {
 		e = Entry{Kind: kind, Name: name, Created: birth(now, kind.record(name), name)}
 		record, missing := find(now, kind.record(name))
-		var fields []string
+		var old Key
 		if missing == nil {
-			if old := r.open(&record); old.Err == nil { // what this secret has not sealed must not get its seal
-				e, fields = entryOf(&old), old.fields
-			} else if errors.Is(old.Err, errLaterRelease) {
-				return fmt.Errorf("%s %s: %w", kind.noun(), name, old.Err)
+			if stored := r.open(&record); stored.Err == nil { // what this secret has not sealed must not get its seal
+				e, old = entryOf(&stored), stored
+			} else if errors.Is(stored.Err, errLaterRelease) {
+				return fmt.Errorf("%s %s: %w", kind.noun(), name, stored.Err)
 			}
 		}
 		created, wasDisabled, wasOfAWS, held := e.Created, e.Disabled, e.IsOfAWS(), slices.Clone(e.Policies)
@@ -241,12 +243,17 @@ func (r *Records) update(ctx context.Context, kind Kind, name string, change fun
 		}
 		if e.Disabled && !wasDisabled {
 			e.Created = e.Created.Add(time.Second) // see credential.stamp
+			e.Locked = e.Locked || !r.imports
 		}
 		if kind == User {
 			e.ID = readTraces(now).id(name)
 		}
 		key, err := e.key()
-		key.fields = fields
+		key.fields = old.fields
+		key.Locked = e.Locked && key.isRewritten()
+		if err == nil && old.IsMirrored() && !sameRights(&old, &key) {
+			return old.mirroredError()
+		}
 		if err == nil && wasOfAWS && !e.IsOfAWS() { // its holders have attached the document of AWS
 			err = fmt.Errorf("%s is a policy of AWS, and can't be changed: choose another name", name)
 		}
@@ -301,7 +308,7 @@ func (r *Records) DisableUser(ctx context.Context, name string, disabled bool) (
 		if name == access.Anonymous {
 			return errors.New("anonymous stands for clients without a key: user.delete takes its rights away")
 		}
-		e.Disabled = disabled
+		e.Disabled, e.Locked = disabled, disabled // also if an import or a mirror has disabled the user already
 		return nil
 	})
 }
@@ -387,6 +394,8 @@ func (r *Records) Import(ctx context.Context, k Key) error {
 		}
 		if there := r.open(&old); errors.Is(there.Err, errLaterRelease) {
 			return fmt.Errorf("the key %s: %w", k.AccessKey, there.Err)
+		} else if there.IsMirrored() {
+			return there.mirroredError()
 		} else if there.Err == nil {
 			k.fields = there.fields
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/text/unpack"
 	"weed/internal/wire"
 )
 
@@ -27,6 +28,16 @@ const (
 	opTake   op = "take"  // completes a promotion that the mirror's administrator has asked for
 	opEnd    op = "end"   // ends the term
 )
+
+// hasLargeAnswer reports whether the answer lists keys or versions. The caller then has to free it.
+func (o op) hasLargeAnswer() bool { return o == opHave || o == opSums }
+
+func (o op) maxAnswerBytes() int {
+	if o.hasLargeAnswer() {
+		return unpack.MaxGobBytes
+	}
+	return 256 << 10
+}
 
 // call goes from a home to its mirror, in gob. Any call may be lost, late or repeated.
 type call struct {
@@ -70,6 +81,17 @@ type answer struct {
 	Next     string
 	Entries  [][]objects.Entry
 	Failures []string // for each key or plan; "" for none
+	KnowsIDs bool     // the site takes the ids of users from their home. Release 0.4.0 does not
+
+	release func() // gives the answer's memory back to its budget; may be nil
+}
+
+// free says that the answer is no longer used. It may be called again, and for nil.
+func (a *answer) free() {
+	if a != nil && a.release != nil {
+		a.release()
+		a.release = nil
+	}
 }
 
 // peer is the way to another site.
@@ -86,8 +108,10 @@ func (s *Service) ask(ctx context.Context, p peer, c *call, contents func(io.Wri
 	case err != nil:
 		return nil, err
 	case a.Stale:
+		a.free()
 		return nil, objects.ErrStale
 	case a.Failure != "":
+		a.free()
 		return nil, errors.New("the other site says: " + short(a.Failure, maxProblemBytes))
 	}
 	return a, nil

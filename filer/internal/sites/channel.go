@@ -8,7 +8,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/gob"
 	"errors"
 	"io"
 
@@ -21,8 +20,6 @@ import (
 const (
 	saltBytes  = 16
 	frameBytes = 64 << 10
-	// maxCallBytes bounds a call or an answer without its contents.
-	maxCallBytes = 32 << 20
 )
 
 var errForged = errors.New("the message was not sealed with the key of this link")
@@ -121,18 +118,4 @@ func (f *frameReader) fill() (err error) {
 		return errForged
 	}
 	return nil
-}
-
-// decode reads a call or an answer, and leaves what follows it in r.
-func decode[T call | answer](r io.Reader, into *T) error {
-	return gob.NewDecoder(byteReader{io.LimitReader(r, maxCallBytes)}).Decode(into)
-}
-
-// byteReader keeps gob from reading ahead.
-type byteReader struct{ io.Reader }
-
-func (b byteReader) ReadByte() (byte, error) {
-	var one [1]byte
-	_, err := io.ReadFull(b, one[:])
-	return one[0], err
 }

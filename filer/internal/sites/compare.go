@@ -34,6 +34,7 @@ type difference struct {
 func (b *bucket) differences(ctx context.Context, p peer, from, to string, deep bool, own []objects.KeySum, visit func([]difference) error) error {
 	c := call{Op: opSums, Bucket: b.name, From: from, To: to, Deep: deep, List: len(own) < 2}
 	a, err := b.ask(ctx, p, &c, nil)
+	defer func() { a.free() }()
 	if err != nil || a.Next == "" && a.Sum == sumOf(own) {
 		return err
 	}
@@ -45,6 +46,7 @@ func (b *bucket) differences(ctx context.Context, p peer, from, to string, deep 
 		if !listed {
 			next := c
 			next.List = true
+			a.free()
 			if a, err = b.ask(ctx, p, &next, nil); err != nil {
 				return err
 			}

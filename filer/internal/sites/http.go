@@ -17,6 +17,7 @@ import (
 
 	"weed/internal/security/endpoint"
 	"weed/internal/task/pace"
+	"weed/internal/text/unpack"
 	"weed/internal/wire"
 )
 
@@ -51,10 +52,16 @@ func (s *Service) Answer(ctx context.Context, keyID string, body io.Reader) (res
 		return nil, "", ErrUnknown
 	}
 	plain := &frameReader{frames: frames{aead: in.aead(salt, nil)}, r: body}
-	if err := decode(plain, &c); err != nil {
+	var a *answer
+	switch release, err := unpack.Gob(ctx, s.budgetOf(from.Name), plain, unpack.MaxGobBytes, &c); {
+	case errors.Is(err, unpack.ErrTooLarge), errors.Is(err, unpack.ErrBusy): // the first frame has proved the key
+		a = &answer{Failure: "it refuses the call: " + err.Error()}
+	case err != nil:
 		return nil, "", ErrUnknown
+	default:
+		defer release()
+		a = s.serve(ctx, r, from, &c, plain)
 	}
-	a := s.serve(ctx, r, from, &c, plain)
 	if a.Failure == "" && !a.Stale { // the connection is reused only if the body is read to its end
 		_, _ = io.CopyN(io.Discard, body, frameBytes)
 	}
@@ -63,6 +70,12 @@ func (s *Service) Answer(ctx context.Context, keyID string, body io.Reader) (res
 	w := sealer(&out, own, in.aead(salt, own))
 	err = errors.Join(gob.NewEncoder(w).Encode(a), w.Flush())
 	return out.Bytes(), from.Name, err
+}
+
+// budgetOf returns the memory for the calls of a site. Each site has its own, so that no site can hold up another one.
+func (s *Service) budgetOf(site string) *unpack.Budget {
+	budget, _ := s.budgets.LoadOrStore(site, unpack.NewBudget())
+	return budget.(*unpack.Budget)
 }
 
 // httpPeers keeps the connections and the rate of each site.
@@ -76,6 +89,7 @@ type httpPeer struct {
 	channel   channel
 	transport *http.Transport
 	meter     *pace.Meter
+	answers   *unpack.Budget
 }
 
 // way is all that an httpPeer is made of.
@@ -120,7 +134,7 @@ func (s *Service) dialHTTP(to *site) (peer, error) {
 		return nil, err
 	}
 	p := &httpPeer{way: to.way(), url: strings.TrimSuffix(to.Endpoint, "/") + wire.PathSiteLink, channel: channel{key, to.Issued},
-		meter: pace.Pace{BytesPerSecond: to.Rate}.Begin("", -1),
+		meter: pace.Pace{BytesPerSecond: to.Rate}.Begin("", -1), answers: unpack.NewBudget(),
 		transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: lookTime}).DialContext, DisableCompression: true,
 			TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, MaxIdleConnsPerHost: 2 * messagesAtOnce, IdleConnTimeout: 5 * time.Second}}
 	if s.peers.byName == nil {
@@ -170,7 +184,7 @@ func (p *httpPeer) call(ctx context.Context, c *call, contents func(io.Writer) e
 		if err := write(&body); err != nil {
 			return nil, err
 		}
-		return p.post(ctx, salt, &body)
+		return p.post(ctx, c.Op, salt, &body)
 	}
 	body, out := io.Pipe()
 	var writing sync.WaitGroup
@@ -181,7 +195,7 @@ func (p *httpPeer) call(ctx context.Context, c *call, contents func(io.Writer) e
 			return n, errors.Join(err, p.meter.Add(ctx, int64(n)))
 		})))
 	})
-	a, err := p.post(ctx, salt, body)
+	a, err := p.post(ctx, c.Op, salt, body)
 	if _ = body.Close(); err != nil {
 		cancel(nil)
 	}
@@ -189,7 +203,7 @@ func (p *httpPeer) call(ctx context.Context, c *call, contents func(io.Writer) e
 	return a, err
 }
 
-func (p *httpPeer) post(ctx context.Context, salt []byte, body io.Reader) (*answer, error) {
+func (p *httpPeer) post(ctx context.Context, asked op, salt []byte, body io.Reader) (*answer, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, body)
 	if err != nil {
 		return nil, err
@@ -216,10 +230,14 @@ func (p *httpPeer) post(ctx context.Context, salt []byte, body io.Reader) (*answ
 	var a answer
 	theirs := make([]byte, saltBytes)
 	if _, err = io.ReadFull(response.Body, theirs); err == nil {
-		err = decode(&frameReader{frames: frames{aead: p.channel.aead(salt, theirs)}, r: response.Body}, &a)
+		plain := &frameReader{frames: frames{aead: p.channel.aead(salt, theirs)}, r: response.Body}
+		a.release, err = unpack.Gob(ctx, p.answers, plain, asked.maxAnswerBytes(), &a)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the response of %s: %w", request.URL.Host, err)
+	}
+	if !asked.hasLargeAnswer() {
+		a.free()
 	}
 	return &a, nil
 }

@@ -299,6 +299,33 @@ func TestCallsNeedTheKeyOfTheirDirection(t *testing.T) {
 	}
 }
 
+// An empty record has one byte on the way, and more than a hundred in memory.
+func TestCallWithMillionsOfEmptyRecordsIsRefusedBeforeItIsUnpacked(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	r, _, _ := a.registry(ctx)
+	key := must(r.Sites[0].key(a.secret))
+	for _, c := range []struct {
+		records int
+		want    string
+	}{{10, "only for named buckets"}, {1 << 20, "too many elements"}} {
+		var body bytes.Buffer
+		salt, link := newSalt(), channel{key, false}
+		w := sealer(&body, salt, link.aead(salt, nil))
+		must(0, errors.Join(gob.NewEncoder(w).Encode(struct {
+			Op    op
+			At    time.Time
+			Users []struct{ Disabled bool }
+		}{opUsers, time.Now(), make([]struct{ Disabled bool }, c.records)}), w.Flush()))
+		response, _, err := b.Answer(ctx, key.ID(), &body)
+		must(0, err)
+		var got answer
+		must(0, gob.NewDecoder(&frameReader{frames: frames{aead: link.aead(salt, response[:saltBytes])}, r: bytes.NewReader(response[saltBytes:])}).Decode(&got))
+		if !strings.Contains(got.Failure, c.want) {
+			t.Errorf("%d records: %+v, want %q", c.records, got, c.want)
+		}
+	}
+}
+
 func TestLoadedMirrorHasWhatWasSetAsideAndRests(t *testing.T) {
 	a, b := mirrored(t, objects.Bucket{})
 	must(a.put("old", "replaced", objects.Object{}))

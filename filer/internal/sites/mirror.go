@@ -233,6 +233,9 @@ func each(n int, do func(int)) {
 
 // apply carries out a message. Its end changes the lane's note once more, so a change with an unknown outcome can't take effect later.
 func (m *mirror) apply(ctx context.Context, c *call, contents io.Reader) (a answer, _ error) {
+	if len(c.Plans) > keysInMessage {
+		return a, errors.New("the call has too many keys")
+	}
 	n, err := m.notes(ctx, c.Site.Term)
 	own, _ := get[lane](n, laneName(c.Lane))
 	if err = cmp.Or(err, admit(own, c.Lanes[c.Lane])); err != nil {

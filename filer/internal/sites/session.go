@@ -99,6 +99,7 @@ func (s *session) deliver(ctx context.Context, lane int, marks []objects.Mark) e
 	}
 	deep := slices.ContainsFunc(asked, func(k askedKey) bool { return k.Deep })
 	has, err := s.ask(ctx, s.peer, &call{Op: opHave, Bucket: s.name, Site: s.site, Keys: asked, Deep: deep}, nil)
+	defer has.free()
 	if err == nil && (len(has.Entries) != len(marks) || len(has.Failures) != len(marks)) {
 		err = errMalformed
 	}

@@ -51,6 +51,7 @@ type Service struct {
 	dial    func(*site) (peer, error) // nil: HTTP
 	peers   httpPeers
 	mirrors sync.Map // bucket -> knownMirror
+	budgets sync.Map // site -> *unpack.Budget
 }
 
 // registry is the setting with the other sites.

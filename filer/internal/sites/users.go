@@ -1,11 +1,13 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,9 +24,14 @@ type Users interface {
 	Confine(mirrors func(site, bucket string) bool)
 }
 
+// idUsers are Users that also share ids, which a site with release 0.4.0 would misread. *keyring.Ring has this method, too.
+type idUsers interface {
+	ForOlderSite(shared []wire.S3Key) (kept []wire.S3Key, withheld []string)
+}
+
 const (
 	usersEvery = 2 * time.Second
-	// All users are sent again after so long. That undoes changes at the mirror.
+	// All users are sent again after so long. That repairs what has failed at the mirror.
 	usersAgain = time.Minute
 )
 
@@ -41,6 +48,7 @@ type usersState struct {
 
 	Offer   *offer `json:"offer,omitempty"`
 	Problem string `json:"problem,omitempty"`
+	Locked  string `json:"locked,omitempty"` // see wire.Site
 }
 
 // isUsersHome stays true if a restore has ended MirrorsAll: the mirror still has the users, so the status has to say that no revocation reaches it.
@@ -52,7 +60,7 @@ func (u *usersState) describe(p *site, shown *wire.Site) {
 	problem := u.Problem
 	switch {
 	case u.Follows:
-		if shown.Users = string(objects.Mirror); u.Offer != nil {
+		if shown.Users, shown.Locked = string(objects.Mirror), u.Locked; u.Offer != nil {
 			shown.Offer, problem = &u.Offer.SiteOffer, "site.accept -all shows what their home would change here"
 		}
 	case p.isUsersHome():
@@ -152,7 +160,8 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	if err != nil {
 		return err
 	}
-	text, _ := json.Marshal(shared) // its fields always encode
+	// The digest leaves out the records of deletions, so it stays the same when either site is upgraded. A new id comes with a new record.
+	text, _ := json.Marshal(slices.DeleteFunc(slices.Clone(shared), func(k wire.S3Key) bool { return wire.IsRetired(k.AccessKey) })) // its fields always encode
 	digest, own, theirs := sha256.Sum256(text), p.Users, a.Site
 	sum, restored := objects.Sum(digest[:]), own.Term != "" && own.Life != r.life
 	switch {
@@ -172,6 +181,13 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	case !p.MirrorsAll || p.Life != r.life:
 		return fmt.Errorf("no change of them, also no revocation, is sent to %s until site.mirror -all -to=%[1]s", p.Name)
 	}
+	var incomplete error
+	if users, ok := s.Users.(idUsers); ok && !a.KnowsIDs {
+		var withheld []string
+		if shared, withheld = users.ForOlderSite(shared); len(withheld) > 0 {
+			incomplete = fmt.Errorf("upgrade %s, which would give these users and keys wrong rights, and so does not get them: %s", p.Name, strings.Join(withheld, ", "))
+		}
+	}
 	follows := theirs.Term == own.Term && !a.Restored && a.Lanes.fits(&lanes{own.Lane}, &lanes{own.Lane})
 	if own.Term == "" || restored || !follows && (theirs.Term == own.Term || own.Lane.Ended > 0) {
 		term := newID()
@@ -179,7 +195,7 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 			return err
 		}
 	} else if follows && sum == own.Sent && !again {
-		return nil
+		return incomplete
 	}
 	if err := s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Begun++ }); err != nil {
 		return err
@@ -189,7 +205,7 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	if _, err := s.ask(ctx, to, c, nil); err != nil {
 		return err
 	}
-	return s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Ended, p.Users.Sent = own.Lane.Begun, sum })
+	return cmp.Or(s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Ended, p.Users.Sent = own.Lane.Begun, sum }), incomplete)
 }
 
 func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *call) (a answer, _ error) {
@@ -205,7 +221,7 @@ func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *ca
 	case s.Users == nil:
 		return a, errors.New("this gateway keeps no users")
 	case !c.List:
-		return answer{Site: objects.Site{Role: objects.Mirror, Term: own.Term}, Restored: restored, Lanes: lanes{own.Lane}}, nil
+		return answer{Site: objects.Site{Role: objects.Mirror, Term: own.Term}, Restored: restored, Lanes: lanes{own.Lane}, KnowsIDs: true}, nil
 	}
 	if err := checkIDs(c.Site.Term); err != nil {
 		return a, err
@@ -230,17 +246,20 @@ func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *ca
 	}
 	problem := ""
 	if done.Skipped > 0 {
-		problem = short(fmt.Sprintf("%d records are not mirrored, because this site has their names: %s", done.Skipped, skipped(&done)), maxProblemBytes)
+		problem = short(fmt.Sprintf("%d records are not mirrored, because this site has their names: %s", done.Skipped, examplesOf(&done, "skips ")), maxProblemBytes)
 	}
 	return a, s.stepUsers(ctx, from, func(p *site) {
 		p.Users.Lane.Ended, p.Users.Yields, p.Users.Offer, p.Users.Problem = sent.Begun, false, nil, problem
+		if p.Users.Locked = ""; done.Locked > 0 {
+			p.Users.Locked = short(fmt.Sprintf("%d, among them %s", done.Locked, examplesOf(&done, "keeps disabled ")), maxProblemBytes)
+		}
 	})
 }
 
-func skipped(done *wire.SiteOffer) string {
+func examplesOf(done *wire.SiteOffer, verb string) string {
 	var names []string
 	for _, example := range done.Examples {
-		if name, found := strings.CutPrefix(example, "skips "); found {
+		if name, found := strings.CutPrefix(example, verb); found {
 			names = append(names, name)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"weed/internal/meta/format"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/security/secret"
+	"weed/internal/text/unpack"
 	"weed/internal/wire"
 )
 
@@ -144,7 +145,7 @@ func (n *node) call(_ context.Context, c *call, contents func(io.Writer) error) 
 	return n.network(c, func(during func()) *answer {
 		var got call
 		rest := bytes.NewReader(body.Bytes())
-		must(0, decode(rest, &got))
+		defer must(unpack.Gob(ctx, n.other.budgetOf(n.name), rest, unpack.MaxGobBytes, &got))()
 		r, _, _ := n.other.registry(ctx)
 		return n.other.serve(ctx, r, &r.Sites[0], &got, &hookedReader{rest, during})
 	})

@@ -72,6 +72,22 @@ func TestMcAdmin(t *testing.T) {
 		! quota info store/none => does not exist
 		admin user disable store alice`)
 	run(alice, "! cat store/photos/a")
+
+	// A service account of a key ends with that key.
+	shell := func(script, want string) {
+		t.Helper()
+		if err := store.shell(t, script, want); err != nil {
+			t.Fatal(err)
+		}
+	}
+	shell("s3.key.create -accessKey=ops -secretKey=ops-secret ops; s3.key.create -accessKey=spare -secretKey=ops-secret ops", "")
+	ops := miniotest.NewClient(t, admin.Endpoint, "ops", "ops-secret")
+	WaitFor(t, "the key is known", func() error { _, err := ops.Try("ls", "store"); return err })
+	run(ops, "admin accesskey create store --access-key derived --secret-key derived-secret")
+	shell("s3.key.list", "ends with ops")
+	shell("s3.key.list -withoutParent", "spare")
+	shell("s3.key.delete -yes ops", "still work: spare\n")
+	run(admin, "! admin user svcacct info store derived => does not exist")
 	run(admin, `
 		admin user enable store alice
 		admin policy detach store photos --user alice

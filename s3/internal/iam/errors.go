@@ -52,6 +52,7 @@ var codes = []struct {
 	{keyring.ErrInUse, deleteConflict},
 	{keyring.ErrNameUsed, alreadyExists},
 	{keyring.ErrCompound, validationError},
+	{keyring.ErrMirrored, validationError},
 	{keyring.ErrTooLarge, limitExceeded},
 	{client.ErrNoSpace, limitExceeded},
 	{client.ErrInvalid, validationError},

@@ -43,7 +43,7 @@ func addAccount(r *request) (Response, error) {
 		return done, err
 	}
 	if all.Entry(keyring.User, k.Identity) == nil { // the caller has a key with rights of its own, and is an administrator
-		k.Actions = []string{"Admin"}
+		k.Actions, k.Parent = []string{"Admin"}, r.AccessKey
 	}
 	if k.Draw(); r.ring.Configured(k.AccessKey) || all.Entry(keyring.User, k.AccessKey) != nil {
 		return done, invalid.because("The access key %s belongs to a user, or to the gateway's configuration: choose another one", k.AccessKey)
@@ -73,16 +73,17 @@ func addAccount(r *request) (Response, error) {
 	return sealed(r, map[string]credentials{"credentials": {k.AccessKey, k.Secret, expiration(&k)}})
 }
 
-// fitFormat keeps new fields out of a cluster in which release 0.3.0 may run, and would refuse the key. A key works without its texts.
+// fitFormat keeps new fields out of a cluster in which release 0.3.0 may run, and would refuse the key. A key works without its texts,
+// and without its parent. s3.key.list then shows that it has none.
 func (r *request) fitFormat(k *keyring.Key) error {
-	if k.Policy == nil && k.Label+k.Description == "" {
+	if k.Policy == nil && k.Label+k.Description+k.Parent == "" {
 		return nil
 	}
 	err := objects.CheckFormat(r.ctx, r.buckets)
 	if !errors.Is(err, format.ErrOld) && !errors.Is(err, format.ErrFrozen) {
 		return err
 	}
-	if k.Label, k.Description = "", ""; k.Policy != nil {
+	if k.Label, k.Description, k.Parent = "", "", ""; k.Policy != nil {
 		return fmt.Errorf("a key with a policy can't be stored, because %w", err)
 	}
 	return nil

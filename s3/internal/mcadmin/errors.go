@@ -47,7 +47,7 @@ func (c code) because(format string, args ...any) error {
 // codes lists the errors of other packages whose own text the client gets.
 var codes = map[code][]error{
 	invalid: {keyring.ErrNoEntry, keyring.ErrNoKey, keyring.ErrInUse, keyring.ErrNameUsed, keyring.ErrTooLarge, keyring.ErrBadKey, keyring.ErrKeyExists,
-		client.ErrNoSpace, client.ErrInvalid, envelope.ErrInvalid, format.ErrOld, format.ErrFrozen},
+		keyring.ErrMirrored, client.ErrNoSpace, client.ErrInvalid, envelope.ErrInvalid, format.ErrOld, format.ErrFrozen},
 	unavailable: {client.ErrUnavailable, context.DeadlineExceeded, context.Canceled},
 }
 

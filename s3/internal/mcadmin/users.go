@@ -146,7 +146,7 @@ func setUserStatus(r *request) (Response, error) {
 		return done, invalid.because("The status is enabled or disabled")
 	}
 	return done, r.change(keyring.User, r.Params.Get("accessKey"), func(e *keyring.Entry) error {
-		e.Disabled = status == "disabled"
+		e.Disabled, e.Locked = status == "disabled", status == "disabled"
 		return nil
 	})
 }

@@ -1,0 +1,59 @@
+package keyring
+
+import (
+	"maps"
+
+	"weed/internal/security/auth"
+	"weed/internal/wire"
+)
+
+// A key that has a Parent was created by another key, and has no user. It works only while its parent works, and is deleted with its
+// parent. Release 0.4.0 does not know that, and treats it as a key of its own.
+
+// maxAncestors bounds the work for a key, also if the parents form a cycle.
+const maxAncestors = 32
+
+// bindDerived ends the keys whose ancestors do not work, and gives the other derived keys the earliest expiry of their ancestors.
+func (r *Ring) bindDerived(next *opened) {
+	bound := map[string]credential{}
+	for name, key := range next.all.records {
+		if c := next.keys[name]; key.Parent != "" && c.who != nil {
+			bound[name] = r.boundTo(next, key.Parent, c)
+		}
+	}
+	maps.Copy(next.keys, bound)
+}
+
+func (r *Ring) boundTo(now *opened, parent string, c credential) credential {
+	for range maxAncestors {
+		p, valid := r.parent(now, parent)
+		record, stored := now.all.records[parent]
+		// The actions of a stored key never change. A configuration can take away the rights with which its key has created this key.
+		if !valid || !stored && !p.who.May(auth.Administer, "") {
+			break
+		}
+		if !p.expires.IsZero() && (c.expires.IsZero() || p.expires.Before(c.expires)) {
+			c.expires = p.expires
+		}
+		c.created[1] += p.created[0] // so the sessions of this key stay ended when its parent is enabled again
+		if parent = record.Parent; parent == "" {
+			return c
+		}
+	}
+	return credential{}
+}
+
+// youngestOf returns a descendant of a key that has no children, or else the key itself.
+func youngestOf(now *wire.S3Keys, key wire.S3Key) wire.S3Key {
+	children := map[string]*wire.S3Key{}
+	for i := range now.Keys {
+		var k Key
+		if k.readFields(now.Keys[i].Actions); k.Parent != "" && now.Keys[i].AccessKey != key.AccessKey {
+			children[k.Parent] = &now.Keys[i]
+		}
+	}
+	for children[key.AccessKey] != nil {
+		key = *children[key.AccessKey]
+	}
+	return key
+}
