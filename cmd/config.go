@@ -73,7 +73,7 @@ func settingsTable(s *settings.Settings) []byte {
 		value := flag.Value.String()
 		if value != "" && cli.Secret.On(flag) || strings.Contains(value, "weed-secret-1-") {
 			value = cli.Hidden
-		} else if shown := cli.HidePassword(value); shown != value {
+		} else if shown := cli.WithoutPassword(flag); shown != value {
 			value = strconv.Quote(shown)
 		} else if value == "" || cli.ForShell(value) != value {
 			value = strconv.Quote(value)

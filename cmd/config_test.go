@@ -61,6 +61,8 @@ func TestConfig(t *testing.T) {
 		{"secret variable over file", "WEED_SECRET=hunter2", "secretFile = 'f'", "config", exitOK, "\nsecretFile \"\" default "},
 		{"secret variable", "AWS_SECRET_ACCESS_KEY=hunter2", "", "config", exitOK, "\nAWS_SECRET_ACCESS_KEY is set (hidden)"},
 		{"password in a URL", "", "[filer]\npostgres = 'postgres://weed:hunter2@db/weed'", "config", exitOK, "\nfiler.postgres (hidden) weed.toml:2 "},
+		{"password before a host", "", "[filer.redis]\nserver = 'hunter2@localhost'", "config", exitOK, "\nfiler.redis.server \"(hidden)@localhost\" weed.toml:2 "},
+		{"password before other hosts", "", "", "config filer -cassandra.server=a,hunter2@b -master=hunter2@c -peers=hunter2@d -consul=hunter2@e -ip=hunter2@f", exitOK, "\nmaster \"(hidden)@c\" "},
 		{"password", "", "[filer.redis]\npassword = 'hunter2'", "config", exitOK, "\nfiler.redis.password (hidden) weed.toml:2 "},
 		{"secret in the wrong flag", "WEED_SECRET_FILE=weed-secret-1-hunter2", "", "config", exitOK, "\nsecretFile (hidden) "},
 		{"misspelt variable", "WEED_MASTER_PROT=1", "", "config", exitOK, "WEED_MASTER_PROT has no effect; did you mean WEED_MASTER_PORT?"},

@@ -78,6 +78,29 @@ func TestForwardedByAProxy(t *testing.T) {
 	g.as(nobody, "POST", "/open", body, append(under, kind)...).want(204, "").has("Location: https://example.com/s3/open/a%20b")
 }
 
+// Mail programs and scripts damage links. The log must not keep what is needed to repair them.
+func TestLogsKeepNoSignatureOfADamagedLink(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	log, err := audit.Open(path, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = log.Close() })
+	g := start(t, Config{Guard: &httpx.Guard{Audit: log, AccessLog: log}})
+	const query = "versionId=null&X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Security-Token=hunter1&X-Amz-Signature=hunter2"
+	targets := []string{"?" + url.QueryEscape(query), url.QueryEscape("?" + query), "?other=hunter3&versionId=shown"}
+	for _, and := range []string{"&amp;", "&%2338;", ";", "%26", "%2526", "%5Cu0026"} {
+		targets = append(targets, "?"+strings.ReplaceAll(query, "&", and))
+	}
+	for _, target := range targets {
+		g.as(nobody, "PUT", "/bkt/k"+target, "x")
+	}
+	text, _ := os.ReadFile(path)
+	if strings.Contains(string(text), "hunter") || strings.Count(string(text), `"method":"PUT","path":"/bkt/k`) != len(targets) || !strings.Contains(string(text), "other&versionId=shown") {
+		t.Errorf("the logs have:\n%s", text)
+	}
+}
+
 func TestAuditLog(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit")
 	log, err := audit.Open(path, slog.New(slog.DiscardHandler))

@@ -36,6 +36,15 @@ func HidePassword(value string) string {
 	return value[:from] + Hidden + value[to:]
 }
 
+// WithoutPassword returns the value of a flag as it may be shown. In the name of a host, all that precedes an @ is a password.
+func WithoutPassword(flag *pflag.Flag) string {
+	value := flag.Value.String()
+	if at := strings.LastIndexByte(value, '@'); at > 0 && namesHosts(flag) && !strings.Contains(value, "://") {
+		return Hidden + HidePassword(value[at:])
+	}
+	return HidePassword(value)
+}
+
 // HidePasswordsOf returns a message without the passwords in the arguments of the command line.
 func HidePasswordsOf(args []string, message string) string {
 	for _, value := range args {
@@ -54,9 +63,9 @@ func HidePasswordsOf(args []string, message string) string {
 // such a password, and libraries would repeat the address, or pieces of it, in their errors and in the log.
 func RefusePasswords(flags *pflag.FlagSet) (err error) {
 	flags.Visit(func(flag *pflag.Flag) {
-		if value := flag.Value.String(); err == nil && !Secret.On(flag) && isAddress(flag) && HidePassword(value) != value {
+		if shown := WithoutPassword(flag); err == nil && !Secret.On(flag) && isAddress(flag) && shown != flag.Value.String() {
 			err = BadValue(flag.Name, fmt.Errorf("%s has a password, which this flag does not take: give the address alone, and the password "+
-				"in its own flag, file or variable", HidePassword(value)))
+				"in its own flag, file or variable", shown))
 		}
 	})
 	return err
@@ -64,5 +73,9 @@ func RefusePasswords(flags *pflag.FlagSet) (err error) {
 
 // isAddress reports whether a flag names a server. The name of a file or an object may look like user:password@host.
 func isAddress(flag *pflag.Flag) bool {
-	return strings.Contains(flag.Value.String(), "://") || strings.Contains(flag.Usage, "host:port") || strings.Contains(flag.Usage, "URL")
+	return strings.Contains(flag.Value.String(), "://") || namesHosts(flag) || strings.Contains(flag.Usage, "URL")
+}
+
+func namesHosts(flag *pflag.Flag) bool {
+	return strings.Contains(flag.Usage, "host:port") || strings.Contains(flag.Usage, "`address`") || flag.Name == "peers"
 }

@@ -1,7 +1,6 @@
 package httpx
 
 import (
-	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -15,24 +14,10 @@ func (s *Server) logAccess(ctx *fasthttp.RequestCtx, took time.Duration) {
 	s.cfg.Guard.AccessLog.WriteAccess(&audit.Access{
 		Time: time.Now().UTC(), Server: s.cfg.Name, From: addressOf(ctx).String(),
 		Who:    e.caller.Name, // only if the handler has asked: a check here would count and delay wrong logins
-		Method: string(ctx.Method()), Host: Host(ctx), Path: string(ctx.URI().PathOriginal()), Params: paramNames(ctx.QueryArgs()),
-		Status: ctx.Response.StatusCode(), BytesIn: max(0, ctx.Request.Header.ContentLength()), BytesOut: responseBytes(ctx),
+		Method: string(ctx.Method()), Host: Host(ctx), Path: withoutLink(string(ctx.URI().PathOriginal()), ctx.Response.StatusCode()),
+		Params: paramNames(ctx.QueryArgs()), Status: ctx.Response.StatusCode(), BytesIn: max(0, ctx.Request.Header.ContentLength()), BytesOut: responseBytes(ctx),
 		Seconds: float64(took.Microseconds()) / 1e6, Request: e.trace, UserAgent: string(ctx.UserAgent()),
 	})
-}
-
-// maxParamName is longer than the names that the servers know, and shorter than any token or signature.
-const maxParamName = 30
-
-// paramNames returns the names in a query. All values stay out: any of them may be a token, or a link that has one.
-func paramNames(args *fasthttp.Args) string {
-	var names []string
-	for name := range args.All() {
-		if len(name) <= maxParamName {
-			names = append(names, string(name))
-		}
-	}
-	return strings.Join(names, "&")
 }
 
 // responseBytes returns the length of the response's body, or 0 if that is not known yet.

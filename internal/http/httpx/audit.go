@@ -1,7 +1,6 @@
 package httpx
 
 import (
-	"bytes"
 	"strings"
 	"time"
 
@@ -40,24 +39,16 @@ func (s *Server) audit(ctx *fasthttp.RequestCtx) {
 	}
 	who := g.Caller(ctx)
 	event := audit.Event{Time: time.Now().UTC(), Server: s.cfg.Name, Who: who.Name, From: addressOf(ctx).String(), Method: string(ctx.Method()),
-		Path: string(ctx.Path()), Params: publicParams(ctx.QueryArgs()), Names: e.names, Status: ctx.Response.StatusCode()}
+		Path: string(ctx.Path()), Params: auditParams(ctx.QueryArgs()), Names: e.names, Status: ctx.Response.StatusCode()}
 	if who.Proof == ByKey {
 		event.AccessKey, _ = auth.CutToken(who.Key)
 	}
 	if e.hasForm {
-		event.Params = strings.Trim(event.Params+"&"+publicParams(ctx.PostArgs()), "&")
+		event.Params = strings.Trim(event.Params+"&"+auditParams(ctx.PostArgs()), "&")
+	}
+	event.Path, event.Params = withoutLink(event.Path, event.Status), withoutLink(event.Params, event.Status)
+	for i, name := range event.Names {
+		event.Names[i] = withoutLink(name, event.Status)
 	}
 	g.Audit.Write(&event)
-}
-
-// publicParams returns parameters without tokens and the parts of S3's signatures.
-func publicParams(args *fasthttp.Args) string {
-	var public fasthttp.Args
-	for name, value := range args.All() {
-		lower := string(bytes.ToLower(name))
-		if lower != TokenParam && lower != "signature" && lower != "awsaccesskeyid" && lower != "webidentitytoken" && !strings.HasPrefix(lower, "x-amz-") {
-			public.AddBytesKV(name, value)
-		}
-	}
-	return public.String()
 }
