@@ -16,6 +16,8 @@ var uses = []request.Operation{request.ListObjectsV2, request.GetObject, request
 // Lists reports whether a listing of buckets shows a bucket. It does if who has s3:ListAllMyBuckets for the bucket, or may use the bucket
 // and is not denied that action. What the bucket's policy gives to everybody does not count, or each user would see all public buckets.
 //
+// A bucket whose policy denies all use is shown only to its administrators, who can change that policy.
+//
 // readPolicy returns the bucket's policy, and false if it can't be read. It is called only if the rights of who do not decide.
 func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (shown bool) {
 	if who.batch == nil {
@@ -31,21 +33,30 @@ func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (sho
 			return s != nil && s.deny
 		})
 	})
-	if shown || denied || q.left < 0 {
+	if denied || q.left < 0 || shown && who.Administers(bucket) {
 		return shown
 	}
 	policy, ok := readPolicy()
-	if !ok {
-		return false
+	if !ok || shown && policy == nil {
+		return shown
 	}
 	q.left = stepsPerQuestion
 	who.batch.lend(&q, func() {
-		shown = q.findsUse(policy)
+		shown = shown && !q.isShutOut(policy) || q.findsUse(policy)
 		if policy != nil && policy.hasConditions {
 			clear(who.batch.holds) // or the batch would keep the policies of all buckets in memory
 		}
 	})
 	return shown
+}
+
+// isShutOut reports whether the bucket's policy denies the listing of the bucket.
+func (q *question) isShutOut(policy *Policy) bool {
+	who := q.who
+	defer func() { q.who = who }()
+	q.who, q.key, q.onlyNamed = policy.bind(who), "", false
+	s := policy.judge(needs[request.ListObjectsV2].ways, 1, q)
+	return s != nil && s.deny
 }
 
 // findsUse looks for a request that would be allowed. So a bucket is never shown that a Deny, a condition or a session policy closes.
