@@ -16,6 +16,7 @@ func newServer() *cobra.Command {
 			"stops the process.",
 		Example: "weed server -dir=./data -volume.max=20\n" +
 			"weed server -dir=./data -s3\n" +
+			"weed server -dir=./data -s3 -ip=10.0.0.1 -closed\n" +
 			"weed server -disks='/mnt/d{1...4}' -s3\n" +
 			"weed server -dir=/data -ip=10.0.0.1 -peers=10.0.0.1,10.0.0.2,10.0.0.3 -secretFile=cluster.secret -s3 -filer",
 		Args: cli.NoArgs,

@@ -60,6 +60,7 @@ func (v *clusterVisit) showOverview() error {
 	v.Findings = append(v.Findings, volumeFindings(&o, up, slots)...)
 	v.showCopies(&o)
 	v.Findings = append(v.Findings, storeFindings(&o)...)
+	v.Findings = append(v.Findings, exposureFindings(&o)...)
 	v.Findings = append(v.Findings, backupFindings(o.Backup, time.Now())...)
 	v.Findings = append(v.Findings, v.filerFindings(v.asking)...)
 	v.Findings = byCause(v.Findings, append(masterServers(&masters), servers...))

@@ -2,10 +2,14 @@ package master
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"weed/client"
+	"weed/internal/http/httpx"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 )
@@ -25,8 +29,9 @@ func TestS3Keys(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	masters := trio(t)
-	c := clientOf(t, masters[1].cfg.Address)
+	own := secret.New()
+	masters := trio(t, func(c *Config) { c.Guard = &httpx.Guard{Trust: trust.New(own, trust.Recognised)} })
+	c := holderOf(t, own, masters[1].cfg.Address)
 	none, err := c.S3Keys(t.Context(), wire.S3Keys{})
 	if err != nil || none.Cluster == "" || none.Revision != 0 || len(none.Keys) != 0 {
 		t.Fatalf("%+v, %v", none, err)
@@ -62,7 +67,69 @@ func TestS3Keys(t *testing.T) {
 	if gone, err := c.S3Keys(t.Context(), one); err != nil || gone.Revision != 2 || len(gone.Keys) != 0 {
 		t.Errorf("%+v, %v", gone, err)
 	}
-	masters[0].do("POST", wire.PathS3KeyPut, "application/json", "{").want(t, 400, "malformed")
+}
+
+func holderOf(t *testing.T, s *secret.Secret, master string) *client.Client {
+	t.Helper()
+	c, err := client.New(client.Config{Masters: []string{master}, Trust: trust.New(s, trust.Required)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// The leader sees only the follower that forwards a request, and a follower with an optional secret proves that secret for everybody.
+func TestOpenStoreChangesKeysOnlyWithItsSecret(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	own := secret.New()
+	for name, guard := range map[string]func() *httpx.Guard{
+		"no secret":   func() *httpx.Guard { return nil },
+		"its own":     func() *httpx.Guard { return &httpx.Guard{Trust: trust.New(own, trust.Recognised)} },
+		"an optional": func() *httpx.Guard { return &httpx.Guard{Trust: trust.New(own, trust.Optional)} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			masters := trio(t, func(c *Config) { c.Guard = guard() })
+			masters[0].do("POST", wire.PathS3KeyPut, "application/json", "{").want(t, 400, "malformed")
+			key := wire.S3Key{AccessKey: "AK", Identity: "alice", Secret: []byte("sealed"), Disabled: true}
+			if err := clientOf(t, masters[1].cfg.Address).PutS3Key(t.Context(), 0, key); err != nil {
+				t.Fatal("the first key:", err)
+			}
+			key.Disabled = false
+			for _, m := range masters {
+				stranger := clientOf(t, m.cfg.Address)
+				for _, err := range []error{stranger.PutS3Key(t.Context(), 1, key), stranger.RemoveS3Key(t.Context(), 1, "AK")} {
+					if err == nil || !strings.Contains(err.Error(), "needs the secret of the cluster") {
+						t.Errorf("a change without the secret: %v", err)
+					}
+				}
+			}
+			if guard() == nil {
+				return
+			}
+			if err := holderOf(t, own, masters[2].cfg.Address).PutS3Key(t.Context(), 1, key); err != nil {
+				t.Error("a change with the secret:", err)
+			}
+		})
+	}
+}
+
+func TestExposedStoreSaysSoOnceItHasKeys(t *testing.T) {
+	f := start(t, func(c *Config) { c.Guard = &httpx.Guard{Exposed: true} })
+	c := clientOf(t, f.cfg.Address)
+	for keys, want := range []bool{false, true} {
+		if o, err := c.Overview(t.Context()); err != nil || o.Exposed != want {
+			t.Errorf("with %d keys, exposed is %v: %v", keys, o.Exposed, err)
+		}
+		f.get("/metrics").want(t, 200, fmt.Sprintln("weed_master_exposed", keys))
+		if !want {
+			if err := c.PutS3Key(t.Context(), 0, wire.S3Key{AccessKey: "AK", Identity: "alice", Secret: []byte("sealed")}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
 }
 
 // TestS3KeysNeedAllMasters: one that never said what it knows might go on with another state.

@@ -14,6 +14,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The masters have no leader, so nothing new can be stored. Start a majority of the masters."
+      - alert: WeedOpenToTheNetwork
+        expr: max(weed_master_exposed) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The S3 keys do not protect the store, because its other ports are open. Start it with -closed, or confirm that with -open."
       - alert: WeedMasterMissing
         expr: max by (master) (weed_master_member_missing_seconds) > 0
         for: 5m

@@ -61,6 +61,9 @@ type Overview struct {
 	Changing    int    `json:"changing,omitempty"`    // volumes whose replication is being changed
 	ChangeStuck string `json:"changeStuck,omitempty"` // why the first of them does not advance
 
+	// Exposed says that the store has S3 keys, and that other machines can use its other ports without a key.
+	Exposed bool `json:"exposed,omitempty"`
+
 	// Survival is nil unless a volume server names its machine.
 	Survival *Survival `json:"survival,omitempty"`
 }

@@ -51,14 +51,18 @@ func (f *guardFlags) register(flags *pflag.FlagSet) {
 type protection struct {
 	guard    *httpx.Guard
 	flags    guardFlags
+	exposure exposureFlags
 	settings *seaweed.Security
 	tls      map[string]*tls.Config // by role: master, volume, filer
 	closers  []func() error
+
+	beyondLoopback bool
 }
 
 // protection reads the flags and SeaweedFS's settings, for servers of these roles. The result is never nil.
 func (f *nodeFlags) protection(roles []string) (*protection, error) {
-	p := &protection{guard: &httpx.Guard{}, flags: f.guard, settings: &seaweed.Security{}, tls: map[string]*tls.Config{}}
+	p := &protection{guard: &httpx.Guard{}, flags: f.guard, settings: &seaweed.Security{}, tls: map[string]*tls.Config{},
+		exposure: f.exposure, beyondLoopback: !IsLoopback(f.listensAt())}
 	settings, err := seaweed.ReadSecurity(seaweed.SecurityDirs(), os.Environ())
 	if err != nil {
 		return p, err
@@ -66,7 +70,7 @@ func (f *nodeFlags) protection(roles []string) (*protection, error) {
 	if p.settings = settings; settings.WhiteList != "" {
 		f.whiteList += "," + settings.WhiteList
 	}
-	if f.wholeStore && settings.Closes == "" {
+	if f.wholeStore && settings.Closes == "" && !f.exposure.closed {
 		f.listSelf()
 	}
 	listed, listErr := httpx.ParseGuard(f.whiteList)
@@ -82,7 +86,7 @@ func (f *nodeFlags) protection(roles []string) (*protection, error) {
 		proxiesErr = cli.BadValue("trustedProxies", proxiesErr)
 	}
 	g.Trust, err = f.secret.Trust()
-	if err = errors.Join(listErr, originsErr, proxiesErr, err); err == nil {
+	if err = errors.Join(listErr, originsErr, proxiesErr, err, f.exposure.check(&f.secret)); err == nil {
 		err = p.readCertificates(roles)
 	}
 	if err == nil && (g.Trust != nil || !f.wholeStore) { // which has a secret of its own: see adopt
@@ -122,6 +126,8 @@ func (p *protection) check() error {
 	switch g := p.guard; {
 	case p.settings.Closes != "" && !g.Closed():
 		return fmt.Errorf("%s protects a SeaweedFS cluster. weed needs a secret for that: %s, without -secretOptional", p.settings.Closes, advice)
+	case p.exposure.closed && !g.Closed():
+		return fmt.Errorf("-closed needs a secret, and this server can't read or create its own: %s", advice)
 	case g.ReadTokens && g.Peers() == nil:
 		return fmt.Errorf("-readTokens needs a secret: %s", advice)
 	case p.encrypts() && g.Peers() == nil:
@@ -134,7 +140,7 @@ func (p *protection) check() error {
 func (p *protection) adopt(own *secret.Secret) error {
 	if p.guard.Trust == nil && own != nil {
 		mode := trust.Recognised // tools may give it all the same
-		if p.settings.Closes != "" || p.guard.ReadTokens {
+		if p.willBeClosed() {
 			mode = trust.Required
 		} else if p.encrypts() {
 			mode = trust.Encrypting
@@ -177,6 +183,9 @@ func (p *protection) open(masters []string, own *access.Identities, logger *slog
 
 // join is open for a server beside the masters. Without the secret it would be the open door of a closed cluster, so it asks them.
 func (p *protection) join(ctx context.Context, masters []string, own *access.Identities, logger *slog.Logger) error {
+	if err := p.check(); err != nil { // `weed server` has not found the directory with its secret
+		return err
+	}
 	if p.guard.Trust == nil {
 		c, err := client.New(client.Config{})
 		if err != nil {
@@ -205,6 +214,6 @@ func (p *protection) close() (err error) {
 // guardOf returns the Guard of a server, after open.
 func (p *protection) guardOf(role string) *httpx.Guard {
 	g := *p.guard
-	g.TLS = p.tls[role]
+	g.TLS, g.Exposed = p.tls[role], p.isExposed()
 	return &g
 }

@@ -26,6 +26,7 @@ func TestProtectionNeedsASecret(t *testing.T) {
 		closes    bool
 	}{
 		{nodeFlags{}, "k", "WEED_JWT_SIGNING_KEY protects", true},
+		{nodeFlags{exposure: exposureFlags{closed: true}}, "", "-closed needs a secret", true},
 		{nodeFlags{readTokens: true}, "", "-readTokens needs a secret", true},
 		{nodeFlags{guard: guardFlags{tls: serverFiles{cert: cert.CertFile, key: cert.KeyFile}}}, "", "need a secret to reach each other", false},
 	} {

@@ -34,6 +34,7 @@ type nodeFlags struct {
 	consul       consulFlag
 	secret       SecretFlag
 	guard        guardFlags
+	exposure     exposureFlags
 	wholeStore   bool // they are those of `weed server`
 
 	version  string   // of the program
@@ -64,6 +65,7 @@ func (f *nodeFlags) registerHTTP(flags *pflag.FlagSet) {
 	flags.StringVar(&f.whiteList, "whiteList", "", "A comma `list` of IP addresses and ranges (10.0.0.0/8) that may write and administer. Include all masters "+
 		"and volume servers. By default everybody may. With a secret, these addresses only get tokens, status and metrics without a key.")
 	flags.BoolVar(&f.readTokens, "readTokens", false, "Also require a token to read a blob. This needs a secret. Use the same value on all servers.")
+	f.exposure.register(flags, f.wholeStore)
 	flags.BoolVar(&f.seaweed, "seaweedAnswers", false, "Send the responses of SeaweedFS 4 where they differ, for programs that depend on them.")
 }
 
@@ -150,8 +152,9 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		bind, _ := cmd.Flags().GetString("ip.bind")
 		warnUnreachable(logger, cli.PlainHost(ip), cli.PlainHost(bind), httpx.OwnAddresses())
 	}
-	if p := common.protected; cmd.Name() != "s3" && p.settings.Closes == "" && (!p.guard.ReadTokens || common.secret.optional) {
-		common.warnOpen(logger)
+	if cmd.Name() != "s3" {
+		hasS3, _ := cmd.Flags().GetBool("s3") // false for a server without that flag
+		common.warnOpen(hasS3, logger)
 	}
 	return common.profiles.During(func() error {
 		logger.Info("weed "+cmd.Name()+" starts", "version", common.version)
@@ -161,22 +164,6 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		logger.Info("weed " + cmd.Name() + " has ended")
 		return nil
 	})
-}
-
-// warnOpen warns of a server that other machines can reach, and that lets everybody do everything.
-func (f *nodeFlags) warnOpen(logger *slog.Logger) {
-	at := cli.PlainHost(f.bind)
-	if at == "" {
-		at = cli.PlainHost(f.ip)
-	}
-	s, err := f.secret.given()
-	switch {
-	case IsLoopback(at) || f.whiteList != "" || err != nil:
-	case s == nil:
-		logger.Warn("anyone who can reach this server may read, write, delete and administer: \"weed secret\" creates a secret that closes the cluster", "address", at)
-	case f.secret.optional:
-		logger.Warn("anyone who can reach this server may read, write, delete and administer, until it is started without -secretOptional", "address", at)
-	}
 }
 
 // warnUnreachable warns of a server that listens for other machines, but tells them an address that leads each to

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"weed/client"
 	"weed/filer"
 	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/s3"
 	"weed/s3/access"
 	"weed/s3/keyring"
@@ -58,7 +60,9 @@ func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*ga
 	if s == nil {
 		return k, g.firstKey(shared, out, logger)
 	}
-	if k.client, err = client.New(client.Config{Masters: g.masters, IOTimeout: masterPatience, Trust: g.trust}); err != nil {
+	// The masters of an open store want the secret for changes of keys, too.
+	proof := cmp.Or(g.trust, trust.New(s, trust.Optional))
+	if k.client, err = client.New(client.Config{Masters: g.masters, IOTimeout: masterPatience, Trust: proof}); err != nil {
 		return nil, err
 	}
 	cfg := keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Own: g.keys, Logger: logger}

@@ -50,20 +50,34 @@ func TestWarnOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		flags nodeFlags
-		want  string // of the log, "" for nothing
+		flags   nodeFlags
+		hasS3   bool
+		want    string // of the log, "" for nothing
+		exposed bool
 	}{
-		{nodeFlags{ip: "127.0.0.1"}, ""},
-		{nodeFlags{ip: "10.0.0.1"}, "may read, write, delete and administer: "},
-		{nodeFlags{ip: "127.0.0.1", bind: "0.0.0.0"}, "address=0.0.0.0"},
-		{nodeFlags{ip: "10.0.0.1", whiteList: "10.0.0.0/8"}, ""},
-		{nodeFlags{ip: "10.0.0.1", secret: SecretFlag{file: file}}, ""},
-		{nodeFlags{ip: "10.0.0.1", secret: SecretFlag{file: file, optional: true}}, "without -secretOptional"},
+		{nodeFlags{ip: "127.0.0.1"}, true, "", false},
+		{nodeFlags{ip: "10.0.0.1"}, false, "level=WARN msg=\"anyone who can reach this server may read, write, delete and administer", true},
+		{nodeFlags{ip: "127.0.0.1", bind: "0.0.0.0"}, false, "address=0.0.0.0", true},
+		{nodeFlags{ip: "10.0.0.1", whiteList: "10.0.0.0/8"}, false, "", true},
+		{nodeFlags{ip: "10.0.0.1", whiteList: "10.0.0.0/8"}, true, "level=ERROR msg=\"the S3 keys do not protect", true},
+		{nodeFlags{ip: "10.0.0.1", secret: SecretFlag{file: file}}, true, "", false},
+		{nodeFlags{ip: "10.0.0.1", secret: SecretFlag{file: file, optional: true}}, false, "without -secretOptional", true},
+		{nodeFlags{ip: "10.0.0.1", wholeStore: true}, true, "add -closed", true},
+		{nodeFlags{ip: "10.0.0.1", wholeStore: true, exposure: exposureFlags{closed: true}}, true, "", false},
+		{nodeFlags{ip: "10.0.0.1", wholeStore: true, exposure: exposureFlags{open: true}}, true, "", false},
+		{nodeFlags{ip: "10.0.0.1", wholeStore: true, readTokens: true}, true, "", false},
 	} {
 		var log strings.Builder
-		c.flags.warnOpen(slog.New(slog.NewTextHandler(&log, nil)))
+		var err error
+		if c.flags.protected, err = c.flags.protection(nil); err != nil {
+			t.Fatal(err)
+		}
+		c.flags.warnOpen(c.hasS3, slog.New(slog.NewTextHandler(&log, nil)))
 		if got := log.String(); !strings.Contains(got, c.want) || (c.want == "") != (got == "") || strings.Count(got, "\n") > 1 {
 			t.Errorf("%+v: %q, want %q", c.flags, got, c.want)
+		}
+		if err := c.flags.protected.adopt(secret.New()); err != nil || c.flags.protected.guardOf("master").Exposed != c.exposed {
+			t.Errorf("%+v: exposed is not %v: %v", c.flags, c.exposed, err)
 		}
 	}
 }

@@ -26,6 +26,7 @@ type welcome struct {
 	master, volume, filer, s3 endpoint // the last two may be off
 	trust                     *trust.Trust
 	closed                    bool   // clients need a key for everything
+	exposed                   bool   // other machines need no key, except for S3
 	secretFile                string // "" if the shell finds the secret without a flag
 	ownKeys                   bool   // the environment or -s3.config has keys
 
@@ -47,7 +48,7 @@ func (e endpoint) url() string {
 
 // newWelcome describes the servers of a process whose first directory is dir.
 func newWelcome(n node, m *master.Config, v *volume.Config, filerBind string, g *gateway, dir string) *welcome {
-	w := &welcome{trust: n.guard.Peers(), closed: n.guard.Closed(), secretFile: n.secret.path(), ownKeys: g.keys.HasKeys(),
+	w := &welcome{trust: n.guard.Peers(), closed: n.guard.Closed(), exposed: n.isExposed(), secretFile: n.secret.path(), ownKeys: g.keys.HasKeys(),
 		master: endpoint{reachable(m.Bind), n.tls["master"] != nil}, volume: endpoint{reachable(v.Bind), n.tls["volume"] != nil}}
 	if !g.alone {
 		w.filer = endpoint{reachable(filerBind), n.tls["filer"] != nil}
@@ -111,6 +112,10 @@ func (w *welcome) text() string {
 	}
 	fmt.Fprintf(&b, "  Blobs    %s (master), %s (volumes)\n\n", w.master.url(), w.volume.url())
 
+	if w.exposed && w.s3.address != "" { // these lines are printed only to a terminal
+		b.WriteString("\x1b[31mThe S3 keys do not protect this store: anyone who can reach its other ports may read and delete all objects.\n" +
+			"Start it with -closed. If it is meant to be open, -open turns this warning off.\x1b[0m\n\n")
+	}
 	shell := cli.ForShell(os.Args[0]) + " shell -master=" + w.master.address
 	if w.secretFile != "" {
 		shell += " -secretFile=" + cli.ForShell(w.secretFile)

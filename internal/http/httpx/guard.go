@@ -26,6 +26,8 @@ type Guard struct {
 	ReadTokens bool
 	// ListBinds says that a key or a token is not enough to change things from an address that is not listed.
 	ListBinds bool
+	// Exposed says that other machines can use the server without a key, and that its operator has not confirmed that.
+	Exposed bool
 
 	TLS   *tls.Config // for clients; nil = they speak plain HTTP
 	Users auth.Users  // nil = there are none

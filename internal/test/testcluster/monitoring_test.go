@@ -20,7 +20,9 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/master"
 )
 
 // projectFile returns the text of one, by its path from the root.
@@ -42,7 +44,7 @@ func namesIn(text, pattern string) (names []string) {
 }
 
 // startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
-// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events and shards are kept.
+// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events, shards and exposure are kept.
 func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server) (query func(string) error) {
 	dir, address := t.TempDir(), FreeAddr(t)
 	targets := func(servers []*Server) (list string) {
@@ -57,7 +59,7 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
 			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
-			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_missing_shards|master_unreadable_coded).*, action: keep}]}]"), 0o600),
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded).*, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
@@ -99,6 +101,19 @@ func (x *eventSource) startMirror() *eventSource {
 	return other
 }
 
+// startExposedMaster runs a master that believes that other machines can reach it. A process would have to listen beyond loopback for that.
+func startExposedMaster(t *testing.T) *Server {
+	address := FreeAddr(t)
+	m, err := master.New(master.Config{Address: address, Bind: address, MetaDir: t.TempDir(), Guard: &httpx.Guard{Exposed: true}}, master.Deps{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error)
+	go func() { ended <- m.Run(t.Context()) }()
+	t.Cleanup(func() { <-ended })
+	return &Server{Addr: address}
+}
+
 // Every metric has a line in the manual and a panel, every panel has data, and every alert fires with its fault.
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
@@ -122,7 +137,8 @@ func TestMonitoring(t *testing.T) {
 	source := meter{t, new(sync.Map)}.startEventSource()
 	mirror := source.startMirror()
 	coded, holders := meter{t, new(sync.Map)}.startCoded()
-	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded))
+	exposed := startExposedMaster(t)
+	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded, exposed))
 
 	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
 		expr, _ := strconv.Unquote(quoted)
@@ -158,7 +174,8 @@ func TestMonitoring(t *testing.T) {
 	until(200, "POST", c.Masters[0].URL(wire.PathBackupStatus), `{"intervalSeconds":60}`)
 	mirror.orderSite(`{"do":"unlink","bucket":"mirrored"}`)
 	holders[0].Term()
-	fire("WeedBackupIsOld", "WeedShardsMissing")
+	until(200, "POST", exposed.URL(wire.PathS3KeyPut), `{"key": {"accessKey": "AK", "identity": "ann", "secret": "c2VhbGVk"}}`)
+	fire("WeedBackupIsOld", "WeedShardsMissing", "WeedOpenToTheNetwork")
 	holders[1].Term()
 	source.overflow()
 	fire("WeedEventTargetFails", "WeedEventQueueFills", "WeedEventsDropped", "WeedCodedVolumesUnreadable")

@@ -29,6 +29,7 @@ var documentedStarts = map[string]start{
 	"server -s3 with MinIO's key":      {command: "server", keyIn: "MINIO"},
 	"server -s3 with AWS's key":        {command: "server", keyIn: "AWS"},
 	"server -s3 -s3.config":            {command: "server", keyIn: "config"},
+	"server -s3 -closed":               {command: "server", flags: []string{"-closed"}},
 	"the package":                      {command: "server", flags: []string{"-filer"}},
 	"the image with MinIO's key":       {command: "server", flags: []string{"-filer", "-readTokens"}, keyIn: "MINIO"},
 	"the compose file":                 {command: "filer", closed: true},

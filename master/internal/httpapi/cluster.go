@@ -75,7 +75,7 @@ func (h adminRoutes) removeSelf(within context.Context, ctx *fasthttp.RequestCtx
 	case err != nil:
 		h.api.fail(ctx, err)
 	default:
-		h.api.askLeader(within, ctx, &client.Request{Host: leader, Path: "/cluster/remove?peer=" + url.QueryEscape(h.Term.Cfg.Address)})
+		h.api.askLeader(within, h.api.node.Client, ctx, &client.Request{Host: leader, Path: "/cluster/remove?peer=" + url.QueryEscape(h.Term.Cfg.Address)})
 	}
 }
 

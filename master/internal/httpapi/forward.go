@@ -37,7 +37,7 @@ func (api *Server) passOn(ctx *fasthttp.RequestCtx, how *passing) {
 	defer body.Release()
 	call, cancel := to.ForThis(how.grace)
 	defer cancel()
-	api.askLeader(call, ctx, leaderRequest(to, ctx, body.Bytes))
+	api.askLeader(call, api.node.Client, ctx, leaderRequest(to, ctx, body.Bytes))
 }
 
 // passSubmitOn forwards /submit to the leader. A large file is cut here, so that the leader gets chunks.
@@ -53,7 +53,7 @@ func (api *Server) passSubmitOn(ctx *fasthttp.RequestCtx, to *leadership.Allegia
 		api.submitLarge(ctx, large)
 	default:
 		defer body.Release()
-		api.askLeader(to.Ctx, ctx, leaderRequest(to, ctx, body.Bytes))
+		api.askLeader(to.Ctx, api.node.Client, ctx, leaderRequest(to, ctx, body.Bytes))
 	}
 }
 
@@ -68,10 +68,10 @@ func leaderRequest(a *leadership.Allegiance, ctx *fasthttp.RequestCtx, body []by
 var leaderSilent = outage.Kind{Began: "the leader did not respond", Over: "the leader responds again"}
 
 // askLeader sends a request to the leader, which is the request's Host, and passes the response on to the client.
-func (api *Server) askLeader(within context.Context, ctx *fasthttp.RequestCtx, request *client.Request) {
+func (api *Server) askLeader(within context.Context, c *client.Client, ctx *fasthttp.RequestCtx, request *client.Request) {
 	request.Header = append(request.Header, client.Field{Name: wire.HeaderForwarded, Value: "1"})
 	api.takeGrant(ctx, request)
-	status, answer, err := api.node.Client.Forward(within, request, nil)
+	status, answer, err := c.Forward(within, request, nil)
 	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volume list of a large cluster, which the leader can send directly
 		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte(httpx.Scheme(ctx)+request.Host+request.Path))
 		return

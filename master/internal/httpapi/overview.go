@@ -24,6 +24,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	o.Settling, o.Survival = h.Health.AnyDegraded(), h.Erasure.Survival()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
+	o.Exposed = h.api.IsExposed()
 	counted := map[uint32]bool{}
 	garbageShares := map[uint32]float64{} // of coded volumes
 	var names []state.ServerID            // of o.Servers

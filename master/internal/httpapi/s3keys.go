@@ -9,8 +9,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/client"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/master/state"
 )
@@ -39,7 +41,47 @@ func (h internalRoutes) serveS3KeyRemove(ctx *fasthttp.RequestCtx) {
 	h.changeS3Keys(ctx, func(c *wire.S3KeyChange) state.Command[uint64] { return state.RemoveS3Key(c.Revision, c.Key.AccessKey) })
 }
 
+func keysNeedSecret(g *httpx.Guard) string {
+	const text = "changing keys and users needs the secret of the cluster, also in an open store"
+	if g.Secret() == nil {
+		return text + ", and this master has none: start the masters with -secretFile, and add -secretOptional to keep the store open"
+	}
+	return text + ": give -secretFile, or use an administrator's key in the console or with aws iam"
+}
+
+// withOwnProof forwards a request with the secret only if its sender has proved the secret. The usual client of an open master would
+// prove it for every sender, or for none.
+var withOwnProof = passing{by: passWithOwnProof}
+
+func passWithOwnProof(api *Server, ctx *fasthttp.RequestCtx, to *leadership.Allegiance) {
+	var cfg client.Config
+	if httpx.Trusted(ctx) {
+		cfg.Trust = api.cfg.Guard.Secret()
+	}
+	body, err := httpx.ReadBody(ctx, api.beats, formLimit)
+	if err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	own, err := client.New(cfg)
+	if err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	defer func() { _ = own.Close() }()
+	call, cancel := to.ForThis(0)
+	defer cancel()
+	api.askLeader(call, own, ctx, leaderRequest(to, ctx, body.Bytes))
+}
+
 func (h internalRoutes) changeS3Keys(ctx *fasthttp.RequestCtx, command func(*wire.S3KeyChange) state.Command[uint64]) {
+	// The other routes of an open store are open. But a disabled key must stay disabled, and the port of a master is no proof of anything.
+	// The first key is exempt, so that a gateway can start beside masters that have no secret yet.
+	if !httpx.Trusted(ctx) && h.Term.Machine.S3Keys().Revision > 0 {
+		httpx.Error(ctx, fasthttp.StatusUnauthorized, keysNeedSecret(h.api.cfg.Guard))
+		return
+	}
 	body, err := httpx.ReadBody(ctx, h.api.beats, formLimit)
 	if err != nil {
 		h.api.fail(ctx, err)
