@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"weed/internal/task/pause"
 )
 
@@ -116,6 +118,8 @@ type admitReply struct {
 	// Members are the configuration's ids, sorted; for an empty server those that it is willing to
 	// bootstrap with.
 	Members []string `json:"members"`
+	Voters  []string `json:"voters,omitempty"`
+	BadDisk bool     `json:"badDisk,omitempty"` // Trouble is also set for a damaged log, with which a server still votes
 	Leader  string   `json:"leader,omitempty"`
 	Cluster string   `json:"cluster,omitempty"` // of Config
 	Origin  string   `json:"origin,omitempty"`  // in hex; "" from a server that is part of no cluster
@@ -139,8 +143,11 @@ func (ms *messenger) about() admitReply {
 	reply := admitReply{ID: ms.cfg.ID, Stage: stageRunning, Incarnation: ms.store.joiner.incarnation, LastIndex: ms.store.raft.LastIndex(),
 		Cluster: ms.cfg.Cluster(), Version: LatestVersion, Generations: ms.store.seats.known(), traits: ms.traits()}
 	for _, server := range ms.store.configuration() {
-		reply.Members = append(reply.Members, string(server.ID))
+		if reply.Members = append(reply.Members, string(server.ID)); server.Suffrage == raft.Voter {
+			reply.Voters = append(reply.Voters, string(server.ID))
+		}
 	}
+	reply.BadDisk = ms.store.health.trouble() != ""
 	slices.Sort(reply.Members)
 	if reply.Leader, _ = ms.store.Leader(); reply.Leader == "" {
 		reply.standing = ms.store.joiner.standing()
@@ -290,11 +297,15 @@ func (ms *messenger) send(ctx context.Context, address string, request admitRequ
 func (ms *messenger) exchange(ctx context.Context, conn net.Conn, request *admitRequest) (reply admitReply, err error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	_ = conn.SetDeadline(time.Now().Add(ms.cfg.Timeouts.Request))
+	if reply, err = roundTrip(conn, request); err != nil {
+		_ = conn.Close()
+	}
+	return reply, err
+}
+
+func roundTrip(conn net.Conn, request *admitRequest) (reply admitReply, err error) {
 	if err = json.NewEncoder(conn).Encode(request); err == nil {
 		err = json.NewDecoder(io.LimitReader(conn, maxAdmitBytes)).Decode(&reply)
-	}
-	if err != nil {
-		_ = conn.Close()
 	}
 	return reply, err
 }
