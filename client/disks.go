@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"strconv"
+	"syscall"
 	"time"
 
 	"weed/internal/wire"
@@ -12,7 +15,7 @@ import (
 
 // Disks lists the directories of all servers that are up. Masters up to release 0.3.0 give ErrNotFound.
 func (c *Client) Disks(ctx context.Context) (list wire.DiskList, err error) {
-	if err := c.askMaster(ctx, wire.PathDisks, &list); err != nil {
+	if err := despiteHangups(ctx, c.patience(), func() error { return c.askMaster(ctx, wire.PathDisks, &list) }); err != nil {
 		return list, fmt.Errorf("list the disks: %w", err)
 	}
 	return list, nil
@@ -28,10 +31,22 @@ func (c *Client) CommandDisk(ctx context.Context, server string, command wire.Di
 	if command.Volume != 0 {
 		values.Set("volumeId", strconv.FormatUint(uint64(command.Volume), 10))
 	}
-	if err := c.tellMaster(ctx, "/disk/"+command.Op+"?"+values.Encode(), &answer); err != nil {
+	if err := despiteHangups(ctx, c.patience(), func() error { return c.tellMaster(ctx, "/disk/"+command.Op+"?"+values.Encode(), &answer) }); err != nil {
 		return answer, fmt.Errorf("disk.%s on %s: %w", command.Op, server, err)
 	}
 	return answer, nil
+}
+
+// despiteHangups repeats a call whose connection the master has closed, as Config.RetryWait allows. An operator sends commands for a disk
+// when that disk has failed, and a master on it may end at that moment. With -disks, the same address then leads to another master.
+func despiteHangups(ctx context.Context, p patience, call func() error) error {
+	for {
+		err := call()
+		hungUp := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
+		if !hungUp || !p.sleep(ctx, electionPause) {
+			return err
+		}
+	}
 }
 
 // ReportDisk sends the state of a master's or a filer's directory to the leading master. It tries each master for at most patience.

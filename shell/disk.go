@@ -226,7 +226,30 @@ func (c *diskReplace) Run(ctx context.Context, e *Env) error {
 	if _, err := c.find(ctx, e); err != nil {
 		return err
 	}
-	return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskReplace, Force: c.force}, "%s on %s is in service.\n")
+	err := c.send(ctx, e, wire.DiskCommand{Op: wire.DiskReplace, Force: c.force}, "%s on %s is in service.\n")
+	if err == nil {
+		return nil
+	}
+	// With -disks a new disk gets a new volume server, which can't know that the command is a repetition. Its advice to drain the disk would be wrong.
+	if d, works := c.worksOnMachine(ctx, e); works {
+		return c.print(e, d, func(w io.Writer) {
+			fmt.Fprintf(w, "%s on %s is in service already.\n", c.dir, c.server)
+		})
+	}
+	return err
+}
+
+// worksOnMachine reports whether the directory is a disk of `weed server -disks`, and is in service.
+func (c *diskReplace) worksOnMachine(ctx context.Context, e *Env) (wire.ServerDisk, bool) {
+	list, _ := e.disks(ctx) // after an error nothing is found, and the caller has the first error
+	i := slices.IndexFunc(list.Disks, func(d wire.ServerDisk) bool {
+		return d.Server == c.server && d.Dir == strings.TrimSuffix(c.dir, "/") && d.Machine != "" && d.Condition() == "ok"
+	})
+	if i < 0 {
+		return wire.ServerDisk{}, false
+	}
+	masters, _ := e.Client.ClusterStatus(ctx) // a server with -dir may name its machine too, but its master does not
+	return list.Disks[i], slices.ContainsFunc(masters.Members, func(m client.Member) bool { return m.Machine == list.Disks[i].Machine })
 }
 
 type diskForget struct {

@@ -7,12 +7,14 @@ import (
 	"net"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/topology"
@@ -36,20 +38,24 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &list)
 }
 
-// serveDiskCommand answers POST /disk/OP. The volume server knows its disks, so it decides.
+// noticeTime is how long a machine with -disks may take to notice that a disk has left, and to stop its volume server.
+const noticeTime = 6 * time.Second
+
+// serveDiskCommand answers POST /disk/OP. The volume server knows its disks, so it decides. A machine with -disks decides for the disks that
+// have no volume server.
 func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	server := h.api.serverParam(ctx, "server")
 	address := h.Term.AddressOf(server)
 	command := wire.DiskCommand{Op: path.Base(string(ctx.Path())), Dir: param(ctx, "dir"), Force: param(ctx, "force") == "true"}
-	if outcome, ours := h.Registry.StateDisks.Order(h.api.node.Calls, param(ctx, "server"), command); ours && outcome.Refusal != "" {
-		httpx.Error(ctx, fasthttp.StatusConflict, address+": "+outcome.Refusal)
-		return
-	} else if ours { // it has replaced the disk, or given it up
-		h.Repair.RepairAll(h.Health.ReasonOf)
-		httpx.JSON(ctx, fasthttp.StatusOK, &wire.DiskAnswer{Done: true, Disk: wire.Disk{Dir: command.Dir}})
+	if command.Op == wire.DiskReplace { // a client that has lost its connection repeats the command, which then waits for the first one
+		h.api.replacing.Lock()
+		defer h.api.replacing.Unlock()
+	}
+	if h.askMachine(ctx, address, command) {
 		return
 	}
-	if _, known := h.Term.Machine.Server(server); !known {
+	record, known := h.Term.Machine.Server(server)
+	if !known {
 		h.api.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", address, node.ErrNotFound))
 		return
 	}
@@ -63,21 +69,46 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	}
 	var answer wire.DiskAnswer
 	var refused *client.StatusError
-	switch err := h.Term.Order(string(server), wire.PathDisk, command, &answer); {
+	err := h.Term.Order(string(server), wire.PathDisk, command, &answer)
+	// The volume server of one disk never accepts another disk. If the disks were swapped just now, its machine is about to take over.
+	if err != nil && command.Op == wire.DiskReplace && record.Machine != "" {
+		for end := time.Now().Add(noticeTime); time.Now().Before(end) && pause.For(h.Term.Ctx, noticeTime/60); {
+			if h.askMachine(ctx, address, command) {
+				return
+			}
+		}
+	}
+	switch {
 	case err == nil:
 		if command.Op == wire.DiskReplace || command.Op == wire.DiskForget { // the copies will not come back
 			h.Repair.RepairAll(h.Health.ReasonOf)
 		}
 		httpx.JSON(ctx, fasthttp.StatusOK, &answer)
+	case h.Term.Ctx.Err() != nil: // as when this master's own directory was on that disk. The client asks the next leader
+		h.api.fail(ctx, node.ErrNoLeader)
 	case errors.Is(err, client.ErrNotFound) && command.Op != wire.DiskMove:
 		httpx.Error(ctx, fasthttp.StatusConflict, fmt.Sprintf("the volume server %s is too old for commands on disks: upgrade it", address))
 	case errors.As(err, &refused):
 		httpx.Error(ctx, fasthttp.StatusConflict, address+": "+refused.Message)
-	case h.Term.Ctx.Err() != nil: // as when this master's own directory was on that disk. The client asks the next leader
-		h.api.fail(ctx, node.ErrNoLeader)
 	default:
 		httpx.Error(ctx, fasthttp.StatusBadGateway, fmt.Sprintf("the volume server %s does not respond: start it, and repeat the command", address))
 	}
+}
+
+// askMachine has a machine with -disks carry out a command, and responds. It does nothing and returns false unless that machine reports the disk.
+func (h adminRoutes) askMachine(ctx *fasthttp.RequestCtx, address string, command wire.DiskCommand) (responded bool) {
+	outcome, ours := h.Registry.StateDisks.Order(h.Term.Ctx, param(ctx, "server"), command)
+	switch {
+	case !ours:
+	case outcome.Refusal == "": // it has replaced the disk, or given it up
+		h.Repair.RepairAll(h.Health.ReasonOf)
+		httpx.JSON(ctx, fasthttp.StatusOK, &wire.DiskAnswer{Done: true, Disk: wire.Disk{Dir: command.Dir}})
+	case h.Term.Ctx.Err() != nil: // the machine reports to the next leader, and the client asks there
+		h.api.fail(ctx, node.ErrNoLeader)
+	default:
+		httpx.Error(ctx, fasthttp.StatusConflict, address+": "+outcome.Refusal)
+	}
+	return ours
 }
 
 // serveStateDisk answers wire.PathStateDisk.

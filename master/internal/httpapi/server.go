@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +50,7 @@ type Server struct {
 	leftovers  *submit.Leftovers
 	scrape     fasthttp.RequestHandler
 	synced     syncCheck
+	replacing  sync.Mutex // held while a disk is replaced
 
 	Submits, Chunks, beats *httpx.Budget
 	decoding               chan struct{} // one slot for each long heartbeat that is being decoded
