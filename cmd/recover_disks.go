@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -11,12 +13,14 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
+	"weed/internal/disk/vfs"
 	"weed/internal/meta/group"
+	"weed/internal/meta/kv/boltkv"
 	"weed/master"
 	"weed/raftstore"
 )
 
-// recoverDisks makes a new cluster of the seat with the longest log. It can be repeated if it ends halfway.
+// recoverDisks makes a new cluster of the seat with the latest metadata. It can be repeated if it ends halfway.
 func recoverDisks(cmd *cobra.Command, list string, agree func() error) error {
 	if err := refuseFlags(cmd.Flags(), "does not go together with -disks: leave it out", "dir", "master.mdir", "filer.dir"); err != nil {
 		return err
@@ -36,11 +40,12 @@ func recoverDisks(cmd *cobra.Command, list string, agree func() error) error {
 	if set.InUse() {
 		return errors.New("a server runs on these disks: stop it first, and continue only if its cluster has no leader")
 	}
-	best, err := bestSeat(set)
+	seats := inspectSeats(set)
+	best, bestMaster, err := chooseSeat(seats)
 	if err != nil {
 		return err
 	}
-	out, dir := cmd.OutOrStdout(), set.SeatDir(set.Seats[best])
+	out, dir := cmd.OutOrStdout(), seats[best].dir
 	mdir, storeDir := filepath.Join(dir, "master"), filepath.Join(dir, "filer")
 	if _, err := fmt.Fprintf(out, "%s has the latest state on this machine. It becomes a cluster of its own, and the last changes before the loss may be missing.\n"+
 		"If the other disks or machines can come back, answer no, and bring them back. Nothing is lost then.\n", dir); err != nil {
@@ -49,14 +54,13 @@ func recoverDisks(cmd *cobra.Command, list string, agree func() error) error {
 	if err := agree(); err != nil {
 		return err
 	}
-	// The layout comes first: the other seats must not start beside the new cluster.
-	for seat := range slices.Backward(slices.Clone(set.Seats)) {
-		if seat != best {
-			set.Drop(seat)
+	if bestMaster != best {
+		if err := copyRaft(filepath.Join(seats[bestMaster].dir, "master"), mdir); err != nil {
+			return fmt.Errorf("copy the master's state of %s: %w", seats[bestMaster].dir, err)
 		}
 	}
-	set.Clustered = false
-	err = set.Save(cmd.Context())[set.Ordinal(set.Seats[0].Disk)]
+	// The layout comes before the recovery: the other seats must not start beside the new cluster.
+	err = set.KeepOnly(cmd.Context(), best)
 	if err == nil && group.IsMember(storeDir) { // otherwise a database keeps the metadata
 		err = group.Recover(storeDir, cli.NewLogger(), func(raftstore.Remains) error { return nil })
 	}
@@ -70,44 +74,111 @@ func recoverDisks(cmd *cobra.Command, list string, agree func() error) error {
 	return err
 }
 
-// bestSeat returns the seat with the longest log. It refuses if enough seats are left for a majority.
-func bestSeat(set *diskset.Set) (best int, err error) {
-	var longest uint64
-	var failures []error
-	usable := 0
-	for i, seat := range set.Seats {
-		dir := set.SeatDir(seat)
-		if dir == "" {
-			continue
-		}
-		length, err := logLength(dir)
-		if err != nil {
-			failures = append(failures, err)
-		} else if usable++; usable == 1 || length > longest {
-			best, longest = i, length
-		}
-	}
-	switch {
-	case usable == 0:
-		return 0, errors.Join(append(failures, errors.New("no disk that can be read has the masters' state: mount the disks, use another machine, or restore a backup"))...)
-	case usable > 1 && usable > len(set.Seats)/2:
-		return 0, fmt.Errorf("%d of the %d disks with the metadata can be read, so no recovery is needed: start the server", usable, len(set.Seats))
-	}
-	return best, nil
+// A stoppedSeat is what the directory of a seat has. A seat may have its master's state and no metadata, as after damage or during a move.
+type stoppedSeat struct {
+	dir              string             // "" if its disk is not there
+	keepsMetadata    bool               // otherwise a database does
+	master, metadata *raftstore.Remains // nil without a state
+	failure          error              // why one is nil
 }
 
-// logLength returns the last entry of a seat's metadata. If a database keeps the metadata, it returns the master's last entry.
-func logLength(dir string) (length uint64, err error) {
-	records, err := master.Inspect(filepath.Join(dir, "master"))
-	if storeDir := filepath.Join(dir, "filer"); err == nil && group.IsMember(storeDir) {
+// inspectSeats reads the seats of the latest layout. A directory that a seat has left stays retired, whatever it holds.
+func inspectSeats(set *diskset.Set) []stoppedSeat {
+	seats := make([]stoppedSeat, len(set.Seats))
+	for i, seat := range set.Seats {
+		s := &seats[i]
+		if s.dir = set.SeatDir(seat); s.dir == "" {
+			continue
+		}
+		records, err := master.Inspect(filepath.Join(s.dir, "master"))
+		if s.failure = err; err == nil {
+			s.master = &records.Remains
+		}
+		storeDir := filepath.Join(s.dir, "filer")
+		if _, err := os.Stat(filepath.Join(storeDir, boltkv.GroupDir)); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
 		enough := errors.New("nothing is to be changed")
+		s.keepsMetadata = true
 		err = group.Recover(storeDir, cli.NewLogger(), func(found raftstore.Remains) error {
-			records.LastIndex = found.LastIndex
+			s.metadata = &found
 			return enough
 		})
-		if errors.Is(err, enough) {
-			err = nil
+		if !errors.Is(err, enough) {
+			s.failure = errors.Join(s.failure, err)
 		}
 	}
-	return records.LastIndex, err
+	return seats
+}
+
+// chooseSeat returns the seat with the latest metadata, and the seat whose master goes with it. It refuses if each group has a majority.
+func chooseSeat(seats []stoppedSeat) (best, bestMaster int, err error) {
+	bestMaster, mastersWork := latestOf(seats, func(s *stoppedSeat) *raftstore.Remains { return s.master })
+	best, metadataWorks := bestMaster, true
+	if slices.ContainsFunc(seats, func(s stoppedSeat) bool { return s.keepsMetadata }) {
+		best, metadataWorks = latestOf(seats, func(s *stoppedSeat) *raftstore.Remains { return s.metadata })
+	}
+	var failures []error
+	for i := range seats {
+		failures = append(failures, seats[i].failure)
+	}
+	const advice = "mount the disks, use another machine, or restore a backup"
+	switch {
+	case bestMaster < 0:
+		return 0, 0, errors.Join(append(failures, errors.New("no disk that can be read has the masters' state: "+advice))...)
+	case best < 0:
+		return 0, 0, errors.Join(append(failures, errors.New("no disk that can be read has an intact copy of the metadata: "+advice))...)
+	case mastersWork && metadataWorks:
+		return 0, 0, errors.New("the disks that can be read have a majority of the masters and of the copies of the metadata, so no recovery is needed: start the server")
+	case seats[best].master != nil:
+		return best, best, nil
+	}
+	return best, bestMaster, nil
+}
+
+// latestOf returns the seat with the longest log of one group, or -1. works says that the seats with a state are a majority of that log's voters.
+func latestOf(seats []stoppedSeat, stateOf func(*stoppedSeat) *raftstore.Remains) (best int, works bool) {
+	best = -1
+	var ids []string
+	for i := range seats {
+		if state := stateOf(&seats[i]); state != nil {
+			if ids = append(ids, state.ID); best < 0 || state.LastIndex > stateOf(&seats[best]).LastIndex {
+				best = i
+			}
+		}
+	}
+	if len(ids) < 2 { // a single seat may be a recovery that has ended halfway
+		return best, false
+	}
+	// A seat that was still fetching has a part of the log, and no vote.
+	voters := stateOf(&seats[best]).Voters
+	return best, len(slices.DeleteFunc(ids, func(id string) bool { return !slices.Contains(voters, id) })) > len(voters)/2
+}
+
+// copyRaft gives the directory of a master, which has no usable state, the state of another master. The old files are kept.
+func copyRaft(from, to string) error {
+	staged, raft := filepath.Join(to, "raft.new"), filepath.Join(to, "raft")
+	if err := os.RemoveAll(staged); err != nil {
+		return err
+	}
+	if err := os.CopyFS(staged, os.DirFS(filepath.Join(from, "raft"))); err != nil {
+		return err
+	}
+	err := filepath.WalkDir(staged, func(name string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Sync(), f.Close())
+	})
+	if err != nil {
+		return err
+	}
+	if err := os.Rename(raft, group.AsideDir(to, "set-aside")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errors.Join(os.Rename(staged, raft), vfs.OS.SyncDir(to), vfs.OS.SyncDir(filepath.Dir(to)))
 }

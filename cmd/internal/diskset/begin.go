@@ -94,8 +94,10 @@ func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.S
 	for _, d := range s.Removed() {
 		s.forget(d.ID)
 	}
-	for seat := s.Homeless(0); seat >= 0; seat = s.Homeless(0) {
-		s.move(seat, s.places[s.spare()].disk)
+	for seat := range s.Seats {
+		if s.Ordinal(s.Seats[seat].Disk) < 0 && s.HasSpare() {
+			s.move(seat, s.places[s.spare()].disk)
+		}
 	}
 	saveAll := func() error {
 		for i, err := range s.Save(ctx) {

@@ -7,7 +7,7 @@
 // Invariants:
 //   - Nothing is written to a path that does not lead to its disk.
 //   - A new store begins only if no directory has a layout.
-//   - No call waits long for a disk, and at most two calls are stuck in each.
+//   - No call waits long for a disk, and at most three calls are stuck in each.
 package diskset
 
 import (

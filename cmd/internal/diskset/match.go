@@ -18,6 +18,8 @@ type absence string
 func (a absence) Error() string        { return string(a) }
 func (a absence) Is(target error) bool { return target == disk.ErrMissing }
 
+func isAbsence(err error) bool { return errors.As(err, new(absence)) }
+
 const (
 	errGone    absence = "its disk is not there"
 	errEmpty   absence = "an empty directory is at its path"
@@ -89,10 +91,8 @@ func (l *Layout) match(found []finding, accept func(i int, unmounted *Disk) bool
 		case v.err != nil:
 		case l.Pending && before != nil && !before.unmounted(f): // the first start was interrupted
 			*v = verdict{disk: before.ID, adopt: true}
-		case own != nil && f.damaged:
+		case own != nil: // the layout is damaged or deleted, and the files of the volume server tell the disk
 			*v = verdict{disk: own.ID, adopt: true}
-		case own != nil: // the volume server has accepted a new disk
-			*v = l.replace(own)
 		case !f.isEmpty():
 			v.err = errForeign
 		case accept(i, unmounted):

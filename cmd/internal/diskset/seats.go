@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 )
 
 // SeatDir returns the directory of a seat, or "" if its disk is not there.
@@ -25,16 +24,8 @@ func (s *Set) AddSeats(count int) {
 	}
 }
 
-// Homeless returns a seat whose disk is gone or has been broken for a time, if another disk can take it. Otherwise it returns -1.
-func (s *Set) Homeless(grace time.Duration) int {
-	if s.spare() < 0 {
-		return -1
-	}
-	return slices.IndexFunc(s.Seats, func(seat Seat) bool {
-		i := s.Ordinal(seat.Disk)
-		return i < 0 || !s.places[i].brokenAt.IsZero() && time.Since(s.places[i].brokenAt) >= grace
-	})
-}
+// HasSpare reports whether a disk could take a seat.
+func (s *Set) HasSpare() bool { return s.spare() >= 0 }
 
 // spare returns the disk with the most free space among those that work and have no seat, or -1.
 func (s *Set) spare() (best int) {
@@ -53,10 +44,13 @@ func (s *Set) spare() (best int) {
 	return best
 }
 
-// Move gives the seat that Homeless has returned an empty directory on another disk. The caller has made sure that the other masters
-// have a leader: otherwise the empty directory could not join, and the old one may be all that a majority lacks.
+// Move gives a seat an empty directory on a spare disk. The seat never returns to its old directory.
 func (s *Set) Move(ctx context.Context, seat int) {
-	to := s.places[s.spare()]
+	spare := s.spare()
+	if spare < 0 { // it has just failed
+		return
+	}
+	to := s.places[spare]
 	s.move(seat, to.disk)
 	s.cfg.Log.Warn("a master and its copy of the metadata move to another disk, and fetch their state again", "directory", to.path)
 	s.Save(ctx)
@@ -74,6 +68,21 @@ func (s *Set) Drop(seat int) {
 	s.Seats = slices.Delete(s.Seats, seat, seat+1)
 }
 
+// KeepOnly gives up all seats but one, for a recovery. It returns when the disk of that seat has the new layout.
+func (s *Set) KeepOnly(ctx context.Context, seat int) error {
+	for other := len(s.Seats) - 1; other >= 0; other-- {
+		if other != seat {
+			s.Drop(other)
+		}
+	}
+	// A new name has no generations, so no directory can retire this one, also if its master is the copy of another seat's master.
+	s.Seats[0].Name = newName()
+	// A lost disk may have seen changes that the others have missed. If it returns, its layout must not bring the old seats back.
+	const skippedRevisions = 1 << 20
+	s.Clustered, s.Revision = false, s.Revision+skippedRevisions
+	return s.Save(ctx)[s.Ordinal(s.Seats[0].Disk)]
+}
+
 // HasLeftovers reports whether Sweep has something to do.
 func (s *Set) HasLeftovers() bool { return slices.ContainsFunc(s.Left, s.canSweep) }
 
@@ -85,6 +94,9 @@ func (s *Set) canSweep(left Seat) bool {
 // Sweep deletes a directory that a seat has left. The caller has made sure that all seats have caught up.
 func (s *Set) Sweep(ctx context.Context) {
 	k := slices.IndexFunc(s.Left, s.canSweep)
+	if k < 0 { // its disk has just failed
+		return
+	}
 	left := s.Left[k]
 	dir := s.SeatDir(left)
 	err := onEach([]*place{s.places[s.Ordinal(left.Disk)]}, patience, errors.New("it takes long"), func(p *place) error {

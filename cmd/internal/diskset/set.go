@@ -44,8 +44,10 @@ type Set struct {
 type place struct {
 	verdict
 	path     string
-	revision uint64      // of the layout that it has
-	busy     atomic.Bool // a look or a write has not returned
+	revision uint64 // of the layout that it has
+	mount    string // where its disk was last seen mounted
+	// busy is set until a look or a write has returned. It names the device that was mounted when the call began.
+	busy atomic.Pointer[string]
 
 	watch     *disk.Watch // nil while the path must not be used
 	stopWatch context.CancelFunc
@@ -96,9 +98,12 @@ func onEach[T any](places []*place, within time.Duration, hung T, do func(*place
 	var calls sync.WaitGroup
 	results := slices.Repeat([]T{hung}, len(places))
 	for i, p := range places {
-		if p.busy.CompareAndSwap(false, true) {
+		// A call that is stuck in a disk which was unmounted must not keep the new disk at that path out of service.
+		device := sourceOf(p.mount)
+		if stuck := p.busy.Load(); stuck == nil || *stuck != device {
+			p.busy.Store(&device)
 			calls.Go(func() {
-				defer p.busy.Store(false)
+				defer p.busy.CompareAndSwap(&device, nil)
 				result := do(p)
 				mu.Lock()
 				defer mu.Unlock()
@@ -135,6 +140,9 @@ func (s *Set) take(verdicts []verdict) {
 		}
 		if p.verdict, p.revision = verdicts[i], 0; s.found[i].file != nil {
 			p.revision = s.found[i].file.layout.Revision
+		}
+		if d := s.disk(p.disk); d != nil {
+			p.mount = d.Mount
 		}
 	}
 }
@@ -255,12 +263,18 @@ func (s *Set) At(i int) string {
 	return ""
 }
 
-// ServerAt returns the id of the volume server whose disk is at the path with an ordinal, or "" if that is not known.
-func (s *Set) ServerAt(i int) string {
-	if d := s.disk(s.At(i)); d != nil {
-		return d.Server
+// Path returns the path with an ordinal.
+func (s *Set) Path(i int) string { return s.places[i].path }
+
+// HasLeft reports whether the path with an ordinal can be read, and does not lead to a disk of the machine.
+func (s *Set) HasLeft(i int) bool { return isAbsence(s.places[i].err) }
+
+// BrokenFor returns for how long the disk at the path with an ordinal has been broken, as far as Refresh has seen.
+func (s *Set) BrokenFor(i int) time.Duration {
+	if since := s.places[i].brokenAt; !since.IsZero() {
+		return time.Since(since)
 	}
-	return ""
+	return 0
 }
 
 // Ordinal returns the path at which a disk is or was last, or -1 if it is not in the list.

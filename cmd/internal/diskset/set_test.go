@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
 	"weed/internal/security/secret"
 )
 
@@ -62,7 +64,7 @@ func TestDisksChangePlaces(t *testing.T) {
 	dir := first.SeatDir(first.Seats[0])
 	must(t, os.Rename(paths[0], paths[0]+"-moved"))
 	s := reopen(t, paths[3], paths[0]+"-moved", paths[2], paths[1])
-	if got := s.SeatDir(s.Seats[0]); got != strings.Replace(dir, paths[0], paths[0]+"-moved", 1) || len(s.Disks) != 4 || s.Homeless(0) >= 0 {
+	if got := s.SeatDir(s.Seats[0]); got != strings.Replace(dir, paths[0], paths[0]+"-moved", 1) || len(s.Disks) != 4 || len(s.Removed()) > 0 {
 		t.Errorf("the seat is at %s: %+v", got, s.Layout)
 	}
 }
@@ -70,8 +72,8 @@ func TestDisksChangePlaces(t *testing.T) {
 func TestOldDiskIsNotBelieved(t *testing.T) {
 	first, paths := machine(t)
 	without := reopen(t, paths[1:]...)
-	if seat := without.Homeless(0); seat != 0 || len(without.Removed()) != 1 {
-		t.Fatalf("homeless: %d; %+v", seat, without.Layout)
+	if without.SeatDir(without.Seats[0]) != "" || !without.HasSpare() || len(without.Removed()) != 1 {
+		t.Fatalf("%+v", without.Layout)
 	}
 	without.Move(t.Context(), 0)
 	old := first.SeatDir(first.Seats[0])
@@ -181,5 +183,47 @@ func TestDamagedLayoutIsFound(t *testing.T) {
 	l.Seats[0].Dir = "member-a/../.."
 	if _, err := decode(encode(&l, "d")); err == nil {
 		t.Error("a seat outside its disk was accepted")
+	}
+}
+
+// The disks that were lost have seen more changes than the disk that is recovered.
+func TestRecoveryOutranksTheLostDisks(t *testing.T) {
+	_, paths := machine(t)
+	lost := reopen(t, paths[0], paths[1])
+	for range 3 {
+		lost.Renew(t.Context(), 0)
+	}
+	must(t, survey(t, paths[2]).KeepOnly(t.Context(), 2))
+	if s := reopen(t, paths...); len(s.Seats) != 1 || filepath.Dir(s.SeatDir(s.Seats[0])) != paths[2] {
+		t.Errorf("the old seats are back: %+v", s.Layout)
+	}
+}
+
+func TestVolumeServerSeesOnlyItsOwnDisk(t *testing.T) {
+	s, paths := machine(t)
+	own := OwnDisk{FS: vfs.OS, Path: paths[0], ID: s.At(0)}
+	must(t, roster.Look(own, paths[0]).Err)
+	must(t, errors.Join(os.RemoveAll(paths[0]), os.Mkdir(paths[0], 0o755)))
+	if err := roster.Look(own, paths[0]).Err; !errors.Is(err, disk.ErrMissing) {
+		t.Errorf("an empty disk: %v", err)
+	}
+	if s.Refresh(t.Context()); !s.HasLeft(0) || s.HasLeft(1) {
+		t.Errorf("%+v", s.Status(0))
+	}
+}
+
+func TestStuckCallHoldsUpOnlyItsOwnDisk(t *testing.T) {
+	if sourceOf("/") == "" {
+		t.Skip("this system has no table of mounts")
+	}
+	places, thaw := placesAt([]string{"/mnt/a"}), make(chan struct{})
+	defer close(thaw)
+	onEach(places, 0, false, func(*place) bool { <-thaw; return true })
+	responds := func() bool { return onEach(places, time.Minute, false, func(*place) bool { return true })[0] }
+	if responds() {
+		t.Error("a second call went to a disk that hangs")
+	}
+	if places[0].mount = "/"; !responds() { // another device is at its mount point
+		t.Error("the new disk counts as hung")
 	}
 }

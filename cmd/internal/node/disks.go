@@ -18,17 +18,11 @@ import (
 
 	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
-	"weed/cmd/internal/consul"
 	"weed/cmd/internal/diskset"
-	"weed/filer"
-	"weed/internal/disk/vfs"
+	"weed/cmd/internal/supervisor"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/group"
-	"weed/internal/ops/backup"
 	"weed/internal/security/secret"
-	"weed/master"
-	"weed/shell"
-	"weed/takeover/view"
 	"weed/volume"
 )
 
@@ -66,31 +60,13 @@ func (f *disksFlags) checkWithout(dirs []string) error {
 
 // A diskPlan is what the flags of a machine with -disks mean. The first process and each of its children work out the same plan.
 type diskPlan struct {
-	node
-	flags    *serverFlags
-	paths    []string
-	master   master.Config // with the addresses of -master.port and -peers
-	peers    []string      // the masters of -peers, this machine's first
-	volume   volume.Config // with all directories, and the addresses of the first
-	filer    filer.Config
-	gateway  *gateway
-	schedule *backup.Schedule
+	*serverPlan
+	paths []string
 }
 
 func (f *serverFlags) planDisks(cmd *cobra.Command, paths []string) (*diskPlan, error) {
-	p := &diskPlan{flags: f, paths: paths}
-	var errs [8]error
-	p.node, errs[0] = f.common.parse("master", "volume", "filer")
-	p.master, errs[1] = f.masters.config(p.node)
-	p.peers, errs[2] = f.peers.forMaster(cmd.Context(), p.node, &p.master)
-	p.volume, errs[3] = f.volumes.config(p.node, strings.Join(paths, ","), p.peers)
-	p.filer, errs[4] = f.filers.config(p.node, p.peers)
-	p.gateway, errs[5] = f.s3.parse(p.node)
-	p.schedule, errs[6] = f.backups.schedule(cmd.Flags(), paths...)
-	if f.isFiler || f.s3.on {
-		errs[7] = f.stores.check()
-	}
-	return p, errors.Join(errs[:]...)
+	p, err := f.plan(cmd, strings.Join(paths, ","))
+	return &diskPlan{p, paths}, err
 }
 
 func (p *diskPlan) isLone() bool { return len(p.master.Peers) == 0 }
@@ -111,11 +87,10 @@ func (p *diskPlan) masters(seats int) (all []string) {
 	return append(all, p.peers[1:]...)
 }
 
-// volumeAt returns the configuration of the volume server of a disk, without its Guard and its Logger.
+// volumeAt returns the configuration of the volume server of a disk, without its file system.
 func (p *diskPlan) volumeAt(i, seats int) volume.Config {
 	v, port := p.volume, p.flags.volumes.port+i
 	v.Dirs, v.Bind, v.URL, v.Masters = v.Dirs[i:i+1], p.listen(port), p.advertise(port), p.masters(seats)
-	v.FS = view.FS{FS: vfs.OS, Dirs: p.paths[i : i+1]}
 	if host, public, err := net.SplitHostPort(v.PublicURL); err == nil {
 		first, _ := strconv.Atoi(public) // the flag was checked
 		v.PublicURL = net.JoinHostPort(host, strconv.Itoa(first+i))
@@ -195,7 +170,7 @@ func (f *serverFlags) shareMemory() {
 	limit := MemoryLimit()
 	f.volumes.fitMemory(limit / 2 / int64(max(len(paths), 1)))
 	f.common.memoryShare = limit / 4
-	if me, isChild := readPart(); isChild && me.Seat == nil {
+	if me, isChild := supervisor.ReadPart(); isChild && me.Seat == nil {
 		f.common.memoryShare = limit / 2 / int64(max(len(paths), 1))
 	} else if isChild {
 		f.common.memoryShare /= int64(me.Seats)
@@ -239,70 +214,52 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 		return err
 	}
 	f.common.skipDirs = cli.SplitList(f.dirs)
+	var volumes []volume.Config
+	for i := range paths {
+		volumes = append(volumes, p.volumeAt(i, seats))
+	}
 	return serve(cmd, &f.common, f.common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 		if own, err = p.openDisks(ctx, set, seats, own, logger); errors.Is(err, diskset.ErrSameDevice) {
 			return fmt.Errorf("-disks: %w: check that all disks are mounted, and list one directory for each. For a trial, add -%s", err, sameDeviceFlag)
 		} else if err != nil {
 			return err
 		}
-		f.warnOfUnused(cmd.Flags(), logger)
-		return p.run(ctx, cmd, set, own, logger)
-	}, p.services(seats)...))
+		return p.runFirst(ctx, set, own, logger)
+	}, p.services(volumes...)...))
 }
 
-func (p *diskPlan) services(seats int) []consul.Service {
-	all := []consul.Service{{Name: "weed-master", Address: p.master.Address, Ready: "/readyz", TLS: p.tls["master"] != nil}}
+// runFirst runs the first process: the supervisor of the children, the filer and the gateway. None of them needs a disk.
+func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.Secret, logger *slog.Logger) error {
+	masters := p.masters(len(set.Seats))
+	if err := p.protect(own, masters, logger); err != nil {
+		return err
+	}
+	cfg := supervisor.Config{Disks: set, Master: supervisor.Port{Bind: p.master.Bind, Address: p.master.Address}, Peers: p.peers[1:], Trust: p.guard.Peers(), Log: logger,
+		MoveAfter: min(p.master.RepairDelay, 30*time.Second)} // a disk that is mounted late should not cost a copy of all metadata
 	for i := range p.paths {
-		all = append(all, volumeService(p.node, new(p.volumeAt(i, seats))))
+		cfg.Volumes = append(cfg.Volumes, p.volumeAt(i, len(set.Seats)).URL)
 	}
-	if p.flags.isFiler {
-		all = append(all, filerService(p.node, p.flags.filers.port))
+	for seat := range set.Seats {
+		cfg.Seats = append(cfg.Seats, supervisor.Port{Bind: p.listen(p.seatPort(seat)), Address: masters[seat]})
 	}
-	if p.flags.s3.on {
-		all = append(all, p.flags.s3.service(p.node))
+	if own != nil {
+		cfg.Secret = diskset.SecretText(own)
 	}
-	return all
-}
-
-// run runs the children, and in this process the filer and the gateway. Neither needs a disk.
-func (p *diskPlan) run(ctx context.Context, cmd *cobra.Command, set *diskset.Set, own *secret.Secret, logger *slog.Logger) error {
-	f, g, masters := p.flags, p.gateway, p.masters(len(set.Seats))
-	if err := p.adopt(own); err != nil {
-		return err
+	if stores := &p.flags.stores; !stores.isExternal() {
+		if stores.group = (&metadataGroup{trust: p.guard.Trust, cfg: group.Config{Peers: masters}}); !p.master.NeverVotes {
+			cfg.DialMetadata = stores.group.dial
+		}
 	}
-	if err := p.open(masters, g.keys, logger); err != nil {
-		return err
+	if p.isLone() {
+		p.console = p.master.Address
 	}
 	// The disk for the files of a first key. A converted store may have such a file beside its state.
 	first := max(set.Ordinal(set.Seats[0].Disk), 0)
 	for tries := len(p.paths); set.At(first) == "" && tries > 0; tries-- {
 		first = (first + 1) % len(p.paths)
 	}
-	s, err := newSupervisor(p, set, own, logger)
-	if err != nil {
-		return err
-	}
-	if !f.stores.isExternal() {
-		f.stores.group = &metadataGroup{trust: p.guard.Trust, cfg: group.Config{Peers: masters}}
-	}
-	if p.filer.Masters, p.filer.MastersReplication = masters, p.master.DefaultReplication.String(); p.isLone() {
-		p.console = p.master.Address
-	}
-	p.filer.MaxConns, p.filer.Near = httpx.DefaultMaxConns()/2, set.Machine
-	g.alone, g.dir, g.cfg.MaxConns = !f.isFiler, p.paths[first], p.filer.MaxConns
-	g.secret = func() (*secret.Secret, error) { return p.guard.Trust.Secret(), nil }
-	if shell.IsTerminal() && !cli.LogsJSON() {
-		g.welcome = newWelcome(p.node, &p.master, new(p.volumeAt(first, len(set.Seats))), p.filer.Bind, g, g.dir)
-	}
-	return g.welcome.during(ctx, cmd.OutOrStdout(), func() error {
-		if !f.isFiler && !f.s3.on {
-			return s.run(ctx)
-		}
-		return runWithFiler(ctx, s.run, func(ctx context.Context) error {
-			return runFiler(ctx, p.node, p.filer, &f.stores, g, cmd.OutOrStdout(), logger)
-		})
-	})
+	p.filer.Masters, p.filer.MaxConns, p.filer.Near = masters, httpx.DefaultMaxConns()/2, set.Machine
+	return p.run(ctx, logger, &servers{
+		front:     &front{dir: p.paths[first], volume: p.volumeAt(first, len(set.Seats)), secret: func() (*secret.Secret, error) { return p.guard.Trust.Secret(), nil }},
+		supervise: func(ctx context.Context) error { return supervisor.Run(ctx, cfg) }})
 }
-
-// moveAfter is how long a disk is broken before its seat moves. A disk that is mounted late should not cost a copy of all metadata.
-func (p *diskPlan) moveAfter() time.Duration { return min(p.master.RepairDelay, 30*time.Second) }

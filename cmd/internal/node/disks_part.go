@@ -2,55 +2,28 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
+	"weed/cmd/internal/supervisor"
+	"weed/internal/disk/vfs"
 	"weed/internal/meta/group"
 	"weed/internal/security/secret"
-	"weed/master"
 	"weed/raftstore"
-	"weed/volume"
+	"weed/takeover/view"
 )
 
-// A part is what one child of `weed server -disks` runs: the volume server of a disk, or a seat.
-type part struct {
-	Machine string
-	Secret  string // "" if the flags give it
-	Seats   int    // of the machine
-	Ordinal int    // of the disk's path
-	Disk    string
-	Seat    *seatPart
-}
-
-type seatPart struct {
-	diskset.Seat
-	Number int
-}
-
-// What a seat says to its parent.
-const (
-	seatRetired = iota + 1 // another directory has taken its place, so the seat needs an empty one
-	seatHasLeft            // the parent has poked it, and the metadata group goes on without it
-)
-
-// readPart returns the part that this process is, if it is a child.
-func readPart() (me part, isChild bool) {
-	return me, json.Unmarshal([]byte(os.Getenv(child.Variable)), &me) == nil && me.Seats > 0
-}
-
+// runPart runs one child of `weed server -disks`.
 func runPart(cmd *cobra.Command, f *serverFlags, paths []string) (err error) {
 	parent, err := child.Attach()
-	me, valid := readPart()
+	me, valid := supervisor.ReadPart()
 	if err != nil || !valid || me.Ordinal >= len(paths) {
 		return errors.Join(err, errors.New("the configuration has changed since the start: restart weed server"))
 	}
@@ -70,27 +43,21 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths []string) (err error) {
 	logger, quiet := cli.NewLogger().With("disk", paths[me.Ordinal]), slog.New(slog.DiscardHandler)
 	RaiseFileLimit(quiet, enoughFiles) // the parent has logged all this
 	respectMemoryLimit(f.common.memoryShare, quiet)
-	if err := p.adopt(own); err != nil {
-		return err
-	}
 	defer func() { err = errors.Join(err, p.close()) }()
-	if err := p.open(p.masters(me.Seats), p.gateway.keys, logger); err != nil {
+	if err := p.protect(own, p.masters(me.Seats), logger); err != nil {
 		return err
 	}
 	if me.Seat != nil {
 		return p.runSeat(cmd.Context(), &me, parent, logger)
 	}
-	v := p.volumeAt(me.Ordinal, me.Seats)
-	v.Logger, v.Guard, v.Disk, v.Machine, v.Machines = logger, p.guardOf("volume"), true, me.Machine, len(p.master.Peers)
-	server, err := volume.New(v)
-	if err != nil {
-		return err
-	}
-	return server.Run(cmd.Context())
+	v, path := p.volumeAt(me.Ordinal, me.Seats), paths[me.Ordinal]
+	v.FS = view.FS{FS: diskset.OwnDisk{FS: vfs.OS, Path: path, ID: me.Disk}, Dirs: []string{path}}
+	v.Disk, v.Machine, v.Machines = true, me.Machine, len(p.master.Peers)
+	return p.run(cmd.Context(), logger, &servers{volume: &v})
 }
 
 // runSeat runs a master and a member of the metadata group.
-func (p *diskPlan) runSeat(ctx context.Context, me *part, parent *child.Parent, logger *slog.Logger) error {
+func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *child.Parent, logger *slog.Logger) error {
 	ln, err := parent.Listen()
 	if err != nil {
 		return err
@@ -98,7 +65,7 @@ func (p *diskPlan) runSeat(ctx context.Context, me *part, parent *child.Parent, 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	seat := raftstore.Seat{Machine: me.Machine, Contacts: p.masters(me.Seats)[:me.Seats], Retired: sync.OnceFunc(func() {
-		parent.Say(seatRetired)
+		supervisor.SayRetired(parent)
 		stop()
 	})}
 	m, port, dir := p.master, p.seatPort(me.Seat.Number), filepath.Join(p.paths[me.Ordinal], me.Seat.Dir)
@@ -108,41 +75,18 @@ func (p *diskPlan) runSeat(ctx context.Context, me *part, parent *child.Parent, 
 	if p.isLone() {
 		m.Peers, m.WaitForPeers = p.masters(me.Seats), true
 	}
-	m.Address, m.Bind, m.MetaDir, m.Seat, m.Guard = p.advertise(port), p.listen(port), filepath.Join(dir, "master"), seat, p.guardOf("master")
-	var metadata *metadataGroup
+	m.Address, m.Bind, m.MetaDir, m.Seat = p.advertise(port), p.listen(port), filepath.Join(dir, "master"), seat
+	s := &servers{master: &m, masterPort: ln}
+	leave := func(context.Context) error { return nil }
 	if !p.flags.stores.isExternal() && !m.NeverVotes {
-		metadata = &metadataGroup{trust: p.guard.Trust, idle: p.idle, bind: m.Bind, listener: ln, cfg: group.Config{Dir: filepath.Join(dir, "filer"),
+		s.metadata = &metadataGroup{trust: p.guard.Trust, idle: p.idle, bind: m.Bind, listener: ln, cfg: group.Config{Dir: filepath.Join(dir, "filer"),
 			Address: m.Address, Peers: m.Peers, DataCenter: p.volume.DataCenter, Rack: p.volume.Rack, Seat: seat,
 			Seed: p.isLone() && me.Seat.Dir == diskset.ConvertedDir}}
+		leave = func(ctx context.Context) error { return s.metadata.member.Leave(ctx) }
 	}
-	return withConsole(ctx, &m, p.gateway.keys, logger, func() error {
-		return withBackups(ctx, p.schedule, &m, logger, func() error {
-			return metadata.during(ctx, logger, func(ctx context.Context) error {
-				deps := master.Deps{Logger: logger, Listener: ln, Registry: prometheus.NewRegistry()}
-				if metadata != nil {
-					deps.Listener, m.MetadataSynced = metadata.portAt(m.Bind, deps.Registry), metadata.member.CheckSynced
-				}
-				server, err := master.New(m, deps)
-				if err != nil {
-					return err
-				}
-				go leaveWhenPoked(ctx, parent, metadata)
-				return server.Run(ctx)
-			})
-		})
-	})
-}
-
-// leaveWhenPoked tries once for each poke, until ctx ends. metadata may be nil.
-func leaveWhenPoked(ctx context.Context, parent *child.Parent, metadata *metadataGroup) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-parent.Poked:
-		}
-		if metadata == nil || metadata.member.Leave(ctx) == nil {
-			parent.Say(seatHasLeft)
-		}
+	s.supervise = func(ctx context.Context) error {
+		supervisor.LeaveWhenAsked(ctx, parent, leave)
+		return nil
 	}
+	return p.run(ctx, logger, s)
 }

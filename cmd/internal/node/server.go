@@ -8,19 +8,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/cmd/internal/consul"
 	"weed/internal/http/httpx"
 	"weed/internal/security/secret"
 	"weed/internal/wire"
-	"weed/master"
-	"weed/shell"
-	"weed/volume"
 )
 
 // serverFlags are the flags of `weed server`.
@@ -57,7 +51,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			return
 		}
 		masterDir, storeDir := masters.mdir, stores.dir
-		needed := masterDir == "" || storeDir == "" && (all.isFiler || s3.on) && !stores.isExternal() || !common.secret.isGiven() && !peers.isSet()
+		needed := masterDir == "" || storeDir == "" && all.hasFront() && !stores.isExternal() || !common.secret.isGiven() && !peers.isSet()
 		findState = func() {
 			if state.find(cli.SplitList(all.dirs), needed, peers.isSet(), common.secret.isGiven()); peers.isSet() && state.missing == nil {
 				common.secret.requireOwn(state.path)
@@ -68,108 +62,6 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		findState()
 		volumes.fitMemory(MemoryLimit())
 	}
-	start := func(cmd *cobra.Command) error {
-		if err := state.check(peers.isSet(), common.secret.isGiven()); err != nil {
-			return err
-		}
-		n, nodeErr := common.parse("master", "volume", "filer")
-		m, masterErr := masters.config(n)
-		allMasters, peersErr := peers.forMaster(cmd.Context(), n, &m)
-		v, volumeErr := volumes.config(n, all.dirs, allMasters)
-		f, filerErr := filers.config(n, allMasters)
-		g, s3Err := s3.parse(n)
-		if filerErr == nil && (all.isFiler || s3.on) {
-			filerErr = stores.check()
-		}
-		schedule, backupErr := all.backups.schedule(cmd.Flags(), cli.SplitList(all.dirs)...)
-		if err := errors.Join(nodeErr, masterErr, peersErr, volumeErr, filerErr, s3Err, backupErr); err != nil {
-			return err
-		}
-		// They share the limit of open files.
-		parts := []consul.Service{masterService(n, &m), volumeService(n, &v)}
-		if all.isFiler {
-			parts = append(parts, filerService(n, filers.port))
-		}
-		if s3.on {
-			parts = append(parts, s3.service(n))
-		}
-		m.MaxConns = httpx.DefaultMaxConns() / len(parts)
-		v.MaxConns, f.MaxConns, m.VolumeServer = m.MaxConns, m.MaxConns, v.URL
-		g.alone = !all.isFiler
-		f.MastersReplication = m.DefaultReplication.String()
-		g.cfg.MaxConns, g.dir = m.MaxConns, state.path
-		disks := []*stateDisk{masterDisk(m.Address, m.MetaDir)}
-		switch {
-		case m.NeverVotes: // it keeps no metadata
-		case all.isFiler:
-			disks = append(disks, stores.disks(wire.RoleFiler, n.advertise(filers.port))...)
-		case s3.on:
-			disks = append(disks, stores.disks(wire.RoleGateway, g.address)...)
-		}
-		if peers.isSet() {
-			state.checkDisks(disks)
-		}
-		disks = outside(disks, state.dirs)
-		common.skipDirs = state.skipped()
-		if state.missing != nil || len(state.broken) > 0 {
-			return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-				if err := n.join(ctx, allMasters, g.keys, logger); err != nil {
-					return err
-				}
-				v.Logger, v.Guard = logger, n.guardOf("volume")
-				return n.withDisks(ctx, allMasters, disks, func() error { return state.serveVolumesOnly(ctx, v, logger) })
-			}, volumeService(n, &v)))
-		}
-		v.StateDir, v.StatePaths = state.inUse(), []string{m.MetaDir}
-		if (all.isFiler || s3.on) && !stores.isExternal() {
-			v.StatePaths = append(v.StatePaths, stores.dir)
-		}
-		return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
-			v.Logger = logger
-			state.warn(logger)
-			own, err := common.secret.ofServer(state.path, len(m.Peers) == 0, logger)
-			if err != nil {
-				return err
-			}
-			if err = n.adopt(own); err == nil {
-				err = n.open(f.Masters, g.keys, logger)
-			}
-			if err != nil {
-				return err
-			}
-			if len(m.Peers) > 0 {
-				here := machine{dirs: state.usable, masterDir: m.MetaDir, storeDir: stores.dir, secret: own, log: logger}
-				if stores.group, err = here.join(n, &m, &v, stores.isExternal()); err != nil {
-					return err
-				}
-			}
-			m.Guard, v.Guard = n.guardOf("master"), n.guardOf("volume")
-			g.secret = func() (*secret.Secret, error) { return own, nil }
-			all.warnOfUnused(cmd.Flags(), logger)
-			volumeServer, err := volume.New(v)
-			if err != nil {
-				return err
-			}
-			f.Local, f.Near = volumeServer, v.URL
-			runOthers := func(ctx context.Context) error { return runBoth(ctx, m, stores.group, volumeServer, logger) }
-			run := func(ctx context.Context) error {
-				return runWithFiler(ctx, runOthers, func(ctx context.Context) error { return runFiler(ctx, n, f, stores, g, cmd.OutOrStdout(), logger) })
-			}
-			if !all.isFiler && !s3.on {
-				run = runOthers
-			}
-			if shell.IsTerminal() && !cli.LogsJSON() {
-				g.welcome = newWelcome(n, &m, &v, f.Bind, g, state.path)
-			}
-			return g.welcome.during(ctx, cmd.OutOrStdout(), func() error {
-				return withConsole(ctx, &m, g.keys, logger, func() error {
-					return withBackups(ctx, schedule, &m, logger, func() error {
-						return n.withDisks(ctx, allMasters, disks, func() error { return stores.group.during(ctx, logger, run) })
-					})
-				})
-			})
-		}, parts...))
-	}
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		if all.disks.isSet() {
 			return runDisks(cmd, &all)
@@ -178,7 +70,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 			return err
 		}
 		for ; ; findState() {
-			if err := start(cmd); !errors.Is(err, errStateIsBack) {
+			if err := runDirs(cmd, &all, &state); !errors.Is(err, errStateIsBack) {
 				return err
 			}
 		}
@@ -201,6 +93,66 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 	command.Flags().StringVar(&all.dirs, "dir", "./data", dirUsage)
 	return command
 }
+
+// runDirs runs `weed server -dir`, which has all servers in one process.
+func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
+	common, stores := &f.common, &f.stores
+	if err := state.check(f.peers.isSet(), common.secret.isGiven()); err != nil {
+		return err
+	}
+	p, err := f.plan(cmd, f.dirs)
+	if err != nil {
+		return err
+	}
+	m, v := &p.master, &p.volume
+	services := p.services(*v)
+	m.MaxConns = httpx.DefaultMaxConns() / len(services) // they share the limit of open files
+	v.MaxConns, p.filer.MaxConns, m.VolumeServer = m.MaxConns, m.MaxConns, v.URL
+	disks := []*stateDisk{masterDisk(m.Address, m.MetaDir)}
+	switch {
+	case m.NeverVotes: // it keeps no metadata
+	case f.isFiler:
+		disks = append(disks, stores.disks(wire.RoleFiler, p.advertise(f.filers.port))...)
+	case f.s3.on:
+		disks = append(disks, stores.disks(wire.RoleGateway, p.gateway.address)...)
+	}
+	if f.peers.isSet() {
+		state.checkDisks(disks)
+	}
+	disks = outside(disks, state.dirs)
+	common.skipDirs = state.skipped()
+	if state.missing != nil || len(state.broken) > 0 {
+		return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+			if err := p.join(ctx, p.peers, p.gateway.keys, logger); err != nil {
+				return err
+			}
+			return state.serveVolumesOnly(ctx, logger, func(ctx context.Context) error { return p.run(ctx, logger, &servers{volume: v, stateDisks: disks}) })
+		}, volumeService(p.node, v)))
+	}
+	v.StateDir, v.StatePaths = state.inUse(), []string{m.MetaDir}
+	if f.hasFront() && !stores.isExternal() {
+		v.StatePaths = append(v.StatePaths, stores.dir)
+	}
+	return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
+		state.warn(logger)
+		own, err := common.secret.ofServer(state.path, len(m.Peers) == 0, logger)
+		if err == nil {
+			err = p.protect(own, p.peers, logger)
+		}
+		if err == nil && len(m.Peers) > 0 {
+			here := machine{dirs: state.usable, masterDir: m.MetaDir, storeDir: stores.dir, secret: own, log: logger}
+			stores.group, err = here.join(p.node, m, v, stores.isExternal())
+		}
+		if err != nil {
+			return err
+		}
+		return p.run(ctx, logger, &servers{master: m, metadata: stores.group, volume: v, stateDisks: disks,
+			front: &front{dir: state.path, volume: *v, secret: func() (*secret.Secret, error) { return own, nil }}})
+	}, services...))
+}
+
+// hasFront reports whether a filer or a gateway runs.
+func (f *serverFlags) hasFront() bool { return f.isFiler || f.s3.on }
 
 func (f *serverFlags) warnOfUnused(flags *pflag.FlagSet, logger *slog.Logger) {
 	if f.s3.on {
@@ -226,54 +178,4 @@ func setWithPrefix(flags *pflag.FlagSet, prefix string) (names []string) {
 		}
 	})
 	return names
-}
-
-// runBoth runs a master and a volume server until ctx ends or one of them fails. The master drains first,
-// because what it has accepted still needs the volumes.
-func runBoth(ctx context.Context, m master.Config, metadata *metadataGroup, volumeServer *volume.Server, logger *slog.Logger) (err error) {
-	// The volume server may call the master before that is ready: the connection waits in the listener.
-	registry := prometheus.NewRegistry()
-	ln := metadata.portAt(m.Bind, registry)
-	if ln == nil {
-		if ln, err = httpx.Listen(m.Bind); err != nil {
-			return err
-		}
-	}
-	if metadata != nil && metadata.member != nil {
-		m.MetadataSynced = metadata.member.CheckSynced
-	}
-	masterServer, err := master.New(m, master.Deps{Logger: logger, Listener: ln, Registry: registry})
-	if err != nil {
-		return errors.Join(err, ln.Close())
-	}
-	masterCtx, stopMaster := context.WithCancel(ctx)
-	defer stopMaster()
-	volumeCtx, stopVolume := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopVolume()
-
-	volumeDone := make(chan error, 1)
-	go func() {
-		volumeDone <- volumeServer.Run(volumeCtx)
-		stopMaster()
-	}()
-	err = masterServer.Run(masterCtx)
-	stopVolume()
-	return errors.Join(err, <-volumeDone)
-}
-
-// runWithFiler runs a master, a volume server and a filer until ctx ends or one of them fails. The filer drains first.
-func runWithFiler(ctx context.Context, runOthers, runFiler func(context.Context) error) error {
-	filerCtx, stopFiler := context.WithCancel(ctx)
-	defer stopFiler()
-	othersCtx, stopOthers := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopOthers()
-
-	othersDone := make(chan error, 1)
-	go func() {
-		othersDone <- runOthers(othersCtx)
-		stopFiler()
-	}()
-	err := runFiler(filerCtx)
-	stopOthers()
-	return errors.Join(err, <-othersDone)
 }

@@ -16,7 +16,6 @@ import (
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
-	"weed/volume"
 )
 
 const (
@@ -149,26 +148,21 @@ func (s *stateDir) check(withPeers, hasSecret bool) error {
 // errStateIsBack ends the time in which a machine serves only volumes.
 var errStateIsBack = errors.New("the directory with the state can be used")
 
-// serveVolumesOnly runs the volume server of a machine whose state is missing, until that state is back or was given up.
+// serveVolumesOnly calls run, which runs the volume server of a machine whose state is missing, until that state is back or was given up.
 //
 // The machine does not begin a new state on another disk by itself. If the disks of two machines were only mounted late, their empty
 // members would outvote the real store.
-func (s *stateDir) serveVolumesOnly(ctx context.Context, v volume.Config, logger *slog.Logger) error {
+func (s *stateDir) serveVolumesOnly(ctx context.Context, logger *slog.Logger, run func(context.Context) error) error {
 	const without = "this machine serves only its volumes, without master, filer and gateway: "
 	if s.missing != nil {
 		logger.Error(without+"mount the disk, or run disk.replace or disk.forget in weed shell", "reason", s.missing.Error())
 	} else {
 		logger.Error(without+"repair the disk, or restart the server with an empty directory there", "reason", s.why.Error())
 	}
-	v.StateDir, v.StatePaths = "", nil
-	server, err := volume.New(v)
-	if err != nil {
-		return err
-	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	done := make(chan error, 1)
-	go func() { done <- server.Run(ctx) }()
+	go func() { done <- run(ctx) }()
 	look := time.NewTicker(2 * time.Second)
 	defer look.Stop()
 	for {

@@ -1,4 +1,4 @@
-package node
+package supervisor
 
 import (
 	"context"
@@ -18,8 +18,6 @@ import (
 // A door is the master's port of a lone machine. It passes each connection itself to a seat, so the master sees the client's own address and TLS.
 // It keeps to one seat while that seat is ready, because a login to the console is known only there.
 type door struct {
-	listener net.Listener
-
 	mu    sync.Mutex
 	seats []doorSeat // the preferred seat first
 }
@@ -64,9 +62,9 @@ func (d *door) follow(ctx context.Context, c *client.Client) {
 }
 
 // serve returns when the listener is closed.
-func (d *door) serve(ctx context.Context) {
+func (d *door) serve(ctx context.Context, listener net.Listener) {
 	for {
-		conn, err := d.listener.Accept()
+		conn, err := listener.Accept()
 		if errors.Is(err, net.ErrClosed) || err != nil && !pause.For(ctx, 10*time.Millisecond) {
 			return
 		}

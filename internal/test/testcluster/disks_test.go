@@ -158,14 +158,16 @@ func TestDisksOfOneMachine(t *testing.T) {
 	c.awaitShell(m, "disk.replace "+m.disk(2), "is in service")
 	c.awaitWhole(m.seats()...)
 
-	// A disk is replaced below its running volume server.
+	// A disk is replaced below its running volume server and its master. One command is enough, and the machine accepts the disk itself.
 	c.unplug(m, 3)
 	c.mountEmpty(m, 3)
-	c.awaitShell(m, "disk.replace "+m.disk(3), "is in service")
-	testcluster.WaitFor(t, "the new disk has the layout and the secret", func() error {
-		_, err := secret.Read(filepath.Join(m.disk(3), "cluster.secret"))
-		return err
-	})
+	if out, code := c.shell(m, "disk.replace "+m.disk(3)); code != 0 || !strings.Contains(out, "is in service") {
+		t.Fatalf("exit code %d:\n%s", code, out)
+	}
+	if _, err := secret.Read(filepath.Join(m.disk(3), "cluster.secret")); err != nil {
+		t.Errorf("the new disk lacks the secret: %v", err)
+	}
+	c.awaitShell(m, "disk.replace "+m.disk(3), "is in service already")
 	c.awaitWhole(m.seats()...)
 	for _, bucket := range []string{"/first", "/second", "/third"} {
 		c.wantObjects(m.s3, bucket)

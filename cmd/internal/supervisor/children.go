@@ -1,0 +1,166 @@
+package supervisor
+
+import (
+	"encoding/json"
+	"net"
+	"sync"
+	"time"
+
+	"weed/cmd/internal/child"
+	"weed/internal/http/httpx"
+)
+
+const (
+	// drainTime is how long a child may take to finish its requests. A child whose disk has failed gets evictTime.
+	drainTime, evictTime = time.Minute, 3 * time.Second
+	// maxRestartPause is the longest time between two starts of a child that keeps ending.
+	maxRestartPause = 10 * time.Second
+)
+
+// children keeps the processes of a machine in line with its layout.
+type children struct {
+	*machine
+	door    door
+	volumes []job // by ordinal
+	seats   []job
+}
+
+// A job is a child that is started again when it ends.
+type job struct {
+	process *child.Process // nil while none runs
+	// about is what the process was started for. A change needs a new process.
+	about          string
+	path           string // of its disk
+	started, retry time.Time
+	pause          time.Duration
+}
+
+func newChildren(m *machine) *children {
+	return &children{machine: m, volumes: make([]job, len(m.Volumes)), seats: make([]job, len(m.Disks.Seats))}
+}
+
+// said returns the last word of the process that runs, or 0.
+func (j *job) said() byte {
+	if j.process == nil {
+		return 0
+	}
+	return j.process.Said()
+}
+
+func (j *job) stop(patience time.Duration) {
+	if j.process != nil {
+		j.process.Stop(patience)
+	}
+	*j = job{}
+}
+
+// start starts what does not run, and restarts what runs on another disk than it should.
+func (c *children) start() {
+	for number, seat := range c.Disks.Seats {
+		if dir := c.Disks.SeatDir(seat); dir != "" {
+			c.keep(&c.seats[number], dir, Part{Ordinal: c.Disks.Ordinal(seat.Disk), Seat: &SeatPart{seat, number}})
+		} else {
+			c.reap(&c.seats[number])
+		}
+	}
+	c.door.offer(c.doorSeats())
+	for i := range c.volumes {
+		switch j := &c.volumes[i]; {
+		case c.Disks.At(i) != "":
+			c.keep(j, c.Disks.At(i), Part{Ordinal: i})
+		case c.Disks.HasLeft(i): // the disk is reported from now on, and disk.replace starts a new server
+			j.stop(evictTime)
+		default: // a volume server looks after a disk that fails, and still serves what can be read
+			c.reap(j)
+		}
+	}
+}
+
+// doorSeats returns the seats that run. A seat on a broken disk is about to be stopped, so it gets connections only if there is no other.
+func (c *children) doorSeats() []doorSeat {
+	var working, broken []doorSeat
+	for number, seat := range c.Disks.Seats {
+		switch s := (doorSeat{c.Seats[number].Address, c.seats[number].process}); {
+		case s.process == nil:
+		case c.isBroken(c.Disks.Ordinal(seat.Disk)):
+			broken = append(broken, s)
+		default:
+			working = append(working, s)
+		}
+	}
+	if len(working) == 0 {
+		return broken
+	}
+	return working
+}
+
+// isBroken takes the ordinal of a path, or -1 for a disk that is not in the list.
+func (c *children) isBroken(i int) bool { return i < 0 || c.Disks.Status(i).State.Broken() }
+
+// reap notices that a child has ended.
+func (c *children) reap(j *job) {
+	if j.process == nil {
+		return
+	}
+	// A retired seat has ended on purpose. It keeps its word until the next round has given it a new directory.
+	if ended, err := j.process.Ended(); ended && j.said() != seatRetired {
+		if j.pause = min(max(2*j.pause, roundTime), maxRestartPause); time.Since(j.started) > time.Minute {
+			j.pause = 0
+		}
+		j.process, j.retry = nil, time.Now().Add(j.pause)
+		c.Log.Error("a process has ended, and is started again when its disk is there", "disk", j.path, "error", err)
+	}
+}
+
+// keep makes sure that a child runs.
+func (c *children) keep(j *job, about string, me Part) {
+	if j.about != about {
+		j.stop(evictTime)
+	}
+	if j.about, j.path = about, c.Disks.Path(me.Ordinal); j.process != nil || time.Now().Before(j.retry) {
+		c.reap(j)
+		return
+	}
+	me.Machine, me.Secret, me.Seats, me.Disk = c.Disks.Machine, c.Secret, len(c.seats), c.Disks.At(me.Ordinal)
+	var err error
+	if j.process, err = c.launch(&me); err != nil {
+		j.retry = time.Now().Add(maxRestartPause)
+		c.Log.Error("a process could not be started", "disk", j.path, "error", err)
+	}
+	j.started = time.Now()
+}
+
+func (c *children) launch(me *Part) (*child.Process, error) {
+	text, err := json.Marshal(me)
+	if err != nil {
+		return nil, err
+	}
+	// The parent opens a seat's port, so that it can take the port back from a process that is stuck in its disk.
+	var port *net.TCPListener
+	if me.Seat != nil {
+		ln, err := httpx.Listen(c.Seats[me.Seat.Number].Bind)
+		if err != nil {
+			return nil, err
+		}
+		port, _ = ln.(*net.TCPListener) // it always is one
+	}
+	return child.Start(string(text), port)
+}
+
+// stop ends all children. The masters drain first, because what they have accepted still needs the volumes.
+func (c *children) stop() {
+	c.stopAll(c.seats, func(seat int) int { return c.Disks.Ordinal(c.Disks.Seats[seat].Disk) })
+	c.stopAll(c.volumes, func(i int) int { return i })
+}
+
+func (c *children) stopAll(jobs []job, ordinalOf func(int) int) {
+	var all sync.WaitGroup
+	for k := range jobs {
+		patience := drainTime
+		if c.isBroken(ordinalOf(k)) {
+			patience = evictTime
+		}
+		all.Go(func() { jobs[k].stop(patience) })
+	}
+	all.Wait()
+}
