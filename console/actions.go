@@ -49,6 +49,8 @@ var actions = map[string]action{
 	"undrain":        {"Undo the drain", "server.drain -undo", named("")},
 	"lead":           {"Transfer the leadership here", "cluster.transfer", named("")},
 
+	"upgradeStore": {"Upgrade the metadata store", "store.upgrade", nil},
+
 	"replicateAll":     {"Create all missing copies now", "volume.replicate", nil},
 	"addCopies":        {"Add copies to data with one copy", "volume.copies -from=000", []field{replicationField}},
 	"allCopies":        {"Change the copies of all volumes", "volume.copies", []field{replicationField}},

@@ -167,6 +167,10 @@ func (v *jobVisit) startJob() (err error) {
 		if err := v.checkFree(cfg.Filer, v.param("name"), v.param("to")); err != nil {
 			return errors.Join(err, cfg.Filer.Close())
 		}
+	} else if a.command == "store.upgrade" {
+		if cfg.Filer, err = v.openFiler(); err != nil {
+			return err
+		}
 	}
 	var ctx context.Context
 	if ctx, j.stop = context.WithCancel(v.ctx); !v.jobs.add(j) {

@@ -111,6 +111,7 @@ func (v *clusterVisit) showServers() error {
 	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size")
 	v.Links = []cell{{Text: "Disks", Link: link("disks")}}
 	v.Text = howToAdd(all, v.cfg.Guard)
+	v.offerUpgrades()
 	return err
 }
 

@@ -1,0 +1,53 @@
+package console
+
+import (
+	"context"
+	"slices"
+
+	"weed/client/filer"
+	"weed/internal/meta/format"
+)
+
+// offerUpgrades offers store.upgrade for each metadata store that has an older format, and can get the latest one.
+// A store that does not respond gets no offer. The overview reports that problem.
+func (v *visit) offerUpgrades() {
+	ctx, cancel := context.WithTimeout(v.asking, readyTime)
+	defer cancel()
+	all, err := v.cfg.Client.Stores(ctx)
+	if err != nil {
+		return
+	}
+	filers, _ := v.filers(ctx)
+	for _, s := range all.Stores {
+		i := slices.IndexFunc(s.UsedBy, func(address string) bool { return slices.Contains(filers, address) })
+		if i < 0 {
+			continue
+		}
+		now, err := v.storeFormat(ctx, s.UsedBy[i])
+		if err != nil || now.Format >= now.Latest || now.Obstacle == format.ErrFrozen.Error() {
+			continue
+		}
+		f := finding{Level: warning, What: "The metadata store (" + s.Location + ") has the format of an older release.",
+			Then: "Websites, mirrors and keys with a policy need the latest format. Upgrade the store under Actions below, when you no longer want to go back."}
+		if now.Obstacle != "" {
+			f.Then = "It can't be upgraded yet. " + sentence(now.Obstacle)
+		} else {
+			v.offer("upgradeStore")
+			offered := &v.Forms[len(v.Forms)-1]
+			offered.Fields = append(offered.Fields, field{Name: "filer", Value: s.UsedBy[i]})
+			if len(all.Stores) > 1 {
+				offered.Title += " (" + s.Location + ")"
+			}
+		}
+		v.Findings = append(v.Findings, f)
+	}
+}
+
+func (c *Console) storeFormat(ctx context.Context, address string) (filer.StoreFormat, error) {
+	f, err := c.connect(ctx, address)
+	if err != nil {
+		return filer.StoreFormat{}, err
+	}
+	defer func() { _ = f.Close() }()
+	return f.StoreFormat(ctx)
+}
