@@ -8,6 +8,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
+	"weed/filer/objects"
 	"weed/internal/ops/migrate"
 )
 
@@ -61,7 +62,8 @@ func (f *migrateFlags) run(cmd *cobra.Command) (err error) {
 		return err
 	}
 	ctx, log := migrate.NewContext(cmd.Context()), cli.NewLogger()
-	m := migrate.Migration{Say: func(line string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), line) }} // the exit code tells the result, too
+	m := migrate.Migration{NewerFeature: objects.NewerFeature,
+		Say: func(line string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), line) }} // the exit code tells the result, too
 	if m.From, err = f.from.Open(ctx, false, log); err != nil {
 		return err
 	}

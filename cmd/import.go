@@ -196,7 +196,7 @@ func (f *importFlags) withStore(cmd *cobra.Command, do func(*remote.Cluster, *re
 
 func (f *importFlags) runIn(cmd *cobra.Command, im *importer.Import, c *remote.Cluster, store *remote.Store) error {
 	ctx, began := cmd.Context(), time.Now()
-	obstacle, err := importer.Prepare(ctx, store, f.dryRun)
+	obstacle, err := importer.Obstacle(ctx, store)
 	if err != nil || obstacle != "" && !f.dryRun {
 		return cmp.Or(err, errors.New(obstacle))
 	}

@@ -15,6 +15,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/fence"
+	"weed/internal/meta/kv/raw"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
@@ -91,6 +92,8 @@ type storeReporter struct {
 	report   wire.StoreReport
 	warnings []wire.StoreWarning // that were logged
 	phase    fence.Phase         // that was logged
+	// successor is the id of the store, once the masters have said that it takes the place of a known store.
+	successor string
 }
 
 // awaitVerdict returns when the server may start.
@@ -169,7 +172,8 @@ func (r *storeReporter) look(ctx context.Context) error {
 		r.report = wire.StoreReport{ID: s.ID, Server: r.Server, Location: oneLine(r.Location), Applies: s.Empty, Leaves: r.report.Leaves}
 	}
 	r.report.Empty, r.report.Joined, r.report.Shared = s.Empty, s.Joined, s.Shared
-	r.report.Forced = r.report.Applies && r.AcceptEmpty
+	// A store that has never joined asks without force first, to learn whether it takes the place of another store.
+	r.report.Forced = r.report.Applies && r.AcceptEmpty && (s.Joined || r.successor == s.ID)
 	if r.can.Degradable != nil {
 		r.report.Degraded = oneLine(r.can.Degradable.Degraded())
 	}
@@ -190,6 +194,8 @@ func (r *storeReporter) send(ctx context.Context) error {
 		return err
 	case err != nil || verdict.Pending:
 		return err
+	case verdict.Replaces != nil && r.AcceptEmpty:
+		return r.succeed(ctx)
 	case verdict.Replaces != nil:
 		return r.refusal(verdict.Replaces)
 	}
@@ -201,6 +207,23 @@ func (r *storeReporter) send(ctx context.Context) error {
 	}
 	r.warnings, r.report.Deleted = verdict.Warnings, r.deleted(ctx, verdict.Locked)
 	return r.identity.Join(ctx, verdict.Cluster)
+}
+
+// succeed prepares an empty store to take the place of a lost store, and lets the next report force that.
+//
+// Such a store is not new. The lost store may have had the first format, and its saved metadata is loaded next. Only the operator may end
+// the way back to older releases, so the store gives up the format that it began with.
+func (r *storeReporter) succeed(ctx context.Context) error {
+	if r.can.Raw != nil && !r.report.Joined {
+		if _, err := r.can.Raw.Raw(ctx, raw.Request{Op: raw.ResetFormat}); err == nil {
+			r.log.Warn("this empty metadata store takes the place of another store, so it begins with the format of weed 0.3.0: " +
+				"fs.meta.load in weed shell gives it the format of the saved store, and store.upgrade the latest")
+		} else if !errors.Is(err, store.ErrConflict) { // after a conflict, clients have written to the store already
+			return err
+		}
+	}
+	r.successor = r.report.ID
+	return nil
 }
 
 // deleted returns the buckets that certainly no longer exist. The masters then allow the deletion of their collections.

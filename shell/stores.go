@@ -29,8 +29,9 @@ var storeCommands = []Spec{
 	},
 	{
 		Name: "store.upgrade", Short: "Raise the format of the metadata store, once all servers are upgraded.",
-		Long: "Afterwards objects keep a legal hold that is OFF, the ARN of their key, and BucketKeyEnabled. Release 0.3.0 can no longer\n" +
-			"use the store, and there is no way back. The command changes nothing while a server of that release uses the store.",
+		Long: "A store from 0.4.0 or earlier needs this for websites, mirrors, imports and keys with a policy. A new store has the latest format.\n" +
+			"Release 0.3.0 can no longer use the store afterwards, and there is no way back. The command changes nothing while a server\n" +
+			"of that release uses the store.",
 		Example: "store.upgrade -yes", New: func() Command { return new(storeUpgrade) },
 	},
 }

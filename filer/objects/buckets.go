@@ -68,7 +68,7 @@ func Open(s store.Store, blobs Blobs, now func() time.Time) (*Buckets, error) {
 	}
 	b := New(rows, blobs, now)
 	if capability.Of(s).Census != nil {
-		b.catalog.gate.store = s
+		b.catalog.gate.store, b.catalog.gate.now = s, now
 	}
 	return b, nil
 }

@@ -1,15 +1,21 @@
 package objects_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"weed/filer"
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
 	"weed/internal/meta/format"
+	"weed/internal/meta/kv/memkv"
+	"weed/internal/meta/kv/raw"
+	"weed/internal/meta/kvstore"
 	"weed/internal/security/secret"
 	"weed/internal/wire"
 )
@@ -174,3 +180,61 @@ func TestUnknownFieldsOfABucketSurvive(t *testing.T) {
 		}
 	}
 }
+
+func TestNewerFeature(t *testing.T) {
+	x := startLocked(t, true)
+	rows, _ := x.store.Buckets()
+	for want, o := range map[string]objects.Object{
+		"":                         {},
+		"a legal hold that is OFF": {HoldOff: true},
+		"the ARN of its KMS key":   {Encryption: sse.Choice{Mode: sse.KMS, Key: sse.DefaultKey, KeyID: keyARN}},
+		"BucketKeyEnabled":         {Encryption: sse.Choice{Mode: sse.KMS, Key: sse.DefaultKey, BucketKey: true}},
+	} {
+		o.Key = "k"
+		_, err := x.Put(ctx, "b", &o, strings.NewReader("1"), -1, objects.PutOptions{})
+		x.must(err)
+		row, err := rows.Row(ctx, "b", store.Objects, store.Name{Key: "k"})
+		x.must(err)
+		if got := objects.NewerFeature(row.Head); got != want {
+			t.Errorf("an object: got %q, want %q", got, want)
+		}
+	}
+	later := objects.Bucket{}
+	later.SetLaterField()
+	for want, b := range map[string]objects.Bucket{
+		"":                          {Versioning: objects.Enabled},
+		"a website":                 {Settings: map[string]string{"website": "{}"}},
+		"the setting MfaDelete":     {MFADeleteOff: true},
+		"a field of a later format": later,
+	} {
+		name := fmt.Sprint("bucket-", len(want))
+		_, err := x.Create(ctx, name, b)
+		x.must(err)
+		saved, err := rows.Bucket(ctx, name)
+		if x.must(err); objects.NewerFeature(saved.Value) != want {
+			t.Errorf("a bucket: got %q, want %q", objects.NewerFeature(saved.Value), want)
+		}
+	}
+}
+
+// A restore gives an empty store the first format while its gateways run.
+func TestGateClosesWhenTheFormatIsReset(t *testing.T) {
+	s, now := kvstore.New(memkv.New(), filer.StoreOptions()), time.Now()
+	b, err := objects.Open(raisable{s}, nil, func() time.Time { return now })
+	if err = errors.Join(err, format.Begin(ctx, s, raisable{s})); err != nil {
+		t.Fatal(err)
+	}
+	if err := objects.CheckFormat(ctx, b); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Raw(ctx, raw.Request{Op: raw.ResetFormat}); err != nil {
+		t.Fatal(err)
+	}
+	if now = now.Add(time.Second); !errors.Is(objects.CheckFormat(ctx, b), format.ErrOld) {
+		t.Error("the gate stays open")
+	}
+}
+
+type raisable struct{ *kvstore.Store }
+
+func (raisable) Outdated(context.Context, format.Number) ([]string, error) { return nil, nil }

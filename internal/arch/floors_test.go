@@ -38,7 +38,7 @@ var floors = []floor{
 	{packages: "internal/meta/kvstore", may: []string{"internal/meta/fence", "internal/meta/kv", "internal/meta/kv/raw", "filer/store"}},
 	{packages: "internal/meta/pgstore", may: []string{"internal/meta/kv/...", "internal/meta/kvstore", "internal/meta/format", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/bucket/sse", may: []string{"filer/store", "internal/task/pause", "internal/task/retry", "internal/security/secret"}, tests: []string{"filer/store/storetest/..."}},
-	{packages: "internal/meta/format", may: []string{"filer/store", "internal/meta/kv"}},
+	{packages: "internal/meta/format", may: []string{"filer/store", "internal/meta/kv", "internal/meta/kv/raw"}, tests: []string{"filer/store/storetest", "internal/meta/..."}},
 	{packages: "internal/meta/lease", may: []string{"filer/store", "internal/task/pause"}},
 	{packages: "internal/meta/capability", may: []string{"filer/store", "internal/meta/fence", "internal/meta/format", "internal/meta/kv/raw"}, tests: []string{"internal/meta/forward"}},
 	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},

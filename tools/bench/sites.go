@@ -62,7 +62,7 @@ func startSitePair(b *bench) (p *sitePair, err error) {
 		err = b.startMachine(p.home)
 	}
 	if err == nil {
-		err = errors.Join(b.waitReady(p.home.gateway), raiseFormat(b, p.home.gateway), raiseFormat(b, p.mirror.gateway))
+		err = b.waitReady(p.home.gateway)
 	}
 	if err == nil {
 		p.relay, err = net.Listen("tcp", "127.0.0.1:0")

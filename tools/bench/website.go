@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"path/filepath"
 
-	"weed/internal/wire"
 	"weed/s3/xmlbody"
 )
 
@@ -23,7 +22,7 @@ func websitePage(b *bench) error {
 	defer g.stop()
 	c := newS3Client(g, 1)
 	policy := `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::` + s3Bucket + `/*"}]}`
-	err = errors.Join(raiseFormat(b, g), c.put("index.html", make([]byte, 1024)), c.do(http.MethodPut, "?policy", newS3Body([]byte(policy)), skip),
+	err = errors.Join(c.put("index.html", make([]byte, 1024)), c.do(http.MethodPut, "?policy", newS3Body([]byte(policy)), skip),
 		c.do(http.MethodPut, "?website", newS3Body((&xmlbody.Website{Index: "index.html", Error: "404.html"}).AppendXML(nil)), skip))
 	if err != nil {
 		return err
@@ -40,24 +39,5 @@ func websitePage(b *bench) error {
 	b.note("CPU per anonymous S3 GET of 1 KiB", median(objects), "µs")
 	b.note("CPU per page of 1 KiB of a website", median(pages), "µs")
 	b.atMost("CPU of that page, against that GET", median(ratios), 1.1, "×")
-	return nil
-}
-
-// raiseFormat does what store.upgrade does.
-func raiseFormat(b *bench, g *gateway) error {
-	r, err := http.NewRequestWithContext(b.ctx, http.MethodPost, "http://"+g.addr+wire.PathFormat, nil)
-	if err != nil {
-		return err
-	}
-	r.SetBasicAuth(s3Key.AccessKey, s3Key.Secret)
-	r.Header.Set(wire.HeaderForFiler, "1")
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("raise the format: %s", response.Status)
-	}
 	return nil
 }

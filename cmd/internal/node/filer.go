@@ -142,6 +142,9 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if err := stores.checkFence(ctx, s); err != nil {
 		return errors.Join(err, s.Close())
 	}
+	if err := stores.beginFormat(ctx, s, logger); err != nil {
+		return errors.Join(err, s.Close())
+	}
 	if g.serves {
 		cfg.UploadTime, cfg.LifecycleDay, cfg.BufferBytes = g.uploadTime, g.cfg.LifecycleDay, gatewayBuffers(MemoryLimit())
 		defer holdHeapRoom()()

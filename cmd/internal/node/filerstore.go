@@ -19,6 +19,8 @@ import (
 	"weed/filer/store/bolt"
 	"weed/filer/store/cassandra"
 	"weed/filer/store/redis"
+	"weed/internal/meta/capability"
+	"weed/internal/meta/format"
 	"weed/internal/meta/kv/pgkv"
 	"weed/internal/meta/pgstore"
 	"weed/internal/ops/seaweed"
@@ -224,6 +226,20 @@ func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.S
 		log.Error(filerstore.DamageAdvice, "error", err)
 	}
 	return embedded, true, nil
+}
+
+// beginFormat gives a new store the latest format, before a server uses the store. In a group the leader does that.
+func (f *storeFlags) beginFormat(ctx context.Context, s filerstore.Store, log *slog.Logger) error {
+	if f.group != nil {
+		return nil
+	}
+	switch err := format.Begin(ctx, s, capability.Of(s).Census); {
+	case errors.Is(err, format.ErrInUse):
+		log.Warn(format.KeptAdvice, "reason", err)
+	case err != nil && !errors.Is(err, filerstore.ErrDamaged): // a damaged store is not new, and still serves what is intact
+		return fmt.Errorf("set up the metadata store: %w", err)
+	}
+	return nil
 }
 
 // checkForeignTree refuses to begin an empty tree where a filer of SeaweedFS has one: its users would miss all their files.

@@ -12,6 +12,7 @@ import (
 	"weed/filer/internal/buckets"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/meta/format"
 )
 
 // bucketLine is the line of a dump for an S3 bucket or for one of its rows. Key and ID may hold any bytes. They are percent-encoded, which keeps them
@@ -24,6 +25,8 @@ type bucketLine struct {
 	ID     string `json:",omitempty"`
 	Head   []byte `json:",omitempty"`
 	Body   []byte `json:",omitempty"`
+	// Format is that of the saved store, beside Value. It is absent for the first format, and older releases ignore it.
+	Format format.Number `json:",omitempty"`
 	// Keys are the sealed encryption keys of the store. Their line has nothing else, and older releases refuse it.
 	Keys json.RawMessage `json:",omitempty"`
 }
@@ -50,6 +53,10 @@ func (l *loader) addBucketLine(ctx context.Context, text []byte) {
 		return
 	}
 	if line.Set == "" { // the bucket must exist before its rows are loaded
+		if err := l.adoptFormat(ctx, line.Format); err != nil {
+			l.count(nil, err)
+			return
+		}
 		l.count(&tree.Entry{Mode: fs.ModeDir}, buckets.LoadBucket(ctx, line.Bucket, line.Value))
 		return
 	}
@@ -62,6 +69,20 @@ func (l *loader) addBucketLine(ctx context.Context, text []byte) {
 		l.count(&tree.Entry{}, err)
 		<-l.slots
 	})
+}
+
+// adoptFormat gives a store that was empty before the load the format of the saved store. So a store that takes the place of a lost store
+// gets its format, and all its rows fit. A store with other content keeps its format, and refuses the rows that need a later one.
+func (l *loader) adoptFormat(ctx context.Context, saved format.Number) error {
+	if l.adopting == nil || saved <= format.First {
+		return nil
+	}
+	err := format.Raise(ctx, l.dumper.Buckets.Store, l.adopting)
+	if err == nil || errors.Is(err, format.ErrInUse) { // beside an older server, too, only those rows are refused
+		l.adopting = nil
+		return nil
+	}
+	return err
 }
 
 func (l *bucketLine) row() (set store.Set, row *store.Row, err error) {

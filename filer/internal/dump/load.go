@@ -11,6 +11,8 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/meta/capability"
+	"weed/internal/meta/format"
 	"weed/internal/text/plaintext"
 )
 
@@ -36,6 +38,9 @@ type loader struct {
 	owners *owners
 	group  sync.WaitGroup
 	slots  chan struct{} // semaphore of size loadersAtOnce
+
+	// adopting is the census of a store that was empty, until adoptFormat has used it. It is nil for any other store.
+	adopting format.Census
 
 	mu     sync.Mutex
 	result Result
@@ -99,6 +104,13 @@ func (d *Dumper) Load(ctx context.Context, body io.Reader, admin func() error) (
 	lines := bufio.NewScanner(plaintext.NewReader(body))
 	lines.Buffer(make([]byte, 64<<10), maxEntryLine)
 	l := loader{dumper: d, owners: known, slots: make(chan struct{}, loadersAtOnce), admin: sync.OnceValue(admin)}
+	if census := capability.Of(d.Buckets.Store).Census; census != nil {
+		if empty, err := format.IsEmpty(ctx, d.Buckets.Store); err != nil {
+			return Result{}, err
+		} else if empty {
+			l.adopting = census
+		}
+	}
 	for l.failure() == nil && lines.Scan() {
 		if isBucketLine(lines.Bytes()) {
 			l.addBucketLine(ctx, lines.Bytes())

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/url"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/meta/format"
 )
 
 // Dumper saves the metadata of a store as lines of JSON, and loads such lines.
@@ -58,8 +60,15 @@ func (d *Dumper) SaveBuckets(ctx context.Context, only string, out io.Writer) er
 	if err := saveKeys(); err != nil {
 		return err
 	}
-	err := d.Buckets.VisitBuckets(ctx, only, buckets.Once, func(b *store.Record) error {
-		return lines.Encode(&bucketLine{Bucket: b.Name, Value: b.Value})
+	savedFormat, _, err := format.Read(ctx, d.Buckets.Store)
+	if err != nil && !errors.Is(err, store.ErrDamaged) { // the intact rows of a damaged store are still worth saving
+		return err
+	}
+	if savedFormat == format.First {
+		savedFormat = 0
+	}
+	err = d.Buckets.VisitBuckets(ctx, only, buckets.Once, func(b *store.Record) error {
+		return lines.Encode(&bucketLine{Bucket: b.Name, Value: b.Value, Format: savedFormat})
 	}, func(at buckets.RowRef, row *store.Row) error {
 		return lines.Encode(&bucketLine{Bucket: at.Bucket, Set: names[at.Set], Key: url.PathEscape(row.Key), ID: url.PathEscape(row.ID),
 			Head: row.Head, Body: row.Body})

@@ -1,7 +1,8 @@
 // Package format decides which releases may use a metadata store, and so which fields its rows may have.
 //
 // The format is a setting of the store, so backups and migrations carry it along with the rows. An engine locks older releases out in the commit
-// that writes the setting, whoever writes it. Nothing raises a format by itself, because a raised store has no way back.
+// that writes the setting, whoever writes it. A new store begins with the latest format. Only an operator raises the format of any
+// other store, because a raised store has no way back.
 package format
 
 import (

@@ -14,20 +14,27 @@ import (
 var _ format.Census = (*Client)(nil)
 
 // errLockedOut is what a server of release 0.3.0 gets for every operation on a store with a later format.
-var errLockedOut = fmt.Errorf("%w: store.upgrade has raised the format of the metadata, and weed 0.3.0 can't use it: upgrade weed on this server",
+var errLockedOut = fmt.Errorf("%w: the metadata store is new, or store.upgrade has raised the format, and weed 0.3.0 can't use it: upgrade weed on this server",
 	store.ErrUnavailable)
 
 var opOutdated = define(22, reads, func(ctx context.Context, l leader, to *format.Number) ([]string, error) {
 	outdated, err := l.Members.Outdated(ctx, *to)
-	for _, link := range l.server.connected() {
-		if theirs := link.theirs.Load(); theirs != nil && theirs.format < *to {
+	outdated = append(outdated, l.server.OlderClients(*to)...)
+	slices.Sort(outdated)
+	return outdated, err
+})
+
+// OlderClients describes the connected filers and gateways that do not know a format.
+func (s *Server) OlderClients(to format.Number) (older []string) {
+	for _, link := range s.connected() {
+		if theirs := link.theirs.Load(); theirs != nil && theirs.format < to {
 			host, _, _ := net.SplitHostPort(link.conn.RemoteAddr().String()) // the port of a client means nothing to an operator
-			outdated = append(outdated, "a filer or gateway on "+host+" runs an older release")
+			older = append(older, "a filer or gateway on "+host+" runs an older release")
 		}
 	}
-	slices.Sort(outdated)
-	return slices.Compact(outdated), err
-})
+	slices.Sort(older)
+	return slices.Compact(older)
+}
 
 // Outdated implements format.Census. The leader asks the members, and knows its clients.
 func (c *Client) Outdated(ctx context.Context, to format.Number) ([]string, error) {

@@ -27,22 +27,28 @@ func (r *replica) dialRaft(ctx context.Context, address string) (net.Conn, error
 }
 
 // Outdated implements format.Census for the members. A member that is down counts, because it may come back with an older release.
-func (r *replica) Outdated(ctx context.Context, to format.Number) (outdated []string, _ error) {
+func (r *replica) Outdated(ctx context.Context, to format.Number) ([]string, error) {
+	unknown, older := r.census(ctx, to)
+	return append(unknown, older...), ctx.Err()
+}
+
+// census describes the peers that can't be asked, and the members that do not know a format.
+func (r *replica) census(ctx context.Context, to format.Number) (unknown, older []string) {
 	members := r.raft.Members()
 	if len(members) < len(r.cfg.Peers) {
-		outdated = append(outdated, fmt.Sprintf("only %d of %d peers have joined", len(members), len(r.cfg.Peers)))
+		unknown = append(unknown, fmt.Sprintf("only %d of %d peers have joined", len(members), len(r.cfg.Peers)))
 	}
 	for _, m := range members {
 		if m.ID == r.raft.ID() {
 			continue
 		}
 		if known, err := r.probe(ctx, m.ID); err != nil {
-			outdated = append(outdated, "the member "+m.ID+" does not respond")
+			unknown = append(unknown, "the member "+m.ID+" does not respond")
 		} else if known < to {
-			outdated = append(outdated, "the member "+m.ID+" runs an older release")
+			older = append(older, "the member "+m.ID+" runs an older release")
 		}
 	}
-	return outdated, ctx.Err()
+	return unknown, older
 }
 
 func (r *replica) probe(ctx context.Context, address string) (format.Number, error) {

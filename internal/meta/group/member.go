@@ -189,6 +189,7 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	var founded time.Time
+	begin := &beginning{replica: r, olderClients: m.server.OlderClients}
 	for reported, led := false, false; ; {
 		changes := r.raft.LeaderChanges()
 		leads := r.raft.IsLeader()
@@ -201,6 +202,11 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 		}
 		if seeding && !founded.IsZero() && (len(r.voters()) >= len(m.cfg.Peers) || time.Since(founded) > seedTime) {
 			seeding = false
+			r.office.reopen()
+			m.announce()
+		}
+		if begin != nil && begin.step(ctx) {
+			begin = nil
 			r.office.reopen()
 			m.announce()
 		}

@@ -61,6 +61,7 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 		return nil, errors.Join(err, r.machine.close())
 	}
 	r.office = newOffice(r.raft)
+	r.office.close() // see beginning
 	return r, nil
 }
 

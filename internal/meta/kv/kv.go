@@ -29,7 +29,7 @@ const (
 )
 
 // FormatKey is the row of Settings that holds the store's format, if that is not the first. An engine that older releases can use locks them
-// out no later than it commits this row.
+// out no later than it commits this row, and admits them again when the row is deleted. Delete it only if no other row needs the format.
 const FormatKey = "format"
 
 var tableNames = [Tables]string{"tree", "removed", "drops", "claims", "used", "settings", "s3.buckets", "s3.rows", "s3.bodies", "s3.removed"}

@@ -40,6 +40,8 @@ func (s *Store) Raw(ctx context.Context, r raw.Request) (raw.Response, error) {
 			t.Delete(kv.Settings, loadingKey)
 			return nil
 		})
+	case raw.ResetFormat:
+		return raw.Response{}, change(ctx, s.engine, kv.Cost{Bytes: rowBytes}, txn.resetFormat)
 	}
 	return raw.Response{}, fmt.Errorf("%w: this store does not know operation %d of backups: upgrade its servers", store.ErrConflict, r.Op)
 }
@@ -110,8 +112,10 @@ func (s *Store) load(ctx context.Context, r raw.Request) error {
 		switch loading := t.Get(kv.Settings, loadingKey); {
 		case loading != nil && string(loading) != r.Name:
 			return fmt.Errorf("%w: the store has a part of another point, %s", store.ErrConflict, loading)
-		case loading == nil && !t.isUnused():
-			return fmt.Errorf("%w: the metadata store is not empty", store.ErrConflict)
+		case loading == nil:
+			if err := t.resetFormat(); err != nil {
+				return err
+			}
 		}
 		t.Put(kv.Settings, loadingKey, []byte(r.Name))
 		t.SkipIDs(r.LastID)
@@ -126,6 +130,17 @@ func (s *Store) load(ctx context.Context, r raw.Request) error {
 			return nil
 		})
 	})
+}
+
+// resetFormat takes the format back that a new store begins with. That is safe only while no row can need the format.
+func (t txn) resetFormat() error {
+	if !t.isUnused() {
+		return fmt.Errorf("%w: the metadata store is not empty", store.ErrConflict)
+	}
+	if t.Get(kv.Settings, kv.FormatKey) != nil {
+		t.Delete(kv.Settings, kv.FormatKey)
+	}
+	return nil
 }
 
 // isUnused reports whether the store has only its format, and what a server writes at its start. Servers cache other rows, such as encryption keys, so

@@ -6,6 +6,7 @@ import (
 
 	"weed/filer/store/storetest"
 	"weed/internal/meta/format"
+	"weed/internal/meta/kv/raw"
 	"weed/internal/test/pgtest"
 )
 
@@ -27,5 +28,12 @@ func TestFormatIsRaisedOnlyWithoutOlderProcesses(t *testing.T) {
 	must(t, format.Raise(t.Context(), s, s))
 	if now, _, err := format.Read(t.Context(), open(t, server.URL("postgres"), storetest.Options())); err != nil || now != format.Latest || version() != 2 {
 		t.Errorf("afterwards: format %d, %v, version %d", now, err, version())
+	}
+
+	// A restore brings the format of its source.
+	_, err := s.Raw(t.Context(), raw.Request{Op: raw.Load, Name: "a point of 0.3.0"})
+	must(t, err)
+	if now, _, err := format.Read(t.Context(), s); err != nil || now != format.First || version() != 1 {
+		t.Errorf("in a restore: format %d, %v, version %d", now, err, version())
 	}
 }

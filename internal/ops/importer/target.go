@@ -40,9 +40,8 @@ func TargetIn(s *remote.Store) Target {
 	}
 }
 
-// Prepare returns why a store can't hold imported buckets, or "". It raises the format of a store that was never used, because nobody needs
-// a way back from that. A dry run changes nothing.
-func Prepare(ctx context.Context, s *remote.Store, dryRun bool) (obstacle string, _ error) {
+// Obstacle returns why a store can't hold imported buckets, or "".
+func Obstacle(ctx context.Context, s *remote.Store) (string, error) {
 	var now wire.StoreFormat
 	read := func(in io.Reader) error { return json.NewDecoder(in).Decode(&now) }
 	switch err := s.Get(ctx, wire.PathFormat, read); {
@@ -52,12 +51,8 @@ func Prepare(ctx context.Context, s *remote.Store, dryRun bool) (obstacle string
 		return "", err
 	case now.Obstacle != "":
 		return now.Obstacle, nil
-	case s.Used:
-		return format.ErrOld.Error(), nil
-	case dryRun:
-		return "", nil
 	}
-	return "", s.Post(ctx, wire.PathFormat, http.NoBody, 0, read)
+	return format.ErrOld.Error(), nil
 }
 
 // ask repeats a call without content while the cluster is unavailable.

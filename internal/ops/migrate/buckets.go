@@ -44,6 +44,9 @@ func (p *pass) unlessOutrun(err error) error {
 // bucket writes one difference of the list of buckets.
 func (p *pass) bucket(ctx context.Context, d difference[store.Record]) (err error) {
 	to, _ := p.to.s3()
+	if err := p.sieve.bucket(d.want); err != nil {
+		return err
+	}
 	switch {
 	case d.want == nil:
 		// The rows go first, because the store would have the chunks of open uploads deleted.
@@ -64,12 +67,17 @@ func (p *pass) allRows(ctx context.Context, bucket string, inSource bool) error 
 	from, _ := p.from.s3()
 	to, _ := p.to.s3()
 	for set := store.Objects; set <= store.LastSet; set++ {
-		m := mirror[store.Row]{what: fmt.Sprintf("set %d of the bucket %s", set, bucket), to: to.rows(bucket, set), key: (*store.Row).Text}
+		m := mirror[store.Row]{what: fmt.Sprintf("set %d of the bucket %s", set, bucket), to: to.rows(bucket, set, true), key: (*store.Row).Text}
 		if inSource {
-			m.from = from.rows(bucket, set)
+			m.from = from.rows(bucket, set, true)
 		}
 		m.same = func(a, b *store.Row) bool { return bytes.Equal(a.Head, b.Head) && bytes.Equal(a.Body, b.Body) }
 		m.write = func(ctx context.Context, found []difference[store.Row]) error {
+			for _, d := range found {
+				if err := p.sieve.row(bucket, d.want); err != nil {
+					return err
+				}
+			}
 			_, err := to.Change(ctx, bucket, store.Change{Edits: edits(set, found)}) // the target keeps its counts itself
 			return err
 		}
@@ -84,9 +92,9 @@ func (p *pass) allRows(ctx context.Context, bucket string, inSource bool) error 
 	return nil
 }
 
-func (s s3Side) rows(bucket string, set store.Set) pages[store.Row] {
+func (s s3Side) rows(bucket string, set store.Set, bodies bool) pages[store.Row] {
 	return func(ctx context.Context, after *store.Row) ([]store.Row, bool, error) {
-		opts := store.PageOptions{Limit: pageItems, Bodies: true}
+		opts := store.PageOptions{Limit: pageItems, Bodies: bodies}
 		if after != nil {
 			opts.From = store.Name{Key: after.Key, ID: after.ID + "\x00"}
 		}

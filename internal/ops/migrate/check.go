@@ -35,7 +35,10 @@ func (m *Migration) check(ctx context.Context, s *state) error {
 			return fmt.Errorf("no filer has used %s: check -from", m.From.Location)
 		}
 	}
-	return m.checkFits(ctx)
+	if err := m.checkFits(ctx); err != nil {
+		return err
+	}
+	return m.checkFeatures(ctx)
 }
 
 func whyNoSource(f fence.Fence) string {
@@ -59,10 +62,8 @@ func (m *Migration) checkFits(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.From.Location, err)
 	}
-	if needed > format.First { // the setting moves with the rows, and locks older releases out of the target
-		if err := format.Check(ctx, capability.Of(m.To.Store).Census, needed); errors.Is(err, format.ErrFrozen) {
-			return fmt.Errorf("%s keeps the format of weed 0.3.0, and store.upgrade has raised the source: choose the embedded store or PostgreSQL", m.To.Location)
-		} else if err != nil {
+	if needed > format.First && !m.To.isFrozen() { // the setting moves with the rows, and locks older releases out of the target
+		if err := format.Check(ctx, capability.Of(m.To.Store).Census, needed); err != nil {
 			return fmt.Errorf("%s: %w", m.To.Location, err)
 		}
 	}

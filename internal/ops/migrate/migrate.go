@@ -52,6 +52,8 @@ type Migration struct {
 	From, To Side
 	// Say is called with one sentence for each step, and for the progress within a step.
 	Say func(string)
+	// NewerFeature names something in a bucket's value or in a row's head that needs a format after the first, or returns "".
+	NewerFeature func(value []byte) string
 }
 
 // NewContext returns the context of a run. The stores must be opened with it, too.

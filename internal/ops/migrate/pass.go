@@ -30,6 +30,7 @@ const (
 type pass struct {
 	from, to Side
 	say      func(string)
+	sieve    *sieve
 	// isLast says that the source is fenced. Earlier passes skip what changes under them.
 	isLast bool
 
@@ -53,7 +54,7 @@ func (c *counts) String() string {
 }
 
 func (m *Migration) newPass(isLast bool) *pass {
-	return &pass{from: m.From, to: m.To, say: m.Say, isLast: isLast, reading: make(chan struct{}, readers), writing: make(chan struct{}, writers)}
+	return &pass{from: m.From, to: m.To, say: m.Say, sieve: m.sieve(), isLast: isLast, reading: make(chan struct{}, readers), writing: make(chan struct{}, writers)}
 }
 
 func (p *pass) run(ctx context.Context) error {
@@ -152,6 +153,9 @@ func sweep(ctx context.Context, s Side) error {
 func (p *pass) copyLedger(ctx context.Context) error {
 	want, err := p.from.Ledger(ctx)
 	if err != nil {
+		return err
+	}
+	if err := p.sieve.ledger(want); err != nil {
 		return err
 	}
 	if err := p.to.SetLedger(ctx, want); err != nil {

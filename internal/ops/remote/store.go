@@ -32,7 +32,6 @@ type Store struct {
 	cluster  *Cluster
 	ID       string // "" once a restore replaces it
 	Location string
-	Used     bool // it has or has had entries
 	servers  []string
 	turn     atomic.Uint32 // the server that is asked
 }
@@ -131,7 +130,7 @@ func (c *Cluster) findStores(ctx context.Context, skip []string) (found []*Store
 		if slices.Contains(skip, status.ID) {
 			continue
 		}
-		s := &Store{cluster: c, ID: status.ID, Location: fmt.Sprintf("%s (%s)", status.ID, status.Location), Used: status.Known, servers: status.UsedBy}
+		s := &Store{cluster: c, ID: status.ID, Location: fmt.Sprintf("%s (%s)", status.ID, status.Location), servers: status.UsedBy}
 		err := errors.New("no filer or gateway runs with it")
 		for i := 0; i < len(s.servers) && err != nil; i++ {
 			s.turn.Store(uint32(i))

@@ -46,9 +46,8 @@ func TestMcAdmin(t *testing.T) {
 		admin policy info store photos => arn:aws:s3:::photos/*
 		! admin policy rm store photos => user alice has this policy
 		admin user svcacct add store alice --access-key plain --secret-key plain-secret --name app => plain-secret
-		! admin user svcacct add store alice --policy NARROW => store.upgrade
 		admin accesskey create store --expiry-duration 24h => Secret Key`)
-	if err := store.shell(t, "store.upgrade -yes; user.key -accessKey=chosen -secretKey=chosen-secret alice", "AWS_ACCESS_KEY_ID=chosen AWS_SECRET_ACCESS_KEY=chosen-secret"); err != nil {
+	if err := store.shell(t, "user.key -accessKey=chosen -secretKey=chosen-secret alice", "AWS_ACCESS_KEY_ID=chosen AWS_SECRET_ACCESS_KEY=chosen-secret"); err != nil {
 		t.Fatal(err)
 	}
 	run(admin, `

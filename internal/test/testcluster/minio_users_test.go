@@ -255,16 +255,13 @@ func TestMinIOUsersGetNoMoreRights(t *testing.T) {
 	export := filepath.Join(t.TempDir(), "export.zip")
 	source.MC("admin", "cluster", "iam", "export", miniotest.Alias, "--output", export)
 	export = addNotAction(t, source, export)
-	if err := store.shell(t, "user.import "+export, ""); err == nil || !strings.Contains(err.Error(), "run store.upgrade") {
-		t.Fatalf("before the upgrade: %v", err)
-	}
 	var report minio.Report
 	dryRun, err := exec.Command(Binary(t), "shell", "-master="+master.Addr, "-secretFile="+store.secretFile, "-c",
 		"user.import -dryRun -json -rootServiceAccounts "+export).Output()
 	if err = errors.Join(err, json.Unmarshal(dryRun, &report)); err != nil {
 		t.Fatalf("%v: %s", err, dryRun)
 	}
-	if err := store.shell(t, "store.upgrade -yes; user.import -rootServiceAccounts "+export, fmt.Sprintf("has written %d records", report.Written)); err != nil {
+	if err := store.shell(t, "user.import -rootServiceAccounts "+export, fmt.Sprintf("has written %d records", report.Written)); err != nil {
 		t.Fatal(err)
 	}
 	found := map[string]string{}

@@ -85,9 +85,6 @@ func (x *eventSource) orderSite(order string) (result wire.SiteResult) {
 // startMirror mirrors a bucket to a second site, and returns that site.
 func (x *eventSource) startMirror() *eventSource {
 	other := x.startEventSource()
-	for _, site := range []*eventSource{x, other} {
-		x.must(200, Do("POST", site.URL(wire.PathFormat), "", testerLogin))
-	}
 	key := other.orderSite(`{"do":"key","site":"a","accepts":["mirrored"]}`).Key
 	x.orderSite(`{"do":"add","site":"b","endpoint":"http://` + other.gateway + `","key":"` + key + `"}`)
 	askSigned(x.T, "PUT", x.gateway, "/mirrored", "")

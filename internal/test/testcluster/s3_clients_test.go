@@ -88,9 +88,6 @@ func TestS3AdminClients(t *testing.T) {
 	WaitFor(t, "a target for events is created", func() error {
 		return Do("POST", url+wire.PathTargets, `{"do":"set","name":"primary","url":"`+target.URL+`"}`, testerLogin, wire.HeaderForFiler+": 1").Want(200)
 	})
-	WaitFor(t, "the format is raised", func() error {
-		return Do("POST", url+wire.PathFormat, "", testerLogin, wire.HeaderForFiler+": 1").Want(200)
-	})
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		t.Errorf("a client has tried to reach %s", r.Host)
 		w.WriteHeader(http.StatusForbidden)

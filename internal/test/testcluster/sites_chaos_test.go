@@ -90,8 +90,6 @@ func TestSitesChaos(t *testing.T) {
 			return sites[site].awaitShell(sites[site].all[0], command, want)
 		}
 		key := filepath.Join(t.TempDir(), "b.key")
-		order(0, "store.upgrade -yes", "")
-		order(1, "store.upgrade -yes", "")
 		order(1, fmt.Sprintf("site.key -all -endpoint=http://%s -o=%s a", wires[0].Addr(), key), "Issued")
 		order(0, fmt.Sprintf("site.add -endpoint=http://%s -credentials=%s b", wires[1].Addr(), key), "Linked")
 		sites[0].putObjects(sites[0].all[0].s3, "/bkt")

@@ -28,7 +28,7 @@ func taskSecondSite(t *testing.T, page string) {
 	const shows = `shows() { weed shell -c "$1" 2>&1 | grep -e "$2"; }`
 
 	a.run("site.mirror", firstKey, shows, "weed shell -c 's3.bucket.create photos'", "head -c 9000000 /dev/urandom > film", "eventually signed 200 -T film "+atA+"/film",
-		"shows 'site.key -all b' store.upgrade", `curl -s --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -X PUT '`+atA+"?replication='")
+		`curl -s --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -X PUT '`+atA+"?replication='")
 	b.run("", b.blocks[0])
 	a.run("photos: equal as of", shows, "cp "+b.dir+"/b.key .", a.blocks[1], "eventually shows site.status following", a.blocks[2],
 		"shows 'site.verify -deep' equal", "shows 'site.add -endpoint=http://192.0.2.1 -credentials=b.key c' -plainHTTP")

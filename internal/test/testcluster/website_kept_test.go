@@ -34,7 +34,7 @@ func TestWebsiteIsKept(t *testing.T) {
 	c.start(m, 3, secret, "-s3.website.port="+port)
 	c.putObjects(m.s3, "/blog")
 	wantAnswer(t, s3Do(m.s3, http.MethodPut, "/blog/old", "", "X-Amz-Website-Redirect-Location: /new"), http.StatusOK, "")
-	c.awaitShell(m, "store.upgrade -yes; s3.bucket.website -publish blog", "is a website")
+	c.awaitShell(m, "s3.bucket.website -publish blog", "is a website")
 	wantSite()
 
 	p := newBackupPage(t, c.machines)

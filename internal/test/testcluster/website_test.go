@@ -14,7 +14,7 @@ import (
 func taskWebsite(t *testing.T, page string) {
 	port := portOf(FreeAddr(t))
 	r, s3 := withStore(t, page, []string{"-s3.website.port=" + port}, "8334", port)
-	if !strings.Contains(r.blocks[0], " -s3 -s3.website.port="+port+"\n") || strings.Count(r.blocks[2], "\n") != 3 {
+	if !strings.Contains(r.blocks[0], " -s3 -s3.website.port="+port+"\n") || strings.Count(r.blocks[1], "\n") != 3 {
 		t.Fatalf("the page has other flags than the test, or not three commands: %q", r.blocks)
 	}
 	here, err := filepath.Abs("testdata/website")
@@ -24,8 +24,8 @@ func taskWebsite(t *testing.T, page string) {
 	site := "http://blog.localhost:" + port
 	r.env = append(r.env, "SITE="+site, "AWS_DEFAULT_REGION=us-east-1")
 	r.run("is not a website.\n", firstKey, "cp -r "+here+"/public .", "eventually signed 200 "+s3+"/", "weed shell -c 's3.bucket.create early'",
-		"weed shell -c 's3.bucket.website -publish early' 2>&1 | grep 'run store.upgrade'", "weed shell -c 's3.bucket.website early'")
-	r.run("blog is a website at "+site+"/\n", firstKey, "eventually "+r.blocks[1], r.blocks[2])
+		"weed shell -c 's3.bucket.website early'")
+	r.run("blog is a website at "+site+"/\n", firstKey, r.blocks[1])
 	r.run("", startTrace, "eventually grep -q tracing notes", "status 404 $SITE/none", "shows 'website 404 anonymous GET /blog/none'",
 		"status 200 $SITE/", "shows 'website 200 anonymous GET /blog/index.html'", "status 403 "+s3+"/blog/",
 		firstKey, `curl -fs -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" `+s3+`/metrics | grep 'weed_request_seconds_count{kind="read",server="website"} 2'`)
@@ -43,6 +43,6 @@ func taskWebsite(t *testing.T, page string) {
 			`AUTHOR="$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY" node `+here+"/browse.js "+port+` "$(grep -o 'master=[^ ]*' weed | cut -d: -f2)"`)
 	})
 
-	r.run("<h1>Home", r.blocks[3], "status 200 $SITE/users/7", "curl -f $SITE/users/7")
-	r.run("", r.blocks[4], "status 404 $SITE/", "status 403 "+s3+"/blog/index.html")
+	r.run("<h1>Home", r.blocks[2], "status 200 $SITE/users/7", "curl -f $SITE/users/7")
+	r.run("", r.blocks[3], "status 404 $SITE/", "status 403 "+s3+"/blog/index.html")
 }

@@ -166,6 +166,18 @@ func (e *Engine) keep(t *txn) error {
 		}
 		e.raised.Store(true)
 	}
+	if err := e.publish(commit, t); err != nil {
+		return err
+	}
+	// If this step fails or a crash skips it, older releases stay locked out, which is safe.
+	if e.Raised() && slices.ContainsFunc(commit.Writes, lowers) && e.db.setFormat(format) == nil {
+		e.raised.Store(false)
+	}
+	return nil
+}
+
+// publish stores a commit, and shows it to readers.
+func (e *Engine) publish(commit kv.Commit, t *txn) error {
 	if e.cfg.plain {
 		e.mu.Lock() // the file gets ahead of the position
 		defer e.mu.Unlock()

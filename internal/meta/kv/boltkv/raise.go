@@ -13,10 +13,14 @@ import (
 // raisedFormat is the format of a file that has the setting kv.FormatKey. Its bytes are laid out as in format 5, and release 0.3.0 refuses it.
 const raisedFormat = 6
 
-var errRaised = errors.New("store.upgrade has raised the format of this store, and older releases can't read its rows")
+var errRaised = errors.New("this store was created by weed 0.5.0 or later, or store.upgrade has raised its format: older releases can't read its rows")
 
 func raises(w kv.Write) bool {
 	return w.Table == kv.Settings && w.Key == kv.FormatKey && w.Value != nil
+}
+
+func lowers(w kv.Write) bool {
+	return w.Table == kv.Settings && w.Key == kv.FormatKey && w.Value == nil
 }
 
 // raise must come before the setting is logged: an older release would replay the log into a file that it can open.
@@ -24,7 +28,11 @@ func (f *file) raise() error {
 	if f.legacy {
 		return errors.New("filer.db still has the format of an older release: the log of the last start says why")
 	}
-	return f.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte(metaName)).Put(formatKey, key64(raisedFormat)) })
+	return f.setFormat(raisedFormat)
+}
+
+func (f *file) setFormat(number uint64) error {
+	return f.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte(metaName)).Put(formatKey, key64(number)) })
 }
 
 // Raised reports whether older releases are locked out of the store.

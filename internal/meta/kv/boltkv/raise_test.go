@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/kv"
+	"weed/internal/meta/kv/raw"
 )
 
 func TestFormatSettingLocksOlderReleasesOut(t *testing.T) {
@@ -30,5 +31,27 @@ func TestFormatSettingLocksOlderReleasesOut(t *testing.T) {
 	mustClose(t, s)
 	if err := Downgrade(t.Context(), dir, func(kv.Write) (bool, error) { return false, nil }); !errors.Is(err, errRaised) {
 		t.Errorf("a downgrade: %v", err)
+	}
+}
+
+func TestResetFormatAdmitsOlderReleasesOnlyToAnEmptyStore(t *testing.T) {
+	for _, used := range []bool{false, true} {
+		dir, cfg := t.TempDir(), config{disk: vfs.NewMem()}
+		s := small(t, dir, cfg)
+		_, err := s.SetSetting(t.Context(), kv.FormatKey, 0, []byte("2"))
+		if err == nil && used {
+			_, err = s.SetSetting(t.Context(), "sites", 0, []byte("{}"))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Raw(t.Context(), raw.Request{Op: raw.ResetFormat}); (err != nil) != used {
+			t.Errorf("used %v: %v", used, err)
+		}
+		mustClose(t, s)
+		if s = small(t, dir, cfg); s.Raised() != used || (formatOf(t, s) == raisedFormat) != used {
+			t.Errorf("used %v: the file has format %d", used, formatOf(t, s))
+		}
+		mustClose(t, s)
 	}
 }

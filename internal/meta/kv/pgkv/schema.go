@@ -56,6 +56,9 @@ CREATE FUNCTION weed_conflict() RETURNS void LANGUAGE plpgsql AS
 // sets it, because release 0.3.0 then fails in every transaction, even if it is running.
 const schemaVersion = 2
 
+// firstSchemaVersion is the version of tables without the setting kv.FormatKey.
+const firstSchemaVersion = 1
+
 func checkVersion(version int) error {
 	if version > schemaVersion {
 		return fmt.Errorf("the tables have version %d, and this release knows only versions 1 to %d: upgrade weed", version, schemaVersion)

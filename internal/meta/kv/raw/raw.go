@@ -29,10 +29,13 @@ const (
 	EndLease
 	// AskHeld returns Held.
 	AskHeld
-	// Load writes Rows and Settings for the restore called Name, and makes new ids higher than LastID. The first Load needs an empty store.
+	// Load writes Rows and Settings for the restore called Name, and makes new ids higher than LastID. The first Load needs an empty store,
+	// and resets its format, so the store gets the format that is among the Rows.
 	Load
 	// EndLoad refuses further loads.
 	EndLoad
+	// ResetFormat gives an empty store the first format.
+	ResetFormat
 )
 
 // Request is one operation.

@@ -34,7 +34,17 @@ func Memory() *kvstore.Store { return kvstore.New(memkv.New(), Options()) }
 // Migration returns a migration that logs to the test.
 func Migration(t *testing.T, from, to migrate.Store) *migrate.Migration {
 	return &migrate.Migration{From: migrate.Side{Store: from, Location: "the old place"}, To: migrate.Side{Store: to, Location: "the new place"},
-		Say: func(line string) { t.Log(line) }}
+		Say: func(line string) { t.Log(line) }, NewerFeature: newerFeature}
+}
+
+// Newer is a value that needs a format after the first.
+const Newer = "newer"
+
+func newerFeature(value []byte) string {
+	if string(value) == Newer {
+		return "a newer feature"
+	}
+	return ""
 }
 
 // Must returns a value whose error would be a fault of the test's setup.
