@@ -92,18 +92,19 @@ $(NFPM):
 RELEASE_BUILDS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/weed-%/weed
 release_build = $(subst %,$1,$(RELEASE_BUILDS))
 release = $(if $(wildcard $(release_build))$(shell git rev-parse -q --verify '$1^{commit}' 2>/dev/null),$(release_build))
-LAST_RELEASED ?= $(call release,81ea3c7ecd8ba21c8cf3e95f545fb0b9ba675311)
+LAST_RELEASED ?= $(call release,7ea8f207c54c1362926cdcdcfad607631e067e23)
+THIRD_RELEASED ?= $(call release,81ea3c7ecd8ba21c8cf3e95f545fb0b9ba675311)
 RELEASED ?= $(call release,6260e50f23031d883936943a80a88f4e30648866)
 FIRST_RELEASED ?= $(call release,d0622e626747f65da7611ae758602b6e6a60d8d3)
 
 .PHONY: packages-test
 packages-test: ARCHITECTURES = $(shell $(GO) env GOARCH)
-packages-test: packages $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
-	deploy/test.sh dist "$(RELEASED)" "$(FIRST_RELEASED)"
+packages-test: packages $(LAST_RELEASED) $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
+	deploy/test.sh dist "$(RELEASED)" "$(FIRST_RELEASED)" "$(LAST_RELEASED)"
 
 .PHONY: releases-test
-releases-test: $(LAST_RELEASED) $(RELEASED) $(FIRST_RELEASED) ## run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
-	WEED_LAST_RELEASE="$(LAST_RELEASED)" WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" \
+releases-test: $(LAST_RELEASED) $(THIRD_RELEASED) $(RELEASED) $(FIRST_RELEASED) ## run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
+	WEED_LAST_RELEASE="$(LAST_RELEASED)" WEED_RELEASE_030="$(THIRD_RELEASED)" WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" \
 		$(GO) test -count=1 -v -timeout=15m -run=Release ./internal/test/testcluster
 
 .PHONY: release-check

@@ -2,14 +2,14 @@
 # Tries what packages.sh has last put into a directory: the deb in a bare Debian under the unit's system call filter, alone and as a cluster,
 # the upgrades from earlier releases, the container image and the compose files. Needs root, mmdebstrap, jq, systemd-analyze,
 # python3-seccomp and python3-yaml, but no running systemd and no Docker.
-# Usage: deploy/test.sh DIRECTORY [BINARY_OF_6260e50 [BINARY_OF_d0622e6]]
+# Usage: deploy/test.sh DIRECTORY [BINARY_OF_6260e50 [BINARY_OF_d0622e6 [BINARY_OF_7ea8f20]]]
 set -euo pipefail
 umask 022 # the servers are not root
 
 newest() { realpath "$(ls -t "$@" | sed -n 1p)"; }
 arch=$(go env GOARCH)
 deb=$(newest "$1"/weed_*_"$arch".deb) image=$(newest "$1"/weed-*-image-"$arch".tar)
-last=${2:+$(realpath "$2")} first=${3:+$(realpath "$3")}
+second=${2:+$(realpath "$2")} first=${3:+$(realpath "$3")} last=${4:+$(realpath "$4")}
 cd "$(dirname "${BASH_SOURCE[0]}")"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -37,10 +37,14 @@ part deb "$work/debian"
 part cluster "$work/debian"
 part filter "$work/debian"
 part disks "$work/debian"
-if [[ -n $last ]]; then
-	install -m 755 "$last" "$work/debian/opt/weed-6260e50"
-	part upgrade-last "$work/debian"
+if [[ -n $second ]]; then
+	install -m 755 "$second" "$work/debian/opt/weed-6260e50"
+	part upgrade-last "$work/debian" /opt/weed-6260e50 downgrade
 	part rolling "$work/debian" /opt/weed-6260e50
+fi
+if [[ -n $last ]]; then
+	install -m 755 "$last" "$work/debian/opt/weed-7ea8f20"
+	part upgrade-last "$work/debian" /opt/weed-7ea8f20
 fi
 
 mkdir -m 755 "$work/image" "$work/root"
@@ -54,8 +58,8 @@ cp -a "$work/root" "$work/minio"
 part minio "$work/minio" "$config"
 part image "$work/root" "$config"
 
-if [[ -n $last && -n $first ]]; then
+if [[ -n $last && -n $second && -n $first ]]; then
 	echo "all work"
 else
-	echo "The rest works, but an UPGRADE WAS NOT TESTED: this clone lacks a release. Fetch the history, or give make RELEASED=FILE FIRST_RELEASED=FILE." >&2
+	echo "The rest works, but an UPGRADE WAS NOT TESTED: this clone lacks a release. Fetch the history, or give make LAST_RELEASED=FILE RELEASED=FILE FIRST_RELEASED=FILE." >&2
 fi

@@ -1,8 +1,9 @@
-# The package takes over a store of the release 6260e50, with its buckets and its key, and gives it back.
-# Usage: upgrade-last.sh ROOT
+# The package takes over a store of an earlier release, with its buckets and its key, and gives it back.
+# Usage: upgrade-last.sh ROOT OLD_BINARY [downgrade], where downgrade is for a release that reads no filer.db with checksums.
 . "${0%/*}/lib.sh"
 
-old() { start server /opt/weed-6260e50 server -dir=/var/lib/weed -filer -s3; }
+binary=$2 downgrade=${3:-}
+old() { start server "$binary" server -dir=/var/lib/weed -filer -s3; }
 
 # step NAME stores a blob, a file and an object, and reads all that were stored.
 step() {
@@ -24,7 +25,7 @@ for end in crash stop; do
 	start_unit server
 	step "new-$end"
 	$end server
-	run weed filer.check -dir=/var/lib/weed/filer -downgrade
+	[[ -z $downgrade ]] || run weed filer.check -dir=/var/lib/weed/filer -downgrade
 	old
 	step "old-$end"
 done

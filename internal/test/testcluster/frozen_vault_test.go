@@ -13,10 +13,10 @@ import (
 	"weed/internal/test/testcluster"
 )
 
-// thaw unpacks what testdata/81ea3c7/freeze.sh has stored with that release, for machines that are not started yet.
-func thaw(t *testing.T, name string, n int) (*frozenStore, *machines) {
-	s, c := &frozenStore{T: t, dir: t.TempDir()}, newMachines(t, n, func() testcluster.Place { return testcluster.FreePlace(t) })
-	if out, err := exec.Command("tar", "-C", s.dir, "-xzf", "testdata/81ea3c7/"+name+".tar.gz").CombinedOutput(); err != nil {
+// thaw unpacks what testdata/COMMIT/freeze.sh has stored with that release, for machines that are not started yet.
+func thaw(t *testing.T, archive string, c *machines) (*frozenStore, *machines) {
+	s := &frozenStore{T: t, dir: t.TempDir()}
+	if out, err := exec.Command("tar", "-C", s.dir, "-xzf", "testdata/"+archive+".tar.gz").CombinedOutput(); err != nil {
 		t.Fatal(err, string(out))
 	}
 	c.secret, s.gateway = filepath.Join(s.dir, "cluster.secret"), c.all[0].s3
@@ -26,13 +26,17 @@ func thaw(t *testing.T, name string, n int) (*frozenStore, *machines) {
 	return s, c
 }
 
+func freeMachines(t *testing.T, n int) *machines {
+	return newMachines(t, n, func() testcluster.Place { return testcluster.FreePlace(t) })
+}
+
 // TestDataOf030 reads what the release 81ea3c7 has stored, raises the format, and goes on writing.
 func TestDataOf030(t *testing.T) {
 	t.Parallel()
 	alone := func(name string, flags func(*frozenStore, *machines) []string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, c := thaw(t, strings.Replace(name, "backup", "cluster", 1), 1)
+			s, c := thaw(t, "81ea3c7/"+strings.Replace(name, "backup", "cluster", 1), freeMachines(t, 1))
 			c.alone(c.all[0], append(flags(s, c), "-secretFile="+c.secret)...)
 			s.checkVault()
 			s.checkUpgrade(c, name != "redis")
@@ -54,7 +58,7 @@ func TestDataOf030(t *testing.T) {
 	})
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
-		s, c := thaw(t, "cluster", 3)
+		s, c := thaw(t, "81ea3c7/cluster", freeMachines(t, 3))
 		for _, m := range c.all {
 			c.alone(m, "-peers="+c.peers(), "-secretFile="+c.secret)
 		}
@@ -78,13 +82,7 @@ func (c *machines) awaitShell(m *machine, command, text string) (printed string)
 }
 
 func (s *frozenStore) checkVault() {
-	get := func(target string) (a testcluster.Answer) {
-		testcluster.WaitFor(s.T, "the gateway serves "+target, func() error {
-			a = s.s3("first", http.MethodGet, "/vault"+target, "")
-			return a.Want(http.StatusOK)
-		})
-		return a
-	}
+	get := func(target string) testcluster.Answer { return s.await("first", http.MethodGet, "/vault"+target, "") }
 	s.wantContent(get("/cold"), repeatedLine("cold", 1500000))
 	s.want(get("/versions"), http.StatusOK, repeatedLine("new", 100), "X-Amz-Meta-Camera: new")
 	s.want(get("/versions?acl"), http.StatusOK, "AuthenticatedUsers")
@@ -105,7 +103,7 @@ func (s *frozenStore) checkVault() {
 	s.want(s.s3("alice", http.MethodPut, "/vault/new", "text"), http.StatusForbidden)
 }
 
-// checkUpgrade gives a row of 0.3.0 a new field, which it keeps only after store.upgrade.
+// checkUpgrade gives a row of the first format a new field, which it keeps only after store.upgrade.
 func (s *frozenStore) checkUpgrade(c *machines, raises bool) {
 	readsBack := func() bool {
 		testcluster.WaitFor(s.T, "the hold is set", func() error {

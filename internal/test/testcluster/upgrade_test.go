@@ -24,11 +24,18 @@ const upgradeARN = "arn:aws:kms:us-east-1:111122223333:alias/aws/s3"
 var withNewFields = []string{"x-amz-server-side-encryption: aws:kms", "x-amz-server-side-encryption-aws-kms-key-id: " + upgradeARN,
 	"x-amz-server-side-encryption-bucket-key-enabled: true", "x-amz-object-lock-legal-hold: OFF"}
 
-// lastRelease returns a Place.Wrap that runs the last release in place of this tree's program. make releases-test names it.
-func lastRelease(t *testing.T) []string {
-	program := os.Getenv("WEED_LAST_RELEASE")
+// These variables name released programs. make releases-test sets them.
+const (
+	lastRelease = "WEED_LAST_RELEASE"
+	// release030 is the last release that knows only the first format of the metadata.
+	release030 = "WEED_RELEASE_030"
+)
+
+// released returns a Place.Wrap that runs a released program in place of this tree's program.
+func released(t *testing.T, variable string) []string {
+	program := os.Getenv(variable)
 	if program == "" {
-		t.Skip("WEED_LAST_RELEASE names no released program")
+		t.Skip(variable + " names no released program")
 	}
 	return []string{"sh", "-c", `shift; exec "$0" "$@"`, program}
 }
@@ -147,7 +154,7 @@ func (c *machines) wantRefusedUpgrade(m *machine, why string) {
 	testcluster.WaitFor(c.t, "store.upgrade is refused", func() error {
 		printed, code := c.shell(m, "store.upgrade -yes")
 		if code == 0 {
-			c.t.Fatalf("store.upgrade has worked beside the last release: %s", printed)
+			c.t.Fatalf("store.upgrade has worked beside 0.3.0: %s", printed)
 		}
 		if !strings.Contains(printed, why) {
 			return errors.New(printed)
@@ -166,60 +173,140 @@ func (m *machine) awaitLog(t *testing.T, text string) {
 	})
 }
 
-// TestUpgradeFromLastRelease follows docs/upgrade.md with three machines under load.
-func TestUpgradeFromLastRelease(t *testing.T) {
-	old := lastRelease(t)
-	c := newMachines(t, 3, func() testcluster.Place { return testcluster.FreePlace(t) })
-	first, last := c.all[0], c.all[2]
-	restart := func(m *machine, program []string) {
-		m.Term()
-		m.at.Wrap = program
-		if c.join(m); program == nil { // the last release has no -synced, and the same machine restarts next
-			testcluster.WaitFor(t, "the machine has caught up", func() error { return c.health("-synced", m.at.Addr) })
-		}
-	}
+// rollingUpgrade is three machines under load, which an earlier release has founded.
+type rollingUpgrade struct {
+	*upgradeLoad
+	old []string
+	// finish ends the load.
+	finish func()
+}
+
+func startRolling(t *testing.T, old []string) *rollingUpgrade {
+	c := freeMachines(t, 3)
 	for _, m := range c.all {
 		m.at.Wrap = old
 		c.join(m)
 	}
 	c.awaitWell()
 	testcluster.WaitFor(t, "the bucket is created", func() error {
-		return s3Do(first.s3, http.MethodPut, "/vault", "", "x-amz-bucket-object-lock-enabled: true").Want(http.StatusOK)
+		return s3Do(c.all[0].s3, http.MethodPut, "/vault", "", "x-amz-bucket-object-lock-enabled: true").Want(http.StatusOK)
 	})
-	load := &upgradeLoad{c: c, acked: []ackedVersion{c.storeShards(first)}, reads: map[int]int{}}
+	load := &upgradeLoad{c: c, acked: []ackedVersion{c.storeShards(c.all[0])}, reads: map[int]int{}}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
-	defer clients.Wait()
-	defer stop()
+	finish := func() {
+		stop()
+		clients.Wait()
+	}
+	t.Cleanup(finish)
 	for i := range c.all {
 		clients.Go(func() { load.run(ctx, i) })
 	}
 	load.awaitProgress()
-	saved := load.versions()
-	backup := c.backUp(first)
+	return &rollingUpgrade{load, old, finish}
+}
 
-	// The first machine goes back once, with rows that it has written. A restart moves the leadership away. So after the first step a new
-	// gateway has an old leader, and after the last step an old gateway has a new leader.
+func (r *rollingUpgrade) restart(m *machine, program []string) {
+	m.Term()
+	m.at.Wrap = program
+	if r.c.join(m); program == nil { // 0.3.0 has no -synced, and the same machine restarts next
+		testcluster.WaitFor(r.c.t, "the machine has caught up", func() error { return r.c.health("-synced", m.at.Addr) })
+	}
+	r.awaitProgress()
+}
+
+// mix upgrades the machines but the last one, and calls after for each step. The first machine goes back once, with rows that it has written.
+// A restart moves the leadership away. So after the first step a new gateway has an old leader, and after the last step an old gateway has a new leader.
+func (r *rollingUpgrade) mix(after func()) {
+	all := r.c.all
 	for _, step := range []struct {
 		m       *machine
 		program []string
-	}{{first, nil}, {first, old}, {first, nil}, {c.all[1], nil}, {last, old}} {
-		restart(step.m, step.program)
-		if load.awaitProgress(); first.at.Wrap == nil {
+	}{{all[0], nil}, {all[0], r.old}, {all[0], nil}, {all[1], nil}, {all[2], r.old}} {
+		r.restart(step.m, step.program)
+		after()
+	}
+}
+
+// TestUpgradeFromLastRelease follows docs/upgrade.md with three machines under load, and goes back with a raised store.
+func TestUpgradeFromLastRelease(t *testing.T) {
+	r := startRolling(t, released(t, lastRelease))
+	c, first, last := r.c, r.c.all[0], r.c.all[2]
+	saved, backup := r.versions(), c.backUp(first)
+	r.mix(func() { c.wantFormat(first, 1) })
+	r.restart(last, nil)
+	c.wantFormat(last, 1)
+	c.awaitShell(first, "store.upgrade -yes", "has format 2")
+	r.restart(last, r.old)
+	r.finish()
+	wantVersions(t, last.s3, r.acked)
+	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
+	wantNewFields(t, last.s3)
+
+	twin, restored := c.restoreAlone(backup)
+	wantVersions(t, restored.s3, saved)
+	twin.wantFormat(restored, 1)
+}
+
+// TestLastReleaseOpensANewStore goes back from a store that this tree has created.
+func TestLastReleaseOpensANewStore(t *testing.T) {
+	old, c := released(t, lastRelease), freeMachines(t, 1)
+	m, flags := c.all[0], []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
+	c.alone(m, flags...)
+	publish(t, m.s3)
+	c.putObjects(m.s3, "/photos")
+	m.Term()
+	m.at.Wrap = old
+	c.alone(m, flags...)
+	c.wantObjects(m.s3, "/photos")
+	wantAnswer(t, s3Do(m.s3, http.MethodGet, "/blog?website", ""), http.StatusOK, "")
+}
+
+// TestRelease030OpensWhatWasRestoredIntoANewStore goes back after a restore of its own backup.
+func TestRelease030OpensWhatWasRestoredIntoANewStore(t *testing.T) {
+	old := released(t, release030)
+	s, c := thaw(t, "81ea3c7/cluster", freeMachines(t, 1))
+	s.restoreIntoRunning(c)
+	m := c.all[0]
+	m.Term()
+	m.at.Wrap = old
+	c.alone(m, "-secretFile="+c.secret)
+	s.checkVault()
+}
+
+// TestFirstStartBesideRelease030 founds a cluster with one older machine, which must not be locked out.
+func TestFirstStartBesideRelease030(t *testing.T) {
+	old, c := released(t, release030), freeMachines(t, 3)
+	c.all[2].at.Wrap = old
+	for _, m := range c.all {
+		c.join(m)
+	}
+	c.putObjects(c.all[0].s3, "/photos")
+	c.wantObjects(c.all[2].s3, "/photos")
+	c.wantFormat(c.all[0], 1)
+}
+
+// TestUpgradeFromRelease030 follows docs/upgrade.md with three machines under load.
+func TestUpgradeFromRelease030(t *testing.T) {
+	old := released(t, release030)
+	load := startRolling(t, old)
+	c, first, last := load.c, load.c.all[0], load.c.all[2]
+	saved, backup := load.versions(), c.backUp(first)
+	load.mix(func() {
+		if first.at.Wrap == nil {
 			c.wantRefusedUpgrade(first, "runs an older release")
 		}
-	}
-	restart(last, nil)
+	})
+	load.restart(last, nil)
 	c.awaitShell(first, "store.upgrade -yes", "has format 2")
 	load.awaitProgress()
-	stop()
-	clients.Wait()
+	load.finish()
 	t.Logf("%d versions were acknowledged", len(load.acked))
 	wantVersions(t, last.s3, load.acked)
 	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
 	wantNewFields(t, last.s3)
 
-	t.Log("the last release is locked out, with its directory and with an empty one")
+	t.Log("0.3.0 is locked out, with its directory and with an empty one")
 	last.Term()
 	last.at.Wrap = old
 	c.join(last)
@@ -229,11 +316,11 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 	last.awaitLog(t, "store.upgrade has raised the format")
 	last.Kill()
 
-	t.Log("the backup of the last release is restored")
+	t.Log("the backup of 0.3.0 is restored")
 	twin, restored := c.restoreAlone(backup)
 	wantVersions(t, restored.s3, saved)
 
-	t.Log("a backup of a raised store keeps the fields, and locks the last release out")
+	t.Log("a backup of a raised store keeps the fields, and locks 0.3.0 out")
 	twin.awaitShell(restored, "store.upgrade -yes", "has format 2")
 	testcluster.WaitFor(t, "an object is stored", func() error {
 		return s3Do(restored.s3, http.MethodPut, "/vault/raised", "1", withNewFields...).Want(http.StatusOK)
@@ -278,15 +365,20 @@ func (c *machines) restoreAlone(backup string) (*machines, *machine) {
 	return twin, m
 }
 
-// TestPostgresBesideLastRelease raises a store while a gateway of the last release hangs, and so is not seen.
-func TestPostgresBesideLastRelease(t *testing.T) {
-	old := lastRelease(t)
+// TestPostgresBesideRelease030 raises a store while a gateway of 0.3.0 hangs, and so is not seen.
+func TestPostgresBesideRelease030(t *testing.T) {
+	old := released(t, release030)
 	database := pgtest.Start(t, "fsync=off")
 	c := newMachines(t, 2, func() testcluster.Place { return testcluster.FreePlace(t) })
 	current, gateway := c.all[0], c.all[1]
 	shared := []string{"-secretFile=" + c.secret}
-	c.alone(current, append(shared, "-filer.postgres="+database.URL("postgres"), "-s3.config="+c.identities)...)
+	flags := append([]string{"-filer.postgres=" + database.URL("postgres"), "-s3.config=" + c.identities}, shared...)
+	current.at.Wrap = old
+	c.alone(current, flags...)
 	testcluster.WaitFor(t, "the bucket is created", func() error { return s3Do(current.s3, http.MethodPut, "/vault", "").Want(http.StatusOK) })
+	current.Term()
+	current.at.Wrap = nil
+	c.alone(current, flags...)
 	gateway.at.Wrap = old
 	gateway.Process = testcluster.StartAt(t, gateway.at, append([]string{"s3", "-master=" + current.at.Addr, "-port=" + portIn(gateway.s3),
 		"-postgres=" + database.URL("postgres"), "-config=" + c.identities}, shared...)...)
