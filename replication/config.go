@@ -61,6 +61,8 @@ func Divergence(a History, aLength int64, b History, bLength int64) int64 {
 			i--
 		case a[i].Epoch < b[k].Epoch:
 			k--
+		case a[i].Start != b[k].Start: // a primary with older files has begun the epoch a second time
+			i, k = i-1, k-1
 		default:
 			return min(a.end(i, aLength), b.end(k, bLength))
 		}

@@ -22,6 +22,7 @@ func TestDivergence(t *testing.T) {
 		"both go on by themselves":       {History{{1, 8}, {3, 300}}, 500, History{{1, 8}, {2, 350}}, 400, 300},
 		"an era that ended sooner there": {History{{1, 8}, {3, 300}}, 500, History{{1, 8}, {2, 250}}, 400, 250},
 		"an era that holds nothing":      {History{{1, 8}, {4, 200}}, 500, History{{1, 8}, {3, 200}}, 200, 200},
+		"an epoch that began twice":      {History{{1, 8}, {2, 100}}, 500, History{{1, 8}, {2, 300}}, 400, 100},
 		"its era is ahead of its log":    {History{{1, 8}, {4, 400}}, 500, History{{1, 8}, {4, 400}}, 250, 250},
 	} {
 		t.Run(name, func(t *testing.T) {

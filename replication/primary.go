@@ -93,6 +93,12 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 	p.moved = now
 	switch m.Kind {
 	case MsgReport:
+		if g.stage == preparing && g.member(from) != nil && m.History.Last().Epoch == g.durable.Config.Epoch && m.Length > g.length {
+			// Only this server has written in this epoch, so it was started with older files. It must not truncate the member's log.
+			// As after any restart, the member with the longest log leads the next epoch.
+			g.stage, g.progress = returning, nil
+			return
+		}
 		if p.phase == syncing {
 			to, reset := g.meet(m)
 			p.phase, p.life, p.next, p.known, p.origin = aligning, m.Life, to, 0, g.origin

@@ -93,6 +93,34 @@ func TestMemberRestartsWithoutItsCopy(t *testing.T) {
 	}
 }
 
+// TestPrimaryWithOlderFiles: the primary of epoch 2 restarts with its files of epoch 1, and learns of epoch 2 from the other member.
+func TestPrimaryWithOlderFiles(t *testing.T) {
+	n := &pairNet{t: t, now: 100 * simLease, groups: map[Server]*Group{}, leases: map[Server]*Leases{}}
+	start := func(s Server, history History, length int64) {
+		epoch := history.Last().Epoch
+		kept := Durable{Config: Config{Epoch: epoch, Primary: "a", Members: []Server{"a", "b"}, Copies: 2}, Complete: epoch, History: history}
+		n.leases[s] = NewLeases(1<<20, Times{Lease: simLease}, n.now)
+		n.groups[s] = NewGroup(7, s, n.leases[s], kept, Origin{}, length, false, n.now)
+	}
+	start("a", History{{1, LogStart}}, 400)
+	start("b", History{{1, LogStart}, {2, 600}}, 1000)
+	for range 10 {
+		n.tick()
+	}
+	if length := n.groups["b"].Status().Length; length != 1000 || len(n.asked) == 0 || n.asked[0].Primary != "b" || len(n.asked[0].Members) != 2 {
+		t.Fatalf("b has %d of its 1000 bytes, and the masters were asked for %+v", length, n.asked)
+	}
+	for s, g := range n.groups {
+		n.carry(s, g.Configured(n.asked[0], n.now))
+	}
+	for range 10 {
+		n.tick()
+	}
+	if a := n.groups["a"].Status(); !a.InSync || a.Length != 1000 {
+		t.Errorf("a has not caught up: %+v", a)
+	}
+}
+
 // TestResignationThatComesLate: a follower that could not note down an epoch resigns in it, and then begins anew in it. Who
 // hears late that it had resigned leaves it out, but only when what it was promised since has run out.
 func TestResignationThatComesLate(t *testing.T) {
