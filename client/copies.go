@@ -42,6 +42,18 @@ func (c *Client) AdoptVolume(ctx context.Context, id uint32, server string) (Cop
 	return c.copying(ctx, "adopt", "/vol/adopt", id, url.Values{"server": {server}})
 }
 
+// Orphan is an orphan replica: the copy of a volume on a server that is no member.
+type Orphan struct {
+	VolumeID uint32
+	Server   string // host:port
+}
+
+// Reclaim has the volume take over the records that only the orphan has. The orphan then becomes a member, or is deleted. The orphan of a
+// deleted volume is only deleted. Errors: those of MoveVolume.
+func (o Orphan) Reclaim(ctx context.Context, c *Client) (Copying, error) {
+	return c.copying(ctx, "reclaim", "/vol/reclaim", o.VolumeID, url.Values{"server": {o.Server}})
+}
+
 func (c *Client) copying(ctx context.Context, verb, path string, id uint32, values url.Values) (answer Copying, err error) {
 	values.Set("volumeId", fmt.Sprint(id))
 	if err := c.tellMaster(ctx, path+"?"+values.Encode(), &answer); err != nil {

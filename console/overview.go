@@ -181,6 +181,10 @@ func volumeFindings(o *wire.Overview, servers, slots int) (all []finding) {
 	if o.Settling && len(o.Troubles) == 0 && len(causesOf(o.Servers)) == 0 {
 		all = append(all, finding{Level: warning, What: "Some volumes lack a copy, or a copy is catching up.", Then: "That usually ends within seconds. Do not stop a server meanwhile."})
 	}
+	if o.Orphans > 0 {
+		all = append(all, finding{Level: warning, What: "Old copies take up space: " + several(o.Orphans, "orphan replica") + ".",
+			Then: "They may hold the bytes of deleted objects. The shell command volume.reclaim removes them."})
+	}
 	add := []cell{{Text: "Add a server", Link: link("servers")}}
 	if servers == 0 {
 		all = append(all, finding{Level: bad, What: "No volume server is running.", Links: add})

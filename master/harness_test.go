@@ -219,7 +219,8 @@ type volumeServer struct {
 	stuck   bool // nobody is added: learners have got the first so many bytes
 	learned int64
 
-	followed bool // see wire.ReplicationStatus
+	followed bool               // see wire.ReplicationStatus
+	verdict  wire.OrphanVerdict // on all orphan replicas
 }
 
 func (f *fixture) volumeServer(dc, rack string, slots int) *volumeServer {
@@ -388,6 +389,8 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case wire.PathReplicationStatus:
 		id, _ := strconv.Atoi(r.URL.Query().Get("volumeId"))
 		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)], Followed: v.followed})
+	case wire.PathOrphanCompare:
+		answer(200, wire.OrphanStatus{Verdict: v.verdict})
 	case wire.PathVolumeReport:
 		answer(404, wire.Error{Error: "tests send the heartbeats"})
 	case wire.PathVolumeCopies:

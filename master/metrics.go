@@ -106,6 +106,12 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.N
 			return 0
 		}))
 	}
+	gauge("orphans_with_records", "Volumes that lack acknowledged records which an orphan replica has.", func() float64 {
+		if t := ls.Latest(); t != nil {
+			return float64(len(t.Repair.Orphans.Lacking()))
+		}
+		return 0
+	})
 	for _, kind := range []string{wire.StoreMissing, wire.StoreDifferent, wire.StoreShared, wire.StoreOneCopy, wire.StoreDegraded} {
 		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_store_warning",
 			Help:        "1 while this leader has a warning of this kind about metadata stores, else 0.",

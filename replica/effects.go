@@ -94,7 +94,13 @@ func (m *Member) do(e *replication.Effect) (err error) {
 }
 
 func (m *Member) save(d *replication.Durable) error {
-	text, err := json.Marshal(d)
+	next := stored{Durable: *d}
+	if cluster := m.set.cfg.Cluster; cluster != nil && d.Config.Has(m.set.cfg.Self) && d.History.Last().Epoch == d.Config.Epoch {
+		next.Cluster = cluster() // the log is the primary's log
+	} else {
+		_, next.Cluster = HistoryOf(m.v)
+	}
+	text, err := json.Marshal(next)
 	if err == nil {
 		err = m.v.log.Save(text, slices.ContainsFunc(d.Config.Members, m.isOther))
 	}
@@ -115,6 +121,9 @@ func (m *Member) configure(c replication.Config) {
 		return
 	}
 	m.asking = true
+	status := m.Status()
+	status.Length = m.group.Status().Length // the request tells the masters how long the log is
+	m.status.Store(&status)
 	n := m.set
 	n.call(func() {
 		select {

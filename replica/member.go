@@ -151,7 +151,8 @@ func (m *Member) Look() replication.Status {
 	return s
 }
 
-// Status returns the copy's standing, without its lengths and learners: those are of when the standing last changed.
+// Status returns the copy's standing, without its lengths and learners: those are of when the standing last changed. The length
+// is also renewed before the masters are asked for a configuration.
 func (m *Member) Status() replication.Status { return *m.status.Load() }
 
 // deliver queues a message for the group. It reports whether that is the first, so that the group is to be called.

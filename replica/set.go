@@ -49,6 +49,8 @@ type Config struct {
 	GiveUp time.Duration
 	// Changed is told of volumes of which the masters should hear.
 	Changed func(blob.VolumeID)
+	// Cluster returns the id of the server's cluster, which members store with their history: see HistoryOf. It may be nil.
+	Cluster func() string
 }
 
 // ticksPerLease is how often a group looks at its clock.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -116,8 +117,24 @@ func (v *Volume) SetRecord(c replication.Config) (changed bool) {
 
 // HasHistory reports whether the log has been written in an epoch of a group, or aligned with such a log.
 func (v *Volume) HasHistory() bool {
-	kept, err := decodeKept(v.Kept())
-	return err == nil && len(kept.History) > 0
+	history, _ := HistoryOf(v)
+	return len(history) > 0
+}
+
+// stored is what a member stores beside its log.
+type stored struct {
+	replication.Durable
+	// Cluster is the id of the cluster in which the copy was last a member. Epochs and offsets alone may be the same in another cluster.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+// HistoryOf returns the stored history of the log, and the id of the cluster in which the copy was last a member. Either may be empty.
+func HistoryOf(v *Volume) (history replication.History, cluster string) {
+	var k stored
+	if json.Unmarshal(v.Kept(), &k) != nil {
+		return nil, ""
+	}
+	return k.History, k.Cluster
 }
 
 // mayCompact returns why the log may not be compacted up to an offset now. It is called in a turn.

@@ -45,6 +45,7 @@ var copyCommands = []Spec{
 		Example: "volume.adopt -volumeId=3 -server=127.0.0.1:8081",
 		New:     func() Command { return new(volumeAdopt) },
 	},
+	volumeReclaimSpec,
 	{
 		Name: "volume.forget", Short: "Give up a volume whose only copies were lost with their disks.",
 		Long:    "The command is refused while a server has a copy, is down, or has a broken disk that disk.forget has not given up.",

@@ -11,9 +11,9 @@ import (
 	"weed/storage/record"
 )
 
-// Additions are records that a volume of SeaweedFS needs before it is copied. They keep their times, and go into a volume that is
-// full or marked read-only, so no writer appends them: they are gathered in a file, and Store.Extend appends them while the
-// volume is closed.
+// Additions are records that a volume takes from an orphan replica, or that a volume of SeaweedFS needs before it is copied. They keep
+// their times, and go into a volume that is full or marked read-only, so no writer appends them: they are gathered in a file, and
+// Store.Extend appends them while the volume is closed.
 type Additions struct {
 	Records int
 
@@ -114,6 +114,9 @@ func (s *Store) Extend(a *Additions, leads bool) (*Volume, error) {
 func (a *Additions) appendToClosed() (err error) {
 	v, m := a.v, a.v.meta
 	dat, err := v.fs.OpenFile(v.base+".dat", os.O_RDWR, 0)
+	if err == nil {
+		dat, err = asLog(dat)
+	}
 	if err != nil {
 		return err
 	}

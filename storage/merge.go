@@ -71,38 +71,15 @@ const OneCopyExtension = ".onecopy"
 // Merge adds the records of another copy that are newer than the volume's, deletions too. It returns how many blobs it has listed
 // as those of one copy: the other's, and when there is nothing to add any more, the volume's own. progress grows while it works.
 func (a *Additions) Merge(ctx context.Context, other OtherCopy, progress *atomic.Int64) (listed int, err error) {
-	v := a.v
-	if v.superblock.Version != Version3 {
-		return 0, fmt.Errorf("volume %d is of version %d, whose records have no times: keep one copy", v.id, v.superblock.Version)
-	}
-	own := func(each func(Latest) error) (err error) {
-		walkErr := v.Latest(0, func(l Latest) bool {
-			progress.Add(1)
-			err = errors.Join(ctx.Err(), each(l))
-			return err == nil
-		})
-		return errors.Join(walkErr, err)
-	}
-	tombstones, seen := index.New(), index.New()
-	err = own(func(l Latest) error {
-		if l.Deleted {
-			tombstones.Put(l.Key, index.Location{Offset: uint32(l.Offset / record.Alignment)})
+	seen := index.New()
+	err = a.takeNewer(ctx, other, 0, 0, progress, func(theirs *Latest, known bool) error {
+		if seen.Put(theirs.Key, index.Location{Offset: 1}); known || theirs.Deleted {
+			return nil
 		}
-		return nil
+		return a.list(theirs)
 	})
-	for from, more := int64(0), true; more && err == nil; {
-		var page []Latest
-		page, err = other.Latest(from)
-		more = len(page) > 0
-		for i := 0; i < len(page) && err == nil; i++ {
-			progress.Add(1)
-			from = page[i].Offset + page[i].Length
-			seen.Put(page[i].Key, index.Location{Offset: 1})
-			err = a.takeIfNewer(&page[i], other, tombstones)
-		}
-	}
 	if err == nil && a.Records == 0 {
-		err = own(func(l Latest) error {
+		err = a.eachOwn(ctx, 0, progress, func(l Latest) error {
 			if _, both := seen.Get(l.Key); both || l.Deleted {
 				return nil
 			}
@@ -112,17 +89,56 @@ func (a *Additions) Merge(ctx context.Context, other OtherCopy, progress *atomic
 	return a.listed, err
 }
 
-func (a *Additions) takeIfNewer(theirs *Latest, other OtherCopy, tombstones *index.Map) (err error) {
+// MergeFrom is Merge for a copy whose log was the volume's log up to a point. That point is at the offset theirs in the other file, and at
+// the offset own in the volume's file. MergeFrom lists nothing.
+func (a *Additions) MergeFrom(ctx context.Context, other OtherCopy, theirs, own int64, progress *atomic.Int64) error {
+	return a.takeNewer(ctx, other, theirs, own, progress, func(*Latest, bool) error { return nil })
+}
+
+func (a *Additions) eachOwn(ctx context.Context, from int64, progress *atomic.Int64, each func(Latest) error) (err error) {
+	walkErr := a.v.Latest(from, func(l Latest) bool {
+		progress.Add(1)
+		err = errors.Join(ctx.Err(), each(l))
+		return err == nil
+	})
+	return errors.Join(walkErr, err)
+}
+
+// takeNewer adds the newer records of another copy. It passes each record of that copy to met, and says whether the volume knows the key.
+func (a *Additions) takeNewer(ctx context.Context, other OtherCopy, from, own int64, progress *atomic.Int64, met func(*Latest, bool) error) error {
+	if v := a.v; v.superblock.Version != Version3 {
+		return fmt.Errorf("volume %d is of version %d, whose records have no times: keep one copy", v.id, v.superblock.Version)
+	}
+	tombstones := index.New()
+	err := a.eachOwn(ctx, own, progress, func(l Latest) error {
+		if l.Deleted {
+			tombstones.Put(l.Key, index.Location{Offset: uint32(l.Offset / record.Alignment)})
+		}
+		return nil
+	})
+	for more := true; more && err == nil; {
+		var page []Latest
+		page, err = other.Latest(from)
+		more = len(page) > 0
+		for i := 0; i < len(page) && err == nil; i++ {
+			progress.Add(1)
+			from = page[i].Offset + page[i].Length
+			err = a.takeIfNewer(&page[i], other, tombstones, met)
+		}
+	}
+	return err
+}
+
+func (a *Additions) takeIfNewer(theirs *Latest, other OtherCopy, tombstones *index.Map, met func(*Latest, bool) error) error {
 	at, _, live := a.content.find(theirs.Key)
 	loc, deleted := tombstones.Get(theirs.Key)
 	if !live {
 		at = int64(loc.Offset) * record.Alignment
 	}
 	var ours Latest
-	if live || deleted {
+	err := met(theirs, live || deleted)
+	if err == nil && (live || deleted) {
 		ours, err = a.v.latestAt(a.content, at)
-	} else if !theirs.Deleted {
-		err = a.list(theirs)
 	}
 	same := !live && deleted && theirs.Deleted || live && !theirs.Deleted && ours.Cookie == theirs.Cookie && ours.Sum == theirs.Sum
 	if err != nil || same || ours.AppendAtNs >= theirs.AppendAtNs {

@@ -19,7 +19,7 @@ func TestOlder(t *testing.T) {
 		"compacted":                   {wire.VolumeInfo{SizeBytes: 80, LogLength: 80}, wire.VolumeInfo{SizeBytes: 40, LogLength: 80, CompactRevision: 1, CompactFloor: 64}, "000", false},
 		"compacted by another":        {wire.VolumeInfo{SizeBytes: 80}, wire.VolumeInfo{SizeBytes: 40, CompactRevision: 1}, "000", false},
 		"from before that compaction": {wire.VolumeInfo{SizeBytes: 40, CompactRevision: 1}, wire.VolumeInfo{SizeBytes: 80}, "000", true},
-		"one of two copies":           {wire.VolumeInfo{SizeBytes: 80}, wire.VolumeInfo{SizeBytes: 72}, "001", false},
+		"the last of two members":     {wire.VolumeInfo{SizeBytes: 80}, wire.VolumeInfo{SizeBytes: 72}, "001", true},
 	} {
 		tree := New(Config{BoundOnly: true})
 		tree.Bind(1, Group{Key: layoutKey("", c.placement), Epoch: 1, Members: []string{"a:1"}, Open: true})
@@ -39,7 +39,7 @@ func TestOlder(t *testing.T) {
 			t.Errorf("%s: older %v, want %v", name, got, c.older)
 		}
 		report(3, c.before)
-		if c.older && tree.TroubleOf(blob.VolumeID(1)) != Healthy {
+		if c.older && c.placement == "000" && tree.TroubleOf(blob.VolumeID(1)) != Healthy || tree.TroubleOf(1) == Older && c.older {
 			t.Errorf("%s: %v with the newer files", name, tree.TroubleOf(1))
 		}
 	}

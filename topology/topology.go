@@ -155,6 +155,7 @@ type Tree struct {
 	// stalePlacements are the volumes with a copy that reports an earlier placement.
 	stalePlacements map[blob.VolumeID]struct{}
 	wasteful        map[blob.VolumeID]struct{} // see noteGarbage
+	advanced        map[blob.VolumeID]struct{} // see Lengths.TakeChanged
 	absent          map[string]Absence         // servers that were here, by name
 	lastDisks       map[string][]wire.Disk     // as they were last reported from each address
 	draining        map[string]bool            // names of servers that get nothing new, here or not
@@ -187,6 +188,7 @@ func New(cfg Config) *Tree {
 
 		stalePlacements: map[blob.VolumeID]struct{}{},
 		wasteful:        map[blob.VolumeID]struct{}{},
+		advanced:        map[blob.VolumeID]struct{}{},
 		absent:          map[string]Absence{}, lastDisks: map[string][]wire.Disk{},
 		draining: map[string]bool{},
 		layouts:  map[LayoutKey]*layout{},

@@ -17,7 +17,7 @@ const (
 	Away               // none of its copies is here
 	Unsynced           // none of its copies is known to have everything
 	Incomplete         // a copy is missing, or not in sync: it takes no new blobs
-	Older              // its only copy is older than one that was here before
+	Older              // its only copy, or its last member, is older than a copy that was here before
 	Blocked            // a copy takes no blobs, for a reason that its server gives
 )
 
@@ -42,10 +42,10 @@ func (v *volume) findTrouble() Trouble {
 		return Away
 	case current == 0:
 		return Unsynced
-	case current < max(len(v.members), v.layout.key.Placement.Copies()):
-		return Incomplete
 	case v.older:
 		return Older
+	case current < max(len(v.members), v.layout.key.Placement.Copies()):
+		return Incomplete
 	case blocked:
 		return Blocked
 	}

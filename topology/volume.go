@@ -16,7 +16,7 @@ type volume struct {
 	crowded  bool // writable, and a copy is near the size limit
 	open     bool // may take blobs, as far as its copies can
 	ending   bool // its ttl is nearly over: see Age
-	older    bool // its only copy is older than last
+	older    bool // its only copy is older than last, or its last member is shorter than committed
 	sealed   bool // is Group.Sealed
 	// anyPlacement is Group.AnyPlacement.
 	anyPlacement bool
@@ -27,6 +27,8 @@ type volume struct {
 	target       *Target    // while active
 
 	last Extent // of the copy that went away last; of an only copy the furthest one
+	// committed is the length that members in sync have reported, if the volume has several copies.
+	committed epochLength
 }
 
 // replica is one copy of a volume as its server last reported it.
@@ -147,6 +149,7 @@ func (t *Tree) dropVolume(v *volume) {
 	delete(t.volumes, v.id)
 	delete(t.mortal, v.id)
 	delete(t.stalePlacements, v.id)
+	delete(t.advanced, v.id)
 	delete(v.layout.syncing, v)
 	t.noteTrouble(v, Healthy)
 	t.releaseLayout(v.layout)
@@ -236,6 +239,7 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 	r.take(info, round)
 	r.placement = key.Placement
 	n.noteOutdated(v, info.CopyEpoch)
+	Lengths{t}.note(r)
 	t.settleState(v)
 	return nil
 }

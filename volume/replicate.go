@@ -9,6 +9,7 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/task/outage"
+	"weed/internal/wire"
 	"weed/replica"
 	"weed/replica/link"
 	"weed/replication"
@@ -29,6 +30,7 @@ func (s *Server) serveVolumes(store *storage.Store) {
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.node.Links, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Former: replication.Server(s.node.Self.Former), Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
+		Cluster: s.node.Cluster,
 	})
 }
 
@@ -106,6 +108,10 @@ var notConfigured = outage.Kind{Began: "masters did not change the members of a 
 func (c configurator) Configure(ctx context.Context, id blob.VolumeID, config replication.Config) (replication.Config, error) {
 	wish := core.WireConfig(id, config)
 	wish.By = c.s.node.Self.Name
+	if m := c.s.node.Store.Member(id); m != nil {
+		status := m.Status()
+		wish.Log = &wire.OwnLog{Length: uint64(status.Length), InSync: status.InSync}
+	}
 	inForce, err := c.asker.Ask(c.s.beat.Watched(ctx), c.s.beat.Leader(), wish)
 	if errors.Is(err, client.ErrUnavailable) {
 		c.s.beat.Kick() // a heartbeat finds the new leader, and reads wait for this change

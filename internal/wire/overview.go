@@ -64,6 +64,10 @@ type Overview struct {
 	// Exposed says that the store has S3 keys, and that other machines can use its other ports without a key.
 	Exposed bool `json:"exposed,omitempty"`
 
+	// Orphans counts the orphan replicas that only take space, and wait for volume.reclaim. An orphan with records that its volume lacks
+	// is among the Troubles.
+	Orphans int `json:"orphans,omitempty"`
+
 	// Survival is nil unless a volume server names its machine.
 	Survival *Survival `json:"survival,omitempty"`
 }

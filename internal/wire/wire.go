@@ -133,6 +133,14 @@ type VolumeConfig struct {
 	Copies  int      `json:"copies"`  // wanted; a request to PathConfigure need not say it
 	// By is the server that asks, in a request to PathConfigure: only members may. Older ones don't say it.
 	By string `json:"by,omitempty"`
+	// Log describes the copy of that server, in such a request. Releases up to 0.4.0 don't send it.
+	Log *OwnLog `json:"log,omitempty"`
+}
+
+// OwnLog is the state of a copy at the moment when its server asks for a configuration.
+type OwnLog struct {
+	Length uint64 `json:"length"` // as VolumeInfo.LogLength, but with what is not committed yet
+	InSync bool   `json:"inSync,omitempty"`
 }
 
 // MaxConfigured bounds one request to PathConfigureMany.

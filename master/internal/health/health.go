@@ -2,8 +2,10 @@ package health
 
 import (
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/recovery"
 	"weed/master/internal/term"
+	"weed/master/state"
 )
 
 // A Coder knows which erasure-coded volumes lack shards.
@@ -14,17 +16,28 @@ type Coder interface {
 	ReasonOf(blob.VolumeID) string
 }
 
+// Orphans knows what orphan replicas hold.
+type Orphans interface {
+	// Lacking returns the volumes that lack records which an orphan replica has.
+	Lacking() []blob.VolumeID
+	// Ahead returns the servers with such orphan replicas of a volume, in order.
+	Ahead(blob.VolumeID) []state.ServerID
+	// VerdictOf returns what the orphan replica on a server holds, "" if that is not known.
+	VerdictOf(blob.VolumeID, state.ServerID) wire.OrphanVerdict
+}
+
 // Controller explains why volumes are degraded.
 type Controller struct {
 	term       *term.Term
 	recovery   *recovery.Controller
 	coder      Coder
+	orphans    Orphans
 	complaints complaints
 }
 
 // New returns the controller of a term.
-func New(t *term.Term, recovery *recovery.Controller, coder Coder) *Controller {
-	return &Controller{term: t, recovery: recovery, coder: coder}
+func New(t *term.Term, recovery *recovery.Controller, coder Coder, orphans Orphans) *Controller {
+	return &Controller{term: t, recovery: recovery, coder: coder, orphans: orphans}
 }
 
 // Start checks the volumes once per heartbeat interval, until the term ends.

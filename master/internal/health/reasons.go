@@ -32,15 +32,26 @@ func (h *Controller) ReasonOf(v *state.Volume) string {
 		return ""
 	}
 	copies, shards := h.whyCopies(v), h.coder.ReasonOf(v.ID)
+	if ahead := h.orphans.Ahead(v.ID); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) { // the remedy also ends the lack of a copy
+		copies = fmt.Sprintf("it lacks acknowledged writes that only the orphan replica on %s has, so some blobs can't be read: keep that server "+
+			"running, and volume.reclaim brings them back", strings.Join(h.term.AddressesOf(ahead), ", "))
+	}
 	if copies != "" && shards != "" {
 		return shards + "; " + copies
 	}
 	return shards + copies
 }
 
+// OnlyWarns reports whether a volume with a reason takes blobs all the same.
+func (h *Controller) OnlyWarns(v *state.Volume) bool {
+	trouble := h.term.Tree.TroubleOf(v.ID)
+	warning := trouble == topology.Older && v.Copies() == 1 || trouble == topology.Healthy && len(h.orphans.Ahead(v.ID)) > 0
+	return warning && !h.term.Tree.Blocked(v.ID)
+}
+
 // degraded returns the volumes that may have a reason, in order.
 func (h *Controller) degraded() []blob.VolumeID {
-	ids := h.coder.Degraded()
+	ids := slices.Concat(h.coder.Degraded(), h.orphans.Lacking())
 	for _, one := range h.term.Tree.Troubled() {
 		ids = append(ids, one.ID)
 	}
@@ -57,18 +68,42 @@ func (h *Controller) whyCopies(v *state.Volume) string {
 	case topology.Away:
 		return h.whyAway(v)
 	case topology.Unsynced:
+		if reason := h.whyWaiting(v); reason != "" {
+			return reason
+		}
 		return fmt.Sprintf("the copy on %s does not know yet whether it has everything: if that lasts, check that the volume servers reach "+
 			"each other and the masters", strings.Join(h.term.AddressesOf(v.Members), ", "))
 	case topology.Incomplete:
 		return h.whyIncomplete(v)
 	case topology.Older:
 		at := h.term.AddressOf(v.Primary)
+		if v.Copies() > 1 {
+			return fmt.Sprintf("its last copy, on %s, is older than the volume was, so some blobs can't be read: start the server that has its other "+
+				"copy. If that copy is lost, volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
+		}
 		return fmt.Sprintf("the copy on %s is older than one that was there before: files written since are missing, and those deleted since are back. "+
 			"Stop that server and bring the newer files back, or volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
 	case topology.Blocked:
 		return h.whyBlocked(v)
 	}
 	return ""
+}
+
+// whyWaiting returns a reason if all copies that are here are older than the volume was, and another member may have a longer copy.
+func (h *Controller) whyWaiting(v *state.Volume) string {
+	committed, best, longest := topology.Lengths{Tree: h.term.Tree}.Committed(v.ID), state.ServerID(""), uint64(0)
+	for _, member := range v.Members {
+		if p := h.term.Tree.Presence(v.ID, string(member)); p.Heard && p.Holds && p.Extent.Length >= longest {
+			best, longest = member, p.Extent.Length
+		}
+	}
+	away, without := h.missing(v)
+	if best == "" || longest >= committed || len(away)+len(without) == 0 {
+		return ""
+	}
+	at := h.term.AddressOf(best)
+	return fmt.Sprintf("the copy on %s is older than the volume was, so it is not served, and waits for the copy on %s: bring that server and its disk back. "+
+		"If that copy is lost, volume.adopt -volumeId=ID -server=%s accepts the older copy", at, strings.Join(slices.Concat(away, without), ", "), at)
 }
 
 // missing returns the members of a volume that are down, and the members that are up but lack the volume's files.
@@ -181,22 +216,25 @@ func (h *Controller) helpWithLostEnd(v *state.Volume) string {
 	return lost + "Bring its files back from a backup, or volume.export saves the others"
 }
 
-// removeOrphan is advice with a condition, because masters know a volume only by its id.
-const removeOrphan = "if it is an old copy of that volume, remove its files when the server is stopped. If it comes from another cluster, " +
-	"or from before the masters lost their records, it has blobs of its own: weed export saves them"
+// removeOrphan is advice for a copy that has not been compared with its volume. Masters know a volume only by its id.
+const removeOrphan = "volume.reclaim takes over what only this copy has, and removes the copy"
 
 // WhyStray says why a copy is an orphan replica. v is nil if the volume has no record.
-func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server string) string {
+func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state.ServerID) string {
 	layout, ok := term.RecordLayout(info)
+	server, verdict := h.term.AddressOf(name), h.orphans.VerdictOf(blob.VolumeID(info.ID), name)
 	switch {
 	case v == nil && h.term.Machine.View().Removed(blob.VolumeID(info.ID)):
-		return "its volume was deleted: " + removeOrphan
+		return "its volume was deleted: volume.reclaim ID deletes this copy, too. If the volume was given up as lost, or the copy comes from " +
+			"another cluster, save its blobs with weed export first"
 	case v == nil && h.recovery.Waits():
 		return "no master knows its volume: " + h.recovery.WhatIsAwaited()
 	case v == nil:
 		return "no master knows its volume yet: the masters register it within a few heartbeats"
 	case !ok || !v.Matches(layout):
 		return "another volume has its id: give its files an id that is free, and restart the server"
+	case verdict == wire.OrphanAhead:
+		return "it has acknowledged writes that its volume lacks, so do not remove it: volume.reclaim brings them back"
 	case term.Newer(info, v):
 		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volumeId=ID -server=%s if they have lost their state", server)
 	case len(v.Members) < v.Copies():
@@ -204,6 +242,9 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, server str
 	case v.Copies() > 1 && info.CopyEpoch == 0 && term.NeverMember(info):
 		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
 			"volume.move -volumeId=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeOrphan)
+	case verdict == wire.OrphanUnrelated:
+		return "it has another log than its volume, and may come from another cluster: save its blobs with weed export, and then remove its files " +
+			"when the server is stopped"
 	}
 	return "its volume has all its copies elsewhere: " + removeOrphan
 }

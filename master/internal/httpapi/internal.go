@@ -21,6 +21,21 @@ func (api *Server) serveCommands(ctx *fasthttp.RequestCtx) {
 	}
 }
 
+// serveExtents answers wire.PathExtents.
+func serveExtents(api *Server, ctx *fasthttp.RequestCtx) {
+	var sent wire.Extents
+	switch {
+	case !httpx.AllowOnly(ctx, getPost...):
+	case ctx.IsGet():
+		httpx.JSON(ctx, fasthttp.StatusOK, api.leadership.Extents.All())
+	case !api.readJSON(ctx, "list of lengths", &sent):
+	case api.leadership.Extents.Put(&sent):
+		httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+	default:
+		httpx.Error(ctx, fasthttp.StatusConflict, "these lengths are of another cluster")
+	}
+}
+
 // serveConfigure answers POST /internal/volume/configure: a volume server asks for the next configuration of a
 // volume, and learns which one is in force.
 func (h internalRoutes) serveConfigure(ctx *fasthttp.RequestCtx) {
@@ -28,7 +43,11 @@ func (h internalRoutes) serveConfigure(ctx *fasthttp.RequestCtx) {
 	if !h.api.readJSON(ctx, "configuration", &order) {
 		return
 	}
-	v, err := h.Groups.AwaitSwap(h.Groups.Configure(&order))
+	var v *state.Volume
+	err := h.Reconcile.Lengths.Admit(&order)
+	if err == nil {
+		v, err = h.Groups.AwaitSwap(h.Groups.Configure(&order))
+	}
 	if err != nil {
 		h.api.fail(ctx, err)
 		return
@@ -48,11 +67,18 @@ func (h internalRoutes) serveConfigureMany(ctx *fasthttp.RequestCtx) {
 	}
 	// All swaps are queued before the first wait, so that they share an entry of the Raft log.
 	queued := make([]*groups.Swap, len(orders))
-	for i := range orders {
-		queued[i] = h.Groups.Configure(&orders[i])
-	}
 	outcomes := make([]wire.Configured, len(orders))
+	for i := range orders {
+		if err := h.Reconcile.Lengths.Admit(&orders[i]); err != nil {
+			outcomes[i].Error = err.Error()
+		} else {
+			queued[i] = h.Groups.Configure(&orders[i])
+		}
+	}
 	for i, s := range queued {
+		if s == nil {
+			continue
+		}
 		if v, err := h.Groups.AwaitSwap(s); err != nil {
 			outcomes[i].Error = err.Error()
 		} else {

@@ -55,6 +55,18 @@ func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 	h.answerJob(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
 }
 
+// serveReclaim answers POST /vol/reclaim: the volume takes the records that only an orphan replica has, and the orphan is removed.
+func (h adminRoutes) serveReclaim(ctx *fasthttp.RequestCtx) {
+	id, err := blob.ParseVolumeID(param(ctx, "volumeId"))
+	server := h.api.serverParam(ctx, "server")
+	if err != nil || server == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters volumeId and server are needed: a volume, and the host:port of the server with its orphan replica")
+		return
+	}
+	p, err := h.Repair.Orphans.Reclaim(id, server)
+	h.answerProgress(ctx, p, err)
+}
+
 // namedVolume returns the volume that a request names. It returns false if it has sent an error response.
 func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool) {
 	id, err := blob.ParseVolumeID(param(ctx, "volumeId"))
@@ -74,6 +86,10 @@ func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool)
 // any server. A failure is reported once.
 func (h adminRoutes) answerJob(ctx *fasthttp.RequestCtx, id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) {
 	p, err := h.Repair.Follow(id, from, to, begin)
+	h.answerProgress(ctx, p, err)
+}
+
+func (h adminRoutes) answerProgress(ctx *fasthttp.RequestCtx, p repair.Progress, err error) {
 	var failed *repair.CopyError
 	switch {
 	case errors.As(err, &failed):

@@ -21,7 +21,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	if len(changes.Stuck) > 0 {
 		o.ChangeStuck = fmt.Sprintf("volume %d waits: %s", changes.Stuck[0].VolumeID, changes.Stuck[0].Reason)
 	}
-	o.Settling, o.Survival = h.Health.AnyDegraded(), h.Erasure.Survival()
+	o.Settling, o.Survival, o.Orphans = h.Health.AnyDegraded(), h.Erasure.Survival(), h.Repair.Orphans.CountUnproven()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Exposed = h.api.IsExposed()

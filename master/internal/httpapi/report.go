@@ -146,17 +146,17 @@ func (h statusRoutes) reportCopy(server string, info wire.VolumeInfo) CopyReport
 	r := CopyReport{VolumeInfo: info, Members: []string{}, State: "stray"}
 	v, ok := h.Term.Machine.Volume(blob.VolumeID(info.ID))
 	if !ok {
-		r.Reason = h.Health.WhyStray(nil, &info, h.Term.AddressOf(state.ServerID(server)))
+		r.Reason = h.Health.WhyStray(nil, &info, state.ServerID(server))
 		return r
 	}
 	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, h.Term.AddressOf(v.Primary), h.Term.AddressesOf(v.Members), v.Copies()
 	r.Doing, r.Sealed = h.Repair.Outlook(v.ID), v.Coding().Sealed
 	if slices.Contains(v.Members, state.ServerID(server)) && h.Term.Tree.Presence(v.ID, server).Holds {
 		r.State, r.Reason = v.State.String(), h.Health.ReasonOf(v)
-		r.Warns = r.Reason != "" && h.Term.Tree.TroubleOf(v.ID) == topology.Older && !h.Term.Tree.Blocked(v.ID)
+		r.Warns = r.Reason != "" && h.Health.OnlyWarns(v)
 		h.noteMissing(&r, v)
 	} else {
-		r.Reason = h.Health.WhyStray(v, &info, h.Term.AddressOf(state.ServerID(server)))
+		r.Reason = h.Health.WhyStray(v, &info, state.ServerID(server))
 	}
 	return r
 }

@@ -22,6 +22,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathHeartbeatPacked: {httpx.AccessSecret, (*Server).serveHeartbeat},
 	wire.PathCommands:        {httpx.AccessSecret, (*Server).serveCommands},
 	wire.PathStoreExchange:   {httpx.AccessSecret, (*Server).serveStoreExchange},
+	wire.PathExtents:         {httpx.AccessSecret, serveExtents},
 	wire.PathBackupStatus:    {httpx.AccessSecret, (*Server).serveBackupStatus},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},
 	"/":                      {httpx.AccessStatus, (*Server).serveCluster}, // clients use it to see whether the master is up
@@ -113,6 +114,7 @@ var leaderRoutes = map[string]leaderRoute{
 	"/vol/move":         {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveMove)},
 	"/vol/replicate":    {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveReplicate)},
 	"/vol/adopt":        {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveAdopt)},
+	"/vol/reclaim":      {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveReclaim)},
 	"/vol/forget":       {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveForget)},
 	"/server/drain":     {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveDrain)},
 	"/server/giveup":    {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveGiveUp)},

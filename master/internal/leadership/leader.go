@@ -36,15 +36,15 @@ type Leader struct {
 }
 
 // newLeader wires the controllers of a term. Each gets only controllers that were built before it.
-func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book *stores.Book) *Leader {
+func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book *stores.Book, extents *reconcile.Extents) *Leader {
 	keys := keylease.New(t.Ctx, &t.Jobs, t.Machine, t.Store)
 	l := &Leader{Term: t, Recovery: recovery.New(t, keys, view), Cleanup: cleanup.New(t), Groups: groups.New(t)}
 	l.Repair = repair.New(t, l.Groups)
-	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Repair)
+	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Repair, extents)
 	l.Allocate = allocate.New(t, keys, l.Recovery, l.Cleanup)
 	l.Vacuum = vacuum.New(t, l.Repair)
 	l.Erasure = erasure.New(t, l.Recovery, l.Repair, l.Vacuum)
-	l.Health = health.New(t, l.Recovery, l.Erasure)
+	l.Health = health.New(t, l.Recovery, l.Erasure, &l.Repair.Orphans)
 	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate,
 		Erasure: l.Erasure})
 	l.Submit = submit.New(t, l.Allocate, leftovers)

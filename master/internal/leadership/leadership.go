@@ -9,6 +9,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/node"
+	"weed/master/internal/reconcile"
 	"weed/master/internal/stores"
 	"weed/master/internal/submit"
 	"weed/master/internal/term"
@@ -20,6 +21,7 @@ type Watcher struct {
 	leftovers *submit.Leftovers
 	onLead    func(leads bool)
 	Stores    *stores.Book
+	Extents   *reconcile.Extents
 
 	Term       atomic.Pointer[Leader]                // nil while this master does not lead or has not caught up
 	Filling    atomic.Pointer[Leader]                // the next Term, once it knows enough volumes to assign
@@ -29,7 +31,7 @@ type Watcher struct {
 
 // New returns a watcher that calls onLead whenever this master gains or loses leadership.
 func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Watcher {
-	return &Watcher{node: n, leftovers: leftovers, onLead: onLead, Stores: stores.NewBook(n)}
+	return &Watcher{node: n, leftovers: leftovers, onLead: onLead, Stores: stores.NewBook(n), Extents: reconcile.NewExtents(n)}
 }
 
 // Run follows leadership until ctx ends, and then ends the term.
@@ -38,15 +40,17 @@ func (ls *Watcher) Run(ctx context.Context) {
 	watch.Go(func() { ls.followLeader(ctx) })
 	watch.Go(func() { ls.leftovers.DeleteLeftovers(ctx) })
 	watch.Go(func() { ls.followFronts(ctx) })
+	watch.Go(func() { ls.Extents.Keep(ctx) })
 	ls.followLeadership(ctx)
 	watch.Wait()
+	ls.Extents.Save()
 }
 
 // open begins the term with Raft's number.
 func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
 	view := ls.node.Machine.View()
 	t := term.Begin(ctx, ls.node, number, view, allocate.RenderTarget)
-	l := newLeader(t, view, ls.leftovers, ls.Stores)
+	l := newLeader(t, view, ls.leftovers, ls.Stores, ls.Extents)
 	if last := ls.lastFronts.Load(); last != nil {
 		l.Registry.Fronts.Inherit(*last, t.Started)
 	}

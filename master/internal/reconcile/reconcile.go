@@ -16,21 +16,22 @@ type Controller struct {
 	cleanup  *cleanup.Controller
 	repair   *repair.Controller
 
+	Lengths  Lengths
 	unknown  unknown
 	settling sync.Mutex // held during decisions on orphan replicas
 	noting   sync.Mutex // held while reported states go into the records
 }
 
 // New returns the controller of a term.
-func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controller, repair *repair.Controller) *Controller {
-	return &Controller{term: t, recovery: recovery, cleanup: cleanup, repair: repair, unknown: newUnknown()}
+func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controller, repair *repair.Controller, extents *Extents) *Controller {
+	return &Controller{term: t, recovery: recovery, cleanup: cleanup, repair: repair, unknown: newUnknown(),
+		Lengths: Lengths{term: t, extents: extents, due: make(chan struct{}, 1)}}
 }
 
 // Start settles half-created volumes and orphan replicas until the term ends. The topology must be filled.
 func (rc *Controller) Start() {
 	t := rc.term
-	rc.recallExtents()
-	t.Jobs.Start(rc.keepExtents)
+	rc.Lengths.start()
 	t.Jobs.Start(func() { t.EveryPulse(rc.unknown.due, rc.learnConfigurations) })
 	t.Jobs.Start(func() {
 		t.EveryPulse(t.SettlingDue, func() {

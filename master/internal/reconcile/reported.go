@@ -61,6 +61,7 @@ func (rc *Controller) AdoptStray(v *state.Volume, server string) (done bool, err
 		_, err := state.Only(term.ProposeBatch(rc.term, []state.GroupChange{change}, state.Reconfigure))
 		rc.term.Records.Sync(v.ID)
 		if err == nil {
+			rc.term.Tree.MakeDo(v.ID)
 			rc.term.Log.Info("an operator has given a volume to a server", "volume", uint32(v.ID), "server", rc.term.AddressOf(state.ServerID(server)))
 		}
 		return err == nil, err

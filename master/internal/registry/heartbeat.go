@@ -89,6 +89,7 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	if out.Left {
 		rg.term.Log.Info("volume server left", "server", out.At.URL, "dataCenter", out.At.DataCenter, "rack", out.At.Rack)
 		rg.to.Recovery.LoseSight(out.At.Name)
+		rg.to.Reconcile.Lengths.Share() // the masters may stop next
 	}
 	if !out.Resend {
 		rg.to.Reconcile.Inherit(hb)

@@ -341,6 +341,9 @@ func (ch *Changes) deleteLeftOver(seen *state.Volume, server string) error {
 		return nil
 	}
 	address := ch.term.AddressOf(state.ServerID(server))
+	if err := ch.rp.Orphans.mayReplace(v, state.ServerID(server)); err != nil {
+		return fmt.Errorf("the copy on %s stays: %w", address, err)
+	}
 	if err := ch.term.DeleteCopy(server, v.ID, v.Collection); err != nil {
 		return fmt.Errorf("%s does not delete its copy: %s", address, reasonOf(err))
 	}

@@ -77,7 +77,7 @@ func (st *starvation) settleStarved(v *state.Volume, copies []topology.Stray) []
 }
 
 func (st *starvation) deleteStarved(seen *state.Volume, at term.CopyKey) {
-	if !deleteOrphan(st.rp, seen, at.Server) {
+	if st.rp.Orphans.mayReplace(seen, at.Server) != nil || !deleteOrphan(st.rp, seen, at.Server) {
 		return
 	}
 	st.starved.Delete(at)

@@ -65,6 +65,7 @@ type Job struct {
 	units     int            // its share of the replication capacity
 	began     time.Time
 	addressOf func(state.ServerID) string // for messages
+	compared  bool                        // the server's copy may be overwritten; owned by the step that runs
 
 	mu        sync.Mutex            // guards what follows
 	plan      *topology.Reservation // the slot for the copy until it is created; nil if the copy exists
@@ -294,6 +295,19 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 	c.mu.Lock()
 	found := !c.made
 	c.mu.Unlock()
+	if found && !c.compared {
+		if err := rp.Orphans.mayReplace(v, c.To); errors.Is(err, errAhead) {
+			if c.Why == ForReturn { // no operator waits for this job, and the volume's reason says what to do
+				rp.Copies.cancel(c)
+				return nil
+			}
+			return err
+		} else if err != nil {
+			c.does("%s: the primary %s does not compare the copy on %s yet: %s", c.Why, v.Primary, c.To, reasonOf(err))
+			return nil
+		}
+		c.compared = true
+	}
 	compare := found && slices.ContainsFunc(rp.term.Tree.Strays(v.ID), func(s topology.Stray) bool { return s.At.Name == to && term.NeverMember(&s.Info) })
 	coded := slices.ContainsFunc(rp.term.Tree.Strays(v.ID), func(s topology.Stray) bool { return s.At.Name == to && s.Info.Code != 0 })
 	add := wire.ChangeCopies{ID: uint32(v.ID), Add: to, Compare: compare, Coded: coded}

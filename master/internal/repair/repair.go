@@ -77,13 +77,16 @@ func (rp *Controller) refuseRepair(v *state.Volume, err error) {
 }
 
 // repair begins to create a missing copy of a volume, on the named server or on a server that the placement chooses. The error is
-// ErrNoPrimary, ErrLostEnd or an error of topology.ReserveCopy.
+// ErrNoPrimary, ErrLostEnd, ErrRefused or an error of topology.ReserveCopy.
 func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
 	if p := rp.term.Tree.Presence(v.ID, string(v.Primary)); !p.Heard || !p.Holds {
 		return node.ErrNoPrimary
 	}
 	if rp.term.LostEnd(v) {
 		return node.ErrLostEnd
+	}
+	if isOlder(rp.term.Tree, v) {
+		return fmt.Errorf("%w: its last copy is older than the volume was", node.ErrRefused)
 	}
 	plan, err := rp.reserveCopy(v, "", why.limited(), on)
 	if err != nil {
@@ -190,9 +193,10 @@ func (rp *Controller) noSpaceForCopy(bytes uint64, on string) error {
 // elsewhere is canceled for it. These orphan replicas are not used:
 //   - a copy whose server has been silent since it was excluded: that server may be dead, and the volume would wait for it
 //   - a copy with a later epoch than the record: it knows more than the masters, which have lost their records
+//   - a copy with acknowledged records that the volume lacks: the primary would truncate them
 func (rp *Controller) TakeBack(v *state.Volume, orphans []topology.Stray) {
 	copies := rp.settleStarved(v, term.Fitting(v, orphans))
-	if len(v.Members) >= v.Copies() || rp.term.LostEnd(v) {
+	if len(v.Members) >= v.Copies() || rp.term.LostEnd(v) || isOlder(rp.term.Tree, v) {
 		return
 	}
 	now := rp.term.Now()
@@ -200,7 +204,7 @@ func (rp *Controller) TakeBack(v *state.Volume, orphans []topology.Stray) {
 	copies = slices.DeleteFunc(copies, func(s topology.Stray) bool {
 		server := state.ServerID(s.At.Name)
 		return s.Silent || term.Newer(&s.Info, v) || open != nil && open.To == server || rp.Copies.Avoids(v.ID, server, now) ||
-			rp.term.Tree.Draining(s.At.Name)
+			rp.term.Tree.Draining(s.At.Name) || rp.Orphans.VerdictOf(v.ID, server) == wire.OrphanAhead
 	})
 	// A copy on a machine that has its share is better than none, and is moved later. But it does not displace a copy that keeps the rule.
 	if machines := rp.term.Tree.Machines(); machines != nil {

@@ -18,6 +18,7 @@ type Controller struct {
 	Copies    Jobs
 	Changes   Changes
 	Allowance Allowance
+	Orphans   Orphans
 	starvation
 	drains   drains
 	spreader spreader
@@ -31,6 +32,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 	rp.Copies.steps.Jobs = &t.Jobs
 	rp.Changes = Changes{rp: rp, term: t, due: make(chan struct{}, 1)}
 	rp.Allowance = Allowance{rp}
+	rp.Orphans = Orphans{rp: rp, findings: map[blob.VolumeID]map[state.ServerID]finding{}}
 	rp.starvation.rp, rp.spreader.rp = rp, rp
 	return rp
 }
@@ -40,8 +42,7 @@ func (rp *Controller) Start(reuse func(...blob.VolumeID)) {
 	rp.reuse = reuse
 	rp.term.Jobs.Start(func() { rp.term.EveryPulseOr(rp.Copies.Due, rp.advanceJobs) })
 	rp.term.Jobs.Start(func() { rp.term.EveryPulse(rp.Changes.due, rp.Changes.advance) })
-	returned := &returnedDisks{rp: rp, brokenAt: map[diskKey]time.Time{}}
-	rp.term.Jobs.Start(func() { rp.term.EveryPulse(nil, returned.sweep) })
+	rp.term.Jobs.Start(func() { rp.term.EveryPulse(nil, rp.Orphans.sweep) })
 }
 
 // Touch says that there is news about some volumes. Their jobs advance at once.

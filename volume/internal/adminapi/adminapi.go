@@ -84,6 +84,10 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeRecords:  {httpx.AccessSecret, s.getRecordSums, get},
 		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 
+		wire.PathOrphanCompare: {httpx.AccessSecret, orphanHandler{s}.postCompare, post},
+		wire.PathOrphan:        {httpx.AccessSecret, orphanHandler{s}.getLog, get},
+		wire.PathOrphanRecords: {httpx.AccessSecret, orphanHandler{s}.getRecords, get},
+
 		wire.PathVolumeUnmerged:    {httpx.AccessSecret, s.serveUnmerged, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 		wire.PathVolumePlacement:   {httpx.AccessSecret, s.postPlacement, post},
 		wire.PathVolumeCopies:      {httpx.AccessSecret, s.postCopies, post},

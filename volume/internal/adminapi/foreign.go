@@ -7,6 +7,7 @@ import (
 
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/storage"
 )
 
@@ -31,6 +32,11 @@ func (s *handler) answerUnmerged(ctx *fasthttp.RequestCtx, args *fasthttp.Args) 
 		defer s.node.Changed()
 		return s.node.Store.Yield(v.ID())
 	}
+	return answerRecords(ctx, v, args)
+}
+
+// answerRecords lists the records of a copy from an offset on, or with a length responds with its bytes.
+func answerRecords(ctx *fasthttp.RequestCtx, v *replica.Volume, args *fasthttp.Args) error {
 	offset, err := unsigned(args, "offset", math.MaxInt64/2)
 	if err != nil {
 		return err

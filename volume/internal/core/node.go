@@ -103,6 +103,8 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	if !v.ModifiedAt.IsZero() {
 		info.ModifiedAtSecond = v.ModifiedAt.Unix()
 	}
+	// The length is read after the state. The masters take the length of a copy that is in sync for committed.
+	info.CopyEpoch, info.WholeIn, info.InSync = n.epochOf(v.ID)
 	if held, ok := n.Store.Volume(v.ID); ok {
 		info.CompactFloor, info.LogLength = held.Origin().Floor, uint64(held.LogLength())
 		// The origin is taken from the code, so that a report that spans a compaction never pairs a code with another origin.
@@ -112,7 +114,6 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 			info.CompactFloor, info.CompactRevision = code.Origin.Floor, code.Origin.Revision
 		}
 	}
-	info.CopyEpoch, info.WholeIn, info.InSync = n.epochOf(v.ID)
 	return info
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -36,6 +37,9 @@ type Preparation struct {
 	steps atomic.Int64
 	done  chan struct{}
 	err   error
+	// reclaimed is the server whose orphan replica had nothing more to add at the time ended. Both are set before done is closed.
+	reclaimed string
+	ended     time.Time
 }
 
 // New returns an empty set. Start must be called before Prepare.
@@ -78,18 +82,23 @@ func (ps *Preparations) Prepare(v *replica.Volume, to replication.Server, compar
 	case !v.Leads():
 		return nil, replication.ErrNotPrimary
 	}
+	return ps.begin(v, func(p *Preparation) error { return ps.extend(v, other, &p.steps) }), nil
+}
+
+// begin starts work on a volume, unless other work runs there. It returns the work that runs.
+func (ps *Preparations) begin(v *replica.Volume, work func(*Preparation) error) *Preparation {
 	p := &Preparation{done: make(chan struct{})}
 	if first, running := ps.open.LoadOrStore(v.ID(), p); running {
-		return first.(*Preparation), nil
+		return first.(*Preparation)
 	}
 	ps.group.Go(func() {
 		defer close(p.done)
-		if p.err = ps.extend(v, other, &p.steps); p.err == nil {
+		if p.err = work(p); p.err == nil && p.reclaimed == "" {
 			ps.open.Delete(v.ID())
 		}
 		ps.node.Changed()
 	})
-	return p, nil
+	return p
 }
 
 // extend takes one step. The other copy may be nil. It is replaced only when a comparison finds nothing more to add: by then
@@ -133,7 +142,7 @@ func (ps *Preparations) ReadyForBackup(v *replica.Volume) error {
 	return core.ErrGeneration
 }
 
-// otherCopy is an unmerged copy on another server. It implements storage.OtherCopy.
+// otherCopy is an unmerged copy or an orphan replica on another server. It implements storage.OtherCopy.
 type otherCopy struct {
 	of      *Preparations
 	address string

@@ -1,0 +1,130 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+	"weed/topology"
+)
+
+const (
+	// recallWait is how long a copy that has restarted waits for a new leader to ask the other masters for their lengths.
+	recallWait = time.Second
+	// sendTimeout bounds one post of lengths, which the end of a term may wait for.
+	sendTimeout = 500 * time.Millisecond
+)
+
+// Lengths keeps a copy with older files from becoming the volume. It shares the lengths of the logs with the other masters, because
+// any of them may lead after a restart.
+type Lengths struct {
+	term     *term.Term
+	extents  *Extents
+	due      chan struct{}
+	recalled atomic.Bool // the other masters have responded, or have had the time
+	// missed has the masters whose last post has failed, with the time. They get all lengths again.
+	missed sync.Map
+}
+
+// start recalls the lengths, and shares the new lengths until the term ends.
+func (l *Lengths) start() {
+	t := l.term
+	_, own := l.extents.all()
+	t.Tree.Recall(own)
+	t.Jobs.Start(func() {
+		defer time.AfterFunc(recallWait, func() { l.recalled.Store(true) }).Stop()
+		l.eachOther(l.recall)
+		l.recalled.Store(true)
+	})
+	t.Jobs.Start(func() {
+		t.EveryPulse(l.due, l.share)
+		l.share() // masters often stop together with their volume servers
+	})
+}
+
+// Share sends the new lengths to the other masters now.
+func (l *Lengths) Share() { async.Kick(l.due) }
+
+func (l *Lengths) eachOther(do func(master string)) {
+	members := l.term.Store.Members()
+	async.Each(len(members), func(i int) {
+		if members[i].ID != l.term.Cfg.Address {
+			do(members[i].ID)
+		}
+	})
+}
+
+func (l *Lengths) recall(master string) {
+	t := l.term
+	ctx, cancel := context.WithTimeout(t.Ctx, node.OrderTimeout)
+	defer cancel()
+	var theirs wire.Extents
+	if t.Client.GetJSON(ctx, master, wire.PathExtents, &theirs) == nil && theirs.Cluster == t.ClusterID().String() {
+		t.Tree.Recall(reachedOf(&theirs))
+	}
+}
+
+func (l *Lengths) share() {
+	t := l.term
+	cluster, changed, all := t.ClusterID().String(), topology.Lengths{Tree: t.Tree}.TakeChanged(), sync.OnceValue(t.Tree.Reached)
+	l.extents.put(cluster, changed)
+	l.eachOther(func(master string) {
+		volumes := changed
+		if at, missed := l.missed.Load(master); missed {
+			// A master that is down, or too old for this route, must not cost a walk over all volumes in each interval.
+			if t.Ctx.Err() != nil || time.Since(at.(time.Time)) < t.Cfg.Pulse || !l.send(master, cluster, nil) {
+				return
+			}
+			l.missed.Delete(master)
+			volumes = all()
+		}
+		for some := range slices.Chunk(volumes, wire.MaxExtents) {
+			if !l.send(master, cluster, some) {
+				return
+			}
+		}
+	})
+}
+
+func (l *Lengths) send(master, cluster string, volumes []topology.Reached) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.term.Ctx), sendTimeout)
+	defer cancel()
+	err := l.term.Client.PostJSON(ctx, master, wire.PathExtents, wireExtents(cluster, volumes), nil)
+	if err != nil {
+		l.missed.Store(master, time.Now())
+	}
+	return err == nil
+}
+
+// Admit refuses a configuration that leaves out a member while its primary lacks records that were committed. The member that is left out
+// may be the only one with these records. The copy asks again, until that member is back or an operator has accepted the loss.
+func (l *Lengths) Admit(next *wire.VolumeConfig) error {
+	t := l.term
+	v, ok := t.Machine.Volume(blob.VolumeID(next.ID))
+	if !ok || v.Epoch+1 != next.Epoch || !slices.ContainsFunc(v.Members, func(m state.ServerID) bool { return !slices.Contains(next.Members, string(m)) }) {
+		return nil
+	}
+	log, known := next.Log, true
+	if log == nil || next.By != next.Primary {
+		p := t.Tree.Presence(v.ID, next.Primary)
+		log, known = &wire.OwnLog{Length: p.Extent.Length, InSync: p.InSync}, p.Heard
+	}
+	committed, primary := topology.Lengths{Tree: t.Tree}.Committed(v.ID), t.AddressOf(state.ServerID(next.Primary))
+	switch {
+	case log.InSync, log.Length >= committed && l.recalled.Load():
+		return nil
+	case !known || log.Length >= committed:
+		return fmt.Errorf("volume %d: %w yet: the leader still finds out whether the copy on %s has everything", v.ID, node.ErrRefused, primary)
+	}
+	return fmt.Errorf("volume %d: %w: the copy on %s has %d of %d bytes, and waits for a longer copy: volume.list says what to do", v.ID, node.ErrRefused,
+		primary, log.Length, committed)
+}

@@ -1,0 +1,68 @@
+package adminapi
+
+import (
+	"math"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/http/httpx"
+	"weed/internal/wire"
+	"weed/storage"
+	"weed/volume/internal/foreign"
+)
+
+// orphanHandler serves both sides of the comparison of an orphan replica with its volume.
+type orphanHandler struct{ *handler }
+
+// postCompare serves wire.PathOrphanCompare.
+func (s orphanHandler) postCompare(ctx *fasthttp.RequestCtx) {
+	if status, err := s.compare(ctx); err != nil {
+		s.fail(ctx, err)
+	} else {
+		httpx.JSON(ctx, fasthttp.StatusOK, &status)
+	}
+}
+
+func (s orphanHandler) compare(ctx *fasthttp.RequestCtx) (wire.OrphanStatus, error) {
+	var order wire.CompareOrphan
+	if err := s.readCommand(ctx, &order); err != nil {
+		return wire.OrphanStatus{}, err
+	}
+	v, err := s.node.Volume(blob.VolumeID(order.ID))
+	if err != nil {
+		return wire.OrphanStatus{}, err
+	}
+	if order.Reclaim {
+		return s.cfg.Preparations.Reclaim(v, order)
+	}
+	return s.cfg.Preparations.Compare(v, order)
+}
+
+// getLog serves wire.PathOrphan.
+func (s orphanHandler) getLog(ctx *fasthttp.RequestCtx) {
+	args := ctx.QueryArgs()
+	v, err := s.queriedVolume(args)
+	after := int64(math.MaxInt64)
+	if err == nil && args.Has("after") {
+		after, err = unsigned(args, "after", math.MaxInt64/2)
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	log := foreign.Describe(v)
+	log.Committed = storage.CommittedFrom(v.Volume, after)
+	httpx.JSON(ctx, fasthttp.StatusOK, &log)
+}
+
+// getRecords serves wire.PathOrphanRecords.
+func (s orphanHandler) getRecords(ctx *fasthttp.RequestCtx) {
+	v, err := s.queriedVolume(ctx.QueryArgs())
+	if err == nil {
+		err = answerRecords(ctx, v, ctx.QueryArgs())
+	}
+	if err != nil {
+		s.fail(ctx, err)
+	}
+}
