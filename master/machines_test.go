@@ -171,3 +171,24 @@ func TestMachineIsRefusedUntilAllMastersKnowMachines(t *testing.T) {
 	hb, _ := json.Marshal(wire.Heartbeat{URL: leader.volumeServer("dc1", "r1", 1).url, Machine: "a", Max: 1, Incarnation: 1, Sequence: 1, Full: true})
 	leader.do("POST", wire.PathHeartbeat, "application/json", string(hb)).want(t, 409, "the masters "+masters[2].cfg.Address+" don't respond")
 }
+
+// The first put comes while only two of four disks have reported.
+func TestLateDisksGetVolumes(t *testing.T) {
+	f := start(t, nil)
+	disks := f.machine("a", 2, 1)
+	f.assign("?replication=001")
+	disks = append(disks, f.machine("a", 2, 1)...)
+	f.eventually("puts to reach all disks", func() bool {
+		used := map[state.ServerID]bool{}
+		for _, v := range disks {
+			v.beat(false)
+		}
+		for range 2 * len(disks) {
+			id, _ := blob.ParseFileID(f.assign("?replication=001").FID)
+			for _, member := range f.record(id.Volume).Members {
+				used[member] = true
+			}
+		}
+		return len(used) == len(disks)
+	})
+}

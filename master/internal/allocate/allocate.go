@@ -1,6 +1,8 @@
 package allocate
 
 import (
+	"sync"
+
 	"weed/master/internal/async"
 	"weed/master/internal/cleanup"
 	"weed/master/internal/keylease"
@@ -20,6 +22,8 @@ type Controller struct {
 	Growths     async.Flights[growthKey]
 	detours     async.Flights[growthKey] // growths that avoid suspect servers; Growths wait for those servers instead
 	idleGrowths idleGrowths
+	recent      recentGrowths
+	welcoming   sync.Mutex // held while a late disk gets a volume
 }
 
 // New returns the controller of a term.

@@ -108,6 +108,9 @@ func (al *Controller) GrowAhead(key topology.LayoutKey) {
 // returns ErrOrder, or an error of topology.Reserve or of Raft.
 func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, count int) (made int, err error) {
 	al.recovery.AwaitFirstReports()
+	if pref.IsZero() && count == 0 { // first, so that every disk is either among the choices or welcomed
+		defer al.recent.note(key, al.term.Now())()
+	}
 	plans, err := al.term.Tree.Reserve(key, pref, count)
 	if err != nil {
 		return 0, err

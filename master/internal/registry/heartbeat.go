@@ -82,6 +82,7 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 		rg.term.Log.Info("volume server joined", "server", out.At.URL, "publicUrl", out.At.PublicURL,
 			"dataCenter", out.At.DataCenter, "rack", out.At.Rack, "slots", hb.Max, "volumes", len(hb.Volumes))
 		rg.warnOfSharing(out.At)
+		rg.to.Allocate.Welcome(out.At)
 	}
 	for _, warning := range out.DiskWarnings {
 		rg.term.Log.Warn("a volume server has come back without the mount of its directory", "server", out.At.URL, "reason", warning)
