@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weed/internal/wire"
+	"weed/master/state"
 )
 
 // A server that was only stalled sends no new full report. Its copy is taken back without waiting for a pulse, which never comes here.
@@ -45,4 +46,28 @@ func TestPutDoesNotWaitForAMemberThatIsDown(t *testing.T) {
 	a, b, _ := paired(f, 1)
 	b.leave()
 	f.post(wire.PathStalled+"?volumeId=1&server="+a.url).want(t, 200, `"elsewhere":true`)
+}
+
+func TestReturnedServerLeadsItsShare(t *testing.T) {
+	f := start(t, nil)
+	a, b := f.joined("dc1", "r1", 40), f.joined("dc1", "r1", 40)
+	f.get("/vol/grow?replication=001&count=6").want(t, 200, `"count":6`)
+	a.beat(false)
+	b.leave()
+	for id := range uint32(6) {
+		a.drop(id+1, b.url)
+	}
+	a.beat(false)
+	b.comeBack()
+	f.eventually("each server to lead three volumes", func() bool {
+		a.beat(false)
+		b.beat(false)
+		leads := 0
+		for v := range f.m.node.Machine.View().VolumesOn(state.ServerID(b.url)) {
+			if string(v.Primary) == b.url {
+				leads++
+			}
+		}
+		return leads == 3 && len(f.writables()) == 6 && f.m.leadership.Latest().Repair.Copies.Count() == 0
+	})
 }

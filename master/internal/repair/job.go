@@ -239,7 +239,7 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 		case !isMember:
 			err = rp.bring(c, v)
 		case c.from == "":
-			return true, nil
+			return rp.handovers.share(c, v), nil
 		case slices.Contains(v.Members, c.from):
 			rp.takeOut(c, v)
 		case rp.removeLeft(c, v):

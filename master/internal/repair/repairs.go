@@ -20,10 +20,11 @@ type Controller struct {
 	Allowance Allowance
 	Orphans   Orphans
 	starvation
-	drains   drains
-	spreader spreader
-	hurry    atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
-	reuse    func(...blob.VolumeID)    // see Start
+	drains    drains
+	spreader  spreader
+	handovers handovers
+	hurry     atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
+	reuse     func(...blob.VolumeID)    // see Start
 }
 
 // New returns the controller of a term.
@@ -33,6 +34,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 	rp.Changes = Changes{rp: rp, term: t, due: make(chan struct{}, 1)}
 	rp.Allowance = Allowance{rp}
 	rp.Orphans = Orphans{rp: rp, findings: map[blob.VolumeID]map[state.ServerID]finding{}}
+	rp.handovers = handovers{rp: rp, ordered: map[blob.VolumeID]handover{}}
 	rp.starvation.rp, rp.spreader.rp = rp, rp
 	return rp
 }
