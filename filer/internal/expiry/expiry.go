@@ -1,6 +1,6 @@
 // Package expiry runs the lifecycle rules of all buckets in the background. Package objects decides what is due, and removes it.
 //
-// Each bucket has a setting in the store with a lease and the position of its pass. So one server works on a bucket at a time, and another one
+// Each bucket has a row in the store with a lease and the position of its pass. So one server works on a bucket at a time, and another one
 // goes on where it has stopped. The lease only saves work: every removal is conditional, so two servers at once do no harm.
 package expiry
 
@@ -47,7 +47,7 @@ type Worker struct {
 	pauses paused.Journal
 }
 
-// progress is the setting of a bucket.
+// progress is the row of a bucket.
 type progress struct {
 	Rules    uint64        `json:"rules"` // a hash of the bucket and its rules
 	Began    time.Time     `json:"began"` // of the latest pass
@@ -135,12 +135,16 @@ func (w *Worker) withRules(ctx context.Context) (list []*objects.Bucket, _ error
 
 // step does one step of a bucket's pass, if a pass is due and no other server has it. It returns progress.AsOf.
 func (w *Worker) step(ctx context.Context, in *objects.Bucket) (asOf time.Time, again bool, err error) {
-	text, version, err := w.Store.Setting(ctx, settingPrefix+in.Name)
+	kept, err := w.rowOf(ctx, in.Name)
+	if err != nil {
+		return asOf, false, err
+	}
+	text, version, err := kept.Read(ctx)
 	if err != nil {
 		return asOf, false, err
 	}
 	var p progress
-	_ = json.Unmarshal(text, &p) // without a readable setting a pass begins
+	_ = json.Unmarshal(text, &p) // without a readable row a pass begins
 
 	if stop, err := w.isPaused(ctx); stop { // a round can take a minute
 		return p.AsOf, false, err
@@ -152,7 +156,7 @@ func (w *Worker) step(ctx context.Context, in *objects.Bucket) (asOf time.Time, 
 		if err != nil {
 			return 0, err
 		}
-		return w.Store.SetSetting(ctx, settingPrefix+in.Name, was, text)
+		return kept.Write(ctx, was, text)
 	}
 	row := lease.Row{Version: version}
 	if p.Running {

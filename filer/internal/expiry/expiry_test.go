@@ -18,6 +18,8 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/meta/capability"
+	"weed/internal/meta/format"
 	"weed/internal/meta/paused"
 	"weed/internal/security/audit"
 )
@@ -99,8 +101,43 @@ func TestVersionsExpireStepByStep(t *testing.T) {
 	}
 }
 
-func TestAnotherServerGoesOnAfterTheLease(t *testing.T) {
+func (x *fixture) upgrade() {
+	x.t.Helper()
+	x.must(format.Raise(x.t.Context(), x.store, capability.Of(x.store).Census))
+}
+
+func TestDeletedBucketLeavesNoRow(t *testing.T) {
 	x := begin(t, objects.Bucket{}, lifecycle.Rule{Enabled: true, Days: 1})
+	x.upgrade()
+	x.round(x.worker("one"), 0)
+	rows, err := x.store.Buckets()
+	x.must(err)
+	notes := func() int {
+		page, err := rows.Rows(t.Context(), "b", store.Notes, store.PageOptions{Limit: 10})
+		x.must(err)
+		return len(page.Rows)
+	}
+	if notes() != 1 {
+		t.Error("the pass has not kept its progress in the bucket")
+	}
+	x.must(x.buckets.RemoveBucket(t.Context(), "b"))
+	objectstest.Settle(t, x.disk, x.store)
+	_, err = x.buckets.Create(t.Context(), "b", objects.Bucket{})
+	x.must(err)
+	_, version, err := x.store.Setting(t.Context(), settingPrefix+"b")
+	if x.must(err); version != 0 || notes() != 0 {
+		t.Errorf("a setting of version %d and %d notes are left", version, notes())
+	}
+}
+
+func TestAnotherServerGoesOnAfterTheLease(t *testing.T) {
+	t.Run("with a setting", func(t *testing.T) { goOnAfterTheLease(t, func(*fixture) {}) })
+	t.Run("with a note", func(t *testing.T) { goOnAfterTheLease(t, (*fixture).upgrade) })
+}
+
+func goOnAfterTheLease(t *testing.T, prepare func(*fixture)) {
+	x := begin(t, objects.Bucket{}, lifecycle.Rule{Enabled: true, Days: 1})
+	prepare(x)
 	for i := range 2500 {
 		_, err := x.buckets.Put(t.Context(), "b", &objects.Object{Key: fmt.Sprint(i)}, http.NoBody, 0, objects.PutOptions{})
 		x.must(err)
