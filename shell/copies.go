@@ -48,7 +48,8 @@ var copyCommands = []Spec{
 	volumeReclaimSpec,
 	{
 		Name: "volume.forget", Short: "Give up a volume whose only copies were lost with their disks.",
-		Long:    "The command is refused while a server has a copy, is down, or has a broken disk that disk.forget has not given up.",
+		Long: "The command is refused while a server has a copy, is down, or has a broken disk that disk.forget has not given up.\n" +
+			"The remaining shards of an erasure-coded volume are deleted.",
 		Example: "volume.forget -volumeId=3",
 		New:     func() Command { return new(volumeForget) },
 	},

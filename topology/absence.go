@@ -38,3 +38,15 @@ func (t *Tree) AbsenceOf(server string) (Absence, bool) {
 	a, ok := t.absent[server]
 	return a, ok
 }
+
+// AnyAbsent reports whether a server has gone away that was not being drained.
+func AnyAbsent(t *Tree) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for server := range t.absent {
+		if !t.draining[server] {
+			return true
+		}
+	}
+	return false
+}

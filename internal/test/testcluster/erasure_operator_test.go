@@ -69,9 +69,9 @@ func (o *erasureOperator) assignedVolume() string {
 	return id
 }
 
-func newErasureOperator(t *testing.T, servers int) *erasureOperator {
+func newErasureOperator(t *testing.T, servers int, flags ...string) *erasureOperator {
 	c := testcluster.New(t)
-	master := c.StartMaster()
+	master := c.StartMaster(flags...)
 	for range servers {
 		c.StartVolume()
 	}
@@ -214,4 +214,59 @@ func TestErasureAfterARecovery(t *testing.T) {
 		return testcluster.Do(http.MethodPost, master.URL(fmt.Sprintf("/vol/erasure/set?volumeId=%d&policy=auto", o.id)), "").Want(http.StatusOK)
 	})
 	o.await(client.ErasureCoded, "2+1", 2)
+}
+
+// A volume is encoded while one of four servers is away for longer than the repair delay. Later it loses nearly all its blobs.
+func TestErasureFollowsTheCluster(t *testing.T) {
+	t.Parallel()
+	o := newErasureOperator(t, 3, "-repairDelay=1s")
+	away := o.c.StartVolume()
+	testcluster.WaitFor(t, "the fourth server has reported", func() error { return testcluster.Do(http.MethodGet, away.URL("/readyz"), "").Want(http.StatusOK) })
+	away.Term()
+	o.post("/vol/erasure/set?collection=cold&policy=auto", http.StatusOK, "")
+	o.post("/vol/erasure/set?volumeId=ID&policy=auto", http.StatusOK, "")
+	o.await(client.ErasureCoded, "2+1", 2)
+	o.post("/vol/erasure/set?volumeId=ID&policy=inherit", http.StatusOK, "")
+	away.Restart()
+	v := o.await(client.ErasureCoded, "3+1", 2)
+
+	for fid := range o.blobs {
+		if len(o.blobs) > 2 {
+			testcluster.WaitFor(t, "a delete", func() error {
+				return testcluster.Do(http.MethodDelete, "http://"+v.Members[0]+"/"+fid, "").Want(http.StatusAccepted)
+			})
+			delete(o.blobs, fid)
+		}
+	}
+	o.await(client.ErasureCopies, "", 1)
+	if id := o.assignedVolume(); id != fmt.Sprint(o.id) {
+		t.Errorf("new blobs go to volume %s, not to the nearly empty volume %d", id, o.id)
+	}
+}
+
+// All servers with the index of a coded volume have lost their disks. Its last shard is of no use.
+func TestLostCodedVolumeIsForgotten(t *testing.T) {
+	t.Parallel()
+	o := newErasureOperator(t, 3)
+	o.post("/vol/erasure/set?volumeId=ID&policy=auto", http.StatusOK, "")
+	v := o.await(client.ErasureCoded, "2+1", 2)
+	o.post("/vol/forget?volumeId=ID", http.StatusConflict, "has a copy")
+	members := slices.DeleteFunc(slices.Clone(o.c.Volumes), func(s *testcluster.Server) bool { return !slices.Contains(v.Members, s.Addr) })
+	for _, s := range members {
+		replaceDisk(t, s)
+	}
+	for _, s := range members {
+		s.Restart()
+	}
+	testcluster.WaitFor(t, "the volume is given up", func() error {
+		return testcluster.Do(http.MethodPost, o.c.Masters[0].URL(fmt.Sprint("/vol/forget?volumeId=", o.id)), "").Want(http.StatusOK)
+	})
+	testcluster.WaitFor(t, "its shards are deleted", func() error {
+		for _, s := range o.c.Volumes {
+			if left := files(t, s.Dir, "*.shard"); len(left) > 0 {
+				return fmt.Errorf("%v are left", left)
+			}
+		}
+		return nil
+	})
 }

@@ -235,7 +235,13 @@ func TestErasureOnThreeMachines(t *testing.T) {
 		}
 		return nil
 	})
-	waitCoded(t, c.Volumes, f.volume, 2, 1)
+	testcluster.WaitFor(t, "the nearly empty volume is two copies again", func() error {
+		at, err := lookAtVolume(c.Volumes, f.volume)
+		if err == nil && (len(at.shards) > 0 || len(at.copies) != 2) {
+			err = fmt.Errorf("%d copies, and shards on %d servers", len(at.copies), len(at.shards))
+		}
+		return err
+	})
 	f.wantAll()
 }
 

@@ -2,14 +2,14 @@ package cleanup
 
 import (
 	"fmt"
-	"slices"
 
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
 )
 
-// Forget removes the record of a volume whose files are lost. It deletes no file: a copy that turns up later is an orphan replica.
+// Forget removes the record of a volume whose files are lost. It deletes no copy: a copy that turns up later is an orphan replica.
+// The shards of a coded volume are deleted, because nothing can be read from them without the index of a member.
 // It fails with node.ErrRefused unless every member has said that it lacks the volume, and has no disk that may bring the volume back.
 func (cl *Controller) Forget(v *state.Volume) error {
 	if why := cl.whyNotLost(v); why != "" {
@@ -41,9 +41,6 @@ func (cl *Controller) whyNotLost(v *state.Volume) string {
 	}
 	if orphans := t.Tree.Strays(v.ID); len(orphans) > 0 {
 		return orphans[0].At.URL + " has an orphan replica, which volume.adopt accepts"
-	}
-	if slices.ContainsFunc(v.Coding().Code.Holders, func(holder state.ServerID) bool { return holder != "" }) {
-		return "it has shards: erasure.status shows them"
 	}
 	return ""
 }

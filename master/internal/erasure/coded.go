@@ -78,7 +78,11 @@ func (c *coded) tend() {
 		// being seeded, may still read from the shards.
 		if c.waits = waitsForGroup; c.settled() {
 			c.waits = ""
-			c.writeCode(state.Code{Scheme: c.code.Scheme}, "retiring its shards")
+			next := c.code.Scheme
+			if better, ok := c.betterScheme(c.code); ok {
+				next = better
+			}
+			c.writeCode(state.Code{Scheme: next}, "retiring its shards")
 		}
 		return
 	}

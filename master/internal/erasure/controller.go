@@ -37,12 +37,13 @@ const (
 
 // Controller encodes, repairs, vacuums and decodes volumes.
 type Controller struct {
-	term      *term.Term
-	recovery  *recovery.Controller
-	repair    *repair.Controller
-	vacuum    *vacuum.Controller
-	inventory *inventory
-	due       chan struct{} // a send asks for a round at once
+	term         *term.Term
+	recovery     *recovery.Controller
+	repair       *repair.Controller
+	vacuum       *vacuum.Controller
+	inventory    *inventory
+	disksMissing func() bool   // see New
+	due          chan struct{} // a send asks for a round at once
 
 	newsMu sync.Mutex // heartbeats must not wait for a round
 	news   map[blob.VolumeID]struct{}
@@ -75,9 +76,9 @@ type rest struct {
 	until time.Time
 }
 
-// New returns the controller of a term.
-func New(t *term.Term, rc *recovery.Controller, rp *repair.Controller, vc *vacuum.Controller) *Controller {
-	c := &Controller{term: t, recovery: rc, repair: rp, vacuum: vc, due: make(chan struct{}, 1), news: map[blob.VolumeID]struct{}{},
+// New returns the controller of a term. disksMissing reports whether a machine has a disk on which no volume server can run.
+func New(t *term.Term, rc *recovery.Controller, rp *repair.Controller, vc *vacuum.Controller, disksMissing func() bool) *Controller {
+	c := &Controller{term: t, recovery: rc, repair: rp, vacuum: vc, disksMissing: disksMissing, due: make(chan struct{}, 1), news: map[blob.VolumeID]struct{}{},
 		last: &cluster{}, volumes: map[blob.VolumeID]*work{}, turns: map[blob.VolumeID]struct{}{}, expanded: map[blob.VolumeID]struct{}{},
 		unfit: map[string]time.Time{}, joined: map[state.ServerID]time.Time{}}
 	for s := range t.Machine.View().Servers() {

@@ -93,6 +93,7 @@ func TestWhichVolumesAreSealed(t *testing.T) {
 			f.servers[0].freeSlot, f.servers[1].freeSlot, f.servers[2].freeSlot = false, false, false
 		}, false},
 		"empty":            {func(f *facts) { f.members[0].FileCount, f.members[1].FileCount = 0, 0 }, false},
+		"nearly empty":     {func(f *facts) { f.members[0].LogLength, f.members[1].LogLength = 1<<23, 1<<23 }, false},
 		"its policy":       {func(f *facts) { f.policies = map[string]state.Policy{"": {Mode: state.Off}} }, false},
 		"an old member":    {func(f *facts) { f.servers[1].codes = false }, false},
 		"not in sync":      {func(f *facts) { f.members[1].CopyEpoch = 0 }, false},
@@ -127,23 +128,35 @@ func TestStepsOfACodedVolume(t *testing.T) {
 	lose := func(p presence) func(*facts) {
 		return func(f *facts) { f.shards, f.servers[2].presence = f.shards[:2], p }
 	}
+	// The code was chosen while the fourth server was missing.
+	weak := func(fourth presence) func(*facts) {
+		return func(f *facts) {
+			f.flag.Mode, f.volume.Erasure.Code.ID, f.members[0].Code, f.members[1].Code, f.servers[3].presence = state.Auto, 8, 8, 8, fourth
+			for i := range f.shards {
+				f.shards[i].Code = 8
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*facts)
 		want   string
 	}{
-		"whole":                  {func(*facts) {}, ""},
-		"auto would choose 3+1":  {func(f *facts) { f.flag.Mode = state.Auto }, ""},
-		"a holder is away":       {lose(away), ""},
-		"a list is unknown":      {lose(unknown), ""},
-		"a holder is gone":       {lose(gone), "rebuilding shard 2 on s3"},
-		"a holder is empty":      {lose(ready), "rebuilding shard 2 on s2"},
-		"a shard is damaged":     {func(f *facts) { f.shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
-		"too many are lost":      {func(f *facts) { f.shards = f.shards[:2]; f.shards[1].Code = 8 }, ""},
-		"garbage":                {func(f *facts) { f.members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},
-		"garbage, others wait":   {func(f *facts) { f.members[0].DeletedByteCount, f.mayExpand = 1<<19, false }, ""},
-		"a long tail":            {func(f *facts) { f.members[0].SizeBytes = 3 << 20 }, "compacting it, because much was written since its encoding"},
-		"the volume is unknown":  {func(f *facts) { f.volume, f.members = nil, nil }, ""},
-		"the volume was removed": {func(f *facts) { f.volume, f.members, f.removed = nil, nil, true }, "deleting an unused shard on s0"},
+		"whole":                    {func(*facts) {}, ""},
+		"auto would choose 3+1":    {func(f *facts) { f.flag.Mode = state.Auto }, ""},
+		"a missing server is back": {weak(ready), "compacting it for the scheme 3+1"},
+		"it is still missing":      {weak(gone), ""},
+		"nearly empty":             {func(f *facts) { f.members[0].LogLength, f.members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
+		"a holder is away":         {lose(away), ""},
+		"a list is unknown":        {lose(unknown), ""},
+		"a holder is gone":         {lose(gone), "rebuilding shard 2 on s3"},
+		"a holder is empty":        {lose(ready), "rebuilding shard 2 on s2"},
+		"a shard is damaged":       {func(f *facts) { f.shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
+		"too many are lost":        {func(f *facts) { f.shards = f.shards[:2]; f.shards[1].Code = 8 }, ""},
+		"garbage":                  {func(f *facts) { f.members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},
+		"garbage, others wait":     {func(f *facts) { f.members[0].DeletedByteCount, f.mayExpand = 1<<19, false }, ""},
+		"a long tail":              {func(f *facts) { f.members[0].SizeBytes = 3 << 20 }, "compacting it, because much was written since its encoding"},
+		"the volume is unknown":    {func(f *facts) { f.volume, f.members = nil, nil }, ""},
+		"the volume was removed":   {func(f *facts) { f.volume, f.members, f.removed = nil, nil, true }, "deleting an unused shard on s0"},
 	} {
 		f := codedFacts()
 		c.change(f)

@@ -21,7 +21,7 @@ func (d *decision) encode() {
 	wanted := policy.Encodes() || policy.Mode == state.Off && d.record.Code.Scheme.Data != 0
 	empty := d.all(func(m *member) bool { return m.FileCount == 0 })
 	switch {
-	case d.record.Sealed && (!wanted || empty):
+	case d.record.Sealed && (!wanted || empty || d.nearlyEmpty() && !d.full()):
 		d.unseal(empty)
 		return
 	case !wanted || empty || !d.due():
@@ -42,6 +42,9 @@ func (d *decision) encode() {
 		d.compact("compacting it before the encoding")
 	default:
 		code.ID, code.Floor, code.Revision = d.newCode, primary.CompactFloor, primary.CompactRevision
+		if last := d.record.Code.Scheme; d.depleted || last.Data != 0 && last != code.Scheme {
+			code.ID-- // see provisional
+		}
 		// The primary serves the writes, so another member does the reading. After a failure the primary gets its chance.
 		source := d.members[(len(d.members)-1+len(d.memory.avoid))%len(d.members)].name
 		d.add(step{action: send, server: source, order: d.order(wire.StepPlan, &code), turn: true, doing: "planning the shards of " + code.Scheme.String(),
@@ -75,14 +78,17 @@ func (d *decision) unseal(empty bool) {
 	d.write(next, d.volume.Asked(), "returning it to copies")
 }
 
+func (f *facts) full() bool {
+	return f.first(func(m *member) bool { return m.SizeBytes >= f.sizeLimitBytes || m.ReadOnlyReason == "full" }) != nil
+}
+
 // due reports whether a volume is sealed, full or quiet, or whether an operator wants it encoded now.
 func (d *decision) due() bool {
-	full := d.first(func(m *member) bool { return m.SizeBytes >= d.sizeLimitBytes || m.ReadOnlyReason == "full" }) != nil
 	quiet := d.all(func(m *member) bool { return d.now.Sub(time.Unix(m.ModifiedAtSecond, 0)) >= d.after })
-	if d.record.Sealed || d.record.Wish.Encodes() || full {
+	if d.record.Sealed || d.record.Wish.Encodes() || d.full() {
 		return true
 	}
-	if !quiet {
+	if !quiet || d.nearlyEmpty() {
 		return false
 	}
 	// A quiet volume still takes blobs. Without free slots, no new volume could take them instead.

@@ -31,6 +31,7 @@ type server struct {
 	draining         bool
 	freeSlot         bool
 	spareBytes       uint64 // on its emptiest disk
+	diskBytes        uint64 // the size of its largest disk; 0 if that is not known
 }
 
 // cluster is all servers and settings, as they are in one round.
@@ -40,6 +41,8 @@ type cluster struct {
 	// machines is nil unless a server names its machine. growing says that such a server has just joined, so more may follow.
 	machines *topology.Machines
 	growing  bool
+	// depleted says that a server or a disk is missing, and has not been drained. A scheme that fits now may be worse than the cluster allows.
+	depleted bool
 
 	now              time.Time
 	flag             state.Policy
@@ -110,7 +113,7 @@ type facts struct {
 
 	turn      bool   // another volume may be compacted or encoded now
 	mayExpand bool   // few enough volumes wait as copies for their next encoding
-	newCode   uint64 // a random id
+	newCode   uint64 // a random id, which is odd: see provisional
 }
 
 // current reports whether a member has all that is committed in the epoch on record.
@@ -157,3 +160,28 @@ func (f *facts) liveBytes() (most uint64) {
 	}
 	return most
 }
+
+// A volume is nearly empty if it is below both of these shares. They are inverses.
+const (
+	shareOfFullSize = 8 // of the size at which a volume is full
+	shareOfWritten  = 4 // of all that was ever written to it
+)
+
+// nearlyEmpty reports whether a volume has lost most of its blobs, and is small now. It is better used for new blobs than kept in shards.
+// Otherwise each generation of data would leave such volumes behind. A volume that has always been small is encoded when it is quiet.
+func (f *facts) nearlyEmpty() bool {
+	if f.volume.Coding().Wish.Encodes() {
+		return false
+	}
+	live := f.liveBytes()
+	return f.all(func(m *member) bool {
+		fullBytes := f.sizeLimitBytes
+		if disk := f.server(m.name).diskBytes; disk > 0 {
+			fullBytes = min(fullBytes, disk/volumesPerDisk)
+		}
+		return m.reported && live <= fullBytes/shareOfFullSize && live <= m.LogLength/shareOfWritten
+	})
+}
+
+// volumesPerDisk is how many full volumes a disk holds at least, unless the operator has chosen its slots.
+const volumesPerDisk = 16

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
@@ -42,11 +43,8 @@ func (c *Controller) survey() *cluster {
 		}
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
 			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64}
-		for i, disk := range s.Disks {
-			if i == 0 || disk.SpareBytes > at.spareBytes {
-				at.spareBytes = disk.SpareBytes
-			}
-		}
+		at.takeDisks(s.Disks)
+		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.name) {
 			at.presence = unknown
 		}
@@ -66,13 +64,25 @@ func (c *Controller) survey() *cluster {
 			s.draining = true
 		}
 	}
+	now.depleted = now.depleted || topology.AnyAbsent(t.Tree) || c.disksMissing()
 	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
 	return now
 }
 
+// takeDisks notes the space of a server. Each figure is that of its best disk.
+func (s *server) takeDisks(disks []wire.Disk) {
+	if len(disks) == 0 {
+		return
+	}
+	s.spareBytes = 0
+	for _, d := range disks {
+		s.spareBytes, s.diskBytes = max(s.spareBytes, d.SpareBytes), max(s.diskBytes, d.TotalBytes)
+	}
+}
+
 // gather returns the facts of a volume. It needs c.mu.
 func (c *Controller) gather(servers *cluster, id blob.VolumeID) *facts {
-	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 1}
+	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 3}
 	most := max(fewestTurns, len(servers.servers)/serversPerTurn)
 	f.turn, f.mayExpand = len(c.turns) < most, len(c.expanded) < most
 	if w := c.volumes[id]; w != nil {

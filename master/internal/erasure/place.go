@@ -60,6 +60,24 @@ func (f *facts) choose() (state.Code, error) {
 	return state.Code{}, why
 }
 
+// provisional reports whether a code was chosen while a server or a disk was missing. Such a code has an even id. So the mark needs no new
+// kind of record, and masters that have lost their records find it again.
+func provisional(code *state.Code) bool { return code.ID%2 == 0 }
+
+// betterScheme returns the scheme that auto prefers to a provisional code, if that scheme fits now.
+func (f *facts) betterScheme(code *state.Code) (better state.Scheme, ok bool) {
+	if policy, _ := f.policyOf(f.volume); policy.Mode != state.Auto || !provisional(code) {
+		return better, false
+	}
+	schemes := autoSchemes(f.volume.Asked().Copies())
+	for _, scheme := range schemes[:max(slices.Index(schemes, code.Scheme), 0)] {
+		if _, err := f.place(scheme); err == nil || errors.Is(err, errNotReady) {
+			return scheme, true
+		}
+	}
+	return better, false
+}
+
 // offers reports whether a server may get a shard of so many bytes, now or when it is back.
 func (f *facts) offers(s *server, bytes uint64) bool {
 	// Without copies in other data centers, no read should have to cross to another data center.

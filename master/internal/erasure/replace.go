@@ -18,6 +18,7 @@ func (c *coded) replace() (ending bool) {
 	primary := &c.members[0]
 	allPlain := c.all(func(m *member) bool { return m.Code == 0 })
 	var final, again string // why the code ends for good, or why the next code follows
+	better, outdone := c.betterScheme(c.code)
 	switch {
 	case !c.alike() || !primary.in(c.code):
 		final = "completing a compaction"
@@ -25,12 +26,16 @@ func (c *coded) replace() (ending bool) {
 		final = "turning its shards into copies"
 	case primary.FileCount == 0:
 		final = "compacting it, because it is empty"
+	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *member) bool { return c.server(m.name).spareBytes >= c.liveBytes() }):
+		final = "compacting it, because it is nearly empty"
 	case c.stuck && c.plainSource() != nil, c.hopeless():
 		final = "giving up shards that can't be completed"
 	case recorded && policy.Mode == state.Named && policy.Scheme != c.code.Scheme:
 		again = "compacting it for the scheme " + policy.Scheme.String()
 	case c.excess(c.code.Scheme, c.code.Holders) > 0 && len(c.steps) == 0: // no move of a shard helps
 		again = "compacting it, because its shards are too close together for its replication"
+	case outdone:
+		again = "compacting it for the scheme " + better.String()
 	case c.memory.vacuum, primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.garbageThreshold*float64(primary.SizeBytes):
 		again = "vacuuming it"
 	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare):

@@ -77,7 +77,7 @@ var plantedBugs = map[string]func(*facts) outlook{
 		return decide(f)
 	},
 	"the shards of two attempts are mixed": func(f *facts) outlook {
-		f.newCode = 1
+		f.newCode = 3
 		return decide(f)
 	},
 	"the index keeps too few members": func(f *facts) outlook {

@@ -140,10 +140,11 @@ func (s *sim) hearAll() {
 func (s *sim) facts() *facts {
 	s.lastCode++
 	f := &facts{cluster: &cluster{byName: map[state.ServerID]*server{}, now: time.Unix(1e9, 0), flag: s.flag, sizeLimitBytes: 1 << 40, garbageThreshold: 0.3},
-		id: simVolume, volume: s.volume(), copying: s.learner != nil, memory: s.memory, turn: true, mayExpand: true, newCode: s.lastCode}
+		id: simVolume, volume: s.volume(), copying: s.learner != nil, memory: s.memory, turn: true, mayExpand: true, newCode: 2*s.lastCode + 1}
 	for _, at := range s.servers {
 		believed := at.server
 		believed.presence = s.presence[at.name]
+		f.depleted = f.depleted || believed.presence == gone
 		f.servers, f.byName[at.name], f.shards = append(f.servers, &believed), &believed, append(f.shards, s.lists[at.name]...)
 	}
 	for _, name := range f.volume.Members {

@@ -1,6 +1,9 @@
 package leadership
 
 import (
+	"slices"
+
+	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/cleanup"
 	"weed/master/internal/erasure"
@@ -43,13 +46,18 @@ func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book
 	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Repair, extents)
 	l.Allocate = allocate.New(t, keys, l.Recovery, l.Cleanup)
 	l.Vacuum = vacuum.New(t, l.Repair)
-	l.Erasure = erasure.New(t, l.Recovery, l.Repair, l.Vacuum)
+	l.Erasure = erasure.New(t, l.Recovery, l.Repair, l.Vacuum, l.disksMissing)
 	l.Health = health.New(t, l.Recovery, l.Erasure, &l.Repair.Orphans)
 	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate,
 		Erasure: l.Erasure})
 	l.Submit = submit.New(t, l.Allocate, leftovers)
 	l.Stores = stores.New(t, book)
 	return l
+}
+
+// disksMissing reports whether a machine has a disk that is out of service. Such a disk has no volume server that could report it.
+func (l *Leader) disksMissing() bool {
+	return slices.ContainsFunc(l.Registry.StateDisks.List(l.Term.Now(), l.Term.Cfg.Pulse), func(d wire.ServerDisk) bool { return d.Role == wire.RoleMachine })
 }
 
 // start fills the topology from the view, and starts the controllers. It calls enough as soon as assigns can be served.
