@@ -200,7 +200,7 @@ func TestOrphanWithRecordsIsReclaimed(t *testing.T) {
 				k.write(2)
 				k.c.StartVolume("-max=1")
 				k.shows("/dir/status", k.c.Volumes[3].Addr, true)
-				k.shell("erasure.set -volumeId=" + k.volume + " auto")
+				k.shell("erasure.set -volumeId=" + k.volume + " 2+1") // auto would encode it again when a is back
 				waitCoded(t, k.c.Volumes[1:], k.volume, 2, 1)
 			} else {
 				k.shows("/vol/status", `"InSync":true`, true)
