@@ -148,6 +148,7 @@ func (l *Listing) Load() {
 		if l.volumes[i], err = l.found[i].Open(l.s.cfg); err != nil {
 			l.s.cfg.Logger.Error("volume can't be opened and is left alone", "volume", l.found[i].ID, "error", err)
 		}
+		l.s.unopenable.note(l.found[i], err)
 	}
 }
 

@@ -40,6 +40,7 @@ type Store struct {
 	volumes  atomic.Pointer[map[blob.VolumeID]*placedVolume] // replaced, never changed
 	unserved []blob.VolumeID
 
+	unopenable     unopenables
 	sizeLimitBytes atomic.Int64 // see SetSizeLimit
 
 	spaceMu   sync.Mutex // held by CheckSpace
@@ -189,6 +190,11 @@ func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.P
 	}
 	if _, ok := s.Volume(id); ok {
 		return nil, fmt.Errorf("volume %d: %w", id, ErrVolumeExists)
+	}
+	if bytes > 0 { // another copy has the volume
+		if err := s.unopenable.makeWay(id, s.cfg.Logger); err != nil {
+			return nil, fmt.Errorf("volume %d: %w", id, err)
+		}
 	}
 	super := Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}
 	var tried []int

@@ -1,0 +1,40 @@
+package storage
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"weed/internal/blob"
+	"weed/internal/disk/vfs"
+)
+
+func TestCopyReplacesAVolumeThatCannotBeOpened(t *testing.T) {
+	dir := t.TempDir()
+	open := func() *Store {
+		s, err := OpenStore(vfs.OS, []Directory{{Path: dir, MaxVolumes: 10}}, Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	s, log := open(), filepath.Join(dir, "7.dat")
+	_, err := s.Create(7, "", blob.Placement{}, blob.TTL{})
+	const damaged = "\x03\xff\xff\xff\xff\xff\xff\xff and the blobs"
+	if err = errors.Join(err, s.Close(), os.WriteFile(log, []byte(damaged), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	s = open()
+	if _, err := s.Create(7, "", blob.Placement{}, blob.TTL{}); !errors.Is(err, ErrVolumeExists) {
+		t.Errorf("a new volume with the same id: %v", err)
+	}
+	_, err = s.CreateCopy(7, "", blob.Placement{}, blob.TTL{}, 0, SuperblockSize)
+	if kept, _ := os.ReadFile(log + damagedSuffix); errors.Join(err, s.Close()) != nil || string(kept) != damaged {
+		t.Fatalf("%v, and the old log has %q", err, kept)
+	}
+	s = open()
+	if _, found := s.Volume(7); !found || s.Close() != nil {
+		t.Error("the new copy does not open")
+	}
+}
