@@ -128,7 +128,7 @@ $(CACHED_HELM):
 	micromamba create -q -y -p $(@:/bin/helm=) -c conda-forge kubernetes-helm=$(HELM_VERSION)
 
 # These tests only read source code, or run the servers as other processes, which the race detector does not see.
-NO_RACE_PACKAGES := ./internal/test/testcluster ./internal/arch ./deploy/demo
+NO_RACE_PACKAGES := ./internal/test/testcluster ./internal/test/life ./internal/arch ./deploy/demo
 RACE_PACKAGES = $(filter-out $(NO_RACE_PACKAGES:./%=weed/%),$(shell $(GO) list ./...))
 # Some tests of these packages count allocations or memory, and so do not work with the race detector.
 BOTH_PACKAGES = $(shell grep -rl --include='*_test.go' '^//go:build !race' . | xargs -n1 dirname)
@@ -233,6 +233,14 @@ faults: ## fail every operation of disks below volumes of one, two and three cop
 chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, replicated volumes, whose bits flip, S3 gateways, and whole machines; root adds cuts, and five faults of the disks of each role
 	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos)' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
+
+# make life LIFE_SEED=7 LIFE_LAYOUT=disks LIFE_WEED=/tmp/other/weed, or make life LIFE_STEPS=/tmp/steps.life
+LIFE_MINUTES ?= 5
+
+.PHONY: life
+life: $(LAST_RELEASED) ## run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
+	CI=1 $(GO) test -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life \
+		-life.minutes=$(LIFE_MINUTES) -life.seed=$(or $(LIFE_SEED),0) -life.steps="$(abspath $(LIFE_STEPS))" -life.weed="$(abspath $(LIFE_WEED))" -life.release="$(LAST_RELEASED)"
 
 .PHONY: chaos-race
 chaos-race: ## a short chaos run of three machines, whose servers are built with the race detector

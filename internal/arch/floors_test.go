@@ -30,6 +30,7 @@ var floors = []floor{
 	{packages: "internal/wire"},
 	{packages: "internal/arch"},
 	{packages: "internal/test/testcluster", may: []string{"..."}},
+	{packages: "internal/test/life", may: []string{"..."}},
 	{packages: "internal/test/voltest", may: []string{"..."}},
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature", "s3/xmlbody"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
@@ -60,6 +61,8 @@ var floors = []floor{
 	// What MinIO's users and policies mean here. The import and the gateway's answers to mc admin share it.
 	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "internal/text/unpack", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
 		tests: []string{"client", "internal/..."}},
+	// The judgement of health reads what clients of the masters get.
+	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/disk/roster", "internal/text/amount", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),

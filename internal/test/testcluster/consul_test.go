@@ -35,7 +35,7 @@ func startDaemon(t *testing.T, words ...string) (stop func()) {
 			t.Logf("%s:\n%s", words, &log)
 		}
 	})
-	if err := startOnce(cmd); err != nil {
+	if err := StartTied(cmd); err != nil {
 		t.Fatal(err)
 	}
 	return stop

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -141,6 +142,25 @@ func (n *Network) Add() Node {
 // Place returns a place on the node.
 func (node Node) Place(port string) Place {
 	return Place{Addr: net.JoinHostPort(node.IP, port), Wrap: []string{"ip", "netns", "exec", node.namespace}}
+}
+
+// Command returns a command that runs on the node. It shares the mounts of the test, which "ip netns exec" would not.
+func (node Node) Command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	return exec.CommandContext(ctx, "nsenter", append([]string{"--net=/var/run/netns/" + node.namespace, program}, args...)...)
+}
+
+// Processes returns the ids of the processes that run on the node.
+func (node Node) Processes() (pids []int) {
+	own, _ := os.Stat("/var/run/netns/" + node.namespace)
+	all, _ := os.ReadDir("/proc")
+	for _, entry := range all {
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			if theirs, err := os.Stat("/proc/" + entry.Name() + "/ns/net"); err == nil && os.SameFile(own, theirs) {
+				pids = append(pids, pid)
+			}
+		}
+	}
+	return pids
 }
 
 // Cut loses every packet between two nodes, in both directions.

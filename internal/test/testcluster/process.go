@@ -61,8 +61,8 @@ func (p *Process) run() {
 	p.t.Helper()
 	words := slices.Concat(p.wrap, []string{Binary(p.t)}, p.args)
 	cmd := exec.Command(words[0], words[1:]...)
-	cmd.Dir, cmd.Stderr, cmd.Stdout, cmd.SysProcAttr = p.dir, &p.log, &p.log, dieWithParent()
-	if err := startOnce(cmd); err != nil {
+	cmd.Dir, cmd.Stderr, cmd.Stdout = p.dir, &p.log, &p.log
+	if err := StartTied(cmd); err != nil {
 		p.t.Fatal(err)
 	}
 	done := make(chan struct{})
@@ -80,7 +80,9 @@ var starter struct {
 	calls chan func()
 }
 
-func startOnce(cmd *exec.Cmd) error {
+// StartTied starts a process that ends with the tests at the latest.
+func StartTied(cmd *exec.Cmd) error {
+	cmd.SysProcAttr = dieWithParent()
 	starter.once.Do(func() {
 		starter.calls = make(chan func())
 		go func() {

@@ -1,0 +1,259 @@
+//go:build linux
+
+package life
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"weed/internal/task/pause"
+	"weed/internal/test/loopdisk"
+	"weed/internal/test/testcluster"
+	"weed/internal/test/testproc"
+)
+
+var (
+	minutes = flag.Int("life.minutes", 0, "the length of each life")
+	seed    = flag.Uint64("life.seed", 0, "the seed of the steps; 0 draws one")
+	replay  = flag.String("life.steps", "", "a `file` with the steps to replay")
+	binary  = flag.String("life.weed", "", "the `binary` to test, instead of the source")
+	release = flag.String("life.release", "", "the `binary` of the last release, with which some lives begin")
+	dryRun  = flag.Bool("life.print", false, "only print the steps")
+)
+
+func TestMain(m *testing.M) { testcluster.Main(m) }
+
+// TestLife runs one life for each layout.
+func TestLife(t *testing.T) {
+	if *minutes == 0 {
+		t.Skip("-life.minutes is not given")
+	}
+	for _, layout := range layouts {
+		t.Run(layout, func(t *testing.T) {
+			if !*dryRun && !loopdisk.InPrivateMounts(t) {
+				return
+			}
+			own := cmp.Or(*seed, rand.Uint64N(1e9)+1)
+			steps := tell(own, layout, time.Duration(*minutes)*time.Minute, *release != "")
+			if t.Logf("-life.seed=%d", own); *dryRun {
+				t.Log(strings.Join(steps, "; "))
+				return
+			}
+			live(t, own, steps)
+		})
+	}
+}
+
+// TestReplay runs the steps of -life.steps. Without that flag it runs a short life with fixed steps.
+func TestReplay(t *testing.T) {
+	testproc.SkipIfShort(t)
+	if !loopdisk.InPrivateMounts(t) {
+		return
+	}
+	text, err := os.ReadFile(cmp.Or(*replay, "testdata/short.life"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	live(t, cmp.Or(*seed, 1), parseSteps(string(text)))
+}
+
+func parseSteps(text string) (steps []string) {
+	for line := range strings.Lines(text) {
+		if line, _, _ = strings.Cut(line, "#"); strings.TrimSpace(line) != "" {
+			steps = append(steps, strings.TrimSpace(line))
+		}
+	}
+	return steps
+}
+
+// Every step can be told, and nothing else is told. So no step is dead, and no life ends with a step that nobody knows.
+func TestStoriesUseAllSteps(t *testing.T) {
+	told := map[string]bool{}
+	for n := range uint64(300) {
+		layout := layouts[int(n)%len(layouts)]
+		steps := tell(n, layout, 5*time.Minute, true)
+		if !slices.Equal(steps, tell(n, layout, 5*time.Minute, true)) {
+			t.Fatalf("the seed %d gives two stories", n)
+		}
+		for _, step := range steps {
+			verb := strings.Fields(step)[0]
+			if told[verb] = true; verbs[verb] == nil {
+				t.Fatalf("the seed %d has the unknown step %q", n, step)
+			}
+		}
+	}
+	for verb := range verbs {
+		if !told[verb] {
+			t.Errorf("no story has the step %s", verb)
+		}
+	}
+}
+
+// patience is how long anything may take that should happen at once, on a busy machine.
+const patience = 90 * time.Second
+
+// A life is the state of a test. Its methods run on the goroutine of the test, except violate.
+type life struct {
+	t      *testing.T
+	ctx    context.Context // ends with the first violation
+	fail   context.CancelFunc
+	random *rand.Rand
+	dir    string // for disks and secrets
+	logs   string // stays after a failure
+
+	network            *testcluster.Network
+	operator           testcluster.Node
+	binary, toolBinary string
+	everyMachine       []*machine
+
+	home, mirror *store
+	clients      *clients
+	point        *point
+	background   sync.WaitGroup
+}
+
+func live(t *testing.T, seed uint64, steps []string) {
+	network, err := testcluster.TryNetwork(t)
+	if err != nil {
+		loopdisk.Unavailable(t, "the life has no network", err)
+	}
+	l := &life{t: t, random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), network: network, operator: network.Add(), binary: *binary}
+	if l.binary == "" {
+		l.binary = testcluster.Binary(t)
+	}
+	l.logs, err = os.MkdirTemp("", "weed-life-")
+	l.must(err)
+	l.ctx, l.fail = context.WithCancel(t.Context())
+	l.toolBinary, l.home = l.binary, l.newStore("home")
+	done := 0
+	defer func() { l.end(steps[:min(done+1, len(steps))]) }()
+	for began := time.Now(); done < len(steps) && l.ctx.Err() == nil; done++ {
+		t.Logf("%s %4.0f s: %s", time.Now().Format(time.TimeOnly), time.Since(began).Seconds(), steps[done])
+		words := strings.Fields(steps[done])
+		if verbs[words[0]] == nil {
+			t.Fatalf("there is no step %s", words[0])
+		}
+		verbs[words[0]](l, words[1:])
+	}
+}
+
+// end stops all that runs, so that the disks can be unmounted.
+func (l *life) end(steps []string) {
+	l.fail()
+	for _, m := range l.everyMachine {
+		m.signal(syscall.SIGKILL)
+		for _, d := range m.disks {
+			if d.fault == "freeze" {
+				d.repair()
+			}
+		}
+	}
+	l.background.Wait()
+	if !l.t.Failed() {
+		l.t.Log(l.clients.summary())
+		l.must(os.RemoveAll(l.logs))
+		return
+	}
+	file, text := filepath.Join(l.logs, "steps.life"), strings.Join(steps, "\n")+"\n"
+	l.must(os.WriteFile(file, []byte(text), 0o600))
+	l.t.Logf("The steps were:\n%sThe logs are in %s. To replay: make life LIFE_STEPS=%s", text, l.logs, file)
+}
+
+func (l *life) must(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// violate ends the life, because one of its four checks has failed.
+func (l *life) violate(check, format string, args ...any) {
+	l.t.Helper()
+	l.t.Errorf("%s: %s", check, fmt.Sprintf(format, args...))
+	l.fail()
+}
+
+// await fails the life unless condition returns nil within the limit.
+func (l *life) await(what string, limit time.Duration, condition func() error) {
+	l.t.Helper()
+	const reportEvery = 30 * time.Second
+	for end, report := time.Now().Add(limit), time.Now().Add(reportEvery); ; {
+		began := time.Now()
+		err := condition()
+		if err == nil {
+			return
+		}
+		if time.Now().After(report) {
+			report = time.Now().Add(reportEvery)
+			l.t.Logf("still waiting until %s: %.600v", what, err)
+		}
+		// A rest as long as the look leaves the processors to the servers.
+		if !pause.For(l.ctx, min(max(time.Since(began), 200*time.Millisecond), time.Second)) {
+			l.t.FailNow()
+		}
+		if time.Now().After(end) {
+			l.t.Fatalf("recovery: %s: not after %v: %v", what, limit, err)
+		}
+	}
+}
+
+// verbs are the first words of the steps.
+var verbs = map[string]func(l *life, args []string){
+	"add": (*life).add, "remove": (*life).remove, "install": (*life).install, "flag": (*life).addFlag, "postgres": (*life).usePostgres,
+	"start": onMachine(func(l *life, m *machine) { l.home.start(m) }), "stop": onMachine((*life).stop), "move": onMachine((*life).move),
+	"clients": (*life).startClients, "wait": (*life).wait, "rest": (*life).rest,
+
+	"kill": onMachine((*life).kill), "powercut": (*life).cutPower, "pause": onMachine((*life).pause), "cut": onMachine((*life).cut),
+	"resume": onMachine((*life).resume), "fill": diskFault("fill", (*loopdisk.Disk).Fill), "freeze": diskFault("freeze", (*loopdisk.Disk).Freeze),
+	"fail": diskFault("fail", (*loopdisk.Disk).Fail), "unmount": diskFault("unmount", (*loopdisk.Disk).Unmount), "repair": onDisk((*life).repair),
+	"flip": (*life).flip, "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
+
+	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
+	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,
+	"backup": (*life).backUp, "restore": (*life).restore, "recover": onMachine((*life).recoverStore),
+	"mirror": (*life).startMirror, "promote": (*life).promote,
+
+	"margin": (*life).awaitMargin, "settle": (*life).settle, "losses": (*life).acceptLosses, "exercise": (*life).exercise, "churn": (*life).churn,
+}
+
+func (l *life) machine(name string) *machine {
+	i := slices.IndexFunc(l.home.machines, func(m *machine) bool { return m.name == name })
+	if i < 0 {
+		l.t.Fatalf("there is no machine %s", name)
+	}
+	return l.home.machines[i]
+}
+
+func (l *life) disk(name string) *disk {
+	m := l.machine(name[:1])
+	i := slices.IndexFunc(m.disks, func(d *disk) bool { return d.name == name })
+	if i < 0 {
+		l.t.Fatalf("there is no disk %s", name)
+	}
+	return m.disks[i]
+}
+
+func onMachine(do func(*life, *machine)) func(*life, []string) {
+	return func(l *life, args []string) { do(l, l.machine(args[0])) }
+}
+
+func onDisk(do func(*life, *disk)) func(*life, []string) {
+	return func(l *life, args []string) { do(l, l.disk(args[0])) }
+}
+
+func (l *life) wait(args []string) {
+	length, err := time.ParseDuration(args[0])
+	l.must(err)
+	pause.For(l.ctx, length)
+}

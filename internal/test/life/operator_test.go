@@ -1,0 +1,216 @@
+//go:build linux
+
+package life
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"weed/internal/security/secret"
+	"weed/internal/test/pgtest"
+)
+
+func (l *life) add(args []string) { l.home.addDisk(args[0]) }
+
+func (l *life) remove(args []string) {
+	m, gone := l.machine(args[0][:1]), l.disk(args[0])
+	m.disks = slices.DeleteFunc(m.disks, func(d *disk) bool { return d == gone })
+}
+
+// install chooses the binary for the next start of each machine.
+func (l *life) install(args []string) {
+	if l.binary = l.toolBinary; args[0] == "release" {
+		if l.binary = *release; l.binary == "" {
+			l.t.Fatal("this step needs -life.release")
+		}
+	}
+}
+
+func (l *life) addFlag(args []string) { l.home.flags = append(l.home.flags, args...) }
+
+func (l *life) stop(m *machine) {
+	_ = m.process.Process.Signal(syscall.SIGTERM) // it may have ended
+	l.awaitEnd(m)
+}
+
+func (l *life) move(m *machine) {
+	node := l.network.Add()
+	l.home.mu.Lock()
+	defer l.home.mu.Unlock()
+	m.node = node
+}
+
+func (l *life) runShell(args []string) { l.home.shell(strings.Join(args, " ")) }
+
+func (l *life) awaitSynced(m *machine) {
+	l.await("weed health -synced passes", 2*patience, func() error {
+		_, err := l.home.tool("health", "-synced", m.address(9333))
+		return err
+	})
+}
+
+func (l *life) swap(d *disk) {
+	if d.fault == "unmount" {
+		d.repair()
+	}
+	d.Swap()
+	d.fault, d.repair = "", nil
+}
+
+func (l *life) replace(d *disk) { l.home.shell("disk.replace " + d.Dir) }
+
+func (l *life) drain(d *disk) {
+	m := l.machine(d.name[:1])
+	l.home.shell("server.drain " + m.address(8080+slices.Index(m.disks, d)))
+}
+
+func (l *life) forget(args []string) {
+	l.home.shell("disk.forget -yes " + filepath.Join(l.dir, args[0]))
+}
+
+// secretLines returns the lines of a file with secrets, without its comments.
+func secretLines(path string) ([]string, error) {
+	all, err := secret.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	var lines []string
+	for _, one := range all.All() {
+		lines = append(lines, strings.TrimSpace(one.Text()))
+	}
+	return lines, nil
+}
+
+// secretFiles returns the operator's copy of the secret first.
+func (s *store) secretFiles() []string {
+	files := []string{s.secretFile}
+	for _, d := range s.machines[0].disks {
+		if !s.givesFile && d.fault == "" {
+			files = append(files, filepath.Join(d.Dir, "cluster.secret"))
+		}
+	}
+	return files
+}
+
+// changeSecret does one step of the manual: it adds a second line, swaps the lines, or drops the second line.
+func (l *life) changeSecret(args []string) {
+	lines, err := secretLines(l.home.secretFile)
+	l.must(err)
+	switch args[0] {
+	case "add":
+		lines = append(lines, strings.TrimSpace(secret.New().Text()))
+	case "swap":
+		slices.Reverse(lines)
+	default:
+		lines, l.point = lines[:1], nil
+	}
+	for _, file := range l.home.secretFiles() {
+		l.must(os.WriteFile(file+".new", []byte(strings.Join(lines, "\n")+"\n"), 0o600))
+		l.must(os.Rename(file+".new", file))
+	}
+	syscall.Sync()
+}
+
+// newDatabase returns the URL of an empty database. All network namespaces reach its Unix socket.
+func (l *life) newDatabase() string {
+	sockets, err := os.MkdirTemp("", "weed-life-sockets-")
+	l.must(err)
+	l.t.Cleanup(func() { _ = os.RemoveAll(sockets) })
+	l.must(os.Chmod(sockets, 0o777)) //nolint:gosec // PostgreSQL runs as another user
+	server := pgtest.Start(l.t, "unix_socket_directories="+sockets)
+	_, port, _ := strings.Cut(server.Addr(), ":")
+	return fmt.Sprintf("postgres://%s:%s@/%s?host=%s&port=%s", pgtest.User, pgtest.Password, server.NewDatabase(), url.QueryEscape(sockets), port)
+}
+
+func (l *life) usePostgres([]string) { l.addFlag([]string{"-filer.postgres=" + l.newDatabase()}) }
+
+func (l *life) migrate([]string) {
+	first, to := l.home.machines[0], l.newDatabase()
+	from := "group://" + strings.Join(l.home.addresses(9333), ",")
+	if len(l.home.machines) == 1 && len(first.disks) == 1 {
+		from = filepath.Join(first.dirs(), "filer")
+	} else if len(l.home.machines) == 1 {
+		from = "group://" + first.address(9334) + "," + first.address(9335) + "," + first.address(9336)
+	}
+	_, err := l.home.tool("filer.migrate", "-from="+from, "-to="+to)
+	l.must(err)
+	l.addFlag([]string{"-filer.postgres=" + to})
+}
+
+// recoverStore accepts that the store can start without a recovery. The checks after the start show whether that is true.
+func (l *life) recoverStore(m *machine) {
+	if out, err := l.home.tool("recover", m.dirsFlag(), "-yes"); err != nil && !strings.Contains(out, "no recovery is needed") {
+		l.t.Fatal("recovery:", err)
+	}
+	l.point = nil // the cluster has a new id, and its backups need a new place
+}
+
+// A point is the last backup, with the items that did not change while it was made.
+type point struct {
+	target string
+	items  map[*item]content
+}
+
+func (l *life) backUp([]string) {
+	if l.point == nil {
+		target, err := os.MkdirTemp(l.dir, "backup-")
+		l.must(err)
+		l.point = &point{target: target}
+	}
+	l.await("a backup succeeds", patience, func() error {
+		before := l.clients.ledger.certain()
+		_, err := l.home.tool("backup", "-all", l.home.masterFlag(), "-to="+l.point.target)
+		l.point.items = l.clients.ledger.unchangedSince(before)
+		return err
+	})
+	_, err := l.home.tool("backup", "-verify", "-to="+l.point.target)
+	l.must(err)
+}
+
+// restore restores the last backup on an empty machine, and reads everything there.
+func (l *life) restore([]string) {
+	trial := l.newStore("trial")
+	trial.secretFile, trial.givesFile = l.home.secretFile, true
+	trial.addDisk(fmt.Sprint("r", len(l.everyMachine)))
+	m := trial.machines[0]
+	_, err := trial.tool("restore", "-from="+l.point.target, m.dirsFlag())
+	l.must(err)
+	trial.start(m)
+	for it, want := range l.point.items {
+		l.await("the restored store serves "+it.String(), patience, func() error {
+			found, err := it.read(trial, 0)
+			if err == nil && found != want {
+				l.violate("promises", "the restored store has %s for %s, and the backup was made of %s", found, it, want)
+			}
+			return err
+		})
+	}
+	l.t.Logf("%d items were read from the restored store", len(l.point.items))
+	l.kill(m)
+}
+
+func (l *life) startMirror([]string) {
+	l.mirror = l.newStore("mirror")
+	l.mirror.addDisk("m1")
+	l.mirror.start(l.mirror.machines[0])
+	key, buckets := filepath.Join(l.dir, "link.key"), l.clients.buckets
+	l.mirror.shell("store.upgrade -yes")
+	l.mirror.shell("site.key -buckets=" + strings.Join(buckets, ",") + " -plainHTTP -endpoint=http://" + l.home.addresses(8333)[0] + " -o=" + key + " home")
+	l.home.shell("store.upgrade -yes; site.add -plainHTTP -endpoint=http://" + l.mirror.addresses(8333)[0] + " -credentials=" + key + " mirror")
+	for _, bucket := range buckets {
+		l.home.shell("site.mirror -to=mirror " + bucket)
+	}
+}
+
+// promote moves the home of all buckets. The clients wait meanwhile, because a mirror may serve older objects.
+func (l *life) promote(args []string) {
+	to := map[string]*store{"home": l.home, "mirror": l.mirror}[args[0]]
+	defer l.clients.hold()()
+	to.shell("site.promote -all")
+	l.clients.bucketHome.Store(to)
+}

@@ -1,0 +1,218 @@
+package life
+
+import "slices"
+
+// operate follows one page of the manual. It reports whether that page applies to the store.
+func (s *story) operate() bool {
+	return pick(s, []func() bool{s.convert, s.grow, s.addDisk, s.removeDisk, s.replaceMachine, s.moveAll, s.changeSecret, s.migrate,
+		s.switchErasure, s.backUp, s.loseTwoDisks, s.loseTwoMachines, s.promote})()
+}
+
+func (s *story) isLone() bool { return len(s.machines) == 1 }
+
+// restartOneByOne calls whileDown for each machine.
+func (s *story) restartOneByOne(whileDown func(machine string)) {
+	for _, m := range s.machines {
+		s.say("stop", m)
+		whileDown(m)
+		s.say("start", m)
+		s.say("synced", m)
+		s.length += settleTime / 2
+	}
+}
+
+func (s *story) upgrade() bool {
+	s.say("install new")
+	s.restartOneByOne(func(string) {})
+	s.say("shell store.upgrade -yes")
+	s.isOld = false
+	return true
+}
+
+// copyAll gives the blobs of a store that had one copy a second copy.
+func (s *story) copyAll() {
+	if !s.isRedundant {
+		s.say("shell volume.copies -replication=001 -yes")
+	}
+	s.isRedundant = true
+}
+
+// convert goes from -dir to -disks.
+func (s *story) convert() bool {
+	if s.hasDisksFlag {
+		return false
+	}
+	s.hasDisksFlag = true
+	s.restartOneByOne(func(m string) { s.addDisks(m, map[bool]int{true: 3, false: 1}[s.isLone()]) })
+	s.copyAll()
+	return true
+}
+
+// grow goes from one machine to three.
+func (s *story) grow() bool {
+	if !s.isLone() {
+		return false
+	}
+	s.say("stop a")
+	s.machines = []string{"a", "b", "c"}
+	for _, m := range s.machines[1:] {
+		s.addDisks(m, min(len(s.disks["a"]), 2))
+	}
+	s.each("start", s.machines)
+	s.copyAll()
+	s.length += 2 * settleTime
+	return true
+}
+
+func (s *story) addDisk() bool {
+	m := pick(s, s.machines)
+	if !s.hasDisksFlag || len(s.disks[m]) >= 8 {
+		return false
+	}
+	s.say("stop", m)
+	s.addDisks(m, 1)
+	s.say("start", m)
+	s.say("synced", m)
+	s.say("shell volume.balance")
+	return true
+}
+
+// removeDisk needs a disk to spare. A shard could not leave its disk if every other disk has a shard of the same volume.
+func (s *story) removeDisk() bool {
+	if !s.isLone() || len(s.disks["a"]) < 4 || s.wasCoding {
+		return false
+	}
+	disk := pick(s, s.disks["a"])
+	s.disks["a"] = slices.DeleteFunc(s.disks["a"], func(name string) bool { return name == disk })
+	s.say("drain", disk)
+	s.say("stop a")
+	s.say("remove", disk)
+	s.say("start a")
+	s.say("forget", disk)
+	return true
+}
+
+func (s *story) replaceMachine() bool {
+	if s.isLone() {
+		return false
+	}
+	m := pick(s, s.machines)
+	s.say("margin machines")
+	s.say("kill", m)
+	s.each("swap", s.disks[m])
+	s.wait(0, 10)
+	s.say("start", m)
+	return true
+}
+
+// moveAll gives all machines new addresses. A mirror would have to be told the new endpoint.
+func (s *story) moveAll() bool {
+	if s.hasMirror {
+		return false
+	}
+	s.each("stop", s.machines)
+	s.each("move", s.machines)
+	s.each("start", s.machines)
+	return true
+}
+
+// changeSecret restarts a machine that keeps its own secret after each change. Servers reload the file of -secretFile by themselves.
+func (s *story) changeSecret() bool {
+	for _, change := range []string{"add", "swap", "drop"} {
+		if change == "drop" {
+			s.say("shell secret.reseal")
+		}
+		if !s.isLone() {
+			s.say("secret", change)
+			s.wait(3, 3)
+			continue
+		}
+		s.say("stop a")
+		s.say("secret", change)
+		s.startWithLateDisk(s.machines, "")
+		s.settle()
+	}
+	return !s.isLone()
+}
+
+func (s *story) migrate() bool {
+	if s.hasPostgres {
+		return false
+	}
+	if s.hasPostgres = true; s.isRedundant {
+		s.say("migrate")
+		s.each("stop", s.machines)
+	} else {
+		s.say("stop a")
+		s.say("migrate")
+	}
+	s.each("start", s.machines)
+	return true
+}
+
+func (s *story) switchErasure() bool {
+	if !s.isRedundant {
+		return false
+	}
+	s.isCoding, s.wasCoding = !s.isCoding, true
+	s.say("flag -erasure=" + map[bool]string{true: "auto", false: "off"}[s.isCoding])
+	s.restartOneByOne(func(string) {})
+	s.wait(5, 10)
+	return true
+}
+
+func (s *story) backUp() bool {
+	s.say("backup")
+	s.wait(1, 3)
+	s.say("restore")
+	s.length += settleTime
+	return true
+}
+
+// loseTwoDisks is more than the store claims to survive.
+func (s *story) loseTwoDisks() bool {
+	if !s.isLone() || len(s.disks["a"]) < 4 {
+		return false
+	}
+	order := s.random.Perm(len(s.disks["a"]))
+	lost := []string{s.disks["a"][order[0]], s.disks["a"][order[1]]}
+	s.say("rest")
+	s.say("kill a")
+	s.each("unmount", lost)
+	s.say("recover a")
+	s.each("swap", lost)
+	s.say("start a")
+	s.say("losses")
+	s.length += 2 * settleTime
+	return true
+}
+
+func (s *story) loseTwoMachines() bool {
+	if s.isLone() {
+		return false
+	}
+	kept := pick(s, s.machines)
+	s.say("rest")
+	s.each("kill", s.machines)
+	s.say("recover", kept)
+	s.say("start", kept)
+	for _, m := range s.machines {
+		if m != kept {
+			s.each("swap", s.disks[m])
+			s.say("start", m)
+		}
+	}
+	s.say("losses")
+	s.length += 2 * settleTime
+	return true
+}
+
+func (s *story) promote() bool {
+	if !s.hasMirror {
+		return false
+	}
+	s.say("promote mirror")
+	s.wait(3, 8)
+	s.say("promote home")
+	return true
+}

@@ -1,0 +1,46 @@
+package loopdisk
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+const privateVariable = "WEEDTEST_PRIVATE_MOUNTS"
+
+// InPrivateMounts reports whether the test runs in a mount namespace of its own. If not, it has run the test there, and the caller returns.
+// The other process gets the test's own flags, which need the form -name=value.
+func InPrivateMounts(t *testing.T) bool {
+	t.Helper()
+	if os.Getenv(privateVariable) != "" {
+		return true
+	}
+	args := []string{"-test.v", "-test.timeout=0", "-test.run=^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"}
+	for _, arg := range os.Args[1:] {
+		if strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "-test.") {
+			args = append(args, arg)
+		}
+	}
+	child := exec.Command(os.Args[0], args...)
+	child.Env, child.Stdout, child.Stderr = append(os.Environ(), privateVariable+"=1"), os.Stdout, os.Stderr
+	child.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // Go then makes all mounts private
+	if err := child.Start(); err != nil {
+		Unavailable(t, "no mount namespace can be created here (root is needed)", err)
+	}
+	if err := child.Wait(); err != nil {
+		t.Error(err)
+	}
+	return false
+}
+
+// Unavailable skips a test that lacks its mounts or its network. In CI, the test fails instead.
+func Unavailable(t *testing.T, what string, err error) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatalf("%s: %v", what, err)
+	}
+	t.Skipf("%s: %v", what, err)
+}
