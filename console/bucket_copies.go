@@ -8,6 +8,7 @@ import (
 
 	"weed/client/filer"
 	"weed/internal/blob"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
@@ -77,7 +78,7 @@ func saveBucketCopies(p *place) (text string, err error) {
 		all, err = f.SetRules(p.asking, all)
 		text = "The copies were saved."
 		for _, w := range all.Warnings {
-			text += " " + sentence(w)
+			text += " " + problems.Sentence(w)
 		}
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/text/amount"
 )
 
 // ruleNumbers are the fields of a new rule that take a number.
@@ -128,10 +129,10 @@ func (p *place) previewRule(rule *lifecycle.Rule) error {
 			break
 		}
 	}
-	due := fact{Name: "Due now", Value: several(entries, "item"), Note: size(bytes).Text}
+	due := fact{Name: "Due now", Value: amount.Of(entries, "item"), Note: size(bytes).Text}
 	help := "This is a dry run: nothing has changed. The rule removes what is due now, and later all that becomes due."
 	if entries > shown {
-		help += " The table shows the first " + several(shown, "item") + "."
+		help += " The table shows the first " + amount.Of(shown, "item") + "."
 	}
 	if next != "" {
 		due.Value, examples.Empty = "at least "+due.Value, "Nothing is due among the first keys."

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weed/internal/ops/gateway"
+	"weed/internal/text/amount"
 	"weed/s3/xmlbody"
 )
 
@@ -71,7 +72,7 @@ func (p *place) typedDefault() (d xmlbody.DefaultRetention, text string, err err
 	if *period, err = strconv.Atoi(strings.TrimSpace(p.param("period"))); err != nil || *period < 1 || *period > most {
 		return d, "", badInput("Enter the period as a whole number, from 1 day to 100 years.")
 	}
-	text = "Each new version is retained for " + several(*period, unit) + " in " + strings.ToLower(d.Mode) + " mode."
+	text = "Each new version is retained for " + amount.Of(*period, unit) + " in " + strings.ToLower(d.Mode) + " mode."
 	if d.Mode == compliance {
 		text += " Not even an administrator can delete it earlier."
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
@@ -25,43 +26,9 @@ func hostOf(address string) string {
 	return host
 }
 
-// diskFinding describes a disk that is read-only, has failed or is missing.
-func diskFinding(server string, d *wire.Disk) finding {
-	f := finding{Level: bad, What: "The disk of " + d.Dir + " on " + server + " " + d.Predicate() + ".", Links: []cell{serverCell(server)}}
-	f.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. "
-	switch {
-	case d.Use == wire.DiskRemoved:
-		f.Then = "Reason: " + d.Reason + ". Add its directory to -dir or -disks, or give it up with disk.forget in the shell."
-	case d.HoldsState: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
-		f.Then += "It holds the server's state. To replace it on a machine with -peers, stop the server, change the disk, and start the server: " +
-			"it fetches its state from the other machines. On a single machine, restore a backup."
-		if d.Volumes > 0 {
-			f.Then += " Keep the old disk: it has the only copy of " + several(d.Volumes, "volume") + "."
-		}
-	default:
-		f.Then += "Otherwise replace it: disk.forget and disk.replace in the shell."
-		if d.Volumes > 0 {
-			f.Then += " It has the only copy of " + several(d.Volumes, "volume") + ", which disk.drain may still save."
-		}
-	}
-	return f
-}
-
-func fullFinding(server string, d *wire.Disk) finding {
-	f := finding{Level: bad, What: "The disk of " + d.Dir + " on " + server + " is full.", Then: "It accepts writes again when it has more free space.",
-		Links: []cell{serverCell(server)}}
-	if d.ShortBytes > 0 {
-		f.Then = "It accepts writes again when it has " + size(d.ShortBytes).Text + " more free space."
-	}
-	return f
-}
-
 // diskCause returns the cause for a disk that is broken or full.
 func diskCause(server string, d *wire.Disk) cause {
-	c := cause{finding: fullFinding(server, d), names: []string{d.Dir + " on " + server, "copy on " + server}, host: hostOf(server)}
-	if d.IsBroken() {
-		c.finding = diskFinding(server, d)
-	}
+	c := cause{finding: findingsOf(problems.OfDisk(server, d))[0], names: []string{d.Dir + " on " + server, "copy on " + server}, host: hostOf(server)}
 	if d.HoldsState {
 		if c.onHost = []string{d.Dir}; d.IsFull() {
 			c.onHost = append(c.onHost, "full disk")

@@ -1,19 +1,19 @@
 package console
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
 func TestOneCauseGivesOneBanner(t *testing.T) {
 	lacking := wire.Trouble{Volumes: 4, Reason: "it has 1 of 2 copies, so it accepts no new blobs: volume.replicate creates the missing copies now"}
 	damaged := wire.Trouble{Volumes: 1, Reason: "the copy on 10.0.0.30:8080 is read-only, damaged"}
-	healthy := wire.ServerOverview{Role: wire.RoleVolume, Address: "10.0.0.30:8080"}
+	healthy := wire.ServerOverview{Role: wire.RoleVolume, FreeSlots: 1, Address: "10.0.0.30:8080"}
 	for want, c := range map[string]struct {
 		masters client.ClusterStatus
 		servers []wire.ServerOverview
@@ -28,11 +28,7 @@ func TestOneCauseGivesOneBanner(t *testing.T) {
 		},
 	} {
 		o := wire.Overview{Servers: append(c.servers, healthy), Troubles: []wire.Trouble{lacking, damaged}}
-		all := masterFindings(&c.masters)
-		for i := range c.servers {
-			all = append(all, new(history).serverFindings(&c.servers[i], time.Now())...)
-		}
-		got := byCause(append(all, volumeFindings(&o, 1, 1)...), append(masterServers(&c.masters), o.Servers...))
+		got := byCause(findingsOf(problems.Of(&c.masters, &o, time.Now())...), append(masterServers(&c.masters), o.Servers...))
 		if len(got) != 2 || got[0].What != want || !strings.Contains(got[0].Then, "Degraded: 4 volumes") || !strings.Contains(got[1].Then, "damaged") {
 			t.Errorf("%s: %+v", want, got)
 		}
@@ -49,7 +45,8 @@ func TestAdviceForABrokenDisk(t *testing.T) {
 		{wire.Disk{HoldsState: true}, "restore a backup", "disk.forget"},
 		{wire.Disk{Use: wire.DiskRemoved, Reason: "another disk has taken its path"}, "another disk has taken its path", "by itself"},
 	} {
-		if got := diskFinding("10.0.0.3:8080", &c.disk).Then; !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+		c.disk.State = "failed"
+		if got := problems.OfDisk("10.0.0.3:8080", &c.disk).Then; !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
 			t.Errorf("%+v: %s", c.disk, got)
 		}
 	}
@@ -64,14 +61,11 @@ func TestFullStateDiskGivesOneBanner(t *testing.T) {
 			Troubles: []wire.Trouble{{Volumes: 4, Reason: "it has 1 of 2 copies: volume.replicate creates the missing copies now"}}},
 	} {
 		o.StoreWarnings = []wire.StoreWarning{{What: "The metadata lacks a healthy copy: 10.0.0.3:9333 has a damaged copy or a full disk."}}
-		all := masterFindings(&client.ClusterStatus{Leader: "a:1", Advice: []string{"the master 10.0.0.3:9333 has a full disk, at /data/master/raft: free some space there",
-			"the master 10.0.0.4:9333 has a failed disk, at /data/master/raft"}})
-		servers := slices.Concat(o.Servers, stateServers(&o))
-		for i := range servers {
-			all = append(all, new(history).serverFindings(&servers[i], time.Now())...)
-		}
-		got := byCause(slices.Concat(all, volumeFindings(&o, 1, 1), storeFindings(&o)), servers)
-		if len(got) != 2 || !strings.HasSuffix(got[0].What, "is full.") || strings.Contains(got[0].Then, "within seconds") || !strings.Contains(got[1].What, "10.0.0.4") {
+		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: "10.0.0.1:8080", FreeSlots: 1})
+		masters := client.ClusterStatus{Leader: "a:1", Advice: []string{"the master 10.0.0.3:9333 has a full disk, at /data/master/raft: free some space there",
+			"the master 10.0.0.4:9333 has a failed disk, at /data/master/raft"}}
+		got := byCause(findingsOf(problems.Of(&masters, &o, time.Now())...), problems.Servers(&o))
+		if len(got) != 2 || !strings.HasSuffix(got[0].What, "is full.") || !strings.Contains(got[1].What, "10.0.0.4") {
 			t.Errorf("%+v", got)
 		}
 	}

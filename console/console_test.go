@@ -50,11 +50,11 @@ func TestHistory(t *testing.T) {
 		}
 		go c.record()
 		time.Sleep(time.Hour / 2)
-		if early := c.history.serverFindings(server(), time.Now()); len(early) > 0 {
+		if early := c.history.forecasts(server(), time.Now()); len(early) > 0 {
 			t.Error(early)
 		}
 		time.Sleep(time.Hour)
-		if all := c.history.serverFindings(server(), time.Now()); len(all) != 1 || all[0].What != "The disk of /d on v:1 will be full on 2000-01-11." {
+		if all := c.history.forecasts(server(), time.Now()); len(all) != 1 || all[0].What != "The disk of /d on v:1 will be full on 2000-01-11." {
 			t.Error(all)
 		}
 		time.Sleep(2 * day)

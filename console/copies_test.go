@@ -2,18 +2,26 @@ package console
 
 import (
 	"testing"
+	"time"
 
+	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
 func TestDataWithOneCopy(t *testing.T) {
 	o := wire.Overview{DefaultReplication: "000", OneCopy: wire.Usage{Volumes: 7, Blobs: 1, Bytes: 900}}
 	v := &clusterVisit{visit: newVisit(t, "")}
-	if v.showCopies(&o); len(v.Findings)+len(v.Forms) > 0 {
+	show := func() {
+		o.Servers = []wire.ServerOverview{{Role: wire.RoleVolume, FreeSlots: 1}}
+		v.Findings = findingsOf(problems.Of(&client.ClusterStatus{Leader: "a:1"}, &o, time.Now())...)
+		v.offerCopies(&o)
+	}
+	if show(); len(v.Findings)+len(v.Forms) > 0 {
 		t.Errorf("a cluster that wants one copy shows %v and %v", v.Findings, v.Forms)
 	}
 	o.DefaultReplication = "001"
-	v.showCopies(&o)
+	show()
 	if len(v.Findings) != 1 || v.Findings[0].What != "900 B in 7 volumes still has one copy." || len(v.Forms) != 1 {
 		t.Fatalf("%v and %v", v.Findings, v.Forms)
 	}
@@ -28,11 +36,5 @@ func TestCopiesOfTheDefaultCollection(t *testing.T) {
 	a, values := actions["collectionCopies"], map[string]string{"-replication": "000"}
 	if line := a.line(func(name string) string { return values[name] }); line != `volume.copies -collection="" -replication="000"` {
 		t.Error(line)
-	}
-}
-
-func TestVolumesThatSettleAreNotAllRight(t *testing.T) {
-	if all := volumeFindings(&wire.Overview{Settling: true}, 3, 10); len(all) != 1 || all[0].Level != warning {
-		t.Errorf("%+v", all)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
+	"weed/internal/text/amount"
 )
 
 // codingOf names the state and the scheme of a volume, such as "coded 4+2".
@@ -33,13 +35,13 @@ func erasureFacts(v *client.Volume) []fact {
 	if e.Wish == "inherit" {
 		note = "Policy: " + e.Policy + ", inherited."
 	}
-	facts := []fact{{"Erasure coding", codingOf(e), strings.TrimSpace(note + " " + sentence(cmp.Or(e.Doing, e.Failure, e.Waits)))}}
+	facts := []fact{{"Erasure coding", codingOf(e), strings.TrimSpace(note + " " + problems.Sentence(cmp.Or(e.Doing, e.Failure, e.Waits)))}}
 	if len(e.Shards) == 0 {
 		return facts
 	}
 	note = "Some blobs can't be read."
 	if e.Margin >= 0 {
-		note = several(e.Margin, "more server") + " may be lost."
+		note = amount.Of(e.Margin, "more server") + " may be lost."
 	}
 	return append(facts, fact{"Shards", shardsCell(v).Text, note})
 }
@@ -93,7 +95,7 @@ func shardMargin(e *client.ErasureVolume) margin {
 			on[machineOf(s.Server)]++
 		}
 	}
-	m := margin{reason: fmt.Sprintf("Volume %d has %d of its %d shards, on %s.", e.VolumeID, len(e.Shards)-e.MissingShards(), len(e.Shards), several(len(on), "machine"))}
+	m := margin{reason: fmt.Sprintf("Volume %d has %d of its %d shards, on %s.", e.VolumeID, len(e.Shards)-e.MissingShards(), len(e.Shards), amount.Of(len(on), "machine"))}
 	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
 		if spare -= lost; spare < 0 {
 			break

@@ -9,6 +9,7 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/erasure"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
@@ -30,7 +31,7 @@ func (v *clusterVisit) chooseErasure(f *field, current string, volumes []client.
 	}
 	for _, s := range fitting {
 		f.Choices = append(f.Choices, s.String())
-		f.Meanings[s.String()] = fmt.Sprintf("%.3g× the space, survives %s", float64(s.Shards())/float64(s.Data), several(s.Parity, "lost server"))
+		f.Meanings[s.String()] = fmt.Sprintf("%.3g× the space, survives %s", float64(s.Shards())/float64(s.Data), amount.Of(s.Parity, "lost server"))
 	}
 	if f.Choices = append(f.Choices, "copies", "off"); !slices.Contains(f.Choices, current) {
 		f.Choices = append(f.Choices, current)

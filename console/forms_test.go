@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/text/amount"
 	"weed/s3/keyring"
 )
 
@@ -51,7 +52,7 @@ func TestAgeOfABackup(t *testing.T) {
 	for age, want := range map[time.Duration]string{
 		-time.Second: "a second", 3968 * time.Millisecond: "3 seconds", 90 * time.Minute: "90 minutes", 25 * time.Hour: "25 hours", 100 * time.Hour: "4 days",
 	} {
-		if got := roughly(age); got != want {
+		if got := amount.Age(age); got != want {
 			t.Errorf("%v: %s, want %s", age, got, want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
@@ -51,11 +52,11 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 	case o.Survival.Partial:
 		return margin{0, "The leader waits for the reports of volume servers."}
 	case o.Survival.Unreadable > 0:
-		return margin{0, "The data of " + several(o.Survival.Unreadable, "volume") + " can't be read now."}
+		return margin{0, "The data of " + amount.Of(o.Survival.Unreadable, "volume") + " can't be read now."}
 	case losses == 0:
-		return margin{0, several(counts[0], "volume") + " would be lost with one " + unit + "."}
+		return margin{0, amount.Of(counts[0], "volume") + " would be lost with one " + unit + "."}
 	case losses > 0:
-		return margin{losses, several(counts[losses], "volume") + " would be lost with " + several(losses+1, unit) + "."}
+		return margin{losses, amount.Of(counts[losses], "volume") + " would be lost with " + amount.Of(losses+1, unit) + "."}
 	}
 	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
 	units := map[string]bool{}
@@ -65,7 +66,7 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 		}
 	}
 	copies := min(len(units), fresh.Copies())
-	return margin{max(copies-1, 0), "New data will be on " + several(copies, unit) + "."}
+	return margin{max(copies-1, 0), "New data will be on " + amount.Of(copies, unit) + "."}
 }
 
 func storeMargins(stores []wire.StoreStatus, unit string) (all []margin) {
@@ -73,7 +74,7 @@ func storeMargins(stores []wire.StoreStatus, unit string) (all []margin) {
 		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
 			continue
 		}
-		m := margin{(s.Copies - 1) / 2, "The metadata is on " + several(s.Copies, unit) + ", and needs a majority."}
+		m := margin{(s.Copies - 1) / 2, "The metadata is on " + amount.Of(s.Copies, unit) + ", and needs a majority."}
 		if s.Copies == 1 {
 			m.reason = "The metadata has one copy."
 		} else if s.Degraded != "" {
@@ -95,9 +96,9 @@ func masterMargin(masters *client.ClusterStatus, unitOf func(*client.Member) str
 			}
 		}
 	}
-	m := margin{reason: fmt.Sprintf("%d of %s up. The cluster needs a majority.", up, several(voters, "master"))}
+	m := margin{reason: fmt.Sprintf("%d of %s up. The cluster needs a majority.", up, amount.Of(voters, "master"))}
 	if len(on) < up {
-		m.reason = fmt.Sprintf("%d of %s up, on %s. The cluster needs a majority.", up, several(voters, "master"), several(len(on), "machine"))
+		m.reason = fmt.Sprintf("%d of %s up, on %s. The cluster needs a majority.", up, amount.Of(voters, "master"), amount.Of(len(on), "machine"))
 	}
 	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
 		if up -= lost; up <= voters/2 {
@@ -140,7 +141,7 @@ func dataMargin(o *wire.Overview, volumes []client.Volume) margin {
 	case o.Settling: // a copy that is catching up is listed, but can't replace another copy yet
 		return margin{copies - 2, "A copy of some data is missing or behind."}
 	}
-	return margin{copies - 1, "All data is on at least " + several(copies, "machine") + "."}
+	return margin{copies - 1, "All data is on at least " + amount.Of(copies, "machine") + "."}
 }
 
 func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overview) []fact {

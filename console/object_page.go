@@ -16,6 +16,7 @@ import (
 
 	headerfield "weed/internal/http/field"
 	"weed/internal/ops/gateway"
+	"weed/internal/text/amount"
 )
 
 // An object is a place with the response to its HEAD.
@@ -139,7 +140,7 @@ func showDetails(o *object, box *panel) error {
 	}
 	bytes, err := strconv.ParseUint(o.header.Get("Content-Length"), 10, 64)
 	modified, _ := http.ParseTime(o.header.Get("Last-Modified")) // a gateway always sends it
-	box.Facts = []fact{{Name: "Size", Value: size(bytes).Text, Note: several(bytes, "byte")}, {Name: "Modified", Value: moment(modified).Text},
+	box.Facts = []fact{{Name: "Size", Value: size(bytes).Text, Note: amount.Of(bytes, "byte")}, {Name: "Modified", Value: moment(modified).Text},
 		{Name: "Type", Value: o.header.Get("Content-Type")}, {Name: "ETag", Value: strings.Trim(o.header.Get("ETag"), `"`)},
 		{Name: "S3 URI", Value: "s3://" + o.bucket + "/" + o.key}}
 	if o.isVersioned() {

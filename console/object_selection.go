@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weed/internal/ops/gateway"
+	"weed/internal/text/amount"
 )
 
 const (
@@ -97,7 +98,7 @@ func deleteSelection(p *place) error {
 		deleted.Add(1)
 		return nil
 	})
-	text := "Deleted " + several(deleted.Load(), "object") + "."
+	text := "Deleted " + amount.Of(deleted.Load(), "object") + "."
 	if err != nil {
 		r := refusalOf(err)
 		return &refusal{r.status, r.text + " " + text + " The deletion stopped there."}
@@ -118,7 +119,7 @@ func aboutObject(key string, err error) error {
 
 func (p *place) askToDelete(keys []string, more bool) {
 	const shown = 20
-	p.Title = "Delete " + several(len(keys), "object") + " from " + p.bucket + "?"
+	p.Title = "Delete " + amount.Of(len(keys), "object") + " from " + p.bucket + "?"
 	if p.Text = strings.Join(keys[:min(len(keys), shown)], "\n"); len(keys) > shown {
 		p.Text += fmt.Sprintf("\n… and %s more", number(len(keys)-shown).Text)
 	}
@@ -147,7 +148,7 @@ func downloadSelection(p *place) error {
 	case err != nil:
 		return err
 	case more:
-		return badInput("An archive takes up to " + several(maxSelected, "object") + ". Use an S3 client for more.")
+		return badInput("An archive takes up to " + amount.Of(maxSelected, "object") + ". Use an S3 client for more.")
 	case len(keys) == 1 && p.param("pick") == pick(pickObject, keys[0]):
 		return p.redirect(link("data", "bucket", p.bucket, "key", keys[0]))
 	}

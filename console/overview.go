@@ -2,12 +2,10 @@ package console
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
-	"weed/client"
-	"weed/internal/disk/roster"
+	"weed/internal/cluster/problems"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
@@ -37,31 +35,25 @@ func inCluster(serve func(*clusterVisit) error) func(*visit) error {
 func (v *clusterVisit) showOverview() error {
 	v.Title, v.Section, v.Live = "Overview", "Overview", true
 	masters, err := v.cfg.Client.ClusterStatus(v.asking)
-	if v.Findings = masterFindings(&masters); err != nil {
+	if v.Findings = findingsOf(problems.Of(&masters, nil, time.Now())...); err != nil || masters.Leader == "" {
 		return err
-	}
-	if masters.Leader == "" {
-		return nil
 	}
 	o, err := v.overview.get(v.asking)
 	if err != nil {
 		return err
 	}
-	servers := slices.Concat(o.Servers, stateServers(&o))
+	v.Findings = findingsOf(problems.Of(&masters, &o, time.Now())...)
+	servers := problems.Servers(&o)
 	var up, slots int
 	var garbage uint64
 	for i := range servers {
 		s := &servers[i]
-		v.Findings = append(v.Findings, v.history.serverFindings(s, time.Now())...)
+		v.Findings = append(v.Findings, v.history.forecasts(s, time.Now())...)
 		if s.Role == wire.RoleVolume && s.DownSince == 0 {
 			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
 		}
 	}
-	v.Findings = append(v.Findings, volumeFindings(&o, up, slots)...)
-	v.showCopies(&o)
-	v.Findings = append(v.Findings, storeFindings(&o)...)
-	v.Findings = append(v.Findings, exposureFindings(&o)...)
-	v.Findings = append(v.Findings, backupFindings(o.Backup, time.Now())...)
+	v.offerCopies(&o)
 	v.Findings = append(v.Findings, v.filerFindings(v.asking)...)
 	v.Findings = byCause(v.Findings, append(masterServers(&masters), servers...))
 	if more := len(v.Findings) - maxFindings; more > 0 {
@@ -79,7 +71,7 @@ func (v *clusterVisit) showOverview() error {
 	v.Facts = append(v.Facts, v.marginFacts(&masters, &o)...)
 	v.Cluster = []fact{
 		{"Masters", number(len(masters.Members)).Text, "Leader: " + masters.Leader},
-		{"Volume servers", number(up).Text, several(total(&o).Volumes, "volume")},
+		{"Volume servers", number(up).Text, amount.Of(total(&o).Volumes, "volume")},
 		{"Free slots", number(slots).Text, "A slot holds one copy of a volume."},
 		{"Garbage in all copies", size(garbage).Text, fmt.Sprintf("%s is due for a vacuum, which starts at %.0f%% of a volume.",
 			size(o.DueBytes).Text, 100*o.GarbageThreshold)},
@@ -101,103 +93,34 @@ func (v *clusterVisit) showOverview() error {
 	return nil
 }
 
-func masterFindings(s *client.ClusterStatus) (all []finding) {
-	if s.Leader == "" {
-		f := finding{Level: bad, What: "The masters have no leader.", Then: "Nothing new can be stored until a majority of the masters is up."}
-		if slices.ContainsFunc(s.Members, func(m client.Member) bool { return m.Machine != "" }) {
-			f.Then += " If their disks are lost, bring those back. Empty disks do not help: see weed help recover."
+// findingsOf returns problems as the pages show them.
+func findingsOf(all ...problems.Problem) (shown []finding) {
+	for _, p := range all {
+		f := finding{Level: map[problems.Weight]string{problems.Warning: warning, problems.Error: bad}[p.Weight], What: p.What, Then: p.Then, lacksCopies: p.LacksCopies}
+		if !p.Since.IsZero() {
+			f.Since = moment(p.Since).Text
 		}
-		all = append(all, f)
-	}
-	for _, m := range s.Members {
-		if m.MissingSeconds > 0 {
-			all = append(all, finding{Level: bad, What: "The master " + m.Address + " does not respond.", Then: "It catches up when it is back.",
-				Since: moment(time.Now().Add(-time.Duration(m.MissingSeconds) * time.Second)).Text})
+		if p.Server != "" {
+			f.Links = append(f.Links, serverCell(p.Server))
 		}
-	}
-	for _, advice := range s.Advice {
-		all = append(all, finding{Level: warning, What: sentence(advice)})
-	}
-	return all
-}
-
-func (h *history) serverFindings(s *wire.ServerOverview, now time.Time) (all []finding) {
-	links := []cell{serverCell(s.Address)}
-	if s.DownSince != 0 {
-		f := finding{Level: bad, What: "The " + s.Role + " " + s.Address + " is down.", Since: moment(time.Unix(s.DownSince, 0)).Text,
-			Then: "It holds no blobs, and is forgotten after an hour.", Links: links}
-		if !s.Empty {
-			f.Then = "Start it again with its directories, and it catches up by itself."
-		}
-		if !s.Empty && s.Volumes > 0 { // volumes that have gone on without the server are not counted
-			f.Then = "It has at least " + several(s.Volumes, "volume") + ". " + f.Then
-		}
-		all = append(all, f)
-	}
-	for _, d := range s.Disks {
-		disk := "The disk of " + d.Dir + " on " + s.Address
-		note := func(level, what, then string) {
-			all = append(all, finding{Level: level, What: disk + what, Then: then, Links: links})
-		}
-		if d.IsBroken() {
-			all = append(all, diskFinding(s.Address, &d))
-			continue
-		}
-		if d.OldState {
-			note(warning, " has an earlier state of the server, which is not in use.", "The buckets, files and keys of that state are not served. To use it again, stop "+
-				"the server, and put its files in the place of the new ones. Otherwise delete them: "+strings.Join(roster.StateNames, ", ")+".")
-		}
-		if d.Warning != "" {
-			note(warning, " may not be mounted.", sentence(d.Warning))
-		}
-		if d.Damaged > 0 {
-			note(bad, " has damage in "+several(d.Damaged, "volume")+".", "No other copy could repair it. The shell command volume.fsck lists the blobs.")
-		}
-		switch at, fills := h.fullAt(s.Address, d, now); {
-		case d.Stuck != "":
-			note(warning, " can't be drained.", sentence(d.Stuck))
-		case d.Use != "":
-		case d.IsFull():
-			all = append(all, fullFinding(s.Address, &d))
-		case fills && at.Sub(now) < warnAhead:
-			note(warning, " will be full on "+at.Format(time.DateOnly)+".", size(d.SpareBytes).Text+" are left. After that, new blobs go to other disks.")
-		}
-	}
-	return all
-}
-
-func volumeFindings(o *wire.Overview, servers, slots int) (all []finding) {
-	if o.Awaits != "" {
-		all = append(all, finding{Level: bad, What: "The masters wait for volume servers.", Then: sentence(o.Awaits)})
-	}
-	for _, t := range o.Troubles {
-		f := finding{Level: bad, What: "Degraded: " + several(t.Volumes, "volume") + ".", Since: moment(time.Unix(t.Since, 0)).Text,
-			Then: "Reason: " + t.Reason + ". " + sentence(t.Outlook), lacksCopies: strings.Contains(t.Reason, "volume.replicate") || strings.Contains(t.Reason, "shard")}
-		for _, id := range t.First {
+		for _, id := range p.Volumes {
 			f.Links = append(f.Links, cell{Text: fmt.Sprint("volume ", id), Link: volumeCell(id).Link})
 		}
-		all = append(all, f)
+		if p.NeedsServer {
+			f.Links = append(f.Links, cell{Text: "Add a server", Link: link("servers")})
+		}
+		shown = append(shown, f)
 	}
-	if o.Settling && len(o.Troubles) == 0 && len(causesOf(o.Servers)) == 0 {
-		all = append(all, finding{Level: warning, What: "Some volumes lack a copy, or a copy is catching up.", Then: "That usually ends within seconds. Do not stop a server meanwhile."})
-	}
-	if o.Orphans > 0 {
-		all = append(all, finding{Level: warning, What: "Old copies take up space: " + several(o.Orphans, "orphan replica") + ".",
-			Then: "They may hold the bytes of deleted objects. The shell command volume.reclaim removes them."})
-	}
-	add := []cell{{Text: "Add a server", Link: link("servers")}}
-	if servers == 0 {
-		all = append(all, finding{Level: bad, What: "No volume server is running.", Links: add})
-	} else if slots == 0 {
-		all = append(all, finding{Level: warning, What: "No slot is free.", Then: "No new volume can be created when the others are full. Raise -max of a volume server.", Links: add})
-	}
-	return all
+	return shown
 }
 
-// sentence makes one of a server's message.
-func sentence(text string) string {
-	if text == "" {
-		return ""
+// forecasts warns of the disks that will be full soon. Only the console has the history for that.
+func (h *history) forecasts(s *wire.ServerOverview, now time.Time) (all []finding) {
+	for _, d := range s.Disks {
+		if at, fills := h.fullAt(s.Address, d, now); fills && at.Sub(now) < warnAhead && !d.IsBroken() && !d.IsFull() && d.Stuck+d.Use == "" {
+			all = append(all, finding{Level: warning, What: "The disk of " + d.Dir + " on " + s.Address + " will be full on " + at.Format(time.DateOnly) + ".",
+				Then: size(d.SpareBytes).Text + " are left. After that, new blobs go to other disks.", Links: []cell{serverCell(s.Address)}})
+		}
 	}
-	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
+	return all
 }

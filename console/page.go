@@ -2,12 +2,13 @@ package console
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"weed/internal/text/amount"
 )
 
 // page is all that assets/page.html can show. Every page uses some of the parts.
@@ -102,30 +103,15 @@ func link(page string, pairs ...string) string {
 }
 
 func number[N int | uint64](n N) cell {
-	text := strconv.FormatUint(uint64(n), 10)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return cell{Text: text, Class: "number", order: float64(n)}
+	return cell{Text: amount.Number(n), Class: "number", order: float64(n)}
 }
 
 func size(bytes uint64) cell {
-	c := cell{Text: fmt.Sprintf("%d B", bytes), Class: "number", order: float64(bytes)}
-	for i, n := 0, c.order/1024; n >= 1; i, n = i+1, n/1024 {
-		c.Text = fmt.Sprintf("%.1f %ciB", n, "KMGTPE"[i])
-	}
-	return c
+	return cell{Text: amount.Bytes(bytes), Class: "number", order: float64(bytes)}
 }
 
 func moment(t time.Time) cell {
 	return cell{Text: t.UTC().Format("2006-01-02 15:04:05 UTC"), Class: "time"}
-}
-
-func several[N int | uint64](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return number(n).Text + " " + noun
 }
 
 // maxRows bounds those of one page.
@@ -166,7 +152,7 @@ func newTable(query url.Values, noun string, rows [][]cell, heads []string) *tab
 	}
 	from, _ := strconv.Atoi(query.Get("from"))
 	from = min(max(from, 0), len(rows))
-	t.Caption, t.Rows = several(len(rows), noun), rows[from:min(from+maxRows, len(rows))]
+	t.Caption, t.Rows = amount.Of(len(rows), noun), rows[from:min(from+maxRows, len(rows))]
 	if query.Set("from", strconv.Itoa(from+maxRows)); from+maxRows < len(rows) {
 		t.More = "?" + query.Encode()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/cluster/problems"
 	"weed/internal/ops/gateway"
 )
 
@@ -203,7 +204,7 @@ func refusalOf(err error) *refusal {
 	case gateway.HasStatus(err, http.StatusForbidden) && !gateway.IsOverQuota(err):
 		return &refusal{http.StatusForbidden, "Access denied: your key may not do this, or a setting of the bucket forbids it."}
 	case errors.As(err, &s3):
-		return &refusal{s3.Status, sentence(s3.Error())}
+		return &refusal{s3.Status, problems.Sentence(s3.Error())}
 	}
 	return serverRefusal(err)
 }

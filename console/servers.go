@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 )
@@ -54,19 +55,11 @@ func masterServers(masters *client.ClusterStatus) (all []wire.ServerOverview) {
 	return all
 }
 
-// stateServers returns a server for each directory of a master or a filer.
-func stateServers(o *wire.Overview) (all []wire.ServerOverview) {
-	for _, d := range o.StateDisks {
-		all = append(all, wire.ServerOverview{Role: d.Role, Address: d.Server, Disks: []wire.Disk{d.Disk}})
-	}
-	return all
-}
-
 // showDisks lists the directories of the servers that are up.
 func (v *clusterVisit) showDisks() error {
 	v.Title, v.Section, v.Live = "Disks", "Servers", true
 	o, err := v.overview.get(v.asking)
-	servers := slices.Concat(o.Servers, stateServers(&o))
+	servers := problems.Servers(&o)
 	var rows [][]cell
 	for i := range servers {
 		for _, d := range servers[i].Disks {
@@ -159,7 +152,7 @@ func (v *clusterVisit) showServer() error {
 		v.offer("lead", "name", v.name)
 		return nil
 	}
-	v.Findings = v.history.serverFindings(s, time.Now())
+	v.Findings = append(findingsOf(problems.OfServer(s)...), v.history.forecasts(s, time.Now())...)
 	if filers, _ := v.filers(v.asking); slices.Contains(filers, v.name) {
 		v.Links = []cell{{Text: "Browse its files", Link: link("files", "filer", v.name)}}
 	}
@@ -176,7 +169,7 @@ func (v *clusterVisit) showServer() error {
 	for _, d := range s.Disks {
 		f := fact{Name: "Free space in " + d.Dir, Value: size(d.SpareBytes).Text}
 		if d.IsBroken() || d.Use != "" {
-			f = fact{Name: "Disk of " + d.Dir, Value: cmp.Or(d.Use, d.State), Note: sentence(d.Reason)}
+			f = fact{Name: "Disk of " + d.Dir, Value: cmp.Or(d.Use, d.State), Note: problems.Sentence(d.Reason)}
 		} else if at, ok := v.history.fullAt(v.name, d, time.Now()); ok {
 			f.Note = "Full on " + at.Format(time.DateOnly) + "."
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weed/client/filer"
+	"weed/internal/cluster/problems"
 	"weed/internal/meta/format"
 )
 
@@ -30,7 +31,7 @@ func (v *visit) offerUpgrades() {
 		f := finding{Level: warning, What: "The metadata store (" + s.Location + ") has the format of an older release.",
 			Then: "Websites, mirrors and keys with a policy need the latest format. Upgrade the store under Actions below, when you no longer want to go back."}
 		if now.Obstacle != "" {
-			f.Then = "It can't be upgraded yet. " + sentence(now.Obstacle)
+			f.Then = "It can't be upgraded yet. " + problems.Sentence(now.Obstacle)
 		} else {
 			v.offer("upgradeStore")
 			offered := &v.Forms[len(v.Forms)-1]

@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"weed/internal/cluster/live"
+	"weed/internal/cluster/problems"
 	"weed/internal/ops/follow"
+	"weed/internal/text/amount"
 	"weed/internal/text/termtext"
 )
 
@@ -40,7 +42,7 @@ type tail struct {
 	mu       sync.Mutex
 	records  []*live.Record // the oldest first
 	dropped  uint64
-	problems map[string]error // nil for a server that is traced
+	failures map[string]error // nil for a server that is traced
 }
 
 // Record implements follow.Sink.
@@ -61,8 +63,8 @@ func (t *tail) Dropped(_ string, records uint64) {
 func (t *tail) State(server string, problem error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.problems[server] = problem; errors.Is(problem, follow.ErrLeft) || server == follow.Masters && problem == nil {
-		delete(t.problems, server)
+	if t.failures[server] = problem; errors.Is(problem, follow.ErrLeft) || server == follow.Masters && problem == nil {
+		delete(t.failures, server)
 	}
 }
 
@@ -82,7 +84,7 @@ func (c *Console) tailOf(filter live.Filter) *tail {
 		ts.all[0].stop()
 		ts.all = slices.Delete(ts.all, 0, 1)
 	}
-	t := &tail{filter: filter, problems: map[string]error{}}
+	t := &tail{filter: filter, failures: map[string]error{}}
 	t.ctx, t.stop = context.WithCancel(c.ctx)
 	t.idle = time.AfterFunc(tailLife, t.stop)
 	ts.all = append(ts.all, t)
@@ -108,29 +110,29 @@ func showTrace(v *visit) error {
 	v.Title, v.Section = "Trace", "Trace"
 	filter, err := live.ParseFilter(v.param)
 	if err != nil {
-		return &refusal{http.StatusBadRequest, sentence(err.Error())}
+		return &refusal{http.StatusBadRequest, problems.Sentence(err.Error())}
 	}
 	v.showTraceChoices(filter)
 	t := v.tailOf(filter)
 	t.mu.Lock()
-	records, dropped, problems := slices.Clone(t.records), t.dropped, maps.Clone(t.problems)
+	records, dropped, failures := slices.Clone(t.records), t.dropped, maps.Clone(t.failures)
 	t.mu.Unlock()
 
 	traced := 0
-	for _, server := range slices.Sorted(maps.Keys(problems)) {
-		switch problem := problems[server]; {
+	for _, server := range slices.Sorted(maps.Keys(failures)) {
+		switch problem := failures[server]; {
 		case problem == nil:
 			traced++
 		case server == "":
-			v.Findings = append(v.Findings, finding{Level: bad, What: sentence(problem.Error())})
+			v.Findings = append(v.Findings, finding{Level: bad, What: problems.Sentence(problem.Error())})
 		case server == follow.Masters:
-			v.Findings = append(v.Findings, finding{Level: warning, What: sentence(server + ": " + problem.Error())})
+			v.Findings = append(v.Findings, finding{Level: warning, What: problems.Sentence(server + ": " + problem.Error())})
 		default:
-			v.Findings = append(v.Findings, finding{Level: bad, What: "The server " + server + " is not traced.", Then: sentence(problem.Error())})
+			v.Findings = append(v.Findings, finding{Level: bad, What: "The server " + server + " is not traced.", Then: problems.Sentence(problem.Error())})
 		}
 	}
 	if dropped > 0 {
-		v.Findings = append(v.Findings, finding{Level: warning, What: "The servers have dropped " + several(dropped, "request") + " from this trace.",
+		v.Findings = append(v.Findings, finding{Level: warning, What: "The servers have dropped " + amount.Of(dropped, "request") + " from this trace.",
 			Then: "Choose a filter to get fewer."})
 	}
 	var rows [][]cell
@@ -144,7 +146,7 @@ func showTrace(v *visit) error {
 		query.Set("sort", "-Time")
 	}
 	v.Table = newTable(query, "request", rows, []string{"Time", "Status", "User", "Operation", "Bucket", "Path", "Took", "Details"})
-	v.Table.Caption += ", from " + several(traced, "server")
+	v.Table.Caption += ", from " + amount.Of(traced, "server")
 	v.Table.Empty = "No request has ended since this page was opened."
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
@@ -103,7 +104,7 @@ func (v *clusterVisit) showVolume() error {
 	}
 	vol := &found[0]
 	if vol.Reason != "" {
-		v.Findings = []finding{{Level: bad, What: sentence(vol.Reason)}}
+		v.Findings = []finding{{Level: bad, What: problems.Sentence(vol.Reason)}}
 	}
 	v.Facts = []fact{{"State", volumeState(vol).Text, ""}, {"Collection", collectionCell(vol.Collection).Text, ""},
 		{"Replication", vol.Replication, ""}, {"Time to live", cmp.Or(vol.TTL, "none"), ""}}

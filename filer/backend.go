@@ -135,7 +135,7 @@ func (b *Backend) Buckets() (*objects.Buckets, error) { return b.parts.Buckets.O
 
 // Sites returns what the S3 port needs for other sites. It works while the backend runs.
 func (b *Backend) Sites() SitePort {
-	return SitePort{b.parts.Sites, b.parts.Life, b.cfg.Guard, b.deps.Logger}
+	return SitePort{b.parts.Sites, b.links, b.parts.Life, b.cfg.Guard, b.deps.Logger}
 }
 
 // GatewayPort returns the handlers for administrators. They work while the backend runs.

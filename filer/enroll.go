@@ -40,6 +40,8 @@ type Enrollment struct {
 	AcceptEmpty bool
 	// AcceptFlag is the flag that sets AcceptEmpty. The refusal names it.
 	AcceptFlag string
+	// SiteTrouble returns what SitePort.Trouble does. It may be nil.
+	SiteTrouble func() string
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
@@ -176,6 +178,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	r.report.Forced = r.report.Applies && r.AcceptEmpty && (s.Joined || r.successor == s.ID)
 	if r.can.Degradable != nil {
 		r.report.Degraded = oneLine(r.can.Degradable.Degraded())
+	}
+	if r.SiteTrouble != nil {
+		r.report.SiteTrouble = oneLine(r.SiteTrouble())
 	}
 	if r.can.Replicated != nil {
 		r.report.Copies = r.can.Replicated.Copies()

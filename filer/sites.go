@@ -20,6 +20,7 @@ type SharedUsers = sites.Users
 // SitePort serves other sites on the port of an S3 gateway.
 type SitePort struct {
 	sites *sites.Service
+	links *sites.Metrics
 	life  context.Context
 	guard *httpx.Guard
 	log   *slog.Logger
@@ -45,6 +46,9 @@ func (p SitePort) Handle(ctx *fasthttp.RequestCtx) {
 		ctx.Response.SetBodyRaw(response)
 	}
 }
+
+// Trouble returns the first problem of a link with another site, or "". It answers from memory.
+func (p SitePort) Trouble() string { return p.links.Trouble() }
 
 // IssueKey carries out the JSON of an order for the key of a link, and returns the JSON of the result. The caller has checked that
 // an administrator has sent the order.

@@ -182,7 +182,10 @@ func New(cfg Config, deps Deps) (*Master, error) {
 		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Backups: cfg.Backups, Cut: cfg.cut, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
 		n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
-	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, n, m.api.IsExposed); err != nil {
+	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, n); err == nil {
+		err = deps.Registry.Register(httpapi.ProblemMetrics{API: m.api})
+	}
+	if err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)
 	}
 	return m, nil

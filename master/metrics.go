@@ -14,7 +14,7 @@ import (
 )
 
 // newMetrics registers what /metrics shows of a master, and returns the counters among that.
-func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.Node, isExposed func() bool) (node.Counters, error) {
+func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.Node) (node.Counters, error) {
 	backups := &n.Backups
 	var errs []error
 	add := func(c prometheus.Collector) { errs = append(errs, registry.Register(c)) }
@@ -36,12 +36,6 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.N
 	}
 	gauge("leading", "1 while this master leads, else 0.", func() float64 {
 		if ls.Latest() != nil {
-			return 1
-		}
-		return 0
-	})
-	gauge("exposed", "1 if the store has S3 keys, and other machines can use its other ports without a key.", func() float64 {
-		if isExposed() {
 			return 1
 		}
 		return 0

@@ -26,6 +26,8 @@ type StoreReport struct {
 	Empty    bool   `json:"empty,omitempty"`
 	// Degraded says which copies of the store are not sound; "" if all are.
 	Degraded string `json:"degraded,omitempty"`
+	// SiteTrouble is the first problem that site.status reports; "" if there is none.
+	SiteTrouble string `json:"siteTrouble,omitempty"`
 	// Applies asks whether the server may start: the store was empty when the server opened it, and no master has accepted it since.
 	Applies bool `json:"applies,omitempty"`
 	// Joined says that a master has accepted the store before.
@@ -110,9 +112,10 @@ type StoreWarning struct {
 
 // The kinds of a StoreWarning.
 const (
-	StoreMissing   = "missing"   // no server uses a known store, while another store is in use
-	StoreDifferent = "different" // servers use different stores
-	StoreShared    = "shared"    // servers of another cluster use a store
-	StoreDegraded  = "degraded"  // a copy of the names is missing, damaged or behind
-	StoreOneCopy   = "one_copy"  // names have one copy, and blobs have more
+	StoreMissing     = "missing"   // no server uses a known store, while another store is in use
+	StoreDifferent   = "different" // servers use different stores
+	StoreShared      = "shared"    // servers of another cluster use a store
+	StoreDegraded    = "degraded"  // a copy of the names is missing, damaged or behind
+	StoreSiteTrouble = "site"      // a link with another site has a problem
+	StoreOneCopy     = "one_copy"  // names have one copy, and blobs have more
 )

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -179,20 +180,29 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	} else {
 		deps.Listener = stores.group.portAt(cfg.Bind, registry)
 	}
-	err = stores.enrollment(n.ip, cmp.Or(own.Address, g.address)).Run(ctx, cfg, deps, func(ctx context.Context) error {
+	var sites atomic.Pointer[filer.SitePort] // the reports begin before the server
+	enrollment := stores.enrollment(n.ip, cmp.Or(own.Address, g.address))
+	enrollment.SiteTrouble = func() string {
+		if port := sites.Load(); port != nil {
+			return port.Trouble()
+		}
+		return ""
+	}
+	err = enrollment.Run(ctx, cfg, deps, func(ctx context.Context) error {
 		if g.alone {
 			b, err := filer.NewBackend(cfg, deps)
 			if err != nil {
 				return err
 			}
 			gatewayDeps.Filer = b.GatewayPort()
+			sites.Store(new(b.Sites()))
 			return g.run(ctx, b, keys, gatewayDeps)
 		}
 		server, err := filer.New(cfg, deps)
 		if err != nil {
 			return err
 		}
-		if g.serves {
+		if sites.Store(new(server.Sites())); g.serves {
 			return g.run(ctx, server, keys, gatewayDeps)
 		}
 		return keys.serve(ctx, server.Run)

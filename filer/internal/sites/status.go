@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,9 +127,10 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 
 // Metrics show the links as this server last read them. All servers of a store show the same figures.
 type Metrics struct {
-	mu    sync.Mutex
-	links []wire.BucketLink
-	read  time.Time
+	mu      sync.Mutex
+	links   []wire.BucketLink
+	read    time.Time
+	trouble string
 }
 
 // NewMetrics registers the metrics.
@@ -146,9 +148,17 @@ func (m *Metrics) follow(ctx context.Context, s *Service) {
 		if now, err := s.Do(ctx, &wire.SiteOrder{Do: wire.SiteStatus}); err == nil {
 			m.mu.Lock()
 			m.links, m.read = slices.Concat(now.Buckets, usersOf(now.Sites)), time.Now()
+			m.trouble = cmp.Or(now.Troubles()...)
 			m.mu.Unlock()
 		}
 	}
+}
+
+// Trouble returns the first problem of a link, or "".
+func (m *Metrics) Trouble() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.trouble
 }
 
 func ofLink(name, help string) *prometheus.Desc {

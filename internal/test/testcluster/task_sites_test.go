@@ -45,6 +45,8 @@ func taskSecondSite(t *testing.T, page string) {
 
 	serverB.Kill()
 	a.run("", firstKey, "signed 200 -X PUT -d lonely "+atA+"/lonely")
+	waitShown(t, serverA, "/ui/", "A link with another site has a problem")
+	WaitFor(t, "a mirror that is away holds up no restart", func() error { return Do(http.MethodGet, serverA.URL("/cluster/synced"), "").Want(http.StatusOK) })
 	serverA.Kill()
 	serverB.Restart()
 	b.run("may be missing", firstKey, "eventually signed 200 "+atB+"/film", b.blocks[3], "eventually signed 200 -X PUT -d later "+atB+"/later")

@@ -15,6 +15,10 @@ import (
 
 // serveOverview answers wire.PathOverview.
 func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
+	httpx.JSON(ctx, fasthttp.StatusOK, h.overview())
+}
+
+func (h statusRoutes) overview() *wire.Overview {
 	o := wire.Overview{Collections: map[string]wire.Usage{}, Awaits: h.Recovery.WhatIsAwaited(), GarbageThreshold: h.Term.Cfg.GarbageThreshold}
 	changes := h.Repair.Changes.Backlog(func(*state.Volume) bool { return true })
 	o.DefaultReplication, o.Changing = h.api.cfg.DefaultReplication.String(), changes.Left
@@ -24,7 +28,7 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	o.Settling, o.Survival, o.Orphans = h.Health.AnyDegraded(), h.Erasure.Survival(), h.Repair.Orphans.CountUnproven()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
-	o.Exposed = h.api.IsExposed()
+	o.Exposed = h.isExposed()
 	counted := map[uint32]bool{}
 	garbageShares := map[uint32]float64{} // of coded volumes
 	var names []state.ServerID            // of o.Servers
@@ -78,5 +82,5 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 	for _, c := range h.Repair.InProgress() {
 		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing})
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, &o)
+	return &o
 }

@@ -74,10 +74,10 @@ func (api *Server) checkSynced(ownOnly bool) error {
 		return err
 	}
 	leader, _ := api.node.Store.Leader()
-	if err := checkShards(ctx, api.node.Client, leader); err != nil || api.cfg.MetadataSynced != nil { // the copy in this process has answered
+	if err := checkShards(ctx, api.node.Client, leader); err != nil {
 		return err
 	}
-	return checkStores(ctx, api.node.Client, leader)
+	return checkSafe(ctx, api.node.Client, leader)
 }
 
 // checkShards returns an error if a coded volume lacks a shard, or a holder has not reported its shard yet.
@@ -96,20 +96,6 @@ func checkShards(ctx context.Context, c *client.Client, leader string) error {
 			}
 		}
 		from = page.Next
-	}
-	return nil
-}
-
-// checkStores covers the copies of the metadata in separate filers and gateways, which report to the leader.
-func checkStores(ctx context.Context, c *client.Client, leader string) error {
-	var stores wire.Stores
-	if err := c.GetJSON(ctx, leader, wire.PathStores, &stores); err != nil && !errors.Is(err, client.ErrNotFound) {
-		return fmt.Errorf("the leader does not list the metadata stores: %w", err)
-	}
-	for _, s := range stores.Stores {
-		if s.Degraded != "" && len(s.UsedBy) > 0 {
-			return errors.New("the metadata lacks a healthy copy: " + s.Degraded)
-		}
 	}
 	return nil
 }

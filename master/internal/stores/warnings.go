@@ -43,8 +43,9 @@ func countRedundant(v *state.Volume) int {
 func (c *Controller) review() {
 	var used, unused, shared, single []wire.StoreStatus
 	all := c.list()
-	isShared := map[string]bool{}
+	isShared, siteTrouble := map[string]bool{}, ""
 	for _, u := range c.uses {
+		siteTrouble = max(siteTrouble, u.SiteTrouble)
 		isShared[u.ID] = isShared[u.ID] || u.Shared
 	}
 	for _, s := range all {
@@ -84,6 +85,10 @@ func (c *Controller) review() {
 			now = append(now, wire.StoreWarning{Kind: wire.StoreDegraded, What: "The metadata lacks a healthy copy: " + s.Degraded + ".",
 				Advice: "Stop no other machine. If a disk is full or hangs, repair that. Start a missing machine again, or an empty one in its place. A damaged copy is fetched again when all others are up."})
 		}
+	}
+	if siteTrouble != "" {
+		now = append(now, wire.StoreWarning{Kind: wire.StoreSiteTrouble, What: "A link with another site has a problem.",
+			Advice: siteTrouble + " site.status in the shell shows all links."})
 	}
 	if len(single) > 0 {
 		warn(wire.StoreOneCopy, "Blobs have several copies, but the metadata of files and objects has only one", single,

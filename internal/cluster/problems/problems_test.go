@@ -1,0 +1,50 @@
+package problems
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+func TestWeights(t *testing.T) {
+	type cluster struct {
+		client.ClusterStatus
+		wire.Overview
+	}
+	warn := func(kind string) func(*cluster) {
+		return func(c *cluster) { c.StoreWarnings = []wire.StoreWarning{{Kind: kind}} }
+	}
+	for name, c := range map[string]struct {
+		change func(*cluster)
+		want   string
+	}{
+		"healthy":                       {func(*cluster) {}, ""},
+		"no leader":                     {func(c *cluster) { c.Leader = "" }, "unsafe error"},
+		"a voter is missing":            {func(c *cluster) { c.Members = []client.Member{{Voter: true, MissingSeconds: 1}} }, "unsafe error"},
+		"a standby is missing":          {func(c *cluster) { c.Members = []client.Member{{MissingSeconds: 1}} }, "error"},
+		"a copy catches up":             {func(c *cluster) { c.Settling = true }, "unsafe warning"},
+		"a volume stays degraded":       {func(c *cluster) { c.Settling, c.Troubles = true, []wire.Trouble{{Volumes: 1}} }, "unsafe error"},
+		"a failed disk that is rebuilt": {func(c *cluster) { c.Servers[0].Disks[0].State = "failed" }, "error"},
+		"too few disks have space":      {func(c *cluster) { c.Servers[0].Disks[0].State, c.Servers[1].Disks[0].State = "full", "full" }, "error, error, unsafe error"},
+		"the metadata lacks a copy":     {warn(wire.StoreDegraded), "unsafe warning"},
+		"a mirror is away":              {warn(wire.StoreSiteTrouble), "warning"},
+		"the store is exposed":          {func(c *cluster) { c.Exposed = true }, "error"},
+		"a backup has failed":           {func(c *cluster) { c.Backup.Failure = "no space" }, "warning"},
+	} {
+		now := cluster{client.ClusterStatus{Leader: "a:1"}, wire.Overview{DefaultReplication: "001"}}
+		for range 3 {
+			now.Servers = append(now.Servers, wire.ServerOverview{Role: wire.RoleVolume, FreeSlots: 1, Disks: []wire.Disk{{SpareBytes: 1 << 30}}})
+		}
+		c.change(&now)
+		var got []string
+		for _, p := range Of(&now.ClusterStatus, &now.Overview, time.Now()) {
+			got = append(got, map[bool]string{true: "unsafe "}[p.Unsafe]+string(p.Weight))
+		}
+		if strings.Join(got, ", ") != c.want {
+			t.Errorf("%s: %q, want %s", name, got, c.want)
+		}
+	}
+}
