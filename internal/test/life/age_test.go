@@ -92,7 +92,7 @@ func (l *life) exercise([]string) {
 	l.settle(nil)
 }
 
-// awaitNewShard has the cluster encode. It writes meanwhile, because all full volumes may be coded already.
+// awaitNewShard has the cluster encode a new volume, because all others may be coded already.
 func (l *life) awaitNewShard() {
 	shards := func() (all []string) {
 		l.walk(func(_ *disk, path string, _ int64) {
@@ -104,11 +104,15 @@ func (l *life) awaitNewShard() {
 	}
 	before := shards()
 	l.home.shell("fs.configure -prefix=/coded/ -collection=coded; erasure.set -collection=coded auto")
+	var wrote time.Time
 	l.await("a volume is encoded", 2*patience, func() error {
 		if slices.ContainsFunc(shards(), func(path string) bool { return !slices.Contains(before, path) }) {
 			return nil
 		}
-		l.home.send(filePort, 0, http.MethodPut, "/coded/file", newBody(l.random, 1<<20))
+		if time.Since(wrote) > failingTime { // only a quiet volume is encoded, and the first write may come before the filer knows the rule
+			wrote = time.Now()
+			l.home.send(filePort, 0, http.MethodPut, fmt.Sprint("/coded/", wrote.Unix()), newBody(l.random, 3<<20))
+		}
 		status, err := l.home.tryShell("erasure.status")
 		return errors.Join(err, errors.New(status))
 	})
