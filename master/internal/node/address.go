@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"net"
-	"net/url"
 
 	"weed/internal/cluster/address"
 	"weed/internal/wire"
@@ -61,7 +60,7 @@ func (n *Node) Ask(ctx context.Context, server, path string, answer any) error {
 }
 
 func (n *Node) pathFor(server, path string) string {
-	return path + "?" + wire.ServerParam + "=" + url.QueryEscape(server) + "&" + wire.ClusterParam + "=" + n.ClusterID().String()
+	return wire.CommandPath(path, server, n.ClusterID().String())
 }
 
 // LastAddressOf is AddressOf for messages. If another server has taken over the address, it returns the server's name instead.
