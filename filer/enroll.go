@@ -40,8 +40,8 @@ type Enrollment struct {
 	AcceptEmpty bool
 	// AcceptFlag is the flag that sets AcceptEmpty. The refusal names it.
 	AcceptFlag string
-	// SiteTrouble returns what SitePort.Trouble does. It may be nil.
-	SiteTrouble func() string
+	// Sites reports the problems of links with other sites, as a SitePort does. It may be nil.
+	Sites interface{ Trouble() string }
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
@@ -179,8 +179,8 @@ func (r *storeReporter) look(ctx context.Context) error {
 	if r.can.Degradable != nil {
 		r.report.Degraded = oneLine(r.can.Degradable.Degraded())
 	}
-	if r.SiteTrouble != nil {
-		r.report.SiteTrouble = oneLine(r.SiteTrouble())
+	if r.Sites != nil {
+		r.report.SiteTrouble = oneLine(r.Sites.Trouble())
 	}
 	if r.can.Replicated != nil {
 		r.report.Copies = r.can.Replicated.Copies()

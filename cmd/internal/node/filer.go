@@ -180,14 +180,9 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	} else {
 		deps.Listener = stores.group.portAt(cfg.Bind, registry)
 	}
-	var sites atomic.Pointer[filer.SitePort] // the reports begin before the server
+	var sites lateSites
 	enrollment := stores.enrollment(n.ip, cmp.Or(own.Address, g.address))
-	enrollment.SiteTrouble = func() string {
-		if port := sites.Load(); port != nil {
-			return port.Trouble()
-		}
-		return ""
-	}
+	enrollment.Sites = &sites
 	err = enrollment.Run(ctx, cfg, deps, func(ctx context.Context) error {
 		if g.alone {
 			b, err := filer.NewBackend(cfg, deps)
@@ -208,4 +203,14 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return keys.serve(ctx, server.Run)
 	})
 	return errors.Join(err, leave(), s.Close())
+}
+
+// lateSites has no trouble until the server exists: the reports to the masters begin before that.
+type lateSites struct{ atomic.Pointer[filer.SitePort] }
+
+func (s *lateSites) Trouble() string {
+	if port := s.Load(); port != nil {
+		return port.Trouble()
+	}
+	return ""
 }
