@@ -210,6 +210,9 @@ func (r *Records) Disable(ctx context.Context, accessKey string, disabled bool) 
 			return err
 		}
 		key := r.open(&record)
+		if !disabled && key.isDisabledAtHome() {
+			return key.mirroredError()
+		}
 		locks := disabled && key.isRewritten()
 		if disabled && !record.Disabled {
 			record.CreatedSecond++ // see credential.stamp

@@ -65,6 +65,9 @@ func (k *Key) isRewritten() bool { return k.Origin != "" || k.IsMirrored() }
 // isDisabled works for the records of keys and of users.
 func (k *Key) isDisabled() bool { return k.Disabled || slices.Contains(k.Actions, disabledMark) }
 
+// isDisabledAtHome reports whether another site has disabled a mirrored record. Only that site can enable it.
+func (k *Key) isDisabledAtHome() bool { return k.IsMirrored() && k.isDisabled() && !k.Locked }
+
 // locked returns a key or a user as it is after an administrator has disabled it.
 func (k Key) locked() Key {
 	if isKey(k.AccessKey) {

@@ -107,6 +107,19 @@ func TestLockAtAMirrorOutlastsWhatTheHomeDoes(t *testing.T) {
 	}
 }
 
+func TestMirrorDoesNotEnableWhatItsHomeHasDisabled(t *testing.T) {
+	home, mirror, ctx := newSite(t, nil), newSite(t, nil), t.Context()
+	home.addUser("ann")
+	home.addUser("bob")
+	home.disableUser("ann", true)
+	home.must(home.Records().Disable(ctx, "bob", true))
+	mirror.follow(home, false)
+	_, ofUser := mirror.Records().DisableUser(ctx, "ann", false)
+	if ofKey := mirror.Records().Disable(ctx, "bob", false); !errors.Is(ofUser, ErrMirrored) || !errors.Is(ofKey, ErrMirrored) {
+		t.Errorf("the user: %v; the key: %v", ofUser, ofKey)
+	}
+}
+
 func TestSessionsStayEndedAfterALockAtAMirror(t *testing.T) {
 	home, mirror := newSite(t, nil), newSite(t, nil)
 	home.addUser("ann")

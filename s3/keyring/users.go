@@ -251,7 +251,7 @@ func (r *Records) update(ctx context.Context, kind Kind, name string, change fun
 		key, err := e.key()
 		key.fields = old.fields
 		key.Locked = e.Locked && key.isRewritten()
-		if err == nil && old.IsMirrored() && !sameRights(&old, &key) {
+		if err == nil && (old.IsMirrored() && !sameRights(&old, &key) || old.isDisabledAtHome() && !e.Disabled) {
 			return old.mirroredError()
 		}
 		if err == nil && wasOfAWS && !e.IsOfAWS() { // its holders have attached the document of AWS

@@ -15,8 +15,8 @@ type exposureFlags struct{ closed, open bool }
 
 func (f *exposureFlags) register(flags *pflag.FlagSet, wholeStore bool) {
 	if wholeStore {
-		flags.BoolVar(&f.closed, "closed", false, "Require a key or the cluster's secret on all ports. Without -secretFile, the server uses the secret that it "+
-			"has created as cluster.secret in its directory. Use this flag when -ip is not on loopback.")
+		flags.BoolVar(&f.closed, "closed", false, "Require a key or the cluster's secret for everything but health checks, lookups and reading a blob by its file id. "+
+			"Without -secretFile, the server uses the secret that it has created as cluster.secret in its directory. Use this flag when -ip is not on loopback.")
 	}
 	flags.BoolVar(&f.open, "open", false, "Confirm that everybody who can reach this server may read, write and delete without a key. This only turns "+
 		"the warnings and the alert off.")
