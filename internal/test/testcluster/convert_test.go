@@ -62,6 +62,7 @@ func TestConvertKilled(t *testing.T) {
 	if text := must(t, "shell", "-master="+m.Addr, "-filer="+filer, "-c", "fs.du -json /buckets/photos"); !strings.Contains(text, fmt.Sprintf(`"files":%d,`, files)) {
 		t.Errorf("the bucket: %s", text)
 	}
+	testcluster.WaitFor(t, "the gateway serves the bucket", func() error { return s3Do(addr, http.MethodHead, "/photos", "").Want(http.StatusOK) })
 	for i := 0; i < files; i += 7 {
 		if a := s3Do(addr, http.MethodGet, fmt.Sprintf("/photos/%02d/%d", i%20, i), ""); string(a.Body) != fmt.Sprint(i) {
 			t.Fatalf("object %d: %v, %.200s", i, a.Err(), a.Body)

@@ -267,11 +267,12 @@ func (s *site) replace(force bool) error {
 	return successor.awaitService()
 }
 
-// awaitService waits until the directory is open. A disk that has failed just before needs that long to be believed again.
+// awaitService waits until the directory is open, and the disks remember that. A disk that has failed just before needs that long to be
+// believed again.
 func (s *site) awaitService() error {
 	look := time.NewTicker(commandPatience / 100)
 	defer look.Stop()
-	for end := time.Now().Add(2 * s.m.cfg.HungAfter); s.phase.Load() != serving; <-look.C {
+	for end := time.Now().Add(2 * s.m.cfg.HungAfter); s.phase.Load() != serving || s.admitting.Load(); <-look.C {
 		if time.Now().Before(end) {
 			continue
 		}

@@ -112,6 +112,8 @@ func (s *site) awaitFirst() loaded {
 // admitLate serves a directory that was opened while the server runs.
 func (s *site) admitLate(l loaded) {
 	m := s.m
+	s.admitting.Store(true)
+	defer s.admitting.Store(false)
 	if l.err == nil && l.readOnly == nil {
 		// A full disk still serves its volumes, and the next start writes these files.
 		if err := l.listing.Inherit(m.node.Self, m.cfg.Inherited...); err != nil && disk.StateOf(err) != disk.Full {

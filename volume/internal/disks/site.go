@@ -40,6 +40,7 @@ type site struct {
 	broken  atomic.Pointer[disk.Status] // why it is out of service
 	// displaced says that the path leads to the right disk, but through another mount than the open files.
 	displaced atomic.Bool
+	admitting atomic.Bool            // a late opening has begun, and has not saved the roster yet
 	closing   atomic.Int32           // evicted volumes that are not closed yet
 	stuck     atomic.Pointer[string] // why a drain does not advance
 
