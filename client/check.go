@@ -240,8 +240,9 @@ func (c *Client) ScrubVolume(ctx context.Context, server string, id uint32) (Vol
 	path := fmt.Sprintf("%s?volumeId=%d", wire.PathVolumeScrub, id)
 	var status wire.ScrubStatus
 	err := c.PostJSON(ctx, server, path, struct{}{}, &status)
-	for err == nil && len(status.Volumes) == 1 && status.Volumes[0].Pending {
-		if err = c.clock.Sleep(ctx, scrubPoll); err == nil {
+	// A small volume is read in milliseconds, and a store may have thousands of them.
+	for wait := scrubPoll / 32; err == nil && len(status.Volumes) == 1 && status.Volumes[0].Pending; wait = min(2*wait, scrubPoll) {
+		if err = c.clock.Sleep(ctx, wait); err == nil {
 			status = wire.ScrubStatus{}
 			err = c.GetJSON(ctx, server, path, &status)
 		}
