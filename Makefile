@@ -230,7 +230,7 @@ faults: ## fail every operation of disks below volumes of one, two and three cop
 	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/test/voltest -faults.all -model.seeds=100
 
 .PHONY: chaos
-chaos: ## faults for CHAOS_MINUTES (10) each: masters under assign load, replicated volumes, whose bits flip, S3 gateways, and whole machines; root adds cuts, and five faults of the disks of each role
+chaos: ## one kind of fault at a time under heavy load, for CHAOS_MINUTES (10) each, with the pauses that clients see; root adds cuts and bad disks
 	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos)' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
 

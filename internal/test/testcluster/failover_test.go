@@ -15,9 +15,9 @@ import (
 
 var (
 	leaderKills  = flag.Int("chaos.kills", 20, "how often TestLeaderKilled kills the leader")
-	chaosMinutes = flag.Float64("chaos.minutes", 0, "let TestMastersChaos run for so many minutes; 0 skips it (Linux, root)")
+	chaosMinutes = flag.Float64("chaos.minutes", 0, "let each chaos test run for so many minutes; with 0 they are short, or are skipped")
 	chaosPause   = flag.Duration("chaos.pause", 0, "how long TestLeaderPaused lets each leader stand still; at least until another one assigns")
-	chaosSeed    = flag.Uint64("chaos.seed", 0, "the order of TestMastersChaos's faults; 0 draws one")
+	chaosSeed    = flag.Uint64("chaos.seed", 0, "the order of the faults; 0 draws one")
 )
 
 // backBound is the time after which masters that have lost their leader must assign again. It is several times
