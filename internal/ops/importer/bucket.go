@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"sync/atomic"
 
 	"weed/filer/objects"
 	"weed/s3/request"
@@ -19,7 +20,9 @@ type bucket struct {
 	settings *settings
 	stopped  bool // its versions could not be compared, so it stays read-only
 
-	reported sync.Map // the digests of the listed versions that the report names
+	reported sync.Map // the digests of the listed versions that the report names, and of their keys
+	// bareComposites says that the last checksum of unknown type was composite. A wrong guess costs a second download.
+	bareComposites atomic.Bool
 }
 
 func (b *bucket) String() string { return fmt.Sprintf("bucket %q", b.name) }

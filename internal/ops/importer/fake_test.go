@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +33,7 @@ type fakeVersion struct {
 	marker, unlisted bool
 	second           int64
 	header           http.Header
+	parts            []int // their sizes
 }
 
 // world is a fake source with the versioned bucket "photos", and a cluster in memory.
@@ -39,13 +41,16 @@ type world struct {
 	t      *testing.T
 	here   *objects.Buckets
 	source *Source
+	waited atomic.Int64 // the fake time, which passes only while the import waits
 
 	mu       sync.Mutex
 	keys     map[string][]*fakeVersion // from new to old
 	settings map[string]string
 	clock    int64
-	reversed bool // the listing has the keys in descending order
-	contents int  // that were asked for
+	reversed bool   // the listing has the keys in descending order
+	split    string // the kind of entry that comes first in each page, or ""
+	pageSize int
+	contents int // that were asked for
 	// before, unless nil, may answer a request in place of the source.
 	before func(http.ResponseWriter, *http.Request) bool
 }
@@ -56,12 +61,13 @@ func newWorld(t *testing.T) *world {
 	if err = cmp.Or(err, format.Raise(t.Context(), s, s)); err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, here: here, keys: map[string][]*fakeVersion{}, clock: 1e9,
+	w := &world{t: t, here: here, keys: map[string][]*fakeVersion{}, clock: 1e9, pageSize: 3,
 		settings: map[string]string{"versioning": "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"}}
 	server := httptest.NewServer(w)
 	endpoint, _ := url.Parse(server.URL)
 	w.source = NewSource(endpoint, Key{AccessKey: "old", Secret: "secret"}, "")
-	w.source.patience = 0
+	w.source.now = func() time.Time { return time.Unix(0, w.waited.Load()) }
+	w.source.pause = func(ctx context.Context, d time.Duration) bool { w.waited.Add(int64(d)); return ctx.Err() == nil }
 	t.Cleanup(server.Close)
 	t.Cleanup(w.source.Close)
 	return w
@@ -97,7 +103,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	case query.Has("versions"):
 		w.list(out, query)
 	case query.Has("list-type"):
-		fmt.Fprint(out, "<ListBucketResult/>")
+		w.listCurrent(out)
 	case w.settings[name] != "":
 		fmt.Fprint(out, w.settings[name])
 	default:
@@ -105,7 +111,12 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// list has pages of three entries. Its marker is the number of the next entry.
+func (v *fakeVersion) entry(kind, key string, latest bool) string {
+	return fmt.Sprintf("<%s><Key>%s</Key><VersionId>%s</VersionId><IsLatest>%v</IsLatest><LastModified>%s</LastModified><ETag>%q</ETag><Size>%d</Size></%[1]s>",
+		kind, url.QueryEscape(key), v.id, latest, time.Unix(v.second, 5e6).UTC().Format(time.RFC3339Nano), v.etag(), len(v.content))
+}
+
+// list has the number of the next entry as its marker.
 func (w *world) list(out io.Writer, query url.Values) {
 	var entries []string
 	keys := slices.Sorted(maps.Keys(w.keys))
@@ -113,17 +124,35 @@ func (w *world) list(out io.Writer, query url.Values) {
 		slices.Reverse(keys)
 	}
 	for _, key := range keys {
-		for _, v := range w.keys[key] {
+		for i, v := range w.keys[key] {
 			if kind := map[bool]string{false: "Version", true: "DeleteMarker"}[v.marker]; !v.unlisted && strings.HasPrefix(key, query.Get("prefix")) {
-				entries = append(entries, fmt.Sprintf("<%s><Key>%s</Key><VersionId>%s</VersionId><LastModified>%s</LastModified><ETag>%q</ETag><Size>%d</Size></%[1]s>",
-					kind, url.QueryEscape(key), v.id, time.Unix(v.second, 5e6).UTC().Format(time.RFC3339Nano), v.etag(), len(v.content)))
+				entries = append(entries, v.entry(kind, key, i == 0))
 			}
 		}
 	}
 	from, _ := strconv.Atoi(query.Get("key-marker"))
-	to := min(from+3, len(entries))
+	asked, _ := strconv.Atoi(query.Get("max-keys"))
+	to := min(from+min(asked, w.pageSize), len(entries))
+	var first, second string
+	for _, entry := range entries[from:to] {
+		if strings.HasPrefix(entry, "<"+w.split) {
+			first += entry
+		} else {
+			second += entry
+		}
+	}
 	fmt.Fprintf(out, "<ListVersionsResult>%s<EncodingType>url</EncodingType><IsTruncated>%v</IsTruncated><NextKeyMarker>%d</NextKeyMarker></ListVersionsResult>",
-		strings.Join(entries[from:to], ""), to < len(entries), to)
+		first+second, to < len(entries), to)
+}
+
+func (w *world) listCurrent(out io.Writer) {
+	fmt.Fprint(out, "<ListBucketResult><EncodingType>url</EncodingType>")
+	for _, key := range slices.Sorted(maps.Keys(w.keys)) {
+		if all := w.keys[key]; len(all) > 0 && !all[0].marker && !all[0].unlisted {
+			fmt.Fprint(out, all[0].entry("Contents", key, false))
+		}
+	}
+	fmt.Fprint(out, "</ListBucketResult>")
 }
 
 func (v *fakeVersion) etag() string {
@@ -138,12 +167,20 @@ func (w *world) serveVersion(out http.ResponseWriter, r *http.Request, key strin
 		return
 	}
 	switch v := w.keys[key][i]; {
+	case v.marker && id == "":
+		refuse(out, http.StatusNotFound, "NoSuchKey")
 	case v.marker:
 		refuse(out, http.StatusMethodNotAllowed, "MethodNotAllowed")
 	case r.URL.Query().Has("tagging") && v.tag == "":
 		fmt.Fprint(out, "<Tagging><TagSet/></Tagging>")
 	case r.URL.Query().Has("tagging"):
 		fmt.Fprintf(out, "<Tagging><TagSet><Tag><Key>tag</Key><Value>%s</Value></Tag></TagSet></Tagging>", v.tag)
+	case r.URL.Query().Has("attributes"):
+		refuse(out, http.StatusNotImplemented, "NotImplemented")
+	case r.URL.Query().Has("partNumber"):
+		n, _ := strconv.Atoi(r.URL.Query().Get("partNumber"))
+		out.Header().Set("Content-Length", strconv.Itoa(v.parts[n-1]))
+		out.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(len(v.parts)))
 	default:
 		if maps.Copy(out.Header(), v.header); v.tag != "" {
 			out.Header().Set("X-Amz-Tagging-Count", "1")

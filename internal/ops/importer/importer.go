@@ -44,8 +44,9 @@ type Import struct {
 	// Users, unless nil, brings the users of a MinIO, or only reports on them. It returns the number of records that it has changed, or would change.
 	Users func(ctx context.Context, dryRun bool) (changes int, err error)
 
-	Tally Tally
-	meter *pace.Meter
+	Tally    Tally
+	meter    *pace.Meter
+	throttle *throttle
 }
 
 // Tally counts what a run has done, or would do.
@@ -71,7 +72,7 @@ func (im *Import) Run(ctx context.Context) error {
 		im.Report.Note("the source", `MinIO does not list the keys below another key, such as "r/s" beside "r", even if "r" has only a delete marker. `+
 			"They come only with -keys: the manual's page \"Come from MinIO\" says how to find them")
 	}
-	im.meter = im.Pace.Begin("contents", -1)
+	im.meter, im.throttle = im.Pace.Begin("contents", -1), newThrottle(im.Workers, im.Source.now)
 	for _, b := range buckets {
 		if err := b.run(ctx); err != nil {
 			return err

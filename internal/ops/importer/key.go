@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -25,8 +26,11 @@ func (p *pass) reconcile(ctx context.Context, there, here []version) error {
 		listed[there[i].Version()] = true
 	}
 	if len(listed) < len(there) {
-		p.Report.Differs(p.nameKey(there[0].Key), "the source lists a version of it twice, and it is left out")
+		p.leaveOut(there[0].Key, "the source lists a version of it twice, and it is left out")
 		return nil
+	}
+	if err := p.settleOrder(ctx, there); err != nil {
+		return err
 	}
 	var staying []version
 	for i := range slices.Backward(here) { // from old to new, so that no reader sees an older version as the current one
@@ -65,8 +69,15 @@ func (d difference) Error() string { return string(d) }
 
 // attempt does the work for one version. It reports what concerns only that version, and returns what ends the run.
 func (p *pass) attempt(ctx context.Context, v *version, work func() error) error {
+	var firstFailure time.Time
 	for try := 1; ; try++ {
-		err := remote.Persist(ctx, remote.Patience, work)
+		if try > 1 && !p.Source.backOff(ctx, try-1) {
+			return ctx.Err()
+		}
+		err := p.throttle.do(ctx, func() error { return remote.Persist(ctx, remote.Patience, work) })
+		if try == 1 {
+			firstFailure = p.Source.now()
+		}
 		var differs difference
 		outrun := isGone(err) || gateway.HasStatus(err, http.StatusPreconditionFailed)
 		switch {
@@ -77,12 +88,18 @@ func (p *pass) attempt(ctx context.Context, v *version, work func() error) error
 			return nil
 		case !isOfSource(err):
 			return err
+		// MinIO also answers 503 for a damaged object. So the wait ends for this version, and for all if none is served.
+		case isBusy(err) && max(p.Source.now().Sub(firstFailure), p.throttle.busyFor()) < p.Source.patience:
+			continue
 		case outrun && p.Mode != Finish:
 			p.Tally.Outrun.Add(1)
 			return nil
 		}
 		// If the source is down, the version is not at fault. If it no longer lists the version, a client is writing, which nobody can accept.
 		listed, failure := ofKey(p.listed(ctx, v.Key), v.Key)
+		if isRefusal(failure) { // it may refuse only this key as a prefix
+			failure, outrun = p.Source.await(ctx, p.name), false
+		}
 		switch {
 		case failure != nil:
 			return failure
@@ -90,7 +107,7 @@ func (p *pass) attempt(ctx context.Context, v *version, work func() error) error
 			p.Report.changed(p.nameVersion(v))
 		case isRefusal(err):
 			p.report(p.Report.Differs, v, "it can't be read: "+explain(err))
-		case try == sourceTries:
+		case try >= sourceTries:
 			p.report(p.Report.failed, v, "it can't be read: "+reason(err))
 		default:
 			continue
@@ -106,6 +123,7 @@ func (p *pass) identify(v *version) digest {
 
 // report writes a line about a version that stays different.
 func (p *pass) report(write func(subject, text string), v *version, text string) {
+	p.reported.Store(digestOf(p.nameKey(v.Key)), nil)
 	if p.reported.Store(p.identify(v), nil); v.hidesOlder {
 		text += ". Clients here get an older content as the current one"
 	}
@@ -178,7 +196,7 @@ func (p *pass) bring(ctx context.Context, there, here *version) error {
 		if err := p.read(ctx, http.MethodHead, &want, nil); err != nil {
 			return err
 		}
-		if want.Encryption != here.Encryption || !slices.Equal(want.Checksums, here.Checksums) { // the same content was written again
+		if want.Encryption != here.Encryption || !slices.EqualFunc(want.Checksums, here.Checksums, sameChecksum) { // the same content was written again
 			return p.copy(ctx, there)
 		}
 	} else {
@@ -200,12 +218,9 @@ func (p *pass) copy(ctx context.Context, listed *version) (err error) {
 	case v.unreadable != "":
 		return difference("it can't be read: " + v.unreadable)
 	case p.mayWrite(&v) && v.DeleteMarker:
-		verified, err = p.put(ctx, &v, nil)
+		_, err = p.put(ctx, &v, nil)
 	case p.mayWrite(&v):
-		err = p.read(ctx, http.MethodGet, &v, func(response *http.Response) (err error) {
-			verified, err = p.put(ctx, &v, response)
-			return err
-		})
+		verified, err = p.transfer(ctx, &v)
 	case !p.compares && !v.DeleteMarker && !v.hinted: // a dry run says what can't be read
 		err = p.read(ctx, http.MethodHead, &v, nil)
 	}
@@ -222,22 +237,41 @@ func (p *pass) copy(ctx context.Context, listed *version) (err error) {
 	return nil
 }
 
-// put sends a version to the cluster. response has its content, and is nil for a delete marker. put reports whether a digest has verified the content.
-func (p *pass) put(ctx context.Context, v *version, response *http.Response) (verified bool, err error) {
-	call := p.call(objects.ImportPut)
-	var r objects.ImportResult
-	if response == nil {
-		call.Version, verified = v.Foreign, true
-		r, err = p.Target(ctx, call, nil)
-	} else if v.Layout, err = p.layout(ctx, v); err == nil {
-		call.Version, call.MustMatch = v.Foreign, !p.SkipETagCheck && hasDigestAsETag(v)
-		check := newChecker(response.Body, v)
-		content := p.meter.Reader(ctx, check)
-		r, err = p.Target(ctx, call, content)
-		verified, err = r.Matches || check.verifies(), content.Explain(err)
+// transfer reads a content from the source, and sends it to the cluster. It reports whether a digest has verified the content.
+func (p *pass) transfer(ctx context.Context, v *version) (verified bool, err error) {
+	// The parts may take a request each, and a source drops a response that stays unread. So they come before the GET.
+	if v.Layout, err = p.layout(ctx, v); err != nil {
+		return false, err
 	}
+	download := func(composite bool) error {
+		return p.read(ctx, http.MethodGet, v, func(response *http.Response) error {
+			check := newChecker(response.Body, v, composite)
+			if v.Size == 0 { // the cluster would not wait for the verdict
+				if _, err := check.Read(nil); err != nil {
+					return err
+				}
+			}
+			content := p.meter.Reader(ctx, check)
+			matches, err := p.put(ctx, v, content)
+			verified = matches || check.verifies()
+			return content.Explain(err)
+		})
+	}
+	composite := p.bareComposites.Load()
+	if err = download(composite); errors.Is(err, errOtherType) {
+		p.bareComposites.Store(!composite)
+		err = download(!composite)
+	}
+	return verified, err
+}
+
+// put sends a version to the cluster. content is nil for a delete marker. put reports whether the content matches the ETag.
+func (p *pass) put(ctx context.Context, v *version, content io.Reader) (matches bool, _ error) {
+	call := p.call(objects.ImportPut)
+	call.Version, call.MustMatch = v.Foreign, content != nil && !p.SkipETagCheck && hasDigestAsETag(v)
+	r, err := p.Target(ctx, call, content)
 	if err == nil && r.Refusal != "" {
 		err = difference("it is not imported: " + r.Refusal)
 	}
-	return verified, err
+	return r.Matches, err
 }

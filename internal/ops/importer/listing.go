@@ -1,17 +1,12 @@
 package importer
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"iter"
-	"net/http"
+	"maps"
 	"net/url"
-	"strings"
-	"time"
 
 	"weed/filer/objects"
 	"weed/internal/ops/gateway"
@@ -26,118 +21,41 @@ type version struct {
 	unreadable string
 	// hidesOlder says that clients of the cluster get an older content of the key while this version is missing.
 	hidesOlder bool
+	// current says that the source's listing calls it the latest version of its key.
+	current bool
+	// guessed says that the source's listing leaves its place among the versions of its key open.
+	guessed bool
 }
 
-// listedVersion is an element Version, DeleteMarker or Contents.
-type listedVersion struct {
-	XMLName                 xml.Name
-	Key, ETag, StorageClass string
-	ID                      string `xml:"VersionId"`
-	Size                    int64
-	LastModified            time.Time
-	UserTags                string
-	UserMetadata            *struct {
-		Fields []struct {
-			XMLName xml.Name
-			Value   string `xml:",chardata"`
-		} `xml:",any"`
-	}
-}
-
-// listing is a page of ListObjectVersions or of ListObjectsV2.
-type listing struct {
-	XMLName      xml.Name
-	Entries      []listedVersion `xml:",any"` // several kinds of element, whose order counts
-	EncodingType string
-	IsTruncated  bool
-	NextKey      string `xml:"NextKeyMarker"`
-	NextVersion  string `xml:"NextVersionIdMarker"`
-	NextToken    string `xml:"NextContinuationToken"`
-}
-
-// parseListing returns the versions of a page, and the parameters for the next page, or nil.
-func parseListing(document []byte, versioned bool) (page []version, next url.Values, err error) {
-	var l listing
-	if err := xml.NewDecoder(bytes.NewReader(document)).Decode(&l); err != nil {
-		return nil, nil, err
-	}
-	if root := l.XMLName.Local; root != "ListBucketResult" && !versioned || root != "ListVersionsResult" && versioned {
-		return nil, nil, fmt.Errorf("it begins with %.50q", root)
-	}
-	unescape := func(text *string) {
-		if l.EncodingType == "url" && err == nil {
-			*text, err = url.QueryUnescape(*text)
-		}
-	}
-	page = make([]version, 0, len(l.Entries))
-	for i := range l.Entries {
-		if e := &l.Entries[i]; e.XMLName.Local == "Version" || e.XMLName.Local == "DeleteMarker" || e.XMLName.Local == "Contents" {
-			unescape(&e.Key)
-			page = append(page, e.version())
-		}
-	}
-	switch unescape(&l.NextKey); {
-	case !l.IsTruncated:
-	case versioned && l.NextKey != "":
-		if next = (url.Values{"key-marker": {l.NextKey}}); l.NextVersion != "" {
-			next.Set("version-id-marker", l.NextVersion)
-		}
-	case !versioned && l.NextToken != "":
-		next = url.Values{"continuation-token": {l.NextToken}}
-	default:
-		err = errors.New("it is truncated, and does not say where it goes on")
-	}
-	return page, next, err
-}
-
-func (e *listedVersion) version() (v version) {
-	if e.UserMetadata != nil {
-		header := make(http.Header, len(e.UserMetadata.Fields))
-		for _, f := range e.UserMetadata.Fields {
-			header.Set(f.XMLName.Local, f.Value)
-		}
-		tags, err := url.ParseQuery(e.UserTags)
-		v.hinted = describe(&v.Object, header) == nil && err == nil
-		for name := range tags {
-			set(&v.Tags, name, tags.Get(name))
-		}
-		if header.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != "" {
-			v.unreadable = customerKeyText
-		}
-	}
-	v.Key, v.VersionID, v.Modified = e.Key, cmp.Or(e.ID, objects.NullVersion), e.LastModified
-	if v.DeleteMarker = e.XMLName.Local == "DeleteMarker"; !v.DeleteMarker {
-		v.ETag, v.Size, v.StorageClass = strings.Trim(e.ETag, `"`), e.Size, storageClass(e.StorageClass)
-	}
-	return v
-}
+// pageSize is the number of entries that a listing asks for.
+const pageSize = "1000"
 
 // listed yields the pages of the source's versions whose keys have a prefix. The versions of a key come from new to old.
 func (b *bucket) listed(ctx context.Context, prefix string) iter.Seq2[[]version, error] {
+	query := url.Values{"prefix": {prefix}, "max-keys": {pageSize}}
+	if b.Source.isMinIO {
+		query.Set("metadata", "true")
+	}
+	if !b.settings.versioned() { // several servers can't list the versions of a bucket without versioning
+		query.Set("list-type", "2")
+		return b.pages(ctx, query)
+	}
+	query.Set("versions", "")
+	return arranged(b.pages(ctx, query))
+}
+
+// pages yields the pages of a listing as the source sends them.
+func (b *bucket) pages(ctx context.Context, listing url.Values) iter.Seq2[[]version, error] {
 	return func(yield func([]version, error) bool) {
 		for position := (url.Values{}); position != nil; {
-			query := url.Values{"encoding-type": {"url"}, "prefix": {prefix}, "max-keys": {"1000"}, "list-type": {"2"}}
-			if b.settings.versioned() { // several servers can't list the versions of a bucket without versioning
-				query.Del("list-type")
-				query.Set("versions", "")
-			}
-			if b.Source.isMinIO {
-				query.Set("metadata", "true")
-			}
-			for name := range position {
-				query.Set(name, position.Get(name))
-			}
+			query := url.Values{"encoding-type": {"url"}}
+			maps.Copy(query, listing)
+			maps.Copy(query, position)
 			var page []version
 			var next url.Values
-			err := b.Source.persist(ctx, func() error {
-				document, err := b.Source.document(ctx, gateway.Request{Bucket: b.name, Query: query})
-				if err != nil {
-					return err
-				}
-				if page, next, err = parseListing(document, b.settings.versioned()); err != nil {
-					return sourceError{fmt.Errorf("its listing can't be read: %w", err)}
-				}
-				return nil
+			err := b.Source.persist(ctx, func() (err error) {
+				page, next, err = b.page(ctx, query)
+				return err
 			})
 			if err == nil && next != nil && next.Encode() == position.Encode() {
 				err = errors.New("the source's listing does not advance")
@@ -147,6 +65,23 @@ func (b *bucket) listed(ctx context.Context, prefix string) iter.Seq2[[]version,
 			}
 		}
 	}
+}
+
+// page reads one page of a listing.
+func (b *bucket) page(ctx context.Context, query url.Values) (page []version, next url.Values, _ error) {
+	document, err := b.Source.document(ctx, gateway.Request{Bucket: b.name, Query: query})
+	if err == nil {
+		if page, next, err = parseListing(document, query.Has("versions")); err != nil {
+			err = sourceError{fmt.Errorf("its listing can't be read: %w", err)}
+		}
+	}
+	if err != nil && !isBusy(err) && query.Has("metadata") {
+		// MinIO uses the names of metadata as names of elements, so a name such as "invoice#" spoils the page. The metadata only saves requests.
+		query = maps.Clone(query)
+		query.Del("metadata")
+		return b.page(ctx, query)
+	}
+	return page, next, err
 }
 
 // ahead reads the next page while the caller works on one.
@@ -190,7 +125,7 @@ func byKey(pages iter.Seq2[[]version, error]) iter.Seq2[[]version, error] {
 			}
 			for i := range page {
 				if len(key) > 0 && key[0].Key != page[i].Key {
-					if !yield(key, nil) {
+					if currentFirst(key); !yield(key, nil) {
 						return
 					}
 					key = nil
@@ -200,7 +135,7 @@ func byKey(pages iter.Seq2[[]version, error]) iter.Seq2[[]version, error] {
 				}
 			}
 		}
-		if len(key) > 0 {
+		if currentFirst(key); len(key) > 0 {
 			yield(key, nil)
 		}
 	}
@@ -215,4 +150,12 @@ func ofKey(pages iter.Seq2[[]version, error], key string) ([]version, error) {
 		break
 	}
 	return nil, nil
+}
+
+// keyOf returns the key of the versions of both sides, of which one may have none.
+func keyOf(there, here []version) string {
+	if len(there) > 0 {
+		return there[0].Key
+	}
+	return here[0].Key
 }

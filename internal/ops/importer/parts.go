@@ -41,8 +41,8 @@ func (b *bucket) layout(ctx context.Context, v *version) ([]objects.Part, error)
 	if err != nil && !isRefusal(err) {
 		return nil, err
 	}
-	if len(parts) == n && !addUp(parts, v.Size) && v.Encryption.Mode != sse.None {
-		// MinIO tells the stored sizes. Its encryption adds 32 bytes to each 64 KiB.
+	if len(parts) == n && !addUp(parts, v.Size) {
+		// MinIO tells the stored sizes of an encrypted object. Its encryption adds 32 bytes to each 64 KiB.
 		for i := range parts {
 			parts[i].Size -= 32 * ((parts[i].Size + 64<<10 + 31) / (64<<10 + 32))
 		}

@@ -25,7 +25,11 @@ type pass struct {
 
 func (p *pass) run(ctx context.Context) error {
 	p.held = semaphore.NewWeighted(maxVersions)
-	for _, produce := range []func(context.Context) error{p.join, p.unlisted} { // one after the other, so no key has two workers
+	steps := []func(context.Context) error{func(ctx context.Context) error { return p.join(ctx, p.listed(ctx, ""), p.hand) }, p.unlisted}
+	if p.compares && p.settings.versioned() {
+		steps = append(steps, p.witness)
+	}
+	for _, produce := range steps { // one after the other, so no key has two workers
 		var working context.Context
 		p.workers, working = errgroup.WithContext(ctx)
 		p.workers.SetLimit(p.Workers)
@@ -37,8 +41,8 @@ func (p *pass) run(ctx context.Context) error {
 	return nil
 }
 
-// join pairs the keys of both listings.
-func (p *pass) join(ctx context.Context) error {
+// join calls hand with both sides' versions of each key that a listing of the source or the cluster has.
+func (p *pass) join(ctx context.Context, listed iter.Seq2[[]version, error], hand func(ctx context.Context, there, here []version) error) error {
 	nextHere, stop := iter.Pull2(byKey(ahead(p.stored(ctx, ""))))
 	defer stop()
 	here, err, _ := nextHere()
@@ -47,7 +51,7 @@ func (p *pass) join(ctx context.Context) error {
 		for ; err == nil && here != nil && (key == "" || here[0].Key <= key); here, err, _ = nextHere() {
 			if here[0].Key == key {
 				same = here
-			} else if failure := p.hand(ctx, nil, here); failure != nil {
+			} else if failure := hand(ctx, nil, here); failure != nil {
 				err = failure
 				break
 			}
@@ -55,7 +59,7 @@ func (p *pass) join(ctx context.Context) error {
 		return same
 	}
 	last := ""
-	for there, failure := range byKey(ahead(p.listed(ctx, ""))) {
+	for there, failure := range byKey(ahead(listed)) {
 		var same []version
 		switch {
 		case failure != nil:
@@ -67,7 +71,7 @@ func (p *pass) join(ctx context.Context) error {
 			same, err = ofKey(p.stored(ctx, there[0].Key), there[0].Key)
 		}
 		if err == nil {
-			err = p.hand(ctx, there, same)
+			err = hand(ctx, there, same)
 		}
 		if err != nil {
 			return err
@@ -80,7 +84,7 @@ func (p *pass) join(ctx context.Context) error {
 // hand gives a key to a worker, unless there is nothing to do.
 func (p *pass) hand(ctx context.Context, there, here []version) error {
 	if max(len(there), len(here)) > maxVersions {
-		p.Report.Differs(p.nameKey(append(there[:len(there):len(there)], here...)[0].Key), fmt.Sprintf("it has more than %d versions, and is left out", maxVersions))
+		p.leaveOut(keyOf(there, here), fmt.Sprintf("it has more than %d versions, and is left out", maxVersions))
 		return nil
 	}
 	if !p.deep && looksDone(there, here) {
@@ -116,10 +120,16 @@ func (p *pass) unlisted(ctx context.Context) error {
 	return nil
 }
 
+// leaveOut writes a line about a key that stays different.
+func (p *pass) leaveOut(key, text string) {
+	p.reported.Store(digestOf(p.nameKey(key)), nil)
+	p.Report.Differs(p.nameKey(key), text)
+}
+
 func (p *pass) nameKey(key string) string { return fmt.Sprintf("%s, key %q", p.bucket, key) }
 
 func (p *pass) nameVersion(v *version) string {
-	if !p.settings.versioned() {
+	if !p.settings.versioned() || v.Modified.IsZero() && v.VersionID == "" { // the second is a question about the current version
 		return p.nameKey(v.Key)
 	}
 	return fmt.Sprintf("%s, version %q", p.nameKey(v.Key), v.Version())

@@ -60,14 +60,29 @@ func (b *bucket) probe(ctx context.Context, r gateway.Request) error {
 	return err
 }
 
-// send sends a GET or a HEAD about a version.
-func (b *bucket) send(ctx context.Context, r gateway.Request) (*http.Response, error) {
+const acceptEncoding = "Accept-Encoding"
+
+// send sends a GET or a HEAD about the stored bytes of a version. size is their number, or negative if it is unknown.
+func (b *bucket) send(ctx context.Context, r gateway.Request, size int64) (*http.Response, error) {
 	r.Header.Set("X-Amz-Checksum-Mode", "ENABLED")
+	r.Header.Set(acceptEncoding, "gzip") // otherwise Google Cloud Storage decompresses what is stored with gzip
 	response, err := b.Source.open(ctx, r)
+	r.Header.Set(acceptEncoding, "identity")
+	if err == nil && mayBeCompressedOnTheWay(response, size) {
+		_ = response.Body.Close()
+		response, err = b.Source.open(ctx, r)
+	}
 	if r.Method == http.MethodHead && isRefusal(err) {
 		err = cmp.Or(b.probe(ctx, r), err)
 	}
 	return response, err
+}
+
+// mayBeCompressedOnTheWay reports whether the server or a proxy may have added the gzip of a response.
+func mayBeCompressedOnTheWay(response *http.Response, size int64) bool {
+	h, length := response.Header, response.ContentLength
+	return strings.Contains(strings.Join(h.Values("Content-Encoding"), ","), "gzip") && h.Get("X-Goog-Stored-Content-Encoding") != "gzip" &&
+		(length < 0 || size >= 0 && length != size)
 }
 
 // read completes the description of a listed version. use, unless nil, gets the response.
@@ -76,7 +91,7 @@ func (b *bucket) read(ctx context.Context, method string, v *version, use func(*
 	if v.ETag != "" && !b.settings.versioned() { // SeaweedFS compares the condition with the latest version, whichever is asked for
 		r.Header.Set("If-Match", `"`+v.ETag+`"`)
 	}
-	response, err := b.send(ctx, r)
+	response, err := b.send(ctx, r, v.Size)
 	if err != nil {
 		return err
 	}
@@ -136,7 +151,7 @@ func set[T any](m *map[string]T, name string, value T) {
 // find returns what a listing would show of a version. id "" is the current version.
 func (b *bucket) find(ctx context.Context, key, id string) (*version, error) {
 	v := &version{Foreign: objects.Foreign{Object: objects.Object{Key: key, VersionID: id}}}
-	response, err := b.send(ctx, b.request(http.MethodHead, key, id))
+	response, err := b.send(ctx, b.request(http.MethodHead, key, id), -1)
 	var refused *gateway.Error
 	if errors.As(err, &refused) && id != "" && (refused.Header.Get("X-Amz-Delete-Marker") == "true" || refused.Code == "MethodNotAllowed") {
 		v.DeleteMarker = true

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -32,7 +33,9 @@ type Source struct {
 	key       Key
 	transport *http.Transport
 	region    atomic.Pointer[string]
-	patience  time.Duration // for a source that is down
+	patience  time.Duration // for a source that is down or busy
+	now       func() time.Time
+	pause     func(context.Context, time.Duration) bool
 
 	isMinIO bool
 	listed  []string // the buckets
@@ -52,7 +55,7 @@ func IDOf(endpoint *url.URL) string { return strings.ToLower(endpoint.Host) }
 
 // NewSource makes no connection yet. region may be "": most servers name theirs when they refuse a signature.
 func NewSource(endpoint *url.URL, key Key, region string) *Source {
-	s := &Source{endpoint: endpoint, key: key, patience: remote.Patience, transport: &http.Transport{
+	s := &Source{endpoint: endpoint, key: key, patience: remote.Patience, now: time.Now, pause: pause.For, transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 10 * time.Second}).DialContext,
 		MaxIdleConnsPerHost: MaxWorkers, IdleConnTimeout: 10 * time.Second, DisableCompression: true, ReadBufferSize: 32 << 10,
 	}}
@@ -137,6 +140,10 @@ func reason(err error) string {
 func (s *Source) open(ctx context.Context, r gateway.Request) (*http.Response, error) {
 	ctx, w := watch(ctx, fmt.Errorf("it has sent nothing for %v", stallTime))
 	client := gateway.Client{Transport: s.transport, Addresses: []string{s.endpoint.String()}, AccessKey: s.accessKey(), Secret: s.key.Secret, Region: *s.region.Load()}
+	if value := r.Header.Get(acceptEncoding); value != "" { // it stays unsigned, because proxies change it
+		client.Header, r.Header = http.Header{acceptEncoding: {value}}, r.Header.Clone()
+		r.Header.Del(acceptEncoding)
+	}
 	corrected := false
 	client.Refused = func(_ context.Context, e *gateway.Error) error {
 		if region := cmp.Or(e.Region, e.Header.Get("X-Amz-Bucket-Region")); !corrected && region != "" && region != client.Region && e.Status == http.StatusBadRequest {
@@ -206,20 +213,26 @@ func (s *Source) decode(ctx context.Context, r gateway.Request, out any) error {
 // persist repeats a read while the source fails without refusing it.
 func (s *Source) persist(ctx context.Context, read func() error) error {
 	var first time.Time
-	for wait := remote.RetryPause; ; wait = min(2*wait, 5*time.Second) {
+	for try := 1; ; try++ {
 		err := read()
 		if first.IsZero() {
-			first = time.Now()
+			first = s.now()
 		}
 		switch {
 		case !isOfSource(err) || isRefusal(err):
 			return err
-		case time.Since(first) > s.patience:
+		case s.now().Sub(first) >= s.patience:
 			return fmt.Errorf("%s fails: %s. The same command goes on where this run has ended", s.endpoint, reason(err))
-		case !pause.For(ctx, wait):
+		case !s.backOff(ctx, try):
 			return ctx.Err()
 		}
 	}
+}
+
+// backOff waits after a failed try, twice as long each time and for at most five seconds. It reports whether ctx is still alive.
+func (s *Source) backOff(ctx context.Context, try int) bool {
+	wait := min(remote.RetryPause<<min(try-1, 6), 5*time.Second)
+	return s.pause(ctx, wait/2+rand.N(wait/2)) // so the workers do not return together
 }
 
 // await waits until the source serves a bucket.

@@ -56,6 +56,7 @@ func taskFromMinIO(t *testing.T, _ string) {
 	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", r.blocks[1])
 	r.run("Copied 1 version", strings.Replace(r.blocks[4], "/mnt/drive1", old.Drive, 1), "grep -x photos/r/s keys.txt", "weed import -from=$OLD -keys=keys.txt")
 	r.run("no bucket was opened", "if "+r.blocks[2]+"then exit 1; fi", `grep 'differs: bucket "history": left out: its lifecycle rule' report.txt`,
+		"grep 'note: policy readwrite: allows less' report.txt", "test $(grep -c -v ^note: report.txt) = 1",
 		app, "signed 403 -X PUT -d x $NEW/photos/new")
 	r.run("The import has finished", r.blocks[3])
 

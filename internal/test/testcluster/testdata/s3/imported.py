@@ -53,6 +53,11 @@ def simple(s3):
     for n in range(3):
         s3.put_object(Bucket="history", Key="doc", Body=b"text %d" % n, ContentType="text/plain")
     s3.delete_object(Bucket="history", Key="doc")
+    for key in ("again", "later"):  # delete markers between versions, within one second
+        for n in range(3):
+            s3.put_object(Bucket="history", Key=key, Body=b"text %d" % n, ContentType="text/plain")
+            if n < 2:
+                s3.delete_object(Bucket="history", Key=key)
 
 
 def fill(s3):
@@ -61,6 +66,7 @@ def fill(s3):
     simple(s3)
     s3.put_object(Bucket="photos", Key="tagged", Body=b"t", Tagging="year=2024&place=a%20b", ChecksumAlgorithm="SHA256", StorageClass="REDUCED_REDUNDANCY")
     s3.put_object(Bucket="photos", Key="zipped", Body=b"not really", ContentEncoding="gzip")
+    s3.put_object(Bucket="photos", Key="compressible", Body=b"text " * 2000, ContentType="text/plain")
     s3.put_object(Bucket="photos", Key="r", Body=b"listed")
     s3.put_object(Bucket="photos", Key="r/s", Body=b"hidden")
     upload(s3, "photos", "gaps", [2, 7], ChecksumAlgorithm="CRC32")
@@ -75,6 +81,7 @@ def fill(s3):
         versioning(s3, "mixed", status)
         s3.put_object(Bucket="mixed", Key="doc", Body=status.encode())
     s3.put_object(Bucket="mixed", Key="old", Body=b"after versioning")
+    s3.put_object(Bucket="mixed", Key="invoice", Body=b"spoils MinIO's listing", Metadata={"invoice#": "7"}, Tagging="paid=yes")
     for key in ("dir/", "dir-", "dir/a"):
         s3.put_object(Bucket="mixed", Key=key, Body=b"")
 
