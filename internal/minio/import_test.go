@@ -12,6 +12,7 @@ import (
 
 	"weed/client"
 	"weed/internal/meta/format"
+	"weed/internal/minio/policy"
 	"weed/internal/security/secret"
 	"weed/internal/text/unpack"
 	"weed/internal/wire"
@@ -340,5 +341,21 @@ func TestDisabledOnBothSidesStaysDisabled(t *testing.T) {
 		c.rights("-,-", "bob", "svc")
 		c.run(identities(t), Options{Overwrite: true})
 		c.rights("R,R", "bob", "svc")
+	}
+}
+
+func TestOrdinaryPoliciesNeedNoAgreement(t *testing.T) {
+	for _, c := range []struct {
+		name, document string
+		differs        bool
+	}{
+		{"readwrite", string(policy.BuiltIn()["readwrite"]), false}, {"writeonly", string(policy.BuiltIn()["writeonly"]), false},
+		{"own", allow("*"), false}, {"own", allow("* PutBucketPolicy"), true}, {"readonly", allow("PutObject"), true},
+	} {
+		ids := identities(t, `{"reads":`, `{"`+c.name+`":`+c.document+`,"reads":`, "writes,gone", c.name)
+		report, err := Import(t.Context(), newCluster(t).Records, ids, Options{DryRun: true})
+		if err != nil || len(report.Findings) == 0 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return f.Differs }) != c.differs {
+			t.Errorf("%+v: %v, %v", c, report, err)
+		}
 	}
 }

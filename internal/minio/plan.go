@@ -167,8 +167,14 @@ func (p *plan) planPolicies() {
 			p.differs("policy", original, "denies everything here, because %v", err)
 		} else {
 			c = Compound(c.Name, t)
+			// Nearly every MinIO uses its built-in policies, and the manual says how they differ. So that needs no agreement.
+			own, err := policy.Translate(builtIn[original], keyring.MaxPolicyPartBytes)
+			isBuiltIn := err == nil && t.Dropped == nil && slices.Equal(own.Less, t.Less)
 			for _, text := range slices.Concat(t.Dropped, t.Less) {
-				p.find(attached[original], "policy", original, "allows less: %s", text)
+				p.find(attached[original] && !isBuiltIn, "policy", original, "allows less: %s", text)
+			}
+			for _, text := range t.Notes {
+				p.find(false, "policy", original, "allows less: %s", text)
 			}
 		}
 		p.policies, p.translated[original] = append(p.policies, c), &plannedPolicy{c.Name, t}
@@ -352,6 +358,9 @@ func (p *plan) narrow(k *keyring.Key, a *serviceAccount) {
 	}
 	for _, text := range t.Less {
 		p.differs("service account", k.AccessKey, "allows less: %s", text)
+	}
+	for _, text := range t.Notes {
+		p.find(false, "service account", k.AccessKey, "allows less: %s", text)
 	}
 }
 

@@ -48,6 +48,7 @@ type Translation struct {
 	UsesName bool
 	Dropped  []string // for each Allow that is left out, the reason
 	Less     []string // the other requests that MinIO allows and weed refuses
+	Notes    []string // such requests that only a wildcard allows, so the policy was hardly written for them
 }
 
 // Translate translates the policy of a user, a group or a key into documents of at most maxBytes. It returns an error if the policy can't
@@ -78,6 +79,12 @@ func Translate(document []byte, maxBytes int) (*Translation, error) {
 	}
 	t.UsesName = slices.ContainsFunc(t.Documents, func(d []byte) bool { return bytes.Contains(d, []byte("aws:username")) })
 	t.Less = differences(kept, t.Admin)
+	namesPolicies := func(s statement) bool {
+		return !s.denies() && slices.ContainsFunc(s.Action, func(p string) bool { return strings.Contains(p, "BucketPolicy") })
+	}
+	if i := slices.Index(t.Less, bucketPolicyText); i >= 0 && !slices.ContainsFunc(kept, namesPolicies) {
+		t.Less, t.Notes = slices.Delete(t.Less, i, i+1), []string{bucketPolicyText}
+	}
 	return t, nil
 }
 
@@ -137,6 +144,8 @@ func (s statement) allowsAllS3() bool {
 	return !s.denies() && len(s.Condition) == 0 && all && s.hasAllResources()
 }
 
+const bucketPolicyText = "the policy of a bucket needs the action Admin for that bucket here, and the ACLs of objects need s3:* for the whole bucket"
+
 // differences describes what statements allow in MinIO, and their translations do not allow.
 func differences(statements []statement, admin bool) (less []string) {
 	allows := func(names ...string) bool {
@@ -159,8 +168,7 @@ func differences(statements []statement, admin bool) (less []string) {
 	note(lacks("PutObject", "PutObjectTagging") || lacks("PutObject", "GetObjectTagging"),
 		"an upload with tags needs s3:PutObjectTagging here, and a copy of an object with tags needs s3:GetObjectTagging, too")
 	note(lacks("PutObject", "GetObject") || lacks("DeleteObject", "GetObject"), "a write or a deletion with If-Match needs s3:GetObject here")
-	note(!admin && allows("GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"),
-		"the policy of a bucket needs the action Admin for that bucket here, and the ACLs of objects need s3:* for the whole bucket")
+	note(!admin && allows("GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"), bucketPolicyText)
 	note(lacks("GetObjectVersionAttributes", "GetObjectVersion"), "s3:GetObjectVersionAttributes counts only beside s3:GetObjectVersion in the same statement")
 	note(allows("HeadBucket") && !allows("ListBucket"), "HeadBucket needs s3:ListBucket here")
 	note(allows("DeleteBucketCors") && !allows("PutBucketCors"), "deleting CORS rules needs s3:PutBucketCors here")
