@@ -51,7 +51,7 @@ func newImport() *cobra.Command {
 	flags := command.Flags()
 	f.masters.register(flags)
 	flags.StringVar(&f.from, "from", "", "The `URL` of the source. Use the same host and port in every run.")
-	flags.StringVar(&f.credentials, "credentials", "", "A `file` with the key for the source, in the format of the aws CLI. "+
+	flags.StringVar(&f.credentials, "credentials", "", "A `file` with the key for the source, as the aws CLI's file or as lines such as AWS_ACCESS_KEY_ID=KEY. "+
 		"By default the key comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the aws CLI's own file.")
 	flags.StringVar(&f.buckets, "bucket", "", "A comma `list` of the buckets to import. The default is all.")
 	flags.BoolVar(&f.dryRun, "dryRun", false, "Change nothing. Report what would be copied, what can't be, and the space that it needs.")

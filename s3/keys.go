@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/security/keyfile"
 	"weed/s3/access"
 	"weed/s3/signature"
 )
@@ -38,17 +39,18 @@ var ErrKeyFile = errors.New("it holds no access key: put it back, or remove it f
 
 // ReadKey reads the first key from its file; ok is false if there is no such file.
 func ReadKey(path string) (key Key, ok bool, err error) {
-	text, err := os.ReadFile(path)
+	text, err := keyfile.Text(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return key, false, nil
 	}
 	if err != nil {
 		return key, false, err
 	}
-	if json.Unmarshal(text, &key) != nil || key.AccessKey == "" || key.Secret == "" {
+	written, err := keyfile.Parse(text, "")
+	if err != nil {
 		return key, false, fmt.Errorf("%s: %w", path, ErrKeyFile)
 	}
-	return key, true, nil
+	return Key{AccessKey: written.AccessKey, Secret: written.Secret}, true, nil
 }
 
 // MakeKey makes a first key and keeps it in a file that only this user can read. It never replaces one.

@@ -16,7 +16,7 @@ import (
 
 	"weed/internal/ops/gateway"
 	"weed/internal/security/endpoint"
-	"weed/internal/text/plaintext"
+	"weed/internal/security/keyfile"
 	"weed/internal/wire"
 )
 
@@ -188,38 +188,28 @@ func writeNotes(w io.Writer, notes []string) {
 	}
 }
 
-var credential = regexp.MustCompile(`(?i)AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY) *= *["']?([^\s"']+)|weed-secret-[\w-]+`)
+var linkKey = regexp.MustCompile(`weed-secret-[\w-]+`)
 
 // findKey reads the key of the link from the credentials, or has the other site issue it.
 func (c *siteSetup) findKey(ctx context.Context, e *Env) (notes []string, _ error) {
-	text, err := os.ReadFile(c.credentials)
+	text, err := keyfile.Text(c.credentials)
 	if err != nil {
 		return nil, err
 	}
-	var admin struct{ AccessKey, SecretKey string }
-	_ = json.Unmarshal(text, &admin) // the file of a first key is JSON, and other files have lines
-	for _, found := range credential.FindAllStringSubmatch(string(plaintext.Decode(text)), -1) {
-		switch strings.ToUpper(found[1]) {
-		case "ACCESS_KEY_ID":
-			admin.AccessKey = found[2]
-		case "SECRET_ACCESS_KEY":
-			admin.SecretKey = found[2]
-		default:
-			c.order.Key = found[0]
-		}
-	}
+	c.order.Key = linkKey.FindString(text)
+	admin, err := keyfile.Parse(text, os.Getenv("AWS_PROFILE"))
 	switch {
 	case c.order.Key != "" && (c.as != "" || c.back != "" || c.order.Accepts != nil):
 		return nil, errors.New("-as, -back and -buckets need an administrator's key. With the key of a link, site.key has set them")
 	case c.order.Key != "":
 		return nil, nil
-	case admin.AccessKey == "" || admin.SecretKey == "":
-		return nil, fmt.Errorf("%s has neither a key of site.key, nor AWS_ACCESS_KEY_ID= and AWS_SECRET_ACCESS_KEY=", c.credentials)
+	case err != nil:
+		return nil, fmt.Errorf("%s is no file of site.key, and %w", c.credentials, err)
 	}
 	if _, err := e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteStatus}); err != nil { // before the other site replaces a key
 		return nil, err
 	}
-	issued, err := c.issueKey(ctx, admin.AccessKey, admin.SecretKey)
+	issued, err := c.issueKey(ctx, admin.AccessKey, admin.Secret)
 	c.order.Key, c.order.Accepts = issued.Key, nil
 	return issued.Notes, err
 }

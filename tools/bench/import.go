@@ -135,7 +135,7 @@ func listVersions(c *s3Client) error {
 	return nil
 }
 
-// importMany measures the memory of the import. Its source makes up -entries versions, because MinIO would need hours to store a million.
+// importMany measures the time and the memory of the import. Its source makes up -entries versions, because MinIO would need hours to store a million.
 func importMany(b *bench) error {
 	source := httptest.NewServer(madeUpVersions(b.entries))
 	defer source.Close()
@@ -144,10 +144,13 @@ func importMany(b *bench) error {
 		return err
 	}
 	for _, run := range []string{"the first run", "a run without changes"} {
+		began := time.Now()
 		state, err := runImport(b, m, source.URL)
 		if err != nil {
 			return err
 		}
+		b.note(fmt.Sprintf("time of %s with %d versions", run, b.entries), time.Since(began).Seconds(), "s")
+		b.note(fmt.Sprintf("CPU time of %s with %d versions", run, b.entries), (state.UserTime() + state.SystemTime()).Seconds(), "s")
 		usage, _ := state.SysUsage().(*syscall.Rusage)
 		b.atMost(fmt.Sprintf("peak memory of %s with %d versions", run, b.entries), float64(usage.Maxrss)/1024, 256, "MB")
 	}

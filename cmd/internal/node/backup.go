@@ -41,7 +41,7 @@ func (f *TargetFlags) Register(flags *pflag.FlagSet, prefix, placeFlag, placeUsa
 	f.prefix, f.placeFlag = prefix, placeFlag
 	flags.StringVar(&f.Place, prefix+placeFlag, "", placeUsage+" Give a directory, or s3://bucket/prefix.")
 	flags.StringVar(&f.s3.Endpoint, prefix+"endpoint", "", "The `URL` of the S3 server with the backup. The default is AWS_ENDPOINT_URL.")
-	flags.StringVar(&f.s3.CredentialsFile, prefix+"credentials", "", "A `file` with the key for that server, in the format of the aws CLI. "+
+	flags.StringVar(&f.s3.CredentialsFile, prefix+"credentials", "", "A `file` with the key for that server, as the aws CLI's file or as lines such as AWS_ACCESS_KEY_ID=KEY. "+
 		"By default the key comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the aws CLI's own file.")
 	flags.StringVar(&f.keyFile, prefix+"keyFile", "", "The `file` with the key that encrypts the backup. openssl rand -base64 32 creates such a key.")
 	flags.StringVar(&f.rate, prefix+"rate", "", "Read at most so many `bytes` in a second, such as 50MB.")

@@ -10,6 +10,7 @@ import (
 	"iter"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,12 +18,14 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"weed/internal/security/keyfile"
 )
 
 // S3Config says how an S3 server is reached. What it leaves out comes from the usual AWS_ variables and files.
 type S3Config struct {
 	Endpoint        string // a URL
-	CredentialsFile string // in the format of the aws CLI
+	CredentialsFile string // in a format that package keyfile reads
 }
 
 // Bucket is a target below a prefix of an S3 bucket.
@@ -62,19 +65,34 @@ func openBucket(path string, cfg S3Config, stallTime time.Duration) (*Bucket, er
 	return b, err
 }
 
-// FindKey returns the key in a file in the format of the aws CLI, and where it comes from. Without a file it looks at the usual AWS_ variables and files.
+// FindKey returns the key in a file, and where it comes from. Without a file it looks at the usual AWS_ variables and files.
 func FindKey(file string) (credentials.Value, *credentials.Credentials, error) {
-	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
+	sources := []credentials.Provider{&credentials.EnvAWS{}}
+	path := file
 	if file != "" {
-		sources = []credentials.Provider{&credentials.FileAWSCredentials{Filename: file}}
+		sources = nil
+	} else if home, _ := os.UserHomeDir(); home != "" || os.Getenv(sharedFileVariable) != "" {
+		path = cmp.Or(os.Getenv(sharedFileVariable), filepath.Join(home, ".aws", "credentials"))
+	}
+	written, unreadable := keyfile.Read(path)
+	if unreadable == nil {
+		sources = append(sources, &credentials.Static{Value: credentials.Value{AccessKeyID: written.AccessKey, SecretAccessKey: written.Secret,
+			SessionToken: written.Token, SignerType: credentials.SignatureV4}})
+	} else if !errors.Is(unreadable, keyfile.ErrTooLarge) { // a profile without a key may name a program or a login that gives one
+		sources = append(sources, &credentials.FileAWSCredentials{Filename: file})
 	}
 	keys := credentials.NewChainCredentials(sources)
-	key, err := keys.GetWithContext(nil)
-	if err != nil || key.AccessKeyID == "" {
-		return key, nil, errors.New("needs a key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give a file of credentials with a section [default]")
+	switch key, err := keys.GetWithContext(nil); {
+	case err == nil && key.AccessKeyID != "":
+		return key, keys, nil
+	case unreadable != nil && (file != "" || !errors.Is(unreadable, fs.ErrNotExist)):
+		return key, nil, fmt.Errorf("needs a key: %w", unreadable)
+	default:
+		return key, nil, errors.New("needs a key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give a file of credentials")
 	}
-	return key, keys, nil
 }
+
+const sharedFileVariable = "AWS_SHARED_CREDENTIALS_FILE"
 
 func (b *Bucket) String() string { return strings.TrimSuffix("s3://"+b.Name+"/"+b.Prefix, "/") }
 
