@@ -23,7 +23,7 @@ func TestForms(t *testing.T) {
 		cli: plain,
 		"\xff\xfe" + strings.Join(strings.Split(strings.ReplaceAll(cli, "\n", "\r\n"), ""), "\x00") + "\x00": plain,
 		"\ufeff[DEFAULT]\nAWS_ACCESS_KEY_ID = id ; old\nAWS_SECRET_ACCESS_KEY = s/+= # new":                  plain,
-		"[profile default]\naws_access_key_id=id\naws_secret_access_key=s/+=":                                   plain,
+		"[profile default]\naws_access_key_id=id\naws_secret_access_key=s/+=":                                plain,
 		"AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=s/+=\n#AWS_SECRET_ACCESS_KEY=old\n":                     plain,
 		"$env:AWS_ACCESS_KEY_ID = \"id\"; $Env:AWS_SECRET_ACCESS_KEY = 's/+='":                               plain,
 		"MINIO_ROOT_USER=id\nMINIO_ROOT_PASSWORD=\"s/+=\"":                                                   plain,
