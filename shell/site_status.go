@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"weed/internal/wire"
@@ -141,101 +140,4 @@ func (c *siteVerify) write(w io.Writer, p *wire.SiteProof) {
 	if more := p.Differing - int64(len(p.Named)); more > 0 {
 		fmt.Fprintf(w, "  and %d more\n", more)
 	}
-}
-
-type siteAside struct {
-	output
-	consent
-	order             wire.SiteOrder
-	since             string
-	restores, deletes bool
-}
-
-func (c *siteAside) Flags(f *Flags) {
-	c.output.Flags(f)
-	c.consent.Flags(f)
-	f.String(&c.order.Prefix, "prefix", "text", "Only keys that begin with this.", nil)
-	f.String(&c.since, "since", "time", "Only what was set aside since then: 2h, or 2026-01-31T12:00:00Z.", nil)
-	f.String(&c.order.ID, "id", "id", "Only this entry of the list.", nil)
-	f.Switch(&c.order.Unsent, "unsent", "Only changes that this site had never sent when it lost the home.")
-	f.Switch(&c.restores, "restore", "Write copies into the bucket, or into the bucket of -to.")
-	f.String(&c.order.To, "to", "bucket", "With -restore: the bucket that gets the copies.", nil)
-	f.Switch(&c.deletes, "delete", "Delete them permanently.")
-	f.Count(&c.order.Days, "keepDays", "number", "Set for how many days all mirrors of this site keep what they set aside. 30 by default.")
-}
-
-func (c *siteAside) Check(args []string) (err error) {
-	o := &c.order
-	if o.Do = wire.SiteAside; c.since != "" {
-		if ago, err := time.ParseDuration(c.since); err == nil {
-			o.Since = time.Now().Add(-ago)
-		} else if o.Since, err = time.Parse(time.RFC3339, c.since); err != nil {
-			return usageErrorf("-since: %q is neither a duration such as 2h, nor a time such as 2026-01-31T12:00:00Z", c.since)
-		}
-	}
-	switch {
-	case c.restores && c.deletes, o.To != "" && !c.restores, o.Days > 0 && (c.restores || c.deletes || len(args) > 0):
-		return usageErrorf("give one of -restore, -delete and -keepDays. -to needs -restore, and -keepDays takes no bucket")
-	case o.Days > 0:
-		o.Do = wire.SiteKeep
-		return nil
-	case c.restores:
-		o.Do = wire.SiteRestore
-	case c.deletes:
-		o.Do = wire.SiteDiscard
-	}
-	o.Bucket, err = oneArg(args, "a bucket is")
-	return err
-}
-
-func (c *siteAside) Run(ctx context.Context, e *Env) error {
-	plan, outcome := "", "Mirrors keep what they set aside for "+count(c.order.Days, "day")+"."
-	switch c.order.Do {
-	case wire.SiteAside:
-		return c.list(ctx, e)
-	case wire.SiteRestore:
-		plan, outcome = "The copies become the current objects of their keys. Without versioning they replace what is there", "Restored: %d."
-	case wire.SiteDiscard:
-		plan, outcome = "This permanently deletes what the flags select among what "+c.order.Bucket+" has set aside", "Deleted: %d."
-	}
-	if plan != "" {
-		if err := c.obtain(ctx, e, plan); err != nil {
-			return err
-		}
-	}
-	done, err := e.Filer.Sites(ctx, c.order)
-	if writeNotes(e.Err, done.Notes); err != nil {
-		return err
-	}
-	return c.print(e, done, func(w io.Writer) { fmt.Fprintln(w, strings.Replace(outcome, "%d", fmt.Sprint(done.Count), 1)) })
-}
-
-// list prints page by page, because a mirror may have set millions of versions aside.
-func (c *siteAside) list(ctx context.Context, e *Env) error {
-	for first := true; first || c.order.After != nil; first = false {
-		page, err := e.Filer.Sites(ctx, c.order)
-		if err != nil {
-			return err
-		}
-		err = c.print(e, page, func(w io.Writer) {
-			rows := newTable("ID", "SET ASIDE", "KEPT UNTIL", "KIND", ">BYTES", "VERSION", "KEY")
-			for i := range page.Aside {
-				a := &page.Aside[i]
-				until := a.At.UTC().AddDate(0, 0, page.KeepDays).Format(time.DateOnly)
-				if a.Unsent {
-					until = "unsent"
-				}
-				rows.add(a.ID, siteTime(a.At), until, a.Kind, a.Size, a.Version, forTerminal(a.Key))
-			}
-			if len(page.Aside) > 0 {
-				rows.write(w)
-			} else if first {
-				fmt.Fprintln(w, "Nothing that matches is set aside.")
-			}
-		})
-		if c.order.After = page.Next; err != nil {
-			return err
-		}
-	}
-	return nil
 }

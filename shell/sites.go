@@ -75,7 +75,8 @@ var siteCommands = []Spec{
 	},
 	{
 		Name: "site.aside", Args: "[bucket]", Short: "List, restore or delete what a mirror has removed or replaced.",
-		Long:    "A restore writes copies as a client would. Of several states of an object it takes the oldest that the flags select.",
+		Long: "-restore with -since gives each key the state that it had at that time. With -id or -unsent, or without -since, it copies what is selected.\n" +
+			"A restore writes as a client would, and deletes nothing permanently.",
 		Example: "site.aside -since=2h -restore -to=recovered photos", New: func() Command { return new(siteAside) },
 	},
 }

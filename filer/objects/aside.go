@@ -32,6 +32,8 @@ const (
 	asideIDBytes = 12
 	keptUnsent   = 0x80 // is added to the kind
 	settingsKey  = "(settings)"
+	// asideOfKeyAtOnce is small, because a page may also have longer keys with the same prefix.
+	asideOfKeyAtOnce = 32
 )
 
 // NoteUnsent is the name of a note that exists while something is set aside as unsent. See Link.ReviewUnsent.
@@ -55,6 +57,9 @@ func (k *Kept) isRetained(now time.Time) bool {
 func (m *mutation) keep(o *Object, kind KeptKind, unsent bool) error {
 	if o.lacksContent() {
 		return errPartial
+	}
+	if m.in.Site.Role == "" {
+		return errNoAside
 	}
 	id := append(binary.BigEndian.AppendUint64(nil, uint64(m.now.UnixNano())), byte(kind), 0, 0, 0)
 	if _, _ = rand.Read(id[9:]); unsent { // it never fails
@@ -93,8 +98,13 @@ func (l Link) setSettingsAside(ctx context.Context, in *Bucket, unsent bool) err
 
 // Aside yields what is set aside under the keys with a prefix, from a name on: by key, and the oldest first. It ends with the first error.
 func (l Link) Aside(ctx context.Context, prefix string, from store.Name) iter.Seq2[*Kept, error] {
+	return l.asideIn(ctx, store.PageOptions{Prefix: prefix, From: from, Limit: scannedAtOnce})
+}
+
+func (l Link) asideIn(ctx context.Context, first store.PageOptions) iter.Seq2[*Kept, error] {
 	return func(yield func(*Kept, error) bool) {
-		opts := store.PageOptions{Prefix: prefix, From: from, Limit: scannedAtOnce, Bodies: true}
+		opts := first
+		opts.Bodies = true
 		for more := true; more; {
 			page, err := l.b.rows.Rows(ctx, l.bucket, store.Aside, opts)
 			if err != nil {
@@ -107,6 +117,17 @@ func (l Link) Aside(ctx context.Context, prefix string, from store.Name) iter.Se
 				}
 			}
 			opts.From, more = page.Next, page.More
+		}
+	}
+}
+
+// asideOf is Aside for one key.
+func (l Link) asideOf(ctx context.Context, key string) iter.Seq2[*Kept, error] {
+	return func(yield func(*Kept, error) bool) {
+		for kept, err := range l.asideIn(ctx, store.PageOptions{Prefix: key, Limit: asideOfKeyAtOnce}) {
+			if err == nil && kept.Key != key || !yield(kept, err) {
+				return
+			}
 		}
 	}
 }
@@ -158,38 +179,27 @@ func (l Link) ReviewUnsent(ctx context.Context) error {
 
 var errDescribed = errors.New("the version that these tags and headers belong to is no longer in the bucket")
 
-// Restore writes what Aside has yielded into a bucket, as a client would. The original stays. Errors: ErrReadOnly, and those of Buckets.Put.
+// Restore writes what Aside has yielded into a bucket, as a client would. The original stays, and what the write replaces is set aside.
+// Errors: ErrReadOnly, and those of Buckets.Put.
 func (l Link) Restore(ctx context.Context, k *Kept, to *Bucket) error {
-	v, from := l.b.Versions(), &k.Object
 	if k.Kind == KeptSettings {
 		return l.restoreSettings(ctx, k, to.Name)
 	}
-	next := k.description()
-	if to.Ownership == "" {
-		next.ACL = ""
+	if k.Kind != KeptDescription {
+		return l.copyInto(ctx, to, &k.Object, &k.Object, nil)
 	}
-	if k.Kind == KeptDescription {
-		var err error
-		if from, err = v.at(ctx, l.bucket, k.Key, k.lineage.generation); from == nil {
-			return cmp.Or(err, errDescribed)
-		}
-		if identity := from.identity(); hex.EncodeToString(identity[:]) != k.ETag {
-			return errDescribed
-		}
-		if to.Name == l.bucket {
-			_, err = v.Change(ctx, l.bucket, k.Key, k.Version(), ChangeOptions{}, func(o *Object) error {
-				o.Headers, o.Metadata, o.Tags, o.ACL = next.Headers, next.Metadata, next.Tags, next.ACL
-				return nil
-			})
-			return err
-		}
+	v := l.b.Versions()
+	from, err := v.at(ctx, l.bucket, k.Key, k.lineage.generation)
+	if from == nil || !k.isAbout(from.identity()) {
+		return cmp.Or(err, errDescribed)
 	}
-	body, err := v.Stored(ctx, l.bucket, from)
-	if err != nil {
-		return err
+	if to.Name != l.bucket {
+		return l.copyInto(ctx, to, &k.Object, from, nil)
 	}
-	defer body.Close()
-	_, err = l.b.Put(ctx, to.Name, next, body, from.Size, PutOptions{CopyOf: from})
+	_, err = v.Change(ctx, l.bucket, k.Key, k.Version(), ChangeOptions{setsAside: true}, func(o *Object) error {
+		o.Headers, o.Metadata, o.Tags, o.ACL = k.Headers, k.Metadata, k.Tags, k.ACL
+		return nil
+	})
 	return err
 }
 
@@ -199,7 +209,14 @@ func (l Link) restoreSettings(ctx context.Context, k *Kept, bucket string) error
 	if err != nil {
 		return fmt.Errorf("the saved settings: %w", err)
 	}
+	target := LinkOf(l.b, bucket)
+	if err := target.allowAside(ctx); err != nil {
+		return err
+	}
 	_, err = l.b.ChangeBucket(ctx, bucket, func(in *Bucket) error {
+		if err := target.setSettingsAside(ctx, in, false); err != nil {
+			return err
+		}
 		in.Settings, in.Lifecycle, in.Ownership, in.Encryption, in.Quota = saved.Settings, saved.Lifecycle, saved.Ownership, saved.Encryption, saved.Quota
 		return nil
 	})

@@ -30,6 +30,8 @@ type mutation struct {
 	expires bool
 	// spares says that removed versions are set aside, and so keep their contents.
 	spares bool
+	// setsAside says that a restore makes the change, so destroy sets versions aside.
+	setsAside bool
 }
 
 // mutate plans a change and commits it, and starts again after a conflict. It returns the version of the written rows.
@@ -213,7 +215,11 @@ func (m *mutation) destroy(o *Object) error {
 		return err
 	}
 	m.at(o, store.Remove)
-	if !m.spares {
+	if m.setsAside {
+		if err := m.keep(o, KeptVersion, false); err != nil {
+			return err
+		}
+	} else if !m.spares {
 		o.letGo(&m.change)
 	}
 	if o.needsAlias() {

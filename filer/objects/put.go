@@ -23,7 +23,8 @@ type PutOptions struct {
 	// An encrypted version is copied as it is, without a key. The ring must have the key that it was written with.
 	CopyOf *Object
 
-	onlyAdds bool // see mutation.keeps
+	onlyAdds  bool // see mutation.keeps
+	setsAside bool // see mutation.setsAside
 }
 
 // judge asks the conditions about what is there. errRepeated says that it is what this request has written.
@@ -77,7 +78,7 @@ func (b *Buckets) Put(ctx context.Context, bucket string, o *Object, body io.Rea
 		if next.veil == nil && m.in.Encryption.Mode != sse.None {
 			return ErrNowEncrypted
 		}
-		next.Lock, m.change.Uses = asked, up.Uses
+		next.Lock, m.change.Uses, m.setsAside = asked, up.Uses, opts.setsAside
 		return m.add(latest, &next)
 	})
 	up.Settle(err)

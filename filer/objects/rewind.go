@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"weed/internal/bucket/sse"
@@ -37,7 +36,7 @@ type Rewound struct {
 	VersionID string // that is restored
 	Size      int64
 
-	latest, then *Object
+	now, then *Object // the current object, and the version of the time; each may be nil
 }
 
 // Source returns the version that is restored, without its content. It is nil for the other actions.
@@ -79,9 +78,13 @@ func (v Versions) Rewind(ctx context.Context, bucket string, opts RewindOptions)
 
 func (v Versions) planRewind(ctx context.Context, bucket string, opts *RewindOptions) (keys []Rewound, next string, err error) {
 	var key past
-	seen, bytes, end := 0, int64(0), opts.To.Truncate(time.Millisecond).Add(time.Millisecond).UnixNano()
+	var latest *Object
+	seen, bytes := 0, int64(0)
 	finish := func() {
-		if r := key.rewound(end); r.Action != "" {
+		if key.after.Object == nil { // the key has not changed
+			return
+		}
+		if r := key.rewound(latest.Key, latest.current()); r.Action != "" {
 			keys, bytes = append(keys, r), bytes+r.Size
 		}
 	}
@@ -89,86 +92,38 @@ func (v Versions) planRewind(ctx context.Context, bucket string, opts *RewindOpt
 		if err != nil {
 			return nil, "", err
 		}
-		if key.latest == nil || key.latest.Key != one.Key {
+		if latest == nil || latest.Key != one.Key {
 			if finish(); seen >= scannedInStep || len(keys) >= rewoundInStep || bytes >= rewoundBytesInStep {
 				return keys, one.Key, nil
 			}
-			key = past{latest: &one.Object}
+			key, latest = past{end: endOf(opts.To)}, &one.Object
 		}
-		if key.then == nil { // a plain version is restored as an encrypted one in a bucket with a default, and must then look like it
-			if err := v.contents.crypter.reveal(ctx, &one.Object, time.Now()); err != nil {
-				return nil, "", err
-			}
+		if seen++; key.then.Object != nil { // the other versions are older
+			continue
 		}
-		switch seen++; {
-		case key.then != nil:
-		case one.Modified.UnixNano() < end:
-			key.then = &one.Object
-		default:
-			key.after = &one.Object
+		if err := v.contents.crypter.reveal(ctx, &one.Object, time.Now()); err != nil {
+			return nil, "", err
 		}
+		key.see(sighting{Object: &one.Object})
 	}
 	finish()
 	return keys, "", nil
 }
 
-// past is what a key's versions say about a time.
-type past struct {
-	latest *Object
-	after  *Object // the oldest version after the time
-	then   *Object // the newest version before the time
-}
-
-// rewound returns what has to happen to the key. Action is "" for nothing. end is the first nanosecond after the time.
-func (p *past) rewound(end int64) Rewound {
-	if p.after == nil {
-		return Rewound{}
-	}
-	r := Rewound{Key: p.latest.Key, latest: p.latest}
-	switch {
-	case !p.isKnown(end):
-		r.Action = RewindGone
-	case p.then == nil || p.then.DeleteMarker:
-		if !p.latest.DeleteMarker {
-			r.Action = RewindDelete
-		}
-	case !p.latest.looksLike(p.then):
-		r.Action, r.VersionID, r.Size, r.then = RewindRestore, p.then.Version(), p.then.Size, p.then
-	}
-	return r
-}
-
-// isKnown reports whether the version of the time is certain. Deleted versions leave a gap in the generations, and one of them may have been it.
-func (p *past) isKnown(end int64) bool {
-	after := p.after.lineage
-	if p.then == nil {
-		return after.born >= end
-	}
-	missing := after.generation - p.then.lineage.generation - 1
-	return missing == 0 || missing == 1 && after.previous >= end
-}
-
-func (o *Object) looksLike(other *Object) bool {
-	return !o.DeleteMarker && o.ETag == other.ETag && o.Size == other.Size && o.StorageClass == other.StorageClass && o.ACL == other.ACL &&
-		(o.Encryption.Same(other.Encryption) || other.veil == nil) &&
-		maps.Equal(o.Headers, other.Headers) && maps.Equal(o.Metadata, other.Metadata) && maps.Equal(o.Tags, other.Tags)
-}
-
-// rewind carries out the action for one key, or replaces it by the reason against that.
+// rewind carries out the action for one key.
 func (v Versions) rewind(ctx context.Context, bucket string, r *Rewound, owner string) (err error) {
-	unchanged := func(now *Object) error {
-		if was := r.latest.current(); (now == nil) != (was == nil) || now != nil && now.VersionID != was.VersionID {
-			return errOutdated
-		}
-		return nil
-	}
 	switch r.Action {
 	case RewindDelete:
-		_, err = v.Delete(ctx, bucket, r.Key, DeleteOptions{Check: unchanged, Owner: owner, onlyAdds: true})
+		_, err = v.Delete(ctx, bucket, r.Key, DeleteOptions{Check: r.unchanged, Owner: owner, onlyAdds: true})
 	case RewindRestore:
-		err = v.restore(ctx, bucket, r, owner, unchanged)
+		err = v.restore(ctx, bucket, r, owner)
 	default:
 	}
+	return r.settle(err)
+}
+
+// settle takes the outcome of the action. If that is a reason against the action, the reason replaces it.
+func (r *Rewound) settle(err error) error {
 	switch {
 	case errors.Is(err, errOutdated):
 		r.Action = RewindChanged
@@ -181,7 +136,7 @@ func (v Versions) rewind(ctx context.Context, bucket string, r *Rewound, owner s
 }
 
 // restore copies the content. Chunks have one owner, so the new version survives the deletion of its source.
-func (v Versions) restore(ctx context.Context, bucket string, r *Rewound, owner string, check func(*Object) error) error {
+func (v Versions) restore(ctx context.Context, bucket string, r *Rewound, owner string) error {
 	old, err := v.Head(ctx, bucket, r.Key, r.VersionID)
 	if err != nil {
 		return err
@@ -199,6 +154,6 @@ func (v Versions) restore(ctx context.Context, bucket string, r *Rewound, owner 
 	if old.ACL == "" { // a list is about the owner, too
 		next.Owner = owner
 	}
-	_, err = v.b.Put(ctx, bucket, next, body, old.Size, PutOptions{Check: check, onlyAdds: true, CopyOf: old})
+	_, err = v.b.Put(ctx, bucket, next, body, old.Size, PutOptions{Check: r.unchanged, onlyAdds: true, CopyOf: old})
 	return err
 }

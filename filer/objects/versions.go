@@ -157,6 +157,8 @@ type ChangeOptions struct {
 	Overrides
 	// Unversioned refuses the change with ErrVersioned in a bucket that keeps versions.
 	Unversioned bool
+
+	setsAside bool // the earlier description
 }
 
 // Change is Buckets.Change for any version. Errors: those of Head, ErrLocked, ErrNoLocking, ErrVersioned.
@@ -183,7 +185,10 @@ func (v Versions) Change(ctx context.Context, bucket, key, versionID string, opt
 			next.Encryption = old.Encryption
 		}
 		m.notifyChanged(old, &next)
-		return m.rewrite(old, &next, old.IsCurrent())
+		if err := m.rewrite(old, &next, old.IsCurrent()); err != nil || !opts.setsAside {
+			return err
+		}
+		return m.keepDescription(old, false)
 	})
 	if err != nil {
 		return nil, err
@@ -202,7 +207,8 @@ type DeleteOptions struct {
 	MarkMissing bool
 	Owner       string // of the delete marker
 
-	onlyAdds bool // see mutation.keeps
+	onlyAdds  bool // see mutation.keeps
+	setsAside bool // see mutation.setsAside
 }
 
 // Deletion is the outcome of Delete.
@@ -215,7 +221,7 @@ type Deletion struct {
 func (v Versions) Delete(ctx context.Context, bucket, key string, opts DeleteOptions) (done Deletion, err error) {
 	_, err = v.b.mutate(ctx, bucket, func(m *mutation) (err error) {
 		var latest *Object
-		if done, m.may = (Deletion{}), opts.Overrides; opts.VersionID == "" {
+		if done, m.may, m.setsAside = (Deletion{}), opts.Overrides, opts.setsAside; opts.VersionID == "" {
 			latest, err = m.latest(key)
 			done.Found = latest.current()
 		} else {

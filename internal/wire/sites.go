@@ -31,6 +31,8 @@ const (
 	SiteRestore = "restore"
 	SiteDiscard = "discard"
 	SiteKeep    = "keep"
+	// A preview is an order of its own, because a server of release 0.4.0 would ignore a field and do the work.
+	SitePreviewRestore = "previewRestore"
 )
 
 // SiteOrder is a request of an administrator about links with other sites. Fields that are left out stay as they are.
@@ -62,6 +64,9 @@ type SiteOrder struct {
 	Days   int       `json:"days,omitempty"`
 }
 
+// IsAboutATime reports whether a restore gives each key its state at the time Since. Otherwise it copies what the order selects.
+func (o *SiteOrder) IsAboutATime() bool { return !o.Since.IsZero() && o.ID == "" && !o.Unsent }
+
 // SiteResult is the outcome of a SiteOrder.
 type SiteResult struct {
 	Done    bool   `json:"done,omitempty"`
@@ -76,6 +81,18 @@ type SiteResult struct {
 	Next     []byte       `json:"next,omitempty"`
 	Count    int64        `json:"count,omitempty"`
 	Notes    []string     `json:"notes,omitempty"` // sentences for the administrator
+
+	Restored *SiteRestored `json:"restored,omitempty"`
+}
+
+// SiteRestored counts what a restore has changed, or would change.
+type SiteRestored struct {
+	Objects  int64    `json:"objects"`
+	Bytes    int64    `json:"bytes"`
+	Deleted  int64    `json:"deleted"` // keys that had no object at the time
+	Gone     int64    `json:"gone"`    // keys whose version of the time is not at this site
+	Failed   int64    `json:"failed"`
+	Examples []string `json:"examples,omitempty"`
 }
 
 // Site is another site, as this site knows it.

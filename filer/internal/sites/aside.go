@@ -1,12 +1,10 @@
 package sites
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 
 	"weed/filer/objects"
 	"weed/filer/store"
@@ -94,55 +92,4 @@ func (a *admin) discardAside(ctx context.Context) (err error) {
 		a.say("Versions that are retained in compliance mode stay: %d.", chosen-a.result.Count)
 	}
 	return errors.Join(err, b.ReviewUnsent(ctx))
-}
-
-// restore brings back what the order selects. Of several states of one version it takes the oldest, which is the state at the time Since.
-func (a *admin) restore(ctx context.Context) error {
-	b, _ := a.bucket(a.Bucket)
-	to, err := b.all.Bucket(ctx, cmp.Or(a.To, a.Bucket))
-	if err != nil {
-		return err
-	}
-	if to.Site.IsReadOnly() {
-		return fmt.Errorf("%s has to stay equal to its home: name another bucket with -to, or promote it first", to.Name)
-	}
-	var ofKey []*objects.Kept
-	var failed int64
-	flush := func() {
-		slices.SortStableFunc(ofKey, func(x, y *objects.Kept) int { return x.Modified.Compare(y.Modified) }) // the newest becomes the latest
-		for _, k := range ofKey {
-			if err := b.Restore(ctx, k, to); err == nil {
-				a.result.Count++
-			} else if failed++; failed <= namedKeys {
-				a.say("%q was not restored: %v", k.Key, err)
-			}
-		}
-		ofKey = ofKey[:0]
-	}
-	for k, err := range b.Aside(ctx, a.Prefix, store.Name{}) {
-		if err != nil {
-			return err
-		}
-		if len(ofKey) > 0 && ofKey[0].Key != k.Key {
-			flush()
-		}
-		if !a.selects(k) || k.DeleteMarker || k.Kind == objects.KeptSettings && a.ID == "" {
-			continue
-		}
-		// A description comes before the removal of its version. Then the version is restored, with the older description.
-		switch i := slices.IndexFunc(ofKey, func(other *objects.Kept) bool { return other.Version() == k.Version() }); {
-		case i < 0:
-			ofKey = append(ofKey, k)
-		case ofKey[i].Kind == objects.KeptDescription && k.Kind == objects.KeptVersion:
-			k.Headers, k.Metadata, k.Tags, k.ACL = ofKey[i].Headers, ofKey[i].Metadata, ofKey[i].Tags, ofKey[i].ACL
-			ofKey[i] = k
-		}
-	}
-	if flush(); failed > 0 {
-		return fmt.Errorf("%d were restored, and %d were not", a.result.Count, failed)
-	}
-	if a.result.Count == 0 {
-		return errors.New("nothing that can be restored matches: site.aside lists what is set aside")
-	}
-	return nil
 }
