@@ -87,6 +87,7 @@ func (b *Backend) connect() {
 	p.Targets = &notify.Targets{Store: s, Buckets: p.Buckets.Objects, Transport: b.webhooks, Now: now, Secret: b.deps.Secret}
 	b.notifier = &notify.Worker{Targets: p.Targets, Name: chunks.NewID(), Log: log, Metrics: notify.NewMetrics(b.deps.Registry, now)}
 	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Log: log, Now: now}
+	p.Buckets.ConfirmHome = p.Sites.ConfirmHome
 	if users := b.deps.Users; users != nil {
 		p.Sites.Users = users
 		users.Confine(p.Sites.IsMirror)

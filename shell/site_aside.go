@@ -14,10 +14,10 @@ import (
 type siteAside struct {
 	output
 	consent
-	order             wire.SiteOrder
-	since             string
-	restores, deletes bool
-	dryRun            bool
+	order                wire.SiteOrder
+	since                string
+	restores, deletes    bool
+	dryRun, acknowledges bool
 }
 
 func (c *siteAside) Flags(f *Flags) {
@@ -31,6 +31,7 @@ func (c *siteAside) Flags(f *Flags) {
 	f.String(&c.order.To, "to", "bucket", "With -restore: the bucket that gets the copies.", nil)
 	f.Switch(&c.dryRun, "dryRun", "With -restore: only count what would change.")
 	f.Switch(&c.deletes, "delete", "Delete them permanently.")
+	f.Switch(&c.acknowledges, "acknowledge", "End the report of all unsent changes of the bucket. They stay set aside.")
 	f.Count(&c.order.Days, "keepDays", "number", "Set for how many days all mirrors of this site keep what they set aside. 30 by default.")
 }
 
@@ -44,6 +45,10 @@ func (c *siteAside) Check(args []string) (err error) {
 	switch {
 	case c.restores && c.deletes, (o.To != "" || c.dryRun) && !c.restores, o.Days > 0 && (c.restores || c.deletes || len(args) > 0):
 		return usageErrorf("give one of -restore, -delete and -keepDays. -to and -dryRun need -restore, and -keepDays takes no bucket")
+	case c.acknowledges && (c.restores || c.deletes || o.Days > 0 || o.Prefix+o.ID+c.since != ""):
+		return usageErrorf("-acknowledge is about all unsent changes of a bucket, and goes with no other flag")
+	case c.acknowledges:
+		o.Do = wire.SiteAcknowledge
 	case o.Days > 0:
 		o.Do = wire.SiteKeep
 		return nil
@@ -63,6 +68,8 @@ func (c *siteAside) Run(ctx context.Context, e *Env) error {
 		return c.list(ctx, e)
 	case wire.SiteRestore:
 		return c.restore(ctx, e)
+	case wire.SiteAcknowledge:
+		outcome = "The unsent changes stay set aside, and are no longer reported."
 	case wire.SiteDiscard:
 		plan, outcome = "This permanently deletes what the flags select among what "+c.order.Bucket+" has set aside", "Deleted: %d."
 	}
@@ -127,11 +134,7 @@ func (c *siteAside) list(ctx context.Context, e *Env) error {
 			rows := newTable("ID", "SET ASIDE", "KEPT UNTIL", "KIND", ">BYTES", "VERSION", "KEY")
 			for i := range page.Aside {
 				a := &page.Aside[i]
-				until := a.At.UTC().AddDate(0, 0, page.KeepDays).Format(time.DateOnly)
-				if a.Unsent {
-					until = "unsent"
-				}
-				rows.add(a.ID, siteTime(a.At), until, a.Kind, a.Size, a.Version, forTerminal(a.Key))
+				rows.add(a.ID, siteTime(a.At), keptUntil(a, page.KeepDays), a.Kind, a.Size, a.Version, forTerminal(a.Key))
 			}
 			if len(page.Aside) > 0 {
 				rows.write(w)
@@ -144,4 +147,17 @@ func (c *siteAside) list(ctx context.Context, e *Env) error {
 		}
 	}
 	return nil
+}
+
+func keptUntil(a *wire.SetAside, keepDays int) string {
+	end := a.At.UTC().AddDate(0, 0, keepDays)
+	switch {
+	case a.Unsent && !a.RetainedUntil.IsZero():
+		return "unsent, locked until " + a.RetainedUntil.UTC().Format(time.DateOnly)
+	case a.Unsent:
+		return "unsent"
+	case a.RetainedUntil.After(end):
+		end = a.RetainedUntil.UTC()
+	}
+	return end.Format(time.DateOnly)
 }

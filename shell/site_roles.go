@@ -140,13 +140,19 @@ func (c *siteRole) write(w io.Writer, done *wire.SiteResult) {
 }
 
 func (c *siteRole) accept(ctx context.Context, e *Env, links []wire.BucketLink) error {
-	links = slices.DeleteFunc(links, func(l wire.BucketLink) bool { return l.Offer == nil })
+	// A key fails at a mirror only because a lock has refused its change.
+	links = slices.DeleteFunc(links, func(l wire.BucketLink) bool { return l.Offer == nil && (l.Role != "mirror" || len(l.Failing) == 0) })
 	if len(links) == 0 {
 		return errors.New("no home has made an offer for that. A home does so by itself when it can reach this site: see site.status there")
 	}
 	var plan strings.Builder
 	for i := range links {
 		l, o := &links[i], links[i].Offer
+		if o == nil {
+			fmt.Fprintf(&plan, "%s has asked to remove locked versions of %s, or to shorten their retention. The last key was %q.\n", l.Site, l.Bucket, l.Failing[0].Key)
+			l.Offer = &wire.SiteOffer{}
+			continue
+		}
 		fmt.Fprintf(&plan, "As of %s, following %s adds %s to %s, changes %d and removes %d", siteTime(o.At), l.Site, count(int(o.Added), "key"), cmp.Or(l.Bucket, "the users"), o.Changed, o.Removed)
 		if o.Settings {
 			plan.WriteString(", and changes its settings")
@@ -156,7 +162,7 @@ func (c *siteRole) accept(ctx context.Context, e *Env, links []wire.BucketLink) 
 			fmt.Fprintf(&plan, "  %s\n", forTerminal(example))
 		}
 	}
-	if err := c.obtain(ctx, e, plan.String()+"Objects that are changed or removed are set aside"); err != nil {
+	if err := c.obtain(ctx, e, plan.String()+"Objects that are changed or removed are set aside, and locked versions stay there while their locks last"); err != nil {
 		return err
 	}
 	for i := range links {
@@ -165,6 +171,6 @@ func (c *siteRole) accept(ctx context.Context, e *Env, links []wire.BucketLink) 
 		}
 	}
 	return c.print(e, wire.SiteResult{Done: true, Count: int64(len(links))}, func(w io.Writer) {
-		fmt.Fprintf(w, "Accepted %s. The sites are compared in full now.\n", count(len(links), "offer"))
+		fmt.Fprintf(w, "Accepted %s. site.status shows when the sites are equal again.\n", count(len(links), "offer"))
 	})
 }

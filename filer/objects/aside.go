@@ -36,7 +36,7 @@ const (
 	asideOfKeyAtOnce = 32
 )
 
-// NoteUnsent is the name of a note that exists while something is set aside as unsent. See Link.ReviewUnsent.
+// NoteUnsent is the name of a note that exists while something is set aside as unsent, and not acknowledged. See Link.ReviewUnsent.
 const NoteUnsent = "unsent"
 
 // Kept is something that a mirror has set aside. It is in no listing, quota or digest.
@@ -46,6 +46,14 @@ type Kept struct {
 	At     time.Time
 	Kind   KeptKind
 	Unsent bool // it was written here, and may never have reached the other site. It does not expire
+}
+
+// RetainedUntil returns the end of the time in which nobody may delete it, or the zero time.
+func (k *Kept) RetainedUntil(now time.Time) time.Time {
+	if !k.isRetained(now) {
+		return time.Time{}
+	}
+	return k.Lock.Until
 }
 
 // isRetained reports whether nobody may delete it. The home or the administrator may lift all other locks.
@@ -173,7 +181,13 @@ func (l Link) ReviewUnsent(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err = l.b.rows.Change(ctx, l.bucket, store.Change{Edits: []store.Edit{{Set: store.Notes, Name: store.Name{Key: NoteUnsent}, Was: note.Version, Do: store.Remove}}})
+	return l.Acknowledge(ctx, note)
+}
+
+// Acknowledge removes NoteUnsent as it was read, and nothing else. Whatever is set aside as unsent later brings the note back.
+func (l Link) Acknowledge(ctx context.Context, note Note) error {
+	edit := store.Edit{Set: store.Notes, Name: store.Name{Key: NoteUnsent}, Was: note.Version, Do: store.Remove}
+	_, err := l.b.rows.Change(ctx, l.bucket, store.Change{Edits: []store.Edit{edit}, Frees: true})
 	return err
 }
 

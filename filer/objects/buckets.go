@@ -58,6 +58,8 @@ type Buckets struct {
 	contents contents
 	keys     Keys
 	events   Events
+
+	confirmHome func(context.Context, *Bucket) error // see ConfirmHomes
 }
 
 // Open returns the buckets of a store. Errors: store.ErrNoBuckets.
@@ -128,7 +130,7 @@ func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bu
 			return err
 		}
 		next.Name, next.unknown, next.Site = name, old.unknown, old.Site
-		if err := old.admitsWriter(ctx); err != nil && !bytes.Equal(before, next.encode()) {
+		if err := b.admit(ctx, old); err != nil && !bytes.Equal(before, next.encode()) {
 			return err
 		}
 		return b.catalog.write(ctx, old, &next)
@@ -148,7 +150,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			return err
 		}
 		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
-			if err := cmp.Or(judgedIn(ctx, name).meet(in), in.admitsWriter(ctx), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
+			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.admit(ctx, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
 				return err
 			}
 		}

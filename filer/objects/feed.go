@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
@@ -15,13 +16,18 @@ import (
 // Feed writes one message of a home into a mirror. Each of its changes is conditional on the term, and on the note that has admitted the
 // message. So a message that another message has overtaken changes nothing more. Errors of all methods: ErrStale.
 type Feed struct {
+	// Accepted, unless zero, is when the administrator has agreed to follow the home. The lock of an older version refuses nothing.
+	Accepted time.Time
+
 	link Link
 	term string
 	note Note
 }
 
 // Feed returns the feed of a message.
-func (l Link) Feed(term string, admitted Note) *Feed { return &Feed{l, term, admitted} }
+func (l Link) Feed(term string, admitted Note) *Feed {
+	return &Feed{link: l, term: term, note: admitted}
+}
 
 type feedKey struct{}
 
@@ -71,7 +77,7 @@ func (f *Feed) Configure(ctx context.Context, shared []byte) error {
 		if err := b.Keys().createFor(ctx, want); err != nil {
 			return err
 		}
-		if err := f.link.setSettingsAside(ctx, in, false); err != nil { // which is fenced
+		if err := f.link.setSettingsAside(ctx, in, in.Site.Unsure); err != nil { // which is fenced
 			return err
 		}
 		created, from := in.Created, in.ImportedFrom
@@ -91,7 +97,7 @@ func (k Keys) createFor(ctx context.Context, in *Bucket) error {
 // have marks. A failed step stops only the removals. Errors: ErrLocked for a retention in compliance mode, and those of Buckets.Put.
 func (f *Feed) Apply(ctx context.Context, p *Plan, formerHome bool, content func() io.Reader) (failure error) {
 	ctx = f.with(ctx)
-	k := &fedKey{Link: f.link, key: p.Key}
+	k := &fedKey{Link: f.link, feed: f, key: p.Key}
 	refused := checkKey(p.Key)
 	if formerHome && refused == nil {
 		k.mark, refused = f.link.MarkOf(ctx, p.Key)
@@ -109,6 +115,7 @@ func (f *Feed) Apply(ctx context.Context, p *Plan, formerHome bool, content func
 			putFailed = putFailed || err != nil
 		case s.Kind == StepDescribe:
 			err = k.describe(ctx, s)
+			putFailed = putFailed || errors.Is(err, errSendAgain)
 		case s.Kind != StepRemove:
 			err = errLaterRelease
 		case !putFailed:
@@ -119,8 +126,12 @@ func (f *Feed) Apply(ctx context.Context, p *Plan, formerHome bool, content func
 	if failure != nil || k.mark == nil || !p.Whole {
 		return failure
 	}
+	reported, err := k.keptUnsent(ctx)
+	if err != nil {
+		return err
+	}
 	return k.mutate(ctx, func(m *mutation) error {
-		if !k.keptSome { // the change that was never sent may be a deletion, and the key is back now
+		if !reported { // the change that was never sent may be a deletion, and the key is back now
 			if err := m.keep(&Object{Key: p.Key, Modified: k.mark.Since, DeleteMarker: true}, KeptNote, true); err != nil {
 				return err
 			}
@@ -133,9 +144,27 @@ func (f *Feed) Apply(ctx context.Context, p *Plan, formerHome bool, content func
 // fedKey is a key that a Feed changes.
 type fedKey struct {
 	Link
-	key      string
-	mark     *Mark // from the time when this bucket was the home
-	keptSome bool
+	feed *Feed
+	key  string
+	mark *Mark // from the time when this bucket was the home
+}
+
+// keptUnsent reports whether something of the key was set aside as unsent since its mark. A key may need several messages.
+func (k *fedKey) keptUnsent(ctx context.Context) (bool, error) {
+	for kept, err := range k.asideOf(ctx, k.key) {
+		if err != nil || kept.Unsent && !kept.At.Before(k.mark.Since) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// isUnsent reports whether the other site may never have seen the state of the key.
+func (k *fedKey) isUnsent(m *mutation) bool { return k.mark != nil || m.in.Site.Unsure }
+
+// yields reports whether a version is set aside in spite of its lock. That takes a promotion or the administrator, and not only the home's word.
+func (k *fedKey) yields(m *mutation, old *Object) bool {
+	return k.isUnsent(m) || !k.feed.Accepted.IsZero() && !old.Modified.After(k.feed.Accepted)
 }
 
 func (k *fedKey) mutate(ctx context.Context, plan func(*mutation) error) error {
@@ -143,15 +172,17 @@ func (k *fedKey) mutate(ctx context.Context, plan func(*mutation) error) error {
 	return err
 }
 
-// spare sets a version aside, and returns it in a form that the mutation can remove. The other site has never seen the lock of an unsent
-// version, so such a lock refuses nothing. It keeps the version among those that are set aside.
+// spare sets a version aside, and returns it in a form that the mutation can remove. A lock that yields keeps the version among those
+// that are set aside. The home does not know that lock, so the version counts as unsent.
 func (k *fedKey) spare(m *mutation, old *Object, repairs bool) (*Object, error) {
-	unsent := k.mark != nil || m.in.Site.Unsure
-	if err := old.Lock.permits(Lock{}, m.now, homeMay); err != nil && !unsent && !repairs {
-		return nil, err
+	unsent := k.isUnsent(m)
+	if err := old.Lock.permits(Lock{}, m.now, homeMay); err != nil && !repairs {
+		if unsent = k.yields(m, old); !unsent {
+			return nil, err
+		}
 	}
 	free := *old
-	free.Lock, m.spares, k.keptSome = Lock{}, true, true
+	free.Lock, m.spares = Lock{}, true
 	return &free, m.keep(old, KeptVersion, unsent)
 }
 
@@ -190,12 +221,15 @@ func (m *mutation) fitsMirror(o *Object) error {
 	return nil
 }
 
+// errSendAgain fails a key, so that the home plans it again.
+var errSendAgain = errors.New("the version had a longer retention here, and was set aside. It has to be sent again")
+
 func (k *fedKey) describe(ctx context.Context, s *Step) error {
 	from, err := k.decode(s)
 	if err != nil {
 		return err
 	}
-	return k.mutate(ctx, func(m *mutation) error {
+	err = k.mutate(ctx, func(m *mutation) error {
 		old, err := k.b.Versions().at(ctx, k.bucket, k.key, from.lineage.generation)
 		if err == nil && (old == nil || old.identity() != from.identity()) {
 			err = ErrNoVersion
@@ -203,13 +237,20 @@ func (k *fedKey) describe(ctx context.Context, s *Step) error {
 		if err = cmp.Or(err, m.fitsMirror(from)); err != nil {
 			return err
 		}
+		if old.Lock.permits(from.Lock, m.now, homeMay) != nil && k.yields(m, old) {
+			return errSendAgain
+		}
 		next := *from
-		next.content, next.veil, next.rowID, m.may, k.keptSome = old.content, old.veil, old.rowID, homeMay, true
+		next.content, next.veil, next.rowID, m.may = old.content, old.veil, old.rowID, homeMay
 		if err := m.rewrite(old, &next, old.IsCurrent()); err != nil {
 			return err
 		}
-		return m.keepDescription(old, k.mark != nil || m.in.Site.Unsure)
+		return m.keepDescription(old, k.isUnsent(m))
 	})
+	if errors.Is(err, errSendAgain) { // the longer lock has to keep a content, and a content has one owner
+		return cmp.Or(k.remove(ctx, from.lineage.generation), err)
+	}
+	return err
 }
 
 func (k *fedKey) put(ctx context.Context, s *Step, content io.Reader) error {

@@ -43,7 +43,7 @@ func (b *Buckets) mutate(ctx context.Context, bucket string, plan func(*mutation
 	var again bool
 	err = retry.While(func(error) bool { return again }, func() error {
 		m := &mutation{ctx: ctx, b: b, in: in, now: b.now()}
-		err := in.admitsWriter(ctx)
+		err := b.admit(ctx, in)
 		if err == nil && again {
 			err = feedOf(ctx).holds(ctx)
 		}

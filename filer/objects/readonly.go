@@ -35,3 +35,14 @@ func (b *Bucket) admitsWriter(ctx context.Context) error {
 	}
 	return fmt.Errorf("%w: %s is being imported from another server. Write to that server until weed import -finish has opened the bucket", ErrReadOnly, b.Name)
 }
+
+// ConfirmHomes has confirm called before each change that a client makes at a home. Its error refuses the change. Call it before b is used.
+func ConfirmHomes(b *Buckets, confirm func(context.Context, *Bucket) error) { b.confirmHome = confirm }
+
+// admit is admitsWriter, and lets a home find out first that it has been deposed.
+func (b *Buckets) admit(ctx context.Context, in *Bucket) error {
+	if err := in.admitsWriter(ctx); err != nil || in.Site.Role != Home || b.confirmHome == nil || ctx.Value(termKey{}) != nil {
+		return err
+	}
+	return b.confirmHome(ctx, in)
+}

@@ -343,10 +343,12 @@ func (b *Buckets) choose(ctx context.Context, bucket string, open *Object, uploa
 	return parts, rest, nil
 }
 
-// Abort gives an upload up. Errors: ErrNoBucket, ErrNoUpload, ErrReadOnly.
+// Abort gives an upload up, also in a bucket that is no home any more. Errors: ErrNoBucket, ErrNoUpload, ErrReadOnly.
 func (b *Buckets) Abort(ctx context.Context, bucket, key, upload string) error {
 	in, err := b.catalog.read(ctx, bucket)
-	if err == nil {
+	if err == nil && in.Site.IsReadOnly() { // uploads belong to one site. But the upload of a version that arrives is not a client's
+		_, err = b.Upload(ctx, bucket, key, upload)
+	} else if err == nil {
 		err = in.admitsWriter(ctx)
 	}
 	if err != nil {

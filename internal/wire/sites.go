@@ -31,6 +31,8 @@ const (
 	SiteRestore = "restore"
 	SiteDiscard = "discard"
 	SiteKeep    = "keep"
+
+	SiteAcknowledge = "acknowledge"
 	// A preview is an order of its own, because a server of release 0.4.0 would ignore a field and do the work.
 	SitePreviewRestore = "previewRestore"
 )
@@ -50,7 +52,7 @@ type SiteOrder struct {
 	All       bool     `json:"all,omitempty"`
 
 	Force bool   `json:"force,omitempty"`
-	Offer string `json:"offer,omitempty"` // the id of the offer that is accepted
+	Offer string `json:"offer,omitempty"` // the id of the offer that is accepted; "" for the changes that locks have refused
 	Deep  bool   `json:"deep,omitempty"`
 	Fix   bool   `json:"fix,omitempty"`
 
@@ -162,7 +164,8 @@ func (r *SiteResult) Troubles() (list []string) {
 			list = append(list, fmt.Sprintf("%s: the key %q is not mirrored: %s.", b.Bucket, f.Key, f.Error))
 		}
 		if b.Unsent {
-			list = append(list, fmt.Sprintf("%s: changes that this site had never sent are set aside. site.aside -unsent %[1]s lists them.", b.Bucket))
+			list = append(list, fmt.Sprintf("%s: changes that this site had never sent, or that the other site has lost, are set aside. "+
+				"site.aside -unsent %[1]s lists them, and site.aside -acknowledge %[1]s ends this report.", b.Bucket))
 		}
 		if b.Proof != nil && !b.Proof.IsEqual() {
 			list = append(list, fmt.Sprintf("%s: the last comparison has found differences. site.verify names them.", b.Bucket))
@@ -215,4 +218,6 @@ type SetAside struct {
 	Size    int64     `json:"size"`
 	At      time.Time `json:"at"`
 	Unsent  bool      `json:"unsent,omitempty"`
+	// RetainedUntil is the end of its retention in compliance mode. Nobody can delete it earlier.
+	RetainedUntil time.Time `json:"retainedUntil,omitzero"`
 }

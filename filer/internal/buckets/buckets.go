@@ -30,6 +30,8 @@ type Service struct {
 	ChunkBytes int64
 	Masters    *client.Client
 	Keys       *sse.Ring // of encryption
+	// ConfirmHome may be nil. See objects.ConfirmHomes.
+	ConfirmHome func(context.Context, *objects.Bucket) error
 
 	objects   atomic.Pointer[objects.Buckets] // which remember the settings of buckets
 	protected protectedVolumes
@@ -42,6 +44,7 @@ func (b *Service) Objects() (*objects.Buckets, error) {
 		if err != nil {
 			return nil, err
 		}
+		objects.ConfirmHomes(all, b.ConfirmHome)
 		b.objects.CompareAndSwap(nil, all.WithKeys(b.Keys))
 	}
 	return b.objects.Load(), nil

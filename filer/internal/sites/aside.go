@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -47,7 +48,8 @@ func (a *admin) listAside(ctx context.Context) error {
 		if !a.selects(k) {
 			continue
 		}
-		one := wire.SetAside{ID: hex.EncodeToString([]byte(k.ID)), Key: k.Key, Kind: kindNames[k.Kind], Version: k.VersionID, Size: k.Size, At: k.At, Unsent: k.Unsent}
+		one := wire.SetAside{ID: hex.EncodeToString([]byte(k.ID)), Key: k.Key, Kind: kindNames[k.Kind], Version: k.VersionID, Size: k.Size, At: k.At,
+			Unsent: k.Unsent, RetainedUntil: k.RetainedUntil(a.Now())}
 		if k.Kind == objects.KeptVersion && k.DeleteMarker {
 			one.Kind = "marker"
 		}
@@ -89,7 +91,21 @@ func (a *admin) discardAside(ctx context.Context) (err error) {
 		return true
 	})
 	if err == nil && chosen > a.result.Count {
-		a.say("Versions that are retained in compliance mode stay: %d.", chosen-a.result.Count)
+		a.say("Versions that are retained in compliance mode stay: %d. -acknowledge ends their report.", chosen-a.result.Count)
 	}
 	return errors.Join(err, b.ReviewUnsent(ctx))
+}
+
+// acknowledge ends the report of unsent changes. They stay.
+func (a *admin) acknowledge(ctx context.Context) error {
+	b, _ := a.bucket(a.Bucket)
+	rows, err := b.Notes(ctx)
+	note, found := rows[objects.NoteUnsent]
+	if !found {
+		return cmp.Or(err, fmt.Errorf("%s reports no unsent changes", b.name))
+	}
+	if err = b.Acknowledge(ctx, note); errors.Is(err, store.ErrConflict) {
+		return errors.New("more unsent changes were set aside just now: look at them, and repeat the command")
+	}
+	return err
 }

@@ -59,6 +59,8 @@ type call struct {
 	Deep     bool
 	List     bool // the digest of each key is wanted, and not only their sum
 	Sum      objects.Sum
+
+	stalls int // how often its contents got no response in time. Each doubles the time limit
 }
 
 type askedKey struct {
@@ -82,6 +84,9 @@ type answer struct {
 	Entries  [][]objects.Entry
 	Failures []string // for each key or plan; "" for none
 	KnowsIDs bool     // the site takes the ids of users from their home. Release 0.4.0 does not
+	// KnowsLanes says that a new home returns the lanes that it had as the mirror. Release 0.4.0 does not.
+	KnowsLanes bool
+	Accepted   time.Time // see acceptance
 
 	release func() // gives the answer's memory back to its budget; may be nil
 }

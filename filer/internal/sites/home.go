@@ -36,10 +36,13 @@ type home struct {
 	lag       lag
 	nextLag   time.Time
 	confirmed objects.Sum // the settings that the mirror has
+	accepted  time.Time   // when the mirror's administrator has last agreed to set locked versions aside
 
 	mu      sync.Mutex
 	busy    map[string]bool // keys on a lane
 	failing map[string]*failure
+	// narrowUntil is the end of the time in which messages have at most narrowBytes.
+	narrowUntil time.Time
 }
 
 func newHome(b *bucket, p peer) *home {
@@ -65,7 +68,7 @@ func (h *home) review(ctx context.Context) error {
 	}
 	own, theirs := v.own, v.mirror.Site
 	switch {
-	case theirs.Role.IsHome() && theirs.Pair == own.Pair && theirs.Epoch > own.Epoch:
+	case v.isDeposed():
 		return h.depose(ctx, v)
 	case own.Role == objects.Leaving && theirs.Token != own.Token: // a token never returns, so no late call can promote the mirror
 		own.Role, own.Token = objects.Home, ""
@@ -95,7 +98,14 @@ func (h *home) review(ctx context.Context) error {
 	return h.follow(ctx, v)
 }
 
-func (h *home) look(ctx context.Context) (v *view, err error) {
+// isDeposed reports whether the other site has become the home.
+func (v *view) isDeposed() bool {
+	theirs := v.mirror.Site
+	return theirs.Role.IsHome() && theirs.Pair == v.own.Pair && theirs.Epoch > v.own.Epoch
+}
+
+// recall returns what this site knows, without the other site.
+func (h *home) recall(ctx context.Context) (v *view, err error) {
 	v = &view{}
 	if v.in, err = h.read(ctx); errors.Is(err, objects.ErrNoBucket) || err == nil && !v.in.Site.Role.IsHome() {
 		return nil, errOver
@@ -114,6 +124,14 @@ func (h *home) look(ctx context.Context) (v *view, err error) {
 	if v.progress, _ = get[progress](v.notes, noteProgress); h.confirmed == (objects.Sum{}) {
 		last, _ := get[report](v.notes, noteReport)
 		h.confirmed = last.Settings
+	}
+	return v, nil
+}
+
+func (h *home) look(ctx context.Context) (*view, error) {
+	v, err := h.recall(ctx)
+	if err != nil {
+		return nil, err
 	}
 	if began := h.Now(); !began.Before(h.nextLag) {
 		l, _, err := h.measure(ctx, math.MaxInt64)
@@ -146,20 +164,34 @@ func (h *home) depose(ctx context.Context, v *view) error {
 	if err := checkIDs(theirs.Term); err != nil {
 		return err
 	}
-	err := h.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
+	after, err := h.notes(ctx, v.own.Term)
+	if err != nil {
+		return err
+	}
+	unsure := v.restored || v.progress.Compared.IsZero() || !v.mirrorHadAll(after.lanes())
+	err = h.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
 		if !in.SameRecord(v.in) {
 			return in.Site, objects.ErrStale
 		}
 		next := in.Site
 		next.Role, next.Epoch, next.Term, next.Token = objects.Mirror, theirs.Epoch, theirs.Term, ""
-		next.Unsure = v.restored || v.progress.Compared.IsZero()
+		next.Unsure = unsure
 		return next, nil
 	})
 	if err != nil {
 		return err
 	}
-	h.Log.Warn("the other site is the home of a bucket now, and this site is its mirror", "bucket", h.name, "site", v.own.Peer, "unsent", h.lag.Keys)
+	h.Log.Warn("the other site is the home of a bucket now, and this site is its mirror", "bucket", h.name, "site", v.own.Peer, "mayLackOlderChanges", unsure)
 	return errOver
+}
+
+// mirrorHadAll reports whether the new home still had all that it had confirmed, when it was promoted. A site that was set back to a
+// snapshot has not. after are this site's lanes after the call.
+func (v *view) mirrorHadAll(after lanes) bool {
+	if !v.mirror.KnowsLanes { // the mirror compares the lanes in a planned promotion, and nobody does in a forced one
+		return v.own.Role == objects.Leaving
+	}
+	return !v.mirror.Restored && v.mirror.Lanes.fits(&v.lanes, &after)
 }
 
 func (h *home) createMirror(ctx context.Context, v *view) error {
@@ -207,6 +239,10 @@ func (h *home) offer(ctx context.Context, v *view) error {
 
 // follow does what the first lane is for.
 func (h *home) follow(ctx context.Context, v *view) error {
+	if !v.mirror.Accepted.Equal(h.accepted) {
+		h.accepted = v.mirror.Accepted
+		h.retryNow()
+	}
 	if v.in.SharedSum() != v.mirror.Sum {
 		a, err := h.session.send(ctx, 0, &call{Settings: v.in.Shared()}, nil, nil)
 		if err != nil {

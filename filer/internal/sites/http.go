@@ -26,6 +26,7 @@ const (
 	HeaderLink = "Weed-Link"
 	// A call fails after so long without progress. Reading contents has no such limit.
 	lookTime, stallTime, deepTime = 10 * time.Second, 2 * time.Minute, 12 * time.Hour
+	maxStalls                     = 5 // see call.stalls
 )
 
 // ErrUnknown says that a call does not prove the key of a link.
@@ -159,7 +160,7 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 var errStalled = errors.New("the other site does not respond in time")
 
 func (p *httpPeer) call(ctx context.Context, c *call, contents func(io.Writer) error) (*answer, error) {
-	limit := stallTime
+	limit := stallTime << min(c.stalls, maxStalls)
 	if c.Deep {
 		limit = deepTime
 	} else if c.Op == opLook || c.Op == opHello || c.Op == opEnd {
@@ -213,7 +214,9 @@ func (p *httpPeer) post(ctx context.Context, asked op, salt []byte, body io.Read
 	response, err := p.transport.RoundTrip(request) // which follows no redirect
 	if err != nil {
 		var network *net.OpError
-		if errors.As(err, &network) { // without the local port, so that the text stays the same
+		if errors.Is(context.Cause(ctx), errStalled) { // whichever of the two directions has noticed it first
+			err = errStalled
+		} else if errors.As(err, &network) { // without the local port, so that the text stays the same
 			err = network.Err
 		}
 		return nil, fmt.Errorf("%s can't be reached: %w", request.URL.Host, err)
@@ -223,6 +226,10 @@ func (p *httpPeer) post(ctx context.Context, asked op, salt []byte, body io.Read
 	case http.StatusOK:
 	case http.StatusUnauthorized:
 		return nil, fmt.Errorf("%s does not know the key of this link: issue a new key there with site.key, and give it to site.add", request.URL.Host)
+	case http.StatusRequestEntityTooLarge:
+		return nil, fmt.Errorf("%s refuses the request as too large", request.URL.Host)
+	case http.StatusGatewayTimeout:
+		return nil, fmt.Errorf("%s responds with Gateway Timeout: %w", request.URL.Host, errStalled)
 	default:
 		return nil, fmt.Errorf("%s responds with %s: it has to be the S3 port of an upgraded weed, or a proxy that passes POST %s on",
 			request.URL.Host, http.StatusText(response.StatusCode), wire.PathSiteLink)

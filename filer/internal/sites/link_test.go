@@ -66,12 +66,16 @@ func TestKeysOfEncryptedObjectsAreWrappedAgain(t *testing.T) {
 
 func TestWeakenedComplianceLockIsRefusedAndReported(t *testing.T) {
 	a, b := mirrored(t, objects.Bucket{Versioning: objects.Enabled, Locking: objects.Locking{Enabled: true}})
-	unlocked := copyOf(a.Store)
-	locked := must(a.put("ledger", "figures", objects.Object{Lock: objects.Lock{Mode: objects.Compliance, Until: time.Now().Add(time.Hour)}}))
-	a.work()
-	a.restore(unlocked, false) // which is a way around the lock at the home
+	locked := must(a.put("ledger", "figures", retained(tenYears)))
+	a.restore(copyOf(a.Store), false) // an acceptance ends when the sites are equal
 	a.work()
 	b.accept()
+	a.work()
+	_, err := b.Do(ctx, &wire.SiteOrder{Do: wire.SiteAccept, Bucket: photos})
+	wantError(t, err, "nothing to accept")
+	remove := store.Edit{Set: store.Objects, Name: store.Name{Key: "ledger"}, Was: store.Any, Do: store.Remove} // a way around the lock at the home
+	must(must(a.Store.Buckets()).Change(ctx, photos, store.Change{Edits: []store.Edit{remove}}))
+	a.photos().verify(ctx, a, false, true)
 	must(a.put("other", "is not blocked", objects.Object{}))
 	a.work()
 	if _, content := b.content(photos, "ledger", locked.VersionID); content != "figures" {
@@ -88,6 +92,9 @@ func TestWeakenedComplianceLockIsRefusedAndReported(t *testing.T) {
 	if proof := a.photos().verify(ctx, a, false, false); proof.Differing != 1 || proof.Named[0] != "ledger" {
 		t.Errorf("%+v", proof)
 	}
+	b.order(wire.SiteOrder{Do: wire.SiteAccept, Bucket: photos})
+	a.work()
+	wantLockSetAside(t, b)
 }
 
 func TestRestoredSitesRestUntilTheOfferIsAccepted(t *testing.T) {

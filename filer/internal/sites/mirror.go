@@ -40,7 +40,7 @@ func (s *Service) serve(ctx context.Context, r *registry, from *site, c *call, c
 
 func (s *Service) dispatch(ctx context.Context, r *registry, from *site, c *call, contents io.Reader) (a answer, err error) {
 	if s.Now().Sub(c.At).Abs() > maxSkew {
-		return a, errors.New("the clocks of the two sites differ by more than 15 minutes")
+		return a, errors.New("the clocks of the two sites differ by more than 15 minutes, or a proxy has buffered the request for so long")
 	}
 	if c.Op == opHello {
 		if c.List && !from.accepts(everything) {
@@ -74,7 +74,10 @@ func (s *Service) dispatch(ctx context.Context, r *registry, from *site, c *call
 	}
 	m := &mirror{bucket: b, in: in, restored: in.Site.Life != r.life}
 	if c.Op == opLook && in.Site.Role.IsHome() {
-		return answer{Site: objects.Site{Role: objects.Home, Pair: in.Site.Pair, Epoch: in.Site.Epoch, Term: in.Site.Term}}, nil
+		// A new home leaves the lanes of the old term as they are, until the old home has become its mirror.
+		n, err := b.notes(ctx, c.Site.Term)
+		return answer{Site: objects.Site{Role: objects.Home, Pair: in.Site.Pair, Epoch: in.Site.Epoch, Term: in.Site.Term},
+			Restored: m.restored, Lanes: n.lanes(), KnowsLanes: true}, err
 	} else if in.Site.Role != objects.Mirror {
 		return a, objects.ErrStale
 	}
@@ -174,6 +177,8 @@ func (m *mirror) look(ctx context.Context, c *call, follows bool) (a answer, err
 	marks, _, err := m.Marks(ctx, "", 1)
 	a = answer{Site: objects.Site{Role: own.Role, Pair: own.Pair, Epoch: own.Epoch, Term: own.Term, Token: own.Token}, Restored: m.restored,
 		Unsent: own.Unsure || len(marks) > 0, Lanes: n.lanes(), Sum: m.in.SharedSum()}
+	accepted, _ := get[acceptance](n, noteAccepted)
+	a.Accepted = accepted.At
 	last, _ := get[lag](n, noteHeard)
 	if l := c.Lag; l != nil && follows && a.Lanes.fits(&c.Lanes, &a.Lanes) && l.At.After(last.At) && (l.At.Sub(last.At) >= heardEvery || l.Copied != last.Copied) {
 		_, _ = m.Commit(ctx, objects.Record{Term: own.Term, Notes: []objects.Note{put(n, noteHeard, l)}}) // the next call tries again
@@ -247,10 +252,13 @@ func (m *mirror) apply(ctx context.Context, c *call, contents io.Reader) (a answ
 		return a, err
 	}
 	feed := m.Feed(n.term, note)
+	if accepted, _ := get[acceptance](n, noteAccepted); accepted.Until.IsZero() || m.Now().Before(accepted.Until) {
+		feed.Accepted = accepted.At
+	}
 	if c.Settings != nil {
 		a.Failures = []string{textOf(feed.Configure(ctx, c.Settings))}
 	} else if c.Settles {
-		err = m.settle(ctx)
+		err = m.settle(ctx, n)
 	} else {
 		a.Failures, err = m.applyPlans(ctx, feed, c.Plans, contents)
 	}
@@ -263,7 +271,13 @@ func (m *mirror) apply(ctx context.Context, c *call, contents io.Reader) (a answ
 }
 
 // settle forgets that the mirror was a home. Its remaining marks are of changes that were sent, and never confirmed.
-func (m *mirror) settle(ctx context.Context) error {
+// Locks refuse changes again from now on.
+func (m *mirror) settle(ctx context.Context, n notes) error {
+	if accepted, found := get[acceptance](n, noteAccepted); found && accepted.Until.IsZero() {
+		if err := save(ctx, m.bucket, n.term, noteAccepted, acceptance{At: accepted.At, Until: m.Now()}); err != nil {
+			return err
+		}
+	}
 	if err := m.ClearMarks(ctx, m.in.Site.Term); err != nil {
 		return err
 	}
@@ -292,6 +306,7 @@ func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []obj
 	failures := make([]string, len(plans))
 	for i, err := range errs {
 		if failures[i] = textOf(err); errors.Is(err, objects.ErrLocked) {
+			failures[i] += ". If that is meant, site.accept at the mirror sets the version aside"
 			m.Log.Warn("the home has asked to remove a locked version, or to weaken its lock: refused", "bucket", m.name, "key", plans[i].Key, "error", err)
 			_ = save(ctx, m.bucket, m.in.Site.Term, noteRefused, refusal{wire.FailingKey{Key: short(plans[i].Key, shownKeyBytes), Error: failures[i]}, m.Now()})
 		}

@@ -44,6 +44,7 @@ const (
 	noteHeard    = "heard"    // at a mirror: the last lag that the home has reported
 	noteOffer    = "offer"    // at a mirror
 	noteRefused  = "refused"  // at a mirror: the last change that a lock has refused
+	noteAccepted = "accepted" // at a mirror
 )
 
 // progress is the state of the comparison with which each term begins.
@@ -82,6 +83,13 @@ type offer struct {
 type refusal struct {
 	wire.FailingKey
 	At time.Time `json:"at"`
+}
+
+// acceptance says that the mirror's administrator has agreed to follow the home. Until the sites are equal, a version from before that is
+// set aside although it is retained in compliance mode.
+type acceptance struct {
+	At    time.Time `json:"at"`
+	Until time.Time `json:"until,omitzero"` // zero until the first comparison of the term has been worked off
 }
 
 // notes are those of a bucket in one term. A note of another term counts as missing, so a new term needs no other change.

@@ -31,7 +31,7 @@ func (s *Service) Do(ctx context.Context, o *wire.SiteOrder) (wire.SiteResult, e
 		wire.SiteRemove: (*admin).remove, wire.SiteMirror: (*admin).mirror, wire.SiteUnlink: (*admin).unlink, wire.SitePromote: (*admin).promote,
 		wire.SiteDemote: (*admin).demote, wire.SiteAccept: (*admin).accept, wire.SiteVerify: (*admin).verify, wire.SiteAside: (*admin).listAside,
 		wire.SiteRestore: (*admin).restore, wire.SiteDiscard: (*admin).discardAside, wire.SiteKeep: (*admin).keep,
-		wire.SitePreviewRestore: (*admin).restore,
+		wire.SitePreviewRestore: (*admin).restore, wire.SiteAcknowledge: (*admin).acknowledge,
 	}[o.Do]
 	if do == nil {
 		return wire.SiteResult{}, fmt.Errorf("this server does not know the order %.20q: upgrade it", o.Do)

@@ -117,6 +117,9 @@ func (a *admin) accept(ctx context.Context) error {
 		return a.acceptUsers(ctx)
 	}
 	b, _ := a.bucket(a.Bucket)
+	if a.Offer == "" {
+		return b.acceptRefused(ctx)
+	}
 	return b.SetSite(ctx, func(in *objects.Bucket) (objects.Site, error) {
 		next := in.Site
 		n, err := b.notes(ctx, next.Term)
@@ -124,7 +127,29 @@ func (a *admin) accept(ctx context.Context) error {
 		if err == nil && (!found || o.ID != a.Offer || o.ID == next.Term || next.Role != objects.Mirror) {
 			err = errors.New("the offer has changed: run site.accept again")
 		}
+		if err == nil { // the note belongs to the offered term, so it has no effect unless that term begins
+			_, err = b.Commit(ctx, objects.Record{Term: n.term, Notes: []objects.Note{put(notes{o.ID, n.rows}, noteAccepted, acceptance{At: a.Now()})}})
+		}
 		next.Pair, next.Epoch, next.Term, next.Life, next.Token = o.Pair, o.Epoch, o.ID, a.r.life, ""
 		return next, err
 	})
+}
+
+// acceptRefused lets the changes pass that locks have refused. The home repeats them within refusedFor.
+func (b *bucket) acceptRefused(ctx context.Context) error {
+	in, err := b.read(ctx)
+	if err != nil {
+		return err
+	}
+	n, err := b.notes(ctx, in.Site.Term)
+	if err != nil {
+		return err
+	}
+	now := b.Now()
+	if last, _ := get[refusal](n, noteRefused); in.Site.Role != objects.Mirror || now.Sub(last.At) >= refusedFor {
+		return errors.New("there is nothing to accept: see site.status")
+	}
+	accepted := put(n, noteAccepted, acceptance{At: now, Until: now.Add(refusedFor)})
+	_, err = b.Commit(ctx, objects.Record{Term: n.term, Notes: []objects.Note{accepted, put(n, noteRefused, refusal{})}})
+	return err
 }

@@ -161,15 +161,14 @@ func (r *runner) deliverOn(ctx context.Context, s *session, lane int, batch []ob
 		return
 	}
 	err := s.deliver(ctx, lane, batch)
-	if <-r.slots; !fails(err) || !errors.Is(err, errInFlight) {
+	var lost *lostMessage
+	if <-r.slots; !fails(err) || !errors.As(err, &lost) {
 		return
 	}
-	// An empty message fences the lost one out. If it passes at once, the keys may be the cause, such as with a proxy that limits bodies.
+	// An empty message fences the lost one out.
 	for tries := 0; ctx.Err() == nil; tries++ {
 		if _, failure := s.send(ctx, lane, &call{}, nil, nil); !fails(failure) {
-			for i := 0; i < len(batch) && tries == 0; i++ {
-				r.noteOutcome(batch[i].Key, err)
-			}
+			r.noteLost(lost, tries == 0)
 			return
 		}
 	}

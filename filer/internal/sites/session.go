@@ -1,25 +1,18 @@
 package sites
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"slices"
-	"time"
 
 	"weed/filer/objects"
-	"weed/internal/wire"
 )
 
 const (
 	marksAtOnce = 1000
-	// A message has at most so many keys, and about so many bytes. A key with more bytes is large, and travels alone.
+	// A message has at most so many keys, and about so many bytes. A key with more bytes is large, and has its own lanes.
 	keysInMessage, messageBytes = 128, 4 << 20
-	// maxFailing bounds the keys whose failures are remembered. Further keys are tried in every pass.
-	maxFailing = 10_000
-	maxBackoff = 5 * time.Minute
 )
 
 // session is the time in which one sender has the lanes. Each message changes its lane's note first, so a sender ends with
@@ -106,122 +99,32 @@ func (s *session) deliver(ctx context.Context, lane int, marks []objects.Mark) e
 	if err != nil {
 		return err
 	}
-	m := s.compose(ctx, marks, has)
-	done := objects.Record{ReadAt: readAt}
-	confirm := func(a *answer) objects.Record {
-		for i, at := range m.at {
-			if i >= len(a.Failures) {
-				m.errs[at] = errMalformed
-			} else if a.Failures[i] != "" {
-				m.errs[at] = cmp.Or(m.errs[at], errors.New("the mirror says: "+a.Failures[i]))
+	m, confirmed := s.compose(ctx, marks, has), 0
+	has.free()
+	for confirmed < len(marks) {
+		part := m.cut(s.messageLimit())
+		confirm := func(a *answer) objects.Record {
+			m.noteFailures(part, a.Failures)
+			done := objects.Record{ReadAt: readAt}
+			for ; confirmed < m.finished(); confirmed++ {
+				if s.noteOutcome(marks[confirmed].Key, m.errs[confirmed]); m.errs[confirmed] == nil && m.whole[confirmed] {
+					done.Sent = append(done.Sent, marks[confirmed])
+				}
 			}
+			return done
 		}
-		for i := range marks {
-			if s.noteOutcome(marks[i].Key, m.errs[i]); m.errs[i] == nil && m.whole[i] {
-				done.Sent = append(done.Sent, marks[i])
-			}
+		if len(part.plans) == 0 {
+			return s.record(ctx, confirm(&answer{}), lane)
 		}
-		return done
-	}
-	if len(m.plans) == 0 {
-		return s.record(ctx, confirm(&answer{}), lane)
-	}
-	if _, err = s.send(ctx, lane, &call{Plans: m.plans}, func(w io.Writer) error { return s.writeContents(ctx, m, w) }, confirm); err != nil {
-		return errors.Join(errInFlight, err)
+		c := &call{Plans: part.plans, stalls: s.stallsOf(part.plans[0].Key)}
+		if _, err = s.send(ctx, lane, c, func(w io.Writer) error { return s.writeContents(ctx, m, part, w) }, confirm); err != nil {
+			return &lostMessage{part, err}
+		}
 	}
 	return nil
 }
 
 var errMalformed = errors.New("the response of the other site is malformed")
-
-// message is the plans for some marks.
-type message struct {
-	plans []objects.Plan
-	at    []int   // for each plan: its mark
-	errs  []error // for each mark
-	whole []bool  // for each mark: the message leaves nothing to do
-}
-
-func (s *session) compose(ctx context.Context, marks []objects.Mark, has *answer) *message {
-	const atOnce = 16
-	m, weight := &message{errs: make([]error, len(marks)), whole: make([]bool, len(marks))}, 0
-	for first := 0; first < len(marks) && weight < messageBytes; first += atOnce { // the other keys keep their marks
-		plans := make([]objects.Plan, min(atOnce, len(marks)-first))
-		each(len(plans), func(j int) {
-			if i := first + j; has.Failures[i] != "" {
-				m.errs[i] = errors.New("the mirror says: " + has.Failures[i])
-			} else {
-				plans[j], m.errs[i] = s.Plan(ctx, marks[i].Key, has.Entries[i], marks[i].Cause == objects.Damaged)
-			}
-		})
-		for j := 0; j < len(plans) && weight < messageBytes; j++ {
-			p := &plans[j]
-			if m.whole[first+j] = p.Whole; len(p.Steps) > 0 {
-				m.plans, m.at = append(m.plans, *p), append(m.at, first+j)
-			}
-			for k := range p.Steps {
-				weight += p.Steps[k].Weight()
-			}
-		}
-	}
-	return m
-}
-
-func (s *session) writeContents(ctx context.Context, m *message, w io.Writer) error {
-	pieces := &pieceWriter{w: w}
-	for i := range m.plans {
-		for j := range m.plans[i].Steps {
-			step := &m.plans[i].Steps[j]
-			if step.Bytes == 0 {
-				continue
-			}
-			body, err := s.Content(ctx, step)
-			if err == nil {
-				_, err = io.Copy(pieces, body)
-				_ = body.Close() // it was only read
-			}
-			if broken := pieces.end(); broken != nil {
-				return broken
-			}
-			m.errs[m.at[i]] = cmp.Or(m.errs[m.at[i]], err)
-		}
-	}
-	return nil
-}
-
-// failure is what a sender remembers of a key that has failed.
-type failure struct {
-	text  string
-	count int
-	next  time.Time
-}
-
-func (h *home) noteOutcome(key string, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	f := h.failing[key]
-	if err == nil || f == nil && len(h.failing) >= maxFailing {
-		delete(h.failing, key)
-		return
-	}
-	if f == nil {
-		f = &failure{}
-		h.failing[key] = f
-	}
-	f.text, f.count, f.next = textOf(err), f.count+1, h.Now().Add(min(250*time.Millisecond<<min(f.count, 20), maxBackoff))
-}
-
-// failingKeys returns some keys that have failed repeatedly. A key fails once or twice when it overtakes the settings that it needs.
-func (h *home) failingKeys() (list []wire.FailingKey) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(h.failing)) {
-		if f := h.failing[key]; f.count > 3 && len(list) < 10 {
-			list = append(list, wire.FailingKey{Key: short(key, shownKeyBytes), Error: f.text})
-		}
-	}
-	return list
-}
 
 // pass is a walk over the marks, for the small or the large keys.
 type pass struct {

@@ -52,6 +52,7 @@ type Service struct {
 	peers   httpPeers
 	mirrors sync.Map // bucket -> knownMirror
 	budgets sync.Map // site -> *unpack.Budget
+	first   firstWrites
 }
 
 // registry is the setting with the other sites.

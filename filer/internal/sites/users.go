@@ -46,6 +46,9 @@ type usersState struct {
 	Lane    lane        `json:"lane,omitzero"`
 	Sent    objects.Sum `json:"sent,omitzero"` // the digest of what the mirror has confirmed
 
+	// Followed is the term and the lane in which this site got the users, before it took their home over.
+	Followed stored[lane] `json:"followed,omitzero"`
+
 	Offer   *offer `json:"offer,omitempty"`
 	Problem string `json:"problem,omitempty"`
 	Locked  string `json:"locked,omitempty"` // see wire.Site
@@ -152,7 +155,7 @@ func (s *Service) shareUsers(ctx context.Context) {
 
 func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again bool) error {
 	to := s.peerOf(r, p.Name)
-	a, err := s.ask(ctx, to, &call{Op: opUsers}, nil)
+	a, err := s.ask(ctx, to, &call{Op: opUsers, Site: objects.Site{Term: p.Users.Term}}, nil)
 	if err != nil {
 		return err
 	}
@@ -167,7 +170,8 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	switch {
 	case theirs.Role.IsHome() && theirs.Epoch > own.Epoch && checkIDs(theirs.Term) == nil:
 		next := usersState{Follows: true, Yields: true, Epoch: theirs.Epoch, Term: theirs.Term, Life: r.life}
-		if sum != own.Sent || restored { // there are changes that were never sent, so the administrator has to see what goes
+		lost := a.KnowsLanes && !a.Lanes.fits(&lanes{own.Lane}, &lanes{own.Lane})
+		if sum != own.Sent || restored || lost { // there are changes that the new home has never had, so the administrator has to see what goes
 			next.Term = newID()
 		}
 		return s.stepUsers(ctx, p, func(p *site) {
@@ -213,7 +217,11 @@ func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *ca
 	restored := own.Term != "" && own.Life != r.life || own.Term == "" && from.Life != r.life
 	switch {
 	case from.isUsersHome() && !c.List:
-		return answer{Site: objects.Site{Role: objects.Home, Epoch: own.Epoch, Term: own.Term}}, nil
+		a = answer{Site: objects.Site{Role: objects.Home, Epoch: own.Epoch, Term: own.Term}, KnowsLanes: own.Followed.Term != ""}
+		if own.Followed.Term == c.Site.Term {
+			a.Lanes[0] = own.Followed.Value
+		}
+		return a, nil
 	case from.isUsersHome():
 		return a, objects.ErrStale
 	case !from.accepts(everything):
@@ -297,7 +305,7 @@ func (a *admin) promoteUsers(ctx context.Context) error {
 	adopts := false
 	err := a.changeSite(ctx, a.Site, func(r *registry, p *site) error {
 		if p.Users.Follows {
-			p.Users = usersState{Adopted: true, Epoch: p.Users.Epoch + 1, Term: newID(), Life: r.life}
+			p.Users = usersState{Adopted: true, Epoch: p.Users.Epoch + 1, Term: newID(), Life: r.life, Followed: stored[lane]{p.Users.Term, p.Users.Lane}}
 		}
 		adopts = p.Users.Adopted
 		return nil

@@ -24,13 +24,15 @@ const chunkBytes = 4
 
 // Disk keeps blobs in memory. Several filers may share it.
 type Disk struct {
+	ChunkBytes int // of later uploads
+
 	mu     sync.Mutex
 	blobs  map[blob.FileID][]byte
 	volume blob.VolumeID // of the last filer
 }
 
 // NewDisk returns an empty disk.
-func NewDisk() *Disk { return &Disk{blobs: map[blob.FileID][]byte{}} }
+func NewDisk() *Disk { return &Disk{ChunkBytes: chunkBytes, blobs: map[blob.FileID][]byte{}} }
 
 // Len returns the number of blobs.
 func (d *Disk) Len() int {
@@ -76,13 +78,13 @@ func (f *filer) Upload(ctx context.Context, _, _ string, r io.Reader, _ int64) (
 	up := &objects.Upload{MD5: md5.Sum(data), Size: int64(len(data))} //nolint:gosec // see the import
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	for ; len(data) > 0; data = data[min(len(data), chunkBytes):] {
+	for ; len(data) > 0; data = data[min(len(data), f.disk.ChunkBytes):] {
 		if f.next == f.claim.Count {
 			return nil, errors.New("the claim is used up")
 		}
 		fid := f.first
 		fid.Key += blob.Key(f.next)
-		part := bytes.Clone(data[:min(len(data), chunkBytes)])
+		part := bytes.Clone(data[:min(len(data), f.disk.ChunkBytes)])
 		f.disk.blobs[fid] = part
 		up.Chunks = append(up.Chunks, codec.Chunk{FID: fid, Size: int64(len(part))})
 		up.Uses = append(up.Uses, store.Use{Claim: f.claim.ID, Index: f.next})
