@@ -27,6 +27,8 @@ type s3Cluster struct {
 	records keyring.Records
 	mu      sync.Mutex
 	buckets []string
+	clients map[string]bool // the addresses of the connections so far
+	reused  atomic.Bool     // a connection has had several requests
 }
 
 func (s *s3Cluster) serveMaster(w http.ResponseWriter, r *http.Request) {
@@ -62,6 +64,13 @@ func (s *s3Cluster) serveGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.clients == nil {
+		s.clients = map[string]bool{}
+	}
+	if s.clients[r.RemoteAddr] && !r.Close {
+		s.reused.Store(true)
+	}
+	s.clients[r.RemoteAddr] = true
 	at := slices.Index(s.buckets, c.Bucket)
 	switch {
 	case err != nil || parseErr != nil:
@@ -75,7 +84,7 @@ func (s *s3Cluster) serveGateway(w http.ResponseWriter, r *http.Request) {
 			next = ""
 		}
 		fmt.Fprintf(w, "<ListBucketResult>%s<Contents><Key>a</Key><Size>1024</Size></Contents></ListBucketResult>", next)
-	case c.Op == "GetBucketVersioning": // the key may only list objects
+	case c.Op == "ListObjectVersions": // the key may only list objects
 		w.WriteHeader(403)
 		fmt.Fprint(w, "<Error><Code>AccessDenied</Code></Error>")
 	case c.Op == request.DeleteBucket && at < 0:
@@ -144,6 +153,9 @@ func TestS3(t *testing.T) {
 	run("s3.bucket.list -json", `[{"name":"photos","createdSecond":1767323045},{"name":"a b","createdSecond":1767323045}]`)
 	run("s3.bucket.list -json -sizes", `{"name":"a b","createdSecond":1767323045,"objects":2,"sizeBytes":2048}]`)
 	run("s3.bucket.list -sizes", "2  2.0 KiB       unknown       unknown")
+	if !cluster.reused.Load() {
+		t.Error("each request for a size has had a connection of its own")
+	}
 	run("s3.bucket.delete photos; s3.bucket.delete photos", "photos is deleted.\ns3.bucket.delete: The specified bucket does not exist")
 	if got := run("s3.key.list", "alice  Read:photos"); strings.Contains(got, root.SecretKey) {
 		t.Error("a list shows secrets that nobody has asked for")

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"weed/internal/ops/gateway"
 	"weed/internal/wire"
 )
@@ -53,8 +55,13 @@ type s3Usage struct {
 	*wire.Unlisted       // nil if the key may not list versions and uploads
 }
 
-// s3UsageOf lists all objects of a bucket.
+// s3UsageOf lists all that a bucket holds, or only its objects if the key may not list more.
 func s3UsageOf(ctx context.Context, s3 *gateway.Client, bucket string) (*s3Usage, error) {
+	if all, err := s3.Usage(ctx, bucket); err == nil {
+		return &s3Usage{int64(all.Objects), int64(all.ObjectBytes), new(wire.Unlisted(all.Unlisted))}, nil
+	} else if !gateway.HasStatus(err, http.StatusForbidden) {
+		return nil, fmt.Errorf("%s: %w", bucket, err)
+	}
 	u := &s3Usage{}
 	for from := ""; ; {
 		page, err := s3.List(ctx, bucket, "", "", from)
@@ -66,15 +73,27 @@ func s3UsageOf(ctx context.Context, s3 *gateway.Client, bucket string) (*s3Usage
 			u.SizeBytes += int64(o.Size)
 		}
 		if from = page.Next; from == "" {
-			break
+			return u, nil
 		}
 	}
-	if unlisted, err := s3.Unlisted(ctx, bucket); err == nil {
-		u.Unlisted = new(wire.Unlisted(unlisted))
-	} else if !gateway.HasStatus(err, http.StatusForbidden) {
-		return nil, fmt.Errorf("%s: %w", bucket, err)
+}
+
+// bucketsAtOnce is how many buckets are counted at the same time.
+const bucketsAtOnce = 16
+
+// addUsages counts what the buckets hold.
+func addUsages(ctx context.Context, link *gatewayLink, buckets []s3Bucket) error {
+	s3, done := link.forMany(bucketsAtOnce)
+	defer done()
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(bucketsAtOnce)
+	for i := range buckets {
+		group.Go(func() (err error) {
+			buckets[i].s3Usage, err = s3UsageOf(ctx, s3, buckets[i].Name)
+			return err
+		})
 	}
-	return u, nil
+	return group.Wait()
 }
 
 // unlistedCells returns the cells for the old versions and the open uploads.
@@ -114,15 +133,13 @@ func (c *s3BucketList) Flags(f *Flags) {
 }
 
 func (c *s3BucketList) Run(ctx context.Context, e *Env) error {
-	s3, err := e.openGateway(ctx)
+	link, err := e.linkToGateway(ctx)
 	if err != nil {
 		return err
 	}
-	buckets, err := s3Buckets(ctx, s3)
-	for i := range buckets {
-		if c.sizes && err == nil {
-			buckets[i].s3Usage, err = s3UsageOf(ctx, s3, buckets[i].Name)
-		}
+	buckets, err := s3Buckets(ctx, &link.client)
+	if c.sizes && err == nil {
+		err = addUsages(ctx, link, buckets)
 	}
 	if err != nil {
 		return err

@@ -27,6 +27,14 @@ const newKeyPatience = 3 * time.Second
 
 // openGateway returns the S3 client for one command.
 func (e *Env) openGateway(ctx context.Context) (*gateway.Client, error) {
+	link, err := e.linkToGateway(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &link.client, nil
+}
+
+func (e *Env) linkToGateway(ctx context.Context) (*gatewayLink, error) {
 	keys, err := e.gatewayKeys(ctx)
 	if err != nil {
 		return nil, err
@@ -45,7 +53,16 @@ func (e *Env) openGateway(ctx context.Context) (*gateway.Client, error) {
 	}
 	link := &gatewayLink{env: e, connection: connection, keys: keys}
 	link.client = gateway.Client{Transport: link, Addresses: []string{base}, AccessKey: keys[0].AccessKey, Secret: keys[0].Secret, Refused: link.refused}
-	return &link.client, nil
+	return link, nil
+}
+
+// forMany returns a client for many requests at once. It keeps its connections until done is called, because a handshake costs far more
+// than a small request. It keeps the link's present key, so the link must have served a request.
+func (l *gatewayLink) forMany(atOnce int) (_ *gateway.Client, done func()) {
+	many := &gatewayLink{env: l.env, client: l.client, connection: l.connection.Clone()}
+	many.connection.DisableKeepAlives, many.connection.MaxIdleConnsPerHost = false, atOnce
+	many.client.Transport, many.client.Refused = many, func(_ context.Context, refusal *gateway.Error) error { return worded(refusal) }
+	return &many.client, many.connection.CloseIdleConnections
 }
 
 // A gatewayLink adds to the S3 client what is the shell's own: the choice among its keys, and its advice in errors.
@@ -76,14 +93,19 @@ func (l *gatewayLink) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// refused tries the keys in turn until the gateway knows one. It words other refusals as errors of a command.
-func (l *gatewayLink) refused(ctx context.Context, refusal *gateway.Error) error {
+// worded returns a refusal as the error of a command.
+func worded(refusal *gateway.Error) error {
 	if refusal.Code == "" { // not from S3, so a 404 does not mean that a setting is missing
 		return fmt.Errorf("%d %s", refusal.Status, http.StatusText(refusal.Status))
 	}
+	refusal.Message = strings.TrimSuffix(refusal.Message, ".")
+	return refusal
+}
+
+// refused tries the keys in turn until the gateway knows one.
+func (l *gatewayLink) refused(ctx context.Context, refusal *gateway.Error) error {
 	if refusal.Code != "InvalidAccessKeyId" {
-		refusal.Message = strings.TrimSuffix(refusal.Message, ".")
-		return refusal
+		return worded(refusal)
 	}
 	if l.unknownKeys++; l.unknownKeys == 1 {
 		l.unknownSince = time.Now()

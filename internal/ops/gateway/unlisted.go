@@ -11,25 +11,33 @@ import (
 // Unlisted sums up what takes space in a bucket, and is in no listing of objects. Delete markers do not count.
 type Unlisted struct{ OldVersions, OldVersionBytes, Uploads, UploadBytes uint64 }
 
-// Unlisted lists all old versions and open uploads of a bucket, and sums them up.
-func (c *Client) Unlisted(ctx context.Context, bucket string) (sum Unlisted, err error) {
-	state, err := c.Versioning(ctx, bucket)
-	if err != nil {
-		return sum, err
-	}
-	for q, more := (VersionQuery{Limit: 1000}), state != ""; more; {
+// Usage sums up what a bucket holds.
+type Usage struct {
+	Objects, ObjectBytes uint64 // the current ones
+	Unlisted             Unlisted
+}
+
+// Usage lists all versions and open uploads of a bucket, and sums them up.
+func (c *Client) Usage(ctx context.Context, bucket string) (sum Usage, _ error) {
+	for q, more := (VersionQuery{Limit: 1000}), true; more; {
 		page, err := c.Versions(ctx, bucket, q)
 		if err != nil {
 			return sum, err
 		}
 		for i := range page.Versions {
-			if v := &page.Versions[i]; !v.IsLatest && !v.IsMarker() {
-				sum.OldVersions, sum.OldVersionBytes = sum.OldVersions+1, sum.OldVersionBytes+v.Size
+			switch v := &page.Versions[i]; {
+			case v.IsMarker():
+			case v.IsLatest:
+				sum.Objects, sum.ObjectBytes = sum.Objects+1, sum.ObjectBytes+v.Size
+			default:
+				sum.Unlisted.OldVersions++
+				sum.Unlisted.OldVersionBytes += v.Size
 			}
 		}
 		q.AfterKey, q.AfterVersion, more = page.NextKey, page.NextVersion, page.IsTruncated
 	}
-	return sum, c.addUploads(ctx, bucket, &sum)
+	err := c.addUploads(ctx, bucket, &sum.Unlisted)
+	return sum, err
 }
 
 func (c *Client) addUploads(ctx context.Context, bucket string, sum *Unlisted) error {
