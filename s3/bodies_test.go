@@ -142,7 +142,7 @@ func TestUnset(t *testing.T) {
 	g.as(rootKey, "GET", "/bkt?requestPayment", "").want(200, "<Payer>BucketOwner</Payer>")
 	g.as(rootKey, "GET", "/bkt?acl", "").want(200, "FULL_CONTROL")
 	g.as(rootKey, "PUT", "/bkt?acl", "", "x-amz-acl: private").want(200, "")
-	g.as(rootKey, "PUT", "/bkt?logging", "<BucketLoggingStatus/>").want(501, "NotImplemented")
+	g.as(rootKey, "PUT", "/bkt?logging", "<BucketLoggingStatus><LoggingEnabled><TargetBucket>bkt</TargetBucket></LoggingEnabled></BucketLoggingStatus>").want(501, "NotImplemented")
 	const ownership = "<OwnershipControls><Rule><ObjectOwnership>%s</ObjectOwnership></Rule></OwnershipControls>"
 	g.as(rootKey, "GET", "/bkt?ownershipControls", "").want(200, "BucketOwnerEnforced")
 	g.as(rootKey, "DELETE", "/bkt?ownershipControls", "").want(204, "")

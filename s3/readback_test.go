@@ -61,14 +61,6 @@ func TestEverySettingAndHeaderReadsBack(t *testing.T) {
 		return a
 	}
 	// el returns an element. A name with slashes is a nest of elements.
-	el := func(path string, content ...string) string {
-		text, names := strings.Join(content, ""), strings.Split(path, "/")
-		for i := range names {
-			name := names[len(names)-1-i]
-			text = "<" + name + ">" + text + "</" + name + ">"
-		}
-		return text
-	}
 	versioning := el("VersioningConfiguration", el("Status", "Enabled"), el("MfaDelete", "Disabled"))
 	encryption := func(byDefault, bucketKey, blocked string) string {
 		return el("ServerSideEncryptionConfiguration/Rule", el("ApplyServerSideEncryptionByDefault", byDefault), el("BucketKeyEnabled", bucketKey),
@@ -149,6 +141,11 @@ func TestEverySettingAndHeaderReadsBack(t *testing.T) {
 			el("Expiration/Date", "2099-01-01T00:00:00.000Z"), el("NoncurrentVersionExpiration", el("NoncurrentDays", "1"), el("NewerNoncurrentVersions", "2")))},
 		{"?website", el("WebsiteConfiguration", el("IndexDocument/Suffix", "i"), el("RoutingRules/RoutingRule/Redirect/ReplaceKeyPrefixWith"))},
 		{"?ownershipControls", el("OwnershipControls/Rule/ObjectOwnership", "BucketOwnerPreferred")},
+		{"?abac", el("AbacStatus/Status", "Disabled")},
+		{"?accelerate", el("AccelerateConfiguration/Status", "Suspended")},
+		{"?default-storage-class", el("DefaultStorageClassConfiguration/DefaultStorageClass", "STANDARD")},
+		{"?logging", el("BucketLoggingStatus")},
+		{"?requestPayment", el("RequestPaymentConfiguration/Payer", "BucketOwner")},
 		{"?publicAccessBlock", el("PublicAccessBlockConfiguration", el("BlockPublicAcls", "true"), el("IgnorePublicAcls", "false"),
 			el("BlockPublicPolicy", "false"), el("RestrictPublicBuckets", "true"))},
 	} {
@@ -166,4 +163,14 @@ func TestEverySettingAndHeaderReadsBack(t *testing.T) {
 			t.Errorf("%s needs a row", op)
 		}
 	}
+}
+
+// el nests content in the elements of a path.
+func el(path string, content ...string) string {
+	text, names := strings.Join(content, ""), strings.Split(path, "/")
+	for i := range names {
+		name := names[len(names)-1-i]
+		text = "<" + name + ">" + text + "</" + name + ">"
+	}
+	return text
 }

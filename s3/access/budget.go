@@ -38,7 +38,7 @@ type batch struct {
 }
 
 // ForMany returns the identity for one request that asks about many keys or buckets. Its questions share one budget, and each
-// condition is evaluated once. So their facts must be the same, except for the version id and for tags.
+// condition is evaluated once. So their facts must be the same, except for those that isShared names.
 func (i *Identity) ForMany() *Identity {
 	one := *i
 	one.batch = &batch{left: stepsPerBatch, holds: map[*condition]bool{}}
@@ -64,5 +64,6 @@ func (b *batch) lend(q *question, work func()) {
 
 // isShared reports whether all questions of a batch have the same value for a condition key.
 func isShared(key string) bool {
-	return key != "s3:versionid" && !strings.HasPrefix(key, ExistingTagKey) && !IsRequestTagKey(key)
+	return key != "s3:versionid" && key != "s3:if-match" && key != "s3:objectcreationoperation" &&
+		!strings.HasPrefix(key, ExistingTagKey) && !IsRequestTagKey(key)
 }

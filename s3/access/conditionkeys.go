@@ -42,6 +42,19 @@ type conditionKey struct {
 	late    bool     // it may be deferred
 }
 
+// ofServices are the keys that only a request from a service of AWS or through an access point has. So no request here has them.
+const ofServices = `aws:calledvia aws:calledviafirst aws:calledvialast aws:principalservicename aws:principalservicenameslist aws:sourceaccount
+	aws:sourcearn aws:sourceorgid aws:sourceorgpaths aws:sourceowner s3:accessgrantsinstancearn s3:accesspointnetworkorigin
+	s3:dataaccesspointaccount s3:dataaccesspointarn`
+
+var isOfServices = func() map[string]bool {
+	all := map[string]bool{}
+	for key := range strings.FieldsSeq(ofServices) {
+		all[key] = true
+	}
+	return all
+}()
+
 // conditionKeys are those that requests are asked for.
 var conditionKeys = func() map[string]conditionKey {
 	all := map[string]conditionKey{}
@@ -60,7 +73,11 @@ var conditionKeys = func() map[string]conditionKey {
 	add(addressKey, false, "aws:sourceip", "")
 	add(boolKey, false, "aws:securetransport", "")
 	add(textKey, false, "aws:referer aws:useragent aws:username aws:userid aws:principalarn aws:principaltype aws:principalaccount", "")
-	add(textKey, false, "s3:authtype s3:signatureversion", "")
+	add(textKey, false, "s3:authtype s3:signatureversion s3:x-amz-content-sha256 aws:resourceaccount s3:resourceaccount "+ofServices, "")
+	add(boolKey, false, "aws:principalisawsservice aws:viaawsservice", "")
+	add(boolKey, false, "s3:objectcreationoperation", "PutObject")
+	add(textKey, false, "s3:if-match", "PutObject DeleteObject DeleteObjectVersion")
+	add(textKey, true, "s3:locationconstraint", "CreateBucket")
 	add(numberKey, false, "s3:signatureage s3:tlsversion", "")
 	add(dateKey, false, "aws:currenttime aws:epochtime", "")
 	add(textKey, false, "s3:prefix s3:delimiter", listings)
@@ -69,7 +86,7 @@ var conditionKeys = func() map[string]conditionKey {
 		"PutObject PutObjectAcl PutObjectVersionAcl PutBucketAcl CreateBucket")
 	add(textKey, false, "s3:x-amz-object-ownership", "CreateBucket")
 	add(textKey, false, "s3:versionid", versions+"DeleteObjectVersion")
-	add(textKey, false, `s3:x-amz-copy-source s3:x-amz-metadata-directive s3:x-amz-storage-class s3:x-amz-website-redirect-location s3:if-match
+	add(textKey, false, `s3:x-amz-copy-source s3:x-amz-metadata-directive s3:x-amz-storage-class s3:x-amz-website-redirect-location
 		s3:if-none-match s3:x-amz-server-side-encryption s3:x-amz-server-side-encryption-aws-kms-key-id
 		s3:x-amz-server-side-encryption-customer-algorithm`, "PutObject")
 	add(textKey, true, ExistingTagKey, versions+"GetObject GetObjectAcl GetObjectAttributes GetObjectTagging PutObjectAcl PutObjectTagging DeleteObjectTagging")

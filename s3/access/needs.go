@@ -142,6 +142,8 @@ var needs = map[request.Operation]*need{
 	"ExplainAccess":  needOf(admin, onlyAdmins, "GetBucketPolicy"),
 	"RewindBucket":   needOf(admin, onlyAdmins, "RewindBucket"),
 
+	"GetBucketAbac":                              needOf(read, onlyDenies, "GetBucketAbac"),
+	"GetBucketDefaultStorageClass":               needOf(read, onlyDenies, "GetBucketDefaultStorageClass"),
 	"GetBucketAccelerateConfiguration":           needOf(read, onlyDenies, "GetAccelerateConfiguration", "GetBucketAccelerateConfiguration"),
 	"GetBucketAnalyticsConfiguration":            needOf(read, onlyDenies, "GetAnalyticsConfiguration", "GetBucketAnalyticsConfiguration"),
 	"GetBucketEncryption":                        needOf(read, onlyDenies, "GetEncryptionConfiguration", "GetBucketEncryption"),
@@ -164,6 +166,11 @@ var needs = map[request.Operation]*need{
 	"ListBucketMetricsConfigurations":            needOf(read, onlyDenies, "GetMetricsConfiguration", "ListBucketMetricsConfigurations"),
 
 	"PutBucketNotificationConfiguration": needOf(admin, onlyDenies, "PutBucketNotification"),
+	"PutBucketAbac":                      needOf(admin, onlyDenies, "PutBucketAbac"),
+	"PutBucketAccelerateConfiguration":   needOf(admin, onlyDenies, "PutAccelerateConfiguration"),
+	"PutBucketDefaultStorageClass":       needOf(admin, onlyDenies, "PutBucketDefaultStorageClass"),
+	"PutBucketLogging":                   needOf(admin, onlyDenies, "PutBucketLogging"),
+	"PutBucketRequestPayment":            needOf(admin, onlyDenies, "PutBucketRequestPayment"),
 
 	"DeleteBucketEncryption":        needOf(admin, onlyDenies, "PutEncryptionConfiguration", "DeleteBucketEncryption"),
 	"DeleteBucketLifecycle":         needOf(admin, onlyDenies, "PutLifecycleConfiguration", "DeleteBucketLifecycle"),

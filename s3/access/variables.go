@@ -15,7 +15,7 @@ const userARN = "arn:aws:iam::" + AccountNumber + ":user/"
 
 const userIDKey = "aws:userid"
 
-// fact returns the condition keys that the identity decides. They are also the variables of policies.
+// fact returns the condition keys that the identity decides, or that are the same for all requests. They are also the variables of policies.
 func (i *Identity) fact(key string) (value string, found, isOwn bool) {
 	signed := i.Name != Anonymous
 	switch key {
@@ -35,8 +35,14 @@ func (i *Identity) fact(key string) (value string, found, isOwn bool) {
 			return "User", true, true
 		}
 		return "Anonymous", true, true
+	case "aws:resourceaccount", "s3:resourceaccount":
+		return AccountNumber, true, true
+	case "aws:principalisawsservice": // as in AWS, an anonymous request lacks it
+		return "false", signed, true
+	case "aws:viaawsservice":
+		return "false", true, true
 	}
-	return "", false, false
+	return "", false, isOfServices[key]
 }
 
 // A template is a text of a policy that may have variables: ${aws:username}, ${aws:username, 'default'}, or ${*}, ${?} and ${$} for those signs.

@@ -12,6 +12,7 @@ import (
 	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
 	"weed/s3/internal/reply"
+	"weed/s3/internal/rights"
 	"weed/s3/internal/settings"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -66,6 +67,10 @@ func (h *Handlers) createBucket(c *call.Request) error {
 	}
 	asked, err := call.Parse(c, xmlbody.ReadBucketConfig)
 	if err != nil {
+		return err
+	}
+	c.Rights.BodyAsks(rights.Asked{Region: asked.Region})
+	if err := c.Rights.Confirm(nil); err != nil {
 		return err
 	}
 	next := objects.Bucket{Owner: c.Who.Account, Settings: map[string]string{}}

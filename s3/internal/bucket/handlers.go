@@ -9,6 +9,7 @@ import (
 	"weed/internal/bucket/events"
 	"weed/s3/internal/call"
 	"weed/s3/internal/grants"
+	"weed/s3/internal/rights"
 	"weed/s3/request"
 	"weed/s3/xmlbody"
 )
@@ -25,7 +26,7 @@ type Handlers struct {
 func (h *Handlers) Operations() call.Operations {
 	return call.Operations{
 		request.ListBuckets:  {Serve: h.listBuckets, Judges: true},
-		request.CreateBucket: {Serve: h.createBucket, MaxDocument: xmlbody.MaxConfigBytes},
+		request.CreateBucket: {Serve: h.createBucket, MaxDocument: xmlbody.MaxConfigBytes, Confirms: rights.OfBody},
 		request.HeadBucket:   {Serve: headBucket},
 		request.DeleteBucket: {Serve: h.deleteBucket},
 		"GetBucketLocation":  {Serve: getBucketLocation},

@@ -35,7 +35,8 @@ type Handlers struct {
 // Operations returns the operations of this package.
 func (h *Handlers) Operations() call.Operations {
 	all := unsupportedOperations()
-	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations(), h.controlOperations(), h.websiteOperations()} {
+	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations(), h.controlOperations(), h.websiteOperations(),
+		h.fixedOperations()} {
 		maps.Copy(all, group)
 	}
 	return all

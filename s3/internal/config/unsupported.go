@@ -18,9 +18,6 @@ type unset struct {
 }
 
 var unsets = map[request.Operation]unset{
-	"GetBucketAccelerateConfiguration":           {document: []string{"AccelerateConfiguration"}},
-	"GetBucketLogging":                           {document: []string{"BucketLoggingStatus"}},
-	"GetBucketRequestPayment":                    {document: []string{"RequestPaymentConfiguration", "Payer"}, text: "BucketOwner"},
 	"ListBucketAnalyticsConfigurations":          {document: []string{"ListBucketAnalyticsConfigurationResult", "IsTruncated"}, text: "false"},
 	"ListBucketIntelligentTieringConfigurations": {document: []string{"ListBucketIntelligentTieringConfigurationsOutput", "IsTruncated"}, text: "false"},
 	"ListBucketInventoryConfigurations":          {document: []string{"ListInventoryConfigurationsResult", "IsTruncated"}, text: "false"},

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"weed/filer/objects"
-	"weed/internal/bucket/effect"
 	"weed/s3/access"
 	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
@@ -64,7 +63,7 @@ func (h *Handlers) deleteObjects(c *call.Request) error {
 		return err
 	}
 	c.Who = c.Who.ForMany()
-	mayDelete := func(o xmlbody.Doomed) bool { return c.Rights.AllowedVersion(request.DeleteObject, o.Key, o.VersionID) }
+	mayDelete := func(o xmlbody.Doomed) bool { return c.Rights.PermitDeletion(o.Key, o.VersionID, o.ETag, nil) == nil }
 	if c.Who.Name == access.Anonymous && !slices.ContainsFunc(list.Objects, mayDelete) {
 		return s3err.AccessDenied
 	}
@@ -87,8 +86,7 @@ func (h *Handlers) deleteObjects(c *call.Request) error {
 }
 
 func (h *Handlers) deleteOne(c *call.Request, doomed *xmlbody.Doomed) (marker *objects.Object, err error) {
-	e := &effect.Effect{Op: string(request.DeleteObject), Key: doomed.Key, Version: doomed.VersionID, Compares: doomed.ETag != ""}
-	if err := c.Rights.PermitOn(c.In, e, nil); err != nil {
+	if err := c.Rights.PermitDeletion(doomed.Key, doomed.VersionID, doomed.ETag, nil); err != nil {
 		return nil, err
 	}
 	if err := request.CheckKey(doomed.Key); err != nil {

@@ -36,6 +36,7 @@ func (r *requestFacts) factsOfWrite(next *objects.Object) access.Facts {
 	if !inherits {
 		return w
 	}
+	w.Facts = assuming{w.Facts, map[string]string{creationKey: "true"}}
 	if w.asked.Mode = next.Lock.Mode; next.Lock.Mode != "" {
 		w.asked.Until = next.Lock.Until.Format(time.RFC3339Nano)
 	}

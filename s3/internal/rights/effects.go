@@ -71,12 +71,17 @@ func (j *Judge) PermitPlan(prefix string) error {
 
 // PermitComparison is permit for a write or a deletion with a condition on the ETag. It is asked before the object is read, and again with the
 // object, because a policy may deny reading by the object's tags.
-func (j *Judge) PermitComparison(key, version string, found *objects.Object) error {
-	op := j.Op
-	if op == "DeleteObjects" { // which is DeleteObject for each key or version
-		op = request.DeleteObject
+func (j *Judge) PermitComparison(key, version, etags string, found *objects.Object) error {
+	if j.Op == "DeleteObjects" {
+		return j.PermitDeletion(key, version, etags, found)
 	}
-	return j.PermitOn(j.In, &effect.Effect{Op: string(op), Key: key, Version: version, Compares: true}, found)
+	return j.PermitOn(j.In, &effect.Effect{Op: string(j.Op), Key: key, Version: version, Compares: true}, found)
+}
+
+// PermitDeletion judges one entry of DeleteObjects like a DeleteObject. Its ETag, which may be "", counts as If-Match.
+func (j *Judge) PermitDeletion(key, version, etag string, found *objects.Object) error {
+	facts := ofSource{Facts: assuming{&j.facts, map[string]string{ifMatchKey: etag}}, object: found}
+	return j.permit(j.In, &effect.Effect{Op: string(request.DeleteObject), Key: key, Version: version, Compares: etag != ""}, facts, found)
 }
 
 // PermitSettings checks that the creator of a bucket could also give it each of its settings afterwards.
@@ -127,7 +132,7 @@ func (j *Judge) CheckConditions() error {
 		return s3err.InvalidArgument.Because("A deletion takes no partNumber, and no empty versionId.")
 	}
 	if match := j.Get("if-match"); match != "" && match != "*" {
-		return j.PermitComparison(j.Key, arg.VersionID(j.Params), nil)
+		return j.PermitComparison(j.Key, arg.VersionID(j.Params), match, nil)
 	}
 	return nil
 }

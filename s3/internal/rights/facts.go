@@ -29,11 +29,12 @@ const (
 	OfBody                         // the tags or the lock that a document or a form asks for
 )
 
-// Asked is what a request wants an object to have.
+// Asked is what a request wants an object or a bucket to have.
 type Asked struct {
 	Tags        map[string]string
 	Mode, Until string // of a retention
 	Hold        string
+	Region      string // of a new bucket
 }
 
 // requestFacts gives policies the values of their condition keys for one attempt.
@@ -50,13 +51,19 @@ type requestFacts struct {
 	tagging     parsedTagging
 }
 
+const (
+	locationKey = "s3:locationconstraint"
+	creationKey = "s3:objectcreationoperation"
+	ifMatchKey  = "s3:if-match"
+)
+
 // Defers implements access.Deferring.
 func (r *requestFacts) Defers(key string) bool {
 	source := OfBody
 	if strings.HasPrefix(key, access.ExistingTagKey) {
 		source = OfObject
 	}
-	if r.deferring&source == 0 {
+	if r.deferring&source == 0 || (r.Op == request.CreateBucket) != (key == locationKey) {
 		return false
 	}
 	r.provisional = true
@@ -82,8 +89,10 @@ func (r *requestFacts) Fact(key string) (value string, found bool) {
 			return "", false
 		}
 		return strings.CutPrefix(tls.VersionName(r.TLS.ConnectionState().Version), "TLS ")
-	case "s3:authtype", "s3:signatureversion", "s3:signatureage":
+	case "s3:authtype", "s3:signatureversion", "s3:signatureage", "s3:x-amz-content-sha256":
 		return r.signatureFact(key)
+	case creationKey: // false for the steps of an upload that take no condition
+		return strconv.FormatBool(r.Op != "CreateMultipartUpload" && r.Op != request.UploadPart && r.Op != request.UploadPartCopy), r.writes()
 	}
 	if !r.actsOn(key) {
 		return "", false
@@ -120,6 +129,11 @@ func (r *requestFacts) signatureFact(key string) (value string, found bool) {
 		return d.AuthType, true
 	case "s3:signatureversion":
 		return d.Version, true
+	case "s3:x-amz-content-sha256":
+		if value = r.Get(key[len("s3:"):]); value == "" || d.Version == "AWS" || d.HasAge { // only version 4 in a header surely signs the content
+			value = "UNSIGNED-PAYLOAD"
+		}
+		return value, true
 	default:
 		return strconv.FormatInt(d.Age.Milliseconds(), 10), d.HasAge
 	}
@@ -226,6 +240,8 @@ func (a *Asked) fact(key string, now time.Time) (value string, found bool) {
 	switch key {
 	case "s3:requestobjecttagkeys":
 		return strings.Join(slices.Collect(maps.Keys(a.Tags)), "\x00"), len(a.Tags) > 0
+	case locationKey:
+		value = a.Region
 	case "s3:object-lock-mode":
 		value = a.Mode
 	case "s3:object-lock-legal-hold":

@@ -33,7 +33,7 @@ func Condition(c *call.Request) func(now *objects.Object) error {
 // Compare evaluates If-Match for the object or version that a write or a deletion has found.
 func Compare(c *call.Request, list, version string, found *objects.Object) error {
 	if list != "*" && len(found.Tags) > 0 {
-		if err := c.Rights.PermitComparison(found.Key, version, found); err != nil {
+		if err := c.Rights.PermitComparison(found.Key, version, list, found); err != nil {
 			return err
 		}
 	}
