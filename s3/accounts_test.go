@@ -206,7 +206,7 @@ func TestAccountCallsNeedTheirSignature(t *testing.T) {
 	g.call(al, "sts", "GetCallerIdentity").want(200, ":user/al<")
 	g.call(rootKey, "sts", "AssumeRole").want(400, "-secretFile")
 	g.as(rootKey, "GET", "/minio/admin/v3/list-users", "", mcAgent).want(501, "-secretFile")
-	g.as(rootKey, "GET", "/minio/admin/v3/info", "").want(404, "NoSuchBucket")
+	g.as(rootKey, "GET", "/minio/admin/v3/object", "").want(404, "NoSuchBucket")
 }
 
 func TestIAM(t *testing.T) {

@@ -58,6 +58,8 @@ type Deps struct {
 	WebsiteListener net.Listener
 	// Paused returns why events and lifecycle rules are paused, for the responses that show rules. It may be nil.
 	Paused func(context.Context) (reason string, err error)
+	// MayStop returns nil if the cluster goes on serving when this machine stops. Without it, the machine never may.
+	MayStop func(context.Context) error
 }
 
 func (d Deps) withDefaults() (Deps, error) {
@@ -69,6 +71,9 @@ func (d Deps) withDefaults() (Deps, error) {
 	}
 	if d.Registry == nil {
 		d.Registry = prometheus.NewRegistry()
+	}
+	if d.MayStop == nil {
+		d.MayStop = func(context.Context) error { return errors.New("the gateway knows no other machine") }
 	}
 	if d.Now == nil {
 		d.Now = time.Now

@@ -3,11 +3,14 @@ package s3
 import (
 	"bytes"
 	"context"
+	"errors"
+	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
+	"weed/filer/objects"
 	"weed/internal/http/httpx"
 	"weed/internal/security/auth"
 	"weed/s3/internal/mcadmin"
@@ -16,18 +19,63 @@ import (
 	"weed/s3/signature"
 )
 
-// isAdminCall reports whether a request is from "mc admin". Other clients may use a bucket named minio.
-func isAdminCall(ctx *fasthttp.RequestCtx) bool {
-	uri := ctx.Request.Header.RequestURI()
-	return (bytes.HasPrefix(uri, []byte(mcadmin.Prefix)) || bytes.HasPrefix(uri, []byte("/minio/kms/"))) && bytes.Contains(ctx.UserAgent(), []byte("madmin-go"))
+// isAdminCall reports whether a request is for MinIO's admin API. Its paths are also those of objects in a bucket named minio.
+func (c *exchange) isAdminCall() bool {
+	h := &c.http.Request.Header
+	if uri := h.RequestURI(); !bytes.HasPrefix(uri, []byte(mcadmin.Prefix)) && !bytes.HasPrefix(uri, []byte("/minio/kms/")) {
+		return false
+	}
+	if isGoAdminClient(h) { // it does not speak S3
+		return true
+	}
+	if !bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS4-")) || c.server.hostNamesBucket(c.http) {
+		return false
+	}
+	call := adminExchange{c}.call()
+	if bytes.Contains(h.UserAgent(), []byte("minio-py")) && isPythonAdminCall(c.http, call) {
+		return true
+	}
+	if !call.IsServed() {
+		return false
+	}
+	_, err := c.server.settings.Read(c.Ctx, "minio")
+	return errors.Is(err, objects.ErrNoBucket)
+}
+
+func isGoAdminClient(h *fasthttp.RequestHeader) bool {
+	return bytes.Contains(h.UserAgent(), []byte("madmin-go"))
+}
+
+// isPythonAdminCall tells minio-py's two clients apart, which have the same User-Agent. The admin client sends a type with every
+// request, and the S3 client only with an upload.
+func isPythonAdminCall(ctx *fasthttp.RequestCtx, call *mcadmin.Call) bool {
+	if string(ctx.Request.Header.ContentType()) != "application/octet-stream" || ctx.QueryArgs().Has("uploads") || ctx.QueryArgs().Has("uploadId") {
+		return false
+	}
+	// The calls that are refused must not become objects either.
+	return !ctx.IsPut() || call.IsServed() || strings.HasSuffix(call.Name, "-kv") || strings.HasPrefix(call.Name, "v3/site-replication/")
+}
+
+// hostNamesBucket reports whether the whole path of a request may be the key of an object.
+func (s *Server) hostNamesBucket(ctx *fasthttp.RequestCtx) bool {
+	h := &ctx.Request.Header
+	head := request.Head{Method: http.MethodGet, Host: text(h.Host()), Path: "/", Forwarded: true}
+	head.SetFields(text(h.RawHeaders()))
+	c, _ := request.Parse(head, s.cfg.Domains) // it finds the bucket before anything that may fail
+	return c.Bucket != ""
 }
 
 // An adminExchange is a request for MinIO's admin API.
 type adminExchange struct{ *exchange }
 
+func (c adminExchange) call() *mcadmin.Call {
+	h := &c.http.Request.Header
+	path, _, _ := strings.Cut(string(h.RequestURI()), "?")
+	return &mcadmin.Call{ID: c.id, Method: c.method(), Name: strings.TrimPrefix(path, mcadmin.Prefix), TakesPBKDF2: isGoAdminClient(h)}
+}
+
 func (c adminExchange) serveCall() {
-	path, _, _ := strings.Cut(string(c.http.Request.Header.RequestURI()), "?")
-	call := &mcadmin.Call{ID: c.id, Method: c.method(), Name: strings.TrimPrefix(path, mcadmin.Prefix)}
+	call := c.call()
 	var response mcadmin.Response
 	if call.IsServed() {
 		var err error
@@ -74,7 +122,7 @@ func (c adminExchange) answerCall(call *mcadmin.Call) (_ mcadmin.Response, err e
 		return none, s3err.InvalidRequest.Because("The query is malformed.")
 	}
 	for name, values := range call.Params {
-		if len(values) > 1 && name != "users" { // the signature does not cover their order
+		if len(values) > 1 && !call.TakesList(name) {
 			return none, s3err.InvalidRequest.Because("The parameter %.100q is given more than once.", name)
 		}
 	}

@@ -1,10 +1,14 @@
 package s3
 
 import (
+	"context"
+	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"weed/internal/meta/format"
 	"weed/internal/minio/envelope"
 	"weed/s3/keyring"
 	"weed/s3/signature"
@@ -39,12 +43,18 @@ func TestAdminCallsNeedAnAdministrator(t *testing.T) {
 		a.addKey(keyring.Key{Identity: "buckets", Actions: []string{"Admin:*"}}),
 		a.addKey(keyring.Key{Identity: "narrowed", Actions: []string{"Admin"}, Policy: everything}),
 	}
+	// Service accounts: of a user who may use all buckets, and of an administrator with a narrowing policy.
+	a.mc(rootKey, "PUT add-user?accessKey=ann", `*{"secretKey": "long enough"}`).want(200, "")
+	a.mc(rootKey, "PUT set-user-or-group-policy?userOrGroup=ann&isGroup=false&policyName=readwrite", "").want(200, "")
+	callers = append(callers, a.addKey(keyring.Key{Identity: "ann"}), a.addKey(keyring.Key{Identity: "root", Actions: []string{"Admin"}, Policy: everything, Parent: rootKey.AccessKey}))
 	revision := a.masters.now.Revision
 	for i, call := range []string{"PUT add-user?accessKey=x", "GET list-users", "GET user-info", "PUT set-user-status", "DELETE remove-user",
 		"PUT update-group-members", "GET groups", "GET group", "PUT add-service-account", "GET list-service-accounts", "GET list-access-keys-bulk",
 		"GET info-service-account", "GET info-access-key", "DELETE delete-service-account", "PUT add-canned-policy", "GET list-canned-policies",
 		"GET info-canned-policy", "DELETE remove-canned-policy", "POST idp/builtin/policy/attach", "POST idp/builtin/policy/detach", "GET info",
-		"GET get-bucket-quota?bucket=bkt", "PUT set-bucket-quota?bucket=bkt"} {
+		"GET get-bucket-quota?bucket=bkt", "PUT set-bucket-quota?bucket=bkt", "POST service?action=restart", "PUT set-group-status",
+		"GET idp/builtin/policy-entities", "PUT set-user-or-group-policy?userOrGroup=ann&isGroup=false&policyName=consoleAdmin",
+		"POST update-service-account?accessKey=" + callers[len(callers)-1].AccessKey} {
 		for _, who := range callers {
 			if who.Secret != "wrong" || i == 0 { // failed logins are delayed
 				a.mc(who, call, "not encrypted").want(403, `"Code"`) // which is 400 if the body is looked at first
@@ -105,4 +115,87 @@ func TestAdminCallsFailClosed(t *testing.T) {
 	if all, _ := a.records.Snapshot(t.Context()); all.Key("svc").Expires.IsZero() || all.Key("svc").Identity != "bob" {
 		t.Errorf("%+v", all.Key("svc"))
 	}
+}
+
+func TestEditOfAServiceAccount(t *testing.T) {
+	a := startAccounts(t)
+	a.must(format.Raise(t.Context(), a.store, a.store))
+	a.as(rootKey, "PUT", "/bkt/a", "x").want(200, "")
+	app := a.addKey(keyring.Key{Identity: "app", Actions: []string{"Admin"}})
+	child := a.addKey(keyring.Key{Identity: "app", Actions: []string{"Admin"}, Parent: app.AccessKey})
+	edit := func(change string, status int) {
+		t.Helper()
+		a.mc(rootKey, "POST update-service-account?accessKey="+app.AccessKey, "*{"+change+"}").want(status, "")
+	}
+	a.as(child, "PUT", "/bkt/b", "x").want(200, "")
+	edit(`"newPolicy": `+statement("Allow", "Action", "GetObject", "bkt/*"), 204)
+	a.as(child, "PUT", "/bkt/b", "x").want(403, "") // or the narrowed key would keep its rights through a key that it has created
+	edit(`"newName": "reader", "newSecretKey": "another secret", "newExpiration": "2999-01-01T00:00:00Z"`, 204)
+	app.Secret = "another secret"
+	a.as(app, "GET", "/bkt/a", "").want(200, "x")
+	a.as(app, "PUT", "/bkt/b", "x").want(403, "")
+
+	revision := a.masters.now.Revision
+	for _, change := range []string{`"newStatus": "x"`, `"newSecretKey": "short"`, `"newExpiration": "2001-01-01T00:00:00Z"`, `"newPolicy": {"Rules": []}`} {
+		if edit(change, 400); a.masters.now.Revision != revision {
+			t.Fatalf("%s has changed a record", change)
+		}
+	}
+	edit(`"newStatus": "off"`, 204)
+	edit(`"newPolicy": {}, "newExpiration": "1970-01-01T00:00:00Z"`, 204)
+	a.as(app, "GET", "/bkt/a", "").want(403, "")
+	edit(`"newStatus": "on"`, 204)
+	a.as(app, "PUT", "/bkt/b", "x").want(200, "")
+	if all, _ := a.records.Snapshot(t.Context()); !all.Key(app.AccessKey).Expires.IsZero() || all.Key(app.AccessKey).Label != "reader" {
+		t.Errorf("%+v", all.Key(app.AccessKey))
+	}
+}
+
+func TestAdminCallsBesideABucketNamedMinio(t *testing.T) {
+	a := startAccounts(t)
+	a.as(rootKey, "GET", "/minio/admin/v4/info", "", "User-Agent: MinIO (linux; amd64) madmin-go/4.0.6").want(426, "XMinioAdminVersionMismatch")
+	a.mc(rootKey, "POST service?action=stop", "").want(501, "service manager")
+	a.as(rootKey, "GET", "/minio/admin/v3/info", "").want(200, "online") // any client, while it can't mean an object
+	a.as(rootKey, "PUT", "/minio", "").want(200, "")
+	for _, path := range []string{"/minio/admin/v3/info", "/minio/admin/v4/info", "/minio/health/cluster/read"} {
+		a.as(rootKey, "PUT", path, "object").want(200, "")
+		a.holds(path, "object")
+		a.send(a.link("GET", path), "").want(200, "object")
+	}
+	a.mc(rootKey, "GET info", "").want(200, "online")
+}
+
+func TestAdminPathsBelowABucketsHost(t *testing.T) {
+	g := start(t, Config{Domains: []string{"s3.test"}})
+	g.as(rootKey, "PUT", "/bkt/minio/admin/v3/info", "object").want(200, "")
+	h := g.sign(nobody, "GET", "/minio/admin/v3/info", "")
+	h.Host = "bkt.s3.test"
+	if _, err := rootKey.Sign(h, "UNSIGNED-PAYLOAD", g.time()); err != nil {
+		t.Fatal(err)
+	}
+	g.send(h, "").want(200, "object")
+}
+
+func TestHealthPagesOfMinIO(t *testing.T) {
+	var unsafe atomic.Bool
+	g := startWith(t, Config{}, func(s *Server) {
+		s.mayStop = func(context.Context) error {
+			if unsafe.Load() {
+				return io.ErrClosedPipe
+			}
+			return nil
+		}
+	})
+	check := func(statuses ...int) {
+		t.Helper()
+		for i, page := range []string{"live?maintenance=true", "ready?a=b", "cluster?", "cluster/read", "cluster?maintenance=true", "cluster/read?maintenance=true"} {
+			g.as(nobody, "GET", "/minio/health/"+page, "").want(statuses[i], "")
+		}
+	}
+	check(200, 200, 200, 200, 200, 200)
+	g.store.Fail(io.ErrClosedPipe)
+	check(200, 503, 503, 503, 412, 412)
+	g.store.Fail(nil)
+	unsafe.Store(true)
+	check(200, 200, 200, 200, 412, 412)
 }

@@ -14,30 +14,68 @@ import (
 	"weed/s3/access"
 )
 
-// pages are the server's own, by path. The names are valid ones of buckets: a request that is signed or has a query is
-// about the bucket. Those of MinIO keep the health checks that people have.
+// pages are the server's own, by path. The names are valid ones of buckets: a request that is signed or has a query is about the bucket.
 var pages = map[string]func(*Server, *fasthttp.RequestCtx){
-	"/healthz":              alive,
-	"/readyz":               (*Server).serveReady,
-	"/metrics":              (*Server).serveMetrics,
-	"/minio/health/live":    alive,
-	"/minio/health/ready":   (*Server).serveReady,
-	"/minio/health/cluster": (*Server).serveReady,
+	"/healthz": alive,
+	"/readyz":  (*Server).serveReady,
+	"/metrics": (*Server).serveMetrics,
 }
+
+// minioPages keep the health checks that people have. They follow minioHealth, and may have a query.
+var minioPages = map[string]func(*Server, *fasthttp.RequestCtx){
+	"live":         alive,
+	"ready":        (*Server).serveReady,
+	"cluster":      orMaintenance((*Server).serveReady),
+	"cluster/read": orMaintenance((*Server).serveReadable),
+}
+
+const minioHealth = "/minio/health/"
 
 // servePage answers a request for a page of the server's own, and reports whether it was one.
 func (s *Server) servePage(ctx *fasthttp.RequestCtx) bool {
 	h := &ctx.Request.Header
-	uri := h.RequestURI()
-	if len(uri) > len("/minio/health/cluster") || len(uri) < len("/readyz") || !ctx.IsGet() && !ctx.IsHead() {
-		return false
+	var page func(*Server, *fasthttp.RequestCtx)
+	if rest, isMinIO := bytes.CutPrefix(h.RequestURI(), []byte(minioHealth)); isMinIO {
+		if name, _, hasQuery := bytes.Cut(rest, []byte("?")); !hasQuery || !s.asksForObject(ctx) {
+			page = minioPages[string(name)]
+		}
+	} else if len(rest) <= len("/healthz") {
+		page = pages[string(rest)]
 	}
-	page := pages[string(uri)]
-	if page == nil || bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS")) {
+	if page == nil || !ctx.IsGet() && !ctx.IsHead() || bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS")) {
 		return false
 	}
 	page(s, ctx)
 	return true
+}
+
+// asksForObject reports whether a request with a query is a presigned link, names a version, or has its bucket in the host.
+func (s *Server) asksForObject(ctx *fasthttp.RequestCtx) bool {
+	query := ctx.QueryArgs()
+	return query.Has("X-Amz-Signature") || query.Has("Signature") || query.Has("versionId") || s.hostNamesBucket(ctx)
+}
+
+// maintenanceTimeout is longer than the masters take to give up.
+const maintenanceTimeout = 5 * time.Second
+
+// orMaintenance adds MinIO's question whether this machine may stop. The page is open, so the reason is only logged.
+func orMaintenance(page func(*Server, *fasthttp.RequestCtx)) func(*Server, *fasthttp.RequestCtx) {
+	return func(s *Server, ctx *fasthttp.RequestCtx) {
+		if page(s, ctx); string(ctx.QueryArgs().Peek("maintenance")) != "true" {
+			return
+		}
+		if ctx.Response.StatusCode() == http.StatusOK {
+			limited, cancel := context.WithTimeout(s.life, maintenanceTimeout)
+			defer cancel()
+			err := s.mayStop(limited)
+			if err == nil {
+				return
+			}
+			s.log.Debug("this machine may not stop", "reason", err)
+			ctx.Response.SetBodyString(`{"error":"clients may fail if this machine stops: the cluster has fewer than three masters, or weed health -synced says why"}`)
+		}
+		ctx.SetStatusCode(http.StatusPreconditionFailed)
+	}
 }
 
 func (s *Server) serveMetrics(ctx *fasthttp.RequestCtx) { s.scrape(ctx) }
@@ -54,11 +92,21 @@ func alive(_ *Server, ctx *fasthttp.RequestCtx) {
 	ctx.Response.SetBodyString("{}")
 }
 
-// serveReady says whether the store answers.
-func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
+// serveReady says whether the store answers, and takes writes.
+func (s *Server) serveReady(ctx *fasthttp.RequestCtx) { s.serveCheck(ctx, s.buckets.Ping) }
+
+// serveReadable says whether the store answers reads.
+func (s *Server) serveReadable(ctx *fasthttp.RequestCtx) {
+	s.serveCheck(ctx, func(limited context.Context) error {
+		_, err := s.buckets.Buckets(limited, "", "", 1)
+		return err
+	})
+}
+
+func (s *Server) serveCheck(ctx *fasthttp.RequestCtx, check func(context.Context) error) {
 	limited, cancel := context.WithTimeout(s.life, 2*time.Second)
 	defer cancel()
-	if err := s.buckets.Ping(limited); err != nil {
+	if err := check(limited); err != nil {
 		s.log.Debug("not ready", "error", err)
 		ctx.Response.Header.Set("Retry-After", "2")
 		ctx.Response.Header.SetContentType("application/json")

@@ -50,6 +50,7 @@ type Server struct {
 	filer    Filer                   // may be nil
 	links    Sites                   // may be nil
 	listener net.Listener
+	mayStop  func(context.Context) error
 
 	sites        *site.Handler
 	siteListener net.Listener // nil without websites, and until Run listens
@@ -88,7 +89,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	}
 	cfg.Guard = &guard
 	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, links: deps.Sites, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
-		verifier: signature.New(deps.Keys), ready: make(chan struct{}),
+		verifier: signature.New(deps.Keys), mayStop: deps.MayStop, ready: make(chan struct{}),
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
 	s.settings = settings.NewCache(deps.Buckets, deps.Now, s.cfg.LifecycleDay)

@@ -222,7 +222,11 @@ func (r *run) putKeys(ctx context.Context) error {
 func (r *run) putKey(ctx context.Context, k *keyring.Key) error {
 	seen := r.here.Key(k.AccessKey)
 	k.Origin = r.own.origin(keyDigest(k))
-	// Here a key can only be disabled or enabled. A key that the operator has disabled stays so, and gets all other changes. Release 0.4.0
+	if seen != nil && !r.overwrite && r.own.wrote(seen.Origin) && isEdited(seen) && seen.Identity == k.Identity {
+		r.differs("key", k.AccessKey, "has got another policy or expiry here after its import, and keeps them. user.import -overwrite replaces them")
+		k.Policy, k.Narrowed, k.Expires = seen.Policy, seen.Narrowed, seen.Expires
+	}
+	// A key that the operator has disabled stays so, and gets all other changes. Release 0.4.0
 	// has set no lock, so the digest counts, too.
 	if seen != nil && seen.Disabled && !r.overwrite && (seen.Locked || !isIntact(seen.Origin, keyDigest(seen))) {
 		if !k.Disabled {
@@ -230,7 +234,7 @@ func (r *run) putKey(ctx context.Context, k *keyring.Key) error {
 		}
 		k.Disabled, k.Locked = true, true
 	}
-	if seen != nil && seen.Origin == k.Origin && seen.Secret == k.Secret && seen.Disabled == k.Disabled && seen.Locked == k.Locked {
+	if seen != nil && seen.Origin == k.Origin && keyDigest(seen) == keyDigest(k) && seen.Secret == k.Secret && seen.Disabled == k.Disabled && seen.Locked == k.Locked {
 		return nil
 	}
 	return r.do(&r.Written, "key", k.AccessKey, func() error {

@@ -359,3 +359,18 @@ func TestOrdinaryPoliciesNeedNoAgreement(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEditedServiceAccountKeepsItsPolicy(t *testing.T) {
+	c := newCluster(t)
+	c.run(identities(t), Options{})
+	all, err := c.Snapshot(t.Context())
+	c.must(err)
+	edited := *all.Key("svc")
+	edited.Policy = policy.Nothing()
+	c.must(c.Put(t.Context(), edited, func(*keyring.Key) error { return nil }))
+	rotated := identities(t, "svc-secret", "new-secret")
+	c.run(rotated, Options{}, "key svc has got another policy")
+	c.rights("", "svc")
+	c.run(rotated, Options{Overwrite: true})
+	c.rights("R", "svc")
+}

@@ -60,3 +60,10 @@ func entryDigest(e *keyring.Entry) string {
 func keyDigest(k *keyring.Key) string {
 	return digest(k.Actions, []string{k.Identity, string(k.Policy), fmt.Sprint(k.Disabled, k.Expires.Unix())})
 }
+
+// isEdited reports whether more than the status of an imported key was changed here.
+func isEdited(k *keyring.Key) bool {
+	other := *k
+	other.Disabled = !k.Disabled
+	return k.Err == nil && !isIntact(k.Origin, keyDigest(k)) && !isIntact(k.Origin, keyDigest(&other))
+}

@@ -28,8 +28,8 @@ func (r *Ring) boundTo(now *opened, parent string, c credential) credential {
 	for range maxAncestors {
 		p, valid := r.parent(now, parent)
 		record, stored := now.all.records[parent]
-		// The actions of a stored key never change. A configuration can take away the rights with which its key has created this key.
-		if !valid || !stored && !p.who.May(auth.Administer, "") {
+		// A narrowing policy or a configuration can take away the rights with which the parent has created this key.
+		if !valid || record.Narrowed || !stored && !p.who.May(auth.Administer, "") {
 			break
 		}
 		if !p.expires.IsZero() && (c.expires.IsZero() || p.expires.Before(c.expires)) {

@@ -173,7 +173,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if keys.ring != nil {
 		deps.Users = keys.ring
 	}
-	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole}
+	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole, MayStop: g.mayStop}
 	gatewayDeps.Paused = func(ctx context.Context) (string, error) { return paused.Reason(ctx, s) }
 	if g.alone {
 		gatewayDeps.Listener = stores.group.portAt(g.cfg.Bind, registry)

@@ -48,12 +48,10 @@ func (o *Opener) Open(ctx context.Context, secret string, body []byte) ([]byte, 
 		return nil, ErrInvalid
 	}
 	if body[saltBytes] != pbkdf2AES {
-		select {
-		case o.turn <- struct{}{}:
-			defer func() { <-o.turn }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := o.awaitTurn(ctx); err != nil {
+			return nil, err
 		}
+		defer func() { <-o.turn }()
 	}
 	stream, err := streamOf(secret, body[:headerBytes])
 	if err != nil {
@@ -66,7 +64,25 @@ func (o *Opener) Open(ctx context.Context, secret string, body []byte) ([]byte, 
 	return text, nil
 }
 
-// Seal uses PBKDF2, which clients accept, too. Argon2id would not protect the secret key better: a signature tests a guess faster than either.
+func (o *Opener) awaitTurn(ctx context.Context) error {
+	select {
+	case o.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// SealWithArgon2 is for clients that can't read what Seal writes. It is as expensive as Open, and takes turns with it.
+func (o *Opener) SealWithArgon2(ctx context.Context, secret string, text []byte) ([]byte, error) {
+	if err := o.awaitTurn(ctx); err != nil {
+		return nil, err
+	}
+	defer func() { <-o.turn }()
+	return seal(argon2AES, secret, text)
+}
+
+// Seal uses PBKDF2, which Go's client accepts, too. Argon2id would not protect the secret key better: a signature tests a guess faster than either.
 func Seal(secret string, text []byte) ([]byte, error) { return seal(pbkdf2AES, secret, text) }
 
 func seal(algorithm byte, secret string, text []byte) ([]byte, error) {

@@ -35,6 +35,9 @@ func TestOneArgon2AtATime(t *testing.T) {
 	if _, err := o.Open(ctx, "secret", make([]byte, 100)); !errors.Is(err, context.Canceled) {
 		t.Errorf("it has not waited: %v", err)
 	}
+	if _, err := o.SealWithArgon2(ctx, "secret", nil); !errors.Is(err, context.Canceled) {
+		t.Errorf("sealing has not waited: %v", err)
+	}
 }
 
 func FuzzOpen(f *testing.F) {

@@ -31,8 +31,16 @@ func TestMachinesGetNewAddresses(t *testing.T) {
 	}
 	c.putObjects(c.all[0].s3, "/old")
 	awaitSynced()
+	awaitMaintenance := func(status int) {
+		testcluster.WaitFor(t, "MinIO's probe says whether a machine may stop", func() error {
+			return testcluster.Do("GET", "http://"+c.all[1].s3+"/minio/health/cluster?maintenance=true", "").Want(status)
+		})
+	}
+	awaitMaintenance(200)
 	for i, m := range c.all[:3] {
-		m.Kill()
+		if m.Kill(); i == 0 {
+			awaitMaintenance(412)
+		}
 		c.all[3+i].dir = m.dir
 	}
 	c.all = c.all[3:]

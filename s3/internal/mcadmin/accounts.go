@@ -48,10 +48,8 @@ func addAccount(r *request) (Response, error) {
 	if k.Draw(); r.ring.Configured(k.AccessKey) || all.Entry(keyring.User, k.AccessKey) != nil {
 		return done, invalid.because("The access key %s belongs to a user, or to the gateway's configuration: choose another one", k.AccessKey)
 	}
-	if body.Expiration.Unix() > 0 {
-		if k.Expires = body.Expiration; k.Expired() {
-			return done, invalid.because("The expiry is in the past")
-		}
+	if err := expire(&k, body.Expiration); err != nil {
+		return done, err
 	}
 	if t, err := minio.TranslateNarrowing(body.Policy); err != nil {
 		return done, invalid.because("weed can't take the policy over: %v", err)
@@ -71,6 +69,17 @@ func addAccount(r *request) (Response, error) {
 		Expiration time.Time `json:"expiration"`
 	}
 	return sealed(r, map[string]credentials{"credentials": {k.AccessKey, k.Secret, expiration(&k)}})
+}
+
+// expire gives a key an expiry, or none for a time up to 1970.
+func expire(k *keyring.Key, at time.Time) error {
+	if k.Expires = at; at.Unix() <= 0 {
+		k.Expires = time.Time{}
+	}
+	if k.Expired() {
+		return invalid.because("The expiry is in the past")
+	}
+	return nil
 }
 
 // fitFormat keeps new fields out of a cluster in which release 0.3.0 may run, and would refuse the key. A key works without its texts,
@@ -100,7 +109,7 @@ type accountInfo struct {
 	Policy        string    `json:"policy,omitempty"`
 	Name          string    `json:"name,omitempty"`
 	Description   string    `json:"description,omitempty"`
-	Expiration    time.Time `json:"expiration"`
+	Expiration    time.Time `json:"expiration,omitzero"`
 	UserType      string    `json:"userType"`
 	UserProvider  string    `json:"userProvider"`
 }
@@ -181,7 +190,9 @@ func showAccount(r *request) (Response, error) {
 	if err != nil {
 		return done, err
 	}
-	return sealed(r, describeAccount(k))
+	info := describeAccount(k)
+	info.Expiration = k.Expires.UTC() // only lists have 1970 for never: here mc would show it as the expiry
+	return sealed(r, info)
 }
 
 func removeAccount(r *request) (Response, error) {

@@ -70,6 +70,24 @@ type serverInfo struct {
 	Version  string `json:"version"`
 }
 
+// restart restarts nothing. Scripts restart MinIO to apply its configuration, and every change here has taken effect already.
+func restart(r *request) (Response, error) {
+	if r.Params.Get("action") != "restart" {
+		return done, notImplemented.because("weed can't be stopped or frozen through this API: use the service manager that runs it")
+	}
+	type server struct {
+		Host string `json:"host"`
+	}
+	if r.Params.Get("type") == "" { // an older client expects no body
+		return done, nil
+	}
+	return plain(struct {
+		Action  string   `json:"action"`
+		DryRun  bool     `json:"dryRun"`
+		Results []server `json:"results"`
+	}{"restart", r.Params.Get("dry-run") == "true", []server{{r.Host}}})
+}
+
 // showServer reports only what the gateway knows: that it can use the metadata store, and what the buckets hold. It reports no drives.
 func showServer(r *request) (Response, error) {
 	if err := r.buckets.Ping(r.ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"weed/client"
@@ -30,6 +31,7 @@ var (
 	noAccount      = code{"XMinioAdminNoSuchServiceAccount", http.StatusNotFound}
 	noChange       = code{"XMinioAdminPolicyChangeAlreadyApplied", http.StatusBadRequest}
 	notImplemented = code{"NotImplemented", http.StatusNotImplemented}
+	otherVersion   = code{"XMinioAdminVersionMismatch", http.StatusUpgradeRequired}
 	unavailable    = code{"ServiceUnavailable", http.StatusServiceUnavailable}
 )
 
@@ -86,6 +88,9 @@ const advice = "This server is weed. It answers mc admin user, group, policy, ac
 
 // Refusal returns the response to a call that is not served.
 func Refusal(c *Call) Response {
+	if version, _, _ := strings.Cut(c.Name, "/"); version != "v3" && strings.HasPrefix(version, "v") { // newer clients then repeat the call as v3
+		return (&refusal{otherVersion, "This server has version v3 of the admin API"}).response(c)
+	}
 	if c.Name != "v3/trace" {
 		return (&refusal{notImplemented, advice}).response(c)
 	}

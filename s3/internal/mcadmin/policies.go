@@ -123,7 +123,7 @@ func (r *request) readAssociation() (all *keyring.Snapshot, holder *keyring.Entr
 	}
 	r.about = fmt.Sprintf(" %s=%s policies=%s", kind, a.User+a.Group, strings.Join(a.Policies, ","))
 	all, holder, err = r.find(kind, a.User+a.Group)
-	return all, holder, slices.Compact(slices.Sorted(slices.Values(a.Policies))), err
+	return all, holder, distinct(a.Policies), err
 }
 
 type associated struct {
@@ -134,23 +134,51 @@ type associated struct {
 
 var errNoChange = noChange.because("The specified policy change is already in effect")
 
-func attach(r *request) (Response, error) {
-	all, holder, policies, err := r.readAssociation()
-	if err != nil {
-		return done, err
-	}
+// provide checks that policies exist, and stores those that are built in.
+func (r *request) provide(all *keyring.Snapshot, policies []string) error {
 	builtIn := policy.BuiltIn()
 	for _, name := range policies {
 		if keyring.CheckName(name) != nil || all.Entry(keyring.Policy, name) == nil && builtIn[name] == nil {
-			return done, missing(keyring.Policy, name)
+			return missing(keyring.Policy, name)
 		}
 	}
 	for _, name := range policies {
 		if all.Entry(keyring.Policy, name) == nil {
 			if err := r.storeBuiltIn(name, builtIn[name]); err != nil {
-				return done, err
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+// setPolicies replaces the policies of a user or a group. Inline policies of IAM stay, because this call could not attach them again.
+func setPolicies(r *request) (Response, error) {
+	kind, known := map[string]keyring.Kind{"false": keyring.User, "true": keyring.Group}[r.Params.Get("isGroup")]
+	if !known || !r.Params.Has("policyName") {
+		return done, invalid.because("The call needs policyName, and isGroup as true or false")
+	}
+	policies := distinct(strings.Fields(strings.ReplaceAll(r.Params.Get("policyName"), ",", " ")))
+	all, holder, err := r.find(kind, r.Params.Get("userOrGroup"))
+	if err == nil {
+		err = r.provide(all, policies)
+	}
+	if err != nil {
+		return done, err
+	}
+	return done, r.change(kind, holder.Name, func(e *keyring.Entry) error {
+		e.Policies = append(slices.DeleteFunc(e.Policies, func(name string) bool { return keyring.CheckName(name) == nil }), policies...)
+		return nil
+	})
+}
+
+func attach(r *request) (Response, error) {
+	all, holder, policies, err := r.readAssociation()
+	if err == nil {
+		err = r.provide(all, policies)
+	}
+	if err != nil {
+		return done, err
 	}
 	result := associated{UpdatedAt: time.Now()}
 	err = r.change(holder.Kind, holder.Name, func(e *keyring.Entry) error {

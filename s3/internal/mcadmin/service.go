@@ -1,4 +1,4 @@
-// Package mcadmin answers the calls of MinIO's admin API that setup scripts make with mc: users, service accounts, groups, policies,
+// Package mcadmin answers the calls of MinIO's admin API that setup scripts make with mc or an SDK: users, service accounts, groups, policies,
 // quotas and "admin info".
 //
 // The calls manage the same records as IAM, and need the same rights. Policies are translated by their effect in MinIO. The gateway checks
@@ -42,6 +42,7 @@ type Call struct {
 	Name             string // the path after Prefix, such as v3/add-user
 	Params           url.Values
 	Body             []byte
+	TakesPBKDF2      bool // in an encrypted response. Other clients than Go's read only Argon2id
 
 	AccessKey, Secret, Token string // of the verified signature
 	Who                      *access.Identity
@@ -52,7 +53,7 @@ type Call struct {
 // Concerns returns the call and what it is about, without secrets.
 func (c *Call) Concerns() string {
 	text := c.Operation()
-	for _, name := range []string{"accessKey", "status", "group", "name", "bucket"} {
+	for _, name := range []string{"accessKey", "status", "group", "name", "bucket", "userOrGroup", "isGroup", "policyName", "action"} {
 		if value := c.Params.Get(name); value != "" {
 			text += " " + name + "=" + value[:min(len(value), 200)]
 		}
@@ -83,33 +84,43 @@ type route struct {
 }
 
 var routes = map[string]route{
-	"PUT v3/add-user":                   {serve: addUser},
-	"GET v3/list-users":                 {serve: listUsers},
-	"GET v3/user-info":                  {serve: showUser},
-	"PUT v3/set-user-status":            {serve: setUserStatus},
-	"DELETE v3/remove-user":             {serve: removeUser},
-	"PUT v3/update-group-members":       {serve: updateGroup},
-	"GET v3/groups":                     {serve: listGroups},
-	"GET v3/group":                      {serve: showGroup},
-	"PUT v3/add-service-account":        {serve: addAccount},
-	"GET v3/list-service-accounts":      {serve: listAccounts},
-	"GET v3/list-access-keys-bulk":      {serve: listAccountsOfMany},
-	"GET v3/info-service-account":       {serve: showAccount},
-	"GET v3/info-access-key":            {serve: showAccount},
-	"DELETE v3/delete-service-account":  {serve: removeAccount},
-	"PUT v3/add-canned-policy":          {serve: createPolicy},
-	"GET v3/list-canned-policies":       {serve: listPolicies},
-	"GET v3/info-canned-policy":         {serve: showPolicy},
-	"DELETE v3/remove-canned-policy":    {serve: removePolicy},
-	"POST v3/idp/builtin/policy/attach": {serve: attach},
-	"POST v3/idp/builtin/policy/detach": {serve: detach},
-	"GET v3/info":                       {serve: showServer, ofBuckets: true},
-	"GET v3/get-bucket-quota":           {serve: showQuota, ofBuckets: true},
-	"PUT v3/set-bucket-quota":           {serve: setQuota, ofBuckets: true},
+	"PUT v3/add-user":                    {serve: addUser},
+	"GET v3/list-users":                  {serve: listUsers},
+	"GET v3/user-info":                   {serve: showUser},
+	"PUT v3/set-user-status":             {serve: setUserStatus},
+	"DELETE v3/remove-user":              {serve: removeUser},
+	"PUT v3/update-group-members":        {serve: updateGroup},
+	"PUT v3/set-group-status":            {serve: setGroupStatus},
+	"GET v3/groups":                      {serve: listGroups},
+	"GET v3/group":                       {serve: showGroup},
+	"PUT v3/add-service-account":         {serve: addAccount},
+	"GET v3/list-service-accounts":       {serve: listAccounts},
+	"GET v3/list-access-keys-bulk":       {serve: listAccountsOfMany},
+	"GET v3/info-service-account":        {serve: showAccount},
+	"GET v3/info-access-key":             {serve: showAccount},
+	"POST v3/update-service-account":     {serve: editAccount},
+	"DELETE v3/delete-service-account":   {serve: removeAccount},
+	"PUT v3/add-canned-policy":           {serve: createPolicy},
+	"GET v3/list-canned-policies":        {serve: listPolicies},
+	"GET v3/info-canned-policy":          {serve: showPolicy},
+	"DELETE v3/remove-canned-policy":     {serve: removePolicy},
+	"POST v3/idp/builtin/policy/attach":  {serve: attach},
+	"POST v3/idp/builtin/policy/detach":  {serve: detach},
+	"PUT v3/set-user-or-group-policy":    {serve: setPolicies},
+	"GET v3/idp/builtin/policy-entities": {serve: listEntities},
+	"POST v3/service":                    {serve: restart, ofBuckets: true},
+	"GET v3/info":                        {serve: showServer, ofBuckets: true},
+	"GET v3/get-bucket-quota":            {serve: showQuota, ofBuckets: true},
+	"PUT v3/set-bucket-quota":            {serve: setQuota, ofBuckets: true},
 }
 
 // IsServed reports whether Serve knows the call. All others get the Refusal.
 func (c *Call) IsServed() bool { return routes[c.Method+" "+c.Name].serve != nil }
+
+// TakesList reports whether a parameter may be repeated. The signature does not cover the order of its values, so only sets may.
+func (c *Call) TakesList(parameter string) bool {
+	return parameter == "users" || c.Name == "v3/idp/builtin/policy-entities"
+}
 
 // Serve checks the caller's rights before it looks at the body. Failure turns its error into a response.
 func (s *Service) Serve(ctx context.Context, c *Call) (Response, error) {
@@ -154,8 +165,10 @@ func plain[T any](value T) (Response, error) {
 
 func sealed[T any](r *request, value T) (Response, error) {
 	response, err := plain(value)
-	if err == nil {
+	if err == nil && r.TakesPBKDF2 {
 		response.Body, err = envelope.Seal(r.Secret, response.Body)
+	} else if err == nil {
+		response.Body, err = r.opener.SealWithArgon2(r.ctx, r.Secret, response.Body)
 	}
 	return response, err
 }

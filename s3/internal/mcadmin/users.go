@@ -199,6 +199,18 @@ func updateGroup(r *request) (Response, error) {
 	return done, err
 }
 
+// setGroupStatus only confirms that a group is enabled, as every group here is.
+func setGroupStatus(r *request) (Response, error) {
+	_, _, err := r.find(keyring.Group, r.Params.Get("group"))
+	switch status := r.Params.Get("status"); {
+	case err != nil || status == "enabled":
+		return done, err
+	case status == "disabled":
+		return done, notImplemented.because("weed can't disable a group: disable its users, or detach its policies")
+	}
+	return done, invalid.because("The status is enabled or disabled")
+}
+
 func listGroups(r *request) (Response, error) {
 	groups, err := r.records.Entries(r.ctx, keyring.Group)
 	if err != nil {
