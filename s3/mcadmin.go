@@ -20,7 +20,7 @@ import (
 )
 
 // isAdminCall reports whether a request is for MinIO's admin API. Its paths are also those of objects in a bucket named minio.
-func (c *exchange) isAdminCall() bool {
+func (c adminExchange) isAdminCall() bool {
 	h := &c.http.Request.Header
 	if uri := h.RequestURI(); !bytes.HasPrefix(uri, []byte(mcadmin.Prefix)) && !bytes.HasPrefix(uri, []byte("/minio/kms/")) {
 		return false
@@ -31,7 +31,7 @@ func (c *exchange) isAdminCall() bool {
 	if !bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS4-")) || c.server.hostNamesBucket(c.http) {
 		return false
 	}
-	call := adminExchange{c}.call()
+	call := c.call()
 	if bytes.Contains(h.UserAgent(), []byte("minio-py")) && isPythonAdminCall(c.http, call) {
 		return true
 	}

@@ -26,11 +26,11 @@ var fixedConfigurations = []fixed{
 	{"GetBucketRequestPayment", "PutBucketRequestPayment", "RequestPaymentConfiguration", "Payer", "BucketOwner", ""},
 }
 
-func (h *Handlers) fixedOperations() call.Operations {
+func fixedOperations(h *Handlers) call.Operations {
 	all := call.Operations{}
 	for _, f := range fixedConfigurations {
 		all[f.get] = call.Operation{Serve: f.show}
-		all[f.put] = call.Operation{Serve: func(c *call.Request) error { return h.putFixed(c, &f) }, MaxDocument: xmlbody.MaxConfigBytes}
+		all[f.put] = call.Operation{Serve: func(c *call.Request) error { return f.set(c, h) }, MaxDocument: xmlbody.MaxConfigBytes}
 	}
 	return all
 }
@@ -43,7 +43,7 @@ func (f *fixed) show(c *call.Request) error {
 	return c.Reply.XML(xmlbody.AppendNested(nil, value, f.root, f.field))
 }
 
-func (h *Handlers) putFixed(c *call.Request, f *fixed) error {
+func (f *fixed) set(c *call.Request, h *Handlers) error {
 	value, err := call.Parse(c, func(r io.Reader) (*string, error) { return xmlbody.ReadOnlyField(r, f.root, f.field) })
 	switch {
 	case err != nil:

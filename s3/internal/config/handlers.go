@@ -36,7 +36,7 @@ type Handlers struct {
 func (h *Handlers) Operations() call.Operations {
 	all := unsupportedOperations()
 	for _, group := range []call.Operations{h.documentOperations(), h.accessOperations(), h.storageOperations(), h.ruleOperations(), h.controlOperations(), h.websiteOperations(),
-		h.fixedOperations()} {
+		fixedOperations(h)} {
 		maps.Copy(all, group)
 	}
 	return all
