@@ -36,11 +36,15 @@ type holdings struct {
 	all, largest uint64
 	copied       uint64 // by a compaction under way
 	owed         uint64 // the largest copy of a hollow log, which has to be completed
+	hasCoded     bool
 }
 
 func (h *holdings) add(v *Volume) {
 	size := uint64(v.SizeBytes())
 	h.all, h.largest, h.copied = h.all+size, max(h.largest, size), h.copied+v.copiedBytes()
+	if _, isCoded := v.Coding(); isCoded {
+		h.hasCoded = true
+	}
 	if v.HollowBelow() > 0 {
 		h.owed = max(h.owed, uint64(v.Status().CopyBytes()))
 	}
@@ -50,6 +54,11 @@ func (h *holdings) add(v *Volume) {
 func (s *Store) reserve(u vfs.Usage, h holdings) uint64 {
 	reserve := uint64(math.Ceil(s.cfg.MinFreePercent * float64(u.TotalBytes) / 100))
 	if copyBytes := max(min(h.largest, s.mostCovered(u)), h.owed); copyBytes > 0 {
+		// The vacuum of a coded volume deletes a shard, and builds its successor later. New blobs may take the space in between, and the
+		// successor then takes from the reserve. A shard has at most half of a volume, and the rest must still hold the next copy.
+		if h.hasCoded {
+			copyBytes += copyBytes / 2
+		}
 		reserve = max(reserve, copyBytes+lastBytes(u))
 	}
 	return reserve

@@ -58,6 +58,8 @@ type ErasureOrder struct {
 	Floor    int64  `json:"floor,omitempty"`
 	Revision uint16 `json:"revision,omitempty"`
 	Epoch    uint64 `json:"epoch,omitempty"` // the primary's, for StepSeed
+	// Reserve lets StepBuild use the space that a disk keeps for vacuums. Releases up to 0.4.0 ignore it.
+	Reserve bool `json:"reserve,omitempty"`
 
 	Number  int      `json:"number,omitempty"`  // of a shard: data shards come first
 	Holders []string `json:"holders,omitempty"` // by shard number; "" for a shard that is nowhere

@@ -23,7 +23,7 @@ func factsOf(places, replication, policy string) *facts {
 	for i, at := range strings.Fields(places) {
 		name, how := state.ServerID(fmt.Sprint("s", i)), at[2:]
 		s := &server{name: name, address: string(name), dataCenter: at[:1], rack: at[1:2], presence: ready, codes: how != "o", draining: how == "d",
-			freeSlot: true, spareBytes: 1 << 30}
+			freeSlot: true, spareBytes: 1 << 30, roomBytes: 1 << 30}
 		switch how {
 		case "a":
 			s.presence = away
@@ -137,26 +137,41 @@ func TestStepsOfACodedVolume(t *testing.T) {
 			}
 		}
 	}
+	full := func(garbage, room uint64) func(*facts) {
+		return func(f *facts) {
+			f.members[0].DeletedByteCount, f.members[1].DeletedByteCount, f.alone = garbage, garbage, true
+			for _, s := range f.servers {
+				s.spareBytes, s.shortBytes, s.roomBytes = 0, 1<<16, room
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*facts)
 		want   string
 	}{
-		"whole":                    {func(*facts) {}, ""},
-		"auto would choose 3+1":    {func(f *facts) { f.flag.Mode = state.Auto }, ""},
-		"a missing server is back": {weak(ready), "compacting it for the scheme 3+1"},
-		"it is still missing":      {weak(gone), ""},
-		"nearly empty":             {func(f *facts) { f.members[0].LogLength, f.members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
-		"a holder is away":         {lose(away), ""},
-		"a list is unknown":        {lose(unknown), ""},
-		"a holder is gone":         {lose(gone), "rebuilding shard 2 on s3"},
-		"a holder is empty":        {lose(ready), "rebuilding shard 2 on s2"},
-		"a shard is damaged":       {func(f *facts) { f.shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
-		"too many are lost":        {func(f *facts) { f.shards = f.shards[:2]; f.shards[1].Code = 8 }, ""},
-		"garbage":                  {func(f *facts) { f.members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},
-		"garbage, others wait":     {func(f *facts) { f.members[0].DeletedByteCount, f.mayExpand = 1<<19, false }, ""},
-		"a long tail":              {func(f *facts) { f.members[0].SizeBytes = 3 << 20 }, "compacting it, because much was written since its encoding"},
-		"the volume is unknown":    {func(f *facts) { f.volume, f.members = nil, nil }, ""},
-		"the volume was removed":   {func(f *facts) { f.volume, f.members, f.removed = nil, nil, true }, "deleting an unused shard on s0"},
+		"whole":                     {func(*facts) {}, ""},
+		"auto would choose 3+1":     {func(f *facts) { f.flag.Mode = state.Auto }, ""},
+		"a missing server is back":  {weak(ready), "compacting it for the scheme 3+1"},
+		"it is still missing":       {weak(gone), ""},
+		"full, a fifth is garbage":  {full(1<<20/5, 1<<20), "vacuuming it"},
+		"full, one blob is garbage": {full(1000, 1<<20), ""},
+		"full, and no reserve":      {full(1<<20/5, 1<<19), ""},
+		"full before the members use the code": {func(f *facts) {
+			full(1<<20/5, 1<<19)(f)
+			f.members[0].Code, f.members[1].Code = 0, 0
+		}, "replacing the copy on s0 by the shards"},
+		"nearly empty":           {func(f *facts) { f.members[0].LogLength, f.members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
+		"a holder is away":       {lose(away), ""},
+		"a list is unknown":      {lose(unknown), ""},
+		"a holder is gone":       {lose(gone), "rebuilding shard 2 on s3"},
+		"a holder is empty":      {lose(ready), "rebuilding shard 2 on s2"},
+		"a shard is damaged":     {func(f *facts) { f.shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
+		"too many are lost":      {func(f *facts) { f.shards = f.shards[:2]; f.shards[1].Code = 8 }, ""},
+		"garbage":                {func(f *facts) { f.members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},
+		"garbage, others wait":   {func(f *facts) { f.members[0].DeletedByteCount, f.mayExpand = 1<<19, false }, ""},
+		"a long tail":            {func(f *facts) { f.members[0].SizeBytes = 3 << 20 }, "compacting it, because much was written since its encoding"},
+		"the volume is unknown":  {func(f *facts) { f.volume, f.members = nil, nil }, ""},
+		"the volume was removed": {func(f *facts) { f.volume, f.members, f.removed = nil, nil, true }, "deleting an unused shard on s0"},
 	} {
 		f := codedFacts()
 		c.change(f)

@@ -146,6 +146,7 @@ func (d *decision) continueDraft(draft *draft) {
 		d.add(step{action: send, server: code.Holders[n-1], order: d.order(wire.StepProve, code), doing: "checking the shards by a trial rebuild"})
 	default:
 		order := d.order(wire.StepBuild, code)
+		order.Reserve = d.mayUseReserve(code.Holders[n])
 		clear(order.Holders[n:])
 		if order.Number = n; n < code.Scheme.Data {
 			order.Source = string(draft.source)

@@ -31,6 +31,8 @@ type server struct {
 	draining         bool
 	freeSlot         bool
 	spareBytes       uint64 // on its emptiest disk
+	roomBytes        uint64 // the same, with the reserve for vacuums
+	shortBytes       uint64 // what one of its disks must free before the server takes blobs again; 0 while it does
 	diskBytes        uint64 // the size of its largest disk; 0 if that is not known
 }
 
@@ -113,6 +115,7 @@ type facts struct {
 
 	turn      bool   // another volume may be compacted or encoded now
 	mayExpand bool   // few enough volumes wait as copies for their next encoding
+	alone     bool   // no other volume waits so
 	newCode   uint64 // a random id, which is odd: see provisional
 }
 

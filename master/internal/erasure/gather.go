@@ -23,7 +23,8 @@ func (c *Controller) survey() *cluster {
 	// server still counts for the choice of a scheme.
 	for s := range view.Servers() {
 		if node.HasReported(s) {
-			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, machine: s.Machine, codes: true, freeSlot: true, spareBytes: math.MaxUint64}
+			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, machine: s.Machine, codes: true, freeSlot: true,
+				spareBytes: math.MaxUint64, roomBytes: math.MaxUint64}
 		}
 	}
 	for _, s := range c.last.servers {
@@ -42,7 +43,7 @@ func (c *Controller) survey() *cluster {
 			return
 		}
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
-			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64}
+			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64, roomBytes: math.MaxUint64}
 		at.takeDisks(s.Disks)
 		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.name) {
@@ -74,9 +75,17 @@ func (s *server) takeDisks(disks []wire.Disk) {
 	if len(disks) == 0 {
 		return
 	}
-	s.spareBytes = 0
+	s.spareBytes, s.roomBytes = 0, 0
+	usable := 0
 	for _, d := range disks {
 		s.spareBytes, s.diskBytes = max(s.spareBytes, d.SpareBytes), max(s.diskBytes, d.TotalBytes)
+		if d.IsBroken() || d.Use != "" {
+			continue
+		}
+		if usable++; usable == 1 || d.ShortBytes < s.shortBytes {
+			s.shortBytes = d.ShortBytes
+		}
+		s.roomBytes = max(s.roomBytes, d.CopyBytes)
 	}
 }
 
@@ -85,6 +94,7 @@ func (c *Controller) gather(servers *cluster, id blob.VolumeID) *facts {
 	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 3}
 	most := max(fewestTurns, len(servers.servers)/serversPerTurn)
 	f.turn, f.mayExpand = len(c.turns) < most, len(c.expanded) < most
+	f.alone = len(c.expanded) == 0
 	if w := c.volumes[id]; w != nil {
 		f.memory = w.memory
 	}

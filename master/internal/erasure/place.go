@@ -78,6 +78,17 @@ func (f *facts) betterScheme(code *state.Code) (better state.Scheme, ok bool) {
 	return better, false
 }
 
+// mayUseReserve reports whether a server may build a shard of a new code in the space that its disk keeps for vacuums. That space comes
+// back: a member drops its plain copy, and the shards of the last code have just been deleted. Otherwise full disks could never be vacuumed.
+func (f *facts) mayUseReserve(name state.ServerID) bool {
+	return f.isMember(name) || f.volume.Coding().Code.Scheme.Data != 0
+}
+
+// offersDraft is offers for a shard of a new code.
+func (f *facts) offersDraft(s *server, bytes uint64) bool {
+	return f.offers(s, bytes) || f.offers(s, 0) && f.mayUseReserve(s.name) && s.roomBytes >= bytes
+}
+
 // offers reports whether a server may get a shard of so many bytes, now or when it is back.
 func (f *facts) offers(s *server, bytes uint64) bool {
 	// Without copies in other data centers, no read should have to cross to another data center.
@@ -92,7 +103,7 @@ func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
 		return nil, fmt.Errorf("the replication %s survives the loss of %d servers, and %s only of %d: choose a scheme with more parity shards",
 			asked, asked.Copies()-1, scheme, scheme.Parity)
 	}
-	offered := slices.DeleteFunc(slices.Clone(f.servers), func(s *server) bool { return !f.offers(s, f.shardBytes(scheme)) })
+	offered := slices.DeleteFunc(slices.Clone(f.servers), func(s *server) bool { return !f.offersDraft(s, f.shardBytes(scheme)) })
 	if len(offered) < scheme.Shards() && f.machines != nil {
 		return nil, fmt.Errorf("%s needs %d disks, each with a volume server of its own, and %d can take a shard: add or replace disks, and check that "+
 			"they have free space and are not being drained", scheme, scheme.Shards(), len(offered))

@@ -1,6 +1,8 @@
 package erasure
 
 import (
+	"slices"
+
 	"weed/master/state"
 )
 
@@ -36,7 +38,7 @@ func (c *coded) replace() (ending bool) {
 		again = "compacting it, because its shards are too close together for its replication"
 	case outdone:
 		again = "compacting it for the scheme " + better.String()
-	case c.memory.vacuum, primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.garbageThreshold*float64(primary.SizeBytes):
+	case c.memory.vacuum, c.relievesFullDisk(), primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.garbageThreshold*float64(primary.SizeBytes):
 		again = "vacuuming it"
 	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare):
 		again = "compacting it, because much was written since its encoding"
@@ -57,8 +59,11 @@ func (c *coded) replace() (ending bool) {
 	switch obstacle := c.obstacle(); {
 	case obstacle != "":
 		c.waits = obstacle
-	case !c.mayExpand && !allPlain && c.plainSource() == nil:
+	case (!c.mayExpand || !c.alone && c.onFullDisk()) && !allPlain && c.plainSource() == nil:
 		c.waits, c.queued = "other volumes wait as copies for their next encoding", true
+	case !c.all(func(m *member) bool { return c.server(m.name).roomBytes >= c.liveBytes() }):
+		// Members that still have plain copies go on to use the code, which frees space. So may the vacuums of smaller volumes.
+		c.waits = "a member has too little free space for a compacted copy: free some space there"
 	case c.hasTurn():
 		if _, ok := c.fit(); ok {
 			c.compact(again)
@@ -66,6 +71,21 @@ func (c *coded) replace() (ending bool) {
 		}
 	}
 	return false
+}
+
+// onFullDisk reports whether a member or a holder takes no blobs for lack of space. Its reserve has room for only one volume at a time.
+func (c *coded) onFullDisk() bool {
+	return slices.ContainsFunc(slices.Concat(c.volume.Members, c.code.Holders), func(name state.ServerID) bool { return c.server(name).shortBytes > 0 })
+}
+
+// relievesFullDisk reports whether a vacuum is worth its work below the threshold, because a holder's disk is full. It must free a fair part
+// of the volume, or all that the disk lacks. Otherwise every deleted blob would cause a volume to be encoded again.
+func (c *coded) relievesFullDisk() bool {
+	primary := &c.members[0]
+	return slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool {
+		short := c.server(name).shortBytes
+		return short > 0 && (primary.DeletedByteCount > primary.SizeBytes/slack || primary.DeletedByteCount/uint64(c.code.Scheme.Data) >= short)
+	})
 }
 
 // hopeless reports whether no member uses the code yet, and too many shards are lost for a rebuild from the others.

@@ -44,8 +44,11 @@ func (vc *Controller) vacuumIfSpace(at garbage) error {
 // are checked before the first compaction begins. Otherwise some copies would be compacted and others not.
 func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 	for _, server := range at.servers() {
-		disk := vc.term.Tree.Presence(at.id, server).Disk
-		if disk != nil && disk.CopyBytes < at.copyBytes && (!disk.Punches || disk.CopyBytes+holeBytes < at.copyBytes) {
+		p := vc.term.Tree.Presence(at.id, server)
+		if at.lags && p.Extent.SameFile(at.extent) {
+			continue // this copy is compacted already. If it was coded, that has used up the reserve of its disk
+		}
+		if disk := p.Disk; disk != nil && disk.CopyBytes < at.copyBytes && (!disk.Punches || disk.CopyBytes+holeBytes < at.copyBytes) {
 			return &noSpaceError{server: vc.term.AddressOf(state.ServerID(server)), disk: *disk, needBytes: at.copyBytes}
 		}
 	}

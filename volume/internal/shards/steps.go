@@ -86,6 +86,11 @@ func (j *job) build() error {
 func (j *job) directoryFor(bytes int64) (string, error) {
 	best := slices.MaxFunc(j.node.Store.Directories(), func(a, b storage.DirectoryStatus) int { return cmp.Compare(a.SpareBytes, b.SpareBytes) })
 	if best.SpareBytes < uint64(bytes) {
+		for _, d := range j.node.Disks() {
+			if j.order.Reserve && !d.IsBroken() && d.Use == "" && d.CopyBytes >= uint64(bytes) {
+				return d.Dir, j.node.Store.HoldShards(d.Dir, j.node.Self)
+			}
+		}
 		return "", &storage.NoRoomError{Dir: best.Path, NeedBytes: bytes, RoomBytes: int64(best.SpareBytes)}
 	}
 	return best.Path, j.node.Store.HoldShards(best.Path, j.node.Self)
