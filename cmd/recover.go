@@ -65,15 +65,22 @@ func newRecover() *cobra.Command {
 	return command
 }
 
+const recoveredAdvice = "Done. Start this machine with its old flags, and then new machines in place of the lost ones.\n" +
+	"On an old machine that still has its disk, move only the master and filer directories away, and keep its volumes.\n" +
+	"To read its blobs before those are up, run server.giveup in weed shell for each lost machine.\n"
+
 // recoverMachine checks both directories before it changes one. It can be repeated if it ends between the two.
 func recoverMachine(out io.Writer, mdir, storeDir string, agree func() error) error {
-	if !group.IsMember(storeDir) {
-		return fmt.Errorf("-dir: %s has no metadata of a server with -peers: name the server's -dir, or use weed master.recover for a master alone", storeDir)
-	}
 	records, err := master.Inspect(mdir)
 	hasMaster := !errors.Is(err, raftstore.ErrNoState)
-	if err != nil && hasMaster {
+	switch {
+	case err != nil && hasMaster:
 		return err
+	case group.IsMember(storeDir):
+	case hasMaster && len(records.Members) > 1:
+		return recoverMasterOnly(out, mdir, storeDir, &records, agree)
+	default:
+		return fmt.Errorf("-dir: %s has no metadata of a server with -peers: name the server's -dir, or use weed master.recover for a master alone", storeDir)
 	}
 	log := cli.NewLogger()
 	err = group.Recover(storeDir, log, func(found raftstore.Remains) error {
@@ -94,9 +101,26 @@ func recoverMachine(out io.Writer, mdir, storeDir string, agree func() error) er
 		err = master.Recover(mdir, log, func(master.Survivor) error { return nil })
 	}
 	if err == nil {
-		_, err = io.WriteString(out, "Done. Start this machine with its old flags, and then new machines in place of the lost ones.\n"+
-			"On an old machine that still has its disk, move only the master and filer directories away, and keep its volumes.\n"+
-			"To read its blobs before those are up, run server.giveup in weed shell for each lost machine.\n")
+		_, err = io.WriteString(out, recoveredAdvice)
+	}
+	return err
+}
+
+// recoverMasterOnly is for a machine whose metadata is in a database.
+func recoverMasterOnly(out io.Writer, mdir, storeDir string, records *master.Survivor, agree func() error) error {
+	_, err := fmt.Fprintf(out, "This is the machine %s, of %s.\n  master: last entry of its log    %d\n  volumes on record                %d\n"+
+		"%s has no metadata, so only the master is recovered. That is right if the metadata is in a database.\n"+
+		"If the server was started with -filer.dir, answer no, and give that flag here too.\n"+
+		"If several machines are left, take the one with the highest last entry, and only that one.\n",
+		records.ID, strings.Join(records.Members, " "), records.LastIndex, records.Volumes, storeDir)
+	if err == nil {
+		err = agree()
+	}
+	if err == nil {
+		err = master.Recover(mdir, cli.NewLogger(), func(master.Survivor) error { return nil })
+	}
+	if err == nil {
+		_, err = io.WriteString(out, recoveredAdvice)
 	}
 	return err
 }

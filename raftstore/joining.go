@@ -116,7 +116,8 @@ func (j *joiner) admission(ctx context.Context) (added bool, err error) {
 	case leader != "":
 		return j.comeBack(ctx, leader)
 	case len(running) > 0:
-		return false, waitingError(fmt.Sprintf("the cluster of %v has no leader; this %s has no state and waits", running[0].Members, j.words.server))
+		return false, waitingError(fmt.Sprintf("the cluster of %v has no leader; this %s has no state and waits. If most of them have "+
+			"lost their state, see weed help %s", running[0].Members, j.words.server, j.words.recover))
 	case len(j.store.salvage.aside) > 0:
 		return false, waitingError(j.store.salvage.awaitsLeader().Error())
 	case own.NeverVotes:
