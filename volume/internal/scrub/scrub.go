@@ -78,6 +78,7 @@ type scrubState struct {
 	failure    string
 	repaired   uint64
 	damaged    []wire.DamagedRange
+	failed     *failedRepairs // of the last pass that has ended; nil for none
 }
 
 // New returns a scrubber that is not running yet. With a rate of 0 it scrubs on request only.
@@ -136,6 +137,7 @@ func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 func (s *Scrubber) Run(ctx context.Context) {
 	var passes sync.WaitGroup
 	defer passes.Wait()
+	passes.Go(func() { s.retryRepairs(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -233,15 +235,19 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	state := s.state(id)
 	state.underWay, state.ordered = state.ordered, false
 	s.reading, s.offset, s.length = id, 0, end
+	wasDamaged := state.failed != nil // a retry may have repaired all of it
 	s.mu.Unlock()
 	var damaged []wire.DamagedRange
-	repaired, entries := 0, 0
+	repaired, entries, failed := 0, 0, &failedRepairs{generation: of}
 	found := func(d storage.Damage) bool {
 		ok := s.damage(v, end, d)
 		if ok {
 			repaired++
 		} else if len(damaged) < maxDamagedListed {
 			damaged = append(damaged, wire.DamagedRange{Offset: d.Offset, Length: d.Length, Reason: d.Reason})
+			if !d.InVain {
+				failed.damage = append(failed.damage, d)
+			}
 		}
 		return ok
 	}
@@ -259,8 +265,11 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	if err == nil && core.Generation(v.Origin()) != of {
 		err = errors.New("the log was compacted meanwhile, and is read again")
 	}
+	if err == nil {
+		s.keepFailed(state, failed)
+	}
 	s.finish(state, damaged, err, shardsErr)
-	if err == nil && repaired+entries > 0 && len(damaged) == 0 {
+	if err == nil && (repaired+entries > 0 || wasDamaged) && len(damaged) == 0 {
 		s.target.Healed(v, end)
 	}
 }

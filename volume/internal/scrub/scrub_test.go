@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -20,13 +21,16 @@ import (
 	"weed/volume/internal/core"
 )
 
-// shelf is a Target without other copies.
+// shelf is a Target.
 type shelf struct {
 	*replica.Set
 	mu   sync.Mutex // guards what follows
 	seen []string   // volume and time of each pass
 	from time.Time
 	away map[blob.VolumeID]bool
+
+	other  []byte // the log of volume 2 on another server; nil while that server is down
+	healed []blob.VolumeID
 }
 
 func (s *shelf) VolumeIDs() (ids []blob.VolumeID) {
@@ -53,11 +57,26 @@ func (s *shelf) passes() []string {
 	return slices.Clone(s.seen)
 }
 
-func (s *shelf) Repair(*replica.Volume, storage.Damage, int64) error {
-	return errors.New("there is no other copy")
+func (s *shelf) Repair(v *replica.Volume, d storage.Damage, end int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.other == nil {
+		return errors.New("there is no other copy")
+	}
+	_, err := v.Mend(d, end, func(p []byte, offset int64) error {
+		copy(p, s.other[offset:])
+		return nil
+	})
+	return err
 }
+
 func (s *shelf) SumsOfOthers(context.Context, *replica.Volume) func(int64) []upkeep.Sums { return nil }
-func (s *shelf) Healed(*replica.Volume, int64)                                           {}
+
+func (s *shelf) Healed(v *replica.Volume, _ int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.healed = append(s.healed, v.ID())
+}
 
 func openSet(t *testing.T, disk *vfs.Mem) *replica.Set {
 	t.Helper()
@@ -206,6 +225,42 @@ func TestScrubOfACopyThatIsAway(t *testing.T) {
 		synctest.Wait()
 		if v := scrub.Status(2).Volumes[0]; v.Error != "" || v.FinishedAtSecond == 0 {
 			t.Errorf("%+v", v)
+		}
+	})
+}
+
+// After a power cut, the first pass may find damage before the other copy is back.
+func TestFailedRepairIsRepeated(t *testing.T) {
+	disk := threeVolumes(t)
+	logOf := func() []byte {
+		f, err := disk.OpenFile("/d/2.dat", os.O_RDONLY, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		all := make([]byte, 2<<20)
+		n, _ := f.ReadAt(all, 0) // the log is shorter
+		return all[:n]
+	}
+	intact := logOf()
+	if err := errors.Join(disk.Corrupt("/d/2.dat", 5000, 1), disk.Corrupt("/d/2.dat", 505_000, 1)); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s, scrub, stop := onShelf(t, disk, 10<<20)
+		defer stop()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if read := scrub.bytes.Load(); !scrub.IsDamaged(2) || read > 3_030_000 {
+			t.Fatalf("%d bytes were read while no repair could succeed: %+v", read, scrub.Status(2))
+		}
+		s.mu.Lock()
+		s.other = intact
+		s.mu.Unlock()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if scrub.IsDamaged(2) || !bytes.Equal(logOf(), intact) || !slices.Equal(s.healed, []blob.VolumeID{2}) {
+			t.Errorf("%+v, healed: %v", scrub.Status(2), s.healed)
 		}
 	})
 }
