@@ -104,6 +104,27 @@ func TestDownUntilCopiesAreElsewhere(t *testing.T) {
 	f.eventually("the server to be forgotten", func() bool { return len(f.downs()) == 0 && !f.onRecord(b) })
 }
 
+// The record of a replaced server stays, because it holds the name. A later leader must not blame that server for every missing copy.
+func TestReplacedServerIsNotBlamed(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = time.Minute })
+	a, b, others := paired(f, 1)
+	replaced := state.ServerID(others[0].url)
+	if _, err := node.Propose(t.Context(), f.m.node.Store, state.SetPlace(replaced, state.Place{Address: state.Nowhere, Identity: "old"})); err != nil {
+		t.Fatal(err)
+	}
+	b.leave()
+	a.drop(1, b.url)
+	a.beat(false)
+	f.stop()
+	b.http.Close()
+	others[0].http.Close()
+	f.run()
+	f.at(a)
+	f.pass(10*time.Second, a)
+	f.eventually("the new leader to find the server down", func() bool { return len(f.downs()) > 0 })
+	f.wantDown(b, 0, f.clock.Now(), true)
+}
+
 // A server with the only copy of a volume is down since it was heard of last. One with nothing on it is gone.
 func TestDownWithTheOnlyCopy(t *testing.T) {
 	f := start(t, nil)

@@ -68,8 +68,9 @@ func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence)
 	if volumes > 0 || !absence.Earlier || rg.term.Tree.Draining(string(server)) {
 		return volumes, volumes > 0
 	}
-	// This leader does not know what the server held. While any volume lacks a copy, that copy may be on this server.
-	return 0, rg.term.Records.AnyLacking()
+	// This leader does not know what the server held. While any volume lacks a copy, that copy may be on this server. But a server whose
+	// address another server has taken was replaced, maybe years ago, and nobody should be told to start it.
+	return 0, rg.term.Records.AnyLacking() && rg.term.AddressOf(server) != state.Nowhere
 }
 
 var notForgotten = outage.Kind{Began: "could not remove the record of a volume server that is gone"}
