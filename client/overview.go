@@ -16,6 +16,11 @@ func (c *Client) Overview(ctx context.Context) (o wire.Overview, err error) {
 // Announce tells the masters of a filer or a gateway once a pulse, until ctx ends. Only console and shell depend on that, so a
 // failure is not reported.
 func (c *Client) Announce(ctx context.Context, front wire.Front, pulse time.Duration) {
+	c.AnnounceWith(ctx, front, pulse, func(context.Context) string { return "" })
+}
+
+// AnnounceWith is Announce for a server that may be unable to serve. whyUnready returns the reason, or "".
+func (c *Client) AnnounceWith(ctx context.Context, front wire.Front, pulse time.Duration, whyUnready func(context.Context) string) {
 	const moment = 200 * time.Millisecond
 	masters := c.cfg.Masters
 	front.KnowsDisks = true
@@ -25,8 +30,11 @@ func (c *Client) Announce(ctx context.Context, front wire.Front, pulse time.Dura
 		return c.PostJSON(ctx, masters[turn%len(masters)], wire.PathFront, &front, nil)
 	}
 	for turn, wait := 0, moment/2; ; {
+		front.Unready = whyUnready(ctx)
 		if tell(ctx, turn, pulse) == nil {
-			wait = pulse
+			if wait = pulse; front.Unready != "" { // a rolling upgrade waits for the end of that
+				wait = min(pulse, time.Second)
+			}
 		} else if ctx.Err() == nil {
 			turn, wait = turn+1, min(2*wait, pulse)
 		}

@@ -6,12 +6,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
-	"weed/client"
 	"weed/client/filer"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
@@ -79,32 +76,4 @@ func (v *visit) takeKey() error {
 	v.key.Store(key)
 	httpx.Concerns(v.http, "a key for "+key.server)
 	return v.redirect(v.back())
-}
-
-// readyTime is how long the overview waits for the filers. The masters report a filer that does not answer at all.
-const readyTime = time.Second
-
-// filerFindings returns the reasons of the filers that say they are not ready, such as a damaged store.
-func (c *Console) filerFindings(ctx context.Context) []finding {
-	ctx, cancel := context.WithTimeout(ctx, readyTime)
-	defer cancel()
-	addresses, _ := c.filers(ctx)
-	all := make([]finding, min(len(addresses), maxFindings))
-	var group sync.WaitGroup
-	for i := range all {
-		group.Go(func() {
-			f, err := c.connect(ctx, addresses[i])
-			if err != nil {
-				return
-			}
-			defer func() { _ = f.Close() }()
-			var refused *client.StatusError
-			if errors.As(f.Ready(ctx), &refused) && refused.Status == fasthttp.StatusServiceUnavailable {
-				all[i] = finding{Level: bad, What: "The server " + addresses[i] + " is not ready.", Then: "It reports: " + refused.Message + ".",
-					Links: []cell{serverCell(addresses[i])}}
-			}
-		})
-	}
-	group.Wait()
-	return slices.DeleteFunc(all, func(f finding) bool { return f.What == "" })
 }

@@ -54,7 +54,6 @@ func (v *clusterVisit) showOverview() error {
 		}
 	}
 	v.offerCopies(&o)
-	v.Findings = append(v.Findings, v.filerFindings(v.asking)...)
 	v.Findings = byCause(v.Findings, append(masterServers(&masters), servers...))
 	if more := len(v.Findings) - maxFindings; more > 0 {
 		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"slices"
+	"time"
 
 	"weed/client/filer"
 	"weed/internal/cluster/problems"
@@ -12,7 +13,7 @@ import (
 // offerUpgrades offers store.upgrade for each metadata store that has an older format, and can get the latest one.
 // A store that does not respond gets no offer. The overview reports that problem.
 func (v *visit) offerUpgrades() {
-	ctx, cancel := context.WithTimeout(v.asking, readyTime)
+	ctx, cancel := context.WithTimeout(v.asking, time.Second)
 	defer cancel()
 	all, err := v.cfg.Client.Stores(ctx)
 	if err != nil {

@@ -45,6 +45,7 @@ var floors = []floor{
 	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/meta/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	// A migration sees only the contracts of stores.
+	{packages: "internal/meta/unready", may: []string{"filer/store", "internal/wire"}},
 	{packages: "internal/meta/fence", may: []string{"filer/store"}},
 	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
 	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},

@@ -23,6 +23,8 @@ type Front struct {
 	Leaves  bool   `json:"leaves,omitempty"` // it stops in order
 	// KnowsDisks says that its release has `weed server -disks`.
 	KnowsDisks bool `json:"knowsDisks,omitempty"`
+	// Unready says why its store can't serve clients; "" if it can.
+	Unready string `json:"unready,omitempty"`
 }
 
 // Usage sums up volumes, or copies of them.
@@ -102,6 +104,7 @@ type ServerOverview struct {
 	FreeSlots  int    `json:"freeSlots"`
 	Disks      []Disk `json:"disks,omitempty"`
 	KnowsDisks bool   `json:"knowsDisks,omitempty"` // of a Front
+	Unready    string `json:"unready,omitempty"`    // of a Front
 	Usage
 }
 

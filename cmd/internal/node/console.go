@@ -12,6 +12,8 @@ import (
 
 	"weed/client"
 	"weed/console"
+	"weed/filer/store"
+	"weed/internal/meta/unready"
 	"weed/internal/wire"
 	"weed/master"
 	"weed/s3/access"
@@ -41,7 +43,7 @@ func withConsole(ctx context.Context, m *master.Config, own *access.Identities, 
 
 // announce has the masters know of a filer and a gateway until stop is called. One without an address does not run. toConsole
 // leads their visitors to the console meanwhile.
-func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Front) (toConsole fasthttp.RequestHandler, stop func() error, err error) {
+func (n node) announce(ctx context.Context, masters []string, s store.Store, fronts ...wire.Front) (toConsole fasthttp.RequestHandler, stop func() error, err error) {
 	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
 	if err != nil {
 		return nil, nil, err
@@ -50,7 +52,9 @@ func (n node) announce(ctx context.Context, masters []string, fronts ...wire.Fro
 	var all sync.WaitGroup
 	for _, front := range fronts {
 		if front.Address != "" {
-			all.Go(func() { c.Announce(ctx, front, n.pulse) })
+			all.Go(func() {
+				c.AnnounceWith(ctx, front, n.pulse, func(ctx context.Context) string { return unready.Why(ctx, s) })
+			})
 		}
 	}
 	secure := n.flags.tls.cert != "" || n.tls["filer"] != nil

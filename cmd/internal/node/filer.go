@@ -161,7 +161,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if _, port, _ := net.SplitHostPort(cfg.Bind); !g.alone {
 		own.Address = net.JoinHostPort(n.ip, port)
 	}
-	toConsole, leave, err := n.announce(ctx, cfg.Masters, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
+	toConsole, leave, err := n.announce(ctx, cfg.Masters, s, own, wire.Front{Role: wire.RoleGateway, Address: g.address})
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}

@@ -8,9 +8,9 @@ import (
 
 	"weed/client"
 	"weed/filer/internal/tree"
-	"weed/filer/store"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/paused"
+	"weed/internal/meta/unready"
 )
 
 // serveHealth says that the process is up.
@@ -22,14 +22,8 @@ func (a adminRoutes) serveHealth(r *call) {
 func (a adminRoutes) serveReady(r *call) {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
 	defer cancel()
-	text := ""
-	if err := a.Store.Ping(ctx); errors.Is(err, store.ErrDamaged) {
-		text = store.DamageAdvice
-	} else if errors.Is(err, store.ErrDiskFailed) {
-		text = err.Error()
-	} else if err != nil {
-		text = "the filer's store does not respond, or refuses writes"
-	} else if err := FindLeader(ctx, a.Client); err != nil {
+	text := unready.Why(ctx, a.Store)
+	if text == "" && FindLeader(ctx, a.Client) != nil {
 		text = "no master responds, or there is no leader"
 	}
 	if text != "" {

@@ -7,6 +7,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -50,7 +51,7 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 	for _, s := range Servers(o) {
 		all = append(all, OfServer(&s)...)
 	}
-	all = slices.Concat(all, ofVolumes(o), ofSpace(o), ofCopies(o), ofStores(o), ofBackup(o.Backup, now))
+	all = slices.Concat(all, ofUnready(o), ofVolumes(o), ofSpace(o), ofCopies(o), ofStores(o), ofBackup(o.Backup, now))
 	if o.Exposed {
 		all = append(all, Problem{Weight: Error, What: "The S3 keys do not protect this store: anyone who can reach its other ports may read and delete all objects.",
 			Then: "Start weed server with -closed, or give all servers a -secretFile without -secretOptional. If the store is meant to be open, add -open."})
@@ -82,6 +83,29 @@ func ofMasters(s *client.ClusterStatus, now time.Time) (all []Problem) {
 	}
 	for _, advice := range s.Advice {
 		all = append(all, Problem{Weight: Warning, What: Sentence(advice)})
+	}
+	return all
+}
+
+// ofUnready has one problem for each reason, because the filers and gateways of one store fail together.
+func ofUnready(o *wire.Overview) (all []Problem) {
+	byReason, anyServes := map[string][]string{}, false
+	for i := range o.Servers {
+		switch s := &o.Servers[i]; {
+		case s.DownSince != 0 || s.Role != wire.RoleFiler && s.Role != wire.RoleGateway:
+		case s.Unready == "":
+			anyServes = true
+		default:
+			byReason[s.Unready] = append(byReason[s.Unready], s.Address)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		servers := byReason[reason]
+		what := "The server " + servers[0] + " is not ready."
+		if len(servers) > 1 {
+			what = fmt.Sprintf("The server %s and %d more are not ready.", servers[0], len(servers)-1)
+		}
+		all = append(all, Problem{Weight: Error, Unsafe: !anyServes, What: what, Then: "Reason: " + reason + ".", Server: servers[0]})
 	}
 	return all
 }

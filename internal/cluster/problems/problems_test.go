@@ -17,6 +17,13 @@ func TestWeights(t *testing.T) {
 	warn := func(kind string) func(*cluster) {
 		return func(c *cluster) { c.StoreWarnings = []wire.StoreWarning{{Kind: kind}} }
 	}
+	gateways := func(unready ...string) func(*cluster) {
+		return func(c *cluster) {
+			for _, reason := range unready {
+				c.Servers = append(c.Servers, wire.ServerOverview{Role: wire.RoleGateway, Unready: reason})
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*cluster)
 		want   string
@@ -30,6 +37,8 @@ func TestWeights(t *testing.T) {
 		"a failed disk that is rebuilt": {func(c *cluster) { c.Servers[0].Disks[0].State = "failed" }, "error"},
 		"too few disks have space":      {func(c *cluster) { c.Servers[0].Disks[0].State, c.Servers[1].Disks[0].State = "full", "full" }, "error, error, unsafe error"},
 		"the metadata lacks a copy":     {warn(wire.StoreDegraded), "unsafe warning"},
+		"one gateway lacks its store":   {gateways("", "no database"), "error"},
+		"all gateways lack their store": {gateways("no database", "no database"), "unsafe error"},
 		"a mirror is away":              {warn(wire.StoreSiteTrouble), "warning"},
 		"the store is exposed":          {func(c *cluster) { c.Exposed = true }, "error"},
 		"a backup has failed":           {func(c *cluster) { c.Backup.Failure = "no space" }, "warning"},

@@ -90,7 +90,7 @@ func (h internalRoutes) serveConfigureMany(ctx *fasthttp.RequestCtx) {
 
 // serveFront answers wire.PathFront.
 func (h internalRoutes) serveFront(ctx *fasthttp.RequestCtx) {
-	body, err := httpx.ReadBody(ctx, h.api.beats, 512)
+	body, err := httpx.ReadBody(ctx, h.api.beats, 1024)
 	if err != nil {
 		h.api.fail(ctx, err)
 		return

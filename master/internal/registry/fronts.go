@@ -27,6 +27,7 @@ type Fronts struct {
 type frontReport struct {
 	time.Time
 	knowsDisks bool
+	unready    string
 }
 
 // Note takes the report of a filer or gateway.
@@ -38,7 +39,7 @@ func (f *Fronts) Note(front wire.Front, now time.Time) {
 	}
 	key := wire.Front{Role: front.Role, Address: front.Address}
 	if delete(f.heard, key); !front.Leaves && len(f.heard) < maxFronts {
-		f.heard[key] = frontReport{now, front.KnowsDisks}
+		f.heard[key] = frontReport{now, front.KnowsDisks, front.Unready}
 	}
 }
 
@@ -68,7 +69,7 @@ func (f *Fronts) List(now time.Time, pulse time.Duration) (all []wire.ServerOver
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.heard, func(_ wire.Front, at frontReport) bool { return now.Sub(at.Time) > frontMemory })
 	for front, at := range f.heard {
-		s := wire.ServerOverview{Role: front.Role, Address: front.Address, Empty: true, KnowsDisks: at.knowsDisks}
+		s := wire.ServerOverview{Role: front.Role, Address: front.Address, Empty: true, KnowsDisks: at.knowsDisks, Unready: at.unready}
 		if now.Sub(at.Time) > 3*pulse || front.Role == wire.RoleVolume {
 			s.DownSince = at.Unix()
 		}
