@@ -77,11 +77,13 @@ func (d *Disk) unmount(flags int) {
 // Freeze lets writes hang until thaw. A process that waits for a frozen disk can't be killed, so the disk also thaws when the test ends or
 // is interrupted.
 func (d *Disk) Freeze() (thaw func()) {
-	fd, interrupts := d.root.Fd(), make(chan os.Signal, 1)
+	fd, err := unix.FcntlInt(d.root.Fd(), unix.F_DUPFD_CLOEXEC, 0) // the disk may be swapped while it is frozen
+	d.must(err)
+	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	thawed, done := make(chan struct{}), make(chan struct{})
 	ioctl := func(request uintptr) error {
-		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, request, 0); errno != 0 {
+		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, 0); errno != 0 {
 			return errno
 		}
 		return nil
@@ -89,6 +91,7 @@ func (d *Disk) Freeze() (thaw func()) {
 	d.must(ioctl(ioctlFreeze))
 	go func() {
 		defer close(thawed)
+		defer unix.Close(fd)
 		select {
 		case <-interrupts:
 			d.t.Error("interrupted")

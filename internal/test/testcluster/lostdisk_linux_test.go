@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weed/internal/test/loopdisk"
 	"weed/internal/test/testcluster"
 	"weed/internal/wire"
 )
@@ -33,7 +34,7 @@ func newBoundDisk(t *testing.T) *boundDisk {
 func (d *boundDisk) mount() {
 	d.t.Helper()
 	if err := syscall.Mount(d.backing, d.dir, "", syscall.MS_BIND, ""); err != nil {
-		d.t.Skipf("a directory can't be mounted here (root is needed): %v", err)
+		loopdisk.Unavailable(d.t, "a directory can't be mounted here (root is needed)", err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/loopdisk"
 	"weed/internal/test/testcluster"
 )
 
@@ -36,7 +37,7 @@ const (
 
 type diskChaos struct {
 	machineChaos
-	disks map[*machine][]*loopDisk
+	disks map[*machine][]*loopdisk.Disk
 	load  *ackedLoad
 }
 
@@ -46,18 +47,18 @@ func TestMachinesChaosOfDisks(t *testing.T) {
 	if *chaosMinutes == 0 {
 		t.Skip("-chaos.minutes is not given")
 	}
-	if !inPrivateMounts(t) {
+	if !loopdisk.InPrivateMounts(t) {
 		return
 	}
 	seed := cmp.Or(*chaosSeed, rand.Uint64())
 	t.Logf("-chaos.seed=%d", seed)
 	c := diskChaos{machineChaos: machineChaos{machines: newMachines(t, 3, func() testcluster.Place { return testcluster.FreePlace(t) })},
-		disks: map[*machine][]*loopDisk{}}
+		disks: map[*machine][]*loopdisk.Disk{}}
 	objects := &objectWork{t: t, seed: seed, begun: time.Now()}
 	for _, m := range c.all {
-		disks := []*loopDisk{newLoopDisk(t), newLoopDisk(t), newLoopDisk(t)}
-		c.disks[m], m.dir, objects.addrs = disks, disks[volumeDisk].dir, append(objects.addrs, m.s3)
-		c.join(m, "-master.mdir="+filepath.Join(disks[masterDisk].dir, "master"), "-filer.dir="+filepath.Join(disks[metadataDisk].dir, "filer"),
+		disks := []*loopdisk.Disk{newLoopDisk(t), newLoopDisk(t), newLoopDisk(t)}
+		c.disks[m], m.dir, objects.addrs = disks, disks[volumeDisk].Dir, append(objects.addrs, m.s3)
+		c.join(m, "-master.mdir="+filepath.Join(disks[masterDisk].Dir, "master"), "-filer.dir="+filepath.Join(disks[metadataDisk].Dir, "filer"),
 			"-filer.claimTime="+objectClaims.String(), "-pulseSeconds=5", "-master.repairDelay=10m", "-volume.max=200")
 	}
 	c.putObjects(c.all[0].s3, objectBucket)
@@ -111,19 +112,19 @@ func TestMachinesChaosOfDisks(t *testing.T) {
 
 type diskFault struct {
 	name  string
-	begin func(*loopDisk) (heal func())
+	begin func(*loopdisk.Disk) (heal func())
 	// The server has to be stopped while the fault begins, or while it is healed.
 	stopToBegin, stopToHeal bool
 	terminate               bool // an operator stops the server during the fault
 }
 
 var diskFaults = []diskFault{
-	{name: "hangs", begin: (*loopDisk).freeze},
-	{name: "hangs and is stopped", begin: (*loopDisk).freeze, terminate: true},
-	{name: "is full", begin: (*loopDisk).fill},
-	{name: "fails", begin: (*loopDisk).fail, stopToHeal: true},
-	{name: "is read-only", begin: (*loopDisk).protect, stopToBegin: true, stopToHeal: true},
-	{name: "is missing", begin: (*loopDisk).hide},
+	{name: "hangs", begin: (*loopdisk.Disk).Freeze},
+	{name: "hangs and is stopped", begin: (*loopdisk.Disk).Freeze, terminate: true},
+	{name: "is full", begin: (*loopdisk.Disk).Fill},
+	{name: "fails", begin: (*loopdisk.Disk).Fail, stopToHeal: true},
+	{name: "is read-only", begin: (*loopdisk.Disk).Protect, stopToBegin: true, stopToHeal: true},
+	{name: "is missing", begin: (*loopdisk.Disk).Hide},
 }
 
 // suffer runs one case, and waits until the cluster is well again.
@@ -180,7 +181,7 @@ func (m *machine) Server() *testcluster.Server {
 
 // isNamed reports whether the console, a metric and the shell of another machine name a disk. A server that does not run is named by its address.
 func (c diskChaos) isNamed(victim *machine, role int, stopping bool) bool {
-	other, name := c.others(victim)[0], c.disks[victim][role].dir
+	other, name := c.others(victim)[0], c.disks[victim][role].Dir
 	page, metrics := other.get("/ui/"), other.get("/metrics")
 	if stopping || ended(victim.Server()) {
 		return strings.Contains(page, victim.at.Addr) && !strings.Contains(page, "Everything is all right")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/loopdisk"
 	"weed/internal/test/testcluster"
 )
 
@@ -63,7 +64,7 @@ func smallDisk(t *testing.T, options string) string {
 	t.Helper()
 	disk := t.TempDir()
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, options); err != nil {
-		t.Skipf("a small disk can't be mounted here (root is needed): %v", err)
+		loopdisk.Unavailable(t, "a small disk can't be mounted here (root is needed)", err)
 	}
 	t.Cleanup(func() { // after the servers have ended
 		if err := syscall.Unmount(disk, 0); err != nil {
