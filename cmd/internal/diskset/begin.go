@@ -74,17 +74,21 @@ func (s *Set) Former() (former Former, err error) {
 // Begin records the first layout, with so many seats, and then calls split. It may be repeated after a crash.
 // The layout comes first, so from then on -dir refuses the directories.
 func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.Secret, split func() error) error {
-	if err := s.checkApart(); err != nil {
-		return err
+	for i := range s.places {
+		if err := s.Sharing(i); err != nil {
+			return err
+		}
 	}
 	if s.Machine == "" {
 		host, _ := os.Hostname() // only for people
 		host, _, _ = strings.Cut(host, ".")
 		s.Layout = Layout{Machine: strings.TrimPrefix(host[:min(len(host), 40)]+"-"+newName()[:6], "-"), Pending: true}
 		s.AddSeats(seats)
+		s.warnOfParts()
 		for i, p := range s.places {
 			p.verdict = verdict{disk: rand.Text(), adopt: true}
-			s.Disks = append(s.Disks, Disk{ID: p.disk, Path: p.path, Mount: s.found[i].Mount, Server: s.found[i].Server})
+			s.Disks = append(s.Disks, Disk{ID: p.disk})
+			s.Disks[i].note(&s.found[i])
 			if p.path == former.StateDir {
 				s.Seats[0].Disk, s.Seats[0].Dir = p.disk, ConvertedDir
 			}
@@ -114,7 +118,20 @@ func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.S
 		return err
 	}
 	s.survey() // the servers have new ids
-	s.take(s.match(s.found, func(int, *Disk) bool { return false }))
+	s.take(s.match(s.found, func(int, absence) bool { return false }))
 	s.Pending = false
 	return saveAll()
+}
+
+// warnOfParts names the directories that are not whole disks although others are. No layout can tell yet whether a disk is missing on the host.
+func (s *Set) warnOfParts() {
+	if !slices.ContainsFunc(s.found, func(f finding) bool { return f.mount.Root == "/" && f.mount.Point != "/" }) {
+		return
+	}
+	for i := range s.found {
+		if f := &s.found[i]; f.isEmpty() && f.mount.Point != "" && f.mount.Root != "/" {
+			s.cfg.Log.Warn("a new disk is only a directory of a file system: in a container, check that the host has mounted its disk",
+				"directory", f.Path, "shows", f.mount.Root, "of", f.mount.Source)
+		}
+	}
 }

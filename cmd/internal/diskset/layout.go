@@ -22,6 +22,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/disk"
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/internal/security/secret"
@@ -62,6 +63,17 @@ type Disk struct {
 	Path   string `json:"path"`             // where it was seen last
 	Mount  string `json:"mount,omitempty"`  // the mount point that it was stored below
 	Server string `json:"server,omitempty"` // the id of its volume server, once that is known
+	// FileSystem is the id of its file system, if that has one. Root is the directory of that file system which was shown at Mount.
+	FileSystem string `json:"fileSystem,omitempty"`
+	Root       string `json:"root,omitempty"`
+}
+
+// note records where the disk was found.
+func (d *Disk) note(f *finding) {
+	d.Path, d.Mount, d.FileSystem, d.Root = f.Path, f.Mount, f.fileSystem, f.mount.Root
+	if f.Server != "" {
+		d.Server = f.Server
+	}
 }
 
 // unmounted reports whether a directory is on the file system above the disk's mount point.
@@ -178,13 +190,16 @@ type finding struct {
 	file    *file // nil if there is none, or if it is damaged
 	damaged bool
 	secret  *secret.Secret // nil if there is none that can be read
-	devices []string
+
+	mount      disk.Mount
+	fileSystem string
+	devices    []string // nil if directories on one device count as separate disks
 }
 
 // isEmpty reports whether no server has had the directory.
 func (f *finding) isEmpty() bool { return f.file == nil && !f.damaged && !f.Used && !f.State }
 
-func look(dir string) (f finding) {
+func look(dir string, sameDevice bool) (f finding) {
 	if f.Finding = roster.Look(vfs.OS, dir); f.Err != nil {
 		return f
 	}
@@ -192,7 +207,10 @@ func look(dir string) (f finding) {
 		f.damaged, f.Err = true, nil
 	}
 	f.secret, _ = secret.Read(filepath.Join(dir, SecretName)) // the other disks have it too
-	f.devices = devicesOf(dir, f.Mount)
+	f.mount = disk.MountOf(dir)
+	if f.fileSystem = fileSystemOf(dir, f.mount); !sameDevice {
+		f.devices = disk.DevicesOf(dir)
+	}
 	return f
 }
 

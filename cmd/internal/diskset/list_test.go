@@ -89,21 +89,3 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
-
-// A volume of LVM on two partitions is lost with either drive.
-func TestDrivesBelow(t *testing.T) {
-	sys := t.TempDir()
-	for _, name := range []string{"sda/sda1/partition", "sdb/sdb2/partition", "dm-0/slaves"} {
-		if err := os.MkdirAll(filepath.Join(sys, name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, partition := range []string{"sda/sda1", "sdb/sdb2"} {
-		if err := os.Symlink(filepath.Join(sys, partition), filepath.Join(sys, "dm-0/slaves", filepath.Base(partition))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := drivesBelow(filepath.Join(sys, "dm-0")); !slices.Equal(got, []string{"the device sda", "the device sdb"}) {
-		t.Error(got)
-	}
-}

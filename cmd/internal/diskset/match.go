@@ -1,15 +1,13 @@
 package diskset
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"weed/internal/disk"
-	"weed/internal/disk/roster"
 )
 
 // absence is a disk.ErrMissing with its reason.
@@ -64,12 +62,15 @@ func latest(found []finding) (*Layout, error) {
 }
 
 // match finds the disk of each directory, and updates the layout. accept decides whether an empty directory becomes a new disk.
-// unmounted is then the missing disk whose bare mount point the directory may be, or nil.
-func (l *Layout) match(found []finding, accept func(i int, unmounted *Disk) bool) []verdict {
+// doubt then says why the directory may be a bare mount point, or is "". A directory on the device of another disk is never accepted.
+func (l *Layout) match(found []finding, accept func(i int, doubt absence) bool) []verdict {
 	verdicts := make([]verdict, len(found))
+	isPlaced := func(d Disk) bool {
+		return slices.ContainsFunc(verdicts, func(v verdict) bool { return v.disk == d.ID })
+	}
 	absent := func(is func(*Disk) bool) *Disk {
 		for i := range l.Disks {
-			if d := &l.Disks[i]; is(d) && !slices.ContainsFunc(verdicts, func(v verdict) bool { return v.disk == d.ID }) {
+			if d := &l.Disks[i]; is(d) && !isPlaced(*d) {
 				return d
 			}
 		}
@@ -83,24 +84,22 @@ func (l *Layout) match(found []finding, accept func(i int, unmounted *Disk) bool
 		}
 		before := absent(func(d *Disk) bool { return d.Path == f.Path })
 		own := absent(func(d *Disk) bool { return d.Server != "" && d.Server == f.Server })
-		unmounted := absent(func(d *Disk) bool { return d.unmounted(f) })
-		if mount := bareMountPoint(found, i); unmounted == nil && mount != "" {
-			unmounted = &Disk{Mount: mount}
-		}
+		doubt := l.doubtOf(found, i, slices.DeleteFunc(slices.Clone(l.Disks), isPlaced))
+		shared := sharing(found, i, func(k int) bool { return verdicts[k].disk != "" && verdicts[k].err == nil })
 		switch {
 		case v.err != nil:
-		case l.Pending && before != nil && !before.unmounted(f): // the first start was interrupted
+		case l.Pending && before != nil && doubt == "": // the first start was interrupted
 			*v = verdict{disk: before.ID, adopt: true}
 		case own != nil: // the layout is damaged or deleted, and the files of the volume server tell the disk
 			*v = verdict{disk: own.ID, adopt: true}
 		case !f.isEmpty():
 			v.err = errForeign
-		case accept(i, unmounted):
-			*v = l.replace(before)
-		case unmounted != nil:
-			v.err = absence("nothing is mounted at " + unmounted.Mount)
+		case !accept(i, doubt) && (doubt != "" || shared == nil):
+			v.err = cmp.Or(doubt, errEmpty)
+		case shared != nil:
+			v.err = absence(shared.Error())
 		default:
-			v.err = errEmpty
+			*v = l.replace(before)
 		}
 		if v.err != nil && before != nil {
 			v.disk = before.ID
@@ -108,27 +107,10 @@ func (l *Layout) match(found []finding, accept func(i int, unmounted *Disk) bool
 	}
 	for i, v := range verdicts {
 		if f, d := &found[i], l.disk(v.disk); v.err == nil {
-			if d.Path, d.Mount = f.Path, f.Mount; f.Server != "" {
-				d.Server = f.Server
-			}
+			d.note(f)
 		}
 	}
 	return verdicts
-}
-
-// bareMountPoint returns where a disk should be mounted for an empty directory, or "". No layout may know the directory yet, so the
-// others tell: /mnt/d2 is a bare mount point if /mnt/d1 is on a mount of its own.
-func bareMountPoint(found []finding, i int) string {
-	f := &found[i]
-	parts := strings.Split(f.Path, "/")
-	for k := range found {
-		other := &found[k]
-		if f.isEmpty() && (&Disk{Mount: other.Mount}).unmounted(f) && roster.Within(f.Path, filepath.Dir(other.Mount)) &&
-			roster.Within(other.Path, other.Mount) && strings.Count(other.Path, "/") == len(parts)-1 {
-			return strings.Join(parts[:strings.Count(other.Mount, "/")+1], "/")
-		}
-	}
-	return ""
 }
 
 // matchByID comes first, because disks may have changed places.
@@ -172,17 +154,3 @@ func (l *Layout) forget(id string) {
 
 // ErrSameDevice says that two directories would fail together.
 var ErrSameDevice = errors.New("would be lost together")
-
-// checkApart refuses two usable directories on one device.
-func checkApart(found []finding, usable func(i int) bool) error {
-	for i := range found {
-		for k := range i {
-			for _, device := range slices.Backward(found[i].devices) { // a drive's name says more than a number
-				if usable(i) && usable(k) && slices.Contains(found[k].devices, device) {
-					return fmt.Errorf("%s and %s are both on %s, and %w", found[k].Path, found[i].Path, device, ErrSameDevice)
-				}
-			}
-		}
-	}
-	return nil
-}

@@ -29,7 +29,7 @@ type Config struct {
 	Log        *slog.Logger
 }
 
-// Set is the disks of a machine. One goroutine at a time may use it.
+// Set is the disks of a machine. One goroutine at a time may use it, but several may call Status and Ordinal while nothing else is called.
 type Set struct {
 	Layout
 	cfg    Config
@@ -76,7 +76,7 @@ func Survey(cfg Config) (*Set, error) {
 		return s, err
 	}
 	s.Layout, s.saved = *l.clone(), encode(l, "")
-	s.take(s.match(s.found, func(_ int, unmounted *Disk) bool { return s.Pending && unmounted == nil }))
+	s.take(s.match(s.found, func(_ int, doubt absence) bool { return s.Pending && doubt == "" }))
 	return s, nil
 }
 
@@ -97,9 +97,10 @@ func onEach[T any](places []*place, within time.Duration, hung T, do func(*place
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	results := slices.Repeat([]T{hung}, len(places))
+	mounts := disk.ReadMounts()
 	for i, p := range places {
 		// A call that is stuck in a disk which was unmounted must not keep the new disk at that path out of service.
-		device := sourceOf(p.mount)
+		device := mounts.Above(p.mount).Device
 		if stuck := p.busy.Load(); stuck == nil || *stuck != device {
 			p.busy.Store(&device)
 			calls.Go(func() {
@@ -126,7 +127,7 @@ func onEach[T any](places []*place, within time.Duration, hung T, do func(*place
 }
 
 func (s *Set) survey() {
-	s.found = onEach(s.places, patience, finding{Finding: roster.Finding{Err: disk.ErrHung}}, func(p *place) finding { return look(p.path) })
+	s.found = onEach(s.places, patience, finding{Finding: roster.Finding{Err: disk.ErrHung}}, func(p *place) finding { return look(p.path, s.cfg.SameDevice) })
 	for i, p := range s.places {
 		s.found[i].Path = p.path
 	}
@@ -154,27 +155,30 @@ func (p *place) unwatch() {
 	}
 }
 
-// Open takes the empty directories as new disks, and begins to watch the disks. own is the secret to keep on each disk, or nil.
-func (s *Set) Open(ctx context.Context, own *secret.Secret) error {
+// Open takes the empty directories that are plainly disks of their own as new disks, and begins to watch the disks. own is the secret to
+// keep on each disk, or nil.
+func (s *Set) Open(ctx context.Context, own *secret.Secret) {
 	s.keepSecret(own)
-	s.take(s.match(s.found, func(i int, unmounted *Disk) bool { return unmounted == nil }))
-	if err := s.checkApart(); err != nil {
-		return err
-	}
-	for _, p := range s.places {
+	s.take(s.match(s.found, func(_ int, doubt absence) bool { return doubt == "" }))
+	for i, p := range s.places {
 		if p.adopt {
 			s.cfg.Log.Warn("a directory is used as a new disk", "directory", p.path)
 		}
+		// The data is there already, and a refusal to start would not make it safer.
+		if err := s.Sharing(i); err != nil {
+			s.cfg.Log.Error("the store does not survive the loss of a disk: replace these directories with disks of their own, one at a time",
+				"directory", p.path, "reason", err)
+		}
 	}
 	s.Save(ctx)
-	return nil
 }
 
-func (s *Set) checkApart() error {
-	if s.cfg.SameDevice {
+// Sharing returns an ErrSameDevice if the disk at the path with an ordinal would be lost together with another disk that is in use.
+func (s *Set) Sharing(i int) error {
+	if s.places[i].err != nil {
 		return nil
 	}
-	return checkApart(s.found, func(i int) bool { return s.places[i].err == nil })
+	return sharing(s.found, i, func(k int) bool { return s.places[k].err == nil })
 }
 
 // Close ends the watches. It waits for no disk.
@@ -199,7 +203,7 @@ func (s *Set) Refresh(ctx context.Context) {
 		return
 	}
 	s.survey()
-	s.take(s.match(s.found, func(int, *Disk) bool { return false }))
+	s.take(s.match(s.found, func(int, absence) bool { return false }))
 	s.Save(ctx)
 }
 
@@ -251,8 +255,9 @@ func (p *place) startWatch(ctx context.Context) {
 		p.usage.Store(&usage)
 		return errors.Join(probe(), full)
 	}})
-	ctx, p.stopWatch = context.WithCancel(ctx)
-	go p.watch.Run(ctx) // it ends with its context, and nobody may wait for a disk that hangs
+	// A disk may begin to hang while the server stops, so the watch lasts until Close.
+	ctx, p.stopWatch = context.WithCancel(context.WithoutCancel(ctx))
+	go p.watch.Run(ctx) // nobody may wait for a disk that hangs
 }
 
 // At returns the id of the disk at the path with an ordinal, or "" if no server may start there.
@@ -306,16 +311,11 @@ func (s *Set) Replace(ctx context.Context, i int, force bool) error {
 	s.survey()
 	f := &s.found[i]
 	var refusal error
-	s.take(s.match(s.found, func(k int, unmounted *Disk) bool {
-		switch {
-		case k != i:
-			return false
-		case unmounted != nil && !force:
-			refusal = fmt.Errorf("nothing is mounted at %s, so data would fill the file system of %s: mount the new disk, or add -force", unmounted.Mount, f.Mount)
-		case !s.cfg.SameDevice:
-			refusal = checkApart(s.found, func(k int) bool { return k == i || s.places[k].err == nil })
+	s.take(s.match(s.found, func(k int, doubt absence) bool {
+		if k == i && doubt != "" && !force {
+			refusal = fmt.Errorf("%s: %w, so data would fill another file system: mount the new disk, or add -force. A container may need a restart to see a new mount", f.Path, doubt)
 		}
-		return refusal == nil
+		return k == i && refusal == nil
 	}))
 	if err := s.Save(ctx)[i]; refusal == nil && err != nil {
 		return fmt.Errorf("%s can't be used: %w", f.Path, err)

@@ -55,7 +55,7 @@ func machine(t *testing.T) (*Set, []string) {
 func reopen(t *testing.T, paths ...string) *Set {
 	t.Helper()
 	s := survey(t, paths...)
-	must(t, s.Open(t.Context(), s.Secret()))
+	s.Open(t.Context(), s.Secret())
 	return s
 }
 
@@ -112,7 +112,7 @@ func TestSeatsReturnWithTheirDisks(t *testing.T) {
 
 func TestBareMountPointIsMissing(t *testing.T) {
 	l := Layout{Machine: "m", Disks: []Disk{{ID: "a", Path: "/mnt/a", Mount: "/mnt/a"}, {ID: "b", Path: "/mnt/b", Mount: "/mnt/b"}}}
-	atStart := func(_ int, unmounted *Disk) bool { return unmounted == nil }
+	atStart := func(_ int, doubt absence) bool { return doubt == "" }
 	// The disk b is mounted where a was, and nothing where b was.
 	found := []finding{{Finding: roster.Finding{Path: "/mnt/a", Mount: "/mnt/a"}, file: &file{Disk: "b", layout: l}}, {Finding: roster.Finding{Path: "/mnt/b", Mount: "/"}}}
 	for range 2 {
@@ -123,6 +123,49 @@ func TestBareMountPointIsMissing(t *testing.T) {
 	found[1].Mount = "/mnt/b"
 	if v := l.match(found, atStart); v[1].err != nil || !v[1].adopt {
 		t.Errorf("an empty disk: %+v", v[1])
+	}
+}
+
+// In a container each directory is a mount, whether or not the host has mounted a disk there.
+func TestEmptyDirectoryInAContainer(t *testing.T) {
+	for _, c := range []struct {
+		name, rootBefore, root, kind, fileSystem string
+		taken                                    bool
+	}{
+		{"the host's bare mount point", "/", "/mnt/b", "ext4", "host", false},
+		{"a directory below it", "/weed", "/mnt/b/weed", "ext4", "host", false},
+		{"the same, where no file system has an id", "/", "/mnt/b", "xfs", "", false},
+		{"the same, with the layout of 0.4.0", "", "/mnt/b", "ext4", "host", false},
+		{"memory", "/", "/", "tmpfs", "new", false},
+		{"a whole new disk", "/weed", "/", "ext4", "new", true},
+		{"a new disk that is mounted like the old disk", "/weed", "/weed", "xfs", "", true},
+		{"another directory of the old file system", "/volumes/old", "/volumes/new", "ext4", "old", true},
+	} {
+		l := Layout{Machine: "m", Disks: []Disk{{ID: "b", Path: "/disk2", Mount: "/disk2", Root: c.rootBefore}}}
+		if c.rootBefore != "" && c.fileSystem != "" {
+			l.Disks[0].FileSystem = "old"
+		}
+		found := []finding{{Finding: roster.Finding{Path: "/disk2", Mount: "/disk2"}, mount: disk.Mount{Point: "/disk2", Root: c.root, Type: c.kind}, fileSystem: c.fileSystem}}
+		v := l.match(found, func(_ int, doubt absence) bool { return doubt == "" })[0]
+		if v.adopt != c.taken || !c.taken && (v.disk != "b" || !errors.Is(v.err, disk.ErrMissing)) {
+			t.Errorf("%s: %+v", c.name, v)
+		}
+	}
+}
+
+// An earlier release, or -disks.sameDevice, has put the store on one device.
+func TestStoreOnOneDeviceStartsButGetsNoNewDisk(t *testing.T) {
+	_, paths := machine(t)
+	must(t, os.RemoveAll(paths[3]))
+	var log bytes.Buffer
+	s, err := Survey(Config{Paths: paths, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	must(t, err)
+	defer s.Close()
+	if s.Open(t.Context(), s.Secret()); s.At(0) == "" || !errors.Is(s.Sharing(0), ErrSameDevice) || !strings.Contains(log.String(), "does not survive") {
+		t.Errorf("%v, and the log has: %s", s.Sharing(0), &log)
+	}
+	if err := s.Replace(t.Context(), 3, true); s.At(3) != "" || !strings.Contains(fmt.Sprint(err), "lost together") {
+		t.Errorf("a new disk on the same device: %v", err)
 	}
 }
 
@@ -213,7 +256,7 @@ func TestVolumeServerSeesOnlyItsOwnDisk(t *testing.T) {
 }
 
 func TestStuckCallHoldsUpOnlyItsOwnDisk(t *testing.T) {
-	if sourceOf("/") == "" {
+	if disk.MountOf("/").Device == "" {
 		t.Skip("this system has no table of mounts")
 	}
 	places, thaw := placesAt([]string{"/mnt/a"}), make(chan struct{})
@@ -223,7 +266,7 @@ func TestStuckCallHoldsUpOnlyItsOwnDisk(t *testing.T) {
 	if responds() {
 		t.Error("a second call went to a disk that hangs")
 	}
-	if places[0].mount = "/"; !responds() { // another device is at its mount point
+	if places[0].mount = "/proc"; !responds() { // another device is at its mount point
 		t.Error("the new disk counts as hung")
 	}
 }

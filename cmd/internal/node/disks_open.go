@@ -47,7 +47,8 @@ func (p *diskPlan) openDisks(ctx context.Context, set *diskset.Set, seats int, o
 	}
 	set.AddSeats(seats)
 	set.Clustered = set.Clustered || len(set.Seats) == 1
-	return own, set.Open(ctx, own)
+	set.Open(ctx, own)
+	return own, nil
 }
 
 // begin is the first start with -disks. It converts the store that the directories may hold, and writes nothing before all checks have passed.

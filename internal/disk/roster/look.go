@@ -62,7 +62,7 @@ type Finding struct {
 
 // Look reads a directory, and changes nothing. A directory that does not exist counts as empty.
 func Look(fsys vfs.FS, dir string) Finding {
-	f := Finding{Path: absolute(dir), Mount: mountOf(dir)}
+	f := Finding{Path: absolute(dir), Mount: disk.MountOf(dir).Point}
 	entries, err := fsys.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.Err = err
@@ -159,31 +159,4 @@ func absolute(dir string) string {
 func Within(name, dir string) bool {
 	name, dir = absolute(name), absolute(dir)
 	return name == dir || strings.HasPrefix(name, strings.TrimSuffix(dir, "/")+"/")
-}
-
-var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-
-// mountOf returns the mount point that dir is stored below, or would be. The table of mounts also shows bind mounts, which have
-// the device of their parent. Only Linux has that table.
-func mountOf(dir string) (mount string) {
-	table, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		return ""
-	}
-	dir = absolute(dir)
-	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
-		if real, err := filepath.EvalSymlinks(at); err == nil {
-			dir = filepath.Join(real, strings.TrimPrefix(dir, at))
-			break
-		}
-	}
-	for line := range strings.Lines(string(table)) {
-		const mountPoint = 4
-		if fields := strings.Fields(line); len(fields) > mountPoint {
-			if at := mountEscapes.Replace(fields[mountPoint]); len(at) > len(mount) && Within(dir, at) {
-				mount = at
-			}
-		}
-	}
-	return mount
 }
