@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/cmd/internal/child"
@@ -148,19 +149,61 @@ func (c *children) launch(me *Part) (*child.Process, error) {
 }
 
 // stop ends all children. The masters drain first, because what they have accepted still needs the volumes.
+// No child on a broken disk is waited for, also if that disk breaks meanwhile: a container is killed a few seconds after it was asked to stop.
 func (c *children) stop() {
-	c.stopAll(c.seats, func(seat int) int { return c.Disks.Ordinal(c.Disks.Seats[seat].Disk) })
-	c.stopAll(c.volumes, func(i int) int { return i })
+	var seats, volumes sync.WaitGroup
+	for number := range c.seats {
+		seats.Go(func() {
+			c.drain(&c.seats[number], c.Disks.Ordinal(c.Disks.Seats[number].Disk), func() bool { return true }, "")
+		})
+	}
+	var seatsEnded atomic.Bool
+	for i := range c.volumes {
+		volumes.Go(func() { c.drain(&c.volumes[i], i, seatsEnded.Load, c.Volumes[i]) })
+	}
+	seats.Wait()
+	seatsEnded.Store(true)
+	volumes.Wait()
+	for i := range c.volumes {
+		if c.Disks.Status(i).Hung {
+			c.Log.Error("a disk hangs, and the kernel keeps the processes that wait for it, and their container. The ports are free. "+
+				"Take the disk offline to end these processes: see When a disk hangs in docs/disks.md", "directory", c.Disks.Path(i))
+		}
+	}
 }
 
-func (c *children) stopAll(jobs []job, ordinalOf func(int) int) {
-	var all sync.WaitGroup
-	for k := range jobs {
-		patience := drainTime
-		if c.isBroken(ordinalOf(k)) {
-			patience = evictTime
-		}
-		all.Go(func() { jobs[k].stop(patience) })
+// drain asks a child to end as soon as isDue holds, and lets it finish its requests while the disk with an ordinal works.
+// ownPort is the address of a port that the child has opened itself, or "".
+func (c *children) drain(j *job, ordinal int, isDue func() bool, ownPort string) {
+	if j.process == nil {
+		return
 	}
-	all.Wait()
+	look := time.NewTicker(roundTime / 25)
+	defer look.Stop()
+	for !isDue() && !c.isBroken(ordinal) {
+		<-look.C
+	}
+	j.process.Terminate()
+	start, worked := time.Now(), time.Now()
+	// A process that is killed while a disk blocks it keeps its port. So a volume server that is still starting gets the time to close it.
+	for ; time.Since(start) < drainTime && (time.Since(worked) < evictTime || isOpen(ownPort)); <-look.C {
+		if ended, _ := j.process.Ended(); ended {
+			break
+		}
+		if !c.isBroken(ordinal) {
+			worked = time.Now()
+		}
+	}
+	j.stop(0)
+}
+
+func isOpen(address string) bool {
+	if address == "" {
+		return false
+	}
+	conn, err := net.DialTimeout("tcp", address, roundTime)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return err == nil
 }
