@@ -93,6 +93,8 @@ type healthTarget struct {
 	name   string
 	url    url.URL // without a scheme the server chooses
 	second bool    // another target has the same server
+	// seats are the addresses of the masters behind the port of a machine with -disks.
+	seats []string
 }
 
 // healthTargets returns the servers that the arguments name, or else the local ones.
@@ -124,6 +126,12 @@ func withSyncChecks(targets []healthTarget, named, once bool) ([]healthTarget, e
 				t.url.RawQuery = "once=true"
 			}
 			all = append(all, t)
+		}
+		// The port leads to a master that works. Another may have just moved to a new disk, and the leader does not notice that at once.
+		for _, seat := range t.seats {
+			if !once {
+				all = append(all, healthTarget{name: "master at " + seat, url: url.URL{Host: seat, Path: "/cluster/synced"}, second: true})
+			}
 		}
 	}
 	if len(all) == len(targets) {

@@ -68,13 +68,20 @@ func portsOf(args []string, p settings.Process) (targets []healthTarget, err err
 		return nil, err
 	}
 	disks, _ := flags.GetString("disks") // only weed server has it
+	peers, _ := flags.GetString("peers") // the same
 	flags.VisitAll(func(f *pflag.Flag) {
 		// With -disks that port belongs to one disk, and the store works without it.
 		// Every path of the port for websites belongs to a site, and the gateway ends if that port fails.
 		if port := node.PortOf(flags, f); port != 0 && (disks == "" || f.Name != "volume.port") && !strings.HasSuffix(f.Name, "website.port") {
 			role := cmp.Or(strings.TrimSuffix(strings.TrimSuffix(f.Name, "port"), "."), command.Name())
 			at := net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port)) // to dial 0.0.0.0 reaches this machine
-			targets = append(targets, healthTarget{name: role + " at " + at, url: url.URL{Host: at, Path: "/readyz"}})
+			target := healthTarget{name: role + " at " + at, url: url.URL{Host: at, Path: "/readyz"}}
+			if f.Name == "master.port" && disks != "" && peers == "" {
+				for seat := range node.LoneSeats {
+					target.seats = append(target.seats, net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port+1+seat)))
+				}
+			}
+			targets = append(targets, target)
 		}
 	})
 	return targets, nil

@@ -28,8 +28,8 @@ import (
 
 const (
 	sameDeviceFlag = "disks.sameDevice"
-	// loneSeats is the number of masters, and of copies of the metadata, on a machine without peers.
-	loneSeats = 3
+	// LoneSeats is the number of masters, and of copies of the metadata, on a machine without peers.
+	LoneSeats = 3
 )
 
 // disksFlags make each directory of `weed server` a failure domain.
@@ -106,9 +106,9 @@ func (f *serverFlags) checkFlags(flags *pflag.FlagSet, paths []string) error {
 		}
 	}
 	switch alone := !f.peers.isSet(); {
-	case alone && len(paths) < loneSeats:
+	case alone && len(paths) < LoneSeats:
 		return fmt.Errorf("-disks: one machine needs %d disks to survive the loss of one, and the list has %d: add disks, or give -dir and make backups, "+
-			"or use three machines with -peers", loneSeats, len(paths))
+			"or use three machines with -peers", LoneSeats, len(paths))
 	case len(paths) < 2:
 		return errors.New("-disks: the list has only one directory: give it to -dir")
 	case !alone && len(cli.SplitList(f.peers.text)) == 1:
@@ -208,7 +208,7 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	}
 	seats := max(len(set.Seats), 1)
 	if p.isLone() {
-		seats = loneSeats
+		seats = LoneSeats
 	}
 	if err := errors.Join(p.checkCopies(), p.checkPorts(cmd.Flags(), seats)); err != nil {
 		return err
