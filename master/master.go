@@ -72,6 +72,8 @@ type Config struct {
 	Version string
 	// Console serves all paths below /ui/ (nil: there is none).
 	Console fasthttp.RequestHandler
+	// MachineMetrics serves the metrics of all processes of a machine with several disks (nil: this master is no part of one).
+	MachineMetrics fasthttp.RequestHandler
 	// Backups starts a backup when an administrator asks (nil: this master has no target for backups).
 	Backups wire.BackupRunner
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
@@ -179,7 +181,8 @@ func New(cfg Config, deps Deps) (*Master, error) {
 	abandoned := submit.NewLeftovers(n)
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{DefaultReplication: cfg.DefaultReplication, SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
-		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, Backups: cfg.Backups, Cut: cfg.cut, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
+		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, MachineMetrics: cfg.MachineMetrics, Backups: cfg.Backups, Cut: cfg.cut,
+		VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
 		n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
 	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, n); err == nil {

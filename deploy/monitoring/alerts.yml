@@ -8,6 +8,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not respond to Prometheus. Check that it runs."
+      - alert: WeedProcessDown
+        expr: weed_process_up == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} process at port {{ $labels.port }} of {{ $labels.instance }} does not respond. Check the disk {{ $labels.disk }} with disk.list."
       - alert: WeedNoLeader
         expr: absent(weed_master_leading == 1) # also when no master answers
         for: 30s
@@ -44,6 +50,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Missing copies were not re-created. The console says why."
+      - alert: WeedOrphanHasWrites
+        expr: max(weed_master_orphans_with_records) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some volumes lack acknowledged writes that only an orphan replica has. Keep its disk, and run volume.reclaim to bring the writes back."
       - alert: WeedShardsMissing
         expr: max(weed_master_missing_shards) > 0
         for: 30m
@@ -67,6 +79,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is in the state {{ $labels.state }}. disk.list says why."
+      - alert: WeedDirectoryBroken # the masters know more broken disks than the volume servers report
+        expr: max(weed_master_broken_disks) > (count(weed_volume_disk_state{state=~"read-only|failed|missing"} == 1) or vector(0))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The directory of a filer or a master, or a disk without a volume server, is read-only, has failed or is missing. disk.list names it."
       - alert: WeedDiskFills
         expr: weed_volume_spare_bytes == 0 or predict_linear(weed_volume_spare_bytes[1d], 3 * 86400) < 0
         for: 30m
@@ -78,7 +96,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has damaged blobs that no other copy has repaired. volume.fsck lists them."
+          summary: "{{ $labels.instance }} {{ $labels.disk }} has damaged blobs that no other copy has repaired. volume.fsck lists them."
       - alert: WeedStoreDamaged
         expr: weed_filer_store_damaged > 0
         for: 1m
@@ -114,12 +132,12 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The metadata on {{ $labels.instance }} is damaged, or its disk refuses changes. Check the disk, and start all other members."
+          summary: "The metadata on {{ $labels.instance }} {{ $labels.disk }} is damaged, or its disk refuses changes. Check the disk, and start all other members."
       - alert: WeedMetadataRepaired
         expr: increase(weed_metadata_repairs_total[1d]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has replaced its damaged copy of the metadata. Check its disk."
+          summary: "{{ $labels.instance }} {{ $labels.disk }} has replaced its damaged copy of the metadata. Check its disk."
       - alert: WeedMirrorIsBehind
         expr: max by (site, bucket) (weed_site_lag_seconds) > 900 or max by (site, bucket) (weed_site_trouble) == 1
         for: 5m

@@ -11,6 +11,9 @@ const PathDisks = "/disk/list"
 // PathStateDisk takes the state of a master's or a filer's directory: server -> leading master, POST DiskReport -> DiskOrder.
 const PathStateDisk = "/internal/statedisk"
 
+// PathMachineMetrics has the metrics of all processes of `weed server -disks`: GET, by a master of that machine.
+const PathMachineMetrics = "/metrics/machine"
+
 // RoleMachine is the role of a disk of `weed server -disks` on which no volume server runs. The machine's first process reports it.
 const RoleMachine = "machine"
 

@@ -15,6 +15,7 @@ import (
 	"weed/cmd/internal/supervisor"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/group"
+	opsgateway "weed/internal/ops/gateway"
 	"weed/internal/security/secret"
 	"weed/raftstore"
 	"weed/takeover/view"
@@ -76,6 +77,9 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 		m.Peers, m.WaitForPeers = p.masters(me.Seats), true
 	}
 	m.Address, m.Bind, m.MetaDir, m.Seat = p.advertise(port), p.listen(port), filepath.Join(dir, "master"), seat
+	transport := opsgateway.NewTransport(toolTrust(p.guard))
+	defer transport.CloseIdleConnections()
+	m.MachineMetrics = p.machineMetrics(me, transport).serve
 	s := &servers{master: &m, masterPort: ln}
 	leave := func(context.Context) error { return nil }
 	if !p.flags.stores.isExternal() && !m.NeverVotes {

@@ -24,8 +24,15 @@ func (m meter) exposure() {
 	m.shows(master, figures{"master_exposed": exactly(1), safeErrors: exactly(1), `master_problems{unsafe="true",weight="error"}`: exactly(1)}) // no volume server runs
 }
 
-// orphans lets an operator accept an older copy of a volume, before the longer copy returns.
 func (m meter) orphans() {
+	master, longer := m.startOlderCopy()
+	m.shows(master, figures{"master_orphans_with_records": exactly(0)})
+	longer.Restart()
+	m.shows(master, figures{"master_orphans_with_records": exactly(1)})
+}
+
+// startOlderCopy lets an operator accept an older copy of a volume. The server with the longer copy is stopped.
+func (m meter) startOlderCopy() (master, longer *Server) {
 	c := New(m)
 	master, a, b := c.StartMaster("-defaultReplication=001", "-repairDelay=1s"), c.StartVolume("-max=1"), c.StartVolume("-max=1")
 	until := func(status int, method, url, body string) (last Answer) {
@@ -68,7 +75,5 @@ func (m meter) orphans() {
 		m.Fatal(err)
 	}
 	says("/vol/status", `"InSync":true`)
-	m.shows(master, figures{"master_orphans_with_records": exactly(0)})
-	a.Restart()
-	m.shows(master, figures{"master_orphans_with_records": exactly(1)})
+	return master, a
 }

@@ -44,8 +44,9 @@ func namesIn(text, pattern string) (names []string) {
 }
 
 // startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
-// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events, shards and exposure are kept.
-func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server) (query func(string) error) {
+// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events, shards, orphans and exposure are kept.
+// Of the machine with -disks only weed_process_up is kept.
+func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server, machine *Server) (query func(string) error) {
 	dir, address := t.TempDir(), FreeAddr(t)
 	targets := func(servers []*Server) (list string) {
 		for _, s := range servers {
@@ -59,7 +60,8 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
 			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
-			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded).*, action: keep}]}]"), 0o600),
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded|master_orphans).*, action: keep}]}, "+
+			"{job_name: machine, metrics_path: "+wire.PathMachineMetrics+", "+targets([]*Server{machine})+", metric_relabel_configs: [{source_labels: [__name__], regex: weed_process_up, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +137,9 @@ func TestMonitoring(t *testing.T) {
 	mirror := source.startMirror()
 	coded, holders := meter{t, new(sync.Map)}.startCoded()
 	exposed := startExposedMaster(t)
-	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded, exposed))
+	orphaned, longer := meter{t, new(sync.Map)}.startOlderCopy()
+	machine := meter{t, new(sync.Map)}.startMachine(3)
+	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded, exposed, orphaned), machine.Server)
 
 	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
 		expr, _ := strconv.Unquote(quoted)
@@ -144,7 +148,7 @@ func TestMonitoring(t *testing.T) {
 			return query(strings.ReplaceAll(expr, "$__rate_interval", "1m"))
 		})
 	}
-	pages := ""
+	pages := machine.page()
 	for _, s := range slices.Concat(servers, group, []*Server{source.Server}) {
 		pages += string(Do("GET", s.URL("/metrics"), "").Body)
 	}
@@ -169,6 +173,16 @@ func TestMonitoring(t *testing.T) {
 	}
 	fire("WeedMetadataAtRisk") // the embedded store has one copy, and a volume has two
 	until(200, "POST", c.Masters[0].URL(wire.PathBackupStatus), `{"intervalSeconds":60}`)
+	longer.Restart()
+	machine.lose(3)
+	if err := os.Rename(f.Dir, f.Dir+"-away"); err != nil {
+		t.Fatal(err)
+	}
+	fire("WeedOrphanHasWrites", "WeedProcessDown", "WeedDirectoryBroken")
+	if err := os.Rename(f.Dir+"-away", f.Dir); err != nil {
+		t.Fatal(err)
+	}
+	machine.Kill()
 	mirror.orderSite(`{"do":"unlink","bucket":"mirrored"}`)
 	holders[0].Term()
 	until(200, "POST", exposed.URL(wire.PathS3KeyPut), `{"key": {"accessKey": "AK", "identity": "ann", "secret": "c2VhbGVk"}}`)

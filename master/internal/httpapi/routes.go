@@ -32,6 +32,7 @@ var ownRoutes = map[string]ownRoute{
 	"/readyz":                {httpx.AccessOpen, (*Server).serveReady},
 	"/cluster/synced":        {httpx.AccessOpen, (*Server).serveSynced},
 	"/metrics":               {httpx.AccessStatus, (*Server).serveMetrics},
+	wire.PathMachineMetrics:  {httpx.AccessStatus, (*Server).serveMachineMetrics},
 	"/dir/lookup":            {httpx.AccessOpen, (*Server).serveLookup},
 	"/vol/lookup":            {httpx.AccessOpen, (*Server).serveVolumeLookup},
 }
@@ -66,6 +67,14 @@ func changes(ctx *fasthttp.RequestCtx) bool {
 func (api *Server) serveMetrics(ctx *fasthttp.RequestCtx) {
 	if httpx.Allow(ctx, fasthttp.MethodGet) {
 		api.scrape(ctx)
+	}
+}
+
+func (api *Server) serveMachineMetrics(ctx *fasthttp.RequestCtx) {
+	if api.cfg.MachineMetrics == nil {
+		httpx.Error(ctx, fasthttp.StatusNotFound, "only weed server -disks has this page: scrape /metrics on each port")
+	} else if httpx.Allow(ctx, fasthttp.MethodGet) {
+		api.cfg.MachineMetrics(ctx)
 	}
 }
 

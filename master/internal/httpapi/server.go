@@ -36,6 +36,7 @@ type Config struct {
 	TokenLife          time.Duration
 	Version            string
 	Console            fasthttp.RequestHandler
+	MachineMetrics     fasthttp.RequestHandler
 	Backups            wire.BackupRunner
 	Cut                Cut // of large files
 	VolumeServer       string
