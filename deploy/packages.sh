@@ -29,7 +29,7 @@ for ARCH in ${architectures[*]}; do
 	make --no-print-directory install BIN="$work/weed" SUDO_USER=nobody DESTDIR="$STAGE" PREFIX=/usr >/dev/null
 	GOOS=linux GOARCH=$ARCH make --no-print-directory build BIN="$STAGE/usr/bin/weed"
 	install -D -m 644 -t "$STAGE/usr/share/doc/weed" README.md CHANGELOG.md LICENSE
-	for linked in docs/*.{md,png} docs/*/*.md deploy/compose.yaml deploy/consul/* deploy/monitoring/* {storage,shell,filer,filer/store/*}/*.md; do # the manual, and what it links to
+	for linked in docs/*.{md,png} docs/*/*.md deploy/compose*.yaml deploy/consul/* deploy/monitoring/* {storage,shell,filer,filer/store/*}/*.md; do # the manual, and what it links to
 		install -D -m 644 "$linked" "$STAGE/usr/share/doc/weed/$linked"
 	done
 

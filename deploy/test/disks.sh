@@ -1,29 +1,48 @@
-# Runs the unit with the -disks line of its file, under its system call filter, and starts it again without the first disk.
+# Follows the manual with four disks and the unit, under its system call filter: a disk fails and is replaced, and another is dead at a start.
 # Usage: disks.sh ROOT
 . "${0%/*}/lib.sh"
+. "${0%/*}/mounts.sh"
 
-conf=$root/etc/weed/server.conf
+echo "the manual's line for fstab lets the boot go on without the disk, and mounts the disk before the unit starts"
+grep '^LABEL=' "${0%/*}/../../docs/disks.md" | sed -n 1p >"$scratch/fstab"
+mkdir "$scratch/units"
+SYSTEMD_FSTAB=$scratch/fstab /usr/lib/systemd/system-generators/systemd-fstab-generator "$scratch"/units{,,}
+[[ -L $scratch/units/local-fs.target.wants/srv-weed-disk1.mount ]] || fail "the boot needs the disk, or does not mount it"
+grep -q '^Before=.*weed@server.service' "$scratch/units/srv-weed-disk1.mount" || fail "the unit may start before the disk is mounted"
+
+conf=$root/etc/weed/server.conf disk=/srv/weed/disk
 cp "$conf" "$scratch/conf"
-sed -n 's/^#\(WEED_FLAGS="-disks=.*\)"$/\1 -disks.sameDevice"/p' "$scratch/conf" >"$conf"
-owner=$(grep '^weed:' "$root/etc/passwd" | cut -d: -f3,4)
-for n in 1 2 3 4; do
-	mkdir -p "$root/srv/disk$n/weed"
-	chown "$owner" "$root/srv/disk$n/weed"
-done
-head -c 600000 /dev/urandom >"$scratch/object"
+sed -n 's/^#\(WEED_FLAGS="-disks=.*\)"$/\1 -pulseSeconds=1"/p' "$scratch/conf" >"$conf"
+mount --rbind /sys "$root/sys"
+share "$root/srv"
+add_disk() {
+	new_disk "$root$disk$1"
+	chroot "$root" chown weed:weed "$disk$1"
+}
+shell() { run weed shell -secretFile="${disk}4/cluster.secret" -c "$1"; }
+for n in 1 2 3 4; do add_disk $n; done
 
 start_unit server
-await first_key "$root/srv/disk1/weed"
+await first_key "$root${disk}1"
 key=$said
-try_s3 "$key" 127.0.0.1
-await s3 "$key" -T "$scratch/object" 127.0.0.1:8333/photos/large
+keep_object
 await run weed health -synced "$master"
+
+echo "a disk fails, and is replaced"
+break_disk "$root${disk}2"
+has_object
+umount -l "$root${disk}2"
+add_disk 2
+shell "disk.replace ${disk}2; volume.replicate"
+await health server weed health -synced
 stop server
 
-rm -r "$root/srv/disk1"
+echo "a disk is dead at the start"
+umount "$root${disk}1"
 start_unit server
-await serves_object "$key" 127.0.0.1:8333/photos/large "$scratch/object"
-await says /srv/disk1/weed run weed shell -secretFile=/srv/disk2/weed/cluster.secret -c disk.list
+has_object
+await says "nothing is mounted at ${disk}1" shell disk.list
 await health server weed health
 stop server
+is_empty "$root${disk}1"
 cp "$scratch/conf" "$conf"

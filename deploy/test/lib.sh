@@ -2,17 +2,19 @@
 set -euo pipefail
 
 ip link set lo up
-root=$1 user=weed environment=() login=() scratch=$(mktemp -d)
+root=$1 user=weed environment=() login=() shared=() frozen= scratch=$(mktemp -d)
 mkdir "$scratch"/{logs,blobs,files}
 declare -A pids
 
 finish() {
 	local status=$?
+	[[ -z $frozen ]] || fsfreeze -u "$frozen" # a process that waits for a frozen disk can't be killed
 	for name in "${!pids[@]}"; do
 		kill -KILL "${pids[$name]}" 2>/dev/null || true
 		wait "${pids[$name]}" 2>/dev/null || (($? != 128 + 31)) || echo "$name made a system call that the unit does not allow" >&2
 	done
 	wait 2>/dev/null
+	for point in "${shared[@]}"; do umount -Rl "$point"; done
 	((status == 0)) || tail -n 12 "$scratch"/logs/* >&2 || true
 	rm -rf "$scratch"
 }
@@ -52,7 +54,7 @@ start_unit() {
 	. "$root/etc/weed/$1.conf"
 	command=$(sed -n "s/%i/$1/; s/^ExecStart=//p" "$root/usr/lib/systemd/system/weed@.service")
 	# shellcheck disable=SC2086 # systemd splits it at spaces as well
-	env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" unshare --mount-proc="$root/proc" \
+	env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" unshare --mount-proc="$root/proc" --propagation=slave \
 		/usr/bin/python3 "${0%/*}/sandbox.py" "$root" ${command/\$WEED_FLAGS/$WEED_FLAGS} &>>"$scratch/logs/$name" &
 	pids[$name]=$!
 }

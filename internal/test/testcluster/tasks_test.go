@@ -252,13 +252,13 @@ func taskNginx(t *testing.T, page string) {
 // The page is followed twice on one machine: for a disk that works, and for a disk that is gone. A new directory stands for a new disk.
 func taskReplaceDisk(t *testing.T, page string) {
 	c, first, second := New(t), t.TempDir(), filepath.Join(t.TempDir(), "disk2")
-	master, volume := c.StartServer("-dir=" + first + "," + second)
+	master, _ := c.StartServer("-dir=" + first + "," + second)
 	c.WaitWritable()
-	r := newReader(t, page, master, "10.0.0.4:8080", volume.Addr, "/mnt/disk2", second)
+	r := newReader(t, page, master, "/srv/weed/disk2", second)
 	r.run(second, "echo 'hello weed!' > hello.txt", "for i in 1 2 3 4 5 6; do curl -f -F file=@hello.txt "+master.URL("/submit")+" >> stored; done", r.blocks[0])
 	r.run("is drained", r.blocks[1])
-	r.run("All volumes have all their copies", "rm -r "+second, r.blocks[3])
-	r.run("moved between disks", r.blocks[4])
+	r.run("All volumes have all their copies", "rm -r "+second, r.blocks[4])
+	r.run("moved between disks", r.blocks[6])
 	r.run("hello weed!", `for fid in $(grep -o '[0-9]*,[0-9a-f]\{10,\}' stored); do curl -fL `+master.URL("/")+`$fid; done`)
 	r.run("is given up", "rm -r "+second, "missing() { weed shell -c disk.list | grep missing; }; eventually missing", r.blocks[2])
 	r.run("is in service", "weed shell -c 'disk.replace "+second+"'")
