@@ -123,6 +123,17 @@ HELM ?= $(or $(shell command -v helm),$(CACHED_HELM))
 helm-test: build $(filter $(CACHED_HELM),$(HELM)) ## lint and render the Helm chart, and run its commands and probes as processes; needs python3-yaml, and root or user namespaces
 	/usr/bin/python3 deploy/test/helm.py $(HELM) $(BIN)
 
+KUBERNETES_VERSION := 1.34.3
+KUBERNETES := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/kubernetes-$(KUBERNETES_VERSION)
+
+.PHONY: kubernetes-test
+kubernetes-test: $(KUBERNETES)/bin/kube-apiserver $(filter $(CACHED_HELM),$(HELM)) ## install and upgrade the Helm chart at a real API server on loopback, which the first run installs with micromamba; needs root and the git history
+	unshare --net bash deploy/test/kubernetes.sh $(KUBERNETES)/bin $(HELM)
+
+$(KUBERNETES)/bin/kube-apiserver:
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, see https://mamba.readthedocs.io" >&2; exit 1; }
+	micromamba create -q -y -p $(KUBERNETES) -c conda-forge kubernetes-server=$(KUBERNETES_VERSION) kubernetes-client=$(KUBERNETES_VERSION) etcd
+
 $(CACHED_HELM):
 	@command -v micromamba >/dev/null || { echo "Helm is missing: install it from https://helm.sh, or install micromamba" >&2; exit 1; }
 	micromamba create -q -y -p $(@:/bin/helm=) -c conda-forge kubernetes-helm=$(HELM_VERSION)

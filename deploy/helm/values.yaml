@@ -15,6 +15,7 @@ imagePullSecrets: []
 persistence:
   # With more than 1, any one volume may fail. A single pod needs 3 or more.
   disks: 1
+  # Of each volume.
   size: 10Gi
   storageClass: ""
 
@@ -67,9 +68,10 @@ serviceMonitor:
   # Of the user "metrics"; random if it is empty.
   secretKey: ""
 
+# "auto" is a request of 128Mi and a limit of 512Mi for each disk, and at least 512Mi and 1Gi.
 resources:
-  requests: {cpu: 250m, memory: 512Mi}
-  limits: {memory: 1Gi}
+  requests: {cpu: 250m, memory: auto}
+  limits: {memory: auto}
 
 # "required" keeps the pods on different nodes. "preferred" also allows fewer nodes than pods, and then one node can hold all copies.
 antiAffinity: required

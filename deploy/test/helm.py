@@ -12,7 +12,6 @@ import os
 import pathlib
 import re
 import shutil
-import shutil
 import signal
 import subprocess
 import sys
@@ -70,9 +69,9 @@ class APIServer(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def helm(values, *args):
+def helm(values, *args, chart=CHART):
     (scratch / "values.json").write_text(json.dumps(values))
-    return subprocess.run([HELM, *args, CHART, "-n", NAMESPACE, "-f", scratch / "values.json"], capture_output=True, text=True,
+    return subprocess.run([HELM, *args, chart, "-n", NAMESPACE, "-f", scratch / "values.json"], capture_output=True, text=True,
                           env={"HOME": str(scratch), "KUBECONFIG": str(scratch / "kubeconfig")})
 
 
@@ -227,6 +226,33 @@ def check_values():
         assert done.returncode != 0 and why in done.stderr, (values, done.stderr)
 
 
+def check_memory():
+    def memory(values):
+        resources = render(values)["StatefulSet", "weed"]["spec"]["template"]["spec"]["containers"][0]["resources"]
+        return [resources.get(kind, {}).get("memory") for kind in ("requests", "limits")]
+
+    twelve = {"persistence": {"disks": 12}}
+    for values, want in [({}, ["512Mi", "1024Mi"]), (twelve, ["1536Mi", "6144Mi"]), (twelve | {"resources": {"limits": {"memory": "1Gi"}}}, ["512Mi", "1Gi"]),
+                         ({"resources": {"limits": None}}, ["512Mi", None])]:
+        assert memory(values) == want, (values, memory(values))
+
+
+def check_reused_values():
+    """--reuse-values puts the installed chart's values in the place of values.yaml."""
+    print("the values of 0.3.0")
+    old, new = yaml.safe_load((CHART.parent / "test/values-0.3.0.yaml").read_text()), yaml.safe_load((CHART / "values.yaml").read_text())
+    chart = shutil.copytree(CHART, scratch / "chart")
+    (chart / "values.yaml").write_text(json.dumps(old))
+    fixed = {"existingSecret": "own", "resources": old["resources"]}
+    for values in {}, {"website": {"enabled": True}}, {"website": {"enabled": True, "domains": ["example.com"], "ingress": {"enabled": True}}}:
+        reused, plain = helm(fixed | values, "template", "weed", chart=chart), helm(fixed | values, "template", "weed")
+        assert reused.returncode == 0 and reused.stdout == plain.stdout, (values, reused.stderr)
+
+    (chart / "templates/values.yaml").write_text('{{ include "weed.laterValues" . }}{{ toYaml (dict "values" .Values) }}')
+    completed = yaml.safe_load(helm({}, "template", "weed", "--show-only=templates/values.yaml", chart=chart).stdout)["values"]
+    assert completed == new | {"resources": old["resources"]}, "weed.laterValues in _helpers.tpl must have each value that 0.3.0 lacks"
+
+
 def check_one_pod_and_upgrade():
     print("one pod")
     one = render(VALUES)
@@ -278,6 +304,11 @@ def check_disks():
     pod = Pod(four, 0, "third")
     all_ready([pod])
     put(four, pod, "/photos/kept")
+    [endpoint] = four["ServiceMonitor", "weed"]["spec"]["endpoints"]
+    url = pod.url(endpoint["port"], endpoint["path"])
+    up = re.compile(rb"^weed_process_up.* 1$", re.MULTILINE)
+    wait_for("the metrics of three masters, four volume servers and the filer", lambda: len(up.findall(curl("-u", key_of(four, "weed-user-metrics"), url)[1])) == 8)
+    assert curl(url)[0] == 401
     pod.stop()
     shutil.rmtree(scratch / "third" / pod.name / "disk1")
     pod = Pod(four, 0, "third")
@@ -299,6 +330,8 @@ def main():
         "clusters": [{"name": "mock", "cluster": {"server": f"http://127.0.0.1:{api.server_port}"}}]}))
     try:
         check_values()
+        check_memory()
+        check_reused_values()
         check_disks()
         check_one_pod_and_upgrade()
         check_three_pods()

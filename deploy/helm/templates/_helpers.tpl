@@ -51,3 +51,27 @@ weed-secret-1-{{ print $root $sum | b32enc | lower | replace "=" "" }}
 {{- define "weed.installed" -}}
 {{- lookup "v1" "Secret" (index . 0).Release.Namespace (index . 1) | dig "data" (index . 2) "" | b64dec -}}
 {{- end -}}
+
+{{/*
+"helm upgrade --reuse-values" renders this chart with the values of the installed chart. So each value that was added after 0.3.0 has its
+default here, too, and each template that reads such a value includes this first. make helm-test fails if a value is missing.
+*/}}
+{{- define "weed.laterValues" -}}
+{{- $ingress := dict "enabled" false "className" "" "hosts" list "tlsSecret" "" "annotations" dict -}}
+{{- $_ := merge .Values (dict "persistence" (dict "disks" 1) "website" (dict "enabled" false "domains" list "ingress" $ingress)) -}}
+{{- end -}}
+
+{{/* The container's resources. The memory "auto" grows with the disks, because each disk has a volume server. */}}
+{{- define "weed.resources" -}}
+{{- $resources := deepCopy (.Values.resources | default dict) -}}
+{{- $disks := int .Values.persistence.disks -}}
+{{- $limit := toString (($resources.limits | default dict).memory) -}}
+{{- if eq (toString (($resources.requests | default dict).memory)) "auto" -}}
+{{- /* Kubernetes refuses a request above the limit, so the request does not grow below a limit that the user has chosen. */ -}}
+{{- $_ := set $resources.requests "memory" (printf "%dMi" (ternary (max 512 (mul 128 $disks)) 512 (eq $limit "auto"))) -}}
+{{- end -}}
+{{- if eq $limit "auto" -}}
+{{- $_ := set $resources.limits "memory" (printf "%dMi" (max 1024 (mul 512 $disks))) -}}
+{{- end -}}
+{{- toYaml $resources -}}
+{{- end -}}

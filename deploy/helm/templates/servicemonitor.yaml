@@ -1,3 +1,4 @@
+{{- include "weed.laterValues" . }}
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -15,11 +16,12 @@ spec:
     matchLabels:
       {{- include "weed.selector" . | nindent 6 }}
       app.kubernetes.io/component: pods
-  # The S3 port also has the filer's metrics.
+  # The S3 port also has the filer's metrics. With several disks, one page has the metrics of all processes.
+  {{- $hasDisks := gt (int .Values.persistence.disks) 1 }}
   endpoints:
-    {{- range list "master" "volume" "s3" }}
+    {{- range ternary (list "master") (list "master" "volume" "s3") $hasDisks }}
     - port: {{ . }}
-      path: /metrics
+      path: {{ ternary "/metrics/machine" "/metrics" $hasDisks }}
       interval: {{ quote $.Values.serviceMonitor.interval }}
       basicAuth:
         username: {name: {{ include "weed.name" $ }}-user-metrics, key: AWS_ACCESS_KEY_ID}

@@ -1,3 +1,4 @@
+{{- include "weed.laterValues" . }}
 apiVersion: v1
 kind: Service
 metadata:

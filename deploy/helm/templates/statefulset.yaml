@@ -1,4 +1,5 @@
-{{- $disks := int (.Values.persistence.disks | default 1) }}
+{{- include "weed.laterValues" . }}
+{{- $disks := int .Values.persistence.disks }}
 {{- if and (eq $disks 2) (eq (int .Values.replicas) 1) }}
 {{- fail "persistence.disks: a single pod needs 3 disks or more to survive the loss of one" }}
 {{- end }}
@@ -121,7 +122,7 @@ spec:
             exec: {command: [/usr/bin/weed, health, -syncedOnce]}
             periodSeconds: 5
             timeoutSeconds: 5
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          resources: {{- include "weed.resources" . | nindent 12 }}
           securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
             {{- range $claim, $path := $claims }}

@@ -1,3 +1,4 @@
+{{- include "weed.laterValues" . }}
 {{- with .Values.website }}
 {{- if .ingress.enabled }}
 {{- if not .enabled }}{{ fail "website.ingress.enabled needs website.enabled" }}{{ end }}
