@@ -81,12 +81,12 @@ func (b *Backend) connect() {
 	p.Files = tree.New(s, p.Chunks, log, now)
 	p.Rules = rules.NewBook(s, rules.Defaults{Collection: cfg.Collection, Replication: cfg.Replication, MastersReplication: cfg.MastersReplication}, log, now)
 	p.Buckets = &buckets.Service{Store: s, Masters: p.Client, Chunks: p.Chunks, Files: p.Files, Rules: p.Rules, Log: log, Now: now, ChunkBytes: cfg.ChunkBytes,
-		Keys: sse.NewRing(s, b.deps.Secret)}
+		Impatient: b.uploads, Keys: sse.NewRing(s, b.deps.Secret)}
 	b.expired = expiry.NewMetrics(b.deps.Registry, now)
 	b.webhooks = notify.NewTransport()
 	p.Targets = &notify.Targets{Store: s, Buckets: p.Buckets.Objects, Transport: b.webhooks, Now: now, Secret: b.deps.Secret}
 	b.notifier = &notify.Worker{Targets: p.Targets, Name: chunks.NewID(), Log: log, Metrics: notify.NewMetrics(b.deps.Registry, now)}
-	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Log: log, Now: now}
+	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Overview: p.Client.Overview, Log: log, Now: now}
 	p.Buckets.ConfirmHome = p.Sites.ConfirmHome
 	if users := b.deps.Users; users != nil {
 		p.Sites.Users = users

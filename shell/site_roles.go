@@ -72,6 +72,11 @@ func (c *siteRole) Run(ctx context.Context, e *Env) error {
 		}
 		return c.accept(ctx, e, links)
 	}
+	if c.do == wire.SitePromote {
+		if err := c.preview(ctx, e); err != nil {
+			return err
+		}
+	}
 	if plan := c.plan(links); plan != "" {
 		if err := c.obtain(ctx, e, plan); err != nil {
 			return err
@@ -82,6 +87,23 @@ func (c *siteRole) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, done, func(w io.Writer) { c.write(w, &done) })
+}
+
+// preview names what will behave differently after a promotion.
+func (c *siteRole) preview(ctx context.Context, e *Env) error {
+	order := c.order
+	order.Do = wire.SitePreviewPromotion
+	would, err := e.Filer.Sites(ctx, order)
+	if len(would.Notes) > 0 {
+		fmt.Fprintln(e.Err, "After the promotion:")
+	}
+	for _, note := range would.Notes {
+		fmt.Fprintf(e.Err, "  %s\n", forTerminal(note))
+	}
+	if err != nil && ctx.Err() == nil { // a failover must also work on a server that is not upgraded yet, or with a damaged setting
+		fmt.Fprintf(e.Err, "Not all that will behave differently is known: %v.\n", err)
+	}
+	return ctx.Err()
 }
 
 // plan says what needs consent, or returns "".

@@ -38,19 +38,22 @@ func (c *siteStatus) Run(ctx context.Context, e *Env) error {
 			sites.add(s.Name, s.Endpoint, someOf(s.Accepts), all, s.Users, rate)
 		}
 		sites.write(w)
-		links := newTable("BUCKET", "HERE", "OTHER SITE", "STATE", ">LAG", ">KEYS", ">BYTES", "VERIFIED")
+		links := newTable("BUCKET", "HERE", "OTHER SITE", "STATE", ">LAG", ">KEYS", ">BYTES", ">SET ASIDE", "VERIFIED")
 		for i := range now.Buckets {
 			l, verified := &now.Buckets[i], ""
 			if l.Proof != nil && l.Proof.IsEqual() {
 				verified = siteTime(l.Proof.AsOf)
 			}
-			links.add(l.Bucket, l.Role, l.Site, l.State(), (time.Duration(l.LagSeconds) * time.Second).String(), l.LagKeys, l.LagBytes, verified)
+			links.add(l.Bucket, l.Role, l.Site, l.State(), (time.Duration(l.LagSeconds) * time.Second).String(), l.LagKeys, l.LagBytes, size(uint64(l.AsideBytes)), verified)
 		}
 		if len(now.Buckets) > 0 {
 			fmt.Fprintln(w)
 			links.write(w)
 		}
 		notes := now.Troubles()
+		if now.AsideBytes > 0 {
+			fmt.Fprintf(w, "Set aside at this site: %s. The limit is %s, and follows the free space.\n", size(uint64(now.AsideBytes)), size(uint64(now.AsideLimit)))
+		}
 		for i := range now.Sites {
 			if s := &now.Sites[i]; s.Locked != "" {
 				notes = append(notes, fmt.Sprintf("%s: users and keys that were revoked here stay disabled: %s. user.disable -undo and s3.key.disable -undo end that.", s.Name, s.Locked))

@@ -52,7 +52,8 @@ var siteCommands = []Spec{
 	},
 	{
 		Name: "site.promote", Args: "[bucket]", Short: "Make this site the home of a bucket that it mirrors.",
-		Long:    "The old home stops taking writes, sends the rest, and becomes the mirror. With -force the old home is not asked.",
+		Long: "The old home stops taking writes, sends the rest, and becomes the mirror. With -force the old home is not asked.\n" +
+			"The command first names what will behave differently. Without -force, -all refuses unless all users and buckets have arrived.",
 		Example: "site.promote photos", New: func() Command { return &siteRole{do: wire.SitePromote} },
 	},
 	{
@@ -69,7 +70,7 @@ var siteCommands = []Spec{
 		Example: "site.status", New: func() Command { return new(siteStatus) },
 	},
 	{
-		Name: "site.verify", Args: "[site]", Short: "Compare the buckets whose home is here with their mirrors.",
+		Name: "site.verify", Args: "[site]", Short: "Compare the buckets and the users whose home is here with their mirrors.",
 		Long:    "Clients may go on writing. The command fails unless all buckets are equal.",
 		Example: "site.verify b", New: func() Command { return new(siteVerify) },
 	},

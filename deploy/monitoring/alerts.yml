@@ -144,6 +144,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The link of the bucket {{ $labels.bucket }} with {{ $labels.site }} is behind, or needs an administrator. site.status shows why."
+      - alert: WeedSetAsideFills
+        expr: max(weed_site_aside_bytes) > 0.8 * max(weed_site_aside_limit_bytes)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "What the mirrors have set aside nears its limit, at which their links wait. Look for an attack with site.aside, and then add disks or delete some."
       - alert: WeedEventTargetFails
         expr: max by (target) (weed_s3_events_failing) == 1
         for: 5m

@@ -59,6 +59,7 @@ type Buckets struct {
 	keys     Keys
 	events   Events
 
+	probed      sync.Map                             // blob.VolumeID -> probedVolume
 	confirmHome func(context.Context, *Bucket) error // see ConfirmHomes
 }
 

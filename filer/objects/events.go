@@ -90,6 +90,25 @@ func (e Events) dropRefused(ctx context.Context, b *Bucket) error {
 	return err
 }
 
+// UnservedTargets returns the targets of a bucket's rules that this site lacks, and those that are for other buckets here.
+func (e Events) UnservedTargets(ctx context.Context, b *Bucket) (missing, refused []string, _ error) {
+	rules, err := b.EventRules()
+	if err != nil || len(rules) == 0 || e.queues == nil {
+		return nil, nil, err
+	}
+	all, err := e.queues.Queues(ctx)
+	for i := 0; i < len(rules) && err == nil; i++ {
+		switch name := rules[i].Target(); {
+		case admits(all, name, b.Name), slices.Contains(missing, name), slices.Contains(refused, name):
+		case slices.ContainsFunc(all, func(q store.Queue) bool { return q.Name == name }):
+			refused = append(refused, name)
+		default:
+			missing = append(missing, name)
+		}
+	}
+	return missing, refused, err
+}
+
 // admits reports whether a target exists, and is for a bucket.
 func admits(all []store.Queue, name, bucket string) bool {
 	i := slices.IndexFunc(all, func(q store.Queue) bool { return q.Name == name })

@@ -18,10 +18,25 @@ import (
 type Feed struct {
 	// Accepted, unless zero, is when the administrator has agreed to follow the home. The lock of an older version refuses nothing.
 	Accepted time.Time
+	Room     Room // nil for no limit
 
 	link Link
 	term string
 	note Note
+}
+
+// Room bounds what a mirror sets aside.
+type Room interface {
+	// Check returns an error while no further content may arrive. Removals, descriptions and settings need no space, and always pass.
+	Check() error
+	// Take counts bytes that are set aside.
+	Take(bytes int64)
+}
+
+func (f *Feed) take(bytes int64) {
+	if f.Room != nil {
+		f.Room.Take(bytes)
+	}
 }
 
 // Feed returns the feed of a message.
@@ -195,6 +210,7 @@ func (k *fedKey) remove(ctx context.Context, generation uint64) error {
 		if old == nil || err != nil {
 			return err
 		}
+		k.feed.take(old.Size)
 		return m.remove(old)
 	})
 }
@@ -255,6 +271,9 @@ func (k *fedKey) describe(ctx context.Context, s *Step) error {
 
 func (k *fedKey) put(ctx context.Context, s *Step, content io.Reader) error {
 	from, err := k.decode(s)
+	if err == nil && from.Size > 0 && k.feed.Room != nil {
+		err = k.feed.Room.Check()
+	}
 	if err != nil {
 		return err
 	}
@@ -276,6 +295,9 @@ func (k *fedKey) put(ctx context.Context, s *Step, content io.Reader) error {
 		}
 		if err != nil {
 			return err
+		}
+		if old != nil && old.identity() != next.identity() { // otherwise it is a repair, and the old content is probably gone
+			k.feed.take(old.Size)
 		}
 		return m.settle(old, &next)
 	})

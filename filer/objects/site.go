@@ -103,10 +103,11 @@ var ErrStale = errors.New("the state of the link has changed")
 type Link struct {
 	b      *Buckets
 	bucket string
+	probes bool // see Probing
 }
 
 // LinkOf returns the link of a bucket. It touches nothing.
-func LinkOf(b *Buckets, bucket string) Link { return Link{b, bucket} }
+func LinkOf(b *Buckets, bucket string) Link { return Link{b: b, bucket: bucket} }
 
 // CanLink returns nil if the store can hold homes and mirrors. Errors: format.ErrOld, format.ErrFrozen.
 func CanLink(ctx context.Context, b *Buckets) error { return b.catalog.gate.check(ctx) }

@@ -12,8 +12,8 @@ import (
 	"weed/filer/store"
 )
 
-// One call of Sums ends after so many keys, or after it has read so much content.
-const summedKeys, summedBytes = 10_000, 256 << 20
+// One call of Sums ends after so many keys, or after it has read so much content, or has waited so long for volumes.
+const summedKeys, summedBytes, summedTime = 10_000, 256 << 20, 30 * time.Second
 
 // shown is the digest of all that S3 shows of a version. File ids and wrapped keys differ between sites, and are left out.
 func (o *Object) shown() Sum {
@@ -37,6 +37,9 @@ func (o *Object) identity() Sum {
 func (l Link) withContent(ctx context.Context, sum Sum, o *Object) (Sum, error) {
 	if o.Size == 0 {
 		return sum, nil
+	}
+	if err := l.probe(ctx, o); err != nil { // each read would wait for a volume that is gone
+		return sum, err
 	}
 	body, err := l.b.Versions().Stored(ctx, l.bucket, o)
 	if err != nil {
@@ -69,14 +72,16 @@ type KeySum struct {
 	Key   string
 	Sum   Sum
 	Bytes int64
+	// Unreadable says that a link that is Probing has found volumes of the key down or gone.
+	Unreadable bool
 }
 
 // Sums returns the digests of the first keys with from <= key < to; to "" is after the last key. next is from of the rest, or "" if there
 // is none. The digests are computed from the rows, and with deep from the contents, so damage shows as a difference.
 func (l Link) Sums(ctx context.Context, from, to string, deep bool) (sums []KeySum, next string, err error) {
-	want, read := below("", from), int64(0)
-	if want.Bodies = deep; to == from+"\x00" {
-		want = oneKey(0, from, scannedAtOnce, deep)
+	want, read, waited := below("", from), int64(0), time.Duration(0)
+	if want.Bodies = deep || l.probes; to == from+"\x00" {
+		want = oneKey(0, from, scannedAtOnce, want.Bodies)
 	}
 	for more := true; more; {
 		page, err := l.b.Versions().rows(ctx, l.bucket, want)
@@ -89,7 +94,7 @@ func (l Link) Sums(ctx context.Context, from, to string, deep bool) (sums []KeyS
 				if to != "" && row.Key >= to {
 					return sums, "", nil
 				}
-				if len(sums) == summedKeys || read >= summedBytes {
+				if len(sums) == summedKeys || read >= summedBytes || waited >= summedTime {
 					return sums, row.Key, nil
 				}
 				sums = append(sums, KeySum{Key: row.Key})
@@ -105,7 +110,14 @@ func (l Link) Sums(ctx context.Context, from, to string, deep bool) (sums []KeyS
 					read += o.Size
 				}
 			}
-			if damage != nil {
+			if o != nil && l.probes && !key.Unreadable {
+				began := time.Now()
+				if key.Unreadable, err = l.isUnreadable(ctx, o); err != nil {
+					return nil, "", err
+				}
+				waited += time.Since(began)
+			}
+			if damage != nil || key.Unreadable {
 				sum = unequal()
 			}
 			key.Sum = sumOf(append(key.Sum[:], sum[:]...))
@@ -130,11 +142,14 @@ func (l Link) Entries(ctx context.Context, key string, deep bool) (entries []Ent
 	if err := checkKey(key); err != nil {
 		return nil, err
 	}
-	for v, err := range l.b.Versions().scan(ctx, l.bucket, allVersions(key, deep), false) {
+	for v, err := range l.b.Versions().scan(ctx, l.bucket, allVersions(key, deep || l.probes), false) {
 		if err != nil {
 			return nil, err
 		}
 		e, err := l.entryOf(ctx, &v.Object, deep)
+		if err == nil && l.probes {
+			err = l.probe(ctx, &v.Object)
+		}
 		if errors.Is(err, ErrUnavailable) {
 			return nil, err
 		} else if err != nil {

@@ -57,6 +57,8 @@ type Overview struct {
 	GarbageThreshold float64 `json:"garbageThreshold"`
 
 	DefaultReplication string `json:"defaultReplication,omitempty"`
+	// VolumeSizeLimitBytes is 0 if the master does not say it.
+	VolumeSizeLimitBytes uint64 `json:"volumeSizeLimitBytes,omitempty"`
 	// Settling says that a volume is degraded, however briefly. Troubles has only those that stay so.
 	Settling    bool   `json:"settling,omitempty"`
 	OneCopy     Usage  `json:"oneCopy"`               // the volumes with the replication 000 that are not being changed

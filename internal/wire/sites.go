@@ -34,7 +34,8 @@ const (
 
 	SiteAcknowledge = "acknowledge"
 	// A preview is an order of its own, because a server of release 0.4.0 would ignore a field and do the work.
-	SitePreviewRestore = "previewRestore"
+	SitePreviewRestore   = "previewRestore"
+	SitePreviewPromotion = "previewPromotion"
 )
 
 // SiteOrder is a request of an administrator about links with other sites. Fields that are left out stay as they are.
@@ -85,6 +86,9 @@ type SiteResult struct {
 	Notes    []string     `json:"notes,omitempty"` // sentences for the administrator
 
 	Restored *SiteRestored `json:"restored,omitempty"`
+	// AsideBytes is what all buckets have set aside. At AsideLimit the mirrors take no more contents.
+	AsideBytes int64 `json:"asideBytes,omitempty"`
+	AsideLimit int64 `json:"asideLimit,omitempty"`
 }
 
 // SiteRestored counts what a restore has changed, or would change.
@@ -123,7 +127,8 @@ type BucketLink struct {
 	LagSeconds   float64   `json:"lagSeconds"`
 	LagKeys      int64     `json:"lagKeys"`
 	LagBytes     int64     `json:"lagBytes"`
-	Comparing    bool      `json:"comparing,omitempty"` // the search for existing keys is not finished
+	Comparing    bool      `json:"comparing,omitempty"`  // the search for existing keys is not finished
+	AsideBytes   int64     `json:"asideBytes,omitempty"` // set aside at this site
 
 	Problem string       `json:"problem,omitempty"`
 	Failing []FailingKey `json:"failing,omitempty"` // some of them

@@ -42,6 +42,15 @@ func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, leng
 	return body, err
 }
 
+// Probe asks whether a blob can be read, and does not wait for a server that is down.
+func (b bucketBlobs) Probe(ctx context.Context, fid blob.FileID) error {
+	found, err := b.service.Impatient.Exists(ctx, fid.String())
+	if err == nil && !found {
+		err = fmt.Errorf("%s: %w", fid, objects.ErrGone)
+	}
+	return err
+}
+
 // Collect implements objects.Blobs.
 func (b bucketBlobs) Collect(detached bool) {
 	if detached {

@@ -29,7 +29,8 @@ type Service struct {
 	Now        func() time.Time
 	ChunkBytes int64
 	Masters    *client.Client
-	Keys       *sse.Ring // of encryption
+	Impatient  *client.Client // repeats no request
+	Keys       *sse.Ring      // of encryption
 	// ConfirmHome may be nil. See objects.ConfirmHomes.
 	ConfirmHome func(context.Context, *objects.Bucket) error
 

@@ -93,6 +93,9 @@ func (a *admin) discardAside(ctx context.Context) (err error) {
 	if err == nil && chosen > a.result.Count {
 		a.say("Versions that are retained in compliance mode stay: %d. -acknowledge ends their report.", chosen-a.result.Count)
 	}
+	if list, failure := a.allBuckets(ctx); failure == nil && a.result.Count > 0 { // a link that waits for space goes on at once
+		_ = a.measureAside(ctx, list, a.overview(ctx)) // or else after the next round of the patrol
+	}
 	return errors.Join(err, b.ReviewUnsent(ctx))
 }
 

@@ -27,6 +27,10 @@ const (
 	opApply  op = "apply" // is a message on a lane
 	opTake   op = "take"  // completes a promotion that the mirror's administrator has asked for
 	opEnd    op = "end"   // ends the term
+
+	// Release 0.4.0 does not know the following calls.
+	opHandover     op = "handover" // answers the question of a planned promotion
+	opCompareUsers op = "compareUsers"
 )
 
 // hasLargeAnswer reports whether the answer lists keys or versions. The caller then has to free it.
@@ -60,6 +64,9 @@ type call struct {
 	List     bool // the digest of each key is wanted, and not only their sum
 	Sum      objects.Sum
 
+	KnowsHandover bool // the home answers a token in the response to opUsers. Release 0.4.0 does not
+	Inventory     *inventory
+
 	stalls int // how often its contents got no response in time. Each doubles the time limit
 }
 
@@ -85,8 +92,12 @@ type answer struct {
 	Failures []string // for each key or plan; "" for none
 	KnowsIDs bool     // the site takes the ids of users from their home. Release 0.4.0 does not
 	// KnowsLanes says that a new home returns the lanes that it had as the mirror. Release 0.4.0 does not.
-	KnowsLanes bool
-	Accepted   time.Time // see acceptance
+	KnowsLanes    bool
+	Accepted      time.Time // see acceptance
+	Trouble       string    // of the mirror
+	Full          bool      // the mirror takes no contents: see room
+	ComparesUsers bool
+	Users         *wire.SiteOffer // the outcome of opCompareUsers
 
 	release func() // gives the answer's memory back to its budget; may be nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weed/internal/wire"
@@ -47,7 +48,8 @@ func (h *home) failingKeys() (list []wire.FailingKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(h.failing)) {
-		if f := h.failing[key]; (f.count > 3 || f.lasting) && len(list) < 10 {
+		// The link reports a full mirror once, and not for each key.
+		if f := h.failing[key]; (f.count > 3 || f.lasting) && !strings.HasSuffix(f.text, errFull.Error()) && len(list) < 10 {
 			list = append(list, wire.FailingKey{Key: short(key, shownKeyBytes), Error: f.text})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/filer/objects"
@@ -37,6 +38,7 @@ type home struct {
 	nextLag   time.Time
 	confirmed objects.Sum // the settings that the mirror has
 	accepted  time.Time   // when the mirror's administrator has last agreed to set locked versions aside
+	full      atomic.Bool // the mirror takes no contents
 
 	mu      sync.Mutex
 	busy    map[string]bool // keys on a lane
@@ -60,7 +62,7 @@ type view struct {
 	mirror   *answer
 }
 
-// review asks the mirror for its state, and takes the next step of the link. After nil there is a session.
+// review asks the mirror for its state, and takes the next step of the link. After nil there is a session, and so there is after the mirror's trouble.
 func (h *home) review(ctx context.Context) error {
 	v, err := h.look(ctx)
 	if err != nil {
@@ -95,7 +97,10 @@ func (h *home) review(ctx context.Context) error {
 	} else if h.session.site.Term != own.Term {
 		return errAgain
 	}
-	return h.follow(ctx, v)
+	if err := h.follow(ctx, v); err != nil || v.mirror.Trouble == "" {
+		return err
+	}
+	return errors.New(short(v.mirror.Trouble, maxProblemBytes))
 }
 
 // isDeposed reports whether the other site has become the home.
@@ -239,7 +244,7 @@ func (h *home) offer(ctx context.Context, v *view) error {
 
 // follow does what the first lane is for.
 func (h *home) follow(ctx context.Context, v *view) error {
-	if !v.mirror.Accepted.Equal(h.accepted) {
+	if wasFull := h.full.Swap(v.mirror.Full); wasFull && !v.mirror.Full || !v.mirror.Accepted.Equal(h.accepted) {
 		h.accepted = v.mirror.Accepted
 		h.retryNow()
 	}

@@ -84,6 +84,9 @@ func (s *session) compose(ctx context.Context, marks []objects.Mark, has *answer
 		})
 		for j := 0; j < len(plans) && weight < messageBytes; j++ {
 			p := &plans[j]
+			if hasContent := func(s objects.Step) bool { return s.Bytes > 0 }; s.full.Load() && slices.ContainsFunc(p.Steps, hasContent) {
+				p.Steps, m.errs[first+j] = slices.DeleteFunc(p.Steps, hasContent), errFull // the mirror would read them only to refuse them
+			}
 			if m.whole[first+j] = p.Whole; len(p.Steps) > 0 {
 				m.plans, m.at = append(m.plans, *p), append(m.at, first+j)
 			}

@@ -42,14 +42,19 @@ func (s *Service) dispatch(ctx context.Context, r *registry, from *site, c *call
 	if s.Now().Sub(c.At).Abs() > maxSkew {
 		return a, errors.New("the clocks of the two sites differ by more than 15 minutes, or a proxy has buffered the request for so long")
 	}
-	if c.Op == opHello {
+	switch c.Op {
+	case opHello:
 		if c.List && !from.accepts(everything) {
 			return a, errors.New("the key of this link is only for named buckets. Its administrator can change that with site.set -all")
 		}
 		return a, nil
-	}
-	if c.Op == opUsers {
+	case opUsers:
 		return s.serveUsers(ctx, r, from, c)
+	case opHandover:
+		return a, s.noteHandover(ctx, from, c)
+	case opCompareUsers:
+		return s.serveUsersComparison(ctx, from, c)
+	default:
 	}
 	b, err := s.bucket(c.Bucket)
 	if err = cmp.Or(err, s.CheckName(c.Bucket)); err != nil {
@@ -115,11 +120,7 @@ func (m *mirror) serve(ctx context.Context, c *call, contents io.Reader) (a answ
 	case c.Op == opLook:
 		return m.look(ctx, c, follows)
 	case c.Op == opSums: // also in another term, for an offer
-		a.Sums, a.Next, err = m.Sums(ctx, c.From, c.To, c.Deep)
-		if a.Sum = sumOf(a.Sums); !c.List {
-			a.Sums = nil
-		}
-		return a, err
+		return m.sums(ctx, c)
 	case c.Op == opOffer && c.Offer != nil && !follows:
 		return a, m.noteOffer(ctx, c.Offer)
 	case !follows:
@@ -138,6 +139,22 @@ func (m *mirror) serve(ctx context.Context, c *call, contents io.Reader) (a answ
 		return a, m.replaceSite(ctx, m.in.Site, ended)
 	}
 	return a, fmt.Errorf("it does not know the call %.20q: upgrade it", c.Op)
+}
+
+// sums takes a key for different if it can't be read. It notes that, so that the key also differs when the home comes to repair it.
+func (m *mirror) sums(ctx context.Context, c *call) (a answer, err error) {
+	if a.Sums, a.Next, err = m.Probing().Sums(ctx, c.From, c.To, c.Deep); err != nil {
+		return a, err
+	}
+	if i := slices.IndexFunc(a.Sums, func(k objects.KeySum) bool { return k.Unreadable }); i >= 0 {
+		if n, err := m.notes(ctx, m.in.Site.Term); err == nil && n.unreadable() == "" {
+			_ = m.noteUnreadable(ctx, n, short(a.Sums[i].Key, shownKeyBytes)) // another call may have been faster, and the patrol finds it, too
+		}
+	}
+	if a.Sum = sumOf(a.Sums); !c.List {
+		a.Sums = nil
+	}
+	return a, nil
 }
 
 func (m *mirror) noteOffer(ctx context.Context, o *offer) error {
@@ -174,11 +191,15 @@ func (m *mirror) look(ctx context.Context, c *call, follows bool) (a answer, err
 	if err != nil {
 		return a, err
 	}
+	space, err := m.room(ctx)
+	if err != nil {
+		return a, err
+	}
 	marks, _, err := m.Marks(ctx, "", 1)
 	a = answer{Site: objects.Site{Role: own.Role, Pair: own.Pair, Epoch: own.Epoch, Term: own.Term, Token: own.Token}, Restored: m.restored,
 		Unsent: own.Unsure || len(marks) > 0, Lanes: n.lanes(), Sum: m.in.SharedSum()}
 	accepted, _ := get[acceptance](n, noteAccepted)
-	a.Accepted = accepted.At
+	a.Accepted, a.Full, a.Trouble = accepted.At, space.Check() != nil, cmp.Or(n.unreadable(), textOf(space.Check()))
 	last, _ := get[lag](n, noteHeard)
 	if l := c.Lag; l != nil && follows && a.Lanes.fits(&c.Lanes, &a.Lanes) && l.At.After(last.At) && (l.At.Sub(last.At) >= heardEvery || l.Copied != last.Copied) {
 		_, _ = m.Commit(ctx, objects.Record{Term: own.Term, Notes: []objects.Note{put(n, noteHeard, l)}}) // the next call tries again
@@ -217,10 +238,18 @@ func (m *mirror) have(ctx context.Context, keys []askedKey) (a answer, _ error) 
 	if len(keys) > keysInMessage {
 		return a, errors.New("the call has too many keys")
 	}
+	n, err := m.notes(ctx, m.in.Site.Term)
+	if err != nil {
+		return a, err
+	}
+	link := m.Link
+	if n.unreadable() != "" { // otherwise each change would pay for the probes of all versions of its key
+		link = link.Probing()
+	}
 	a.Entries, a.Failures = make([][]objects.Entry, len(keys)), make([]string, len(keys))
 	each(len(keys), func(i int) {
 		var err error
-		a.Entries[i], err = m.Entries(ctx, keys[i].Key, keys[i].Deep)
+		a.Entries[i], err = link.Entries(ctx, keys[i].Key, keys[i].Deep)
 		a.Failures[i] = textOf(err)
 	})
 	return a, nil
@@ -289,6 +318,9 @@ func (m *mirror) settle(ctx context.Context, n notes) error {
 func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []objects.Plan, contents io.Reader) ([]string, error) {
 	marks, _, err := m.Marks(ctx, "", 1)
 	if err != nil {
+		return nil, err
+	}
+	if feed.Room, err = m.room(ctx); err != nil {
 		return nil, err
 	}
 	errs, pieces := make([]error, len(plans)), &pieceReader{r: contents, err: io.EOF}

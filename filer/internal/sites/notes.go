@@ -38,13 +38,15 @@ func (mirror *lanes) fits(before, after *lanes) bool {
 
 // The notes besides the lanes.
 const (
-	noteProgress = "progress" // at a home
-	noteReport   = "report"   // at a home
-	noteProof    = "proof"    // at a home
-	noteHeard    = "heard"    // at a mirror: the last lag that the home has reported
-	noteOffer    = "offer"    // at a mirror
-	noteRefused  = "refused"  // at a mirror: the last change that a lock has refused
-	noteAccepted = "accepted" // at a mirror
+	noteProgress   = "progress"   // at a home
+	noteReport     = "report"     // at a home
+	noteProof      = "proof"      // at a home
+	noteHeard      = "heard"      // at a mirror: the last lag that the home has reported
+	noteOffer      = "offer"      // at a mirror
+	noteRefused    = "refused"    // at a mirror: the last change that a lock has refused
+	noteAccepted   = "accepted"   // at a mirror
+	noteUnreadable = "unreadable" // at a mirror: a key whose volumes are down or gone, or ""
+	noteAside      = "aside"      // the bytes that the bucket has set aside
 )
 
 // progress is the state of the comparison with which each term begins.

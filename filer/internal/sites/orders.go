@@ -31,7 +31,7 @@ func (s *Service) Do(ctx context.Context, o *wire.SiteOrder) (wire.SiteResult, e
 		wire.SiteRemove: (*admin).remove, wire.SiteMirror: (*admin).mirror, wire.SiteUnlink: (*admin).unlink, wire.SitePromote: (*admin).promote,
 		wire.SiteDemote: (*admin).demote, wire.SiteAccept: (*admin).accept, wire.SiteVerify: (*admin).verify, wire.SiteAside: (*admin).listAside,
 		wire.SiteRestore: (*admin).restore, wire.SiteDiscard: (*admin).discardAside, wire.SiteKeep: (*admin).keep,
-		wire.SitePreviewRestore: (*admin).restore, wire.SiteAcknowledge: (*admin).acknowledge,
+		wire.SitePreviewRestore: (*admin).restore, wire.SitePreviewPromotion: (*admin).previewPromotion, wire.SiteAcknowledge: (*admin).acknowledge,
 	}[o.Do]
 	if do == nil {
 		return wire.SiteResult{}, fmt.Errorf("this server does not know the order %.20q: upgrade it", o.Do)
@@ -272,6 +272,11 @@ func (a *admin) verify(ctx context.Context) error {
 		} else {
 			b, _ := a.bucket(in.Name)
 			a.result.Proofs = append(a.result.Proofs, b.verify(ctx, a.peerOf(a.r, in.Site.Peer), a.Deep, a.Fix))
+		}
+	}
+	for i := 0; i < len(a.r.Sites) && a.Bucket == "" && a.Users != nil; i++ {
+		if p := &a.r.Sites[i]; p.isUsersHome() && (a.Site == "" || a.Site == p.Name) {
+			a.verifyUsers(ctx, p)
 		}
 	}
 	return err

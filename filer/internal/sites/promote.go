@@ -50,7 +50,30 @@ func (b *bucket) force(ctx context.Context) error {
 	})
 }
 
+// checkPlanned refuses a planned promotion that would leave something behind.
+func (a *admin) checkPlanned(ctx context.Context) error {
+	list, err := a.linked(ctx)
+	for i := 0; i < len(list) && err == nil; i++ {
+		if in := &list[i]; in.Site.Role == objects.Mirror {
+			b, _ := a.bucket(in.Name) // Do has seen that the store has buckets
+			var n notes
+			if n, err = b.notes(ctx, in.Site.Term); n.unreadable() != "" {
+				err = fmt.Errorf("nothing was promoted. %s: %s", in.Name, n.unreadable())
+			}
+		}
+	}
+	if err == nil && a.All {
+		err = a.awaitEverything(ctx)
+	}
+	return err
+}
+
 func (a *admin) promote(ctx context.Context) error {
+	if !a.Force {
+		if err := a.checkPlanned(ctx); err != nil {
+			return err
+		}
+	}
 	list, err := a.linked(ctx)
 	if err == nil && a.Bucket != "" && list[0].Site.Role == objects.Home {
 		a.say("The home of %s is here already.", a.Bucket)

@@ -27,6 +27,7 @@ import (
 	"weed/internal/meta/kv/raw"
 	"weed/internal/security/secret"
 	"weed/internal/task/retry"
+	"weed/internal/wire"
 )
 
 const (
@@ -44,15 +45,17 @@ type Service struct {
 	Buckets   func() (*objects.Buckets, error)
 	Secret    func() *secret.Secret
 	CheckName func(bucket string) error
-	Users     Users // nil: users are not mirrored
+	Overview  func(context.Context) (wire.Overview, error) // of the cluster
+	Users     Users                                        // nil: users are not mirrored
 	Log       *slog.Logger
 	Now       func() time.Time
 
-	dial    func(*site) (peer, error) // nil: HTTP
-	peers   httpPeers
-	mirrors sync.Map // bucket -> knownMirror
-	budgets sync.Map // site -> *unpack.Budget
-	first   firstWrites
+	dial      func(*site) (peer, error) // nil: HTTP
+	peers     httpPeers
+	mirrors   sync.Map // bucket -> knownMirror
+	budgets   sync.Map // site -> *unpack.Budget
+	first     firstWrites
+	uncounted uncounted
 }
 
 // registry is the setting with the other sites.

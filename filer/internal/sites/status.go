@@ -39,11 +39,19 @@ func (a *admin) status(ctx context.Context) error {
 		p.Users.describe(p, &one)
 		a.result.Sites = append(a.result.Sites, one)
 	}
+	space, err := a.room(ctx)
+	if err != nil {
+		return err
+	}
+	a.result.AsideBytes, a.result.AsideLimit = space.used(), space.figure.Limit
 	list, err := a.linked(ctx)
 	for i := 0; i < len(list) && err == nil; i++ {
 		b, _ := a.bucket(list[i].Name) // Do has seen that the store has buckets
 		var link wire.BucketLink
 		if link, err = b.status(ctx, a.r, &list[i]); err == nil {
+			if list[i].Site.Role == objects.Mirror {
+				link.Problem = cmp.Or(link.Problem, textOf(space.Check()))
+			}
 			a.result.Buckets = append(a.result.Buckets, link)
 		} else if errors.Is(err, objects.ErrNoBucket) {
 			err = nil
@@ -68,6 +76,7 @@ func (b *bucket) status(ctx context.Context, r *registry, in *objects.Bucket) (l
 		link.Problem = err.Error()
 	}
 	_, link.Unsent = n.rows[objects.NoteUnsent]
+	link.AsideBytes, _ = get[int64](n, noteAside)
 	return link, nil
 }
 
@@ -122,15 +131,18 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 		link.Problem = "no home sends to this mirror: site.mirror at the home starts again, and site.promote -force or site.unlink here opens the bucket"
 	case heard && now.Sub(l.At) > silentAfter:
 		link.Problem = "the home has not called since " + l.At.UTC().Format(time.RFC3339) + ": it is down or cut off, or no longer has the bucket"
+	default:
+		link.Problem = n.unreadable()
 	}
 }
 
 // Metrics show the links as this server last read them. All servers of a store show the same figures.
 type Metrics struct {
-	mu      sync.Mutex
-	links   []wire.BucketLink
-	read    time.Time
-	trouble string
+	mu                     sync.Mutex
+	links                  []wire.BucketLink
+	read                   time.Time
+	trouble                string
+	asideBytes, asideLimit int64
 }
 
 // NewMetrics registers the metrics.
@@ -148,7 +160,7 @@ func (m *Metrics) follow(ctx context.Context, s *Service) {
 		if now, err := s.Do(ctx, &wire.SiteOrder{Do: wire.SiteStatus}); err == nil {
 			m.mu.Lock()
 			m.links, m.read = slices.Concat(now.Buckets, usersOf(now.Sites)), time.Now()
-			m.trouble = cmp.Or(now.Troubles()...)
+			m.trouble, m.asideBytes, m.asideLimit = cmp.Or(now.Troubles()...), now.AsideBytes, now.AsideLimit
 			m.mu.Unlock()
 		}
 	}
@@ -170,11 +182,13 @@ var (
 	lagBytesDesc   = ofLink("lag_bytes", "About the bytes that the mirror lacks.")
 	lagKeysDesc    = ofLink("lag_keys", "Keys whose changes the mirror has not confirmed.")
 	troubleDesc    = ofLink("trouble", "1 while site.status reports a problem, a failing key, a difference or unsent changes.")
+	asideDesc      = prometheus.NewDesc("weed_site_aside_bytes", "Bytes that the buckets of this site have set aside.", nil, nil)
+	asideLimitDesc = prometheus.NewDesc("weed_site_aside_limit_bytes", "Bytes that may be set aside before the mirrors take no more contents.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (*Metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagSecondsDesc, lagBytesDesc, lagKeysDesc, troubleDesc} {
+	for _, d := range []*prometheus.Desc{lagSecondsDesc, lagBytesDesc, lagKeysDesc, troubleDesc, asideDesc, asideLimitDesc} {
 		out <- d
 	}
 }
@@ -183,7 +197,12 @@ func (*Metrics) Describe(out chan<- *prometheus.Desc) {
 func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	m.mu.Lock()
 	links, stale := m.links, time.Since(m.read) > silentAfter
+	aside, limit := m.asideBytes, m.asideLimit
 	m.mu.Unlock()
+	if len(links) > 0 || aside > 0 {
+		out <- prometheus.MustNewConstMetric(asideDesc, prometheus.GaugeValue, float64(aside))
+		out <- prometheus.MustNewConstMetric(asideLimitDesc, prometheus.GaugeValue, float64(limit))
+	}
 	for i := range links {
 		l, trouble := &links[i], 0.0
 		if stale || l.IsTroubled() {

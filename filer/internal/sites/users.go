@@ -49,6 +49,9 @@ type usersState struct {
 	// Followed is the term and the lane in which this site got the users, before it took their home over.
 	Followed stored[lane] `json:"followed,omitzero"`
 
+	Again    bool      `json:"again,omitempty"` // site.verify -fix wants all users sent again
+	Handover *handover `json:"handover,omitempty"`
+
 	Offer   *offer `json:"offer,omitempty"`
 	Problem string `json:"problem,omitempty"`
 	Locked  string `json:"locked,omitempty"` // see wire.Site
@@ -80,7 +83,7 @@ func (u *usersState) describe(p *site, shown *wire.Site) {
 func usersOf(sites []wire.Site) (links []wire.BucketLink) {
 	for i := range sites {
 		if s := &sites[i]; s.Users != "" {
-			links = append(links, wire.BucketLink{Bucket: "(users)", Site: s.Name, Role: s.Users, Problem: s.Problem})
+			links = append(links, wire.BucketLink{Bucket: usersName, Site: s.Name, Role: s.Users, Problem: s.Problem})
 		}
 	}
 	return links
@@ -141,7 +144,7 @@ func (s *Service) shareUsers(ctx context.Context) {
 			if !p.isUsersHome() {
 				continue
 			}
-			again := time.Since(sentAt[p.Name]) > usersAgain
+			again := time.Since(sentAt[p.Name]) > usersAgain || p.Users.Again
 			problem := s.sendUsers(ctx, r, p, again)
 			if again && problem == nil {
 				sentAt[p.Name] = time.Now()
@@ -155,10 +158,19 @@ func (s *Service) shareUsers(ctx context.Context) {
 
 func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again bool) error {
 	to := s.peerOf(r, p.Name)
-	a, err := s.ask(ctx, to, &call{Op: opUsers, Site: objects.Site{Term: p.Users.Term}}, nil)
+	a, err := s.ask(ctx, to, &call{Op: opUsers, Site: objects.Site{Term: p.Users.Term}, KnowsHandover: true}, nil)
 	if err != nil {
 		return err
 	}
+	err = s.updateUsers(ctx, r, p, a, again)
+	if a.Site.Token == "" || errors.Is(err, objects.ErrStale) {
+		return err
+	}
+	return cmp.Or(err, s.answerHandover(ctx, to, p.Name, a.Site.Token, err))
+}
+
+// updateUsers takes the next step for a mirror whose state is a.
+func (s *Service) updateUsers(ctx context.Context, r *registry, p *site, a *answer, again bool) error {
 	shared, err := s.Users.Share(ctx)
 	if err != nil {
 		return err
@@ -206,10 +218,10 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	}
 	own = p.Users
 	c := &call{Op: opUsers, List: true, Users: shared, Site: objects.Site{Term: own.Term, Epoch: own.Epoch}, Lanes: lanes{own.Lane}}
-	if _, err := s.ask(ctx, to, c, nil); err != nil {
+	if _, err := s.ask(ctx, s.peerOf(r, p.Name), c, nil); err != nil {
 		return err
 	}
-	return cmp.Or(s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Ended, p.Users.Sent = own.Lane.Begun, sum }), incomplete)
+	return cmp.Or(s.stepUsers(ctx, p, func(p *site) { p.Users.Lane.Ended, p.Users.Sent, p.Users.Again = own.Lane.Begun, sum, false }), incomplete)
 }
 
 func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *call) (a answer, _ error) {
@@ -229,7 +241,9 @@ func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *ca
 	case s.Users == nil:
 		return a, errors.New("this gateway keeps no users")
 	case !c.List:
-		return answer{Site: objects.Site{Role: objects.Mirror, Term: own.Term}, Restored: restored, Lanes: lanes{own.Lane}, KnowsIDs: true}, nil
+		token, err := s.pollHandover(ctx, from, c)
+		return answer{Site: objects.Site{Role: objects.Mirror, Term: own.Term, Token: token}, Restored: restored, Lanes: lanes{own.Lane},
+			KnowsIDs: true, ComparesUsers: true}, err
 	}
 	if err := checkIDs(c.Site.Term); err != nil {
 		return a, err

@@ -2,6 +2,7 @@ package sites
 
 import (
 	"context"
+	"sync"
 	"testing"
 
 	"weed/filer/objects"
@@ -11,17 +12,29 @@ import (
 // oneUser stands for the users of a site.
 type oneUser struct{ name string }
 
+// usersMutex guards the names against the background work of sites.
+var usersMutex sync.Mutex
+
 func (u *oneUser) Share(context.Context) ([]wire.S3Key, error) {
+	usersMutex.Lock()
+	defer usersMutex.Unlock()
 	return []wire.S3Key{{AccessKey: u.name}}, nil
 }
 
-func (u *oneUser) Follow(_ context.Context, _ string, shared []wire.S3Key, _, dryRun bool) (wire.SiteOffer, error) {
-	if !dryRun && len(shared) == 0 {
-		u.name = ""
-	} else if !dryRun {
-		u.name = shared[0].AccessKey
+func (u *oneUser) Follow(_ context.Context, _ string, shared []wire.S3Key, _, dryRun bool) (would wire.SiteOffer, _ error) {
+	usersMutex.Lock()
+	defer usersMutex.Unlock()
+	name := ""
+	if len(shared) > 0 {
+		name = shared[0].AccessKey
 	}
-	return wire.SiteOffer{Changed: 1}, nil
+	if name != u.name {
+		would = wire.SiteOffer{Changed: 1, Examples: []string{"changes " + name}}
+	}
+	if !dryRun {
+		u.name = name
+	}
+	return would, nil
 }
 
 func (*oneUser) Adopt(context.Context, string) error { return nil }

@@ -96,6 +96,7 @@ func (s *Service) lead(ctx context.Context) {
 	defer l.group.Wait()
 	defer cancel()
 	l.group.Go(func() { s.shareUsers(ctx) })
+	l.group.Go(func() { s.patrol(ctx) })
 	failing := outage.New(s.Log, outage.Grace, "the links with other sites can't be read: trying again", "the links with other sites can be read again")
 	for ok := true; ok; ok = pause.For(ctx, surveyEvery) {
 		r, _, err := s.registry(ctx)

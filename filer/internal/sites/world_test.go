@@ -36,6 +36,7 @@ type node struct {
 	other   *node
 	secret  *secret.Secret
 	disk    *objectstest.Disk
+	cluster wire.Overview
 	all     *objects.Buckets
 	senders []*sender // the last one is the current process. The others have lost the lease, and don't know it
 	// bug changes what the store is asked to do. network carries a call, and calls deliver for that.
@@ -117,7 +118,8 @@ func (n *node) start(s store.Store) {
 	all := must(objectstest.Open(n.disk, faultyStore{s, n})).WithKeys(sse.NewRing(s, current))
 	n.all, n.senders = all, nil
 	n.Service = &Service{Store: s, Buckets: func() (*objects.Buckets, error) { return all, nil }, Secret: current, CheckName: func(string) error { return nil },
-		Log: slog.New(slog.DiscardHandler), Now: time.Now, dial: func(*site) (peer, error) { return n, nil }}
+		Overview: func(context.Context) (wire.Overview, error) { return n.cluster, nil },
+		Log:      slog.New(slog.DiscardHandler), Now: time.Now, dial: func(*site) (peer, error) { return n, nil }}
 }
 
 type hookedReader struct {

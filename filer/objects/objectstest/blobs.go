@@ -29,6 +29,7 @@ type Disk struct {
 	mu     sync.Mutex
 	blobs  map[blob.FileID][]byte
 	volume blob.VolumeID // of the last filer
+	lost   blob.VolumeID // and all volumes below it
 }
 
 // NewDisk returns an empty disk.
@@ -39,6 +40,14 @@ func (d *Disk) Len() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.blobs)
+}
+
+// LoseVolumes makes all blobs unreadable that were written so far. Only filers that are opened afterwards can write.
+func (d *Disk) LoseVolumes() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lost = d.volume
+	clear(d.blobs)
 }
 
 // filer uploads to fids of one claim.
@@ -111,6 +120,16 @@ func (f *filer) Open(_ context.Context, chunks []codec.Chunk, start, length int6
 		all = append(all, data...)
 	}
 	return io.NopCloser(bytes.NewReader(all[start : start+length])), nil
+}
+
+// Probe reports a volume that is lost.
+func (f *filer) Probe(_ context.Context, fid blob.FileID) error {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	if fid.Volume <= f.disk.lost {
+		return fmt.Errorf("no server has the volume of %s", fid)
+	}
+	return nil
 }
 
 // Collect implements objects.Blobs. Settle does the work.

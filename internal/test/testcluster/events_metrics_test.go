@@ -20,6 +20,12 @@ type eventSource struct {
 	gateway string
 }
 
+// startFullServer returns a server whose disk has no free space. Small objects are stored in their rows.
+func (m meter) startFullServer() *eventSource {
+	s := start{command: "server", flags: []string{"-filer", "-volume.minFreeSpacePercent=99.99"}, keyIn: "config"}.run(m.T)
+	return &eventSource{Server: &Server{Addr: s.filer}, meter: m, gateway: s.gateway}
+}
+
 func (m meter) startEventSource() *eventSource {
 	s := start{command: "server", flags: []string{"-filer"}, keyIn: "config"}.run(m.T)
 	x := &eventSource{Server: &Server{Addr: s.filer}, meter: m, gateway: s.gateway}
@@ -63,10 +69,13 @@ func (m meter) events() {
 	m.shows(x.Server, figures{"s3_events_waiting": exactly(0), "s3_events_failing": exactly(0), "s3_events_delivered_total": exactly(2)})
 }
 
-// sites lets a home write while its mirror takes nothing.
+// sites fills a mirror, and then lets its home write while the mirror takes nothing.
 func (m meter) sites() {
 	home := m.startEventSource()
-	home.startMirror().orderSite(`{"do":"unlink","bucket":"mirrored"}`)
+	mirror := home.startMirror()
+	home.fillAside(mirror)
+	m.shows(mirror.Server, figures{"site_aside_bytes": exactly(8), "site_aside_limit_bytes": {0, 6}, "site_trouble": exactly(1)})
+	mirror.orderSite(`{"do":"unlink","bucket":"mirrored"}`)
 	for _, key := range []string{"a", "b"} {
 		askSigned(m.T, "PUT", home.gateway, "/mirrored/"+key, "12345")
 	}

@@ -86,7 +86,7 @@ func (x *eventSource) orderSite(order string) (result wire.SiteResult) {
 
 // startMirror mirrors a bucket to a second site, and returns that site.
 func (x *eventSource) startMirror() *eventSource {
-	other := x.startEventSource()
+	other := x.startFullServer()
 	key := other.orderSite(`{"do":"key","site":"a","accepts":["mirrored"]}`).Key
 	x.orderSite(`{"do":"add","site":"b","endpoint":"http://` + other.gateway + `","key":"` + key + `"}`)
 	askSigned(x.T, "PUT", x.gateway, "/mirrored", "")
@@ -98,6 +98,17 @@ func (x *eventSource) startMirror() *eventSource {
 		return nil
 	})
 	return other
+}
+
+// fillAside makes the mirror set 8 bytes aside, which is beyond its limit.
+func (x *eventSource) fillAside(mirror *eventSource) {
+	awaitMirror := func(status int) {
+		WaitFor(x.T, "the mirror follows", func() error { return Do("GET", mirror.URL("/buckets/mirrored/gone"), "", testerLogin).Want(status) })
+	}
+	askSigned(x.T, "PUT", x.gateway, "/mirrored/gone", "12345678")
+	awaitMirror(200)
+	askSigned(x.T, "DELETE", x.gateway, "/mirrored/gone", "")
+	awaitMirror(404)
 }
 
 // startExposedMaster runs a master that believes that other machines can reach it. A process would have to listen beyond loopback for that.
@@ -139,7 +150,7 @@ func TestMonitoring(t *testing.T) {
 	exposed := startExposedMaster(t)
 	orphaned, longer := meter{t, new(sync.Map)}.startOlderCopy()
 	machine := meter{t, new(sync.Map)}.startMachine(3)
-	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, coded, exposed, orphaned), machine.Server)
+	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, mirror.Server, coded, exposed, orphaned), machine.Server)
 
 	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
 		expr, _ := strconv.Unquote(quoted)
@@ -183,6 +194,7 @@ func TestMonitoring(t *testing.T) {
 		t.Fatal(err)
 	}
 	machine.Kill()
+	source.fillAside(mirror)
 	mirror.orderSite(`{"do":"unlink","bucket":"mirrored"}`)
 	holders[0].Term()
 	until(200, "POST", exposed.URL(wire.PathS3KeyPut), `{"key": {"accessKey": "AK", "identity": "ann", "secret": "c2VhbGVk"}}`)
@@ -192,7 +204,7 @@ func TestMonitoring(t *testing.T) {
 	fire("WeedEventTargetFails", "WeedEventQueueFills", "WeedEventsDropped", "WeedCodedVolumesUnreadable")
 	source.pause("a test")
 	damageLast(t, group)
-	fire("WeedPaused", "WeedMirrorIsBehind")
+	fire("WeedPaused", "WeedMirrorIsBehind", "WeedSetAsideFills")
 	fire("WeedMetadataUnhealthy", "WeedMetadataNoLeader", "WeedMetadataMemberMissing")
 	group[0].Restart()
 	group[1].Restart()
