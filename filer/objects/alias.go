@@ -115,13 +115,13 @@ func (m *mutation) setAlias(o *Object, wanted bool) error {
 }
 
 // allowAlias prepares a bucket for a version, if that needs an alias. Errors: format.ErrOld, format.ErrFrozen.
-func (v Versions) allowAlias(ctx context.Context, bucket string, o *Object) error {
+func (v Versions) allowAlias(ctx context.Context, by writer, bucket string, o *Object) error {
 	if !o.needsAlias() {
 		return nil
 	}
 	in, _, err := v.catalog.recall(ctx, bucket)
 	if err == nil && !in.ForeignIDs && in.Versioning != Unversioned {
-		_, err = v.b.ChangeBucket(ctx, bucket, func(in *Bucket) error { in.ForeignIDs = true; return nil })
+		_, err = v.b.changeBucket(ctx, by, bucket, func(in *Bucket) error { in.ForeignIDs = true; return nil })
 	}
 	return err
 }

@@ -20,6 +20,7 @@ const arrivalID = "\x00arrival"
 // An arrival is a version whose content comes from outside.
 type arrival struct {
 	b       *Buckets
+	by      writer
 	bucket  string
 	version *Object // with a veil, the content is the stored ciphertext
 	parts   []Part  // in the order of the content; none for a version that came as a whole
@@ -48,7 +49,7 @@ func (a *arrival) run(ctx context.Context, join func(m *mutation, next Object) e
 			return err
 		}
 	}
-	_, err = b.mutate(ctx, bucket, func(m *mutation) error {
+	_, err = b.mutate(ctx, a.by, bucket, func(m *mutation) error {
 		if err := join(m, *next); err != nil || len(m.change.Edits) == 0 {
 			return cmp.Or(err, errUnwanted)
 		}
@@ -112,7 +113,7 @@ func (a *arrival) receiveParts(ctx context.Context, next *Object) (upload string
 	open := Object{Key: next.Key, Modified: b.now(), Owner: next.Owner, WriteID: arrivalID}
 	upload = newUploadID(open.Modified)
 	write := func(up *Upload, o *Object, set store.Set, id string) error {
-		_, err := b.mutate(ctx, bucket, func(m *mutation) error {
+		_, err := b.mutate(ctx, a.by, bucket, func(m *mutation) error {
 			edit, err := o.write(set, id, 0)
 			if m.edit(edit); up != nil {
 				m.change.Uses = up.Uses

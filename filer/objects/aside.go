@@ -91,13 +91,13 @@ func (m *mutation) keepDescription(old *Object, unsent bool) error {
 
 // KeepUnsentSettings sets the settings of a home aside that is about to be deposed.
 func (l Link) KeepUnsentSettings(ctx context.Context, in *Bucket) error {
-	return l.setSettingsAside(context.WithValue(ctx, termKey{}, in.Site.Term), in, true)
+	return l.setSettingsAside(ctx, asLink{in.Site.Term}, in, true)
 }
 
 // setSettingsAside stores settings as the content of an object, so that all readers of rows know the row.
-func (l Link) setSettingsAside(ctx context.Context, in *Bucket, unsent bool) error {
+func (l Link) setSettingsAside(ctx context.Context, by writer, in *Bucket, unsent bool) error {
 	value := in.Shared()
-	_, err := l.b.mutate(ctx, l.bucket, func(m *mutation) error {
+	_, err := l.b.mutate(ctx, by, l.bucket, func(m *mutation) error {
 		chunks := []codec.Chunk{{Size: int64(len(value)), Data: string(value)}}
 		return m.keep(&Object{Key: settingsKey, Modified: m.now, Size: int64(len(value)), content: content{chunks: chunks}}, KeptSettings, unsent)
 	})
@@ -228,7 +228,7 @@ func (l Link) restoreSettings(ctx context.Context, k *Kept, bucket string) error
 		return err
 	}
 	_, err = l.b.ChangeBucket(ctx, bucket, func(in *Bucket) error {
-		if err := target.setSettingsAside(ctx, in, false); err != nil {
+		if err := target.setSettingsAside(ctx, asClient{}, in, false); err != nil {
 			return err
 		}
 		in.Settings, in.Lifecycle, in.Ownership, in.Encryption, in.Quota = saved.Settings, saved.Lifecycle, saved.Ownership, saved.Encryption, saved.Quota

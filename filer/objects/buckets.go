@@ -119,6 +119,10 @@ func (b *Buckets) Bucket(ctx context.Context, name string) (*Bucket, error) {
 // ChangeBucket changes a bucket's owner or settings. change is called again when somebody else was faster; its error
 // ends it. Errors: ErrNoBucket, ErrPermanent, ErrNotVersioned, ErrNotExtended, ErrReadOnly.
 func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bucket) error) (*Bucket, error) {
+	return b.changeBucket(ctx, asClient{}, name, change)
+}
+
+func (b *Buckets) changeBucket(ctx context.Context, by writer, name string, change func(*Bucket) error) (*Bucket, error) {
 	var next Bucket
 	err := retry.While(isConflict, func() error {
 		old, err := b.catalog.read(ctx, name)
@@ -131,7 +135,7 @@ func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bu
 			return err
 		}
 		next.Name, next.unknown, next.Site = name, old.unknown, old.Site
-		if err := b.admit(ctx, old); err != nil && !bytes.Equal(before, next.encode()) {
+		if err := b.admit(ctx, by, old); err != nil && !bytes.Equal(before, next.encode()) {
 			return err
 		}
 		return b.catalog.write(ctx, old, &next)
@@ -151,7 +155,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			return err
 		}
 		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
-			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.admit(ctx, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
+			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.admit(ctx, asClient{}, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
 				return err
 			}
 		}

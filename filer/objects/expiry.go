@@ -178,7 +178,7 @@ func isOutdated(err error) bool { return errors.Is(err, errOutdated) || errors.I
 
 func (e *Expiry) removeTogether(ctx context.Context, due []Removal) error {
 	var tried *Bucket
-	_, err := e.b.mutate(ctx, e.in.Name, func(m *mutation) error {
+	_, err := e.b.mutate(ctx, asClient{}, e.in.Name, func(m *mutation) error {
 		switch {
 		case m.in.Lifecycle != e.in.Lifecycle || m.in.Versioning != e.in.Versioning:
 			return ErrRulesChanged

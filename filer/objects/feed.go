@@ -21,8 +21,7 @@ type Feed struct {
 	Room     Room // nil for no limit
 
 	link Link
-	term string
-	note Note
+	by   asMirror
 }
 
 // Room bounds what a mirror sets aside.
@@ -41,38 +40,7 @@ func (f *Feed) take(bytes int64) {
 
 // Feed returns the feed of a message.
 func (l Link) Feed(term string, admitted Note) *Feed {
-	return &Feed{link: l, term: term, note: admitted}
-}
-
-type feedKey struct{}
-
-func (f *Feed) with(ctx context.Context) context.Context {
-	return context.WithValue(context.WithValue(ctx, termKey{}, f.term), feedKey{}, f)
-}
-
-// feedOf returns nil for other writers.
-func feedOf(ctx context.Context) *Feed {
-	f, _ := ctx.Value(feedKey{}).(*Feed)
-	return f
-}
-
-func (f *Feed) fence(edits []store.Edit) []store.Edit {
-	if f == nil {
-		return edits
-	}
-	return append(edits, store.Edit{Set: store.Notes, Name: store.Name{Key: f.note.Name}, Was: f.note.Version, Do: store.Check})
-}
-
-// holds tells after a conflict whether the fence was the cause.
-func (f *Feed) holds(ctx context.Context) error {
-	if f == nil {
-		return nil
-	}
-	row, err := f.link.b.rows.Row(ctx, f.link.bucket, store.Notes, store.Name{Key: f.note.Name})
-	if isMissing(err) || err == nil && row.Version != f.note.Version {
-		return ErrStale
-	}
-	return err
+	return &Feed{link: l, by: asMirror{term, admitted}}
 }
 
 // The home may lift a legal hold, and bypass a retention in governance mode.
@@ -80,19 +48,19 @@ var homeMay = Overrides{Governance: true, Hold: true}
 
 // Configure gives the mirror the settings of its home, and sets the old settings aside. Errors: ErrPermanent.
 func (f *Feed) Configure(ctx context.Context, shared []byte) error {
-	ctx, b := f.with(ctx), f.link.b
+	b := f.link.b
 	want, err := decodeShared(f.link.bucket, shared)
 	if err != nil {
 		return err
 	}
-	_, err = b.ChangeBucket(ctx, f.link.bucket, func(in *Bucket) error {
-		if err := cmp.Or(in.admitsWriter(ctx), want.mayFollow(in)); err != nil || in.SharedSum() == want.SharedSum() {
+	_, err = b.changeBucket(ctx, f.by, f.link.bucket, func(in *Bucket) error {
+		if err := cmp.Or(f.by.mayWrite(in), want.mayFollow(in)); err != nil || in.SharedSum() == want.SharedSum() {
 			return err
 		}
 		if err := b.Keys().createFor(ctx, want); err != nil {
 			return err
 		}
-		if err := f.link.setSettingsAside(ctx, in, in.Site.Unsure); err != nil { // which is fenced
+		if err := f.link.setSettingsAside(ctx, f.by, in, in.Site.Unsure); err != nil { // which is fenced
 			return err
 		}
 		created, from := in.Created, in.ImportedFrom
@@ -111,7 +79,6 @@ func (k Keys) createFor(ctx context.Context, in *Bucket) error {
 // Apply carries out the plan for a key. content returns the content of the next step that has Bytes. formerHome says that the bucket may
 // have marks. A failed step stops only the removals. Errors: ErrLocked for a retention in compliance mode, and those of Buckets.Put.
 func (f *Feed) Apply(ctx context.Context, p *Plan, formerHome bool, content func() io.Reader) (failure error) {
-	ctx = f.with(ctx)
 	k := &fedKey{Link: f.link, feed: f, key: p.Key}
 	refused := checkKey(p.Key)
 	if formerHome && refused == nil {
@@ -183,7 +150,7 @@ func (k *fedKey) yields(m *mutation, old *Object) bool {
 }
 
 func (k *fedKey) mutate(ctx context.Context, plan func(*mutation) error) error {
-	_, err := k.b.mutate(ctx, k.bucket, plan)
+	_, err := k.b.mutate(ctx, k.feed.by, k.bucket, plan)
 	return err
 }
 
@@ -320,7 +287,7 @@ func (k *fedKey) prepare(ctx context.Context, s *Step, from *Object) (*arrival, 
 			return nil, err
 		}
 	}
-	a := &arrival{b: k.b, bucket: k.bucket, version: from}
+	a := &arrival{b: k.b, by: k.feed.by, bucket: k.bucket, version: from}
 	for _, p := range s.Parts {
 		part, err := decodeObject(p.Head, nil)
 		if err != nil {
@@ -328,7 +295,7 @@ func (k *fedKey) prepare(ctx context.Context, s *Step, from *Object) (*arrival, 
 		}
 		a.parts = append(a.parts, Part{Number: p.Number, Object: *part})
 	}
-	return a, k.b.Versions().allowAlias(ctx, k.bucket, from)
+	return a, k.b.Versions().allowAlias(ctx, a.by, k.bucket, from)
 }
 
 // makeWay returns the version that next replaces, or nil. That is the version at its place, or else the version with its id.

@@ -111,7 +111,7 @@ func (i importer) open(ctx context.Context, want *Bucket, rules events.Rules) er
 }
 
 func (i importer) replace(ctx context.Context, want *Bucket) error {
-	_, err := i.b.ChangeBucket(asKeeper(ctx), want.Name, func(in *Bucket) error {
+	_, err := i.b.changeBucket(ctx, asImport{i}, want.Name, func(in *Bucket) error {
 		if err := i.owns(in); err != nil {
 			return err
 		}
@@ -159,10 +159,7 @@ func (i importer) list(ctx context.Context, bucket, onlyKey string, from store.N
 
 // mutate is Buckets.mutate in a bucket of this import. The source may have lifted a legal hold or a retention in governance mode.
 func (i importer) mutate(ctx context.Context, bucket string, plan func(*mutation) error) error {
-	_, err := i.b.mutate(asKeeper(ctx), bucket, func(m *mutation) error {
-		if err := i.owns(m.in); err != nil {
-			return err
-		}
+	_, err := i.b.mutate(ctx, asImport{i}, bucket, func(m *mutation) error {
 		m.may = Overrides{Governance: true, Hold: true}
 		return plan(m)
 	})
@@ -205,14 +202,14 @@ func (i importer) put(ctx context.Context, bucket string, f *Foreign, content io
 	if err := i.b.Keys().create(ctx, f.Encryption); err != nil {
 		return false, err
 	}
-	a := arrival{b: i.b, bucket: bucket, version: &f.Object, parts: f.Layout, content: content, encrypt: f.Encryption, verify: func(etag string) error {
+	a := arrival{b: i.b, by: asImport{i}, bucket: bucket, version: &f.Object, parts: f.Layout, content: content, encrypt: f.Encryption, verify: func(etag string) error {
 		if matches = etag == f.ETag; !matches && mustMatch {
 			return fmt.Errorf("%w: it has %s", errWrongContent, etag)
 		}
 		return nil
 	}}
-	err = a.run(asKeeper(ctx), func(m *mutation, next Object) error {
-		if err := cmp.Or(i.owns(m.in), m.b.Keys().keeps(m.ctx, m.in, &next)); err != nil {
+	err = a.run(ctx, func(m *mutation, next Object) error {
+		if err := m.b.Keys().keeps(m.ctx, m.in, &next); err != nil {
 			return err
 		}
 		old, err := m.identify(&next, f)

@@ -82,16 +82,16 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 		return fmt.Errorf("%q: %w", row.Key, ErrTooLarge)
 	}
 	next, err := objectOf(row)
-	if ctx = asKeeper(ctx); err == nil {
+	if err == nil {
 		err = b.catalog.gate.admitSaved(ctx, next)
 	}
 	if err == nil {
-		err = b.Versions().allowAlias(ctx, bucket, next)
+		err = b.Versions().allowAlias(ctx, asRestore{}, bucket, next)
 	}
 	if err != nil {
 		return err
 	}
-	_, err = b.mutate(ctx, bucket, func(m *mutation) error {
+	_, err = b.mutate(ctx, asRestore{}, bucket, func(m *mutation) error {
 		if set == store.Uploads || set == store.Parts || set == store.Aside {
 			return m.loadOther(set, row, next)
 		}

@@ -15,7 +15,7 @@ func (b *Buckets) DeleteAll(ctx context.Context, bucket, prefix string, may func
 	opts := store.PageOptions{Prefix: prefix, Limit: deletesAtOnce, Bodies: true}
 	for {
 		var page store.Page
-		_, err := b.mutate(ctx, bucket, func(m *mutation) (err error) {
+		_, err := b.mutate(ctx, asClient{}, bucket, func(m *mutation) (err error) {
 			page, err = b.rows.Rows(ctx, bucket, store.Objects, opts)
 			for i := 0; i < len(page.Rows) && err == nil; i++ {
 				var o *Object

@@ -20,6 +20,7 @@ type mutation struct {
 	ctx    context.Context
 	b      *Buckets
 	in     *Bucket
+	by     writer
 	now    time.Time
 	may    Overrides
 	change store.Change
@@ -35,17 +36,17 @@ type mutation struct {
 }
 
 // mutate plans a change and commits it, and starts again after a conflict. It returns the version of the written rows.
-func (b *Buckets) mutate(ctx context.Context, bucket string, plan func(*mutation) error) (version store.Version, err error) {
+func (b *Buckets) mutate(ctx context.Context, by writer, bucket string, plan func(*mutation) error) (version store.Version, err error) {
 	in, stale, err := b.catalog.recall(ctx, bucket)
 	if err != nil {
 		return 0, err
 	}
 	var again bool
 	err = retry.While(func(error) bool { return again }, func() error {
-		m := &mutation{ctx: ctx, b: b, in: in, now: b.now()}
-		err := b.admit(ctx, in)
-		if err == nil && again {
-			err = feedOf(ctx).holds(ctx)
+		m := &mutation{ctx: ctx, b: b, in: in, by: by, now: b.now()}
+		err := b.admit(ctx, by, in)
+		if message, fenced := by.(asMirror); fenced && err == nil && again {
+			err = message.holds(ctx, b.rows, bucket)
 		}
 		version, again = 0, false
 		if err == nil {
@@ -86,7 +87,10 @@ func (m *mutation) commit() (store.Version, error) {
 	if m.in.Site.Role.IsHome() {
 		m.mark()
 	} else if m.in.Site.Role == Mirror { // the home has applied the quota, and sends the events
-		c.Quota, c.Events, c.Edits = store.Usage{}, nil, feedOf(m.ctx).fence(c.Edits)
+		c.Quota, c.Events = store.Usage{}, nil
+	}
+	if message, fenced := m.by.(asMirror); fenced {
+		c.Edits = append(c.Edits, message.fence())
 	}
 	version, err := m.b.rows.Change(m.ctx, m.in.Name, *c)
 	if err == nil {

@@ -13,6 +13,7 @@
 //   - The content of an encrypted object, its MD5 and its checksums reach Blobs and the store only as ciphertext (encrypted.go).
 //   - Completing an upload writes one record, however many parts it has.
 //   - Every change of a version is a mutation (mutation.go), which enforces locks and quotas, and follows the bucket's settings of that moment.
+//   - Every change names its writer (writer.go), and that decides whether a read-only bucket takes it.
 //   - A version with a given identity has one way in (arrival.go), which no S3 request reaches.
 //   - A mutation at a bucket's home marks its keys in the same change (marks.go). A mirror deletes no content that a change replaces (aside.go).
 //   - No row gets a numbered field (fields.go) before the format of the store is raised (gate.go).

@@ -44,7 +44,7 @@ func (p *PutOptions) judge(now *Object) error {
 func (b *Buckets) Put(ctx context.Context, bucket string, o *Object, body io.Reader, size int64, opts PutOptions) (*Object, error) {
 	var latest *Object
 	var seenIn *Bucket // the settings with which latest was read
-	_, err := b.mutate(ctx, bucket, func(m *mutation) (err error) {
+	_, err := b.mutate(ctx, asClient{}, bucket, func(m *mutation) (err error) {
 		if latest, err = m.latest(o.Key); err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (b *Buckets) Put(ctx context.Context, bucket string, o *Object, body io.Rea
 		return nil, err
 	}
 	asked := next.Lock
-	next.version, err = b.mutate(ctx, bucket, func(m *mutation) (err error) {
+	next.version, err = b.mutate(ctx, asClient{}, bucket, func(m *mutation) (err error) {
 		if m.in != seenIn { // the first try relies on the read before the upload
 			latest, err = m.latest(o.Key)
 		}

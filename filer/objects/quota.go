@@ -56,7 +56,7 @@ func (q Quotas) Set(ctx context.Context, bucket string, quota store.Usage) error
 
 // weigh gives an upload the size of its parts. In a bucket with a quota each further part keeps that size up to date.
 func (q Quotas) weigh(ctx context.Context, bucket string, u *OpenUpload) error {
-	_, err := q.b.mutate(ctx, bucket, func(m *mutation) error {
+	_, err := q.b.mutate(ctx, asClient{}, bucket, func(m *mutation) error {
 		upload, err := q.b.Upload(ctx, bucket, u.Key, u.ID)
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func (q Quotas) weigh(ctx context.Context, bucket string, u *OpenUpload) error {
 
 // Admit returns ErrQuota if Put would refuse an object before it reads the body.
 func (q Quotas) Admit(ctx context.Context, bucket string, o *Object, size int64) error {
-	_, err := q.b.mutate(ctx, bucket, func(m *mutation) error {
+	_, err := q.b.mutate(ctx, asClient{}, bucket, func(m *mutation) error {
 		latest, err := m.latest(o.Key)
 		if m.probes = true; err != nil {
 			return err
@@ -101,7 +101,7 @@ func (q Quotas) AdmitPart(ctx context.Context, bucket, key, upload string, numbe
 
 // admitPart returns the upload, too.
 func (q Quotas) admitPart(ctx context.Context, bucket, key, upload string, number int, size int64) (open *Object, err error) {
-	_, err = q.b.mutate(ctx, bucket, func(m *mutation) (err error) {
+	_, err = q.b.mutate(ctx, asClient{}, bucket, func(m *mutation) (err error) {
 		m.probes = true
 		if open, err = q.b.Upload(ctx, bucket, key, upload); err != nil || m.in.Quota.Bytes == 0 {
 			return err

@@ -156,7 +156,6 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 	if err := r.gate.admitSaved(ctx, saved); err != nil {
 		return "", err
 	}
-	ctx = asKeeper(ctx)
 	var in *Bucket
 	decide := func(m *mutation) (how joining, latest *Object, err error) {
 		if latest, err = m.latest(saved.Key); err == nil {
@@ -164,7 +163,7 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 		}
 		return how, latest, err
 	}
-	_, err = r.b.mutate(ctx, item.Bucket, func(m *mutation) error {
+	_, err = r.b.mutate(ctx, asRestore{}, item.Bucket, func(m *mutation) error {
 		how, latest, err := decide(m)
 		if in = m.in; err != nil || how == notAtAll || saved.DeleteMarker {
 			return err
@@ -199,7 +198,7 @@ func (r Restorer) prepare(ctx context.Context, in *Bucket, saved *Object, item *
 			return nil, err
 		}
 	}
-	a := &arrival{b: r.b, bucket: in.Name, version: saved, encrypt: in.Encryption.Apply(sse.Choice{})}
+	a := &arrival{b: r.b, by: asRestore{}, bucket: in.Name, version: saved, encrypt: in.Encryption.Apply(sse.Choice{})}
 	for _, p := range item.Parts {
 		part, err := decodeObject(p.Head, nil)
 		if err != nil {
@@ -207,7 +206,7 @@ func (r Restorer) prepare(ctx context.Context, in *Bucket, saved *Object, item *
 		}
 		a.parts = append(a.parts, Part{Number: p.Number, Object: *part})
 	}
-	return a, r.b.Versions().allowAlias(ctx, in.Name, saved)
+	return a, r.b.Versions().allowAlias(ctx, a.by, in.Name, saved)
 }
 
 func (m *mutation) join(how joining, next Object, saved, latest *Object) error {

@@ -214,8 +214,6 @@ type Record struct {
 	ReadAt time.Time
 }
 
-type termKey struct{}
-
 // Commit carries a record out, and returns the version of its notes. Errors: ErrStale, ErrNoBucket.
 func (l Link) Commit(ctx context.Context, r Record) (store.Version, error) {
 	var edits []store.Edit
@@ -233,7 +231,7 @@ func (l Link) Commit(ctx context.Context, r Record) (store.Version, error) {
 		edits = append(edits, m.edit(store.Unmark))
 	}
 	var tried *Bucket
-	return l.b.mutate(context.WithValue(ctx, termKey{}, r.Term), l.bucket, func(m *mutation) error {
+	return l.b.mutate(ctx, asLink{r.Term}, l.bucket, func(m *mutation) error {
 		if tried != nil && tried.version == m.in.version { // the conflict was about a note
 			return ErrStale
 		}

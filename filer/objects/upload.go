@@ -40,7 +40,7 @@ func (b *Buckets) Begin(ctx context.Context, bucket string, o *Object) (upload s
 	next := *o
 	next.Modified, next.Size, next.content = b.now(), 0, content{}
 	upload = newUploadID(next.Modified)
-	_, err = b.mutate(ctx, bucket, func(m *mutation) error {
+	_, err = b.mutate(ctx, asClient{}, bucket, func(m *mutation) error {
 		if _, err := m.in.Locking.lockOf(next.Lock, m.now); err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (b *Buckets) PutPartWith(ctx context.Context, bucket, key, upload string, n
 	}
 	if err == nil {
 		part.conceal()
-		_, err = b.mutate(ctx, bucket, func(m *mutation) error {
+		_, err = b.mutate(ctx, asClient{}, bucket, func(m *mutation) error {
 			m.change.Uses = up.Uses
 			return m.keepPart(key, part)
 		})
@@ -227,7 +227,7 @@ type CompleteOptions struct {
 // Asked again, it answers again while the object is there. Errors: ErrNoBucket, ErrNoUpload, ErrPart, ErrPartOrder.
 func (b *Buckets) Complete(ctx context.Context, bucket, key, upload string, refs []PartRef, opts CompleteOptions) (*Object, error) {
 	var o *Object
-	version, err := b.mutate(ctx, bucket, func(m *mutation) (err error) {
+	version, err := b.mutate(ctx, asClient{}, bucket, func(m *mutation) (err error) {
 		o, err = m.complete(key, upload, refs, &opts)
 		return err
 	})
@@ -349,7 +349,7 @@ func (b *Buckets) Abort(ctx context.Context, bucket, key, upload string) error {
 	if err == nil && in.Site.IsReadOnly() { // uploads belong to one site. But the upload of a version that arrives is not a client's
 		_, err = b.Upload(ctx, bucket, key, upload)
 	} else if err == nil {
-		err = in.admitsWriter(ctx)
+		err = asClient{}.mayWrite(in)
 	}
 	if err != nil {
 		return err

@@ -164,7 +164,7 @@ type ChangeOptions struct {
 // Change is Buckets.Change for any version. Errors: those of Head, ErrLocked, ErrNoLocking, ErrVersioned.
 func (v Versions) Change(ctx context.Context, bucket, key, versionID string, opts ChangeOptions, change func(*Object) error) (*Object, error) {
 	var next Object
-	version, err := v.b.mutate(ctx, bucket, func(m *mutation) error {
+	version, err := v.b.mutate(ctx, asClient{}, bucket, func(m *mutation) error {
 		if opts.Unversioned && m.in.Versioning != Unversioned {
 			return ErrVersioned
 		}
@@ -219,7 +219,7 @@ type Deletion struct {
 
 // Delete deletes a version, or the current object. What is missing is no error. Errors: ErrNoBucket, ErrVersionID, ErrLocked.
 func (v Versions) Delete(ctx context.Context, bucket, key string, opts DeleteOptions) (done Deletion, err error) {
-	_, err = v.b.mutate(ctx, bucket, func(m *mutation) (err error) {
+	_, err = v.b.mutate(ctx, asClient{}, bucket, func(m *mutation) (err error) {
 		var latest *Object
 		if done, m.may, m.setsAside = (Deletion{}), opts.Overrides, opts.setsAside; opts.VersionID == "" {
 			latest, err = m.latest(key)
