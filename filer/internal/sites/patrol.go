@@ -122,5 +122,5 @@ func (n notes) unreadable() string {
 	if key == "" {
 		return ""
 	}
-	return fmt.Sprintf("volumes of the mirror are down or gone, so it can't read objects such as %q. If they are gone, site.verify -fix at the home sends the objects again", key)
+	return fmt.Sprintf("volumes of the mirror are down or gone, so it can't read objects such as %s. If they are gone, site.verify -fix at the home sends the objects again", key)
 }

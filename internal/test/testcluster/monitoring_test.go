@@ -102,13 +102,15 @@ func (x *eventSource) startMirror() *eventSource {
 
 // fillAside makes the mirror set 8 bytes aside, which is beyond its limit.
 func (x *eventSource) fillAside(mirror *eventSource) {
-	awaitMirror := func(status int) {
-		WaitFor(x.T, "the mirror follows", func() error { return Do("GET", mirror.URL("/buckets/mirrored/gone"), "", testerLogin).Want(status) })
+	for _, content := range []string{"12345678", ""} {
+		askSigned(x.T, "PUT", x.gateway, "/mirrored/replaced", content)
+		WaitFor(x.T, "the mirror follows", func() error {
+			if a := Do("GET", mirror.URL("/buckets/mirrored/replaced"), "", testerLogin); a.Status != 200 || string(a.Body) != content {
+				return fmt.Errorf("it responds with %d and %q", a.Status, a.Body)
+			}
+			return nil
+		})
 	}
-	askSigned(x.T, "PUT", x.gateway, "/mirrored/gone", "12345678")
-	awaitMirror(200)
-	askSigned(x.T, "DELETE", x.gateway, "/mirrored/gone", "")
-	awaitMirror(404)
 }
 
 // startExposedMaster runs a master that believes that other machines can reach it. A process would have to listen beyond loopback for that.
