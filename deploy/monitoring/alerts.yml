@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: "The link of the bucket {{ $labels.bucket }} with {{ $labels.site }} is behind, or needs an administrator. site.status shows why."
       - alert: WeedSetAsideFills
-        expr: max(weed_site_aside_bytes) > 0.8 * max(weed_site_aside_limit_bytes)
+        expr: max(weed_site_aside_bytes > 0.8 * weed_site_aside_limit_bytes)
         for: 5m
         labels: {severity: warning}
         annotations:
