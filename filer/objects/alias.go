@@ -121,7 +121,7 @@ func (v Versions) allowAlias(ctx context.Context, by writer, bucket string, o *O
 	}
 	in, _, err := v.catalog.recall(ctx, bucket)
 	if err == nil && !in.ForeignIDs && in.Versioning != Unversioned {
-		_, err = v.b.changeBucket(ctx, by, bucket, func(in *Bucket) error { in.ForeignIDs = true; return nil })
+		_, err = v.b.catalog.change(ctx, by, bucket, func(in *Bucket) error { in.ForeignIDs = true; return nil })
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/md5" //nolint:gosec // S3's ETags
@@ -59,8 +58,7 @@ type Buckets struct {
 	keys     Keys
 	events   Events
 
-	probed      sync.Map                             // blob.VolumeID -> probedVolume
-	confirmHome func(context.Context, *Bucket) error // see ConfirmHomes
+	probed sync.Map // blob.VolumeID -> probedVolume
 }
 
 // Open returns the buckets of a store. Errors: store.ErrNoBuckets.
@@ -119,31 +117,7 @@ func (b *Buckets) Bucket(ctx context.Context, name string) (*Bucket, error) {
 // ChangeBucket changes a bucket's owner or settings. change is called again when somebody else was faster; its error
 // ends it. Errors: ErrNoBucket, ErrPermanent, ErrNotVersioned, ErrNotExtended, ErrReadOnly.
 func (b *Buckets) ChangeBucket(ctx context.Context, name string, change func(*Bucket) error) (*Bucket, error) {
-	return b.changeBucket(ctx, asClient{}, name, change)
-}
-
-func (b *Buckets) changeBucket(ctx context.Context, by writer, name string, change func(*Bucket) error) (*Bucket, error) {
-	var next Bucket
-	err := retry.While(isConflict, func() error {
-		old, err := b.catalog.read(ctx, name)
-		if err != nil {
-			return err
-		}
-		before := old.encode() // change may write into the map that next shares with old
-		next = *old
-		if err := change(&next); err != nil {
-			return err
-		}
-		next.Name, next.unknown, next.Site = name, old.unknown, old.Site
-		if err := b.admit(ctx, by, old); err != nil && !bytes.Equal(before, next.encode()) {
-			return err
-		}
-		return b.catalog.write(ctx, old, &next)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return &next, nil
+	return b.catalog.change(ctx, asClient{}, name, change)
 }
 
 // RemoveBucket removes a bucket that holds no objects. Uploads that are open go with it. Errors: ErrNoBucket,
@@ -155,7 +129,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			return err
 		}
 		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
-			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.admit(ctx, asClient{}, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
+			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.catalog.admit(ctx, asClient{}, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
 				return err
 			}
 		}

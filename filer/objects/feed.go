@@ -53,7 +53,7 @@ func (f *Feed) Configure(ctx context.Context, shared []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = b.changeBucket(ctx, f.by, f.link.bucket, func(in *Bucket) error {
+	_, err = b.catalog.change(ctx, f.by, f.link.bucket, func(in *Bucket) error {
 		if err := cmp.Or(f.by.mayWrite(in), want.mayFollow(in)); err != nil || in.SharedSum() == want.SharedSum() {
 			return err
 		}

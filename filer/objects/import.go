@@ -111,7 +111,7 @@ func (i importer) open(ctx context.Context, want *Bucket, rules events.Rules) er
 }
 
 func (i importer) replace(ctx context.Context, want *Bucket) error {
-	_, err := i.b.changeBucket(ctx, asImport{i}, want.Name, func(in *Bucket) error {
+	_, err := i.b.catalog.change(ctx, asImport{i}, want.Name, func(in *Bucket) error {
 		if err := i.owns(in); err != nil {
 			return err
 		}

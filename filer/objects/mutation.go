@@ -44,7 +44,7 @@ func (b *Buckets) mutate(ctx context.Context, by writer, bucket string, plan fun
 	var again bool
 	err = retry.While(func(error) bool { return again }, func() error {
 		m := &mutation{ctx: ctx, b: b, in: in, by: by, now: b.now()}
-		err := b.admit(ctx, by, in)
+		err := b.catalog.admit(ctx, by, in)
 		if message, fenced := by.(asMirror); fenced && err == nil && again {
 			err = message.holds(ctx, b.rows, bucket)
 		}

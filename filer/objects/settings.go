@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
 	"weed/internal/meta/capability"
+	"weed/internal/task/retry"
 )
 
 // Versioning says whether a bucket keeps the versions of its objects. The values are the words of S3.
@@ -52,6 +54,8 @@ type catalog struct {
 	can        capability.Buckets
 	gate       gate
 	watermarks sync.Map // name -> *watermark
+
+	confirmHome func(context.Context, *Bucket) error // see ConfirmHomes
 }
 
 // forget is for a bucket that is gone.
@@ -104,6 +108,31 @@ func (c *catalog) refresh(ctx context.Context, name string) (*Bucket, error) {
 		return nil, err
 	}
 	return entry.bucket, nil
+}
+
+// change is Buckets.ChangeBucket for any writer.
+func (c *catalog) change(ctx context.Context, by writer, name string, change func(*Bucket) error) (*Bucket, error) {
+	var next Bucket
+	err := retry.While(isConflict, func() error {
+		old, err := c.read(ctx, name)
+		if err != nil {
+			return err
+		}
+		before := old.encode() // change may write into the map that next shares with old
+		next = *old
+		if err := change(&next); err != nil {
+			return err
+		}
+		next.Name, next.unknown, next.Site = name, old.unknown, old.Site
+		if err := c.admit(ctx, by, old); err != nil && !bytes.Equal(before, next.encode()) {
+			return err
+		}
+		return c.write(ctx, old, &next)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &next, nil
 }
 
 // write replaces a bucket's record. For a new bucket, old is the zero Bucket.

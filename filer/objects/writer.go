@@ -96,13 +96,15 @@ func (b *Bucket) refusesAsLinked() error {
 }
 
 // ConfirmHomes has confirm called before each change that a client makes at a home. Its error refuses the change. Call it before b is used.
-func ConfirmHomes(b *Buckets, confirm func(context.Context, *Bucket) error) { b.confirmHome = confirm }
+func ConfirmHomes(b *Buckets, confirm func(context.Context, *Bucket) error) {
+	b.catalog.confirmHome = confirm
+}
 
 // admit is mayWrite, and lets a home find out that it has been deposed before it serves a client.
-func (b *Buckets) admit(ctx context.Context, w writer, in *Bucket) error {
+func (c *catalog) admit(ctx context.Context, w writer, in *Bucket) error {
 	_, isClient := w.(asClient)
-	if err := w.mayWrite(in); err != nil || !isClient || in.Site.Role != Home || b.confirmHome == nil {
+	if err := w.mayWrite(in); err != nil || !isClient || in.Site.Role != Home || c.confirmHome == nil {
 		return err
 	}
-	return b.confirmHome(ctx, in)
+	return c.confirmHome(ctx, in)
 }
