@@ -169,10 +169,7 @@ func (l *life) settle([]string) {
 	l.await("keys work, or stay revoked", patience, func() error { return l.clients.keys.check(l.home) })
 	l.checkSecrets()
 	if l.mirror != nil {
-		l.await("the mirror is equal", 2*patience, func() error {
-			_, err := l.home.tryShell("site.verify mirror")
-			return err
-		})
+		l.awaitEqual()
 	}
 }
 

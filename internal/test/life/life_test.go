@@ -222,7 +222,7 @@ var verbs = map[string]func(l *life, args []string){
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,
 	"backup": (*life).backUp, "restore": (*life).restore, "recover": onMachine((*life).recoverStore),
-	"mirror": (*life).startMirror, "promote": (*life).promote,
+	"mirror": (*life).startMirror, "promote": (*life).promote, "outage": (*life).loseMirror, "failover": (*life).failOver, "attack": (*life).attack,
 
 	"margin": (*life).awaitMargin, "settle": (*life).settle, "losses": (*life).acceptLosses, "exercise": (*life).exercise, "churn": (*life).churn,
 }

@@ -193,24 +193,3 @@ func (l *life) restore([]string) {
 	l.t.Logf("%d items were read from the restored store", len(l.point.items))
 	l.kill(m)
 }
-
-func (l *life) startMirror([]string) {
-	l.mirror = l.newStore("mirror")
-	l.mirror.addDisk("m1")
-	l.mirror.start(l.mirror.machines[0])
-	key, buckets := filepath.Join(l.dir, "link.key"), l.clients.buckets
-	l.mirror.shell("store.upgrade -yes")
-	l.mirror.shell("site.key -buckets=" + strings.Join(buckets, ",") + " -plainHTTP -endpoint=http://" + l.home.addresses(8333)[0] + " -o=" + key + " home")
-	l.home.shell("store.upgrade -yes; site.add -plainHTTP -endpoint=http://" + l.mirror.addresses(8333)[0] + " -credentials=" + key + " mirror")
-	for _, bucket := range buckets {
-		l.home.shell("site.mirror -to=mirror " + bucket)
-	}
-}
-
-// promote moves the home of all buckets. The clients wait meanwhile, because a mirror may serve older objects.
-func (l *life) promote(args []string) {
-	to := map[string]*store{"home": l.home, "mirror": l.mirror}[args[0]]
-	defer l.clients.hold()()
-	to.shell("site.promote -all")
-	l.clients.bucketHome.Store(to)
-}

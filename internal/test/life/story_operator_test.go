@@ -5,7 +5,7 @@ import "slices"
 // operate follows one page of the manual. It reports whether that page applies to the store.
 func (s *story) operate() bool {
 	return pick(s, []func() bool{s.convert, s.grow, s.addDisk, s.removeDisk, s.replaceMachine, s.moveAll, s.changeSecret, s.migrate,
-		s.switchErasure, s.backUp, s.loseTwoDisks, s.loseTwoMachines, s.promote})()
+		s.switchErasure, s.backUp, s.loseTwoDisks, s.loseTwoMachines, s.useMirror})()
 }
 
 func (s *story) isLone() bool { return len(s.machines) == 1 }
@@ -207,12 +207,19 @@ func (s *story) loseTwoMachines() bool {
 	return true
 }
 
-func (s *story) promote() bool {
+// useMirror does what a second site is for.
+func (s *story) useMirror() bool {
 	if !s.hasMirror {
 		return false
 	}
-	s.say("promote mirror")
-	s.wait(3, 8)
-	s.say("promote home")
+	switch step := pick(s, []string{"promote mirror", "failover", "attack", "outage 15s"}); step {
+	case "promote mirror", "failover":
+		s.say(step)
+		s.wait(3, 8)
+		s.say("promote home")
+	default:
+		s.say(step)
+		s.length += settleTime
+	}
 	return true
 }

@@ -39,6 +39,9 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 	s.begin(layout, fromRelease && s.chance(3))
 	for s.length < length-3*settleTime {
 		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate}
+		if s.hasMirror {
+			episodes = append(episodes, s.useMirror, s.useMirror)
+		}
 		if s.isOld {
 			episodes = []func() bool{s.upgrade}
 		}
