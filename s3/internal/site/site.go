@@ -115,24 +115,40 @@ func (v *visit) route() outcome {
 	if rule := ruleFor(w.Rules, v.key, 0); rule != nil {
 		return v.orErrorDocument(v.apply(rule))
 	}
-	out := v.page(v.key)
+	out := v.find(v.key)
+	// AWS reads a plus sign as a space, and links rely on that. A key with the sign itself comes first.
+	if spaced, _ := request.Unescape(v.path[1:], true); spaced != v.key && out.isAbsent() {
+		if other := v.find(spaced); !other.isAbsent() {
+			out = other
+		}
+	}
 	if out.err == nil {
 		return out
 	}
 	status := statusOf(out.err)
-	if isAbsent(status) && !isFolder(v.key) {
-		switch _, err := v.open(v.key+"/"+w.Index, &read.Query{HeadOnly: true}, false); {
-		case err == nil:
-			return outcome{status: http.StatusFound, location: v.asFolder()}
-		case !isAbsent(statusOf(err)):
-			return outcome{err: err}
-		}
-	}
 	if rule := ruleFor(w.Rules, v.key, status); rule != nil {
 		out = v.apply(rule)
 	}
 	return v.orErrorDocument(out)
 }
+
+// find returns the page for a key, or the redirect to the folder of that name.
+func (v *visit) find(key string) outcome {
+	out := v.page(key)
+	if out.isAbsent() && !isFolder(key) {
+		switch _, err := v.open(key+"/"+v.c.In.Website.Index, &read.Query{HeadOnly: true}, false); {
+		case err == nil:
+			folder := v.target
+			folder.key = key
+			return outcome{status: http.StatusFound, location: folder.asFolder()}
+		case !isAbsent(statusOf(err)):
+			return outcome{err: err}
+		}
+	}
+	return out
+}
+
+func (o *outcome) isAbsent() bool { return o.err != nil && isAbsent(statusOf(o.err)) }
 
 func statusOf(err error) int { return s3err.From(reply.S3Error(err)).Code.Status() }
 
@@ -161,10 +177,10 @@ func (v *visit) page(key string) outcome {
 	return outcome{content: content, err: err}
 }
 
-// orErrorDocument replaces a 403 or a 404 by the error document, if the client may read that document.
+// orErrorDocument replaces a 4xx by the error document, if the client may read that document.
 func (v *visit) orErrorDocument(out outcome) outcome {
 	key := v.c.In.Website.Error
-	if out.err == nil || key == "" || !isAbsent(statusOf(out.err)) {
+	if out.err == nil || key == "" || statusOf(out.err)/100 != 4 {
 		return out
 	}
 	switch content, err := v.open(key, &read.Query{HeadOnly: v.c.Op == request.HeadObject}, false); {
@@ -243,7 +259,9 @@ func (v *visit) send(out *outcome) error {
 		return w.Status(out.status)
 	case out.status != 0: // the validators and ranges of the error document do not apply to this URL
 		read.SetStored(w, out.content.Object, "Content-Type", "Content-Encoding", "Content-Language")
-		w.SetStatus(out.status)
+		if w.SetStatus(out.status); out.status == http.StatusRequestedRangeNotSatisfiable && w.Found != nil {
+			read.DescribeRefusal(w, out.status, w.Found)
+		}
 	default:
 		out.content.Describe(w)
 	}
