@@ -95,7 +95,8 @@ func (m *machineMetrics) scrapeAll() prometheus.Gatherer {
 		[]string{"kind", "port", "disk"})
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(up)
-	pages := make(prometheus.Gatherers, len(m.all))
+	pages := make(prometheus.Gatherers, len(m.all)+1)
+	pages[len(m.all)] = registry
 	var calls sync.WaitGroup
 	for i, source := range m.all {
 		calls.Go(func() {
@@ -115,7 +116,7 @@ func (m *machineMetrics) scrapeAll() prometheus.Gatherer {
 		})
 	}
 	calls.Wait()
-	return append(pages, registry)
+	return pages
 }
 
 func hasLabel(m *dto.Metric, name string) bool {

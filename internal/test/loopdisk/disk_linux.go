@@ -91,7 +91,7 @@ func (d *Disk) Freeze() (thaw func()) {
 	d.must(ioctl(ioctlFreeze))
 	go func() {
 		defer close(thawed)
-		defer unix.Close(fd)
+		defer func() { _ = unix.Close(fd) }() // nothing was written through it
 		select {
 		case <-interrupts:
 			d.t.Error("interrupted")
