@@ -34,7 +34,7 @@ func (r *reporter) report(ctx context.Context) {
 		}
 	}
 	for i, server := range r.Volumes {
-		if j := &r.children.volumes[i]; j.process != nil || j.pause == 0 && r.Disks.At(i) != "" { // a single crash is no fault of the disk
+		if j := &r.children.volumes[i]; j.process != nil && !r.Disks.HasLeft(i) || j.pause == 0 && r.Disks.At(i) != "" { // a single crash is no fault of the disk
 			continue
 		}
 		status := r.Disks.Status(i)
@@ -64,7 +64,18 @@ func (r *reporter) report(ctx context.Context) {
 	r.reported = now
 }
 
-// command is for the path with an ordinal, on which no volume server runs.
+// reportBeforeStop reports a disk that has just left, while its volume server still runs. Otherwise nobody would list the disk for a
+// moment, and disk.replace would not find it.
+func (r *reporter) reportBeforeStop(ctx context.Context) {
+	for i := range r.Volumes {
+		if r.children.volumes[i].process != nil && r.Disks.HasLeft(i) {
+			r.report(ctx)
+			return
+		}
+	}
+}
+
+// command is for the path with an ordinal, whose disk has no volume server.
 func (r *reporter) command(ctx context.Context, i int, c wire.DiskCommand) error {
 	path := r.Disks.Path(i)
 	switch {

@@ -77,6 +77,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	for pause.For(ctx, roundTime) {
 		cfg.Disks.Refresh(ctx)
 		seats.take(ctx, decide(seats.look(ctx)))
+		reports.reportBeforeStop(ctx)
 		all.start()
 		reports.report(ctx)
 	}
