@@ -199,3 +199,60 @@ func TestHealthPagesOfMinIO(t *testing.T) {
 	unsafe.Store(true)
 	check(200, 200, 200, 200, 412, 412)
 }
+
+func TestServiceAccountsEndWithTheAccountThatCreatedThem(t *testing.T) {
+	a := startAccounts(t)
+	a.must(format.Raise(t.Context(), a.store, a.store))
+	for user, policy := range map[string]string{"boss": "consoleAdmin", "chief": "consoleAdmin", "app": "readwrite"} {
+		a.mc(rootKey, "PUT add-user?accessKey="+user, `*{"secretKey": "long enough"}`).want(200, "")
+		a.mc(rootKey, "PUT set-user-or-group-policy?isGroup=false&userOrGroup="+user+"&policyName="+policy, "").want(200, "")
+	}
+	create := func(by signature.Signer, user, accessKey string) signature.Signer {
+		t.Helper()
+		a.mc(by, "PUT add-service-account", `*{"secretKey": "long enough", "targetUser": "`+user+`", "accessKey": "`+accessKey+`"}`).want(200, "")
+		return signature.Signer{AccessKey: accessKey, Secret: "long enough", Region: "x"}
+	}
+	par := create(rootKey, "boss", "par")
+	kid, ofApp := create(par, "boss", "kid"), create(par, "app", "of-app")
+	bound := []signature.Signer{kid, create(kid, "", "grandchild"), create(par, "chief", "of-chief")}
+	check := func(status int) {
+		t.Helper()
+		for _, key := range bound {
+			a.mc(key, "GET groups", "").want(status, "")
+		}
+		a.as(ofApp, "PUT", "/bkt/a", "x").want(200, "")
+	}
+	edit := func(change string) {
+		t.Helper()
+		a.mc(rootKey, "POST update-service-account?accessKey=par", "*{"+change+"}").want(204, "")
+	}
+	edit(`"newSecretKey": "another secret"`)
+	check(200)
+	edit(`"newPolicy": ` + statement("Allow", "Action", "GetObject", "bkt/*"))
+	check(403)
+	edit(`"newPolicy": {}`)
+	check(200)
+	edit(`"newStatus": "off"`)
+	check(403)
+	edit(`"newStatus": "on"`)
+	check(200)
+
+	all, err := a.records.Snapshot(t.Context())
+	a.must(err)
+	expired := *all.Key("par")
+	expired.Expires = time.Unix(1, 0)
+	a.must(a.records.Put(t.Context(), expired, func(*keyring.Key) error { return nil }))
+	a.ring.Refresh(t.Context())
+	check(403)
+
+	// A new key with the parent's access key brings nothing back, whether the parent or its user was deleted.
+	a.mc(rootKey, "DELETE delete-service-account?accessKey=par", "").want(204, "")
+	par = create(rootKey, "boss", "par")
+	bound = append(bound, create(par, "chief", "second"))
+	a.mc(rootKey, "DELETE remove-user?accessKey=boss", "").want(200, "")
+	create(rootKey, "chief", "par")
+	for _, key := range bound {
+		a.mc(rootKey, "GET info-service-account?accessKey="+key.AccessKey, "").want(404, "")
+	}
+	a.as(ofApp, "PUT", "/bkt/a", "x").want(200, "")
+}

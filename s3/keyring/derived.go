@@ -7,7 +7,7 @@ import (
 	"weed/internal/wire"
 )
 
-// A key that has a Parent was created by another key, and has no user. It works only while its parent works, and is deleted with its
+// A key that has a Parent was created by another key. It works only while its parent works and is not narrowed, and is deleted with its
 // parent. Release 0.4.0 does not know that, and treats it as a key of its own.
 
 // maxAncestors bounds the work for a key, also if the parents form a cycle.

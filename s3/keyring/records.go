@@ -72,7 +72,7 @@ type Key struct {
 	Policy             []byte // sealed with the secret
 	Origin             string // the mark of the import that has written the key
 	Label, Description string
-	Parent             string // the access key that has created this key, if the key belongs to no user: see derived.go
+	Parent             string // the access key that has created this key, if the key ends with it: see derived.go
 	Locked             bool   // an administrator here has disabled the record, so no import and no mirror enables it
 
 	fields []string // see fields.go

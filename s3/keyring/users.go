@@ -337,6 +337,9 @@ func (r *Records) Remove(ctx context.Context, kind Kind, name string) (err error
 			if err != nil {
 				return err
 			}
+			if isKey(removed) { // it may have created keys for other users
+				gone = youngestOf(now, gone)
+			}
 			return r.remove(ctx, now, gone)
 		})
 	}

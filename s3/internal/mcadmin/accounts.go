@@ -10,6 +10,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/meta/format"
 	"weed/internal/minio"
+	"weed/internal/security/auth"
 	"weed/s3/access"
 	"weed/s3/keyring"
 )
@@ -44,6 +45,8 @@ func addAccount(r *request) (Response, error) {
 	}
 	if all.Entry(keyring.User, k.Identity) == nil { // the caller has a key with rights of its own, and is an administrator
 		k.Actions, k.Parent = []string{"Admin"}, r.AccessKey
+	} else if r.passesOnItsRights(all, k.Identity) {
+		k.Parent = r.AccessKey
 	}
 	if k.Draw(); r.ring.Configured(k.AccessKey) || all.Entry(keyring.User, k.AccessKey) != nil {
 		return done, invalid.because("The access key %s belongs to a user, or to the gateway's configuration: choose another one", k.AccessKey)
@@ -69,6 +72,19 @@ func addAccount(r *request) (Response, error) {
 		Expiration time.Time `json:"expiration"`
 	}
 	return sealed(r, map[string]credentials{"credentials": {k.AccessKey, k.Secret, expiration(&k)}})
+}
+
+// passesOnItsRights reports whether the caller is a service account, and a new key of the user could administer in its place. Such a key
+// must end with the caller, or it could undo the caller's revocation. The key of an ordinary user stays, so that the replacement of a
+// setup script's key stops no application.
+func (r *request) passesOnItsRights(all *keyring.Snapshot, user string) bool {
+	caller := all.Key(r.AccessKey)
+	if caller == nil || caller.Parent == "" && (caller.AccessKey == caller.Identity || len(caller.Actions) > 0) {
+		return false
+	}
+	r.ring.Refresh(r.ctx)     // another gateway may have changed the user just now
+	who := r.ring.Named(user) // nil for a disabled user, who may be an administrator
+	return who == nil || who.May(auth.Administer, "")
 }
 
 // expire gives a key an expiry, or none for a time up to 1970.
