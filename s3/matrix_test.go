@@ -179,6 +179,7 @@ func (w *way) allows(caller string, op request.Operation, r *route) bool {
 		return true // the caller lacks ListAllMyBuckets, and may use the bucket
 	case caller == "anonymous" && (op == request.ListBuckets || op == "PutBucketAcl" || op == "PutObjectAcl"),
 		temporary && w.sessionPolicy == allowingOthers,
+		temporary && w.sessionPolicy != "" && r.opening == adminsOnly,
 		hasPolicies && w.ownPolicy == denying,
 		w.bucketPolicy == denying+everybody && r.opening >= toNamedUsers:
 		return false

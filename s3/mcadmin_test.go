@@ -256,3 +256,21 @@ func TestServiceAccountsEndWithTheAccountThatCreatedThem(t *testing.T) {
 	}
 	a.as(ofApp, "PUT", "/bkt/a", "x").want(200, "")
 }
+
+func TestNarrowedKeysAdministerNoBucket(t *testing.T) {
+	a := startAccounts(t)
+	everything := statement("Allow", "Action", "*", "bkt*")
+	const public = `{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::bkt/*"}]}`
+	for _, key := range []signature.Signer{
+		a.addKey(keyring.Key{Identity: "root", Actions: []string{"Admin"}, Policy: []byte(everything)}),
+		a.call(rootKey, "sts", "AssumeRole", "Policy="+everything).key(),
+	} {
+		a.as(key, "PUT", "/bkt/a", "x").want(200, "")
+		a.as(key, "PUT", "/bkt?policy", public).want(403, "narrowing policy")
+		a.as(key, "GET", "/bkt?policy", "").want(403, "narrowing policy")
+		a.as(key, "DELETE", "/bkt?policy", "").want(403, "narrowing policy")
+		a.as(key, "POST", "/bkt?rewind&x-time=2020-01-01T00:00:00Z", "").want(403, "narrowing policy")
+	}
+	a.as(nobody, "GET", "/bkt/a", "").want(403, "")
+	a.as(a.call(rootKey, "sts", "AssumeRole").key(), "PUT", "/bkt?policy", public).want(204, "")
+}

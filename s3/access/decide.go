@@ -35,6 +35,8 @@ func (d Decision) Reason() string {
 	switch {
 	case d.by == beyondSession:
 		return "the session policy does not allow it"
+	case d.by == beyondPolicies:
+		return "only a key with the action Admin, and without a session policy or a narrowing policy, may do this"
 	case d.by == beyondMirrors:
 		return "a mirrored user can only read the mirrors of its site, until site.promote -all"
 	case d.by == tooCostly:
@@ -62,7 +64,7 @@ func (d Decision) Refusal(who *Identity, op request.Operation, target Target, bu
 	n := needFor(op, target)
 	all, why := slices.Concat(slices.Concat(n.ways...), n.denied), "with an explicit deny in a resource-based policy"
 	denied := all[0]
-	if d.by == beyondMirrors {
+	if d.by == beyondMirrors || d.by == beyondPolicies {
 		return "Access Denied: " + d.Reason() + "."
 	}
 	if d.by == beyondSession {
@@ -151,6 +153,9 @@ func (n *need) weigh(policy *Policy, q *question) Decision {
 		return Decision{by: beyondMirrors}
 	}
 	if who.limit != nil {
+		if n.reach == onlyAdmins { // with the bucket's policy, the key could give others what its own policy denies
+			return Decision{by: beyondPolicies}
+		}
 		if s := n.judgeOwn(who.limit, q); s == nil || s.deny {
 			return Decision{by: beyondSession}
 		}

@@ -3,6 +3,9 @@ package access
 // beyondSession decides what a session policy does not allow. It counts as a Deny, so that no ACL allows the request.
 var beyondSession = &statement{deny: true}
 
+// beyondPolicies decides what no policy gives, and so no session policy either. It counts as a Deny, too.
+var beyondPolicies = &statement{deny: true}
+
 // Temporary returns the identity of a temporary key. It has the rights of i that all the session policies together allow, or all
 // rights of i if there are none. It never administers the cluster.
 func (i *Identity) Temporary(policies ...*Policy) *Identity {

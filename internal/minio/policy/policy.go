@@ -89,7 +89,7 @@ func Translate(document []byte, maxBytes int) (*Translation, error) {
 }
 
 // WithoutOwnActions returns a document that also denies the operations which only weed has, if its s3:* would cover them. That matters
-// for a narrowed key of an administrator: in MinIO, s3:* does not let a key raise its quota.
+// for a narrowed key of an administrator at a gateway of release 0.4.0: in MinIO, s3:* does not let a key raise its quota.
 func WithoutOwnActions(document []byte) []byte {
 	all, _ := read(document) // pack has written it
 	if !slices.ContainsFunc(all, func(s statement) bool { return !s.denies() && slices.Contains(s.Action, "s3:*") }) {
