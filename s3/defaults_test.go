@@ -83,3 +83,38 @@ func TestConditionKeysWithObviousValues(t *testing.T) {
 	a.as(inEurope, "PUT", "/new", el("CreateBucketConfiguration/LocationConstraint", "us-west-1")).want(403, "")
 	a.as(inEurope, "PUT", "/new", el("CreateBucketConfiguration/LocationConstraint", "eu-west-1")).want(200, "")
 }
+
+func TestPolicyReadsAllSpellingsOfAnETag(t *testing.T) {
+	g := start(t, Config{})
+	const tag = "9dd4e461268c8034f5c8564e155c67a6"
+	check := func(operator, value string, denied map[string]bool) {
+		t.Helper()
+		g.setPolicy(`Deny s3:DeleteObject bkt/* , "Condition": {"` + operator + `": {"s3:if-match": "` + strings.ReplaceAll(value, `"`, `\"`) + `"}}`)
+		for sent, isDenied := range denied {
+			status, entry := 204, "<Deleted>"
+			if isDenied {
+				status, entry = 403, "AccessDenied"
+			}
+			g.as(rootKey, "DELETE", "/bkt/a", "", "If-Match: "+sent).want(status, "")
+			list := el("Delete/Object", el("Key", "a")+el("ETag", sent))
+			g.as(rootKey, "POST", "/bkt?delete", list, "x-amz-checksum-crc32: "+crc32Of(list)).want(200, entry)
+		}
+	}
+	const quoted, both = `"` + tag + `"`, `"a", "` + tag + `"`
+	spellings := map[string]bool{tag: true, quoted: true, "W/" + quoted: true, both: true, tag + ",": true, `"a"`: false, "*": false}
+	for _, value := range []string{tag, quoted, "W/" + quoted} {
+		check("StringEquals", value, spellings)
+	}
+	check("StringLike", "9dd4*", spellings)
+	check("StringLike", `"9dd4*"`, spellings)
+	check("StringNotEquals", tag, map[string]bool{tag: false, quoted: false, tag + ",": false, both: true, ",": true})
+	// Policies about the form of the header keep their meaning.
+	check("StringNotLike", `"*"`, map[string]bool{quoted: false, "*": true})
+	check("StringLike", "W/*", map[string]bool{quoted: false, "W/" + quoted: true})
+	check("StringLike", "*,*", map[string]bool{quoted: false, both: true})
+
+	g.setPolicy(`Allow s3:GetObject bkt/*`, `Allow s3:DeleteObject bkt/* , "Condition": {"StringLike": {"s3:if-match": "9dd4*"}}`)
+	for sent, status := range map[string]int{tag: 204, quoted: 204, tag + ", a": 403, both: 403} {
+		g.as(nobody, "DELETE", "/bkt/a", "", "If-Match: "+sent).want(status, "")
+	}
+}

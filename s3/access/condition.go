@@ -204,6 +204,8 @@ func (c *condition) holds(got string, found, deny bool, q *question) bool {
 		return q.left.spend(8*len(c.values)) && slices.ContainsFunc(c.values, func(t template) bool { return strings.EqualFold(t.text, "true") != found })
 	case !found:
 		return c.ifExists || c.set == forAll || c.set == single && c.not
+	case c.key == "s3:if-match", c.key == "s3:if-none-match":
+		return c.holdsForETags(got, deny, q)
 	case c.key != "s3:requestobjecttagkeys": // in any other fact a NUL is the client's text
 		return c.meets(got, deny, q)
 	}

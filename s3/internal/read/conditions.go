@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"weed/filer/objects"
+	"weed/internal/bucket/etag"
 	"weed/internal/http/httprange"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -43,11 +44,10 @@ func (w *Conditions) Check(o *objects.Object) error {
 // Failed returns the error for a condition that does not hold.
 func Failed(condition string) error { return s3err.PreconditionFailed.With("Condition", condition) }
 
-// HasETag reports whether a list of entity tags holds etag or a star. Quotes are optional, because many clients omit them.
-func HasETag(list, etag string) bool {
+// HasETag reports whether a list of entity tags holds the wanted tag or a star.
+func HasETag(list, wanted string) bool {
 	for tag := range strings.SplitSeq(list, ",") {
-		tag = strings.TrimPrefix(strings.TrimSpace(tag), "W/")
-		if tag == "*" || strings.Trim(tag, `"`) == etag {
+		if bare, isStar := etag.Read(tag); isStar || bare == wanted {
 			return true
 		}
 	}
