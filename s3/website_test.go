@@ -183,9 +183,14 @@ func TestWebsiteRules(t *testing.T) {
 	w.as(rootKey, "DELETE", "/bkt/index.html", "").want(204, "")
 	w.get("/users/7").want(404, "page 404.html")
 
+	// The rest of the path keeps its spelling, except in a query or a fragment.
+	w.raw("/stripa+b").want(307, "").has("Location: /a+b")
+	w.raw("/d%6Fcs%2Fa+b%2Bc%20d").want(301, "").has("Location: /manual/a+b%2Bc%20d")
+	w.raw("/a/x&y=z").want(301, "").has("Location: https://old.test:8443/#!/x%26y%3Dz")
+
 	// No path leads to another host.
-	for path, want := range map[string]string{"/strip/evil.test": "/%2Fevil.test", "/strip%2F%2Fevil.test": "/%2F/evil.test", `/strip\evil.test`: "/%5Cevil.test",
-		"/strip%09/evil.test": "/%09/evil.test", "/striphttps://evil.test": "/https%3A//evil.test"} {
+	for path, want := range map[string]string{"/strip/evil.test": "/%2Fevil.test", "/strip%2F%2Fevil.test": "/%2F%2Fevil.test", `/strip\evil.test`: "/%5Cevil.test",
+		"/strip%09/evil.test": "/%09/evil.test", "/striphttps://evil.test": "/https://evil.test"} {
 		w.raw(path).want(307, "").has("Location: " + want)
 	}
 	w.as(rootKey, "PUT", "/bkt//evil.test/index.html", "here").want(200, "")

@@ -74,9 +74,9 @@ func (t *target) follow(rule *xmlbody.RoutingRule) (status int, location string)
 	case to.Key != nil:
 		path = escape(*to.Key, inURL)
 	case to.Prefix != nil && rule.Prefix != nil:
-		path = escape(*to.Prefix, inURL) + escape(t.key[len(*rule.Prefix):], inKey)
+		path = escape(*to.Prefix, inURL) + t.rest(len(*rule.Prefix), *to.Prefix)
 	case to.Prefix != nil:
-		path = escape(*to.Prefix, inURL) + escape(t.key, inKey)
+		path = escape(*to.Prefix, inURL) + t.rest(0, *to.Prefix)
 	}
 	if !strings.ContainsAny(path, "?#") {
 		path += t.keptQuery()
@@ -92,6 +92,22 @@ func (t *target) follow(rule *xmlbody.RoutingRule) (status int, location string)
 		return status, to.Protocol + "://" + t.host + t.local(path)
 	}
 	return status, t.local(path)
+}
+
+// rest returns the path after the first n bytes of the key, to be appended to the owner's text. It keeps the client's spelling,
+// because "+" and "%2B" may name different objects.
+func (t *target) rest(n int, after string) string {
+	if strings.ContainsAny(after, "?#") { // "&" and "=" would add parameters there
+		return escape(t.key[n:], inKey)
+	}
+	sent := t.path[1:]
+	for range n {
+		if sent[0] == '%' { // keyOf has checked the escapes
+			sent = sent[2:]
+		}
+		sent = sent[1:]
+	}
+	return escape(sent, inSentPath)
 }
 
 // asFolder returns the location of the target with a slash at its end.
