@@ -274,3 +274,12 @@ func TestNarrowedKeysAdministerNoBucket(t *testing.T) {
 	a.as(nobody, "GET", "/bkt/a", "").want(403, "")
 	a.as(a.call(rootKey, "sts", "AssumeRole").key(), "PUT", "/bkt?policy", public).want(204, "")
 }
+
+func TestDetachThatRemovesNothingFails(t *testing.T) {
+	a := startAccounts(t)
+	a.mc(rootKey, "PUT add-user?accessKey=app", `*{"secretKey": "long enough"}`).want(200, "")
+	a.mc(rootKey, "POST idp/builtin/policy/attach", `*{"user": "app", "policies": ["readonly"]}`).want(200, "")
+	a.mc(rootKey, "POST idp/builtin/policy/detach", `*{"user": "app", "policies": ["readwrite"]}`).
+		want(400, "XMinioAdminInvalidArgument").want(400, "Its own policies are: readonly")
+	a.mc(rootKey, "POST idp/builtin/policy/detach", `*{"user": "app", "policies": ["readonly"]}`).want(200, "")
+}

@@ -82,7 +82,7 @@ func Import(ctx context.Context, records keyring.Records, ids *Identities, opts 
 	if err := here.CheckSpace(r.newRecords()); err != nil {
 		return nil, err
 	}
-	r.Users, r.Groups, r.Policies, r.Keys = len(r.users), len(ids.groups), len(r.policies), len(r.keys)
+	r.Users, r.Groups, r.Policies, r.Keys = len(r.users), len(ids.groups), len(r.translated), len(r.keys)
 	// Revocations come first, so that a failure further on leaves no revoked key. Everything else follows what it refers to.
 	for _, step := range []func(context.Context) error{r.updateKeys, r.putPolicies, r.putEntries, r.putKeys, r.removeEntries} {
 		if err := step(ctx); err != nil {

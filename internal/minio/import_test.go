@@ -374,3 +374,51 @@ func TestAnEditedServiceAccountKeepsItsPolicy(t *testing.T) {
 	c.run(rotated, Options{Overwrite: true})
 	c.rights("R", "svc")
 }
+
+func (c *cluster) putPolicy(name, document string) {
+	c.t.Helper()
+	t, err := policy.Translate([]byte(document), keyring.MaxPolicyPartBytes)
+	c.must(err)
+	c.must(c.PutCompound(c.t.Context(), Compound(name, t), func(*keyring.Entry) error { return nil }))
+}
+
+func TestImportSharesBuiltInPolicies(t *testing.T) {
+	const onAll = `,"Resource":["arn:aws:s3:::*"]}`
+	for name, statements := range map[string]string{ // as MinIO exports them
+		"readwrite":    `{"Effect":"Allow","Action":["s3:*"]` + onAll,
+		"readonly":     `{"Effect":"Allow","Action":["s3:GetObject","s3:GetBucketLocation"]` + onAll,
+		"writeonly":    `{"Effect":"Allow","Action":["s3:PutObject"]` + onAll,
+		"diagnostics":  `{"Effect":"Allow","Action":["admin:ServerTrace","admin:Profiling","admin:ServerInfo"]` + onAll,
+		"consoleAdmin": `{"Effect":"Allow","Action":["admin:*"]},{"Effect":"Allow","Action":["kms:*"]},{"Effect":"Allow","Action":["s3:*"]` + onAll,
+	} {
+		c := newCluster(t)
+		c.putPolicy(name, string(policy.BuiltIn()[name]))
+		ids := identities(t, `{"reads":`, `{"`+name+`":{"Version":"2012-10-17","Statement":[`+statements+`]},"reads":`, "writes,gone", name)
+		report, err := Import(t.Context(), c.Records, ids, Options{Upgraded: true})
+		c.must(err)
+		all, err := c.Snapshot(t.Context())
+		c.must(err)
+		if got := all.Entry(keyring.User, "ann").Policies; !slices.Equal(got, []string{name}) || slices.ContainsFunc(report.Findings, func(f Finding) bool { return f.Differs }) {
+			t.Errorf("ann has %q instead of %s: %v", got, name, report.Findings)
+		}
+	}
+}
+
+func TestImportLeavesASharedPolicyAlone(t *testing.T) {
+	c, ids := newCluster(t), identities(t)
+	c.putPolicy("writes", writes)
+	c.run(ids, Options{})
+	if report := c.run(ids, Options{}); report.Written > 0 || report.Policies != 2 {
+		t.Errorf("%+v", report)
+	}
+	c.rights("RW", "ann")
+	c.putPolicy("writes", reads)
+	c.run(ids, Options{}, "policy writes was changed here or in MinIO")
+	c.rights("R", "ann")
+	c.run(ids, Options{Overwrite: true}, "policy writes is called writes-")
+	c.rights("RW", "ann")
+	c.run(&Identities{Source: ExportSource}, Options{})
+	if left, err := c.Entries(t.Context(), keyring.Policy); err != nil || len(left) != 1 || left[0].Name != "writes" {
+		t.Errorf("%v, %v", left, err)
+	}
+}

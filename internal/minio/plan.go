@@ -161,12 +161,17 @@ func (p *plan) planPolicies() {
 		if !attached[original] && builtIn[original] != nil {
 			continue
 		}
-		c := &keyring.Compound{Name: p.name(keyring.Policy, original), Documents: [][]byte{policy.DenyAll()}}
 		t, err := policy.Translate(p.ids.policies[original], keyring.MaxPolicyPartBytes)
+		c := &keyring.Compound{Name: original, Documents: [][]byte{policy.DenyAll()}}
+		if err == nil && p.shares(Compound(original, t)) {
+			p.wanted[keyring.Policy][original] = true
+		} else {
+			c.Name, p.policies = p.name(keyring.Policy, original), append(p.policies, c)
+		}
 		if err != nil {
 			p.differs("policy", original, "denies everything here, because %v", err)
 		} else {
-			c = Compound(c.Name, t)
+			*c = *Compound(c.Name, t)
 			// Nearly every MinIO uses its built-in policies, and the manual says how they differ. So that needs no agreement.
 			own, err := policy.Translate(builtIn[original], keyring.MaxPolicyPartBytes)
 			isBuiltIn := err == nil && t.Dropped == nil && slices.Equal(own.Less, t.Less)
@@ -177,8 +182,30 @@ func (p *plan) planPolicies() {
 				p.find(false, "policy", original, "allows less: %s", text)
 			}
 		}
-		p.policies, p.translated[original] = append(p.policies, c), &plannedPolicy{c.Name, t}
+		p.translated[original] = &plannedPolicy{c.Name, t}
 	}
+}
+
+// shares reports whether the imported users get the policy that was created here under the same name. The import never writes that policy.
+func (p *plan) shares(c *keyring.Compound) bool {
+	old, renamed := p.here.Entry(keyring.Policy, c.Name), p.here.Entry(keyring.Policy, substitute(c.Name, 0))
+	switch {
+	case old == nil, old.Origin != "", p.here.IsMirrored(old): // another MinIO or another site could change the rights of these users
+		return false
+	case renamed != nil && p.own.wrote(renamed.Origin): // a name, once given, stays
+		return false
+	case entryDigest(old) == entryDigest(new(c.Entry())):
+		return true
+	}
+	wasShared := slices.ContainsFunc(slices.Concat(p.here.Entries(keyring.User), p.here.Entries(keyring.Group)), func(e *keyring.Entry) bool {
+		return p.own.wrote(e.Origin) && isIntact(e.Origin, entryDigest(e)) && slices.Contains(e.Policies, c.Name)
+	})
+	if !wasShared || p.overwrite {
+		return false
+	}
+	// No record says which side has changed. A copy of MinIO's policy could give back a right that an administrator has taken away here.
+	p.differs("policy", c.Name, "was changed here or in MinIO, and its users keep the policy that is here. user.import -overwrite gives them MinIO's under another name")
+	return true
 }
 
 // Compound returns a translated policy in the form in which the masters keep it.

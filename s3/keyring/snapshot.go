@@ -16,6 +16,7 @@ type Snapshot struct {
 	entries map[Kind][]*Entry
 	named   map[string]*Entry // by the name of their record
 	byKey   map[string]*Key
+	foreign map[*Entry]bool // the mirrored entries
 	traces  traces
 	used    int // records, without those of deletions
 }
@@ -27,6 +28,7 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 		return nil, err
 	}
 	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}, byKey: map[string]*Key{}, traces: readTraces(&now)}
+	s.foreign = map[*Entry]bool{}
 	s.used = len(now.Keys) - len(s.traces)
 	for i := range now.Keys {
 		if key := r.open(&now.Keys[i]); isKey(key.AccessKey) {
@@ -34,6 +36,9 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 		} else {
 			e := s.traces.entryOf(&key)
 			s.entries[e.Kind], s.named[key.AccessKey] = append(s.entries[e.Kind], &e), &e
+			if key.IsMirrored() {
+				s.foreign[&e] = true
+			}
 		}
 	}
 	return s, nil
@@ -66,3 +71,6 @@ func (s *Snapshot) Entries(kind Kind) []*Entry { return s.entries[kind] }
 
 // Entry returns nil if there is no such entry.
 func (s *Snapshot) Entry(kind Kind, name string) *Entry { return s.named[kind.record(name)] }
+
+// IsMirrored reports whether an entry of this snapshot comes from another site.
+func (s *Snapshot) IsMirrored(e *Entry) bool { return s.foreign[e] }

@@ -219,7 +219,9 @@ func detach(r *request) (Response, error) {
 	result := associated{UpdatedAt: time.Now()}
 	err = r.change(holder.Kind, holder.Name, func(e *keyring.Entry) error {
 		if result.Detached = slices.DeleteFunc(slices.Clone(policies), func(name string) bool { return !slices.Contains(e.Policies, name) }); len(result.Detached) == 0 {
-			return errNoChange
+			// For MinIO's code, noChange, mc prints "Detached". The operator would believe that the rights are gone.
+			return invalid.because("Nothing was detached: the %s %s does not have %.300s. Its own policies are: %.1000s",
+				e.Kind, e.Name, strings.Join(policies, ", "), cmp.Or(strings.Join(e.Policies, ", "), "none"))
 		}
 		e.Policies = slices.DeleteFunc(e.Policies, func(name string) bool { return slices.Contains(policies, name) })
 		return nil
