@@ -50,11 +50,10 @@ func (n node) announce(ctx context.Context, masters []string, s store.Store, fro
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
+	readiness := client.Readiness(func(ctx context.Context) string { return unready.Why(ctx, s) })
 	for _, front := range fronts {
 		if front.Address != "" {
-			all.Go(func() {
-				c.AnnounceWith(ctx, front, n.pulse, func(ctx context.Context) string { return unready.Why(ctx, s) })
-			})
+			all.Go(func() { readiness.Announce(ctx, c, front, n.pulse) })
 		}
 	}
 	secure := n.flags.tls.cert != "" || n.tls["filer"] != nil
