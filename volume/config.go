@@ -39,6 +39,7 @@ type Config struct {
 	FixOrientation      bool          // turn JPEGs upright as they are stored
 	ScrubBytesPerSecond int64         // rate at which logs are re-read and checked; 0: only on order
 	ScrubEvery          time.Duration // how often each volume's turn comes; 24 h
+	ScrubDeadline       time.Duration // raises ScrubBytesPerSecond until all volumes are read within this time; 0 for a fixed rate
 	// CompactBytesPerSecond is the rate at which logs are compacted; 0 for as fast as can be.
 	CompactBytesPerSecond int64
 	Pulse                 time.Duration

@@ -87,7 +87,7 @@ func New(cfg Config) (*Server, error) {
 // assemble creates the parts of the server, from the bottom up.
 func (s *Server) assemble() {
 	cfg := s.cfg
-	healer, scrubber := heal.New(s.node, cfg.ScrubBytesPerSecond, cfg.ScrubEvery)
+	healer, scrubber := heal.New(s.node, scrub.Config{BytesPerSecond: cfg.ScrubBytesPerSecond, Every: cfg.ScrubEvery, Deadline: cfg.ScrubDeadline})
 	s.scrub = scrubber
 	s.beat = heartbeat.New(heartbeat.Config{
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,

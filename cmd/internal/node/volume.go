@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -40,7 +41,7 @@ type volumeFlags struct {
 	minFreePercent          float64
 	readRedirect            bool
 	fixOrientation          bool
-	scrubMBps               int
+	scrubMBps, scrubDays    int
 	compactionMBps          int
 }
 
@@ -69,8 +70,9 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	flags.BoolVar(&f.readRedirect, prefix+"read.redirect", true, "Redirect a read of a volume that is on another server. With false the client gets 404.")
 	flags.BoolVar(&f.fixOrientation, prefix+"images.fix.orientation", false, "Rotate uploaded JPEG images as their EXIF data say. The images are encoded "+
 		"again without EXIF data. Uploads with Content-MD5 are not changed.")
-	flags.IntVar(&f.scrubMBps, prefix+"scrubMBps", 10, "Verify all volumes about once a day, at this rate in `MB` per second. With 0, only a command of weed "+
-		"shell starts the check.")
+	flags.IntVar(&f.scrubMBps, prefix+"scrubMBps", 10, "Verify all volumes at this rate in `MB` per second, each at most once a day. With 0, only a command of weed "+
+		"shell starts the check. Without this flag, the rate rises with the data.")
+	flags.IntVar(&f.scrubDays, prefix+"scrubDays", 30, "Verify fast enough to read every byte within so many `days`.")
 	flags.IntVar(&f.compactionMBps, prefix+"compactionMBps", 0, "Limit compaction to this rate in `MB` per second. 0 is no limit.")
 }
 
@@ -118,6 +120,14 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 	if f.scrubMBps != 0 {
 		cfg.ScrubBytesPerSecond, err = cli.Megabytes(f.prefix+"scrubMBps", f.scrubMBps, 1<<20)
 		check(err)
+	}
+	switch isFixed := f.flags.Changed(f.prefix + "scrubMBps"); {
+	case isFixed && f.flags.Changed(f.prefix+"scrubDays"):
+		check(cli.BadValue(f.prefix+"scrubDays", fmt.Errorf("-%sscrubMBps sets a fixed rate: give only one of the two flags", f.prefix)))
+	case f.scrubDays < 1 || f.scrubDays > 3650:
+		check(cli.BadValue(f.prefix+"scrubDays", errors.New("give a number from 1 to 3650")))
+	case !isFixed:
+		cfg.ScrubDeadline = time.Duration(f.scrubDays) * 24 * time.Hour
 	}
 	if f.compactionMBps != 0 {
 		cfg.CompactBytesPerSecond, err = cli.Megabytes(f.prefix+"compactionMBps", f.compactionMBps, 1<<20)

@@ -12,7 +12,7 @@ type Pacer struct {
 	// Credit is how much unused time is saved up. Small reads at a high rate need some, because timers fire late.
 	Credit time.Duration
 
-	mu   sync.Mutex // guards next
+	mu   sync.Mutex // guards next, and BytesPerSecond once the pacer is in use
 	next time.Time  // when the next reader may read
 }
 
@@ -28,4 +28,11 @@ func (p *Pacer) Wait(ctx context.Context, n int) error {
 	p.mu.Unlock()
 	For(ctx, at.Sub(now))
 	return ctx.Err()
+}
+
+// SetRate changes the rate of a pacer that is in use.
+func (p *Pacer) SetRate(bytesPerSecond int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.BytesPerSecond = bytesPerSecond
 }

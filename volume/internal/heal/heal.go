@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -29,19 +28,22 @@ type Healer struct {
 }
 
 // New returns a healer, and the scrubber that reports to it. The caller runs the scrubber.
-func New(node *core.Node, scrubBytesPerSecond int64, scrubEvery time.Duration) (*Healer, *scrub.Scrubber) {
+func New(node *core.Node, cfg scrub.Config) (*Healer, *scrub.Scrubber) {
 	h := &Healer{node: node}
-	h.scrub = scrub.New(h, scrubBytesPerSecond, scrubEvery, node.Log)
+	h.scrub = scrub.New(h, cfg, node.Log)
 	return h, h.scrub
 }
 
-// VolumeIDs implements scrub.Target.
-func (h *Healer) VolumeIDs() (ids []blob.VolumeID) {
-	for _, v := range h.node.Store.Volumes() {
-		ids = append(ids, v.ID)
-	}
-	return ids
+// Volumes implements scrub.Target.
+func (h *Healer) Volumes() []storage.PlacedStatus { return h.node.Store.Volumes() }
+
+// KeepFile implements scrub.Target.
+func (h *Healer) KeepFile(name string, content []byte) error {
+	return h.node.Store.KeepFile(name, content)
 }
+
+// KeptFiles implements scrub.Target.
+func (h *Healer) KeptFiles(name string) ([][]byte, error) { return h.node.Store.KeptFiles(name) }
 
 // Extent implements scrub.Target.
 func (h *Healer) Extent(id blob.VolumeID) (*replica.Volume, string, int64, error) {

@@ -34,7 +34,10 @@ const (
 
 // Target is the server, as its scrubber sees it. An error says why a volume can't be read now, or not be repaired.
 type Target interface {
-	VolumeIDs() []blob.VolumeID
+	Volumes() []storage.PlacedStatus
+	// KeepFile and KeptFiles write and read a small file in all directories, as storage.Store does.
+	KeepFile(name string, content []byte) error
+	KeptFiles(name string) ([][]byte, error)
 	// Extent returns a volume, and the offset up to which its log is known to equal the other copies. of is the
 	// generation of the file, read before that offset.
 	Extent(id blob.VolumeID) (v *replica.Volume, of string, end int64, err error)
@@ -46,6 +49,22 @@ type Target interface {
 	Healed(v *replica.Volume, end int64)
 }
 
+// Config says how much a scrubber reads.
+type Config struct {
+	BytesPerSecond int64         // 0: on request only
+	Every          time.Duration // the pause after a volume's pass
+	Deadline       time.Duration // raises the rate until all volumes are read within this time; 0 for a fixed rate
+}
+
+// rateFor returns the rate for volumes of a total size. A round takes two thirds of the deadline, because restarts lose time, and the
+// comparisons of copies share the rate.
+func (c Config) rateFor(bytes int64) int64 {
+	if c.BytesPerSecond == 0 || c.Deadline == 0 {
+		return c.BytesPerSecond
+	}
+	return max(c.BytesPerSecond, int64(float64(bytes)/(c.Deadline.Seconds()*2/3)))
+}
+
 // Scrubber re-reads the volumes of a server, one after the other, each once in a while. It finds what the disk has lost
 // before the last other copy does.
 type Scrubber struct {
@@ -53,8 +72,7 @@ type Scrubber struct {
 	Shards func(ctx context.Context, v *replica.Volume, pace storage.Pace) error
 
 	target Target
-	rate   int64         // in bytes per second; 0: on request only
-	every  time.Duration // the pause after a volume's pass
+	cfg    Config
 	pace   *pause.Pacer
 	logger *slog.Logger
 	wake   chan struct{} // capacity 1
@@ -62,6 +80,7 @@ type Scrubber struct {
 	bytes, found, repaired atomic.Uint64 // since the server was started
 
 	mu      sync.Mutex // guards what follows
+	rate    int64      // in bytes per second
 	reading blob.VolumeID
 	offset  int64
 	length  int64
@@ -74,6 +93,7 @@ type scrubState struct {
 	ordered    bool      // a pass is to begin, whatever is due
 	underWay   bool      // a requested pass has begun
 	finishedAt time.Time
+	intactAt   uint32 // see history; 0 if that is not known, or damage was found since
 	bytes      int64
 	failure    string
 	repaired   uint64
@@ -81,11 +101,11 @@ type scrubState struct {
 	failed     *failedRepairs // of the last pass that has ended; nil for none
 }
 
-// New returns a scrubber that is not running yet. With a rate of 0 it scrubs on request only.
-func New(target Target, bytesPerSecond int64, every time.Duration, logger *slog.Logger) *Scrubber {
+// New returns a scrubber that is not running yet.
+func New(target Target, cfg Config, logger *slog.Logger) *Scrubber {
 	return &Scrubber{
-		target: target, rate: bytesPerSecond, every: every, logger: logger,
-		pace: &pause.Pacer{BytesPerSecond: cmp.Or(bytesPerSecond, orderedScrubRate)},
+		target: target, cfg: cfg, rate: cfg.BytesPerSecond, logger: logger,
+		pace: &pause.Pacer{BytesPerSecond: cmp.Or(cfg.BytesPerSecond, orderedScrubRate)},
 		wake: make(chan struct{}, 1), volumes: map[blob.VolumeID]*scrubState{},
 	}
 }
@@ -129,6 +149,7 @@ func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 	if len(state.damaged) >= maxDamagedListed || slices.ContainsFunc(state.damaged, covers) {
 		return false
 	}
+	state.intactAt = 0
 	state.damaged = append(slices.Clip(state.damaged), wire.DamagedRange{Offset: offset, Reason: "a read has failed here"})
 	return true
 }
@@ -137,6 +158,8 @@ func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 func (s *Scrubber) Run(ctx context.Context) {
 	var passes sync.WaitGroup
 	defer passes.Wait()
+	saved := s.recall()
+	passes.Go(func() { s.keepHistory(ctx, saved) })
 	passes.Go(func() { s.retryRepairs(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -157,10 +180,12 @@ func (s *Scrubber) Run(ctx context.Context) {
 // next returns the volume to scrub next, 0 for none. Requested volumes come first, then the volumes that have waited
 // longest. It forgets volumes that are gone.
 func (s *Scrubber) next() (next blob.VolumeID) {
-	ids := s.target.VolumeIDs()
-	slices.Sort(ids)
+	ids, bytes := s.held()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.rate = s.cfg.rateFor(bytes); s.rate > 0 {
+		s.pace.SetRate(s.rate)
+	}
 	for id := range s.volumes {
 		if _, here := slices.BinarySearch(ids, id); !here {
 			delete(s.volumes, id)
@@ -179,6 +204,18 @@ func (s *Scrubber) next() (next blob.VolumeID) {
 	}
 	return next
 }
+
+// held returns the ids of the volumes in order, and their total size.
+func (s *Scrubber) held() (ids []blob.VolumeID, bytes int64) {
+	volumes := s.target.Volumes()
+	for i := range volumes {
+		ids, bytes = append(ids, volumes[i].ID), bytes+volumes[i].SizeBytes
+	}
+	slices.Sort(ids)
+	return ids, bytes
+}
+
+func isDamaged(v *storage.PlacedStatus) bool { return v.ReadOnly&storage.CauseDamaged != 0 }
 
 // state returns what is known of a volume. s.mu is held.
 func (s *Scrubber) state(id blob.VolumeID) *scrubState {
@@ -317,15 +354,18 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 	defer s.mu.Unlock()
 	now := time.Now()
 	state.underWay, state.failure = false, ""
-	state.due = now.Add(s.every)
+	state.due = now.Add(s.cfg.Every)
 	if err != nil {
 		state.failure = err.Error()
-		state.due = now.Add(min(s.every, scrubRetry))
+		state.due = now.Add(min(s.cfg.Every, scrubRetry))
 	} else {
 		if shardsErr != nil { // no early retry: the other shards were read, and the masters rebuild these
 			state.failure = shardsErr.Error()
 		}
 		state.damaged, state.finishedAt, state.bytes = damaged, now, s.offset
+		if state.intactAt = minuteOf(now); len(damaged) > 0 || shardsErr != nil {
+			state.intactAt = 0
+		}
 	}
 	s.reading, s.offset, s.length = 0, 0, 0
 }
@@ -344,7 +384,7 @@ func (s *Scrubber) NoteRepaired(id blob.VolumeID, offset int64) {
 func (s *Scrubber) Order(id blob.VolumeID) {
 	ids := []blob.VolumeID{id}
 	if id == 0 {
-		ids = s.target.VolumeIDs()
+		ids, _ = s.held()
 	}
 	s.mu.Lock()
 	for _, id := range ids {

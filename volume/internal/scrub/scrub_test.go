@@ -33,13 +33,6 @@ type shelf struct {
 	healed []blob.VolumeID
 }
 
-func (s *shelf) VolumeIDs() (ids []blob.VolumeID) {
-	for _, v := range s.Volumes() {
-		ids = append(ids, v.ID)
-	}
-	return ids
-}
-
 func (s *shelf) Extent(id blob.VolumeID) (*replica.Volume, string, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,9 +105,14 @@ func threeVolumes(t *testing.T) *vfs.Mem {
 // onShelf starts a scrubber of a disk's volumes, which stop ends. It is called where the clock only moves when all wait.
 func onShelf(t *testing.T, disk *vfs.Mem, rate int64) (s *shelf, scrub *Scrubber, stop func()) {
 	t.Helper()
+	return onShelfWith(t, disk, Config{BytesPerSecond: rate, Every: 24 * time.Hour})
+}
+
+func onShelfWith(t *testing.T, disk *vfs.Mem, cfg Config) (s *shelf, scrub *Scrubber, stop func()) {
+	t.Helper()
 	store := openSet(t, disk)
 	s = &shelf{Set: store, from: time.Now(), away: map[blob.VolumeID]bool{}}
-	scrub = New(s, rate, 24*time.Hour, slog.New(slog.DiscardHandler))
+	scrub = New(s, cfg, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { scrub.Run(ctx) })
