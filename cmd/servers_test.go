@@ -98,6 +98,8 @@ func TestBadValues(t *testing.T) {
 		{"volume -fileSizeLimitMB=512", "weed volume: -concurrentUploadLimitMB: 256 MB can't hold one file of -fileSizeLimitMB, 512 MB"},
 		{"volume -minFreeSpacePercent=100", "weed volume: -minFreeSpacePercent: 100 is not a percentage"},
 		{"volume -minFreeSpacePercent=few", "weed volume: -minFreeSpacePercent: \"few\" is not a number"},
+		{"volume -scrubMBps=5 -scrubDays=7", "weed volume: -scrubDays: -scrubMBps sets a fixed rate"},
+		{"volume -scrubDays=0", "weed volume: -scrubDays: give a number from 1"},
 		{"volume -scrubMBps=-1", "weed volume: -scrubMBps: -1 is not a size in MB from 1 to"},
 		{"volume -compactionMBps=-1", "weed volume: -compactionMBps: -1 is not a size in MB from 1 to"},
 		{"volume -read.redirect=perhaps", "weed volume: -read.redirect: \"perhaps\" is neither true nor false"},

@@ -39,6 +39,9 @@ func (f *fixture) survival() wire.Survival {
 	f.Helper()
 	var o wire.Overview
 	f.get(wire.PathOverview).want(f, 200, `"survival"`).into(f, &o)
+	if o.VolumeSizeLimitBytes == 0 {
+		f.Error("the overview lacks the size limit, which a mirror needs for its own limit")
+	}
 	return *o.Survival
 }
 

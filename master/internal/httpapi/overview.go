@@ -28,7 +28,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.Settling, o.Survival, o.Orphans = h.Health.AnyDegraded(), h.Erasure.Survival(), h.Repair.Orphans.CountUnproven()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
-	o.Exposed = h.isExposed()
+	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
 	counted := map[uint32]bool{}
 	garbageShares := map[uint32]float64{} // of coded volumes
 	var names []state.ServerID            // of o.Servers
