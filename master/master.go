@@ -79,7 +79,7 @@ type Config struct {
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
 	OnLead func(leads bool)
 	// VolumeServer and MetadataSynced are the other servers of this process, for /cluster/synced: the volume server's host:port (""), and a
-	// check of the copy of the metadata (nil).
+	// check of the copy of the metadata (nil). A machine with a volume server for each disk gives a comma list.
 	VolumeServer   string
 	MetadataSynced func(context.Context) error
 

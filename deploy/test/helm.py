@@ -302,6 +302,13 @@ def check_disks():
     installed.clear()
     four = render(VALUES | {"persistence": {"disks": 4}, "extraArgs": ["-disks.sameDevice"]})
     pod = Pod(four, 0, "third")
+    wait_for("all ports are ready", lambda: all(curl(pod.url(port, "/readyz"))[0] == 200 for port in ("master", "filer", "s3", "volume")))
+    children = [int(pid) for task in pathlib.Path(f"/proc/{pod.pid()}/task").iterdir() for pid in (task / "children").read_text().split()]
+    volume_servers = [pid for pid in children if b'"Seat":null' in pathlib.Path(f"/proc/{pid}/environ").read_bytes()]
+    assert len(volume_servers) == 4
+    os.kill(volume_servers[-1], signal.SIGSTOP)
+    assert not pod.probe("readinessProbe"), "the pod is ready before the volume server of a good disk"
+    os.kill(volume_servers[-1], signal.SIGCONT)
     all_ready([pod])
     put(four, pod, "/photos/kept")
     [endpoint] = four["ServiceMonitor", "weed"]["spec"]["endpoints"]

@@ -87,6 +87,7 @@ secret=/disk4/cluster.secret
 up "server -disks=/disk{1...4} -filer -s3" "$disks"/disk{1:/disk4,2:/disk2,3:/disk1,4:/disk3}:rprivate
 has_object
 await says 'missing: it shows the directory' shell disk.list
+await inside weed health -syncedOnce # a pod does not wait for a disk that is missing
 await says 'or add -force' shell 'disk.replace /disk2'
 kill "$first"
 await_end

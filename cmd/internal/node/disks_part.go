@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -77,6 +78,11 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 		m.Peers, m.WaitForPeers = p.masters(me.Seats), true
 	}
 	m.Address, m.Bind, m.MetaDir, m.Seat = p.advertise(port), p.listen(port), filepath.Join(dir, "master"), seat
+	var volumes []string
+	for i := range p.paths {
+		volumes = append(volumes, p.volumeAt(i, me.Seats).URL)
+	}
+	m.VolumeServer = strings.Join(volumes, ",")
 	transport := opsgateway.NewTransport(toolTrust(p.guard))
 	defer transport.CloseIdleConnections()
 	m.MachineMetrics = p.machineMetrics(me, transport).serve

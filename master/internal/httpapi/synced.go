@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"weed/client"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/master/internal/node"
 )
 
 const (
@@ -65,12 +67,16 @@ func (api *Server) checkSynced(ownOnly bool) error {
 		}
 	}
 	// Until the volume server has reported, the leader knows only its copies from before the restart.
-	if own := api.cfg.VolumeServer; own != "" {
-		if err := api.node.Client.GetJSON(ctx, own, "/readyz", nil); err != nil {
+	own, err := ownVolumeServers(ctx, api.node, api.cfg.VolumeServer)
+	if err != nil {
+		return err
+	}
+	for _, server := range own {
+		if err := api.node.Client.GetJSON(ctx, server, "/readyz", nil); err != nil {
 			return fmt.Errorf("this volume server is not ready: %w", err)
 		}
 	}
-	if err := api.checkCopies(ctx, ownOnly); err != nil || ownOnly { // a server that is ready serves its own shards
+	if err := api.checkCopies(ctx, own, ownOnly); err != nil || ownOnly { // a server that is ready serves its own shards
 		return err
 	}
 	leader, _ := api.node.Store.Leader()
@@ -78,6 +84,24 @@ func (api *Server) checkSynced(ownOnly bool) error {
 		return err
 	}
 	return checkSafe(ctx, api.node.Client, leader)
+}
+
+// ownVolumeServers returns the volume servers of this machine. With a server for each disk, it leaves out those of broken disks: they never catch up.
+func ownVolumeServers(ctx context.Context, n *node.Node, addresses string) ([]string, error) {
+	own := strings.FieldsFunc(addresses, func(r rune) bool { return r == ',' })
+	if len(own) < 2 {
+		return own, nil
+	}
+	var list wire.DiskList
+	leader, _ := n.Store.Leader()
+	if err := n.Client.GetJSON(ctx, leader, wire.PathDisks, &list); err != nil {
+		return nil, fmt.Errorf("the leader does not list the disks: %w", err)
+	}
+	return slices.DeleteFunc(own, func(server string) bool {
+		return slices.ContainsFunc(list.Disks, func(d wire.ServerDisk) bool {
+			return d.Server == server && (d.IsBroken() || d.Use == wire.DiskForgotten)
+		})
+	}), nil
 }
 
 // checkShards returns an error if a coded volume lacks a shard, or a holder has not reported its shard yet.
@@ -101,7 +125,7 @@ func checkShards(ctx context.Context, c *client.Client, leader string) error {
 }
 
 // checkCopies uses /vol/status, because a leader of an earlier release has that route, too.
-func (api *Server) checkCopies(ctx context.Context, ownOnly bool) error {
+func (api *Server) checkCopies(ctx context.Context, own []string, ownOnly bool) error {
 	leader, _ := api.node.Store.Leader()
 	var cluster wire.Overview
 	if !ownOnly && api.node.Machine.View().NamesMachines() {
@@ -115,7 +139,7 @@ func (api *Server) checkCopies(ctx context.Context, ownOnly bool) error {
 		if err := api.node.Client.GetJSON(ctx, leader, fmt.Sprintf("/vol/status?from=%d&limit=%d", from, maxPage/5), &page); err != nil {
 			return fmt.Errorf("the leader does not list the volumes: %w", err)
 		}
-		if err := cmp.Or(page.Volumes.check(api.cfg.VolumeServer, ownOnly), page.Volumes.checkSpread(machines)); err != nil || page.Volumes.Next == 0 {
+		if err := cmp.Or(page.Volumes.check(own, ownOnly), page.Volumes.checkSpread(machines)); err != nil || page.Volumes.Next == 0 {
 			return err
 		}
 		from = page.Volumes.Next
@@ -150,9 +174,9 @@ type copiesPage struct {
 	Next        uint32
 }
 
-// check returns an error if a volume lacks a copy that is in sync. With ownOnly that has to be a copy of the server own, and another copy
+// check returns an error if a volume lacks a copy that is in sync. With ownOnly that has to be a copy of a server in own, and another copy
 // has to be there to catch up from.
-func (p *copiesPage) check(own string, ownOnly bool) error {
+func (p *copiesPage) check(own []string, ownOnly bool) error {
 	type count struct {
 		wanted, inSync int
 		ownLags        bool
@@ -172,7 +196,7 @@ func (p *copiesPage) check(own string, ownOnly bool) error {
 					v.wanted = c.Copies
 					if c.State != "stray" && slices.Contains(c.Members, server) && (c.Copies == 1 || c.Epoch == 0 || c.InSync && c.CopyEpoch == c.Epoch) {
 						v.inSync++
-					} else if server == own {
+					} else if slices.Contains(own, server) {
 						v.ownLags = true
 					}
 					volumes[c.ID] = v

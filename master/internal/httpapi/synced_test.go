@@ -26,7 +26,7 @@ func TestCopiesInSync(t *testing.T) {
 		"this server has lost a copy": {map[string][]CopyReport{"other": alone}, false, true},
 	} {
 		page := copiesPage{DataCenters: map[string]map[string]map[string][]CopyReport{"dc": {"rack": c.servers}}}
-		if all, onOwn := page.check("own", false), page.check("own", true); (all == nil) != c.all || (onOwn == nil) != c.onOwn {
+		if all, onOwn := page.check([]string{"own"}, false), page.check([]string{"idle", "own"}, true); (all == nil) != c.all || (onOwn == nil) != c.onOwn {
 			t.Errorf("%s: %v, and for its own copies %v", name, all, onOwn)
 		}
 	}
