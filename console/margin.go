@@ -8,6 +8,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/problems"
 	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
@@ -37,6 +38,9 @@ func marginOf(masters *client.ClusterStatus, o *wire.Overview, volumes []client.
 
 // diskMarginOf is marginOf for the disks of a cluster whose servers name their machines.
 func diskMarginOf(masters *client.ClusterStatus, o *wire.Overview, stores []wire.StoreStatus) margin {
+	if shared := problems.OfSharedDevices(o); len(shared) > 0 {
+		return margin{0, shared[0].What}
+	}
 	return weakest(append([]margin{survivalMargin(o, o.Survival.Disks, "disk", func(s *wire.ServerOverview) string { return s.Address }),
 		masterMargin(masters, func(m *client.Member) string { return m.Address })}, storeMargins(stores, "disk")...))
 }

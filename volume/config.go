@@ -29,6 +29,8 @@ type Config struct {
 	Machines int
 	// Disk says that the server is one disk of `weed server -disks`. Only such a server opens a directory that was split.
 	Disk bool
+	// SharedDevice names a device that another disk of the machine also uses, or is "". The masters report that as a problem.
+	SharedDevice string
 
 	Fsync               storage.SyncPolicy
 	FileSizeLimitBytes  int64         // 256 MiB

@@ -208,7 +208,7 @@ func (s *Server) closeStore(settled bool) error {
 func (s *Server) openDisks(name string) (err error) {
 	cfg := &s.cfg
 	manager := disks.New(disks.Config{
-		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout,
+		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout, SharedDevice: cfg.SharedDevice,
 		Inherited: []string{lifeName, heartbeat.ClusterName},
 		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: cfg.Now, MinFreePercent: cfg.MinFreePercent,
 			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network, Disk: cfg.Disk},

@@ -38,5 +38,10 @@ stop server
 start_with
 await http "$master/readyz"
 grep -q 'does not survive the loss of a disk' "$log" || fail "the log does not warn"
+survives_no_disk() {
+	local page
+	page=$(http "$master/ui/") && [[ $page == *'Disks that may fail</dt><dd><b>0</b>'* && $page == *'would be lost together'* ]]
+}
+await survives_no_disk
 stop server
 cp "$scratch/conf" "$conf"

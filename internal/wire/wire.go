@@ -272,6 +272,8 @@ type Disk struct {
 	Shards     int    `json:"shards,omitempty"`
 	Slots      int    `json:"slots,omitempty"`
 	FreeSlots  int    `json:"freeSlots,omitempty"`
+	// SharedDevice names a device that another disk of `weed server -disks` also used when this disk's server started.
+	SharedDevice string `json:"sharedDevice,omitempty"`
 	// Warning comes from the master: the directory was on a mount of its own before its server came back empty.
 	Warning string `json:"warning,omitempty"`
 }

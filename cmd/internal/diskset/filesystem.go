@@ -70,12 +70,20 @@ func bareMountPoint(found []finding, i int) string {
 
 // sharing returns an error if the directory with an ordinal is on one device with another that is usable.
 func sharing(found []finding, i int, usable func(k int) bool) error {
+	k, device := sharedWith(found, i, usable)
+	if device == "" {
+		return nil
+	}
+	return fmt.Errorf("%s and %s are both on %s, and %w", found[min(i, k)].Path, found[max(i, k)].Path, device, ErrSameDevice)
+}
+
+func sharedWith(found []finding, i int, usable func(k int) bool) (other int, device string) {
 	for k := range found {
 		for _, device := range slices.Backward(found[i].devices) { // a drive's name says more than a number
 			if k != i && usable(k) && slices.Contains(found[k].devices, device) {
-				return fmt.Errorf("%s and %s are both on %s, and %w", found[min(i, k)].Path, found[max(i, k)].Path, device, ErrSameDevice)
+				return k, device
 			}
 		}
 	}
-	return nil
+	return 0, ""
 }

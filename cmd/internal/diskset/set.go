@@ -181,6 +181,12 @@ func (s *Set) Sharing(i int) error {
 	return sharing(s.found, i, func(k int) bool { return s.places[k].err == nil })
 }
 
+// SharedDevice names the device of the error of Sharing, or returns "".
+func (s *Set) SharedDevice(i int) string {
+	_, device := sharedWith(s.found, i, func(k int) bool { return s.places[k].err == nil })
+	return device
+}
+
 // Close ends the watches. It waits for no disk.
 func (s *Set) Close() {
 	for _, p := range s.places {

@@ -54,7 +54,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths []string) (err error) {
 	}
 	v, path := p.volumeAt(me.Ordinal, me.Seats), paths[me.Ordinal]
 	v.FS = view.FS{FS: diskset.OwnDisk{FS: vfs.OS, Path: path, ID: me.Disk}, Dirs: []string{path}}
-	v.Disk, v.Machine, v.Machines = true, me.Machine, len(p.master.Peers)
+	v.Disk, v.Machine, v.Machines, v.SharedDevice = true, me.Machine, len(p.master.Peers), me.SharedDevice
 	return p.run(cmd.Context(), logger, &servers{volume: &v})
 }
 

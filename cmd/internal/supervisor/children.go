@@ -123,6 +123,7 @@ func (c *children) keep(j *job, about string, me Part) {
 		return
 	}
 	me.Machine, me.Secret, me.Seats, me.Disk = c.Disks.Machine, c.Secret, len(c.seats), c.Disks.At(me.Ordinal)
+	me.SharedDevice = c.Disks.SharedDevice(me.Ordinal)
 	var err error
 	if j.process, err = c.launch(&me); err != nil {
 		j.retry = time.Now().Add(maxRestartPause)

@@ -11,12 +11,13 @@ import (
 
 // A Part is what one child runs: the volume server of a disk, or a seat.
 type Part struct {
-	Machine string
-	Secret  string // "" if the flags give it
-	Seats   int    // of the machine
-	Ordinal int    // of the disk's path
-	Disk    string
-	Seat    *SeatPart // nil for a volume server
+	Machine      string
+	Secret       string // "" if the flags give it
+	Seats        int    // of the machine
+	Ordinal      int    // of the disk's path
+	Disk         string
+	SharedDevice string    // that another disk also uses, or ""
+	Seat         *SeatPart // nil for a volume server
 }
 
 // A SeatPart is a seat with its place among the seats of the machine.

@@ -39,6 +39,10 @@ func TestWeights(t *testing.T) {
 		"the metadata lacks a copy":     {warn(wire.StoreDegraded), "unsafe warning"},
 		"one gateway lacks its store":   {gateways("", "no database"), "error"},
 		"all gateways lack their store": {gateways("no database", "no database"), "unsafe error"},
+		"two disks are one drive": {func(c *cluster) {
+			c.Servers[0].Disks[0], c.Servers[1].Disks[0] = wire.Disk{Dir: "/a", SharedDevice: "sda"}, wire.Disk{Dir: "/b", SharedDevice: "sda"}
+		}, "error"},
+		"the other of them is replaced": {func(c *cluster) { c.Servers[0].Disks[0] = wire.Disk{Dir: "/a", SharedDevice: "sda"} }, ""},
 		"a mirror is away":              {warn(wire.StoreSiteTrouble), "warning"},
 		"the store is exposed":          {func(c *cluster) { c.Exposed = true }, "error"},
 		"a backup has failed":           {func(c *cluster) { c.Backup.Failure = "no space" }, "warning"},

@@ -100,3 +100,25 @@ func ofFullDisk(server string, d *wire.Disk) Problem {
 	}
 	return p
 }
+
+// OfSharedDevices returns a problem for each device that holds several disks of one machine.
+func OfSharedDevices(o *wire.Overview) (all []Problem) {
+	type device struct{ machine, name string }
+	first := map[device]string{}
+	reported := map[device]bool{}
+	for i := range o.Servers {
+		s := &o.Servers[i]
+		for _, d := range s.Disks {
+			switch on := (device{s.Machine, d.SharedDevice}); {
+			case on.name == "" || reported[on]:
+			case first[on] == "":
+				first[on] = d.Dir
+			default:
+				reported[on] = true
+				all = append(all, Problem{Weight: Error, Server: s.Address, What: first[on] + " and " + d.Dir + " of the machine " + on.machine + " are both on " + on.name + ".",
+					Then: "They would be lost together, so the store may survive the loss of no disk. Replace these directories with disks of their own, one at a time."})
+			}
+		}
+	}
+	return all
+}

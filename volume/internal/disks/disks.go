@@ -39,6 +39,8 @@ type Config struct {
 	HungAfter  time.Duration // see disk.Config
 	// Inherited are the files of storage.Store.KeepFile that a directory gets when it is opened late.
 	Inherited []string
+	// SharedDevice is passed on in heartbeats: see wire.Disk.
+	SharedDevice string
 }
 
 // Manager owns the directories of one store. Call Open, then Serve, then Run, and at last Close.
