@@ -247,11 +247,13 @@ chaos: ## one kind of fault at a time under heavy load, for CHAOS_MINUTES (10) e
 
 # make life LIFE_SEED=7 LIFE_LAYOUT=disks LIFE_WEED=/tmp/other/weed, or make life LIFE_STEPS=/tmp/steps.life
 LIFE_MINUTES ?= 5
+# Some lives begin with this binary, and upgrade.
+LIFE_RELEASE ?= $(LAST_RELEASED)
 
 .PHONY: life
 life: $(LAST_RELEASED) ## run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
 	CI=1 $(GO) test -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life \
-		-life.minutes=$(LIFE_MINUTES) -life.seed=$(or $(LIFE_SEED),0) -life.steps="$(abspath $(LIFE_STEPS))" -life.weed="$(abspath $(LIFE_WEED))" -life.release="$(LAST_RELEASED)"
+		-life.minutes=$(LIFE_MINUTES) -life.seed=$(or $(LIFE_SEED),0) -life.steps="$(abspath $(LIFE_STEPS))" -life.weed="$(abspath $(LIFE_WEED))" -life.release="$(LIFE_RELEASE)"
 
 .PHONY: chaos-race
 chaos-race: ## a short chaos run of three machines, whose servers are built with the race detector
