@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -43,7 +44,11 @@ func localServers(proc string) (targets []healthTarget, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("can't read the settings of process %s, so give its host:port: %w", filepath.Base(process), err)
 		}
-		targets = append(targets, ports...)
+		for _, port := range ports { // another user's children can't be told from their parent
+			if !slices.ContainsFunc(targets, func(had healthTarget) bool { return had.name == port.name }) {
+				targets = append(targets, port)
+			}
+		}
 	}
 	if len(targets) == 0 {
 		return nil, errors.New("no weed server runs here: to check another machine, give its host:port or URL")

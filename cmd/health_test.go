@@ -62,6 +62,9 @@ func TestLocalServers(t *testing.T) {
 	} {
 		proc := t.TempDir()
 		testfiles.Write(t, filepath.Join(proc, "1/cmdline"), []byte(strings.ReplaceAll(c.line+" ", " ", "\x00")))
+		if strings.Contains(c.line, "server -dir") { // a child whose environment can't be read
+			testfiles.Write(t, filepath.Join(proc, "2/cmdline"), []byte(strings.ReplaceAll(c.line+" ", " ", "\x00")))
+		}
 		if strings.Contains(c.line, "-configFile") {
 			testfiles.Write(t, filepath.Join(proc, "1/environ"), []byte("HOME=/\x00WEED_VOLUME_PORT=82\x00"))
 			testfiles.Write(t, filepath.Join(proc, "1/cwd/weed.toml"), []byte("ip = '127.0.0.7'\nlogFormat = 'json'"))

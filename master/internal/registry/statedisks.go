@@ -25,6 +25,7 @@ type stateDisk struct {
 }
 
 type diskOrder struct {
+	op      string
 	command *wire.DiskCommand // nil once it was sent
 	outcome chan wire.DiskOutcome
 }
@@ -38,10 +39,14 @@ func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.Disk
 	}
 	key := [2]string{r.Server, r.Dir}
 	delete(s.heard, key)
-	if back := r.Role == wire.RoleMachine && (!r.IsBroken() || r.Outcome != nil && r.Outcome.Refusal == ""); !back && len(s.heard) < maxFronts {
+	order := s.orders[key]
+	// A path of -disks whose disk was given up stays out of service, and the next command is likely to replace that disk.
+	stays := order != nil && order.op == wire.DiskForget && r.Use != wire.DiskRemoved
+	isSettled := r.Outcome != nil && r.Outcome.Refusal == "" && !stays
+	if back := r.Role == wire.RoleMachine && (!r.IsBroken() || isSettled); !back && len(s.heard) < maxFronts {
 		s.heard[key] = stateDisk{r.ServerDisk, now}
 	}
-	switch order := s.orders[key]; {
+	switch {
 	case order == nil:
 	case r.Outcome == nil:
 		command, order.command = order.command, nil
@@ -54,7 +59,7 @@ func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.Disk
 
 // Order has a machine carry out a command for a disk that it reports itself. ours is false for any other disk.
 func (s *StateDisks) Order(ctx context.Context, server string, command wire.DiskCommand) (outcome wire.DiskOutcome, ours bool) {
-	key, order := [2]string{server, path.Clean(command.Dir)}, &diskOrder{&command, make(chan wire.DiskOutcome, 1)}
+	key, order := [2]string{server, path.Clean(command.Dir)}, &diskOrder{command.Op, &command, make(chan wire.DiskOutcome, 1)}
 	s.mu.Lock()
 	ours, busy := s.heard[key].Role == wire.RoleMachine, s.orders[key] != nil
 	if ours && !busy {
