@@ -70,6 +70,17 @@ func (l Link) isUnreadable(ctx context.Context, o *Object) (bool, error) {
 	return err != nil, nil
 }
 
+var errVolumesGone = errors.New("the volumes with its content are down or gone")
+
+// checkReadable lets a dry run promise only what can be read, and a restore fail at once.
+func (l Link) checkReadable(ctx context.Context, o *Object) error {
+	lost, err := l.isUnreadable(ctx, o)
+	if lost {
+		return errVolumesGone
+	}
+	return err
+}
+
 // Probing returns a link whose Sums and Entries take a version for different if its volumes are down or gone.
 func (l Link) Probing() Link {
 	l.probes = true

@@ -122,12 +122,15 @@ func (r *Recovery) recover(ctx context.Context, key string, k *recoveredKey) (Re
 		return Rewound{Key: key}, err
 	}
 	change := k.rewound(key, now)
-	if r.DryRun || change.Action != RewindRestore && change.Action != RewindDelete {
+	if change.Action != RewindRestore && (r.DryRun || change.Action != RewindDelete) {
 		return change, nil
 	}
 	if change.Action == RewindRestore {
 		var source *Object
 		if source, err = r.From.withItsContent(ctx, change.then); err == nil {
+			err = r.From.checkReadable(ctx, source)
+		}
+		if err == nil && !r.DryRun {
 			err = r.From.copyInto(ctx, r.To, change.then, source, change.unchanged)
 		}
 	} else if err = LinkOf(b, r.To.Name).allowReplacing(ctx, key); err == nil {

@@ -242,3 +242,20 @@ func TestRestoreAndRewindFollowTheModel(t *testing.T) {
 		})
 	}
 }
+
+func TestDryRunPromisesNoContentThatIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := mirrored(t, objects.Bucket{})
+		must(0, a.putParts("film", "in two parts", objects.Object{}))
+		a.work()
+		before := later()
+		a.purge("film")
+		a.work()
+		b.disk.LoseVolumes()
+		must(b.all.Create(ctx, "recovered", objects.Bucket{}))
+		got := b.order(wire.SiteOrder{Do: wire.SitePreviewRestore, Bucket: photos, To: "recovered", Since: before, Prefix: "film"}).Restored
+		if got.Objects != 0 || got.Failed != 1 {
+			t.Errorf("%+v", got)
+		}
+	})
+}

@@ -44,7 +44,7 @@ type usersState struct {
 	Term    string      `json:"term,omitempty"`
 	Life    string      `json:"life,omitempty"`
 	Lane    lane        `json:"lane,omitzero"`
-	Sent    objects.Sum `json:"sent,omitzero"` // the digest of what the mirror has confirmed
+	Sent    objects.Sum `json:"sent,omitzero"` // the digest of what the mirror has confirmed; with Yields, of what may be replaced unasked
 
 	// Followed is the term and the lane in which this site got the users, before it took their home over.
 	Followed stored[lane] `json:"followed,omitzero"`
@@ -169,19 +169,33 @@ func (s *Service) sendUsers(ctx context.Context, r *registry, p *site, again boo
 	return cmp.Or(err, s.answerHandover(ctx, to, p.Name, a.Site.Token, err))
 }
 
+// digestOfUsers leaves out the records of deletions, so it stays the same when either site is upgraded. A new id comes with a new record.
+func digestOfUsers(shared []wire.S3Key) objects.Sum {
+	text, _ := json.Marshal(slices.DeleteFunc(slices.Clone(shared), func(k wire.S3Key) bool { return wire.IsRetired(k.AccessKey) })) // its fields always encode
+	digest := sha256.Sum256(text)
+	return objects.Sum(digest[:])
+}
+
+// hasChangedSinceYielding reports whether an old home has changed its users after it gave their home up. The new home may send its users days later.
+func (s *Service) hasChangedSinceYielding(ctx context.Context, own *usersState) (bool, error) {
+	if !own.Yields || own.Sent == (objects.Sum{}) {
+		return false, nil
+	}
+	shared, err := s.Users.Share(ctx)
+	return err == nil && digestOfUsers(shared) != own.Sent, err
+}
+
 // updateUsers takes the next step for a mirror whose state is a.
 func (s *Service) updateUsers(ctx context.Context, r *registry, p *site, a *answer, again bool) error {
 	shared, err := s.Users.Share(ctx)
 	if err != nil {
 		return err
 	}
-	// The digest leaves out the records of deletions, so it stays the same when either site is upgraded. A new id comes with a new record.
-	text, _ := json.Marshal(slices.DeleteFunc(slices.Clone(shared), func(k wire.S3Key) bool { return wire.IsRetired(k.AccessKey) })) // its fields always encode
-	digest, own, theirs := sha256.Sum256(text), p.Users, a.Site
-	sum, restored := objects.Sum(digest[:]), own.Term != "" && own.Life != r.life
+	sum, own, theirs := digestOfUsers(shared), p.Users, a.Site
+	restored := own.Term != "" && own.Life != r.life
 	switch {
 	case theirs.Role.IsHome() && theirs.Epoch > own.Epoch && checkIDs(theirs.Term) == nil:
-		next := usersState{Follows: true, Yields: true, Epoch: theirs.Epoch, Term: theirs.Term, Life: r.life}
+		next := usersState{Follows: true, Yields: true, Epoch: theirs.Epoch, Term: theirs.Term, Life: r.life, Sent: sum}
 		lost := a.KnowsLanes && !a.Lanes.fits(&lanes{own.Lane}, &lanes{own.Lane})
 		if sum != own.Sent || restored || lost { // there are changes that the new home has never had, so the administrator has to see what goes
 			next.Term = newID()
@@ -248,15 +262,20 @@ func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *ca
 	if err := checkIDs(c.Site.Term); err != nil {
 		return a, err
 	}
-	if restored || own.Term != "" && own.Term != c.Site.Term {
+	changed, err := s.hasChangedSinceYielding(ctx, &own)
+	if err != nil {
+		return a, err
+	}
+	if changed || restored || own.Term != "" && own.Term != c.Site.Term {
 		return a, s.offerUsers(ctx, from, c)
 	}
 	sent := c.Lanes[0]
 	if err := admit(own.Lane, sent); err != nil {
 		return a, err
 	}
-	err := s.stepUsers(ctx, from, func(p *site) {
+	err = s.stepUsers(ctx, from, func(p *site) {
 		u := &p.Users
+		u.Sent = objects.Sum{} // a message that fails halfway changes the users too, and is repeated
 		u.Follows, u.Term, u.Epoch, u.Life, u.Lane.Begun = true, c.Site.Term, c.Site.Epoch, r.life, sent.Begun
 	})
 	if err != nil {

@@ -139,3 +139,26 @@ func TestPromotionAtTheOtherSiteDoesNotWidenItsKey(t *testing.T) {
 		t.Errorf("got %+v", r.Sites[0])
 	}
 }
+
+// Days may pass between a promotion and the first users from the new home.
+func TestOldHomeAsksBeforeItLosesUsersThatItHasCreatedSince(t *testing.T) {
+	for _, local := range []string{"of a", "created after the promotion"} {
+		a, b, send := allMirrored(t)
+		b.order(wire.SiteOrder{Do: wire.SitePromote, Site: "a", All: true, Force: true})
+		send(a)
+		atA := a.Users.(*oneUser)
+		atA.name, b.Users.(*oneUser).name = local, "of b"
+		b.order(wire.SiteOrder{Do: wire.SiteMirror, Site: "a", All: true})
+		send(b)
+		if offer := a.order(wire.SiteOrder{Do: wire.SiteStatus}).Sites[0].Offer; local != "of a" {
+			if atA.name != local || offer == nil {
+				t.Fatalf("the old home has %q, and the offer %+v", atA.name, offer)
+			}
+			a.order(wire.SiteOrder{Do: wire.SiteAccept, Site: "b", Offer: offer.ID})
+			send(b)
+		}
+		if atA.name != "of b" {
+			t.Errorf("with %q, the old home ends with %q", local, atA.name)
+		}
+	}
+}
