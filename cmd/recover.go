@@ -49,6 +49,9 @@ func newRecover() *cobra.Command {
 			if disk := diskset.HasLayout(cli.SplitList(dirs)); disk != "" {
 				return fmt.Errorf("-dir: %s is one disk of a store that was started with -disks: give -disks with all its disks", disk)
 			}
+			if storeDir != "" && !group.IsMember(storeDir) { // a typing error must not pass for metadata in a database
+				return fmt.Errorf("-filer.dir: %s has no metadata of a server with -peers: name the directory that the server was started with", storeDir)
+			}
 			err := recoverMachine(cmd.OutOrStdout(), cmp.Or(mdir, filepath.Join(dir, "master")), cmp.Or(storeDir, filepath.Join(dir, "filer")), agree)
 			if errors.Is(err, raftstore.ErrInUse) || errors.Is(err, boltkv.ErrInUse) {
 				return fmt.Errorf("a server runs on %s: stop it first, and continue only if its cluster has no leader", dir)

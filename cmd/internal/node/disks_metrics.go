@@ -37,7 +37,7 @@ type metricSource struct {
 	kind       string
 	port, disk string // the labels that its metrics get; disk may be ""
 	url        string
-	optional   bool // it may have ended for good
+	optional   bool // it may have ended permanently
 }
 
 // machineMetrics serves the metrics of all processes of a machine on one page.

@@ -158,3 +158,25 @@ func TestMastersRecovered(t *testing.T) {
 		})
 	}
 }
+
+// A machine whose metadata is in a database has only a master to recover.
+func TestRecoverWithoutMetadata(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	c.StartMasters(3)
+	c.WaitLeader(c.Masters...)
+	c.WaitMembers(c.Masters...)
+	for _, m := range c.Masters {
+		m.Term()
+	}
+	survivor := c.Masters[0]
+	args := []string{"recover", "-yes", "-dir=" + t.TempDir(), "-master.mdir=" + survivor.Dir}
+	if out, code := weed(t, append(args, "-filer.dir="+t.TempDir())...); code == 0 || !strings.Contains(out, "-filer.dir: ") {
+		t.Fatalf("with a wrong -filer.dir: exit code %d: %s", code, out)
+	}
+	if out := must(t, args...); !strings.Contains(out, "only the master is recovered") {
+		t.Error(out)
+	}
+	survivor.Restart()
+	c.WaitLeader(survivor)
+}

@@ -23,7 +23,7 @@ func factsOf(places, replication, policy string) *facts {
 	for i, at := range strings.Fields(places) {
 		name, how := state.ServerID(fmt.Sprint("s", i)), at[2:]
 		s := &server{name: name, address: string(name), dataCenter: at[:1], rack: at[1:2], presence: ready, codes: how != "o", draining: how == "d",
-			freeSlot: true, spareBytes: 1 << 30, roomBytes: 1 << 30}
+			freeSlot: true, spareBytes: 1 << 30, copyBytes: 1 << 30}
 		switch how {
 		case "a":
 			s.presence = away
@@ -137,11 +137,11 @@ func TestStepsOfACodedVolume(t *testing.T) {
 			}
 		}
 	}
-	full := func(garbage, room uint64) func(*facts) {
+	full := func(garbage, free uint64) func(*facts) {
 		return func(f *facts) {
 			f.members[0].DeletedByteCount, f.members[1].DeletedByteCount, f.alone = garbage, garbage, true
 			for _, s := range f.servers {
-				s.spareBytes, s.shortBytes, s.roomBytes = 0, 1<<16, room
+				s.spareBytes, s.shortBytes, s.copyBytes = 0, 1<<16, free
 			}
 		}
 	}

@@ -31,7 +31,7 @@ type server struct {
 	draining         bool
 	freeSlot         bool
 	spareBytes       uint64 // on its emptiest disk
-	roomBytes        uint64 // the same, with the reserve for vacuums
+	copyBytes        uint64 // the same, with the reserve for vacuums
 	shortBytes       uint64 // what one of its disks must free before the server takes blobs again; 0 while it does
 	diskBytes        uint64 // the size of its largest disk; 0 if that is not known
 }

@@ -24,7 +24,7 @@ func (c *Controller) survey() *cluster {
 	for s := range view.Servers() {
 		if node.HasReported(s) {
 			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, machine: s.Machine, codes: true, freeSlot: true,
-				spareBytes: math.MaxUint64, roomBytes: math.MaxUint64}
+				spareBytes: math.MaxUint64, copyBytes: math.MaxUint64}
 		}
 	}
 	for _, s := range c.last.servers {
@@ -43,7 +43,7 @@ func (c *Controller) survey() *cluster {
 			return
 		}
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
-			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64, roomBytes: math.MaxUint64}
+			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64, copyBytes: math.MaxUint64}
 		at.takeDisks(s.Disks)
 		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.name) {
@@ -75,7 +75,7 @@ func (s *server) takeDisks(disks []wire.Disk) {
 	if len(disks) == 0 {
 		return
 	}
-	s.spareBytes, s.roomBytes = 0, 0
+	s.spareBytes, s.copyBytes = 0, 0
 	usable := 0
 	for _, d := range disks {
 		s.spareBytes, s.diskBytes = max(s.spareBytes, d.SpareBytes), max(s.diskBytes, d.TotalBytes)
@@ -85,7 +85,7 @@ func (s *server) takeDisks(disks []wire.Disk) {
 		if usable++; usable == 1 || d.ShortBytes < s.shortBytes {
 			s.shortBytes = d.ShortBytes
 		}
-		s.roomBytes = max(s.roomBytes, d.CopyBytes)
+		s.copyBytes = max(s.copyBytes, d.CopyBytes)
 	}
 }
 

@@ -86,7 +86,7 @@ func (f *facts) mayUseReserve(name state.ServerID) bool {
 
 // offersDraft is offers for a shard of a new code.
 func (f *facts) offersDraft(s *server, bytes uint64) bool {
-	return f.offers(s, bytes) || f.offers(s, 0) && f.mayUseReserve(s.name) && s.roomBytes >= bytes
+	return f.offers(s, bytes) || f.offers(s, 0) && f.mayUseReserve(s.name) && s.copyBytes >= bytes
 }
 
 // offers reports whether a server may get a shard of so many bytes, now or when it is back.

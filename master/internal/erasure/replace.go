@@ -61,7 +61,7 @@ func (c *coded) replace() (ending bool) {
 		c.waits = obstacle
 	case (!c.mayExpand || !c.alone && c.onFullDisk()) && !allPlain && c.plainSource() == nil:
 		c.waits, c.queued = "other volumes wait as copies for their next encoding", true
-	case !c.all(func(m *member) bool { return c.server(m.name).roomBytes >= c.liveBytes() }):
+	case !c.all(func(m *member) bool { return c.server(m.name).copyBytes >= c.liveBytes() }):
 		// Members that still have plain copies go on to use the code, which frees space. So may the vacuums of smaller volumes.
 		c.waits = "a member has too little free space for a compacted copy: free some space there"
 	case c.hasTurn():
@@ -73,7 +73,7 @@ func (c *coded) replace() (ending bool) {
 	return false
 }
 
-// onFullDisk reports whether a member or a holder takes no blobs for lack of space. Its reserve has room for only one volume at a time.
+// onFullDisk reports whether a member or a holder takes no blobs for lack of space. Its reserve fits only one volume at a time.
 func (c *coded) onFullDisk() bool {
 	return slices.ContainsFunc(slices.Concat(c.volume.Members, c.code.Holders), func(name state.ServerID) bool { return c.server(name).shortBytes > 0 })
 }

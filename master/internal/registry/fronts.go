@@ -50,7 +50,7 @@ func (f *Fronts) Inherit(all []wire.ServerOverview, now time.Time) {
 		if all[i].DownSince != 0 {
 			heard = time.Unix(all[i].DownSince, 0)
 		}
-		f.Note(wire.Front{Role: all[i].Role, Address: all[i].Address, KnowsDisks: all[i].KnowsDisks}, heard)
+		f.Note(wire.Front{Role: all[i].Role, Address: all[i].Address, KnowsDisks: all[i].KnowsDisks, Unready: all[i].Unready}, heard)
 	}
 }
 
