@@ -121,8 +121,16 @@ func TestReplacedServerIsNotBlamed(t *testing.T) {
 	f.run()
 	f.at(a)
 	f.pass(10*time.Second, a)
-	f.eventually("the new leader to find the server down", func() bool { return len(f.downs()) > 0 })
-	f.wantDown(b, 0, f.clock.Now(), true)
+	// The leader notices each absence at some moment while the clock advances, so the test waits for both and compares no time.
+	f.eventually("the new leader to find both servers absent", func() bool {
+		tree := f.m.leadership.Latest().Term.Tree
+		_, left := tree.AbsenceOf(b.url)
+		_, gone := tree.AbsenceOf(string(replaced))
+		return left && gone
+	})
+	if got := f.downs(); len(got) != 1 || got[0].URL != b.url {
+		t.Errorf("down: %+v, want only %s", got, b.url)
+	}
 }
 
 // A server with the only copy of a volume is down since it was heard of last. One with nothing on it is gone.
