@@ -12,7 +12,8 @@
 // It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. S3 is compared with
 // Versity's gateway over plain files, and driven by the aws cli, if those are installed. A cluster is compared with Garage, and
 // a single server with MinIO, Garage and SeaweedFS. The parts objects, stream and memory run in namespaces of their own, and need unshare,
-// ip and mount. The first two also need MinIO.
+// ip and mount. The first two also need MinIO. The parts spinning* model disks with tools/slowdisk. They need root, FUSE, loop
+// devices and mkfs.ext4, and run from the root of the repository.
 package main
 
 import (
@@ -91,6 +92,8 @@ var parts = []part{
 	isolated("objects", isolatedBench.largeObjects),
 	isolated("stream", isolatedBench.oneStream),
 	isolated("memory", isolatedBench.limitedMemory),
+	asRoot("spinning", isolatedBench.spinningDisks),
+	asRoot("spinning-idle", isolatedBench.spinningIdle),
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 )
@@ -29,6 +30,27 @@ type isolatedBench struct{ *bench }
 // isolated runs a part in a child process with its own network and mounts. The part may then add addresses and mount file systems
 // without root, and nothing of that outlives it.
 func isolated(name string, run func(isolatedBench) error) part {
+	return unshared(name, run, "--map-root-user", "--net", "--mount")
+}
+
+// asRoot is isolated for a part that needs loop devices, which a user namespace does not allow. Without root the part is left out.
+func asRoot(name string, run func(isolatedBench) error) part {
+	inside := unshared(name, run, "--net", "--mount")
+	return part{name, func(b *bench) error {
+		if os.Geteuid() != 0 {
+			fmt.Println("  left out: its modelled disks need root")
+			return nil
+		}
+		if os.Getenv(insideEnv) == "" { // the namespace has no network, and the model has a dependency of its own
+			if err := command("go", "-C", "tools/slowdisk", "mod", "download"); err != nil {
+				return err
+			}
+		}
+		return inside.run(b)
+	}}
+}
+
+func unshared(name string, run func(isolatedBench) error, namespaces ...string) part {
 	return part{name, func(b *bench) error {
 		if file := os.Getenv(insideEnv); file != "" {
 			return isolatedBench{b}.runInside(file, run)
@@ -38,7 +60,7 @@ func isolated(name string, run func(isolatedBench) error) part {
 			return err
 		}
 		file := filepath.Join(b.dir, name+".json")
-		args := append([]string{"--map-root-user", "--net", "--mount", self}, os.Args[1:]...)
+		args := slices.Concat(namespaces, []string{self}, os.Args[1:])
 		child := exec.CommandContext(b.ctx, "unshare", append(args, "-only="+name, "-pages=", "-dir="+b.dir)...)
 		child.Env, child.Stdout, child.Stderr = append(os.Environ(), insideEnv+"="+file), os.Stdout, os.Stderr
 		child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }

@@ -167,7 +167,13 @@ func (b *bench) startWithBucket(addr string, command ...string) (*gateway, error
 		return nil, err
 	}
 	g := &gateway{process: p}
-	if err := b.waitFor(time.Minute, func() error { return newS3Client(g, 1).do(http.MethodPut, "", newS3Body(nil), skip) }); err != nil {
+	if err := b.waitFor(time.Minute, func() error {
+		c := newS3Client(g, 1)
+		if c.do(http.MethodHead, "", newS3Body(nil), skip) == nil { // the store has run before
+			return nil
+		}
+		return c.do(http.MethodPut, "", newS3Body(nil), skip)
+	}); err != nil {
 		return nil, err
 	}
 	return g, b.waitReady(g)
