@@ -26,7 +26,7 @@ func newBackup() *cobra.Command {
 	)
 	command := &cobra.Command{
 		Use:   "backup [flags]",
-		Short: "Back up a whole running cluster, or one volume.",
+		Short: "Back up a running store, and list or verify its backups.",
 		Long: "With -all, add a point in time to the backup in -to. A point has all blobs, files, buckets, users and keys as of one moment. Later runs send only what " +
 			"is new, and go on after an interrupted run. The cluster's secret is not in the backup. \"weed restore\" restores a point.\n\n" +
 			"With -volumeId, copy one volume into -dir, or update that copy. \"weed volume\" can serve the directory, and \"weed export\" can read it.",

@@ -10,7 +10,8 @@
 // A command is one file with one function, listed in newRoot, which returns a *cobra.Command with Use,
 // Short, Long, Example, flags and RunE. RunE reads the flags into a Config (package cli has the checks, each of
 // which names the flag in its error), takes the context from cmd.Context() and returns an error; it neither
-// prints that error nor exits. Servers get their flags and RunE from package node.
+// prints that error nor exits. Servers get their flags and RunE from package node. A command that administers a
+// running store belongs in package shell, and gets its name here from the table in package spelling.
 //
 // # Invariants
 //
@@ -65,7 +66,7 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 		return report(ctx, stderr, root, typed, complete(stdout, root, args[1:]))
 	}
 	var helpErr error // of -h, for which cobra knows no failure
-	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = cli.WriteHelp(cmd.OutOrStdout(), cmd) })
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = cli.WriteHelp(cmd.OutOrStdout(), cmd, false) })
 	var notes bytes.Buffer // about flags of SeaweedFS; they wait until the format of the log is known
 	root.SetErr(&notes)
 	command, args, err := cli.Normalise(root, args)
@@ -116,14 +117,13 @@ func writeLine(stderr io.Writer, level slog.Level, text string) {
 
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
-		Use:   "weed command [flags] [arguments]",
-		Short: "A store for S3 objects, files and blobs.",
-		Long: "A store for S3 objects, files and blobs, on one machine or many. \"weed server\" runs a whole store. Masters track the volumes, and volume " +
-			"servers store the data.",
-		Example: "weed server -dir=./data -s3\ncurl -F file=@hello.txt http://localhost:9333/submit",
+		Use:     "weed command [flags] [arguments]",
+		Short:   "A store for S3 objects, files and blobs.",
+		Long:    "A store for S3 objects, files and blobs, on one machine or many.",
+		Example: "weed server -dir=./data -s3\nweed bucket create photos\nweed key create app -bucket=photos",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.UsageErrorf("a command is needed: one of %s", strings.Join(cli.CommandNames(cmd), ", "))
+			return cli.UsageErrorf("a command is needed: one of %s", strings.Join(cli.EverydayNames(), ", "))
 		},
 		SilenceErrors:     true,
 		SilenceUsage:      true,
@@ -135,6 +135,7 @@ func newRoot() *cobra.Command {
 	root.SetHelpCommand(cli.NewHelp())
 	root.AddCommand(newMaster(), newMasterRecover(), newRecover(), newVolume(), newFiler(), newS3(), newServer(), newConfig(), newBenchmark(),
 		newUpload(), newDownload(), newDelete(), newBackup(), newRestore(), newImport(), newCompact(), newExport(), newFix(), newShell(), newTrace(), newFilerCopy(), newFilerCheck(), newFilerMigrate(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
+	root.AddCommand(newNouns()...)
 	root.InitDefaultHelpCmd()
 	return root
 }
@@ -168,7 +169,7 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, args 
 	}
 	help := "weed help"
 	if command.HasParent() && command.Name() != "help" {
-		help += " " + command.Name()
+		help += strings.TrimPrefix(command.CommandPath(), "weed")
 	}
 	if usage.Help != "" {
 		help = usage.Help

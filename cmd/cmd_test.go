@@ -91,7 +91,7 @@ func begins(text, prefix string) bool {
 
 // TestHelp compares the help of every command with its golden file.
 func TestHelp(t *testing.T) {
-	pages := map[string]string{"weed": "help"}
+	pages := map[string]string{"weed": "help", "weed-all": "help -all", "key-create": "help key create", "key-create-all": "help -all key create"}
 	for _, name := range cli.CommandNames(newRoot()) {
 		pages[name] = "help " + name
 	}

@@ -61,8 +61,8 @@ func completions(root *cobra.Command, words []string) ([]string, cobra.ShellComp
 		case name != word:
 			flag := cli.FindFlag(command, name)
 			isValue = flag != nil && !cli.IsBool(flag)
-		case command == root:
-			if command = cli.Subcommand(root, word); command == nil {
+		case command.HasSubCommands():
+			if command = cli.Subcommand(command, word); command == nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 		}
@@ -81,10 +81,13 @@ func completions(root *cobra.Command, words []string) ([]string, cobra.ShellComp
 				}
 			})
 		}
-	case command == root || command.Name() == "help":
-		for _, child := range cli.CommandNames(root) {
+	case command.HasSubCommands() || command.Name() == "help":
+		if !command.HasSubCommands() {
+			command = root
+		}
+		for _, child := range cli.CommandNames(command) {
 			if strings.HasPrefix(child, last) {
-				list = append(list, child+"\t"+cli.Subcommand(root, child).Short)
+				list = append(list, child+"\t"+cli.Subcommand(command, child).Short)
 			}
 		}
 	case command.Name() == "completion":

@@ -27,6 +27,10 @@ func TestComplete(t *testing.T) {
 		{"volume -dir=", "", false, ":0"},
 		{"upload ", "", false, ":0"},
 		{"completion ", "bash fish zsh", true, ":4"},
+		{"key ", "create delete disable list", false, ":4"},
+		{"bucket cre", "create", false, ":4"},
+		{"key create app -re", "-readOnly", false, ":4"},
+		{"key create -bucket photos -mas", "-master", false, ":4"},
 		{"nonsense ", "", false, ":4"},
 	} {
 		var out, errs strings.Builder

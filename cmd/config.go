@@ -28,7 +28,7 @@ func newConfig() *cobra.Command {
 		DisableFlagParsing: true, // the flags are those of the server
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.ContainsFunc(args, func(arg string) bool { return arg == "-h" || arg == "-help" || arg == "--help" }) {
-				return cli.WriteHelp(cmd.OutOrStdout(), cmd)
+				return cli.WriteHelp(cmd.OutOrStdout(), cmd, false)
 			}
 			if !slices.ContainsFunc(args, cli.IsServerCommand) && (len(args) == 0 || strings.HasPrefix(args[0], "-")) {
 				args = append([]string{"server"}, args...)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/local"
 	"weed/internal/test/freeport"
 	"weed/internal/test/testproc"
 )
@@ -63,6 +64,10 @@ func TestMain(m *testing.M) {
 	}
 	scratch = dir
 	if err := os.Setenv("TMPDIR", dir); err != nil { // glog writes there what is logged between two tests
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	if err := os.Setenv(local.Variable, dir); err != nil { // no command may find a server that these tests have not started
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

@@ -10,8 +10,8 @@ import (
 func newServer() *cobra.Command {
 	return node.Server(Version(), &cobra.Command{
 		Use:   "server [flags]",
-		Short: "Run a whole store in one process.",
-		Long: "Run a whole store in one process: a master and a volume server. -s3 adds an S3 gateway, and -filer adds a filer. With -disks, any one disk may " +
+		Short: "Run a store: on one disk, on several disks, or as one machine of a cluster.",
+		Long: "Run a whole store: a master and a volume server. -s3 adds an S3 gateway, and -filer adds a filer. With -disks, any one disk may " +
 			"fail. With -peers, several machines form a cluster that survives the loss of one machine. The flags of each part begin with its name. SIGTERM finishes the running requests, and " +
 			"stops the process.",
 		Example: "weed server -dir=./data -volume.max=20\n" +

@@ -10,10 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weed/client"
 	"weed/cmd/internal/cli"
-	"weed/cmd/internal/node"
-	"weed/internal/text/suggest"
 	"weed/shell"
 )
 
@@ -22,7 +19,7 @@ func newShell() *cobra.Command {
 	var ofCluster loginFlags
 	command := &cobra.Command{
 		Use:   "shell [flags]",
-		Short: "Inspect and manage a cluster with commands.",
+		Short: "Run all administrative commands, interactively or from a script.",
 		Long: "Inspect and manage a cluster. In a terminal the shell is interactive, with Tab completion and a history. Otherwise it reads one command per " +
 			"line from stdin, and stops at the first failure. \"weed shell -c help\" lists the commands. Without a terminal, destructive commands need -yes.",
 		Example: "weed shell -c \"volume.list -json\"",
@@ -32,36 +29,25 @@ func newShell() *cobra.Command {
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			addresses, err := cli.ParseMasters(masters)
-			if err != nil {
-				return err
-			}
-			known, err := ofCluster.config(addresses)
-			if err != nil {
-				return err
-			}
-			known.IOTimeout = node.OrderPatience
-			c, err := client.New(known)
-			if err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, c.Close()) }()
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cli.CheckHostPort("filer", filerAddress); err != nil {
 				return err
 			}
-			servers := &shellServers{masters: c, known: known, secret: ofCluster.Find, filer: filerAddress, gateway: gateway,
-				filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3")}
-			defer func() { err = errors.Join(err, servers.close()) }()
-			cfg := shell.Config{Client: c, FindFiler: servers.findFiler, FindGateway: servers.findGateway, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
-				Nearest: suggest.Nearest, Trust: known.Trust, TLS: known.TLS, Secret: ofCluster.Find, Key: keyOfEnvironment}
-			if cmd.Flags().Changed("c") {
-				err = runScript(cmd.Context(), cfg, script)
-			} else if shell.IsTerminal() {
-				err = interact(cmd.Context(), cfg)
-			} else {
-				err = shell.New(cfg).RunLines(cmd.Context(), cmd.InOrStdin())
+			servers := &shellServers{filer: filerAddress, gateway: gateway, filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3")}
+			if !cmd.Flags().Changed("master") && !servers.filerNamed && !servers.gatewayNamed {
+				if err := ofCluster.useSecretAtDefault(cmd.Context()); err != nil {
+					return err
+				}
 			}
+			err := servers.withShell(cmd, masters, &ofCluster, func(cfg shell.Config) error {
+				switch {
+				case cmd.Flags().Changed("c"):
+					return runScript(cmd.Context(), cfg, script)
+				case shell.IsTerminal():
+					return interact(cmd.Context(), cfg)
+				}
+				return shell.New(cfg).RunLines(cmd.Context(), cmd.InOrStdin())
+			})
 			if errors.Is(err, shell.ErrUsage) {
 				return &cli.UsageError{Text: err.Error(), Help: "weed shell -c '" + shell.HelpFor(err) + "'"}
 			}

@@ -10,10 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"weed/client"
 	"weed/client/filer"
+	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/internal/security/secret"
+	"weed/internal/text/suggest"
 	"weed/internal/wire"
 	"weed/shell"
 )
@@ -21,16 +25,36 @@ import (
 // findPatience is how long the shell waits for one answer while it looks for a filer or a gateway.
 const findPatience = 2 * time.Second
 
+var errNoFront = errors.New("no S3 gateway or filer of this store can be reached: start weed server with -s3, or name one with -s3=host:port")
+
 // shellServers finds the filer and the gateway of a shell. An address from a flag is taken as it is. Without the flag the masters
 // are asked.
 type shellServers struct {
 	masters                  *client.Client
 	known                    client.Config
 	secret                   func() (*secret.Secret, error)
-	filer, gateway           string // of the flags
+	filer, gateway           string // of the flags, or their defaults; "" for no default
 	filerNamed, gatewayNamed bool
 
 	found *filer.Client
+}
+
+// withShell calls do with the configuration of a shell for some masters.
+func (s *shellServers) withShell(cmd *cobra.Command, masters string, login *loginFlags, do func(shell.Config) error) error {
+	addresses, err := cli.ParseMasters(masters)
+	if err != nil {
+		return err
+	}
+	if s.known, err = login.config(addresses); err != nil {
+		return err
+	}
+	s.known.IOTimeout, s.secret = node.OrderPatience, login.Find
+	if s.masters, err = client.New(s.known); err != nil {
+		return err
+	}
+	err = do(shell.Config{Client: s.masters, FindFiler: s.findFiler, FindGateway: s.findGateway, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
+		Nearest: suggest.Nearest, Trust: s.known.Trust, TLS: s.known.TLS, Secret: login.Find, Key: keyOfEnvironment})
+	return errors.Join(err, s.close(), s.masters.Close())
 }
 
 // overview returns what the masters know, and nothing if they do not say.
@@ -83,7 +107,7 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 	if !s.filerNamed {
 		o := s.overview(ctx)
 		filers := o.Running(wire.RoleFiler)
-		if len(filers) == 0 && len(o.Running(wire.RoleGateway)) > 0 {
+		if len(filers) == 0 && (len(o.Running(wire.RoleGateway)) > 0 || s.filer == "" && s.gateway != "") {
 			s.found, err = s.openGateway(ctx)
 			return s.found, err
 		}
@@ -92,7 +116,9 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 				return s.found, nil
 			}
 		}
-		address = choose(ctx, filers, s.filer)
+		if address = choose(ctx, filers, s.filer); address == "" {
+			return nil, errNoFront
+		}
 	}
 	s.found, err = s.open(address, s.filerNamed)
 	return s.found, err
@@ -100,7 +126,11 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 
 // openGateway returns a client of the filer that a gateway serves on its own port.
 func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
-	f, err := s.open(hostPortOf(s.findGateway(ctx)), s.gatewayNamed)
+	address := s.findGateway(ctx)
+	if address == "" {
+		return nil, errNoFront
+	}
+	f, err := s.open(hostPortOf(address), s.gatewayNamed)
 	if err != nil {
 		return nil, err
 	}

@@ -54,6 +54,13 @@ func (f *Flags) Count(to *int, name, value, usage string) {
 	}})
 }
 
+// Visit calls do for each flag. value is what the help calls the flag's value, and is "" for a switch.
+func (f *Flags) Visit(do func(name, value, usage string)) {
+	for _, def := range f.list {
+		do(def.name, def.value, def.usage)
+	}
+}
+
 // releasedSpellings maps names that flags had in a release to their names today. The help does not list the old names.
 var releasedSpellings = map[string]string{"dry": "dryRun", "volume": "volumeId", "delete": "remove"}
 

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+
+	"weed/internal/text/spelling"
 )
 
 var generalCommands = []Spec{
@@ -49,10 +52,46 @@ func (c *help) Run(_ context.Context, e *Env) error {
 	return err
 }
 
-func (s *Shell) listCommands(w io.Writer) {
-	for _, spec := range s.specs {
-		fmt.Fprintf(w, "%-18s %s\n", spec.Name, spec.Short)
+// helpTopics group the commands by the beginnings of their names. The first topic that fits counts. noun is the command of weed that has
+// the everyday commands of the topic.
+var helpTopics = []struct{ title, noun, prefixes string }{
+	{"The whole store", "", "status check"},
+	{"Buckets", "bucket", "s3.bucket."},
+	{"Keys", "key", "s3.key."},
+	{"Users", "user", "user."},
+	{"Disks", "disk", "disk."},
+	{"Sites", "site", "site."},
+	{"Groups, policies and identity providers", "", "group. policy. oidc. secret."},
+	{"Encryption and events", "", "s3."},
+	{"Files", "", "fs."},
+	{"Masters, servers and metadata stores", "", "cluster. server. store."},
+	{"Volumes", "", "volume. collection. erasure."},
+}
+
+// topicOf returns the index in helpTopics, or their number for a command without a topic.
+func topicOf(command string) int {
+	line := spelling.Of(command)
+	for i, topic := range helpTopics {
+		fits := func(prefix string) bool { return strings.HasPrefix(command, prefix) }
+		if strings.HasPrefix(line, "weed "+topic.noun+" ") || line == "" && slices.ContainsFunc(strings.Fields(topic.prefixes), fits) {
+			return i
+		}
 	}
+	return len(helpTopics)
+}
+
+func (s *Shell) listCommands(w io.Writer) {
+	lines := make([]string, len(helpTopics)+1)
+	for _, spec := range s.specs {
+		lines[topicOf(spec.Name)] += fmt.Sprintf("  %-21s %s\n", spec.Name, spec.Short)
+	}
+	for i, topic := range helpTopics {
+		if topic.noun != "" {
+			topic.title += ` (also "weed ` + topic.noun + `")`
+		}
+		fmt.Fprintf(w, "%s:\n%s\n", topic.title, lines[i])
+	}
+	fmt.Fprintf(w, "The shell:\n%s", lines[len(helpTopics)])
 	fmt.Fprint(w, "\nSeveral commands in a line are separated by semicolons. \"help command\" says more.\n")
 }
 

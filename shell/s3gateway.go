@@ -40,6 +40,9 @@ func (e *Env) linkToGateway(ctx context.Context) (*gatewayLink, error) {
 		return nil, err
 	}
 	base := e.shell.gateway
+	if base == "" {
+		return nil, errors.New("no S3 gateway of this store can be reached: start weed server with -s3, or name a gateway with -s3=host:port")
+	}
 	if !strings.Contains(base, "://") {
 		if base = "http://" + e.shell.gateway; e.shell.tls != nil && e.shell.trust == nil {
 			base = "https://" + e.shell.gateway

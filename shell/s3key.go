@@ -18,9 +18,10 @@ import (
 var s3KeyCommands = []Spec{
 	{
 		Name: "s3.key.create", Args: "name", Short: "Make an access key for S3 clients, and show it.",
-		Long: "All gateways take it within a second. An action is Admin, Read, Write, List or Tagging, alone or for one\n" +
+		Long: "All gateways take it within a second. Without -bucket, -readOnly and -actions, the key may do everything.\n" +
+			"An action is Admin, Read, Write, List or Tagging, alone or for one\n" +
 			"bucket, as in Read:photos, or for some of its keys, as in Write:photos/in/*.",
-		Example: "s3.key.create -actions=Read:photos,List:photos alice",
+		Example: "s3.key.create app -bucket=photos",
 		New:     func() Command { return new(s3KeyCreate) },
 	},
 	{
@@ -62,8 +63,8 @@ func reportOf(k *keyring.Key) s3Key {
 }
 
 // errNoClusterSecret is what a command says that can't do without the secret.
-var errNoClusterSecret = errors.New("this needs the secret of the cluster: \"weed server\" keeps it in the file cluster.secret of its first -dir; " +
-	"name that with -secretFile. For several machines \"weed secret\" makes one. Without a secret, put the key of an administrator " +
+var errNoClusterSecret = errors.New("this needs the secret of the cluster: name its file with -secretFile. \"weed server\" keeps it in the file " +
+	"cluster.secret, on each of its -disks or in its -dir. For several machines \"weed secret\" makes one. Without a secret, put the key of an administrator " +
 	"into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the commands about buckets: a gateway keeps its first key in s3.credentials of its -dir")
 
 // s3Keys returns the records of keys, which the secret of the cluster opens. Without it they can still be listed.
@@ -86,13 +87,17 @@ type s3KeyCreate struct {
 	output
 	chosenKey
 	name, list string
+	buckets    []string
+	readOnly   bool
 	actions    []string
 }
 
 func (c *s3KeyCreate) Flags(f *Flags) {
 	c.output.Flags(f)
 	c.chosenKey.Flags(f)
-	c.list = "Admin" // not that of an empty list: a script whose variable is unset would get a key for everything
+	f.List(&c.buckets, "bucket", "The key may read, write and list only this bucket, or these buckets.", completeBuckets)
+	f.Switch(&c.readOnly, "readOnly", "The key may only read and list.")
+	c.list = noActions // not an empty list: a script whose variable is unset would get a key for everything
 	f.String(&c.list, "actions", "list", "What the key may do, with commas between the actions; by default Admin, which is everything.", nil)
 }
 
@@ -100,11 +105,43 @@ func (c *s3KeyCreate) Check(args []string) (err error) {
 	if c.name, err = oneArg(args, "the name of who gets the key is"); err != nil {
 		return err
 	}
-	c.actions = strings.Split(c.list, ",")
+	flag := "-actions"
+	switch limited := c.buckets != nil || c.readOnly; {
+	case limited && c.list != noActions:
+		return usageErrorf("-actions does not go together with -bucket or -readOnly")
+	case c.buckets != nil && len(c.buckets) == 0:
+		return usageErrorf("-bucket is empty: name a bucket")
+	case limited:
+		flag, c.actions = "-bucket", actionsFor(c.buckets, c.readOnly)
+	case c.list == noActions:
+		c.actions = []string{"Admin"}
+	default:
+		c.actions = strings.Split(c.list, ",")
+	}
 	if _, err := access.NewIdentity(c.name, c.actions); err != nil {
-		return usageErrorf("-actions: %v", err)
+		return usageErrorf("%s: %v", flag, err)
 	}
 	return nil
+}
+
+// noActions is the value of -actions when the flag is not given. No command line can hold it.
+const noActions = "\x00"
+
+// actionsFor returns the actions of a key for some buckets, or for all buckets if there are none.
+func actionsFor(buckets []string, readOnly bool) (actions []string) {
+	kinds := []string{"Read", "Write", "List"}
+	if readOnly {
+		kinds = []string{"Read", "List"}
+	}
+	if buckets == nil {
+		return kinds
+	}
+	for _, bucket := range buckets {
+		for _, kind := range kinds {
+			actions = append(actions, kind+":"+bucket)
+		}
+	}
+	return actions
 }
 
 func (c *s3KeyCreate) Run(ctx context.Context, e *Env) error {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"weed/client"
@@ -84,12 +85,12 @@ func New(cfg Config) *Shell {
 	return s
 }
 
-// catalogue joins the commands of all nouns.
-func catalogue() []Spec {
+// catalogue joins the commands of all nouns. Callers share the list, and do not change it.
+var catalogue = sync.OnceValue(func() []Spec {
 	specs := slices.Concat(generalCommands, clusterCommands, backupCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3WebsiteCommands, s3EventCommands, s3PauseCommands, siteCommands, userCommands, oidcCommands, storeCommands)
 	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
-}
+})
 
 // Describe returns in one sentence what a command does, "" if there is none of that name.
 func Describe(name string) string {
@@ -97,6 +98,14 @@ func Describe(name string) string {
 		return spec.Short
 	}
 	return ""
+}
+
+// Lookup returns the command of a name, for a program that offers it under another name.
+func Lookup(name string) (spec Spec, found bool) {
+	if i := slices.IndexFunc(catalogue(), func(s Spec) bool { return s.Name == name }); i >= 0 {
+		return catalogue()[i], true
+	}
+	return Spec{}, false
 }
 
 func (s *Shell) find(name string) *Spec {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"weed/internal/text/spelling"
 	"weed/internal/text/suggest"
 )
 
@@ -128,6 +129,8 @@ func unknownFlag(command *cobra.Command, name string) error {
 		}
 	}
 	switch {
+	case command.HasParent() && command.HasSubCommands():
+		return UsageErrorf("%s; put the flags after the whole command, as in \"%s %s -%s\"", text, command.CommandPath(), listed(command)[0], name)
 	case len(owners) > 0 && !command.HasParent():
 		return UsageErrorf("%s; put the flags of a command after its name (%s)", text, strings.Join(owners, ", "))
 	case len(owners) > 0:
@@ -141,6 +144,9 @@ func unknownFlag(command *cobra.Command, name string) error {
 }
 
 func unknownCommand(parent *cobra.Command, name string) error {
+	if line := spelling.Of(name); line != "" {
+		return UsageErrorf("unknown command %q; outside the shell it is %q", name, line)
+	}
 	names := CommandNames(parent)
 	if near := suggest.Nearest(name, names); near != "" {
 		return UsageErrorf("unknown command %q; did you mean %q?", name, near)

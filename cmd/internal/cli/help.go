@@ -15,11 +15,12 @@ const helpWidth = 96
 
 // NewHelp returns the help command.
 func NewHelp() *cobra.Command {
-	return &cobra.Command{
-		Use:     "help [command]",
+	var all bool
+	command := &cobra.Command{
+		Use:     "help [-all] [command]",
 		Short:   "Show the description and the flags of a command.",
-		Long:    "Show the description and the flags of a command. Without a command, list the commands.",
-		Example: "weed help volume",
+		Long:    "Show the description and the flags of a command. Without a command, list the everyday commands.",
+		Example: "weed help bucket create\nweed help -all",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			target := cmd.Root()
 			for _, name := range args {
@@ -33,21 +34,20 @@ func NewHelp() *cobra.Command {
 					return UsageErrorf("unexpected argument %q", name)
 				}
 			}
-			return WriteHelp(cmd.OutOrStdout(), target)
+			return WriteHelp(cmd.OutOrStdout(), target, all)
 		},
 	}
+	command.Flags().BoolVar(&all, "all", false, "Also show the commands and the flags that are rarely needed.")
+	return command
 }
 
-// WriteHelp prints a command's page: what it does, an example, its flags with one dash.
-func WriteHelp(w io.Writer, cmd *cobra.Command) error {
+// WriteHelp prints a command's page: what it does, an example, its flags with one dash. all adds what is rarely needed.
+func WriteHelp(w io.Writer, cmd *cobra.Command, all bool) error {
 	var page bytes.Buffer
 	fmt.Fprintf(&page, "Usage: %s\n\n", usageLine(cmd))
 	writeWrapped(&page, "", cmd.Long)
 	if cmd.HasSubCommands() {
-		page.WriteString("\nCommands:\n")
-		for _, name := range CommandNames(cmd) {
-			fmt.Fprintf(&page, "  %-14s %s\n", name, Subcommand(cmd, name).Short)
-		}
+		writeCommands(&page, cmd, all)
 	}
 	if cmd.Example != "" {
 		page.WriteString("\nExample:\n")
@@ -55,16 +55,28 @@ func WriteHelp(w io.Writer, cmd *cobra.Command) error {
 			fmt.Fprintf(&page, "  %s\n", strings.TrimRight(line, "\n"))
 		}
 	}
+	brief := !all && cmd.HasSubCommands()
 	for _, s := range sectionsOf(cmd) {
-		if len(s.flags) > 0 {
+		switch {
+		case len(s.flags) == 0:
+		case !all && Connects.On(s.flags[0]):
+			brief = true
+			fmt.Fprintf(&page, "\nOn the server's machine this command finds the store by itself. Elsewhere, give -master and\n"+
+				"-secretFile. \"weed help -all%s\" shows all flags.\n", strings.TrimPrefix(cmd.CommandPath(), "weed"))
+		default:
 			fmt.Fprintf(&page, "\n%s:\n", s.title)
 			writeFlags(&page, s.flags)
 		}
 	}
-	page.WriteString("\nLogging flags, before or after the command:\n")
-	writeFlags(&page, flagsOf(cmd.Root().PersistentFlags()))
+	if !brief {
+		page.WriteString("\nLogging flags, before or after the command:\n")
+		writeFlags(&page, flagsOf(cmd.Root().PersistentFlags()))
+	}
 	if cmd.HasSubCommands() {
-		page.WriteString("\n\"weed help command\" shows the flags of a command.\n")
+		fmt.Fprintf(&page, "\n\"weed help%s command\" shows the flags of a command.\n", strings.TrimPrefix(cmd.CommandPath(), "weed"))
+	}
+	if !all && !cmd.HasParent() {
+		page.WriteString("\"weed help -all\" lists all commands.\n")
 	}
 	_, err := w.Write(page.Bytes())
 	return err

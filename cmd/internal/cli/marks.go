@@ -13,6 +13,8 @@ type Mark string
 const (
 	// Confirms marks a flag that confirms a dangerous step. Only the command line may give it.
 	Confirms Mark = "confirms"
+	// Connects marks a flag that names the store of an everyday command. The help lists it only with -all.
+	Connects Mark = "connects"
 	// Secret marks a flag whose value is never printed.
 	Secret Mark = "secret"
 	// Spelled marks a flag that a release spelled differently. The mark's value has all names, with blanks between them. The help lists

@@ -46,7 +46,8 @@ type section struct {
 func sectionsOf(command *cobra.Command) []section {
 	rest := flagsOf(command.LocalNonPersistentFlags())
 	if !IsServerCommand(command.Name()) {
-		return []section{{"Flags", rest}}
+		connecting := slices.DeleteFunc(slices.Clone(rest), func(flag *pflag.Flag) bool { return !Connects.On(flag) })
+		return []section{{"Flags", slices.DeleteFunc(rest, Connects.On)}, {"Flags that name the store", connecting}}
 	}
 	main := section{title: "Main flags"}
 	for name := range strings.FieldsSeq(mainFlags[command.Name()]) {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/local"
 	"weed/internal/blob"
 	"weed/internal/security/trust"
 	"weed/master"
@@ -124,6 +125,7 @@ func Master(version string, command *cobra.Command) *cobra.Command {
 				return err
 			}
 			cfg.Guard = n.guardOf("master")
+			defer n.beFindable(&cfg, local.Store{Dirs: absolute(cfg.MetaDir)}, logger)()
 			disks := []*stateDisk{masterDisk(cfg.Address, cfg.MetaDir)}
 			return withConsole(ctx, &cfg, nil, logger, func() error {
 				return withBackups(ctx, schedule, &cfg, logger, func() error {

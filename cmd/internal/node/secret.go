@@ -34,7 +34,13 @@ type SecretFlag struct {
 	file     string
 	optional bool
 	warned   bool // of the file's mode: a server reads the file several times while it starts
+
+	found    *secret.Secret // of the server on this machine
+	hasFound bool           // that server may have no secret
 }
+
+// UseFound makes Find return s in the place of the usual file, which may belong to another store. s may be nil.
+func (f *SecretFlag) UseFound(s *secret.Secret) { f.found, f.hasFound = s, true }
 
 // Register adds the flags.
 func (f *SecretFlag) Register(flags *pflag.FlagSet) {
@@ -128,6 +134,9 @@ func (f *SecretFlag) Find() (*secret.Secret, error) {
 	s, err := f.given()
 	if s != nil || err != nil {
 		return s, err
+	}
+	if f.hasFound {
+		return f.found, nil
 	}
 	if s, err = f.read(usualSecret); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -107,6 +107,7 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 		p.flags.warnOfUnused(p.command.Flags(), logger)
 		p.filer.MastersReplication = p.master.DefaultReplication.String()
 		g.alone, g.dir, g.secret, g.cfg.MaxConns = !p.flags.isFiler, s.front.dir, s.front.secret, p.filer.MaxConns
+		defer p.beFindable(&p.master, p.localStore(g.dir), logger)()
 		if shell.IsTerminal() && !cli.LogsJSON() {
 			g.welcome = newWelcome(p.node, &p.master, &s.front.volume, p.filer.Bind, g, g.dir)
 		}

@@ -61,7 +61,7 @@ func (env environment) find(s *Setting) *entry {
 
 // otherVariables have a meaning, but belong to no flag.
 var otherVariables = []string{"WEED_ACCESS_KEY", "WEED_SECRET_KEY", "WEED_SECRET", "WEED_REDIS_PASSWORD", "WEED_CASSANDRA_PASSWORD",
-	"WEED_POSTGRES_PASSWORD", "WEED_FLAGS", "WEED_MAKE"}
+	"WEED_POSTGRES_PASSWORD", "WEED_FLAGS", "WEED_RUNTIME_DIR", "WEED_MAKE"}
 
 // checkEnvironment returns warnings about probable mistakes. An unknown variable is no error, because other programs use the prefix, too.
 func (s *Settings) checkEnvironment(env environment) (warnings []string) {

@@ -101,6 +101,9 @@ func Open(path string, mode Mode, log *slog.Logger) (*Trust, error) {
 // Secret returns the secret as it is now. The pointer stays the same until its file changes.
 func (t *Trust) Secret() *secret.Secret { return t.get().secret }
 
+// LastSecret is Secret without a look at the file, whose disk may hang.
+func (t *Trust) LastSecret() *secret.Secret { return t.current.Load().secret }
+
 // Closed reports whether those without the secret are kept out.
 func (t *Trust) Closed() bool { return t != nil && t.mode == Required }
 

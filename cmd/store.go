@@ -1,0 +1,91 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/local"
+	"weed/internal/security/secret"
+	"weed/shell"
+)
+
+// masterVariable stands in for -master.
+const masterVariable = "WEED_MASTER"
+
+// storeFlags name the store of an everyday command. On the server's machine none is needed.
+type storeFlags struct {
+	masters, filer, gateway string
+	login                   loginFlags
+}
+
+func (f *storeFlags) register(to *pflag.FlagSet) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.StringVar(&f.masters, "master", "", "A comma `list` of the masters, each as host:port. The default is the variable "+masterVariable+
+		", or else the store that runs on this machine as your user or as the user weed.")
+	flags.StringVar(&f.filer, "filer", "", "The `host:port` of a filer. By default the masters name one.")
+	flags.StringVar(&f.gateway, "s3", "", "The `address` of an S3 gateway, as host:port or https://host:port. By default the masters name one.")
+	f.login.register(flags)
+	flags.VisitAll(func(flag *pflag.Flag) {
+		cli.Connects.Set(flags, flag.Name, "")
+		to.AddFlag(flag)
+	})
+}
+
+// withShell calls do with the configuration of a shell for the store, and with the store's name for people.
+func (f *storeFlags) withShell(cmd *cobra.Command, do func(cfg shell.Config, name string) error) error {
+	if cmd.Flags().Changed("master") && f.masters == "" { // as from a variable that is not set
+		return cli.BadValue("master", errors.New("it is empty: give host:port, or leave the flag out for the store on this machine"))
+	}
+	if f.filer != "" {
+		if err := cli.CheckHostPort("filer", f.filer); err != nil {
+			return err
+		}
+	}
+	// There is no default address. Whatever listens on a usual port may belong to another user, and must not be sent a key.
+	servers := &shellServers{filer: f.filer, gateway: f.gateway, filerNamed: f.filer != "", gatewayNamed: f.gateway != ""}
+	masters := cmp.Or(f.masters, os.Getenv(masterVariable))
+	name := masters
+	if masters == "" {
+		s, err := local.Find(cmd.Context())
+		if err == nil {
+			err = f.login.useSecretOf(&s)
+		}
+		if err != nil {
+			return err
+		}
+		masters, name = s.Master, s.Master+" in "+s.Dirs
+		servers.filer, servers.gateway = cmp.Or(f.filer, s.Filer), cmp.Or(f.gateway, s.Gateway)
+	}
+	return servers.withShell(cmd, masters, &f.login, func(cfg shell.Config) error { return do(cfg, name) })
+}
+
+// useSecretOf takes the secret of a server on this machine, unless a flag or a variable gives one.
+func (f *loginFlags) useSecretOf(s *local.Store) (err error) {
+	var own *secret.Secret
+	if s.Secret != "" {
+		if own, err = secret.Parse(s.Secret); err != nil {
+			return fmt.Errorf("the secret of the server at %s: %w", s.Master, err)
+		}
+	}
+	f.UseFound(own)
+	return nil
+}
+
+// useSecretAtDefault takes the secret of the server at the default of -master, if no other secret is found. weed shell does not
+// search further, because scripts rely on its default address.
+func (f *loginFlags) useSecretAtDefault(ctx context.Context) error {
+	if s, err := f.Find(); s != nil || err != nil {
+		return nil //nolint:nilerr // the commands that need the secret report it
+	}
+	if s, found := local.At(ctx, "127.0.0.1:9333"); found {
+		return f.useSecretOf(&s)
+	}
+	return nil
+}
