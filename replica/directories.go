@@ -195,9 +195,15 @@ func (s *Set) Move(ctx context.Context, v *Volume, dir int, own storage.Identity
 	if err != nil {
 		return fmt.Errorf("volume %d: %w", v.ID(), err)
 	}
+	turn := func(dir string, bytes int) error {
+		if s.cfg.MoveTurn == nil {
+			return ctx.Err()
+		}
+		return s.cfg.MoveTurn(ctx, dir, bytes)
+	}
 	for range moveRounds {
 		var bytes int64
-		if bytes, err = move.Copy(ctx); err != nil || bytes <= moveTailBytes {
+		if bytes, err = move.CopyInTurns(turn); err != nil || bytes <= moveTailBytes {
 			break
 		}
 	}

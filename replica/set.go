@@ -51,6 +51,8 @@ type Config struct {
 	Changed func(blob.VolumeID)
 	// Cluster returns the id of the server's cluster, which members store with their history: see HistoryOf. It may be nil.
 	Cluster func() string
+	// MoveTurn waits until the disk of a directory has time for so many bytes of a move. It may be nil.
+	MoveTurn func(ctx context.Context, dir string, bytes int) error
 }
 
 // ticksPerLease is how often a group looks at its clock.

@@ -13,6 +13,7 @@ import (
 type (
 	CompactOptions struct {
 		Pace   Pace
+		Turn   Pace
 		AsOf   time.Time
 		Follow *Origin
 	}

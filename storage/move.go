@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,10 +60,15 @@ func (v *Volume) StoredBytes() int64 { return max(v.SizeBytes()-v.readOnly.shard
 
 // Copy copies what is published, and returns how many bytes that were. It may be repeated.
 func (m *Move) Copy(ctx context.Context) (int64, error) {
+	return m.CopyInTurns(func(string, int) error { return ctx.Err() })
+}
+
+// CopyInTurns is Copy. It calls turn, also concurrently, before the disk of a directory reads or writes so many bytes. An error of turn ends it.
+func (m *Move) CopyInTurns(turn func(dir string, n int) error) (int64, error) {
 	before := m.copied
 	// The file of a coded copy has at least StoredBytes, and all of them are published.
 	end := m.v.StoredBytes()
-	err := m.copy(ctx, ".dat", onDisk(m.content.dat), m.copied, end)
+	err := m.copy(".dat", onDisk(m.content.dat), m.copied, end, turn)
 	if err == nil {
 		m.copied = max(end, before)
 	}
@@ -70,27 +76,37 @@ func (m *Move) Copy(ctx context.Context) (int64, error) {
 }
 
 // copy copies a range of a file into the temporary file with this extension, durably.
-func (m *Move) copy(ctx context.Context, ext string, from vfs.File, offset, end int64) error {
+func (m *Move) copy(ext string, from vfs.File, offset, end int64, turn func(dir string, n int) error) error {
 	to, err := m.to.Partial().FS.OpenFile(m.to.Base()+ext, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
 	buf := make([]byte, min(moveChunkBytes, max(end-offset, 0)))
+	behind := vfs.WriteBehind{File: to, From: offset, Turn: func(n int) error { return turn(m.to.Dir, n) }}
 	for ; offset < end && err == nil; offset += moveChunkBytes {
 		chunk := buf[:min(moveChunkBytes, end-offset)]
-		if err = errors.Join(ctx.Err(), record.ReadFull(from, chunk, offset)); err == nil {
+		if err = errors.Join(turn(m.v.Directory(), len(chunk)), record.ReadFull(from, chunk, offset)); err == nil {
 			_, err = to.WriteAt(chunk, offset)
 		}
+		if err == nil {
+			err = behind.Wrote(offset + int64(len(chunk)))
+		}
+	}
+	if err == nil {
+		err = behind.Finish(end)
 	}
 	if err == nil {
 		err = to.Sync()
 	}
-	return errors.Join(err, to.Close())
+	return errors.Join(cmp.Or(err, behind.Wait()), to.Close())
 }
+
+// atOnce is the turn of the last bytes, for which writes wait.
+func atOnce(string, int) error { return nil }
 
 // copyRest completes the temporary files. They are as a kill would leave the old files: opening them completes the index.
 func (m *Move) copyRest() error {
-	v, ctx := m.v, context.Background()
+	v := m.v
 	if v.content.Load() != m.content || v.successor.Load() != nil {
 		return ErrCompacted
 	}
@@ -104,7 +120,7 @@ func (m *Move) copyRest() error {
 		}
 	}
 	if err == nil { // a change of placement rewrites the superblock in place
-		err = errors.Join(m.copy(ctx, ".dat", dat, 0, min(size, vfs.HoleBytes)), m.copy(ctx, ".dat", dat, m.copied, size))
+		err = errors.Join(m.copy(".dat", dat, 0, min(size, vfs.HoleBytes), atOnce), m.copy(".dat", dat, m.copied, size, atOnce))
 	}
 	for _, ext := range []string{".idx", ".crc"} {
 		if err == nil {
@@ -126,7 +142,7 @@ func (m *Move) copyFile(ext string) error {
 	}
 	size, err := from.Size()
 	if err == nil {
-		err = m.copy(context.Background(), ext, from, 0, size)
+		err = m.copy(ext, from, 0, size, atOnce)
 	}
 	return errors.Join(err, from.Close())
 }

@@ -29,6 +29,7 @@ type Successor struct {
 	buf     []byte          // not written yet
 	end     int64           // of the file, with buf
 	phase   successorPhase
+	behind  *vfs.WriteBehind // from WriteBehind to the first Sync
 }
 
 type successorPhase int
@@ -85,6 +86,9 @@ func (s *Successor) create() (err error) {
 	return err
 }
 
+// WriteBehind has the new log written to the disk while it grows, up to the first Sync. turn is called before each piece, and may be nil.
+func (s *Successor) WriteBehind(turn Pace) { s.behind = &vfs.WriteBehind{File: s.idx.Dat, Turn: turn} }
+
 // End returns the length of the new log.
 func (s *Successor) End() int64 { return s.end }
 
@@ -106,7 +110,9 @@ func (s *Successor) flush() error {
 		return err
 	}
 	_, err := s.idx.Dat.WriteAt(s.buf, s.end-int64(len(s.buf)))
-	s.buf = s.buf[:0]
+	if s.buf = s.buf[:0]; err == nil && s.behind != nil {
+		err = s.behind.Wrote(s.end)
+	}
 	return err
 }
 
@@ -124,7 +130,11 @@ func (s *Successor) Floor(o Origin) { s.content = newContent(s.idx.Dat, s.loader
 
 // Sync makes the files durable as far as they are.
 func (s *Successor) Sync() error {
-	err := errors.Join(s.flush(), s.idx.Dat.Sync(), s.idx.Sync())
+	err := s.flush()
+	if s.behind != nil {
+		err, s.behind = errors.Join(err, s.behind.Finish(s.end)), nil
+	}
+	err = errors.Join(err, s.idx.Dat.Sync(), s.idx.Sync())
 	if err == nil && s.phase == created { // the names come before the decision that counts on them
 		s.phase, err = named, s.v.fs.SyncDir(path.Dir(s.v.base))
 	}
@@ -142,6 +152,9 @@ func (s *Successor) usable() error {
 // Close removes the files if nothing came of them. Else it takes the mark of the decision out of `.meta`, for which no write
 // has to wait.
 func (s *Successor) Close() (err error) {
+	if s.behind != nil {
+		_ = s.behind.Wait() // the file is given up
+	}
 	v := s.v
 	v.successorMu.Lock()
 	defer v.successorMu.Unlock()

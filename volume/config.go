@@ -42,7 +42,7 @@ type Config struct {
 	ScrubBytesPerSecond int64         // rate at which logs are re-read and checked; 0: only on order
 	ScrubEvery          time.Duration // how often each volume's turn comes; 24 h
 	ScrubDeadline       time.Duration // raises ScrubBytesPerSecond until all volumes are read within this time; 0 for a fixed rate
-	// CompactBytesPerSecond is the rate at which logs are compacted; 0 for as fast as can be.
+	// CompactBytesPerSecond limits compactions and the building of shards together; 0 for as fast as the disks have time.
 	CompactBytesPerSecond int64
 	Pulse                 time.Duration
 	Lease                 time.Duration // that servers which share volumes give each other; 3 s

@@ -8,6 +8,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/replica"
@@ -27,10 +28,14 @@ func (s *Server) serveVolumes(store *storage.Store) {
 	self := replication.Server(s.node.Self.Name)
 	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
 		ReceiveBytes: receiveBytes})
+	s.catchUp = &catchUp{Links: s.node.Links, copies: logSource{s.node}}
 	s.node.Store = replica.NewSet(store, replica.Config{
-		Self: self, Life: s.nextLife(store), Links: s.node.Links, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
+		Self: self, Life: s.nextLife(store), Links: s.catchUp, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Former: replication.Server(s.node.Self.Former), Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
 		Cluster: s.node.Cluster,
+		MoveTurn: func(ctx context.Context, dir string, bytes int) error {
+			return s.node.Turn(ctx, dir, iosched.Upkeep, bytes)
+		},
 	})
 }
 

@@ -12,9 +12,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/client"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/adminapi"
@@ -49,6 +51,7 @@ type Server struct {
 	preparations *foreign.Preparations
 	network      *shards.Network
 	shards       *shards.Worker
+	catchUp      *catchUp
 	blobs        *blobapi.Handler
 	pages        map[string]adminapi.Page
 
@@ -96,10 +99,14 @@ func (s *Server) assemble() {
 	s.node.Changed, s.node.Cluster = s.beat.Kick, s.beat.Cluster
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
 	s.node.AnyDiskOut = func() bool { return s.disks.Load().AnyOut() }
-	s.vacuum = vacuum.New(vacuum.Config{BytesPerSecond: cfg.CompactBytesPerSecond, Pulse: cfg.Pulse, Now: cfg.Now}, s.node, healer)
+	s.node.Turn = func(ctx context.Context, dir string, class iosched.Class, bytes int) error {
+		return s.disks.Load().Turn(ctx, dir, class, bytes)
+	}
+	limit := &pause.Pacer{BytesPerSecond: cfg.CompactBytesPerSecond}
+	s.vacuum = vacuum.New(vacuum.Config{Limit: limit, Pulse: cfg.Pulse, Now: cfg.Now}, s.node, healer)
 	s.preparations = foreign.New(s.node)
 	s.network = shards.NewNetwork(s.node)
-	s.shards = shards.NewWorker(s.node, s.network, cfg.CompactBytesPerSecond)
+	s.shards = shards.NewWorker(s.node, s.network, limit, len(cfg.Dirs))
 	s.shards.Damaged, s.scrub.Shards = s.scrub.Order, s.shards.Scrub
 	s.blobs = blobapi.New(blobapi.Config{
 		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, FixOrientation: cfg.FixOrientation,
@@ -166,6 +173,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	group.Go(func() { s.scrub.Run(beside) })
 	group.Go(func() { s.vacuum.Run(beside) })
 	group.Go(func() { s.network.Run(beside) })
+	group.Go(func() { s.catchUp.Run(beside) })
 	manager := s.disks.Load()
 	group.Go(func() { manager.Run(beside) })
 	live, halt := context.WithCancel(context.Background()) // longer than ctx: what is in flight is settled first

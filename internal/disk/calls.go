@@ -76,6 +76,16 @@ func (w *Watch) End(k Kind, err error) {
 	}
 }
 
+// Busy reports whether any call is in flight.
+func (w *Watch) Busy() bool {
+	for k := range w.lanes {
+		if uint32(w.lanes[k].count.Load()) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Do runs call between Enter and End, in the caller's goroutine.
 func (w *Watch) Do(k Kind, call func() error) (err error) {
 	if err := w.Enter(k); err != nil {

@@ -94,7 +94,7 @@ func encoded(t *testing.T, s Scheme, lengths ...int) *coded {
 	t.Helper()
 	c := planned(t, s, lengths...)
 	for number := range s.Shards() {
-		must(t, c.shelf.Build("/", c.Code, number, c.source(number)))
+		must(t, c.shelf.Build("/", c.Code, number, c.source(number), nil))
 	}
 	return c
 }
@@ -188,7 +188,7 @@ func TestFlippedBitIsNeverServed(t *testing.T) {
 			if _, err := c.prove(); !errors.Is(err, ErrDamaged) || !slices.Equal(c.damaged(), []int{number}) || c.shelf.Revision() == before {
 				t.Fatalf("byte %d of shard %d: %v; marked: %v", at, number, err, c.damaged())
 			}
-			must(t, c.shelf.Build("/", c.Code, number, func(p []byte, offset int64) error { return c.Compute(number, p, offset) }))
+			must(t, c.shelf.Build("/", c.Code, number, func(p []byte, offset int64) error { return c.Compute(number, p, offset) }, nil))
 			if _, err := c.prove(); err != nil || c.damaged() != nil {
 				t.Fatalf("after the rebuild: %v; marked: %v", err, c.damaged())
 			}
@@ -209,7 +209,7 @@ func TestShardOfAnotherAttemptIsNotRead(t *testing.T) {
 	c := encoded(t, Scheme{2, 1}, 9000, 9000)
 	other := *c.Code
 	other.ID++
-	must(t, c.shelf.Build("/", &other, 1, c.source(1)))
+	must(t, c.shelf.Build("/", &other, 1, c.source(1), nil))
 	must(t, c.disk.Rename("/"+other.Shard(1).fileName(), "/"+c.Shard(0).fileName()))
 	c.shelf = openShelf(t, c.disk)
 	if !slices.Equal(c.damaged(), []int{0}) {
@@ -226,7 +226,7 @@ func TestProofFindsWrongParity(t *testing.T) {
 			p[len(p)-1] ^= 1 // before the block gets its checksum
 		}
 		return err
-	}))
+	}, nil))
 	if wrong, err := c.prove(); !slices.Equal(wrong, []int{5}) || !errors.Is(err, ErrDamaged) {
 		t.Errorf("wrong: %v, %v", wrong, err)
 	}
@@ -237,13 +237,13 @@ func TestProofBlamesDataBeforeParity(t *testing.T) {
 	forged := *c.Code
 	c.log[9500] ^= 1
 	forged.Pieces = []Piece{c.Pieces[0], {9000, crc32.Checksum(c.log[9008:], castagnoli)}}
-	if err := c.shelf.Build("/", c.Code, 1, c.source(1)); !errors.Is(err, ErrDamaged) {
+	if err := c.shelf.Build("/", c.Code, 1, c.source(1), nil); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a changed source: %v", err)
 	}
 	if err := planned(t, Scheme{2, 1}, 9000, 9000).Sum(bytes.NewReader(c.log)); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a changed log: %v", err)
 	}
-	must(t, c.shelf.Build("/", &forged, 1, c.source(1)))
+	must(t, c.shelf.Build("/", &forged, 1, c.source(1), nil))
 	if wrong, err := c.prove(); !slices.Equal(wrong, []int{1}) || err == nil {
 		t.Errorf("wrong: %v, %v", wrong, err)
 	}
@@ -264,7 +264,7 @@ func TestBuildIsAtomic(t *testing.T) {
 	for n, built := 1, false; !built; n++ {
 		c := planned(t, Scheme{2, 1}, 600_000, 600_000)
 		c.disk.FailFrom(n, syscall.EIO)
-		built = c.shelf.Build("/", c.Code, 0, c.source(0)) == nil
+		built = c.shelf.Build("/", c.Code, 0, c.source(0), nil) == nil
 		for _, loss := range []vfs.Loss{vfs.LoseNothing, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome} {
 			left := c.disk.Image(loss, random)
 			c.shelf = openShelf(t, left)
@@ -287,7 +287,7 @@ func TestRemovedFileIsNoticed(t *testing.T) {
 	if c.shelf.CheckNames(); !slices.Equal(c.damaged(), []int{1, 2}) {
 		t.Errorf("marked: %v", c.damaged())
 	}
-	must(t, c.shelf.Build("/", c.Code, 1, func(p []byte, offset int64) error { return c.Compute(1, p, offset) })) // from the open files
+	must(t, c.shelf.Build("/", c.Code, 1, func(p []byte, offset int64) error { return c.Compute(1, p, offset) }, nil)) // from the open files
 	c.shelf = openShelf(t, c.disk)
 	must(t, c.wantRange(8, c.End()))
 }
@@ -310,7 +310,7 @@ func TestReadsGoOnWhileAShardIsReplaced(t *testing.T) {
 		}
 	})
 	for range 20 {
-		must(t, errors.Join(c.shelf.Build("/", c.Code, 0, c.source(0)), c.shelf.Delete(c.Shard(0))))
+		must(t, errors.Join(c.shelf.Build("/", c.Code, 0, c.source(0), nil), c.shelf.Delete(c.Shard(0))))
 	}
 	readers.Wait()
 }
@@ -322,7 +322,7 @@ func TestFormat(t *testing.T) {
 	c.Pieces = []Piece{{8, crc32.Checksum(c.log[8:16], castagnoli)}, {8, crc32.Checksum(c.log[16:], castagnoli)}}
 	c.Origin.Sum = 5
 	for number := range 3 {
-		must(t, c.shelf.Build("/", c.Code, number, c.source(number)))
+		must(t, c.shelf.Build("/", c.Code, number, c.source(number), nil))
 	}
 	b := make([]byte, FileBytes(8))
 	f, err := c.disk.OpenFile("/7.0000fedc00000001.02.shard", 0, 0)

@@ -21,9 +21,6 @@ const (
 	// ChunkBytes bounds one read of a shard.
 	ChunkBytes = 128 * contentBytes
 
-	// syncChunks is how many chunks are written between two syncs. One sync of a whole shard would hold up the syncs of all volumes.
-	syncChunks = 16
-
 	shardExtension = ".shard"
 )
 
@@ -102,10 +99,12 @@ func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error 
 type Source func(p []byte, offset int64) error
 
 // writeShard writes a shard's file, durably. A data shard must have the checksum of its piece: the error is ErrDamaged otherwise.
-func writeShard(f vfs.File, h *Header, from Source) error {
+func writeShard(f vfs.File, h *Header, from Source, turn func(n int) error) error {
 	if _, err := f.WriteAt(h.Bytes(), 0); err != nil {
 		return err
 	}
+	behind := vfs.WriteBehind{File: f, Turn: turn}
+	defer func() { _ = behind.Wait() }() // after an error
 	in, out := takeBuffer(), takeBuffer()
 	defer buffers.Put(in)
 	defer buffers.Put(out)
@@ -122,8 +121,8 @@ func writeShard(f vfs.File, h *Header, from Source) error {
 			b, chunk = binary.BigEndian.AppendUint32(append(b, content...), id.blockSum(block, content)), chunk[len(content):]
 		}
 		_, err := f.WriteAt(b, FileBytes(offset))
-		if err == nil && offset/ChunkBytes%syncChunks == syncChunks-1 {
-			err = f.Sync()
+		if err == nil {
+			err = behind.Wrote(FileBytes(offset) + int64(len(b)))
 		}
 		if err != nil {
 			return err
@@ -131,6 +130,9 @@ func writeShard(f vfs.File, h *Header, from Source) error {
 	}
 	if h.Number < h.Data && sum != h.Pieces[h.Number].Sum {
 		return fmt.Errorf("the source of %s is %w: it does not have the checksum of the log", id, ErrDamaged)
+	}
+	if err := behind.Finish(FileBytes(length)); err != nil {
+		return err
 	}
 	return f.Sync()
 }

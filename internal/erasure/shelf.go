@@ -138,13 +138,36 @@ func (s *Shelf) Drop(dir string) {
 	}
 }
 
-// Move copies a shard into another directory, with all checks of a read, and then removes the old file.
-func (s *Shelf) Move(id ShardID, dir string) error {
+// Move copies a shard into another directory, with all checks of a read, and then removes the old file. readTurn and
+// writeTurn are called before the two disks take so many bytes.
+func (s *Shelf) Move(id ShardID, dir string, readTurn, writeTurn func(n int) error) error {
 	sh := s.find(id)
 	if sh == nil || sh.code == nil {
 		return fmt.Errorf("%s: %w", id, ErrNoShard)
 	}
-	return s.Build(dir, sh.code, id.Number, func(p []byte, offset int64) error { return s.Read(id, p, offset, false) })
+	return s.Build(dir, sh.code, id.Number, func(p []byte, offset int64) error {
+		if err := readTurn(len(p)); err != nil {
+			return err
+		}
+		return s.Read(id, p, offset, false)
+	}, writeTurn)
+}
+
+// DirOf returns the directory of a shard, "" if the shard is not here.
+func (s *Shelf) DirOf(id ShardID) string {
+	if sh := s.find(id); sh != nil {
+		return path.Dir(sh.file.Name())
+	}
+	return ""
+}
+
+// Prefetch begins to read a range of a shard into the page cache.
+func (s *Shelf) Prefetch(id ShardID, offset, length int64) {
+	if sh := s.find(id); sh != nil {
+		if p, ok := sh.file.(vfs.Prefetcher); ok {
+			p.Prefetch(FileBytes(offset), FileBytes(offset+length)-FileBytes(offset))
+		}
+	}
 }
 
 // open serves a file, in the place of any other file of that shard.
@@ -287,7 +310,8 @@ func (s *Shelf) mark(sh *shard, why error) {
 }
 
 // Build writes a shard into a directory. The file gets its name when it is whole and durable, and then replaces an older one.
-func (s *Shelf) Build(dir string, code *Code, number int, from Source) error {
+// turn is vfs.WriteBehind.Turn.
+func (s *Shelf) Build(dir string, code *Code, number int, from Source, turn func(n int) error) error {
 	id := code.Shard(number)
 	if !s.setBuilding(id, true) {
 		return fmt.Errorf("%s is being built already", id)
@@ -298,7 +322,7 @@ func (s *Shelf) Build(dir string, code *Code, number int, from Source) error {
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(writeShard(file, &Header{*code, number}, from), file.Close()); err == nil {
+	if err = errors.Join(writeShard(file, &Header{*code, number}, from, turn), file.Close()); err == nil {
 		err = s.publish(id, name)
 	}
 	if err != nil {

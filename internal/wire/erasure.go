@@ -19,6 +19,9 @@ const (
 	PathHead = "/internal/erasure/head"
 )
 
+// ClassParam marks a request for PathShard or PathVolumeLog as background work. Its value is an iosched.Class. Releases up to 0.4.0 ignore it.
+const ClassParam = "class"
+
 // ErasureStep names what an ErasureOrder asks for. Each step may be repeated.
 type ErasureStep string
 
@@ -60,6 +63,8 @@ type ErasureOrder struct {
 	Epoch    uint64 `json:"epoch,omitempty"` // the primary's, for StepSeed
 	// Reserve lets StepBuild use the space that a disk keeps for vacuums. Releases up to 0.4.0 ignore it.
 	Reserve bool `json:"reserve,omitempty"`
+	// Class is the iosched.Class of the step, "" for the lowest. Releases up to 0.4.0 ignore it.
+	Class string `json:"class,omitempty"`
 
 	Number  int      `json:"number,omitempty"`  // of a shard: data shards come first
 	Holders []string `json:"holders,omitempty"` // by shard number; "" for a shard that is nowhere

@@ -14,6 +14,9 @@ import (
 type CompactOptions struct {
 	// Pace holds the copying back, nil for not at all. Its error ends the compaction.
 	Pace storage.Pace
+	// Turn is called before the disk reads or writes so many bytes below the floor, also concurrently. It may be nil. Its error ends the
+	// compaction.
+	Turn storage.Pace
 	// AsOf leaves out what has expired by then, by its append time; zero keeps it. What an earlier compaction has left
 	// out stays out.
 	AsOf time.Time
@@ -153,6 +156,7 @@ func (x *compaction) compact() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, x.to.Close()) }()
+	x.to.WriteBehind(x.options.Turn)
 	if err := cmp.Or(x.copyLive(), x.compare()); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/idxfile"
 	"weed/storage/index"
@@ -34,13 +35,28 @@ func (x *compaction) liveAtFloor() (*index.Map, error) {
 	return m, rows.Err
 }
 
+// inTurns is a file whose reads wait for their turn.
+type inTurns struct {
+	vfs.File
+	turn storage.Pace // may be nil
+}
+
+func (f inTurns) ReadAt(p []byte, offset int64) (int, error) {
+	if f.turn != nil {
+		if err := f.turn(len(p)); err != nil {
+			return 0, err
+		}
+	}
+	return f.File.ReadAt(p, offset)
+}
+
 // copyLive copies the needles that are live at the floor and have not expired, in order. That completes x.origin.
 func (x *compaction) copyLive() error {
 	live, err := x.liveAtFloor()
 	if err != nil {
 		return err
 	}
-	scanner := record.NewScanner(x.from.Dat, x.from.Super.Version, x.read)
+	scanner := record.NewScanner(inTurns{x.from.Dat, x.options.Turn}, x.from.Super.Version, x.read)
 	x.origin.Sum, x.origin.Skipped = 0, max(x.origin.Floor-x.from.Super.Length(), 0)
 	for key, loc := range live.ByOffset(0, uint64(x.read/record.Alignment)) {
 		e := idxfile.Entry{Key: key, Offset: loc.Offset, Size: int32(loc.Size)}

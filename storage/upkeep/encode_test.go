@@ -45,7 +45,7 @@ func (c *copyOnDisk) cut() *erasure.Code {
 				return c.read(p, code.PieceAt(number)+offset)
 			}
 			return r.Compute(number, p, offset)
-		}))
+		}, nil))
 	}
 	return code
 }

@@ -8,7 +8,7 @@ import (
 
 // Pacer limits the combined rate of all its readers.
 type Pacer struct {
-	BytesPerSecond int64
+	BytesPerSecond int64 // 0 for no limit
 	// Credit is how much unused time is saved up. Small reads at a high rate need some, because timers fire late.
 	Credit time.Duration
 
@@ -20,6 +20,10 @@ type Pacer struct {
 func (p *Pacer) Wait(ctx context.Context, n int) error {
 	now := time.Now()
 	p.mu.Lock()
+	if p.BytesPerSecond == 0 {
+		p.mu.Unlock()
+		return ctx.Err()
+	}
 	if earliest := now.Add(-p.Credit); p.next.Before(earliest) {
 		p.next = earliest
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/disk/iosched"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -206,6 +207,13 @@ func (c *coded) build(number int) {
 	}
 	order := c.order(wire.StepBuild, c.code)
 	order.Number = number
+	switch {
+	case moving:
+	case c.margin <= 0:
+		order.Class = iosched.Urgent.String()
+	default:
+		order.Class = iosched.Repair.String()
+	}
 	for n, condition := range c.conditions {
 		if condition >= absent {
 			order.Holders[n] = "" // the builder need not wait for that server

@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
@@ -72,7 +73,11 @@ func (s *handler) getShard(ctx *fasthttp.RequestCtx) {
 		if err != nil {
 			return err
 		}
-		return s.node.Shelf.Read(erasure.ShardID{Volume: volume, Code: code, Number: int(number)}, p, offset, ctx.QueryArgs().Has("cold"))
+		id, cold := erasure.ShardID{Volume: volume, Code: code, Number: int(number)}, ctx.QueryArgs().Has("cold")
+		if class, ok := iosched.ParseClass(string(ctx.QueryArgs().Peek(wire.ClassParam))); ok {
+			return s.cfg.Shards.ReadInTurn(class, id, p, offset, cold)
+		}
+		return s.node.Shelf.Read(id, p, offset, cold)
 	})
 }
 

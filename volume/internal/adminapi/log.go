@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/replica"
@@ -76,6 +77,9 @@ func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
 	case wanted == "":
 		err = fmt.Errorf("%w generation: give the generation from the response to a checksum request", core.ErrParameter)
 	default:
+		if class, ok := iosched.ParseClass(string(args.Peek(wire.ClassParam))); ok {
+			_ = s.node.Turn(context.Background(), r.v.Directory(), class, int(r.length)) // it fails only when its context ends
+		}
 		b, err = s.readLog(r, wanted)
 	}
 	if args.Has("keep") && err == nil {
@@ -127,7 +131,7 @@ func (s *handler) getChecksum(ctx *fasthttp.RequestCtx) {
 		if first {
 			ctx, first = context.Background(), false
 		}
-		return s.cfg.Scrubber.Throttle(ctx, n)
+		return s.cfg.Scrubber.Throttle(ctx, r.v, n)
 	})
 	if err == nil && of != core.Generation(r.v.Origin()) {
 		err = storage.ErrWait // compacted just now

@@ -66,7 +66,7 @@ func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64,
 		if len(page.Needles) == 0 { // the first needle is always read, so that the caller makes progress
 			ctx = context.Background()
 		}
-		return s.cfg.Scrubber.Throttle(ctx, n)
+		return s.cfg.Scrubber.Throttle(ctx, v, n)
 	}
 	bytes, next := 0, from
 	full := false

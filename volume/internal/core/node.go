@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
@@ -35,6 +36,8 @@ type Node struct {
 	// Disks describes the directories. AnyDiskOut reports whether one is out of service. The owner sets them, too.
 	Disks      func() []wire.Disk
 	AnyDiskOut func() bool
+	// Turn waits until the disk of a directory has time for so many bytes of background work: see iosched. The owner sets it, too.
+	Turn func(ctx context.Context, dir string, class iosched.Class, bytes int) error
 
 	// The owner sets these each time that it opens the store, while no part runs.
 	Self  storage.Identity
@@ -63,6 +66,11 @@ func (n *Node) Volume(id blob.VolumeID) (*replica.Volume, error) {
 		return v, nil
 	}
 	return nil, fmt.Errorf("volume %d: %w", id, storage.ErrNoVolume)
+}
+
+// TurnsOf returns Turn for one job.
+func (n *Node) TurnsOf(ctx context.Context, dir string, class iosched.Class) storage.Pace {
+	return func(bytes int) error { return n.Turn(ctx, dir, class, bytes) }
 }
 
 // AddressOf returns the host:port of another server. Configurations identify servers by name.

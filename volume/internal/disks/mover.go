@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/wire"
 	"weed/replica"
@@ -215,7 +216,7 @@ func (s *site) empty(ctx context.Context) (first error) {
 		if ctx.Err() != nil || !s.isDraining() {
 			return ctx.Err()
 		}
-		first = cmp.Or(first, s.moveShard(shard))
+		first = cmp.Or(first, s.moveShard(ctx, shard))
 	}
 	if first != nil || moved { // reads in the old logs get until the next round
 		return first
@@ -224,7 +225,7 @@ func (s *site) empty(ctx context.Context) (first error) {
 	return s.retire()
 }
 
-func (s *site) moveShard(shard erasure.Status) error {
+func (s *site) moveShard(ctx context.Context, shard erasure.Status) error {
 	to := s.m.emptiest(s, shard.Bytes)
 	if to == nil {
 		return fmt.Errorf("no other disk has space for %s", shard.ShardID)
@@ -232,7 +233,7 @@ func (s *site) moveShard(shard erasure.Status) error {
 	if err := s.m.store.HoldShards(to.path, s.m.node.Self); err != nil {
 		return err
 	}
-	return s.m.node.Shelf.Move(shard.ShardID, to.path)
+	return s.m.node.Shelf.Move(shard.ShardID, to.path, s.m.node.TurnsOf(ctx, s.path, iosched.Upkeep), s.m.node.TurnsOf(ctx, to.path, iosched.Upkeep))
 }
 
 // retire closes a directory that is empty, so that its disk can be unmounted.

@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"context"
 	"errors"
 	"path"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"weed/internal/disk"
+	"weed/internal/disk/iosched"
 	"weed/internal/disk/roster"
 	"weed/internal/wire"
 	"weed/replica"
@@ -30,6 +32,7 @@ type site struct {
 	path     string
 	entry    *roster.Entry // guarded by Manager.mu
 	watch    *disk.Watch
+	turns    *iosched.Scheduler
 	surveyor roster.Surveyor // for commands
 	accepted time.Time       // when a command put this disk in the place of another; guarded by Manager.commands
 
@@ -58,6 +61,7 @@ type site struct {
 func (m *Manager) addSite(n int, entry *roster.Entry, fault error) *site {
 	s := &site{m: m, n: n, path: path.Clean(m.cfg.Dirs[n].Path), entry: entry, loading: make(chan loaded)}
 	s.watch = disk.NewWatch(disk.Config{Probe: s.probe, Progress: disk.DeviceProgress(s.path), HungAfter: m.cfg.HungAfter})
+	s.turns = iosched.New(s.watch.Busy)
 	unopened := disk.NewFS(m.raw, s.watch, func() error { return nil })
 	unopened.Fence(disk.ErrMissing)
 	s.fs.Store(unopened)
@@ -69,6 +73,14 @@ func (m *Manager) addSite(n int, entry *roster.Entry, fault error) *site {
 	m.sites[n].Store(s)
 	m.watches.Go(func() { s.watch.Run(m.watching) })
 	return s
+}
+
+// Turn implements core.Node.Turn.
+func (m *Manager) Turn(ctx context.Context, dir string, class iosched.Class, bytes int) error {
+	if s := (router{m: m}).siteOf(dir); s != nil {
+		return s.turns.Wait(ctx, class, bytes)
+	}
+	return ctx.Err()
 }
 
 func (s *site) remembered() (e roster.Entry) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
@@ -54,6 +55,11 @@ func (h *Healer) Extent(id blob.VolumeID) (*replica.Volume, string, int64, error
 	of := core.Generation(v.Origin())
 	end, err := h.node.SettledEnd(v)
 	return v, of, end, err
+}
+
+// Turn implements scrub.Target.
+func (h *Healer) Turn(ctx context.Context, v *replica.Volume, bytes int) error {
+	return h.node.Turn(ctx, v.Directory(), iosched.Upkeep, bytes)
 }
 
 // Repair implements scrub.Target.

@@ -45,6 +45,8 @@ type Target interface {
 	Repair(v *replica.Volume, d storage.Damage, end int64) error
 	// SumsOfOthers returns upkeep.ScrubOptions.Others for one pass.
 	SumsOfOthers(ctx context.Context, v *replica.Volume) func(first int64) []upkeep.Sums
+	// Turn waits until the disk of a volume has time for so many bytes.
+	Turn(ctx context.Context, v *replica.Volume, bytes int) error
 	// Healed is called when a volume is intact after a repair.
 	Healed(v *replica.Volume, end int64)
 }
@@ -292,7 +294,7 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	if err == nil {
 		shardsErr = s.passShards(ctx, v)
 		entries, err = v.Scrub(upkeep.ScrubOptions{End: end, Found: found, Others: s.target.SumsOfOthers(ctx, v), Reached: s.reached,
-			Pace: func(n int) error { return s.pace.Wait(ctx, n) }})
+			Pace: func(n int) error { return s.Throttle(ctx, v, n) }})
 	}
 	if errors.Is(context.Cause(ctx), errStuck) { // another pass may be running by now
 		return
@@ -421,5 +423,10 @@ func (s *Scrubber) Status(id blob.VolumeID) wire.ScrubStatus {
 // NoteFound counts damage that a request has met.
 func (s *Scrubber) NoteFound() { s.found.Add(1) }
 
-// Throttle waits until n bytes may be read. Checksums and listings of logs share the rate of the scrub.
-func (s *Scrubber) Throttle(ctx context.Context, n int) error { return s.pace.Wait(ctx, n) }
+// Throttle waits until n bytes of a log may be read. Checksums and listings of logs share the rate of the scrub.
+func (s *Scrubber) Throttle(ctx context.Context, v *replica.Volume, n int) error {
+	if err := s.pace.Wait(ctx, n); err != nil {
+		return err
+	}
+	return s.target.Turn(ctx, v, n)
+}

@@ -65,6 +65,8 @@ func (s *shelf) Repair(v *replica.Volume, d storage.Damage, end int64) error {
 
 func (s *shelf) SumsOfOthers(context.Context, *replica.Volume) func(int64) []upkeep.Sums { return nil }
 
+func (s *shelf) Turn(ctx context.Context, _ *replica.Volume, _ int) error { return ctx.Err() }
+
 func (s *shelf) Healed(v *replica.Volume, _ int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -80,5 +80,5 @@ func (j *job) reader(cold bool) (*erasure.Reader, error) {
 	if len(j.order.Holders) > code.Shards() || j.order.Number < 0 || j.order.Number >= code.Shards() {
 		return nil, fmt.Errorf("the order does not fit the scheme %s", code.Scheme)
 	}
-	return &erasure.Reader{Code: code, Holders: j.order.Holders, Network: patient{j.network, j.ctx, cold}}, nil
+	return &erasure.Reader{Code: code, Holders: j.order.Holders, Network: j.peers(cold)}, nil
 }

@@ -29,7 +29,7 @@ func (j *job) giveUp() error {
 	defer j.node.Changed()
 	deletes, ctx := errgroup.WithContext(j.ctx)
 	deletes.SetLimit(givenUpAtOnce)
-	err = v.Live(0, coding.Code().End(), true, j.advance, func(n storage.LiveNeedle) bool {
+	err = v.Live(0, coding.Code().End(), true, j.advanceIn(v.Directory()), func(n storage.LiveNeedle) bool {
 		if n.Lost {
 			deletes.Go(func() error {
 				err := v.GiveUp(&n)

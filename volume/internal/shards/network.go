@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/wire"
 	"weed/replication"
@@ -145,14 +146,15 @@ func (n *Network) probe(ctx context.Context, server string) {
 // patient is the network of one step. It waits longer than a client would, and ends with the step.
 type patient struct {
 	*Network
-	ctx  context.Context
-	cold bool // holders read their disks, not their page caches
+	ctx   context.Context
+	class iosched.Class
+	cold  bool // holders read their disks, not their page caches
 }
 
 // Read implements erasure.Network.
 func (n patient) Read(holder string, id erasure.ShardID, p []byte, offset int64) error {
 	if n.Near(holder) {
-		return n.node.Shelf.Read(id, p, offset, n.cold)
+		return readInTurn(n.ctx, n.node, n.class, id, p, offset, n.cold)
 	}
 	path := shardPath(id, offset, len(p))
 	if n.cold {
@@ -164,5 +166,28 @@ func (n patient) Read(holder string, id erasure.ShardID, p []byte, offset int64)
 func (n patient) fill(server, path string, p []byte) error {
 	ctx, cancel := context.WithTimeout(n.ctx, stepTimeout)
 	defer cancel()
-	return n.get(ctx, server, path, p)
+	return n.get(ctx, server, path+"&"+wire.ClassParam+"="+n.class.String(), p)
+}
+
+// ReadInTurn reads a shard of this server for the background work of another server.
+func (w *Worker) ReadInTurn(class iosched.Class, id erasure.ShardID, p []byte, offset int64, cold bool) error {
+	return readInTurn(context.Background(), w.node, class, id, p, offset, cold)
+}
+
+// readInTurn is erasure.Shelf.Read for a reader that goes through a whole shard. The disk reads a piece of several chunks at once, and the
+// other chunks of that piece come from the page cache.
+func readInTurn(ctx context.Context, node *core.Node, class iosched.Class, id erasure.ShardID, p []byte, offset int64, cold bool) error {
+	piece := int64(class.PieceBytes() / erasure.ChunkBytes * erasure.ChunkBytes)
+	if cold {
+		piece = erasure.ChunkBytes
+	}
+	if offset%piece == 0 {
+		if err := node.Turn(ctx, node.Shelf.DirOf(id), class, int(piece)); err != nil {
+			return err
+		}
+		if !cold {
+			node.Shelf.Prefetch(id, offset, piece)
+		}
+	}
+	return node.Shelf.Read(id, p, offset, cold)
 }

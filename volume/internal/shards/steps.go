@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/wire"
 	"weed/replica"
@@ -24,7 +25,7 @@ func (j *job) plan() error {
 	if !wanted(v.Origin()) {
 		return core.ErrGeneration
 	}
-	code, err := v.Plan(j.order.Code, erasure.Scheme{Data: j.order.Data, Parity: j.order.Parity}, j.advance)
+	code, err := v.Plan(j.order.Code, erasure.Scheme{Data: j.order.Data, Parity: j.order.Parity}, j.advanceIn(v.Directory()))
 	switch {
 	case errors.Is(err, erasure.ErrDamaged) || core.IsDamage(err):
 		j.Damaged(v.ID())
@@ -74,7 +75,7 @@ func (j *job) build() error {
 			return err
 		}
 		return from(p, offset)
-	})
+	}, j.node.TurnsOf(j.ctx, dir, j.class()))
 	if err == nil {
 		j.node.Store.CheckSpace()
 		j.node.Log.Info("shard built", "volume", j.order.ID, "shard", number, "scheme", r.Scheme.String(), "bytes", r.ShardBytes(number))
@@ -101,10 +102,13 @@ func (j *job) pieceOf(code *erasure.Code) erasure.Source {
 	begin, origin := code.PieceAt(j.order.Number), storage.Origin(code.Origin)
 	return func(p []byte, offset int64) error {
 		if v, ok := j.node.Store.Volume(code.Volume); ok && j.network.Near(j.order.Source) {
-			_, err := v.ReadLog(begin+offset+origin.Skipped, p, origin)
+			err := j.node.Turn(j.ctx, v.Directory(), j.class(), len(p))
+			if err == nil {
+				_, err = v.ReadLog(begin+offset+origin.Skipped, p, origin)
+			}
 			return err
 		}
-		return patient{Network: j.network, ctx: j.ctx}.fill(j.order.Source, fmt.Sprintf("%s?volumeId=%d&generation=%s&offset=%d&length=%d",
+		return j.peers(false).fill(j.order.Source, fmt.Sprintf("%s?volumeId=%d&generation=%s&offset=%d&length=%d",
 			wire.PathVolumeLog, code.Volume, core.Generation(origin), begin+offset, len(p)), p)
 	}
 }
@@ -124,7 +128,7 @@ func (w *Worker) Scrub(ctx context.Context, v *replica.Volume, pace storage.Pace
 	if !coded || !w.node.Leads(v.ID()) { // one member does it for all
 		return nil
 	}
-	return w.check(ctx, &erasure.Reader{Code: coding.Code(), Holders: coding.Holders(), Network: patient{w.network, ctx, true}}, pace)
+	return w.check(ctx, &erasure.Reader{Code: coding.Code(), Holders: coding.Holders(), Network: patient{w.network, ctx, iosched.Upkeep, true}}, pace)
 }
 
 // check runs a proof, and tells the holders of wrong shards.

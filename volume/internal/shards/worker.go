@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
@@ -21,7 +22,8 @@ const (
 	forgetAfter = 30 * time.Second
 	// namesEvery is how often the shard files are looked for. With many shards it is a thousand files per second on average.
 	namesEvery = 5 * time.Second
-	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory.
+	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory. A server with more disks runs one
+	// step for each disk.
 	maxBulk = 2
 	// A step that has read nothing for stuckAfter, while a disk is out of service, may be stuck there. Up to maxStuck such steps do not count
 	// for maxBulk, because the shards of that disk have to be rebuilt on other disks.
@@ -34,7 +36,7 @@ const (
 type Worker struct {
 	node    *core.Node
 	network *Network
-	pace    *pause.Pacer // nil for no limit
+	limit   *pause.Pacer
 	bulk    chan struct{}
 	stuck   chan struct{}
 	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
@@ -58,13 +60,10 @@ type job struct {
 	err            error // once done is closed
 }
 
-// NewWorker returns a worker that is not running yet. Its steps read at most so many bytes per second together; 0 is no limit.
-func NewWorker(node *core.Node, network *Network, bytesPerSecond int64) *Worker {
-	w := &Worker{node: node, network: network, bulk: make(chan struct{}, maxBulk), stuck: make(chan struct{}, maxStuck), jobs: map[string]*job{}}
-	if bytesPerSecond > 0 {
-		w.pace = &pause.Pacer{BytesPerSecond: bytesPerSecond}
-	}
-	return w
+// NewWorker returns a worker that is not running yet. All its steps keep to limit.
+func NewWorker(node *core.Node, network *Network, limit *pause.Pacer, disks int) *Worker {
+	return &Worker{node: node, network: network, limit: limit, bulk: make(chan struct{}, max(maxBulk, disks)), stuck: make(chan struct{}, maxStuck),
+		jobs: map[string]*job{}}
 }
 
 // Start lets steps run, and watches the names of the shard files, until ctx ends.
@@ -199,11 +198,26 @@ func (j *job) inBulk(step func() error) error {
 // advance is called before a step reads so many bytes.
 func (j *job) advance(n int) error {
 	j.bytes.Add(int64(n))
-	if j.pace == nil {
-		return j.ctx.Err()
-	}
-	return j.pace.Wait(j.ctx, n)
+	return j.limit.Wait(j.ctx, n)
 }
+
+// advanceIn is advance for a step that reads a directory of this server.
+func (j *job) advanceIn(dir string) func(n int) error {
+	return func(n int) error {
+		if err := j.advance(n); err != nil {
+			return err
+		}
+		return j.node.Turn(j.ctx, dir, j.class(), n)
+	}
+}
+
+func (j *job) class() iosched.Class {
+	class, _ := iosched.ParseClass(j.order.Class) // masters up to 0.4.0 name no class
+	return class
+}
+
+// peers returns the network of the step. With cold, holders read their disks and not their page caches.
+func (j *job) peers(cold bool) patient { return patient{j.network, j.ctx, j.class(), cold} }
 
 func (j *job) volumeID() blob.VolumeID { return blob.VolumeID(j.order.ID) }
 

@@ -15,7 +15,7 @@ func TestStuckStepsAreBoundedAndLeaveTheirSlots(t *testing.T) {
 		var diskOut atomic.Bool
 		var begun atomic.Int32
 		var steps sync.WaitGroup
-		w, thaw := NewWorker(&core.Node{AnyDiskOut: diskOut.Load}, nil, 0), make(chan struct{})
+		w, thaw := NewWorker(&core.Node{AnyDiskOut: diskOut.Load}, nil, nil, 1), make(chan struct{})
 		for range 2 * (maxBulk + maxStuck) {
 			steps.Go(func() {
 				_ = (&job{Worker: w, ctx: t.Context()}).inBulk(func() error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
@@ -28,7 +29,6 @@ type Compactor struct {
 	cfg      Config
 	node     *core.Node
 	repairer Repairer
-	pace     *pause.Pacer  // nil for no limit
 	wake     chan struct{} // capacity 1
 
 	mu    sync.Mutex // guards what follows
@@ -54,9 +54,9 @@ func (v *compaction) is(follow *storage.Origin, survey bool) bool {
 
 // Config holds the settings of a Compactor.
 type Config struct {
-	BytesPerSecond int64            // 0 for no limit
-	Pulse          time.Duration    // how often it looks for hollow logs
-	Now            func() time.Time // the clock by which blobs expire
+	Limit *pause.Pacer     // of the bytes that are copied
+	Pulse time.Duration    // how often it looks for hollow logs
+	Now   func() time.Time // the clock by which blobs expire
 }
 
 // A Repairer repairs the damage that a compaction meets.
@@ -67,11 +67,7 @@ type Repairer interface {
 
 // New returns a compactor that is not running yet.
 func New(cfg Config, node *core.Node, repairer Repairer) *Compactor {
-	v := &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
-	if cfg.BytesPerSecond > 0 {
-		v.pace = &pause.Pacer{BytesPerSecond: cfg.BytesPerSecond}
-	}
-	return v
+	return &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
 }
 
 // order returns the known compaction of a volume, even one with other options, or queues a new one.
@@ -113,12 +109,6 @@ func (c *Compactor) next() *compaction {
 
 // Run compacts the requested volumes until ctx ends.
 func (c *Compactor) Run(ctx context.Context) {
-	pace := func(n int) error {
-		if c.pace == nil {
-			return ctx.Err()
-		}
-		return c.pace.Wait(ctx, n)
-	}
 	tick := time.NewTicker(c.cfg.Pulse)
 	defer tick.Stop()
 	for {
@@ -126,17 +116,17 @@ func (c *Compactor) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			c.compactHollow(ctx, pace)
+			c.compactHollow(ctx)
 		case <-c.wake:
 		}
 		for job := c.next(); job != nil; job = c.next() {
-			c.runJob(ctx, job, pace)
+			c.runJob(ctx, job)
 		}
 	}
 }
 
-func (c *Compactor) runJob(ctx context.Context, job *compaction, pace storage.Pace) {
-	job.err = c.compactUnlessBroken(job, pace)
+func (c *Compactor) runJob(ctx context.Context, job *compaction) {
+	job.err = c.compactUnlessBroken(ctx, job)
 	if job.err != nil {
 		c.node.Log.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
 	} else if !job.survey {
@@ -148,13 +138,13 @@ func (c *Compactor) runJob(ctx context.Context, job *compaction, pace storage.Pa
 
 // compactUnlessBroken gives a compaction up when its disk is taken out of service. The compaction may be stuck there, and the volumes of
 // other disks wait for their turn. Closing the store waits for it.
-func (c *Compactor) compactUnlessBroken(job *compaction, pace storage.Pace) error {
+func (c *Compactor) compactUnlessBroken(ctx context.Context, job *compaction) error {
 	v, err := c.node.Volume(job.id)
 	if err != nil {
 		return err
 	}
 	own, result := *job, make(chan error, 1)
-	go func() { result <- c.compact(&own, pace) }()
+	go func() { result <- c.compact(ctx, &own, v.Directory()) }()
 	look := time.NewTicker(time.Second)
 	defer look.Stop()
 	for v.ReadOnly()&storage.CauseDisk == 0 {
@@ -170,10 +160,10 @@ func (c *Compactor) compactUnlessBroken(job *compaction, pace storage.Pace) erro
 
 // compactHollow compacts the logs that an interrupted compaction has left hollow. It does not wait for a master: a master
 // vacuums no volume that lacks a copy, and no copy can be made of a hollow log.
-func (c *Compactor) compactHollow(ctx context.Context, pace storage.Pace) {
+func (c *Compactor) compactHollow(ctx context.Context) {
 	for _, status := range c.node.Store.Volumes() {
 		if v, ok := c.node.Store.Volume(status.ID); ok && v.HollowBelow() > 0 {
-			c.runJob(ctx, &compaction{id: v.ID(), done: make(chan struct{})}, pace)
+			c.runJob(ctx, &compaction{id: v.ID(), done: make(chan struct{})})
 		}
 	}
 }
@@ -209,8 +199,9 @@ func (c *Compactor) reclaimSpace(ctx context.Context, bytes int64) {
 const maxRepairs = 8
 
 // compact runs a compaction. Damage that it meets is repaired from another copy.
-func (c *Compactor) compact(job *compaction, pace storage.Pace) (err error) {
-	options := upkeep.CompactOptions{Pace: pace, AsOf: c.cfg.Now(), Follow: job.follow}
+func (c *Compactor) compact(ctx context.Context, job *compaction, dir string) (err error) {
+	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, Turn: c.node.TurnsOf(ctx, dir, iosched.Upkeep),
+		Pace: func(n int) error { return c.cfg.Limit.Wait(ctx, n) }}
 	for range maxRepairs {
 		v, missing := c.node.Volume(job.id)
 		switch {

@@ -1,0 +1,118 @@
+// Package iosched shares one disk between clients and work in the background.
+//
+// Background work reads and writes in pieces, and calls Wait before each piece. A piece starts when the disk has no call in flight and no
+// higher class wants the disk. So clients come first, and an idle disk works at full speed. A disk that stays busy still gives each class
+// its share.
+//
+// Invariants:
+//   - Clients never wait in this package, and do not call it. Every call in flight that a waiter sees counts as a client's call.
+//   - Nothing is held between two calls of Wait. A job that is stuck in the network or in the disk holds up no other job.
+//   - Wait returns within maxWait, whatever the disk does.
+package iosched
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Class is the priority of background work. The zero value is the lowest.
+type Class uint8
+
+// The classes.
+const (
+	Upkeep Class = iota // scrub, vacuum, encoding, and moves between disks
+	Repair              // a copy or a shard is being created from the others
+	Urgent              // a repair of data that the next failure would destroy
+	classes
+)
+
+var names = [classes]string{"upkeep", "repair", "urgent"}
+
+func (c Class) String() string { return names[c] }
+
+// ParseClass is the inverse of String. It returns Upkeep and false for any other text.
+func ParseClass(name string) (Class, bool) {
+	i := slices.Index(names[:], name)
+	return Class(max(i, 0)), i >= 0
+}
+
+// PieceBytes returns how much the class should read at once. A client waits for one piece at most. A larger piece spends less of its time
+// on the seek, and gets more of a disk that has a long queue.
+func (c Class) PieceBytes() int { return [classes]int{1 << 20, 4 << 20, 8 << 20}[c] }
+
+// shares are the inverses of the parts of a saturated disk that the classes get.
+var shares = [classes]time.Duration{8, 4, 2}
+
+const (
+	// slowestRate is the transfer rate of a spinning disk, in bytes per second.
+	slowestRate = 150 << 20
+	// maxWait is well below the time after which a primary sends unacknowledged bytes again.
+	maxWait = 250 * time.Millisecond
+	// lookEvery is how often a waiter looks at the disk.
+	lookEvery = time.Millisecond
+	// linger is how long a class keeps lower classes away after its piece has started. It covers the job's round trips over the network.
+	linger = 100 * time.Millisecond
+)
+
+// Scheduler schedules the background work of one disk. Its methods may be called concurrently.
+type Scheduler struct {
+	busy func() bool
+
+	mu      sync.Mutex // guards classes
+	classes [classes]class
+}
+
+type class struct {
+	waiting int
+	started time.Time // of the latest piece
+	forced  bool      // that piece has started on a busy disk
+}
+
+// New returns the scheduler of a disk. busy reports whether any call to the disk is in flight, and must not block.
+func New(busy func() bool) *Scheduler { return &Scheduler{busy: busy} }
+
+// Wait returns when a piece of so many bytes may be read or written. The error is the context's.
+func (s *Scheduler) Wait(ctx context.Context, c Class, bytes int) error {
+	deadline := s.arrive(c, bytes)
+	free := s.isFree(c)
+	// A job that finds the disk free goes on at once. A waiter must find the disk free twice in a row. Otherwise it would slip into the
+	// short gaps between the calls of a client or of another job, and each of those calls would cost a seek.
+	for wasFree := false; !free && ctx.Err() == nil && time.Now().Before(deadline); {
+		time.Sleep(min(lookEvery, time.Until(deadline)))
+		isFree := s.isFree(c)
+		free, wasFree = isFree && wasFree, isFree
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own := &s.classes[c]
+	own.waiting--
+	own.started, own.forced = time.Now(), !free
+	return ctx.Err()
+}
+
+// arrive counts a waiter, and returns when its piece starts even on a busy disk.
+func (s *Scheduler) arrive(c Class, bytes int) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own, now := &s.classes[c], time.Now()
+	own.waiting++
+	// The time since the last piece has started shows how fast the disk is. That time includes the wait in the disk's queue, for which the
+	// class must not pay. So a piece never counts as slower than its transfer on a spinning disk.
+	took := min(now.Sub(own.started), time.Duration(bytes)*time.Second/slowestRate)
+	period := min(took*shares[c], maxWait)
+	if own.forced {
+		return own.started.Add(period)
+	}
+	// The disk had time to spare a moment ago. Most bursts of requests end within two periods, and are not made longer.
+	return now.Add(min(2*period, maxWait))
+}
+
+func (s *Scheduler) isFree(c Class) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.busy() && !slices.ContainsFunc(s.classes[c+1:], func(higher class) bool {
+		return higher.waiting > 0 || time.Since(higher.started) < linger
+	})
+}
