@@ -75,7 +75,8 @@ func (a *announcer) renew() (err error) {
 }
 
 func (a *announcer) serve(ln *net.UnixListener) {
-	defer ln.Close() // this removes the socket, so that renew tries again after a lack of file descriptors
+	// Closing removes the socket, so that renew tries again after a lack of file descriptors.
+	defer func() { _ = ln.Close() }()
 	for {
 		conn, err := ln.Accept()
 		if err != nil {
