@@ -43,7 +43,7 @@ func ParseClass(name string) (Class, bool) {
 func (c Class) PieceBytes() int { return [classes]int{1 << 20, 4 << 20, 8 << 20}[c] }
 
 // shares are the inverses of the parts of a saturated disk that the classes get.
-var shares = [classes]time.Duration{8, 4, 2}
+var shares = [classes]int{8, 4, 2}
 
 const (
 	// slowestRate is the transfer rate of a spinning disk, in bytes per second.
@@ -101,7 +101,7 @@ func (s *Scheduler) arrive(c Class, bytes int) time.Time {
 	// The time since the last piece has started shows how fast the disk is. That time includes the wait in the disk's queue, for which the
 	// class must not pay. So a piece never counts as slower than its transfer on a spinning disk.
 	took := min(now.Sub(own.started), time.Duration(bytes)*time.Second/slowestRate)
-	period := min(took*shares[c], maxWait)
+	period := min(took*time.Duration(shares[c]), maxWait)
 	if own.forced {
 		return own.started.Add(period)
 	}
