@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,8 +41,6 @@ type diskWork struct {
 	ReadBytes, WrittenBytes       int64
 	BusyMicros                    int64
 }
-
-func (w diskWork) busy() time.Duration { return time.Duration(w.BusyMicros) * time.Microsecond }
 
 // plus returns w + factor * other.
 func (w diskWork) plus(factor int64, other diskWork) diskWork {
@@ -135,20 +134,18 @@ func (d *slowDisk) attach() error {
 	}
 	d.loop = strings.TrimSpace(string(loop))
 	d.undo = append(d.undo, func() error { return command("losetup", "--detach", d.loop) })
-	// A loop device keeps the read-ahead of its last user, so the old value is restored at the end.
-	setting := filepath.Join("/sys/block", filepath.Base(d.loop), "queue/read_ahead_kb")
-	old, err := os.ReadFile(setting)
-	if err != nil {
-		return err
+	// A loop device keeps the settings of its last user, so the old values are restored at the end.
+	for name, value := range map[string]string{"read_ahead_kb": cmp.Or(os.Getenv(readAheadEnv), "128"), "rotational": "1"} {
+		setting := filepath.Join("/sys/block", filepath.Base(d.loop), "queue", name)
+		old, err := os.ReadFile(setting)
+		if err == nil {
+			err = os.WriteFile(setting, []byte(value), 0)
+		}
+		if err != nil {
+			return err
+		}
+		d.undo = append(d.undo, func() error { return os.WriteFile(setting, old, 0) })
 	}
-	kb, chosen := os.LookupEnv(readAheadEnv)
-	if !chosen {
-		kb = "128"
-	}
-	if err := os.WriteFile(setting, []byte(kb), 0); err != nil {
-		return err
-	}
-	d.undo = append(d.undo, func() error { return os.WriteFile(setting, old, 0) })
 	if err := d.mount(); err != nil {
 		return err
 	}
@@ -177,26 +174,25 @@ func (disks slowDisks) pattern() string {
 	return fmt.Sprintf("%s/d{1...%d}", filepath.Dir(disks[0].dir), len(disks))
 }
 
-// during returns what the disks together did while do ran, and the busy time of the busiest disk.
-func (disks slowDisks) during(do func() error) (sum diskWork, busiest time.Duration, err error) {
+// during returns what the disks together did while do ran.
+func (disks slowDisks) during(do func() error) (sum diskWork, err error) {
 	before := make([]diskWork, len(disks))
 	for i, d := range disks {
 		if before[i], err = d.work(); err != nil {
-			return sum, 0, err
+			return sum, err
 		}
 	}
 	if err := do(); err != nil {
-		return sum, 0, err
+		return sum, err
 	}
 	for i, d := range disks {
 		after, err := d.work()
 		if err != nil {
-			return sum, 0, err
+			return sum, err
 		}
-		done := after.plus(-1, before[i])
-		sum, busiest = sum.plus(1, done), max(busiest, done.busy())
+		sum = sum.plus(1, after.plus(-1, before[i]))
 	}
-	return sum, busiest, nil
+	return sum, nil
 }
 
 // undelayed calls do while the disks count requests but answer them at once, to prepare a measurement quickly.

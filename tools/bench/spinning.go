@@ -18,6 +18,7 @@ import (
 const (
 	coldSmall  = "cold GET of 64 KiB / of 1 MiB: seeks"
 	coldLarge  = "cold GET of 16 MiB: disk time in ms / seeks"
+	coldMixed  = "the same, if 16 clients have written at once"
 	coldMany   = "eight cold GETs of 64 MiB at once, in MB per second"
 	coldRange  = "cold range of 4 KiB in 64 MiB: disk time in ms / MiB read"
 	largeRates = "PUT of 16 MiB, one client / 16 clients, in MB per second"
@@ -98,7 +99,8 @@ func (b isolatedBench) weedOnSlowDisks() func(slowDisks) (*gateway, error) {
 			where = "-dir=" + filepath.Join(disks[0].dir, "weed")
 		}
 		return b.startWithBucket(s3, "AWS_ACCESS_KEY_ID="+s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3Key.Secret, b.weed, "server", where,
-			"-s3", "-s3.port="+port(s3), fmt.Sprint("-master.port=", masters), fmt.Sprint("-volume.port=", volumes), "-volume.max=100")
+			"-s3", "-s3.port="+port(s3), fmt.Sprint("-master.port=", masters), fmt.Sprint("-volume.port=", volumes), "-volume.max=100",
+			"-volume.scrubMBps=0") // the table shows the cost of requests alone
 	}
 }
 
@@ -120,7 +122,7 @@ func (c diskCost) mbPerSecond(size int) float64 { return float64(size) / 1e3 / c
 func (s *spinner) cost(clients, count int, request func(c *s3Client, i int) error) (diskCost, error) {
 	c := newS3Client(s.g, clients)
 	defer c.http.CloseIdleConnections()
-	w, _, err := s.disks.during(func() error { return c.each(count, func(i int) error { return request(c, i) }) })
+	w, err := s.disks.during(func() error { return c.each(count, func(i int) error { return request(c, i) }) })
 	n := float64(count)
 	return diskCost{float64(w.Seeks) / n, float64(w.Flushes) / n, float64(w.ReadBytes) / (1 << 20) / n, float64(w.BusyMicros) / 1e3 / n}, err
 }
@@ -160,16 +162,20 @@ func (s *spinner) report(row string, figures ...goal) {
 }
 
 // The objects that the cold reads choose from.
-const smallObjects, mediumObjects, largeObjects, hugeObjects = 2000, 200, 24, 10
+const smallObjects, mediumObjects, largeObjects, hugeObjects = 2000, 200, 96, 10
 
 func (s *spinner) writes() error {
 	// The first writes create volumes, and read the file system's bitmaps.
-	if err := s.disks.undelayed(func() error { _, err := s.put(16, 400, smallObjects-400, 64<<10); return err }); err != nil {
+	if err := s.disks.undelayed(func() error {
+		_, err1 := s.put(16, smallObjects/2, smallObjects/2, 64<<10)
+		_, err2 := s.put(4, 0, mediumObjects, 1<<20)
+		return errors.Join(err1, err2)
+	}); err != nil {
 		return err
 	}
-	small, err1 := s.put(16, 0, 400, 64<<10)
-	one, err2 := s.put(1, 0, 8, 16<<20)
-	many, err3 := s.put(16, 8, 32, 16<<20)
+	small, err1 := s.put(16, 0, smallObjects/2, 64<<10)
+	one, err2 := s.put(1, 0, largeObjects/2, 16<<20)
+	many, err3 := s.put(16, largeObjects/2, largeObjects/2, 16<<20)
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
@@ -181,28 +187,29 @@ func (s *spinner) writes() error {
 
 func (s *spinner) coldReads() error {
 	if err := s.disks.undelayed(func() error {
-		_, err1 := s.put(4, 0, mediumObjects, 1<<20)
-		_, err2 := s.put(1, 0, hugeObjects, 64<<20)
-		return errors.Join(err1, err2, s.restart(), s.warmMetadata())
+		_, err := s.put(1, 0, hugeObjects, 64<<20)
+		return errors.Join(err, s.restart(), s.warmMetadata())
 	}); err != nil {
 		return err
 	}
 	small, err1 := s.get(1, 100, smallObjects, 64<<10)
 	medium, err2 := s.get(1, 40, mediumObjects, 1<<20)
-	large, err3 := s.get(1, 8, 8, 16<<20)
+	large, err3 := s.get(1, 8, largeObjects/2, 16<<20)
 	many, err4 := s.get(8, 8, 8, 64<<20)
 	ranges, err5 := s.cost(1, 16, func(c *s3Client, i int) error {
 		from := i*5%8*(8<<20) + 5<<20
-		return c.do(http.MethodGet, spunKey(64<<20, 8+i%2), newS3Body(nil), func(_ http.Header, body io.Reader) error {
+		return c.do(http.MethodGet, spunKey(64<<20, 8+i/8), newS3Body(nil), func(_ http.Header, body io.Reader) error {
 			_, err := io.ReadFull(body, make([]byte, 4<<10))
 			return err
 		}, "range", fmt.Sprintf("bytes=%d-%d", from, from+4<<10-1))
 	})
-	if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
+	mixed, err6 := s.cost(1, 8, func(c *s3Client, i int) error { return c.getSized(spunKey(16<<20, largeObjects/2+5*i), 16<<20) })
+	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {
 		return err
 	}
 	s.report(coldSmall, goal{value: small.seeks, most: 1.2}, goal{value: medium.seeks, most: 1.2})
 	s.report(coldLarge, goal{value: large.ms, most: 150}, goal{value: large.seeks})
+	s.report(coldMixed, goal{value: mixed.ms}, goal{value: mixed.seeks})
 	s.report(coldMany, goal{value: many.mbPerSecond(64 << 20), least: 100})
 	s.report(coldRange, goal{value: ranges.ms, most: 40}, goal{value: ranges.readMiB})
 	return nil
@@ -236,7 +243,7 @@ func (s *spinner) idle() error {
 	if err := pause(40 * time.Second); err != nil {
 		return err
 	}
-	w, _, err := s.disks.during(func() error { return pause(time.Minute) })
+	w, err := s.disks.during(func() error { return pause(time.Minute) })
 	if err == nil {
 		s.report(idleDisks, goal{value: float64(w.Flushes), most: 60}, goal{value: float64(w.Seeks)})
 	}
