@@ -74,7 +74,7 @@ type Set struct {
 	mu         sync.Mutex // guards departures, rewriting, and changes of volumes
 	volumes    atomic.Pointer[map[blob.VolumeID]*Volume]
 	departures map[blob.VolumeID]departure
-	rewriting  *Volume // is being compacted or moved
+	rewriting  map[string]*Volume // is being compacted or moved, by its directory
 
 	admitting sync.Mutex   // held by Admit, which locks many ids
 	rewrites  sync.RWMutex // held for reading by each compaction and move
@@ -258,20 +258,24 @@ func (s *Set) Compact(v *Volume, o upkeep.CompactOptions) (upkeep.Compacted, err
 	return v.Keeper.Compact(o)
 }
 
-// beginRewrite admits one compaction or move at a time. Work on a broken disk may never end, so it holds up no other volume.
+// beginRewrite admits one compaction or move at a time in each directory. Work on a broken disk may never end, so it holds up no other volume.
 func (s *Set) beginRewrite(v *Volume) (done func(), ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if other := s.rewriting; other == v || other != nil && other.ReadOnly()&storage.CauseDisk == 0 || !s.rewrites.TryRLock() {
+	dir := v.Directory()
+	if other := s.rewriting[dir]; other == v || other != nil && other.ReadOnly()&storage.CauseDisk == 0 || !s.rewrites.TryRLock() {
 		return nil, false
 	}
-	s.rewriting = v
+	if s.rewriting == nil {
+		s.rewriting = map[string]*Volume{}
+	}
+	s.rewriting[dir] = v
 	return func() {
 		s.rewrites.RUnlock()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.rewriting == v {
-			s.rewriting = nil
+		if s.rewriting[dir] == v {
+			delete(s.rewriting, dir)
 		}
 	}, true
 }

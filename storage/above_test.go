@@ -12,10 +12,11 @@ import (
 
 type (
 	CompactOptions struct {
-		Pace   Pace
-		Turn   Pace
-		AsOf   time.Time
-		Follow *Origin
+		Pace    Pace
+		Turn    Pace
+		AsOf    time.Time
+		Follow  *Origin
+		InPlace bool
 	}
 	Compacted struct {
 		Before, After int64

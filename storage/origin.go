@@ -12,7 +12,7 @@ import (
 // same bytes at the same log offsets; what lies below is of this Origin alone. Logs of one Origin are equal as far as
 // both go. The zero Origin is that of a log that was never compacted.
 type Origin struct {
-	Revision uint16 `json:"revision"` // of the superblock: counts compactions
+	Revision uint16 `json:"revision"` // of the superblock: counts the compactions that have copied the log
 	Floor    int64  `json:"floor"`    // log offset up to which it was compacted; 0: never
 	Skipped  int64  `json:"skipped"`  // bytes that are left out before Floor
 	AsOf     int64  `json:"asOf"`     // what had expired by then, in unix nanoseconds, was left out; 0: nothing

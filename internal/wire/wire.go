@@ -375,6 +375,10 @@ type VacuumVolume struct {
 	Follow   *Origin `json:"follow,omitempty"`
 	// Survey has the copy read only, and the status tell Planned.
 	Survey bool `json:"survey,omitempty"`
+	// InPlace lets a copy without garbage keep its file. Releases up to 0.4.0 ignore it.
+	InPlace bool `json:"inPlace,omitempty"`
+	// Class is the iosched.Class of the work, "" for the lowest. Releases up to 0.4.0 ignore it.
+	Class string `json:"class,omitempty"`
 }
 
 // Origin tells how a log was compacted: see storage.Origin. Copies of a log with the same one are the same.

@@ -23,6 +23,8 @@ type CompactOptions struct {
 	// Follow does the compaction that another copy has done, whose result is of this Origin; AsOf is ignored then. nil
 	// does a new one, of all that is committed.
 	Follow *storage.Origin
+	// InPlace lets a new compaction keep a log that has no garbage. The log is still checked, and gets a new Origin of the same revision.
+	InPlace bool
 }
 
 // Compacted tells what a compaction has done. Lengths are in bytes, of the log's file.
@@ -56,7 +58,16 @@ func (k *Keeper) Compact(o CompactOptions) (Compacted, error) {
 // written. Errors are those of Compact.
 func (k *Keeper) Survey(o CompactOptions) (storage.Origin, error) {
 	x := compaction{Keeper: k, options: o}
-	err := x.run(x.copyLive)
+	err := x.run(func() error {
+		inPlace, err := x.checkInPlace()
+		if !inPlace && err == nil {
+			return x.copyLive()
+		}
+		if err == nil {
+			k.surveyed = survey{x.from.Origin, x.origin}
+		}
+		return err
+	})
 	return x.origin, k.failed("survey", err)
 }
 
@@ -143,6 +154,11 @@ func (x *compaction) target(committed int64) (storage.Origin, error) {
 }
 
 func (x *compaction) compact() (err error) {
+	if inPlace, err := x.checkInPlace(); err != nil {
+		return err
+	} else if inPlace {
+		return x.exclusive(x.raiseFloor)
+	}
 	if x.noRoom != nil {
 		if err := x.punchHoles(); err != nil {
 			return err

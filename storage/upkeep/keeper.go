@@ -20,6 +20,7 @@ type Keeper struct {
 	exclusive  func(func(*storage.Log) error) error
 	mayCompact func(floor int64) error
 	compacting sync.Mutex // held by Compact and Survey
+	surveyed   survey     // guarded by compacting
 }
 
 // New returns the Keeper of a volume.

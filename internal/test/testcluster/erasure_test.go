@@ -337,3 +337,42 @@ func TestErasureBesideARelease(t *testing.T) {
 		t.Errorf("the release with a directory that has a shard: %v\n%s", err, out)
 	}
 }
+
+// The last release does not know compactions in place, and follows them by copying its log.
+func TestEncodingBesideTheLastRelease(t *testing.T) {
+	program := os.Getenv(lastRelease)
+	if program == "" {
+		t.Skip(lastRelease + " names no released program")
+	}
+	c := testcluster.New(t)
+	master := c.StartMaster()
+	for range 2 {
+		old := &testcluster.Server{Addr: testcluster.FreeAddr(t), Dir: t.TempDir()}
+		p, err := testproc.Start(exec.CommandContext(t.Context(), program, "volume", "-ip=127.0.0.1", "-port="+portIn(old.Addr), "-dir="+old.Dir,
+			"-mserver="+master.Addr, "-pulseSeconds=1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.Kill()
+		testcluster.WaitFor(t, "the old server is registered", func() error {
+			return testcluster.Do(http.MethodGet, old.URL("/readyz"), "").Want(http.StatusOK)
+		})
+		c.StartVolume()
+		c.Volumes = append(c.Volumes, old)
+	}
+	f := storeCodedFiles(t, c, "002") // so the members are of both releases
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
+	for v, info := range waitCoded(t, c.Volumes, f.volume, 2, 2).copies {
+		t.Logf("%s has revision %d", v.Addr, info.CompactRevision) // 0 after a new primary, 1 after an old one
+	}
+	f.wantAll()
+	inShell(t, c, "erasure.set -volume="+f.volume+" copies", "is copies now")
+	testcluster.WaitFor(t, "the shards are gone", func() error {
+		at, err := lookAtVolume(c.Volumes, f.volume)
+		if err == nil && len(at.shards) > 0 {
+			return fmt.Errorf("%d are left", len(at.shards))
+		}
+		return err
+	})
+	f.wantAll()
+}

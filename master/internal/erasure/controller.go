@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// A cluster compacts or encodes fewestTurns volumes at a time, or one for every serversPerTurn servers if that is more. As many
-	// volumes may wait as copies for their next encoding.
-	fewestTurns    = 2
-	serversPerTurn = 20
-	maxRunning     = 64 // steps of all kinds
+	// A cluster compacts or encodes fewestTurns volumes at a time, or one for every disksPerTurn disks if that is more: a step
+	// keeps about so many disks busy. As many volumes may wait as copies for their next encoding.
+	fewestTurns  = 2
+	disksPerTurn = 4
+	maxRunning   = 64 // steps of all kinds, or one for each disk if that is more
 	// sweepVolumes is how many volumes without news are examined in each heartbeat interval. That finds those that have become full,
 	// quiet or wasteful.
 	sweepVolumes = 4096
@@ -161,7 +161,7 @@ func (c *Controller) round(pulse bool) {
 	}
 	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.margin, b.margin), cmp.Compare(a.rank, b.rank)) })
 	for _, one := range candidates[:min(len(candidates), maxWaiting)] {
-		if c.running < maxRunning {
+		if c.running < max(maxRunning, servers.disks) {
 			c.advance(c.gather(servers, one.id)) // the steps before may have taken the last turn
 		}
 	}

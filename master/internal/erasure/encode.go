@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weed/internal/disk/iosched"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -47,9 +48,23 @@ func (d *decision) encode() {
 		}
 		// The primary serves the writes, so another member does the reading. After a failure the primary gets its chance.
 		source := d.members[(len(d.members)-1+len(d.memory.avoid))%len(d.members)].name
-		d.add(step{action: send, server: source, order: d.order(wire.StepPlan, &code), turn: true, doing: "planning the shards of " + code.Scheme.String(),
+		d.add(step{action: send, server: source, order: d.encodingOrder(wire.StepPlan, &code), turn: true, doing: "planning the shards of " + code.Scheme.String(),
 			begins: &draft{code: code, source: source, revision: d.record.Revision}})
 	}
+}
+
+// encodingClass returns the class that the orders of an encoding name.
+func (c *cluster) encodingClass() string {
+	if c.hurry {
+		return iosched.Urgent.String()
+	}
+	return ""
+}
+
+func (d *decision) encodingOrder(kind wire.ErasureStep, code *state.Code) wire.ErasureOrder {
+	order := d.order(kind, code)
+	order.Class = d.encodingClass()
+	return order
 }
 
 // fit chooses a scheme and holders. If there are none, it notes why.
@@ -143,9 +158,9 @@ func (d *decision) continueDraft(draft *draft) {
 		d.writeCode(*code, "recording its shards of "+code.Scheme.String())
 	case n == code.Scheme.Shards():
 		// A holder of parity has done the least so far.
-		d.add(step{action: send, server: code.Holders[n-1], order: d.order(wire.StepProve, code), doing: "checking the shards by a trial rebuild"})
+		d.add(step{action: send, server: code.Holders[n-1], order: d.encodingOrder(wire.StepProve, code), doing: "checking the shards by a trial rebuild"})
 	default:
-		order := d.order(wire.StepBuild, code)
+		order := d.encodingOrder(wire.StepBuild, code)
 		order.Reserve = d.mayUseReserve(code.Holders[n])
 		clear(order.Holders[n:])
 		if order.Number = n; n < code.Scheme.Data {

@@ -40,11 +40,14 @@ type server struct {
 type cluster struct {
 	servers []*server // in the order of their names
 	byName  map[state.ServerID]*server
+	disks   int // that work
 	// machines is nil unless a server names its machine. growing says that such a server has just joined, so more may follow.
 	machines *topology.Machines
 	growing  bool
 	// depleted says that a server or a disk is missing, and has not been drained. A scheme that fits now may be worse than the cluster allows.
 	depleted bool
+	// hurry gives encodings half of each busy disk, instead of an eighth. It is for a cluster that fills up faster than it encodes.
+	hurry bool
 
 	now              time.Time
 	flag             state.Policy

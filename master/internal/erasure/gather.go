@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/repair"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -45,6 +46,7 @@ func (c *Controller) survey() *cluster {
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
 			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64, copyBytes: math.MaxUint64}
 		at.takeDisks(s.Disks)
+		now.disks += repair.WorkingDisks(s.Disks)
 		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.name) {
 			at.presence = unknown
@@ -92,7 +94,7 @@ func (s *server) takeDisks(disks []wire.Disk) {
 // gather returns the facts of a volume. It needs c.mu.
 func (c *Controller) gather(servers *cluster, id blob.VolumeID) *facts {
 	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 3}
-	most := max(fewestTurns, len(servers.servers)/serversPerTurn)
+	most := max(fewestTurns, servers.disks/disksPerTurn)
 	f.turn, f.mayExpand = len(c.turns) < most, len(c.expanded) < most
 	f.alone = len(c.expanded) == 0
 	if w := c.volumes[id]; w != nil {

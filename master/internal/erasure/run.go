@@ -135,7 +135,7 @@ func (c *Controller) take(f *facts, s *step) error {
 		return err
 	case compact:
 		defer c.askForReports(f.volume.Members)
-		return c.vacuum.Compact(f.volume)
+		return c.vacuum.Compact(f.volume, f.encodingClass())
 	case send:
 		err := c.send(f.id, s)
 		switch s.order.Step {

@@ -210,7 +210,7 @@ func (ch *Changes) addCopy(v *state.Volume, keep []topology.Location) error {
 		return errors.New("its files can't be written: volume.list shows what to do")
 	case v.DiskVersion != 3: // a new copy has the current version, and can't take other records
 		return fmt.Errorf("SeaweedFS wrote it in version %d, which is not copied: upload its blobs again, and give it its former replication", v.DiskVersion)
-	case !rp.hasCapacity(2*CopyUnits) || rp.Copies.Busy(v.Primary, CopyUnits): // capacity for one repair stays free
+	case !rp.Copies.hasCapacity(2*CopyUnits) || rp.Copies.Busy(v.Primary, CopyUnits): // capacity for one repair stays free
 		return nil
 	}
 	now := ch.term.Now()

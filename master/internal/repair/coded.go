@@ -45,7 +45,7 @@ func (a Allowance) Borrow(to state.ServerID, bytes uint64) (release func(), ok b
 	if bytes <= littleBytes {
 		work.units = 1
 	}
-	if !rp.hasCapacity(work.units) || rp.Copies.Busy(to, work.units) {
+	if !rp.Copies.hasCapacity(work.units) || rp.Copies.Busy(to, work.units) {
 		return nil, false
 	}
 	add := func(sign int) {

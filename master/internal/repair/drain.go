@@ -68,7 +68,7 @@ func (d *drains) stuck(server state.ServerID, id blob.VolumeID) string {
 func (rp *Controller) startDrains() {
 	for _, server := range rp.drains.all() {
 		for v := range rp.term.Machine.View().VolumesOn(server) {
-			if !rp.hasCapacity(CopyUnits) {
+			if !rp.Copies.hasCapacity(CopyUnits) {
 				return
 			}
 			if !node.Served(v) || rp.Copies.Of(v.ID) != nil || rp.Copies.Busy(v.Primary, CopyUnits) {

@@ -168,6 +168,9 @@ func (rp *Controller) startJob(c *Job) {
 
 // advanceJobs starts the jobs that are due, and takes the next step of each job with news. Once per heartbeat interval it advances all jobs.
 func (rp *Controller) advanceJobs(pulse bool) {
+	if pulse {
+		rp.Copies.noteHardware(rp.term.Tree.WalkServers)
+	}
 	rp.startDrains()
 	rp.startRepairs()
 	rp.dropSurplus()

@@ -44,11 +44,11 @@ func (rp *Controller) lacks(before time.Time) []lack {
 // startRepairs begins to replace the copies that have been missing for too long, as many as the replication capacity allows.
 func (rp *Controller) startRepairs() {
 	rp.forgetRepaired()
-	if !rp.hasCapacity(CopyUnits) || rp.term.Warming() {
+	if !rp.Copies.hasCapacity(CopyUnits) || rp.term.Warming() {
 		return
 	}
 	for _, l := range rp.lacks(rp.repairsDue()) {
-		if !rp.hasCapacity(CopyUnits) {
+		if !rp.Copies.hasCapacity(CopyUnits) {
 			return
 		}
 		if rp.Copies.Of(l.v.ID) != nil {
@@ -218,7 +218,7 @@ func (rp *Controller) TakeBack(v *state.Volume, orphans []topology.Stray) {
 	case len(copies) == 0:
 	case open == nil:
 		to := state.ServerID(term.Best(copies).At.Name)
-		if units := rp.unitsOf(v, to); rp.hasCapacity(units) && !rp.Copies.Busy(v.Primary, units) && !rp.Copies.Busy(to, units) {
+		if units := rp.unitsOf(v, to); rp.Copies.hasCapacity(units) && !rp.Copies.Busy(v.Primary, units) && !rp.Copies.Busy(to, units) {
 			rp.startJob(&Job{ID: v.ID, To: to, Why: ForReturn})
 		}
 	case open.isMade():

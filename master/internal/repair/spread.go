@@ -68,12 +68,12 @@ func (s *spreader) start(pulse bool) {
 	if rp.term.Warming() || rp.term.CatchingUp() {
 		return
 	}
-	if s.find(machines, pulse); !rp.hasCapacity(2 * CopyUnits) {
+	if s.find(machines, pulse); !rp.Copies.hasCapacity(2 * CopyUnits) {
 		return
 	}
 	var stuck error
 	for _, id := range slices.Sorted(maps.Keys(s.crowded)) {
-		if !rp.hasCapacity(2 * CopyUnits) {
+		if !rp.Copies.hasCapacity(2 * CopyUnits) {
 			return
 		}
 		v, ok := rp.term.Machine.Volume(id)

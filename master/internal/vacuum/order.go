@@ -70,8 +70,8 @@ func (vc *Controller) unreported(id blob.VolumeID) []SkippedVolume {
 }
 
 // Compact compacts all copies of a volume, however little garbage they have. If some copies have missed a compaction, they only follow
-// the others.
-func (vc *Controller) Compact(v *state.Volume) error {
+// the others. Copies without any garbage are only read and compared. class is the field of wire.VacuumVolume.
+func (vc *Controller) Compact(v *state.Volume, class string) error {
 	info, ok := vc.term.Tree.Report(v.ID, string(v.Primary))
 	if !ok {
 		return node.ErrNoPrimary
@@ -80,6 +80,7 @@ func (vc *Controller) Compact(v *state.Volume) error {
 	if !at.complete {
 		return errAway
 	}
+	at.inPlace, at.class = true, class
 	return vc.vacuumIfSpace(at)
 }
 

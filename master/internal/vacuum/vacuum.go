@@ -38,6 +38,7 @@ const (
 type garbage struct {
 	id       blob.VolumeID
 	primary  string
+	disk     int             // of the primary
 	server   string          // has the copy that the other copies follow
 	extent   topology.Extent // of that copy
 	lags     bool            // that copy is compacted already, and others are to follow
@@ -45,6 +46,8 @@ type garbage struct {
 	complete bool            // all members are present and in sync
 	short    bool            // the volume has fewer members than copies
 	starved  bool            // because the disk of a copy is full
+	inPlace  bool            // copies without garbage need not be written again
+	class    string          // see wire.VacuumVolume
 	coded    bool            // the volume has shards on record
 
 	sizeBytes, deletedBytes uint64
@@ -72,16 +75,16 @@ var errAway = errors.New("a copy of the volume is missing, or does not have ever
 //   - volumes whose compaction gives a full disk free space again
 //   - volumes with copies that missed a compaction, for example because their server was down
 //
-// Primaries work in parallel, each on one volume at a time. The smallest copies come first, because each frees space for the next. passed is
-// called, concurrently, for each volume that is skipped or fails.
+// The disks of the primaries work in parallel, each on one volume at a time. The smallest copies come first, because each frees space for
+// the next. passed is called, concurrently, for each volume that is skipped or fails.
 func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garbage, error)) {
 	urgent := vc.urgent(all)
-	var servers [][]garbage
-	for i, at := range all {
-		if i == 0 || all[i-1].primary != at.primary {
-			servers = append(servers, nil)
-		}
-		here := &servers[len(servers)-1]
+	type disk struct {
+		server string
+		number int
+	}
+	byDisk := map[disk][]garbage{}
+	for _, at := range all {
 		switch {
 		case !at.lags && at.share() < threshold && !urgent[at.id]:
 			passed(at, &littleGarbageError{at.share(), threshold})
@@ -90,12 +93,14 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 		case vc.copier.IsCopying(at.id):
 			passed(at, fmt.Errorf("volume %d %w: vacuum it again when the copy is complete", at.id, node.ErrBusy))
 		default:
-			*here = append(*here, at)
+			here := disk{at.primary, at.disk}
+			byDisk[here] = append(byDisk[here], at)
 		}
 	}
-	async.Each(len(servers), func(i int) {
-		slices.SortStableFunc(servers[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
-		for _, at := range servers[i] {
+	disks := slices.Collect(maps.Values(byDisk))
+	async.Each(len(disks), func(i int) {
+		slices.SortStableFunc(disks[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
+		for _, at := range disks[i] {
 			done, err := vc.coder.AdmitVacuum(at.id)
 			if err == nil {
 				err = vc.vacuumIfSpace(at)
@@ -108,7 +113,7 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 	})
 }
 
-// garbage returns the volumes of a walk that a vacuum would shrink, or that have lagging copies. They are ordered by primary.
+// garbage returns the volumes of a walk that a vacuum would shrink, or that have lagging copies.
 func (vc *Controller) garbage(over term.Walk) (all []garbage) {
 	over(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
@@ -127,7 +132,7 @@ func (vc *Controller) garbage(over term.Walk) (all []garbage) {
 
 // garbageOf looks at the copies of a volume; info is the primary's report.
 func (vc *Controller) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage {
-	at := garbage{id: v.ID, primary: string(v.Primary), server: string(v.Primary), extent: topology.ExtentOf(info),
+	at := garbage{id: v.ID, primary: string(v.Primary), disk: info.Disk, server: string(v.Primary), extent: topology.ExtentOf(info),
 		complete: true, short: len(v.Members) < v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
 	at.starved = at.short && vc.copier.IsStarved(v)
 	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
@@ -161,7 +166,7 @@ func compactedLater(a, b topology.Extent) bool {
 // vacuumVolume compacts all copies of a volume in the same way, and waits for their reports. The primary plans the compaction, but compacts
 // its own copy last. Until then the other copies can be repaired from the primary.
 func (vc *Controller) vacuumVolume(at garbage) error {
-	order := wire.VacuumVolume{ID: uint32(at.id), Revision: at.extent.Revision}
+	order := wire.VacuumVolume{ID: uint32(at.id), Revision: at.extent.Revision, InPlace: at.inPlace, Class: at.class}
 	var done wire.Origin
 	switch {
 	case at.lags:
@@ -187,7 +192,7 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 		}
 		done = *first.Planned
 	}
-	follow := wire.VacuumVolume{ID: uint32(at.id), Follow: &done}
+	follow := wire.VacuumVolume{ID: uint32(at.id), Follow: &done, Class: at.class}
 	failures := make([]error, len(at.others))
 	async.Each(len(at.others), func(i int) {
 		if _, err := vc.compact(at.others[i], follow); err != nil {

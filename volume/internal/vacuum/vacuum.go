@@ -24,14 +24,15 @@ const vacuumWait = 5 * time.Second
 // oldLogWait bounds how long a vacuum waits for the space of the old log to be freed.
 const oldLogWait = 500 * time.Millisecond
 
-// Compactor runs the requested compactions, one at a time.
+// Compactor runs the requested compactions, one at a time on each disk.
 type Compactor struct {
 	cfg      Config
 	node     *core.Node
 	repairer Repairer
 	wake     chan struct{} // capacity 1
 
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex             // guards what follows
+	disks map[string]*sync.Mutex // by directory
 	queue []*compaction
 	jobs  map[blob.VolumeID]*compaction // queued, running, or finished and not yet reported
 }
@@ -41,10 +42,12 @@ type compaction struct {
 	id      blob.VolumeID
 	follow  *storage.Origin // what another copy has become, nil for a compaction of this server's choice
 	survey  bool            // nothing is to be written
-	planned storage.Origin  // once done is closed, of a survey
-	freed   int64           // bytes by which the new log is shorter
-	err     error           // once done is closed
-	done    chan struct{}   // closed at the end
+	inPlace bool            // see upkeep.CompactOptions
+	class   iosched.Class
+	planned storage.Origin // once done is closed, of a survey
+	freed   int64          // bytes by which the new log is shorter
+	err     error          // once done is closed
+	done    chan struct{}  // closed at the end
 }
 
 // is reports whether a compaction is the requested one.
@@ -67,16 +70,17 @@ type Repairer interface {
 
 // New returns a compactor that is not running yet.
 func New(cfg Config, node *core.Node, repairer Repairer) *Compactor {
-	return &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), jobs: map[blob.VolumeID]*compaction{}}
+	return &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), disks: map[string]*sync.Mutex{}, jobs: map[blob.VolumeID]*compaction{}}
 }
 
 // order returns the known compaction of a volume, even one with other options, or queues a new one.
-func (c *Compactor) order(id blob.VolumeID, follow *storage.Origin, survey bool) *compaction {
+func (c *Compactor) order(id blob.VolumeID, order wire.VacuumVolume) *compaction {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	job := c.jobs[id]
 	if job == nil {
-		job = &compaction{id: id, follow: follow, survey: survey, done: make(chan struct{})}
+		job = &compaction{id: id, follow: core.OriginOf(order.Follow), survey: order.Survey, inPlace: order.InPlace, done: make(chan struct{})}
+		job.class, _ = iosched.ParseClass(order.Class)
 		c.jobs[id] = job
 		c.queue = append(c.queue, job)
 		select {
@@ -111,6 +115,8 @@ func (c *Compactor) next() *compaction {
 func (c *Compactor) Run(ctx context.Context) {
 	tick := time.NewTicker(c.cfg.Pulse)
 	defer tick.Stop()
+	var running sync.WaitGroup
+	defer running.Wait()
 	for {
 		select {
 		case <-ctx.Done():
@@ -120,12 +126,29 @@ func (c *Compactor) Run(ctx context.Context) {
 		case <-c.wake:
 		}
 		for job := c.next(); job != nil; job = c.next() {
-			c.runJob(ctx, job)
+			running.Go(func() { c.runJob(ctx, job) })
 		}
 	}
 }
 
+// diskOf returns the lock that a compaction of a volume holds.
+func (c *Compactor) diskOf(id blob.VolumeID) *sync.Mutex {
+	dir := ""
+	if v, ok := c.node.Store.Volume(id); ok {
+		dir = v.Directory()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.disks[dir] == nil {
+		c.disks[dir] = new(sync.Mutex)
+	}
+	return c.disks[dir]
+}
+
 func (c *Compactor) runJob(ctx context.Context, job *compaction) {
+	disk := c.diskOf(job.id)
+	disk.Lock()
+	defer disk.Unlock()
 	job.err = c.compactUnlessBroken(ctx, job)
 	if job.err != nil {
 		c.node.Log.Warn("a volume was not compacted", "volume", job.id, "error", job.err)
@@ -136,8 +159,8 @@ func (c *Compactor) runJob(ctx context.Context, job *compaction) {
 	c.node.Changed()
 }
 
-// compactUnlessBroken gives a compaction up when its disk is taken out of service. The compaction may be stuck there, and the volumes of
-// other disks wait for their turn. Closing the store waits for it.
+// compactUnlessBroken gives a compaction up when its disk is taken out of service. The compaction may be stuck there, and a master
+// waits for its result. Closing the store waits for it.
 func (c *Compactor) compactUnlessBroken(ctx context.Context, job *compaction) error {
 	v, err := c.node.Volume(job.id)
 	if err != nil {
@@ -162,10 +185,20 @@ func (c *Compactor) compactUnlessBroken(ctx context.Context, job *compaction) er
 // vacuums no volume that lacks a copy, and no copy can be made of a hollow log.
 func (c *Compactor) compactHollow(ctx context.Context) {
 	for _, status := range c.node.Store.Volumes() {
-		if v, ok := c.node.Store.Volume(status.ID); ok && v.HollowBelow() > 0 {
+		if v, ok := c.node.Store.Volume(status.ID); ok && c.isIdle(v.ID()) && v.HollowBelow() > 0 {
 			c.runJob(ctx, &compaction{id: v.ID(), done: make(chan struct{})})
 		}
 	}
+}
+
+// isIdle reports whether no compaction runs on the disk of a volume. A compaction that runs may have made the log hollow itself.
+func (c *Compactor) isIdle(id blob.VolumeID) bool {
+	disk := c.diskOf(id)
+	if !disk.TryLock() {
+		return false
+	}
+	disk.Unlock()
+	return true
 }
 
 // reclaimSpace has the collector close the old log, and waits until the disk has so many more bytes free. The wait is short:
@@ -200,7 +233,7 @@ const maxRepairs = 8
 
 // compact runs a compaction. Damage that it meets is repaired from another copy.
 func (c *Compactor) compact(ctx context.Context, job *compaction, dir string) (err error) {
-	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, Turn: c.node.TurnsOf(ctx, dir, iosched.Upkeep),
+	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, InPlace: job.inPlace, Turn: c.node.TurnsOf(ctx, dir, job.class),
 		Pace: func(n int) error { return c.cfg.Limit.Wait(ctx, n) }}
 	for range maxRepairs {
 		v, missing := c.node.Volume(job.id)
@@ -260,7 +293,7 @@ func (c *Compactor) Request(v *replica.Volume, order wire.VacuumVolume) wire.Vac
 	status := wire.VacuumStatus{}
 	follow := core.OriginOf(order.Follow)
 	if follow == nil && v.Revision() == order.Revision || follow != nil && v.Origin() != *follow {
-		job := c.order(v.ID(), follow, order.Survey)
+		job := c.order(v.ID(), order)
 		timer := time.NewTimer(vacuumWait)
 		defer timer.Stop()
 		select {
