@@ -50,7 +50,7 @@ type Orphan struct {
 
 // Reclaim has the volume take over the records that only the orphan has. The orphan then becomes a member, or is deleted. The orphan of a
 // deleted volume is only deleted. Errors: those of MoveVolume.
-func (o Orphan) Reclaim(ctx context.Context, c *Client) (Copying, error) {
+func (c *Client) Reclaim(ctx context.Context, o Orphan) (Copying, error) {
 	return c.copying(ctx, "reclaim", "/vol/reclaim", o.VolumeID, url.Values{"server": {o.Server}})
 }
 

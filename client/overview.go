@@ -16,14 +16,11 @@ func (c *Client) Overview(ctx context.Context) (o wire.Overview, err error) {
 // Announce tells the masters of a filer or a gateway once a pulse, until ctx ends. Only console and shell depend on that, so a
 // failure is not reported.
 func (c *Client) Announce(ctx context.Context, front wire.Front, pulse time.Duration) {
-	Readiness(func(context.Context) string { return "" }).Announce(ctx, c, front, pulse)
+	c.AnnounceReadiness(ctx, front, pulse, func(context.Context) string { return "" })
 }
 
-// Readiness returns why a filer or a gateway can't serve clients, or "".
-type Readiness func(context.Context) string
-
-// Announce is Client.Announce with the server's readiness in each report.
-func (whyUnready Readiness) Announce(ctx context.Context, c *Client, front wire.Front, pulse time.Duration) {
+// AnnounceReadiness is Announce with the server's readiness in each report. whyUnready returns why the server can't serve clients, or "".
+func (c *Client) AnnounceReadiness(ctx context.Context, front wire.Front, pulse time.Duration, whyUnready func(context.Context) string) {
 	const moment = 200 * time.Millisecond
 	masters := c.cfg.Masters
 	front.KnowsDisks = true

@@ -98,7 +98,7 @@ func (m *Member) save(d *replication.Durable) error {
 	if cluster := m.set.cfg.Cluster; cluster != nil && d.Config.Has(m.set.cfg.Self) && d.History.Last().Epoch == d.Config.Epoch {
 		next.Cluster = cluster() // the log is the primary's log
 	} else {
-		_, next.Cluster = HistoryOf(m.v)
+		_, next.Cluster = m.v.StoredHistory()
 	}
 	text, err := json.Marshal(next)
 	if err == nil {

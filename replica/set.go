@@ -49,7 +49,7 @@ type Config struct {
 	GiveUp time.Duration
 	// Changed is told of volumes of which the masters should hear.
 	Changed func(blob.VolumeID)
-	// Cluster returns the id of the server's cluster, which members store with their history: see HistoryOf. It may be nil.
+	// Cluster returns the id of the server's cluster, which members store with their history: see StoredHistory. It may be nil.
 	Cluster func() string
 	// MoveTurn waits until the disk of a directory has time for so many bytes of a move. It may be nil.
 	MoveTurn func(ctx context.Context, dir string, bytes int) error

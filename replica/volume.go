@@ -117,7 +117,7 @@ func (v *Volume) SetRecord(c replication.Config) (changed bool) {
 
 // HasHistory reports whether the log has been written in an epoch of a group, or aligned with such a log.
 func (v *Volume) HasHistory() bool {
-	history, _ := HistoryOf(v)
+	history, _ := v.StoredHistory()
 	return len(history) > 0
 }
 
@@ -128,8 +128,8 @@ type stored struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// HistoryOf returns the stored history of the log, and the id of the cluster in which the copy was last a member. Either may be empty.
-func HistoryOf(v *Volume) (history replication.History, cluster string) {
+// StoredHistory returns the stored history of the log, and the id of the cluster in which the copy was last a member. Either may be empty.
+func (v *Volume) StoredHistory() (history replication.History, cluster string) {
 	var k stored
 	if json.Unmarshal(v.Kept(), &k) != nil {
 		return nil, ""

@@ -20,7 +20,7 @@ import (
 )
 
 // isAdminCall reports whether a request is for MinIO's admin API. Its paths are also those of objects in a bucket named minio.
-func (c adminExchange) isAdminCall() bool {
+func (c *exchange) isAdminCall() bool {
 	h := &c.http.Request.Header
 	if uri := h.RequestURI(); !bytes.HasPrefix(uri, []byte(mcadmin.Prefix)) && !bytes.HasPrefix(uri, []byte("/minio/kms/")) {
 		return false
@@ -31,7 +31,7 @@ func (c adminExchange) isAdminCall() bool {
 	if !bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS4-")) || c.server.hostNamesBucket(c.http) {
 		return false
 	}
-	call := c.call()
+	call := c.adminCall()
 	if bytes.Contains(h.UserAgent(), []byte("minio-py")) && isPythonAdminCall(c.http, call) {
 		return true
 	}
@@ -65,27 +65,24 @@ func (s *Server) hostNamesBucket(ctx *fasthttp.RequestCtx) bool {
 	return c.Bucket != ""
 }
 
-// An adminExchange is a request for MinIO's admin API.
-type adminExchange struct{ *exchange }
-
-func (c adminExchange) call() *mcadmin.Call {
+func (c *exchange) adminCall() *mcadmin.Call {
 	h := &c.http.Request.Header
 	path, _, _ := strings.Cut(string(h.RequestURI()), "?")
 	return &mcadmin.Call{ID: c.id, Method: c.method(), Name: strings.TrimPrefix(path, mcadmin.Prefix), TakesPBKDF2: isGoAdminClient(h)}
 }
 
-func (c adminExchange) serveCall() {
-	call := c.call()
+func (c *exchange) serveAdminCall() {
+	call := c.adminCall()
 	var response mcadmin.Response
 	if call.IsServed() {
 		var err error
-		if response, err = c.answerCall(call); err != nil {
+		if response, err = c.answerAdminCall(call); err != nil {
 			var code string
 			if response, code = c.server.admin.Failure(call, err); c.span != nil {
 				c.span.Fail(code)
 			}
 		}
-		c.auditCall(call)
+		c.auditAdminCall(call)
 	} else {
 		response = mcadmin.Refusal(call)
 	}
@@ -97,7 +94,7 @@ func (c adminExchange) serveCall() {
 	c.server.metrics.count(call.Method, response.Status)
 }
 
-func (c adminExchange) auditCall(call *mcadmin.Call) {
+func (c *exchange) auditAdminCall(call *mcadmin.Call) {
 	who := httpx.Caller{Name: unverified}
 	if c.wrongLogin.Err != nil {
 		who = c.wrongLogin
@@ -111,7 +108,7 @@ func (c adminExchange) auditCall(call *mcadmin.Call) {
 	}
 }
 
-func (c adminExchange) answerCall(call *mcadmin.Call) (_ mcadmin.Response, err error) {
+func (c *exchange) answerAdminCall(call *mcadmin.Call) (_ mcadmin.Response, err error) {
 	var none mcadmin.Response
 	c.Head = c.readHead()
 	c.Forwarded, c.Prefix = true, c.Client.Prefix // as for IAM

@@ -45,8 +45,8 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	}
 	c := s.newExchange(ctx)
 	defer c.release()
-	if admin := (adminExchange{c}); admin.isAdminCall() {
-		admin.serveCall()
+	if c.isAdminCall() {
+		c.serveAdminCall()
 		return
 	}
 	if s.isAccountCall(ctx) {
@@ -60,7 +60,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 	c := s.newExchange(ctx)
 	defer c.release()
-	if c.length() == 0 || isSiteCall(ctx) || (adminExchange{c}).isAdminCall() || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
+	if c.length() == 0 || isSiteCall(ctx) || c.isAdminCall() || s.isAccountCall(ctx) { // there is nothing to save, and a refusal here closes the connection
 		return true
 	}
 	op, err := c.admit()

@@ -64,7 +64,7 @@ func (c *volumeReclaim) Run(ctx context.Context, e *Env) error {
 	var failed error
 	for _, one := range orphans { // one orphan that is refused does not hold up the others
 		orphan := client.Orphan{VolumeID: one.ID, Server: one.From}
-		_, err := e.follow(ctx, func() (client.Copying, error) { return orphan.Reclaim(ctx, e.Client) })
+		_, err := e.follow(ctx, func() (client.Copying, error) { return e.Client.Reclaim(ctx, orphan) })
 		if failed = errors.Join(failed, err); err == nil {
 			done = append(done, one)
 		} else if ctx.Err() != nil {

@@ -9,7 +9,7 @@ import (
 
 // CommittedFrom reports whether the files prove that a record from an offset of the file on was committed. After a crash, the last batch
 // of a log may or may not have been committed. What can't be read proves nothing.
-func CommittedFrom(v *Volume, offset int64) bool {
+func (v *Volume) CommittedFrom(offset int64) bool {
 	c, end := v.content.Load(), v.SizeBytes()
 	if offset >= end {
 		return false

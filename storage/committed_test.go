@@ -20,9 +20,9 @@ func TestCommittedFrom(t *testing.T) {
 		t.Helper()
 		s, v := openTestVolume(t, disk, Config{})
 		defer closeStore(t, s)
-		if !CommittedFrom(v, second) || CommittedFrom(v, third) != last || CommittedFrom(v, v.SizeBytes()) {
-			t.Errorf("%s: from the second record %v, from the last %v, from the end %v", what, CommittedFrom(v, second), CommittedFrom(v, third),
-				CommittedFrom(v, v.SizeBytes()))
+		if !v.CommittedFrom(second) || v.CommittedFrom(third) != last || v.CommittedFrom(v.SizeBytes()) {
+			t.Errorf("%s: from the second record %v, from the last %v, from the end %v", what, v.CommittedFrom(second), v.CommittedFrom(third),
+				v.CommittedFrom(v.SizeBytes()))
 		}
 	}
 	want("all were published", true)

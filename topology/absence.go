@@ -40,7 +40,7 @@ func (t *Tree) AbsenceOf(server string) (Absence, bool) {
 }
 
 // AnyAbsent reports whether a server has gone away that was not being drained.
-func AnyAbsent(t *Tree) bool {
+func (t *Tree) AnyAbsent() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for server := range t.absent {

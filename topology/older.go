@@ -18,11 +18,8 @@ func (v *volume) replicated() bool {
 	return v.layout.key.Placement.Copies() > 1 || len(v.copies) > 1 || len(v.members) > 1
 }
 
-// Lengths is what a tree knows of the lengths of the logs.
-type Lengths struct{ Tree *Tree }
-
-// note takes in the length that a copy has just reported. It needs the tree's lock.
-func (l Lengths) note(r *replica) {
+// noteLength takes in the length that a copy has just reported. It needs the tree's lock.
+func (t *Tree) noteLength(r *replica) {
 	v, length := r.volume, r.extent().Length
 	switch {
 	case !v.replicated():
@@ -36,12 +33,11 @@ func (l Lengths) note(r *replica) {
 		v.older = len(v.members) == 1
 		return
 	}
-	l.Tree.advanced[v.id] = struct{}{}
+	t.advanced[v.id] = struct{}{}
 }
 
-// Committed returns the length that the log of a volume with several copies is known to have had. It is 0 if none is known.
-func (l Lengths) Committed(id blob.VolumeID) uint64 {
-	t := l.Tree
+// CommittedLength returns the length that the log of a volume with several copies is known to have had. It is 0 if none is known.
+func (t *Tree) CommittedLength(id blob.VolumeID) uint64 {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if v := t.volumes[id]; v != nil {
@@ -117,9 +113,8 @@ func (t *Tree) Reached() (all []Reached) {
 	return all
 }
 
-// TakeChanged is Tree.Reached for the volumes with news since the last call, in any order.
-func (l Lengths) TakeChanged() (changed []Reached) {
-	t := l.Tree
+// TakeChangedLengths is Tree.Reached for the volumes with news since the last call, in any order.
+func (t *Tree) TakeChangedLengths() (changed []Reached) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id := range t.advanced {

@@ -239,7 +239,7 @@ func (t *Tree) put(n *node, info *wire.VolumeInfo, round uint32) *Conflict {
 	r.take(info, round)
 	r.placement = key.Placement
 	n.noteOutdated(v, info.CopyEpoch)
-	Lengths{t}.note(r)
+	t.noteLength(r)
 	t.settleState(v)
 	return nil
 }

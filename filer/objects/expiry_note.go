@@ -17,7 +17,7 @@ type LifecycleNote struct {
 }
 
 // LifecycleNoteOf returns the note of a bucket. Errors: format.ErrOld or format.ErrFrozen if the store can't have notes.
-func LifecycleNoteOf(ctx context.Context, b *Buckets, bucket string) (LifecycleNote, error) {
+func (b *Buckets) LifecycleNoteOf(ctx context.Context, bucket string) (LifecycleNote, error) {
 	return LifecycleNote{b, bucket}, b.catalog.gate.check(ctx)
 }
 

@@ -96,7 +96,7 @@ func (b *Bucket) refusesAsLinked() error {
 }
 
 // ConfirmHomes has confirm called before each change that a client makes at a home. Its error refuses the change. Call it before b is used.
-func ConfirmHomes(b *Buckets, confirm func(context.Context, *Bucket) error) {
+func (b *Buckets) ConfirmHomes(confirm func(context.Context, *Bucket) error) {
 	b.catalog.confirmHome = confirm
 }
 

@@ -50,10 +50,10 @@ func (n node) announce(ctx context.Context, masters []string, s store.Store, fro
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
-	readiness := client.Readiness(func(ctx context.Context) string { return unready.Why(ctx, s) })
+	whyUnready := func(ctx context.Context) string { return unready.Why(ctx, s) }
 	for _, front := range fronts {
 		if front.Address != "" {
-			all.Go(func() { readiness.Announce(ctx, c, front, n.pulse) })
+			all.Go(func() { c.AnnounceReadiness(ctx, front, n.pulse, whyUnready) })
 		}
 	}
 	secure := n.flags.tls.cert != "" || n.tls["filer"] != nil

@@ -31,7 +31,7 @@ type Service struct {
 	Masters    *client.Client
 	Impatient  *client.Client // repeats no request
 	Keys       *sse.Ring      // of encryption
-	// ConfirmHome may be nil. See objects.ConfirmHomes.
+	// ConfirmHome may be nil. See objects.Buckets.ConfirmHomes.
 	ConfirmHome func(context.Context, *objects.Bucket) error
 
 	objects   atomic.Pointer[objects.Buckets] // which remember the settings of buckets
@@ -45,7 +45,7 @@ func (b *Service) Objects() (*objects.Buckets, error) {
 		if err != nil {
 			return nil, err
 		}
-		objects.ConfirmHomes(all, b.ConfirmHome)
+		all.ConfirmHomes(b.ConfirmHome)
 		b.objects.CompareAndSwap(nil, all.WithKeys(b.Keys))
 	}
 	return b.objects.Load(), nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/meta/format"
 )
@@ -19,7 +18,7 @@ type progressRow interface {
 
 // rowOf returns a note in the bucket, which is removed with the bucket. A store in the first format has no notes, and uses a setting.
 func (w *Worker) rowOf(ctx context.Context, bucket string) (progressRow, error) {
-	note, err := objects.LifecycleNoteOf(ctx, w.Buckets, bucket)
+	note, err := w.Buckets.LifecycleNoteOf(ctx, bucket)
 	if errors.Is(err, format.ErrOld) || errors.Is(err, format.ErrFrozen) {
 		return setting{w.Store, settingPrefix + bucket}, nil
 	}

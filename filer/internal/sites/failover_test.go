@@ -29,7 +29,7 @@ func (n *node) likeRelease040() {
 // reboot starts a new process of a site, which asks before its first write.
 func (n *node) reboot() {
 	n.start(n.Store)
-	objects.ConfirmHomes(n.all, n.ConfirmHome)
+	n.all.ConfirmHomes(n.ConfirmHome)
 }
 
 func (n *node) unsent() (keys []string) {

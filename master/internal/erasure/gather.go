@@ -67,7 +67,7 @@ func (c *Controller) survey() *cluster {
 			s.draining = true
 		}
 	}
-	now.depleted = now.depleted || topology.AnyAbsent(t.Tree) || c.disksMissing()
+	now.depleted = now.depleted || t.Tree.AnyAbsent() || c.disksMissing()
 	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
 	return now
 }

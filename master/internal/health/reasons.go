@@ -91,7 +91,7 @@ func (h *Controller) whyCopies(v *state.Volume) string {
 
 // whyWaiting returns a reason if all copies that are here are older than the volume was, and another member may have a longer copy.
 func (h *Controller) whyWaiting(v *state.Volume) string {
-	committed, best, longest := topology.Lengths{Tree: h.term.Tree}.Committed(v.ID), state.ServerID(""), uint64(0)
+	committed, best, longest := h.term.Tree.CommittedLength(v.ID), state.ServerID(""), uint64(0)
 	for _, member := range v.Members {
 		if p := h.term.Tree.Presence(v.ID, string(member)); p.Heard && p.Holds && p.Extent.Length >= longest {
 			best, longest = member, p.Extent.Length

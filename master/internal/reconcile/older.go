@@ -75,7 +75,7 @@ func (l *Lengths) recall(master string) {
 
 func (l *Lengths) share() {
 	t := l.term
-	cluster, changed, all := t.ClusterID().String(), topology.Lengths{Tree: t.Tree}.TakeChanged(), sync.OnceValue(t.Tree.Reached)
+	cluster, changed, all := t.ClusterID().String(), t.Tree.TakeChangedLengths(), sync.OnceValue(t.Tree.Reached)
 	l.extents.put(cluster, changed)
 	l.eachOther(func(master string) {
 		volumes := changed
@@ -118,7 +118,7 @@ func (l *Lengths) Admit(next *wire.VolumeConfig) error {
 		p := t.Tree.Presence(v.ID, next.Primary)
 		log, known = &wire.OwnLog{Length: p.Extent.Length, InSync: p.InSync}, p.Heard
 	}
-	committed, primary := topology.Lengths{Tree: t.Tree}.Committed(v.ID), t.AddressOf(state.ServerID(next.Primary))
+	committed, primary := t.Tree.CommittedLength(v.ID), t.AddressOf(state.ServerID(next.Primary))
 	switch {
 	case log.InSync, log.Length >= committed && l.recalled.Load():
 		return nil

@@ -74,7 +74,7 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeReport: {httpx.AccessSecret, s.postReport, post},
 		wire.PathVolumeExpire: {httpx.AccessSecret, s.postExpire, post},
 		wire.PathVolumeVacuum: {httpx.AccessSecret, s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
-		wire.PathDisk:         {httpx.AccessSecret, diskHandler{s}.post, post},
+		wire.PathDisk:         {httpx.AccessSecret, s.postDisk, post},
 
 		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
 		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},
@@ -84,9 +84,9 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeRecords:  {httpx.AccessSecret, s.getRecordSums, get},
 		wire.PathVolumeScrub:    {httpx.AccessSecret, s.serveScrub, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 
-		wire.PathOrphanCompare: {httpx.AccessSecret, orphanHandler{s}.postCompare, post},
-		wire.PathOrphan:        {httpx.AccessSecret, orphanHandler{s}.getLog, get},
-		wire.PathOrphanRecords: {httpx.AccessSecret, orphanHandler{s}.getRecords, get},
+		wire.PathOrphanCompare: {httpx.AccessSecret, s.postOrphanCompare, post},
+		wire.PathOrphan:        {httpx.AccessSecret, s.getOrphanLog, get},
+		wire.PathOrphanRecords: {httpx.AccessSecret, s.getOrphanRecords, get},
 
 		wire.PathVolumeUnmerged:    {httpx.AccessSecret, s.serveUnmerged, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
 		wire.PathVolumePlacement:   {httpx.AccessSecret, s.postPlacement, post},

@@ -131,11 +131,8 @@ func (s *handler) postMark(ctx *fasthttp.RequestCtx) {
 	s.answerVolume(ctx, v.ID())
 }
 
-// diskHandler serves wire.PathDisk.
-type diskHandler struct{ *handler }
-
-// post carries out an operator's command for a disk.
-func (s diskHandler) post(ctx *fasthttp.RequestCtx) {
+// postDisk carries out an operator's command for a disk.
+func (s *handler) postDisk(ctx *fasthttp.RequestCtx) {
 	var order wire.DiskCommand
 	if err := s.readCommand(ctx, &order); err != nil {
 		s.fail(ctx, err)

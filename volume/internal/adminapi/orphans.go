@@ -8,23 +8,21 @@ import (
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
-	"weed/storage"
 	"weed/volume/internal/foreign"
 )
 
-// orphanHandler serves both sides of the comparison of an orphan replica with its volume.
-type orphanHandler struct{ *handler }
+// The routes of this file serve both sides of the comparison of an orphan replica with its volume.
 
-// postCompare serves wire.PathOrphanCompare.
-func (s orphanHandler) postCompare(ctx *fasthttp.RequestCtx) {
-	if status, err := s.compare(ctx); err != nil {
+// postOrphanCompare serves wire.PathOrphanCompare.
+func (s *handler) postOrphanCompare(ctx *fasthttp.RequestCtx) {
+	if status, err := s.compareOrphan(ctx); err != nil {
 		s.fail(ctx, err)
 	} else {
 		httpx.JSON(ctx, fasthttp.StatusOK, &status)
 	}
 }
 
-func (s orphanHandler) compare(ctx *fasthttp.RequestCtx) (wire.OrphanStatus, error) {
+func (s *handler) compareOrphan(ctx *fasthttp.RequestCtx) (wire.OrphanStatus, error) {
 	var order wire.CompareOrphan
 	if err := s.readCommand(ctx, &order); err != nil {
 		return wire.OrphanStatus{}, err
@@ -39,8 +37,8 @@ func (s orphanHandler) compare(ctx *fasthttp.RequestCtx) (wire.OrphanStatus, err
 	return s.cfg.Preparations.Compare(v, order)
 }
 
-// getLog serves wire.PathOrphan.
-func (s orphanHandler) getLog(ctx *fasthttp.RequestCtx) {
+// getOrphanLog serves wire.PathOrphan.
+func (s *handler) getOrphanLog(ctx *fasthttp.RequestCtx) {
 	args := ctx.QueryArgs()
 	v, err := s.queriedVolume(args)
 	after := int64(math.MaxInt64)
@@ -52,12 +50,12 @@ func (s orphanHandler) getLog(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	log := foreign.Describe(v)
-	log.Committed = storage.CommittedFrom(v.Volume, after)
+	log.Committed = v.CommittedFrom(after)
 	httpx.JSON(ctx, fasthttp.StatusOK, &log)
 }
 
-// getRecords serves wire.PathOrphanRecords.
-func (s orphanHandler) getRecords(ctx *fasthttp.RequestCtx) {
+// getOrphanRecords serves wire.PathOrphanRecords.
+func (s *handler) getOrphanRecords(ctx *fasthttp.RequestCtx) {
 	v, err := s.queriedVolume(ctx.QueryArgs())
 	if err == nil {
 		err = answerRecords(ctx, v, ctx.QueryArgs())

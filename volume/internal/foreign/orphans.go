@@ -27,7 +27,7 @@ const (
 
 // Describe returns the state of a copy's log.
 func Describe(v *replica.Volume) wire.OrphanLog {
-	history, cluster := replica.HistoryOf(v)
+	history, cluster := v.StoredHistory()
 	log := wire.OrphanLog{Length: v.LogLength(), Origin: wire.Origin(v.Origin()), Cluster: cluster}
 	for _, era := range history {
 		log.History = append(log.History, wire.Era(era))
