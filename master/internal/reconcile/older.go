@@ -105,20 +105,16 @@ func (l *Lengths) send(master, cluster string, volumes []topology.Reached) bool 
 	return err == nil
 }
 
-// Admit refuses a configuration that leaves out a member while its primary lacks records that were committed. The member that is left out
-// may be the only one with these records. The copy asks again, until that member is back or an operator has accepted the loss.
+// Admit refuses a configuration that leaves out a member while its primary and the member that asks lack records that were committed.
+// The member that is left out may be the only one with these records. The copy asks again, until that member is back or an operator has accepted the loss.
 func (l *Lengths) Admit(next *wire.VolumeConfig) error {
 	t := l.term
 	v, ok := t.Machine.Volume(blob.VolumeID(next.ID))
 	if !ok || v.Epoch+1 != next.Epoch || !slices.ContainsFunc(v.Members, func(m state.ServerID) bool { return !slices.Contains(next.Members, string(m)) }) {
 		return nil
 	}
-	log, known := next.Log, true
-	if log == nil || next.By != next.Primary {
-		p := t.Tree.Presence(v.ID, next.Primary)
-		log, known = &wire.OwnLog{Length: p.Extent.Length, InSync: p.InSync}, p.Heard
-	}
 	committed, primary := t.Tree.CommittedLength(v.ID), t.AddressOf(state.ServerID(next.Primary))
+	log, known := bestLog(next, t.Tree.Presence(v.ID, next.Primary))
 	switch {
 	case log.InSync, log.Length >= committed && l.recalled.Load():
 		return nil
@@ -127,4 +123,15 @@ func (l *Lengths) Admit(next *wire.VolumeConfig) error {
 	}
 	return fmt.Errorf("volume %d: %w: the copy on %s has %d of %d bytes, and waits for a longer copy: volume.list says what to do", v.ID, node.ErrRefused,
 		primary, log.Length, committed)
+}
+
+// bestLog returns the better one of the logs of the primary and of the member that asks. A follower can't take back what it has asked for.
+// So if only the primary counted, a primary that fails just then would keep the last good copy from ever serving again.
+func bestLog(next *wire.VolumeConfig, primary topology.Presence) (log wire.OwnLog, known bool) {
+	log, known = wire.OwnLog{Length: primary.Extent.Length, InSync: primary.InSync}, primary.Heard
+	own := next.Log
+	if own != nil && (next.By == next.Primary || slices.Contains(next.Members, next.By) && !log.InSync && (own.InSync || own.Length > log.Length)) {
+		return *own, true
+	}
+	return log, known
 }
