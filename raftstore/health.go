@@ -24,7 +24,7 @@ const (
 type health struct {
 	dir   string
 	fault func(write bool) error // Config.Fault
-	probe func() error
+	probe func(diskstate.Depth) error
 	// The machine has a watch of its own. Otherwise appends that return would hide a machine that hangs.
 	files, machine *diskstate.Watch
 	waiting        atomic.Int32 // goroutines of Raft that repeat a call which must not fail
@@ -37,24 +37,25 @@ func newHealth(cfg *Config, marker string, probeMachine func()) *health {
 		h.dir = abs
 	}
 	var progress func() uint64
+	var idle func() bool
 	if h.fault == nil { // the device knows nothing of an injected fault
-		h.fault, progress = func(bool) error { return nil }, diskstate.DeviceProgress(cfg.Dir)
+		h.fault, progress, idle = func(bool) error { return nil }, diskstate.DeviceProgress(cfg.Dir), diskstate.DeviceIdle(cfg.Dir)
 	}
 	write := diskstate.Probe(vfs.OS, cfg.Dir, marker)
-	h.probe = func() error {
+	h.probe = func(depth diskstate.Depth) error {
 		if err := h.fault(true); err != nil {
 			return err
 		}
-		if err := write(); err != nil {
+		if err := write(depth); err != nil {
 			return err
 		}
 		_, err := diskstate.CheckSpace(vfs.OS, cfg.Dir)
 		return err
 	}
-	h.files = diskstate.NewWatch(diskstate.Config{Probe: h.probe, Progress: progress, HungAfter: hungBeats * cfg.Timeouts.Heartbeat})
+	h.files = diskstate.NewWatch(diskstate.Config{Probe: h.probe, Progress: progress, Idle: idle, HungAfter: hungBeats * cfg.Timeouts.Heartbeat})
 	machine := diskstate.Config{Progress: progress, HungAfter: machineHungBeats * cfg.Timeouts.Heartbeat}
 	if probeMachine != nil {
-		machine.Probe = func() error {
+		machine.Probe = func(diskstate.Depth) error {
 			probeMachine()
 			return nil
 		}
@@ -129,5 +130,5 @@ func (h *health) test(ctx context.Context) error {
 	if status := h.status(); status.State != diskstate.OK {
 		return errors.New(status.Reason)
 	}
-	return h.files.Try(ctx, diskstate.Sync, h.probe)
+	return h.files.Try(ctx, diskstate.Sync, func() error { return h.probe(diskstate.Deep) })
 }

@@ -83,10 +83,15 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 //
 // Errors are those of Get.
 func (v *Volume) Open(key blob.Key, cookie blob.Cookie) (*Blob, error) {
+	// The header, the attributes and the data come from the disk in one read.
+	c := v.content.Load()
+	offset, length := c.coldExtent(key, v.superblock.Version, v.cfg.Now())
+	c.load(offset, min(length, loadFirstBytes))
 	b, place, err := v.stat(key, cookie)
 	if err != nil {
 		return nil, err
 	}
+	c.load(offset+loadFirstBytes, min(length, loadMostBytes)-loadFirstBytes)
 	v.readers.add(reader{dataOffset: b.DataOffset, blob: weak.Make(b)})
 	if now, _, ok := b.content.find(key); !ok || uint32(now/record.Alignment) != place { // deleted or replaced before the reader was known
 		return v.Open(key, cookie)
@@ -95,6 +100,35 @@ func (v *Volume) Open(key blob.Key, cookie blob.Cookie) (*Blob, error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+const (
+	// loadFirstBytes of a record are read before its cookie is known, so a wrong cookie can't cause much work.
+	loadFirstBytes = 8 << 20
+	// loadMostBytes bounds what is read ahead of the check. More might leave the page cache before the check gets there.
+	loadMostBytes = 64 << 20
+)
+
+// coldExtent returns where the record of a key is stored. The length is 0 if there is no record, or if it was read a moment ago.
+func (c *content) coldExtent(key blob.Key, version Version, now time.Time) (offset, length int64) {
+	offset, size, ok := c.find(key)
+	if !ok || c.verified.isRecent(uint32(offset/record.Alignment), now) {
+		return 0, 0
+	}
+	return offset, record.HeaderSize + int64(size) + record.TrailerLength(version)
+}
+
+// load brings a range of the log into memory, if the file can do that.
+func (c *content) load(offset, length int64) {
+	if file, ok := c.dat.(loader); ok && length > 0 {
+		file.Load(offset, length)
+	}
+}
+
+// A loader is a file of a watched disk: see disk.FS.
+type loader interface {
+	// Load returns when a range is in memory, or can't be read.
+	Load(offset, length int64)
 }
 
 // Stat is Open without the look at the data: Checksum is the stored one. Errors are those of Get.
@@ -197,6 +231,13 @@ func (s *verifiedSet) lookup(place uint32, written, now time.Time) (crc uint32, 
 	defer s.mu.Unlock()
 	e, ok := s.entries[place]
 	return e.crc, ok && e.written.Equal(written) && now.Sub(e.at) < verifiedFor
+}
+
+func (s *verifiedSet) isRecent(place uint32, now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.entries[place]
+	return ok && now.Sub(e.at) < verifiedFor
 }
 
 func (s *verifiedSet) add(place uint32, e verifiedEntry) {

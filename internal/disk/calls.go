@@ -63,16 +63,27 @@ func (w *Watch) Enter(k Kind) error {
 
 // End notes that a call has returned with err.
 func (w *Watch) End(k Kind, err error) {
-	l := &w.lanes[k]
-	l.count.Add(oneReturned)
+	w.lanes[k].leave(oneReturned)
+	switch {
+	case err == nil:
+		if k == Sync {
+			w.synced.Store(true)
+		}
+	case k != Read:
+		w.noteError(StateOf(err), err)
+	case StateOf(err) != OK: // the next probe finds out whether the whole disk has failed
+		w.trusted.Store(false)
+	}
+}
+
+// leave takes a call out of the count, and wakes a caller that waits for a vacancy.
+func (l *lane) leave(change uint64) {
+	l.count.Add(change)
 	if l.waiting.Load() > 0 {
 		select {
 		case l.vacancy <- struct{}{}:
 		default:
 		}
-	}
-	if err != nil && k != Read {
-		w.noteError(StateOf(err), err)
 	}
 }
 

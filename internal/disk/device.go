@@ -123,20 +123,26 @@ func drivesBelow(sysDir string) (names []string) {
 
 // DeviceProgress returns a function for Config.Progress: the number of writes that the block devices below dir have completed.
 // The number always grows on ZFS and on network file systems, and stays 0 outside of Linux.
-func DeviceProgress(dir string) func() uint64 {
-	var found atomic.Pointer[func() uint64]
+func DeviceProgress(dir string) func() uint64 { return askDevices(dir, systemSysfs.progressOf) }
+
+// DeviceIdle returns a function for Config.Idle. It reports false where Linux shows no block devices, as on ZFS and on network file systems.
+func DeviceIdle(dir string) func() bool { return askDevices(dir, systemSysfs.idleOf) }
+
+// askDevices returns the function that question creates for the mount of dir. Its result is zero until the mount is found.
+func askDevices[T any](dir string, question func(Mount) func() T) func() T {
+	var found atomic.Pointer[func() T]
 	// Finding the devices touches the disk, which may hang already. So the caller does not wait for it.
 	go func() {
 		if exists(dir) {
 			m, _ := mountWithNumber(dir)
-			found.Store(new(systemSysfs.progressOf(m)))
+			found.Store(new(question(m)))
 		}
 	}()
-	return func() uint64 {
-		if progress := found.Load(); progress != nil {
-			return (*progress)()
+	return func() (answer T) {
+		if ask := found.Load(); ask != nil {
+			answer = (*ask)()
 		}
-		return 0
+		return answer
 	}
 }
 
@@ -149,13 +155,31 @@ func (sys sysfs) progressOf(m Mount) func() uint64 {
 	}
 	return func() (writes uint64) {
 		for _, device := range devices {
-			const completedWrites = 4
-			text, _ := os.ReadFile(filepath.Join(device, "stat")) // a device that is gone completes nothing
-			if fields := strings.Fields(string(text)); len(fields) > completedWrites {
-				n, _ := strconv.ParseUint(fields[completedWrites], 10, 64)
-				writes += n
-			}
+			completed, _ := requestsOf(device)
+			writes += completed
 		}
 		return writes
 	}
+}
+
+func (sys sysfs) idleOf(m Mount) func() bool {
+	devices := sys.devicesOf(m)
+	return func() bool {
+		return len(devices) > 0 && !slices.ContainsFunc(devices, func(device string) bool {
+			// A device that counts no writes is gone, or keeps no statistics.
+			completed, inFlight := requestsOf(device)
+			return completed == 0 || inFlight > 0
+		})
+	}
+}
+
+// requestsOf returns the writes that a device has completed, and its requests in flight. Both are 0 for a device that is gone.
+func requestsOf(device string) (completedWrites, inFlight uint64) {
+	const writesField, inFlightField = 4, 8
+	text, _ := os.ReadFile(filepath.Join(device, "stat"))
+	if fields := strings.Fields(string(text)); len(fields) > inFlightField {
+		completedWrites, _ = strconv.ParseUint(fields[writesField], 10, 64)
+		inFlight, _ = strconv.ParseUint(fields[inFlightField], 10, 64)
+	}
+	return completedWrites, inFlight
 }

@@ -293,13 +293,6 @@ func (d *dataFile) WriteBack(offset, length int64) error {
 	return d.watch.Do(Sync, func() error { return vfs.WriteBack(d.File, offset, length) })
 }
 
-// Prefetch implements vfs.Prefetcher.
-func (d *dataFile) Prefetch(offset, length int64) {
-	if p, ok := d.File.(vfs.Prefetcher); ok {
-		p.Prefetch(offset, length)
-	}
-}
-
 // MapCached implements vfs.Mapper.
 func (d *dataFile) MapCached(offset int64, length int, read func([]byte)) bool {
 	m, ok := d.File.(vfs.Mapper)

@@ -14,12 +14,24 @@ import (
 // ProbeName is the file that a probe writes. It holds no data.
 const ProbeName = ".weed.probe"
 
-// Probe returns a function for Config.Probe. The function writes, syncs and reads one block in dir.
+// Depth is how far a probe goes.
+type Depth uint8
+
+// The depths.
+const (
+	// Shallow opens a file and writes zero bytes, which needs no work of the disk. A file system that is unmounted, read-only or
+	// shut down refuses that, and a frozen file system blocks it.
+	Shallow Depth = iota
+	// Deep also writes, syncs and reads one block. On a spinning disk that costs up to three flushes.
+	Deep
+)
+
+// Probe returns a function for Config.Probe, which tests dir.
 //
 // marker names a file that dir is known to hold. Without that file the probe fails with ErrMissing and writes nothing,
 // because dir may be a bare mount point.
-func Probe(fsys vfs.FS, dir, marker string) func() error {
-	return func() error {
+func Probe(fsys vfs.FS, dir, marker string) func(Depth) error {
+	return func(depth Depth) error {
 		_, err := fsys.Stat(path.Join(dir, marker))
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 			return fmt.Errorf("%w: there is no %s", ErrMissing, path.Join(dir, marker))
@@ -32,7 +44,11 @@ func Probe(fsys vfs.FS, dir, marker string) func() error {
 			return err
 		}
 		defer f.Close()
-		// The block is overwritten in place, which needs no commit of the file system's journal.
+		if depth == Shallow {
+			_, err := f.WriteAt(nil, 0)
+			return err
+		}
+		// The block is overwritten in place, so the sync does not wait for the file system's journal.
 		block := make([]byte, vfs.HoleBytes)
 		if _, err := f.WriteAt(block, 0); err != nil {
 			return err

@@ -10,7 +10,7 @@
 //
 // Use:
 //
-//	watch := disk.NewWatch(disk.Config{Probe: disk.Probe(vfs.OS, dir, "raft.db"), Progress: disk.DeviceProgress(dir)})
+//	watch := disk.NewWatch(disk.Config{Probe: disk.Probe(vfs.OS, dir, "raft.db"), Progress: disk.DeviceProgress(dir), Idle: disk.DeviceIdle(dir)})
 //	go watch.Run(ctx)
 //	err := watch.Do(disk.Sync, func() error { return store.Append(entries) })
 //	if !watch.Status().State.Writable() { … }

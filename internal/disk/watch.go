@@ -12,12 +12,16 @@ import (
 // Config tunes a Watch. The zero value watches calls, and does not probe.
 type Config struct {
 	// Probe tests the disk: see the function Probe. One probe runs at a time, and counts as a call of the kind Sync.
-	Probe func() error
+	Probe func(Depth) error
+	// Idle reports whether the device is known to have no request in flight: see DeviceIdle. It must not block. Without it, a probe is
+	// Shallow only after a sync that has succeeded.
+	Idle func() bool
 	// Progress returns a number that grows while the device completes writes for anybody: see DeviceProgress. It must not block.
 	// While the number grows, a disk is busy, and gets six times HungAfter.
 	Progress func() uint64
 	// HungAfter is how long calls may wait without any of their kind returning. The default is 5 s. All other times follow from it:
 	// a disk is slow after three fifths of it, is probed every two fifths, and keeps the state of an error for at least that long.
+	// An idle disk gets a Deep probe after twelve times HungAfter.
 	HungAfter time.Duration
 }
 
@@ -30,13 +34,18 @@ const (
 	slowTicks     = 12
 	probeTicks    = 8
 	busyHungTicks = 6 * hungTicks
+	idleTicks     = 12 * hungTicks
 )
 
 // Watch judges one disk. All methods may be called concurrently.
 type Watch struct {
 	lanes [kinds]lane
 	cfg   Config
+	cold  coldReads
 	now   atomic.Pointer[published]
+	// synced says that a sync has succeeded since the last probe began. trusted says that a Deep probe has succeeded, and that
+	// nothing has gone wrong since.
+	synced, trusted atomic.Bool
 
 	mu     sync.Mutex // never held during a call
 	stalls [kinds]stall
@@ -44,6 +53,7 @@ type Watch struct {
 	fault      Status
 	faultTicks int
 	probedOK   bool
+	untested   int    // ticks since the disk has last proved that it writes
 	device     uint64 // the latest result of Config.Progress
 }
 
@@ -63,7 +73,7 @@ type stall struct {
 // NewWatch returns a watch in the state OK. It notices errors at once, and time only while Run runs.
 func NewWatch(cfg Config) *Watch {
 	cfg.HungAfter = cmp.Or(cfg.HungAfter, HungAfter)
-	w := &Watch{cfg: cfg}
+	w := &Watch{cfg: cfg, cold: newColdReads()}
 	for k := range w.lanes {
 		w.lanes[k].vacancy = make(chan struct{}, maxCalls)
 	}
@@ -115,17 +125,41 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 }
 
+// nextDepth decides whether the next probe has to write.
+func (w *Watch) nextDepth() Depth {
+	// Not all users of a disk go through this watch. The device shows whether any of them waits.
+	idle := w.cfg.Idle != nil && w.cfg.Idle()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	synced := w.synced.Swap(false)
+	if synced {
+		w.untested = 0
+	}
+	stalled := slices.ContainsFunc(w.stalls[:], func(s stall) bool { return s.ticks > 0 })
+	if w.trusted.Load() && !stalled && (synced || idle && w.untested < idleTicks) {
+		return Shallow
+	}
+	w.untested = 0
+	return Deep
+}
+
 func (w *Watch) probe() {
+	depth := w.nextDepth()
 	w.Begin(Sync)
-	err := w.cfg.Probe()
-	w.End(Sync, nil)
+	err := w.cfg.Probe(depth)
+	if depth == Deep {
+		w.lanes[Sync].leave(oneReturned)
+	} else { // it has not touched the device, so its return must not hide a sync that hangs
+		w.lanes[Sync].leave(oneLess)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if state := ProbeState(err); state != OK {
 		// The probe has the last word once an earlier error is old: a disk that was missing may come back read-only.
 		w.setFault(state, err, w.faultTicks >= hungTicks)
-	} else if err == nil {
+	} else if err == nil && depth == Deep {
 		w.probedOK = true
+		w.trusted.Store(w.Status().State == OK)
 	}
 }
 
@@ -154,6 +188,7 @@ func (w *Watch) setFault(state State, err error, overrule bool) {
 func (w *Watch) tick() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.untested++
 	stalled := false
 	for k := range w.lanes {
 		count, s := w.lanes[k].count.Load(), &w.stalls[k]
@@ -198,6 +233,9 @@ func (w *Watch) publish(wake bool) {
 		case s.ticks >= slowTicks && next.State == OK:
 			next = Status{State: Slow, Reason: "calls to the disk wait for seconds"}
 		}
+	}
+	if next.State != OK {
+		w.trusted.Store(false)
 	}
 	if old := w.now.Load(); wake || next != old.Status {
 		w.now.Store(&published{next, make(chan struct{})})

@@ -129,7 +129,7 @@ func TestErrorsOfCalls(t *testing.T) {
 		{Read, syscall.EIO, OK}, {Write, fs.ErrNotExist, OK}, {Write, syscall.EACCES, OK},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w := running(t, Config{Probe: func() error { return nil }})
+			w := running(t, Config{Probe: func(Depth) error { return nil }})
 			_ = w.Do(c.kind, func() error { return fmt.Errorf("call: %w", c.err) })
 			time.Sleep(4 * time.Second)
 			wantState(t, w, c.want)

@@ -253,13 +253,13 @@ func (s *Set) Save(ctx context.Context) []error {
 
 func (p *place) startWatch(ctx context.Context) {
 	id, probe := p.disk, disk.Probe(vfs.OS, p.path, FileName)
-	p.watch = disk.NewWatch(disk.Config{Progress: disk.DeviceProgress(p.path), Probe: func() error {
+	p.watch = disk.NewWatch(disk.Config{Progress: disk.DeviceProgress(p.path), Idle: disk.DeviceIdle(p.path), Probe: func(depth disk.Depth) error {
 		if err := Check(p.path, id); err != nil {
 			return err
 		}
 		usage, full := disk.CheckSpace(vfs.OS, p.path)
 		p.usage.Store(&usage)
-		return errors.Join(probe(), full)
+		return errors.Join(probe(depth), full)
 	}})
 	// A disk may begin to hang while the server stops, so the watch lasts until Close.
 	ctx, p.stopWatch = context.WithCancel(context.WithoutCancel(ctx))

@@ -37,7 +37,7 @@ func newStateDisk(role, server, path, marker string) *stateDisk {
 	}
 	d := &stateDisk{role: role, server: server, path: path, marker: marker}
 	d.usage.Store(&vfs.Usage{})
-	d.watch = disk.NewWatch(disk.Config{Probe: d.probe, Progress: disk.DeviceProgress(path)})
+	d.watch = disk.NewWatch(disk.Config{Probe: d.probe, Progress: disk.DeviceProgress(path), Idle: disk.DeviceIdle(path)})
 	return d
 }
 
@@ -53,8 +53,8 @@ func (f *storeFlags) disks(role, server string) []*stateDisk {
 	return []*stateDisk{newStateDisk(role, server, f.dir, boltkv.FileName)}
 }
 
-func (d *stateDisk) probe() error {
-	err := disk.Probe(vfs.OS, d.path, d.marker)()
+func (d *stateDisk) probe(depth disk.Depth) error {
+	err := disk.Probe(vfs.OS, d.path, d.marker)(depth)
 	if errors.Is(err, disk.ErrMissing) && !d.inUse.Load() {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (d *stateDisk) check() error {
 	if d.checking == nil {
 		result := make(chan error, 1)
 		d.checking = result
-		go func() { result <- d.probe() }()
+		go func() { result <- d.probe(disk.Deep) }()
 	}
 	err := disk.ErrHung
 	select {

@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"io/fs"
+	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,8 +26,9 @@ const prefetchBytes = 128 << 10
 
 func (f *osFile) Prefetch(offset, length int64) {
 	_ = control(f.File, func(fd int) (err error) { // it is only advice
-		for end := offset + length; offset < end && err == nil; offset += prefetchBytes {
-			err = unix.Fadvise(fd, offset, min(prefetchBytes, end-offset), unix.FADV_WILLNEED)
+		// A step that begins inside a page would touch one page more than the limit, and leave a hole.
+		for at, end := offset-offset%int64(os.Getpagesize()), offset+length; at < end && err == nil; at += prefetchBytes {
+			err = unix.Fadvise(fd, at, min(prefetchBytes, end-at), unix.FADV_WILLNEED)
 		}
 		return err
 	})

@@ -78,6 +78,9 @@ type osFile struct{ *os.File }
 const allocateFromBytes = 1 << 20
 
 func (f *osFile) WriteAt(p []byte, offset int64) (int, error) {
+	if len(p) == 0 {
+		return 0, f.writeNothing()
+	}
 	if len(p) >= allocateFromBytes {
 		_ = control(f.File, func(fd int) error { // the write reports a closed file
 			allocate(fd, offset, int64(len(p)))
@@ -85,6 +88,19 @@ func (f *osFile) WriteAt(p []byte, offset int64) (int, error) {
 		})
 	}
 	return f.File.WriteAt(p, offset)
+}
+
+// writeNothing passes an empty write to the system, which package os leaves out. The write needs no work of the disk. But a frozen file
+// system blocks it, and a file system that is shut down refuses it.
+func (f *osFile) writeNothing() error {
+	err := control(f.File, func(fd int) error {
+		_, err := unix.Pwrite(fd, nil, 0)
+		return err
+	})
+	if err != nil {
+		return &fs.PathError{Op: "write", Path: f.Name(), Err: err}
+	}
+	return nil
 }
 
 func (f *osFile) Sync() error {

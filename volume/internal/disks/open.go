@@ -173,8 +173,8 @@ func (s *site) admit(l loaded) error {
 }
 
 // probe is the probe of the watch.
-func (s *site) probe() error {
-	err := s.examine()
+func (s *site) probe(depth disk.Depth) error {
+	err := s.examine(depth)
 	status := disk.Status{State: disk.ProbeState(err)}
 	if status.State != disk.OK {
 		status.Reason = err.Error()
@@ -186,7 +186,7 @@ func (s *site) probe() error {
 	return err
 }
 
-func (s *site) examine() error {
+func (s *site) examine(depth disk.Depth) error {
 	raw, entry := s.m.raw, s.remembered()
 	if entry.Forgotten || s.phase.Load() == replaced {
 		return nil // the operator may be unmounting it
@@ -199,7 +199,7 @@ func (s *site) examine() error {
 					s.noteOldState(found)
 				}
 			}
-			return disk.Probe(raw, s.path, a.marker)()
+			return disk.Probe(raw, s.path, a.marker)(depth)
 		} else if !errors.Is(err, disk.ErrMissing) {
 			return err
 		}
@@ -211,5 +211,5 @@ func (s *site) examine() error {
 	if a != nil && s.anchor.Load() == a {
 		s.displaced.Store(true)
 	}
-	return disk.Probe(raw, s.path, ".")()
+	return disk.Probe(raw, s.path, ".")(disk.Deep)
 }

@@ -1,0 +1,81 @@
+package disk
+
+import "weed/internal/disk/vfs"
+
+const (
+	// longBytes is the length from which a range waits for its turn. A shorter range costs a spinning disk less than half a seek.
+	longBytes = 512 << 10
+	// turnBytes are read in one turn.
+	turnBytes = 8 << 20
+	// maxCold long ranges are in a disk's queue at a time. That keeps flash busy, and a small read waits only for these few.
+	maxCold = 4
+)
+
+// coldReads orders the long reads of one disk that the page cache can't serve. Both channels are semaphores.
+type coldReads struct {
+	queued chan struct{}
+	// asking is held while a range is passed to the disk, so that the pieces of two ranges do not alternate.
+	asking chan struct{}
+}
+
+func newColdReads() coldReads {
+	return coldReads{queued: make(chan struct{}, maxCold), asking: make(chan struct{}, 1)}
+}
+
+// acquire waits for a semaphore. It returns false if reads hang.
+func (w *Watch) acquire(semaphore chan struct{}) bool {
+	for {
+		changed := w.Changed()
+		if w.ReadsHang() {
+			return false
+		}
+		select {
+		case semaphore <- struct{}{}:
+			return true
+		case <-changed:
+		}
+	}
+}
+
+// cachedFile is a file of vfs.OS on Linux.
+type cachedFile interface {
+	vfs.Prefetcher
+	// Cached reports whether all of a range is in memory.
+	Cached(offset, length int64) bool
+}
+
+// Load brings a range into the page cache with as few seeks as possible. The kernel's own read-ahead fetches small pieces, which a
+// spinning disk serves in turns with the pieces of other readers. Load reports no error, because the reads that follow do.
+func (d *dataFile) Load(offset, length int64) {
+	file, ok := d.File.(cachedFile)
+	for ; ok && length > 0; offset, length = offset+turnBytes, length-turnBytes {
+		if n := min(length, turnBytes); n < longBytes {
+			d.Prefetch(offset, n) // for a short range, the advice costs less than a look at the cache
+		} else if !file.Cached(offset, n) {
+			d.loadInTurn(offset, n)
+		}
+	}
+}
+
+func (d *dataFile) loadInTurn(offset, length int64) {
+	w := d.watch
+	if !w.acquire(w.cold.queued) {
+		return
+	}
+	defer func() { <-w.cold.queued }()
+	if !w.acquire(w.cold.asking) {
+		return
+	}
+	d.Prefetch(offset, length)
+	<-w.cold.asking
+	// The turn ends when the end of the range has arrived. The very last page may have come earlier, with the next record.
+	_, _ = d.ReadAt(make([]byte, 1), offset+length-1-vfs.HoleBytes)
+}
+
+// Prefetch implements vfs.Prefetcher. It counts as a read, because it blocks when the disk's queue is full.
+func (d *dataFile) Prefetch(offset, length int64) {
+	if file, ok := d.File.(vfs.Prefetcher); ok && d.watch.Enter(Read) == nil {
+		file.Prefetch(offset, length)
+		d.watch.lanes[Read].leave(oneLess) // the disk has completed nothing yet
+	}
+}

@@ -1,0 +1,63 @@
+package disk
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weed/internal/disk/vfs"
+)
+
+// slowFile is a file whose reads wait for the test.
+type slowFile struct {
+	vfs.File
+	cached  bool
+	asked   atomic.Int32
+	arrives chan struct{}
+}
+
+func (f *slowFile) Cached(int64, int64) bool { return f.cached }
+func (f *slowFile) Prefetch(int64, int64)    { f.asked.Add(1) }
+
+func (f *slowFile) ReadAt(p []byte, _ int64) (int, error) {
+	<-f.arrives
+	return len(p), nil
+}
+
+func TestLongColdReadsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, f := running(t, Config{}), &slowFile{arrives: make(chan struct{})}
+		var loads sync.WaitGroup
+		var returned atomic.Int32
+		for range 3 * maxCold {
+			loads.Go(func() {
+				(&dataFile{f, w}).Load(0, longBytes)
+				returned.Add(1)
+			})
+		}
+		want := func(when string, asked, done int32) {
+			t.Helper()
+			if synctest.Wait(); f.asked.Load() != asked || returned.Load() != done {
+				t.Errorf("%s: %d ranges were asked for and %d loads have returned, want %d and %d", when, f.asked.Load(), returned.Load(), asked, done)
+			}
+		}
+		want("at first", maxCold, 0)
+		f.arrives <- struct{}{}
+		want("after one range", maxCold+1, 1)
+
+		(&dataFile{f, w}).Load(0, longBytes-1)
+		(&dataFile{&slowFile{cached: true}, w}).Load(0, turnBytes)
+		want("after a short range and a cached range, which do not wait", maxCold+2, 1)
+
+		for range 6 { // advice that returns is no sign of life
+			time.Sleep(time.Second)
+			(&dataFile{&slowFile{}, w}).Load(0, 1)
+		}
+		wantState(t, w, Failed)
+		want("when the disk hangs", maxCold+2, 2*maxCold)
+		close(f.arrives)
+		loads.Wait()
+	})
+}
