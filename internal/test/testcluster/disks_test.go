@@ -69,7 +69,8 @@ func (c diskMachines) awaitWhole(masters ...string) {
 	c.t.Helper()
 	testcluster.WaitFor(c.t, "the store is whole", func() error {
 		for _, master := range masters {
-			if err := testcluster.Do(http.MethodGet, "http://"+master+"/cluster/synced", "").Want(http.StatusOK); err != nil {
+			// A master that is killed while a disk blocks it keeps its connections open. A request on one of them must not take all the time.
+			if err := testcluster.DoWithin(testcluster.Patience/4, http.MethodGet, "http://"+master+"/cluster/synced", "").Want(http.StatusOK); err != nil {
 				return fmt.Errorf("%s: %w", master, err)
 			}
 		}
