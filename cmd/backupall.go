@@ -85,6 +85,9 @@ func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error 
 			fmt.Fprintln(cmd.OutOrStdout(), e.Time.Format(repo.TimeLayout), verdict)
 		})
 	}
+	if err := masters.login.useSecretAtDefault(cmd); err != nil {
+		return err
+	}
 	return withCluster(masters, func(c *backup.Cluster) error {
 		began := time.Now()
 		result, err := c.Backup(cmd.Context(), r, opts)

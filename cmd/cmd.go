@@ -19,7 +19,7 @@
 //     ignored (cli.Normalise rewrites the arguments before cobra sees them).
 //   - Servers also take their flags from the environment and from a file (package settings). Tools never do.
 //   - Exit codes: 0 done; 1 failed, with one line on stderr; 2 the command line is not one that the command
-//     takes; 128+n ended by signal n.
+//     takes; 128+n ended by signal n. weed status has the codes of monitoring systems.
 //   - The first SIGINT or SIGTERM cancels the context, which drains; the second exits at once.
 //   - What a tool has to say goes to stdout. Logs and errors go to stderr.
 package cmd
@@ -40,6 +40,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/settings"
+	"weed/internal/cluster/problems"
 	"weed/internal/text/termtext"
 )
 
@@ -120,7 +121,7 @@ func newRoot() *cobra.Command {
 		Use:     "weed command [flags] [arguments]",
 		Short:   "A store for S3 objects, files and blobs.",
 		Long:    "A store for S3 objects, files and blobs, on one machine or many.",
-		Example: "weed server -dir=./data -s3\nweed bucket create photos\nweed key create app -bucket=photos",
+		Example: "weed server -dir=./data -s3\nweed bucket create photos\nweed key create app -bucket=photos\nweed status",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.UsageErrorf("a command is needed: one of %s", strings.Join(cli.EverydayNames(), ", "))
@@ -135,7 +136,7 @@ func newRoot() *cobra.Command {
 	root.SetHelpCommand(cli.NewHelp())
 	root.AddCommand(newMaster(), newMasterRecover(), newRecover(), newVolume(), newFiler(), newS3(), newServer(), newConfig(), newBenchmark(),
 		newUpload(), newDownload(), newDelete(), newBackup(), newRestore(), newImport(), newCompact(), newExport(), newFix(), newShell(), newTrace(), newFilerCopy(), newFilerCheck(), newFilerMigrate(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
-	root.AddCommand(newNouns()...)
+	root.AddCommand(append(newNouns(), newStatus(), newCheck())...)
 	root.InitDefaultHelpCmd()
 	return root
 }
@@ -162,7 +163,12 @@ func report(ctx context.Context, stderr io.Writer, command *cobra.Command, args 
 		writeLine(stderr, slog.LevelError, command.CommandPath()+": "+signal.Error())
 		return signal.ExitCode()
 	}
-	writeLine(stderr, slog.LevelError, command.CommandPath()+": "+cli.HidePasswordsOf(args, oneLine(err)))
+	if !errors.As(err, new(problems.Verdict)) { // the command has shown its verdict
+		writeLine(stderr, slog.LevelError, command.CommandPath()+": "+cli.HidePasswordsOf(args, oneLine(err)))
+	}
+	if own, ok := errors.AsType[*exitCode](err); ok {
+		return own.code
+	}
 	var usage *cli.UsageError
 	if !errors.As(err, &usage) {
 		return exitFailure

@@ -11,6 +11,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/internal/text/spelling"
+	"weed/internal/text/termtext"
 	"weed/shell"
 )
 
@@ -67,7 +68,7 @@ func newVerb(verb spelling.Verb) *cobra.Command {
 			if verb.Destroys || cmd.Flags().Lookup("yes") != nil {
 				fmt.Fprintln(cfg.Err, "Store:", name)
 			}
-			cfg.Err = respelling{cfg.Err}
+			cfg.Err = respelling{termtext.Raw(cfg.Err)} // the shell escapes what it writes
 			if err := runScript(cmd.Context(), cfg, script); err != nil {
 				return &verbError{verb.Command, err}
 			}

@@ -115,6 +115,9 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 	case f.dir != "":
 		text, err = f.intoDir(cmd, s)
 	case f.part.Bucket+f.part.Path != "":
+		if err := f.masters.login.useSecretAtDefault(cmd); err != nil {
+			return err
+		}
 		err = withCluster(&f.masters, func(c *backup.Cluster) error {
 			tally, err := s.RestorePart(cmd.Context(), c, f.part)
 			if err == nil || tally.Restored > 0 {
@@ -127,7 +130,7 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 		})
 	default:
 		if err = withCluster(&f.masters, func(c *backup.Cluster) error { return s.RestoreCluster(cmd.Context(), c) }); err == nil {
-			text = describeRestore(s.Point) + "The masters add the other copies of the volumes now: volume.list in weed shell shows them.\n"
+			text = describeRestore(s.Point) + "The masters add the other copies of the volumes now: weed status shows the progress.\n"
 		}
 	}
 	steps.End()
@@ -160,7 +163,7 @@ func (f *restoreFlags) intoDir(cmd *cobra.Command, s *backup.Source) (string, er
 func describeRestore(p *repo.Point) string {
 	text := fmt.Sprintf("The point %s is restored: %s, %s.\n", p.Time.Format(repo.TimeLayout), english.Plural(len(p.Volumes), "volume", ""), sizeText(p.Bytes()))
 	if len(p.Keys) > 0 {
-		text += "Warning: keys and users that were revoked or deleted since then are back. Check them with user.list and s3.key.list in weed shell.\n"
+		text += "Warning: keys and users that were revoked or deleted since then are back. Check them with weed user list and weed key list.\n"
 	}
 	if len(p.Stores) > 0 {
 		text += "Events and lifecycle rules are paused. s3.resume in weed shell resumes them.\n"

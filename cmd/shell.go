@@ -34,10 +34,8 @@ func newShell() *cobra.Command {
 				return err
 			}
 			servers := &shellServers{filer: filerAddress, gateway: gateway, filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3")}
-			if !cmd.Flags().Changed("master") && !servers.filerNamed && !servers.gatewayNamed {
-				if err := ofCluster.useSecretAtDefault(cmd.Context()); err != nil {
-					return err
-				}
+			if err := ofCluster.useSecretAtDefault(cmd); err != nil {
+				return err
 			}
 			err := servers.withShell(cmd, masters, &ofCluster, func(cfg shell.Config) error {
 				switch {

@@ -2,10 +2,10 @@ package cmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -78,13 +78,16 @@ func (f *loginFlags) useSecretOf(s *local.Store) (err error) {
 	return nil
 }
 
-// useSecretAtDefault takes the secret of the server at the default of -master, if no other secret is found. weed shell does not
-// search further, because scripts rely on its default address.
-func (f *loginFlags) useSecretAtDefault(ctx context.Context) error {
+// useSecretAtDefault takes the secret of the server at the default of -master, if no other secret is found. The commands that
+// have this default do not search further, because scripts rely on it. A flag that names a server turns the search off.
+func (f *loginFlags) useSecretAtDefault(cmd *cobra.Command) error {
+	if slices.ContainsFunc([]string{"master", "server", "filer", "s3"}, cmd.Flags().Changed) {
+		return nil
+	}
 	if s, err := f.Find(); s != nil || err != nil {
 		return nil //nolint:nilerr // the commands that need the secret report it
 	}
-	if s, found := local.At(ctx, "127.0.0.1:9333"); found {
+	if s, found := local.At(cmd.Context(), "127.0.0.1:9333"); found {
 		return f.useSecretOf(&s)
 	}
 	return nil

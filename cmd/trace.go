@@ -60,6 +60,9 @@ func (f *traceFlags) run(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := f.login.useSecretAtDefault(cmd); err != nil {
+		return err
+	}
 	known, err := f.login.config(addresses)
 	if err != nil {
 		return err

@@ -95,8 +95,9 @@ func showBuckets(v *visit) error {
 	v.tabulate("bucket", rows, heads...)
 	// Each bucket costs requests, so only the visible rows get their access and features, and those columns can't be sorted.
 	v.Table.Heads[1].Link, v.Table.Heads[2].Link, v.Table.Empty = "", "", "There are no buckets here."
+	mirrors := mirrorsOf(v)
 	_ = gateway.Each(v.asking, v.Table.Rows, func(ctx context.Context, row *[]cell) error { // after a timeout the rest stays empty
-		(*row)[1], (*row)[2] = accessCell(ctx, s3, (*row)[0].Text), featuresCell(ctx, s3, (*row)[0].Text)
+		(*row)[1], (*row)[2] = accessCell(ctx, s3, (*row)[0].Text), featuresCell(ctx, s3, (*row)[0].Text, mirrors[(*row)[0].Text])
 		return nil
 	})
 	if page.Next != "" {

@@ -119,7 +119,7 @@ func (p *place) explainNotEmpty(refused error) error {
 
 // featuresCell names the settings that change what writes and deletions do. It leaves out what the key may not read. A gateway
 // answers from its cache of settings.
-func featuresCell(ctx context.Context, s3 *gateway.Client, bucket string) cell {
+func featuresCell(ctx context.Context, s3 *gateway.Client, bucket, mirror string) cell {
 	var names []string
 	switch state, _ := s3.Versioning(ctx, bucket); state {
 	case gateway.Suspended:
@@ -132,6 +132,12 @@ func featuresCell(ctx context.Context, s3 *gateway.Client, bucket string) cell {
 	}
 	if q, _ := s3.Quota(ctx, bucket); q.Bytes > 0 || q.Objects > 0 {
 		names = append(names, "quota")
+	}
+	if site, _, _ := s3.Website(ctx, bucket); site != nil {
+		names = append(names, "website")
+	}
+	if mirror != "" {
+		names = append(names, mirror)
 	}
 	return cell{Text: strings.Join(names, ", ")}
 }

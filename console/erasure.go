@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -82,25 +81,4 @@ func (v *clusterVisit) showPolicy(collection string) {
 	v.Facts = append(v.Facts, f)
 	own := slices.DeleteFunc(slices.Clone(volumes), func(vol client.Volume) bool { return vol.Collection != collection })
 	v.chooseErasure(&v.offer("collectionErasure", "-collection", collection)[1], cmp.Or(status.Collections[collection], "inherit"), own)
-}
-
-// shardMargin returns how many machines may fail before a volume has too few shards.
-func shardMargin(e *client.ErasureVolume) margin {
-	spare, on := e.Parity()-e.MissingShards(), map[string]int{}
-	if spare < 0 {
-		return margin{0, "Some data has too few shards, and can't be read."}
-	}
-	for _, s := range e.Shards {
-		if !s.Missing() {
-			on[machineOf(s.Server)]++
-		}
-	}
-	m := margin{reason: fmt.Sprintf("Volume %d has %d of its %d shards, on %s.", e.VolumeID, len(e.Shards)-e.MissingShards(), len(e.Shards), amount.Of(len(on), "machine"))}
-	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
-		if spare -= lost; spare < 0 {
-			break
-		}
-		m.losses++
-	}
-	return m
 }

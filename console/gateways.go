@@ -1,7 +1,6 @@
 package console
 
 import (
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -74,12 +73,4 @@ func (v *visit) endpoint() (*url.URL, error) {
 	u.Host = strings.ToLower(u.Host) // a browser sends it so, and the signature covers it
 	v.session.endpoint.Store(u)
 	return u, nil
-}
-
-// machineOf returns the host of an address. Servers on loopback stand for the machines of a trial, so each one counts.
-func machineOf(address string) string {
-	if host, _, err := net.SplitHostPort(address); err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback() {
-		return host
-	}
-	return address
 }

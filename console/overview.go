@@ -1,11 +1,16 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"weed/client"
 	"weed/internal/cluster/problems"
 	"weed/internal/text/amount"
+	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -42,19 +47,22 @@ func (v *clusterVisit) showOverview() error {
 	if err != nil {
 		return err
 	}
-	v.Findings = findingsOf(problems.Of(&masters, &o, time.Now())...)
+	found := problems.Of(&masters, &o, time.Now())
 	servers := problems.Servers(&o)
 	var up, slots int
 	var garbage uint64
 	for i := range servers {
 		s := &servers[i]
-		v.Findings = append(v.Findings, v.history.forecasts(s, time.Now())...)
+		found = append(found, v.history.forecasts(s, time.Now())...)
 		if s.Role == wire.RoleVolume && s.DownSince == 0 {
 			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
 		}
 	}
 	v.offerCopies(&o)
-	v.Findings = byCause(v.Findings, append(masterServers(&masters), servers...))
+	v.Findings = nil
+	for _, f := range problems.ByCause(found, append(problems.MasterServers(&masters, time.Now()), servers...)) {
+		v.Findings = append(v.Findings, bannerOf(&f))
+	}
 	if more := len(v.Findings) - maxFindings; more > 0 {
 		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})
 	}
@@ -95,7 +103,8 @@ func (v *clusterVisit) showOverview() error {
 // findingsOf returns problems as the pages show them.
 func findingsOf(all ...problems.Problem) (shown []finding) {
 	for _, p := range all {
-		f := finding{Level: map[problems.Weight]string{problems.Warning: warning, problems.Error: bad}[p.Weight], What: p.What, Then: p.Then, lacksCopies: p.LacksCopies}
+		f := finding{Level: levels[p.Weight], What: p.What, Command: p.Command,
+			Then: spelling.Rewrite(p.Then), Folded: true}
 		if !p.Since.IsZero() {
 			f.Since = moment(p.Since).Text
 		}
@@ -113,12 +122,49 @@ func findingsOf(all ...problems.Problem) (shown []finding) {
 	return shown
 }
 
+const maxBannerLinks = 12
+
+// bannerOf shows a cause, with its effects among the details. No text is dropped.
+func bannerOf(cause *problems.Finding) finding {
+	banner := findingsOf(cause.Problem)[0]
+	for _, f := range findingsOf(cause.Effects...) {
+		for _, text := range []string{f.What, f.Then} {
+			if !strings.Contains(banner.Then, text) {
+				banner.Then = strings.TrimSpace(banner.Then + " " + text)
+			}
+		}
+		banner.Since = cmp.Or(banner.Since, f.Since)
+		for _, l := range f.Links {
+			if len(banner.Links) < maxBannerLinks && !slices.ContainsFunc(banner.Links, func(had cell) bool { return had.Link == l.Link }) {
+				banner.Links = append(banner.Links, l)
+			}
+		}
+	}
+	return banner
+}
+
+func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overview) []fact {
+	const name = "Machines that may fail"
+	volumes, err := v.volumes.get(v.asking)
+	stores, storesErr := v.cfg.Client.Stores(v.asking)
+	if err != nil || storesErr != nil {
+		return []fact{{name, "–", "The leader has not reported the copies."}}
+	}
+	m := problems.MachineMargin(masters, o, volumes, stores.Stores)
+	facts := []fact{{name, number(m.Losses).Text, m.Reason}}
+	if o.Survival != nil {
+		m = problems.DiskMargin(masters, o, stores.Stores)
+		facts = slices.Insert(facts, 0, fact{"Disks that may fail", number(m.Losses).Text, m.Reason})
+	}
+	return facts
+}
+
 // forecasts warns of the disks that will be full soon. Only the console has the history for that.
-func (h *history) forecasts(s *wire.ServerOverview, now time.Time) (all []finding) {
+func (h *history) forecasts(s *wire.ServerOverview, now time.Time) (all []problems.Problem) {
 	for _, d := range s.Disks {
 		if at, fills := h.fullAt(s.Address, d, now); fills && at.Sub(now) < warnAhead && !d.IsBroken() && !d.IsFull() && d.Stuck+d.Use == "" {
-			all = append(all, finding{Level: warning, What: "The disk of " + d.Dir + " on " + s.Address + " will be full on " + at.Format(time.DateOnly) + ".",
-				Then: size(d.SpareBytes).Text + " are left. After that, new blobs go to other disks.", Links: []cell{serverCell(s.Address)}})
+			all = append(all, problems.Problem{Weight: problems.Warning, What: "The disk of " + d.Dir + " on " + s.Address + " will be full on " + at.Format(time.DateOnly) + ".",
+				Then: size(d.SpareBytes).Text + " are left. After that, new blobs go to other disks.", Server: s.Address})
 		}
 	}
 	return all

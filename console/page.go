@@ -36,6 +36,7 @@ type page struct {
 	Traffic  []chart
 	Cluster  []fact
 	Charts   []chart
+	Machines []panel // that are kept current, and have no forms
 	Quick    []panel // forms of one line, above the table
 	Table    *table
 	Text     string // of commands
@@ -54,7 +55,7 @@ type page struct {
 // Menu returns the sections that the visitor can open. A visitor without a login sees all, and is asked for one.
 func (p *page) Menu() (menu []cell) {
 	for _, item := range [][2]string{{"Overview", ""}, {"Buckets", "buckets"}, {usersAndKeys, "keys"}, {"Files", "files"},
-		{"Servers", "servers"}, {"Volumes", "volumes"}, {"Collections", "collections"}, {"Trace", "trace"}, {"Actions", "actions"}} {
+		{"Disks", "disks"}, {"Servers", "servers"}, {"Volumes", "volumes"}, {"Collections", "collections"}, {"Trace", "trace"}, {"Actions", "actions"}} {
 		if to := link(item[1]); p.may >= routes["GET "+to].needs || p.Who == "" && p.may == viewer {
 			menu = append(menu, cell{Text: item[0], Link: to})
 		}
@@ -79,7 +80,8 @@ const (
 type finding struct {
 	Level, What, Since, Then string
 	Links                    []cell
-	lacksCopies              bool // it says that copies or shards are missing, but not why
+	Command                  string
+	Folded                   bool // all but What and Command is shown on request
 }
 
 type fact struct{ Name, Value, Note string }

@@ -26,6 +26,8 @@ func stateOf(s *wire.ServerOverview, leader string) cell {
 	switch {
 	case s.DownSince != 0:
 		return cell{Text: "down", Class: bad}
+	case slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.IsBroken() }):
+		return cell{Text: "has a bad disk", Class: bad}
 	case s.Draining:
 		return cell{Text: "draining", Class: warning}
 	case s.Address == leader:
@@ -35,63 +37,30 @@ func stateOf(s *wire.ServerOverview, leader string) cell {
 }
 
 // servers returns those of all roles.
-func (v *clusterVisit) servers() (all []wire.ServerOverview, leader string, err error) {
+func (v *clusterVisit) servers() (all []wire.ServerOverview, machines []problems.Machine, leader string, err error) {
 	masters, err := v.cfg.Client.ClusterStatus(v.asking)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, "", err
 	}
 	o, err := v.overview.get(v.asking)
-	return append(masterServers(&masters), o.Servers...), masters.Leader, err
-}
-
-func masterServers(masters *client.ClusterStatus) (all []wire.ServerOverview) {
-	for _, m := range masters.Members {
-		s := wire.ServerOverview{Role: roleMaster, Address: m.Address}
-		if m.MissingSeconds > 0 {
-			s.DownSince = time.Now().Unix() - int64(m.MissingSeconds)
-		}
-		all = append(all, s)
-	}
-	return all
-}
-
-// showDisks lists the directories of the servers that are up.
-func (v *clusterVisit) showDisks() error {
-	v.Title, v.Section, v.Live = "Disks", "Servers", true
-	o, err := v.overview.get(v.asking)
-	servers := problems.Servers(&o)
-	var rows [][]cell
-	for i := range servers {
-		for _, d := range servers[i].Disks {
-			state := cell{Text: d.Condition(), Class: warning}
-			switch {
-			case d.IsBroken():
-				state.Class = bad
-			case d.Use == wire.DiskDraining:
-				state.Text = d.Use
-			case state.Text == "ok":
-				state.Class = good
-			}
-			row := []cell{serverCell(servers[i].Address), {Text: d.Dir}, state, {}, {}, {}}
-			if d.TotalBytes > 0 {
-				copy(row[3:], []cell{number(d.Volumes), size(d.TotalBytes), size(d.FreeBytes)})
-			}
-			if servers[i].Role != wire.RoleVolume {
-				row[3] = cell{}
-			}
-			rows = append(rows, row)
-		}
-	}
-	v.tabulate("disk", rows, "Server", "Directory", "State", "Volumes", "Size", "Free")
-	return err
+	return append(problems.MasterServers(&masters, time.Now()), o.Servers...), problems.Machines(&masters, &o), masters.Leader, err
 }
 
 func (v *clusterVisit) showServers() error {
 	v.Title, v.Section, v.Live = "Servers", "Servers", true
-	all, leader, err := v.servers()
+	all, machines, leader, err := v.servers()
 	var rows [][]cell
+	joined := map[string]bool{} // the machines with -disks, whose processes are shown only on request
+	for i := range machines {
+		if m := &machines[i]; m.OwnDisks && v.param("processes") == "" {
+			rows, joined[m.Name] = append(rows, machineRow(m, all)), true
+		}
+	}
 	for i := range all {
 		s := &all[i]
+		if joined[s.Machine] {
+			continue
+		}
 		row := []cell{serverCell(s.Address), {Text: s.Role}, stateOf(s, leader), {}, {}, {}, {}}
 		if s.Role == wire.RoleVolume {
 			copy(row[3:], []cell{{Text: s.DataCenter + " / " + s.Rack}, number(s.Volumes)})
@@ -102,8 +71,12 @@ func (v *clusterVisit) showServers() error {
 		rows = append(rows, row)
 	}
 	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size")
-	v.Links = []cell{{Text: "Disks", Link: link("disks")}}
-	v.Text = howToAdd(all, v.cfg.Guard)
+	if len(joined) > 0 {
+		v.Links = []cell{{Text: "Show each process", Link: link("servers", "processes", "all")}}
+	}
+	if v.Text = howToAdd(all, v.cfg.Guard); hasOwnDisks(machines) {
+		v.Text = howToAddDisk(machines)
+	}
 	v.offerUpgrades()
 	return err
 }
@@ -138,7 +111,7 @@ func howToAdd(all []wire.ServerOverview, g *httpx.Guard) string {
 
 func (v *clusterVisit) showServer() error {
 	v.Title, v.Section, v.Live = v.name, "Servers", true
-	all, leader, err := v.servers()
+	all, _, leader, err := v.servers()
 	if err != nil {
 		return err
 	}
@@ -152,7 +125,7 @@ func (v *clusterVisit) showServer() error {
 		v.offer("lead", "name", v.name)
 		return nil
 	}
-	v.Findings = append(findingsOf(problems.OfServer(s)...), v.history.forecasts(s, time.Now())...)
+	v.Findings = findingsOf(append(problems.OfServer(s), v.history.forecasts(s, time.Now())...)...)
 	if filers, _ := v.filers(v.asking); slices.Contains(filers, v.name) {
 		v.Links = []cell{{Text: "Browse its files", Link: link("files", "filer", v.name)}}
 	}

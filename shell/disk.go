@@ -22,20 +22,21 @@ var diskCommands = []Spec{
 		New:     func() Command { return new(diskList) },
 	},
 	{
-		Name: "disk.drain", Args: "[server] directory", Short: "Move everything in a directory to the other disks of its server.",
+		Name: "disk.drain", Args: "[server] directory", Short: "Move everything on a disk to the other disks, so that you can remove it.",
 		Long: "Reads and writes continue. The server goes on if you interrupt the command, and after a restart. At the end the disk can be\n" +
 			"unmounted. The server may be left out if only one server has that directory.",
-		Example: "disk.drain 127.0.0.1:8080 /mnt/disk2", Complete: completeDisks,
+		Example: "disk.drain /mnt/disk2", Complete: completeDisks,
 		New: func() Command { return new(diskDrain) },
 	},
 	{
 		Name: "disk.replace", Args: "[server] directory", Short: "Accept an empty disk that is mounted in the place of another.",
-		Long:    "The server needs no restart. The masters begin at once to rebuild the copies that are missing.",
-		Example: "disk.replace 127.0.0.1:8080 /mnt/disk2", Complete: completeDisks,
+		Long: "First unmount the old disk, and mount an empty disk at the same path that belongs to the server's user.\n" +
+			"The server needs no restart. The masters begin at once to rebuild the copies that are missing.",
+		Example: "disk.replace /mnt/disk2", Complete: completeDisks,
 		New: func() Command { return new(diskReplace) },
 	},
 	{
-		Name: "disk.forget", Args: "[server] directory", Short: "Give up a disk that has failed, is missing, or was removed from -dir.",
+		Name: "disk.forget", Args: "[server] directory", Short: "Give up a disk that has failed, is missing, or was removed from -dir or -disks.",
 		Long: "The server closes its files, so that the disk can be unmounted, and deletes none of them. The masters begin at once to\n" +
 			"rebuild its copies. Volumes that have no other copy are lost, unless disk.replace takes the same disk back.",
 		Example: "disk.forget 127.0.0.1:8080 /mnt/disk2", Complete: completeDisks,
@@ -188,6 +189,9 @@ func (c *diskDrain) Run(ctx context.Context, e *Env) error {
 	if _, err := c.find(ctx, e); err != nil {
 		return err
 	}
+	if _, own := c.onMachine(ctx, e); own {
+		return c.drainServer(ctx, e)
+	}
 	if c.undo {
 		return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskUndrain}, "%s on %s is used again.\n")
 	}
@@ -214,15 +218,24 @@ func (c *diskDrain) Run(ctx context.Context, e *Env) error {
 
 type diskReplace struct {
 	oneDisk
-	force bool
+	force, rebuild, wait bool
 }
 
 func (c *diskReplace) Flags(f *Flags) {
 	f.Switch(&c.force, "force", "Accept the directory although the mount of the old disk is gone, and no other has its place.")
+	f.Switch(&c.rebuild, "rebuild", "Also start the rebuild of all missing copies and shards, as volume.replicate does.")
+	f.Switch(&c.wait, "wait", "Wait until the rebuild has ended, and the store has all its copies again.")
 	c.output.Flags(f)
 }
 
 func (c *diskReplace) Run(ctx context.Context, e *Env) error {
+	if err := c.accept(ctx, e); err != nil || !c.rebuild && !c.wait {
+		return err
+	}
+	return c.startRebuild(ctx, e)
+}
+
+func (c *diskReplace) accept(ctx context.Context, e *Env) error {
 	if _, err := c.find(ctx, e); err != nil {
 		return err
 	}
@@ -231,25 +244,12 @@ func (c *diskReplace) Run(ctx context.Context, e *Env) error {
 		return nil
 	}
 	// With -disks a new disk gets a new volume server, which can't know that the command is a repetition. Its advice to drain the disk would be wrong.
-	if d, works := c.worksOnMachine(ctx, e); works {
+	if d, own := c.onMachine(ctx, e); own && d.Condition() == "ok" {
 		return c.print(e, d, func(w io.Writer) {
 			fmt.Fprintf(w, "%s on %s is in service already.\n", c.dir, c.server)
 		})
 	}
 	return err
-}
-
-// worksOnMachine reports whether the directory is a disk of `weed server -disks`, and is in service.
-func (c *diskReplace) worksOnMachine(ctx context.Context, e *Env) (wire.ServerDisk, bool) {
-	list, _ := e.disks(ctx) // after an error nothing is found, and the caller has the first error
-	i := slices.IndexFunc(list.Disks, func(d wire.ServerDisk) bool {
-		return d.Server == c.server && d.Dir == strings.TrimSuffix(c.dir, "/") && d.Machine != "" && d.Condition() == "ok"
-	})
-	if i < 0 {
-		return wire.ServerDisk{}, false
-	}
-	masters, _ := e.Client.ClusterStatus(ctx) // a server with -dir may name its machine too, but its master does not
-	return list.Disks[i], slices.ContainsFunc(masters.Members, func(m client.Member) bool { return m.Machine == list.Disks[i].Machine })
 }
 
 type diskForget struct {
@@ -266,6 +266,11 @@ func (c *diskForget) Run(ctx context.Context, e *Env) error {
 	d, err := c.find(ctx, e)
 	if err != nil {
 		return err
+	}
+	if c.isDrainedOnMachine(ctx, e) { // its volume server would advise another drain
+		return c.print(e, wire.ServerDisk{Server: c.server, Disk: d}, func(w io.Writer) {
+			fmt.Fprintf(w, "%s on %s is drained, so nothing is lost. Unmount it, or remove it from -disks and repeat this command.\n", c.dir, c.server)
+		})
 	}
 	plan := fmt.Sprintf("What only %s on %s has is lost", c.dir, c.server)
 	if d.Volumes > 0 && d.IsBroken() {

@@ -10,10 +10,12 @@ async function refresh() {
   for (const part of document.querySelectorAll('[data-part]')) {
     const next = fresh.getElementById(part.id);
     const selected = !getSelection().isCollapsed && getSelection().containsNode(part, true);
+    const opened = [...part.querySelectorAll('details[open]')].map(e => e.dataset.about);
+    for (const e of next.querySelectorAll('details')) e.open = opened.includes(e.dataset.about);
     if (next.innerHTML === part.innerHTML || selected) continue;
     const focused = part.contains(document.activeElement) && document.activeElement.outerHTML;
     part.replaceChildren(...next.childNodes);
-    [...part.querySelectorAll('a, button')].find(e => e.outerHTML === focused)?.focus({preventScroll: true});
+    [...part.querySelectorAll('a, button, summary')].find(e => e.outerHTML === focused)?.focus({preventScroll: true});
   }
   showSelection();
 }

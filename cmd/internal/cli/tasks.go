@@ -11,7 +11,7 @@ import (
 
 // everydayTasks are the commands that "weed help" shows.
 var everydayTasks = []subject{
-	{"Run a store", "server"},
+	{"Run a store", "server status check"},
 	{"Buckets and access", "bucket key user"},
 	{"Disks and sites", "disk site"},
 	{"Backups and migration", "backup restore import recover"},

@@ -1,4 +1,4 @@
-// Package problems is the one judgement of a cluster's health. The console, weed health -synced and the metrics all read it.
+// Package problems is the one judgement of a cluster's health. The console, weed status, weed health -synced and the metrics all read it.
 //
 // It is a pure function of what the masters report. It does not run in the leader alone, because the leader may be of an older release,
 // or missing.
@@ -34,6 +34,7 @@ type Problem struct {
 	// have taken over is an Error, and is not unsafe.
 	Unsafe     bool
 	What, Then string    // sentences
+	Command    string    // the command line that repairs it or says more; "" if no command helps
 	Since      time.Time // zero if that is not known
 
 	Server      string   // that it is about, or ""
@@ -48,10 +49,7 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 	if o == nil {
 		return all
 	}
-	for _, s := range Servers(o) {
-		all = append(all, OfServer(&s)...)
-	}
-	all = slices.Concat(all, ofUnready(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o), ofStores(o), ofBackup(o.Backup, now))
+	all = slices.Concat(all, OfServers(o), ofUnready(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o), ofStores(o), ofBackup(o.Backup, now))
 	if o.Exposed {
 		all = append(all, Problem{Weight: Error, What: "The S3 keys do not protect this store: anyone who can reach its other ports may read and delete all objects.",
 			Then: "Start weed server with -closed, or give all servers a -secretFile without -secretOptional. If the store is meant to be open, add -open."})
@@ -116,7 +114,7 @@ func ofVolumes(o *wire.Overview) (all []Problem) {
 	}
 	for _, t := range o.Troubles {
 		all = append(all, Problem{Weight: Error, Unsafe: true, What: "Degraded: " + amount.Of(t.Volumes, "volume") + ".", Since: time.Unix(t.Since, 0),
-			Then: "Reason: " + t.Reason + ". " + Sentence(t.Outlook), Volumes: t.First,
+			Then: "Reason: " + t.Reason + ". " + Sentence(t.Outlook), Volumes: t.First, Command: commandForTrouble(&t),
 			LacksCopies: strings.Contains(t.Reason, "volume.replicate") || strings.Contains(t.Reason, "shard")})
 	}
 	if o.Settling && len(o.Troubles) == 0 {
@@ -125,7 +123,7 @@ func ofVolumes(o *wire.Overview) (all []Problem) {
 	}
 	if o.Orphans > 0 {
 		all = append(all, Problem{Weight: Warning, What: "Old copies take up space: " + amount.Of(o.Orphans, "orphan replica") + ".",
-			Then: "They may hold the bytes of deleted objects. The shell command volume.reclaim removes them."})
+			Then: "They may hold the bytes of deleted objects. The command volume.reclaim removes them.", Command: "weed disk reclaim"})
 	}
 	return all
 }
@@ -167,7 +165,8 @@ func ofCopies(o *wire.Overview) (all []Problem) {
 	}
 	if HasSingleCopies(o) {
 		all = append(all, Problem{Weight: Warning, What: fmt.Sprintf("%s in %s still has one copy.", amount.Bytes(o.OneCopy.Bytes), amount.Of(o.OneCopy.Volumes, "volume")),
-			Then: "New data gets more copies. Data with one copy is lost with its disk. Use the console's action for that, or the shell command volume.copies."})
+			Then:    "New data gets more copies. Data with one copy is lost with its disk. The command volume.copies adds the missing copies.",
+			Command: "weed disk copies -replication=" + o.DefaultReplication})
 	}
 	return all
 }
@@ -177,6 +176,9 @@ func ofStores(o *wire.Overview) (all []Problem) {
 		p := Problem{Weight: Warning, What: w.What, Then: w.Advice, Unsafe: w.Kind == wire.StoreDegraded}
 		if w.Kind == wire.StoreMissing || w.Kind == wire.StoreShared { // some files can't be read
 			p.Weight = Error
+		}
+		if w.Kind == wire.StoreSiteTrouble {
+			p.Command = "weed site status"
 		}
 		all = append(all, p)
 	}

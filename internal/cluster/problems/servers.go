@@ -14,8 +14,17 @@ import (
 func Servers(o *wire.Overview) []wire.ServerOverview {
 	all := slices.Clone(o.Servers)
 	for _, d := range o.StateDisks {
-		all = append(all, wire.ServerOverview{Role: d.Role, Address: d.Server, Disks: []wire.Disk{d.Disk}})
+		all = append(all, wire.ServerOverview{Role: d.Role, Address: d.Server, Machine: d.Machine, Disks: []wire.Disk{d.Disk}})
 	}
+	return all
+}
+
+// OfServers returns the problems of all servers and their disks.
+func OfServers(o *wire.Overview) (all []Problem) {
+	for _, s := range Servers(o) {
+		all = append(all, OfServer(&s)...)
+	}
+	shortenCommands(all, o)
 	return all
 }
 
@@ -49,7 +58,8 @@ func OfServer(s *wire.ServerOverview) (all []Problem) {
 			note(Warning, " may not be mounted.", Sentence(d.Warning))
 		}
 		if d.Damaged > 0 {
-			note(Error, " has damage in "+amount.Of(d.Damaged, "volume")+".", "No other copy could repair it. The shell command volume.fsck lists the blobs.")
+			note(Error, " has damage in "+amount.Of(d.Damaged, "volume")+".", "No other copy could repair it. A deep check lists the blobs that are lost.")
+			all[len(all)-1].Command = "weed check -deep"
 		}
 		switch {
 		case d.Stuck != "":
@@ -76,7 +86,8 @@ func ofBrokenDisk(server string, d *wire.Disk) Problem {
 	p.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. "
 	switch {
 	case d.Use == wire.DiskRemoved:
-		p.Then = "Reason: " + d.Reason + ". Add its directory to -dir or -disks, or give it up with disk.forget in the shell."
+		p.Then = "Reason: " + d.Reason + ". Add its directory to -dir or -disks, or give it up with disk.forget."
+		p.Command = diskCommand("forget", server, d.Dir)
 	case d.HoldsState: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
 		p.Then += "It holds the server's state. To replace it on a machine with -peers, stop the server, change the disk, and start the server: " +
 			"it fetches its state from the other machines. On a single machine, restore a backup."
@@ -84,9 +95,11 @@ func ofBrokenDisk(server string, d *wire.Disk) Problem {
 			p.Then += " Keep the old disk: it has the only copy of " + amount.Of(d.Volumes, "volume") + "."
 		}
 	default:
-		p.Then += "Otherwise replace it: disk.forget and disk.replace in the shell."
+		p.Then += "Otherwise unmount it with umount -l, mount an empty disk at the same path, and run disk.replace."
+		p.Command = diskCommand("replace", server, d.Dir)
 		if d.Volumes > 0 {
 			p.Then += " It has the only copy of " + amount.Of(d.Volumes, "volume") + ", which disk.drain may still save."
+			p.Command = diskCommand("drain", server, d.Dir)
 		}
 	}
 	return p

@@ -154,6 +154,12 @@ func TestDisksOfOneMachine(t *testing.T) {
 		c.wantObjects(m.s3, bucket)
 	}
 	c.awaitShell(m, "disk.list", m.disk(2)+" - - - - failed")
+	c.awaitWeed(m, "status", 2, "Command: weed disk replace "+m.disk(2), m.disk(2)+" failed", m.disk(3)+" ok")
+	c.awaitPage(m, "/ui/", "<code>weed disk replace "+m.disk(2)+"</code>", "<summary>Details</summary>")
+	c.awaitPage(m, "/ui/disks", "Machine 127.0.0.1", "3 of 4 disks ok", "add its directory to -disks")
+	if page := c.awaitPage(m, "/ui/servers", "3 of 4 disks ok"); strings.Contains(page, "weed volume") || strings.Contains(page, m.volumeServer(3)) {
+		t.Errorf("Servers shows the disks of a machine as servers:\n%s", page)
+	}
 	c.awaitMembers(m, 1, 3, 4)
 	c.mountEmpty(m, 2)
 	c.awaitShell(m, "disk.replace "+m.disk(2), "is in service")

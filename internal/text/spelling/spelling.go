@@ -44,8 +44,8 @@ var Nouns = []Noun{
 	},
 	{
 		Word: "disk", Short: "List, drain and replace disks.",
-		Example: "weed disk list\nweed disk replace /mnt/d2",
-		Verbs: slices.Concat(verbs("disk.", "list", "replace", "drain", "forget"),
+		Example: "weed disk list\nweed disk replace /mnt/d2 -wait",
+		Verbs: slices.Concat(verbs("disk.", "list"), []Verb{{Word: "replace", Command: "disk.replace", With: "rebuild"}}, verbs("disk.", "drain", "forget", "giveup"),
 			[]Verb{{Word: "rebuild", Command: "volume.replicate"}}, verbs("volume.", "balance", "copies", "reclaim")),
 	},
 	{

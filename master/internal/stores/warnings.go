@@ -88,7 +88,7 @@ func (c *Controller) review() {
 	}
 	if siteTrouble != "" {
 		now = append(now, wire.StoreWarning{Kind: wire.StoreSiteTrouble, What: "A link with another site has a problem.",
-			Advice: siteTrouble + " site.status in the shell shows all links."})
+			Advice: siteTrouble + " site.status shows all links."})
 	}
 	if len(single) > 0 {
 		warn(wire.StoreOneCopy, "Blobs have several copies, but the metadata of files and objects has only one", single,

@@ -1,4 +1,4 @@
-package console
+package problems
 
 import (
 	"testing"
@@ -47,7 +47,7 @@ func TestMachinesThatMayFail(t *testing.T) {
 			three.o.Servers = append(three.o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: address})
 		}
 		c.change(&three)
-		if got := marginOf(&three.masters, &three.o, []client.Volume{three.volume}, []wire.StoreStatus{three.store}); got.losses != c.want {
+		if got := MachineMargin(&three.masters, &three.o, []client.Volume{three.volume}, []wire.StoreStatus{three.store}); got.Losses != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -87,8 +87,8 @@ func TestDisksThatMayFail(t *testing.T) {
 		}
 		c.change(&one)
 		stores := []wire.StoreStatus{one.store}
-		disks, machines := diskMarginOf(&one.masters, &one.o, stores), marginOf(&one.masters, &one.o, nil, stores)
-		if disks != (margin{c.disks, c.reason}) || machines.losses != c.machines {
+		disks, machines := DiskMargin(&one.masters, &one.o, stores), MachineMargin(&one.masters, &one.o, nil, stores)
+		if disks != (Margin{c.disks, c.reason}) || machines.Losses != c.machines {
 			t.Errorf("%s: disks %+v, machines %+v", name, disks, machines)
 		}
 	}

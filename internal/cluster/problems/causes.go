@@ -1,24 +1,33 @@
-package console
+package problems
 
 import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
-	"weed/internal/cluster/problems"
+	"weed/client"
 	"weed/internal/wire"
 )
 
 // One failure shows in many places: a dead machine is a missing master, a volume server, a filer and a gateway that are down, and
-// degraded volumes. The overview shows the cause as one banner, and its effects as the text of that banner.
+// degraded volumes. The console and weed status show the cause, and its effects below it.
+
+// A Finding is a problem with the problems that follow from it.
+type Finding struct {
+	Problem
+	Effects []Problem
+}
 
 // A cause is a machine with servers that are down, or a disk that is broken or full.
 type cause struct {
-	finding
-	names []string // a finding that has one of these words is an effect
-	// A finding that names the host and has one of these words is an effect too. Other machines may have the same paths.
+	Finding
+	names []string // a problem that has one of these words is an effect
+	// A problem that names the host and has one of these words is an effect too. Other machines may have the same paths.
 	host   string
 	onHost []string
+
+	holdsState bool
 }
 
 func hostOf(address string) string {
@@ -28,8 +37,11 @@ func hostOf(address string) string {
 
 // diskCause returns the cause for a disk that is broken or full.
 func diskCause(server string, d *wire.Disk) cause {
-	c := cause{finding: findingsOf(problems.OfDisk(server, d))[0], names: []string{d.Dir + " on " + server, "copy on " + server}, host: hostOf(server)}
-	if d.HoldsState {
+	c := cause{Finding: Finding{Problem: OfDisk(server, d)}, names: []string{d.Dir + " on " + server, "copy on " + server}, host: hostOf(server)}
+	if d.IsBroken() { // with -disks, a master and a copy of the metadata may be in a directory below it
+		c.onHost = []string{d.Dir}
+	}
+	if c.holdsState = d.HoldsState; d.HoldsState {
 		if c.onHost = []string{d.Dir}; d.IsFull() {
 			c.onHost = append(c.onHost, "full disk")
 		}
@@ -71,7 +83,7 @@ func causesOf(servers []wire.ServerOverview) (all []cause) {
 				delete(down, c.host)
 			}
 			// The directories of a machine's master and filer are usually on one disk.
-			k := slices.IndexFunc(*list, func(had cause) bool { return had.host == c.host && had.onHost != nil })
+			k := slices.IndexFunc(*list, func(had cause) bool { return had.host == c.host && had.holdsState })
 			if k >= 0 && d.HoldsState {
 				first := &(*list)[k]
 				first.names, first.onHost = append(first.names, c.names...), append(first.onHost, c.onHost...)
@@ -84,9 +96,9 @@ func causesOf(servers []wire.ServerOverview) (all []cause) {
 		switch c := (cause{names: down[host]}); {
 		case len(c.names) == 0:
 		case len(c.names) > 1 && !up[host]:
-			c.Level, c.What = bad, "The machine "+host+" is down."
+			c.Problem = Problem{Weight: Error, What: "The machine " + host + " is down.", Then: "Start it again, and it catches up by itself."}
 			fallthrough
-		default: // the first effect gives the banner its title
+		default: // the first effect stands for the cause
 			all = append(all, c)
 		}
 	}
@@ -104,53 +116,48 @@ func hasName(text string, names ...string) bool {
 	})
 }
 
-func (c *cause) add(f finding) {
-	switch {
-	case f.What == c.What:
-		return
-	case c.What == "":
-		c.finding = f
-		return
-	}
-	for _, text := range []string{f.What, f.Then} {
-		if !strings.Contains(c.Then, text) {
-			c.Then = strings.TrimSpace(c.Then + " " + text)
-		}
-	}
-	if c.Since == "" {
-		c.Since = f.Since
-	}
-	for _, l := range f.Links {
-		if len(c.Links) < maxCauseLinks && !slices.ContainsFunc(c.Links, func(had cell) bool { return had.Link == l.Link }) {
-			c.Links = append(c.Links, l)
-		}
+func (c *cause) add(p Problem) {
+	if c.What == "" || c.What == p.What {
+		c.Problem = p
+	} else {
+		c.Effects = append(c.Effects, p)
 	}
 }
 
-const maxCauseLinks = 12
+// MasterServers returns the masters in the form of the other servers.
+func MasterServers(masters *client.ClusterStatus, now time.Time) (all []wire.ServerOverview) {
+	for _, m := range masters.Members {
+		s := wire.ServerOverview{Role: wire.RoleMaster, Address: m.Address, Machine: m.Machine}
+		if m.MissingSeconds > 0 {
+			s.DownSince = now.Unix() - int64(m.MissingSeconds)
+		}
+		all = append(all, s)
+	}
+	return all
+}
 
-// byCause merges the effects of each cause into one finding. No text is dropped.
-func byCause(findings []finding, servers []wire.ServerOverview) (merged []finding) {
+// ByCause puts the effects of each cause into one finding. No problem is dropped. servers has those of all roles.
+func ByCause(all []Problem, servers []wire.ServerOverview) (merged []Finding) {
 	causes := causesOf(servers)
-	var others []finding
-	for _, f := range findings {
-		i := slices.IndexFunc(causes, func(c cause) bool { return c.What == f.What })
+	var others []Finding
+	for _, p := range all {
+		i := slices.IndexFunc(causes, func(c cause) bool { return c.What == p.What })
 		if i < 0 {
-			i = slices.IndexFunc(causes, func(c cause) bool { return c.mentions(f.What + " " + f.Then) })
+			i = slices.IndexFunc(causes, func(c cause) bool { return c.mentions(p.What + " " + p.Then) })
 		}
 		// A volume that has gone on without a copy no longer knows where that copy was.
-		if i < 0 && f.lacksCopies && len(causes) > 0 {
+		if i < 0 && p.LacksCopies && len(causes) > 0 {
 			i = 0
 		}
 		if i < 0 {
-			others = append(others, f)
+			others = append(others, Finding{Problem: p})
 		} else {
-			causes[i].add(f)
+			causes[i].add(p)
 		}
 	}
 	for _, c := range causes {
 		if c.What != "" {
-			merged = append(merged, c.finding)
+			merged = append(merged, c.Finding)
 		}
 	}
 	return append(merged, others...)

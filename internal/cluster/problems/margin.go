@@ -1,0 +1,178 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/text/amount"
+	"weed/internal/wire"
+)
+
+// A Margin is how many machines or disks may fail, and which part of the cluster sets that limit.
+type Margin struct {
+	Losses int    `json:"mayFail"`
+	Reason string `json:"reason"`
+}
+
+// MachineMargin returns the number of machines that may fail at once, whichever they are, while all data stays readable.
+func MachineMargin(masters *client.ClusterStatus, o *wire.Overview, volumes []client.Volume, stores []wire.StoreStatus) Margin {
+	var all []Margin
+	if o.Survival != nil { // the leader knows which servers share a machine
+		all = append(all, survivalMargin(o, o.Survival.Machines, "machine", func(s *wire.ServerOverview) string { return cmp.Or(s.Machine, s.Address) }))
+	} else {
+		for i := range volumes {
+			if len(volumes[i].Shards()) > 0 {
+				all = append(all, shardMargin(volumes[i].Erasure))
+			}
+		}
+		all = append(all, dataMargin(o, volumes))
+	}
+	all = append(all, masterMargin(masters, func(m *client.Member) string { return cmp.Or(m.Machine, MachineOf(m.Address)) }))
+	return weakest(append(all, storeMargins(stores, "machine")...))
+}
+
+// DiskMargin is MachineMargin for the disks of a cluster whose servers name their machines.
+func DiskMargin(masters *client.ClusterStatus, o *wire.Overview, stores []wire.StoreStatus) Margin {
+	if shared := OfSharedDevices(o); len(shared) > 0 {
+		return Margin{0, shared[0].What}
+	}
+	return weakest(append([]Margin{survivalMargin(o, o.Survival.Disks, "disk", func(s *wire.ServerOverview) string { return s.Address }),
+		masterMargin(masters, func(m *client.Member) string { return m.Address })}, storeMargins(stores, "disk")...))
+}
+
+func weakest(all []Margin) Margin {
+	return slices.MinFunc(all, func(a, b Margin) int { return a.Losses - b.Losses })
+}
+
+// survivalMargin reads counts of wire.Survival. unit is what they count, and unitOf names a server's unit.
+func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wire.ServerOverview) string) Margin {
+	losses := slices.IndexFunc(counts, func(volumes int) bool { return volumes > 0 })
+	switch {
+	case o.Survival.Partial:
+		return Margin{0, "The leader waits for the reports of volume servers."}
+	case o.Survival.Unreadable > 0:
+		return Margin{0, "The data of " + amount.Of(o.Survival.Unreadable, "volume") + " can't be read now."}
+	case losses == 0:
+		return Margin{0, amount.Of(counts[0], "volume") + " would be lost with one " + unit + "."}
+	case losses > 0:
+		return Margin{losses, amount.Of(counts[losses], "volume") + " would be lost with " + amount.Of(losses+1, unit) + "."}
+	}
+	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
+	units := map[string]bool{}
+	for i := range o.Servers {
+		if s := &o.Servers[i]; s.Role == wire.RoleVolume && s.DownSince == 0 {
+			units[unitOf(s)] = true
+		}
+	}
+	copies := min(len(units), fresh.Copies())
+	return Margin{max(copies-1, 0), "New data will be on " + amount.Of(copies, unit) + "."}
+}
+
+func storeMargins(stores []wire.StoreStatus, unit string) (all []Margin) {
+	for _, s := range stores {
+		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
+			continue
+		}
+		m := Margin{(s.Copies - 1) / 2, "The metadata is on " + amount.Of(s.Copies, unit) + ", and needs a majority."}
+		if s.Copies == 1 {
+			m.Reason = "The metadata has one copy."
+		} else if s.Degraded != "" {
+			m = Margin{max(m.Losses-1, 0), "A copy of the metadata is missing or behind."}
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// masterMargin counts the units that unitOf names.
+func masterMargin(masters *client.ClusterStatus, unitOf func(*client.Member) string) Margin {
+	voters, up, on := 0, 0, map[string]int{}
+	for _, m := range masters.Members {
+		if m.Voter {
+			if voters++; m.MissingSeconds == 0 && m.Trouble == "" {
+				up++
+				on[unitOf(&m)]++
+			}
+		}
+	}
+	m := Margin{Reason: fmt.Sprintf("%d of %s up. The cluster needs a majority.", up, amount.Of(voters, "master"))}
+	if len(on) < up {
+		m.Reason = fmt.Sprintf("%d of %s up, on %s. The cluster needs a majority.", up, amount.Of(voters, "master"), amount.Of(len(on), "machine"))
+	}
+	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
+		if up -= lost; up <= voters/2 {
+			break
+		}
+		m.Losses++
+	}
+	return m
+}
+
+func dataMargin(o *wire.Overview, volumes []client.Volume) Margin {
+	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
+	machines := map[string]bool{}
+	for _, address := range o.Running(wire.RoleVolume) {
+		machines[MachineOf(address)] = true
+	}
+	copies := len(machines)
+	hasData := false
+	for i := range volumes {
+		v := &volumes[i]
+		if len(v.Copies) > 0 && v.Copies[0].FileCount == 0 {
+			continue
+		}
+		clear(machines)
+		for _, c := range v.Copies {
+			if !c.Stray {
+				machines[MachineOf(c.Server)] = true
+			}
+		}
+		copies, hasData = min(copies, len(machines)), true
+	}
+	if !hasData {
+		copies = min(copies, fresh.Copies())
+	}
+	switch {
+	case o.OneCopy.Blobs > 0 || copies == 1: // the list of volumes may be cut short
+		return Margin{0, "Some data is on one machine only."}
+	case copies == 0:
+		return Margin{0, "Some data has no copy that is up."}
+	case o.Settling: // a copy that is catching up is listed, but can't replace another copy yet
+		return Margin{copies - 2, "A copy of some data is missing or behind."}
+	}
+	return Margin{copies - 1, "All data is on at least " + amount.Of(copies, "machine") + "."}
+}
+
+// shardMargin returns how many machines may fail before a volume has too few shards.
+func shardMargin(e *client.ErasureVolume) Margin {
+	spare, on := e.Parity()-e.MissingShards(), map[string]int{}
+	if spare < 0 {
+		return Margin{0, "Some data has too few shards, and can't be read."}
+	}
+	for _, s := range e.Shards {
+		if !s.Missing() {
+			on[MachineOf(s.Server)]++
+		}
+	}
+	m := Margin{Reason: fmt.Sprintf("Volume %d has %d of its %d shards, on %s.", e.VolumeID, len(e.Shards)-e.MissingShards(), len(e.Shards), amount.Of(len(on), "machine"))}
+	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
+		if spare -= lost; spare < 0 {
+			break
+		}
+		m.Losses++
+	}
+	return m
+}
+
+// MachineOf returns the host of an address. Servers on loopback stand for the machines of a trial, so each one counts.
+func MachineOf(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return host
+	}
+	return address
+}

@@ -1,0 +1,108 @@
+package shell
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"weed/internal/cluster/problems"
+	"weed/internal/wire"
+)
+
+// This file gives the commands for disks the same meaning with `weed server -disks`, where each disk has a volume server of its own.
+
+// onMachine returns the disk if a volume server of `weed server -disks` runs on it.
+func (c *oneDisk) onMachine(ctx context.Context, e *Env) (wire.ServerDisk, bool) {
+	list, _ := e.disks(ctx) // after an error nothing is found, and the caller's own request reports it
+	i := slices.IndexFunc(list.Disks, func(d wire.ServerDisk) bool {
+		return d.Server == c.server && d.Dir == strings.TrimSuffix(c.dir, "/") && d.Machine != "" && d.Role == ""
+	})
+	if i < 0 {
+		return wire.ServerDisk{}, false
+	}
+	masters, _ := e.Client.ClusterStatus(ctx)
+	return list.Disks[i], problems.HasOwnDisks(&masters, list.Disks[i].Machine)
+}
+
+func (c *oneDisk) isDrainedOnMachine(ctx context.Context, e *Env) bool {
+	d, own := c.onMachine(ctx, e)
+	if !own || d.IsBroken() || d.Volumes+d.Shards > 0 {
+		return false
+	}
+	o, _ := e.Client.Overview(ctx) // without it the volume server decides
+	return slices.ContainsFunc(o.Servers, func(s wire.ServerOverview) bool { return s.Address == c.server && s.Draining })
+}
+
+// drainServer is disk.drain for a disk that has a volume server of its own.
+func (c *diskDrain) drainServer(ctx context.Context, e *Env) error {
+	quiet := *e
+	quiet.Out = io.Discard
+	if err := (&serverDrain{server: c.server, undo: c.undo}).Run(ctx, &quiet); err != nil {
+		return err
+	}
+	d, _ := c.onMachine(ctx, e)
+	return c.print(e, d, func(w io.Writer) {
+		if c.undo {
+			fmt.Fprintf(w, "%s on %s is used again.\n", c.dir, c.server)
+		} else {
+			fmt.Fprintf(w, "%s on %s is drained, and can be unmounted with umount -l.\n", c.dir, c.server)
+		}
+	})
+}
+
+// startRebuild puts a disk to use that has just been accepted.
+func (c *diskReplace) startRebuild(ctx context.Context, e *Env) error {
+	if _, own := c.onMachine(ctx, e); own { // the drain of the old disk must not keep the new disk empty
+		if _, err := e.Client.DrainServer(ctx, c.server, true); err != nil {
+			return explain(err)
+		}
+	}
+	backlog, err := e.Client.ReplicateAll(ctx)
+	switch {
+	case err != nil:
+		return fmt.Errorf("the disk is in service, but the rebuild was not started: %w. volume.replicate starts it", explain(oldMaster(err)))
+	case c.wait:
+		return awaitRebuild(ctx, e)
+	case backlog.Left > 0:
+		fmt.Fprintf(e.Err, "The rebuild of %s has started. weed status shows how far it is.\n", count(backlog.Left, "volume"))
+	}
+	return nil
+}
+
+// awaitRebuild waits for the copies and shards, and then for the masters and the metadata.
+func awaitRebuild(ctx context.Context, e *Env) error {
+	quiet := *e
+	quiet.Out = io.Discard
+	if err := new(volumeReplicate).Run(ctx, &quiet); err != nil {
+		return fmt.Errorf("the disk is in service, but the rebuild has not ended: %w. weed check shows whether data is lost", err)
+	}
+	idle, before := 0, ""
+	err := e.poll(ctx, func() (progress string, done bool, err error) {
+		s, err := takeSurvey(ctx, e)
+		i := slices.IndexFunc(s.problems, func(p problems.Problem) bool { return p.Unsafe })
+		switch {
+		case err != nil: // as during an election, when a master moves to the new disk
+			progress = explain(err).Error()
+		case i < 0:
+			return "", true, nil
+		default:
+			progress = headline(s.problems[i].What)
+		}
+		if idle++; progress != before {
+			idle, before = 0, progress
+		}
+		if idle >= settlePolls {
+			return "", false, fmt.Errorf("all volumes have their copies, but weed status still says: %s", progress)
+		}
+		return progress, false, nil
+	})
+	if err == nil {
+		fmt.Fprintln(e.Err, "The rebuild has ended: the store has all its copies again.")
+	}
+	return err
+}
+
+// settlePolls is how often in a row the same problem may remain after the rebuild of the volumes. That is ten minutes.
+const settlePolls = 1200

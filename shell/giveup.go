@@ -1,0 +1,171 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"weed/client"
+	"weed/client/filer"
+	"weed/internal/wire"
+)
+
+var giveUpCommands = []Spec{{
+	Name: "disk.giveup", Short: "After a loss, name the data that can't be read, and give it up.",
+	Long: "Use it only if the missing disks or servers are gone for ever. It lists the files and objects, and asks before it changes anything.\n" +
+		"Then it gives up the failed disks, the volumes without a copy, and the blobs with too few shards. The names stay, and their\n" +
+		"reads fail, until you upload them again, restore them or delete them.",
+	Example: "disk.giveup", New: func() Command { return new(giveUp) },
+}}
+
+// giveUp joins disk.forget, volume.forget and erasure.giveup under one question. Their rules apply unchanged.
+type giveUp struct {
+	noArgs
+	consent
+	lost []string
+
+	disks   []wire.ServerDisk
+	volumes []client.Volume
+	locked  []uint32 // the volumes of which the plan has said that they may hold locked versions
+}
+
+func (c *giveUp) Flags(f *Flags) {
+	f.List(&c.lost, "lost", "The servers that are lost permanently, each as host:port. Needed to destroy locked versions in shards.", completeServers)
+	c.consent.Flags(f)
+}
+
+func (c *giveUp) Run(ctx context.Context, e *Env) error {
+	s, err := takeSurvey(ctx, e)
+	switch {
+	case err != nil:
+		return err
+	case s.overview == nil:
+		return errors.New("the masters have no leader: start them, or see weed help recover")
+	case s.overview.Awaits != "" || s.overview.Survival != nil && s.overview.Survival.Partial:
+		return errors.New("the masters still wait for the reports of volume servers, so it is not known what is lost: weed status says more")
+	}
+	if c.volumes, err = listVolumesWithShards(ctx, e); err != nil {
+		return err
+	}
+	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !isLost(&v) }); len(c.volumes) == 0 {
+		_, err := fmt.Fprintln(e.Out, "No volume is lost, so there is nothing to give up.")
+		return err
+	}
+	plan, err := c.plan(ctx, e, &s)
+	if err == nil {
+		err = c.obtain(ctx, e, plan)
+	}
+	if err != nil {
+		return err
+	}
+	return c.carryOut(ctx, e)
+}
+
+// ofShards returns erasure.giveup for a volume, with those servers of -lost that it waits for.
+func (c *giveUp) ofShards(ctx context.Context, e *Env, v *client.Volume) *erasureGiveUp {
+	command := &erasureGiveUp{oneVolume: oneVolume{id: v.ID}, consent: consent{yes: true}}
+	silent := e.silentHolders(ctx, v)
+	for _, typed := range c.lost {
+		if server, _ := e.findServer(ctx, typed); slices.Contains(silent, server) { // checkLost says which server is not named
+			command.lost = append(command.lost, server)
+		}
+	}
+	return command
+}
+
+// plan prints the names of what is lost, and returns the question.
+func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
+	names := 0
+	_, err := verifyNames(ctx, e, s, func(event *filer.VerifyEvent) (err error) {
+		if event.Failure != "" {
+			_, err = fmt.Fprintln(e.Err, event.Failure)
+		} else if event.Dangling != nil {
+			names++
+			_, err = fmt.Fprintln(e.Out, danglingText(event.Dangling))
+		}
+		return err
+	})
+	if err != nil {
+		return "", fmt.Errorf("nothing was given up, because the lost files and objects can't be listed: %w", explain(err))
+	}
+	var ids, buckets []string
+	for i := range c.volumes {
+		v := &c.volumes[i]
+		ids = append(ids, fmt.Sprint(v.ID))
+		locks := e.locksIn(ctx, v.ID)
+		if copiesOf(v) > 0 {
+			if err := c.ofShards(ctx, e, v).checkLost(ctx, e, v, &locks); err != nil {
+				return "", err
+			}
+		}
+		if buckets = append(buckets, locks.buckets...); locks.mayExist() {
+			c.locked = append(c.locked, v.ID)
+		}
+	}
+	plan := fmt.Sprintf("This gives up the data of the %s listed, and all other blobs that can't be read in %s (%s), even if their disks come back",
+		count(names, "file or object", "files and objects"), count(len(ids), "volume"), someOf(ids))
+	if slices.Sort(buckets); len(buckets) > 0 {
+		plan += ". That includes locked versions in " + strings.Join(slices.Compact(buckets), ", ")
+	} else if len(c.locked) > 0 {
+		plan += ". That may include locked versions"
+	}
+	list, err := e.disks(ctx)
+	for _, d := range list.Disks {
+		// A disk that still serves volumes has data that is not lost, and that is not in the list.
+		if d.IsBroken() && d.Volumes+d.Shards == 0 && !d.HoldsState && (d.Role == "" || d.Role == wire.RoleMachine) {
+			c.disks, plan = append(c.disks, d), plan+fmt.Sprintf(". It gives up the disk of %s on %s", d.Dir, d.Server)
+		}
+	}
+	return plan, err
+}
+
+func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
+	for i := range c.volumes { // while the question was open, versions may have been locked
+		if id := c.volumes[i].ID; !slices.Contains(c.locked, id) {
+			if locks := e.locksIn(ctx, id); locks.mayExist() {
+				return fmt.Errorf("nothing was given up, because volume %d may hold locked versions now: run the command again", id)
+			}
+		}
+	}
+	for _, d := range c.disks {
+		if _, err := e.Client.CommandDisk(ctx, d.Server, wire.DiskCommand{Op: wire.DiskForget, Dir: d.Dir}); err != nil {
+			return explain(err)
+		}
+	}
+	quiet := *e // the plan has said all that these commands say before their questions
+	quiet.Err = io.Discard
+	var failures []error
+	for i := range c.volumes {
+		var err error
+		if v := &c.volumes[i]; copiesOf(v) > 0 {
+			err = c.ofShards(ctx, e, v).Run(ctx, &quiet)
+		} else if err = c.forgetVolume(ctx, e, v.ID); err == nil {
+			fmt.Fprintf(e.Out, "Volume %d is given up.\n", v.ID)
+		}
+		if err != nil {
+			failures = append(failures, explain(err))
+		}
+	}
+	if len(failures) > 0 {
+		return fmt.Errorf("%d of %s not given up: %w", len(failures), count(len(c.volumes), "volume was", "volumes were"), failures[0])
+	}
+	_, err := fmt.Fprintln(e.Out, "Upload the listed files and objects again, restore them with weed restore, or delete them.")
+	return err
+}
+
+// forgetTries is how often the leader is asked. It hears of a forgotten disk with the next heartbeat of that disk's server.
+const forgetTries = 20
+
+func (c *giveUp) forgetVolume(ctx context.Context, e *Env, id uint32) error {
+	tries := 0
+	return e.poll(ctx, func() (progress string, done bool, err error) {
+		err = e.Client.ForgetVolume(ctx, id)
+		if tries++; err != nil && len(c.disks) > 0 && tries < forgetTries && strings.Contains(err.Error(), "disk.forget") {
+			return "", false, nil
+		}
+		return "", true, err
+	})
+}

@@ -1,0 +1,323 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"weed/client"
+	"weed/client/filer"
+	"weed/internal/cluster/problems"
+	"weed/internal/text/spelling"
+	"weed/internal/text/termtext"
+	"weed/internal/wire"
+)
+
+var storeCheckCommands = []Spec{{
+	Name: "check", Short: "Check that no data is lost or damaged, and name what is.",
+	Long: "It checks that each volume has its copies or shards, that each file and object has its data, and that the mirrors are equal.\n" +
+		"It changes no data, and clients are served meanwhile. It fails unless all is well. \"weed backup -verify\" checks a backup.",
+	Example: "check -deep", New: func() Command { return new(storeCheck) },
+}}
+
+type storeCheck struct {
+	noArgs
+	output
+	deep bool
+
+	bar    progressBar
+	report storeReport
+}
+
+func (c *storeCheck) Flags(f *Flags) {
+	f.Switch(&c.deep, "deep", "Also read every byte of every copy, and compare the copies. The servers read at the rate of -scrubMBps.")
+	c.output.Flags(f)
+}
+
+// The verdicts of check, from the worst to the best.
+const (
+	verdictLost       = "lost"
+	verdictDegraded   = "degraded"
+	verdictIncomplete = "incomplete"
+	verdictOK         = "ok"
+)
+
+// storeReport is what check prints. Each list has at most maxListedFinds entries.
+type storeReport struct {
+	Verdict   string               `json:"verdict"`
+	Deep      bool                 `json:"deep"`
+	Volumes   int                  `json:"volumes"`
+	Files     int64                `json:"files"`
+	LostCount int64                `json:"lostCount"`
+	Lost      []filer.DanglingFile `json:"lost,omitempty"`
+	// LostVolumes have no copy that is up, or too few shards. LostBlobs can be read from no copy of their volume.
+	LostVolumes []uint32        `json:"lostVolumes,omitempty"`
+	LostBlobs   []string        `json:"lostBlobs,omitempty"`
+	Faults      []string        `json:"faults,omitempty"`
+	Unchecked   []string        `json:"unchecked,omitempty"`
+	Problems    []problemReport `json:"problems"` // as in status
+	LeakBytes   int64           `json:"leakBytes"`
+
+	damaged bool // a scrub may repair some of the faults
+}
+
+func addFind[T any](list *[]T, find T) {
+	if len(*list) < maxListedFinds {
+		*list = append(*list, find)
+	}
+}
+
+func (c *storeCheck) Run(ctx context.Context, e *Env) error {
+	s, err := takeSurvey(ctx, e)
+	if err != nil {
+		return err
+	}
+	r := &c.report
+	if r.Deep = c.deep; s.overview == nil {
+		addFind(&r.Unchecked, "Nothing can be checked until the masters have a leader.")
+	} else if err := c.checkAll(ctx, e, &s); err != nil {
+		return err
+	}
+	var worst problems.Weight
+	switch r.Problems, worst = s.findings(); {
+	case r.LostCount > 0 || len(r.LostVolumes)+len(r.LostBlobs) > 0:
+		r.Verdict = verdictLost
+	case s.overview != nil && (len(r.Faults) > 0 || worst == problems.Error):
+		r.Verdict = verdictDegraded
+	case len(r.Unchecked) > 0:
+		r.Verdict = verdictIncomplete
+	default:
+		r.Verdict = verdictOK
+	}
+	if len(r.Unchecked) > 0 && r.Verdict == verdictDegraded { // which would promise that all data can be read
+		r.Verdict = verdictIncomplete
+	}
+	if err := c.print(e, r, r.write); err != nil || r.Verdict == verdictOK {
+		return err
+	}
+	return problems.Verdict(problems.Error)
+}
+
+func (c *storeCheck) checkAll(ctx context.Context, e *Env, s *survey) error {
+	c.bar = newProgressBar(e)
+	defer c.bar.end()
+	volumes, err := listVolumesWithShards(ctx, e)
+	if err != nil {
+		return err
+	}
+	c.report.Volumes = len(volumes)
+	if err := c.checkVolumes(ctx, e, volumes); err != nil {
+		return err
+	}
+	c.checkNames(ctx, e, s)
+	if slices.ContainsFunc(s.mirrors(ctx, e), func(l wire.BucketLink) bool { return l.Role == "home" }) {
+		c.checkMirrors(ctx, e)
+	}
+	return ctx.Err()
+}
+
+// isLost reports whether some blobs of a volume can't be read from anywhere now.
+func isLost(v *client.Volume) bool { return copiesOf(v) == 0 || lacksShards(v) }
+
+func lacksShards(v *client.Volume) bool {
+	return len(v.Shards()) > 0 && v.Erasure.Margin < 0 && v.Erasure.MissingShards() > v.Erasure.Parity()
+}
+
+func (c *storeCheck) checkVolumes(ctx context.Context, e *Env, volumes []client.Volume) error {
+	r := &c.report
+	var done, total uint64
+	for i := range volumes {
+		total += volumes[i].DiskBytes()
+	}
+	for i := range volumes {
+		v := &volumes[i]
+		if lacks := lacksOf(v); isLost(v) {
+			addFind(&r.LostVolumes, v.ID)
+		} else if len(lacks) > 0 {
+			addFind(&r.Faults, fmt.Sprintf("Volume %d lacks %s.", v.ID, strings.Join(lacks, ", ")))
+		}
+		if c.deep && copiesOf(v) > 0 {
+			c.bar.show("Reading all data", done, total)
+			if err := c.readVolume(ctx, e, v); err != nil {
+				return err
+			}
+		}
+		done += v.DiskBytes()
+	}
+	return nil
+}
+
+// readVolume is volume.fsck and volume.check for one volume.
+func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) error {
+	r := &c.report
+	read, err := e.Client.FsckVolume(ctx, v)
+	if err != nil {
+		return err
+	}
+	for _, at := range read.Copies {
+		if at.Error != "" {
+			addFind(&r.Unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
+		}
+	}
+	badCopies := map[string]int{}
+	for _, p := range read.Problems {
+		if badCopies[p.FID]++; badCopies[p.FID] == len(read.Copies) {
+			addFind(&r.LostBlobs, p.FID)
+		}
+	}
+	if read.Count > 0 {
+		r.damaged = r.damaged || len(read.Copies) > 1 || len(v.Shards()) > 0
+		addFind(&r.Faults, fmt.Sprintf("Volume %d has %s, such as %s on %s.", v.ID, count(read.Count, "unreadable copy of a blob", "unreadable copies of blobs"),
+			read.Problems[0].FID, read.Problems[0].Server))
+	}
+	if read.Count > len(read.Problems) {
+		addFind(&r.Unchecked, fmt.Sprintf("Volume %d has so much damage that not all lost blobs are named.", v.ID))
+	}
+	if !read.Good() || copiesOf(v) < 2 {
+		return nil
+	}
+	compared, err := e.Client.CheckVolume(ctx, v)
+	if len(compared.Different) > 0 {
+		r.damaged = true
+		addFind(&r.Faults, fmt.Sprintf("The copies of volume %d differ.", v.ID))
+	} else if !compared.Identical {
+		addFind(&r.Unchecked, fmt.Sprintf("The copies of volume %d could not be compared.", v.ID))
+	}
+	return err
+}
+
+// checkNames is fs.verify, if the store has files or objects.
+func (c *storeCheck) checkNames(ctx context.Context, e *Env, s *survey) {
+	r := &c.report
+	result, err := verifyNames(ctx, e, s, func(event *filer.VerifyEvent) error {
+		switch {
+		case event.Progress != nil:
+			c.bar.showVerify(event.Progress)
+		case event.Failure != "":
+			addFind(&r.Unchecked, problems.Sentence(event.Failure))
+		case event.Dangling != nil && !event.Dangling.Aside: // an administrator has moved the others to /lost+found
+			addFind(&r.Lost, *event.Dangling)
+		}
+		return nil
+	})
+	if err != nil {
+		addFind(&r.Unchecked, "The files and objects were not checked: "+explain(err).Error()+".")
+	}
+	r.Files, r.LostCount, r.LeakBytes = result.Files, max(result.Dangling, int64(len(r.Lost))), result.LeakBytes
+}
+
+// verifyNames has the filer compare its files and objects with the volumes. A store of blobs alone has nothing to compare.
+func verifyNames(ctx context.Context, e *Env, s *survey, hear func(*filer.VerifyEvent) error) (result filer.VerifyResult, err error) {
+	all, err := e.Client.Stores(ctx)
+	known := len(slices.DeleteFunc(all.Stores, func(s wire.StoreStatus) bool { return !s.Known }))
+	if err != nil || known == 0 && !s.hasFront() {
+		return result, err
+	}
+	if known > 1 {
+		err = hear(&filer.VerifyEvent{Failure: fmt.Sprintf("the cluster has %d metadata stores, and one was checked: check the others with -filer=host:port", known)})
+	}
+	if err = errors.Join(err, useFiler(ctx, e)); err != nil {
+		return result, err
+	}
+	return e.Filer.Verify(ctx, filer.VerifyOptions{Grace: verifyGrace}, hear)
+}
+
+// checkMirrors is site.verify.
+func (c *storeCheck) checkMirrors(ctx context.Context, e *Env) {
+	c.bar.show("Comparing the mirrors", 0, 0)
+	done, err := e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteVerify, Deep: c.deep})
+	if err != nil {
+		addFind(&c.report.Unchecked, "The mirrors were not compared: "+explain(err).Error()+".")
+	}
+	for i := range done.Proofs {
+		if p := &done.Proofs[i]; p.Failure != "" {
+			addFind(&c.report.Unchecked, fmt.Sprintf("The mirror of %s was not compared: %s.", p.Bucket, p.Failure))
+		} else if !p.IsEqual() {
+			addFind(&c.report.Faults, fmt.Sprintf("The mirror of %s differs. weed site verify -fix sends the differences again.", p.Bucket))
+		}
+	}
+}
+
+func (r *storeReport) write(w io.Writer) {
+	for i := range r.Problems {
+		if p := &r.Problems[i]; p.Command == "weed check" || r.Deep && p.Command == "weed check -deep" {
+			p.Command = ""
+		}
+	}
+	if writeProblems(w, r.Problems); len(r.Problems) > 0 {
+		fmt.Fprintln(w)
+	}
+	for _, line := range slices.Concat(firstLines(r.Faults), firstLines(r.Unchecked)) {
+		fmt.Fprintln(w, spelling.Rewrite(line))
+	}
+	for i := range r.Lost {
+		fmt.Fprintln(w, "Lost:", danglingText(&r.Lost[i]))
+	}
+	if more := r.LostCount - int64(len(r.Lost)); more > 0 {
+		fmt.Fprintf(w, "And %d more. weed shell -c fs.verify lists all.\n", more)
+	}
+	for _, fid := range r.LostBlobs {
+		fmt.Fprintln(w, "Lost: the blob", fid)
+	}
+	if len(r.LostBlobs) > 0 {
+		fmt.Fprintln(w, "A read of the file or object that has such a blob fails. weed trace -errors shows its name then.")
+	}
+	if r.damaged {
+		fmt.Fprintln(w, "To repair damage from the other copies: weed shell -c 'volume.check -scrub'")
+	}
+	if r.LeakBytes > 0 {
+		fmt.Fprintf(w, "No file or object uses %s. To free that space: weed shell -c 'fs.verify -fix'\n", size(uint64(r.LeakBytes)))
+	}
+	fmt.Fprintln(w, r.verdictText())
+}
+
+func (r *storeReport) verdictText() string {
+	checked := count(int(r.Files), "file or object", "files and objects") + " in " + count(r.Volumes, "volume")
+	switch {
+	case len(r.LostVolumes) > 0:
+		return fmt.Sprintf("LOST: %s can't be read, with the data of %s.\nBring back the missing disks or servers. If they are gone for ever, run weed disk giveup.",
+			count(len(r.LostVolumes), "volume"), count(int(r.LostCount), "file or object", "files and objects"))
+	case r.Verdict == verdictLost:
+		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it."
+	case r.Verdict == verdictIncomplete:
+		return "INCOMPLETE: no loss was found, but not everything could be checked."
+	case r.Verdict == verdictDegraded:
+		return "DEGRADED: none of the " + checked + " is lost, but the store needs the repairs above."
+	case r.Deep:
+		return "OK: every byte of " + checked + " can be read."
+	}
+	return "OK: nothing is missing of " + checked + ". -deep also reads every byte."
+}
+
+// A progressBar is one line that is written over again and again. It is only shown in a terminal.
+type progressBar struct{ w io.Writer }
+
+func newProgressBar(e *Env) progressBar {
+	if !IsTerminal() {
+		return progressBar{io.Discard}
+	}
+	return progressBar{termtext.Raw(e.Err)}
+}
+
+// show draws the bar, or only the step if total is 0.
+func (b progressBar) show(step string, done, total uint64) {
+	const width = 30
+	if total > 0 {
+		share := min(float64(done)/float64(total), 1)
+		step += fmt.Sprintf(" [%-*s] %.0f%%", width, strings.Repeat("=", int(share*width)), 100*share)
+	}
+	fmt.Fprint(b.w, "\r\x1b[K", step)
+}
+
+func (b progressBar) showVerify(p *filer.VerifyProgress) {
+	if p.Phase == "list" {
+		b.show("Listing the volumes", uint64(p.Volumes), uint64(p.Of))
+	} else {
+		b.show("Checking files and objects: "+progressText(p), 0, 0)
+	}
+}
+
+func (b progressBar) end() { b.show("", 0, 0) }
