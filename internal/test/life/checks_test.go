@@ -20,8 +20,9 @@ const allRight = "Everything is all right."
 
 var (
 	findingPattern = regexp.MustCompile(`(?s)<div class="finding (\w+)">(.*?)</div>`)
-	tagPattern     = regexp.MustCompile(`\s*(<[^>]*>\s*)+`)
-	marginPattern  = regexp.MustCompile(`(Disks|Machines) that may fail</dt><dd><b>(\d+)</b>([^<]*)`)
+	// A banner's command is dropped with the tags. It offers to replace any broken disk, but a disk that works again has to return by itself.
+	tagPattern    = regexp.MustCompile(`\s*(<code>[^<]*</code>\s*|<[^>]*>\s*)+`)
+	marginPattern = regexp.MustCompile(`(Disks|Machines) that may fail</dt><dd><b>(\d+)</b>([^<]*)`)
 )
 
 // An overview is the first page of the console.
@@ -122,11 +123,13 @@ func (l *life) restartEnded() {
 }
 
 // advicePattern matches the commands that a message may name to make the store whole. None of them gives acknowledged data up.
-var advicePattern = regexp.MustCompile(`\b(volume\.reclaim\b|disk\.replace /\S*\w)`)
+var advicePattern = regexp.MustCompile(`\b((volume\.|weed disk )reclaim\b|(disk\.|weed disk )replace /\S*\w)`)
+
+var inShell = strings.NewReplacer("weed disk reclaim", "volume.reclaim -yes", "volume.reclaim", "volume.reclaim -yes", "weed disk replace", "disk.replace")
 
 func (l *life) followAdvice(o *overview) {
 	for _, command := range advicePattern.FindAllString(strings.Join(o.problems(), " "), -1) {
-		out, _ := l.home.tryShell(strings.Replace(command, "reclaim", "reclaim -yes", 1))
+		out, _ := l.home.tryShell(inShell.Replace(command))
 		l.t.Logf("the console has advised %s: %s", command, out)
 	}
 }

@@ -83,6 +83,7 @@ async function browse(page) {
   await follow('Overview');
   console.log('kill');
   await see(/The volume server .* is down/);
+  await page.locator('.finding', {hasText: /The volume server .* is down/}).locator('summary').press('Enter');
   await see('Repair: begins in');
   await look('overview');
   console.log('restart');
