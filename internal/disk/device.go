@@ -131,17 +131,27 @@ func DeviceIdle(dir string) func() bool { return askDevices(dir, systemSysfs.idl
 // askDevices returns the function that question creates for the mount of dir. Its result is zero until the mount is found.
 func askDevices[T any](dir string, question func(Mount) func() T) func() T {
 	var found atomic.Pointer[func() T]
+	var searching atomic.Bool
 	// Finding the devices touches the disk, which may hang already. So the caller does not wait for it.
-	go func() {
-		if exists(dir) {
+	search := func() {
+		if searching.Swap(true) {
+			return
+		}
+		go func() {
+			if !exists(dir) { // its owner may be about to create it
+				searching.Store(false)
+				return
+			}
 			m, _ := mountWithNumber(dir)
 			found.Store(new(question(m)))
-		}
-	}()
+		}()
+	}
+	search()
 	return func() (answer T) {
 		if ask := found.Load(); ask != nil {
-			answer = (*ask)()
+			return (*ask)()
 		}
+		search()
 		return answer
 	}
 }

@@ -149,3 +149,16 @@ func TestEmptyWriteReachesTheSystem(t *testing.T) {
 		t.Errorf("an empty write to a file that is open for reading: %v", err)
 	}
 }
+
+func TestDevicesOfADirectoryThatIsCreatedLater(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "later")
+	synctest.Test(t, func(t *testing.T) {
+		found := askDevices(dir, func(Mount) func() bool { return func() bool { return true } })
+		synctest.Wait()
+		writeSample(t, filepath.Join(dir, "file"), "")
+		found()
+		if synctest.Wait(); !found() {
+			t.Error("the devices are not found")
+		}
+	})
+}

@@ -12,7 +12,6 @@ import (
 	"weed/internal/disk"
 	"weed/internal/disk/iosched"
 	"weed/internal/disk/roster"
-	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
@@ -61,11 +60,7 @@ type site struct {
 // addSite puts a new site at an ordinal, and begins to watch it. A site with a fault is not opened before a probe has succeeded.
 func (m *Manager) addSite(n int, entry *roster.Entry, fault error) *site {
 	s := &site{m: m, n: n, path: path.Clean(m.cfg.Dirs[n].Path), entry: entry, loading: make(chan loaded)}
-	cfg := disk.Config{Probe: s.probe, Progress: disk.DeviceProgress(s.path), HungAfter: m.cfg.HungAfter}
-	if m.raw == vfs.OS { // the device knows nothing of another file system's faults
-		cfg.Idle = disk.DeviceIdle(s.path)
-	}
-	s.watch = disk.NewWatch(cfg)
+	s.watch = disk.NewWatch(disk.Config{Probe: s.probe, Progress: disk.DeviceProgress(s.path), Idle: disk.DeviceIdle(s.path), HungAfter: m.cfg.HungAfter})
 	s.turns = iosched.New(s.watch.Busy)
 	unopened := disk.NewFS(m.raw, s.watch, func() error { return nil })
 	unopened.Fence(disk.ErrMissing)
