@@ -11,7 +11,7 @@ import (
 // that write one thing after the other would else form two halves for ever: one waits while the other is synced, or is on
 // its way to the other copies, and each commit carries half of what could share it.
 //
-// That takes as long as four commits at most, and where these are slow, half of one: see within. Where the clients don't
+// That takes as long as four commits at most, and where these are slow, less than one: see within. Where the clients don't
 // come again in that time it is tried ever more rarely, down to one commit in 64.
 type gather struct {
 	want    atomic.Int32 // operations that the next commit waits for; 0: it waits for none
@@ -23,6 +23,7 @@ type gather struct {
 	// Owned by the one that takes turns.
 	landed int           // operations of the last commit and those that waited at its end; 0 after the next look
 	took   time.Duration // to make that commit
+	bulky  bool          // that commit had more than bulkyBytes
 	vain   int           // how many commits go without after one for which too few came
 	skip   int           // how many of them still do
 }
@@ -37,6 +38,11 @@ const (
 	maxVain    = 63
 	// enoughBytes is a commit for which more are not worth the wait.
 	enoughBytes = 1 << 20
+	// A commit of up to bulkyBytes that takes as long as spinningCommit has waited for seeks. After such a commit the limit is
+	// spinningFactor times as long.
+	bulkyBytes     = 2 << 20
+	spinningCommit = 16 * time.Millisecond
+	spinningFactor = 10
 )
 
 // holds reports whether something is held back.
@@ -53,20 +59,26 @@ func (g *gather) lacks(waiting int) bool {
 func (g *gather) ended(waiting int) bool { return g.holds() && !g.lacks(waiting) }
 
 // landed notes, when a commit is made and before anybody is answered, who may share the next one: those who wait, the commit's
-// own if they are in the queue still, and n others. Who comes again before the next look is not to be counted twice.
-func (v *Volume) landed(n int, began time.Time) {
+// own if they are in the queue still, and those of the flight. Who comes again before the next look is not to be counted twice.
+func (v *Volume) landed(f *flight) {
 	g := &v.gather
 	v.mu.Lock()
-	g.landed = n + len(v.waiting)
+	g.landed = len(f.ops) + len(v.waiting)
 	v.mu.Unlock()
 	g.landed += len(v.queue) + len(v.doubted)
-	g.took = time.Since(began)
+	g.took, g.bulky = time.Since(f.began), f.bytes > bulkyBytes
 }
 
 // within returns how long the next commit is held back at most. What comes again at once makes up for a wait of several
 // quick commits, which cost more work than time. A wait for much of a slow one does not pay: as many come in that time of
 // those who come when they like, too, and each would wait for the next.
-func (g *gather) within() time.Duration { return min(4*g.took, max(g.took/2, longGather), g.limit) }
+func (g *gather) within() time.Duration {
+	if g.took >= spinningCommit && !g.bulky {
+		// The clients need a commit of their metadata before they come again, which takes a spinning disk half as long as this one.
+		return min(g.took*3/4, g.limit*spinningFactor)
+	}
+	return min(4*g.took, max(g.took/2, longGather), g.limit)
+}
 
 // begin decides, with so many operations that wait, whether the commit after the last one is held back; alarm is called when
 // the time is up.

@@ -288,6 +288,20 @@ func TestSlowCommitsAreNotWaitedOut(t *testing.T) {
 		6 * time.Millisecond:   3 * time.Millisecond,
 		time.Hour:              maxGather,
 	} {
+		g := gather{limit: maxGather, took: took, bulky: took > spinningCommit}
+		if within := g.within(); within != want {
+			t.Errorf("after a commit of %v the next waits for %v, want %v", took, within, want)
+		}
+	}
+}
+
+// On a spinning disk the clients come again only after a commit of their metadata, which is slow too.
+func TestSmallSlowCommitsWaitLonger(t *testing.T) {
+	for took, want := range map[time.Duration]time.Duration{
+		spinningCommit - 1:    maxGather,
+		40 * time.Millisecond: 30 * time.Millisecond,
+		time.Hour:             50 * time.Millisecond,
+	} {
 		g := gather{limit: maxGather, took: took}
 		if within := g.within(); within != want {
 			t.Errorf("after a commit of %v the next waits for %v, want %v", took, within, want)

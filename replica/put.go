@@ -146,6 +146,7 @@ type flight struct {
 	ops     []*operation
 	mates   []*operation // refused because of those: if they are not committed, it may turn out otherwise
 	end     int64        // of the last one's record
+	bytes   int64
 	began   time.Time
 	durable bool // an operation is to be synced whatever the policy
 }
@@ -165,6 +166,7 @@ func (v *Volume) launch(batch []*operation) (puts bool) {
 		case op.Err == nil:
 			f.ops = append(f.ops, op)
 			f.end, f.durable = op.End(), f.durable || op.durable
+			f.bytes += op.Length()
 			op.short = false
 			puts = puts || !op.Delete
 		case op.Mate:
@@ -212,7 +214,7 @@ func (v *Volume) publish(to int64) {
 	}
 	v.land()
 	if v.shared.Load() || f.durable || v.SyncPolicy() == storage.SyncAlways {
-		v.landed(len(f.ops), f.began)
+		v.landed(f)
 	}
 	for i, op := range f.ops {
 		f.ops[i] = nil
@@ -274,8 +276,9 @@ func (op *operation) release() {
 	operations.Put(op)
 }
 
-// maxBatchBytes bounds one batch, as storage.MaxBatch does, so that the first in it does not wait long for the last.
-const maxBatchBytes = 8 << 20
+// maxBatchBytes bounds one batch, as storage.MaxBatch does, so that the first in it does not wait long for the last. A sync costs a
+// spinning disk as much time as 5 MB do, so a batch has room for several whole chunks.
+const maxBatchBytes = 36 << 20
 
 // batchLength returns how many of the operations go into one batch.
 func batchLength(ops []*operation) int {

@@ -19,8 +19,8 @@ import (
 const (
 	smallClaim = 256 // fids in a claim for small chunks
 	largeClaim = 32  // fids in a claim for large chunks: fewer, so that the chunks spread over volumes
-	// stripes is the number of claims that large chunks use round-robin. A volume writes and syncs one batch at a time, so it takes several volumes
-	// to keep the disk and the processors busy.
+	// stripes is the number of claims that runs of large chunks use in turns. A volume writes and syncs one batch at a time, so it takes
+	// several volumes to keep the disk and the processors busy.
 	stripes        = 4
 	largeFromBytes = 512 << 10
 	claimIdle      = 5 * time.Minute // a claim that is unused for this long is released
@@ -40,6 +40,8 @@ func (at *Placement) options(near string) client.AssignOptions {
 	return client.AssignOptions{Collection: at.Collection, Replication: at.Replication, TTL: at.TTL,
 		DataCenter: at.DataCenter, Rack: at.Rack, DataNode: at.DataNode, Near: near, Streams: at.large && near != ""}
 }
+
+func (s *Store) nextStripe() uint32 { return s.runs.Add(1) % stripes }
 
 // slot is a fid to upload to. Every slot must be settled, used or not.
 type slot struct {

@@ -56,7 +56,7 @@ type Store struct {
 	lost          lostChunks
 	marks         atomic.Pointer[Marks]
 
-	largeChunks        atomic.Uint32 // counts the large chunks, to choose their stripe
+	runs               atomic.Uint32 // counts the runs of large chunks, to choose their stripe
 	putBytes, getBytes atomic.Uint64
 }
 

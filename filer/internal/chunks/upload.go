@@ -45,9 +45,7 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 	if content.pool != nil {
 		b.Forfeit = func() { content.forfeited = true }
 	}
-	if at.Inline = false; at.large { // Inline must not be part of the claim's key
-		at.stripe = s.largeChunks.Add(1) % stripes
-	}
+	at.Inline = false // it must not be part of the claim's key
 	var avoid blob.VolumeID
 	var last error
 	for attempt := range uploadAttempts {

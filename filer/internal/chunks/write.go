@@ -19,6 +19,9 @@ import (
 const (
 	uploadsAtOnce  = 8 // chunks of one request in flight
 	uploadAttempts = 4 // volumes that are tried for one chunk
+	// runBytes of a content go to one volume. There its chunks share their syncs, and are later read in a row. The next run goes to
+	// another volume, so a large content uses several disks.
+	runBytes = 16 << 20
 )
 
 // ErrSource marks a failure of the client's body, as opposed to one of the volume servers.
@@ -126,7 +129,9 @@ func (s *Store) storeOne(ctx context.Context, content *payload, at Placement, mi
 		s.putBytes.Add(uint64(len(data)))
 		return []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
 	}
-	at.large = len(data) >= largeFromBytes
+	if at.large = len(data) >= largeFromBytes; at.large {
+		at.stripe = s.nextStripe()
+	}
 	c, taken, err := s.uploadChunk(ctx, content, at, mime)
 	if err != nil {
 		return nil, nil, err
@@ -143,6 +148,7 @@ type pipeline struct {
 	sums   digests
 
 	// Guarded by the chunker's lock.
+	runLeft  int           // bytes that still go to the stripe in at
 	inFlight int           // chunks that were sent, and whose signal on landed was not taken yet
 	landed   chan struct{} // gets a signal for each chunk whose buffer is free again
 
@@ -214,6 +220,11 @@ func (v *pipeline) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 // send uploads a chunk in the background, and gives its buffer back.
 func (v *pipeline) send(ctx context.Context, buf []byte) {
 	v.inFlight++
+	if v.runLeft <= 0 {
+		v.at.stripe, v.runLeft = v.owner.nextStripe(), runBytes
+	}
+	v.runLeft -= len(buf)
+	at := v.at
 	hashed := v.owner.hash(v.sums, buf)
 	i := len(v.chunks)
 	v.mu.Lock()
@@ -226,7 +237,7 @@ func (v *pipeline) send(ctx context.Context, buf []byte) {
 			content.release()
 			v.landed <- struct{}{}
 		}()
-		c, s, err := v.owner.uploadChunk(ctx, content, v.at, "")
+		c, s, err := v.owner.uploadChunk(ctx, content, at, "")
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		v.chunks[i], v.slots[i] = c, s

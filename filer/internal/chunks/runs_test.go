@@ -1,0 +1,29 @@
+package chunks
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestChunksOfARunShareAVolume(t *testing.T) {
+	const chunkBytes = 2 << 20
+	const perRun = runBytes / chunkBytes
+	s, _ := startStore(t)
+	content := make([]byte, runBytes+2*chunkBytes)
+	in, err := s.Write(t.Context(), bytes.NewReader(content), int64(len(content)), Placement{}, chunkBytes, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Abort()
+	var offset int64
+	for i, c := range in.Chunks {
+		// The second run goes elsewhere, so that a large content uses several disks.
+		if same := c.FID.Volume == in.Chunks[0].FID.Volume; same != (offset < runBytes) {
+			t.Errorf("chunk %d at byte %d is on volume %d, and the first chunk on volume %d", i, offset, c.FID.Volume, in.Chunks[0].FID.Volume)
+		}
+		offset += c.Size
+	}
+	if len(in.Chunks) <= perRun {
+		t.Errorf("only %d chunks", len(in.Chunks))
+	}
+}
