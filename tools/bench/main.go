@@ -93,7 +93,7 @@ var parts = []part{
 	isolated("stream", isolatedBench.oneStream),
 	isolated("memory", isolatedBench.limitedMemory),
 	asRoot("spinning", isolatedBench.spinningDisks),
-	asRoot("spinning-idle", isolatedBench.spinningIdle),
+	asRoot("spinning-four", isolatedBench.spinningFour),
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},

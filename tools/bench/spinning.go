@@ -24,6 +24,7 @@ const (
 	largeRates = "PUT of 16 MiB, one client / 16 clients, in MB per second"
 	largeSyncs = "PUT of 16 MiB, one client / 16 clients: flushes"
 	smallRate  = "PUTs of 64 KiB per second, 16 clients"
+	fourWrites = "PUT of 16 MiB to four disks, one client / 16 clients: time of all disks in ms"
 	idleDisks  = "four idle disks, in a minute: flushes / seeks"
 )
 
@@ -42,9 +43,9 @@ func (b isolatedBench) spinningDisks() error {
 	return b.spin(func(s *spinner) error { return s.run(1, s.writes, s.coldReads) })
 }
 
-// spinningIdle measures what a store asks of its disks while nothing happens.
-func (b isolatedBench) spinningIdle() error {
-	return b.spin(func(s *spinner) error { return s.run(benchDisks, s.idle) })
+// spinningFour measures a store on four disks: while nothing happens, and with writes that have the default redundancy.
+func (b isolatedBench) spinningFour() error {
+	return b.spin(func(s *spinner) error { return s.run(benchDisks, s.idle, s.redundantWrites) })
 }
 
 func (b isolatedBench) spin(jobs func(*spinner) error) error {
@@ -182,6 +183,20 @@ func (s *spinner) writes() error {
 	s.report(largeRates, goal{value: one.mbPerSecond(16 << 20), least: 85}, goal{value: many.mbPerSecond(16 << 20), least: 115})
 	s.report(largeSyncs, goal{value: one.flushes}, goal{value: many.flushes})
 	s.report(smallRate, goal{value: 1e3 / small.ms, least: 200})
+	return nil
+}
+
+func (s *spinner) redundantWrites() error {
+	const warmUp, count = 8, 32
+	if err := s.disks.undelayed(func() error { _, err := s.put(4, 0, warmUp, 16<<20); return err }); err != nil {
+		return err
+	}
+	one, err1 := s.put(1, warmUp, count/2, 16<<20)
+	many, err2 := s.put(16, warmUp+count, count, 16<<20)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	s.report(fourWrites, goal{value: one.ms}, goal{value: many.ms})
 	return nil
 }
 
