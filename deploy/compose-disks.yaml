@@ -1,4 +1,4 @@
-# One machine with four disks, of which any one may fail. docs/disks.md says how to prepare the disks, and how to start it.
+# One machine with four disks, of which any one may fail. docs/guide/disks.md says how to prepare the disks, and how to start it.
 # All ports ask for a key, and are published on loopback only.
 name: weed-disks
 

@@ -4,7 +4,7 @@
 . "${0%/*}/mounts.sh"
 
 echo "the manual's line for fstab lets the boot go on without the disk, and mounts the disk before the unit starts"
-grep '^LABEL=' "${0%/*}/../../docs/disks.md" | sed -n 1p >"$scratch/fstab"
+grep '^LABEL=' "${0%/*}/../../docs/guide/disks.md" | sed -n 1p >"$scratch/fstab"
 mkdir "$scratch/units"
 SYSTEMD_FSTAB=$scratch/fstab /usr/lib/systemd/system-generators/systemd-fstab-generator "$scratch"/units{,,}
 [[ -L $scratch/units/local-fs.target.wants/srv-weed-disk1.mount ]] || fail "the boot needs the disk, or does not mount it"

@@ -39,7 +39,7 @@ func checkManual(root string, pages []string) (broken []string) {
 				broken = append(broken, fmt.Sprintf("%s: the link %s leads nowhere", page, m[0][1:]))
 			}
 		}
-		if !strings.HasPrefix(page, "docs/") || strings.HasPrefix(page, "docs/design") || page == "docs/upgrade.md" {
+		if !strings.HasPrefix(page, "docs/") || strings.HasPrefix(page, "docs/design") || strings.HasPrefix(page, "docs/upgrade") {
 			continue
 		}
 		for line := range strings.Lines(text) {
@@ -50,6 +50,25 @@ func checkManual(root string, pages []string) (broken []string) {
 		}
 	}
 	return broken
+}
+
+func TestEachAlertHasAdvice(t *testing.T) {
+	root := project(t).root
+	names := func(file, pattern string) (all []string) {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
+			all = append(all, string(m[1]))
+		}
+		slices.Sort(all)
+		return all
+	}
+	rules, rows := names("deploy/monitoring/alerts.yml", `alert: (\w+)`), names("docs/alerts.md", "(?m)^\\| `(Weed\\w+)`")
+	if len(rules) == 0 || !slices.Equal(rules, rows) {
+		t.Errorf("the rules have\n%v, and docs/alerts.md has\n%v", rules, rows)
+	}
 }
 
 func TestManual(t *testing.T) {

@@ -39,7 +39,9 @@ func taskSecondSite(t *testing.T, page string) {
 		t.Fatal(err)
 	}
 	key := strings.Fields(string(login))
-	if panel := waitShown(t, serverB, "/ui/settings?bucket=photos&show=site", ">following<", logInAt(t, serverB, key[0], key[1]).cookie); !strings.Contains(panel, ">mirror<") {
+	cookie := logInAt(t, serverB, key[0], key[1]).cookie
+	waitShown(t, serverB, "/ui/buckets", "mirror of a (", cookie)
+	if panel := waitShown(t, serverB, "/ui/settings?bucket=photos&show=site", ">following<", cookie); !strings.Contains(panel, ">mirror<") {
 		t.Errorf("the console does not say that the bucket is a mirror:\n%s", panel)
 	}
 

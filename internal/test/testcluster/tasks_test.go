@@ -114,13 +114,13 @@ func withStore(t *testing.T, page string, flags []string, pairs ...string) (*rea
 
 const (
 	firstKey = ". ./first.key"
-	// limitedKey is the result of docs/tasks/bucket-key.md, which other pages begin with.
+	// limitedKey is the result of docs/guide/keys.md, which other pages begin with.
 	limitedKey = `weed shell -c 's3.bucket.create photos'; eval "$(weed shell -c 's3.key.create -actions=Read:photos,Write:photos,List:photos app')"`
 )
 
 func keyWorks(s3 string) string { return "eventually signed 200 " + s3 + "/photos/" }
 
-// TestTasks runs the commands of the README's S3 example and of the pages in docs/tasks.
+// TestTasks runs the commands of the README's S3 example and of the pages in docs/guide and docs/tasks.
 func TestTasks(t *testing.T) {
 	t.Parallel()
 	s3Tools(t)
@@ -131,22 +131,30 @@ func TestTasks(t *testing.T) {
 		"docs/encryption.md":          taskEncryption,
 		"docs/events.md":              taskEvents,
 		"docs/versioning.md":          taskVersioning,
-		"docs/tasks/bucket-key.md":    taskBucketKey,
+		"docs/guide/keys.md":          taskBucketKey,
 		"docs/tasks/public-bucket.md": taskPublicBucket,
 		"docs/tasks/share-link.md":    taskShareLink,
 		"docs/tasks/nginx-tls.md":     taskNginx,
-		"docs/tasks/replace-disk.md":  taskReplaceDisk,
+		"docs/guide/failure.md":       taskReplaceDisk,
 		"docs/tasks/from-minio.md":    taskFromMinIO,
-		"docs/tasks/second-site.md":   taskSecondSite,
+		"docs/guide/second-site.md":   taskSecondSite,
 		"docs/tasks/mount.md":         taskMount,
 		"docs/tasks/website.md":       taskWebsite,
+
+		"docs/guide/start.md":          guideStart,
+		"docs/guide/disks.md":          guideDisks,
+		"docs/guide/network.md":        guideNetwork,
+		"docs/guide/three-machines.md": guideThreeMachines,
+		"docs/guide/backups.md":        guideBackups,
+		"docs/guide/monitoring.md":     guideMonitoring,
+		"docs/guide/upgrade.md":        guideUpgrade,
 
 		"docs/tasks/tls.md":                taskTLS,
 		"docs/tasks/something-is-wrong.md": taskSomethingIsWrong,
 	}
-	pages, _ := filepath.Glob("../../../docs/tasks/*.md")
+	pages, _ := filepath.Glob("../../../docs/*/*.md")
 	for _, page := range pages {
-		if tasks["docs/tasks/"+filepath.Base(page)] == nil {
+		if page = strings.TrimPrefix(page, "../../../"); tasks[page] == nil && !strings.HasPrefix(page, "docs/design/") {
 			t.Errorf("%s needs a test here", page)
 		}
 	}
@@ -215,6 +223,7 @@ func taskBucketKey(t *testing.T, page string) {
 	r.run("12 hello.txt", r.blocks[0], r.blocks[1], ". ./app.key", keyWorks(s3), r.blocks[2],
 		"weed shell -c 's3.bucket.create other'", "signed 403 "+s3+"/other/", "signed 200 "+s3+"/photos/hello.txt",
 		r.blocks[3], "eventually signed 403 "+s3+"/photos/hello.txt")
+	r.run("alice", r.blocks[4])
 }
 
 func taskPublicBucket(t *testing.T, page string) {
@@ -249,16 +258,18 @@ func taskNginx(t *testing.T, page string) {
 		"eventually status 200 --cacert s3.crt https://localhost:"+port+"/healthz", r.blocks[4])
 }
 
-// The page is followed twice on one machine: for a disk that works, and for a disk that is gone. A new directory stands for a new disk.
+// guideDisks follows the page with -disks. Here it is followed twice with -dir: for a disk that works, and for a disk that is gone.
+// A new directory stands for a new disk.
 func taskReplaceDisk(t *testing.T, page string) {
 	c, first, second := New(t), t.TempDir(), filepath.Join(t.TempDir(), "disk2")
 	master, _ := c.StartServer("-dir=" + first + "," + second)
 	c.WaitWritable()
 	r := newReader(t, page, master, "/srv/weed/disk2", second)
-	r.run(second, "echo 'hello weed!' > hello.txt", "for i in 1 2 3 4 5 6; do curl -f -F file=@hello.txt "+master.URL("/submit")+" >> stored; done", r.blocks[0])
+	r.run(second, "echo 'hello weed!' > hello.txt", "for i in 1 2 3 4 5 6; do curl -f -F file=@hello.txt "+master.URL("/submit")+" >> stored; done", retried(r.blocks[0]))
 	r.run("is drained", r.blocks[1])
-	r.run("All volumes have all their copies", "rm -r "+second, r.blocks[4])
-	r.run("moved between disks", r.blocks[6])
+	r.run("The rebuild has ended", "rm -r "+second, r.blocks[4])
+	r.run("moved between disks", retried(r.blocks[5]))
+	r.run("nothing to give up", r.blocks[6])
 	r.run("hello weed!", `for fid in $(grep -o '[0-9]*,[0-9a-f]\{10,\}' stored); do curl -fL `+master.URL("/")+`$fid; done`)
 	r.run("is given up", "rm -r "+second, "missing() { weed shell -c disk.list | grep missing; }; eventually missing", r.blocks[2])
 	r.run("is in service", "weed shell -c 'disk.replace "+second+"'")

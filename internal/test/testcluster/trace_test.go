@@ -18,7 +18,7 @@ func TestTraceSaysWhy(t *testing.T) {
 	t.Parallel()
 	filer := FreeAddr(t)
 	_, port, _ := net.SplitHostPort(filer)
-	r, s3 := withStore(t, "docs/tasks/bucket-key.md", []string{"-filer", "-filer.port=" + port})
+	r, s3 := withStore(t, "docs/guide/keys.md", []string{"-filer", "-filer.port=" + port})
 	r.write("deny.json", `{"Statement":[{"Sid":"KeepOut","Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/private/*"}]}`)
 	r.write("block.xml", "<PublicAccessBlockConfiguration><RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>")
 	r.run("", limitedKey, keyWorks(s3), "( "+firstKey+"; signed 204 -X PUT -T deny.json '"+s3+"/photos?policy=' )", startTrace,
@@ -58,7 +58,7 @@ func taskSomethingIsWrong(t *testing.T, page string) {
 	r.run("no targets", limitedKey, keyWorks(s3), r.blocks[0],
 		"while sleep 0.3; do status 403 "+s3+"/photos/a; AWS_SECRET_ACCESS_KEY=wrong signed 403 "+s3+"/photos/a; done & trap \"kill $!\" EXIT",
 		trace(1, "no statement"), trace(2, "| host:"), trace(4, "metadata"), `for pid in "${traces[@]}"; do wait $pid; done`,
-		r.blocks[3], r.blocks[5], r.blocks[6], r.blocks[7], r.blocks[8], r.blocks[9])
+		r.blocks[3], r.blocks[5], retried(r.blocks[6]), retried(r.blocks[7]), r.blocks[8], r.blocks[9])
 }
 
 func taskTLS(t *testing.T, page string) {
