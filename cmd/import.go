@@ -210,7 +210,7 @@ func (f *importFlags) runIn(cmd *cobra.Command, im *importer.Import, c *remote.C
 		users = importer.Users{Cluster: c, RootServiceAccounts: f.rootKeys}
 		im.Users = func(ctx context.Context, dryRun bool) (int, error) { return users.Bring(ctx, im, dryRun) }
 	} else if !f.skipUsers {
-		im.Report.Note("users", "the source does not show MinIO's admin API, so no users or keys come: create them with s3.key.create in weed shell")
+		im.Report.Note("users", "the source does not show MinIO's admin API, so no users or keys come: create them with weed key create")
 	}
 	err = im.Run(ctx)
 	if steps.End(); err != nil && im.Tally.Buckets.Load() == 0 {

@@ -51,7 +51,7 @@ func TestWelcome(t *testing.T) {
 		p := launch(t, command)
 		_ = screen.SetReadDeadline(time.Now().Add(patience))
 		var shown, last string
-		for lines := bufio.NewScanner(screen); !strings.Contains(last, " shell ") && lines.Scan(); shown += last + "\n" {
+		for lines := bufio.NewScanner(screen); !strings.Contains(last, " key list ") && lines.Scan(); shown += last + "\n" {
 			last = lines.Text()
 			if _, secret, found := strings.Cut(last, "AWS_SECRET_ACCESS_KEY="); found {
 				key = secret

@@ -28,5 +28,6 @@ systemctl enable --now weed@server.service
 cat <<'TEXT'
 A store runs: console http://127.0.0.1:9333, files http://127.0.0.1:8888, S3 http://127.0.0.1:8333.
 The key for S3 clients: sudo cat /var/lib/weed/s3.first-key. Flags of the store: /etc/weed/server.conf.
+sudo weed status says whether all is well, and weed help lists the commands.
 The manual: /usr/share/doc/weed/README.md.
 TEXT

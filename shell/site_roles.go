@@ -154,7 +154,7 @@ func (c *siteRole) write(w io.Writer, done *wire.SiteResult) {
 	case c.do == wire.SiteUnlink:
 		fmt.Fprintf(w, "Unlinked %s.\n", what)
 	case c.do == wire.SiteDemote:
-		fmt.Fprintf(w, "%s waits for an offer of %s. Run site.mirror there if needed, and then site.accept here.\n", what, c.order.Site)
+		fmt.Fprintf(w, "%s waits until %s has compared the sites. Run site.mirror there if needed, and then site.accept here.\n", what, c.order.Site)
 	case done.Count > 0 || c.order.All:
 		fmt.Fprintf(w, "This site is the home of %s now.\n", what)
 	}
@@ -165,7 +165,7 @@ func (c *siteRole) accept(ctx context.Context, e *Env, links []wire.BucketLink) 
 	// A key fails at a mirror only because a lock has refused its change.
 	links = slices.DeleteFunc(links, func(l wire.BucketLink) bool { return l.Offer == nil && (l.Role != "mirror" || len(l.Failing) == 0) })
 	if len(links) == 0 {
-		return errors.New("no home has made an offer for that. A home does so by itself when it can reach this site: see site.status there")
+		return errors.New("there is nothing to accept yet. The home compares the sites by itself when it can reach this site: check site.status there, and repeat this command")
 	}
 	var plan strings.Builder
 	for i := range links {

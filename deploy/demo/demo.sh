@@ -24,7 +24,7 @@ say_s3() {
 	local keys admin='"accessKey":"([^"]+)","secretKey":"([^"]+)"[^{}]*"actions":\["Admin"\][^{}]*"disabled":false'
 	keys=$("$weed" shell -master="$master" ${secret[@]+"${secret[@]}"} -c 's3.key.list -secrets -json') || true
 	if [[ ! $keys =~ $admin ]]; then
-		printf '\nS3 is at %s. The store has no key of an administrator: s3.key.create in "weed shell" creates one.\n' "$s3"
+		printf '\nS3 is at %s. The store has no key of an administrator: "weed key create" creates one.\n' "$s3"
 		return 0
 	fi
 	cat <<-END

@@ -66,7 +66,7 @@ func (p *diskPlan) begin(ctx context.Context, set *diskset.Set, seats int, own *
 		if err := p.checkFormer(ctx, former, own); err != nil {
 			return nil, err
 		}
-		logger.Info("the store is converted for -disks: run volume.copies in weed shell to give its blobs more copies", "directories", former.Dirs)
+		logger.Info("the store is converted for -disks: run weed disk copies -replication=001 to give its blobs more copies", "directories", former.Dirs)
 	}
 	creates := own == nil && !p.secret.isGiven()
 	if creates {

@@ -125,7 +125,7 @@ const handedFile = "s3.first-key"
 
 // hand shows a first key, which the masters keep, to a person, or else leaves it in a file.
 func (k *gatewayKeys) hand(key s3.Key) {
-	const again = "weed shell -c 's3.key.list -secrets'"
+	const again = "weed key list -secrets"
 	if w := k.gateway.welcome; w != nil {
 		w.firstKey.Store(&key)
 	}

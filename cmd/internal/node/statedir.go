@@ -155,7 +155,7 @@ var errStateIsBack = errors.New("the directory with the state can be used")
 func (s *stateDir) serveVolumesOnly(ctx context.Context, logger *slog.Logger, run func(context.Context) error) error {
 	const without = "this machine serves only its volumes, without master, filer and gateway: "
 	if s.missing != nil {
-		logger.Error(without+"mount the disk, or run disk.replace or disk.forget in weed shell", "reason", s.missing.Error())
+		logger.Error(without+"mount the disk, or run weed disk replace or weed disk forget", "reason", s.missing.Error())
 	} else {
 		logger.Error(without+"repair the disk, or restart the server with an empty directory there", "reason", s.why.Error())
 	}

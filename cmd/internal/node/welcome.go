@@ -116,15 +116,16 @@ func (w *welcome) text() string {
 		b.WriteString("\x1b[31mThe S3 keys do not protect this store: anyone who can reach its other ports may read and delete all objects.\n" +
 			"Start it with -closed. If it is meant to be open, -open turns this warning off.\x1b[0m\n\n")
 	}
-	shell := cli.ForShell(os.Args[0]) + " shell -master=" + w.master.address
+	// The flags keep the commands right while another store runs on this machine.
+	weed, store := cli.ForShell(os.Args[0]), " -master="+w.master.address
 	if w.secretFile != "" {
-		shell += " -secretFile=" + cli.ForShell(w.secretFile)
+		store += " -secretFile=" + cli.ForShell(w.secretFile)
 	}
 	const try = "Try in another terminal:\n  "
-	listKeys := shell + " -c 's3.key.list -secrets'"
+	listKeys := weed + " key list -secrets" + store
 	switch key := w.firstKey.Load(); {
 	case w.s3.address == "" && w.closed:
-		fmt.Fprintf(&b, try+"%s -c cluster.status\n\nFor S3, start the server with -s3.\n", shell)
+		fmt.Fprintf(&b, try+"%s status%s\n\nFor S3, start the server with -s3.\n", weed, store)
 	case w.s3.address == "":
 		fmt.Fprintf(&b, try+"echo hello | curl -F file=@- %s/submit\n\nFor S3, start the server with -s3.\n", w.master.url())
 	case key != nil:

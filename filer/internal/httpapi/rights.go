@@ -39,7 +39,7 @@ func (a *Server) AdmitAdmin(ctx *fasthttp.RequestCtx) bool {
 
 // In a cluster with a secret, each path needs a right. Buckets use the rights of S3: see Keys.
 
-var errLoginNeeded = errors.New("this filer needs the key of a user (curl -u ACCESS_KEY:SECRET_KEY): user.set and user.key of weed shell create one")
+var errLoginNeeded = errors.New("this filer needs the key of a user (curl -u ACCESS_KEY:SECRET_KEY): weed user set and weed user key create one")
 
 // access runs before a request is routed. It accepts the tokens that programs written for SeaweedFS send.
 func (g rights) access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {

@@ -125,7 +125,7 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 	case offered && (restored || !l.At.After(o.At)):
 		link.Problem = fmt.Sprintf("one of the sites is new or was restored: site.accept %s shows what would change here", b.name)
 	case restored:
-		link.Problem = "this site was restored, and accepts nothing until the home has made an offer for site.accept. " +
+		link.Problem = "this site was restored, and accepts nothing until you agree: wait until the home has compared the sites, and then run site.accept here. " +
 			"If the other site is a mirror too, run site.promote -force at the site with the better state"
 	case n.term == "":
 		link.Problem = "no home sends to this mirror: site.mirror at the home starts again, and site.promote -force or site.unlink here opens the bucket"

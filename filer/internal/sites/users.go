@@ -207,7 +207,8 @@ func (s *Service) updateUsers(ctx context.Context, r *registry, p *site, a *answ
 			p.Users, p.MirrorsAll = next, false
 		})
 	case theirs.Role.IsHome():
-		return fmt.Errorf("%s is their home, too. An old home gives up when it can reach this site", p.Name)
+		return fmt.Errorf("both this site and %s act as the home of the users, as after a forced promotion. Let the old home reach the new home, "+
+			"and it becomes the mirror by itself: check the endpoints with site.status at both sites", p.Name)
 	case !p.MirrorsAll || p.Life != r.life:
 		return fmt.Errorf("no change of them, also no revocation, is sent to %s until site.mirror -all -to=%[1]s", p.Name)
 	}

@@ -41,7 +41,7 @@ func (a *admin) compareUsers(ctx context.Context, p *site, proof *wire.SiteProof
 	case err != nil:
 		return err
 	case theirs.Site.Role.IsHome():
-		return fmt.Errorf("%s is their home, too: site.status says more", p.Name)
+		return fmt.Errorf("both this site and %s act as the home of the users, so they can't be compared: site.status says what to do", p.Name)
 	case !p.MirrorsAll:
 		return fmt.Errorf("they are not sent until site.mirror -all -to=%s", p.Name)
 	case !theirs.ComparesUsers:

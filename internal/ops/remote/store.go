@@ -144,7 +144,7 @@ func (c *Cluster) findStores(ctx context.Context, skip []string) (found []*Store
 				"To back up all but these names, skip the store: -skipStores=%s", s.Location, s.ID)
 		case IsDenied(err):
 			return nil, fmt.Errorf("the metadata store %s needs the cluster's secret, also in an open cluster: give the same -secretFile here and to %s, "+
-				"with -secretOptional if other servers have no secret", s.Location, s.Server())
+				"with -secretOptional if other servers have no secret. weed server keeps it as cluster.secret in its -dir, or on each of its -disks", s.Location, s.Server())
 		case StatusOf(err) >= http.StatusInternalServerError: // its server runs, so it is not lost
 			return nil, NotYet(fmt.Errorf("the metadata store %s fails: %w", s.Location, err))
 		}

@@ -88,7 +88,7 @@ func (m *Manager) find(dir string) (*site, error) {
 		}
 		known = append(known, s.path)
 	}
-	return nil, refusef("%.200q is not in this server's -dir, which has %s", dir, strings.Join(known, ", "))
+	return nil, refusef("%.200q is not a directory of this server, which has %s", dir, strings.Join(known, ", "))
 }
 
 // forgetRemoved drops the entry of a directory that is no longer in -dir, and reports whether there was one.

@@ -46,7 +46,7 @@ var ErrIdle = errors.New("this copy of the volume is not in use, and there is no
 // ErrLeftOut is for readers of a volume that the masters have on record here and nowhere else, and that is not here. It is not
 // ErrNotFound, which would say that the blob was deleted.
 var ErrLeftOut = errors.New("the only copy of this volume was here, and is in none of the server's directories now: " +
-	"was one left out of -dir, or not mounted? disk.list of weed shell shows the disks")
+	"was one left out of -dir or -disks, or not mounted? weed disk list shows the disks")
 
 // ErrDiskOut is for a volume that is not served while a disk is out of service. The volume may be on that disk, so this is no ErrNoVolume.
 var ErrDiskOut = errors.New("the volume is not served here, and a disk of this server is out of service: ask a master for another copy or volume")
