@@ -37,10 +37,10 @@ func (v *clusterVisit) showDisks() error {
 }
 
 func machinePanel(m *problems.Machine) panel {
-	box := panel{Title: "Machine " + m.Host, State: stateOfMachine(m), Table: plainTable("", "Disk", "State", "Volumes", "Size", "Free", "Server")}
+	box := panel{Title: "Machine " + m.Host, State: stateOfMachine(m), Table: plainTable("", "Disk", "State", "Volumes", "Size", "Free", "Server", "Unverified for")}
 	box.Table.Heads[2].Class, box.Table.Heads[4].Class = "number", "number"
 	for _, d := range m.Disks {
-		row := []cell{{Text: cmp.Or(d.Dir, "all of this server")}, {Text: d.State, Class: levels[d.Weight]}, {}, {}, {}, {Text: d.Server}}
+		row := []cell{{Text: cmp.Or(d.Dir, "all of this server")}, {Text: d.State, Class: levels[d.Weight]}, {}, {}, {}, {Text: d.Server}, unverifiedCell(d.Scrub)}
 		if d.TotalBytes > 0 {
 			copy(row[2:], []cell{number(d.Volumes), size(d.TotalBytes), size(d.FreeBytes)})
 		}

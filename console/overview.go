@@ -83,6 +83,7 @@ func (v *clusterVisit) showOverview() error {
 		{"Garbage in all copies", size(garbage).Text, fmt.Sprintf("%s is due for a vacuum, which starts at %.0f%% of a volume.",
 			size(o.DueBytes).Text, 100*o.GarbageThreshold)},
 	}
+	v.Cluster = append(v.Cluster, workFacts(&o)...)
 	v.showBackup(o.Backup, time.Now())
 	v.drawHistory(subject{}, total(&o))
 	var rows [][]cell

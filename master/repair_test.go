@@ -283,6 +283,10 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	}
 	f.get("/vol/grow?replication=002&count=12").want(t, 200, `"count":12`)
 	for _, v := range all {
+		for _, info := range v.copies() {
+			info.SizeBytes = 1000
+			v.set(info)
+		}
 		v.beat(true)
 	}
 	lost := all[2]
@@ -324,6 +328,14 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	if len(open) != repair.FewestUnits/repair.CopyUnits || !slices.ContainsFunc(open, func(c *repair.Job) bool { return c.ID == 11 }) {
 		t.Fatalf("%d copyings, the most endangered volume not among them: %v", len(open), open)
 	}
+	work := func() []wire.Work {
+		var o wire.Overview
+		f.get(wire.PathOverview).want(t, 200, "").into(t, &o)
+		return o.Work
+	}
+	if all := work(); len(all) != 1 || all[0].Kind != wire.WorkRepair || all[0].LeftBytes != 13*1000 {
+		t.Errorf("the overview has the work %+v", all)
+	}
 	for _, v := range up {
 		v.locked(func() { v.stuck = false })
 	}
@@ -334,7 +346,7 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 				return false
 			}
 		}
-		return true
+		return len(work()) == 0
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
@@ -17,7 +18,8 @@ var diskCommands = []Spec{
 	{
 		Name: "disk.list", Short: "List the directories of all servers with their space and state.",
 		Long: "The states are ok, slow, full, read-only, failed and missing. A disk in one of the last three states takes nothing new, and\n" +
-			"the masters rebuild its copies elsewhere after -repairDelay. It is used again by itself when it works.",
+			"the masters rebuild its copies elsewhere after -repairDelay. It is used again by itself when it works. UNVERIFIED is the\n" +
+			"longest time for which the scrub has not read a volume on the disk.",
 		Example: "disk.list",
 		New:     func() Command { return new(diskList) },
 	},
@@ -75,9 +77,9 @@ func (c *diskList) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, list, func(w io.Writer) {
-		t := newTable("SERVER", "DIRECTORY", ">VOLUMES", ">SHARDS", ">SIZE", ">FREE", "STATE")
+		t := newTable("SERVER", "DIRECTORY", ">VOLUMES", ">SHARDS", ">SIZE", ">FREE", "UNVERIFIED", "STATE")
 		for _, d := range list.Disks {
-			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", stateOfDisk(&d)}
+			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", problems.Unverified(d.Scrub), stateOfDisk(&d)}
 			if d.Role != "" {
 				row[2], row[3] = "", ""
 			}

@@ -188,6 +188,9 @@ func (r *statusReport) addMargins(ctx context.Context, e *Env, s *survey) {
 
 // workOf describes the work in the background.
 func workOf(o *wire.Overview) (lines []string) {
+	for _, w := range o.Work {
+		lines = append(lines, fmt.Sprintf("%s: %s left. %s", problems.WorkName(w.Kind), amount.Bytes(w.LeftBytes), problems.Outlook(w)))
+	}
 	for _, c := range o.Copyings {
 		lines = append(lines, fmt.Sprintf("Volume %d: %s", c.Volume, c.Doing))
 	}

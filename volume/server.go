@@ -95,7 +95,7 @@ func (s *Server) assemble() {
 	s.beat = heartbeat.New(heartbeat.Config{
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
 		Machine: cfg.Machine, Machines: cfg.Machines,
-	}, s.node, s.reporting, s.scrub.IsDamaged)
+	}, s.node, s.reporting, s.scrub.Describe)
 	s.node.Changed, s.node.Cluster = s.beat.Kick, s.beat.Cluster
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
 	s.node.AnyDiskOut = func() bool { return s.disks.Load().AnyOut() }

@@ -97,6 +97,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} {{ $labels.disk }} has damaged blobs that no other copy has repaired. volume.fsck lists them."
+      - alert: WeedScrubIsLate
+        expr: weed_volume_scrub_late > 0
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} {{ $labels.disk }} can't verify its data within -volume.scrubDays. disk.list shows the oldest data."
       - alert: WeedStoreDamaged
         expr: weed_filer_store_damaged > 0
         for: 1m

@@ -72,6 +72,9 @@ type Overview struct {
 	// is among the Troubles.
 	Orphans int `json:"orphans,omitempty"`
 
+	// Work is the background work that has something left to do. Masters up to 0.4.0 report none.
+	Work []Work `json:"work,omitempty"`
+
 	// Survival is nil unless a volume server names its machine.
 	Survival *Survival `json:"survival,omitempty"`
 }

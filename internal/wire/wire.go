@@ -273,7 +273,8 @@ type Disk struct {
 	Slots      int    `json:"slots,omitempty"`
 	FreeSlots  int    `json:"freeSlots,omitempty"`
 	// SharedDevice names a device that another disk of `weed server -disks` also used when this disk's server started.
-	SharedDevice string `json:"sharedDevice,omitempty"`
+	SharedDevice string    `json:"sharedDevice,omitempty"`
+	Scrub        DiskScrub `json:"scrub,omitzero"`
 	// Warning comes from the master: the directory was on a mount of its own before its server came back empty.
 	Warning string `json:"warning,omitempty"`
 }

@@ -29,11 +29,13 @@ type Disk struct {
 	Shards     int    `json:"shards"`
 	TotalBytes uint64 `json:"totalBytes"`
 	FreeBytes  uint64 `json:"freeBytes"`
+
+	Scrub wire.DiskScrub `json:"scrub,omitzero"`
 }
 
 func diskOf(s *wire.ServerOverview, d *wire.Disk) Disk {
 	shown := Disk{Server: s.Address, Role: s.Role, Dir: d.Dir, State: d.Condition(), Weight: Warning, Volumes: d.Volumes, Shards: d.Shards,
-		TotalBytes: d.TotalBytes, FreeBytes: cmp.Or(d.FreeBytes, d.SpareBytes)}
+		TotalBytes: d.TotalBytes, FreeBytes: cmp.Or(d.FreeBytes, d.SpareBytes), Scrub: d.Scrub}
 	switch {
 	case d.IsBroken() || d.IsFull() && d.Use == "":
 		shown.Weight = Error

@@ -153,7 +153,7 @@ func TestDisksOfOneMachine(t *testing.T) {
 	for _, bucket := range []string{"/first", "/second", "/third"} {
 		c.wantObjects(m.s3, bucket)
 	}
-	c.awaitShell(m, "disk.list", m.disk(2)+" - - - - failed")
+	c.awaitShell(m, "disk.list", m.disk(2)+" - - - - - failed")
 	c.awaitWeed(m, "status", 2, "Command: weed disk replace "+m.disk(2), m.disk(2)+" failed", m.disk(3)+" ok")
 	c.awaitPage(m, "/ui/", "<code>weed disk replace "+m.disk(2)+"</code>", "<summary>Details</summary>")
 	c.awaitPage(m, "/ui/disks", "Machine 127.0.0.1", "3 of 4 disks ok", "add its directory to -disks")

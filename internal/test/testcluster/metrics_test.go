@@ -106,7 +106,7 @@ func TestMetricsFollowTheirCauses(t *testing.T) {
 		"blobs": meter.blobs, "damage": meter.damage, "files": meter.files, "buckets": meter.buckets,
 		"time": meter.time, "heartbeats": meter.heartbeats, "masters": meter.masters, "copies": meter.copies, "stores": meter.stores,
 		"group": meter.group, "events": meter.events, "backups": meter.backups, "shards": meter.shards, "sites": meter.sites,
-		"exposure": meter.exposure, "orphans": meter.orphans, "machine": meter.machine,
+		"exposure": meter.exposure, "orphans": meter.orphans, "machine": meter.machine, "scrubs": meter.scrubs,
 	}
 	var ran sync.Map
 	for name, cause := range causes {

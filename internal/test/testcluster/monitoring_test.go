@@ -44,7 +44,7 @@ func namesIn(text, pattern string) (names []string) {
 }
 
 // startPrometheus returns what runs a query, and fails unless it has a result. Alerts fire at once.
-// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events, shards, orphans and exposure are kept.
+// The group is another cluster than the servers, and the rules expect one cluster. So only the group's metrics of metadata, sites, events, shards, orphans, late scrubs and exposure are kept.
 // Of the machine with -disks only weed_process_up is kept.
 func startPrometheus(t *testing.T, binary, rules string, servers, group []*Server, machine *Server) (query func(string) error) {
 	dir, address := t.TempDir(), FreeAddr(t)
@@ -60,7 +60,7 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
 			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
-			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded|master_orphans).*, action: keep}]}, "+
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded|master_orphans|volume_scrub_late).*, action: keep}]}, "+
 			"{job_name: machine, metrics_path: "+wire.PathMachineMetrics+", "+targets([]*Server{machine})+", metric_relabel_configs: [{source_labels: [__name__], regex: weed_process_up, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
@@ -151,8 +151,9 @@ func TestMonitoring(t *testing.T) {
 	coded, holders := meter{t, new(sync.Map)}.startCoded()
 	exposed := startExposedMaster(t)
 	orphaned, longer := meter{t, new(sync.Map)}.startOlderCopy()
+	scrubbed, neglect := meter{t, new(sync.Map)}.startScrubbed()
 	machine := meter{t, new(sync.Map)}.startMachine(3)
-	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, mirror.Server, coded, exposed, orphaned), machine.Server)
+	query := startPrometheus(t, binary, rules, servers, append(group[:3:3], source.Server, mirror.Server, coded, exposed, orphaned, scrubbed), machine.Server)
 
 	for _, quoted := range namesIn(dashboard, `"expr": ("[^"]*")`) {
 		expr, _ := strconv.Unquote(quoted)
@@ -233,7 +234,8 @@ func TestMonitoring(t *testing.T) {
 	fire("WeedVolumesUnreadable", "WeedNoFreeSlots", "WeedDiskFills", "WeedDiskBroken")
 	c.Masters[0].Kill()
 	c.Masters[1].Kill()
-	if fire("WeedMasterMissing", "WeedNoLeader"); len(untried) > 0 {
+	neglect(40 * 24 * time.Hour)
+	if fire("WeedMasterMissing", "WeedNoLeader", "WeedScrubIsLate"); len(untried) > 0 {
 		t.Errorf("no fault for %v", untried)
 	}
 	c.Masters[2].Kill()

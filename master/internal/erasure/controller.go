@@ -52,7 +52,8 @@ type Controller struct {
 	last     *cluster    // of the last round
 	view     *state.View // of the last round; nil before the first
 	cursor   blob.VolumeID
-	volumes  map[blob.VolumeID]*work      // those that are not at rest
+	volumes  map[blob.VolumeID]*work // those that are not at rest
+	backlog  map[blob.VolumeID]backlog
 	running  int                          // steps
 	turns    map[blob.VolumeID]struct{}   // volumes that are being compacted, or have a draft
 	expanded map[blob.VolumeID]struct{}   // volumes that have had shards, and have plain copies again
@@ -80,7 +81,7 @@ type rest struct {
 func New(t *term.Term, rc *recovery.Controller, rp *repair.Controller, vc *vacuum.Controller, disksMissing func() bool) *Controller {
 	c := &Controller{term: t, recovery: rc, repair: rp, vacuum: vc, disksMissing: disksMissing, due: make(chan struct{}, 1), news: map[blob.VolumeID]struct{}{},
 		last: &cluster{}, volumes: map[blob.VolumeID]*work{}, turns: map[blob.VolumeID]struct{}{}, expanded: map[blob.VolumeID]struct{}{},
-		unfit: map[string]time.Time{}, joined: map[state.ServerID]time.Time{}}
+		backlog: map[blob.VolumeID]backlog{}, unfit: map[string]time.Time{}, joined: map[state.ServerID]time.Time{}}
 	for s := range t.Machine.View().Servers() {
 		if s.Machine != "" {
 			c.joined[s.ID] = time.Time{} // before this term
@@ -146,6 +147,7 @@ func (c *Controller) round(pulse bool) {
 		}
 		f := c.gather(servers, id)
 		o := decide(f)
+		c.noteBacklog(f, &o)
 		if len(o.steps) > 0 || o.queued {
 			// Volumes that are under way come before new volumes, so that few volumes are half done.
 			one := candidate{id: id, margin: o.margin, rank: firstIf(f.volume.Coding().Sealed, false)}
@@ -170,7 +172,7 @@ func (c *Controller) round(pulse bool) {
 func (c *Controller) isIdle() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.volumes) == 0
+	return len(c.volumes)+len(c.backlog) == 0
 }
 
 // examinees returns the volumes to decide on, in order.
@@ -191,7 +193,7 @@ func (c *Controller) examinees(servers *cluster, pulse bool) []blob.VolumeID {
 		view.Erasures()(add)
 	} else {
 		for before, after := range view.ChangesSince(c.view) {
-			if v := cmp.Or(after, before); v.Erasure != nil || len(c.inventory.of(v.ID)) > 0 {
+			if v := cmp.Or(after, before); v.Erasure != nil || len(c.inventory.of(v.ID)) > 0 || c.backlog[v.ID].encode > 0 {
 				add(v)
 			}
 		}
@@ -214,7 +216,7 @@ func (c *Controller) examinees(servers *cluster, pulse bool) []blob.VolumeID {
 				c.cursor = v.ID
 				break
 			}
-			if policy, _ := servers.policyOf(v); policy.Encodes() || v.Erasure != nil || len(c.inventory.of(v.ID)) > 0 {
+			if policy, _ := servers.policyOf(v); policy.Encodes() || v.Erasure != nil || len(c.inventory.of(v.ID)) > 0 || c.backlog[v.ID].encode > 0 {
 				add(v)
 			}
 		}

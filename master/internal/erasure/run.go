@@ -137,7 +137,7 @@ func (c *Controller) take(f *facts, s *step) error {
 		defer c.askForReports(f.volume.Members)
 		return c.vacuum.Compact(f.volume, f.encodingClass())
 	case send:
-		err := c.send(f.id, s)
+		err := c.send(f, s)
 		switch s.order.Step {
 		case wire.StepBuild, wire.StepDelete:
 			c.inventory.refresh(s.server)
@@ -159,8 +159,16 @@ func (c *Controller) askForReports(servers []state.ServerID) bool {
 }
 
 // send repeats an order until the server has carried it out, or has failed to.
-func (c *Controller) send(id blob.VolumeID, s *step) error {
+func (c *Controller) send(f *facts, s *step) error {
+	id := f.id
+	meter, bytes := c.meterOf(f, &s.order)
+	count := func(done uint64) {
+		if meter != nil {
+			meter.Add(c.term.Now(), done)
+		}
+	}
 	for {
+		count(0)
 		var status wire.ErasureStatus
 		err := c.term.Order(string(s.server), wire.PathErasure, &s.order, &status)
 		var refused *client.StatusError
@@ -172,6 +180,7 @@ func (c *Controller) send(id blob.VolumeID, s *step) error {
 		case status.Error != "":
 			return errors.New(status.Error)
 		case !status.Running:
+			count(bytes)
 			return nil
 		}
 		c.mu.Lock()

@@ -29,6 +29,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
+	var vacuumBytes uint64
 	counted := map[uint32]bool{}
 	garbageShares := map[uint32]float64{} // of coded volumes
 	var names []state.ServerID            // of o.Servers
@@ -47,7 +48,9 @@ func (h statusRoutes) overview() *wire.Overview {
 				o.DueBytes += own.DeletedByteCount
 			}
 			if sum := o.Collections[v.Collection]; !counted[v.ID] {
-				sum.Add(v)
+				if sum.Add(v); share > 0 && share >= o.GarbageThreshold {
+					vacuumBytes += v.SizeBytes
+				}
 				o.Collections[v.Collection], counted[v.ID] = sum, true
 				if r, ok := h.Term.Machine.Volume(blob.VolumeID(v.ID)); ok && r.Wanted().Copies() == 1 {
 					o.OneCopy.Add(v)
@@ -65,6 +68,7 @@ func (h statusRoutes) overview() *wire.Overview {
 			}
 		}
 	}
+	o.Work = h.work(o.Servers, vacuumBytes)
 	for _, s := range h.Registry.Down() {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,
 			Machine: s.Machine, DownSince: s.DownSinceSecond, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})

@@ -73,6 +73,8 @@ type Job struct {
 	tried     bool                  // the server has been sent a command for this job
 	canceled  bool                  // a better copy has appeared
 	bytes, of int64                 // bytes of the log that have arrived, and its length
+	counted   int64                 // bytes of the copy's file that have arrived
+	measured  bool                  // the primary has reported the progress at least once
 	moved     time.Time             // time of the last progress
 	doing     string
 }
@@ -319,9 +321,9 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 		return nil
 	}
 	if slices.Contains(status.Members, to) {
-		c.noteProgress(status.Length, status.Length, rp.term.Now())
+		rp.noteProgress(c, status.Length, status.Length)
 	} else {
-		c.noteProgress(status.Learners[to], status.Length, rp.term.Now())
+		rp.noteProgress(c, status.Learners[to], status.Length)
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ type Term struct {
 	News      async.News // of heartbeats
 	Lag       Lag
 	Newcomers *Newcomers
+	Meters    Meters
 	census    census
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool

@@ -176,14 +176,14 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 		}
 		done = first.Origin
 	case len(at.others) == 0:
-		first, err := vc.compact(at.server, order)
+		first, err := vc.compact(at, at.server, order)
 		if err != nil {
 			return err
 		}
 		done = first.Origin
 	default:
 		order.Survey = true
-		first, err := vc.compact(at.server, order)
+		first, err := vc.compact(at, at.server, order)
 		if err == nil && first.Planned == nil {
 			err = errors.New("the copy was compacted just now")
 		}
@@ -195,16 +195,19 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 	follow := wire.VacuumVolume{ID: uint32(at.id), Follow: &done, Class: at.class}
 	failures := make([]error, len(at.others))
 	async.Each(len(at.others), func(i int) {
-		if _, err := vc.compact(at.others[i], follow); err != nil {
+		if _, err := vc.compact(at, at.others[i], follow); err != nil {
 			failures[i] = fmt.Errorf("on %s: %w", at.others[i], err)
 		}
 	})
 	err := errors.Join(failures...)
 	if err == nil && order.Survey {
-		_, err = vc.compact(at.server, follow)
+		_, err = vc.compact(at, at.server, follow)
 	}
 	if err != nil {
 		return err
+	}
+	if at.share() >= vc.term.Cfg.GarbageThreshold {
+		vc.term.Meters.Vacuum.Add(vc.term.Now(), at.sizeBytes)
 	}
 	vc.awaitReports(at, topology.Extent{Floor: done.Floor, Revision: done.Revision})
 	vc.term.Log.Info("volume vacuumed", "volume", uint32(at.id), "server", vc.term.AddressOf(state.ServerID(at.server)), "others", at.others, "revision", done.Revision)
@@ -212,8 +215,13 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 }
 
 // compact repeats the command to compact until the compaction is done or has failed.
-func (vc *Controller) compact(server string, order wire.VacuumVolume) (status wire.VacuumStatus, err error) {
+func (vc *Controller) compact(at garbage, server string, order wire.VacuumVolume) (status wire.VacuumStatus, err error) {
+	meter := &vc.term.Meters.Vacuum
+	if at.inPlace && at.share() < vc.term.Cfg.GarbageThreshold { // the first step of an encoding
+		meter = &vc.term.Meters.Encoding
+	}
 	for vc.term.Ctx.Err() == nil {
+		meter.Add(vc.term.Now(), 0)
 		status = wire.VacuumStatus{}
 		err := vc.term.Order(server, wire.PathVolumeVacuum, order, &status)
 		var refused *client.StatusError

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weed/client"
-	"weed/internal/blob"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
+	"weed/storage"
 	"weed/volume/internal/core"
 	"weed/volume/report"
 )
@@ -35,7 +35,7 @@ type Reporter struct {
 	cfg       Config
 	node      *core.Node
 	reporting *client.Client
-	isDamaged func(blob.VolumeID) bool
+	addScrub  func([]wire.Disk, []storage.PlacedStatus)
 	wake      chan struct{} // capacity 1: something changed that the master should hear of at once
 
 	away        *outage.Outage // of all masters
@@ -76,10 +76,10 @@ type Config struct {
 	Pulse            time.Duration
 }
 
-// New returns a reporter that is not running yet. reporting is the client for calls to masters. isDamaged reports
-// whether a volume has known damage.
-func New(cfg Config, node *core.Node, reporting *client.Client, isDamaged func(blob.VolumeID) bool) *Reporter {
-	h := &Reporter{cfg: cfg, node: node, reporting: reporting, isDamaged: isDamaged}
+// New returns a reporter that is not running yet. reporting is the client for calls to masters. addScrub fills in
+// what the scrub knows about the disks.
+func New(cfg Config, node *core.Node, reporting *client.Client, addScrub func([]wire.Disk, []storage.PlacedStatus)) *Reporter {
+	h := &Reporter{cfg: cfg, node: node, reporting: reporting, addScrub: addScrub}
 	h.Reset()
 	return h
 }
@@ -87,7 +87,7 @@ func New(cfg Config, node *core.Node, reporting *client.Client, isDamaged func(b
 // Reset forgets all that masters have said, for a start under another name. Nothing else may use h meanwhile.
 func (h *Reporter) Reset() {
 	*h = Reporter{
-		cfg: h.cfg, node: h.node, reporting: h.reporting, isDamaged: h.isDamaged,
+		cfg: h.cfg, node: h.node, reporting: h.reporting, addScrub: h.addScrub,
 		cluster:   membership{node: h.node, masters: h.cfg.Masters},
 		away:      outage.New(h.node.Log, outage.Grace, "no master accepts this server", "a master accepts this server"),
 		wake:      make(chan struct{}, 1),
@@ -252,10 +252,9 @@ func (h *Reporter) compose() *wire.Heartbeat {
 		if epoch, ok := h.node.Inherits(&info); ok {
 			message.Former, message.Inherited = h.node.Self.Former, append(message.Inherited, wire.Inherited{ID: info.ID, Epoch: epoch})
 		}
-		if now = append(now, info); h.isDamaged(v.ID) && info.Disk < len(message.Disks) {
-			message.Disks[info.Disk].Damaged++
-		}
+		now = append(now, info)
 	}
+	h.addScrub(message.Disks, volumes)
 	h.report.Compose(message, now)
 	memory, peers := h.cluster.recall(h.highestKey.Load())
 	if memory != nil {

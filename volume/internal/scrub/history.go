@@ -13,28 +13,36 @@ import (
 	"weed/internal/task/pause"
 )
 
-// The history says when each volume was last found intact. Without it, a server that restarts every week would never reach its later volumes.
+// The history says when each volume was last read to its end. Without it, a server that restarts every week would never reach its later volumes.
 // See storage/FORMAT.md for the file.
 const (
 	historyName    = ".weed.scrub"
-	historyVersion = 1
-	entryBytes     = 8
+	historyVersion = 2
+	entryBytes     = 9
 	// maxEntries keeps the file within the size that a store reads. The volumes that are left out are scrubbed first.
-	maxEntries = 130_000
-	// saveEvery bounds the work that a restart loses, beside the pass under way.
-	saveEvery = time.Minute
+	maxEntries = 116_000
+	// saveEvery bounds the work that a restart loses, beside the pass under way. The first saves come sooner, for a server that keeps restarting.
+	firstSave, saveEvery = 10 * time.Second, time.Minute
+	// awaitDisks is how long the entries of absent volumes are kept after a start. Their disk may be slow to open.
+	awaitDisks = time.Hour
 )
 
-// A history has the Unix minute for each volume.
-type history map[blob.VolumeID]uint32
+type history map[blob.VolumeID]entry
 
-func minuteOf(t time.Time) uint32 { return uint32(t.Unix() / 60) }
+// entry has the fields of a scrubState that outlast a restart.
+type entry struct {
+	second uint32
+	intact bool
+}
 
 func (h history) encode() []byte {
-	ids := slices.SortedFunc(maps.Keys(h), func(a, b blob.VolumeID) int { return cmp.Or(cmp.Compare(h[b], h[a]), cmp.Compare(a, b)) })
+	ids := slices.SortedFunc(maps.Keys(h), func(a, b blob.VolumeID) int { return cmp.Or(cmp.Compare(h[b].second, h[a].second), cmp.Compare(a, b)) })
 	out := []byte{historyVersion}
 	for _, id := range ids[:min(len(ids), maxEntries)] {
-		out = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(out, uint32(id)), h[id])
+		out = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(out, uint32(id)), h[id].second)
+		if out = append(out, 0); h[id].intact {
+			out[len(out)-1] = 1
+		}
 	}
 	return binary.BigEndian.AppendUint32(out, crc32.ChecksumIEEE(out))
 }
@@ -45,9 +53,12 @@ func (h history) merge(file []byte) {
 	if end%entryBytes != 1 || file[0] != historyVersion || binary.BigEndian.Uint32(file[end:]) != crc32.ChecksumIEEE(file[:end]) {
 		return
 	}
-	for entry := range slices.Chunk(file[1:end], entryBytes) {
-		id := blob.VolumeID(binary.BigEndian.Uint32(entry))
-		h[id] = max(h[id], binary.BigEndian.Uint32(entry[4:]))
+	for b := range slices.Chunk(file[1:end], entryBytes) {
+		id, e := blob.VolumeID(binary.BigEndian.Uint32(b)), entry{binary.BigEndian.Uint32(b[4:]), b[8] == 1}
+		// Damage that a read has met clears intact, and leaves the time.
+		if known := h[id]; e.second > known.second || e.second == known.second && !e.intact {
+			h[id] = e
+		}
 	}
 }
 
@@ -58,32 +69,51 @@ func (s *Scrubber) recall() history {
 	if err != nil {
 		s.logger.Warn("the times of earlier scrubs can't be read, so some volumes are scrubbed out of turn", "error", err)
 	}
-	known, now := history{}, minuteOf(time.Now())
+	known, now := history{}, time.Now()
 	for _, file := range files {
 		known.merge(file)
 	}
+	// A time in the future comes from a wrong clock.
+	maps.DeleteFunc(known, func(_ blob.VolumeID, e entry) bool { return int64(e.second) > now.Unix() })
 	volumes := s.target.Volumes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.recalled = maps.Clone(known)
 	for i := range volumes {
-		// A damaged copy waits for its repair, and a time in the future comes from a wrong clock.
-		if v := &volumes[i]; known[v.ID] > 0 && known[v.ID] <= now && !isDamaged(v) {
-			state := s.state(v.ID)
-			state.intactAt, state.due = known[v.ID], time.Unix(int64(known[v.ID])*60, 0)
+		// A damaged copy comes first, because it waits for its repair.
+		if state := s.state(volumes[i].ID); isDamaged(&volumes[i]) {
+			state.intact, state.place = false, time.Time{}
 		}
 	}
 	return known
 }
 
+// newState returns the state of a volume that this process sees for the first time. s.mu is held.
+func (s *Scrubber) newState(id blob.VolumeID) *scrubState {
+	e, known := s.recalled[id]
+	if !known {
+		return &scrubState{since: time.Now()}
+	}
+	delete(s.recalled, id)
+	state := &scrubState{since: time.Unix(int64(e.second), 0), intact: e.intact}
+	if e.intact {
+		state.place = state.since
+	}
+	return state
+}
+
 // keepHistory saves the history until ctx ends. It runs beside the passes, because a write may get stuck in a disk.
 func (s *Scrubber) keepHistory(ctx context.Context, saved history) {
-	for pause.For(ctx, saveEvery) {
+	began := time.Now()
+	for wait := firstSave; pause.For(ctx, wait); wait = min(2*wait, saveEvery) {
 		now := history{}
 		s.mu.Lock()
+		if time.Since(began) > awaitDisks {
+			s.recalled = nil
+		}
+		maps.Copy(now, s.recalled)
 		for id, state := range s.volumes {
-			if state.intactAt > 0 {
-				now[id] = state.intactAt
-			}
+			now[id] = entry{uint32(state.since.Unix()), state.intact}
 		}
 		s.mu.Unlock()
 		if maps.Equal(now, saved) {

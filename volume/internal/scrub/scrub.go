@@ -81,21 +81,25 @@ type Scrubber struct {
 
 	bytes, found, repaired atomic.Uint64 // since the server was started
 
-	mu      sync.Mutex // guards what follows
-	rate    int64      // in bytes per second
-	reading blob.VolumeID
-	offset  int64
-	length  int64
-	volumes map[blob.VolumeID]*scrubState
+	mu       sync.Mutex // guards what follows
+	rate     int64      // in bytes per second
+	recent   throughput
+	reading  blob.VolumeID
+	offset   int64
+	length   int64
+	volumes  map[blob.VolumeID]*scrubState
+	recalled history // of the volumes that have not appeared since the start
 }
 
 // scrubState is what is known of one volume.
 type scrubState struct {
 	due        time.Time // of the next pass; zero for at once
+	place      time.Time // orders the volumes that are due; zero comes first
 	ordered    bool      // a pass is to begin, whatever is due
 	underWay   bool      // a requested pass has begun
 	finishedAt time.Time
-	intactAt   uint32 // see history; 0 if that is not known, or damage was found since
+	since      time.Time // when it was last read to its end, or else when it was first seen
+	intact     bool      // that pass has found no damage, and no read has since
 	bytes      int64
 	failure    string
 	repaired   uint64
@@ -105,6 +109,9 @@ type scrubState struct {
 
 // New returns a scrubber that is not running yet.
 func New(target Target, cfg Config, logger *slog.Logger) *Scrubber {
+	if cfg.Deadline > 0 { // see rateFor
+		cfg.Every = min(cfg.Every, cfg.Deadline/3)
+	}
 	return &Scrubber{
 		target: target, cfg: cfg, rate: cfg.BytesPerSecond, logger: logger,
 		pace: &pause.Pacer{BytesPerSecond: cmp.Or(cfg.BytesPerSecond, orderedScrubRate)},
@@ -123,6 +130,15 @@ func (s *Scrubber) Register(registry *prometheus.Registry) {
 		counter("weed_volume_damage_mended_total", "Damaged records that were replaced from another copy.", &s.repaired),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_volume_damaged_ranges",
 			Help: "Damaged ranges that are known and not repaired."}, s.unrepaired),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_volume_unverified_seconds",
+			Help: "The longest time for which a volume has not been read to its end."}, func() float64 { return float64(s.overall().OldestSeconds) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_volume_scrub_late",
+			Help: "1 if the scrub has missed its deadline, or is too slow to meet it."}, func() float64 {
+			if s.overall().Late {
+				return 1
+			}
+			return 0
+		}),
 	)
 }
 
@@ -135,13 +151,6 @@ func (s *Scrubber) unrepaired() (n float64) {
 	return n
 }
 
-// IsDamaged reports whether a volume has known damage that is not repaired.
-func (s *Scrubber) IsDamaged(id blob.VolumeID) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.volumes[id] != nil && len(s.volumes[id].damaged) > 0
-}
-
 // NoteDamaged remembers where a read has failed, until the next pass. It reports whether that place is new.
 func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 	s.mu.Lock()
@@ -151,7 +160,7 @@ func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
 	if len(state.damaged) >= maxDamagedListed || slices.ContainsFunc(state.damaged, covers) {
 		return false
 	}
-	state.intactAt = 0
+	state.intact = false
 	state.damaged = append(slices.Clip(state.damaged), wire.DamagedRange{Offset: offset, Reason: "a read has failed here"})
 	return true
 }
@@ -200,7 +209,7 @@ func (s *Scrubber) next() (next blob.VolumeID) {
 		if !state.ordered && (s.rate == 0 || state.due.After(now)) {
 			continue
 		}
-		if first == nil || state.ordered && !first.ordered || state.ordered == first.ordered && state.due.Before(first.due) {
+		if first == nil || state.ordered && !first.ordered || state.ordered == first.ordered && state.place.Before(first.place) {
 			first, next = state, id
 		}
 	}
@@ -223,7 +232,7 @@ func isDamaged(v *storage.PlacedStatus) bool { return v.ReadOnly&storage.CauseDa
 func (s *Scrubber) state(id blob.VolumeID) *scrubState {
 	state := s.volumes[id]
 	if state == nil {
-		state = &scrubState{}
+		state = s.newState(id)
 		s.volumes[id] = state
 	}
 	return state
@@ -291,6 +300,7 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 		return ok
 	}
 	var shardsErr error
+	began := time.Now()
 	if err == nil {
 		shardsErr = s.passShards(ctx, v)
 		entries, err = v.Scrub(upkeep.ScrubOptions{End: end, Found: found, Others: s.target.SumsOfOthers(ctx, v), Reached: s.reached,
@@ -306,6 +316,9 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	}
 	if err == nil {
 		s.keepFailed(state, failed)
+		s.mu.Lock()
+		s.recent.add(v.SizeBytes(), time.Since(began))
+		s.mu.Unlock()
 	}
 	s.finish(state, damaged, err, shardsErr)
 	if err == nil && (repaired+entries > 0 || wasDamaged) && len(damaged) == 0 {
@@ -355,6 +368,7 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
+	failedBefore := state.failure != ""
 	state.underWay, state.failure = false, ""
 	state.due = now.Add(s.cfg.Every)
 	if err != nil {
@@ -365,9 +379,13 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 			state.failure = shardsErr.Error()
 		}
 		state.damaged, state.finishedAt, state.bytes = damaged, now, s.offset
-		if state.intactAt = minuteOf(now); len(damaged) > 0 || shardsErr != nil {
-			state.intactAt = 0
+		if state.intact = len(damaged) == 0 && shardsErr == nil; shardsErr == nil {
+			state.since = now
 		}
+	}
+	// After one failure a volume keeps its place, or it would wait for a whole round. A volume that keeps failing must not hold up the others.
+	if state.failure == "" || failedBefore {
+		state.place = now
 	}
 	s.reading, s.offset, s.length = 0, 0, 0
 }

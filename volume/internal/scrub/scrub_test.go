@@ -9,12 +9,14 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/task/pause"
 	"weed/replica"
 	"weed/storage"
 	"weed/storage/upkeep"
@@ -24,6 +26,8 @@ import (
 // shelf is a Target.
 type shelf struct {
 	*replica.Set
+	busy atomic.Bool // each read waits for 15 hours
+
 	mu   sync.Mutex // guards what follows
 	seen []string   // volume and time of each pass
 	from time.Time
@@ -65,7 +69,12 @@ func (s *shelf) Repair(v *replica.Volume, d storage.Damage, end int64) error {
 
 func (s *shelf) SumsOfOthers(context.Context, *replica.Volume) func(int64) []upkeep.Sums { return nil }
 
-func (s *shelf) Turn(ctx context.Context, _ *replica.Volume, _ int) error { return ctx.Err() }
+func (s *shelf) Turn(ctx context.Context, _ *replica.Volume, _ int) error {
+	if s.busy.Load() {
+		pause.For(ctx, 15*time.Hour)
+	}
+	return ctx.Err()
+}
 
 func (s *shelf) Healed(v *replica.Volume, _ int64) {
 	s.mu.Lock()
@@ -110,10 +119,13 @@ func onShelf(t *testing.T, disk *vfs.Mem, rate int64) (s *shelf, scrub *Scrubber
 	return onShelfWith(t, disk, Config{BytesPerSecond: rate, Every: 24 * time.Hour})
 }
 
-func onShelfWith(t *testing.T, disk *vfs.Mem, cfg Config) (s *shelf, scrub *Scrubber, stop func()) {
+func onShelfWith(t *testing.T, disk *vfs.Mem, cfg Config, away ...blob.VolumeID) (s *shelf, scrub *Scrubber, stop func()) {
 	t.Helper()
 	store := openSet(t, disk)
 	s = &shelf{Set: store, from: time.Now(), away: map[blob.VolumeID]bool{}}
+	for _, id := range away {
+		s.away[id] = true
+	}
 	scrub = New(s, cfg, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -251,7 +263,7 @@ func TestFailedRepairIsRepeated(t *testing.T) {
 		defer stop()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if read := scrub.bytes.Load(); !scrub.IsDamaged(2) || read > 3_030_000 {
+		if read := scrub.bytes.Load(); scrub.unrepaired() == 0 || read > 3_030_000 {
 			t.Fatalf("%d bytes were read while no repair could succeed: %+v", read, scrub.Status(2))
 		}
 		s.mu.Lock()
@@ -259,7 +271,7 @@ func TestFailedRepairIsRepeated(t *testing.T) {
 		s.mu.Unlock()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if scrub.IsDamaged(2) || !bytes.Equal(logOf(), intact) || !slices.Equal(s.healed, []blob.VolumeID{2}) {
+		if scrub.unrepaired() > 0 || !bytes.Equal(logOf(), intact) || !slices.Equal(s.healed, []blob.VolumeID{2}) {
 			t.Errorf("%+v, healed: %v", scrub.Status(2), s.healed)
 		}
 	})

@@ -1,0 +1,48 @@
+package term
+
+import (
+	"math"
+	"sync"
+	"time"
+)
+
+const (
+	// meterMemory is the age at which progress counts for a third. It is longer than most steps, whose bytes count only at their end.
+	meterMemory = 30 * time.Minute
+	// meterIdle is the silence after which work counts as stopped. Running steps report every few seconds.
+	meterIdle = time.Minute
+)
+
+// Meters measure the background work that the leader directs.
+type Meters struct{ Repair, Drain, Encoding, Vacuum Meter }
+
+// A Meter measures the recent rate of one kind of work. The zero value is ready, and its methods may be called concurrently.
+type Meter struct {
+	mu             sync.Mutex
+	last           time.Time
+	bytes, seconds float64 // both fade with their age
+}
+
+// Add counts bytes that are done. Work that is under way adds 0, so that its time counts.
+func (m *Meter) Add(now time.Time, bytes uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch passed := now.Sub(m.last); {
+	case passed > meterIdle:
+		m.last, m.bytes, m.seconds = now, 0, 0
+	case passed > 0:
+		kept := math.Exp(-passed.Seconds() / meterMemory.Seconds())
+		m.last, m.bytes, m.seconds = now, m.bytes*kept, m.seconds*kept+passed.Seconds()
+	}
+	m.bytes += float64(bytes)
+}
+
+// Rate returns bytes per second. It is 0 for work that has stopped, or has only just begun.
+func (m *Meter) Rate(now time.Time) uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now.Sub(m.last) > meterIdle || m.seconds < 1 {
+		return 0
+	}
+	return uint64(math.Round(m.bytes / m.seconds))
+}

@@ -1,0 +1,31 @@
+package term
+
+import (
+	"testing"
+	"time"
+)
+
+func TestMeterFollowsTheWork(t *testing.T) {
+	var m Meter
+	now := time.Unix(1e9, 0)
+	work := func(d time.Duration, bytesPerSecond uint64) uint64 {
+		m.Add(now, 0)
+		for range d / (5 * time.Second) {
+			now = now.Add(5 * time.Second)
+			m.Add(now, 5*bytesPerSecond)
+		}
+		return m.Rate(now)
+	}
+	if rate := work(time.Minute, 1000); rate != 1000 {
+		t.Errorf("%d bytes per second, want 1000", rate)
+	}
+	if rate := work(3*time.Hour, 100); rate != 100 {
+		t.Errorf("%d bytes per second long after the work has slowed down to 100", rate)
+	}
+	if now = now.Add(2 * meterIdle); m.Rate(now) != 0 {
+		t.Error("work that has stopped has a rate")
+	}
+	if rate := work(time.Minute, 7000); rate != 7000 {
+		t.Errorf("%d bytes per second after a pause, want 7000", rate)
+	}
+}
