@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"weed/internal/wire"
 )
 
 // The kinds of failure that callers branch on with errors.Is. A *StatusError carries the server's words.
@@ -28,6 +30,8 @@ var (
 	ErrInvalid = errors.New("invalid")
 	// ErrForbidden says that the cookie does not fit the blob that is there, or that access is denied.
 	ErrForbidden = errors.New("forbidden")
+	// ErrSlowDown says that the disks are nearly full, and that the masters are freeing space. It is also ErrUnavailable.
+	ErrSlowDown = errors.New("slow down")
 	// ErrNoSpace says that the volume server's disk is full.
 	ErrNoSpace = errors.New("no space")
 	// ErrClosed says that the Client was closed.
@@ -74,9 +78,10 @@ func (e *StatusError) Unwrap() error {
 	return nil
 }
 
-// Is reports whether target is ErrShardsLost, and the server has said so.
+// Is reports whether target is ErrShardsLost or ErrSlowDown, and the server has said so.
 func (e *StatusError) Is(target error) bool {
-	return target == ErrShardsLost && e.Status == http.StatusServiceUnavailable && strings.HasPrefix(e.Message, "too few shards")
+	return e.Status == http.StatusServiceUnavailable && (target == ErrShardsLost && strings.HasPrefix(e.Message, "too few shards") ||
+		target == ErrSlowDown && strings.HasPrefix(e.Message, wire.SlowDownText))
 }
 
 // unavailable wraps a failure of the transport: it is ErrUnavailable and what the system said.

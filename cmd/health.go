@@ -18,6 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/node"
+	"weed/internal/wire"
 )
 
 func newHealth() *cobra.Command {
@@ -93,7 +95,7 @@ type healthTarget struct {
 	name   string
 	url    url.URL // without a scheme the server chooses
 	second bool    // another target has the same server
-	// seats are the addresses of the masters behind the port of a machine with -disks.
+	// seats are the addresses that the masters behind the port of a machine with -disks may have. Its response says how many it has.
 	seats []string
 }
 
@@ -123,15 +125,9 @@ func withSyncChecks(targets []healthTarget, named, once bool) ([]healthTarget, e
 	for _, t := range targets {
 		if named || strings.HasPrefix(t.name, "master ") {
 			if t.second, t.url.Path = true, "/cluster/synced"; once {
-				t.url.RawQuery = "once=true"
+				t.url.RawQuery, t.seats = "once=true", nil
 			}
 			all = append(all, t)
-		}
-		// The port leads to a master that works. Another may have just moved to a new disk, and the leader does not notice that at once.
-		for _, seat := range t.seats {
-			if !once {
-				all = append(all, healthTarget{name: "master at " + seat, url: url.URL{Host: seat, Path: "/cluster/synced"}, second: true})
-			}
 		}
 	}
 	if len(all) == len(targets) {
@@ -154,14 +150,31 @@ func (t healthTarget) check(ctx context.Context, transport http.RoundTripper) er
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusOK {
-		return nil
+	var body struct {
+		Error string
+		wire.Synced
 	}
-	var body struct{ Error string }
 	_ = json.NewDecoder(io.LimitReader(response.Body, 4<<10)).Decode(&body) // without a reason the status says enough
+	if response.StatusCode == http.StatusOK {
+		return t.checkSeats(ctx, transport, body.Masters)
+	}
 	if t.url.Scheme == "" && strings.Contains(body.Error, "speaks TLS only") {
 		t.url.Scheme = "https"
 		return t.check(ctx, transport)
 	}
 	return errors.New(strings.TrimSuffix(response.Status+": "+body.Error, ": "))
+}
+
+// checkSeats asks each of so many masters. The port leads to a master that works. Another may have just moved to a new disk, and the
+// leader does not notice that at once.
+func (t healthTarget) checkSeats(ctx context.Context, transport http.RoundTripper, masters int) error {
+	if !t.second {
+		return nil
+	}
+	for _, seat := range t.seats[:min(max(masters, node.LoneSeats), len(t.seats))] {
+		if err := (healthTarget{url: url.URL{Host: seat, Path: t.url.Path}}).check(ctx, transport); err != nil {
+			return fmt.Errorf("master at %s: %w", seat, err)
+		}
+	}
+	return nil
 }

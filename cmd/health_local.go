@@ -18,6 +18,7 @@ import (
 
 	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/node"
 	"weed/cmd/internal/settings"
 )
@@ -82,7 +83,7 @@ func portsOf(args []string, p settings.Process) (targets []healthTarget, err err
 			at := net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port)) // to dial 0.0.0.0 reaches this machine
 			target := healthTarget{name: role + " at " + at, url: url.URL{Host: at, Path: "/readyz"}}
 			if f.Name == "master.port" && disks != "" && peers == "" {
-				for seat := range node.LoneSeats {
+				for seat := range diskset.ManySeats {
 					target.seats = append(target.seats, net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port+1+seat)))
 				}
 			}

@@ -30,6 +30,9 @@ func recoverDisks(cmd *cobra.Command, list string, agree func() error) error {
 		return cli.BadValue("disks", err)
 	}
 	set, err := diskset.Survey(diskset.Config{Paths: paths, Log: cli.NewLogger()})
+	if err == nil && len(set.FastPaths()) > 0 { // the layout knows the directories of -disks.metadata
+		set, err = diskset.Survey(diskset.Config{Paths: paths, Fast: set.FastPaths(), Log: cli.NewLogger()})
+	}
 	if err != nil {
 		return cli.BadValue("disks", err)
 	}

@@ -48,13 +48,17 @@ type Config struct {
 	VolumeSizeLimitBytes uint64
 	// DefaultReplication is the placement of blobs whose assign names none (000).
 	DefaultReplication blob.Placement
+	// Survive is how many disks or machines may fail at once: 1 or 2 (0: the other fields decide). It raises DefaultReplication, and turns
+	// erasure coding on unless Erasure is set. It applies until the masters have a record of their own.
+	Survive int
 	// Pulse is the time between two heartbeats of a volume server (5 s).
 	Pulse time.Duration
 	// RepairDelay is how long a copy may be missing before another server gets one (10 min).
 	RepairDelay time.Duration
 	// GarbageThreshold is the share of a volume's bytes, 0 to 1, that must be deleted for a vacuum (0.3).
 	GarbageThreshold float64
-	// Erasure says whether and how volumes are erasure-coded, unless their collection has a policy (off).
+	// Erasure says whether and how volumes are erasure-coded, unless their collection has a policy (off, unless the cluster
+	// is to survive losses).
 	Erasure state.Policy
 	// ErasureAfter is how long a volume that is not full must have had no write before it is encoded (a week).
 	ErasureAfter time.Duration
@@ -108,9 +112,6 @@ func (c Config) withDefaults() (Config, error) {
 	if c.GarbageThreshold == 0 {
 		c.GarbageThreshold = 0.3
 	}
-	if c.Erasure.Mode == state.Inherit {
-		c.Erasure.Mode = state.Off
-	}
 	if c.ErasureAfter == 0 {
 		c.ErasureAfter = 7 * 24 * time.Hour
 	}
@@ -136,6 +137,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if p, err := state.ParsePolicy(c.Erasure.String()); err != nil || p != c.Erasure {
 		return c, fmt.Errorf("%w: %+v is no policy of erasure coding", ErrConfig, c.Erasure)
+	}
+	if c.Survive < 0 || c.Survive > state.MaxLosses {
+		return c, fmt.Errorf("%w: a cluster survives 1 or %d losses, not %d", ErrConfig, state.MaxLosses, c.Survive)
 	}
 	if c.Pulse < 0 || c.IdleTimeout < 0 || c.RepairDelay < 0 || c.ErasureAfter < 0 {
 		return c, fmt.Errorf("%w: a time is negative", ErrConfig)
@@ -177,10 +181,11 @@ func New(cfg Config, deps Deps) (*Master, error) {
 		deps.Now = time.Now
 	}
 	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
-		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter}, deps.Logger, deps.Now)
+		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter,
+		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive}, deps.Logger, deps.Now)
 	abandoned := submit.NewLeftovers(n)
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
-	m.api = httpapi.New(httpapi.Config{DefaultReplication: cfg.DefaultReplication, SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
+	m.api = httpapi.New(httpapi.Config{SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
 		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, MachineMetrics: cfg.MachineMetrics, Backups: cfg.Backups, Cut: cfg.cut,
 		VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
 		n, m.leadership, abandoned, deps.Registry)

@@ -91,6 +91,7 @@ type traits struct {
 	NeverVotes bool   `json:"neverVotes,omitempty"`
 	Place      string `json:"place,omitempty"`
 	Machine    string `json:"machine,omitempty"`
+	Fast       bool   `json:"fast,omitempty"`
 	// Sick says that the server has a damaged state, or a disk that takes no changes.
 	Sick bool `json:"sick,omitempty"`
 	// Trouble is Member.Trouble, as far as the disk is concerned.
@@ -101,7 +102,8 @@ type traits struct {
 
 func (ms *messenger) traits() traits {
 	trouble := ms.store.diskTrouble()
-	return traits{NeverVotes: ms.cfg.NeverVotes, Place: ms.cfg.Place, Machine: ms.cfg.Seat.Machine, Trouble: trouble, Sick: trouble != "" || ms.store.onDisk != nil && !ms.store.onDisk.isHealthy(),
+	return traits{NeverVotes: ms.cfg.NeverVotes, Place: ms.cfg.Place, Machine: ms.cfg.Seat.Machine, Fast: ms.cfg.Seat.Fast, Trouble: trouble,
+		Sick: trouble != "" || ms.store.onDisk != nil && !ms.store.onDisk.isHealthy(),
 		Seed: ms.store.onDisk != nil && ms.store.onDisk.Seed && ms.store.stream.origin.Load() == nil}
 }
 

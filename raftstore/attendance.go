@@ -29,6 +29,7 @@ type attendance struct {
 	due      chan struct{} // a send asks for a round now
 	stuck    atomic.Bool   // this server makes no progress
 	caughtUp atomic.Bool   // this server has the log that the leader had a moment ago
+	brake    brake
 
 	mu       sync.Mutex
 	absent   map[string]absence
@@ -87,6 +88,7 @@ func (a *attendance) attend(ctx context.Context) {
 		a.tellOfMajority()
 		a.tellOfLongAbsence()
 		a.tellOfTroubles()
+		a.adjustBrake()
 		a.store.balancer.balance(ctx)
 		select {
 		case <-ctx.Done():

@@ -32,6 +32,8 @@ type Seat struct {
 	Retired func()
 	// Machine is the same for servers that fail together. Others see it in Members.
 	Machine string
+	// Fast says that the directory is on an SSD. See FastHeir.
+	Fast bool
 	// Contacts are servers that may be members, although they are not among the peers.
 	Contacts []string
 }

@@ -102,14 +102,22 @@ func stateOfDisk(d *wire.ServerDisk) string {
 	if d.Use == wire.DiskDraining {
 		words = append(words, d.Use)
 	}
-	if d.HoldsState {
+	if d.Spins {
+		words = append(words, "spinning")
+	}
+	switch {
+	case d.MetadataOnly && d.HoldsState:
+		words = append(words, "holds a copy of the metadata")
+	case d.MetadataOnly:
+		words = append(words, "for metadata")
+	case d.HoldsState:
 		words = append(words, "holds the "+cmp.Or(d.Role, "server")+"'s state")
 	}
 	if d.OldState {
 		words = append(words, "has an earlier state that is not in use")
 	}
 	text := strings.Join(words, ", ")
-	if why := cmp.Or(d.Reason, d.Stuck, d.Warning); why != "" {
+	if why := cmp.Or(d.Reason, d.Stuck, d.Warning, d.Unused); why != "" {
 		text += ": " + why
 	}
 	return text

@@ -14,6 +14,7 @@ import (
 )
 
 var storeCommands = []Spec{
+	storeSurviveSpec,
 	{
 		Name: "store.list", Short: "List the metadata stores of filers and gateways, with warnings about them.",
 		Long:    "A store is known once it has held an entry. The masters refuse an empty store in the place of a known store.",

@@ -19,6 +19,10 @@ persistence:
   size: 10Gi
   storageClass: ""
 
+# How many volumes of a single pod, or how many pods, may fail at the same moment: see docs/redundancy.md. 1 needs three pods or three disks.
+# 2 needs a single pod with five disks or more. 0 keeps two copies where that is possible, and no erasure coding.
+survive: 0
+
 # Buckets that the servers create at their start.
 buckets: []
 

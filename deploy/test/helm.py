@@ -220,6 +220,7 @@ def check_values():
     assert own["PodDisruptionBudget", "weed"]["spec"]["maxUnavailable"] == 1
     user = {"name": "a", "actions": ["Read"]}
     for values, why in [({"replicas": 2}, "3 and more"), ({"replica": 3}, "replica"), ({"persistence": {"disks": 2}}, "3 disks"),
+                        ({"survive": 1}, "three pods"), ({"survive": 2, "replicas": 5}, "single pod"), ({"survive": 2, "persistence": {"disks": 4}}, "five disks"),
                         ({"buckets": ["A"]}, "buckets"), ({"website": {"ingress": {"enabled": True}}}, "website.enabled"),
                         ({"ingress": {"enabled": True}}, "ingress.host"), ({"users": [user, user]}, "twice")]:
         done = helm(values, "template", "weed")
@@ -300,7 +301,7 @@ def check_three_pods():
 def check_disks():
     print("one pod with four disks")
     installed.clear()
-    four = render(VALUES | {"persistence": {"disks": 4}, "extraArgs": ["-disks.sameDevice"]})
+    four = render(VALUES | {"survive": 1, "persistence": {"disks": 4}, "extraArgs": ["-disks.sameDevice"]})
     pod = Pod(four, 0, "third")
     wait_for("all ports are ready", lambda: all(curl(pod.url(port, "/readyz"))[0] == 200 for port in ("master", "filer", "s3", "volume")))
     children = [int(pid) for task in pathlib.Path(f"/proc/{pod.pid()}/task").iterdir() for pid in (task / "children").read_text().split()]

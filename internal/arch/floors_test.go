@@ -103,12 +103,13 @@ var floors = []floor{
 	controller("health", "recovery"),
 	controller("repair", "groups"),
 	controller("erasure", "recovery", "repair", "vacuum"),
+	controller("survive", "recovery", "erasure"),
 	controller("reconcile", "recovery", "cleanup", "repair"),
 	controller("allocate", "keylease", "recovery", "cleanup"),
 	controller("submit", "allocate"),
 	controller("registry", "keylease", "recovery", "groups", "repair", "reconcile", "allocate", "erasure"),
 	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry", "stores",
-		"erasure"),
+		"erasure", "survive"),
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
 
 	// The parts of a volume server, from the bottom up.

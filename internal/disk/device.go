@@ -102,6 +102,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
+const drivePrefix = "the device "
+
 // drivesBelow follows a block device's directory in sysfs through partitions, LVM, encryption and RAID.
 func drivesBelow(sysDir string) (names []string) {
 	sysDir, err := filepath.EvalSymlinks(sysDir)
@@ -116,7 +118,7 @@ func drivesBelow(sysDir string) (names []string) {
 		names = append(names, drivesBelow(filepath.Join(sysDir, "slaves", device.Name()))...)
 	}
 	if len(lower) == 0 {
-		return []string{"the device " + filepath.Base(sysDir)}
+		return []string{drivePrefix + filepath.Base(sysDir)}
 	}
 	return names
 }

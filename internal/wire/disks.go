@@ -14,6 +14,22 @@ const PathStateDisk = "/internal/statedisk"
 // PathMachineMetrics has the metrics of all processes of `weed server -disks`: GET, by a master of that machine.
 const PathMachineMetrics = "/metrics/machine"
 
+// PathSeatTurn lets one machine at a time move a seat that works: machine -> leading master, POST SeatTurn. A refusal is 409.
+const PathSeatTurn = "/internal/seatturn"
+
+// SeatTurn asks for SeatTurnTime in which no other machine gets the turn.
+type SeatTurn struct {
+	Machine string `json:"machine"`
+}
+
+// SeatTurnTime is how long a turn lasts. The machine acts in the first half, and the seat has stopped by the end.
+const SeatTurnTime = 12 * time.Second
+
+// Synced is the response of /cluster/synced when all is in sync.
+type Synced struct {
+	Masters int `json:"masters"` // of the cluster
+}
+
 // RoleMachine is the role of a disk of `weed server -disks` on which no volume server runs. The machine's first process reports it.
 const RoleMachine = "machine"
 
@@ -24,6 +40,16 @@ const DiskOrderTime = 20 * time.Second
 type DiskReport struct {
 	ServerDisk
 	Outcome *DiskOutcome `json:"outcome,omitempty"` // of the last order
+	// Outgrown makes the report one about the metadata in the directory, and not about its disk.
+	Outgrown *Outgrown `json:"outgrown,omitempty"`
+}
+
+// Outgrown says that the metadata is on a spinning disk, and that its copies on a machine are larger than the memory.
+type Outgrown struct {
+	Bytes       uint64 `json:"bytes"` // of one copy
+	Copies      int    `json:"copies"`
+	MemoryBytes uint64 `json:"memoryBytes"`
+	Flag        string `json:"flag"` // that puts the metadata on an SSD
 }
 
 // DiskOrder answers a DiskReport. The first process of a machine has no port for commands, so it gets them in this way.

@@ -74,6 +74,13 @@ type Overview struct {
 
 	// Work is the background work that has something left to do. Masters up to 0.4.0 report none.
 	Work []Work `json:"work,omitempty"`
+	// Survive is what the store should survive. Weaker names some collections with data whose own replication survives less.
+	Survive Survive  `json:"survive,omitzero"`
+	Weaker  []string `json:"weaker,omitempty"`
+	// Outgrown is nil unless the metadata needs an SSD.
+	Outgrown *Outgrown `json:"outgrown,omitempty"`
+	// Space is zero if the leader or the volume servers do not report it.
+	Space Space `json:"space,omitzero"`
 
 	// Survival is nil unless a volume server names its machine.
 	Survival *Survival `json:"survival,omitempty"`

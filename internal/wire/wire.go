@@ -272,6 +272,11 @@ type Disk struct {
 	Shards     int    `json:"shards,omitempty"`
 	Slots      int    `json:"slots,omitempty"`
 	FreeSlots  int    `json:"freeSlots,omitempty"`
+	// MetadataOnly says that it is a directory of -disks.metadata. Unused says why it works and gets no copy of the metadata.
+	MetadataOnly bool   `json:"metadataOnly,omitempty"`
+	Unused       string `json:"unused,omitempty"`
+	// Spins says that the kernel takes a drive below the directory for a spinning disk.
+	Spins bool `json:"spins,omitempty"`
 	// SharedDevice names a device that another disk of `weed server -disks` also used when this disk's server started.
 	SharedDevice string    `json:"sharedDevice,omitempty"`
 	Scrub        DiskScrub `json:"scrub,omitzero"`

@@ -56,10 +56,11 @@ const (
 	kindSetErasure        kind = 18
 	kindSetPolicy         kind = 19
 	kindPutMachineServer  kind = 20
+	kindSetSurvive        kind = 21
 )
 
 // Kinds returns how many kinds of commands this program knows: those from 1 on. It is no constant, because it grows with releases.
-func Kinds() int { return int(kindPutMachineServer) }
+func Kinds() int { return int(kindSetSurvive) }
 
 // SetPlaceKind is the kind of a SetPlace, S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
@@ -71,6 +72,8 @@ const (
 	ErasureKind = int(kindSetPolicy)
 	// MachineKind is the last kind for servers that name a machine.
 	MachineKind = int(kindPutMachineServer)
+	// SurviveKind is the kind of SetSurvive.
+	SurviveKind = int(kindSetSurvive)
 )
 
 // KnownKinds is how many kinds of commands the second release knows.

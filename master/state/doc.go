@@ -76,6 +76,8 @@
 //	      requested placement u8, erasure
 //	13    collection text, policy                       SetPolicy           Policy
 //	14    the fields of 0b, machine text, machines u32  PutServer           *Server in force
+//	15    losses u8 (1 or 2), changing u8 (0 or 1),     SetSurvive          Survive
+//	      former placement u8 (0 unless changing)
 //
 //	text    length u16 (up to MaxTextBytes), bytes (UTF-8, no control characters)
 //	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a and 11 name each volume at most once
@@ -96,7 +98,7 @@
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
 // since one that does not would let the state of the others go on without its own: Kinds is what a master tells.
 // Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses. Kind 11 raises it to 3,
-// kinds 12 and 13 to 4, and kinds from 14 on to 5. See FormatOf.
+// kinds 12 and 13 to 4, kind 14 to 5, and kinds from 15 on to 6. See FormatOf.
 //
 // The outcome of a proposal may be unknown, so every command may be given again: a block that was leased
 // to nobody is a gap in the sequence, nothing else; CreateVolumes knows its token; the other commands do
@@ -132,8 +134,9 @@
 //	0e    erasure coding: volume id u32, erasure                                id
 //	0f    collection text, policy                                               collection
 //	10    server that names a machine: name text, machine text, machines u32    name
+//	11    the fields of the command 15, once; absent as long as there never was one
 //
-// Kinds occur in ascending order, each at most once; 04 to 10 are absent while there are no records, and
+// Kinds occur in ascending order, each at most once; 04 to 11 are absent while there are no records, and
 // occur again for each further 1024 records. Masters that know only some refuse the others. The end is the
 // end of the stream. A reader refuses a kind that it does not know: to leave it out would be to lose state. A
 // state has exactly one encoding.

@@ -12,10 +12,15 @@ const (
 	formatErasure = 4
 	// formatMachines has the machines of servers, too.
 	formatMachines = 5
+	// formatSurvive has the losses that the cluster is to survive, too.
+	formatSurvive = 6
 )
 
 // FormatOf returns the lowest format that has a command.
 func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindSetSurvive {
+		return formatSurvive
+	}
 	if len(command) >= 2 && kind(command[1]) >= kindPutMachineServer {
 		return formatMachines
 	}
@@ -36,17 +41,20 @@ func (m *Machine) Format() (needed, known uint64) {
 	m.mu.RLock()
 	named := m.live.named
 	m.mu.RUnlock()
+	if m.Survive().Losses > 0 {
+		return formatSurvive, formatSurvive
+	}
 	if named > 0 {
-		return formatMachines, formatMachines
+		return formatMachines, formatSurvive
 	}
 	if m.HasErasure() {
-		return formatErasure, formatMachines
+		return formatErasure, formatSurvive
 	}
 	if m.HasChanges() {
-		return formatChanges, formatMachines
+		return formatChanges, formatSurvive
 	}
 	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
-		return formatKeys, formatMachines
+		return formatKeys, formatSurvive
 	}
-	return FirstFormat, formatMachines
+	return FirstFormat, formatSurvive
 }

@@ -15,6 +15,7 @@ type Machine struct {
 	servers  atomic.Pointer[sync.Map] // of live, for Server
 	places   atomic.Pointer[Places]   // of live
 	s3keys   atomic.Pointer[S3Keys]   // of live
+	survive  atomic.Pointer[Survive]  // of live
 	view     atomic.Pointer[View]     // of this revision, nil while nobody has asked for it
 	revision atomic.Uint64
 
@@ -62,8 +63,9 @@ type records struct {
 	erasures    idSet                   // volumes with an Erasure
 	shards      index[ServerID]         // volumes by the holders of their shards
 	policies    map[string]Policy       // by collection; replaced, never changed
-	removed     idSet                   // volumes removed
-	growths     []growth                // the last MaxTokens CreateVolumes, oldest first; only ever appended to
+	survive     Survive
+	removed     idSet    // volumes removed
+	growths     []growth // the last MaxTokens CreateVolumes, oldest first; only ever appended to
 }
 
 // growth is what a CreateVolumes resulted in.
@@ -78,6 +80,7 @@ func New() *Machine {
 	m.servers.Store(m.live.public)
 	m.places.Store(m.live.places)
 	m.s3keys.Store(m.live.s3keys)
+	m.survive.Store(new(m.live.survive))
 	return m
 }
 
@@ -159,6 +162,7 @@ func (m *Machine) announce() {
 	m.servers.Store(m.live.public)
 	m.places.Store(m.live.places)
 	m.s3keys.Store(m.live.s3keys)
+	m.survive.Store(new(m.live.survive))
 	m.view.Store(nil)
 	m.revision.Add(1)
 	if m.changed != nil {

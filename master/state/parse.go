@@ -95,6 +95,8 @@ func parse(command []byte) (operation, error) {
 		op = f.setErasure()
 	case kindSetPolicy:
 		op = f.setPolicy()
+	case kindSetSurvive:
+		op = setSurvive{f.survive()}
 	default:
 		return nil, fmt.Errorf("%w: kind %d", ErrUnknown, k)
 	}

@@ -49,6 +49,7 @@ var maxContent = map[section]uint32{
 	sectionErasures:    blockRecords * maxErasureBytes,
 	sectionPolicies:    blockRecords * (2 + MaxTextBytes + 3),
 	sectionMachines:    blockRecords * (2*(2+MaxTextBytes) + 4),
+	sectionSurvive:     surviveBytes,
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -194,6 +195,8 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		full = f.each(r.policy)
 	case sectionMachines:
 		full = f.each(r.machine)
+	case sectionSurvive:
+		r.live.survive = f.survive()
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)

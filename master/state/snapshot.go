@@ -39,6 +39,7 @@ const (
 	sectionErasures    section = 14
 	sectionPolicies    section = 15
 	sectionMachines    section = 16
+	sectionSurvive     section = 17
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -97,6 +98,9 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	w.erasures(r)
 	w.policies(r)
 	w.machines(r)
+	if r.survive.Losses > 0 {
+		w.record(appendSurvive(w.block(sectionSurvive), r.survive))
+	}
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))
 	if w.err == nil {

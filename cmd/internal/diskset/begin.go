@@ -129,7 +129,7 @@ func (s *Set) warnOfParts() {
 		return
 	}
 	for i := range s.found {
-		if f := &s.found[i]; f.isEmpty() && f.mount.Point != "" && f.mount.Root != "/" {
+		if f := &s.found[i]; f.isEmpty() && !f.fast && f.mount.Point != "" && f.mount.Root != "/" {
 			s.cfg.Log.Warn("a new disk is only a directory of a file system: in a container, check that the host has mounted its disk",
 				"directory", f.Path, "shows", f.mount.Root, "of", f.mount.Source)
 		}

@@ -47,6 +47,8 @@ func (l *Layout) doubtOf(found []finding, i int, absent []Disk) absence {
 		return ""
 	case f.mount.IsVolatile():
 		return absence("it is on " + f.mount.Type + ", and not on a disk")
+	case f.fast: // it is often a directory of the system's disk, and a wrong guess costs only speed
+		return ""
 	case f.mount.Root == "/", slices.ContainsFunc(l.Disks, func(d Disk) bool { return d.Root == f.mount.Root }):
 		return ""
 	}
@@ -60,7 +62,7 @@ func bareMountPoint(found []finding, i int) string {
 	parts := strings.Split(f.Path, "/")
 	for k := range found {
 		other := &found[k]
-		if f.isEmpty() && (&Disk{Mount: other.Mount}).unmounted(f) && roster.Within(f.Path, filepath.Dir(other.Mount)) &&
+		if f.isEmpty() && other.fast == f.fast && (&Disk{Mount: other.Mount}).unmounted(f) && roster.Within(f.Path, filepath.Dir(other.Mount)) &&
 			roster.Within(other.Path, other.Mount) && strings.Count(other.Path, "/") == len(parts)-1 {
 			return strings.Join(parts[:strings.Count(other.Mount, "/")+1], "/")
 		}

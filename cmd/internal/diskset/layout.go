@@ -34,7 +34,10 @@ const (
 	// SecretName is the name of a generated secret on each disk.
 	SecretName = "cluster.secret"
 
-	version = 1
+	// A layout gets the second version only if release 0.4.0 would misread it: it has a fast directory, or more than three seats.
+	firstVersion, latestVersion = 1, 2
+	// FewSeats survive the loss of one disk, and ManySeats the loss of two.
+	FewSeats, ManySeats = 3, 5
 	// maxLeft bounds Layout.Left, because a disk may never come back.
 	maxLeft = 32
 )
@@ -66,11 +69,13 @@ type Disk struct {
 	// FileSystem is the id of its file system, if that has one. Root is the directory of that file system which was shown at Mount.
 	FileSystem string `json:"fileSystem,omitempty"`
 	Root       string `json:"root,omitempty"`
+	// Fast says that it is for a seat only, and has no volume server.
+	Fast bool `json:"fast,omitempty"`
 }
 
 // note records where the disk was found.
 func (d *Disk) note(f *finding) {
-	d.Path, d.Mount, d.FileSystem, d.Root = f.Path, f.Mount, f.fileSystem, f.mount.Root
+	d.Path, d.Mount, d.FileSystem, d.Root, d.Fast = f.Path, f.Mount, f.fileSystem, f.mount.Root, f.fast
 	if f.Server != "" {
 		d.Server = f.Server
 	}
@@ -87,6 +92,8 @@ type Seat struct {
 	Disk string `json:"disk,omitempty"` // stays until the seat has moved, also if that disk was replaced: it may come back
 	// Dir is the directory on that disk with "master" and "filer". Each move gets a new one, so a seat never finds what it has left behind.
 	Dir string `json:"dir,omitempty"`
+	// Settled is a revision that the disk got after the directory had learned of all of ManySeats, or 0. See renewSetBack.
+	Settled uint64 `json:"settled,omitempty"`
 }
 
 // ConvertedDir is the Dir of a seat whose state is from the time with -dir.
@@ -115,7 +122,14 @@ func (l *Layout) move(seat int, disk string) {
 	if s.Disk != "" {
 		l.Left = append(l.Left[max(len(l.Left)-maxLeft+1, 0):], *s)
 	}
-	s.Disk, s.Dir = disk, "member-"+newName()
+	s.Disk, s.Dir, s.Settled = disk, "member-"+newName(), 0
+}
+
+func (l *Layout) version() int {
+	if len(l.Seats) > FewSeats || slices.ContainsFunc(l.Disks, func(d Disk) bool { return d.Fast }) {
+		return latestVersion
+	}
+	return firstVersion
 }
 
 // file is the content of FileName. The layout is kept as text, because the checksum covers those bytes.
@@ -131,7 +145,7 @@ type file struct {
 func (f *file) sum() uint32 { return crc32.ChecksumIEEE(append([]byte(f.Disk), f.Text...)) }
 
 func encode(l *Layout, disk string) []byte {
-	f := file{Version: version, Disk: disk}
+	f := file{Version: l.version(), Disk: disk}
 	f.Text, _ = json.Marshal(l) // it has only strings, numbers and booleans
 	f.CRC = f.sum()
 	text, _ := json.Marshal(f)
@@ -145,7 +159,7 @@ func decode(text []byte) (*file, error) {
 	if json.Unmarshal(text, &f) != nil {
 		return nil, errDamaged
 	}
-	if f.Version > version {
+	if f.Version > latestVersion {
 		return nil, fmt.Errorf("%s %w", FileName, roster.ErrNewer)
 	}
 	if f.CRC != f.sum() || json.Unmarshal(f.Text, &f.layout) != nil || f.Disk == "" || f.layout.Machine == "" || len(f.layout.Seats) == 0 {
@@ -187,6 +201,7 @@ func readOwn(dir, id string) (*file, error) {
 // A finding is what a look at a directory has found.
 type finding struct {
 	roster.Finding
+	fast    bool  // the path is one of Config.Fast
 	file    *file // nil if there is none, or if it is damaged
 	damaged bool
 	secret  *secret.Secret // nil if there is none that can be read

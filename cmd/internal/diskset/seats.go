@@ -27,21 +27,23 @@ func (s *Set) AddSeats(count int) {
 // HasSpare reports whether a disk could take a seat.
 func (s *Set) HasSpare() bool { return s.spare() >= 0 }
 
-// spare returns the disk with the most free space among those that work and have no seat, or -1.
+// spare returns the disk for the next seat, or -1. It works and has no seat. A fast directory comes first, and then the most free space.
 func (s *Set) spare() (best int) {
-	free := func(i int) uint64 {
-		if usage := s.places[i].usage.Load(); usage != nil {
-			return usage.FreeBytes
-		}
-		return 0
-	}
 	best = -1
 	for i, p := range s.places {
-		if s.Status(i).State.Writable() && !slices.ContainsFunc(s.Seats, func(seat Seat) bool { return seat.Disk == p.disk }) && (best < 0 || free(i) > free(best)) {
+		if !s.Status(i).State.Writable() || s.HasSeat(i) || p.fast && !s.fits(p) {
+			continue
+		}
+		if best < 0 || p.fast && !s.places[best].fast || p.fast == s.places[best].fast && p.space().FreeBytes > s.places[best].space().FreeBytes {
 			best = i
 		}
 	}
 	return best
+}
+
+// HasSeat reports whether a seat is on the disk at the path with an ordinal.
+func (s *Set) HasSeat(i int) bool {
+	return slices.ContainsFunc(s.Seats, func(seat Seat) bool { return seat.Disk != "" && seat.Disk == s.places[i].disk })
 }
 
 // Move gives a seat an empty directory on a spare disk. The seat never returns to its old directory.
@@ -66,6 +68,9 @@ func (s *Set) Renew(ctx context.Context, seat int) {
 func (s *Set) Drop(seat int) {
 	s.move(seat, "")
 	s.Seats = slices.Delete(s.Seats, seat, seat+1)
+	for i := range s.Seats {
+		s.Seats[i].Settled = 0
+	}
 }
 
 // KeepOnly gives up all seats but one, for a recovery. It returns when the disk of that seat has the new layout.

@@ -24,6 +24,8 @@ const patience = 2 * disk.HungAfter
 // Config says which disks a machine has.
 type Config struct {
 	Paths []string // from Expand
+	// Fast are directories for seats only. Their ordinals follow those of Paths.
+	Fast []string
 	// SameDevice counts directories on one device as separate disks.
 	SameDevice bool
 	Log        *slog.Logger
@@ -38,12 +40,16 @@ type Set struct {
 	// secret is stored on every disk; nil if the operator keeps the secret elsewhere.
 	secret *secret.Secret
 	saved  []byte // the layout of the current revision
+	// The last result of metadataBytes.
+	measuredAt    time.Time
+	measuredBytes uint64
 }
 
 // place is one path of the list.
 type place struct {
 	verdict
 	path     string
+	fast     bool
 	revision uint64 // of the layout that it has
 	mount    string // where its disk was last seen mounted
 	// busy is set until a look or a write has returned. It names the device that was mounted when the call began.
@@ -53,6 +59,8 @@ type place struct {
 	stopWatch context.CancelFunc
 	usage     atomic.Pointer[vfs.Usage]
 	brokenAt  time.Time // zero while it works
+	// lastBroken is when the disk that is here was last seen broken; zero if it never was.
+	lastBroken time.Time
 }
 
 func placesAt(paths []string) (places []*place) {
@@ -64,7 +72,10 @@ func placesAt(paths []string) (places []*place) {
 
 // Survey looks at the disks, and changes nothing. The set has no Machine if no disk has a layout.
 func Survey(cfg Config) (*Set, error) {
-	s := &Set{cfg: cfg, places: placesAt(cfg.Paths)}
+	s := &Set{cfg: cfg, places: placesAt(slices.Concat(cfg.Paths, cfg.Fast))}
+	for _, p := range s.places[len(cfg.Paths):] {
+		p.fast = true
+	}
 	s.survey()
 	for _, f := range s.found {
 		if errors.Is(f.Err, roster.ErrNewer) {
@@ -129,7 +140,7 @@ func onEach[T any](places []*place, within time.Duration, hung T, do func(*place
 func (s *Set) survey() {
 	s.found = onEach(s.places, patience, finding{Finding: roster.Finding{Err: disk.ErrHung}}, func(p *place) finding { return look(p.path, s.cfg.SameDevice) })
 	for i, p := range s.places {
-		s.found[i].Path = p.path
+		s.found[i].Path, s.found[i].fast = p.path, p.fast
 	}
 }
 
@@ -138,6 +149,9 @@ func (s *Set) take(verdicts []verdict) {
 	for i, p := range s.places {
 		if v := verdicts[i]; v.disk != p.disk || v.err != nil || v.adopt {
 			p.unwatch()
+		}
+		if verdicts[i].adopt {
+			p.lastBroken = time.Time{}
 		}
 		if p.verdict, p.revision = verdicts[i], 0; s.found[i].file != nil {
 			p.revision = s.found[i].file.layout.Revision
@@ -160,6 +174,7 @@ func (p *place) unwatch() {
 func (s *Set) Open(ctx context.Context, own *secret.Secret) {
 	s.keepSecret(own)
 	s.take(s.match(s.found, func(_ int, doubt absence) bool { return doubt == "" }))
+	s.renewSetBack()
 	for i, p := range s.places {
 		if p.adopt {
 			s.cfg.Log.Warn("a directory is used as a new disk", "directory", p.path)
@@ -199,17 +214,18 @@ func (s *Set) Refresh(ctx context.Context) {
 	for i, p := range s.places {
 		if broken := s.Status(i).State.Broken(); !broken {
 			p.brokenAt = time.Time{}
-		} else if p.brokenAt.IsZero() {
-			p.brokenAt = time.Now()
+		} else if p.lastBroken = time.Now(); p.brokenAt.IsZero() {
+			p.brokenAt = p.lastBroken
 		}
 	}
 	// A look lists the directory, which costs too much to do it all the time.
-	if !slices.ContainsFunc(s.places, func(p *place) bool { return !p.brokenAt.IsZero() || s.disk(p.disk).Server == "" }) {
+	if !slices.ContainsFunc(s.places, func(p *place) bool { return !p.brokenAt.IsZero() || !p.fast && s.disk(p.disk).Server == "" }) {
 		s.Save(ctx)
 		return
 	}
 	s.survey()
 	s.take(s.match(s.found, func(int, absence) bool { return false }))
+	s.renewSetBack()
 	s.Save(ctx)
 }
 
@@ -323,6 +339,7 @@ func (s *Set) Replace(ctx context.Context, i int, force bool) error {
 		}
 		return k == i && refusal == nil
 	}))
+	s.renewSetBack()
 	if err := s.Save(ctx)[i]; refusal == nil && err != nil {
 		return fmt.Errorf("%s can't be used: %w", f.Path, err)
 	}
@@ -340,7 +357,7 @@ func (s *Set) Forget(ctx context.Context, id string) {
 
 // InUse reports whether other processes have all disks that are there. One disk may be held by a process that is stuck in it.
 func (s *Set) InUse() bool {
-	there := slices.DeleteFunc(slices.Clone(s.places), func(p *place) bool { return p.err != nil })
+	there := slices.DeleteFunc(slices.Clone(s.places), func(p *place) bool { return p.err != nil || p.fast }) // only a volume server locks its directory
 	// The children of a server that was killed need a moment to end.
 	for end := time.Now().Add(2 * time.Second); ; time.Sleep(50 * time.Millisecond) {
 		locked := onEach(there, time.Second, false, func(p *place) bool {

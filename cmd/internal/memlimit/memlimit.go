@@ -3,6 +3,7 @@
 package memlimit
 
 import (
+	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -43,4 +44,15 @@ func Read(root fs.FS) (limit int64) {
 		}
 	}
 	return limit
+}
+
+// Available returns the limit, or the machine's memory if that is less. It returns 0 if neither is known.
+func Available(root fs.FS) int64 {
+	text, _ := fs.ReadFile(root, "proc/meminfo") // only Linux has the file
+	var kilobytes int64
+	_, _ = fmt.Sscanf(string(text), "MemTotal: %d kB", &kilobytes)
+	if limit := Read(root); limit > 0 && (kilobytes == 0 || limit < kilobytes<<10) {
+		return limit
+	}
+	return kilobytes << 10
 }

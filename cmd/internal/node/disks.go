@@ -28,29 +28,47 @@ import (
 
 const (
 	sameDeviceFlag = "disks.sameDevice"
-	// LoneSeats is the number of masters, and of copies of the metadata, on a machine without peers.
-	LoneSeats = 3
+	fastFlag       = "disks.metadata"
+	// LoneSeats is the least number of masters, and of copies of the metadata, on a machine without peers.
+	LoneSeats = diskset.FewSeats
 )
 
 // disksFlags make each directory of `weed server` a failure domain.
 type disksFlags struct {
-	list       string
+	list, fast string
 	sameDevice bool
 }
 
 func (f *disksFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.list, "disks", "", "Instead of -dir: a comma `list` of directories on separate disks, of which any one may fail. It takes ranges such as "+
 		"'/mnt/d{1...4}'. One machine needs three disks or more. The flag changes the default replication to 001.")
+	flags.StringVar(&f.fast, fastFlag, "", "A comma `list` of directories on SSDs, for the metadata of a store with -disks. Each gets one copy of the metadata, "+
+		"and no volumes. One is enough for fast reads. The copies of an existing store move while it serves.")
 	flags.BoolVar(&f.sameDevice, sameDeviceFlag, false, "Count directories of -disks as separate disks although they are on one device. Only for trials and "+
 		"tests: the loss of that device loses data.")
 }
 
 func (f *disksFlags) isSet() bool { return f.list != "" }
 
+// paths returns the directories for volumes, and the fast directories.
+func (f *disksFlags) paths() (paths, fast []string, err error) {
+	if paths, err = diskset.Expand(cli.SplitList(f.list)); err != nil {
+		return nil, nil, cli.BadValue("disks", err)
+	}
+	all, err := diskset.Expand(cli.SplitList(f.list + "," + f.fast)) // no directory may be in both lists
+	if err != nil {
+		return nil, nil, cli.BadValue(fastFlag, err)
+	}
+	return paths, all[len(paths):], nil
+}
+
 // checkWithout is for a start with -dir.
 func (f *disksFlags) checkWithout(dirs []string) error {
 	if f.sameDevice {
 		return errors.New("-" + sameDeviceFlag + " needs -disks")
+	}
+	if f.fast != "" {
+		return errors.New("-" + fastFlag + " needs -disks: with -dir, give -filer.dir")
 	}
 	if dir := diskset.HasLayout(dirs); dir != "" {
 		return fmt.Errorf("-dir: %s is one disk of a store that was started with -disks: give -disks with all its disks", dir)
@@ -61,13 +79,16 @@ func (f *disksFlags) checkWithout(dirs []string) error {
 // A diskPlan is what the flags of a machine with -disks mean. The first process and each of its children work out the same plan.
 type diskPlan struct {
 	*serverPlan
-	paths []string
+	paths, fast []string
 }
 
-func (f *serverFlags) planDisks(cmd *cobra.Command, paths []string) (*diskPlan, error) {
+func (f *serverFlags) planDisks(cmd *cobra.Command, paths, fast []string) (*diskPlan, error) {
 	p, err := f.plan(cmd, strings.Join(paths, ","))
-	return &diskPlan{p, paths}, err
+	return &diskPlan{p, paths, fast}, err
 }
+
+// pathAt takes an ordinal of diskset.Set.
+func (p *diskPlan) pathAt(i int) string { return slices.Concat(p.paths, p.fast)[i] }
 
 func (p *diskPlan) isLone() bool { return len(p.master.Peers) == 0 }
 
@@ -102,7 +123,7 @@ func (p *diskPlan) volumeAt(i, seats int) volume.Config {
 func (f *serverFlags) checkFlags(flags *pflag.FlagSet, paths []string) error {
 	for _, name := range []string{"master.mdir", "filer.dir", "volume.dir.idx", "volume.machine", newStateFlag} {
 		if flags.Changed(name) {
-			return fmt.Errorf("-%s does not go together with -disks, which chooses the place of everything: leave it out", name)
+			return fmt.Errorf("-%s does not go together with -disks, which chooses the place of everything: leave it out. -%s puts the metadata on an SSD", name, fastFlag)
 		}
 	}
 	switch alone := !f.peers.isSet(); {
@@ -179,22 +200,25 @@ func (f *serverFlags) shareMemory() {
 
 // runDisks runs `weed server -disks`, or the part of it that this process is.
 func runDisks(cmd *cobra.Command, f *serverFlags) error {
-	paths, err := diskset.Expand(cli.SplitList(f.disks.list))
+	paths, fast, err := f.disks.paths()
 	if err != nil {
-		return cli.BadValue("disks", err)
+		return err
 	}
 	f.masters.mdir, f.stores.dir = "unused", "unused" // each seat has its own
 	if _, isChild := os.LookupEnv(child.Variable); isChild {
-		return runPart(cmd, f, paths)
+		return runPart(cmd, f, paths, fast)
 	}
 	if err := f.checkFlags(cmd.Flags(), paths); err != nil {
 		return err
 	}
-	set, err := diskset.Survey(diskset.Config{Paths: paths, SameDevice: f.disks.sameDevice, Log: cli.NewLogger()})
+	set, err := diskset.Survey(diskset.Config{Paths: paths, Fast: fast, SameDevice: f.disks.sameDevice, Log: cli.NewLogger()})
 	if err != nil {
 		return cli.BadValue("disks", err)
 	}
 	defer set.Close()
+	if err := set.CheckFast(); err != nil {
+		return cli.BadValue(fastFlag, err)
+	}
 	var own *secret.Secret // the disks keep it
 	if !f.common.secret.isGiven() {
 		// Not by the name of its file, which is read again and again, and whose disk may hang.
@@ -202,13 +226,13 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 			err = os.Setenv(secretVariable, diskset.SecretText(own))
 		}
 	}
-	p, planErr := f.planDisks(cmd, paths)
+	p, planErr := f.planDisks(cmd, paths, fast)
 	if err = errors.Join(err, planErr); err != nil {
 		return err
 	}
 	seats := max(len(set.Seats), 1)
 	if p.isLone() {
-		seats = LoneSeats
+		seats = p.loneSeats(set)
 	}
 	if err := errors.Join(p.checkCopies(), p.checkPorts(cmd.Flags(), seats)); err != nil {
 		return err
@@ -228,6 +252,14 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	}, p.services(volumes...)...))
 }
 
+// loneSeats returns the number of seats with which a machine without peers starts. The supervisor then follows the masters' record.
+func (p *diskPlan) loneSeats(set *diskset.Set) int {
+	if set.IsNew() && len(set.Seats) == 0 && p.master.Survive > 1 {
+		return diskset.ManySeats
+	}
+	return max(len(set.Seats), LoneSeats)
+}
+
 // runFirst runs the first process: the supervisor of the children, the filer and the gateway. None of them needs a disk.
 func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.Secret, logger *slog.Logger) error {
 	masters := p.masters(len(set.Seats))
@@ -239,8 +271,8 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 	for i := range p.paths {
 		cfg.Volumes = append(cfg.Volumes, p.volumeAt(i, len(set.Seats)).URL)
 	}
-	for seat := range set.Seats {
-		cfg.Seats = append(cfg.Seats, supervisor.Port{Bind: p.listen(p.seatPort(seat)), Address: masters[seat]})
+	for seat := range diskset.ManySeats {
+		cfg.Seats = append(cfg.Seats, supervisor.Port{Bind: p.listen(p.seatPort(seat)), Address: p.advertise(p.seatPort(seat))})
 	}
 	if own != nil {
 		cfg.Secret = diskset.SecretText(own)
@@ -254,7 +286,10 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 		p.console = p.master.Address
 	}
 	// The disk for the files of a first key. A converted store may have such a file beside its state.
-	first := max(set.Ordinal(set.Seats[0].Disk), 0)
+	first := set.Ordinal(set.Seats[0].Disk)
+	if first < 0 || set.IsFast(first) {
+		first = 0
+	}
 	for tries := len(p.paths); set.At(first) == "" && tries > 0; tries-- {
 		first = (first + 1) % len(p.paths)
 	}

@@ -54,7 +54,7 @@ func (p *diskPlan) machineMetrics(me *supervisor.Part, transport http.RoundTripp
 	source := func(kind string, port int, disk, path string) metricSource {
 		return metricSource{kind: kind, port: strconv.Itoa(port), disk: disk, url: "http://" + reachable(p.listen(port)) + path}
 	}
-	m := &machineMetrics{own: source("master", p.seatPort(me.Seat.Number), p.paths[me.Ordinal], "/metrics"), guard: p.guard,
+	m := &machineMetrics{own: source("master", p.seatPort(me.Seat.Number), p.pathAt(me.Ordinal), "/metrics"), guard: p.guard,
 		transport: transport, turn: make(chan struct{}, 1)}
 	for seat := range me.Seats {
 		s := source("master", p.seatPort(seat), "", wire.PathMachineMetrics+"?"+ownQuery)

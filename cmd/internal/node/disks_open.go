@@ -36,6 +36,9 @@ func (p *diskPlan) openDisks(ctx context.Context, set *diskset.Set, seats int, o
 		return nil, errors.New("no disk that can be read has the secret of this store: give it with -secretFile")
 	case set.Clustered && p.isLone():
 		return nil, errors.New("this machine is part of a cluster: give -peers. If the other machines are lost permanently, see weed help recover")
+	case !p.isLone() && len(set.Seats) > diskset.FewSeats && len(p.peers) < diskset.ManySeats:
+		return nil, fmt.Errorf("this store survives the loss of two disks, and %d machines can't survive the loss of two: name five machines in -peers, or start "+
+			"without -peers, run store.survive 1 in the shell, and wait until it is done", len(p.peers))
 	case set.InUse():
 		return nil, cli.BadValue("disks", errors.New("another process uses the disks: stop it first"))
 	case !p.isLone() && len(set.Seats) > 1 && p.master.NeverVotes:
@@ -54,7 +57,7 @@ func (p *diskPlan) openDisks(ctx context.Context, set *diskset.Set, seats int, o
 // begin is the first start with -disks. It converts the store that the directories may hold, and writes nothing before all checks have passed.
 func (p *diskPlan) begin(ctx context.Context, set *diskset.Set, seats int, own *secret.Secret, logger *slog.Logger) (*secret.Secret, error) {
 	former, err := set.Former()
-	for _, path := range p.paths {
+	for _, path := range slices.Concat(p.paths, p.fast) {
 		if err == nil { // else a disk may hang
 			err = checkDir(path)
 		}

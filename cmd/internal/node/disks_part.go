@@ -23,17 +23,17 @@ import (
 )
 
 // runPart runs one child of `weed server -disks`.
-func runPart(cmd *cobra.Command, f *serverFlags, paths []string) (err error) {
+func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err error) {
 	parent, err := child.Attach()
 	me, valid := supervisor.ReadPart()
-	if err != nil || !valid || me.Ordinal >= len(paths) {
+	if err != nil || !valid || me.Ordinal >= len(paths) && (me.Seat == nil || me.Ordinal >= len(paths)+len(fast)) {
 		return errors.Join(err, errors.New("the configuration has changed since the start: restart weed server"))
 	}
-	p, err := f.planDisks(cmd, paths)
+	p, err := f.planDisks(cmd, paths, fast)
 	if err != nil {
 		return err
 	}
-	if err := diskset.Check(paths[me.Ordinal], me.Disk); err != nil {
+	if err := diskset.Check(p.pathAt(me.Ordinal), me.Disk); err != nil {
 		return err
 	}
 	var own *secret.Secret
@@ -42,7 +42,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths []string) (err error) {
 			return err
 		}
 	}
-	logger, quiet := cli.NewLogger().With("disk", paths[me.Ordinal]), slog.New(slog.DiscardHandler)
+	logger, quiet := cli.NewLogger().With("disk", p.pathAt(me.Ordinal)), slog.New(slog.DiscardHandler)
 	RaiseFileLimit(quiet, enoughFiles) // the parent has logged all this
 	respectMemoryLimit(f.common.memoryShare, quiet)
 	defer func() { err = errors.Join(err, p.close()) }()
@@ -66,11 +66,11 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	seat := raftstore.Seat{Machine: me.Machine, Contacts: p.masters(me.Seats)[:me.Seats], Retired: sync.OnceFunc(func() {
+	seat := raftstore.Seat{Machine: me.Machine, Fast: me.Ordinal >= len(p.paths), Contacts: p.masters(me.Seats)[:me.Seats], Retired: sync.OnceFunc(func() {
 		supervisor.SayRetired(parent)
 		stop()
 	})}
-	m, port, dir := p.master, p.seatPort(me.Seat.Number), filepath.Join(p.paths[me.Ordinal], me.Seat.Dir)
+	m, port, dir := p.master, p.seatPort(me.Seat.Number), filepath.Join(p.pathAt(me.Ordinal), me.Seat.Dir)
 	if !m.NeverVotes {
 		seat.Name = me.Seat.Name
 	}
@@ -92,6 +92,9 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 		s.metadata = &metadataGroup{trust: p.guard.Trust, idle: p.idle, bind: m.Bind, listener: ln, cfg: group.Config{Dir: filepath.Join(dir, "filer"),
 			Address: m.Address, Peers: m.Peers, DataCenter: p.volume.DataCenter, Rack: p.volume.Rack, Seat: seat,
 			Seed: p.isLone() && me.Seat.Dir == diskset.ConvertedDir}}
+		if len(p.fast) == 0 {
+			s.ownMetadata = &ownMetadata{dir: s.metadata.cfg.Dir, server: m.Address, copies: me.Seats, flag: "-" + fastFlag}
+		}
 		leave = func(ctx context.Context) error { return s.metadata.member.Leave(ctx) }
 	}
 	s.supervise = func(ctx context.Context) error {

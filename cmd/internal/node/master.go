@@ -32,6 +32,8 @@ type masterFlags struct {
 	tokenLife          time.Duration
 	erasure            string
 	erasureAfter       time.Duration
+	survive            int
+	flags              *pflag.FlagSet
 }
 
 // maxVolumeSizeMB leaves room for the uploads that are under way when a volume reaches its limit: its format
@@ -39,7 +41,7 @@ type masterFlags struct {
 const maxVolumeSizeMB = 32000
 
 func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage string) {
-	f.prefix = prefix
+	f.prefix, f.flags = prefix, flags
 	flags.IntVar(&f.port, prefix+"port", 9333, "The `port` to listen on.")
 	flags.StringVar(&f.mdir, prefix+"mdir", mdir, mdirUsage)
 	flags.IntVar(&f.volumeSizeLimitMB, prefix+"volumeSizeLimitMB", 30000, "Stop writing new files to a volume when it reaches this size in `MB`.")
@@ -52,6 +54,8 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 	flags.DurationVar(&f.tokenLife, prefix+"tokenLife", trust.Life, "The `time` within which a client must start an upload after it has asked for a file id. "+
 		"This applies to a cluster with a secret.")
 	// These have no prefix: they describe the whole cluster.
+	flags.IntVar(&f.survive, "survive", 0, "The `number` of disks that may fail at the same moment, 1 or 2. With -peers it counts machines. The store chooses "+
+		"its copies and its erasure coding for that. 2 needs five disks or machines. Once the store has a number, only the shell's store.survive changes it.")
 	flags.StringVar(&f.erasure, "erasure", "off", "Replace the copies of full and quiet volumes by erasure-coded shards. The `scheme` is off, auto, or "+
 		"data and parity shards such as 4+2. Each shard needs a volume server of its own. Give all masters the same value.")
 	flags.DurationVar(&f.erasureAfter, "erasure.after", 7*24*time.Hour, "Encode a volume that is not full after this `time` without a write, such as 24h.")
@@ -63,7 +67,7 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 		Address: n.advertise(f.port), Bind: n.listen(f.port), MetaDir: f.mdir,
 		Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
 	}
-	var errs [9]error
+	var errs [10]error
 	errs[0] = cli.CheckPort(f.prefix+"port", f.port)
 	if f.mdir == "" {
 		errs[1] = fmt.Errorf("-%smdir: a directory is needed", f.prefix)
@@ -90,6 +94,10 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 	if cfg.ErasureAfter = f.erasureAfter; f.erasureAfter <= 0 {
 		errs[8] = fmt.Errorf("-erasure.after: %v is too short: give more than 0", f.erasureAfter)
 	}
+	if !f.flags.Changed("erasure") { // it follows from the losses to survive
+		cfg.Erasure = state.Policy{}
+	}
+	cfg.Survive, errs[9] = f.survive, f.checkSurvive(&cfg)
 	if f.tokenLife == trust.Life {
 		cfg.TokenLife = cmp.Or(n.settings.TokenLife, trust.Life)
 	}

@@ -130,8 +130,10 @@ func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
 		}, volumeService(p.node, v)))
 	}
 	v.StateDir, v.StatePaths = state.inUse(), []string{m.MetaDir}
+	var metadata *ownMetadata
 	if f.hasFront() && !stores.isExternal() {
 		v.StatePaths = append(v.StatePaths, stores.dir)
+		metadata = &ownMetadata{dir: stores.dir, server: m.Address, copies: 1, flag: "-filer.dir"}
 	}
 	return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 		state.warn(logger)
@@ -146,7 +148,7 @@ func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
 		if err != nil {
 			return err
 		}
-		return p.run(ctx, logger, &servers{master: m, metadata: stores.group, volume: v, stateDisks: disks,
+		return p.run(ctx, logger, &servers{master: m, metadata: stores.group, volume: v, stateDisks: disks, ownMetadata: metadata,
 			front: &front{dir: state.path, volume: *v, secret: func() (*secret.Secret, error) { return own, nil }}})
 	}, services...))
 }

@@ -36,7 +36,7 @@ type serverPlan struct {
 // plan checks the flags. dirs is the comma list of the directories for volumes.
 func (f *serverFlags) plan(cmd *cobra.Command, dirs string) (*serverPlan, error) {
 	p := &serverPlan{command: cmd, flags: f}
-	var errs [8]error
+	var errs [9]error
 	p.node, errs[0] = f.common.parse("master", "volume", "filer")
 	p.master, errs[1] = f.masters.config(p.node)
 	p.peers, errs[2] = f.peers.forMaster(cmd.Context(), p.node, &p.master)
@@ -47,6 +47,7 @@ func (f *serverFlags) plan(cmd *cobra.Command, dirs string) (*serverPlan, error)
 	}
 	p.gateway, errs[6] = f.s3.parse(p.node)
 	p.schedule, errs[7] = f.backups.schedule(cmd.Flags(), cli.SplitList(dirs)...)
+	errs[8] = p.checkSurvive(len(cli.SplitList(dirs)))
 	return p, errors.Join(errs[:]...)
 }
 
@@ -75,12 +76,13 @@ func (p *serverPlan) protect(own *secret.Secret, masters []string, logger *slog.
 
 // servers are what one process of `weed server` runs. With -dir that is everything, and with -disks each process has a part. Each may be nil.
 type servers struct {
-	front      *front
-	master     *master.Config
-	masterPort net.Listener   // if the process has got the master's port from its parent
-	metadata   *metadataGroup // with a member that shares the master's port
-	volume     *volume.Config
-	stateDisks []*stateDisk
+	front       *front
+	master      *master.Config
+	masterPort  net.Listener   // if the process has got the master's port from its parent
+	metadata    *metadataGroup // with a member that shares the master's port
+	volume      *volume.Config
+	stateDisks  []*stateDisk
+	ownMetadata *ownMetadata // unless it is known to be on an SSD
 	// supervise is the part of the process in the supervision of -disks. It runs until its context ends.
 	supervise func(context.Context) error
 }
@@ -115,7 +117,9 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 	return g.welcome.during(ctx, p.command.OutOrStdout(), func() error {
 		return p.besideMaster(ctx, s.master, logger, func() error {
 			return p.withDisks(ctx, p.peers, s.stateDisks, func() error {
-				return s.metadata.during(ctx, logger, func(ctx context.Context) error { return p.serveAll(ctx, logger, s, volumeServer) })
+				return p.withAdvice(ctx, s.ownMetadata, func() error {
+					return s.metadata.during(ctx, logger, func(ctx context.Context) error { return p.serveAll(ctx, logger, s, volumeServer) })
+				})
 			})
 		})
 	})

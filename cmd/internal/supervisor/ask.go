@@ -1,10 +1,13 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
+	"time"
 
+	"weed/internal/wire"
 	"weed/raftstore"
 )
 
@@ -75,11 +78,53 @@ func (m *machine) askMetadata(ctx context.Context, address string) (self string,
 	return s.ID, member{leader: s.Leader, all: s.Members, voters: s.Voters, badDisk: s.BadDisk}, err
 }
 
-// areSynced reports whether the cluster can count on some masters and their copies of the metadata, and on all copies of the volumes.
-func (m *machine) areSynced(ctx context.Context, masters []string) bool {
+// What areSynced asks about.
+const (
+	wholeMachine = "/cluster/synced"           // the master, its copy of the metadata, and all copies of the volumes
+	seatOnly     = "/cluster/synced?seat=true" // the first two
+)
+
+// areSynced reports whether the cluster can count on some masters.
+func (m *machine) areSynced(ctx context.Context, masters []string, question string) bool {
 	return !slices.ContainsFunc(masters, func(address string) bool {
 		within, cancel := context.WithTimeout(ctx, askTime)
 		defer cancel()
-		return m.client.GetJSON(within, address, "/cluster/synced", nil) != nil
+		return m.client.GetJSON(within, address, question, nil) != nil
 	})
+}
+
+// takeTurn asks the leader whether this machine may give up a seat that works. Two machines that did so at once would lose the majority.
+func (m *machine) takeTurn(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	return m.client.PostJSON(ctx, m.Seats[0].Address, wire.PathSeatTurn, &wire.SeatTurn{Machine: m.Disks.Machine}, nil) == nil
+}
+
+// A wish is the number of seats that the masters' record asks for.
+type wish struct {
+	count   int // 0 until the leader has responded
+	askedAt time.Time
+	turn    int // the seat that is asked next
+}
+
+// wishTime is how long the leader's response is remembered.
+const wishTime = 2 * time.Second
+
+// seats returns the number of seats that the machine should have. Without a word from the leader, that is the number that it has.
+func (w *wish) seats(ctx context.Context, m *machine) int {
+	if len(m.Peers) > 0 {
+		return 1
+	}
+	if time.Since(w.askedAt) >= wishTime {
+		ctx, cancel := context.WithTimeout(ctx, roundTime)
+		defer cancel()
+		var said wire.Survive
+		if masters := m.ownMasters(); m.client.GetJSON(ctx, masters[w.turn%len(masters)], wire.PathSurvive, &said) != nil {
+			w.turn++
+		} else if said.Losses > 0 {
+			w.count = min(2*said.Losses+1, len(m.Seats))
+		}
+		w.askedAt = time.Now()
+	}
+	return cmp.Or(w.count, len(m.Disks.Seats))
 }

@@ -32,6 +32,7 @@ type job struct {
 	// about is what the process was started for. A change needs a new process.
 	about          string
 	path           string // of its disk
+	seats          int    // that the machine had when the process was started
 	started, retry time.Time
 	pause          time.Duration
 }
@@ -129,7 +130,7 @@ func (c *children) keep(j *job, about string, me Part) {
 		j.retry = time.Now().Add(maxRestartPause)
 		c.Log.Error("a process could not be started", "disk", j.path, "error", err)
 	}
-	j.started = time.Now()
+	j.started, j.seats = time.Now(), me.Seats
 }
 
 func (c *children) launch(me *Part) (*child.Process, error) {
@@ -165,7 +166,7 @@ func (c *children) stop() {
 	seats.Wait()
 	seatsEnded.Store(true)
 	volumes.Wait()
-	for i := range c.volumes {
+	for i := range c.Disks.Count() {
 		if c.Disks.Status(i).Hung {
 			c.Log.Error("a disk hangs, and the kernel keeps the processes that wait for it, and their container. The ports are free. "+
 				"Take the disk offline to end these processes: see When a disk hangs in docs/disks.md", "directory", c.Disks.Path(i))

@@ -3,28 +3,41 @@ package supervisor
 import (
 	"slices"
 	"time"
+
+	"weed/cmd/internal/diskset"
 )
 
 // A view is all that the decisions about seats depend on.
 type view struct {
-	seats     []seat // of this machine
+	seats []seat // of this machine
+	// wanted is the number of seats that the machine should have. A machine with peers has one.
+	wanted    int
 	hasPeers  bool
 	hasSpare  bool // a disk that takes writes has no seat
 	moveAfter time.Duration
+	// hasFastSpare says that the spare disk is a fast directory, and has worked for a while.
+	hasFastSpare bool
 	// hasLeftovers says that a disk which works has a directory that a seat has left.
 	hasLeftovers bool
+	layoutSaved  bool // the disks of all seats have the current layout
 
 	// The fields below cost requests, so they are set only if they matter.
-	groups      []group // if a seat is due
-	ownSynced   bool    // if there are leftovers: the cluster can count on all seats of this machine
-	peersSynced bool    // if the machine shrinks: the cluster can count on the first seat of each machine
+	groups []group // if a seat is due
+	// seatsSynced says that the masters and the copies of the metadata that are to stay have caught up, also those of the peers.
+	seatsSynced bool
+	ownSynced   bool // if there are leftovers: the cluster can count on all seats of this machine
+	peersSynced bool // if a machine with peers shrinks: the cluster can count on the first seat of each machine
+	hasTurn     bool // if a seat wants a fast directory: no other machine moves its seat now
 }
 
 type seat struct {
 	address   string
 	disk      diskState
 	brokenFor time.Duration // with diskBroken
+	fast      bool          // it is in a fast directory
 	runs      bool
+	outdated  bool // its process was started when the machine had another number of seats
+	settled   bool // see diskset.Seat.Settled
 	retired   bool // its directory has learned that another directory has taken its place
 	hasLeft   bool // it has left the metadata group, as it was asked to
 }
@@ -36,7 +49,7 @@ const (
 	diskFull             // it keeps its seat
 	diskBroken           // it may come back
 	diskGone             // it was replaced, or is not in the list
-	diskNotYet           // the seat is new, as after a recovery
+	diskNotYet           // the seat is new: the machine grows, or was recovered
 )
 
 // A group is what the members of one Raft group say about themselves. A member that does not respond has no entry.
@@ -70,6 +83,9 @@ const (
 	leave          // ask the seat to leave the metadata group
 	drop           // take the seat out of the masters, and give it up
 	sweep          // delete a directory that a seat has left
+	grow           // add seats without disks to the layout
+	restart        // start the seat again, so that it learns the number of seats
+	settle         // record that all seats know each other
 
 	// The actions below change nothing, and say why.
 	awaitDisks  // a lone machine lacks the disks of a majority
@@ -97,14 +113,22 @@ func decide(v *view) step {
 		}
 	}
 	last := len(v.seats) - 1
+	mayShrink := v.shrinks() && (v.peersSynced || !v.hasPeers && v.seatsSynced)
 	switch {
 	// A seat leaves both groups before it stops, so no majority depends on a seat that is gone. After a restart it joins again, and leaves again.
 	case v.shrinks() && v.seats[last].hasLeft:
 		return step{do: drop, seat: last}
-	case v.shrinks() && v.peersSynced && v.seats[last].runs && v.seats[last].disk == diskWorks:
+	case mayShrink && v.seats[last].runs && v.seats[last].disk == diskWorks:
 		return step{do: leave, seat: last}
-	case v.shrinks() && v.peersSynced: // the seat can't act. The metadata group removes it, because -peers does not name it
+	case mayShrink: // the seat can't act. The metadata group removes it, because it is no longer among the peers
 		return step{do: drop, seat: last}
+	case len(v.seats) < v.wanted && v.hasSpare:
+		return step{do: grow}
+	}
+	if next := v.optionalStep(); next.do != nothing && v.seatsSynced && (next.do != move || v.hasTurn) {
+		return next
+	}
+	switch {
 	case v.hasLeftovers && v.ownSynced:
 		return step{do: sweep}
 	case v.lacksMajority():
@@ -113,14 +137,45 @@ func decide(v *view) step {
 	return wait
 }
 
-// isDue reports whether a seat needs another disk, and could get one.
-func (v *view) isDue(i int) bool {
-	s := &v.seats[i]
-	return v.hasSpare && (s.disk == diskGone || s.disk == diskNotYet || s.disk == diskBroken && s.brokenFor >= v.moveAfter)
+// optionalStep returns a step that no failure asks for. Such a step may take a seat out of service, so it waits until all seats are in sync.
+func (v *view) optionalStep() step {
+	if v.shrinks() || !v.allDisksWork() {
+		return step{}
+	}
+	if i := slices.IndexFunc(v.seats, func(s seat) bool { return s.outdated }); i >= 0 {
+		return step{do: restart, seat: i}
+	}
+	if slices.ContainsFunc(v.seats, func(s seat) bool { return s.disk == diskNotYet }) {
+		return step{}
+	}
+	if i := slices.IndexFunc(v.seats, func(s seat) bool { return !s.fast }); i >= 0 && v.hasFastSpare {
+		return step{do: move, seat: i}
+	}
+	if len(v.seats) > diskset.FewSeats && slices.ContainsFunc(v.seats, func(s seat) bool { return !s.settled }) {
+		return step{do: settle}
+	}
+	return step{}
 }
 
-// shrinks reports whether the machine has grown into a cluster, and has yet to give up all its seats but the first.
-func (v *view) shrinks() bool { return v.hasPeers && len(v.seats) > 1 }
+func (v *view) allDisksWork() bool {
+	return !slices.ContainsFunc(v.seats, func(s seat) bool { return s.disk == diskBroken || s.disk == diskGone })
+}
+
+// isDue reports whether a seat needs another disk, and could get one.
+func (v *view) isDue(i int) bool {
+	switch s := &v.seats[i]; {
+	case !v.hasSpare || !v.hasPeers && i >= v.wanted:
+		return false
+	case s.disk == diskNotYet:
+		// A leader removes a missing voter that is not among its peers. So every seat knows of the new one first, and so does its disk.
+		return v.layoutSaved && v.allDisksWork() && !slices.ContainsFunc(v.seats, func(s seat) bool { return s.outdated })
+	default:
+		return s.disk == diskGone || s.disk == diskBroken && s.brokenFor >= v.moveAfter
+	}
+}
+
+// shrinks reports whether the machine has yet to give up seats, because it has grown into a cluster, or is to survive fewer losses.
+func (v *view) shrinks() bool { return len(v.seats) > v.wanted }
 
 func (v *view) lacksMajority() bool {
 	lost := 0

@@ -22,10 +22,13 @@ func wholeGroup(name string, addresses ...string) group {
 
 // healthy returns a machine with a spare disk, and with the first so many of the seats. The other seats are on other machines.
 func healthy(own int, addresses ...string) *view {
-	v := &view{hasPeers: own < len(addresses), hasSpare: true, moveAfter: 30 * time.Second,
+	v := &view{wanted: own, layoutSaved: true, hasPeers: own < len(addresses), hasSpare: true, moveAfter: 30 * time.Second,
 		groups: []group{wholeGroup("masters", addresses...), wholeGroup("metadata", addresses...)}}
 	for _, address := range addresses[:own] {
-		v.seats = append(v.seats, seat{address: address, runs: true})
+		v.seats = append(v.seats, seat{address: address, runs: true, settled: true})
+	}
+	if v.hasPeers {
+		v.wanted = 1
 	}
 	return v
 }
@@ -74,6 +77,7 @@ func TestDecide(t *testing.T) {
 	recovered := func() *view {
 		v := healthy(1, "a")
 		v.seats = append(v.seats, seat{address: "b", disk: diskNotYet}, seat{address: "c", disk: diskNotYet})
+		v.wanted = 3
 		return v
 	}
 	// joined is recovered after b has joined both groups, without a vote.
@@ -155,5 +159,50 @@ func TestVotersThatPeersLackAreAsked(t *testing.T) {
 	})
 	if got := slices.Sorted(maps.Keys(members)); !slices.Equal(got, []string{"a", "b", "y"}) {
 		t.Errorf("%q have responded", got)
+	}
+}
+
+func TestDecideWithoutAFailure(t *testing.T) {
+	synced := func(v *view) { v.seatsSynced, v.hasTurn = true, true }
+	withSSD := func(v *view) *view { return v.with(synced).with(func(v *view) { v.hasFastSpare = true }) }
+	lone := func() *view { return healthy(3, "a", "b", "c") }
+	five := func() *view { return healthy(5, "a", "b", "c", "d", "e") }
+	// growing has two new seats in its layout.
+	growing := func() *view {
+		return lone().with(func(v *view) {
+			v.wanted, v.seats = 5, append(v.seats, seat{address: "d", disk: diskNotYet}, seat{address: "e", disk: diskNotYet})
+		})
+	}
+	outdated := func(v *view) { v.seats[1].outdated = true }
+	shrinking := func() *view { return five().with(func(v *view) { v.wanted = 3 }) }
+	for name, c := range map[string]struct {
+		view *view
+		want step
+	}{
+		"an SSD is free":                      {withSSD(lone()), step{do: move}},
+		"a second SSD is free":                {withSSD(lone()).with(func(v *view) { v.seats[0].fast = true }), step{do: move, seat: 1}},
+		"an SSD, while a seat lags":           {withSSD(lone()).with(func(v *view) { v.seatsSynced = false }), step{}},
+		"an SSD, while a disk may come back":  {withSSD(lone()).with(func(v *view) { v.seats[2].disk = diskBroken }), step{}},
+		"an SSD, while another machine moves": {withSSD(healthy(1, "a", "x", "y")).with(func(v *view) { v.hasTurn = false }), step{}},
+		"all seats are on SSDs":               {withSSD(healthy(1, "a", "x", "y")).with(func(v *view) { v.seats[0].fast = true }), step{}},
+
+		"five seats are wanted":               {lone().with(func(v *view) { v.wanted = 5 }), step{do: grow}},
+		"five seats, and no disk is free":     {lone().with(func(v *view) { v.wanted, v.hasSpare = 5, false }), step{}},
+		"a seat knows only three":             {growing().with(synced).with(outdated), step{do: restart, seat: 1}},
+		"it restarts only with all in sync":   {growing().with(outdated), step{}},
+		"a disk lacks the layout with five":   {growing().with(synced).with(func(v *view) { v.layoutSaved = false }), step{}},
+		"all seats know of five":              {growing(), step{do: move, seat: 3}},
+		"a failure comes before a new seat":   {growing().lose(1), step{do: move, seat: 1}},
+		"five seats know each other":          {five().with(synced).with(func(v *view) { v.seats[4].settled = false }), step{do: settle}},
+		"the fifth seat is still catching up": {five().with(func(v *view) { v.seats[4].settled = false }), step{}},
+
+		"three seats are wanted":               {shrinking().with(synced), step{do: leave, seat: 4}},
+		"a seat that is to stay lags":          {shrinking(), step{}},
+		"a seat that is to go loses its disk":  {shrinking().lose(4).with(synced), step{do: drop, seat: 4}},
+		"a seat that is to stay loses its own": {shrinking().lose(0), step{do: move}},
+	} {
+		if got := decide(c.view); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
 	}
 }

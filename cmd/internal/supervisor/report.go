@@ -45,8 +45,20 @@ func (r *reporter) report(ctx context.Context) {
 			return r.command(ctx, i, c)
 		})
 	}
+	var working []wire.ServerDisk // the fast directories, which nobody else reports
+	for i := len(r.Volumes); i < r.Disks.Count(); i++ {
+		status, space := r.Disks.Status(i), r.Disks.Space(i)
+		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, MetadataOnly: true}
+		if d.IsBroken() {
+			send(r.Master.Address, d, func(c wire.DiskCommand) error { return r.command(ctx, i, c) })
+			continue
+		}
+		d.HoldsState, d.TotalBytes, d.FreeBytes, d.Unused = r.Disks.HasSeat(i), space.TotalBytes, space.FreeBytes, r.Disks.TooSmall(i)
+		working = append(working, wire.ServerDisk{Server: r.Master.Address, Role: wire.RoleMaster, Machine: r.Disks.Machine, Disk: d})
+	}
 	for _, d := range r.Disks.Removed() {
-		gone := wire.Disk{Dir: d.Path, State: string(disk.Missing), Reason: "it is at no path of -disks", Use: wire.DiskRemoved, Mount: d.Mount}
+		gone := wire.Disk{Dir: d.Path, State: string(disk.Missing), Reason: "it is at no path of -disks", Use: wire.DiskRemoved, Mount: d.Mount,
+			MetadataOnly: d.Fast}
 		send(r.Master.Address, gone, func(c wire.DiskCommand) error {
 			if c.Op != wire.DiskForget {
 				return fmt.Errorf("%s is not in -disks: add it and restart the server, or give it up with disk.forget", d.Path)
@@ -60,6 +72,9 @@ func (r *reporter) report(ctx context.Context) {
 			d.State = string(disk.OK)
 			_, _ = r.client.ReportDisk(ctx, &wire.DiskReport{ServerDisk: d}, time.Second) // otherwise the masters drop it by themselves
 		}
+	}
+	for i := range working {
+		_, _ = r.client.ReportDisk(ctx, &wire.DiskReport{ServerDisk: working[i]}, time.Second) // the next round repeats it
 	}
 	r.reported = now
 }
@@ -90,6 +105,9 @@ func (r *reporter) command(ctx context.Context, i int, c wire.DiskCommand) error
 		return err
 	}
 	r.Log.Info("an operator has replaced a disk", "directory", path)
+	if r.Disks.IsFast(i) {
+		return nil
+	}
 	r.children.start()
 	// The masters begin to rebuild the copies when they have the outcome, and should know the new disk by then.
 	ctx, cancel := context.WithTimeout(ctx, wire.DiskOrderTime/2)

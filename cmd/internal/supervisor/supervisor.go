@@ -34,8 +34,8 @@ type Port struct{ Bind, Address string }
 // Config describes a machine.
 type Config struct {
 	Disks   *diskset.Set // open; only the supervisor may use it while Run runs
-	Volumes []string     // the address of the volume server at each path of Disks
-	Seats   []Port       // one for each seat of Disks
+	Volumes []string     // the address of the volume server at each path of Disks, without the fast directories
+	Seats   []Port       // one for each seat that the machine has, or may get
 	// Master is the port of -master.port. Without Peers the supervisor opens it, and passes its connections to the seats.
 	Master Port
 	Peers  []string // the masters of the other machines of -peers

@@ -3,6 +3,10 @@
 {{- if and (eq $disks 2) (eq (int .Values.replicas) 1) }}
 {{- fail "persistence.disks: a single pod needs 3 disks or more to survive the loss of one" }}
 {{- end }}
+{{- $survive := int .Values.survive }}
+{{- if and $survive (ternary (lt $disks (add1 (mul 2 $survive) | int)) (gt $survive 1) (eq (int .Values.replicas) 1)) }}
+{{- fail "survive: 1 needs three pods or three disks, and 2 needs a single pod with five disks or more" }}
+{{- end }}
 {{- $claims := dict "data" "/data" }}
 {{- if gt $disks 1 }}
 {{- $claims = dict }}
@@ -72,6 +76,9 @@ spec:
             - -ip.bind=0.0.0.0
             {{- if gt $replicas 1 }}
             - -peers={{ $name }}-0.{{ $domain }},{{ $name }}-1.{{ $domain }},{{ $name }}-2.{{ $domain }}
+            {{- end }}
+            {{- with $survive }}
+            - -survive={{ . }}
             {{- end }}
             - -readTokens
             - -filer

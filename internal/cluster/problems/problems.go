@@ -49,7 +49,8 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 	if o == nil {
 		return all
 	}
-	all = slices.Concat(all, OfServers(o), ofUnready(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o), ofScrubs(o), ofStores(o), ofBackup(o.Backup, now))
+	all = slices.Concat(all, OfServers(o), ofUnready(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o), ofSurvive(o), ofOutgrown(o),
+		ofScrubs(o), ofStores(o), ofBackup(o.Backup, now))
 	if o.Exposed {
 		all = append(all, Problem{Weight: Error, What: "The S3 keys do not protect this store: anyone who can reach its other ports may read and delete all objects.",
 			Then: "Start weed server with -closed, or give all servers a -secretFile without -secretOptional. If the store is meant to be open, add -open."})

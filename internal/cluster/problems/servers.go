@@ -57,6 +57,9 @@ func OfServer(s *wire.ServerOverview) (all []Problem) {
 		if d.Warning != "" {
 			note(Warning, " may not be mounted.", Sentence(d.Warning))
 		}
+		if d.Unused != "" {
+			note(Warning, " gets no copy of the metadata.", Sentence(d.Unused))
+		}
 		if d.Damaged > 0 {
 			note(Error, " has damage in "+amount.Of(d.Damaged, "volume")+".", "No other copy could repair it. A deep check lists the blobs that are lost.")
 			all[len(all)-1].Command = "weed check -deep"

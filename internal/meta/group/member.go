@@ -125,7 +125,7 @@ func (m *Member) CheckSynced(ctx context.Context) error {
 func (m *Member) Leave(ctx context.Context) error {
 	r := m.replica.Load()
 	if r.raft.IsLeader() {
-		m.handOver(ctx, r)
+		m.handOver(ctx, r, "")
 	}
 	return r.raft.Resign(ctx)
 }
@@ -189,6 +189,7 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	var founded time.Time
+	var fast preference
 	begin := &beginning{replica: r, olderClients: m.server.OlderClients}
 	for reported, led := false, false; ; {
 		changes := r.raft.LeaderChanges()
@@ -210,9 +211,12 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 			r.office.reopen()
 			m.announce()
 		}
+		if heir := r.raft.FastHeir(); fast.isDue(heir, time.Now()) && begin == nil && !seeding {
+			m.handOver(ctx, r, heir)
+		}
 		switch damage, failure := r.damage(), r.machine.broken(); {
 		case r.raft.IsLeader() && r.shouldYield():
-			m.handOver(ctx, r)
+			m.handOver(ctx, r, "")
 		case damage != nil:
 			// While another member is missing or catching up, the group needs this member's log and its vote.
 			// A disk that fails reads looks damaged too, but could not take a new copy.
@@ -240,10 +244,11 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 	}
 }
 
-func (m *Member) handOver(ctx context.Context, r *replica) {
+// handOver chooses the heir itself if to is "".
+func (m *Member) handOver(ctx context.Context, r *replica, to string) {
 	r.office.close()
 	m.announce()
-	_ = r.raft.TransferLeadership(ctx, "") // watch tries again
+	_ = r.raft.TransferLeadership(ctx, to) // watch tries again
 	r.office.reopen()
 	m.announce()
 }

@@ -14,6 +14,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/meta/forward"
 	"weed/internal/meta/kv/boltkv"
+	"weed/internal/task/pause"
 	"weed/raftstore"
 )
 
@@ -98,6 +99,9 @@ func (r *replica) explain(err error) error {
 
 // propose tells the committer whether the batch has taken effect, has not, or may have.
 func (r *replica) propose(record []byte) error {
+	if brake := r.raft.Brake(); brake > 0 {
+		pause.For(r.machine.life, brake)
+	}
 	_, err := r.raft.Propose(context.Background(), record)
 	switch {
 	case err == nil:

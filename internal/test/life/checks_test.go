@@ -49,17 +49,18 @@ func (s *store) overview(turn int) (o overview, _ error) {
 // problems leaves out the advice that this life does not follow. A single machine stays open, because the last release has no -closed.
 func (o *overview) problems() []string {
 	return slices.DeleteFunc(slices.Clone(o.findings), func(text string) bool {
-		return text == allRight || strings.Contains(text, "will be full on") || strings.Contains(text, "store.upgrade") || strings.Contains(text, "-closed")
+		return text == allRight || strings.Contains(text, "will be full on") || strings.Contains(text, "store.upgrade") || strings.Contains(text, "-closed") ||
+			strings.Contains(text, "The store's number counts")
 	})
 }
 
-// margin returns an error unless a disk or a machine may fail. With -dir, a machine has one disk.
-func (o *overview) margin(unit string) error {
+// margin returns an error unless so many disks or machines may fail. With -dir, a machine has one disk.
+func (o *overview) margin(unit string, losses int) error {
 	text, found := o.margins[unit]
 	if !found {
 		text = o.margins["Machines"]
 	}
-	if text == "" || text[0] == '0' {
+	if text == "" || int(text[0]-'0') < losses {
 		return fmt.Errorf("the console says: %s that may fail: %s %q", unit, text, o.findings)
 	}
 	return nil
@@ -67,7 +68,8 @@ func (o *overview) margin(unit string) error {
 
 // awaitMargin returns as soon as the console allows a loss. The story then takes a disk or a machine.
 func (l *life) awaitMargin(args []string) {
-	unit := map[bool]string{false: "Disks", true: "Machines"}[len(args) > 0]
+	unit := map[bool]string{false: "Disks", true: "Machines"}[slices.Contains(args, "machines")]
+	losses := map[bool]int{false: 1, true: 2}[slices.Contains(args, "2")]
 	l.await("the console allows a loss", 2*patience, func() error {
 		l.restartEnded()
 		o, err := l.home.overview(0)
@@ -75,7 +77,7 @@ func (l *life) awaitMargin(args []string) {
 			return err
 		}
 		l.followAdvice(&o)
-		return o.margin(unit)
+		return o.margin(unit, losses)
 	})
 }
 

@@ -1,11 +1,14 @@
 package life
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+)
 
 // operate follows one page of the manual. It reports whether that page applies to the store.
 func (s *story) operate() bool {
 	return pick(s, []func() bool{s.convert, s.grow, s.addDisk, s.removeDisk, s.replaceMachine, s.moveAll, s.changeSecret, s.migrate,
-		s.switchErasure, s.backUp, s.loseTwoDisks, s.loseTwoMachines, s.useMirror})()
+		s.switchErasure, s.backUp, s.loseTooManyDisks, s.loseTwoMachines, s.useMirror})()
 }
 
 func (s *story) isLone() bool { return len(s.machines) == 1 }
@@ -50,7 +53,7 @@ func (s *story) convert() bool {
 
 // grow goes from one machine to three.
 func (s *story) grow() bool {
-	if !s.isLone() {
+	if !s.isLone() || s.losses > 0 {
 		return false
 	}
 	s.say("stop a")
@@ -161,6 +164,23 @@ func (s *story) switchErasure() bool {
 	return true
 }
 
+// changeLosses sets the number of disks that may fail. The machine may be killed while the seats and the volumes change.
+func (s *story) changeLosses() bool {
+	if !s.isLone() || len(s.disks["a"]) < 5 {
+		return false
+	}
+	s.losses, s.wasCoding = map[bool]int{true: 1, false: 2}[s.losses == 2], true
+	s.say("shell store.survive -yes", strconv.Itoa(s.losses))
+	if s.has("kill") {
+		s.wait(0, 12)
+		s.say("kill a")
+		s.say("start a")
+	}
+	s.say("margin", strconv.Itoa(s.losses))
+	s.length += 2 * settleTime
+	return true
+}
+
 func (s *story) backUp() bool {
 	s.say("backup")
 	s.wait(1, 3)
@@ -169,13 +189,12 @@ func (s *story) backUp() bool {
 	return true
 }
 
-// loseTwoDisks is more than the store claims to survive.
-func (s *story) loseTwoDisks() bool {
+// loseTooManyDisks takes one disk more than the store claims to survive.
+func (s *story) loseTooManyDisks() bool {
 	if !s.isLone() || len(s.disks["a"]) < 4 {
 		return false
 	}
-	order := s.random.Perm(len(s.disks["a"]))
-	lost := []string{s.disks["a"][order[0]], s.disks["a"][order[1]]}
+	lost := s.someDisks(max(s.losses, 1) + 1)
 	s.say("rest")
 	s.say("kill a")
 	s.each("unmount", lost)

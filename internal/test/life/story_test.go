@@ -9,7 +9,7 @@ import (
 )
 
 // layouts are the kinds of store with which a life begins.
-var layouts = []string{"directory", "disks", "machines", "machines-with-disks", "postgres", "two-sites"}
+var layouts = []string{"directory", "disks", "machines", "machines-with-disks", "postgres", "two-sites", "survive"}
 
 var features = []string{"versions", "locks", "lifecycle", "encryption", "multipart", "copies", "conditions", "files", "blobs", "keys"}
 
@@ -26,6 +26,7 @@ type story struct {
 	lastDisk                                map[string]int
 	hasDisksFlag, hasPostgres, hasMirror    bool
 	isOld, isCoding, wasCoding, isRedundant bool
+	losses                                  int // that the store is set to survive, or 0
 }
 
 // settleTime is about what a recovery and its checks take.
@@ -41,6 +42,9 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate}
 		if s.hasMirror {
 			episodes = append(episodes, s.useMirror, s.useMirror)
+		}
+		if layout == "survive" {
+			episodes = append(episodes, s.changeLosses, s.failTwoDisks, s.failTwoDisks)
 		}
 		if s.isOld {
 			episodes = []func() bool{s.upgrade}
@@ -118,6 +122,9 @@ func (s *story) begin(layout string, fromRelease bool) {
 	}
 	s.machines, s.isRedundant = []string{"a"}, shape != "directory"
 	disks := map[string]int{"directory": 1, "disks": 3 + s.random.IntN(6), "machines": 1, "machines-with-disks": 2}[shape]
+	if shape == "survive" {
+		disks = 5 + s.random.IntN(4)
+	}
 	if strings.HasPrefix(shape, "machines") {
 		s.machines = []string{"a", "b", "c"}
 	}
@@ -131,6 +138,10 @@ func (s *story) begin(layout string, fromRelease bool) {
 	if s.isRedundant && s.chance(2) {
 		s.isCoding, s.wasCoding = true, true
 		s.say("flag -erasure=auto")
+	}
+	if shape == "survive" && !s.isOld {
+		s.losses, s.wasCoding = 2, true
+		s.say("flag -survive=2")
 	}
 	s.each("start", s.machines)
 	s.say(append([]string{"clients"}, s.some(features)...)...)
@@ -252,6 +263,35 @@ func (s *story) faultsWhileRunning() bool {
 		s.length += settleTime
 	}
 	return true
+}
+
+// failTwoDisks takes two disks as soon as the console allows it. The second one dies, or has bad sectors that the rebuild meets.
+func (s *story) failTwoDisks() bool {
+	if s.losses < 2 {
+		return s.changeLosses()
+	}
+	two := s.someDisks(2)
+	s.say("margin 2")
+	if s.chance(3) {
+		s.say("stop a")
+		s.say("flip", two[1], "volumes")
+		s.say("start a")
+		two = two[:1]
+	}
+	s.each("fail", two)
+	s.wait(5, 20)
+	for _, dead := range two {
+		s.replace(dead)
+	}
+	s.length += settleTime
+	return true
+}
+
+func (s *story) someDisks(n int) (names []string) {
+	for _, i := range s.random.Perm(len(s.disks["a"]))[:n] {
+		names = append(names, s.disks["a"][i])
+	}
+	return names
 }
 
 func (s *story) replace(disk string) {

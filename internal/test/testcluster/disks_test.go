@@ -22,10 +22,10 @@ type diskMachines struct{ *machines }
 func newDiskMachines(t *testing.T, n int) diskMachines {
 	t.Helper()
 	c := diskMachines{newMachines(t, n, func() testcluster.Place {
-		return testcluster.Place{Addr: fmt.Sprint("127.0.0.1:", freeport.Ports(t, 4))}
+		return testcluster.Place{Addr: fmt.Sprint("127.0.0.1:", freeport.Ports(t, 6))}
 	})}
 	for _, m := range c.all {
-		m.volume = fmt.Sprint("127.0.0.1:", freeport.Ports(t, 4))
+		m.volume = fmt.Sprint("127.0.0.1:", freeport.Ports(t, 6))
 	}
 	return c
 }
@@ -79,10 +79,12 @@ func (c diskMachines) awaitWhole(masters ...string) {
 }
 
 // seats returns the addresses of the masters of a machine without peers.
-func (m *machine) seats() (all []string) {
+func (m *machine) seats() []string { return m.firstSeats(3) }
+
+func (m *machine) firstSeats(count int) (all []string) {
 	var port int
 	_, _ = fmt.Sscan(portIn(m.at.Addr), &port)
-	for seat := 1; seat <= 3; seat++ {
+	for seat := 1; seat <= count; seat++ {
 		all = append(all, fmt.Sprint("127.0.0.1:", port+seat))
 	}
 	return all
@@ -254,6 +256,13 @@ func TestDisksThatAreRefused(t *testing.T) {
 		"write it with three dots":           {"-disks=" + m.dir + "/d{1..4}"},
 		"does not go together with -disks":   {"-filer.dir=" + m.dir + "/meta"},
 		"only weed server -disks takes rang": {"-disks=", "-disks.sameDevice=false", "-dir=" + m.dir + "/d{1...4}"},
+		"-survive=2 needs 5 disks":           {"-survive=2"},
+		"give 1 or 2, not 3":                 {"-survive=3"},
+		"leave -master.defaultReplication":   {"-survive=2", "-disks=" + m.dir + "/d{1...5}", "-master.defaultReplication=001"},
+		"leave -erasure out":                 {"-survive=2", "-disks=" + m.dir + "/d{1...5}", "-erasure=3+1"},
+		"needs 5 in -peers":                  {"-survive=2", "-secretFile=" + c.secret, "-peers=" + strings.Join(append(m.firstSeats(2), m.at.Addr), ",")},
+		"-survive needs -disks":              {"-survive=1", "-disks=", "-disks.sameDevice=false"},
+		"-disks.metadata needs -disks":       {"-disks.metadata=" + m.dir + "/ssd", "-disks=", "-disks.sameDevice=false"},
 		"choose a port that is further":      {"-s3.port=" + portIn(m.seats()[1])},
 	} {
 		c.start(m, 3, flags...)

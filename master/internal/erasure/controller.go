@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/internal/blob"
@@ -37,6 +38,7 @@ const (
 
 // Controller encodes, repairs, vacuums and decodes volumes.
 type Controller struct {
+	freesUntil   atomic.Int64 // see FreesSpace; in Unix nanoseconds
 	term         *term.Term
 	recovery     *recovery.Controller
 	repair       *repair.Controller
@@ -129,7 +131,7 @@ func (c *Controller) blind() bool {
 // round decides on the volumes that need attention, and starts their next steps. The volumes with the least margin come first.
 func (c *Controller) round(pulse bool) {
 	t := c.term
-	if c.blind() || !t.Cfg.Erasure.Encodes() && !t.Machine.HasErasure() && c.inventory.isEmpty() && c.isIdle() {
+	if policy, _ := t.ErasurePolicy(); c.blind() || !policy.Encodes() && !t.Machine.HasErasure() && c.inventory.isEmpty() && c.isIdle() {
 		return
 	}
 	c.mu.Lock()
@@ -138,6 +140,7 @@ func (c *Controller) round(pulse bool) {
 	type candidate struct {
 		id           blob.VolumeID
 		margin, rank int
+		gain         uint64
 	}
 	var candidates []candidate
 	waiting := 0
@@ -154,6 +157,9 @@ func (c *Controller) round(pulse bool) {
 			if o.missing == 0 {
 				one.margin = math.MaxInt
 			}
+			if f.tight { // the largest volume frees the most space
+				one.gain = f.liveBytes()
+			}
 			candidates = append(candidates, one)
 		}
 		if o.waits != "" || len(o.steps) > 0 {
@@ -161,12 +167,15 @@ func (c *Controller) round(pulse bool) {
 		}
 		c.keep(f, &o, waiting <= maxWaiting)
 	}
-	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.margin, b.margin), cmp.Compare(a.rank, b.rank)) })
+	slices.SortStableFunc(candidates, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.margin, b.margin), cmp.Compare(a.rank, b.rank), cmp.Compare(b.gain, a.gain))
+	})
 	for _, one := range candidates[:min(len(candidates), maxWaiting)] {
 		if c.running < max(maxRunning, servers.disks) {
 			c.advance(c.gather(servers, one.id)) // the steps before may have taken the last turn
 		}
 	}
+	c.noteFreeing(servers)
 }
 
 func (c *Controller) isIdle() bool {

@@ -55,7 +55,7 @@ func (d *decision) encode() {
 
 // encodingClass returns the class that the orders of an encoding name.
 func (c *cluster) encodingClass() string {
-	if c.hurry {
+	if c.tight {
 		return iosched.Urgent.String()
 	}
 	return ""
@@ -97,10 +97,10 @@ func (f *facts) full() bool {
 	return f.first(func(m *member) bool { return m.SizeBytes >= f.sizeLimitBytes || m.ReadOnlyReason == "full" }) != nil
 }
 
-// due reports whether a volume is sealed, full or quiet, or whether an operator wants it encoded now.
+// due reports whether a volume is sealed, full or quiet, or whether an operator or a lack of space wants it encoded now.
 func (d *decision) due() bool {
 	quiet := d.all(func(m *member) bool { return d.now.Sub(time.Unix(m.ModifiedAtSecond, 0)) >= d.after })
-	if d.record.Sealed || d.record.Wish.Encodes() || d.full() {
+	if d.record.Sealed || d.record.Wish.Encodes() || d.full() || d.isDueEarly() {
 		return true
 	}
 	if !quiet || d.nearlyEmpty() {

@@ -9,7 +9,7 @@ import (
 func TestEncodingInAHurryNamesItsClass(t *testing.T) {
 	for hurry, want := range map[bool]string{false: "", true: "urgent"} {
 		f := factsOf("a1 a1 a1", "001", "auto")
-		f.hurry, f.volume.Erasure = hurry, &state.Erasure{Sealed: true}
+		f.tight, f.volume.Erasure = hurry, &state.Erasure{Sealed: true}
 		for i := range f.members {
 			f.members[i].CompactFloor = int64(f.members[i].SizeBytes)
 		}

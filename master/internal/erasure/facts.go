@@ -46,8 +46,9 @@ type cluster struct {
 	growing  bool
 	// depleted says that a server or a disk is missing, and has not been drained. A scheme that fits now may be worse than the cluster allows.
 	depleted bool
-	// hurry gives encodings half of each busy disk, instead of an eighth. It is for a cluster that fills up faster than it encodes.
-	hurry bool
+	// promises says that the cluster is to survive losses, and wide allows widestScheme. tight is isTight: encodings then get half of
+	// each busy disk, instead of an eighth.
+	promises, wide, tight bool
 
 	now              time.Time
 	flag             state.Policy
@@ -181,11 +182,7 @@ func (f *facts) nearlyEmpty() bool {
 	}
 	live := f.liveBytes()
 	return f.all(func(m *member) bool {
-		fullBytes := f.sizeLimitBytes
-		if disk := f.server(m.name).diskBytes; disk > 0 {
-			fullBytes = min(fullBytes, disk/volumesPerDisk)
-		}
-		return m.reported && live <= fullBytes/shareOfFullSize && live <= m.LogLength/shareOfWritten
+		return m.reported && live <= f.fullBytes(f.server(m.name))/shareOfFullSize && live <= m.LogLength/shareOfWritten
 	})
 }
 

@@ -18,7 +18,9 @@ import (
 // survey returns the servers and settings as they are now. It needs c.mu.
 func (c *Controller) survey() *cluster {
 	t, view := c.term, c.term.Machine.View()
-	now := &cluster{byName: map[state.ServerID]*server{}, now: t.Now(), flag: t.Cfg.Erasure, policies: view.Policies(), after: t.Cfg.ErasureAfter,
+	flag, wide := t.ErasurePolicy()
+	now := &cluster{byName: map[state.ServerID]*server{}, now: t.Now(), flag: flag, wide: wide, promises: t.Losses() > 0,
+		policies: view.Policies(), after: t.Cfg.ErasureAfter,
 		sizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, garbageThreshold: t.Cfg.GarbageThreshold, machines: t.Tree.Machines()}
 	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that
 	// server still counts for the choice of a scheme.
@@ -69,6 +71,7 @@ func (c *Controller) survey() *cluster {
 	}
 	now.depleted = now.depleted || t.Tree.AnyAbsent() || c.disksMissing()
 	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
+	now.tight = now.isTight()
 	return now
 }
 

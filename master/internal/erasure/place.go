@@ -41,7 +41,7 @@ func (f *facts) choose() (state.Code, error) {
 	if policy.Mode == state.Named {
 		schemes = slices.Insert(schemes, 0, policy.Scheme)
 	} else {
-		schemes = append(schemes, autoSchemes(f.volume.Asked().Copies())...)
+		schemes = append(schemes, f.autoSchemesFor(f.volume.Asked())...)
 	}
 	var why error // of the named scheme, or of the scheme with the fewest shards
 	fewest := 0
@@ -69,7 +69,7 @@ func (f *facts) betterScheme(code *state.Code) (better state.Scheme, ok bool) {
 	if policy, _ := f.policyOf(f.volume); policy.Mode != state.Auto || !provisional(code) {
 		return better, false
 	}
-	schemes := autoSchemes(f.volume.Asked().Copies())
+	schemes := f.autoSchemesFor(f.volume.Asked())
 	for _, scheme := range schemes[:max(slices.Index(schemes, code.Scheme), 0)] {
 		if _, err := f.place(scheme); err == nil || errors.Is(err, errNotReady) {
 			return scheme, true
@@ -81,7 +81,7 @@ func (f *facts) betterScheme(code *state.Code) (better state.Scheme, ok bool) {
 // mayUseReserve reports whether a server may build a shard of a new code in the space that its disk keeps for vacuums. That space comes
 // back: a member drops its plain copy, and the shards of the last code have just been deleted. Otherwise full disks could never be vacuumed.
 func (f *facts) mayUseReserve(name state.ServerID) bool {
-	return f.isMember(name) || f.volume.Coding().Code.Scheme.Data != 0
+	return f.isMember(name) || f.volume.Coding().Code.Scheme.Data != 0 || f.lendsReserve(f.server(name))
 }
 
 // offersDraft is offers for a shard of a new code.

@@ -159,18 +159,26 @@ func (c *Controller) Move(id blob.VolumeID, number int, to state.ServerID) (repa
 // volume would survive fewer losses than they must.
 func (c *Controller) ChangeReplication(volumes []*state.Volume, p blob.Placement, dry bool) (client.CopiesPlan, error) {
 	servers := c.look()
+	for _, v := range volumes {
+		record := v.Coding()
+		if code := &record.Code; !(record.Raised && record.Before == p) && code.ID != 0 &&
+			(p.Copies() <= code.Scheme.Parity || servers.excessUnder(p, code.Scheme, code.Holders) > 0) {
+			return client.CopiesPlan{}, fmt.Errorf("%w: volume %d is erasure-coded, and its shards of %s don't match the replication %s. Turn it back "+
+				"into copies first with erasure.set, or name other volumes. Nothing was changed", node.ErrRefused, v.ID, code.Scheme, p)
+		}
+	}
+	return c.Replicate(volumes, p, dry)
+}
+
+// Replicate is ChangeReplication that also takes volumes whose shards survive less than the new placement. Those are encoded again.
+func (c *Controller) Replicate(volumes []*state.Volume, p blob.Placement, dry bool) (client.CopiesPlan, error) {
 	var others, raised []*state.Volume
 	unchanged := 0
 	for _, v := range volumes {
-		record := v.Coding()
-		code := &record.Code
-		switch {
+		switch record := v.Coding(); {
 		case record.Raised && record.Before == p:
 			unchanged++
 			continue
-		case code.ID != 0 && (p.Copies() <= code.Scheme.Parity || servers.excessUnder(p, code.Scheme, code.Holders) > 0):
-			return client.CopiesPlan{}, fmt.Errorf("%w: volume %d is erasure-coded, and its shards of %s don't match the replication %s. Turn it back "+
-				"into copies first with erasure.set, or name other volumes. Nothing was changed", node.ErrRefused, v.ID, code.Scheme, p)
 		case record.Raised && v.Wanted() == p:
 			raised = append(raised, v)
 		}

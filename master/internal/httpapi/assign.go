@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -11,6 +12,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/node"
+	"weed/topology"
 )
 
 // serveAssign answers /dir/assign.
@@ -49,6 +51,9 @@ func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error
 		return allocate.Assignment{}, err
 	}
 	target, err := h.Allocate.Pick(w, !ctx.IsHead()) // HEAD changes nothing
+	if (errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace)) && h.Erasure.FreesSpace() {
+		err = errSlowDown
+	}
 	if err != nil {
 		return allocate.Assignment{}, err
 	}

@@ -90,7 +90,7 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, err)
 		return
 	}
-	plan.DefaultReplication = h.api.cfg.DefaultReplication.String()
+	plan.DefaultReplication = h.Term.DefaultPlacement().String()
 	httpx.JSON(ctx, fasthttp.StatusOK, &plan)
 }
 

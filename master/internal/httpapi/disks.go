@@ -130,6 +130,25 @@ func (h internalRoutes) serveStateDisk(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, wire.DiskOrder{Command: h.Registry.StateDisks.Note(&d, h.Term.Now())})
 }
 
+// serveSeatTurn answers wire.PathSeatTurn.
+func (h internalRoutes) serveSeatTurn(ctx *fasthttp.RequestCtx) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, 1<<10)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	var asked wire.SeatTurn
+	switch {
+	case json.Unmarshal(body.Bytes, &asked) != nil || asked.Machine == "":
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "name the machine that wants the turn")
+	case !h.Registry.SeatTurn.Take(asked.Machine, h.Term.Started, h.Term.Now()):
+		httpx.Error(ctx, fasthttp.StatusConflict, "another machine may be moving its master: ask again later")
+	default:
+		httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+	}
+}
+
 // serveForget answers POST /vol/forget.
 func (h adminRoutes) serveForget(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()

@@ -54,7 +54,7 @@ func (h adminRoutes) serveErasureSet(ctx *fasthttp.RequestCtx) {
 		id, err = v.ID, h.Erasure.SetWish(v, policy)
 	default:
 		if err = blob.CheckCollection(collections[0]); err == nil {
-			err = h.Erasure.SetPolicy(collections[0], policy, h.api.cfg.DefaultReplication)
+			err = h.Erasure.SetPolicy(collections[0], policy, h.Term.DefaultPlacement())
 		}
 	}
 	if err != nil {

@@ -11,11 +11,14 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/http/unserved"
 	"weed/internal/http/upload"
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/raftstore"
 	"weed/topology"
 )
+
+var errSlowDown = errors.New(wire.SlowDownText + ": the disks are nearly full, and erasure coding is freeing space")
 
 // errorTable maps failures to responses.
 var errorTable = httpx.ErrorTable{
@@ -30,6 +33,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: node.ErrCatchingUp, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: node.ErrClaimed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: node.ErrSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: errSlowDown, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: node.ErrNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: state.ErrConflict, Status: fasthttp.StatusServiceUnavailable, Text: "the members of the volume have just changed: try again", RetryAfterSeconds: 1},
 	{Kind: node.ErrUnreachable, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -21,15 +22,17 @@ func (h statusRoutes) serveOverview(ctx *fasthttp.RequestCtx) {
 func (h statusRoutes) overview() *wire.Overview {
 	o := wire.Overview{Collections: map[string]wire.Usage{}, Awaits: h.Recovery.WhatIsAwaited(), GarbageThreshold: h.Term.Cfg.GarbageThreshold}
 	changes := h.Repair.Changes.Backlog(func(*state.Volume) bool { return true })
-	o.DefaultReplication, o.Changing = h.api.cfg.DefaultReplication.String(), changes.Left
+	o.DefaultReplication, o.Changing = h.Term.DefaultPlacement().String(), changes.Left
 	if len(changes.Stuck) > 0 {
 		o.ChangeStuck = fmt.Sprintf("volume %d waits: %s", changes.Stuck[0].VolumeID, changes.Stuck[0].Reason)
 	}
 	o.Settling, o.Survival, o.Orphans = h.Health.AnyDegraded(), h.Erasure.Survival(), h.Repair.Orphans.CountUnproven()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
+	o.Outgrown = h.Registry.StateDisks.Outgrown(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
 	var vacuumBytes uint64
+	losses := h.Term.Machine.Survive().Losses
 	counted := map[uint32]bool{}
 	garbageShares := map[uint32]float64{} // of coded volumes
 	var names []state.ServerID            // of o.Servers
@@ -54,6 +57,9 @@ func (h statusRoutes) overview() *wire.Overview {
 				o.Collections[v.Collection], counted[v.ID] = sum, true
 				if r, ok := h.Term.Machine.Volume(blob.VolumeID(v.ID)); ok && r.Wanted().Copies() == 1 {
 					o.OneCopy.Add(v)
+				}
+				if r, ok := h.Term.Machine.Volume(blob.VolumeID(v.ID)); ok && v.FileCount > 0 && survivesLess(r, losses) && !slices.Contains(o.Weaker, r.Collection) && len(o.Weaker) < maxWeaker {
+					o.Weaker = append(o.Weaker, r.Collection)
 				}
 			}
 		}
@@ -86,5 +92,6 @@ func (h statusRoutes) overview() *wire.Overview {
 	for _, c := range h.Repair.InProgress() {
 		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing})
 	}
+	o.Survive, o.Space = h.Survive.Status(), spaceOf(&o, h.Erasure.Efficiency())
 	return &o
 }

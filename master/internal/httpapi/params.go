@@ -19,7 +19,7 @@ import (
 // readWish reads a wish from the query, and from the form of a POST unless its body is the blob. The
 // collection is not checked.
 func (api *Server) readWish(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (allocate.Wish, error) {
-	w := allocate.Wish{Count: 1, Key: topology.LayoutKey{Placement: api.cfg.DefaultReplication}}
+	w := allocate.Wish{Count: 1, Key: topology.LayoutKey{Placement: api.node.DefaultPlacement()}}
 	if !bodyIsBlob && ctx.IsPost() {
 		if err := api.readForm(ctx); err != nil {
 			return w, err

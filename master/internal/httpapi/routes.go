@@ -134,6 +134,9 @@ var leaderRoutes = map[string]leaderRoute{
 	"/vol/copies":        {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveCopies)},
 	"/vol/copies/status": {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveCopiesStatus), passing: asIs},
 
+	wire.PathSurvive:    {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveSurvive), passing: asIs},
+	wire.PathSurviveSet: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveSurviveSet)},
+
 	"/vol/erasure":      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveErasure), passing: asIs},
 	"/vol/erasure/set":  {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveErasureSet)},
 	"/vol/erasure/move": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveErasureMove)},
@@ -147,6 +150,7 @@ var leaderRoutes = map[string]leaderRoute{
 	"/disk/" + wire.DiskMove:    diskRoute,
 
 	wire.PathStateDisk: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStateDisk), passing: asIs},
+	wire.PathSeatTurn:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveSeatTurn), passing: asIs},
 	wire.PathOverview:  {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
 	wire.PathFront:     {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
 	wire.PathFronts:    {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/master/internal/leadership"
@@ -30,17 +29,16 @@ const (
 
 // Config has the settings of master.Config that concern HTTP, with their defaults filled in.
 type Config struct {
-	DefaultReplication blob.Placement
-	SeaweedAnswers     bool
-	Guard              *httpx.Guard
-	TokenLife          time.Duration
-	Version            string
-	Console            fasthttp.RequestHandler
-	MachineMetrics     fasthttp.RequestHandler
-	Backups            wire.BackupRunner
-	Cut                Cut // of large files
-	VolumeServer       string
-	MetadataSynced     func(context.Context) error
+	SeaweedAnswers bool
+	Guard          *httpx.Guard
+	TokenLife      time.Duration
+	Version        string
+	Console        fasthttp.RequestHandler
+	MachineMetrics fasthttp.RequestHandler
+	Backups        wire.BackupRunner
+	Cut            Cut // of large files
+	VolumeServer   string
+	MetadataSynced func(context.Context) error
 }
 
 // A Server answers the requests to one master.

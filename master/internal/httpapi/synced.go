@@ -33,23 +33,26 @@ type syncCheck struct {
 
 // serveSynced answers /cluster/synced: another machine may be stopped, as far as this one is concerned. With ?once=true it asks only
 // whether this machine has caught up since its start. That suits a readiness probe, which must not fail because another machine is down.
+// With ?seat=true it asks only about this master and its copy of the metadata.
 func (api *Server) serveSynced(ctx *fasthttp.RequestCtx) {
 	if !httpx.Allow(ctx, fasthttp.MethodGet) {
 		return
 	}
-	once, c := param(ctx, "once") == "true", &api.synced
+	once, seat, c := param(ctx, "once") == "true", param(ctx, "seat") == "true", &api.synced
 	if !once || !c.passed.Load() && time.Since(c.began) < syncedPatience {
-		if err := api.checkSynced(once); err != nil {
+		if err := api.checkSynced(once, seat); err != nil {
 			ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
 			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, err.Error())
 			return
 		}
-		c.passed.Store(true)
+		if !seat {
+			c.passed.Store(true)
+		}
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Synced{Masters: len(api.node.Store.Members())})
 }
 
-func (api *Server) checkSynced(ownOnly bool) error {
+func (api *Server) checkSynced(ownOnly, seatOnly bool) error {
 	ctx, cancel := context.WithTimeout(api.node.Calls, syncedTimeout)
 	defer cancel()
 	select {
@@ -65,6 +68,9 @@ func (api *Server) checkSynced(ownOnly bool) error {
 		if err := check(ctx); err != nil {
 			return fmt.Errorf("this copy of the metadata %w", err)
 		}
+	}
+	if seatOnly {
+		return nil
 	}
 	// Until the volume server has reported, the leader knows only its copies from before the restart.
 	own, err := ownVolumeServers(ctx, api.node, api.cfg.VolumeServer)

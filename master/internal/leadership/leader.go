@@ -16,6 +16,7 @@ import (
 	"weed/master/internal/repair"
 	"weed/master/internal/stores"
 	"weed/master/internal/submit"
+	"weed/master/internal/survive"
 	"weed/master/internal/term"
 	"weed/master/internal/vacuum"
 	"weed/master/state"
@@ -33,6 +34,7 @@ type Leader struct {
 	Allocate  *allocate.Controller
 	Vacuum    *vacuum.Controller
 	Erasure   *erasure.Controller
+	Survive   *survive.Controller
 	Registry  *registry.Controller
 	Submit    *submit.Controller
 	Stores    *stores.Controller
@@ -47,6 +49,7 @@ func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book
 	l.Allocate = allocate.New(t, keys, l.Recovery, l.Cleanup)
 	l.Vacuum = vacuum.New(t, l.Repair)
 	l.Erasure = erasure.New(t, l.Recovery, l.Repair, l.Vacuum, l.disksMissing)
+	l.Survive = survive.New(t, l.Recovery, l.Erasure)
 	l.Health = health.New(t, l.Recovery, l.Erasure, &l.Repair.Orphans)
 	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate,
 		Erasure: l.Erasure})
@@ -72,6 +75,7 @@ func (l *Leader) start(view *state.View, enough func()) {
 	t.Jobs.Start(func() { t.Records.Follow(view, l.Repair.SyncDrains) })
 	l.Vacuum.Start(l.Erasure)
 	l.Erasure.Start()
+	l.Survive.Start()
 	l.Cleanup.Start()
 	l.Recovery.Start()
 	l.Health.Start()

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/client"
+	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/task/outage"
 	"weed/master/state"
@@ -31,6 +32,8 @@ type Config struct {
 	GarbageThreshold     float64
 	Erasure              state.Policy
 	ErasureAfter         time.Duration
+	DefaultReplication   blob.Placement
+	Survive              int
 }
 
 // Counters are the metrics that controllers count.

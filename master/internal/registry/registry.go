@@ -33,6 +33,7 @@ type Controller struct {
 	peers       peers
 	Fronts      Fronts
 	StateDisks  StateDisks
+	SeatTurn    SeatTurn
 }
 
 // New returns the controller of a term.

@@ -17,6 +17,9 @@ type StateDisks struct {
 	mu     sync.Mutex
 	heard  map[[2]string]stateDisk // by server and directory
 	orders map[[2]string]*diskOrder
+	// The last report of metadata that needs an SSD.
+	outgrown   *wire.Outgrown
+	outgrownAt time.Time
 }
 
 type stateDisk struct {
@@ -34,6 +37,10 @@ type diskOrder struct {
 func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.DiskCommand) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.Outgrown != nil {
+		s.outgrown, s.outgrownAt = r.Outgrown, now
+		return nil
+	}
 	if s.heard == nil {
 		s.heard, s.orders = map[[2]string]stateDisk{}, map[[2]string]*diskOrder{}
 	}
@@ -96,4 +103,14 @@ func (s *StateDisks) List(now time.Time, pulse time.Duration) (all []wire.Server
 		return cmp.Or(cmp.Compare(a.Server, b.Server), cmp.Compare(a.Dir, b.Dir))
 	})
 	return all
+}
+
+// Outgrown returns a report of metadata that needs an SSD, if there was one within three heartbeat intervals.
+func (s *StateDisks) Outgrown(now time.Time, pulse time.Duration) *wire.Outgrown {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.outgrownAt) > 3*pulse {
+		return nil
+	}
+	return s.outgrown
 }

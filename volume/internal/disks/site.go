@@ -279,7 +279,7 @@ func (s *site) describe(d *storage.DirectoryStatus) wire.Disk {
 	out := wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes, Punches: true,
 		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
 		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
-		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice}
+		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount)}
 	switch {
 	case entry.Forgotten && entry.Draining:
 		out.Use, out.State, out.Reason = wire.DiskDrained, "", ""

@@ -1,0 +1,41 @@
+package wire
+
+// Paths of the leading master for the losses that a store is to survive.
+const (
+	PathSurvive    = "/cluster/survive"     // GET: Survive
+	PathSurviveSet = "/cluster/survive/set" // POST with losses=N, and dry=true for a plan: SurvivePlan. A refusal is 409
+)
+
+// SlowDownText begins the message of an assign that gets 503, because it has to wait until erasure coding has freed space.
+const SlowDownText = "slow down"
+
+// Survive is how many disks, or machines, a store is to survive. What it survives now is the Survival of an Overview.
+type Survive struct {
+	// Losses is the masters' record, or 0 if there is none.
+	Losses int `json:"losses"`
+	// Flag is the leader's -survive, or 0.
+	Flag int `json:"flag,omitempty"`
+	// Waits says why the flag is not recorded yet, or why the volumes do not get their new replication.
+	Waits string `json:"waits,omitempty"`
+}
+
+// SurvivePlan is what a change of Survive.Losses does.
+type SurvivePlan struct {
+	Before int    `json:"before"`
+	Losses int    `json:"losses"`
+	Unit   string `json:"unit"` // "disk" or "machine"
+	// Replication is that of new blobs. Volumes get it too, and copy or free so many bytes for that.
+	Replication string `json:"replication"`
+	Volumes     int    `json:"volumes"`
+	CopyBytes   uint64 `json:"copyBytes"`
+	FreeBytes   uint64 `json:"freeBytes"`
+}
+
+// Space is the size of a store. Only RawBytes counts copies and parity.
+type Space struct {
+	Disks    int    `json:"disks"`
+	RawBytes uint64 `json:"rawBytes"`
+	// UsableBytes estimates what clients can store in all, with the default replication and erasure coding.
+	UsableBytes uint64 `json:"usableBytes"`
+	UsedBytes   uint64 `json:"usedBytes"`
+}
