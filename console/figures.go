@@ -6,21 +6,14 @@ import (
 	"time"
 
 	"weed/console/internal/traffic"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
-// capacityFact counts all copies and shards, and only the servers that are up.
+// capacityFact counts the space as clients can use it.
 func capacityFact(o *wire.Overview) (fact, meter) {
-	var used, free uint64
-	for i := range o.Servers {
-		if s := &o.Servers[i]; s.Role == wire.RoleVolume && s.DownSince == 0 {
-			used += s.Bytes
-			for _, d := range s.Disks {
-				free += d.SpareBytes
-			}
-		}
-	}
-	return fact{"Free space", size(free).Text, size(used).Text + " used by all copies and shards"}, meter{used, used + free}
+	space := problems.SpaceOf(o)
+	return fact{"Free space", size(space.UsableBytes).Text, space.String()}, meter{space.DataBytes, space.DataBytes + space.UsableBytes}
 }
 
 // A meter is a bar below the first fact of a page.

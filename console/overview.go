@@ -157,6 +157,7 @@ func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overvi
 		m = problems.DiskMargin(masters, o, stores.Stores)
 		facts = slices.Insert(facts, 0, fact{"Disks that may fail", number(m.Losses).Text, m.Reason})
 	}
+	facts[0].Note = strings.Join(append([]string{facts[0].Note}, problems.Notes(o, stores.Stores)...), " ")
 	return facts
 }
 

@@ -39,6 +39,7 @@ type statusReport struct {
 	Gateways []string           `json:"gateways,omitempty"`
 	Disks    *problems.Margin   `json:"diskMargin,omitempty"` // only if the servers name their machines
 	Machines *problems.Margin   `json:"machineMargin,omitempty"`
+	Notes    []string           `json:"notes,omitempty"`
 	Space    *problems.Space    `json:"space,omitempty"`
 	Hardware []problems.Machine `json:"machines,omitempty"`
 	Work     []string           `json:"work,omitempty"`
@@ -181,6 +182,7 @@ func (r *statusReport) addMargins(ctx context.Context, e *Env, s *survey) {
 		s.problems = append(s.problems, problems.Problem{Weight: problems.Warning, What: "It is not known what may fail now.", Then: problems.Sentence(explain(err).Error())})
 		return
 	}
+	r.Notes = problems.Notes(s.overview, stores.Stores)
 	if r.Machines = new(problems.MachineMargin(&s.masters, s.overview, volumes, stores.Stores)); s.overview.Survival != nil {
 		r.Disks = new(problems.DiskMargin(&s.masters, s.overview, stores.Stores))
 	}
@@ -225,7 +227,8 @@ func (r *statusReport) write(w io.Writer) {
 		margins = append(margins, count(r.Machines.Losses, "machine")+". "+r.Machines.Reason)
 	}
 	writeFact(w, "May fail", margins...)
-	writeFact(w, "Space", fmt.Sprintf("%s used, %s still usable with %s.", size(r.Space.DataBytes), size(r.Space.UsableBytes), count(r.Space.Copies, "copy", "copies")))
+	writeFact(w, "Note", r.Notes...)
+	writeFact(w, "Space", r.Space.String())
 	if len(r.Work) == 0 {
 		writeFact(w, "Work", "None in the background.")
 	}

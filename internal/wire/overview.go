@@ -79,8 +79,9 @@ type Overview struct {
 	Weaker  []string `json:"weaker,omitempty"`
 	// Outgrown is nil unless the metadata needs an SSD.
 	Outgrown *Outgrown `json:"outgrown,omitempty"`
-	// Space is zero if the leader or the volume servers do not report it.
-	Space Space `json:"space,omitzero"`
+	// DataShards and ParityShards are the scheme that new volumes get in the end. They are 0 if these keep their copies.
+	DataShards   int `json:"dataShards,omitempty"`
+	ParityShards int `json:"parityShards,omitempty"`
 
 	// Survival is nil unless a volume server names its machine.
 	Survival *Survival `json:"survival,omitempty"`

@@ -30,12 +30,3 @@ type SurvivePlan struct {
 	CopyBytes   uint64 `json:"copyBytes"`
 	FreeBytes   uint64 `json:"freeBytes"`
 }
-
-// Space is the size of a store. Only RawBytes counts copies and parity.
-type Space struct {
-	Disks    int    `json:"disks"`
-	RawBytes uint64 `json:"rawBytes"`
-	// UsableBytes estimates what clients can store in all, with the default replication and erasure coding.
-	UsableBytes uint64 `json:"usableBytes"`
-	UsedBytes   uint64 `json:"usedBytes"`
-}

@@ -38,7 +38,7 @@ func (p *diskPlan) openDisks(ctx context.Context, set *diskset.Set, seats int, o
 		return nil, errors.New("this machine is part of a cluster: give -peers. If the other machines are lost permanently, see weed help recover")
 	case !p.isLone() && len(set.Seats) > diskset.FewSeats && len(p.peers) < diskset.ManySeats:
 		return nil, fmt.Errorf("this store survives the loss of two disks, and %d machines can't survive the loss of two: name five machines in -peers, or start "+
-			"without -peers, run store.survive 1 in the shell, and wait until it is done", len(p.peers))
+			"without -peers, run weed disk survive 1, and wait until it is done", len(p.peers))
 	case set.InUse():
 		return nil, cli.BadValue("disks", errors.New("another process uses the disks: stop it first"))
 	case !p.isLone() && len(set.Seats) > 1 && p.master.NeverVotes:

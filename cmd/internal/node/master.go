@@ -55,7 +55,7 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 		"This applies to a cluster with a secret.")
 	// These have no prefix: they describe the whole cluster.
 	flags.IntVar(&f.survive, "survive", 0, "The `number` of disks that may fail at the same moment, 1 or 2. With -peers it counts machines. The store chooses "+
-		"its copies and its erasure coding for that. 2 needs five disks or machines. Once the store has a number, only the shell's store.survive changes it.")
+		"its copies and its erasure coding for that. 2 needs five disks or machines. Once the store has a number, only weed disk survive changes it.")
 	flags.StringVar(&f.erasure, "erasure", "off", "Replace the copies of full and quiet volumes by erasure-coded shards. The `scheme` is off, auto, or "+
 		"data and parity shards such as 4+2. Each shard needs a volume server of its own. Give all masters the same value.")
 	flags.DurationVar(&f.erasureAfter, "erasure.after", 7*24*time.Hour, "Encode a volume that is not full after this `time` without a write, such as 24h.")

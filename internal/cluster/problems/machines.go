@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"weed/client"
-	"weed/internal/blob"
 	"weed/internal/wire"
 )
 
@@ -89,64 +88,4 @@ func Machines(masters *client.ClusterStatus, o *wire.Overview) (all []Machine) {
 		})
 	}
 	return all
-}
-
-// Space is what a store holds, and what it can still take.
-type Space struct {
-	DataBytes    uint64 `json:"dataBytes"` // each volume once, without garbage
-	GarbageBytes uint64 `json:"garbageBytes"`
-	// UsableBytes is how much more data fits with Copies, the default number. Erasure coding may free more later.
-	UsableBytes uint64 `json:"usableBytes"`
-	Copies      int    `json:"copies"`
-}
-
-// SpaceOf counts only the servers that are up.
-func SpaceOf(o *wire.Overview) Space {
-	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
-	space := Space{Copies: fresh.Copies()}
-	for _, u := range o.Collections {
-		space.DataBytes, space.GarbageBytes = space.DataBytes+u.Bytes-min(u.Bytes, u.GarbageBytes), space.GarbageBytes+u.GarbageBytes
-	}
-	free := freeByDomain(o)
-	var sum uint64
-	for _, bytes := range free {
-		sum += bytes
-	}
-	// A machine or a disk takes only one copy, so the largest ones may not fill up.
-	space.UsableBytes = sum / uint64(space.Copies)
-	for i := 1; i < space.Copies && i <= len(free); i++ {
-		sum -= free[len(free)-i]
-		space.UsableBytes = min(space.UsableBytes, sum/uint64(space.Copies-i))
-	}
-	return space
-}
-
-// freeByDomain returns the free bytes of each machine, the smallest first. On a single machine, each volume server counts by itself.
-func freeByDomain(o *wire.Overview) (free []uint64) {
-	type fileSystem struct{ host, mount string }
-	users, machines := map[fileSystem]uint64{}, map[string]bool{}
-	each := func(do func(*wire.ServerOverview, *wire.Disk, fileSystem)) {
-		for i := range o.Servers {
-			s := &o.Servers[i]
-			for j := range s.Disks {
-				if d := &s.Disks[j]; s.DownSince == 0 && !s.Draining && !d.IsBroken() && d.Use == "" {
-					do(s, d, fileSystem{hostOf(s.Address), cmp.Or(d.Mount, d.Dir)})
-				}
-			}
-		}
-	}
-	each(func(s *wire.ServerOverview, _ *wire.Disk, on fileSystem) { users[on]++; machines[s.Machine] = true })
-	domains := map[string]uint64{}
-	each(func(s *wire.ServerOverview, d *wire.Disk, on fileSystem) {
-		domain := s.Address
-		if len(machines) > 1 {
-			domain = cmp.Or(s.Machine, s.Address)
-		}
-		domains[domain] += d.SpareBytes / users[on] // directories on one file system all report its free space
-	})
-	for _, bytes := range domains {
-		free = append(free, bytes)
-	}
-	slices.Sort(free)
-	return free
 }

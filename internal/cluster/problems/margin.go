@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 
 	"weed/client"
@@ -73,6 +74,9 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 	return Margin{max(copies-1, 0), "New data will be on " + amount.Of(copies, unit) + "."}
 }
 
+// unsoundCopy matches the address with which each part of wire.StoreStatus.Degraded begins.
+var unsoundCopy = regexp.MustCompile(`(^|, )\S+:\d+ `)
+
 func storeMargins(stores []wire.StoreStatus, unit string) (all []Margin) {
 	for _, s := range stores {
 		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
@@ -82,7 +86,7 @@ func storeMargins(stores []wire.StoreStatus, unit string) (all []Margin) {
 		if s.Copies == 1 {
 			m.Reason = "The metadata has one copy."
 		} else if s.Degraded != "" {
-			m = Margin{max(m.Losses-1, 0), "A copy of the metadata is missing or behind."}
+			m = Margin{max(m.Losses-max(len(unsoundCopy.FindAllString(s.Degraded, -1)), 1), 0), "A copy of the metadata is missing or behind."}
 		}
 		all = append(all, m)
 	}

@@ -46,7 +46,7 @@ var Nouns = []Noun{
 		Word: "disk", Short: "List, drain and replace disks.",
 		Example: "weed disk list\nweed disk replace /mnt/d2 -wait",
 		Verbs: slices.Concat(verbs("disk.", "list"), []Verb{{Word: "replace", Command: "disk.replace", With: "rebuild"}}, verbs("disk.", "drain", "forget", "giveup"),
-			[]Verb{{Word: "rebuild", Command: "volume.replicate"}}, verbs("volume.", "balance", "copies", "reclaim")),
+			[]Verb{{Word: "rebuild", Command: "volume.replicate"}}, verbs("store.", "survive"), verbs("volume.", "balance", "copies", "reclaim")),
 	},
 	{
 		Word: "site", Short: "Mirror buckets to a second site, and fail over to it.",

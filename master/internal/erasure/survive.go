@@ -88,8 +88,8 @@ func (c *Controller) noteFreeing(servers *cluster) {
 // FreesSpace reports whether the disks are nearly full, and volumes are being encoded, which makes space for new blobs.
 func (c *Controller) FreesSpace() bool { return c.term.Now().UnixNano() < c.freesUntil.Load() }
 
-// Efficiency returns the scheme that a new volume with the default placement gets in the end. Copies count as one data shard and parity shards.
-func (c *Controller) Efficiency() state.Scheme {
+// FinalScheme returns the scheme that a new volume with the default placement gets in the end. It is zero if the volume keeps its copies.
+func (c *Controller) FinalScheme() state.Scheme {
 	servers, p := c.look(), c.term.DefaultPlacement()
 	schemes := servers.autoSchemesFor(p)
 	if servers.flag.Mode == state.Named {
@@ -101,5 +101,5 @@ func (c *Controller) Efficiency() state.Scheme {
 			return scheme
 		}
 	}
-	return state.Scheme{Data: 1, Parity: p.Copies() - 1}
+	return state.Scheme{}
 }

@@ -92,6 +92,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	for _, c := range h.Repair.InProgress() {
 		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing})
 	}
-	o.Survive, o.Space = h.Survive.Status(), spaceOf(&o, h.Erasure.Efficiency())
+	scheme := h.Erasure.FinalScheme()
+	o.Survive, o.DataShards, o.ParityShards = h.Survive.Status(), scheme.Data, scheme.Parity
 	return &o
 }

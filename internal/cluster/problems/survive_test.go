@@ -1,0 +1,71 @@
+package problems
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weed/internal/wire"
+)
+
+// onDisks returns a store whose machines have so many disks of 120 bytes each. Blobs take 20 bytes of each disk, and 100 are free.
+func onDisks(machines, disks int) *wire.Overview {
+	o := &wire.Overview{DefaultReplication: "002", Collections: map[string]wire.Usage{"": {Bytes: 40}}}
+	for i := range machines * disks {
+		s := wire.ServerOverview{Address: fmt.Sprint("m", i/disks, ":", i), Machine: fmt.Sprint("m", i/disks),
+			Disks: []wire.Disk{{Dir: fmt.Sprint("/d", i), TotalBytes: 120, SpareBytes: 100}}}
+		s.Bytes = 20
+		o.Servers = append(o.Servers, s)
+	}
+	return o
+}
+
+func TestSpaceWithShards(t *testing.T) {
+	for want, c := range map[string]struct{ machines, disks, data int }{
+		"8 disks, 960 B raw, about 720 B usable with 6+2, 40 B used.":      {1, 8, 6},
+		"6 disks, 720 B raw, about 480 B usable with 4+2, 40 B used.":      {3, 2, 4},
+		"6 disks, 720 B raw, about 240 B usable with 3 copies, 40 B used.": {1, 6, 0},
+	} {
+		o := onDisks(c.machines, c.disks)
+		o.DataShards, o.ParityShards = c.data, 2
+		if got := SpaceOf(o); got.String() != want {
+			t.Errorf("got %s, want %s", &got, want)
+		}
+	}
+}
+
+func TestNotesOnLosses(t *testing.T) {
+	database := []wire.StoreStatus{{UsedBy: []string{"a:1"}}}
+	for _, c := range []struct {
+		machines, disks, losses int
+		weaker                  []string
+		stores                  []wire.StoreStatus
+		want                    string
+	}{
+		{1, 5, 0, nil, database, ""},
+		{3, 2, 1, nil, nil, ""},
+		{1, 6, 2, nil, nil, ""},
+		{1, 6, 1, nil, nil, "weed disk survive 2"},
+		{1, 6, 2, []string{"", "logs"}, nil, "survives less: (default), logs."},
+		{1, 6, 2, nil, database, "in a database"},
+	} {
+		o := onDisks(c.machines, c.disks)
+		o.Survive.Losses, o.Weaker = c.losses, c.weaker
+		if got := strings.Join(Notes(o, c.stores), " "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestMarginOfFiveCopiesOfTheMetadata(t *testing.T) {
+	for degraded, want := range map[string]int{
+		"": 2,
+		"a:1 has lost its directory: mount the disk, or restart": 1,
+		"a:1 is catching up, [::1]:2 has a damaged copy":         0,
+		"only 5 of 6 peers have joined":                          1,
+	} {
+		if got := storeMargins([]wire.StoreStatus{{UsedBy: []string{"a:3"}, Copies: 5, Degraded: degraded}}, "disk"); got[0].Losses != want {
+			t.Errorf("%q: %+v", degraded, got)
+		}
+	}
+}
