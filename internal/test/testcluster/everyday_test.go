@@ -55,12 +55,14 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 	// Objects are written until one is on the second disk. A gateway stays with a volume until that is read-only.
 	var key, file string
 	var at int
+	var marked []string
 	for n := 0; filepath.Dir(file) != m.disk(2); n++ {
 		if n == 100 {
 			t.Fatal("the second disk gets no object")
 		}
 		if file != "" {
-			c.awaitShell(m, "volume.mark -readonly "+strings.TrimSuffix(filepath.Base(file), ".dat"))
+			marked = append(marked, strings.TrimSuffix(filepath.Base(file), ".dat"))
+			c.awaitShell(m, "volume.mark -readonly "+marked[len(marked)-1])
 		}
 		key = fmt.Sprint("photos/cat", n, ".jpg")
 		content := strings.Repeat(key, 1000)
@@ -73,6 +75,9 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 				file, at = log, i
 			}
 		}
+	}
+	for _, id := range marked {
+		c.awaitShell(m, "volume.mark -writable "+id)
 	}
 	c.awaitWeed(m, "check -deep", 0, "OK: every byte")
 	c.must(c.weed(m, "disk giveup -yes", 0, "nothing to give up"))
