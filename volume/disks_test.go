@@ -379,7 +379,8 @@ func TestStuckCallsHoldNothingOfOtherDisks(t *testing.T) {
 	n.finish(wire.DiskCommand{Op: wire.DiskMove, Dir: "/b", Volume: 4})
 	var requests sync.WaitGroup
 	defer requests.Wait()
-	defer d.hang(t, true)()
+	thaw := d.hang(t, true)
+	defer thaw()
 	large := noise(1<<20, 1)
 	n.do("POST", wire.PathVolumeScrub+"?volumeId=3", "").want(200)
 	requests.Go(func() { n.do("PUT", "/3,02637037d6", large) })
@@ -390,4 +391,7 @@ func TestStuckCallsHoldNothingOfOtherDisks(t *testing.T) {
 		t.Errorf("the scrub of the other disk: %+v", got)
 	}
 	n.get("/readyz").want(200)
+	// A stop just after the thaw would find a disk that still counts as hung.
+	thaw()
+	n.master.awaitDisk(t, "ok")
 }
