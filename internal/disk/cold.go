@@ -1,6 +1,11 @@
 package disk
 
-import "weed/internal/disk/vfs"
+import (
+	"sync/atomic"
+	"time"
+
+	"weed/internal/disk/vfs"
+)
 
 const (
 	// longBytes is the length from which a range waits for its turn. A shorter range costs a spinning disk less than half a seek.
@@ -9,6 +14,11 @@ const (
 	turnBytes = 8 << 20
 	// maxCold long ranges are in a disk's queue at a time. That keeps flash busy, and a small read waits only for these few.
 	maxCold = 4
+
+	// flashRate, in bytes per second, is more than any spinning disk delivers.
+	flashRate = 400 << 20
+	// A disk counts as flash from flashScore on: see coldReads.score. Then one load in sampleEvery still tests that.
+	flashScore, maxScore, sampleEvery = 4, 8, 32
 )
 
 // coldReads orders the long reads of one disk that the page cache can't serve. Both channels are semaphores.
@@ -16,10 +26,29 @@ type coldReads struct {
 	queued chan struct{}
 	// asking is held while a range is passed to the disk, so that the pieces of two ranges do not alternate.
 	asking chan struct{}
+	// score rises with each range that arrives at flashRate, and falls with each slower range. Linux's own flag for spinning disks is
+	// no help, because most virtual disks have it set.
+	score atomic.Int32
+	loads atomic.Uint32
 }
 
-func newColdReads() coldReads {
-	return coldReads{queued: make(chan struct{}, maxCold), asking: make(chan struct{}, 1)}
+func newColdReads() *coldReads {
+	return &coldReads{queued: make(chan struct{}, maxCold), asking: make(chan struct{}, 1)}
+}
+
+// pays reports whether a load should ask for its range. Flash is better off with the kernel's read-ahead, which fills the page cache
+// in larger units, and so takes less CPU.
+func (c *coldReads) pays() bool {
+	return c.score.Load() < flashScore || c.loads.Add(1)%sampleEvery == 0
+}
+
+// note learns from the time that a range has taken. An update that is lost in a race does no harm.
+func (c *coldReads) note(length int64, took time.Duration) {
+	step := int32(-1)
+	if took < time.Duration(length)*time.Second/flashRate {
+		step = 1
+	}
+	c.score.Store(min(max(c.score.Load()+step, 0), maxScore))
 }
 
 // acquire waits for a semaphore. It returns false if reads hang.
@@ -48,7 +77,10 @@ type cachedFile interface {
 // spinning disk serves in turns with the pieces of other readers. Load reports no error, because the reads that follow do.
 func (d *dataFile) Load(offset, length int64) {
 	file, ok := d.File.(cachedFile)
-	for ; ok && length > 0; offset, length = offset+turnBytes, length-turnBytes {
+	if !ok || !d.watch.cold.pays() {
+		return
+	}
+	for ; length > 0; offset, length = offset+turnBytes, length-turnBytes {
 		if n := min(length, turnBytes); n < longBytes {
 			d.Prefetch(offset, n) // for a short range, the advice costs less than a look at the cache
 		} else if !file.Cached(offset, n) {
@@ -66,10 +98,13 @@ func (d *dataFile) loadInTurn(offset, length int64) {
 	if !w.acquire(w.cold.asking) {
 		return
 	}
+	began := time.Now()
 	d.Prefetch(offset, length)
 	<-w.cold.asking
 	// The turn ends when the end of the range has arrived. The very last page may have come earlier, with the next record.
-	_, _ = d.ReadAt(make([]byte, 1), offset+length-1-vfs.HoleBytes)
+	if _, err := d.ReadAt(make([]byte, 1), offset+length-1-vfs.HoleBytes); err == nil {
+		w.cold.note(length, time.Since(began))
+	}
 }
 
 // Prefetch implements vfs.Prefetcher. It counts as a read, because it blocks when the disk's queue is full.

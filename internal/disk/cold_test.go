@@ -61,3 +61,35 @@ func TestLongColdReadsTakeTurns(t *testing.T) {
 		loads.Wait()
 	})
 }
+
+func TestFlashKeepsTheKernelsReadAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, f := NewWatch(Config{}), &slowFile{arrives: make(chan struct{})}
+		// advised returns how many of n loads have asked for their range.
+		advised := func(n int, takes time.Duration) int32 {
+			for range n {
+				loaded := make(chan struct{})
+				go func() {
+					defer close(loaded)
+					(&dataFile{f, w}).Load(0, 1<<20)
+				}()
+				synctest.Wait()
+				time.Sleep(takes)
+				select {
+				case f.arrives <- struct{}{}:
+				case <-loaded:
+				}
+				<-loaded
+			}
+			return f.asked.Swap(0)
+		}
+		if n := advised(flashScore+10*sampleEvery, time.Millisecond); n != flashScore+10 {
+			t.Errorf("%d loads from flash have asked", n)
+		}
+		const spinning = 4 * time.Millisecond // a fast spinning disk, without a seek
+		advised((maxScore-flashScore+1)*sampleEvery, spinning)
+		if n := advised(100, spinning); n != 100 {
+			t.Errorf("%d of 100 loads from a spinning disk have asked", n)
+		}
+	})
+}

@@ -41,7 +41,7 @@ const (
 type Watch struct {
 	lanes [kinds]lane
 	cfg   Config
-	cold  coldReads
+	cold  *coldReads
 	now   atomic.Pointer[published]
 	// synced says that a sync has succeeded since the last probe began. trusted says that a Deep probe has succeeded, and that
 	// nothing has gone wrong since.
