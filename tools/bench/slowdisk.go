@@ -134,23 +134,36 @@ func (d *slowDisk) attach() error {
 	}
 	d.loop = strings.TrimSpace(string(loop))
 	d.undo = append(d.undo, func() error { return command("losetup", "--detach", d.loop) })
-	// A loop device keeps the settings of its last user, so the old values are restored at the end.
-	for name, value := range map[string]string{"read_ahead_kb": cmp.Or(os.Getenv(readAheadEnv), "128"), "rotational": "1"} {
-		setting := filepath.Join("/sys/block", filepath.Base(d.loop), "queue", name)
-		old, err := os.ReadFile(setting)
-		if err == nil {
-			err = os.WriteFile(setting, []byte(value), 0)
+	// A loop device keeps the settings of its last user, so the old values are restored at the end. The read-ahead comes last, because
+	// Linux raises it when a device begins to spin.
+	settings := [][2]string{{"rotational", "1"}, {"read_ahead_kb", cmp.Or(os.Getenv(readAheadEnv), "128")}}
+	set := func(settings [][2]string) (err error) {
+		for _, s := range settings {
+			err = errors.Join(err, os.WriteFile(d.queueFile(s[0]), []byte(s[1]), 0))
 		}
+		return err
+	}
+	old := slices.Clone(settings)
+	for i := range old {
+		value, err := os.ReadFile(d.queueFile(old[i][0]))
 		if err != nil {
 			return err
 		}
-		d.undo = append(d.undo, func() error { return os.WriteFile(setting, old, 0) })
+		old[i][1] = string(value)
+	}
+	d.undo = append(d.undo, func() error { return set(old) })
+	if err := set(settings); err != nil {
+		return err
 	}
 	if err := d.mount(); err != nil {
 		return err
 	}
 	d.undo = append(d.undo, func() error { return command("umount", d.dir) })
 	return nil
+}
+
+func (d *slowDisk) queueFile(name string) string {
+	return filepath.Join("/sys/block", filepath.Base(d.loop), "queue", name)
 }
 
 func (d *slowDisk) mount() error {
