@@ -17,7 +17,7 @@ import (
 )
 
 // pageParts are the parts whose figures are in docs/performance.md.
-const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,memory,growth,postgres-growth"
+const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,memory,spinning,spinning-four,growth,postgres-growth"
 
 // rows are the rows of the manual's tables that a run has measured. The key is the text of a row's first cell.
 type rows map[string][]string
@@ -68,7 +68,9 @@ func (m measurement) fill(page string, exact bool) (string, error) {
 			end++
 		}
 		table := lines[i+1 : end]
-		if !m.whole && !slices.ContainsFunc(table, func(line string) bool { return m.rows[cellsOf(line)[0]] != nil }) {
+		// The modelled disks need root, so even a whole run may lack their table.
+		needed := m.whole && (len(table) == 0 || cellsOf(table[0])[0] != coldSmall)
+		if !needed && !slices.ContainsFunc(table, func(line string) bool { return m.rows[cellsOf(line)[0]] != nil }) {
 			continue
 		}
 		for k, line := range table {
