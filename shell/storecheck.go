@@ -278,8 +278,11 @@ func (r *storeReport) verdictText() string {
 	checked := count(int(r.Files), "file or object", "files and objects") + " in " + count(r.Volumes, "volume")
 	switch {
 	case len(r.LostVolumes) > 0:
-		return fmt.Sprintf("LOST: %s can't be read, with the data of %s.\nBring back the missing disks or servers. If they are gone for ever, run weed disk giveup.",
-			count(len(r.LostVolumes), "volume"), count(int(r.LostCount), "file or object", "files and objects"))
+		lost := count(len(r.LostVolumes), "volume") + " can't be read"
+		if r.LostCount > 0 { // 0 may only mean that the names were not checked
+			lost += ", with the data of " + count(int(r.LostCount), "file or object", "files and objects")
+		}
+		return "LOST: " + lost + ".\nBring back the missing disks or servers. If they are gone for ever, run weed disk giveup."
 	case r.Verdict == verdictLost:
 		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it."
 	case r.Verdict == verdictIncomplete:

@@ -49,35 +49,24 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 	t.Parallel()
 	c := newDiskMachines(t, 1)
 	m := c.all[0]
-	c.alone(m, "-dir="+m.disk(1)+","+m.disk(2), "-secretFile="+c.secret, "-s3.config="+c.identities)
+	// New volumes go to the disk with more free slots. One volume is enough, and a check waits some seconds for each lost volume.
+	c.alone(m, "-dir="+m.disk(1)+","+m.disk(2), "-volume.max=1,40", "-secretFile="+c.secret, "-s3.config="+c.identities)
+	c.awaitShell(m, "volume.grow -count=1")
 	c.awaitWeed(m, "bucket create photos", 0)
-
-	// Objects are written until one is on the second disk. A gateway stays with a volume until that is read-only.
-	var key, file string
-	var at int
-	var marked []string
-	for n := 0; filepath.Dir(file) != m.disk(2); n++ {
-		if n == 100 {
-			t.Fatal("the second disk gets no object")
-		}
-		if file != "" {
-			marked = append(marked, strings.TrimSuffix(filepath.Base(file), ".dat"))
-			c.awaitShell(m, "volume.mark -readonly "+marked[len(marked)-1])
-		}
-		key = fmt.Sprint("photos/cat", n, ".jpg")
-		content := strings.Repeat(key, 1000)
-		testcluster.WaitFor(t, key+" is stored", func() error { return s3Do(m.s3, http.MethodPut, "/"+key, content).Want(http.StatusOK) })
-		logs, _ := filepath.Glob(filepath.Join(m.dir, "d?", "*.dat"))
-		for _, log := range logs {
-			data, err := os.ReadFile(log)
-			c.must(err)
-			if i := bytes.LastIndex(data, []byte(content)); i >= 0 {
-				file, at = log, i
-			}
+	const key = "photos/cat.jpg"
+	content := strings.Repeat(key, 1000)
+	testcluster.WaitFor(t, key+" is stored", func() error { return s3Do(m.s3, http.MethodPut, "/"+key, content).Want(http.StatusOK) })
+	file, at := "", -1
+	logs, _ := filepath.Glob(filepath.Join(m.disk(2), "*.dat"))
+	for _, log := range logs {
+		data, err := os.ReadFile(log)
+		c.must(err)
+		if i := bytes.LastIndex(data, []byte(content)); i >= 0 {
+			file, at = log, i
 		}
 	}
-	for _, id := range marked {
-		c.awaitShell(m, "volume.mark -writable "+id)
+	if at < 0 {
+		t.Fatalf("the object is in none of %q", logs)
 	}
 	c.awaitWeed(m, "check -deep", 0, "OK: every byte")
 	c.must(c.weed(m, "disk giveup -yes", 0, "nothing to give up"))
