@@ -47,7 +47,7 @@ type scrub struct {
 	*Keeper
 	ScrubOptions
 	from    *storage.Snapshot
-	file    *record.ColdFile
+	file    *forwardFile
 	scanner *record.Scanner
 	now     time.Time
 	expired uint64 // bytes of live needles whose time is over
@@ -65,7 +65,7 @@ func (s *scrub) run() error {
 	if s.End > s.from.End { // since the caller has looked
 		return storage.ErrCompacted
 	}
-	s.file = &record.ColdFile{File: s.from.Dat, Pace: s.Pace}
+	s.file = &forwardFile{ColdFile: &record.ColdFile{File: s.from.Dat, Pace: s.Pace}}
 	at, first := s.from.Super.Length(), int64(0)
 	if coding, ok := s.v.Coding(); ok { // shards have their own check: see erasure.Reader.Prove
 		at, first = coding.Code().End(), coding.Code().Records
@@ -77,6 +77,7 @@ func (s *scrub) run() error {
 		next, damage, err := s.look(at)
 		if err == nil && damage != nil && s.Found(*damage) {
 			s.scanner.Valid = 0 // the window is from before
+			s.file.forget()
 			s.mended(damage)
 			if next, damage, err = s.look(at); err == nil && damage != nil {
 				damage.InVain = true
