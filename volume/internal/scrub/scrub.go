@@ -383,6 +383,10 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 			state.since = now
 		}
 	}
+	// Each replicated volume is unsettled just after a start. Nothing was read, so it keeps its place, and is due at the next look.
+	if errors.Is(err, core.ErrUnsettled) {
+		state.due, failedBefore = now.Add(min(s.cfg.Every, scrubLook)), false
+	}
 	// After one failure a volume keeps its place, or it would wait for a whole round. A volume that keeps failing must not hold up the others.
 	if state.failure == "" || failedBefore {
 		state.place = now

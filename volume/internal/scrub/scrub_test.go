@@ -233,7 +233,7 @@ func TestScrubOfACopyThatIsAway(t *testing.T) {
 		s.mu.Lock()
 		s.away[2] = false
 		s.mu.Unlock()
-		time.Sleep(scrubRetry + scrubLook)
+		time.Sleep(scrubLook + time.Second)
 		synctest.Wait()
 		if v := scrub.Status(2).Volumes[0]; v.Error != "" || v.FinishedAtSecond == 0 {
 			t.Errorf("%+v", v)
