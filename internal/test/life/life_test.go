@@ -5,6 +5,7 @@ package life
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -32,6 +33,9 @@ var (
 	dryRun  = flag.Bool("life.print", false, "only print the steps")
 )
 
+//go:embed testdata/scrub.life
+var scrubLife string
+
 func TestMain(m *testing.M) { testcluster.Main(m) }
 
 // TestLife runs one life for each layout.
@@ -53,6 +57,11 @@ func TestLife(t *testing.T) {
 			live(t, own, steps)
 		})
 	}
+	t.Run("scrub", func(t *testing.T) {
+		if !*dryRun && loopdisk.InPrivateMounts(t) {
+			live(t, 1, parseSteps(scrubLife))
+		}
+	})
 }
 
 // TestReplay runs the steps of -life.steps. Without that flag it runs a short life with fixed steps.
@@ -92,6 +101,9 @@ func TestStoriesUseAllSteps(t *testing.T) {
 				t.Fatalf("the seed %d has the unknown step %q", n, step)
 			}
 		}
+	}
+	for _, step := range parseSteps(scrubLife) {
+		told[strings.Fields(step)[0]] = true
 	}
 	for verb := range verbs {
 		if !told[verb] {
@@ -217,7 +229,7 @@ var verbs = map[string]func(l *life, args []string){
 	"kill": onMachine((*life).kill), "powercut": (*life).cutPower, "pause": onMachine((*life).pause), "cut": onMachine((*life).cut),
 	"resume": onMachine((*life).resume), "fill": diskFault("fill", (*loopdisk.Disk).Fill), "freeze": diskFault("freeze", (*loopdisk.Disk).Freeze),
 	"fail": diskFault("fail", (*loopdisk.Disk).Fail), "unmount": diskFault("unmount", (*loopdisk.Disk).Unmount), "repair": onDisk((*life).repair),
-	"flip": (*life).flip, "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
+	"flip": (*life).flip, "rot": onDisk((*life).rot), "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
 
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,
