@@ -196,7 +196,7 @@ bench: build ## measure CPU per request, rates and memory against the goals
 STORES := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/stores
 
 .PHONY: performance
-performance: build $(STORES)/bin/minio ## measure on an idle machine, and write the tables of docs/performance.md and the README; needs wrk and PostgreSQL
+performance: build $(STORES)/bin/minio ## measure on an idle machine, and write the tables of docs/performance.md and the README; needs root, wrk and PostgreSQL
 	$(GO) run ./tools/bench -pages=docs/performance.md,README.md -duration=1s -rounds=5 -names=1000000 \
 		-minio=$(STORES)/bin/minio -garage=$(STORES)/bin/garage -seaweedfs=$(STORES)/bin/weed $(BENCHFLAGS)
 

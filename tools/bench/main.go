@@ -94,6 +94,7 @@ var parts = []part{
 	isolated("memory", isolatedBench.limitedMemory),
 	asRoot("spinning", isolatedBench.spinningDisks),
 	asRoot("spinning-four", isolatedBench.spinningFour),
+	asRoot("spinning-background", isolatedBench.backgroundWork),
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},
