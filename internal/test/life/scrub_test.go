@@ -23,7 +23,7 @@ const soundMark, rottenMark = "nobody reads this file: 0", "nobody reads this fi
 func (l *life) rot(d *disk) {
 	const (
 		leastFiles, fileBytes = 40, 900 << 10    // on the disk: a round at 1 MB per second takes about twice as long as a run scrubs
-		runTime               = 80 * time.Second // the scrub begins after a minute, and saves its place ten seconds later
+		runTime               = 80 * time.Second // at most: the scrub may begin after a minute, and saves its place ten seconds later
 		leastBytesPerRun      = 4 << 20
 	)
 	defer l.clients.hold()()
@@ -56,11 +56,23 @@ func (l *life) rot(d *disk) {
 			return
 		}
 		l.home.start(m)
-		pause.For(l.ctx, runTime)
+		l.awaitSavedProgress(d, left, runTime)
 		l.kill(m)
 	}
 	l.home.flags = flags
 	l.home.start(m)
+}
+
+// awaitSavedProgress returns when the scrub has repaired another bit and has then saved its place, or after the limit.
+func (l *life) awaitSavedProgress(d *disk, left int, limit time.Duration) {
+	var before []byte
+	for end, repaired := time.Now().Add(limit), false; time.Now().Before(end) && pause.For(l.ctx, 500*time.Millisecond); {
+		saved, _ := os.ReadFile(filepath.Join(d.Dir, ".weed.scrub")) // it is missing at first
+		if repaired && !bytes.Equal(saved, before) {
+			return
+		}
+		before, repaired = saved, repaired || l.countMarks(d, rottenMark) < left
+	}
 }
 
 func (l *life) eachLog(d *disk, visit func(path string, content []byte)) {
