@@ -383,7 +383,7 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 			state.since = now
 		}
 	}
-	// Each replicated volume is unsettled just after a start. Nothing was read, so it keeps its place, and is due at the next look.
+	// A replicated volume may be unsettled just after a start. Nothing was read, so it keeps its place, and is due at the next look.
 	if errors.Is(err, core.ErrUnsettled) {
 		state.due, failedBefore = now.Add(min(s.cfg.Every, scrubLook)), false
 	}
