@@ -201,7 +201,7 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 		if restart {
 			continue
 		}
-		if round++; round < listRounds && !pause.For(ctx, cmp.Or(v.checker.RetryPause, time.Second)<<(round-1)) {
+		if round++; round < listRounds && !pause.For(ctx, v.pauseAfter(round, last == nil)) {
 			return ctx.Err()
 		}
 		if err := v.refresh(ctx, id); err != nil {
@@ -219,6 +219,16 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 	}
 	v.fail("volume %d was not listed: %v", id, last)
 	return nil
+}
+
+// pauseAfter returns the time between a round of attempts and the next one. A volume that has no copy to ask had none when the run began.
+// So all such volumes share one wait, and a lost disk with hundreds of them does not take hours.
+func (v *Run) pauseAfter(round int, hasNoCopy bool) time.Duration {
+	first := cmp.Or(v.checker.RetryPause, time.Second)
+	if hasNoCopy {
+		return max(first<<round-first-time.Since(v.began), 0)
+	}
+	return first << (round - 1)
 }
 
 // refresh asks the masters for the current replicas of a volume.

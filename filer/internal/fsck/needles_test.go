@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weed/client"
+	"weed/internal/task/pause"
 )
 
 // TestGroupVolumes cuts volumes into groups.
@@ -27,4 +30,22 @@ func TestGroupVolumes(t *testing.T) {
 	if g := groupVolumes(nil, 10); len(g) != 1 {
 		t.Errorf("%+v", g)
 	}
+}
+
+func TestLostVolumesShareOneWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &Run{checker: &Checker{}, began: time.Now()}
+		wait := func(volumes int, hasNoCopy bool) time.Duration {
+			began := time.Now()
+			for range volumes {
+				for round := 1; round < listRounds; round++ {
+					pause.For(t.Context(), v.pauseAfter(round, hasNoCopy))
+				}
+			}
+			return time.Since(began)
+		}
+		if lost, failing := wait(700, true), wait(2, false); lost != 7*time.Second || failing != 14*time.Second {
+			t.Errorf("700 lost volumes take %v, and two whose servers fail take %v", lost, failing)
+		}
+	})
 }
