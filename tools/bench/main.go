@@ -95,6 +95,8 @@ var parts = []part{
 	asRoot("spinning", isolatedBench.spinningDisks),
 	asRoot("spinning-four", isolatedBench.spinningFour),
 	asRoot("spinning-background", isolatedBench.backgroundWork),
+	asRoot("spinning-survive", isolatedBench.spinningSurvive),
+	asRoot("spinning-metadata", isolatedBench.spinningMetadata),
 	{"catchup", (*bench).catchUp},
 	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},

@@ -1,0 +1,204 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weed/client"
+	"weed/internal/test/freeport"
+)
+
+// A machineOfDisks starts weed with -disks on the same ports each time.
+type machineOfDisks struct {
+	isolatedBench
+	s3               string
+	masters, volumes int
+	launcher, flags  []string // before and after the command
+}
+
+func (b isolatedBench) machineOfDisks(flags ...string) (*machineOfDisks, error) {
+	s3, err1 := freeAddr()
+	masters, _, err2 := freeport.ReserveRow(6)
+	volumes, _, err3 := freeport.ReserveRow(surviveDisks)
+	return &machineOfDisks{b, s3, masters, volumes, nil, flags}, errors.Join(err1, err2, err3)
+}
+
+func (m *machineOfDisks) startOn(disks slowDisks) (*gateway, error) {
+	keys := []string{"AWS_ACCESS_KEY_ID=" + s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3Key.Secret}
+	return m.startWithBucket(m.s3, slices.Concat(keys, m.launcher, []string{m.weed, "server", "-disks=" + disks.pattern(), "-s3", "-s3.port=" + port(m.s3),
+		fmt.Sprint("-master.port=", m.masters), fmt.Sprint("-volume.port=", m.volumes), "-volume.max=100", "-volume.scrubMBps=0"}, m.flags)...)
+}
+
+func (m *machineOfDisks) url(path string) string {
+	return fmt.Sprintf("http://%s:%s@127.0.0.1:%d%s", s3Key.AccessKey, strings.ReplaceAll(s3Key.Secret, "/", "%2F"), m.masters, path)
+}
+
+const surviveDisks, surviveObjects = 8, 64
+
+// spinningSurvive compares large PUTs with -survive=2 and MinIO with two parity shards. weed pays for its encoding later, so that
+// is measured apart, with empty caches, and added.
+func (b isolatedBench) spinningSurvive() error {
+	const row = "PUT of 16 MiB, 16 clients, in MB per second: at first / sustained"
+	m, err := b.machineOfDisks("-survive=2")
+	if err != nil {
+		return err
+	}
+	weed := &spinner{isolatedBench: b, name: "weed", start: m.startOn}
+	minio := &spinner{isolatedBench: b, name: "MinIO", start: b.minioOnSlowDisks}
+	if err := os.Setenv("MINIO_STORAGE_CLASS_STANDARD", "EC:2"); err != nil {
+		return err
+	}
+	for _, s := range []*spinner{weed, minio} {
+		if err := s.run(surviveDisks, func() error {
+			writes, err := s.put(16, 0, surviveObjects, 16<<20)
+			s.report("PUT of 16 MiB: seeks / flushes", goal{value: writes.seeks}, goal{value: writes.flushes})
+			all := writes
+			if s.name == weed.name && err == nil {
+				var encoding diskWork
+				encoding, err = m.encodeAll(s)
+				s.note("weed: bytes read and written to encode one byte", float64(encoding.ReadBytes+encoding.WrittenBytes)/(surviveObjects*16<<20), "")
+				all.ms += float64(encoding.BusyMicros) / 1e3 / surviveObjects
+			}
+			if err == nil {
+				s.report(row, goal{value: surviveDisks * writes.mbPerSecond(16<<20)}, goal{value: surviveDisks * all.mbPerSecond(16<<20)})
+			}
+			return err
+		}); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+func (m *machineOfDisks) encodeAll(s *spinner) (diskWork, error) {
+	m.flags = append(m.flags, "-erasure.after=10s")
+	if err := s.restart(); err != nil {
+		return diskWork{}, err
+	}
+	return s.disks.during(func() error {
+		return m.waitFor(20*time.Minute, func() error {
+			var status client.ErasureStatus
+			if err := getJSON(m.url("/vol/erasure"), &status); err != nil {
+				return err
+			}
+			var coded uint64
+			for _, v := range status.Volumes {
+				if v.State == "coded" && v.Doing == "" {
+					coded += v.Size
+				}
+			}
+			if coded < surviveObjects*16<<20 {
+				return fmt.Errorf("not all volumes are coded: %+v", status.Volumes)
+			}
+			return nil
+		})
+	})
+}
+
+// The objects are stored in the metadata, and three copies of it are about four times as large as the memory.
+const inlineObjects, inlineBytes, metadataMemory = 100_000, 2 << 10, 256 << 20
+
+// spinningMetadata measures requests whose metadata has outgrown the memory. One store has none, then one and then two of its three
+// copies on the machine's own disk.
+func (b isolatedBench) spinningMetadata() error {
+	m, err := b.machineOfDisks()
+	if err != nil {
+		return err
+	}
+	group, err := newMemoryGroup(metadataMemory)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = b.retry(func() error { return os.Remove(group) }) }() // an empty group does no harm
+	s := &spinner{isolatedBench: b, start: m.startOn}
+	jobs := []func() error{func() error {
+		return s.disks.undelayed(func() error { _, err := s.put(64, 0, inlineObjects, inlineBytes); return err })
+	}}
+	var fast []string
+	for ssds := range 3 {
+		jobs = append(jobs, func() error {
+			if s.name = fmt.Sprint(ssds, " SSDs"); ssds > 0 {
+				fast = append(fast, filepath.Join(b.dir, fmt.Sprint("ssd", ssds)))
+				m.flags = []string{"-disks.metadata=" + strings.Join(fast, ","), "-disks.sameDevice"}
+			}
+			return s.disks.undelayed(func() error { return m.moveMetadata(s, fast, group) })
+		}, s.coldMetadata)
+	}
+	return s.run(3, jobs...)
+}
+
+// newMemoryGroup returns the directory of a control group whose limit includes the page cache.
+func newMemoryGroup(limit int) (dir string, err error) {
+	root, file := "/sys/fs/cgroup", "memory.max"
+	if _, err := os.Stat("/sys/fs/cgroup/memory"); err == nil { // version 1
+		root, file = "/sys/fs/cgroup/memory", "memory.limit_in_bytes"
+	}
+	if dir, err = os.MkdirTemp(root, "weed-bench-"); err != nil {
+		return "", err
+	}
+	return dir, os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, limit), 0)
+}
+
+// moveMetadata waits until each fast directory has a copy, and then starts the store in the control group, with empty caches.
+func (m *machineOfDisks) moveMetadata(s *spinner, fast []string, group string) error {
+	const handoverTime = 10 * time.Second // for the copy on an SSD to become the leader
+	var copies []string
+	m.launcher = nil
+	if len(fast) > 0 {
+		if err := errors.Join(os.Mkdir(fast[len(fast)-1], 0o700), s.restart()); err != nil {
+			return err
+		}
+		if err := m.waitFor(10*time.Minute, func() error {
+			copies, _ = filepath.Glob(filepath.Join(m.dir, "ssd?", "*", "filer", "filer.db")) // the pattern is valid
+			if left, _ := filepath.Glob(filepath.Join(filepath.Dir(s.disks[0].dir), "d?", "member-*")); len(left)+len(fast) != 3 || len(copies) != len(fast) {
+				return fmt.Errorf("the metadata is still in %q", left)
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	s.stopAll()
+	for _, file := range copies {
+		if err := command("dd", "if="+file, "iflag=nocache", "count=0"); err != nil {
+			return err
+		}
+	}
+	m.launcher = []string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group}
+	err := s.restart()
+	time.Sleep(handoverTime)
+	return err
+}
+
+func (s *spinner) coldMetadata() error {
+	order, body := rand.New(rand.NewPCG(1, 2)).Perm(inlineObjects), randomBodies(1, inlineBytes)[0] //nolint:gosec // the same order in each run
+	for n, job := range []struct {
+		row, method, prefix string
+		body                s3Body
+	}{
+		{"HEAD: ms / seeks", http.MethodHead, fmt.Sprintf("/%d/", inlineBytes), newS3Body(nil)},
+		{"a listing of 100 keys: ms / seeks", http.MethodGet, fmt.Sprintf("?list-type=2&max-keys=100&start-after=%d%%2F", inlineBytes), newS3Body(nil)},
+		{"PUT of 2 KiB: ms / seeks", http.MethodPut, fmt.Sprintf("/%d/", inlineBytes), body},
+	} {
+		const requests = 31
+		var times []float64
+		cost, err := s.cost(1, requests, func(c *s3Client, i int) error {
+			began := time.Now()
+			err := c.do(job.method, fmt.Sprint(job.prefix, order[n*requests+i]), job.body, skip)
+			times = append(times, time.Since(began).Seconds()*1e3)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		s.report(job.row, goal{value: median(times)}, goal{value: cost.seeks})
+	}
+	return nil
+}
