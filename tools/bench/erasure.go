@@ -4,21 +4,15 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
-	"math"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"weed/client"
 	"weed/internal/erasure"
-	"weed/internal/wire"
 )
 
 // codedStore is a store with as many volume servers as a scheme has shards.
@@ -28,15 +22,6 @@ type codedStore struct {
 	client *client.Client
 	scheme erasure.Scheme
 }
-
-// codedBlobs is how many blobs of 64 KiB are encoded: 1 GiB.
-const codedBlobs = 16 << 10
-
-// erasure measures what erasure coding saves, and what encoding and rebuilding cost.
-func (b *bench) erasure() error { return b.eachScheme((*codedStore).encoding) }
-
-// erasureLatency measures what an encoding costs other requests.
-func (b *bench) erasureLatency() error { return b.eachScheme((*codedStore).latency) }
 
 // erasureReads measures what reads from shards cost.
 func (b *bench) erasureReads() error { return b.eachScheme((*codedStore).reading) }
@@ -121,159 +106,6 @@ func (s *codedStore) encode(id uint32) (v client.ErasureVolume, seconds float64,
 
 func (s *codedStore) at(addr string) *process {
 	return s.volumes[slices.IndexFunc(s.volumes, func(p *process) bool { return p.addr == addr })]
-}
-
-// dirOf returns the directory of a volume server.
-func dirOf(p *process) string {
-	return strings.TrimPrefix(p.cmd.Args[slices.IndexFunc(p.cmd.Args, func(a string) bool { return strings.HasPrefix(a, "-dir=") })], "-dir=")
-}
-
-// bytesOnDisk returns the length of all files of volumes and shards.
-func (s *codedStore) bytesOnDisk() (sum int64, err error) {
-	for _, p := range s.volumes {
-		err = errors.Join(err, filepath.WalkDir(dirOf(p), func(_ string, e fs.DirEntry, err error) error {
-			if err != nil || e.IsDir() || strings.HasPrefix(e.Name(), ".") {
-				return err
-			}
-			info, err := e.Info()
-			if err == nil {
-				sum += info.Size()
-			}
-			return err
-		}))
-	}
-	return sum, err
-}
-
-// plainCopy returns how long the cluster takes to move a copy of a volume to a server that has none.
-func (s *codedStore) plainCopy(id uint32) (seconds float64, err error) {
-	at, err := s.client.Lookup(s.b.ctx, id)
-	if err != nil {
-		return 0, err
-	}
-	free := s.volumes[slices.IndexFunc(s.volumes, func(p *process) bool {
-		return !slices.ContainsFunc(at, func(l client.Location) bool { return l.URL == p.addr })
-	})]
-	began := time.Now()
-	err = s.b.waitFor(5*time.Minute, func() error {
-		moving, err := s.client.MoveVolume(s.b.ctx, id, at[len(at)-1].URL, free.addr)
-		if err == nil && !moving.Done {
-			err = errors.New(moving.Doing)
-		}
-		return err
-	})
-	return time.Since(began).Seconds(), err
-}
-
-// encoding measures the space of a large volume, and the time to encode it and to rebuild a shard.
-func (s *codedStore) encoding() error {
-	const bytesStored = codedBlobs * 64 << 10
-	b, name := s.b, s.scheme.String()+": "
-	id, _, err := s.filled("large", codedBlobs, 64<<10)
-	if err != nil {
-		return err
-	}
-	copying, err := s.plainCopy(id)
-	if err != nil {
-		return err
-	}
-	before := make([]int64, len(s.volumes))
-	for i, p := range s.volumes {
-		// This resets the peak to what the process has now.
-		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte("5"), 0); err != nil {
-			return err
-		}
-		if before[i], err = p.peakMemory(); err != nil {
-			return err
-		}
-	}
-	v, encoding, err := s.encode(id)
-	if err != nil {
-		return err
-	}
-	var added int64
-	for i, p := range s.volumes {
-		peak, err := p.peakMemory()
-		if err != nil {
-			return err
-		}
-		added = max(added, peak-before[i])
-	}
-	onDisk, err := s.bytesOnDisk()
-	if err != nil {
-		return err
-	}
-	rebuilding, err := s.rebuild(&v)
-	if err != nil {
-		return err
-	}
-	// The plan and the data shards read the volume once, each parity shard reads it once, and the proof reads all shards.
-	reads := float64(2+s.scheme.Parity) + float64(s.scheme.Shards())/float64(s.scheme.Data)
-	b.atMost(name+"bytes on disk for each byte, blobs of 64 KiB", float64(onDisk)/bytesStored, 1.55, "x")
-	b.note(name+"a plain copy of 1 GiB to another server", copying, "s")
-	b.note(name+fmt.Sprintf("its encoding, which reads it %.1f times", reads), encoding, "s")
-	b.note(name+"the rebuild of a shard, which reads it once", rebuilding, "s")
-	b.ratio(name+"encoding against the plain copy, for each byte read", copying*reads/encoding, 0.5)
-	b.ratio(name+"rebuilding against the plain copy, for each byte read", copying/rebuilding, 0.5)
-	b.atMost(name+"what encoding adds to a server's memory", float64(added)/1e6, 128, "MB")
-	return nil
-}
-
-// rebuild returns how long the cluster takes to replace the first shard.
-func (s *codedStore) rebuild(v *client.ErasureVolume) (seconds float64, err error) {
-	holder := s.at(v.Shards[0].Server)
-	names, err := filepath.Glob(filepath.Join(dirOf(holder), fmt.Sprintf("%d.*.00.shard", v.VolumeID)))
-	if err != nil || len(names) != 1 {
-		return 0, errors.Join(fmt.Errorf("the first shard is %q", names), err)
-	}
-	code, err := strconv.ParseUint(strings.Split(filepath.Base(names[0]), ".")[1], 16, 64)
-	if err != nil {
-		return 0, err
-	}
-	began := time.Now()
-	if err := s.client.PostJSON(s.b.ctx, holder.addr, wire.PathErasure, wire.ErasureOrder{Step: wire.StepDelete, ID: v.VolumeID, Code: code}, nil); err != nil {
-		return 0, err
-	}
-	err = s.b.waitFor(5*time.Minute, func() error {
-		_, err := os.Stat(names[0])
-		return err
-	})
-	return time.Since(began).Seconds(), err
-}
-
-// latency measures what an encoding adds to synced PUTs into another volume.
-func (s *codedStore) latency() error {
-	id, _, err1 := s.filled("beside", codedBlobs, 64<<10)
-	other, err2 := s.assign(s.b, 2, 200_000)
-	if err := errors.Join(err1, err2); err != nil {
-		return err
-	}
-	script := putScript(other.fids)
-	// The disk is still busy with what was written and deleted just now. The best of some runs is the one without that.
-	quiet := load{p99: math.Inf(1)}
-	for range s.b.rounds {
-		l, err := s.b.wrk(other.primary, script, 16)
-		if err != nil {
-			return err
-		}
-		quiet.p99, quiet.failed = min(quiet.p99, l.p99), quiet.failed+l.failed
-	}
-	run, err := s.b.startWrk(other.primary, script, 16, 5*time.Minute)
-	if err != nil {
-		return err
-	}
-	_, _, err = s.encode(id)
-	err = errors.Join(err, run.cmd.Process.Signal(os.Interrupt)) // wrk reports what it has measured
-	busy, bad := run.wait()
-	if err = errors.Join(err, bad); err == nil && quiet.failed+busy.failed > 0 {
-		err = requestsFailed(busy)
-	}
-	if err != nil {
-		return err
-	}
-	s.b.note(s.scheme.String()+": 1 KiB PUTs of 2 copies, 16 connections, p99", quiet.p99, "ms")
-	s.b.atMost(s.scheme.String()+": what an encoding adds to that", busy.p99-quiet.p99, 50, "ms")
-	return nil
 }
 
 // reading compares the processor time of all servers for a GET: from copies, from shards, and with a data shard's server down.

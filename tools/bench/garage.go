@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -82,37 +81,4 @@ func (b *bench) tellGarage(g *gateway, args ...string) (string, error) {
 		return "", fmt.Errorf("garage %s: %w: %s", strings.Join(args, " "), err, &problem)
 	}
 	return strings.TrimSpace(string(out)), nil
-}
-
-// againstGarage compares the rates of PUTs of two clusters of three, in turns.
-func (b *bench) againstGarage() error {
-	if _, err := exec.LookPath(b.garage); errors.Is(err, exec.ErrNotFound) {
-		fmt.Println("  garage is not installed: the comparison with it is left out (conda-forge has it)")
-		return nil
-	}
-	theirs, err := b.startGarage(3)
-	if err != nil {
-		return err
-	}
-	c, err := b.startCluster()
-	if err != nil {
-		return err
-	}
-	ours := c.gateways()
-	for _, kib := range []int{1, 64} {
-		var ourRates, theirRates, ratios []float64
-		for round := range b.rounds {
-			r := s3Requests{http.MethodPut, fmt.Sprintf("put%d/%d/", kib, round), kib << 10}
-			_, ourRate, err1 := b.spreadLoad(r, ours, nil)
-			_, theirRate, err2 := b.spreadLoad(r, theirs, nil)
-			if err := errors.Join(err1, err2); err != nil {
-				return fmt.Errorf("PUT of %d KiB: %w", kib, err)
-			}
-			ourRates, theirRates, ratios = append(ourRates, ourRate), append(theirRates, theirRate), append(ratios, ourRate/theirRate)
-		}
-		b.note(fmt.Sprintf("rate of %d KiB PUTs to three servers, 16 connections", kib), median(ourRates), "/s")
-		b.note("rate of three Garage nodes that sync", median(theirRates), "/s")
-		b.ratio("weed against Garage", median(ratios), 8)
-	}
-	return nil
 }

@@ -5,13 +5,12 @@
 // server from /proc. Processor time per request is what counts: it hardly depends on what else the machine
 // does. Rates are compared only with rates of the same run, taken in turns.
 //
-//	go run ./tools/bench -weed ./weed                 everything, about half an hour
-//	go run ./tools/bench -weed ./weed -only put,get   parts
+//	go run ./tools/bench -weed ./weed                 everything
+//	go run ./tools/bench -weed ./weed -only put,reads   parts
 //	go run ./tools/bench -weed ./weed -against ./old  what requests cost with two binaries
 //
-// It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. S3 is compared with
-// Versity's gateway over plain files, and driven by the aws cli, if those are installed. A cluster is compared with Garage, and
-// a single server with MinIO, Garage and SeaweedFS. The parts objects, stream and memory run in namespaces of their own, and need unshare,
+// It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. A single server
+// is compared with MinIO, Garage and SeaweedFS. The parts objects, stream and memory run in namespaces of their own, and need unshare,
 // ip and mount. The first two also need MinIO. The parts spinning* model disks with tools/slowdisk. They need root, FUSE, loop
 // devices and mkfs.ext4, and run from the root of the repository.
 package main
@@ -39,18 +38,14 @@ type bench struct {
 	duration time.Duration
 	rounds   int
 	blobs    int // of the random read
-	needles  int // of the large vacuum
 	children []*process
-	entries  int // of the large directory, and of the large bucket
-	objects  int // that an empty member catches up with
+	entries  int // of the large bucket
 	names    int // of the largest metadata store
 	largeMB  int // of the object of one stream
 	failed   int
 	rows     rows // for the manual
 
-	aws       string // the aws cli
-	versitygw string // another gateway's binary
-	garage    string // the binary of another cluster
+	garage    string // the binary of Garage
 	minio     string // the binary of MinIO
 	seaweedfs string // the binary of SeaweedFS
 	against   string // another binary of weed
@@ -65,28 +60,13 @@ type part struct {
 
 var parts = []part{
 	{"put", (*bench).cpuOfPutAndGet},
-	{"assign", (*bench).cpuOfMaster},
-	{"large", (*bench).largeBlobs},
-	{"fsync", (*bench).groupCommit},
 	{"reads", (*bench).randomReads},
-	{"replicas", (*bench).replicas},
 	{"secret", (*bench).protection},
-	{"vacuum", (*bench).vacuum},
-	{"erasure", (*bench).erasure},
-	{"erasure-latency", (*bench).erasureLatency},
 	{"erasure-reads", (*bench).erasureReads},
-	{"files", (*bench).smallFiles},
-	{"directory", (*bench).largeDirectory},
-	{"largefile", (*bench).largeFile},
-	{"s3", (*bench).s3Gateway},
 	{"encryption", (*bench).s3Encrypted},
-	{"website", websitePage},
-	{"sites", secondSite},
-	{"versions", (*bench).versions},
 	{"backup", (*bench).backups},
 	{"import", importFromMinIO},
 	{"cluster", (*bench).cpuOfCluster},
-	{"garage", (*bench).againstGarage},
 	{"stores", (*bench).againstStores},
 	{"disks", fourDisks},
 	isolated("objects", isolatedBench.largeObjects),
@@ -97,8 +77,6 @@ var parts = []part{
 	asRoot("spinning-background", isolatedBench.backgroundWork),
 	asRoot("spinning-survive", isolatedBench.spinningSurvive),
 	asRoot("spinning-metadata", isolatedBench.spinningMetadata),
-	{"catchup", (*bench).catchUp},
-	{"postgres", (*bench).onPostgres},
 	{"growth", (*bench).growEmbedded},
 	{"postgres-growth", (*bench).growPostgres},
 }
@@ -107,12 +85,6 @@ func main() {
 	work := run
 	if addr := os.Getenv(bareServerEnv); addr != "" {
 		work = func() error { return serveBare(addr) }
-	}
-	if setting := os.Getenv(plainFilerEnv); setting != "" {
-		work = func() error { return servePlainFiler(setting) }
-	}
-	if setting := os.Getenv(naiveServerEnv); setting != "" {
-		work = func() error { return serveNaive(setting) }
 	}
 	if err := work(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -128,16 +100,12 @@ func run() (err error) {
 	flag.DurationVar(&b.duration, "duration", 5*time.Second, "how long each load lasts")
 	flag.IntVar(&b.rounds, "rounds", 3, "rounds of a comparison; medians are printed")
 	flag.IntVar(&b.blobs, "blobs", 200_000, "blobs of the random read")
-	flag.IntVar(&b.needles, "needles", 2_000_000, "blobs of the large vacuum")
-	flag.IntVar(&b.entries, "entries", 1_000_000, "entries of the large directory, and objects of the large bucket")
-	flag.IntVar(&b.objects, "objects", 3_000_000, "objects that an empty member of a cluster catches up with")
+	flag.IntVar(&b.entries, "entries", 1_000_000, "objects of the large bucket")
 	flag.IntVar(&b.names, "names", 10_000_000, "objects of the largest metadata store; it is measured at a tenth of that, too")
 	flag.IntVar(&b.largeMB, "largeMB", 1024, "MiB of the object of one stream; a round with objects of 16 MiB moves half of that")
-	flag.StringVar(&b.garage, "garage", "garage", "the binary of Garage, which a cluster and a single server are compared with")
+	flag.StringVar(&b.garage, "garage", "garage", "the binary of Garage, which a single server is compared with")
 	flag.StringVar(&b.minio, "minio", "minio", "the binary of MinIO, which a single server is compared with")
 	flag.StringVar(&b.seaweedfs, "seaweedfs", "", "the binary of SeaweedFS, which a single server is compared with; no default, because it is named weed, too")
-	flag.StringVar(&b.versitygw, "versitygw", "versitygw", "the binary of the gateway that S3 is compared with")
-	flag.StringVar(&b.aws, "aws", "aws", "the aws cli, which moves a large object")
 	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")
 	flag.StringVar(&b.fsync, "fsync", "never", "the sync policy of volume servers with -against")
 	pages := flag.String("pages", "", "comma list of the manual's pages: run the parts that their tables need, or those of -only, and write the figures into them")

@@ -109,9 +109,6 @@ func (p *process) cpu() (time.Duration, error) {
 	return time.Duration(t.Nano()), err
 }
 
-// peakMemory returns the highest resident set of a process in bytes.
-func (p *process) peakMemory() (int64, error) { return p.memory("VmHWM") }
-
 // memory returns a field of /proc/PID/status in bytes.
 func (p *process) memory(field string) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))

@@ -83,55 +83,6 @@ func (r *replicated) assign(b *bench, n, count int) (c copies, err error) {
 	return c, fmt.Errorf("no server has volume %s", c.fids.volume)
 }
 
-// replicas measures what further copies cost, and how that compares with the simplest way to keep them.
-func (b *bench) replicas() error {
-	r, err := b.startReplicated(b.weed, 3, "never")
-	if err != nil {
-		return err
-	}
-	naive, err := b.startNaive()
-	if err != nil {
-		return err
-	}
-	var all []copies
-	for n := 1; n <= 3; n++ {
-		c, err := r.assign(b, n, 200_000)
-		if err != nil {
-			return err
-		}
-		all = append(all, c)
-	}
-	for _, connections := range []int{16, 64} {
-		costs, rates := map[int][]float64{}, map[int][]float64{}
-		for range b.rounds {
-			for _, c := range all {
-				cost, perSec, err := b.costAndRate(c.primary, putScript(c.fids), connections, r.volumes...)
-				if err != nil {
-					return fmt.Errorf("%d copies: %w", c.n, err)
-				}
-				costs[c.n], rates[c.n] = append(costs[c.n], sum(cost)), append(rates[c.n], perSec)
-			}
-			_, perSec, err := b.costAndRate(naive.addr, putScript(all[1].fids), connections, naive)
-			if err != nil {
-				return fmt.Errorf("naive: %w", err)
-			}
-			rates[0] = append(rates[0], perSec)
-		}
-		at := fmt.Sprintf(", %d connections", connections)
-		for _, c := range all {
-			b.note(fmt.Sprintf("CPU of all volume servers per 1 KiB PUT, %d copies", c.n)+at, median(costs[c.n]), "µs")
-			b.note(fmt.Sprintf("1 KiB PUTs, %d copies", c.n)+at, median(rates[c.n]), "/s")
-		}
-		b.note("1 KiB PUTs, forwarded one by one"+at, median(rates[0]), "/s")
-		b.atMost("CPU of 2 copies against 1"+at, median(costs[2])/median(costs[1]), 1.9, "x")
-		b.atMost("CPU of 3 copies against 1"+at, median(costs[3])/median(costs[1]), 2.8, "x")
-		if connections == 16 {
-			b.ratio("PUTs with 2 copies against forwarding one by one"+at, median(rates[2])/median(rates[0]), 2)
-		}
-	}
-	return nil
-}
-
 func sum(values []float64) (total float64) {
 	for _, v := range values {
 		total += v

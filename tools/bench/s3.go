@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -72,121 +71,6 @@ func (b *bench) waitReady(gateways ...*gateway) error {
 	for _, g := range gateways {
 		if err := b.waitFor(time.Minute, func() error { return newS3Client(g, 1).put("ready", make([]byte, readyBytes)) }); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// startPeers runs Versity's gateway over plain files, which syncs nothing, twice. By default it closes each connection after one
-// request. With --keep-alive it is quicker. Without its binary there are no peers.
-func (b *bench) startPeers() (peers []*gateway, err error) {
-	binary, err := exec.LookPath(b.versitygw)
-	if errors.Is(err, exec.ErrNotFound) {
-		fmt.Println("  versitygw is not installed: the comparison with it is left out (go install github.com/versity/versitygw/cmd/versitygw@v1.8.0)")
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, flags := range [][]string{nil, {"--keep-alive"}} {
-		g, err := b.startPeer(binary, flags)
-		if err != nil {
-			return nil, err
-		}
-		peers = append(peers, g)
-	}
-	return peers, nil
-}
-
-func (b *bench) startPeer(binary string, flags []string) (*gateway, error) {
-	addr, err := freeAddr()
-	if err != nil {
-		return nil, err
-	}
-	dir := filepath.Join(b.dir, "versitygw-"+port(addr))
-	if err := os.MkdirAll(filepath.Join(dir, s3Bucket), 0o700); err != nil {
-		return nil, err
-	}
-	common := []string{"--port=" + addr, "--access=" + s3Key.AccessKey, "--secret=" + s3Key.Secret, "--region=" + s3Key.Region, "--quiet", "posix", dir}
-	p, err := b.start(addr, binary, append(flags, common...)...)
-	if err != nil {
-		return nil, err
-	}
-	g := &gateway{process: p, name: strings.Join(append([]string{"versitygw"}, flags...), " "), dir: dir}
-	return g, b.waitReady(g)
-}
-
-// s3Gateway measures a gateway for S3 clients, and in turns the one over plain files.
-func (b *bench) s3Gateway() error {
-	g, err := b.startS3(filepath.Join(b.dir, "s3"))
-	if err != nil {
-		return err
-	}
-	peers, err := b.startPeers()
-	if err != nil {
-		return err
-	}
-	if err := b.s3Small(g, peers); err != nil {
-		return err
-	}
-	var quickest *gateway
-	if len(peers) > 0 {
-		quickest = peers[len(peers)-1]
-	}
-	if err := b.s3Large(g, quickest); err != nil {
-		return err
-	}
-	b.stopAll()
-	if g, err = b.startS3(filepath.Join(b.dir, "s3-many")); err != nil {
-		return err
-	}
-	if err := b.s3Together(g); err != nil {
-		return err
-	}
-	return b.s3Pages(g)
-}
-
-// s3Figures are those of one gateway, a value a round.
-type s3Figures struct{ putCPU, putRate, getCPU, getRate []float64 }
-
-// s3Small measures objects of 1 KiB by presigned links.
-func (b *bench) s3Small(g *gateway, peers []*gateway) error {
-	contestants := append([]*gateway{g}, peers...)
-	figures, gets := make([]s3Figures, len(contestants)), make([]string, len(contestants))
-	for i, at := range contestants {
-		err := newS3Client(at, 64).fill("read/", s3Reads)
-		if err == nil {
-			gets[i], err = b.linkScript(at, "GET", "read/", s3Reads, 0)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for round := range b.rounds {
-		for i, at := range contestants {
-			put, err := b.linkScript(at, "PUT", fmt.Sprintf("put%d/", round), s3Links, 1024)
-			if err != nil {
-				return err
-			}
-			f := &figures[i]
-			if err := b.s3Load(at, put, &f.putCPU, &f.putRate); err != nil {
-				return fmt.Errorf("PUT: %w", err)
-			}
-			if err := b.s3Load(at, gets[i], &f.getCPU, &f.getRate); err != nil {
-				return fmt.Errorf("GET: %w", err)
-			}
-		}
-	}
-	for i, at := range contestants {
-		ours, f := &figures[0], &figures[i]
-		b.note("CPU of "+at.name+" per 1 KiB PUT, 16 connections", median(f.putCPU), "µs")
-		b.note("its rate of PUTs", median(f.putRate), "/s")
-		b.note("its CPU per 1 KiB GET", median(f.getCPU), "µs")
-		b.note("its rate of GETs", median(f.getRate), "/s")
-		if at != g {
-			b.atMost("CPU per durable PUT against it, which syncs none", median(ours.putCPU)/median(f.putCPU), 0.35, "x")
-			b.ratio("rate of PUTs against it", median(ours.putRate)/median(f.putRate), 3)
-			b.atMost("CPU per GET against it", median(ours.getCPU)/median(f.getCPU), 0.3, "x")
 		}
 	}
 	return nil

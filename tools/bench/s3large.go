@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -17,7 +15,6 @@ import (
 	"weed/filer"
 	filerstore "weed/filer/store"
 	"weed/filer/store/bolt"
-	"weed/s3/checksum"
 )
 
 const (
@@ -25,97 +22,6 @@ const (
 	s3AtOnce    = 10
 	s3Crowd     = 1000 // uploads at once
 )
-
-// largeFigures are seconds of processor time for 1 GiB, a value a round.
-type largeFigures struct {
-	digests  []float64
-	up       []float64 // beyond the digests
-	recycled []float64 // the same, after recycleMemory
-	down     []float64
-	again    []float64 // a volume server does not check the blobs a second time
-}
-
-// s3Large measures an object of 1 GiB, up and down, and what its digests alone cost.
-func (b *bench) s3Large(g, peer *gateway) error {
-	movers, err := b.movers()
-	if err != nil {
-		return err
-	}
-	var least floor
-	for range b.rounds {
-		if err := least.measure(b.dir); err != nil {
-			return err
-		}
-	}
-	b.note("CPU of a plain loop for 1 GiB from a socket into a file, synced", median(least.store), "s")
-	b.note("CPU of a plain loop to read it for its CRC-32C", median(least.check), "s")
-	b.note("CPU of a plain loop to send it", median(least.send), "s")
-	for i, m := range movers {
-		if err := b.s3LargeBy(m, fmt.Sprintf("large/%d/", i), g, peer); err != nil {
-			return fmt.Errorf("%s: %w", m, err)
-		}
-	}
-	return nil
-}
-
-// s3LargeBy is that for one client. Each upload has a key of its own: a replaced one would have the server collect garbage meanwhile.
-func (b *bench) s3LargeBy(m mover, prefix string, g, peer *gateway) error {
-	var ours, other largeFigures
-	for round := range b.rounds {
-		key := fmt.Sprint(prefix, round)
-		err := ours.measure(m, g, key)
-		if err == nil && peer != nil {
-			err = other.measure(m, peer, key)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for round := range b.rounds {
-		if err := ours.upload(m, g, fmt.Sprint(prefix, "recycled/", round), func() error { return recycleMemory(3 * largeBytes) }, &ours.recycled); err != nil {
-			return err
-		}
-	}
-	fmt.Printf("  1 GiB in parts with %s\n", m)
-	b.note("CPU of its digests alone, by Go's library: MD5, SHA-256, CRC32", median(ours.digests), "s")
-	b.atMost("CPU of the S3 server for the upload beyond that", median(ours.up), 1, "s")
-	b.atMost("the same into memory that the machine has just used", median(ours.recycled), 1, "s")
-	b.note("CPU of the S3 server for the download", median(ours.down), "s")
-	b.note("the same once more", median(ours.again), "s")
-	if peer != nil {
-		b.note("CPU of versitygw for the upload beyond the digests", median(other.up), "s")
-		b.note("CPU of versitygw for the download", median(other.down), "s")
-		b.atMost("CPU for the download against it", median(ours.down)/median(other.down), 0.5, "x")
-		b.note("the same once more", median(ours.again)/median(other.again), "x")
-	}
-	return nil
-}
-
-// measure adds a round.
-func (f *largeFigures) measure(m mover, g *gateway, key string) error {
-	if err := f.upload(m, g, key, func() error { return nil }, &f.up); err != nil {
-		return err
-	}
-	for _, into := range []*[]float64{&f.down, &f.again} {
-		took, err := g.seconds(func() error { return m.download(g, key) })
-		if err != nil {
-			return err
-		}
-		*into = append(*into, took)
-	}
-	return nil
-}
-
-// upload notes what one costs beyond its digests. Those are measured each time, since the machine's speed changes.
-func (f *largeFigures) upload(m mover, g *gateway, key string, prepare func() error, into *[]float64) error {
-	digests, err := digestCost(largePart(), largeBytes/s3PartBytes)
-	if err = errors.Join(err, prepare()); err != nil {
-		return err
-	}
-	took, err := g.seconds(func() error { return m.upload(g, key) })
-	f.digests, *into = append(f.digests, digests), append(*into, took-digests)
-	return err
-}
 
 // recycleMemory touches so many bytes and frees them. Some virtual machines give free memory back to their host. The process that next
 // writes to the page cache then pays for the host's page faults.
@@ -141,50 +47,6 @@ func (p *process) seconds(do func() error) (float64, error) {
 	}
 	after, err := p.cpu()
 	return (after - before).Seconds(), err
-}
-
-// digestCost returns the processor time of what every server has to compute of an upload.
-func digestCost(part []byte, parts int) (float64, error) {
-	used := func() (time.Duration, error) {
-		var u syscall.Rusage
-		err := syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-		return time.Duration(u.Utime.Nano() + u.Stime.Nano()), err
-	}
-	before, err1 := used()
-	for range parts {
-		for _, a := range []checksum.Algorithm{checksum.MD5, checksum.SHA256, checksum.CRC32} {
-			h := a.New()
-			h.Write(part)
-			h.Sum(nil)
-		}
-	}
-	after, err2 := used()
-	return (after - before).Seconds(), errors.Join(err1, err2)
-}
-
-// s3Together has many clients upload at the same time: all have to succeed.
-func (b *bench) s3Together(g *gateway) error {
-	body := newS3Body(bytes.Repeat([]byte{1, 2, 3, 4}, 1<<20/4))
-	c := newS3Client(g, s3Crowd)
-	if err := c.each(s3Crowd, func(i int) error { return c.do(http.MethodPut, fmt.Sprintf("/crowd/%d", i), body, skip) }); err != nil {
-		return err
-	}
-	peak, err := g.peakMemory()
-	b.note(fmt.Sprintf("peak memory of the S3 server after %d uploads of 1 MiB at once", s3Crowd), float64(peak>>20), "MiB")
-	return err
-}
-
-// s3Pages measures pages of a bucket of many objects: 100 prefixes with as many each.
-func (b *bench) s3Pages(g *gateway) error {
-	g.stop()
-	if err := fillBucket(filepath.Join(g.dir, "filer"), b.entries); err != nil {
-		return err
-	}
-	g, err := b.startS3(g.dir)
-	if err != nil {
-		return err
-	}
-	return b.timePages(g, b.entries, func(what string, ms float64) { b.atMost(what, ms, 10, "ms") })
 }
 
 // timePages lists a bucket that has so many copies, and reports the median time of each kind of page.
@@ -230,7 +92,7 @@ func (b *bench) timePages(g *gateway, entries int, report func(what string, ms f
 	return nil
 }
 
-const manyPrefixes = 100
+const manyPrefixes, pageEntries = 100, 1000
 
 func manyKey(i int) string { return fmt.Sprintf("many/%02d/%08d", i%manyPrefixes, i) }
 

@@ -132,3 +132,13 @@ func (b *bench) ratesAt(g *gateway, s sizedStore, count int) error {
 	}
 	return nil
 }
+
+func largestFile(dir string) (size int64, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil { // a temporary file may be gone
+			size = max(size, info.Size())
+		}
+	}
+	return size, err
+}
