@@ -27,7 +27,8 @@ const SeatTurnTime = 12 * time.Second
 
 // Synced is the response of /cluster/synced when all is in sync.
 type Synced struct {
-	Masters int `json:"masters"` // of the cluster
+	// Masters is the number of masters if the cluster has more than three. Otherwise the response is {}, as scripts may expect.
+	Masters int `json:"masters,omitempty"`
 }
 
 // RoleMachine is the role of a disk of `weed server -disks` on which no volume server runs. The machine's first process reports it.

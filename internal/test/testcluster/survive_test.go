@@ -30,7 +30,7 @@ func (c diskMachines) awaitMargin(m *machine, losses int) {
 		if s := o.Survival; s == nil || s.Partial || s.Unreadable > 0 || slices.IndexFunc(s.Disks, func(n int) bool { return n > 0 }) < losses {
 			return fmt.Errorf("the volumes survive %+v: %.2000s", s, page)
 		}
-		if votes := strings.Count(m.get("/metrics"), "weed_metadata_member_votes{"); synced.Masters != len(seats) || votes != len(seats) {
+		if votes := strings.Count(m.get("/metrics"), "weed_metadata_member_votes{"); max(synced.Masters, 3) != len(seats) || votes != len(seats) {
 			return fmt.Errorf("%d masters, and %d copies of the metadata", synced.Masters, votes)
 		}
 		return nil

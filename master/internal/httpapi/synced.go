@@ -49,7 +49,11 @@ func (api *Server) serveSynced(ctx *fasthttp.RequestCtx) {
 			c.passed.Store(true)
 		}
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Synced{Masters: len(api.node.Store.Members())})
+	var synced wire.Synced
+	if masters := len(api.node.Store.Members()); masters > 3 {
+		synced.Masters = masters
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &synced)
 }
 
 func (api *Server) checkSynced(ownOnly, seatOnly bool) error {
