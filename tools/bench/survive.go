@@ -45,7 +45,7 @@ const surviveDisks, surviveObjects = 8, 64
 // spinningSurvive compares large PUTs with -survive=2 and MinIO with two parity shards. weed pays for its encoding later, so that
 // is measured apart, with empty caches, and added.
 func (b isolatedBench) spinningSurvive() error {
-	const row = "PUT of 16 MiB, 16 clients, in MB per second: at first / sustained"
+	const row = "PUT of 16 MiB, in MB per second: at first / sustained"
 	m, err := b.machineOfDisks("-survive=2")
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (m *machineOfDisks) encodeAll(s *spinner) (diskWork, error) {
 	})
 }
 
-// The objects are stored in the metadata, and three copies of it are about four times as large as the memory.
+// The objects are stored in the metadata, and its three copies are several times as large as the memory.
 const inlineObjects, inlineBytes, metadataMemory = 100_000, 2 << 10, 256 << 20
 
 // spinningMetadata measures requests whose metadata has outgrown the memory. One store has none, then one and then two of its three
