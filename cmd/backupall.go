@@ -139,7 +139,7 @@ func describeBackup(result *backup.Result, took time.Duration) string {
 		text += fmt.Sprintf("The point lacks the files and objects of the store %s, and has only their chunks.\n", strings.Join(p.Skipped, ", "))
 	}
 	if result.First && len(p.Secrets) > 0 {
-		text += fmt.Sprintf("The cluster's secret is not in the backup, and a restore needs it. Keep a copy of the secret %s in another place.\n", p.Secrets[0])
+		text += fmt.Sprintf("The cluster's secret is not in the backup, and a restore needs it. Keep a copy of the secret (cluster.secret, or the file of -secretFile) in another place. Its id is %s.\n", p.Secrets[0])
 	}
 	return text
 }

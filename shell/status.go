@@ -35,6 +35,7 @@ type status struct {
 type statusReport struct {
 	State    string             `json:"state"` // ok, warning or error
 	Problems []problemReport    `json:"problems"`
+	Partial  bool               `json:"partial,omitempty"` // see wire.Survival
 	Leader   string             `json:"leader"`
 	Gateways []string           `json:"gateways,omitempty"`
 	Disks    *problems.Margin   `json:"diskMargin,omitempty"` // only if the servers name their machines
@@ -156,6 +157,7 @@ func (c *status) Run(ctx context.Context, e *Env) error {
 	if o := s.overview; o != nil {
 		r.Gateways, r.Space, r.Hardware, r.Backup = o.Running(wire.RoleGateway), new(problems.SpaceOf(o)), problems.Machines(&s.masters, o), &o.Backup
 		r.Work, r.Mirrors = workOf(o), s.mirrors(ctx, e)
+		r.Partial = o.Survival != nil && o.Survival.Partial
 		r.addMargins(ctx, e, &s)
 	}
 	if err := ctx.Err(); err != nil {
@@ -193,6 +195,9 @@ func workOf(o *wire.Overview) (lines []string) {
 	for _, w := range o.Work {
 		lines = append(lines, fmt.Sprintf("%s: %s left. %s", problems.WorkName(w.Kind), amount.Bytes(w.LeftBytes), problems.Outlook(w)))
 	}
+	if o.Changing > 0 {
+		lines = append(lines, "The replication of "+count(o.Changing, "volume")+" is being changed.")
+	}
 	for _, c := range o.Copyings {
 		lines = append(lines, fmt.Sprintf("Volume %d: %s", c.Volume, c.Doing))
 	}
@@ -208,7 +213,9 @@ const (
 )
 
 func (r *statusReport) write(w io.Writer) {
-	if len(r.Problems) == 0 {
+	if len(r.Problems) == 0 && r.Partial {
+		fmt.Fprintln(w, "All is well. That may change, because the leader still waits for reports of volume servers.")
+	} else if len(r.Problems) == 0 {
 		fmt.Fprintln(w, "All is well.")
 	}
 	writeProblems(w, r.Problems)

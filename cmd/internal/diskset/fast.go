@@ -1,10 +1,12 @@
 package diskset
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"weed/internal/disk"
@@ -33,6 +35,13 @@ func (s *Set) CheckFast() error {
 	for i := range s.found {
 		if f := &s.found[i]; f.fast && (f.Server != "" || f.file == nil && (f.Used || f.State)) {
 			return fmt.Errorf("%s has the files of a server, and no volume server would serve them: name an empty directory", f.Path)
+		} else if f.fast && f.file == nil && !errors.Is(f.Err, disk.ErrHung) && !slices.ContainsFunc(s.Disks, func(d Disk) bool { return d.Path == f.Path }) {
+			// A new fast directory may be on any file system, so nothing else would notice a typing error.
+			if _, err := os.Stat(f.Path + "/."); errors.Is(err, syscall.ENOTDIR) {
+				return fmt.Errorf("%s is not a directory", f.Path)
+			} else if err != nil {
+				return fmt.Errorf("create the directory %s on its SSD first: %w", f.Path, err)
+			}
 		}
 	}
 	var lacking []string

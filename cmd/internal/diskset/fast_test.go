@@ -58,3 +58,14 @@ func TestOnlyFiveSeatsRaiseTheVersion(t *testing.T) {
 		t.Error("release 0.4.0 would accept five seats")
 	}
 }
+
+func TestMistypedFastDirectoryIsRefused(t *testing.T) {
+	paths, fast := fourPaths(t), filepath.Join(t.TempDir(), "ssd")
+	if err := surveyWith(t, paths, fast).CheckFast(); err == nil || !strings.Contains(err.Error(), "create the directory") {
+		t.Errorf("a path that does not exist: %v", err)
+	}
+	must(t, os.Mkdir(fast, 0o700))
+	must(t, begin(t, surveyWith(t, paths, fast), func() error { return nil }))
+	must(t, os.RemoveAll(fast))
+	must(t, surveyWith(t, paths, fast).CheckFast()) // an SSD that has failed must not keep the store from starting
+}

@@ -89,7 +89,11 @@ func ofBrokenDisk(server string, d *wire.Disk) Problem {
 	p.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. "
 	switch {
 	case d.Use == wire.DiskRemoved:
-		p.Then = "Reason: " + d.Reason + ". Add its directory to -dir or -disks, or give it up with disk.forget."
+		flags := "-dir or -disks"
+		if d.MetadataOnly {
+			flags = "-disks.metadata"
+		}
+		p.Then = "Reason: " + d.Reason + ". Add its directory to " + flags + ", or give it up with disk.forget."
 		p.Command = diskCommand("forget", server, d.Dir)
 	case d.HoldsState: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
 		p.Then += "It holds the server's state. To replace it on a machine with -peers, stop the server, change the disk, and start the server: " +

@@ -18,13 +18,22 @@ func (c *Controller) Survival() *wire.Survival {
 		if f.volume == nil || !node.Served(f.volume) {
 			continue
 		}
-		if machines, disks := f.survives(); disks < 0 {
+		if machines, disks := f.survives(); disks < 0 && f.entersEpoch() {
+			s.Partial = true
+		} else if disks < 0 {
 			s.Unreadable++
 		} else {
 			s.Machines, s.Disks = counted(s.Machines, machines), counted(s.Disks, disks)
 		}
 	}
 	return s
+}
+
+// entersEpoch reports whether all members were in sync when they last reported, and some have not reported the volume's new epoch yet.
+// Each change of the members or of the replication passes through that state.
+func (f *facts) entersEpoch() bool {
+	return len(f.members) > 0 && f.all(func(m *member) bool { return m.reported && (m.InSync || m.CopyEpoch == f.volume.Epoch) }) &&
+		f.first(func(m *member) bool { return m.CopyEpoch+1 == f.volume.Epoch }) != nil
 }
 
 // counted returns counts with one more at an index.

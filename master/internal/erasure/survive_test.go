@@ -45,3 +45,16 @@ func TestSpaceDecidesWhenToEncode(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumeThatEntersAnEpochIsNotUnreadable(t *testing.T) {
+	f := factsOf("a1 a1 a1", "001", "off")
+	if f.entersEpoch() {
+		t.Error("all members have reported the epoch")
+	}
+	if f.volume.Epoch++; !f.entersEpoch() {
+		t.Error("no member has reported the new epoch")
+	}
+	if f.members[0].reported = false; f.entersEpoch() {
+		t.Error("a member is missing")
+	}
+}
