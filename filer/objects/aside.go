@@ -223,7 +223,7 @@ func (l Link) restoreSettings(ctx context.Context, k *Kept, bucket string) error
 	if err != nil {
 		return fmt.Errorf("the saved settings: %w", err)
 	}
-	target := l.b.LinkOf(bucket)
+	target := LinkOf(l.b, bucket)
 	if err := target.allowAside(ctx); err != nil {
 		return err
 	}

@@ -129,7 +129,7 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			return err
 		}
 		if in, damaged := decodeBucket(name, rec.Value); damaged == nil { // a damaged record can be removed
-			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.catalog.admit(ctx, asClient{}, in), b.LinkOf(name).keepsNothing(ctx, in)); err != nil {
+			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.catalog.admit(ctx, asClient{}, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
 				return err
 			}
 		}

@@ -173,7 +173,7 @@ func (k Keys) searchBucket(ctx context.Context, in *Bucket, key *sse.Info, use *
 		}
 		note(&one.Object, one.Lock.Active(now))
 	}
-	for kept, err := range k.b.LinkOf(in.Name).Aside(ctx, "", store.Name{}) { // last, because versions move there
+	for kept, err := range LinkOf(k.b, in.Name).Aside(ctx, "", store.Name{}) { // last, because versions move there
 		if err != nil {
 			return err
 		}

@@ -184,7 +184,7 @@ func (v Versions) EachLocked(ctx context.Context, bucket string, visit func(o *O
 			return err
 		}
 	}
-	for kept, err := range v.b.LinkOf(bucket).Aside(ctx, "", store.Name{}) {
+	for kept, err := range LinkOf(v.b, bucket).Aside(ctx, "", store.Name{}) {
 		if err == nil && kept.isRetained(now) {
 			err = visit(&kept.Object, kept.content.upload)
 		}

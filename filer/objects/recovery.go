@@ -133,7 +133,7 @@ func (r *Recovery) recover(ctx context.Context, key string, k *recoveredKey) (Re
 		if err == nil && !r.DryRun {
 			err = r.From.copyInto(ctx, r.To, change.then, source, change.unchanged)
 		}
-	} else if err = b.LinkOf(r.To.Name).allowReplacing(ctx, key); err == nil {
+	} else if err = LinkOf(b, r.To.Name).allowReplacing(ctx, key); err == nil {
 		_, err = b.Versions().Delete(ctx, r.To.Name, key, DeleteOptions{Check: change.unchanged, Owner: r.To.Owner, setsAside: true})
 	}
 	err = change.settle(err)
@@ -207,7 +207,7 @@ func (l Link) withItsContent(ctx context.Context, o *Object) (*Object, error) {
 
 // copyInto writes the content of source with a description into a bucket, as a client would. What that replaces is set aside.
 func (l Link) copyInto(ctx context.Context, to *Bucket, described, source *Object, check func(*Object) error) error {
-	if err := l.b.LinkOf(to.Name).allowReplacing(ctx, source.Key); err != nil {
+	if err := LinkOf(l.b, to.Name).allowReplacing(ctx, source.Key); err != nil {
 		return err
 	}
 	body, err := l.b.Versions().Stored(ctx, l.bucket, source)

@@ -107,7 +107,7 @@ type Link struct {
 }
 
 // LinkOf returns the link of a bucket. It touches nothing.
-func (b *Buckets) LinkOf(bucket string) Link { return Link{b: b, bucket: bucket} }
+func LinkOf(b *Buckets, bucket string) Link { return Link{b: b, bucket: bucket} }
 
 // CanLink returns nil if the store can hold homes and mirrors. Errors: format.ErrOld, format.ErrFrozen.
 func CanLink(ctx context.Context, b *Buckets) error { return b.catalog.gate.check(ctx) }

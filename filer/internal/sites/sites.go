@@ -168,7 +168,7 @@ type bucket struct {
 
 func (s *Service) bucket(name string) (*bucket, error) {
 	all, err := s.Buckets()
-	return &bucket{all.LinkOf(name), s, all, name}, err
+	return &bucket{objects.LinkOf(all, name), s, all, name}, err
 }
 
 func (b *bucket) read(ctx context.Context) (*objects.Bucket, error) { return b.all.Bucket(ctx, b.name) }
