@@ -22,11 +22,17 @@ add_disk() {
 shell() { run weed shell -secretFile="${disk}4/cluster.secret" -c "$1"; }
 for n in 1 2 3 4; do add_disk $n; done
 
+mkdir -p "$root/dev/shm"
+chmod 1777 "$root/dev/shm"
+with_sudo() { env -i PATH=/usr/bin:/usr/sbin unshare --mount-proc="$root/proc" chroot "$root" "$@"; }
+
 start_unit server
 await first_key "$root${disk}1"
 key=$said
 keep_object
 await run weed health -synced "$master"
+await says "${key#*:}" with_sudo weed key list -secrets
+await says "${disk}4" with_sudo weed status
 
 echo "a disk fails, and is replaced"
 break_disk "$root${disk}2"

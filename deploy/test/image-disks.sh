@@ -23,7 +23,8 @@ up() {
 			mount --rbind "$source" "$root$target"
 			mount --make-"$propagation" "$root$target"
 		done
-		mkdir -p "$root/proc" "$root/dev"
+		mkdir -p "$root/proc" "$root/dev/shm"
+		mount -t tmpfs shm "$root/dev/shm"
 		touch "$root/dev/null"
 		mount --bind /dev/null "$root/dev/null"
 		mount -t proc proc "$root/proc"
@@ -58,6 +59,8 @@ await first_key "$disks/disk1"
 key=$said
 keep_object
 await inside weed health -synced
+await says "${key#*:}" inside weed key list -secrets
+await says "$at/disk4" inside weed status
 
 echo "a disk fails, and is swapped on the host"
 break_disk "$disks/disk2"
