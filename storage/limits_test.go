@@ -203,10 +203,10 @@ func TestCommitLimits(t *testing.T) {
 		ops   int
 		size  int
 		want  []int
-		large []int // ordinals that have 9 MiB
+		large []int // ordinals that have 37 MiB
 	}{
 		{"number", MaxBatch + 10, 10, []int{1, MaxBatch, 10}, nil},
-		{"bytes", 5, 3 << 20, []int{1, 2, 2, 1}, nil},
+		{"bytes", 5, 13 << 20, []int{1, 2, 2, 1}, nil},
 		{"one too large for a commit", 4, 100, []int{1, 1, 1, 2}, []int{1}},
 	} {
 		t.Run(row.name, func(t *testing.T) {
@@ -217,7 +217,7 @@ func TestCommitLimits(t *testing.T) {
 				size := row.size
 				for _, large := range row.large {
 					if i == large {
-						size = 9 << 20
+						size = 37 << 20
 					}
 				}
 				data := payload(uint64(i), size)

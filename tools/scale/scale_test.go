@@ -145,7 +145,7 @@ func TestWorkOfAMaster(t *testing.T) {
 		s.start(0)
 	}
 	c.until("all copies to be back", watch(func() bool { return c.members() == servers*volumes }))
-	if most == 0 || most > 64 {
+	if most == 0 || most > 32*dead { // each disk takes so many small jobs
 		t.Errorf("%v copies came back at a time", most)
 	}
 }
