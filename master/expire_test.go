@@ -57,6 +57,8 @@ func TestExpiredVolumesGo(t *testing.T) {
 	})
 	f.complete(2, a, b)
 	f.eventually("all volumes to take blobs", func() bool {
+		a.beat(true) // a volume takes blobs once its server has learned the record that the master made for it
+		b.beat(true)
 		body := f.get("/dir/status").body
 		return strings.Contains(body, `"writables":[3,4]`) && strings.Contains(body, `"writables":[2]`) && strings.Contains(body, `"writables":[5]`)
 	})
