@@ -235,7 +235,8 @@ func TestVerifyFails(t *testing.T) {
 func TestVerifyRequests(t *testing.T) {
 	x := start(t)
 	x.want(201, "PUT", "/f", "content")
-	for query, status := range map[string]int{"graceSeconds=x": 400, "graceSeconds=-1": 400, "moveDangling=true": 400} {
+	for query, status := range map[string]int{"graceSeconds=x": 400, "graceSeconds=-1": 400, "moveDangling=true": 400,
+		"unreadable=x": 400, "unreadable=1,0100000001&fix=true": 400} {
 		x.want(status, "POST", wire.PathFilerVerify+"?"+query, "")
 	}
 	x.want(405, "GET", wire.PathFilerVerify, "")
@@ -359,6 +360,26 @@ func (x *fixture) busy(ctx context.Context, w int, want map[string]string, ops *
 				}
 			}
 		}
+	}
+}
+
+// TestVerifyNamesTheOwnersOfUnreadableBlobs gives the filer the id of a blob that its volume still lists, with a damaged cookie.
+func TestVerifyNamesTheOwnersOfUnreadableBlobs(t *testing.T) {
+	x := start(t)
+	x.parts.Checker.KeysAtOnce = 1 // the file is reported once, although the tree is read several times
+	x.want(201, "PUT", "/damaged", random(2<<20+1))
+	x.want(201, "PUT", "/whole", "content")
+	fid := x.entry("/damaged").Chunks[1].FID
+	r, events := x.verify("graceSeconds=0&unreadable=99,0100000001+" + fid[:len(fid)-8] + "00000000")
+	var found []wire.DanglingFile
+	for _, e := range events {
+		if e.Dangling != nil {
+			found = append(found, *e.Dangling)
+		}
+	}
+	want := wire.DanglingFile{Path: "/damaged", Missing: 1, Chunks: len(x.entry("/damaged").Chunks), FID: fid, Reason: "every copy of the chunk is damaged"}
+	if !slices.Equal(found, []wire.DanglingFile{want}) || r.Dangling != 1 || r.Leaks != 0 || r.Failures != 0 {
+		t.Errorf("found %+v, result %+v", found, r)
 	}
 }
 

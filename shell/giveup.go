@@ -79,7 +79,7 @@ func (c *giveUp) ofShards(ctx context.Context, e *Env, v *client.Volume) *erasur
 // plan prints the names of what is lost, and returns the question.
 func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 	names := 0
-	_, err := verifyNames(ctx, e, s, func(event *filer.VerifyEvent) (err error) {
+	_, err := verifyNames(ctx, e, s, "", func(event *filer.VerifyEvent) (err error) {
 		if event.Failure != "" {
 			_, err = fmt.Fprintln(e.Err, event.Failure)
 		} else if event.Dangling != nil {

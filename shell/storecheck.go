@@ -189,10 +189,14 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 	return err
 }
 
+// maxNamedBlobs keeps the request for the names of damaged blobs within the 8 KiB that proxies allow for a URL.
+const maxNamedBlobs = 250
+
 // checkNames is fs.verify, if the store has files or objects.
 func (c *storeCheck) checkNames(ctx context.Context, e *Env, s *survey) {
 	r := &c.report
-	result, err := verifyNames(ctx, e, s, func(event *filer.VerifyEvent) error {
+	unreadable := strings.Join(r.LostBlobs[:min(len(r.LostBlobs), maxNamedBlobs)], " ")
+	result, err := verifyNames(ctx, e, s, unreadable, func(event *filer.VerifyEvent) error {
 		switch {
 		case event.Progress != nil:
 			c.bar.showVerify(event.Progress)
@@ -210,7 +214,7 @@ func (c *storeCheck) checkNames(ctx context.Context, e *Env, s *survey) {
 }
 
 // verifyNames has the filer compare its files and objects with the volumes. A store of blobs alone has nothing to compare.
-func verifyNames(ctx context.Context, e *Env, s *survey, hear func(*filer.VerifyEvent) error) (result filer.VerifyResult, err error) {
+func verifyNames(ctx context.Context, e *Env, s *survey, unreadable string, hear func(*filer.VerifyEvent) error) (result filer.VerifyResult, err error) {
 	all, err := e.Client.Stores(ctx)
 	known := len(slices.DeleteFunc(all.Stores, func(s wire.StoreStatus) bool { return !s.Known }))
 	if err != nil || known == 0 && !s.hasFront() {
@@ -222,7 +226,7 @@ func verifyNames(ctx context.Context, e *Env, s *survey, hear func(*filer.Verify
 	if err = errors.Join(err, useFiler(ctx, e)); err != nil {
 		return result, err
 	}
-	return e.Filer.Verify(ctx, filer.VerifyOptions{Grace: verifyGrace}, hear)
+	return e.Filer.Verify(ctx, filer.VerifyOptions{Grace: verifyGrace, Unreadable: unreadable}, hear)
 }
 
 // checkMirrors is site.verify.
@@ -260,10 +264,12 @@ func (r *storeReport) write(w io.Writer) {
 		fmt.Fprintf(w, "And %d more. weed shell -c fs.verify lists all.\n", more)
 	}
 	for _, fid := range r.LostBlobs {
-		fmt.Fprintln(w, "Lost: the blob", fid)
+		if !slices.ContainsFunc(r.Lost, func(d filer.DanglingFile) bool { return d.FID == fid }) {
+			fmt.Fprintln(w, "Lost: the blob", fid)
+		}
 	}
-	if len(r.LostBlobs) > 0 {
-		fmt.Fprintln(w, "A read of the file or object that has such a blob fails. weed trace -errors shows its name then.")
+	if len(r.LostBlobs) > maxNamedBlobs {
+		fmt.Fprintf(w, "Only the first %d damaged blobs were looked up by name. Upload or delete their files and objects, and check again.\n", maxNamedBlobs)
 	}
 	if r.damaged {
 		fmt.Fprintln(w, "To repair damage from the other copies: weed shell -c 'volume.check -scrub'")

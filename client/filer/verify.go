@@ -42,6 +42,9 @@ type VerifyOptions struct {
 	MaxDelete int64
 	// MoveDangling moves files that miss chunks aside, below /lost+found. It goes with Fix.
 	MoveDangling bool
+	// Unreadable has file ids of damaged blobs, with spaces between them. The files that use these blobs are reported as dangling. It does
+	// not go with Fix, and filers before 0.5.0 ignore it.
+	Unreadable string
 }
 
 // Verify has the filer compare its tree with the blobs on the volume servers, and calls event with what it tells, as it
@@ -58,6 +61,9 @@ func (c *Client) Verify(ctx context.Context, opts VerifyOptions, event func(*Ver
 	}
 	if opts.MoveDangling {
 		q.Set("moveDangling", "true")
+	}
+	if opts.Unreadable != "" {
+		q.Set("unreadable", opts.Unreadable)
 	}
 	answer, err := c.send(ctx, request{method: http.MethodPost, path: wire.PathFilerVerify, query: q})
 	if err != nil {

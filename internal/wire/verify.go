@@ -1,6 +1,6 @@
 package wire
 
-// PathFilerVerify compares a filer's tree with the blobs on the volume servers: POST ?fix=&maxDelete=&moveDangling=&graceSeconds= ->
+// PathFilerVerify compares a filer's tree with the blobs on the volume servers: POST ?fix=&maxDelete=&moveDangling=&graceSeconds=&unreadable= ->
 // lines of VerifyEvent as it goes on, the last of which has a Result. An answer that ends without one was broken off.
 const PathFilerVerify = "/.weed/verify"
 

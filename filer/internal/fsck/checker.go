@@ -36,6 +36,9 @@ type Options struct {
 	Fix   bool          // delete leaks
 	Move  bool          // move files with missing chunks to /lost+found
 	Most  int64         // leaks that the caller has agreed to delete; a small share needs no agreement
+	// Unreadable has the blobs that the caller has found damaged in every copy. Their files are reported, although the volumes list the blobs.
+	// The ids have no cookies.
+	Unreadable map[blob.FileID]bool
 }
 
 // Begin starts a run. The caller must call Execute on the result. Errors: ErrRunning.

@@ -85,6 +85,10 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 		switch {
 		case e.Chunks[i].IsGap():
 			continue
+		case v.isUnreadable(fid):
+			if v.set.mark(fid, referred); !v.first {
+				continue
+			}
 		case v.set.holds(fid.Volume, fid.Key):
 			if n := v.set.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) && !n.is(lost) {
 				n.state |= referred
@@ -105,6 +109,11 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 	return nil
 }
 
+// isUnreadable ignores the cookie, because the damage may be in the cookie.
+func (v *Run) isUnreadable(fid blob.FileID) bool {
+	return v.opts.Unreadable[blob.FileID{Volume: fid.Volume, Key: fid.Key}]
+}
+
 // flush asks the volume servers for the chunks of the suspects, and reports the files with missing chunks.
 func (v *Run) flush(ctx context.Context) error {
 	var ask []blob.FileID
@@ -118,7 +127,7 @@ func (v *Run) flush(ctx context.Context) error {
 					state.gone = true
 				}
 			}
-			if !state.gone && !state.unreachable && !v.set.isLost(fid) {
+			if !state.gone && !state.unreachable && !v.set.isLost(fid) && !v.isUnreadable(fid) {
 				ask = append(ask, fid)
 			}
 		}
@@ -136,7 +145,7 @@ func (v *Run) flush(ctx context.Context) error {
 	for _, s := range v.suspects {
 		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool {
 			state := v.volumes[fid.Volume]
-			return !missing[fid] && !state.gone && !state.noCopy && !v.set.isLost(fid)
+			return !missing[fid] && !state.gone && !state.noCopy && !v.set.isLost(fid) && !v.isUnreadable(fid)
 		})
 		if len(s.fids) == 0 {
 			continue
@@ -217,6 +226,8 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 		d.reported.Reason = fmt.Sprintf("no server that is up has volume %d", fid.Volume)
 	} else if v.set.isLost(fid) {
 		d.reported.Reason = fmt.Sprintf("too few shards of volume %d can be read", fid.Volume)
+	} else if v.isUnreadable(fid) {
+		d.reported.Reason = "every copy of the chunk is damaged"
 	}
 	if d.aside {
 		v.result.Aside++

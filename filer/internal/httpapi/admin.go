@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"weed/filer/internal/rules"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
+	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
@@ -116,6 +118,14 @@ func parseVerify(q url.Values) (fsck.Options, error) {
 	}
 	if v.Move && !v.Fix {
 		return v, fmt.Errorf("%w moveDangling: it needs fix=true", tree.ErrParameter)
+	}
+	v.Unreadable = make(map[blob.FileID]bool)
+	for text := range strings.FieldsSeq(q.Get("unreadable")) {
+		fid, err := blob.ParseFileID(text)
+		if err != nil || v.Fix { // nothing is changed on the caller's word alone
+			return v, fmt.Errorf("%w unreadable %.40q: give file ids with spaces between them, and no fix", tree.ErrParameter, text)
+		}
+		v.Unreadable[blob.FileID{Volume: fid.Volume, Key: fid.Key}] = true
 	}
 	return v, nil
 }
