@@ -107,9 +107,12 @@ func TestRefusalsComeAfterTheMasterKnows(t *testing.T) {
 	}
 	disk.SetFault(nil)
 	before := n.master.count()
-	n.do("PUT", fid, "refused").want(503).says("damaged")
-	if n.master.count() != before {
-		t.Error("what the master knows is told again")
+	for range 30 {
+		n.do("PUT", fid, "refused").want(503).says("damaged")
+	}
+	// The failure itself has asked for heartbeats, too. One of them may be on its way, and one may be queued.
+	if more := n.master.count() - before; more > 2 {
+		t.Errorf("30 refusals caused %d heartbeats, although the master knows the reason", more)
 	}
 }
 
