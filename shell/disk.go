@@ -102,9 +102,6 @@ func stateOfDisk(d *wire.ServerDisk) string {
 	if d.Use == wire.DiskDraining {
 		words = append(words, d.Use)
 	}
-	if d.Spins {
-		words = append(words, "spinning")
-	}
 	switch {
 	case d.MetadataOnly && d.HoldsState:
 		words = append(words, "holds a copy of the metadata")
@@ -119,6 +116,9 @@ func stateOfDisk(d *wire.ServerDisk) string {
 	text := strings.Join(words, ", ")
 	if why := cmp.Or(d.Reason, d.Stuck, d.Warning, d.Unused); why != "" {
 		text += ": " + why
+	}
+	if d.Spins { // last, so that the state reads the same on every kind of disk
+		text += " (spinning)"
 	}
 	return text
 }
