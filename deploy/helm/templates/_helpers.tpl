@@ -58,7 +58,7 @@ default here, too, and each template that reads such a value includes this first
 */}}
 {{- define "weed.laterValues" -}}
 {{- $ingress := dict "enabled" false "className" "" "hosts" list "tlsSecret" "" "annotations" dict -}}
-{{- $_ := merge .Values (dict "persistence" (dict "disks" 1) "website" (dict "enabled" false "domains" list "ingress" $ingress)) -}}
+{{- $_ := merge .Values (dict "survive" 0 "persistence" (dict "disks" 1) "website" (dict "enabled" false "domains" list "ingress" $ingress)) -}}
 {{- end -}}
 
 {{/* The container's resources. The memory "auto" grows with the disks, because each disk has a volume server. */}}
