@@ -167,5 +167,5 @@ func TestMetadataOnAnSSD(t *testing.T) {
 		c.wantObjects(m.s3, bucket)
 	}
 	c.awaitMembers(m, 1, 2, 3)
-	c.awaitShell(m, "disk.list", m.disk(ssd)+" - - - - failed")
+	c.awaitShell(m, "disk.list", m.disk(ssd)+" - - - - - failed")
 }
