@@ -54,6 +54,9 @@ const (
 	lookEvery = time.Millisecond
 	// linger is how long a class keeps lower classes away after its piece has started. It covers the job's round trips over the network.
 	linger = 100 * time.Millisecond
+	// leastPieceBytes is how much the small calls of a class add up to before one of them waits. The kernel has read that much ahead, so
+	// the time of a small call says nothing about the disk.
+	leastPieceBytes = 128 << 10
 )
 
 // Scheduler schedules the background work of one disk. Its methods may be called concurrently.
@@ -66,8 +69,10 @@ type Scheduler struct {
 
 type class struct {
 	waiting int
-	started time.Time // of the latest piece
-	forced  bool      // that piece has started on a busy disk
+	small   int           // bytes of the calls since the latest piece
+	started time.Time     // of the latest piece
+	forced  bool          // that piece has started on a busy disk
+	took    time.Duration // about the longest of the last pieces
 }
 
 // New returns the scheduler of a disk. busy reports whether any call to the disk is in flight, and must not block.
@@ -75,38 +80,64 @@ func New(busy func() bool) *Scheduler { return &Scheduler{busy: busy} }
 
 // Wait returns when a piece of so many bytes may be read or written. The error is the context's.
 func (s *Scheduler) Wait(ctx context.Context, c Class, bytes int) error {
-	deadline := s.arrive(c, bytes)
+	t, waits := s.arrive(c, bytes)
+	if !waits {
+		return ctx.Err()
+	}
 	free := s.isFree(c)
 	// A job that finds the disk free goes on at once. A waiter must find the disk free twice in a row. Otherwise it would slip into the
 	// short gaps between the calls of a client or of another job, and each of those calls would cost a seek.
-	for wasFree := false; !free && ctx.Err() == nil && time.Now().Before(deadline); {
-		time.Sleep(min(lookEvery, time.Until(deadline)))
+	for wasFree := false; ; {
+		left := s.start(c, &t, free || ctx.Err() != nil)
+		if left <= 0 {
+			return ctx.Err()
+		}
+		time.Sleep(min(lookEvery, left))
 		isFree := s.isFree(c)
 		free, wasFree = isFree && wasFree, isFree
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	own := &s.classes[c]
-	own.waiting--
-	own.started, own.forced = time.Now(), !free
-	return ctx.Err()
 }
 
-// arrive counts a waiter, and returns when its piece starts even on a busy disk.
-func (s *Scheduler) arrive(c Class, bytes int) time.Time {
+// A ticket says when a piece starts on a busy disk: a period after the last piece of its class, but between earliest and latest.
+type ticket struct {
+	period           time.Duration
+	earliest, latest time.Time
+}
+
+// arrive counts a waiter. It returns false for a call that is too small to wait.
+func (s *Scheduler) arrive(c Class, bytes int) (ticket, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	own, now := &s.classes[c], time.Now()
+	if own.small += bytes; own.small < leastPieceBytes {
+		return ticket{}, false
+	}
+	bytes, own.small = own.small, 0
 	own.waiting++
 	// The time since the last piece has started shows how fast the disk is. That time includes the wait in the disk's queue, for which the
-	// class must not pay. So a piece never counts as slower than its transfer on a spinning disk.
-	took := min(now.Sub(own.started), time.Duration(bytes)*time.Second/slowestRate)
-	period := min(took*time.Duration(shares[c]), maxWait)
-	if own.forced {
-		return own.started.Add(period)
+	// class must not pay. So a piece never counts as slower than its transfer on a spinning disk. The last piece may be another job's, and
+	// may have only just started, so a short time lowers the estimate slowly.
+	own.took = min(max(now.Sub(own.started), own.took-own.took/8), time.Duration(bytes)*time.Second/slowestRate)
+	t := ticket{period: own.took * time.Duration(shares[c]), earliest: now, latest: now.Add(maxWait)}
+	if !own.forced {
+		// The disk had time to spare a moment ago. Most bursts of requests end within two periods, and are not made longer.
+		t.earliest = now.Add(2 * t.period)
 	}
-	// The disk had time to spare a moment ago. Most bursts of requests end within two periods, and are not made longer.
-	return now.Add(min(2*period, maxWait))
+	return t, true
+}
+
+// start notes that a waiter's piece starts, or returns how long the piece still has to wait. All jobs of a class divide the class's share.
+func (s *Scheduler) start(c Class, t *ticket, free bool) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own := &s.classes[c]
+	left := min(max(time.Until(t.earliest), time.Until(own.started.Add(t.period))), time.Until(t.latest))
+	if left > 0 && !free {
+		return left
+	}
+	own.waiting--
+	own.started, own.forced = time.Now(), !free
+	return 0
 }
 
 func (s *Scheduler) isFree(c Class) bool {

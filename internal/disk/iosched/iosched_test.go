@@ -63,6 +63,8 @@ func (m *model) job(c Class) *int {
 			m.call(bytes, c.PieceBytes())
 			*bytes += c.PieceBytes()
 			<-time.After(50 * time.Microsecond) // for the checksums
+			// The header of the next record, which the page cache has.
+			_ = m.Wait(context.Background(), c, 40)
 		}
 	})
 	return bytes
@@ -142,6 +144,18 @@ func TestSaturatedDiskGivesEachClassItsShare(t *testing.T) {
 			if share := m.share(bytes); share < least || share > least+0.06 || *reads < 4000 {
 				t.Errorf("%v gets %.2f of the transfer rate, want %.2f; clients have read %d times", class, share, least, *reads)
 			}
+		}
+	})
+}
+
+// A vacuum reads and writes side by side, and a scrub may run meanwhile.
+func TestJobsOfAClassDivideItsShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := spinning()
+		m.saturate(4)
+		first, second := m.job(Upkeep), m.job(Upkeep)
+		if a, b := m.share(first), m.share(second); a+b < 0.1 || a+b > 0.16 || min(a, b) < 0.025 {
+			t.Errorf("two jobs get %.3f and %.3f of the transfer rate", a, b)
 		}
 	})
 }
