@@ -13,6 +13,9 @@ import (
 	"weed/master/state"
 )
 
+// patient gives a server a second to say who it is. The master waits for half a pulse, which is too short on a busy machine.
+func patient(c *Config) { c.Pulse = 2 * time.Second }
+
 // identified is a server whose directories have an identity, and that is at the address which is its name.
 func (f *fixture) identified(id string) *volumeServer {
 	f.Helper()
@@ -74,7 +77,7 @@ func (f *fixture) wantAt(fid string, v *volumeServer) {
 }
 
 func TestServerMoves(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	first := f.identified("one")
 	first.beat(true)
 	fid := f.assign("").FID
@@ -114,7 +117,7 @@ func TestServerMoves(t *testing.T) {
 
 // A process that was told another address for itself answers at both.
 func TestServerWithAnotherNameForItsHost(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	first := f.identified("one")
 	first.beat(true)
 	fid := f.assign("").FID
@@ -125,7 +128,7 @@ func TestServerWithAnotherNameForItsHost(t *testing.T) {
 }
 
 func TestCopiedDirectory(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	original := f.identified("one")
 	original.beat(true)
 	fid := f.assign("").FID
@@ -170,7 +173,7 @@ func TestMovedFromAHostThatIsOff(t *testing.T) {
 }
 
 func TestServersSwapAddresses(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	a, b := f.identified("a"), f.identified("b")
 	a.beat(true)
 	fid := f.assign("").FID
@@ -200,7 +203,7 @@ func TestServersSwapAddresses(t *testing.T) {
 
 // A new machine gets the address that is the name of a server which lives elsewhere now.
 func TestNameOfAnotherServer(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	old := f.identified("oldserver")
 	old.beat(true)
 	fid := f.assign("").FID
@@ -229,7 +232,7 @@ func TestNameOfAnotherServer(t *testing.T) {
 }
 
 func TestAddressOfALivingServer(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	a, b := f.identified("a"), f.identified("b")
 	a.beat(true)
 	b.beat(true)
@@ -267,7 +270,7 @@ func TestMovesWaitForAllMasters(t *testing.T) {
 }
 
 func TestWhatMastersKnow(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	if known := f.m.node.AskCommands(f.cfg.Address); known != state.Kinds() {
 		t.Errorf("a master of this version knows %d commands, not %d", known, state.Kinds())
 	}
@@ -279,7 +282,7 @@ func TestWhatMastersKnow(t *testing.T) {
 // Two servers were first started with one address, which no other host can reach. The one that gets another address later
 // takes nothing from the one that holds the volumes.
 func TestTwoServersThatBeganAsOne(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	a := f.identified("a")
 	a.beat(true)
 	f.assign("")
@@ -298,7 +301,7 @@ func TestTwoServersThatBeganAsOne(t *testing.T) {
 
 // A server whose address another one has got is nowhere, also for the next leader, until it reports.
 func TestServerThatIsNowhere(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, patient)
 	a, b := f.identified("a"), f.identified("b")
 	a.beat(true)
 	fid := f.assign("").FID

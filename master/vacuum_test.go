@@ -158,8 +158,11 @@ func TestVacuumOfCopiesThatLag(t *testing.T) {
 		})
 		v.beat(true)
 	}
+	for _, v := range []*volumeServer{a, b} { // before there is garbage, or the master would vacuum the volume in between
+		change(v, 1, func(i *wire.VolumeInfo) { i.InSync = false })
+	}
 	for _, v := range []*volumeServer{a, b} {
-		change(v, 1, func(i *wire.VolumeInfo) { i.InSync, i.DeletedByteCount = false, 900 })
+		change(v, 1, func(i *wire.VolumeInfo) { i.DeletedByteCount = 900 })
 	}
 	change(b, 2, func(i *wire.VolumeInfo) { i.CompactRevision, i.CompactFloor = 1, 500 })
 	f.eventually("the copy that lags follows", func() bool {
