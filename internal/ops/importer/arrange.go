@@ -120,10 +120,14 @@ func (b *bucket) settleOrder(ctx context.Context, all []version) error {
 	if len(all) > maxAskedVersions || !slices.ContainsFunc(all, func(v version) bool { return v.guessed }) {
 		return nil
 	}
-	places := map[string]int{}
+	places, others := map[string]int{}, 0
 	for page, err := range b.pages(ctx, url.Values{"versions": {""}, "prefix": {all[0].Key}, "max-keys": {"1"}}) {
 		if err != nil && !isRefusal(err) {
 			return err
+		}
+		if len(page) == 1 && page[0].Key != all[0].Key && len(places) == 0 && others < maxAskedVersions {
+			others++ // a source that lists its keys out of order may begin with longer keys
+			continue
 		}
 		if len(page) != 1 || page[0].Key != all[0].Key || places[page[0].Version()] > 0 {
 			break

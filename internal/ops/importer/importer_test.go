@@ -47,6 +47,19 @@ func TestRunsFollowTheSource(t *testing.T) {
 	})
 }
 
+// The order of these versions looks like that of a split page, so the import asks for it. The source then lists the longer key first.
+func TestOrderIsSettledWithASourceThatListsBackwards(t *testing.T) {
+	w := newWorld(t)
+	w.reversed, w.pageSize = true, 10
+	w.add("a", fakeVersion{content: "first"})
+	marker, late := w.add("a", fakeVersion{marker: true}), w.add("a", fakeVersion{content: "replicated late"})
+	w.keys["a"][0], w.keys["a"][1] = marker, late
+	w.add("a", fakeVersion{marker: true})
+	w.add("ab", fakeVersion{marker: true})
+	w.want(Finish, "")
+	w.wantSame()
+}
+
 func (w *world) change(r *rapid.T) {
 	key := rapid.SampledFrom([]string{"a", "a b+ü", "z/"}).Draw(r, "key")
 	versions := w.keys[key]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -21,6 +22,7 @@ type pass struct {
 
 	workers *errgroup.Group
 	held    *semaphore.Weighted // versions in the workers' hands
+	inWork  sync.Map            // from the key of each worker to a channel that is closed when that worker ends
 }
 
 func (p *pass) run(ctx context.Context) error {
@@ -68,6 +70,10 @@ func (p *pass) join(ctx context.Context, listed iter.Seq2[[]version, error], han
 			last = there[0].Key
 			same = catchUp(last)
 		default: // not every server lists in the order of bytes
+			// A worker may have got this key as one that only the cluster has. Its writes must not overtake those of the next worker.
+			if done, ok := p.inWork.Load(there[0].Key); ok {
+				<-done.(chan struct{})
+			}
 			same, err = ofKey(p.stored(ctx, there[0].Key), there[0].Key)
 		}
 		if err == nil {
@@ -95,7 +101,11 @@ func (p *pass) hand(ctx context.Context, there, here []version) error {
 	if err := p.held.Acquire(ctx, weight); err != nil {
 		return err
 	}
+	key, done := keyOf(there, here), make(chan struct{})
+	p.inWork.Store(key, done)
 	p.workers.Go(func() error {
+		defer close(done)
+		defer p.inWork.Delete(key)
 		defer p.held.Release(weight)
 		return p.reconcile(ctx, there, here)
 	})
