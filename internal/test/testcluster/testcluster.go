@@ -24,14 +24,11 @@ package testcluster
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -70,8 +67,6 @@ func Main(m *testing.M) {
 		// A server's log is cut, and a killed server has no exit code. So the detector writes files.
 		_ = os.Setenv("GORACE", "log_path="+filepath.Join(dir, "race")) // the name is valid
 	}
-	// The tests mostly wait for timers, so more of them run at once than there are cores. A given -parallel is parsed later, and wins.
-	_ = flag.Set("test.parallel", strconv.Itoa(runtime.GOMAXPROCS(0)+1)) // the testing package has defined the flag
 	code := m.Run()
 	reports, _ := filepath.Glob(filepath.Join(dir, "race.*")) // the pattern is valid
 	for _, name := range reports {

@@ -1,7 +1,10 @@
 package testcluster_test
 
 import (
+	"flag"
 	"net/http"
+	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -10,7 +13,11 @@ import (
 	"weed/internal/test/testcluster"
 )
 
-func TestMain(m *testing.M) { testcluster.Main(m) }
+func TestMain(m *testing.M) {
+	// The tests mostly wait for timers, so more of them run at once than there are cores. A given -parallel is parsed later, and wins.
+	_ = flag.Set("test.parallel", strconv.Itoa(runtime.GOMAXPROCS(0)+1)) // the testing package has defined the flag
+	testcluster.Main(m)
+}
 
 // TestProcesses kills, stops and starts servers, and finds none left behind a test.
 func TestProcesses(t *testing.T) {
