@@ -377,7 +377,7 @@ func TestVerifyNamesTheOwnersOfUnreadableBlobs(t *testing.T) {
 			found = append(found, *e.Dangling)
 		}
 	}
-	want := wire.DanglingFile{Path: "/damaged", Missing: 1, Chunks: len(x.entry("/damaged").Chunks), FID: fid, Reason: "every copy of the chunk is damaged"}
+	want := wire.DanglingFile{Path: "/damaged", Missing: 1, Chunks: len(x.entry("/damaged").Chunks), FID: fid, Reason: "the chunk is damaged on every server that is up"}
 	if !slices.Equal(found, []wire.DanglingFile{want}) || r.Dangling != 1 || r.Leaks != 0 || r.Failures != 0 {
 		t.Errorf("found %+v, result %+v", found, r)
 	}

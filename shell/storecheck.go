@@ -61,7 +61,8 @@ type storeReport struct {
 	Problems    []problemReport `json:"problems"` // as in status
 	LeakBytes   int64           `json:"leakBytes"`
 
-	damaged bool // a scrub may repair some of the faults
+	damaged   bool // a scrub may repair some of the faults
+	mayBeBack bool // a copy that is missing may have some of LostBlobs
 }
 
 func addFind[T any](list *[]T, find T) {
@@ -166,6 +167,7 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 	for _, p := range read.Problems {
 		if badCopies[p.FID]++; badCopies[p.FID] == len(read.Copies) {
 			addFind(&r.LostBlobs, p.FID)
+			r.mayBeBack = r.mayBeBack || len(lacksOf(v)) > 0
 		}
 	}
 	if read.Count > 0 {
@@ -269,7 +271,7 @@ func (r *storeReport) write(w io.Writer) {
 		}
 	}
 	if len(r.LostBlobs) > maxNamedBlobs {
-		fmt.Fprintf(w, "Only the first %d damaged blobs were looked up by name. Upload or delete their files and objects, and check again.\n", maxNamedBlobs)
+		fmt.Fprintf(w, "Only the first %d damaged blobs were looked up by name. A later check names the next ones when these are repaired.\n", maxNamedBlobs)
 	}
 	if r.damaged {
 		fmt.Fprintln(w, "To repair damage from the other copies: weed shell -c 'volume.check -scrub'")
@@ -289,6 +291,9 @@ func (r *storeReport) verdictText() string {
 			lost += ", with the data of " + count(int(r.LostCount), "file or object", "files and objects")
 		}
 		return "LOST: " + lost + ".\nBring back the missing disks or servers. If they are gone for ever, run weed disk giveup."
+	case r.mayBeBack:
+		return "LOST: the data that is listed above can't be read, but a missing copy or shard may have it.\n" +
+			"Delete nothing yet. Bring back the missing disks or servers, and check again."
 	case r.Verdict == verdictLost:
 		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it."
 	case r.Verdict == verdictIncomplete:

@@ -227,7 +227,7 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	} else if v.set.isLost(fid) {
 		d.reported.Reason = fmt.Sprintf("too few shards of volume %d can be read", fid.Volume)
 	} else if v.isUnreadable(fid) {
-		d.reported.Reason = "every copy of the chunk is damaged"
+		d.reported.Reason = "the chunk is damaged on every server that is up"
 	}
 	if d.aside {
 		v.result.Aside++

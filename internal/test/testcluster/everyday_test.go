@@ -76,7 +76,7 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 	_, err = log.WriteAt([]byte("damage"), int64(at+100))
 	c.must(err)
 	c.must(log.Close())
-	c.must(c.weed(m, "check -deep", 1, "LOST:", key, "every copy of the chunk is damaged"))
+	c.must(c.weed(m, "check -deep", 1, "LOST:", key, "the chunk is damaged", "Upload it again"))
 
 	c.unplug(m, 2)
 	m.Term()

@@ -1,0 +1,37 @@
+package shell
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"weed/client"
+)
+
+// The only copy that is up has a damaged blob. Nobody may be told to delete its object while another copy may come back.
+func TestCheckAdvisesNoDeletionWhileACopyIsMissing(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"needles":[{"key":1,"cookie":2,"offset":8,"damage":"wrong checksum"}]}`)
+	}))
+	defer server.Close()
+	reach, err := client.New(client.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reach.Close()
+	for replication, want := range map[string]string{"000": "or delete it.", "001": "Delete nothing yet."} {
+		var v client.Volume
+		v.ID, v.Replication, v.Copies = 3, replication, make([]client.VolumeCopy, 1)
+		v.Copies[0].Server = server.Listener.Addr().String()
+		c := storeCheck{report: storeReport{Verdict: verdictLost}}
+		if err := c.readVolume(t.Context(), &Env{Client: reach}, &v); err != nil {
+			t.Fatal(err)
+		}
+		if text := c.report.verdictText(); len(c.report.LostBlobs) != 1 || !strings.Contains(text, want) {
+			t.Errorf("replication %s: lost %q, and the verdict is %q, want %q", replication, c.report.LostBlobs, text, want)
+		}
+	}
+}
