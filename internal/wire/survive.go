@@ -24,7 +24,7 @@ type SurvivePlan struct {
 	Before int    `json:"before"`
 	Losses int    `json:"losses"`
 	Unit   string `json:"unit"` // "disk" or "machine"
-	// Replication is that of new blobs. Volumes get it too, and copy or free so many bytes for that.
+	// Replication is for new blobs. Volumes get it too, and copy or free so many bytes for that.
 	Replication string `json:"replication"`
 	Volumes     int    `json:"volumes"`
 	CopyBytes   uint64 `json:"copyBytes"`

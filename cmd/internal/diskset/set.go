@@ -24,7 +24,7 @@ const patience = 2 * disk.HungAfter
 // Config says which disks a machine has.
 type Config struct {
 	Paths []string // from Expand
-	// Fast are directories for seats only. Their ordinals follow those of Paths.
+	// Fast are directories for seats only. Their ordinals follow the ordinals of Paths.
 	Fast []string
 	// SameDevice counts directories on one device as separate disks.
 	SameDevice bool

@@ -23,7 +23,7 @@ type view struct {
 
 	// The fields below cost requests, so they are set only if they matter.
 	groups []group // if a seat is due
-	// seatsSynced says that the masters and the copies of the metadata that are to stay have caught up, also those of the peers.
+	// seatsSynced says that the masters and the copies of the metadata that are to stay have caught up, also on the peers.
 	seatsSynced bool
 	ownSynced   bool // if there are leftovers: the cluster can count on all seats of this machine
 	peersSynced bool // if a machine with peers shrinks: the cluster can count on the first seat of each machine

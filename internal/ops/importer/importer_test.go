@@ -47,7 +47,7 @@ func TestRunsFollowTheSource(t *testing.T) {
 	})
 }
 
-// The order of these versions looks like that of a split page, so the import asks for it. The source then lists the longer key first.
+// These versions look like a split page, so the import asks for their order. The source then lists the longer key first.
 func TestOrderIsSettledWithASourceThatListsBackwards(t *testing.T) {
 	w := newWorld(t)
 	w.reversed, w.pageSize = true, 10

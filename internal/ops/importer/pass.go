@@ -70,7 +70,7 @@ func (p *pass) join(ctx context.Context, listed iter.Seq2[[]version, error], han
 			last = there[0].Key
 			same = catchUp(last)
 		default: // not every server lists in the order of bytes
-			// A worker may have got this key as one that only the cluster has. Its writes must not overtake those of the next worker.
+			// A worker may have got this key as one that only the cluster has. Its writes must not overtake the next worker's writes.
 			if done, ok := p.inWork.Load(there[0].Key); ok {
 				<-done.(chan struct{})
 			}

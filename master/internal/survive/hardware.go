@@ -13,7 +13,7 @@ type hardware struct {
 	machines int  // with volume servers, also those that are down
 	disks    int  // volume servers that are up
 	masters  int  // that vote
-	hasSeats bool // the masters are those of weed server -disks
+	hasSeats bool // the masters belong to weed server -disks
 }
 
 func (c *Controller) survey() (h hardware) {

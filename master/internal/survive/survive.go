@@ -90,7 +90,7 @@ func (c *Controller) set(losses int, dry bool) (wire.SurvivePlan, error) {
 	if err := cmp.Or(c.checkFlags(losses), hardware.check(losses), c.mastersKnow()); err != nil && losses > before.Losses {
 		return plan, fmt.Errorf("%w: %w", node.ErrRefused, err)
 	}
-	if before.Changing && losses > before.Losses && before.Former != to { // the record has room for one former placement
+	if before.Changing && losses > before.Losses && before.Former != to { // the record holds only one former placement
 		return plan, fmt.Errorf("%w: the last change has not reached all volumes yet: repeat the command in a moment", node.ErrRefused)
 	}
 	next := state.Survive{Losses: losses}
