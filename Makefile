@@ -1,4 +1,4 @@
-# "make help" lists the targets.
+# "make help" lists the targets, each in the group that its comment names.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -27,13 +27,25 @@ SIM_SEEDS ?= 10000
 # A schedule of two sites takes ten times as long, because it runs whole stores.
 SITE_SEEDS ?= 200
 
+# Tests have a fixed seed. SEED=7 gives another one, and SEED=new draws one, as the long runs do by default.
+SEED ?= $(if $(filter chaos faults life,$(MAKECMDGOALS)),new,1)
+export WEEDTEST_SEED := $(if $(filter new,$(SEED)),$(shell echo $$((RANDOM * 32768 + RANDOM + 1))),$(SEED))
+$(if $(filter new,$(SEED)),$(info SEED=$(WEEDTEST_SEED) repeats this run))
+
+# Build tags alone choose the tests. CONTRIBUTING.md says what each tag holds.
+INTEGRATION := -tags='integration$(if $(WEED_SEAWEEDFS_SAMPLES), samples)'
+LONG := -tags=integration,long
+
+# Tools are installed here, and internal/test/need looks here.
+CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci
+
 LINT_VERSION := v2.15.0
-LINT_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/golangci-lint-$(LINT_VERSION)-$(shell $(GO) env GOVERSION 2>/dev/null)
+LINT_DIR := $(CACHE)/golangci-lint-$(LINT_VERSION)-$(shell $(GO) env GOVERSION 2>/dev/null)
 LINT := $(LINT_DIR)/golangci-lint
 
 # Go does not ask git itself: it fails in a clone that belongs to somebody else.
 .PHONY: build
-build: go ## build ./weed (what "make" alone does)
+build: go ## [Everyday] build ./weed (what "make" alone does)
 	$(GO) build -v -buildvcs=false -ldflags "-s -w -X weed/cmd.version=$(VERSION) -X weed/cmd.commit=$(COMMIT)" -o $(BIN) ./cmd/weed
 
 .PHONY: go
@@ -42,7 +54,7 @@ go:
 	@$(GO) list -m >/dev/null || { echo "Install Go $(GO_NEEDED) or later from https://go.dev/dl/, or let this one fetch it: unset GOTOOLCHAIN" >&2; exit 1; }
 
 .PHONY: demo
-demo: curl build ## build, start a store with S3 and the console, show its key and say what to try next
+demo: curl build ## [Everyday] build, start a store with S3 and the console, show its key and say what to try next
 	@exec deploy/demo/demo.sh $(BIN) $(DATA) $(ARGS)
 
 .PHONY: curl
@@ -50,7 +62,7 @@ curl:
 	@command -v curl >/dev/null || { echo "curl is missing: install it (Debian: apt-get install curl)" >&2; exit 1; }
 
 .PHONY: run
-run: build ## build, then run a store on loopback (master 9333, volumes 8080) that keeps its data under ./data
+run: build ## [Everyday] build, then run a store on loopback (master 9333, volumes 8080) that keeps its data under ./data
 	@exec $(BIN) server -dir=$(DATA) $(ARGS)
 
 # What a server advises when a port is taken.
@@ -63,7 +75,7 @@ FISH := share/fish/vendor_completions.d/weed.fish
 
 # "sudo make install" takes what was built before: root may have no Go, and a cache of its own.
 .PHONY: install
-install: $(if $(and $(SUDO_USER),$(wildcard $(BIN))),,build) ## put weed and its shell completions below PREFIX (/usr/local), in DESTDIR if that is given
+install: $(if $(and $(SUDO_USER),$(wildcard $(BIN))),,build) ## [Everyday] put weed and its shell completions below PREFIX (/usr/local), in DESTDIR if that is given
 	@to="$(DESTDIR)$(PREFIX)"; \
 	mkdir -p "$$to/bin" "$$to/$(dir $(BASH))" "$$to/$(dir $(ZSH))" "$$to/$(dir $(FISH))"; \
 	install -m 755 $(BIN) "$$to/bin/weed"; \
@@ -73,61 +85,57 @@ install: $(if $(and $(SUDO_USER),$(wildcard $(BIN))),,build) ## put weed and its
 	echo "installed $$to/bin/weed and completions for bash, zsh and fish"
 
 .PHONY: uninstall
-uninstall: ## take away what "make install" with the same PREFIX and DESTDIR has put there
+uninstall: ## [Tools] take away what "make install" with the same PREFIX and DESTDIR has put there
 	rm -f $(foreach file,bin/weed $(BASH) $(ZSH) $(FISH),"$(DESTDIR)$(PREFIX)/$(file)")
 
 NFPM_VERSION := v2.48.0
-NFPM := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/nfpm-$(NFPM_VERSION)/nfpm
+NFPM := $(CACHE)/nfpm-$(NFPM_VERSION)/nfpm
 
 ARCHITECTURES ?= amd64 arm64
 
 .PHONY: packages
-packages: $(NFPM) ## build deb, rpm, tar and container image for ARCHITECTURES (amd64 and arm64) into ./dist
+packages: $(NFPM) ## [Releases] build deb, rpm, tar and container image for ARCHITECTURES (amd64 and arm64) into ./dist
 	deploy/packages.sh $(NFPM) dist $(ARCHITECTURES)
 
 $(NFPM):
 	GOBIN=$(dir $(NFPM)) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 
-# The releases from which the packages upgrade. Without the history: make packages-test RELEASED=/path/to/its/weed
-RELEASE_BUILDS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/weed-%/weed
-release_build = $(subst %,$1,$(RELEASE_BUILDS))
-release = $(if $(wildcard $(release_build))$(shell git rev-parse -q --verify '$1^{commit}' 2>/dev/null),$(release_build))
-LAST_RELEASED ?= $(call release,7ea8f207c54c1362926cdcdcfad607631e067e23)
-THIRD_RELEASED ?= $(call release,81ea3c7ecd8ba21c8cf3e95f545fb0b9ba675311)
-RELEASED ?= $(call release,6260e50f23031d883936943a80a88f4e30648866)
-FIRST_RELEASED ?= $(call release,d0622e626747f65da7611ae758602b6e6a60d8d3)
+RELEASE_LIST := internal/test/releases/releases.txt
+RELEASES := $(shell cut -d' ' -f1 $(RELEASE_LIST))
+RELEASE_BINARIES := $(RELEASES:%=$(CACHE)/weed-%/weed)
 
 .PHONY: packages-test
 packages-test: ARCHITECTURES = $(shell $(GO) env GOARCH)
-packages-test: packages $(LAST_RELEASED) $(RELEASED) $(FIRST_RELEASED) ## try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
-	deploy/test.sh dist "$(RELEASED)" "$(FIRST_RELEASED)" "$(LAST_RELEASED)"
+packages-test: packages $(RELEASE_BINARIES) ## [Releases] try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
+	deploy/test.sh dist $(CACHE) $(RELEASES)
 
 .PHONY: releases-test
-releases-test: $(LAST_RELEASED) $(THIRD_RELEASED) $(RELEASED) $(FIRST_RELEASED) ## run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
-	WEED_LAST_RELEASE="$(LAST_RELEASED)" WEED_RELEASE_030="$(THIRD_RELEASED)" WEED_RELEASES="$(RELEASED) $(FIRST_RELEASED)" \
-		$(GO) test -count=1 -v -timeout=15m -run=Release ./internal/test/testcluster
+releases-test: $(RELEASE_BINARIES) ## [Releases] run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
+	$(GO) test $(LONG) -count=1 -v -timeout=30m -run='Release|^TestSurviveIsRaised' ./internal/test/testcluster
 
 .PHONY: release-check
-release-check: releases-test s3-suite packages ## what every release must pass besides .ci/run; builds the packages for all architectures
+release-check: releases-test s3-suite packages ## [Releases] what every release must pass besides .ci/run; builds the packages for all architectures
 
-$(RELEASE_BUILDS):
-	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -C "$$source" -x; \
+$(CACHE)/weed-%/weed: RELEASE_COMMIT = $(shell sed -n 's/^$* //p' $(RELEASE_LIST))
+$(CACHE)/weed-%/weed:
+	@git cat-file -e $(RELEASE_COMMIT) || { echo "This clone lacks release $*: run \"git fetch --unshallow\", or copy its binary to $@" >&2; exit 1; }
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE_COMMIT) | tar -C "$$source" -x; \
 	$(GO) build -C "$$source" -buildvcs=false -o $@ ./cmd/weed
 
 # Helm is taken from the PATH, or else installed from conda-forge into a cache.
 HELM_VERSION := 4.2.0
-CACHED_HELM := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/helm-$(HELM_VERSION)/bin/helm
+CACHED_HELM := $(CACHE)/helm-$(HELM_VERSION)/bin/helm
 HELM ?= $(or $(shell command -v helm),$(CACHED_HELM))
 
 .PHONY: helm-test
-helm-test: build $(filter $(CACHED_HELM),$(HELM)) ## lint and render the Helm chart, and run its commands and probes as processes; needs python3-yaml, and root or user namespaces
+helm-test: build $(filter $(CACHED_HELM),$(HELM)) ## [Releases] lint and render the Helm chart, and run its commands and probes as processes; needs python3-yaml, and root or user namespaces
 	/usr/bin/python3 deploy/test/helm.py $(HELM) $(BIN)
 
 KUBERNETES_VERSION := 1.34.3
-KUBERNETES := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/kubernetes-$(KUBERNETES_VERSION)
+KUBERNETES := $(CACHE)/kubernetes-$(KUBERNETES_VERSION)
 
 .PHONY: kubernetes-test
-kubernetes-test: $(KUBERNETES)/bin/kube-apiserver $(filter $(CACHED_HELM),$(HELM)) ## install and upgrade the Helm chart at a real API server on loopback, which the first run installs with micromamba; needs root and the git history
+kubernetes-test: $(KUBERNETES)/bin/kube-apiserver $(filter $(CACHED_HELM),$(HELM)) ## [Releases] install and upgrade the Helm chart at a real API server on loopback, which the first run installs with micromamba; needs root and the git history
 	unshare --net bash deploy/test/kubernetes.sh $(KUBERNETES)/bin $(HELM)
 
 $(KUBERNETES)/bin/kube-apiserver:
@@ -138,39 +146,69 @@ $(CACHED_HELM):
 	@command -v micromamba >/dev/null || { echo "Helm is missing: install it from https://helm.sh, or install micromamba" >&2; exit 1; }
 	micromamba create -q -y -p $(@:/bin/helm=) -c conda-forge kubernetes-helm=$(HELM_VERSION)
 
-# These tests only read source code, or run the servers as other processes, which the race detector does not see.
-NO_RACE_PACKAGES := ./internal/test/testcluster ./internal/test/life ./internal/arch ./deploy/demo
-RACE_PACKAGES = $(filter-out $(NO_RACE_PACKAGES:./%=weed/%),$(shell $(GO) list ./...))
-# Some tests of these packages count allocations or memory, and so do not work with the race detector.
-BOTH_PACKAGES = $(shell grep -rl --include='*_test.go' '^//go:build !race' . | xargs -n1 dirname)
-
 # Most tests wait for timers and other processes, so more packages run at once than there are cores.
-TEST = $(GO) test -p=4 -timeout=25m $(TESTFLAGS)
+# "make vet" runs all analyzers, so the tests do not wait for some of them.
+TEST = $(GO) test -p=4 -vet=off -timeout=30m $(CHOSEN) $(TESTFLAGS)
 
-.PHONY: test
-test: go $(if $(filter-out done,$(RACE)),race) ## run all tests; with RACE=1, all that can run with the race detector run only there; RACE=done leaves those out
-	$(TEST) $(if $(RACE),$(sort $(NO_RACE_PACKAGES) $(BOTH_PACKAGES)),./...)
+.PHONY: test test-quick
+test: go ## [Everyday] run the tests that need only Go
+	$(TEST) ./...
 
-.PHONY: test-quick
-test-quick: go ## run the tests that are quick and start no other process
-	$(TEST) -short ./...
+test-quick: test
 
+# These tests only read source code, or run the servers as other processes, which the race detector does not see.
+NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/arch weed/deploy/demo weed/cmd/weed
 # The race detector needs C.
+RACE_TEST = CGO_ENABLED=1 $(TEST) -race
+
 .PHONY: race
-race: go ## run the tests with the race detector
-	@CGO_ENABLED=1 $(TEST) -race $(RACE_PACKAGES)
+race: go ## [Checks] run the tests of "make test" with the race detector
+	@$(RACE_TEST) $(filter-out $(NO_RACE_PACKAGES),$(shell $(GO) list ./...))
+
+# A build tag only adds tests. So the added tests are named, or all tests of "make test" would run again.
+INTEGRATION_FILES = $(shell grep -rl --include='*_test.go' '^//go:build .*integration' .)
+INTEGRATION_PACKAGES = $(sort $(patsubst ./%/,weed/%,$(dir $(INTEGRATION_FILES))))
+INTEGRATION_TESTS = $(shell grep -ohE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(INTEGRATION_FILES) | cut -c6- | sort -u | paste -sd'|' -)
+
+.PHONY: test-integration
+test-integration: CHOSEN = $(INTEGRATION) -run='^($(INTEGRATION_TESTS))$$'
+test-integration: go ## [Everyday] run the tests with real processes, disks, databases, clients and the last release; needs root and "make test-tools"
+	@command -v gcc >/dev/null || { echo 'gcc is missing: "make test-tools" installs it' >&2; exit 1; }
+	@status=0; \
+	$(RACE_TEST) $(filter-out $(NO_RACE_PACKAGES),$(INTEGRATION_PACKAGES)) || status=1; \
+	$(TEST) $(filter $(NO_RACE_PACKAGES),$(INTEGRATION_PACKAGES)) || status=1; \
+	exit $$status
+
+.PHONY: test-tools
+test-tools: go ## [Everyday] install what "make test-integration" needs; needs Debian and micromamba
+	.ci/debian-packages
+	@$(MAKE) --no-print-directory s3-tools browser-tools stores $(RELEASE_BINARIES)
+
+# make stress BASE=HEAD~3 COUNT=100
+BASE ?= $(shell git rev-parse -q --verify origin/HEAD || echo HEAD)
+COUNT ?= 20
+
+.PHONY: stress
+stress: go ## [Everyday] repeat the tests that were added or changed since BASE (origin) COUNT (20) times, under load
+	@tools/stress.sh $(BASE) $(GO) test $(INTEGRATION) -vet=off -count=$(COUNT) -failfast -timeout=2h $(TESTFLAGS)
+
+SYSTEMS ?= linux/arm64 darwin/arm64 linux/arm freebsd/amd64
+
+.PHONY: cross
+cross: go ## [Checks] compile the binary for SYSTEMS (Linux on arm64 and 32-bit ARM, macOS, FreeBSD)
+	for system in $(SYSTEMS); do GOOS=$${system%/*} GOARCH=$${system#*/} $(GO) build -buildvcs=false -o /dev/null ./cmd/weed; done
 
 .PHONY: fmt
-fmt: ## fail if a file is not formatted
+fmt: ## [Checks] fail if a file is not formatted
 	@files=$$(gofmt -l .); \
 	if [[ -n $$files ]]; then printf 'not formatted (gofmt -w fixes it):\n%s\n' "$$files"; exit 1; fi
 
 .PHONY: vet
-vet: ## go vet
-	$(GO) vet ./...
+vet: ## [Checks] go vet
+	$(GO) vet -tags=integration,long,samples ./...
 
 .PHONY: lint
-lint: $(LINT) ## run the linters of .golangci.yml; the first time this builds golangci-lint into a cache
+lint: $(LINT) ## [Checks] run the linters of .golangci.yml; the first time this builds golangci-lint into a cache
 	$(LINT) run ./...
 
 $(LINT):
@@ -180,28 +218,28 @@ APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF := $(dir $(LINT_DIR))apidiff-$(APIDIFF_VERSION)-$(shell $(GO) env GOVERSION 2>/dev/null)/apidiff
 
 .PHONY: api
-api: $(APIDIFF) ## fail if a change of an importable package breaks programs that use a release
+api: $(APIDIFF) ## [Checks] fail if a change of an importable package breaks programs that use a release
 	deploy/api/check.sh $(APIDIFF)
 
 $(APIDIFF):
 	GOBIN=$(dir $(APIDIFF)) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 .PHONY: check
-check: fmt vet lint api race ## everything that a change must pass: format, vet, lint, the Go API, tests with the race detector
+check: fmt vet lint api test race ## [Everyday] before you submit a change: format, vet, lint, the Go API, and "make test" with and without the race detector
 
 .PHONY: bench
-bench: build ## measure CPU per request, rates and memory against the goals
+bench: build ## [Everyday] measure CPU per request, rates and memory against the goals
 	$(GO) run ./tools/bench $(BENCHFLAGS)
 
-STORES := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/stores
+STORES := $(CACHE)/stores
 
 .PHONY: performance
-performance: build $(STORES)/bin/minio ## measure on an idle machine, and write the tables of docs/performance.md and the README; needs root, wrk and PostgreSQL
+performance: build $(STORES)/bin/minio ## [Speed] measure on an idle machine, and write the tables of docs/performance.md and the README; needs root, wrk and PostgreSQL
 	$(GO) run ./tools/bench -pages=docs/performance.md,README.md -duration=1s -rounds=5 -names=1000000 \
 		-minio=$(STORES)/bin/minio -garage=$(STORES)/bin/garage -seaweedfs=$(STORES)/bin/weed $(BENCHFLAGS)
 
 .PHONY: stores
-stores: $(STORES)/bin/minio $(STORES)/bin/mc ## install MinIO, mc, Garage and SeaweedFS, which tests run, into a cache, with micromamba
+stores: $(STORES)/bin/minio $(STORES)/bin/mc ## [Tools] install MinIO, mc, Garage and SeaweedFS, which tests run, into a cache, with micromamba
 
 $(STORES)/bin/mc: | $(STORES)/bin/minio
 	micromamba install -q -y -p $(STORES) -c conda-forge minio-client=$(MC_VERSION)
@@ -212,19 +250,19 @@ $(STORES)/bin/minio:
 
 # make scale SCALEFLAGS='-sizes=1000x100 -masters=1'
 .PHONY: scale
-scale: build ## measure masters with up to 10,000 simulated volume servers
+scale: build ## [Speed] measure masters with up to 10,000 simulated volume servers
 	$(GO) run ./tools/scale -weed $(BIN) $(SCALEFLAGS)
 
 # make bench-compare OLD=../before/weed
 NEW ?= $(BIN)
 
 .PHONY: bench-compare
-bench-compare: $(if $(filter $(BIN),$(NEW)),build) ## measure CPU per PUT and GET, through S3 and with one to three copies: the binaries OLD and NEW (what is built) in turns
+bench-compare: $(if $(filter $(BIN),$(NEW)),build) ## [Speed] measure CPU per PUT and GET, through S3 and with one to three copies: the binaries OLD and NEW (what is built) in turns
 	@[[ -n "$(OLD)" ]] || { echo "say which binary to compare with: make bench-compare OLD=/tmp/weed-before" >&2; exit 1; }
 	$(GO) run ./tools/bench -weed $(NEW) -against $(OLD) -duration=1s -rounds=9 $(BENCHFLAGS)
 
 .PHONY: fuzz
-fuzz: ## run every fuzz target for FUZZTIME (60s) each
+fuzz: ## [Faults] run every fuzz target for FUZZTIME (60s) each
 	@targets=$$(grep -rEo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sed -E 's|/[^/]*:func | |' | sort); \
 	while read -r dir target; do \
 		echo "== $$target in $$dir"; \
@@ -232,39 +270,44 @@ fuzz: ## run every fuzz target for FUZZTIME (60s) each
 	done <<<"$$targets"
 
 .PHONY: sim
-sim: ## run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults, and pairs of sites under SITE_SEEDS (200)
+sim: ## [Faults] run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults, and pairs of sites under SITE_SEEDS (200)
 	$(GO) test -count=1 -run='Sim$$' ./replication -sim.seeds=$(SIM_SEEDS)
 	$(GO) test -count=1 -timeout=0 -run='Sim$$' ./filer/internal/sites -sim.seeds=$(SITE_SEEDS)
 
 .PHONY: faults
-faults: ## fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
+faults: ## [Faults] fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
 	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/test/voltest -faults.all -model.seeds=100
 
+CHAOS_TESTS := Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos
+# The other tests that have a bound on real time, which only this target enforces.
+TIMED_TESTS := ServersFollow|ServerDiesAsLeadersChange|ClusterFromFlags|StartInAnyOrder|HeartbeatsLeaveAMasterThatHangs
+
 .PHONY: chaos
-chaos: ## one kind of fault at a time under heavy load, for CHAOS_MINUTES (10) each, with the pauses that clients see; root adds cuts and bad disks
-	$(GO) test -count=1 -v -timeout=0 -parallel=1 -run='^Test(Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos)' ./internal/test/testcluster \
+chaos: ## [Faults] one kind of fault at a time under heavy load, for CHAOS_MINUTES (10) each, with the pauses that clients see; needs root
+	$(GO) test $(LONG) -count=1 -v -p=1 -parallel=1 -run='^Test($(TIMED_TESTS))' ./volume ./internal/test/testcluster
+	$(GO) test $(LONG) -count=1 -v -timeout=0 -parallel=1 -run='^Test($(CHAOS_TESTS))' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
 
 # make life LIFE_SEED=7 LIFE_LAYOUT=disks LIFE_WEED=/tmp/other/weed, or make life LIFE_STEPS=/tmp/steps.life
 LIFE_MINUTES ?= 5
 # Some lives begin with this binary, and upgrade.
-LIFE_RELEASE ?= $(LAST_RELEASED)
+LIFE_RELEASE ?= $(lastword $(RELEASE_BINARIES))
 
 .PHONY: life
-life: $(LAST_RELEASED) ## run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
-	CI=1 $(GO) test -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life \
+life: $(LIFE_RELEASE) ## [Faults] run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
+	$(GO) test $(LONG) -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life \
 		-life.minutes=$(LIFE_MINUTES) -life.seed=$(or $(LIFE_SEED),0) -life.steps="$(abspath $(LIFE_STEPS))" -life.weed="$(abspath $(LIFE_WEED))" -life.release="$(LIFE_RELEASE)"
 
 .PHONY: chaos-race
-chaos-race: ## a short chaos run of three machines, whose servers are built with the race detector
-	WEED_RACE_SERVERS=1 $(GO) test -count=1 -run='^TestMachinesChaos$$' ./internal/test/testcluster
+chaos-race: ## [Faults] a short chaos run of three machines, whose servers are built with the race detector
+	WEED_RACE_SERVERS=1 $(GO) test $(INTEGRATION) -count=1 -run='^TestMachinesChaos$$' ./internal/test/testcluster
 
 # Where the tests look for the clients, and what names them and their versions.
-S3_CLIENTS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/weed-ci/s3-clients
+S3_CLIENTS := $(CACHE)/s3-clients
 S3_TESTS := internal/test/testcluster/testdata/s3
 
 .PHONY: s3-tools
-s3-tools: $(S3_CLIENTS)/installed ## install the S3 clients that tests use into a cache, with pip, npm, Maven and Go
+s3-tools: $(S3_CLIENTS)/installed ## [Tools] install the S3 clients that tests use into a cache, with pip, npm, Maven and Go
 
 $(S3_CLIENTS)/installed: $(addprefix $(S3_TESTS)/,requirements.txt package-lock.json pom.xml go/go.sum)
 	@missing=; for tool in python3 mvn javac restic duplicity; do command -v $$tool >/dev/null || missing+=" $$tool"; done; \
@@ -277,10 +320,10 @@ $(S3_CLIENTS)/installed: $(addprefix $(S3_TESTS)/,requirements.txt package-lock.
 	cd $(S3_TESTS)/go && $(GO) build -o /dev/null ./...
 	touch $@
 
-BROWSER_TOOLS := $(dir $(S3_CLIENTS))browser
+BROWSER_TOOLS := $(CACHE)/browser
 
 .PHONY: browser-tools
-browser-tools: $(BROWSER_TOOLS)/installed ## install what drives Chromium in the test of the console into a cache
+browser-tools: $(BROWSER_TOOLS)/installed ## [Tools] install what drives Chromium in the test of the console into a cache
 
 $(BROWSER_TOOLS)/installed: internal/test/testcluster/testdata/console/package-lock.json | s3-tools
 	mkdir -p $(BROWSER_TOOLS)
@@ -289,21 +332,21 @@ $(BROWSER_TOOLS)/installed: internal/test/testcluster/testdata/console/package-l
 	touch $@
 
 .PHONY: s3-clients
-s3-clients: s3-tools ## let SDKs, the aws cli, rclone, s5cmd, s3cmd, restic, duplicity, Iceberg and Delta tables work with a server
-	CI=1 $(GO) test -count=1 -v -run='^TestS3Clients$$' ./internal/test/testcluster
+s3-clients: s3-tools ## [Clients] let SDKs, the aws cli, rclone, s5cmd, s3cmd, restic, duplicity, Iceberg and Delta tables work with a server
+	$(GO) test $(INTEGRATION) -count=1 -v -run='^TestS3Clients$$' ./internal/test/testcluster
 
 .PHONY: s3-clients-all
-s3-clients-all: s3-tools ## the same, and 10,000 files and one of 5 GB with those that copy trees: takes long, and 40 GB of the disk
-	CI=1 $(GO) test -count=1 -v -timeout=0 -run='^TestS3Clients$$' ./internal/test/testcluster -s3.all
+s3-clients-all: s3-tools ## [Clients] the same, and 10,000 files and one of 5 GB with those that copy trees: takes long, and 40 GB of the disk
+	$(GO) test $(INTEGRATION) -count=1 -v -timeout=0 -run='^TestS3Clients$$' ./internal/test/testcluster -s3.all
 
 MC_VERSION := 2025.08.13.08.35.41
 TERRAFORM_VERSION := 1.15.5
 TERRAFORM_AWS_VERSION := 6.46.0
-S3_ADMIN_CLIENTS := $(dir $(S3_CLIENTS))mc-$(MC_VERSION)-terraform-$(TERRAFORM_VERSION)-aws-$(TERRAFORM_AWS_VERSION)
+S3_ADMIN_CLIENTS := $(CACHE)/mc-$(MC_VERSION)-terraform-$(TERRAFORM_VERSION)-aws-$(TERRAFORM_AWS_VERSION)
 
 .PHONY: s3-admin-clients
-s3-admin-clients: $(S3_ADMIN_CLIENTS)/installed ## let mc and Terraform manage buckets, and run minio-go's tests of encryption; the first run installs both with micromamba
-	WEED_S3_ADMIN_CLIENTS=$(S3_ADMIN_CLIENTS) $(GO) test -count=1 -v -timeout=30m -run='^Test(S3AdminClients|MinioEncryption)$$' ./internal/test/testcluster
+s3-admin-clients: $(S3_ADMIN_CLIENTS)/installed ## [Clients] let mc and Terraform manage buckets, and run minio-go's tests of encryption; the first run installs both with micromamba
+	WEED_S3_ADMIN_CLIENTS=$(S3_ADMIN_CLIENTS) $(GO) test $(LONG) -count=1 -v -timeout=30m -run='^Test(S3AdminClients|MinioEncryption)$$' ./internal/test/testcluster
 
 $(S3_ADMIN_CLIENTS)/installed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, see https://mamba.readthedocs.io" >&2; exit 1; }
@@ -311,11 +354,11 @@ $(S3_ADMIN_CLIENTS)/installed:
 	touch $@
 
 DJANGO_PACKAGES := Django==5.2.20 django-storages==1.14.6 boto3==1.45.3
-DJANGO := $(dir $(S3_CLIENTS))django-5.2.20-storages-1.14.6
+DJANGO := $(CACHE)/django-5.2.20-storages-1.14.6
 
 .PHONY: s3-django
-s3-django: $(DJANGO)/installed ## let django-storages store public and private files; the first run installs it with pip
-	WEED_S3_DJANGO=$(DJANGO) $(GO) test -count=1 -v -run='^TestS3Django$$' ./internal/test/testcluster
+s3-django: $(DJANGO)/installed ## [Clients] let django-storages store public and private files; the first run installs it with pip
+	WEED_S3_DJANGO=$(DJANGO) $(GO) test $(LONG) -count=1 -v -run='^TestS3Django$$' ./internal/test/testcluster
 
 $(DJANGO)/installed:
 	python3 -m venv $(@D)
@@ -324,11 +367,11 @@ $(DJANGO)/installed:
 
 # A public suite of tests for S3 servers, with a server of its own that nobody starts here.
 S3_SUITE_VERSION := v1.8.0
-S3_SUITE := $(dir $(S3_CLIENTS))versitygw-$(S3_SUITE_VERSION)-1/versitygw
+S3_SUITE := $(CACHE)/versitygw-$(S3_SUITE_VERSION)-1/versitygw
 
 .PHONY: s3-suite
-s3-suite: $(S3_SUITE) ## run Versity's public S3 suite against a server; the first time this builds it into a cache
-	WEED_S3_SUITE=$(S3_SUITE) $(GO) test -count=1 -v -run='^TestS3Suite$$' ./internal/test/testcluster
+s3-suite: $(S3_SUITE) ## [Clients] run Versity's public S3 suite against a server; the first time this builds it into a cache
+	WEED_S3_SUITE=$(S3_SUITE) $(GO) test $(LONG) -count=1 -v -run='^TestS3Suite$$' ./internal/test/testcluster
 
 # The suite crashes on a grant without an ID, which is how S3 shows a group. With the changed line only those two tests fail.
 $(S3_SUITE):
@@ -340,11 +383,11 @@ $(S3_SUITE):
 # The last line of Consul under the MPL that builds with this Go.
 CONSUL_VERSION := v1.10.12
 CONSUL_TEMPLATE_VERSION := v0.37.4
-CONSUL_TOOLS := $(dir $(S3_CLIENTS))consul-$(CONSUL_VERSION)-template-$(CONSUL_TEMPLATE_VERSION)
+CONSUL_TOOLS := $(CACHE)/consul-$(CONSUL_VERSION)-template-$(CONSUL_TEMPLATE_VERSION)
 
 .PHONY: consul-test
-consul-test: $(CONSUL_TOOLS)/consul $(CONSUL_TOOLS)/consul-template ## put a store behind nginx with Consul and consul-template, which the first run builds into a cache; needs nginx and redis-server
-	CI=1 WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test -count=1 -v -run='^TestConsul' ./internal/test/testcluster
+consul-test: $(CONSUL_TOOLS)/consul $(CONSUL_TOOLS)/consul-template ## [Clients] put a store behind nginx with Consul and consul-template, which the first run builds into a cache; needs nginx and redis-server
+	WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test $(LONG) -count=1 -v -run='^TestConsul' ./internal/test/testcluster
 
 # "go install" refuses Consul, whose go.mod replaces api and sdk. So a module that is made for the build names their versions.
 $(CONSUL_TOOLS)/consul:
@@ -356,9 +399,13 @@ $(CONSUL_TOOLS)/consul-template:
 	GOBIN=$(CONSUL_TOOLS) $(GO) install github.com/hashicorp/consul-template@$(CONSUL_TEMPLATE_VERSION)
 
 .PHONY: clients
-clients: go ## let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store
+clients: go ## [Clients] let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store
 	internal/test/testcluster/compat/run.sh
 
 .PHONY: help
-help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sort | sed -E 's/:[^#]*## /\t/' | expand -t 12
+help: ## [Tools] list the targets
+	@for group in Everyday Checks Faults Clients Speed Releases Tools; do \
+		printf '%s\n' "$$group"; \
+		sed -nE "s/^([a-z0-9-]+):.*## \[$$group\] /\1 /p" Makefile | while read -r target text; do printf '  %-17s %s\n' "$$target" "$$text"; done; \
+		echo; \
+	done

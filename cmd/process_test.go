@@ -1,3 +1,5 @@
+//go:build integration
+
 package cmd
 
 import (
@@ -21,9 +23,7 @@ import (
 	"time"
 
 	"weed/cmd/internal/cli"
-	"weed/cmd/internal/local"
 	"weed/internal/test/freeport"
-	"weed/internal/test/testproc"
 )
 
 // patience is how long a test waits for something that should be there at once, on a busy machine.
@@ -38,7 +38,6 @@ var binary struct {
 // build returns the path of a weed that is built once for all tests.
 func build(t *testing.T) string {
 	t.Helper()
-	testproc.SkipIfShort(t)
 	binary.once.Do(func() {
 		binary.path = filepath.Join(scratch, "weed")
 		command := exec.Command("go", "build", "-buildvcs=false", "-ldflags", "-X weed/cmd.version=v9.8.7-test", "-o", binary.path, "weed/cmd/weed")
@@ -52,28 +51,6 @@ func build(t *testing.T) string {
 		t.Fatal(binary.err)
 	}
 	return binary.path
-}
-
-var scratch string // a directory that lives as long as the tests
-
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "weed-cmd-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	scratch = dir
-	if err := os.Setenv("TMPDIR", dir); err != nil { // glog writes there what is logged between two tests
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	if err := os.Setenv(local.Variable, dir); err != nil { // no command may find a server that these tests have not started
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	code := m.Run()
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
 }
 
 // process is a running weed.

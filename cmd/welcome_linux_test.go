@@ -1,3 +1,5 @@
+//go:build integration
+
 package cmd
 
 import (
@@ -20,7 +22,7 @@ func openTerminal(t *testing.T) (screen, terminal *os.File) {
 	t.Helper()
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
-		t.Skip("this system has no pseudo-terminals:", err)
+		t.Fatal("this system has no pseudo-terminals:", err)
 	}
 	screen = os.NewFile(uintptr(fd), "screen")
 	t.Cleanup(func() { _ = screen.Close() })

@@ -2,14 +2,14 @@
 # Tries what packages.sh has last put into a directory: the deb in a bare Debian under the unit's system call filter, alone and as a cluster,
 # the upgrades from earlier releases, the container image and the compose files. Needs root, mmdebstrap, jq, systemd-analyze,
 # python3-seccomp, python3-yaml and loop devices, but no running systemd and no Docker.
-# Usage: deploy/test.sh DIRECTORY [BINARY_OF_6260e50 [BINARY_OF_d0622e6 [BINARY_OF_7ea8f20]]]
+# Usage: deploy/test.sh DIRECTORY CACHE RELEASE..., where CACHE/weed-RELEASE/weed is the binary of a release, and the latest release comes last.
 set -euo pipefail
 umask 022 # the servers are not root
 
 newest() { realpath "$(ls -t "$@" | sed -n 1p)"; }
 arch=$(go env GOARCH)
 deb=$(newest "$1"/weed_*_"$arch".deb) image=$(newest "$1"/weed-*-image-"$arch".tar)
-second=${2:+$(realpath "$2")} first=${3:+$(realpath "$3")} last=${4:+$(realpath "$4")}
+cache=$(realpath "$2") releases=("${@:3}")
 cd "$(dirname "${BASH_SOURCE[0]}")"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -27,26 +27,22 @@ mmdebstrap --quiet --variant=essential --include=passwd,btrfs-progs bookworm "$w
 rm -f "$work/debian/etc/resolv.conf" # that of this machine
 echo '127.0.0.1 localhost' >"$work/debian/etc/hosts"
 cp "$deb" "$work/debian/weed.deb"
-if [[ -n $first ]]; then
-	cp -a "$work/debian" "$work/upgraded"
-	install -m 755 "$first" "$work/upgraded/opt/weed-d0622e6"
-	part upgrade "$work/upgraded"
-	part rolling "$work/upgraded" /opt/weed-d0622e6
-fi
+for release in "${releases[@]}"; do
+	install -m 755 "$cache/weed-$release/weed" "$work/debian/opt/weed-$release"
+done
+cp -a "$work/debian" "$work/upgraded"
+part upgrade "$work/upgraded"
+part rolling "$work/upgraded" /opt/weed-0.1.0
 part deb "$work/debian"
 part cluster "$work/debian"
 part filter "$work/debian"
 part disks "$work/debian"
 part subvolumes "$work/debian"
-if [[ -n $second ]]; then
-	install -m 755 "$second" "$work/debian/opt/weed-6260e50"
-	part upgrade-last "$work/debian" /opt/weed-6260e50 downgrade
-	part rolling "$work/debian" /opt/weed-6260e50
-fi
-if [[ -n $last ]]; then
-	install -m 755 "$last" "$work/debian/opt/weed-7ea8f20"
-	part upgrade-last "$work/debian" /opt/weed-7ea8f20
-fi
+part upgrade-last "$work/debian" /opt/weed-0.2.0 downgrade
+part rolling "$work/debian" /opt/weed-0.2.0
+for release in "${releases[@]: -2}"; do
+	part upgrade-last "$work/debian" "/opt/weed-$release"
+done
 
 mkdir -m 755 "$work/image" "$work/root"
 tar -C "$work/image" -xf "$image"
@@ -61,8 +57,4 @@ cp -a "$work/root" "$work/disks"
 part image-disks "$work/disks" "$config"
 part image "$work/root" "$config"
 
-if [[ -n $last && -n $second && -n $first ]]; then
-	echo "all work"
-else
-	echo "The rest works, but an UPGRADE WAS NOT TESTED: this clone lacks a release. Fetch the history, or give make LAST_RELEASED=FILE RELEASED=FILE FIRST_RELEASED=FILE." >&2
-fi
+echo "all work"

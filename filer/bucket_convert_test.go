@@ -18,9 +18,6 @@ import (
 // TestConvert makes a bucket of a directory. Its files are objects then, with the same chunks, and what describes them. What can't
 // be an object is in /lost+found.
 func TestConvert(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Run("bolt", func(t *testing.T) { convert(t, newStore(t)) })
 	t.Run("memory", func(t *testing.T) { convert(t, &faulty{Store: memory.New(store.Options{FIDs: FIDs})}) })
 }

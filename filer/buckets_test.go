@@ -286,9 +286,6 @@ func TestBucketRules(t *testing.T) {
 
 // TestForgottenUploads: uploads to which no part comes are aborted, and what a filer that died was uploading is deleted.
 func TestForgottenUploads(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	x := start(t, func(c *Config) { c.ExpireEvery, c.UploadTime = 20*time.Millisecond, 7*24*time.Hour })
 	b := bucketOf(t, x)
 	x.settled(7)

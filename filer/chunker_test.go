@@ -30,9 +30,6 @@ func (g gate) Read([]byte) (int, error) {
 
 // Clients that stall in the middle of a chunk give its memory to quick ones, and lose nothing.
 func TestStalledUploadsStarveNobody(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	const clients, first = 24, 300_000
 	content := random(400_000)
 	asForm, formType := form("f", content)

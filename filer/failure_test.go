@@ -23,9 +23,6 @@ import (
 
 // TestVolumesThatRefuse: a chunk that one volume does not take goes to another one.
 func TestVolumesThatRefuse(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	x := start(t)
 	content := random(3<<20 + 1)
 	bad := x.cluster.Servers[0]
@@ -71,9 +68,6 @@ func TestStoreThatIsAway(t *testing.T) {
 
 // TestCrash: the next life of a filer that died between chunk and entry deletes the chunk.
 func TestCrash(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	x := start(t)
 	x.want(201, "PUT", "/kept", "x")
 	in, err := x.parts.Chunks.Write(context.Background(), strings.NewReader(random(3<<20)), -1, chunks.Placement{}, 1<<20, "")
@@ -137,9 +131,6 @@ func TestClaimsExpire(t *testing.T) {
 
 // TestDeletesAreRepeated: chunks are deleted as soon as their servers take that.
 func TestDeletesAreRepeated(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	x := start(t)
 	for i := range 10 {
 		x.want(201, "PUT", fmt.Sprintf("/d/%d", i), "x")
@@ -161,9 +152,6 @@ func TestDeletesAreRepeated(t *testing.T) {
 
 // TestReadersKeepChunks: a file that is replaced while it is read is read to its end, as a whole or in several ranges.
 func TestReadersKeepChunks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	content := random(24 << 20)
 	for _, ranges := range []string{"", "bytes=0-12000000,12000001-"} {
 		x := start(t)
@@ -319,9 +307,6 @@ func TestFramedTwice(t *testing.T) {
 
 // TestPausedReader: who reads nothing for a while gets everything, copied or relayed.
 func TestPausedReader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	const idle = 300 * time.Millisecond
 	x := start(t, func(c *Config) { c.IdleTimeout = idle })
 	content := random(24 << 20)

@@ -146,9 +146,6 @@ func TestFilerIsNoMaster(t *testing.T) {
 }
 
 func TestBodiesThatAreNotKept(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	x := start(t)
 	content := random(3 << 20)
 	wrong := base64.StdEncoding.EncodeToString(make([]byte, 16))

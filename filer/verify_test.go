@@ -270,9 +270,6 @@ func TestVerifyRequests(t *testing.T) {
 // TestVerifyWhileBusy verifies and repairs again and again, without any grace time, while files are written, appended to,
 // moved, replaced and removed, through this filer or also through another one: it finds nothing, and breaks nothing.
 func TestVerifyWhileBusy(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Run("alone", func(t *testing.T) { testVerifyBusy(t, false) })
 	t.Run("with another filer", func(t *testing.T) { testVerifyBusy(t, true) })
 }

@@ -98,9 +98,6 @@ func TestMissingOfFourIsReplaced(t *testing.T) {
 
 // Masters that advertise names and addresses in a mixture find each other, whatever their lists look like.
 func TestMixtureOfNamesAndAddresses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	for _, row := range []struct{ name, advertised, typed string }{
 		{"as advertised", "nan", "nan"}, {"the other way round", "nan", "ana"}, {"names only", "nan", "nnn"},

@@ -336,9 +336,6 @@ func TestLaggingFollowerGetsASnapshot(t *testing.T) {
 
 // TestAcknowledgedCommandsSurviveTheirLeader cuts off one leader after the other under load.
 func TestAcknowledgedCommandsSurviveTheirLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	ns := newNodes(t, 3) // in real time: under a load that never waits no fake time would pass
 	ns.start()

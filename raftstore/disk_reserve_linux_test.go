@@ -1,3 +1,5 @@
+//go:build integration
+
 package raftstore
 
 import (
@@ -9,14 +11,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	testneed "weed/internal/test/need"
 )
 
 // TestStartsOnFullDisk: commands have filled the disk, and several starts still store their term and their first entry.
 func TestStartsOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16m"); err != nil {
-		t.Skipf("a small disk can't be mounted here (root is needed): %v", err)
-	}
+	testneed.Root(t, "mount a small disk", syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16m"))
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 	index := uint64(0)
 	for start := range uint64(6) {

@@ -12,9 +12,6 @@ import (
 // TestFollowerBehindALossyNetwork: a follower to which packets were lost while the leader had much to send is brought
 // up to date by that leader, who can be closed afterwards.
 func TestFollowerBehindALossyNetwork(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	ns := newNodes(t, 3) // in real time: under a load that never waits no fake time would pass
 	for _, n := range ns {
 		n.adapt = func(c *Config) { c.Timeouts.Request = 100 * time.Millisecond }

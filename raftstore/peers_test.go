@@ -50,9 +50,6 @@ func TestMemberList(t *testing.T) {
 
 // Connections that say nothing, or nonsense, do not keep a server from working.
 func TestStrangersAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	ns := newNodes(t, 2)
 	ns[0].start()

@@ -179,9 +179,6 @@ func TestDurablePutIsSyncedEverywhere(t *testing.T) {
 
 // A primary that is cut off from the others serves nothing once they may go on without it.
 func TestPrimaryIsCutOff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	c := newCluster(t, "a", "b", "c")
 	a := c.servers["a"]
@@ -334,9 +331,6 @@ func noRoomForMeta(op vfs.Op) error {
 // A primary that can't note down an epoch, or whom it is about to leave out, leads again when its disk has room: nobody
 // else could, and no operator is needed.
 func TestPrimaryWithoutRoomForItsState(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	c := newCluster(t, "a", "b")
 	a := c.servers["a"]
@@ -374,9 +368,6 @@ func TestPrimaryWithoutRoomForItsState(t *testing.T) {
 
 // Neither does one that is alone go on as if it had noted down an epoch.
 func TestLonelyPrimaryWithoutRoomForItsState(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	c := newCluster(t, "a", "b")
 	a := c.servers["a"]
@@ -437,9 +428,6 @@ func TestDiskFillsUpWithinABatch(t *testing.T) {
 // TestPrimaryOnANearlyFullDisk: a primary whose disk takes bytes again, but has less room than is to be kept, answers reads
 // and takes deletes.
 func TestPrimaryOnANearlyFullDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	c := newCluster(t, "a", "b")
 	a := c.servers["a"]

@@ -78,9 +78,6 @@ func TestVacuum(t *testing.T) {
 // A server that was away while the others compacted what it had not heard of is brought a new log; one that has what
 // was compacted gets what is new, and is compacted afterwards.
 func TestVacuumWhileAway(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	c := newCluster(t, "a", "b", "c")
 	c.settled("a", "b", "c")

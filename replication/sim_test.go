@@ -86,9 +86,6 @@ func TestSim(t *testing.T) {
 // TestSimFindsPlantedBugs makes mistakes on purpose, each of which the simulator has to find. That it finds one of
 // them by a check that another would trip as well does not matter: without the mistake none of these seeds fails.
 func TestSimFindsPlantedBugs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	for name, planted := range map[string]bugs{
 		"commit before all have acknowledged": {commitEarly: true},
 		"lease counted from its answer":       {leaseFromAnswer: true},

@@ -17,9 +17,6 @@ import (
 // Every write is answered with success, or was refused and has had no effect; no reader sees a needle that
 // is not whole or not the key's.
 func TestConcurrentUse(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	for _, policy := range []SyncPolicy{SyncAlways, SyncInterval, SyncNever} {
 		t.Run(policy.String(), func(t *testing.T) {
 			disk, m := vfs.NewMem(), newModel()

@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/seeded"
 	"weed/storage/record"
 )
 
@@ -337,7 +338,7 @@ func (m *generationMachine) checkIndex(t *rapid.T, c *copyOfLog, file []byte) {
 // TestCopiesCompactAlike: whatever a copy has got, has committed, and has compacted before, the same compaction makes
 // the same bytes of it at any later time.
 func TestCopiesCompactAlike(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		m := newGenerationMachine(t, 3)
 		r.Repeat(map[string]func(*rapid.T){
 			"write": m.write, "write more": m.write,

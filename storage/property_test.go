@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/seeded"
 	"weed/storage/record"
 )
 
@@ -142,7 +143,7 @@ func TestVolumeIsAMap(t *testing.T) {
 }
 
 func volumeIsAMap(t *testing.T, solo func(*Volume)) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		m := &machine{clock: newFakeClock(), disk: vfs.NewMem(), want: map[blob.Key]entry{}, solo: solo}
 		if rapid.Bool().Draw(t, "volume with ttl") {
 			m.ttl = blob.TTL{Count: 3, Unit: blob.TTLMinute}

@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/seeded"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
@@ -339,7 +340,7 @@ func (m *followerMachine) close(t testing.TB) {
 
 // TestFollowerIsAList writes, commits, cuts anywhere, closes, kills and opens, and compares with a list of records.
 func TestFollowerIsAList(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		m := &followerMachine{disk: vfs.NewMem(), ns: 1<<60 + 1}
 		m.store, _ = createTestVolume(t, m.disk, Config{})
 		m.close(t)

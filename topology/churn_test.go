@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 	"weed/internal/wire"
 )
 
@@ -185,7 +186,7 @@ func (c *churn) Check(t *rapid.T) {
 }
 
 func TestChurnAgainstModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		c := &churn{tree: New(Config{SizeLimitBytes: 1000, Pulse: time.Second}), now: start,
 			servers: map[string]*server{}, seen: map[string]time.Time{}, nextID: 12}
 		for i := range 5 {

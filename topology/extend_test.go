@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 )
 
 var someCodes = []string{"000", "001", "002", "010", "011", "020", "100", "101", "110", "111", "200"}
@@ -29,7 +30,7 @@ func drawnTree(rt *rapid.T, t *testing.T) (*fixture, []*server) {
 // A volume that has lost any of its copies gets them again where its placement wants them, one after the other,
 // as long as the servers that it had have room.
 func TestLostCopiesArePlacedAgain(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	seeded.Check(t, func(rt *rapid.T) {
 		f, _ := drawnTree(rt, t)
 		key := layoutKey("", rapid.SampledFrom(someCodes).Draw(rt, "placement"))
 		plans, err := f.Reserve(key, Preference{}, 1)
@@ -75,7 +76,7 @@ func placedSomehow(p blob.Placement, at []Location) bool {
 
 // A copy is placed if there is a server for it, and refused if there is none: as found by trying all.
 func TestOneMoreCopyIsHonouredOrRefused(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	seeded.Check(t, func(rt *rapid.T) {
 		f, servers := drawnTree(rt, t)
 		key := layoutKey("", rapid.SampledFrom(someCodes).Draw(rt, "placement"))
 		var left []Location

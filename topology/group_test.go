@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 )
 
 func boundFixture(t *testing.T) *fixture {
@@ -230,7 +231,7 @@ func (b *bound) Check(t *rapid.T) {
 }
 
 func TestBoundAgainstModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		b := &bound{tree: New(Config{SizeLimitBytes: 1000, BoundOnly: true}), now: start, records: map[blob.VolumeID]Group{},
 			servers: map[string]*server{}, known: map[string]bool{}}
 		for i := range 3 {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 	"weed/internal/wire"
 )
 
@@ -154,7 +155,7 @@ func possible(p blob.Placement, pref Preference, servers []*server) bool {
 }
 
 func TestPlacementIsHonouredOrRefused(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		tree := New(Config{Seed: rapid.Uint64().Draw(t, "seed")})
 		var servers []*server
 		for i := range rapid.IntRange(1, 14).Draw(t, "servers") {

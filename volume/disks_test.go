@@ -94,11 +94,11 @@ func TestBrokenDiskIsSkippedAndComesBack(t *testing.T) {
 		"missing":   {syscall.ENOENT, true, "missing"},
 	} {
 		for _, atStart := range []bool{false, true} {
+			if atStart && name == "missing" {
+				continue // only a real mount can be missed at the start
+			}
 			t.Run(fmt.Sprint(name, ", at the start: ", atStart), func(t *testing.T) {
 				t.Parallel()
-				if atStart && name == "missing" {
-					t.Skip("only a real mount can be missed at the start")
-				}
 				d := newFaultyDisks()
 				n := start(t, d.configure)
 				n.put("/3,01637037d6", "before")

@@ -245,7 +245,7 @@ func TestCopiesThatDiffer(t *testing.T) {
 // A server of the first release gets the sums that it has written itself for the same records.
 func TestSumsOfRuns(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../storage/upkeep/testdata/d0622e6")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../storage/upkeep/testdata/0.1.0")); err != nil {
 		t.Fatal(err)
 	}
 	old, err := os.ReadFile(dir + "/7.sum")

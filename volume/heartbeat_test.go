@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/realtime"
 	"weed/internal/wire"
 	"weed/volume/report"
 )
@@ -172,9 +173,7 @@ func TestHeartbeatsLeaveAMasterThatHangs(t *testing.T) {
 	began := time.Now()
 	n := run(t, func(c *Config) { c.Masters, c.Pulse = []string{hung.Addr().String(), next.addr()}, 5*time.Millisecond })
 	next.await(t, 0, func(b wire.Heartbeat) bool { return b.Full })
-	if took := time.Since(began); took > report.MaxTimeout/2 {
-		t.Errorf("left after %v", took)
-	}
+	realtime.AtMost(t, report.MaxTimeout/2, time.Since(began), "leaving the master")
 	eventually(t, "the server is ready", func() bool { return n.get("/readyz").StatusCode == 200 })
 }
 

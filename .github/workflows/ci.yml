@@ -18,11 +18,15 @@ jobs:
     timeout-minutes: 60
     container:
       image: golang:1.26-bookworm
-      # The tests mount small disks and create network namespaces.
-      options: --privileged --init
+      # The tests mount small disks, create network namespaces, and use IPv6 on loopback.
+      options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
       - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run

@@ -1,3 +1,5 @@
+//go:build integration
+
 package demo
 
 import (
@@ -13,7 +15,7 @@ import (
 	"testing"
 
 	"weed/internal/test/freeport"
-	"weed/internal/test/testproc"
+	"weed/internal/test/need"
 )
 
 const root = "../.." // of the project
@@ -32,17 +34,11 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// needs skips a test where a tool is missing, and fails it if the environment variable CI is set.
+// needs fails the test if a tool is missing.
 func needs(t *testing.T, tools ...string) {
 	t.Helper()
-	testproc.SkipIfShort(t)
 	for _, tool := range tools {
-		if _, err := exec.LookPath(tool); err != nil {
-			if os.Getenv("CI") != "" {
-				t.Fatal(err)
-			}
-			t.Skip(err)
-		}
+		need.Program(t, tool)
 	}
 }
 

@@ -6,10 +6,13 @@
 bin=$1 helm_program=$2 chart=${0%/*}/../helm
 export HOME=$scratch KUBECONFIG=$scratch/kubeconfig
 unset "${!HELM_@}" "${!KUBERNETES_@}" {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
-for release in 0.3.0:81ea3c7ecd8ba21c8cf3e95f545fb0b9ba675311 0.4.0:7ea8f207c54c1362926cdcdcfad607631e067e23; do
-	mkdir "$scratch/${release%:*}"
-	git archive "${release#*:}:deploy/helm" | tar -C "$scratch/${release%:*}" -x
-done
+# The chart exists since 0.3.0.
+charts=()
+while read -r release commit; do
+	charts+=("$release")
+	mkdir "$scratch/$release"
+	git archive "$commit:deploy/helm" | tar -C "$scratch/$release" -x
+done < <(sed -n '/^0\.3\.0 /,$p' internal/test/releases/releases.txt)
 
 serve() {
 	"$bin/$1" "${@:2}" &>"$scratch/logs/$1" &
@@ -101,7 +104,7 @@ await has 3 pods
 await claim
 [[ $said != "$before" ]] || fail "the pod has its old claim"
 
-for old in 0.3.0 0.4.0; do
+for old in "${charts[@]}"; do
 	for how in --values="$scratch/values.yaml" --reuse-values; do
 		name=${how%%=*}
 		begin "from-${old//./-}${name#-}" "an upgrade from $old with $name"

@@ -1,9 +1,9 @@
-# The package takes over a store of the release d0622e6, and gives it back: what docs/upgrade.md says of both.
+# The package takes over a store of the release 0.1.0, and gives it back: what docs/upgrade.md says of both.
 # Usage: upgrade.sh ROOT
 . "${0%/*}/lib.sh"
 
 data=/var/lib/weed
-old() { start server /opt/weed-d0622e6 server -dir=$data -filer; }
+old() { start server /opt/weed-0.1.0 server -dir=$data -filer; }
 downgrade() { run weed filer.check -dir=$data/filer -downgrade; }
 new() { start server weed server -dir=$data -filer "$@"; }
 
@@ -19,7 +19,7 @@ vacuum_below() { http "$master/vol/vacuum?garbageThreshold=0.000000001" && (($(s
 refuses() {
 	local before output status=0
 	before=$(checksums)
-	output=$(run timeout 20 /opt/weed-d0622e6 "${@:2}" 2>&1) || status=$?
+	output=$(run timeout 20 /opt/weed-0.1.0 "${@:2}" 2>&1) || status=$?
 	[[ $status == 1 && $output == *"$1"* ]] || fail "the old release has not refused '${*:2}' (exit code $status): $output"
 	diff <(echo "$before") <(checksums) || fail "the old release has changed what it refuses"
 }

@@ -16,6 +16,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/bucket/sse"
+	"weed/internal/test/seeded"
 )
 
 func sample() *Object {
@@ -138,7 +139,7 @@ var (
 
 // TestObjects: any object comes back as it was, no beginning of its value is taken for one, and FIDs finds its chunks.
 func TestObjects(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		o := someObject.Draw(t, "object")
 		head, body := o.encode()
 		back, err := decodeObject(head, body)

@@ -14,6 +14,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/internal/bucket/sse"
+	"weed/internal/test/seeded"
 )
 
 // The tests of package objects_test stand in for a later release with these.
@@ -38,7 +39,7 @@ func TestGoldenFields(t *testing.T) {
 
 // TestUnknownFields draws fields of a later release. Optional ones come back byte by byte, and a required one is refused.
 func TestUnknownFields(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		o, b := someObject.Draw(t, "object"), &Bucket{Created: time.Unix(0, 0)}
 		o.HoldOff, o.Encryption.KeyID = rapid.Bool().Draw(t, "off"), someText.Draw(t, "id")
 		numbers := rapid.SliceOfNDistinct(rapid.Uint64Min(1000), 1, 3, rapid.ID).Draw(t, "numbers")

@@ -17,6 +17,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
 	"weed/internal/meta/format"
+	"weed/internal/test/seeded"
 	"weed/internal/wire"
 )
 
@@ -74,7 +75,7 @@ func (x *fixture) rowsIn(bucket string, set store.Set) []store.Row {
 // TestImportedVersionsFollowTheModel puts, moves and removes versions in any order. The ids of another weed name other rows than theirs.
 func TestImportedVersionsFollowTheModel(t *testing.T) {
 	ids := []string{"null", "8534e7df-10b0-4d5b-935b-fc323aa03ec0", strings.Repeat("long", 100), "WEED000000000000000000000C", "WEED000000000000000000000G"}
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		x, model := startImport(t), map[string]objects.Foreign{}
 		for n := range rapid.IntRange(1, 20).Draw(r, "steps") {
 			id, content := rapid.SampledFrom(ids).Draw(r, "id"), fmt.Sprint("content ", n)

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 // raw is any string, with many of the bytes that mean something in a name's text.
@@ -15,7 +16,7 @@ var raw = rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 2, '/', 'a', 0
 
 // TestNameText: texts are in the order of names, come back as they were, and begin with those of the prefixes of keys only.
 func TestNameText(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		a := store.Name{Key: raw.Draw(t, "key"), ID: raw.Draw(t, "id")}
 		b := store.Name{Key: raw.Draw(t, "key"), ID: raw.Draw(t, "id")}
 		if back, ok := store.ParseName(a.Text()); !ok || back != a {
@@ -32,7 +33,7 @@ func TestNameText(t *testing.T) {
 
 // TestBehind: all that have a prefix are before what is behind it, and nothing else is between.
 func TestBehind(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		prefix, s := raw.Draw(t, "prefix"), raw.Draw(t, "string")
 		behind := store.Behind(prefix)
 		if got, want := s >= prefix && (behind == "" || s < behind), strings.HasPrefix(s, prefix); got != want {

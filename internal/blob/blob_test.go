@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"weed/internal/test/seeded"
 )
 
 const cookie = 0x637037d6
@@ -125,7 +127,7 @@ func TestFileIDText(t *testing.T) {
 }
 
 func TestFileIDRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		fid := FileID{
 			Volume: VolumeID(rapid.Uint32Min(1).Draw(t, "volume")),
 			Key:    Key(rapid.Uint64().Draw(t, "key")),

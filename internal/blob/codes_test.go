@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"weed/internal/test/seeded"
 )
 
 func TestPlacement(t *testing.T) {
@@ -157,7 +159,7 @@ func TestCheckCollection(t *testing.T) {
 }
 
 func TestVolumeFileNameRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		collection := rapid.StringMatching(`([A-Za-z0-9_-][A-Za-z0-9._-]{0,127})?`).Draw(t, "collection")
 		id := VolumeID(rapid.Uint32Min(1).Draw(t, "id"))
 		base := VolumeFileName(collection, id)

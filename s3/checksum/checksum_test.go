@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
+	"weed/internal/test/seeded"
 	"weed/s3/s3err"
 )
 
@@ -105,7 +106,7 @@ func TestTypes(t *testing.T) {
 
 // TestFullObject: CRCs of parts add up to that of the whole, however it is cut.
 func TestFullObject(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		whole := stream(rapid.IntRange(0, 5000).Draw(t, "size"))
 		a := rapid.SampledFrom([]Algorithm{CRC32, CRC32C, CRC64NVME}).Draw(t, "algorithm")
 		var parts []Part

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"weed/internal/test/seeded"
 	"weed/s3/checksum"
 	"weed/s3/request"
 	"weed/s3/s3err"
@@ -87,7 +88,7 @@ func (s signed) open(v *Verifier) (string, error) {
 // TestSignedIsTaken: what our signer signs is taken, and nothing that differs from it.
 func TestSignedIsTaken(t *testing.T) {
 	v := New(keyring{testSigner.AccessKey: testSigner.Secret})
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		s := drawSigned(t)
 		if got, err := s.open(v); err != nil || got != s.content {
 			t.Fatalf("%q, %v\n%+v", got, err, s3err.From(err).Fields)

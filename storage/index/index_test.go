@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 	"weed/storage/index"
 )
 
@@ -145,7 +146,7 @@ func locations() *rapid.Generator[index.Location] {
 // TestModel runs random runs of puts and deletes, some rising, some scattered, against a Go map.
 func TestModel(t *testing.T) {
 	names := slices.Sorted(maps.Keys(keySpaces))
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		key := keySpaces[rapid.SampledFrom(names).Draw(t, "keys")]
 		m := newModel()
 		next := uint64(0)

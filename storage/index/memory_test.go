@@ -34,9 +34,6 @@ func measure(t *testing.T, fill func() *index.Map) int64 {
 // TestMemory holds a million needles to 8 bytes each, slack included, however they came in, and random
 // 64-bit keys to twice that.
 func TestMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	scale := 1
 	if raceDetector {
 		scale = 10 // it is ten times slower, and one goroutine has no races

@@ -84,9 +84,6 @@ func TestRestartOnAFullDisk(t *testing.T) {
 
 // TestOldLogIsClosedAfterItsLastReader: in a process that has no other reason to collect garbage.
 func TestOldLogIsClosedAfterItsLastReader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	d, v := filledDisk(t, false)
 	d.totalBytes = 1 << 30

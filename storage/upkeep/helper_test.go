@@ -74,7 +74,7 @@ func (c *copyOnDisk) put(key blob.Key, data []byte) {
 	c.Log().Flush(true)
 }
 
-// filled has 200 puts and 22 deletes. Commit d0622e6 has written the same into testdata.
+// filled has 200 puts and 22 deletes. Commit 0.1.0 has written the same into testdata.
 func filled(t *testing.T) *copyOnDisk {
 	t.Helper()
 	c := open(t, vfs.NewMem())

@@ -18,7 +18,7 @@ func firstRelease(t *testing.T) *copyOnDisk {
 	c := &copyOnDisk{t: t, disk: vfs.NewMem()}
 	must(t, c.disk.MkdirAll("/d", 0o755))
 	for _, ext := range []string{".dat", ".idx", ".sum", ".meta"} {
-		b, err := os.ReadFile("testdata/d0622e6/7" + ext)
+		b, err := os.ReadFile("testdata/0.1.0/7" + ext)
 		must(t, err)
 		replace(ext, b)(c)
 	}
@@ -62,7 +62,7 @@ func TestOldSumsAreChecked(t *testing.T) {
 
 // No content of the files of checksums changes what the volume holds.
 func FuzzChecksumFiles(f *testing.F) {
-	old, err := os.ReadFile("testdata/d0622e6/7.sum")
+	old, err := os.ReadFile("testdata/0.1.0/7.sum")
 	if err != nil {
 		f.Fatal(err)
 	}

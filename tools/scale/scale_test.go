@@ -73,9 +73,6 @@ func (c *cluster) members() (n int) {
 
 // A small cluster counts what a large one would feel: reports that are read, and copies that are made at a time.
 func TestWorkOfAMaster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	const servers, volumes, dead = 40, 50, 4
 	masters, err := newMasters("", t.TempDir(), 1)
 	if err != nil {

@@ -1,11 +1,15 @@
 package node
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
+
+const nobody = 65534
 
 func TestCheckDir(t *testing.T) {
 	dir := t.TempDir()
@@ -18,7 +22,11 @@ func TestCheckDir(t *testing.T) {
 		t.Errorf("the check leaves %v, %v", left, err)
 	}
 	if os.Geteuid() == 0 {
-		t.Skip("root may write anywhere")
+		// Root may write anywhere, so the rest runs as another user. No other test runs meanwhile, because this one is not parallel.
+		if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chown(dir, nobody, -1), syscall.Seteuid(nobody)); err != nil {
+			t.Fatal(err)
+		}
+		defer syscall.Seteuid(0)
 	}
 	if err := os.Chmod(dir, 0o500); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"weed/internal/test/seeded"
 )
 
 func TestCleanPath(t *testing.T) {
@@ -28,7 +30,7 @@ func TestCleanPathIsClean(t *testing.T) {
 		}
 		return names
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		path := "/" + rapid.StringMatching(`[a./]{0,12}`).Draw(t, "path")
 		clean := CleanPath(path)
 		if strings.Join(names(clean), "/") != strings.Join(names(path), "/") || CleanPath(clean) != clean ||

@@ -10,6 +10,7 @@ import (
 	"weed/filer/codec"
 	"weed/filer/internal/chunks"
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 )
 
 // TestExpiredOnArrival checks that a write fails if the file expires before its upload ends.
@@ -40,7 +41,7 @@ func TestAppendToAnother(t *testing.T) {
 
 // Any sequence of writes gives the same bytes as the same writes to a slice, and refers to no byte twice.
 func TestOverlay(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {
 		var chunks []codec.Chunk

@@ -16,6 +16,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 const (
@@ -147,7 +148,7 @@ func (h *history) add(e event) {
 // it has one. at returns the buckets that a client talks to now. It returns the ETags that are there at the end, by key.
 func Clients(t *testing.T, clients, steps int, at func(client int) *objects.Buckets) map[string]string {
 	t.Helper()
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	keys := []*history{{key: "a"}, {key: "a/b"}}
 	begun := time.Now()
 	var group sync.WaitGroup

@@ -3,10 +3,10 @@ package objectstest
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 
 	"weed/filer/store"
 	"weed/internal/meta/capability"
+	"weed/internal/test/seeded"
 )
 
 // Lossy is a store whose buckets lose the answer to one in OneIn changes, 0 for none: it has come about, or not, and nobody
@@ -39,7 +39,7 @@ type lossyBuckets struct {
 func (l lossyBuckets) Change(ctx context.Context, bucket string, c store.Change) (store.Version, error) {
 	draw := 2
 	if l.oneIn > 0 {
-		draw = rand.IntN(2 * l.oneIn)
+		draw = seeded.Rand.IntN(2 * l.oneIn)
 	}
 	switch draw {
 	case 0:

@@ -16,6 +16,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 // VersionEvent is a request for the versions of one key. Each version has a unique name. Names of markers begin with "m".
@@ -55,7 +56,7 @@ var versionChain = porcupine.Model{
 // at returns the buckets that a client talks to now; client -1 must get sound ones.
 func VersionClients(t *testing.T, clients, steps int, at func(client int) *objects.Buckets) {
 	t.Helper()
-	ctx, seed, begun := context.Background(), uint64(time.Now().UnixNano()), time.Now()
+	ctx, seed, begun := context.Background(), seeded.Seed(), time.Now()
 	if _, err := at(-1).Create(ctx, bucket, objects.Bucket{Versioning: objects.Enabled}); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 // Options are what a store needs for Versions and VersionClients.
@@ -42,7 +43,7 @@ var someKey = rapid.SampledFrom([]string{"a", "a/1", "a/2", "a\x00", "b/c/d", "c
 func Versions(t *testing.T, s store.Store) {
 	t.Helper()
 	round := 0
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		round++
 		disk, m := NewDisk(), &model{name: fmt.Sprint("versions", round), keys: map[string][]version{}, uploads: map[string]string{}}
 		var filers [2]*filer

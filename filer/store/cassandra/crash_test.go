@@ -1,3 +1,5 @@
+//go:build integration
+
 package cassandra
 
 import (
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 // errCut is what a filer sees of a cluster that it was cut from.
@@ -196,7 +199,7 @@ var crashCount = flag.Int("cassandra.crashes", 3, "in TestCrash, each of another
 // TestCrash ends filers in the middle of changes: the tree is as it was before or as it is after, nothing is lost,
 // nothing leaks, and nothing stays in the way of others.
 func TestCrash(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	r := rand.New(rand.NewPCG(seed, 1))
 	cfg := newKeyspace(t)
 	cfg.Patience = 50 * time.Millisecond

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cassandra
 
 import (
@@ -13,6 +15,7 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest"
 	"weed/internal/test/cassandratest"
+	"weed/internal/test/seeded"
 )
 
 // TestShared lets two filers change one tree, in few steps as TestStore does. When all is removed, no record is left.
@@ -78,7 +81,7 @@ var nodes = flag.Int("cassandra.nodes", 1, "of the cluster in TestRaces; if ther
 // or leaked.
 func TestRaces(t *testing.T) {
 	cfg, dies := newCluster(t)
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	filers := []*Store{open(t, cfg), open(t, cfg)}
 	racers := make([]racer, 4)
 	var group sync.WaitGroup

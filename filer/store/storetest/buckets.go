@@ -13,6 +13,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
+	"weed/internal/test/seeded"
 )
 
 var background = context.Background()
@@ -208,7 +209,7 @@ func buckets(t *testing.T, s store.Store) {
 	m := memory.New(Options())
 	twin, _ := m.Buckets()
 	round := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		round++
 		x := &twins{tested: tested, memory: twin, stores: [2]store.Store{s, m}, bucket: fmt.Sprintf("b%d", round)}
 		for _, b := range []store.Buckets{tested, twin} {

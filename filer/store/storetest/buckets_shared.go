@@ -8,15 +8,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 // RunSharedBuckets tests what the S3 buckets of a store promise to several filers, as RunShared does for its tree.
 func RunSharedBuckets(t *testing.T, steps int, open func(t *testing.T) (a, b store.Store)) {
 	a, b := open(t)
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	racers := make([]bucketRacer, 4)
 	var group sync.WaitGroup
 	for i := range racers {

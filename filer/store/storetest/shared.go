@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"weed/filer/store"
+	"weed/internal/test/seeded"
 )
 
 // RunShared tests what a store promises to several filers: open returns two handles on one empty tree, and closes them
@@ -145,7 +145,7 @@ func somePath(r *rand.Rand) (p store.Path) {
 // each chunk is referred to by one record, or is a drop, once.
 func races(t *testing.T, steps int, a, b store.Store) {
 	ctx := t.Context()
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	racers := make([]racer, 4)
 	var group sync.WaitGroup
 	for i := range racers {

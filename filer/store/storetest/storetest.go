@@ -15,6 +15,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
+	"weed/internal/test/seeded"
 )
 
 // Options are those that the store under test is opened with: a value is words, each the fid of a chunk.
@@ -37,7 +38,7 @@ func RunSteps(t *testing.T, steps int, open func(t *testing.T) store.Store) {
 // model does the same at random with a store and with the one in memory: both say the same.
 func model(t *testing.T, b store.Store, steps int) {
 	ctx := context.Background()
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	r := rand.New(rand.NewPCG(seed, 1))
 	m := memory.New(Options())
 	// Versions differ between the two: each step looks them up by path.

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weed/internal/test/seeded"
 )
 
 // A small one must not overtake a big one that waits.
@@ -92,7 +94,7 @@ func TestBudgetBreaksTies(t *testing.T) {
 
 // Many bodies of random sizes: never over the budget, never stuck, nothing lost.
 func TestBudgetRandom(t *testing.T) {
-	seed := rand.Uint64()
+	seed := seeded.Seed()
 	synctest.Test(t, func(t *testing.T) {
 		const total = 1000
 		b := NewBudget(total, time.Minute)

@@ -52,7 +52,7 @@ type mapping struct {
 
 func newMapping(n int) (mapping, error) {
 	_, size := classOf(n)
-	mem, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
+	mem, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|mapNoReserve)
 	return mapping{mem: mem}, err
 }
 

@@ -28,9 +28,6 @@ func TestSilentConnectionCloses(t *testing.T) {
 
 // A parked connection is served again when it speaks.
 func TestParking(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	s := start(t, Config{Handler: hello, IdleTimeout: 2 * time.Second})
 	c := dial(t, s.addr)
@@ -77,9 +74,6 @@ func TestDrip(t *testing.T) {
 
 // A body that takes many times IdleTimeout, but moves, is served.
 func TestSlowButLivingBody(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	s := start(t, Config{Handler: echoSize(NewBudget(0, 0), 64<<20), IdleTimeout: time.Second})
 	const pieces = 12 // three windows

@@ -19,9 +19,6 @@ import (
 
 // TestTLS keeps a connection under TLS over a time in which it is parked.
 func TestTLS(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	cert, err := testcert.Write(t.TempDir())
 	if err != nil {

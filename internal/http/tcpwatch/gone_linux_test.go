@@ -1,3 +1,5 @@
+//go:build integration
+
 package tcpwatch
 
 import (
@@ -8,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weed/internal/test/need"
 )
 
 // loopback switches the loopback device of this thread's network on or off.
@@ -30,9 +34,7 @@ func loopback(on bool) error {
 // A client whose machine has gone without a word is let go. The test has a network of its own, which it switches off.
 func TestGoneReader(t *testing.T) {
 	runtime.LockOSThread() // and never unlocked: the thread and its network end with this test's goroutine
-	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		t.Skip("no network of its own can be made here:", err)
-	}
+	need.Root(t, "create a network namespace", unix.Unshare(unix.CLONE_NEWNET))
 	if err := loopback(true); err != nil {
 		t.Fatal(err)
 	}

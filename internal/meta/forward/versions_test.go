@@ -25,6 +25,7 @@ import (
 	"weed/internal/meta/fence"
 	"weed/internal/meta/format"
 	"weed/internal/meta/kv/raw"
+	"weed/internal/test/seeded"
 )
 
 var update = flag.Bool("update", false, "add new fields and operations to testdata/fields.txt")
@@ -105,7 +106,7 @@ func roundTrip[T any](t *rapid.T, value T) {
 }
 
 func TestNumberedRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		roundTrip(t, rapid.Make[changeArgs]().Draw(t, "change"))
 		roundTrip(t, rapid.Make[reply[[]store.Page]]().Draw(t, "pages"))
 		roundTrip(t, rapid.Make[raw.Request]().Draw(t, "raw"))

@@ -34,9 +34,6 @@ type testMember struct {
 
 func newMembers(t *testing.T, n int) []*testMember {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it waits for elections")
-	}
 	t.Parallel()
 	members, peers := make([]*testMember, n), make([]string, n)
 	for i := range members {

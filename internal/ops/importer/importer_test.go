@@ -13,11 +13,12 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/filer/objects"
+	"weed/internal/test/seeded"
 )
 
 // TestRunsFollowTheSource changes the source between runs, also in the middle of a key's history, and lets some reads fail.
 func TestRunsFollowTheSource(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		w := newWorld(t)
 		w.reversed = rapid.IntRange(0, 3).Draw(r, "reversed") == 0
 		for range rapid.IntRange(1, 4).Draw(r, "runs") {

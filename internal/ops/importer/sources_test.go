@@ -22,12 +22,13 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/ops/gateway"
+	"weed/internal/test/seeded"
 	"weed/s3/checksum"
 )
 
 // TestSplitListings: SeaweedFS 4.09 sends the versions of a page first, with whole seconds, and MinIO of autumn 2022 the delete markers.
 func TestSplitListings(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		w := newWorld(t)
 		w.split, w.pageSize = rapid.SampledFrom([]string{"Version", "DeleteMarker"}).Draw(r, "first"), rapid.IntRange(2, 12).Draw(r, "page")
 		perSecond := rapid.Int64Range(1, 9).Draw(r, "writes in a second")

@@ -1,8 +1,9 @@
+//go:build integration
+
 package migrate_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	mt "weed/internal/ops/migrate/migratetest"
 	"weed/internal/test/pgtest"
 	"weed/internal/test/redistest"
+	"weed/internal/test/seeded"
 )
 
 // BenchmarkMove measures the figures of docs/migrate-metadata.md. Run it with -benchtime=1x -v.
@@ -32,7 +34,7 @@ func BenchmarkMove(b *testing.B) {
 	for range 1000 {
 		var c store.Change
 		for range 1000 {
-			c.Edits = append(c.Edits, store.Edit{Set: store.Objects, Name: store.Name{Key: fmt.Sprintf("%032x", rand.Uint64())}, Head: value})
+			c.Edits = append(c.Edits, store.Edit{Set: store.Objects, Name: store.Name{Key: fmt.Sprintf("%032x", seeded.Rand.Uint64())}, Head: value})
 		}
 		mt.Must(mt.Must(first.Buckets()).Change(ctx, "photos", c))
 	}

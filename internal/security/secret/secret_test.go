@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"weed/internal/test/seeded"
 )
 
 // pinned is what files in the field hold, and what was sealed with it.
@@ -42,7 +44,7 @@ func TestFormats(t *testing.T) {
 // TestSealed: nothing opens but what was sealed, for its purpose, with what it is about.
 func TestSealed(t *testing.T) {
 	s, other := New(), New()
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		content, about := rapid.SliceOf(rapid.Byte()).Draw(t, "content"), rapid.SliceOf(rapid.Byte()).Draw(t, "about")
 		sealed := s.Seal("a", content, about)
 		if got, err := s.Open("a", sealed, about); err != nil || !bytes.Equal(got, content) {

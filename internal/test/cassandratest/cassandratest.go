@@ -22,7 +22,7 @@ import (
 	"sync"
 	"testing"
 
-	"weed/internal/test/testproc"
+	"weed/internal/test/need"
 )
 
 // shared is the server of the test binary.
@@ -32,11 +32,9 @@ var shared struct {
 	err    error
 }
 
-// Shared returns the server of the test binary, which the first caller starts and Main stops. Where there is no Java
-// that fits, no mvn, or no server to be had with them, the test is skipped, but fails if the environment variable CI is set.
+// Shared returns the server of the test binary, which the first caller starts and Main stops.
 func Shared(t testing.TB) *Server {
 	t.Helper()
-	testproc.SkipIfShort(t)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.server == nil && shared.err == nil {
@@ -49,16 +47,15 @@ func Shared(t testing.TB) *Server {
 	return shared.server
 }
 
-// Start starts a server for one test, which may kill and restart it. It is skipped as Shared is.
+// Start starts a server for one test, which may kill and restart it.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return StartCluster(t, 1)[0]
 }
 
-// StartCluster starts a cluster of so many nodes for one test. It is skipped as Shared is.
+// StartCluster starts a cluster of so many nodes for one test.
 func StartCluster(t testing.TB, nodes int) []*Server {
 	t.Helper()
-	testproc.SkipIfShort(t)
 	servers, err := start(nodes)
 	giveUp(t, err)
 	t.Cleanup(func() {
@@ -77,10 +74,11 @@ func giveUp(t testing.TB, err error) {
 	t.Helper()
 	switch {
 	case err == nil:
-	case os.Getenv("CI") != "" || !isMissing(err):
-		t.Fatalf("no Cassandra: %v", err)
+	case isMissing(err):
+		t.Log(err)
+		need.Missing(t, "the Java or the Maven for Cassandra", need.Tools)
 	default:
-		t.Skipf("no Cassandra to test against: %v", err)
+		t.Fatalf("no Cassandra: %v", err)
 	}
 }
 

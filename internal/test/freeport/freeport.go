@@ -28,12 +28,12 @@ func Addr(t testing.TB) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(Port(t)))
 }
 
-// Addr6 is Addr on ::1. It skips the test on a machine that has no such address.
+// Addr6 is Addr on ::1.
 func Addr6(t testing.TB) string {
 	t.Helper()
 	port, release, err := reserve(netip.IPv6Loopback(), 0)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
-		t.Skipf("no IPv6: %v", err)
+		t.Fatalf("%v: \"sysctl net.ipv6.conf.lo.disable_ipv6=0\" gives loopback an IPv6 address", err)
 	}
 	return net.JoinHostPort("::1", strconv.Itoa(keep(t, port, release, err)))
 }

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build integration && linux
 
 package life
 
@@ -21,12 +21,11 @@ import (
 	"weed/internal/task/pause"
 	"weed/internal/test/loopdisk"
 	"weed/internal/test/testcluster"
-	"weed/internal/test/testproc"
 )
 
 var (
-	minutes = flag.Int("life.minutes", 0, "the length of each life")
-	seed    = flag.Uint64("life.seed", 0, "the seed of the steps; 0 draws one")
+	minutes = flag.Int("life.minutes", 5, "the length of each life")
+	seed    = flag.Uint64("life.seed", 0, "the seed of the steps; 0 takes the seed of the run")
 	replay  = flag.String("life.steps", "", "a `file` with the steps to replay")
 	binary  = flag.String("life.weed", "", "the `binary` to test, instead of the source")
 	release = flag.String("life.release", "", "the `binary` of the last release, with which some lives begin")
@@ -38,35 +37,8 @@ var scrubLife string
 
 func TestMain(m *testing.M) { testcluster.Main(m) }
 
-// TestLife runs one life for each layout.
-func TestLife(t *testing.T) {
-	if *minutes == 0 {
-		t.Skip("-life.minutes is not given")
-	}
-	for _, layout := range layouts {
-		t.Run(layout, func(t *testing.T) {
-			if !*dryRun && !loopdisk.InPrivateMounts(t) {
-				return
-			}
-			own := cmp.Or(*seed, rand.Uint64N(1e9)+1)
-			steps := tell(own, layout, time.Duration(*minutes)*time.Minute, *release != "")
-			if t.Logf("-life.seed=%d", own); *dryRun {
-				t.Log(strings.Join(steps, "; "))
-				return
-			}
-			live(t, own, steps)
-		})
-	}
-	t.Run("scrub", func(t *testing.T) {
-		if !*dryRun && loopdisk.InPrivateMounts(t) {
-			live(t, 1, parseSteps(scrubLife))
-		}
-	})
-}
-
 // TestReplay runs the steps of -life.steps. Without that flag it runs a short life with fixed steps.
 func TestReplay(t *testing.T) {
-	testproc.SkipIfShort(t)
 	if !loopdisk.InPrivateMounts(t) {
 		return
 	}
@@ -136,14 +108,12 @@ type life struct {
 }
 
 func live(t *testing.T, seed uint64, steps []string) {
-	network, err := testcluster.TryNetwork(t)
-	if err != nil {
-		loopdisk.Unavailable(t, "the life has no network", err)
-	}
+	network := testcluster.NewNetwork(t)
 	l := &life{t: t, random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), network: network, operator: network.Add(), binary: *binary}
 	if l.binary == "" {
 		l.binary = testcluster.Binary(t)
 	}
+	var err error
 	l.logs, err = os.MkdirTemp("", "weed-life-")
 	l.must(err)
 	l.ctx, l.fail = context.WithCancel(t.Context())

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"weed/internal/test/need"
 )
 
 // A Disk is an ext4 in a file. Its faults are those of a real disk.
@@ -34,9 +36,7 @@ func New(t *testing.T, dir, size string) *Disk {
 	t.Helper()
 	d := &Disk{t: t, Dir: dir, image: dir + ".image", size: size}
 	d.must(os.MkdirAll(d.Dir, 0o755))
-	if err := d.mountEmpty(); err != nil {
-		Unavailable(t, "no disk can be mounted here", err)
-	}
+	need.Root(t, "mount a disk", d.mountEmpty())
 	t.Cleanup(func() { d.unmount(syscall.MNT_DETACH) })
 	return d
 }

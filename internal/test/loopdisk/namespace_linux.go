@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"weed/internal/test/need"
 )
 
 const privateVariable = "WEEDTEST_PRIVATE_MOUNTS"
@@ -27,20 +29,9 @@ func InPrivateMounts(t *testing.T) bool {
 	child := exec.Command(os.Args[0], args...)
 	child.Env, child.Stdout, child.Stderr = append(os.Environ(), privateVariable+"=1"), os.Stdout, os.Stderr
 	child.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // Go then makes all mounts private
-	if err := child.Start(); err != nil {
-		Unavailable(t, "no mount namespace can be created here (root is needed)", err)
-	}
+	need.Root(t, "create a mount namespace", child.Start())
 	if err := child.Wait(); err != nil {
 		t.Error(err)
 	}
 	return false
-}
-
-// Unavailable skips a test that lacks its mounts or its network. In CI, the test fails instead.
-func Unavailable(t *testing.T, what string, err error) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s: %v", what, err)
-	}
-	t.Skipf("%s: %v", what, err)
 }

@@ -1,6 +1,6 @@
 // Package miniotest runs a real MinIO for a test, on loopback and on data of its own, and MinIO's client mc against any S3 server.
 //
-// "make stores" installs the programs. A test is skipped where they are missing, but fails if the environment variable CI is set.
+// "make stores" installs the programs.
 //
 //	server := miniotest.Start(t)
 //	server.MC("mb", miniotest.Alias+"/photos")
@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"weed/internal/test/freeport"
+	"weed/internal/test/need"
 	"weed/internal/test/testproc"
 )
 
@@ -34,19 +35,7 @@ const (
 // Program returns the path of a program that "make stores" installs: minio, mc, garage, or SeaweedFS's weed.
 func Program(t testing.TB, name string) string {
 	t.Helper()
-	testproc.SkipIfShort(t)
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(cache, "weed-ci", "stores", "bin", name)
-	if _, err := os.Stat(path); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%s is not installed: run make stores", name)
-		}
-		t.Skipf("%s is not installed: run make stores", name)
-	}
-	return path
+	return need.Cached(t, "stores/bin/"+name)
 }
 
 // Client runs mc against one server with one key. Many goroutines may use it at once.

@@ -22,6 +22,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"weed/internal/test/freeport"
+	"weed/internal/test/need"
 	"weed/internal/test/testproc"
 )
 
@@ -45,11 +46,9 @@ type Server struct {
 	databases atomic.Int32
 }
 
-// Start starts an empty server, which ends with the test. Settings have the form name=value. Without PostgreSQL the test is skipped,
-// or fails if the environment variable CI is set.
+// Start starts an empty server, which ends with the test. Settings have the form name=value.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
-	testproc.SkipIfShort(t)
 	s := newServer(t, settings)
 	s.run("initdb", "-D", "data", "-U", User, "--pwfile", s.File("password", []byte(Password)), "--auth=password", "--no-sync", "--locale=C")
 	s.Restart()
@@ -87,14 +86,11 @@ func Find(name string) string {
 // Program is Find for a test that needs the program.
 func Program(t testing.TB, name string) string {
 	t.Helper()
-	if path := Find(name); path != "" {
-		return path
+	path := Find(name)
+	if path == "" {
+		need.Missing(t, name, need.Tools)
 	}
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is not installed", name)
-	}
-	t.Skipf("%s is not installed: install postgresql and pgbouncer to run this test", name)
-	return ""
+	return path
 }
 
 func must(t testing.TB, err error) {

@@ -9,12 +9,12 @@ package redistest
 
 import (
 	"net"
-	"os"
 	"os/exec"
 	"testing"
 	"time"
 
 	"weed/internal/test/freeport"
+	"weed/internal/test/need"
 	"weed/internal/test/testproc"
 )
 
@@ -30,17 +30,10 @@ type Server struct {
 }
 
 // Start starts an empty server, which ends with the test; flags come last, so they win, and PORT among them is the port that
-// it is to listen on. Where there is none to be had,
-// the test is skipped, but fails if the environment variable CI is set.
+// it is to listen on.
 func Start(t testing.TB, flags ...string) *Server {
 	t.Helper()
-	testproc.SkipIfShort(t)
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("redis-server is not installed")
-		}
-		t.Skip("redis-server is not installed: nothing to test against")
-	}
+	need.Program(t, "redis-server")
 	s := &Server{t: t, addr: freeport.Addr(t), dir: t.TempDir(), flags: flags}
 	t.Cleanup(s.Kill)
 	s.Restart()

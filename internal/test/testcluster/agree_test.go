@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -9,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/realtime"
 	"weed/internal/test/testcluster"
 )
 
@@ -88,9 +91,7 @@ func agree(t *testing.T, what string, pulse time.Duration, masters []*testcluste
 	})
 	took := time.Since(began)
 	t.Logf("%s: all masters agree after %v", what, took.Round(time.Millisecond))
-	if took > pulse {
-		t.Errorf("%s: the masters agree after %v, a pulse is %v", what, took, pulse)
-	}
+	realtime.AtMost(t, pulse, took, what+": the agreement of the masters")
 }
 
 // TestMastersAgree makes volumes, deletes a collection and takes a server away; all masters, four of them,
@@ -230,9 +231,7 @@ func TestServersFollow(t *testing.T) {
 		leader = next
 	}
 	t.Logf("leader handed over: all servers registered after %s", spread(times))
-	if longest := slices.Max(times); longest > pulse+backBound {
-		t.Errorf("a server took %v to follow", longest)
-	}
+	realtime.AtMost(t, pulse+backBound, slices.Max(times), "following a new leader")
 	serverDies(t, c, pulse)
 }
 
@@ -295,9 +294,7 @@ func serverDies(t *testing.T, c *testcluster.Cluster, pulse time.Duration) {
 	took := time.Since(killed)
 	t.Logf("server killed: out of the writables after %v", took.Round(time.Millisecond))
 	// Three pulses from its last heartbeat, and the time in which the masters look.
-	if took > 2*3*pulse {
-		t.Errorf("a dead server was out of the writables after %v, three pulses are %v", took, 3*pulse)
-	}
+	realtime.AtMost(t, 2*3*pulse, took, "taking a dead server out of the writables")
 	if took < pulse {
 		t.Errorf("a server was out of the writables %v after it was killed: was it in?", took)
 	}

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration
 
 package testcluster
 
@@ -12,29 +12,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"weed/internal/test/need"
 )
 
 var screenshots = flag.String("console.screenshots", "", "the directory for those of TestConsoleInBrowser")
 
-// program finds one of Debian's package of that name. In CI one that is missing is a failure.
-func program(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil && os.Getenv("CI") != "" {
-		t.Fatal(err)
-	} else if err != nil {
-		t.Skip(err)
-	}
-	return path
-}
-
 func TestConsoleInBrowser(t *testing.T) {
 	t.Parallel()
-	tools, chromium := s3Tools(t), program(t, "chromium")
-	modules := filepath.Join(tools, "..", "browser", "node_modules")
-	if _, err := os.Stat(modules); err != nil && os.Getenv("CI") == "" {
-		t.Skipf("%v: make browser-tools installs them", err)
-	}
+	tools, chromium := s3Tools(t), need.Program(t, "chromium")
+	modules := need.Cached(t, "browser/node_modules")
 	c := New(t)
 	_, filerPort, _ := net.SplitHostPort(FreeAddr(t))
 	_, s3Port, _ := net.SplitHostPort(FreeAddr(t))

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration && long
 
 package testcluster
 
@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/need"
 	"weed/internal/test/redistest"
 )
 
@@ -48,10 +49,7 @@ type consulAgent struct {
 }
 
 func newConsulAgent(t *testing.T) *consulAgent {
-	tools := os.Getenv("WEED_CONSUL_TOOLS")
-	if tools == "" {
-		t.Skip("make consul-test builds Consul, and runs this")
-	}
+	tools := need.FromTarget(t, "WEED_CONSUL_TOOLS", "consul-test")
 	return &consulAgent{t, tools, FreeAddr(t), FreeAddr(t)}
 }
 
@@ -134,7 +132,7 @@ func (a *consulAgent) startProxy() (filers, gateways, rendered string) {
 	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(nginxMain), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	nginx := []string{program(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr"}
+	nginx := []string{need.Program(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr"}
 	startDaemon(t, nginx...)
 	WaitFor(t, "nginx runs", func() error {
 		_, err := os.Stat(filepath.Join(dir, "nginx.pid"))

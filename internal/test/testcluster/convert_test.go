@@ -1,9 +1,10 @@
+//go:build integration
+
 package testcluster_test
 
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -47,7 +49,7 @@ func TestConvertKilled(t *testing.T) {
 		}()
 		select { // at any moment of it
 		case <-ended:
-		case <-time.After(rand.N(100 * time.Millisecond)):
+		case <-time.After(time.Duration(seeded.Rand.Int64N(int64(100 * time.Millisecond)))):
 		}
 		m.Kill()
 		m.Restart()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -16,9 +18,6 @@ func newLoopDisk(t *testing.T) *loopdisk.Disk {
 
 // TestDisksReplaceOneThatHangs: the processes of the old disk can't end, and the new disk needs their ports.
 func TestDisksReplaceOneThatHangs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts servers")
-	}
 	t.Parallel()
 	if !loopdisk.InPrivateMounts(t) {
 		return

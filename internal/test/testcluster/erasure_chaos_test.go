@@ -1,6 +1,9 @@
+//go:build integration
+
 package testcluster_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -21,10 +25,7 @@ const (
 // blobs of a 4+2 volume. All answers for a blob fit one order, and the volume becomes whole again by itself.
 func TestErasureChaos(t *testing.T) {
 	t.Parallel()
-	seed := *chaosSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := cmp.Or(*chaosSeed, seeded.Seed())
 	for began := time.Now(); ; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { erasureRound(t, seed) })
 		if time.Since(began).Minutes() >= *chaosMinutes || t.Failed() {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -15,6 +17,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/test/releases"
 	"weed/internal/test/testcluster"
 	"weed/internal/test/testproc"
 	"weed/internal/wire"
@@ -297,53 +300,12 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 	}
 }
 
-// TestErasureBesideARelease runs a volume server of the first release that WEED_RELEASES lists. make releases-test runs it.
-func TestErasureBesideARelease(t *testing.T) {
-	releases := strings.Fields(os.Getenv("WEED_RELEASES"))
-	if len(releases) == 0 {
-		t.Skip("WEED_RELEASES names no released program")
-	}
-	c := testcluster.New(t)
-	master := c.StartMaster()
-	for range 3 {
-		c.StartVolume()
-	}
-	f := storeCodedFiles(t, c, "001")
-	released := func(addr, dir string) *exec.Cmd {
-		return exec.CommandContext(t.Context(), releases[0], "volume", "-ip=127.0.0.1", "-port="+portIn(addr), "-dir="+dir, "-mserver="+master.Addr, "-pulseSeconds=1")
-	}
-	addr, dir := testcluster.FreeAddr(t), t.TempDir()
-	old, err := testproc.Start(released(addr, dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer old.Kill()
-	testcluster.WaitFor(t, "the old server is registered", func() error {
-		return testcluster.Do(http.MethodGet, "http://"+addr+"/readyz", "").Want(http.StatusOK)
-	})
-	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
-	at := waitCoded(t, c.Volumes, f.volume, 2, 1) // four servers that hold shards would make it 3+1
+func TestEncodingBesideTheLastRelease(t *testing.T) { encodeBeside(t, releases.Last) }
 
-	t.Log("a copy that is moved to the old server is a plain one")
-	inShell(t, c, fmt.Sprintf("volume.move -volume=%s -from=%s -to=%s", f.volume, at.holder(1).Addr, addr), addr)
-	if log := read(t, filepath.Join(dir, "cold_"+f.volume+".dat")); !strings.Contains(string(log), f.content["/d/23.bin"]) || files(t, dir, "*.shard") != nil {
-		t.Errorf("the old server has %v", files(t, dir, "*"))
-	}
-	f.wantAll()
-
-	parity := at.holder(2)
-	parity.Term()
-	if out, err := released(parity.Addr, parity.Dir).CombinedOutput(); err == nil || !strings.Contains(string(out), "newer version") {
-		t.Errorf("the release with a directory that has a shard: %v\n%s", err, out)
-	}
-}
-
-// The last release does not know compactions in place, and follows them by copying its log.
-func TestEncodingBesideTheLastRelease(t *testing.T) {
-	program := os.Getenv(lastRelease)
-	if program == "" {
-		t.Skip(lastRelease + " names no released program")
-	}
+// encodeBeside encodes and decodes a volume whose servers are partly of a release.
+func encodeBeside(t *testing.T, release string) {
+	t.Parallel()
+	program := releases.Program(t, release)
 	c := testcluster.New(t)
 	master := c.StartMaster()
 	for range 2 {
@@ -363,7 +325,7 @@ func TestEncodingBesideTheLastRelease(t *testing.T) {
 	f := storeCodedFiles(t, c, "002") // so the members are of both releases
 	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
 	for v, info := range waitCoded(t, c.Volumes, f.volume, 2, 2).copies {
-		t.Logf("%s has revision %d", v.Addr, info.CompactRevision) // 0 after a new primary, 1 after an old one
+		t.Logf("%s has revision %d", v.Addr, info.CompactRevision) // 0 after a new primary, 1 after a primary of 0.4.0
 	}
 	f.wantAll()
 	inShell(t, c, "erasure.set -volume="+f.volume+" copies", "is copies now")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -10,14 +12,15 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/realtime"
 	"weed/internal/test/testcluster"
 )
 
 var (
 	leaderKills  = flag.Int("chaos.kills", 20, "how often TestLeaderKilled kills the leader")
-	chaosMinutes = flag.Float64("chaos.minutes", 0, "let each chaos test run for so many minutes; with 0 they are short, or are skipped")
+	chaosMinutes = flag.Float64("chaos.minutes", 0, "let each chaos test run for so many minutes; with 0 they are short")
 	chaosPause   = flag.Duration("chaos.pause", 0, "how long TestLeaderPaused lets each leader stand still; at least until another one assigns")
-	chaosSeed    = flag.Uint64("chaos.seed", 0, "the order of the faults; 0 draws one")
+	chaosSeed    = flag.Uint64("chaos.seed", 0, "the order of the faults; 0 takes the seed of the run")
 )
 
 // backBound is the time after which masters that have lost their leader must assign again. It is several times
@@ -42,9 +45,7 @@ func loaded(t *testing.T) (*testcluster.Cluster, *assignLoad) {
 func checkBack(t *testing.T, what string, times []time.Duration, bound time.Duration) {
 	t.Helper()
 	t.Logf("%s: assigned again after %s", what, spread(times))
-	if longest := slices.Max(times); longest > bound {
-		t.Errorf("%s: no fid for %v", what, longest)
-	}
+	realtime.AtMost(t, bound, slices.Max(times), what+": the next fid")
 }
 
 // allThere looks up all volumes of grants, at all masters.
@@ -216,9 +217,7 @@ func (q *questions) wait(t *testing.T, what string) ([]grant, []error) {
 		}
 		return nil
 	})
-	if took := time.Since(began); took > backBound {
-		t.Errorf("%s came after %v", what, took.Round(time.Millisecond))
-	}
+	realtime.AtMost(t, backBound, time.Since(began), what)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.grants, q.errs

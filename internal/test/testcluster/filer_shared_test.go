@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -18,6 +20,7 @@ import (
 
 	"weed/internal/test/cassandratest"
 	"weed/internal/test/redistest"
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -170,7 +173,7 @@ func (s *shared) oneWins() {
 
 // race lets writers of both filers create, replace, move and remove the same few paths.
 func (s *shared) race() {
-	seed := uint64(time.Now().UnixNano())
+	seed := seeded.Seed()
 	s.Logf("seed %d", seed)
 	var group sync.WaitGroup
 	for w := range 6 {

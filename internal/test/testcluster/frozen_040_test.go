@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -10,19 +12,19 @@ import (
 	"weed/internal/test/testcluster"
 )
 
-// TestDataOf040 reads what the release 7ea8f20 has stored, and goes on writing.
+// TestDataOf040 reads what the release 0.4.0 has stored, and goes on writing.
 func TestDataOf040(t *testing.T) {
 	t.Parallel()
 	t.Run("embedded", func(t *testing.T) {
 		t.Parallel()
-		s, c := thaw(t, "7ea8f20/embedded", freeMachines(t, 1))
+		s, c := thaw(t, "0.4.0/embedded", freeMachines(t, 1))
 		c.alone(c.all[0], "-secretFile="+c.secret)
 		s.checkVault()
 		s.checkUpgrade(c, true)
 	})
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
-		s, c := thaw(t, "7ea8f20/postgres", freeMachines(t, 1))
+		s, c := thaw(t, "0.4.0/postgres", freeMachines(t, 1))
 		server := pgtest.Start(t, "fsync=off")
 		server.Query("postgres", s.file("postgres.sql"))
 		c.alone(c.all[0], "-secretFile="+c.secret, "-filer.postgres="+server.URL("postgres"))
@@ -30,7 +32,7 @@ func TestDataOf040(t *testing.T) {
 	})
 	t.Run("disks", func(t *testing.T) {
 		t.Parallel()
-		s, c := thaw(t, "7ea8f20/disks", newDiskMachines(t, 1).machines)
+		s, c := thaw(t, "0.4.0/disks", newDiskMachines(t, 1).machines)
 		m := c.all[0]
 		c.alone(m, "-secretFile="+c.secret, "-dir="+t.TempDir(), "-disks="+m.dir+"/d{1...3}", "-disks.sameDevice")
 		s.checkRaisedVault()
@@ -39,13 +41,13 @@ func TestDataOf040(t *testing.T) {
 	})
 	t.Run("backup", func(t *testing.T) {
 		t.Parallel()
-		s, c := thaw(t, "7ea8f20/disks", freeMachines(t, 1))
+		s, c := thaw(t, "0.4.0/disks", freeMachines(t, 1))
 		s.restoreIntoRunning(c)
 		s.checkRaisedVault()
 	})
 	t.Run("mirror", func(t *testing.T) {
 		t.Parallel()
-		s, home := thaw(t, "7ea8f20/mirror", freeMachines(t, 2))
+		s, home := thaw(t, "0.4.0/mirror", freeMachines(t, 2))
 		a, b := home.all[0], home.all[1]
 		mirror := &machines{t: t, all: home.all[1:], secret: filepath.Join(s.dir, "mirror.secret")}
 		home.alone(a, "-secretFile="+home.secret)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -19,7 +21,7 @@ import (
 	"weed/s3/signature"
 )
 
-// frozenStore is a server of this tree on what testdata/6260e50/freeze.sh has stored with that release.
+// frozenStore is a server of this tree on what testdata/0.2.0/freeze.sh has stored with that release.
 type frozenStore struct {
 	*testing.T
 	dir                    string
@@ -36,7 +38,7 @@ func (s *frozenStore) file(name string) string {
 
 func startFrozen(t *testing.T, name string) *frozenStore {
 	s := &frozenStore{T: t, dir: t.TempDir(), filer: testcluster.FreeAddr(t), gateway: testcluster.FreeAddr(t)}
-	if out, err := exec.Command("tar", "-C", s.dir, "-xzf", "testdata/6260e50/"+name+".tar.gz").CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-C", s.dir, "-xzf", "testdata/0.2.0/"+name+".tar.gz").CombinedOutput(); err != nil {
 		t.Fatal(err, string(out))
 	}
 	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
@@ -113,7 +115,7 @@ func repeatedLine(line string, size int) string {
 	return strings.Repeat(line+"\n", size/len(line)+1)[:size]
 }
 
-// TestDataOf020 reads all that the release 6260e50 has stored, and goes on writing.
+// TestDataOf020 reads all that the release 0.2.0 has stored, and goes on writing.
 func TestDataOf020(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"embedded", "redis"} {

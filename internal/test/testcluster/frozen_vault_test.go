@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -30,13 +32,13 @@ func freeMachines(t *testing.T, n int) *machines {
 	return newMachines(t, n, func() testcluster.Place { return testcluster.FreePlace(t) })
 }
 
-// TestDataOf030 reads what the release 81ea3c7 has stored, raises the format, and goes on writing.
+// TestDataOf030 reads what the release 0.3.0 has stored, raises the format, and goes on writing.
 func TestDataOf030(t *testing.T) {
 	t.Parallel()
 	alone := func(name string, flags func(*frozenStore, *machines) []string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, c := thaw(t, "81ea3c7/"+strings.Replace(name, "backup", "cluster", 1), freeMachines(t, 1))
+			s, c := thaw(t, "0.3.0/"+strings.Replace(name, "backup", "cluster", 1), freeMachines(t, 1))
 			c.alone(c.all[0], append(flags(s, c), "-secretFile="+c.secret)...)
 			s.checkVault()
 			s.checkUpgrade(c, name != "redis")
@@ -58,7 +60,7 @@ func TestDataOf030(t *testing.T) {
 	})
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
-		s, c := thaw(t, "81ea3c7/cluster", freeMachines(t, 3))
+		s, c := thaw(t, "0.3.0/cluster", freeMachines(t, 3))
 		for _, m := range c.all {
 			c.alone(m, "-peers="+c.peers(), "-secretFile="+c.secret)
 		}

@@ -1,32 +1,26 @@
+//go:build integration
+
 package testcluster_test
 
 import (
 	"syscall"
 	"testing"
 
+	"weed/internal/test/need"
 	"weed/internal/test/testcluster"
 )
 
-// newGround returns nodes in a network of their own where that can be made, else loopback.
+// newGround returns nodes in a network of their own, and a small disk.
 func newGround(t *testing.T) *ground {
 	t.Helper()
-	g := &ground{place: func() testcluster.Place { return testcluster.FreePlace(t) }}
-	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=256m"); err == nil {
-		t.Cleanup(func() { // after the servers have ended
-			if err := syscall.Unmount(disk, 0); err != nil {
-				t.Errorf("unmount: %v", err)
-			}
-		})
-		g.disk = disk
-	} else {
-		t.Log("no disk gets full:", err)
-	}
-	network, err := testcluster.TryNetwork(t)
-	if err != nil {
-		t.Log("nothing is cut off:", err)
-		return g
-	}
+	g := &ground{disk: t.TempDir()}
+	need.Root(t, "mount a small disk", syscall.Mount("tmpfs", g.disk, "tmpfs", 0, "size=256m"))
+	t.Cleanup(func() { // after the servers have ended
+		if err := syscall.Unmount(g.disk, 0); err != nil {
+			t.Errorf("unmount: %v", err)
+		}
+	})
+	network := testcluster.NewNetwork(t)
 	nodes := make(map[string]testcluster.Node)
 	g.place = func() testcluster.Place {
 		node := network.Add()

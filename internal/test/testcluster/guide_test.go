@@ -1,4 +1,4 @@
-//go:build !race && linux
+//go:build integration && linux
 
 package testcluster
 
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weed/internal/test/freeport"
+	"weed/internal/test/need"
 )
 
 // A host is a machine on which a reader follows the guide. Its commands get no flags, and can find only the server of this host.
@@ -135,7 +136,7 @@ func guideBackups(t *testing.T, page string) {
 	h, inside := newHost(t, page), NewNetwork(t).Add().Place("9333").Wrap
 	h.s3, h.ports, h.wrap = "127.0.0.1:8333", nil, append(h.wrap, inside...)
 	h.write("weed", fmt.Sprintf("#!/bin/sh\nexec %s %s \"$@\"\n", strings.Join(inside, " "), Binary(t)))
-	h.write("curl", fmt.Sprintf("#!/bin/sh\nexec %s %s \"$@\"\n", strings.Join(inside, " "), program(t, "curl")))
+	h.write("curl", fmt.Sprintf("#!/bin/sh\nexec %s %s \"$@\"\n", strings.Join(inside, " "), need.Program(t, "curl")))
 	h.serve(h.block(firstPage, "weed server"), "-dir="+h.dir+"/store") // the tools would find a secret in ./data
 	h.fill()
 	h.run("can be restored", h.block(page, "-all"), h.block(page, "-verify"), retried("weed status | grep 'ago. To check it'"))

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -8,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/realtime"
 	"weed/internal/test/testcluster"
 )
 
@@ -98,9 +101,10 @@ func TestServerDiesAsLeadersChange(t *testing.T) {
 				t.Errorf("volume %d, on a server that is well, is not writable after %d hand-overs", id, handOvers)
 			}
 		}
-		if took := time.Since(killed); took > 3*pulse {
-			t.Fatalf("a dead server is in the writables %v after its death, three pulses are %v", took, 3*pulse)
+		if took := time.Since(killed); took > testcluster.Patience {
+			t.Fatalf("a dead server is in the writables %v after its death", took)
 		}
 	}
+	realtime.AtMost(t, 3*pulse, time.Since(killed), "taking a dead server out of the writables")
 	t.Logf("out of the writables after %v and %d hand-overs", time.Since(killed).Round(time.Millisecond), handOvers)
 }

@@ -1,10 +1,11 @@
+//go:build integration
+
 package testcluster_test
 
 import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -131,7 +133,7 @@ func TestManyUploads(t *testing.T) {
 	url := func(i int) string { return v.URL(fmt.Sprintf("/%v_%d", first, i)) }
 	noise := make([]byte, 1<<20)
 	for i := range noise {
-		noise[i] = byte(rand.Uint32())
+		noise[i] = byte(seeded.Rand.Uint32())
 	}
 	body := func(i int) string { return fmt.Sprintf("%08d", i) + string(noise[8:]) }
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -12,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weed/internal/test/loopdisk"
+	"weed/internal/test/need"
 	"weed/internal/test/testcluster"
 	"weed/internal/wire"
 )
@@ -33,9 +35,7 @@ func newBoundDisk(t *testing.T) *boundDisk {
 
 func (d *boundDisk) mount() {
 	d.t.Helper()
-	if err := syscall.Mount(d.backing, d.dir, "", syscall.MS_BIND, ""); err != nil {
-		loopdisk.Unavailable(d.t, "a directory can't be mounted here (root is needed)", err)
-	}
+	need.Root(d.t, "mount a directory", syscall.Mount(d.backing, d.dir, "", syscall.MS_BIND, ""))
 }
 
 func (d *boundDisk) unmount() {
@@ -236,4 +236,9 @@ func TestSeparateServersListTheirDisks(t *testing.T) {
 		}
 	}
 	awaitText(t, "the metrics", pageOf(m, "/metrics"), "weed_master_broken_disks 1")
+}
+
+// Server returns the machine's master.
+func (m *machine) Server() *testcluster.Server {
+	return &testcluster.Server{Process: m.Process, Addr: m.at.Addr}
 }

@@ -1,3 +1,5 @@
+//go:build integration && long
+
 package testcluster_test
 
 import (
@@ -17,6 +19,7 @@ import (
 	"time"
 
 	"weed/internal/test/loopdisk"
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -44,13 +47,10 @@ type diskChaos struct {
 // TestMachinesChaosOfDisks lets each of five faults happen to the disk of each role, on real file systems. Nothing that was acknowledged is
 // lost, and all responses fit one order. The log has the figures of each case.
 func TestMachinesChaosOfDisks(t *testing.T) {
-	if *chaosMinutes == 0 {
-		t.Skip("-chaos.minutes is not given")
-	}
 	if !loopdisk.InPrivateMounts(t) {
 		return
 	}
-	seed := cmp.Or(*chaosSeed, rand.Uint64())
+	seed := cmp.Or(*chaosSeed, seeded.Seed())
 	t.Logf("-chaos.seed=%d", seed)
 	c := diskChaos{machineChaos: machineChaos{machines: newMachines(t, 3, func() testcluster.Place { return testcluster.FreePlace(t) })},
 		disks: map[*machine][]*loopdisk.Disk{}}
@@ -174,11 +174,6 @@ func (c diskChaos) suffer(name string, victim *machine, roles []int, fault diskF
 	c.awaitWell()
 }
 
-// Server returns the machine's master.
-func (m *machine) Server() *testcluster.Server {
-	return &testcluster.Server{Process: m.Process, Addr: m.at.Addr}
-}
-
 // isNamed reports whether the console, a metric and the shell of another machine name a disk. A server that does not run is named by its address.
 func (c diskChaos) isNamed(victim *machine, role int, stopping bool) bool {
 	other, name := c.others(victim)[0], c.disks[victim][role].Dir
@@ -207,9 +202,6 @@ func (c diskChaos) isNamed(victim *machine, role int, stopping bool) bool {
 
 // TestMachinesChaosOfLoad keeps three machines as busy as they can be. No leader changes, and no disk or member is reported.
 func TestMachinesChaosOfLoad(t *testing.T) {
-	if *chaosMinutes == 0 {
-		t.Skip("-chaos.minutes is not given")
-	}
 	c := newMachines(t, 3, func() testcluster.Place { return testcluster.FreePlace(t) })
 	for _, m := range c.all {
 		c.join(m, "-pulseSeconds=5")
@@ -234,7 +226,7 @@ func TestMachinesChaosOfLoad(t *testing.T) {
 	collect()
 	before, load := len(changes), &ackedLoad{t: t, keys: 50}
 	stop, alarmed := load.start(c.all, 32), 0
-	for began, tick := time.Now(), time.Tick(time.Second); time.Since(began).Minutes() < *chaosMinutes; <-tick {
+	for began, tick := time.Now(), time.Tick(time.Second); time.Since(began).Minutes() < cmp.Or(*chaosMinutes, 1); <-tick {
 		if page := c.all[0].get("/ui/"); !strings.Contains(page, "Everything is all right") {
 			t.Logf("a banner: %q", regexp.MustCompile(`(?s)id="findings".{0,400}`).FindString(page))
 			alarmed++

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -7,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/test/loopdisk"
+	"weed/internal/test/need"
 	"weed/internal/test/testcluster"
 )
 
@@ -63,9 +65,7 @@ func TestMasterFullDisk(t *testing.T) {
 func smallDisk(t *testing.T, options string) string {
 	t.Helper()
 	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, options); err != nil {
-		loopdisk.Unavailable(t, "a small disk can't be mounted here (root is needed)", err)
-	}
+	need.Root(t, "mount a small disk", syscall.Mount("tmpfs", disk, "tmpfs", 0, options))
 	t.Cleanup(func() { // after the servers have ended
 		if err := syscall.Unmount(disk, 0); err != nil {
 			t.Errorf("unmount: %v", err)

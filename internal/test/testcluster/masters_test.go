@@ -1,15 +1,18 @@
+//go:build integration
+
 package testcluster_test
 
 import (
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"weed/internal/test/realtime"
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -33,9 +36,7 @@ func leadsNobody(t *testing.T, m *testcluster.Server, span time.Duration) {
 		<-tick.C
 	}
 	t.Logf("%d times 503 within %v, the slowest after %v", polls, span, slowest.Round(time.Millisecond))
-	if slowest > 3*testcluster.Election {
-		t.Errorf("a master without a leader took %v to say so", slowest)
-	}
+	realtime.AtMost(t, 3*testcluster.Election, slowest, "the refusal of a master without a leader")
 }
 
 // TestClusterFromFlags types the walk-through's first section, the masters in any order: a lone master never
@@ -44,7 +45,7 @@ func TestClusterFromFlags(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t)
 	places, list := testcluster.Peers(t, 3)
-	rand.Shuffle(len(places), func(i, j int) { places[i], places[j] = places[j], places[i] })
+	seeded.Rand.Shuffle(len(places), func(i, j int) { places[i], places[j] = places[j], places[i] })
 	flags := []string{"-v=3", "-peers=" + list, "-defaultReplication=100"}
 
 	lone := c.StartMasterAt(places[0], flags...)

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration
 
 package testcluster
 
@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"weed/internal/test/freeport"
+	"weed/internal/test/need"
 	"weed/internal/wire"
 )
 
@@ -61,7 +62,7 @@ func (x scrapedMachine) awaitSeries(series string, headers ...string) {
 func (x scrapedMachine) awaitAlerts(pattern string, names ...string) {
 	x.t.Helper()
 	type object = map[string]any
-	promtool, file := program(x.t, "promtool"), filepath.Join(x.t.TempDir(), "test.yml")
+	promtool, file := need.Program(x.t, "promtool"), filepath.Join(x.t.TempDir(), "test.yml")
 	rules, _ := filepath.Abs("../../../deploy/monitoring/alerts.yml")
 	var firing []object
 	for _, name := range names {

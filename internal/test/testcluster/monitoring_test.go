@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration
 
 package testcluster
 
@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"weed/internal/http/httpx"
+	"weed/internal/test/need"
 	"weed/internal/wire"
 	"weed/master"
 )
@@ -129,7 +130,7 @@ func startExposedMaster(t *testing.T) *Server {
 // Every metric has a line in the manual and a panel, every panel has data, and every alert fires with its fault.
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
-	binary, rules, dashboard := program(t, "prometheus"), projectFile(t, "deploy/monitoring/alerts.yml"), projectFile(t, "deploy/monitoring/dashboard.json")
+	binary, rules, dashboard := need.Program(t, "prometheus"), projectFile(t, "deploy/monitoring/alerts.yml"), projectFile(t, "deploy/monitoring/dashboard.json")
 	c, gateway := New(t), FreeAddr(t)
 	_, port, _ := net.SplitHostPort(gateway)
 	c.StartMasters(3)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"weed/internal/test/need"
 )
 
 // Network is an isolated network of nodes, each with its own network stack and address, which a test can cut
@@ -36,18 +38,16 @@ type Node struct {
 	namespace string
 }
 
-// NewNetwork makes a network that lasts as long as the test. It skips the test where that is not allowed.
+// NewNetwork makes a network that lasts as long as the test. It needs root.
 func NewNetwork(t testing.TB) *Network {
 	t.Helper()
-	n, err := TryNetwork(t)
-	if err != nil {
-		t.Skip(err)
-	}
+	n, err := tryNetwork(t)
+	need.Root(t, "create a network", err)
 	return n
 }
 
-// TryNetwork makes a network that lasts as long as the test. It returns an error where that is not allowed.
-func TryNetwork(t testing.TB) (*Network, error) {
+// tryNetwork makes a network that lasts as long as the test. It returns an error where that is not allowed.
+func tryNetwork(t testing.TB) (*Network, error) {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		return nil, errors.New("network namespaces can't be made here: root is needed")

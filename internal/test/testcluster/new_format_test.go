@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -105,7 +107,7 @@ func TestNewStoreMovesToRedisUnlessItUsesANewerFeature(t *testing.T) {
 
 func TestRestoreIntoANewStoreKeepsTheFirstFormat(t *testing.T) {
 	t.Parallel()
-	s, c := thaw(t, "81ea3c7/cluster", freeMachines(t, 1))
+	s, c := thaw(t, "0.3.0/cluster", freeMachines(t, 1))
 	s.restoreIntoRunning(c)
 	s.checkVault()
 	s.checkUpgrade(c, true)
@@ -135,7 +137,7 @@ func TestSuccessorOfALostStoreGetsTheSavedFormat(t *testing.T) {
 
 func TestConsoleOffersTheUpgradeOfAnOlderStore(t *testing.T) {
 	t.Parallel()
-	s, c := thaw(t, "7ea8f20/embedded", freeMachines(t, 1))
+	s, c := thaw(t, "0.4.0/embedded", freeMachines(t, 1))
 	m := c.all[0]
 	c.alone(m, "-secretFile="+c.secret)
 	key, password, _ := strings.Cut(strings.TrimSpace(s.file("keys/first")), ":")

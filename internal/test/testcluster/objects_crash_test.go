@@ -1,10 +1,12 @@
+//go:build integration
+
 package testcluster_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"weed/internal/test/redistest"
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -37,10 +40,7 @@ func s3Config(t *testing.T) string {
 // rounds runs a test once, or again and again for -chaos.minutes.
 func rounds(t *testing.T, run func(t *testing.T, seed uint64)) {
 	t.Parallel()
-	seed := *chaosSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := cmp.Or(*chaosSeed, seeded.Seed())
 	for began := time.Now(); ; seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { run(t, seed) })
 		if time.Since(began).Minutes() >= *chaosMinutes || t.Failed() {

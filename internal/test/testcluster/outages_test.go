@@ -1,3 +1,5 @@
+//go:build integration && long
+
 package testcluster_test
 
 import (
@@ -109,9 +111,6 @@ const (
 
 // TestReplicasOutages measures for how long clients get nothing done when servers fail, and prints a table.
 func TestReplicasOutages(t *testing.T) {
-	if *chaosMinutes == 0 {
-		t.Skip("takes minutes: make chaos")
-	}
 	var table strings.Builder
 	fmt.Fprintf(&table, "| fault | %s |\n|%s\n", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)+1))
 	for _, o := range downtimes {

@@ -1,6 +1,9 @@
+//go:build integration
+
 package testcluster_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +19,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weed/internal/test/realtime"
+	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
 )
 
@@ -42,10 +47,7 @@ type ground struct {
 // themselves all volumes take puts again, and their copies are the same.
 func TestReplicasChaos(t *testing.T) {
 	t.Parallel()
-	seed := *chaosSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := cmp.Or(*chaosSeed, seeded.Seed())
 	for began := time.Now(); ; seed++ {
 		for _, fsync := range []string{"always", "never"} {
 			t.Run(fmt.Sprintf("fsync=%s/seed=%d", fsync, seed), func(t *testing.T) { replicasRound(t, seed, fsync) })
@@ -119,11 +121,8 @@ func replicasRound(t *testing.T, seed uint64, fsync string) {
 	for _, b := range l.volumes {
 		l.takesPuts(b)
 	}
-	if took := time.Since(healed); took > againBound {
-		t.Errorf("all volumes take puts again %v after the faults", took)
-	} else {
-		n.note("all volumes take puts again")
-	}
+	realtime.AtMost(t, againBound, time.Since(healed), "a put to every volume after the faults")
+	n.note("all volumes take puts again")
 	l.readEverywhere()
 	n.allMended()
 	for _, b := range l.volumes {

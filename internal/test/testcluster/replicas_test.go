@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -13,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/test/realtime"
 	"weed/internal/test/testcluster"
 )
 
@@ -276,9 +279,7 @@ func deleteThroughMaster(t *testing.T, c *testcluster.Cluster, fid string) {
 		}
 		return nil
 	})
-	if took := time.Since(began); took > soon {
-		t.Errorf("the delete took %v", took)
-	}
+	realtime.AtMost(t, soon, time.Since(began), "the delete")
 }
 
 // TestReplicasOverwrite is the end of section 4: an overwrite with a copy missing fails, and the file is unchanged

@@ -1,19 +1,17 @@
-//go:build !race
+//go:build integration
 
 package testcluster
 
 import (
 	"flag"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"weed/internal/test/need"
 	"weed/internal/test/testcert"
-	"weed/internal/wire"
 )
 
 var s3All = flag.Bool("s3.all", false, "let TestS3Clients also do what takes minutes")
@@ -70,51 +68,6 @@ func TestS3Clients(t *testing.T) {
 	}
 }
 
-// TestS3AdminClients lets mc and Terraform's AWS provider manage versions, locks, lifecycle and event rules. The provider is large, and waits
-// for a minute until it trusts new rules. So only `make s3-admin-clients` runs this test.
-func TestS3AdminClients(t *testing.T) {
-	installed := os.Getenv("WEED_S3_ADMIN_CLIENTS")
-	if installed == "" {
-		t.Skip("make s3-admin-clients runs it")
-	}
-	here, err := filepath.Abs(filepath.Join("testdata", "s3"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := strings.Join([]string{here, filepath.Join(installed, "bin"), os.Getenv("PATH")}, string(filepath.ListSeparator))
-	url := "http://" + startS3(t, "-s3.lifecycleDay=1s")
-	target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	t.Cleanup(target.Close)
-	WaitFor(t, "a target for events is created", func() error {
-		return Do("POST", url+wire.PathTargets, `{"do":"set","name":"primary","url":"`+target.URL+`"}`, testerLogin, wire.HeaderForFiler+": 1").Want(200)
-	})
-	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		t.Errorf("a client has tried to reach %s", r.Host)
-		w.WriteHeader(http.StatusForbidden)
-	}))
-	t.Cleanup(elsewhere.Close)
-	for _, client := range []string{"mc.sh", "terraform.sh", "users.sh"} {
-		t.Run(client, func(t *testing.T) {
-			t.Parallel()
-			// Go programs use no proxy for loopback. A request for any other host fails the test, and does not leave the machine.
-			runS3Client(t, client, url, "PATH="+path, "HTTP_PROXY="+elsewhere.URL, "HTTPS_PROXY="+elsewhere.URL)
-		})
-	}
-}
-
-// TestS3Django stores public files with django-storages. Only `make s3-django` runs it.
-func TestS3Django(t *testing.T) {
-	installed := os.Getenv("WEED_S3_DJANGO")
-	if installed == "" {
-		t.Skip("make s3-django runs it")
-	}
-	script, err := filepath.Abs(filepath.Join("testdata", "s3", "django_files.py"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	runS3Client(t, "python3 "+script, "http://"+startS3(t), "PATH="+filepath.Join(installed, "bin"))
-}
-
 // runS3Client runs a command line against the gateway at url. env must have the PATH in which the program is found.
 func runS3Client(t *testing.T, client, url string, env ...string) {
 	t.Helper()
@@ -134,16 +87,5 @@ func runS3Client(t *testing.T, client, url string, env ...string) {
 // s3Tools returns where `make s3-tools` has installed clients.
 func s3Tools(t *testing.T) string {
 	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(cache, "weed-ci", "s3-clients")
-	if _, err := os.Stat(filepath.Join(dir, "installed")); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%v: make s3-tools installs the clients", err)
-		}
-		t.Skipf("%v: make s3-tools installs the clients", err)
-	}
-	return dir
+	return filepath.Dir(need.Cached(t, "s3-clients/installed"))
 }

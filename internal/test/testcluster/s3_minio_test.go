@@ -1,3 +1,5 @@
+//go:build integration && long
+
 package testcluster
 
 import (
@@ -13,9 +15,6 @@ import (
 
 // TestMinioEncryption runs those of minio-go's functional tests that are about encryption, over TLS.
 func TestMinioEncryption(t *testing.T) {
-	if os.Getenv("WEED_S3_ADMIN_CLIENTS") == "" {
-		t.Skip("make s3-admin-clients runs it")
-	}
 	dir := t.TempDir()
 	run := func(env []string, command ...string) string {
 		t.Helper()

@@ -1,3 +1,5 @@
+//go:build integration && long
+
 package testcluster
 
 import (
@@ -10,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weed/internal/test/need"
 )
 
 // suiteLine is what the suite prints about a test: that it runs, and what came of it. Colours are around the first word.
@@ -19,10 +23,7 @@ var suiteLine = regexp.MustCompile(`(?m)^(?:\x1b\[\d+m)?(RUN|PASS|FAIL|SKIP) +(?
 // s3-suite-excused.txt with a reason; one that stands there and passes, or is gone, is a failure, too. The suite takes long to
 // build, so that only `make s3-suite` runs it.
 func TestS3Suite(t *testing.T) {
-	suite := os.Getenv("WEED_S3_SUITE")
-	if suite == "" {
-		t.Skip("make s3-suite runs it")
-	}
+	suite := need.FromTarget(t, "WEED_S3_SUITE", "s3-suite")
 	excused := readExcused(t, filepath.Join("testdata", "s3-suite-excused.txt"))
 	outcomes := map[string]string{}
 	// full-flow includes the group access-control. The groups s3-iam and s3-iam-session are for that server's own IAM service, with roles.

@@ -1,3 +1,5 @@
+//go:build integration && samples
+
 package testcluster_test
 
 import (
@@ -29,7 +31,7 @@ func sample(t *testing.T, kind string, answers any) (dir string) {
 	t.Helper()
 	from := os.Getenv(sampleVariable)
 	if from == "" {
-		t.Skip("set " + sampleVariable + " to a folder of directories that SeaweedFS wrote")
+		t.Fatal("set " + sampleVariable + " to a folder of directories that SeaweedFS wrote")
 	}
 	text, err := os.ReadFile(filepath.Join(from, kind+".json"))
 	if err == nil {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -6,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/task/outage"
+	"weed/internal/test/realtime"
 	"weed/internal/test/testcluster"
 )
 
@@ -33,12 +36,12 @@ func TestStartInAnyOrder(t *testing.T) {
 				servers = append(servers, s)
 			}
 			c.WaitWritable()
-			if took := time.Since(began); took > outage.Grace {
-				t.Skipf("the machine is too busy to tell: the start took %v", took)
-			}
+			took := time.Since(began)
+			realtime.AtMost(t, outage.Grace, took, "the start")
 			for _, s := range servers {
 				for line := range strings.Lines(s.Log()) {
-					if line[0] == 'W' || line[0] == 'E' {
+					// A server that has waited for longer than the grace is right to warn.
+					if line[0] == 'W' && took <= outage.Grace || line[0] == 'E' {
 						t.Errorf("%s: %s", s.Addr, line)
 					}
 				}

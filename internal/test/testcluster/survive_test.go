@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/test/releases"
 	"weed/internal/test/testcluster"
 	"weed/internal/wire"
 )
@@ -49,15 +52,20 @@ func (c diskMachines) awaitLayout(dir, text string, times int) {
 	})
 }
 
-// A store of the last release gets five seats and a second parity shard, and then loses two disks at once.
 func TestSurviveIsRaised(t *testing.T) {
+	raiseSurvive(t, releases.Last, func(c diskMachines, m *machine) {
+		c.wantObjects(m.s3, "/without")
+		m.Term()
+	})
+}
+
+// raiseSurvive gives a store of a release five seats and a second parity shard, and then takes two disks at once.
+// wentBack judges that release after it was started on the raised store, and leaves it stopped.
+func raiseSurvive(t *testing.T, release string, wentBack func(diskMachines, *machine)) {
 	t.Parallel()
 	c := newDiskMachines(t, 1)
 	m := c.all[0]
-	var old []string
-	if os.Getenv(lastRelease) != "" {
-		old = released(t, lastRelease)
-	}
+	old := released(t, release)
 	m.at.Wrap = old
 	c.start(m, 5, "-erasure=auto", "-erasure.after=2s")
 	m.at.Wrap = nil // for the shell
@@ -84,12 +92,10 @@ func TestSurviveIsRaised(t *testing.T) {
 		plug()
 	}
 
-	if old != nil {
-		m.at.Wrap = old
-		c.start(m, 5)
-		c.refused(m, "newer")
-		m.at.Wrap = nil
-	}
+	m.at.Wrap = old
+	c.start(m, 5)
+	wentBack(c, m)
+	m.at.Wrap = nil
 	c.start(m, 5, "-secretFile="+c.secret, "-peers="+strings.Join(append(m.firstSeats(2), m.at.Addr), ","))
 	c.refused(m, "3 machines can't survive the loss of two")
 	c.start(m, 5, "-survive=1")

@@ -1,3 +1,5 @@
+//go:build integration && samples
+
 package testcluster_test
 
 import (

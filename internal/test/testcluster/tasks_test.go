@@ -1,4 +1,4 @@
-//go:build !race && linux
+//go:build integration && linux
 
 package testcluster
 
@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weed/internal/test/need"
 )
 
 // reader is a user who follows a page of the manual in a terminal.
@@ -81,18 +83,14 @@ func (r *reader) run(want string, steps ...string) {
 	}
 }
 
-// needs skips the test where a program is missing. In CI that is a failure.
+// needs fails the test if a program is missing.
 func (r *reader) needs(programs ...string) {
 	r.t.Helper()
 	for _, program := range programs {
 		cmd := exec.Command("sh", "-c", `command -v "$0"`, program)
-		if cmd.Env = r.env; cmd.Run() == nil {
-			continue
+		if cmd.Env = r.env; cmd.Run() != nil {
+			need.Missing(r.t, program, need.Tools)
 		}
-		if os.Getenv("CI") != "" {
-			r.t.Fatalf("%s is missing", program)
-		}
-		r.t.Skipf("%s is missing", program)
 	}
 }
 
@@ -279,9 +277,7 @@ func taskReplaceDisk(t *testing.T, page string) {
 func taskMount(t *testing.T, page string) {
 	r, s3 := withStore(t, page, nil)
 	r.needs("s3fs", "fusermount3")
-	if err := tryFUSE(t.TempDir()); err != nil {
-		t.Skipf("this user or this container may not mount: %v", err)
-	}
+	need.Root(t, "mount with FUSE", tryFUSE(t.TempDir()))
 	t.Cleanup(func() { _ = syscall.Unmount(filepath.Join(r.dir, "photos"), syscall.MNT_DETACH) }) // after a failure
 	r.run("from-rclone.txt\nfrom-s3fs.txt", limitedKey, keyWorks(s3), r.blocks[0], "eventually signed 200 "+s3+"/photos/from-rclone.txt",
 		r.blocks[1], "signed 200 "+s3+"/photos/from-s3fs.txt")

@@ -35,7 +35,6 @@ import (
 
 	"weed/internal/task/pause"
 	"weed/internal/test/freeport"
-	"weed/internal/test/testproc"
 )
 
 // Patience is how long a test waits for something that should be there at once, on a busy machine.
@@ -84,13 +83,12 @@ var raceServers = os.Getenv("WEED_RACE_SERVERS") != ""
 // Binary returns the path of weed, which the first call builds from the source under test.
 func Binary(t testing.TB) string {
 	t.Helper()
-	testproc.SkipIfShort(t)
 	if binary.dir == "" {
 		t.Fatal("the package's TestMain does not call testcluster.Main")
 	}
 	binary.once.Do(func() {
 		binary.path = filepath.Join(binary.dir, "weed")
-		command := exec.Command("go", "build", "-o", binary.path, "weed/cmd/weed")
+		command := exec.Command("go", "build", "-buildvcs=false", "-o", binary.path, "weed/cmd/weed")
 		command.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released
 		if raceServers {
 			command.Args, command.Env = slices.Insert(command.Args, 2, "-race"), append(command.Env, "CGO_ENABLED=1")

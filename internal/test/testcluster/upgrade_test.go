@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -6,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -14,7 +15,7 @@ import (
 	"time"
 
 	"weed/internal/task/pause"
-	"weed/internal/test/pgtest"
+	"weed/internal/test/releases"
 	"weed/internal/test/testcluster"
 )
 
@@ -24,20 +25,9 @@ const upgradeARN = "arn:aws:kms:us-east-1:111122223333:alias/aws/s3"
 var withNewFields = []string{"x-amz-server-side-encryption: aws:kms", "x-amz-server-side-encryption-aws-kms-key-id: " + upgradeARN,
 	"x-amz-server-side-encryption-bucket-key-enabled: true", "x-amz-object-lock-legal-hold: OFF"}
 
-// These variables name released programs. make releases-test sets them.
-const (
-	lastRelease = "WEED_LAST_RELEASE"
-	// release030 is the last release that knows only the first format of the metadata.
-	release030 = "WEED_RELEASE_030"
-)
-
 // released returns a Place.Wrap that runs a released program in place of this tree's program.
-func released(t *testing.T, variable string) []string {
-	program := os.Getenv(variable)
-	if program == "" {
-		t.Skip(variable + " names no released program")
-	}
-	return []string{"sh", "-c", `shift; exec "$0" "$@"`, program}
+func released(t *testing.T, number string) []string {
+	return []string{"sh", "-c", `shift; exec "$0" "$@"`, releases.Program(t, number)}
 }
 
 // upgradeLoad writes versions through each gateway, and reads them through the next one.
@@ -228,14 +218,18 @@ func (r *rollingUpgrade) mix(after func()) {
 	}
 }
 
-// TestUpgradeFromLastRelease follows docs/upgrade.md with three machines under load, and goes back with a raised store.
-func TestUpgradeFromLastRelease(t *testing.T) {
-	r := startRolling(t, released(t, lastRelease))
+func TestUpgradeFromLastRelease(t *testing.T) { upgradeFrom(t, releases.Last, 2) }
+
+// upgradeFrom follows docs/upgrade.md with three machines under load, and goes back with a raised store.
+// The release creates its stores with the given format.
+func upgradeFrom(t *testing.T, release string, format uint32) {
+	t.Parallel()
+	r := startRolling(t, released(t, release))
 	c, first, last := r.c, r.c.all[0], r.c.all[2]
 	saved, backup := r.versions(), c.backUp(first)
-	r.mix(func() { c.wantFormat(first, 1) })
+	r.mix(func() { c.wantFormat(first, format) })
 	r.restart(last, nil)
-	c.wantFormat(last, 1)
+	c.wantFormat(last, format)
 	c.awaitShell(first, "store.upgrade -yes", "has format 2")
 	r.restart(last, r.old)
 	r.finish()
@@ -245,12 +239,15 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 
 	twin, restored := c.restoreAlone(backup)
 	wantVersions(t, restored.s3, saved)
-	twin.wantFormat(restored, 1)
+	twin.wantFormat(restored, format)
 }
 
-// TestLastReleaseOpensANewStore goes back from a store that this tree has created.
-func TestLastReleaseOpensANewStore(t *testing.T) {
-	old, c := released(t, lastRelease), freeMachines(t, 1)
+func TestLastReleaseOpensANewStore(t *testing.T) { opensANewStore(t, releases.Last) }
+
+// opensANewStore goes back from a store that this tree has created.
+func opensANewStore(t *testing.T, release string) {
+	t.Parallel()
+	old, c := released(t, release), freeMachines(t, 1)
 	m, flags := c.all[0], []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
 	c.alone(m, flags...)
 	publish(t, m.s3)
@@ -260,78 +257,6 @@ func TestLastReleaseOpensANewStore(t *testing.T) {
 	c.alone(m, flags...)
 	c.wantObjects(m.s3, "/photos")
 	wantAnswer(t, s3Do(m.s3, http.MethodGet, "/blog?website", ""), http.StatusOK, "")
-}
-
-// TestRelease030OpensWhatWasRestoredIntoANewStore goes back after a restore of its own backup.
-func TestRelease030OpensWhatWasRestoredIntoANewStore(t *testing.T) {
-	old := released(t, release030)
-	s, c := thaw(t, "81ea3c7/cluster", freeMachines(t, 1))
-	s.restoreIntoRunning(c)
-	m := c.all[0]
-	m.Term()
-	m.at.Wrap = old
-	c.alone(m, "-secretFile="+c.secret)
-	s.checkVault()
-}
-
-// TestFirstStartBesideRelease030 founds a cluster with one older machine, which must not be locked out.
-func TestFirstStartBesideRelease030(t *testing.T) {
-	old, c := released(t, release030), freeMachines(t, 3)
-	c.all[2].at.Wrap = old
-	for _, m := range c.all {
-		c.join(m)
-	}
-	c.putObjects(c.all[0].s3, "/photos")
-	c.wantObjects(c.all[2].s3, "/photos")
-	c.wantFormat(c.all[0], 1)
-}
-
-// TestUpgradeFromRelease030 follows docs/upgrade.md with three machines under load.
-func TestUpgradeFromRelease030(t *testing.T) {
-	old := released(t, release030)
-	load := startRolling(t, old)
-	c, first, last := load.c, load.c.all[0], load.c.all[2]
-	saved, backup := load.versions(), c.backUp(first)
-	load.mix(func() {
-		if first.at.Wrap == nil {
-			c.wantRefusedUpgrade(first, "runs an older release")
-		}
-	})
-	load.restart(last, nil)
-	c.awaitShell(first, "store.upgrade -yes", "has format 2")
-	load.awaitProgress()
-	load.finish()
-	t.Logf("%d versions were acknowledged", len(load.acked))
-	wantVersions(t, last.s3, load.acked)
-	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
-	wantNewFields(t, last.s3)
-
-	t.Log("0.3.0 is locked out, with its directory and with an empty one")
-	last.Term()
-	last.at.Wrap = old
-	c.join(last)
-	c.refused(last, "its format is 6")
-	c.wipe(last)
-	c.join(last)
-	last.awaitLog(t, "store.upgrade has raised the format")
-	last.Kill()
-
-	t.Log("the backup of 0.3.0 is restored")
-	twin, restored := c.restoreAlone(backup)
-	wantVersions(t, restored.s3, saved)
-
-	t.Log("a backup of a raised store keeps the fields, and locks 0.3.0 out")
-	twin.awaitShell(restored, "store.upgrade -yes", "has format 2")
-	testcluster.WaitFor(t, "an object is stored", func() error {
-		return s3Do(restored.s3, http.MethodPut, "/vault/raised", "1", withNewFields...).Want(http.StatusOK)
-	})
-	twin, restored = c.restoreAlone(c.backUp(restored))
-	wantVersions(t, restored.s3, []ackedVersion{{target: "/vault/raised", content: "1"}})
-	wantNewFields(t, restored.s3)
-	restored.Term()
-	restored.at.Wrap = old
-	twin.alone(restored, "-secretFile="+c.secret)
-	twin.refused(restored, "its format is 6")
 }
 
 func wantNewFields(t *testing.T, gateway string) {
@@ -363,35 +288,4 @@ func (c *machines) restoreAlone(backup string) (*machines, *machine) {
 	twin.secret = c.secret
 	twin.alone(m, "-secretFile="+c.secret, "-s3.config="+c.identities)
 	return twin, m
-}
-
-// TestPostgresBesideRelease030 raises a store while a gateway of 0.3.0 hangs, and so is not seen.
-func TestPostgresBesideRelease030(t *testing.T) {
-	old := released(t, release030)
-	database := pgtest.Start(t, "fsync=off")
-	c := newMachines(t, 2, func() testcluster.Place { return testcluster.FreePlace(t) })
-	current, gateway := c.all[0], c.all[1]
-	shared := []string{"-secretFile=" + c.secret}
-	flags := append([]string{"-filer.postgres=" + database.URL("postgres"), "-s3.config=" + c.identities}, shared...)
-	current.at.Wrap = old
-	c.alone(current, flags...)
-	testcluster.WaitFor(t, "the bucket is created", func() error { return s3Do(current.s3, http.MethodPut, "/vault", "").Want(http.StatusOK) })
-	current.Term()
-	current.at.Wrap = nil
-	c.alone(current, flags...)
-	gateway.at.Wrap = old
-	gateway.Process = testcluster.StartAt(t, gateway.at, append([]string{"s3", "-master=" + current.at.Addr, "-port=" + portIn(gateway.s3),
-		"-postgres=" + database.URL("postgres"), "-config=" + c.identities}, shared...)...)
-	testcluster.WaitFor(t, "an object is stored", func() error {
-		return s3Do(current.s3, http.MethodPut, "/vault/k", "1", withNewFields...).Want(http.StatusOK)
-	})
-	wantVersions(t, gateway.s3, []ackedVersion{{target: "/vault/k", content: "1"}})
-	c.wantRefusedUpgrade(current, "of an older release have used this database")
-
-	gateway.Pause()
-	c.awaitShell(current, "store.upgrade -yes", "has format 2")
-	gateway.Resume()
-	wantAnswer(t, s3Do(gateway.s3, http.MethodPut, "/vault/k", "2"), http.StatusServiceUnavailable, "")
-	gateway.awaitLog(t, "the tables have version 2")
-	wantVersions(t, current.s3, []ackedVersion{{target: "/vault/k", content: "1"}})
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testcluster_test
 
 import (
@@ -126,7 +128,7 @@ func (s *filledStore) wantKept(t *testing.T) {
 // TestFullSmallDiskTakesWritesAgain: after deletes a full disk takes a quarter of its size again, and nobody has to do anything.
 func TestFullSmallDiskTakesWritesAgain(t *testing.T) {
 	t.Parallel()
-	oneVolume := []string{"-minFreeSpacePercent=1"} // fills the disk as the release 6260e50 does
+	oneVolume := []string{"-minFreeSpacePercent=1"} // fills the disk as the release 0.2.0 does
 	for name, c := range map[string]struct {
 		copies, blobBytes, tenths int
 		flags                     []string

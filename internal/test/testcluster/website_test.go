@@ -1,4 +1,4 @@
-//go:build !race && linux
+//go:build integration && linux
 
 package testcluster
 
@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weed/internal/test/need"
 )
 
 // taskWebsite follows the page, and lets a browser visit the site. The browser also tries the console from a site on the console's host.
@@ -31,12 +33,9 @@ func taskWebsite(t *testing.T, page string) {
 		firstKey, `curl -fs -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" `+s3+`/metrics | grep 'weed_request_seconds_count{kind="read",server="website"} 2'`)
 
 	t.Run("browser", func(t *testing.T) {
-		modules := filepath.Join(s3Tools(t), "..", "browser", "node_modules")
-		if _, err := os.Stat(modules); err != nil && os.Getenv("CI") == "" {
-			t.Skipf("%v: make browser-tools installs them", err)
-		}
+		modules := need.Cached(t, "browser/node_modules")
 		visitor := *r
-		visitor.t, visitor.env = t, slices.Concat(r.env, []string{"NODE_PATH=" + modules, "CHROMIUM=" + program(t, "chromium"), "TMPDIR=" + os.TempDir()})
+		visitor.t, visitor.env = t, slices.Concat(r.env, []string{"NODE_PATH=" + modules, "CHROMIUM=" + need.Program(t, "chromium"), "TMPDIR=" + os.TempDir()})
 		visitor.run("", firstKey, "weed shell -c 's3.bucket.create store.test; s3.bucket.create other'", "signed 200 -T public/404.html -H 'Content-Type: text/html' "+s3+"/store.test/index.html",
 			"weed shell -c 's3.bucket.website -publish store.test'", `export VISITOR="$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY"`,
 			`eval "$(weed shell -c 's3.key.create -actions=Admin:blog author')"`, "eventually signed 200 "+s3+"/blog/",

@@ -16,7 +16,6 @@ import (
 	"os/exec"
 	"runtime"
 	"sync"
-	"testing"
 	"time"
 )
 
@@ -25,14 +24,6 @@ type Process struct {
 	cmd   *exec.Cmd
 	done  chan struct{} // closed when it has ended
 	ended error         // how, once done is closed
-}
-
-// SkipIfShort skips a test that needs other processes when only the quick tests are wanted.
-func SkipIfShort(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it starts other processes")
-	}
 }
 
 // Start starts cmd, whose SysProcAttr is replaced.

@@ -116,9 +116,6 @@ var faults = []struct {
 // TestFailEveryOperation fails operations of one disk in each way, and goes on. What was acknowledged is there; what failed has
 // changed nothing, neither for who crashes then, nor in the end.
 func TestFailEveryOperation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
 	for _, w := range workloads {
 		t.Run(w.String(), func(t *testing.T) {

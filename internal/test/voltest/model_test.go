@@ -1,31 +1,26 @@
 package voltest
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/test/seeded"
 )
 
 var (
 	seeds = flag.Int("model.seeds", 2, "histories of TestModel for each number of copies")
-	first = flag.Uint64("model.first", 0, "the seed of the first of them; the time by default")
+	first = flag.Uint64("model.first", 0, "the seed of the first of them; 0 takes the seed of the run")
 )
 
 // TestModel makes random requests, compactions, restarts and crashes, and compares each answer with what it must be.
 func TestModel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	t.Parallel()
-	seed := *first
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
+	seed := cmp.Or(*first, seeded.Seed())
 	for copies := 1; copies <= 3; copies++ {
 		t.Run(fmt.Sprint(copies), func(t *testing.T) {
 			c := newCrew(t, hands, copies)

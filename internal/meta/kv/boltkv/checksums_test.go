@@ -158,9 +158,6 @@ func overwrite(t *testing.T, path string, b []byte, at int64) {
 
 // One flipped bit costs at most one row, wherever it is, and Salvage invents no row.
 func TestSalvageAfterAFlip(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	image := sample(t, false)
 	want := contentsOf(t, mustOpenImage(t, image).Engine)
 	eachFlip(t, image, func(t *testing.T, _ string, _ int) error {

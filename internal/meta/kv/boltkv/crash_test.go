@@ -306,9 +306,6 @@ func crashAtEveryOperation(t *testing.T, at place) {
 // TestFailEveryOperation fails each operation on the logs in several ways. Acknowledged changes must survive. If the store keeps running, a failed
 // change must have no effect.
 func TestFailEveryOperation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	for name, fault := range map[string]func(n int, op vfs.Op) error{
 		"once EIO": func(n int, op vfs.Op) error {
 			if op.Index == n {

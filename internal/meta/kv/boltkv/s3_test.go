@@ -31,12 +31,12 @@ func TestBuckets(t *testing.T) {
 	}
 }
 
-// frozen copies a store that commit d0622e6 wrote into a directory. Some of its changes are only in the logs.
+// frozen copies a store that commit 0.1.0 wrote into a directory. Some of its changes are only in the logs.
 func frozen(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for _, name := range []string{"filer.db", "filer.log.0", "filer.log.1"} {
-		f, err := os.Open(filepath.Join("testdata", "d0622e6", name+".gz"))
+		f, err := os.Open(filepath.Join("testdata", "0.1.0", name+".gz"))
 		if err != nil {
 			t.Fatal(err)
 		}

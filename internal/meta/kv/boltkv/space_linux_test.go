@@ -1,3 +1,5 @@
+//go:build integration
+
 package boltkv
 
 import (
@@ -13,14 +15,13 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/need"
 )
 
 func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("a small disk can't be mounted here (root is needed): %v", err)
-	}
+	need.Root(t, "mount a small disk", syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
 			t.Error(err)

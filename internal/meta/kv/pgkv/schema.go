@@ -15,7 +15,7 @@ const (
 	// idBlock is the step of the sequence: one call reserves so many ids.
 	idBlock = 1024
 	// schemaLock is the advisory lock under which tables are created. It spells "weedinit".
-	schemaLock = 0x77656564696e6974
+	schemaLock int64 = 0x77656564696e6974
 	// codeConflict is serialization_failure.
 	codeConflict = "40001"
 	// busyTable makes autovacuum visit a table whose rows change often, whatever its size.

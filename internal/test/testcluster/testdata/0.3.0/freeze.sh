@@ -1,5 +1,5 @@
 #!/bin/bash
-# Made the archives beside this script: freeze.sh WEED, where WEED is the binary of the release 81ea3c7.
+# Made the archives beside this script: freeze.sh WEED, where WEED is the binary of the release 0.3.0.
 # Needs root, a network namespace of its own, curl, jq, openssl, Redis 7 and PostgreSQL.
 #
 # Each archive holds the directories of servers that were killed, cluster.secret, and in keys/ the keys of the users.

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Made the archives beside this script: freeze.sh WEED, where WEED is the binary of the release 7ea8f20.
+# Made the archives beside this script: freeze.sh WEED, where WEED is the binary of the release 0.4.0.
 # Needs root, a network namespace of its own, curl, jq, openssl and PostgreSQL.
 #
 # Each archive holds the directories of servers that were killed, cluster.secret, and in keys/ the keys of the users.

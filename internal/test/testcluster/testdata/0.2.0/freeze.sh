@@ -1,5 +1,5 @@
 #!/bin/bash
-# Made the archives beside this script: freeze.sh WEED, where WEED is the binary of the release 6260e50. Needs curl, jq, openssl and Redis 7.
+# Made the archives beside this script: freeze.sh WEED, where WEED is the binary of the release 0.2.0. Needs curl, jq, openssl and Redis 7.
 #
 # Each archive holds the -dir of a `weed server -filer -s3` that was killed, and in keys/ the keys of its users. redis.tar.gz also
 # holds redis.aof, the commands that fill an empty Redis. The archives stay as they are: a later release gets a directory of its own.

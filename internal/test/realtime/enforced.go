@@ -1,0 +1,5 @@
+//go:build long
+
+package realtime
+
+const enforced = true

@@ -1,0 +1,121 @@
+//go:build integration && long
+
+package testcluster_test
+
+import (
+	"net/http"
+	"testing"
+
+	"weed/internal/test/pgtest"
+	"weed/internal/test/testcluster"
+)
+
+// release030 is the last release that knows only the first format of the metadata.
+const release030 = "0.3.0"
+
+func TestUpgradeFromRelease040(t *testing.T) { upgradeFrom(t, "0.4.0", 1) }
+
+func TestRelease040OpensANewStore(t *testing.T) { opensANewStore(t, "0.4.0") }
+
+// TestRelease030OpensWhatWasRestoredIntoANewStore goes back after a restore of its own backup.
+func TestRelease030OpensWhatWasRestoredIntoANewStore(t *testing.T) {
+	old := released(t, release030)
+	s, c := thaw(t, "0.3.0/cluster", freeMachines(t, 1))
+	s.restoreIntoRunning(c)
+	m := c.all[0]
+	m.Term()
+	m.at.Wrap = old
+	c.alone(m, "-secretFile="+c.secret)
+	s.checkVault()
+}
+
+// TestFirstStartBesideRelease030 founds a cluster with one older machine, which must not be locked out.
+func TestFirstStartBesideRelease030(t *testing.T) {
+	old, c := released(t, release030), freeMachines(t, 3)
+	c.all[2].at.Wrap = old
+	for _, m := range c.all {
+		c.join(m)
+	}
+	c.putObjects(c.all[0].s3, "/photos")
+	c.wantObjects(c.all[2].s3, "/photos")
+	c.wantFormat(c.all[0], 1)
+}
+
+// TestUpgradeFromRelease030 follows docs/upgrade.md with three machines under load.
+func TestUpgradeFromRelease030(t *testing.T) {
+	old := released(t, release030)
+	load := startRolling(t, old)
+	c, first, last := load.c, load.c.all[0], load.c.all[2]
+	saved, backup := load.versions(), c.backUp(first)
+	load.mix(func() {
+		if first.at.Wrap == nil {
+			c.wantRefusedUpgrade(first, "runs an older release")
+		}
+	})
+	load.restart(last, nil)
+	c.awaitShell(first, "store.upgrade -yes", "has format 2")
+	load.awaitProgress()
+	load.finish()
+	t.Logf("%d versions were acknowledged", len(load.acked))
+	wantVersions(t, last.s3, load.acked)
+	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
+	wantNewFields(t, last.s3)
+
+	t.Log("0.3.0 is locked out, with its directory and with an empty one")
+	last.Term()
+	last.at.Wrap = old
+	c.join(last)
+	c.refused(last, "its format is 6")
+	c.wipe(last)
+	c.join(last)
+	last.awaitLog(t, "store.upgrade has raised the format")
+	last.Kill()
+
+	t.Log("the backup of 0.3.0 is restored")
+	twin, restored := c.restoreAlone(backup)
+	wantVersions(t, restored.s3, saved)
+
+	t.Log("a backup of a raised store keeps the fields, and locks 0.3.0 out")
+	twin.awaitShell(restored, "store.upgrade -yes", "has format 2")
+	testcluster.WaitFor(t, "an object is stored", func() error {
+		return s3Do(restored.s3, http.MethodPut, "/vault/raised", "1", withNewFields...).Want(http.StatusOK)
+	})
+	twin, restored = c.restoreAlone(c.backUp(restored))
+	wantVersions(t, restored.s3, []ackedVersion{{target: "/vault/raised", content: "1"}})
+	wantNewFields(t, restored.s3)
+	restored.Term()
+	restored.at.Wrap = old
+	twin.alone(restored, "-secretFile="+c.secret)
+	twin.refused(restored, "its format is 6")
+}
+
+// TestPostgresBesideRelease030 raises a store while a gateway of 0.3.0 hangs, and so is not seen.
+func TestPostgresBesideRelease030(t *testing.T) {
+	old := released(t, release030)
+	database := pgtest.Start(t, "fsync=off")
+	c := newMachines(t, 2, func() testcluster.Place { return testcluster.FreePlace(t) })
+	current, gateway := c.all[0], c.all[1]
+	shared := []string{"-secretFile=" + c.secret}
+	flags := append([]string{"-filer.postgres=" + database.URL("postgres"), "-s3.config=" + c.identities}, shared...)
+	current.at.Wrap = old
+	c.alone(current, flags...)
+	testcluster.WaitFor(t, "the bucket is created", func() error { return s3Do(current.s3, http.MethodPut, "/vault", "").Want(http.StatusOK) })
+	current.Term()
+	current.at.Wrap = nil
+	c.alone(current, flags...)
+	gateway.at.Wrap = old
+	gateway.Process = testcluster.StartAt(t, gateway.at, append([]string{"s3", "-master=" + current.at.Addr, "-port=" + portIn(gateway.s3),
+		"-postgres=" + database.URL("postgres"), "-config=" + c.identities}, shared...)...)
+	testcluster.WaitFor(t, "an object is stored", func() error {
+		return s3Do(current.s3, http.MethodPut, "/vault/k", "1", withNewFields...).Want(http.StatusOK)
+	})
+	wantVersions(t, gateway.s3, []ackedVersion{{target: "/vault/k", content: "1"}})
+	c.wantRefusedUpgrade(current, "of an older release have used this database")
+
+	gateway.Pause()
+	c.awaitShell(current, "store.upgrade -yes", "has format 2")
+	gateway.Resume()
+	wantAnswer(t, s3Do(gateway.s3, http.MethodPut, "/vault/k", "2"), http.StatusServiceUnavailable, "")
+	gateway.awaitLog(t, "the tables have version 2")
+	wantVersions(t, current.s3, []ackedVersion{{target: "/vault/k", content: "1"}})
+}
