@@ -47,6 +47,8 @@ type VolumeCopy struct {
 	Reason string `json:"reason,omitempty"`
 	// ShardedBytes is the part of SizeBytes that is in shards, and not in this copy.
 	ShardedBytes uint64 `json:"shardedBytes,omitempty"`
+	// LostEnd says that the log of the copy is shorter than what was acknowledged.
+	LostEnd bool `json:"lostEnd,omitempty"`
 }
 
 // DiskBytes returns what the copy takes on its server, without shards.
@@ -195,7 +197,7 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 	}
 	at.SizeBytes, at.ShardedBytes, at.FileCount = r.SizeBytes, r.ShardedBytes, r.FileCount
 	at.DeleteCount, at.DeletedByteCount = r.DeleteCount, r.DeletedByteCount
-	at.ReadOnly, at.ReadOnlyReason = r.ReadOnly, r.ReadOnlyReason
+	at.ReadOnly, at.ReadOnlyReason, at.LostEnd = r.ReadOnly, r.ReadOnlyReason, r.Causes().Has(wire.ReadOnlyLostEnd)
 	at.ModifiedAtSecond = r.ModifiedAtSecond
 	at.Stray = !slices.Contains(r.Members, at.Server)
 	if at.Stray {

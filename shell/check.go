@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"weed/client"
-	"weed/internal/wire"
 )
 
 var checkCommands = []Spec{
@@ -54,7 +53,7 @@ type checkReport struct {
 // lostEnd reports whether a server's copy of a volume has lost the end of its log.
 func lostEnd(v *client.Volume, server string) bool {
 	return slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool {
-		return at.Server == server && !at.Stray && strings.Contains(at.ReadOnlyReason, wire.ReasonLostEnd)
+		return at.Server == server && !at.Stray && at.LostEnd
 	})
 }
 

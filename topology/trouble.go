@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // Trouble is what keeps a volume from being served as it should. One that is just full has none.
@@ -24,8 +25,10 @@ const (
 // Troubles names the kinds for reports.
 var Troubles = map[Trouble]string{Away: "away", Unsynced: "unsynced", Incomplete: "incomplete", Older: "older", Blocked: "blocked"}
 
-// harmless are the reasons for taking no blobs that are part of a volume's life.
-var harmless = []string{"", "full", "its time to live has expired"}
+func (r *replica) causes() wire.ReadOnlyCauses { return r.readOnlyCauses.OrWords(r.readOnlyReason) }
+
+// isBlocked reports whether a copy takes no blobs, for a reason that is not part of a volume's life.
+func (r *replica) isBlocked() bool { return r.readOnly && !r.causes().IsHarmless() }
 
 func (v *volume) findTrouble() Trouble {
 	current, blocked := 0, false
@@ -33,7 +36,7 @@ func (v *volume) findTrouble() Trouble {
 		if r.counts() {
 			current++
 		}
-		blocked = blocked || r.readOnly && !slices.Contains(harmless, r.readOnlyReason)
+		blocked = blocked || r.isBlocked()
 	}
 	switch {
 	case !v.open:
@@ -105,12 +108,17 @@ func (t *Tree) CountTroubles() map[Trouble]int {
 
 // Blocks calls f for each copy of a volume that takes no blobs, with where it is and the reason that its server gives.
 func (t *Tree) Blocks(id blob.VolumeID, f func(at *Location, reason string)) {
+	t.BlockedCopies(id, func(at *Location, _ wire.ReadOnlyCauses, reason string) { f(at, reason) })
+}
+
+// BlockedCopies is Blocks with the causes, on which decisions depend. The reason is only for people.
+func (t *Tree) BlockedCopies(id blob.VolumeID, f func(at *Location, causes wire.ReadOnlyCauses, reason string)) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if v := t.volumes[id]; v != nil {
 		for _, r := range v.copies {
-			if r.readOnly && !slices.Contains(harmless, r.readOnlyReason) {
-				f(r.node.at, r.readOnlyReason)
+			if r.isBlocked() {
+				f(r.node.at, r.causes(), r.readOnlyReason)
 			}
 		}
 	}

@@ -45,6 +45,7 @@ type replica struct {
 	round           uint32  // of the full heartbeat that named it last
 	disk            uint16
 	compactRevision uint16
+	readOnlyCauses  wire.ReadOnlyCauses
 	version         uint8
 	readOnly        bool
 	inSync          bool
@@ -292,7 +293,7 @@ func (r *replica) take(info *wire.VolumeInfo, round uint32) {
 	r.maxKey, r.modifiedAt = info.MaxKey, info.ModifiedAtSecond
 	r.logLength, r.compactFloor = info.LogLength, info.CompactFloor
 	r.compactRevision, r.version = info.CompactRevision, uint8(info.Version)
-	r.readOnly, r.round = info.ReadOnly, round
+	r.readOnly, r.readOnlyCauses, r.round = info.ReadOnly, info.ReadOnlyCauses, round
 	r.epoch, r.inSync = info.CopyEpoch, info.InSync
 	r.takeCoding(info)
 	if r.readOnlyReason != info.ReadOnlyReason {
@@ -311,7 +312,7 @@ func (r *replica) info() wire.VolumeInfo {
 			DiffDataCenterCount: int(r.placement.DataCenters),
 		},
 		TTL: key.TTL.String(), Version: int(r.version), FileCount: r.fileCount, DeleteCount: r.deleteCount,
-		DeletedByteCount: r.deletedBytes, ReadOnly: r.readOnly, ReadOnlyReason: r.readOnlyReason,
+		DeletedByteCount: r.deletedBytes, ReadOnly: r.readOnly, ReadOnlyReason: r.readOnlyReason, ReadOnlyCauses: r.readOnlyCauses,
 		ModifiedAtSecond: r.modifiedAt, CompactRevision: r.compactRevision, MaxKey: r.maxKey, Disk: int(r.disk),
 		CompactFloor: r.compactFloor, LogLength: r.logLength, CopyEpoch: r.epoch, InSync: r.inSync,
 		Code: coded.code, ShardedBytes: coded.shardedBytes, Holders: coded.holders,

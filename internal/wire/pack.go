@@ -31,7 +31,7 @@ var errPacked = errors.New("malformed list of packed volumes")
 const MaxPacked = 1 << 18
 
 // maxPackedNumber is that of the last field of numbersOf.
-const maxPackedNumber = 20
+const maxPackedNumber = 21
 
 // numbersOf lists what is a number in a copy. Field n of a message is at n-1.
 func numbersOf(v *VolumeInfo) [maxPackedNumber]uint64 {
@@ -40,6 +40,7 @@ func numbersOf(v *VolumeInfo) [maxPackedNumber]uint64 {
 		uint64(v.ID), v.SizeBytes, uint64(v.Version), v.FileCount, v.DeleteCount, v.DeletedByteCount, uint64(v.ModifiedAtSecond),
 		uint64(v.CompactRevision), uint64(v.CompactFloor), v.LogLength, v.MaxKey, uint64(v.Disk), v.CopyEpoch, v.WholeIn,
 		uint64(p.SameRackCount), uint64(p.DiffRackCount), uint64(p.DiffDataCenterCount), v.Code, v.ShardedBytes, v.Holders,
+		uint64(v.ReadOnlyCauses),
 	}
 }
 
@@ -49,7 +50,7 @@ func (v *VolumeInfo) setNumbers(n *[maxPackedNumber]uint64) {
 	v.DeletedByteCount, v.ModifiedAtSecond, v.CompactRevision, v.CompactFloor = n[5], int64(n[6]), uint16(n[7]), int64(n[8])
 	v.LogLength, v.MaxKey, v.Disk, v.CopyEpoch, v.WholeIn = n[9], n[10], int(n[11]), n[12], n[13]
 	v.ReplicaPlacement = ReplicaPlacement{SameRackCount: int(n[14]), DiffRackCount: int(n[15]), DiffDataCenterCount: int(n[16])}
-	v.Code, v.ShardedBytes, v.Holders = n[17], n[18], n[19]
+	v.Code, v.ShardedBytes, v.Holders, v.ReadOnlyCauses = n[17], n[18], n[19], ReadOnlyCauses(n[20])
 }
 
 // PackVolumes appends copies to b in the packed form.

@@ -119,10 +119,9 @@ type VolumeInfo struct {
 	Code         uint64 `json:"Code,omitempty,string"`
 	ShardedBytes uint64 `json:"ShardedBytes,omitempty"`
 	Holders      uint64 `json:"Holders,omitempty,string"`
+	// ReadOnlyCauses is ReadOnlyReason for programs. Releases up to 0.5.0 don't send it, so read it with Causes.
+	ReadOnlyCauses ReadOnlyCauses `json:"ReadOnlyCauses,omitempty"`
 }
-
-// ReasonLostEnd is in the ReadOnlyReason of a copy whose log is shorter than what was acknowledged.
-const ReasonLostEnd = "damaged (its log has lost its end)"
 
 // VolumeConfig is the configuration of a volume: who holds it, and who of these leads.
 type VolumeConfig struct {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"weed/internal/disk/iosched"
@@ -94,7 +93,7 @@ func (d *decision) unseal(empty bool) {
 }
 
 func (f *facts) full() bool {
-	return f.first(func(m *member) bool { return m.SizeBytes >= f.sizeLimitBytes || m.ReadOnlyReason == "full" }) != nil
+	return f.first(func(m *member) bool { return m.SizeBytes >= f.sizeLimitBytes || m.Causes() == wire.ReadOnlyFull }) != nil
 }
 
 // due reports whether a volume is sealed, full or quiet, or whether an operator or a lack of space wants it encoded now.
@@ -134,7 +133,7 @@ func (f *facts) obstacle() string {
 		switch {
 		case !at.codes:
 			return fmt.Sprintf("the volume server %s is too old for erasure coding: upgrade it", at.address)
-		case strings.Contains(reason, "damaged") || strings.Contains(reason, "can't be written"):
+		case f.members[i].Causes().Has(wire.ReadOnlyAnyDamage | wire.ReadOnlyFiles | wire.ReadOnlyDisk):
 			return fmt.Sprintf("the copy on %s is read-only, %s: volume.list shows what to do", at.address, reason)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"iter"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -158,7 +157,7 @@ func (ch *Changes) keepers(v *state.Volume, p blob.Placement) []topology.Locatio
 	if p == v.Placement && len(places) == p.Copies() && ch.term.SpreadOf(v.Members).Keeps(p) && len(machines.Excess(p, places)) == 0 {
 		return places // they may be further apart than the placement asks for
 	}
-	damaged := ch.blocked(v, "damaged")
+	damaged := ch.blocked(v, wire.ReadOnlyAnyDamage)
 	rank := func(at topology.Location) int {
 		switch {
 		case slices.Contains(damaged, at.Name):
@@ -173,9 +172,9 @@ func (ch *Changes) keepers(v *state.Volume, p blob.Placement) []topology.Locatio
 }
 
 // blocked returns the members whose copies are read-only for a cause.
-func (ch *Changes) blocked(v *state.Volume, cause string) (servers []string) {
-	ch.term.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
-		if strings.Contains(reason, cause) {
+func (ch *Changes) blocked(v *state.Volume, cause wire.ReadOnlyCauses) (servers []string) {
+	ch.term.Tree.BlockedCopies(v.ID, func(at *topology.Location, causes wire.ReadOnlyCauses, _ string) {
+		if causes.Has(cause) {
 			servers = append(servers, at.Name)
 		}
 	})
@@ -184,7 +183,7 @@ func (ch *Changes) blocked(v *state.Volume, cause string) (servers []string) {
 
 // checkKeepers returns an error if a copy that stays may lack something that another copy has.
 func (ch *Changes) checkKeepers(v *state.Volume, keep []topology.Location) error {
-	damaged := ch.blocked(v, "damaged")
+	damaged := ch.blocked(v, wire.ReadOnlyAnyDamage)
 	for _, at := range keep {
 		if slices.Contains(damaged, at.Name) {
 			return fmt.Errorf("the copy on %s is damaged: volume.list shows what to do", at.URL)
@@ -206,7 +205,7 @@ func (ch *Changes) addCopy(v *state.Volume, keep []topology.Location) error {
 		return node.ErrNoPrimary
 	case ch.term.LostEnd(v):
 		return node.ErrLostEnd
-	case slices.Contains(ch.blocked(v, "its files can't be written"), string(v.Primary)):
+	case slices.Contains(ch.blocked(v, wire.ReadOnlyFiles), string(v.Primary)):
 		return errors.New("its files can't be written: volume.list shows what to do")
 	case v.DiskVersion != 3: // a new copy has the current version, and can't take other records
 		return fmt.Errorf("SeaweedFS wrote it in version %d, which is not copied: upload its blobs again, and give it its former replication", v.DiskVersion)

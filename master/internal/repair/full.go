@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/term"
 	"weed/master/state"
@@ -68,7 +69,7 @@ func (st *starvation) settleStarved(v *state.Volume, copies []topology.Stray) []
 		// Only a copy that the volume has tried to take back is known to be its own. Any other may come from another cluster.
 		_, own := st.starved.Load(key)
 		outdated := int64(s.Info.LogLength) < st.rp.term.Tree.Presence(v.ID, string(v.Primary)).Extent.Floor
-		if own && outdated && job == nil && st.rp.notInSync(v, "") == "" && len(st.rp.Changes.blocked(v, "damaged")) == 0 {
+		if own && outdated && job == nil && st.rp.notInSync(v, "") == "" && len(st.rp.Changes.blocked(v, wire.ReadOnlyAnyDamage)) == 0 {
 			st.deleteStarved(v, key)
 			return true
 		}

@@ -234,21 +234,17 @@ func (o *Orphans) settle(v *state.Volume, s *topology.Stray) {
 // isNeedless reports whether an orphan replica is a former member, and the volume has all its copies.
 func (o *Orphans) isNeedless(v *state.Volume, s *topology.Stray) bool {
 	former := s.Info.WholeIn > 0 && s.Info.WholeIn < v.Epoch && !term.Newer(&s.Info, v)
-	return former && v.Copies() > 1 && len(v.Members) >= v.Copies() && o.whyNeeded(v) == ""
+	return former && v.Copies() > 1 && len(v.Members) >= v.Copies() && !o.hasDamagedMember(v) && !o.isCatchingUp(v)
 }
 
-// whyNeeded says why a volume may still need an old copy, "" if its members are in sync and have no known damage.
-func (o *Orphans) whyNeeded(v *state.Volume) string {
-	switch rp := o.rp; {
-	case rp.term.LostEnd(v) || len(rp.Changes.blocked(v, "damaged")) > 0:
-		return whyDamaged
-	case rp.IsCopying(v.ID) || rp.notInSync(v, "") != "":
-		return "its members are catching up"
-	}
-	return ""
+// hasDamagedMember reports whether a volume may still need an old copy for a repair.
+func (o *Orphans) hasDamagedMember(v *state.Volume) bool {
+	return len(o.rp.Changes.blocked(v, wire.ReadOnlyAnyDamage)) > 0
 }
 
-const whyDamaged = "a member is damaged, so the orphan replica stays: volume.list says what to do"
+func (o *Orphans) isCatchingUp(v *state.Volume) bool {
+	return o.rp.IsCopying(v.ID) || o.rp.notInSync(v, "") != ""
+}
 
 // Reclaim takes the next step of an operator's command: the volume takes over the records that only an orphan replica has. The orphan then
 // becomes a member if the volume lacks one, and is deleted otherwise. The caller repeats the call until the progress is done.
@@ -283,10 +279,11 @@ func (o *Orphans) Reclaim(id blob.VolumeID, server state.ServerID) (Progress, er
 			return p, err
 		}
 	}
-	switch p.Doing = o.whyNeeded(v); {
-	case p.Doing == whyDamaged:
-		return p, fmt.Errorf("%w: %s", node.ErrRefused, p.Doing)
-	case p.Doing != "":
+	switch {
+	case o.hasDamagedMember(v):
+		return p, fmt.Errorf("%w: a member is damaged, so the orphan replica stays: volume.list says what to do", node.ErrRefused)
+	case o.isCatchingUp(v):
+		p.Doing = "its members are catching up"
 	case len(v.Members) < v.Copies() && !term.Newer(&s.Info, v):
 		return rp.Follow(id, "", server, func() (bool, error) { rp.BringIn(v, server); return false, nil })
 	case deleteOrphan(rp, v, server):

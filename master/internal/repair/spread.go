@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/task/outage"
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
@@ -100,7 +101,7 @@ func (s *spreader) start(pulse bool) {
 func (s *spreader) mayMove(v *state.Volume) bool {
 	rp := s.rp
 	return len(v.Members) == v.Copies() && !v.Change.Pending() && v.DiskVersion == 3 && !rp.IsCopying(v.ID) && !rp.Copies.Busy(v.Primary, CopyUnits) &&
-		rp.notInSync(v, "") == "" && len(rp.Changes.blocked(v, "damaged")) == 0
+		rp.notInSync(v, "") == "" && len(rp.Changes.blocked(v, wire.ReadOnlyAnyDamage)) == 0
 }
 
 // finish continues a move that an earlier leader has left after the new member was added. It returns false if no machine holds
@@ -112,7 +113,7 @@ func (s *spreader) finish(v *state.Volume) bool {
 		from := state.ServerID(at.Name)
 		rest := slices.DeleteFunc(slices.Clone(v.Members), func(m state.ServerID) bool { return m == from })
 		if rp.term.SpreadOf(rest).Keeps(v.Placement) {
-			if len(rp.Changes.blocked(v, "damaged")) == 0 {
+			if len(rp.Changes.blocked(v, wire.ReadOnlyAnyDamage)) == 0 {
 				rp.startJob(&Job{ID: v.ID, To: v.Primary, from: from, Why: forSpread})
 			}
 			return true

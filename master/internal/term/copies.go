@@ -3,7 +3,6 @@ package term
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"weed/internal/blob"
 	"weed/internal/cluster/remains"
@@ -51,8 +50,8 @@ func (t *Term) LostEnd(v *state.Volume) bool { return slices.Contains(t.LostEnds
 
 // LostEnds returns the members that have lost the end of their log.
 func (t *Term) LostEnds(v *state.Volume) (members []state.ServerID) {
-	t.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
-		if strings.Contains(reason, wire.ReasonLostEnd) {
+	t.Tree.BlockedCopies(v.ID, func(at *topology.Location, causes wire.ReadOnlyCauses, _ string) {
+		if causes.Has(wire.ReadOnlyLostEnd) {
 			members = append(members, state.ServerID(at.Name))
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"strings"
 	"sync/atomic"
 
 	"weed/client"
@@ -88,6 +87,7 @@ func (n *Node) Tell(ctx context.Context, server, path string, order, answer any)
 
 // VolumeInfo puts a volume's status in the form that masters and clients read.
 func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
+	causes := readOnlyCauses(v.ReadOnly, v.LostEnd)
 	info := wire.VolumeInfo{
 		ID:         uint32(v.ID),
 		SizeBytes:  uint64(v.SizeBytes),
@@ -103,7 +103,8 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 		DeleteCount:      v.DeletedCount,
 		DeletedByteCount: v.DeletedBytes,
 		ReadOnly:         v.ReadOnly != 0,
-		ReadOnlyReason:   readOnlyReason(v.ReadOnly, v.LostEnd),
+		ReadOnlyReason:   causes.String(),
+		ReadOnlyCauses:   causes,
 		CompactRevision:  v.Revision,
 		MaxKey:           uint64(v.MaxKey),
 		Disk:             v.Directory,
@@ -125,10 +126,11 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	return info
 }
 
-// readOnlyReason lists why a copy takes no blobs. A lost end is reported in place of damage, because it needs a different remedy.
-func readOnlyReason(causes storage.ReadOnlyCause, lostEnd bool) string {
-	if lostEnd {
-		return strings.Replace(causes.String(), storage.CauseDamaged.String(), wire.ReasonLostEnd, 1)
+// readOnlyCauses says why a copy takes no blobs. A lost end is reported in place of damage, because it needs a different remedy.
+func readOnlyCauses(stored storage.ReadOnlyCause, lostEnd bool) wire.ReadOnlyCauses {
+	causes := wire.ReadOnlyCauses(stored) // a test checks that the bits are the same
+	if lostEnd && causes.Has(wire.ReadOnlyDamaged) {
+		return causes&^wire.ReadOnlyDamaged | wire.ReadOnlyLostEnd
 	}
-	return causes.String()
+	return causes
 }
