@@ -113,6 +113,8 @@ type Member struct {
 	Trouble string `json:"Trouble"`
 	// Machine names the machine of a master of `weed server -disks`.
 	Machine string `json:"Machine,omitempty"`
+	// Foreign says that the master is missing because its directory belongs to another cluster.
+	Foreign bool `json:"Foreign,omitempty"`
 }
 
 // ClusterStatus asks one of the masters who they are and who leads.

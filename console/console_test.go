@@ -33,13 +33,13 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// A disk loses 1 GiB an hour, from 252.
+// A server gains 1 GiB an hour.
 func TestHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun, c := time.Now(), &Console{ctx: t.Context()}
 		server := func() *wire.ServerOverview {
 			used := uint64(time.Since(begun).Hours() * (1 << 30))
-			return &wire.ServerOverview{Role: wire.RoleVolume, Address: "v:1", Usage: wire.Usage{Bytes: used}, Disks: []wire.Disk{{Dir: "/d", SpareBytes: 252<<30 - used}}}
+			return &wire.ServerOverview{Role: wire.RoleVolume, Address: "v:1", Usage: wire.Usage{Bytes: used}}
 		}
 		c.overview.fetch = func(context.Context) (wire.Overview, error) {
 			return wire.Overview{Servers: []wire.ServerOverview{*server()}}, nil
@@ -49,18 +49,10 @@ func TestHistory(t *testing.T) {
 			c.history.add(subject{"volume", fmt.Sprint(i)}, sample{at: begun.Unix()})
 		}
 		go c.record()
-		time.Sleep(time.Hour / 2)
-		if early := c.history.forecasts(server(), time.Now()); len(early) > 0 {
-			t.Error(early)
-		}
-		time.Sleep(time.Hour)
-		if all := c.history.forecasts(server(), time.Now()); len(all) != 1 || all[0].What != "The disk of /d on v:1 will be full on 2000-01-11." {
-			t.Error(all)
-		}
-		time.Sleep(2 * day)
+		time.Sleep(2*day + 90*time.Minute)
 		v := clusterVisit{visit: &visit{Console: c}}
 		v.drawHistory(subject{"server", "v:1"}, server().Usage)
-		if got := v.Charts[0]; got.Now != "49.5 GiB" || strings.Count(got.Points, ",") != 98 || !strings.HasSuffix(got.Points, " 300,2 ") || len(c.history.series) != 3 {
+		if got := v.Charts[0]; got.Now != "49.5 GiB" || strings.Count(got.Points, ",") != 98 || !strings.HasSuffix(got.Points, " 300,2 ") || len(c.history.series) != 2 {
 			t.Errorf("%+v, %d series", got, len(c.history.series))
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"weed/client"
 	"weed/internal/cluster/problems"
+	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -14,7 +15,7 @@ func TestDataWithOneCopy(t *testing.T) {
 	v := &clusterVisit{visit: newVisit(t, "")}
 	show := func() {
 		o.Servers = []wire.ServerOverview{{Role: wire.RoleVolume, FreeSlots: 1}}
-		v.Findings = findingsOf(problems.Of(&client.ClusterStatus{Leader: "a:1"}, &o, time.Now())...)
+		v.Findings = findingsOf(spelling.Style{}, problems.Of(&client.ClusterStatus{Leader: "a:1"}, &o, time.Now())...)
 		v.offerCopies(&o)
 	}
 	if show(); len(v.Findings)+len(v.Forms) > 0 {

@@ -101,25 +101,11 @@ func (c *Console) takeSamples(now time.Time) {
 		if s.Role == wire.RoleVolume && s.DownSince == 0 {
 			c.history.add(subject{"server", s.Address}, sampleOf(s.Usage, now))
 		}
-		for _, d := range s.Disks {
-			c.history.add(subject{"disk", s.Address + d.Dir}, sample{at: now.Unix(), bytes: d.SpareBytes})
-		}
 	}
 	volumes, _ := c.volumes.get(ctx)
 	for i := range volumes {
 		c.history.add(subject{"volume", fmt.Sprint(volumes[i].ID)}, sampleOf(usageOf(&volumes[i]), now))
 	}
-}
-
-// fullAt returns when a disk will be full if it goes on as in the last day. Less than an hour says too little.
-func (h *history) fullAt(server string, d wire.Disk, now time.Time) (at time.Time, ok bool) {
-	first := h.until(subject{"disk", server + d.Dir}, sample{at: now.Unix()})[0]
-	seconds := float64(now.Unix() - first.at)
-	if seconds < time.Hour.Seconds() || first.bytes <= d.SpareBytes {
-		return at, false
-	}
-	left := seconds * float64(d.SpareBytes) / float64(first.bytes-d.SpareBytes)
-	return time.Unix(now.Unix()+int64(left), 0).UTC(), left < 10*365*day.Seconds()
 }
 
 // A chart is a line in a box of 300 by 60, which begins at 0.

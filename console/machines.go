@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"weed/internal/cluster/problems"
 	"weed/internal/text/amount"
@@ -23,9 +24,9 @@ func (v *clusterVisit) showDisks() error {
 	if err != nil {
 		return err
 	}
-	for _, f := range problems.ByCause(problems.OfServers(&o), problems.Servers(&o)) {
+	for _, f := range problems.ByCause(problems.OfServers(&masters, &o, time.Now()), problems.Servers(&o)) {
 		if len(v.Findings) < maxFindings {
-			v.Findings = append(v.Findings, bannerOf(&f))
+			v.Findings = append(v.Findings, bannerOf(v.adviceStyle(&masters), &f))
 		}
 	}
 	machines := problems.Machines(&masters, &o)

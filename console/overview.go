@@ -14,11 +14,7 @@ import (
 	"weed/internal/wire"
 )
 
-const (
-	// warnAhead is how long before a disk is full the overview says so.
-	warnAhead   = 30 * day
-	maxFindings = 60
-)
+const maxFindings = 60
 
 func total(o *wire.Overview) (sum wire.Usage) {
 	for _, u := range o.Collections {
@@ -40,7 +36,7 @@ func inCluster(serve func(*clusterVisit) error) func(*visit) error {
 func (v *clusterVisit) showOverview() error {
 	v.Title, v.Section, v.Live = "Overview", "Overview", true
 	masters, err := v.cfg.Client.ClusterStatus(v.asking)
-	if v.Findings = findingsOf(problems.Of(&masters, nil, time.Now())...); err != nil || masters.Leader == "" {
+	if v.Findings = findingsOf(v.adviceStyle(&masters), problems.Of(&masters, nil, time.Now())...); err != nil || masters.Leader == "" {
 		return err
 	}
 	o, err := v.overview.get(v.asking)
@@ -53,7 +49,6 @@ func (v *clusterVisit) showOverview() error {
 	var garbage uint64
 	for i := range servers {
 		s := &servers[i]
-		found = append(found, v.history.forecasts(s, time.Now())...)
 		if s.Role == wire.RoleVolume && s.DownSince == 0 {
 			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
 		}
@@ -61,7 +56,7 @@ func (v *clusterVisit) showOverview() error {
 	v.offerCopies(&o)
 	v.Findings = nil
 	for _, f := range problems.ByCause(found, append(problems.MasterServers(&masters, time.Now()), servers...)) {
-		v.Findings = append(v.Findings, bannerOf(&f))
+		v.Findings = append(v.Findings, bannerOf(v.adviceStyle(&masters), &f))
 	}
 	if more := len(v.Findings) - maxFindings; more > 0 {
 		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})
@@ -101,11 +96,19 @@ func (v *clusterVisit) showOverview() error {
 	return nil
 }
 
+// adviceStyle is for a reader at a terminal of a machine of the store. The console does not know where the secret is stored.
+func (v *clusterVisit) adviceStyle(masters *client.ClusterStatus) spelling.Style {
+	style := spelling.Style{CommandLine: true, ToolFlags: "-master=" + spelling.Quote(masters.Leader)}
+	if v.cfg.Guard.Peers() != nil {
+		style.ToolFlags += " -secretFile=FILE"
+	}
+	return style
+}
+
 // findingsOf returns problems as the pages show them.
-func findingsOf(all ...problems.Problem) (shown []finding) {
+func findingsOf(style spelling.Style, all ...problems.Problem) (shown []finding) {
 	for _, p := range all {
-		f := finding{Level: levels[p.Weight], What: p.What, Command: p.Command,
-			Then: spelling.Rewrite(p.Then), Folded: true}
+		f := finding{Level: levels[p.Weight], What: p.What, Command: style.Command(p.Command), Then: p.Advice(), Folded: true}
 		if !p.Since.IsZero() {
 			f.Since = moment(p.Since).Text
 		}
@@ -126,9 +129,12 @@ func findingsOf(all ...problems.Problem) (shown []finding) {
 const maxBannerLinks = 12
 
 // bannerOf shows a cause, with its effects among the details. No text is dropped.
-func bannerOf(cause *problems.Finding) finding {
-	banner := findingsOf(cause.Problem)[0]
-	for _, f := range findingsOf(cause.Effects...) {
+func bannerOf(style spelling.Style, cause *problems.Finding) finding {
+	banner := findingsOf(style, cause.Problem)[0]
+	for _, f := range findingsOf(style, cause.Effects...) {
+		if f.Command != "" {
+			f.Then += " Command: " + f.Command + "."
+		}
 		for _, text := range []string{f.What, f.Then} {
 			if !strings.Contains(banner.Then, text) {
 				banner.Then = strings.TrimSpace(banner.Then + " " + text)
@@ -157,17 +163,6 @@ func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overvi
 		m = problems.DiskMargin(masters, o, stores.Stores)
 		facts = slices.Insert(facts, 0, fact{"Disks that may fail", number(m.Losses).Text, m.Reason})
 	}
-	facts[0].Note = strings.Join(append([]string{facts[0].Note}, problems.Notes(o, stores.Stores)...), " ")
+	facts[0].Note = strings.Join(append([]string{facts[0].Note}, problems.Notes(o, stores.Stores, v.adviceStyle(masters))...), " ")
 	return facts
-}
-
-// forecasts warns of the disks that will be full soon. Only the console has the history for that.
-func (h *history) forecasts(s *wire.ServerOverview, now time.Time) (all []problems.Problem) {
-	for _, d := range s.Disks {
-		if at, fills := h.fullAt(s.Address, d, now); fills && at.Sub(now) < warnAhead && !d.IsBroken() && !d.IsFull() && d.Stuck+d.Use == "" {
-			all = append(all, problems.Problem{Weight: problems.Warning, What: "The disk of " + d.Dir + " on " + s.Address + " will be full on " + at.Format(time.DateOnly) + ".",
-				Then: size(d.SpareBytes).Text + " are left. After that, new blobs go to other disks.", Server: s.Address})
-		}
-	}
-	return all
 }

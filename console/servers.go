@@ -125,7 +125,9 @@ func (v *clusterVisit) showServer() error {
 		v.offer("lead", "name", v.name)
 		return nil
 	}
-	v.Findings = findingsOf(append(problems.OfServer(s), v.history.forecasts(s, time.Now())...)...)
+	if err := v.showProblemsOf(s.Address); err != nil {
+		return err
+	}
 	if filers, _ := v.filers(v.asking); slices.Contains(filers, v.name) {
 		v.Links = []cell{{Text: "Browse its files", Link: link("files", "filer", v.name)}}
 	}
@@ -143,8 +145,8 @@ func (v *clusterVisit) showServer() error {
 		f := fact{Name: "Free space in " + d.Dir, Value: size(d.SpareBytes).Text}
 		if d.IsBroken() || d.Use != "" {
 			f = fact{Name: "Disk of " + d.Dir, Value: cmp.Or(d.Use, d.State), Note: problems.Sentence(d.Reason)}
-		} else if at, ok := v.history.fullAt(v.name, d, time.Now()); ok {
-			f.Note = "Full on " + at.Format(time.DateOnly) + "."
+		} else if d.FullAtSecond != 0 {
+			f.Note = "Full on " + time.Unix(d.FullAtSecond, 0).UTC().Format(time.DateOnly) + "."
 		}
 		v.Facts = append(v.Facts, f)
 	}
@@ -153,4 +155,16 @@ func (v *clusterVisit) showServer() error {
 		return slices.ContainsFunc(vol.Copies, func(c client.VolumeCopy) bool { return c.Server == v.name }) ||
 			slices.ContainsFunc(vol.Shards(), func(s client.ErasureShard) bool { return s.Server == v.name })
 	})
+}
+
+// showProblemsOf shows the problems of one server and its disks.
+func (v *clusterVisit) showProblemsOf(server string) error {
+	masters, err := v.cfg.Client.ClusterStatus(v.asking)
+	if err != nil {
+		return err
+	}
+	o, err := v.overview.get(v.asking)
+	own := slices.DeleteFunc(problems.OfServers(&masters, &o, time.Now()), func(p problems.Problem) bool { return p.Server != server })
+	v.Findings = findingsOf(v.adviceStyle(&masters), own...)
+	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/internal/text/spelling"
 )
 
 // Spec is what is known of a command without calling it.
@@ -48,7 +49,8 @@ type Env struct {
 	// Ask puts a question to a person and returns the answer; nil where there is nobody to ask.
 	Ask func(ctx context.Context, question string) (string, error)
 
-	shell *Shell
+	shell  *Shell
+	advice spelling.Style
 }
 
 // ErrUsage is the kind of complaint about a line that is no call of commands. Nothing of the line was run.

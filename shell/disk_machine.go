@@ -88,7 +88,7 @@ func awaitRebuild(ctx context.Context, e *Env) error {
 		case i < 0:
 			return "", true, nil
 		default:
-			progress = headline(s.problems[i].What)
+			progress = s.problems[i].What
 		}
 		if idle++; progress != before {
 			idle, before = 0, progress

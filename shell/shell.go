@@ -19,6 +19,7 @@ import (
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
 	"weed/internal/text/plaintext"
+	"weed/internal/text/spelling"
 	"weed/internal/text/termtext"
 )
 
@@ -47,6 +48,8 @@ type Config struct {
 	// such a server. The caller closes what FindFiler returns.
 	FindFiler   func(context.Context) (*filer.Client, error)
 	FindGateway func(context.Context) string
+	// Advice says how the commands are written that the shell advises. The program weed sets it.
+	Advice spelling.Style
 }
 
 // Shell runs commands. It is used by one caller at a time.
@@ -76,7 +79,7 @@ var errExit = errors.New("exit")
 func New(cfg Config) *Shell {
 	s := &Shell{specs: catalogue(), nearest: cfg.Nearest, pollEvery: cmp.Or(cfg.PollEvery, pollEvery),
 		gateway: cfg.Gateway, trust: cfg.Trust, tls: cfg.TLS, secret: cfg.Secret, key: cfg.Key, findFiler: cfg.FindFiler, findGateway: cfg.FindGateway}
-	s.env = Env{Client: cfg.Client, Filer: cfg.Filer, Out: termtext.NewWriter(cfg.Out), Err: termtext.NewWriter(cfg.Err), shell: s}
+	s.env = Env{Client: cfg.Client, Filer: cfg.Filer, Out: termtext.NewWriter(cfg.Out), Err: termtext.NewWriter(cfg.Err), shell: s, advice: cfg.Advice}
 	if cfg.Ask != nil {
 		s.env.Ask = func(ctx context.Context, question string) (string, error) {
 			return await(ctx, func() (string, error) { return cfg.Ask(question) })

@@ -13,7 +13,6 @@ import (
 	"weed/client"
 	"weed/internal/cluster/problems"
 	"weed/internal/text/amount"
-	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -29,6 +28,12 @@ const statusPatience = 10 * time.Second
 type status struct {
 	noArgs
 	output
+	details bool
+}
+
+func (c *status) Flags(f *Flags) {
+	f.Switch(&c.details, "details", "Show all problems, with their reasons and their effects.")
+	c.output.Flags(f)
 }
 
 // statusReport is what status prints. Without a leader it has only the state and the problems.
@@ -46,19 +51,8 @@ type statusReport struct {
 	Work     []string           `json:"work,omitempty"`
 	Backup   *wire.BackupStatus `json:"backup,omitempty"`
 	Mirrors  []wire.BucketLink  `json:"mirrors,omitempty"`
-}
 
-type problemReport struct {
-	Weight      problems.Weight `json:"weight"`
-	What        string          `json:"what"`
-	Advice      string          `json:"advice,omitempty"`
-	Command     string          `json:"command,omitempty"`
-	SinceSecond int64           `json:"sinceSecond,omitempty"`
-	Effects     []problemReport `json:"effects,omitempty"`
-}
-
-func reportOfProblem(p *problems.Problem) problemReport {
-	return problemReport{Weight: p.Weight, What: p.What, Advice: spelling.Rewrite(strings.TrimSpace(p.Then)), Command: p.Command, SinceSecond: max(p.Since.Unix(), 0)}
+	problemWriter
 }
 
 // A survey is what the masters say about the store. overview is nil while they have no leader.
@@ -84,31 +78,16 @@ func takeSurvey(ctx context.Context, e *Env) (s survey, err error) {
 	return s, err
 }
 
-func (s *survey) hasFront() bool {
-	return len(s.overview.Running(wire.RoleFiler))+len(s.overview.Running(wire.RoleGateway)) > 0
+func (s *survey) note(kind problems.Kind, f problems.Fields) {
+	s.problems = append(s.problems, problems.New(kind, f))
 }
 
-// findings returns the problems by their causes, errors first, and the weight of the worst.
-func (s *survey) findings() (all []problemReport, worst problems.Weight) {
-	servers := problems.MasterServers(&s.masters, time.Now())
-	if s.overview != nil {
-		servers = append(servers, problems.Servers(s.overview)...)
-	}
-	all = []problemReport{}
-	for _, f := range problems.ByCause(s.problems, servers) {
-		r := reportOfProblem(&f.Problem)
-		for i := range f.Effects {
-			if r.Effects = append(r.Effects, reportOfProblem(&f.Effects[i])); f.Effects[i].Weight == problems.Error {
-				r.Weight = problems.Error
-			}
-		}
-		all = append(all, r)
-	}
-	slices.SortStableFunc(all, func(a, b problemReport) int { return cmp.Compare(a.Weight, b.Weight) }) // "error" is before "warning"
-	if len(all) > 0 {
-		worst = all[0].Weight
-	}
-	return all, worst
+func (s *survey) has(kind problems.Kind) bool {
+	return slices.ContainsFunc(s.problems, func(p problems.Problem) bool { return p.Kind == kind })
+}
+
+func (s *survey) hasFront() bool {
+	return len(s.overview.Running(wire.RoleFiler))+len(s.overview.Running(wire.RoleGateway)) > 0
 }
 
 // useFiler finds the filer for a command that also works without one.
@@ -134,29 +113,24 @@ func (s *survey) mirrors(ctx context.Context, e *Env) []wire.BucketLink {
 	if err == nil {
 		sites, err = e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteStatus})
 	}
-	note := func(what, then string) {
-		s.problems = append(s.problems, problems.Problem{Weight: problems.Warning, What: what, Then: then, Command: "weed site status"})
-	}
 	if err != nil && !errors.Is(err, client.ErrNotFound) { // an earlier release has no mirrors
-		note("It is not known whether buckets have mirrors, and how far these are behind.", problems.Sentence(explain(err).Error()))
+		s.note(problems.MirrorsUnknown, problems.Fields{"reason": explain(err).Error()})
 	}
-	if troubles := sites.Troubles(); len(troubles) > 0 && !slices.ContainsFunc(s.overview.StoreWarnings, isSiteTrouble) {
-		note("The mirroring to another site has "+count(len(troubles), "problem")+".", troubles[0])
+	if troubles := sites.Troubles(); len(troubles) > 0 && !s.has(problems.MirrorTrouble) {
+		s.note(problems.MirrorTrouble, problems.Fields{"subject": troubles[0]})
 	}
 	return sites.Buckets
 }
-
-func isSiteTrouble(w wire.StoreWarning) bool { return w.Kind == wire.StoreSiteTrouble }
 
 func (c *status) Run(ctx context.Context, e *Env) error {
 	s, err := takeSurvey(ctx, e)
 	if err != nil {
 		return err
 	}
-	r := statusReport{Leader: s.masters.Leader}
+	r := statusReport{Leader: s.masters.Leader, problemWriter: problemWriter{e.advice, c.details}}
 	if o := s.overview; o != nil {
 		r.Gateways, r.Space, r.Hardware, r.Backup = o.Running(wire.RoleGateway), new(problems.SpaceOf(o)), problems.Machines(&s.masters, o), &o.Backup
-		r.Work, r.Mirrors = workOf(o), s.mirrors(ctx, e)
+		r.Work, r.Mirrors = problems.WorkLines(o), s.mirrors(ctx, e)
 		r.Partial = o.Survival != nil && o.Survival.Partial
 		r.addMargins(ctx, e, &s)
 	}
@@ -164,7 +138,7 @@ func (c *status) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	var worst problems.Weight
-	r.Problems, worst = s.findings()
+	r.Problems, worst = s.findings(e.advice)
 	r.State = cmp.Or(string(worst), "ok")
 	if err := c.print(e, &r, r.write); err != nil || worst == "" {
 		return err
@@ -181,33 +155,19 @@ func (r *statusReport) addMargins(ctx context.Context, e *Env, s *survey) {
 		volumes, err = listVolumesWithShards(ctx, e)
 	}
 	if err != nil {
-		s.problems = append(s.problems, problems.Problem{Weight: problems.Warning, What: "It is not known what may fail now.", Then: problems.Sentence(explain(err).Error())})
+		s.note(problems.MarginsUnknown, problems.Fields{"reason": explain(err).Error()})
 		return
 	}
-	r.Notes = problems.Notes(s.overview, stores.Stores)
+	r.Notes = problems.Notes(s.overview, stores.Stores, e.advice)
 	if r.Machines = new(problems.MachineMargin(&s.masters, s.overview, volumes, stores.Stores)); s.overview.Survival != nil {
 		r.Disks = new(problems.DiskMargin(&s.masters, s.overview, stores.Stores))
 	}
 }
 
-// workOf describes the work in the background.
-func workOf(o *wire.Overview) (lines []string) {
-	for _, w := range o.Work {
-		lines = append(lines, fmt.Sprintf("%s: %s left. %s", problems.WorkName(w.Kind), amount.Bytes(w.LeftBytes), problems.Outlook(w)))
-	}
-	if o.Changing > 0 {
-		lines = append(lines, "The replication of "+count(o.Changing, "volume")+" is being changed.")
-	}
-	for _, c := range o.Copyings {
-		lines = append(lines, fmt.Sprintf("Volume %d: %s", c.Volume, c.Doing))
-	}
-	return lines
-}
-
 // The text of status has to fit on a screen. -json has everything.
 const (
 	maxShownProblems = 10
-	maxShownLines    = 5  // of effects, work and mirrors
+	maxShownLines    = 5  // of work and mirrors
 	maxShownDisks    = 24 // of a larger store only the disks with a problem are listed
 	screenWidth      = 100
 )
@@ -218,7 +178,7 @@ func (r *statusReport) write(w io.Writer) {
 	} else if len(r.Problems) == 0 {
 		fmt.Fprintln(w, "All is well.")
 	}
-	writeProblems(w, r.Problems)
+	r.writeProblems(w, r.Problems)
 	if r.Space == nil {
 		return
 	}
@@ -241,44 +201,13 @@ func (r *statusReport) write(w io.Writer) {
 	}
 	writeFact(w, "Work", r.Work...)
 	if r.Backup.Time == 0 {
-		writeFact(w, "Backup", "None. To make one: weed backup -all -to=DIRECTORY")
+		writeFact(w, "Backup", "None. To make one: "+r.style.Command("weed backup -all -to=DIRECTORY"))
 	} else {
 		writeFact(w, "Backup", amount.Age(time.Since(time.Unix(r.Backup.Time, 0)))+" ago. To check it: weed backup -verify -to=DIRECTORY")
 	}
 	writeFact(w, "Mirrors", mirrorLines(r.Mirrors)...)
 	fmt.Fprintln(w)
 	writeMachines(w, r.Hardware)
-}
-
-func writeProblems(w io.Writer, all []problemReport) {
-	for i, p := range all[:min(len(all), maxShownProblems)] {
-		if i > 0 {
-			fmt.Fprintln(w)
-		}
-		writeWrapped(w, strings.ToUpper(string(p.Weight))+": ", p.What)
-		writeWrapped(w, "  ", p.Advice)
-		var effects []string
-		for _, effect := range p.Effects {
-			effects = append(effects, headline(effect.What))
-		}
-		if len(effects) > 0 {
-			writeWrapped(w, "  Effects: ", strings.Join(firstLines(effects), " "))
-		}
-		if p.Command != "" {
-			fmt.Fprintf(w, "  Command: %s\n", p.Command)
-		}
-	}
-	if more := len(all) - maxShownProblems; more > 0 {
-		fmt.Fprintf(w, "\n-json also lists the other %s.\n", count(more, "problem"))
-	}
-}
-
-// headline drops the explanation after a colon. The advice for an effect would contradict the advice for its cause.
-func headline(what string) string {
-	if first, _, found := strings.Cut(what, ": "); found && strings.Contains(first, " ") {
-		return first + "."
-	}
-	return what
 }
 
 // writeWrapped writes a text, if there is one, in lines that fit on a screen.

@@ -11,7 +11,6 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/cluster/problems"
-	"weed/internal/text/spelling"
 	"weed/internal/text/termtext"
 	"weed/internal/wire"
 )
@@ -61,6 +60,7 @@ type storeReport struct {
 	Problems    []problemReport `json:"problems"` // as in status
 	LeakBytes   int64           `json:"leakBytes"`
 
+	problemWriter
 	damaged   bool // a scrub may repair some of the faults
 	mayBeBack bool // a copy that is missing may have some of LostBlobs
 }
@@ -77,13 +77,14 @@ func (c *storeCheck) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	r := &c.report
+	r.style = e.advice
 	if r.Deep = c.deep; s.overview == nil {
 		addFind(&r.Unchecked, "Nothing can be checked until the masters have a leader.")
 	} else if err := c.checkAll(ctx, e, &s); err != nil {
 		return err
 	}
 	var worst problems.Weight
-	switch r.Problems, worst = s.findings(); {
+	switch r.Problems, worst = s.findings(e.advice); {
 	case r.LostCount > 0 || len(r.LostVolumes)+len(r.LostBlobs) > 0:
 		r.Verdict = verdictLost
 	case s.overview != nil && (len(r.Faults) > 0 || worst == problems.Error):
@@ -242,28 +243,29 @@ func (c *storeCheck) checkMirrors(ctx context.Context, e *Env) {
 		if p := &done.Proofs[i]; p.Failure != "" {
 			addFind(&c.report.Unchecked, fmt.Sprintf("The mirror of %s was not compared: %s.", p.Bucket, p.Failure))
 		} else if !p.IsEqual() {
-			addFind(&c.report.Faults, fmt.Sprintf("The mirror of %s differs. weed site verify -fix sends the differences again.", p.Bucket))
+			addFind(&c.report.Faults, fmt.Sprintf("The mirror of %s differs. To send the differences again: %s", p.Bucket,
+				e.advice.Command("weed site verify -fix")))
 		}
 	}
 }
 
 func (r *storeReport) write(w io.Writer) {
 	for i := range r.Problems {
-		if p := &r.Problems[i]; p.Command == "weed check" || r.Deep && p.Command == "weed check -deep" {
+		if p := &r.Problems[i]; p.Command == r.style.Command("weed check") || r.Deep && p.Kind == problems.DiskDamaged { // this is that check
 			p.Command = ""
 		}
 	}
-	if writeProblems(w, r.Problems); len(r.Problems) > 0 {
+	if r.writeProblems(w, r.Problems); len(r.Problems) > 0 {
 		fmt.Fprintln(w)
 	}
 	for _, line := range slices.Concat(firstLines(r.Faults), firstLines(r.Unchecked)) {
-		fmt.Fprintln(w, spelling.Rewrite(line))
+		fmt.Fprintln(w, line)
 	}
 	for i := range r.Lost {
 		fmt.Fprintln(w, "Lost:", danglingText(&r.Lost[i]))
 	}
 	if more := r.LostCount - int64(len(r.Lost)); more > 0 {
-		fmt.Fprintf(w, "And %d more. weed shell -c fs.verify lists all.\n", more)
+		fmt.Fprintf(w, "And %d more. To list all: %s\n", more, r.style.Command("weed shell -c fs.verify"))
 	}
 	for _, fid := range r.LostBlobs {
 		if !slices.ContainsFunc(r.Lost, func(d filer.DanglingFile) bool { return d.FID == fid }) {
@@ -274,10 +276,10 @@ func (r *storeReport) write(w io.Writer) {
 		fmt.Fprintf(w, "Only the first %d damaged blobs were looked up by name. A later check names the next ones when these are repaired.\n", maxNamedBlobs)
 	}
 	if r.damaged {
-		fmt.Fprintln(w, "To repair damage from the other copies: weed shell -c 'volume.check -scrub'")
+		fmt.Fprintln(w, "To repair damage from the other copies:", r.style.Command("weed shell -c 'volume.check -scrub'"))
 	}
 	if r.LeakBytes > 0 {
-		fmt.Fprintf(w, "No file or object uses %s. To free that space: weed shell -c 'fs.verify -fix'\n", size(uint64(r.LeakBytes)))
+		fmt.Fprintf(w, "No file or object uses %s. To free that space: %s\n", size(uint64(r.LeakBytes)), r.style.Command("weed shell -c 'fs.verify -fix'"))
 	}
 	fmt.Fprintln(w, r.verdictText())
 }
@@ -290,7 +292,7 @@ func (r *storeReport) verdictText() string {
 		if r.LostCount > 0 { // 0 may only mean that the names were not checked
 			lost += ", with the data of " + count(int(r.LostCount), "file or object", "files and objects")
 		}
-		return "LOST: " + lost + ".\nBring back the missing disks or servers. If they are gone for ever, run weed disk giveup."
+		return "LOST: " + lost + ".\nBring back the missing disks or servers. If they are gone for ever, run: " + r.style.Command("weed disk giveup")
 	case r.mayBeBack:
 		return "LOST: the data that is listed above can't be read, but a missing copy or shard may have it.\n" +
 			"Delete nothing yet. Bring back the missing disks or servers, and check again."

@@ -33,7 +33,7 @@ start 8082 sh -c "cd /tmp && exec $command"
 # One warning stays, and rightly so: a single server keeps its names once.
 only_names_are_kept_once() {
 	local page
-	page=$(http "$master/ui/") && [[ $page == *'metadata of files and objects has only one'* && ! $page =~ 'is down'|'Degraded: '|'lack a copy' ]]
+	page=$(http "$master/ui/") && [[ $page == *'metadata of files and objects has only one'* && ! $page =~ 'is down'|'The leader reports'|'A copy of'|'degraded'|'lack a copy' ]]
 }
 await only_names_are_kept_once
 for name in "${!pids[@]}"; do stop "$name"; done

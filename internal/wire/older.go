@@ -1,8 +1,10 @@
 package wire
 
 import (
+	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Releases up to 0.5.0 send sentences where later releases also send a kind and fields. This file turns those sentences into kinds.
@@ -55,4 +57,79 @@ func (c ReadOnlyCauses) OrWords(reason string) ReadOnlyCauses {
 		}
 	}
 	return c
+}
+
+// troubleWords are the words by which a Diagnosis.Reason shows its kind, the gravest kind first.
+// Older tools look for "volume.replicate", "volume.reclaim" and "shard".
+var troubleWords = []struct {
+	kind  TroubleKind
+	words []string
+}{
+	{TroubleAway, []string{" is down: start it again", ": bring that disk back", " has no files of it"}},
+	{TroubleTooFewShards, []string{", but needs ", "its blobs are in shards, but"}},
+	{TroubleUnsynced, []string{"does not know yet whether it has everything"}},
+	{TroubleLacksWrites, []string{"it lacks acknowledged writes"}},
+	{TroubleOlder, []string{" is older than "}},
+	{TroubleLostEnd, []string{ReasonLostEnd}},
+	{TroubleShardMissing, []string{" shards"}},
+	{TroubleCopyMissing, []string{"volume.replicate"}},
+	{TroubleReadOnly, []string{" is read-only, "}},
+	{TroubleCatchingUp, []string{"a copy is catching up"}},
+}
+
+var (
+	addressInText = regexp.MustCompile(`(\[[\w:.%]+\]|[\w.-]+):\d+\b`)
+	causeInText   = regexp.MustCompile(` is read-only, ([^:;]+)`)
+	// unsoundInText matches the address with which each part of StoreReport.Degraded begins.
+	unsoundInText = regexp.MustCompile(`(?:^|, )(\S+:\d+) `)
+)
+
+// OrWords returns d, or else what the reason of an older leader says. The kind stays empty for unknown words.
+func (d Diagnosis) OrWords() Diagnosis {
+	if d.Kind != "" {
+		return d
+	}
+	for _, t := range troubleWords {
+		if slices.ContainsFunc(t.words, func(words string) bool { return strings.Contains(d.Reason, words) }) {
+			d.Kind = t.kind
+			break
+		}
+	}
+	d.Servers = addressInText.FindAllString(d.Reason, -1)
+	for _, match := range causeInText.FindAllStringSubmatch(d.Reason, -1) {
+		d.Causes |= ReadOnlyCauses(0).OrWords(match[1])
+	}
+	return d
+}
+
+// UnsoundOrWords returns the unsound copies of the metadata, or else the copies that the text of an older server names.
+// Older filers cut that text at MaxStoreText, so the list may not be complete.
+func UnsoundOrWords(unsound []string, degraded string) (_ []string, complete bool) {
+	if len(unsound) > 0 {
+		return unsound, true
+	}
+	for _, match := range unsoundInText.FindAllStringSubmatch(degraded, -1) {
+		unsound = append(unsound, match[1])
+	}
+	return unsound, len(degraded) <= MaxStoreText-utf8.UTFMax
+}
+
+// OrWords returns w, or else fills its fields from the sentences of an older leader.
+func (w StoreWarning) OrWords() StoreWarning {
+	switch {
+	case w.Subject != "":
+	case w.Kind == StoreSiteTrouble:
+		w.Subject = strings.TrimSuffix(w.Advice, " site.status shows all links.")
+	default:
+		_, w.Subject, _ = strings.Cut(strings.TrimSuffix(w.What, "."), ": ")
+	}
+	if unsound, _ := UnsoundOrWords(nil, w.Subject); w.Kind == StoreDegraded && w.Server == "" && len(unsound) > 0 {
+		w.Server = unsound[0]
+	}
+	return w
+}
+
+// AdviceNamesStranger reports whether the advice of an older master says that the master at an address belongs to another cluster.
+func AdviceNamesStranger(advice []string, address string) bool {
+	return slices.ContainsFunc(advice, func(line string) bool { return strings.HasPrefix(line, address+" has belonged to another cluster") })
 }

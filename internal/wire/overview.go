@@ -121,15 +121,6 @@ type ServerOverview struct {
 	Usage
 }
 
-// A Trouble is one reason why volumes are not served as they should.
-type Trouble struct {
-	Reason  string   `json:"reason"`
-	Volumes int      `json:"volumes"`
-	First   []uint32 `json:"first"` // some of them
-	Since   int64    `json:"since"`
-	Outlook string   `json:"outlook,omitempty"` // what the leader will do about the first
-}
-
 // A Copying is a volume on its way to a server.
 type Copying struct {
 	Volume uint32 `json:"volume"`

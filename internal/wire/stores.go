@@ -17,6 +17,9 @@ const StoreReportInterval = time.Second
 // MaxStoreText bounds each text of a StoreReport, in bytes.
 const MaxStoreText = 300
 
+// MaxUnsound bounds StoreReport.Unsound.
+const MaxUnsound = 16
+
 // A StoreReport says which metadata store a filer or gateway uses.
 type StoreReport struct {
 	ID       string `json:"id"`
@@ -26,6 +29,10 @@ type StoreReport struct {
 	Empty    bool   `json:"empty,omitempty"`
 	// Degraded says which copies of the store are not sound; "" if all are.
 	Degraded string `json:"degraded,omitempty"`
+	// Unsound has the addresses of these copies. Releases up to 0.5.0 don't send it: see UnsoundOrWords.
+	Unsound []string `json:"unsound,omitempty"`
+	// LostFiles counts the files and objects whose chunks the last check has not found.
+	LostFiles uint64 `json:"lostFiles,omitempty"`
 	// SiteTrouble is the first problem that site.status reports; "" if there is none.
 	SiteTrouble string `json:"siteTrouble,omitempty"`
 	// Applies asks whether the server may start: the store was empty when the server opened it, and no master has accepted it since.
@@ -100,7 +107,8 @@ type StoreStatus struct {
 	Known    bool     `json:"known"`  // it has held names, so an empty store in its place is refused
 	Copies   int      `json:"copies"` // 0 for unknown
 	Degraded string   `json:"degraded,omitempty"`
-	UsedBy   []string `json:"usedBy"` // the servers that run with it
+	Unsound  []string `json:"unsound,omitempty"` // as in StoreReport
+	UsedBy   []string `json:"usedBy"`            // the servers that run with it
 }
 
 // A StoreWarning is a state that endangers names, and lasts until an operator acts.
@@ -108,14 +116,20 @@ type StoreWarning struct {
 	Kind   string `json:"kind"`
 	What   string `json:"what"`   // sentences
 	Advice string `json:"advice"` // sentences
+
+	// The sentences are written from these fields. Releases up to 0.5.0 don't send them: see OrWords.
+	Subject string `json:"subject,omitempty"` // what the warning is about, for people
+	Store   string `json:"store,omitempty"`   // the id of the first store that is concerned
+	Server  string `json:"server,omitempty"`  // the first unsound copy of StoreDegraded
 }
 
 // The kinds of a StoreWarning.
 const (
-	StoreMissing     = "missing"   // no server uses a known store, while another store is in use
-	StoreDifferent   = "different" // servers use different stores
-	StoreShared      = "shared"    // servers of another cluster use a store
-	StoreDegraded    = "degraded"  // a copy of the names is missing, damaged or behind
-	StoreSiteTrouble = "site"      // a link with another site has a problem
-	StoreOneCopy     = "one_copy"  // names have one copy, and blobs have more
+	StoreMissing     = "missing"    // no server uses a known store, while another store is in use
+	StoreDifferent   = "different"  // servers use different stores
+	StoreShared      = "shared"     // servers of another cluster use a store
+	StoreDegraded    = "degraded"   // a copy of the names is missing, damaged or behind
+	StoreSiteTrouble = "site"       // a link with another site has a problem
+	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
+	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more
 )

@@ -281,6 +281,8 @@ type Disk struct {
 	Scrub        DiskScrub `json:"scrub,omitzero"`
 	// Warning comes from the master: the directory was on a mount of its own before its server came back empty.
 	Warning string `json:"warning,omitempty"`
+	// FullAtSecond comes from the leader, in an Overview: when the disk will be full at its recent growth. It is 0 if that is not known.
+	FullAtSecond int64 `json:"fullAtSecond,omitempty"`
 }
 
 // HeartbeatReply is the master's answer.

@@ -32,4 +32,6 @@ type Work struct {
 	// BytesPerSecond and LeftSeconds are 0 while the work does not advance.
 	BytesPerSecond uint64 `json:"bytesPerSecond"`
 	LeftSeconds    int64  `json:"leftSeconds"`
+	// Stuck says why a part of the work can't go on, and what helps. Releases up to 0.5.0 don't send it.
+	Stuck string `json:"stuck,omitempty"`
 }

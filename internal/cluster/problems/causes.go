@@ -3,15 +3,15 @@ package problems
 import (
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"weed/client"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
 // One failure shows in many places: a dead machine is a missing master, a volume server, a filer and a gateway that are down, and
-// degraded volumes. The console and weed status show the cause, and its effects below it.
+// degraded volumes. The console and weed status show the cause, and its effects among the details.
 
 // A Finding is a problem with the problems that follow from it.
 type Finding struct {
@@ -19,109 +19,28 @@ type Finding struct {
 	Effects []Problem
 }
 
-// A cause is a machine with servers that are down, or a disk that is broken or full.
+// rank is the rank of the gravest part. A full disk that costs copies is graver than another full disk.
+func (f *Finding) rank() int {
+	rank := f.Kind.rank()
+	for i := range f.Effects {
+		rank = min(rank, f.Effects[i].Kind.rank())
+	}
+	return rank
+}
+
+// A cause is a disk that is broken or full, or the servers of a machine that are down.
 type cause struct {
 	Finding
-	names []string // a problem that has one of these words is an effect
-	// A problem that names the host and has one of these words is an effect too. Other machines may have the same paths.
-	host   string
-	onHost []string
-
+	servers []string // that fail with it
+	// seats are the servers of its machine, if their state may be on its disk.
+	seats      []string
 	holdsState bool
+	isFull     bool
 }
 
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
 	return host
-}
-
-// diskCause returns the cause for a disk that is broken or full.
-func diskCause(server string, d *wire.Disk) cause {
-	c := cause{Finding: Finding{Problem: OfDisk(server, d)}, names: []string{d.Dir + " on " + server, "copy on " + server}, host: hostOf(server)}
-	if d.IsBroken() { // with -disks, a master and a copy of the metadata may be in a directory below it
-		c.onHost = []string{d.Dir}
-	}
-	if c.holdsState = d.HoldsState; d.HoldsState {
-		if c.onHost = []string{d.Dir}; d.IsFull() {
-			c.onHost = append(c.onHost, "full disk")
-		}
-	}
-	return c
-}
-
-// causesOf returns the causes. servers has those of all roles.
-func causesOf(servers []wire.ServerOverview) (all []cause) {
-	down, up := map[string][]string{}, map[string]bool{}
-	var hosts []string
-	for i := range servers {
-		s, host := &servers[i], hostOf(servers[i].Address)
-		if s.DownSince == 0 {
-			up[host] = true
-		} else if down[host] = append(down[host], s.Address); len(down[host]) == 1 {
-			hosts = append(hosts, host)
-		}
-	}
-	var full []cause // they come last, because a missing copy more likely has another cause
-	for i := range servers {
-		s := &servers[i]
-		for _, d := range s.Disks {
-			if !d.IsBroken() && (!d.IsFull() || d.Use != "") {
-				continue
-			}
-			c, list := diskCause(s.Address, &d), &full
-			if d.IsBroken() {
-				list = &all
-			}
-			// A machine reports a disk on which no volume server runs.
-			if s.Role == wire.RoleMachine {
-				c.names = append(c.names, s.Address)
-				down[c.host] = slices.DeleteFunc(down[c.host], func(address string) bool { return address == s.Address })
-			}
-			// The other servers of a machine stop with the disk that holds their state.
-			if d.IsBroken() && d.HoldsState {
-				c.names = append(c.names, down[c.host]...)
-				delete(down, c.host)
-			}
-			// The directories of a machine's master and filer are usually on one disk.
-			k := slices.IndexFunc(*list, func(had cause) bool { return had.host == c.host && had.holdsState })
-			if k >= 0 && d.HoldsState {
-				first := &(*list)[k]
-				first.names, first.onHost = append(first.names, c.names...), append(first.onHost, c.onHost...)
-			} else {
-				*list = append(*list, c)
-			}
-		}
-	}
-	for _, host := range hosts {
-		switch c := (cause{names: down[host]}); {
-		case len(c.names) == 0:
-		case len(c.names) > 1 && !up[host]:
-			c.Problem = Problem{Weight: Error, What: "The machine " + host + " is down.", Then: "Start it again, and it catches up by itself."}
-			fallthrough
-		default: // the first effect stands for the cause
-			all = append(all, c)
-		}
-	}
-	return append(all, full...)
-}
-
-func (c *cause) mentions(text string) bool {
-	return hasName(text, c.names...) || hasName(text, c.onHost...) && strings.Contains(text, net.JoinHostPort(c.host, ""))
-}
-
-// hasName reports whether a text has one of the names, and not only a longer port or path that begins with it.
-func hasName(text string, names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool {
-		return slices.ContainsFunc(strings.Split(text, name)[1:], func(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], " .,:;/)") })
-	})
-}
-
-func (c *cause) add(p Problem) {
-	if c.What == "" || c.What == p.What {
-		c.Problem = p
-	} else {
-		c.Effects = append(c.Effects, p)
-	}
 }
 
 // MasterServers returns the masters in the form of the other servers.
@@ -136,29 +55,115 @@ func MasterServers(masters *client.ClusterStatus, now time.Time) (all []wire.Ser
 	return all
 }
 
-// ByCause puts the effects of each cause into one finding. No problem is dropped. servers has those of all roles.
-func ByCause(all []Problem, servers []wire.ServerOverview) (merged []Finding) {
-	causes := causesOf(servers)
-	var others []Finding
+// ByCause puts the effects of each cause into one finding, and returns the gravest finding first. No problem is dropped.
+// servers has the servers of all roles.
+func ByCause(all []Problem, servers []wire.ServerOverview) (findings []Finding) {
+	g := grouping{servers: servers}
+	for _, take := range []func(Problem) bool{g.takeDisk, g.takeDownServer, g.takeEffect} {
+		var left []Problem
+		for _, p := range all {
+			if !take(p) {
+				left = append(left, p)
+			}
+		}
+		all = left
+	}
+	for _, c := range g.causes {
+		findings = append(findings, g.findingOf(c))
+	}
 	for _, p := range all {
-		i := slices.IndexFunc(causes, func(c cause) bool { return c.What == p.What })
-		if i < 0 {
-			i = slices.IndexFunc(causes, func(c cause) bool { return c.mentions(p.What + " " + p.Then) })
-		}
-		// A volume that has gone on without a copy no longer knows where that copy was.
-		if i < 0 && p.LacksCopies && len(causes) > 0 {
-			i = 0
-		}
-		if i < 0 {
-			others = append(others, Finding{Problem: p})
-		} else {
-			causes[i].add(p)
+		findings = append(findings, Finding{Problem: p})
+	}
+	slices.SortStableFunc(findings, func(a, b Finding) int { return a.rank() - b.rank() })
+	return findings
+}
+
+// grouping is the state of ByCause. Each take method reports whether it has found a place for a problem.
+type grouping struct {
+	servers []wire.ServerOverview
+	causes  []*cause
+}
+
+// addTo makes a problem an effect of the first cause that fits. Full disks come last, because another cause is more likely.
+func (g *grouping) addTo(p Problem, fits func(*cause) bool) *cause {
+	for _, full := range []bool{false, true} {
+		for _, c := range g.causes {
+			if c.isFull == full && fits(c) {
+				c.Effects = append(c.Effects, p)
+				return c
+			}
 		}
 	}
-	for _, c := range causes {
-		if c.What != "" {
-			merged = append(merged, c.Finding)
+	return nil
+}
+
+func (g *grouping) takeDisk(p Problem) bool {
+	d := p.disk
+	if d == nil {
+		return false
+	}
+	c := &cause{Finding: Finding{Problem: p}, servers: []string{p.Server}, holdsState: d.HoldsState, isFull: !d.IsBroken()}
+	for i := range g.servers {
+		s := &g.servers[i]
+		isSeat := s.Role == wire.RoleMaster && s.Machine != "" && s.Machine == d.Machine // with -disks, a master may be on any disk
+		if !isSeat && (!d.HoldsState || hostOf(s.Address) != hostOf(p.Server)) {
+			continue
+		}
+		if c.seats = append(c.seats, s.Address); d.IsBroken() && s.DownSince != 0 { // a server stops with the disk that holds its state
+			c.servers = append(c.servers, s.Address)
 		}
 	}
-	return append(merged, others...)
+	// The directories of a machine's master and filer are usually on one disk.
+	same := g.addTo(p, func(had *cause) bool {
+		return had.holdsState && c.holdsState && had.isFull == c.isFull && hostOf(had.Server) == hostOf(p.Server)
+	})
+	if same == nil {
+		g.causes = append(g.causes, c)
+	} else {
+		same.servers = append(same.servers, p.Server)
+	}
+	return true
+}
+
+func (g *grouping) takeDownServer(p Problem) bool {
+	if p.Kind != ServerDown && p.Kind != EmptyServerDown && p.Kind != MasterDown {
+		return false
+	}
+	if g.addTo(p, func(c *cause) bool { return !c.isFull && slices.Contains(c.servers, p.Server) }) != nil {
+		return true
+	}
+	if c := g.addTo(p, func(c *cause) bool { return c.disk == nil && hostOf(c.Server) == hostOf(p.Server) }); c != nil {
+		c.servers = append(c.servers, p.Server)
+	} else {
+		g.causes = append(g.causes, &cause{Finding: Finding{Problem: p}, servers: []string{p.Server}})
+	}
+	return true
+}
+
+func (g *grouping) takeEffect(p Problem) bool {
+	origin := table[p.Kind.rank()].origin
+	isNamed := func(server string) bool { return server == p.Server || slices.Contains(p.others, server) }
+	switch {
+	case origin == standsAlone:
+		return false
+	case g.addTo(p, func(c *cause) bool { return slices.ContainsFunc(c.servers, isNamed) }) != nil:
+		return true
+	case origin == ofItsMachine:
+		return g.addTo(p, func(c *cause) bool { return slices.ContainsFunc(c.seats, isNamed) }) != nil
+	}
+	// A master or a gateway that is down costs no copy.
+	return origin == ofAnyLoss && g.addTo(p, func(c *cause) bool { return c.disk != nil || c.Kind == ServerDown }) != nil
+}
+
+// findingOf gives several servers that are down on one machine a common headline.
+func (g *grouping) findingOf(c *cause) Finding {
+	if c.disk != nil || len(c.servers) == 1 {
+		return c.Finding
+	}
+	kind, host := MachineDown, hostOf(c.Server)
+	if slices.ContainsFunc(g.servers, func(s wire.ServerOverview) bool { return s.DownSince == 0 && hostOf(s.Address) == host }) {
+		kind = ServersDown
+	}
+	p := New(kind, Fields{"host": host, "count": amount.Of(len(c.servers), "server"), "names": some(c.servers, ", ")})
+	return Finding{p.since(c.Since), append([]Problem{c.Problem}, c.Effects...)}
 }

@@ -10,73 +10,62 @@ import (
 	"weed/internal/wire"
 )
 
-func TestOneCauseGivesOneBanner(t *testing.T) {
-	lacking := wire.Trouble{Volumes: 4, Reason: "it has 1 of 2 copies, so it accepts no new blobs: volume.replicate creates the missing copies now"}
-	damaged := wire.Trouble{Volumes: 1, Reason: "the copy on 10.0.0.30:8080 is read-only, damaged"}
-	healthy := wire.ServerOverview{Role: wire.RoleVolume, FreeSlots: 1, Address: "10.0.0.30:8080"}
-	for want, c := range map[string]struct {
-		masters client.ClusterStatus
-		servers []wire.ServerOverview
+func TestFindings(t *testing.T) {
+	olderTrouble := func(s *store, reason string) {
+		s.Troubles = append(s.Troubles, wire.Trouble{Volumes: 4, Diagnosis: wire.Diagnosis{Reason: reason}})
+	}
+	const lacking = "it has 1 of 2 copies, so it accepts no new blobs: volume.replicate creates the missing copies now"
+	for name, c := range map[string]struct {
+		fault func(*store)
+		want  string // the kinds of the findings, each with its effects
 	}{
-		"The machine 10.0.0.3 is down.": {
-			client.ClusterStatus{Leader: "a:1", Members: []client.Member{{Address: "10.0.0.3:9333", MissingSeconds: 9}}, Advice: []string{"start 10.0.0.3:9333 again"}},
-			[]wire.ServerOverview{{Role: wire.RoleVolume, Address: "10.0.0.3:8080", DownSince: 1}, {Role: wire.RoleGateway, Address: "10.0.0.3:8333", DownSince: 1}},
-		},
-		"The disk of /b on 10.0.0.3:8080 has failed.": {
-			client.ClusterStatus{Leader: "a:1"},
-			[]wire.ServerOverview{{Role: wire.RoleVolume, Address: "10.0.0.3:8080", Disks: []wire.Disk{{Dir: "/b", State: "failed"}}}},
-		},
+		"a dead machine, and damage elsewhere": {func(s *store) {
+			faults[MachineDown](s)
+			olderTrouble(s, lacking)
+			olderTrouble(s, "the copy on b:8080 is read-only, damaged")
+		}, "machine_down[server_down master_down copies_missing] copies_damaged[]"},
+		"a dead disk with a master on it": {func(s *store) {
+			s.Members[0].Machine, s.Members[0].MissingSeconds, s.Servers[0].DownSince = "nas", 1, 1
+			s.StateDisks = []wire.ServerDisk{{Server: "a:8080", Machine: "nas", Role: wire.RoleMachine, Disk: wire.Disk{Dir: "/d2", State: "missing"}}}
+			s.Members[1].Trouble = "has a full disk, at /d2/member"
+			faults[MetadataDegraded](s)
+			faults[CopiesMissing](s)
+		}, "disk_broken[server_down master_down copies_missing metadata_degraded] master_unfit[]"},
+		"a full disk with the state of two servers": {func(s *store) {
+			s.StateDisks = []wire.ServerDisk{{Server: "a:8888", Role: wire.RoleFiler, Disk: wire.Disk{Dir: "/data/filer", State: "full", HoldsState: true}},
+				{Server: "a:9333", Role: wire.RoleMaster, Disk: wire.Disk{Dir: "/data/master", State: "full", HoldsState: true}}}
+			s.StoreWarnings = []wire.StoreWarning{{Kind: wire.StoreDegraded, What: "The metadata lacks a healthy copy: a:9333 has a damaged copy or a full disk."}}
+			s.Members[0].Trouble, s.Members[1].Trouble, s.Settling = "has a full disk", "has a failed disk", true
+		}, "disk_full[disk_full metadata_degraded master_unfit settling] master_unfit[]"},
+		"unreadable volumes come before full disks": {func(s *store) {
+			faults[TooFewDisks](s)
+			faults[CopiesOnBadDisk](s)
+			olderTrouble(s, "it has 3 of its 6 shards (missing or damaged on a:8080), but needs 4, so some blobs can't be read")
+		}, "volumes_unreadable[] too_few_disks[] disk_full[copies_on_bad_disk] disk_full[]"},
+		"a dead disk hides neither lost data nor a stuck repair": {func(s *store) {
+			faults[DiskBroken](s)
+			faults[VolumesUnreadable](s)
+			faults[RepairStuck](s)
+		}, "volumes_unreadable[] disk_broken[] repair_stuck[]"},
+		"a master that is down costs no copy": {func(s *store) { faults[MasterDown](s); olderTrouble(s, lacking) }, "master_down[] copies_missing[]"},
+		"the kind counts, and not the words": {func(s *store) {
+			faults[CopiesDamaged](s)
+			s.Troubles[0].Reason = lacking
+		}, "copies_damaged[]"},
 	} {
-		o := wire.Overview{Servers: append(c.servers, healthy), Troubles: []wire.Trouble{lacking, damaged}}
-		got := ByCause(Of(&c.masters, &o, time.Now()), append(MasterServers(&c.masters, time.Now()), o.Servers...))
-		if len(got) != 2 || got[0].What != want || !strings.Contains(fmt.Sprint(got[0].Effects), "Degraded: 4 volumes") || !strings.Contains(got[1].Then, "damaged") {
-			t.Errorf("%s: %+v", want, got)
+		s := healthyStore()
+		c.fault(s)
+		var got []string
+		for _, f := range s.findings() {
+			var effects []Kind
+			for _, p := range f.Effects {
+				effects = append(effects, p.Kind)
+			}
+			got = append(got, fmt.Sprint(f.Kind, effects))
 		}
-	}
-}
-
-func TestAdviceForABrokenDisk(t *testing.T) {
-	for _, c := range []struct {
-		disk      wire.Disk
-		want, not string
-	}{
-		{wire.Disk{Volumes: 1}, "mount an empty disk at the same path, and run disk.replace. It has the only copy of 1 volume", "stop the server"},
-		{wire.Disk{Volumes: 1, HoldsState: true}, "stop the server, change the disk, and start the server", " disk.drain"},
-		{wire.Disk{HoldsState: true}, "restore a backup", "disk.forget"},
-		{wire.Disk{Use: wire.DiskRemoved, Reason: "another disk has taken its path"}, "another disk has taken its path", "by itself"},
-	} {
-		c.disk.State = "failed"
-		if got := OfDisk("10.0.0.3:8080", &c.disk).Then; !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
-			t.Errorf("%+v: %s", c.disk, got)
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s:\n got %s\nwant [%s]", name, got, c.want)
 		}
-	}
-}
-
-func TestFullStateDiskGivesOneBanner(t *testing.T) {
-	full := wire.Disk{Dir: "/data", State: "full", HoldsState: true}
-	for _, o := range []wire.Overview{
-		{Servers: []wire.ServerOverview{{Role: wire.RoleVolume, Address: "10.0.0.3:8080", Disks: []wire.Disk{full}}}, Settling: true},
-		{StateDisks: []wire.ServerDisk{{Server: "10.0.0.3:8888", Role: wire.RoleFiler, Disk: wire.Disk{Dir: "/data/filer", State: "full", HoldsState: true}},
-			{Server: "10.0.0.3:9333", Role: wire.RoleMaster, Disk: wire.Disk{Dir: "/data/master", State: "full", HoldsState: true}}},
-			Troubles: []wire.Trouble{{Volumes: 4, Reason: "it has 1 of 2 copies: volume.replicate creates the missing copies now"}}},
-	} {
-		o.StoreWarnings = []wire.StoreWarning{{What: "The metadata lacks a healthy copy: 10.0.0.3:9333 has a damaged copy or a full disk."}}
-		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: "10.0.0.1:8080", FreeSlots: 1})
-		masters := client.ClusterStatus{Leader: "a:1", Advice: []string{"the master 10.0.0.3:9333 has a full disk, at /data/master/raft: free some space there",
-			"the master 10.0.0.4:9333 has a failed disk, at /data/master/raft"}}
-		got := ByCause(Of(&masters, &o, time.Now()), Servers(&o))
-		if len(got) != 2 || !strings.HasSuffix(got[0].What, "is full.") || !strings.Contains(got[1].What, "10.0.0.4") {
-			t.Errorf("%+v", got)
-		}
-	}
-}
-
-func TestMasterOnALostDiskIsAnEffect(t *testing.T) {
-	o := wire.Overview{Servers: []wire.ServerOverview{{Role: wire.RoleVolume, Address: "a:1", FreeSlots: 1}},
-		StateDisks: []wire.ServerDisk{{Server: "a:2", Role: wire.RoleMachine, Disk: wire.Disk{Dir: "/d2", State: "missing"}}}}
-	masters := client.ClusterStatus{Leader: "a:3", Advice: []string{"the master a:4 has lost its directory /d2/member/raft", "the master a:5 has a full disk at /d20/member"}}
-	if got := ByCause(Of(&masters, &o, time.Now()), Servers(&o)); len(got) != 2 || len(got[0].Effects) != 1 || !strings.Contains(got[1].What, "/d20") {
-		t.Errorf("%+v", got)
 	}
 }
 

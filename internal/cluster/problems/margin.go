@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"regexp"
 	"slices"
 
 	"weed/client"
@@ -59,9 +58,9 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 	case o.Survival.Unreadable > 0:
 		return Margin{0, "The data of " + amount.Of(o.Survival.Unreadable, "volume") + " can't be read now."}
 	case losses == 0:
-		return Margin{0, amount.Of(counts[0], "volume") + " would be lost with one " + unit + "."}
+		return Margin{0, "Some data would be lost if one " + unit + " failed now."}
 	case losses > 0:
-		return Margin{losses, amount.Of(counts[losses], "volume") + " would be lost with " + amount.Of(losses+1, unit) + "."}
+		return Margin{losses, "All data has enough copies or shards for that."}
 	}
 	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
 	units := map[string]bool{}
@@ -74,9 +73,6 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 	return Margin{max(copies-1, 0), "New data will be on " + amount.Of(copies, unit) + "."}
 }
 
-// unsoundCopy matches the address with which each part of wire.StoreStatus.Degraded begins.
-var unsoundCopy = regexp.MustCompile(`(^|, )\S+:\d+ `)
-
 func storeMargins(stores []wire.StoreStatus, unit string) (all []Margin) {
 	for _, s := range stores {
 		if len(s.UsedBy) == 0 || s.Copies == 0 { // the copies of an external database are not known
@@ -86,7 +82,11 @@ func storeMargins(stores []wire.StoreStatus, unit string) (all []Margin) {
 		if s.Copies == 1 {
 			m.Reason = "The metadata has one copy."
 		} else if s.Degraded != "" {
-			m = Margin{max(m.Losses-max(len(unsoundCopy.FindAllString(s.Degraded, -1)), 1), 0), "A copy of the metadata is missing or behind."}
+			unsound, complete := wire.UnsoundOrWords(s.Unsound, s.Degraded)
+			m = Margin{max(m.Losses-max(len(unsound), 1), 0), "A copy of the metadata is missing or behind."}
+			if !complete {
+				m.Losses = 0
+			}
 		}
 		all = append(all, m)
 	}

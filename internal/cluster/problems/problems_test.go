@@ -35,7 +35,7 @@ func TestWeights(t *testing.T) {
 		"a copy catches up":             {func(c *cluster) { c.Settling = true }, "unsafe warning"},
 		"a volume stays degraded":       {func(c *cluster) { c.Settling, c.Troubles = true, []wire.Trouble{{Volumes: 1}} }, "unsafe error"},
 		"a failed disk that is rebuilt": {func(c *cluster) { c.Servers[0].Disks[0].State = "failed" }, "error"},
-		"too few disks have space":      {func(c *cluster) { c.Servers[0].Disks[0].State, c.Servers[1].Disks[0].State = "full", "full" }, "error, error, unsafe error"},
+		"too few disks have space":      {func(c *cluster) { c.Servers[0].Disks[0].State, c.Servers[1].Disks[0].State = "full", "full" }, "unsafe error, error, error"},
 		"the metadata lacks a copy":     {warn(wire.StoreDegraded), "unsafe warning"},
 		"one gateway lacks its store":   {gateways("", "no database"), "error"},
 		"all gateways lack their store": {gateways("no database", "no database"), "unsafe error"},

@@ -5,8 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"weed/client"
 	"weed/internal/disk/roster"
 	"weed/internal/text/amount"
+	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -19,106 +21,120 @@ func Servers(o *wire.Overview) []wire.ServerOverview {
 	return all
 }
 
+// A layout is what the advice for a disk depends on, besides that disk.
+type layout struct {
+	masters *client.ClusterStatus
+	owners  map[string]string // the server of each directory; "" if several servers have that path
+}
+
 // OfServers returns the problems of all servers and their disks.
-func OfServers(o *wire.Overview) (all []Problem) {
-	for _, s := range Servers(o) {
-		all = append(all, OfServer(&s)...)
+func OfServers(masters *client.ClusterStatus, o *wire.Overview, now time.Time) (all []Problem) {
+	servers, l := Servers(o), layout{masters, map[string]string{}}
+	for _, s := range servers {
+		for _, d := range s.Disks {
+			if other, had := l.owners[d.Dir]; had && other != s.Address {
+				l.owners[d.Dir] = ""
+			} else {
+				l.owners[d.Dir] = s.Address
+			}
+		}
 	}
-	shortenCommands(all, o)
-	return all
-}
-
-// OfServer returns the problems of one server and its disks.
-func OfServer(s *wire.ServerOverview) (all []Problem) {
-	if s.DownSince != 0 {
-		p := Problem{Weight: Error, What: "The " + s.Role + " " + s.Address + " is down.", Since: time.Unix(s.DownSince, 0),
-			Then: "It holds no blobs, and is forgotten after an hour.", Server: s.Address}
-		if !s.Empty {
-			p.Then = "Start it again with its directories, and it catches up by itself."
+	for _, s := range servers {
+		if s.DownSince != 0 {
+			all = append(all, ofDownServer(&s))
 		}
-		if !s.Empty && s.Volumes > 0 { // volumes that have gone on without the server are not counted
-			p.Then = "It has at least " + amount.Of(s.Volumes, "volume") + ". " + p.Then
-		}
-		all = append(all, p)
-	}
-	for _, d := range s.Disks {
-		disk := "The disk of " + d.Dir + " on " + s.Address
-		note := func(weight Weight, what, then string) {
-			all = append(all, Problem{Weight: weight, What: disk + what, Then: then, Server: s.Address})
-		}
-		if d.IsBroken() {
-			all = append(all, ofBrokenDisk(s.Address, &d))
-			continue
-		}
-		if d.OldState {
-			note(Warning, " has an earlier state of the server, which is not in use.", "The buckets, files and keys of that state are not served. To use it again, stop "+
-				"the server, and put its files in the place of the new ones. Otherwise delete them: "+strings.Join(roster.StateNames, ", ")+".")
-		}
-		if d.Warning != "" {
-			note(Warning, " may not be mounted.", Sentence(d.Warning))
-		}
-		if d.Unused != "" {
-			note(Warning, " gets no copy of the metadata.", Sentence(d.Unused))
-		}
-		if d.Damaged > 0 {
-			note(Error, " has damage in "+amount.Of(d.Damaged, "volume")+".", "No other copy could repair it. A deep check lists the blobs that are lost.")
-			all[len(all)-1].Command = "weed check -deep"
-		}
-		switch {
-		case d.Stuck != "":
-			note(Warning, " can't be drained.", Sentence(d.Stuck))
-		case d.Use != "":
-		case d.IsFull():
-			all = append(all, ofFullDisk(s.Address, &d))
+		for _, d := range s.Disks {
+			if disk := (&wire.ServerDisk{Server: s.Address, Machine: s.Machine, Role: s.Role, Disk: d}); d.IsBroken() {
+				all = append(all, l.ofBrokenDisk(disk))
+			} else {
+				all = append(all, ofWorkingDisk(disk, now)...)
+			}
 		}
 	}
 	return all
 }
 
-// OfDisk describes a disk that is broken or full.
-func OfDisk(server string, d *wire.Disk) Problem {
-	if d.IsBroken() {
-		return ofBrokenDisk(server, d)
+func ofDownServer(s *wire.ServerOverview) Problem {
+	kind, f := ServerDown, Fields{"role": s.Role, "server": s.Address}
+	if s.Empty {
+		kind = EmptyServerDown
+	} else if s.Volumes > 0 { // volumes that have gone on without the server are not counted
+		f["volumes"] = amount.Of(s.Volumes, "volume")
 	}
-	return ofFullDisk(server, d)
+	return New(kind, f).since(time.Unix(s.DownSince, 0))
+}
+
+// warnAhead is how long before a disk is full that is a problem.
+const warnAhead = 30 * 24 * time.Hour
+
+func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
+	note := func(kind Kind, f Fields) {
+		f["server"], f["dir"] = d.Server, d.Dir
+		all = append(all, New(kind, f))
+	}
+	if d.OldState {
+		note(DiskOldState, Fields{"names": strings.Join(roster.StateNames, ", ")})
+	}
+	if d.Warning != "" {
+		note(DiskUnmounted, Fields{"reason": d.Warning})
+	}
+	if d.Unused != "" {
+		note(DiskUnused, Fields{"reason": d.Unused})
+	}
+	if d.Damaged > 0 {
+		note(DiskDamaged, Fields{"volumes": amount.Of(d.Damaged, "volume")})
+	}
+	switch fullAt := time.Unix(d.FullAtSecond, 0).UTC(); {
+	case d.Stuck != "":
+		note(DiskDrainStuck, Fields{"reason": d.Stuck})
+	case d.Use != "":
+	case d.IsFull():
+		short := "some"
+		if d.ShortBytes > 0 {
+			short = amount.Bytes(d.ShortBytes)
+		}
+		note(DiskFull, Fields{"short": short})
+		all[len(all)-1].disk = d
+	case d.FullAtSecond != 0 && fullAt.Sub(now) < warnAhead:
+		note(DiskFills, Fields{"date": fullAt.Format(time.DateOnly), "size": amount.Bytes(d.SpareBytes)})
+	}
+	return all
 }
 
 // ofBrokenDisk describes a disk that is read-only, has failed or is missing.
-func ofBrokenDisk(server string, d *wire.Disk) Problem {
-	p := Problem{Weight: Error, What: "The disk of " + d.Dir + " on " + server + " " + d.Predicate() + ".", Server: server}
-	p.Then = "Reason: " + d.Reason + ". It is used again by itself when it works. "
+func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
+	f := Fields{"server": d.Server, "dir": d.Dir, "state": d.Predicate(), "reason": d.Reason, "flag": l.flagOf(d), "disk": spelling.Quote(d.Dir)}
+	if l.owners[d.Dir] != d.Server {
+		f["disk"] = spelling.Quote(d.Server) + " " + f["disk"]
+	}
+	if d.Volumes > 0 {
+		f["volumes"] = amount.Of(d.Volumes, "volume")
+	}
+	kind := DiskBroken
 	switch {
 	case d.Use == wire.DiskRemoved:
-		flags := "-dir or -disks"
-		if d.MetadataOnly {
-			flags = "-disks.metadata"
-		}
-		p.Then = "Reason: " + d.Reason + ". Add its directory to " + flags + ", or give it up with disk.forget."
-		p.Command = diskCommand("forget", server, d.Dir)
-	case d.HoldsState: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
-		p.Then += "It holds the server's state. To replace it on a machine with -peers, stop the server, change the disk, and start the server: " +
-			"it fetches its state from the other machines. On a single machine, restore a backup."
-		if d.Volumes > 0 {
-			p.Then += " Keep the old disk: it has the only copy of " + amount.Of(d.Volumes, "volume") + "."
-		}
-	default:
-		p.Then += "Otherwise unmount it with umount -l, mount an empty disk at the same path, and run disk.replace."
-		p.Command = diskCommand("replace", server, d.Dir)
-		if d.Volumes > 0 {
-			p.Then += " It has the only copy of " + amount.Of(d.Volumes, "volume") + ", which disk.drain may still save."
-			p.Command = diskCommand("drain", server, d.Dir)
-		}
+		kind = DiskRemoved
+	case d.HoldsState && len(l.masters.Members) > 1: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
+		kind = StateDiskBroken
+	case d.HoldsState:
+		kind = OnlyStateDiskBroken
+	case d.Volumes > 0:
+		kind = OnlyCopyDiskBroken
 	}
+	p := New(kind, f)
+	p.disk = d
 	return p
 }
 
-func ofFullDisk(server string, d *wire.Disk) Problem {
-	p := Problem{Weight: Error, What: "The disk of " + d.Dir + " on " + server + " is full.", Then: "It accepts writes again when it has more free space.",
-		Server: server}
-	if d.ShortBytes > 0 {
-		p.Then = "It accepts writes again when it has " + amount.Bytes(d.ShortBytes) + " more free space."
+// flagOf returns the flag that lists a disk.
+func (l layout) flagOf(d *wire.ServerDisk) string {
+	switch {
+	case d.MetadataOnly:
+		return "-disks.metadata"
+	case d.Role == wire.RoleMachine || HasOwnDisks(l.masters, d.Machine):
+		return "-disks"
 	}
-	return p
+	return "-dir"
 }
 
 // OfSharedDevices returns a problem for each device that holds several disks of one machine.
@@ -135,8 +151,7 @@ func OfSharedDevices(o *wire.Overview) (all []Problem) {
 				first[on] = d.Dir
 			default:
 				reported[on] = true
-				all = append(all, Problem{Weight: Error, Server: s.Address, What: first[on] + " and " + d.Dir + " of the machine " + on.machine + " are both on " + on.name + ".",
-					Then: "They would be lost together, so the store may survive the loss of no disk. Replace these directories with disks of their own, one at a time."})
+				all = append(all, New(SharedDevice, Fields{"server": s.Address, "dir": d.Dir, "other": first[on], "machine": on.machine, "device": on.name}))
 			}
 		}
 	}

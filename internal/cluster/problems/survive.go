@@ -7,18 +7,19 @@ import (
 	"strings"
 
 	"weed/internal/text/amount"
+	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
 // ofSurvive returns where a store falls short of the losses that it should survive, other than by a failure.
 func ofSurvive(o *wire.Overview) (all []Problem) {
 	s := o.Survive
-	switch {
-	case s.Waits != "":
-		all = append(all, Problem{Weight: Warning, What: "The store does not survive as many losses as it should yet.", Then: Sentence(s.Waits)})
-	case s.Losses > 0 && s.Flag > 0 && s.Flag != s.Losses:
-		all = append(all, Problem{Weight: Warning, What: fmt.Sprintf("The server runs with -survive=%d, but the store is set to %d.", s.Flag, s.Losses),
-			Then: "The store's number counts. Correct the flag, or change the store.", Command: fmt.Sprint("weed disk survive ", s.Flag)})
+	if s.Waits != "" {
+		all = append(all, New(SurviveStuck, Fields{"reason": s.Waits}))
+	}
+	if s.Losses > 0 && s.Flag > 0 && s.Flag != s.Losses {
+		// The record differs from the flag after an operator has changed it. A command that follows the flag would undo that change.
+		all = append(all, New(SurviveFlag, Fields{"given": amount.Number(s.Flag), "losses": amount.Number(s.Losses)}))
 	}
 	return all
 }
@@ -27,13 +28,13 @@ func ofSurvive(o *wire.Overview) (all []Problem) {
 const adviseTwoFrom = 6
 
 // Notes returns what an operator should know about the losses that the store survives. These are no problems, because they are choices.
-func Notes(o *wire.Overview, stores []wire.StoreStatus) (notes []string) {
+func Notes(o *wire.Overview, stores []wire.StoreStatus, style spelling.Style) (notes []string) {
 	machines := map[string]bool{}
 	for i := range o.Servers {
 		machines[o.Servers[i].Machine] = true
 	}
 	if o.Survive.Losses < 2 && len(machines) == 1 && !machines[""] && len(o.Servers) >= adviseTwoFrom {
-		notes = append(notes, "With so many disks, a second one may fail during a rebuild. To survive that: weed disk survive 2")
+		notes = append(notes, "With so many disks, a second one may fail during a rebuild. To survive that: "+style.Command("weed disk survive 2"))
 	}
 	if len(o.Weaker) > 0 && o.Changing == 0 {
 		var names []string
@@ -58,7 +59,5 @@ func ofOutgrown(o *wire.Overview) []Problem {
 	if m.Copies > 1 {
 		size = fmt.Sprintf("%d copies of %s", m.Copies, size)
 	}
-	return []Problem{{Weight: Warning, What: "The metadata is on a spinning disk, and has outgrown the memory.",
-		Then: fmt.Sprintf("It takes %s, and the machine has %s, so lookups and listings wait for the disk. Add an SSD, and name it in %s.",
-			size, amount.Bytes(m.MemoryBytes), m.Flag)}}
+	return []Problem{New(MetadataOutgrown, Fields{"size": size, "memory": amount.Bytes(m.MemoryBytes), "flag": m.Flag})}
 }

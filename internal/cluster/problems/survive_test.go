@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -51,7 +52,7 @@ func TestNotesOnLosses(t *testing.T) {
 	} {
 		o := onDisks(c.machines, c.disks)
 		o.Survive.Losses, o.Weaker = c.losses, c.weaker
-		if got := strings.Join(Notes(o, c.stores), " "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := strings.Join(Notes(o, c.stores, spelling.Style{}), " "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
@@ -60,6 +61,7 @@ func TestNotesOnLosses(t *testing.T) {
 func TestMarginOfFiveCopiesOfTheMetadata(t *testing.T) {
 	for degraded, want := range map[string]int{
 		"": 2,
+		"a:1 " + strings.Repeat("x", wire.MaxStoreText-4):        0, // an older filer has cut off the other copies
 		"a:1 has lost its directory: mount the disk, or restart": 1,
 		"a:1 is catching up, [::1]:2 has a damaged copy":         0,
 		"only 5 of 6 peers have joined":                          1,
@@ -67,5 +69,12 @@ func TestMarginOfFiveCopiesOfTheMetadata(t *testing.T) {
 		if got := storeMargins([]wire.StoreStatus{{UsedBy: []string{"a:3"}, Copies: 5, Degraded: degraded}}, "disk"); got[0].Losses != want {
 			t.Errorf("%q: %+v", degraded, got)
 		}
+	}
+}
+
+func TestMarginCountsUnsoundCopiesAndNotWords(t *testing.T) {
+	s := wire.StoreStatus{UsedBy: []string{"a:3"}, Copies: 5, Degraded: "a:1 has a failed disk …", Unsound: []string{"a:1", "a:2"}}
+	if got := storeMargins([]wire.StoreStatus{s}, "disk"); got[0].Losses != 0 {
+		t.Errorf("%+v", got)
 	}
 }

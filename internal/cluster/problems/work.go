@@ -1,6 +1,8 @@
 package problems
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +17,9 @@ func WorkName(kind wire.WorkKind) string { return strings.TrimSuffix(Sentence(st
 
 // Outlook says how fast some background work is, and when it will end.
 func Outlook(w wire.Work) string {
+	if w.Stuck != "" { // a problem has the reason
+		return "It is stuck."
+	}
 	if w.BytesPerSecond == 0 {
 		return "It is waiting, or has only just begun."
 	}
@@ -49,9 +54,36 @@ func ofScrubs(o *wire.Overview) []Problem {
 	if late == 0 {
 		return nil
 	}
-	return []Problem{{Weight: Warning, Server: server,
-		What: "The scrub of " + amount.Of(late, "disk") + " can't meet its deadline of " + seconds(worst.Scrub.DeadlineSeconds) + ".",
-		Then: "Data in " + worst.Dir + " on " + server + " has not been verified for " + seconds(worst.Scrub.OldestSeconds) + ", and that server verifies " +
-			amount.Bytes(uint64(worst.Scrub.BytesPerSecond)) + "/s. Damage may stay hidden until another copy is lost. " +
-			"A server that was down catches up by itself. Otherwise lower the load of the disks, or raise -volume.scrubDays."}}
+	return []Problem{New(ScrubLate, Fields{"server": server, "dir": worst.Dir, "disks": amount.Of(late, "disk"),
+		"deadline": seconds(worst.Scrub.DeadlineSeconds), "age": seconds(worst.Scrub.OldestSeconds), "rate": amount.Bytes(uint64(worst.Scrub.BytesPerSecond))})}
+}
+
+// ofWork returns the background work that can't go on.
+func ofWork(o *wire.Overview) (all []Problem) {
+	for _, w := range o.Work {
+		switch f := (Fields{"work": string(w.Kind), "reason": w.Stuck}); {
+		case w.Stuck == "":
+		case w.Kind == wire.WorkRepair:
+			all = append(all, New(RepairStuck, f))
+		default:
+			all = append(all, New(WorkStuck, f))
+		}
+	}
+	return all
+}
+
+// WorkLines describes the work in the background.
+func WorkLines(o *wire.Overview) (lines []string) {
+	for _, w := range o.Work {
+		lines = append(lines, fmt.Sprintf("%s: %s left. %s", WorkName(w.Kind), amount.Bytes(w.LeftBytes), Outlook(w)))
+	}
+	for _, p := range slices.Concat(ofSurvive(o), ofCopies(o)) {
+		if p.Kind == SurviveStuck || p.Kind == ReplicationStuck || p.Kind == ReplicationChanging {
+			lines = append(lines, p.What)
+		}
+	}
+	for _, c := range o.Copyings {
+		lines = append(lines, fmt.Sprintf("Volume %d: %s", c.Volume, c.Doing))
+	}
+	return lines
 }

@@ -5,6 +5,7 @@ package spelling
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // A Noun is a command of weed that has verbs.
@@ -77,12 +78,30 @@ func Of(command string) string {
 // dotted takes in the characters of paths and addresses, so that a part of one is never taken for a command.
 var dotted = regexp.MustCompile(`[\w/:=@-]+(\.[\w/=@-]+)+`)
 
-// Rewrite spells the shell's commands in a message as the command line does.
-func Rewrite(message string) string {
-	return dotted.ReplaceAllStringFunc(message, func(word string) string {
+// Rewrite spells the shell's commands in a help text as the command line does. It is not for errors or output: a user's
+// file may be called site.key.
+func Rewrite(help string) string {
+	return dotted.ReplaceAllStringFunc(help, func(word string) string {
 		if line := Of(word); line != "" {
 			return line
 		}
 		return word
 	})
+}
+
+// Hint says how the command line spells the shell's commands that a message names, or returns "". A server does not know which of the two
+// its reader uses. typed are the user's own arguments, which are no commands.
+func Hint(message string, typed []string) string {
+	var parts []string
+	for _, word := range dotted.FindAllString(message, -1) {
+		part := word + ` is "` + Of(word) + `"`
+		isTyped := slices.ContainsFunc(typed, func(arg string) bool { return strings.Contains(arg, word) })
+		if Of(word) != "" && !isTyped && !slices.Contains(parts, part) {
+			parts = append(parts, part)
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return "Outside the shell, " + strings.Join(parts, ", and ") + "."
 }

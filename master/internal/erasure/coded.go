@@ -268,6 +268,7 @@ func (c *coded) explain() {
 		}
 	}
 	slices.Sort(where)
+	c.missingOn = where
 	c.trouble = fmt.Sprintf("it has %d of its %d shards", len(c.conditions)-c.missing, len(c.conditions))
 	if len(where) > 0 {
 		c.trouble += fmt.Sprintf(" (missing or damaged on %s)", strings.Join(where, ", "))

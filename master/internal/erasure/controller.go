@@ -314,12 +314,17 @@ func (c *Controller) Degraded() (ids []blob.VolumeID) {
 	return ids
 }
 
-// ReasonOf implements health.Coder.
-func (c *Controller) ReasonOf(id blob.VolumeID) string {
+// Diagnose implements health.Coder.
+func (c *Controller) Diagnose(id blob.VolumeID) wire.Diagnosis {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := c.volumes[id]; w != nil {
-		return w.outlook.trouble
+	w := c.volumes[id]
+	if w == nil || w.outlook.trouble == "" {
+		return wire.Diagnosis{}
 	}
-	return ""
+	d := wire.Diagnosis{Kind: wire.TroubleShardMissing, Reason: w.outlook.trouble, Servers: w.outlook.missingOn}
+	if w.outlook.margin < 0 {
+		d.Kind = wire.TroubleTooFewShards
+	}
+	return d
 }

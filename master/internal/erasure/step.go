@@ -112,10 +112,11 @@ type outlook struct {
 	waits string // why something that is wanted is not done
 	// unfit says that no scheme fits, which lasts until an operator acts. queued says that the volume only waits for its turn.
 	unfit, queued bool
-	margin        int    // shards that may still be lost; negative if too many are lost
-	missing       int    // shards of the recorded code that are not intact on a server that is up
-	stuck         bool   // one of those has to be rebuilt, and no server can take it
-	trouble       string // what is the matter with those shards, and what helps
+	margin        int      // shards that may still be lost; negative if too many are lost
+	missing       int      // shards of the recorded code that are not intact on a server that is up
+	stuck         bool     // one of those has to be rebuilt, and no server can take it
+	trouble       string   // what is the matter with those shards, and what helps
+	missingOn     []string // the addresses of their holders
 }
 
 func names(servers []state.ServerID) []string {

@@ -1,2 +1,2 @@
-// Package health explains to operators why a volume is degraded, and what helps. It changes nothing.
+// Package health explains to operators why a volume is degraded, and what helps. It also forecasts when disks are full. It changes nothing.
 package health

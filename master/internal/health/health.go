@@ -12,8 +12,8 @@ import (
 type Coder interface {
 	// Degraded returns these volumes in order.
 	Degraded() []blob.VolumeID
-	// ReasonOf says what is the matter with the shards of a volume, "" if nothing is.
-	ReasonOf(blob.VolumeID) string
+	// Diagnose says what is the matter with the shards of a volume.
+	Diagnose(blob.VolumeID) wire.Diagnosis
 }
 
 // Orphans knows what orphan replicas hold.
@@ -33,6 +33,7 @@ type Controller struct {
 	coder      Coder
 	orphans    Orphans
 	complaints complaints
+	Growth     Growth
 }
 
 // New returns the controller of a term.
@@ -40,5 +41,12 @@ func New(t *term.Term, recovery *recovery.Controller, coder Coder, orphans Orpha
 	return &Controller{term: t, recovery: recovery, coder: coder, orphans: orphans}
 }
 
-// Start checks the volumes once per heartbeat interval, until the term ends.
-func (h *Controller) Start() { h.term.Jobs.Start(func() { h.term.EveryPulse(nil, h.noteTroubles) }) }
+// Start checks the volumes and the disks once per heartbeat interval, until the term ends.
+func (h *Controller) Start() { h.term.Jobs.Start(func() { h.term.EveryPulse(nil, h.look) }) }
+
+func (h *Controller) look() {
+	h.noteTroubles()
+	if !h.term.Warming() {
+		h.Growth.sample(h.term.Now(), h.term.Tree.WalkServers)
+	}
+}

@@ -3,10 +3,8 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -16,30 +14,34 @@ import (
 	"weed/topology"
 )
 
-// remedies says what an operator can do about a read-only copy. The key is the reason that the copy's server reports.
-var remedies = map[string]string{
-	"marked by the operator":            "volume.mark -writable removes the mark",
-	"no space left on the disk":         "free some space on it, or volume.move",
-	"its files can't be written":        "check the owner and the mode of its files, and restart the server. For a volume from SeaweedFS, run weed takeover",
-	"its disk can't be written":         "disk.list shows why, and disk.drain moves its volumes to other disks",
-	"its version 1 keeps no attributes": "it can be read and deleted from; new blobs go to other volumes",
+// remedies says what an operator can do about a read-only copy.
+var remedies = map[wire.ReadOnlyCauses]string{
+	wire.ReadOnlyMarked:     "volume.mark -writable removes the mark",
+	wire.ReadOnlyNoSpace:    "free some space on it, or volume.move",
+	wire.ReadOnlyFiles:      "check the owner and the mode of its files, and restart the server. For a volume from SeaweedFS, run weed takeover",
+	wire.ReadOnlyDisk:       "disk.list shows why, and disk.drain moves its volumes to other disks",
+	wire.ReadOnlyOldVersion: "it can be read and deleted from; new blobs go to other volumes",
 }
 
 // ReasonOf says in one line why a volume is degraded, and what helps. It returns "" for a healthy volume. The text does not name the volume,
 // so that all volumes of a failed server share one reason. The repair controller's Outlook says what the masters do by themselves.
-func (h *Controller) ReasonOf(v *state.Volume) string {
+func (h *Controller) ReasonOf(v *state.Volume) string { return h.diagnose(v).Reason }
+
+// diagnose returns the reason with its kind and its servers. Older tools match words of the reason: see wire.Diagnosis.OrWords.
+func (h *Controller) diagnose(v *state.Volume) wire.Diagnosis {
 	if !node.Served(v) {
-		return ""
+		return wire.Diagnosis{}
 	}
-	copies, shards := h.whyCopies(v), h.coder.ReasonOf(v.ID)
-	if ahead := h.orphans.Ahead(v.ID); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) { // the remedy also ends the lack of a copy
-		copies = fmt.Sprintf("it lacks acknowledged writes that only the orphan replica on %s has, so some blobs can't be read: keep that server "+
-			"running, and volume.reclaim brings them back", strings.Join(h.term.AddressesOf(ahead), ", "))
+	copies := h.whyCopies(v)
+	if ahead := h.term.AddressesOf(h.orphans.Ahead(v.ID)); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) { // the remedy also ends the lack of a copy
+		copies = diagnosisf(wire.TroubleLacksWrites, ahead, "it lacks acknowledged writes that only the orphan replica on %s has, so some blobs can't be read: "+
+			"keep that server running, and volume.reclaim brings them back", strings.Join(ahead, ", "))
 	}
-	if copies != "" && shards != "" {
-		return shards + "; " + copies
-	}
-	return shards + copies
+	return h.coder.Diagnose(v.ID).And(copies)
+}
+
+func diagnosisf(kind wire.TroubleKind, servers []string, format string, args ...any) wire.Diagnosis {
+	return wire.Diagnosis{Kind: kind, Servers: servers, Reason: fmt.Sprintf(format, args...)}
 }
 
 // OnlyWarns reports whether a volume with a reason takes blobs all the same.
@@ -59,7 +61,7 @@ func (h *Controller) degraded() []blob.VolumeID {
 	return slices.Compact(ids)
 }
 
-func (h *Controller) whyCopies(v *state.Volume) string {
+func (h *Controller) whyCopies(v *state.Volume) wire.Diagnosis {
 	trouble := h.term.Tree.TroubleOf(v.ID)
 	if trouble != topology.Healthy && len(h.term.LostEnds(v)) > 0 { // this is the cause of any other symptom
 		return h.whyBlocked(v)
@@ -68,25 +70,29 @@ func (h *Controller) whyCopies(v *state.Volume) string {
 	case topology.Away:
 		return h.whyAway(v)
 	case topology.Unsynced:
+		members := h.term.AddressesOf(v.Members)
 		if reason := h.whyWaiting(v); reason != "" {
-			return reason
+			return wire.Diagnosis{Kind: wire.TroubleOlder, Servers: members, Reason: reason}
 		}
-		return fmt.Sprintf("the copy on %s does not know yet whether it has everything: if that lasts, check that the volume servers reach "+
-			"each other and the masters", strings.Join(h.term.AddressesOf(v.Members), ", "))
+		return diagnosisf(wire.TroubleUnsynced, members,
+			"the copy on %s does not know yet whether it has everything: if that lasts, check that the volume servers reach "+
+				"each other and the masters", strings.Join(members, ", "))
 	case topology.Incomplete:
 		return h.whyIncomplete(v)
 	case topology.Older:
 		at := h.term.AddressOf(v.Primary)
 		if v.Copies() > 1 {
-			return fmt.Sprintf("its last copy, on %s, is older than the volume was, so some blobs can't be read: start the server that has its other "+
-				"copy. If that copy is lost, volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
+			return diagnosisf(wire.TroubleOlder, []string{at},
+				"its last copy, on %s, is older than the volume was, so some blobs can't be read: start the server that has its other "+
+					"copy. If that copy is lost, volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
 		}
-		return fmt.Sprintf("the copy on %s is older than one that was there before: files written since are missing, and those deleted since are back. "+
-			"Stop that server and bring the newer files back, or volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
+		return diagnosisf(wire.TroubleOlder, []string{at},
+			"the copy on %s is older than one that was there before: files written since are missing, and those deleted since are back. "+
+				"Stop that server and bring the newer files back, or volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at)
 	case topology.Blocked:
 		return h.whyBlocked(v)
 	}
-	return ""
+	return wire.Diagnosis{}
 }
 
 // whyWaiting returns a reason if all copies that are here are older than the volume was, and another member may have a longer copy.
@@ -139,7 +145,7 @@ func (h *Controller) brokenDisksOf(v *state.Volume) string {
 	return strings.Join(parts, ", and ")
 }
 
-func (h *Controller) whyAway(v *state.Volume) string {
+func (h *Controller) whyAway(v *state.Volume) wire.Diagnosis {
 	away, without := h.missing(v)
 	var parts []string
 	if len(away) > 0 {
@@ -155,44 +161,49 @@ func (h *Controller) whyAway(v *state.Volume) string {
 		at := term.Best(orphans).At.URL
 		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at))
 	}
-	return strings.Join(parts, "; ")
+	return wire.Diagnosis{Kind: wire.TroubleAway, Servers: slices.Concat(away, without), Reason: strings.Join(parts, "; ")}
 }
 
-func (h *Controller) whyIncomplete(v *state.Volume) string {
+func (h *Controller) whyIncomplete(v *state.Volume) wire.Diagnosis {
 	away, without := h.missing(v)
 	switch gone := slices.Concat(away, without); {
 	case len(away) == 0 && len(without) > 0 && h.brokenDisksOf(v) != "":
-		return h.brokenDisksOf(v) + ", so the volume accepts no new blobs: volume.replicate creates the missing copies now"
+		return diagnosisf(wire.TroubleCopyMissing, gone,
+			"%s, so the volume accepts no new blobs: volume.replicate creates the missing copies now", h.brokenDisksOf(v))
 	case len(gone) > 0:
-		return fmt.Sprintf("the copy on %s is missing, so it accepts no new blobs: start that server again, or volume.replicate", strings.Join(gone, ", "))
+		return diagnosisf(wire.TroubleCopyMissing, gone,
+			"the copy on %s is missing, so it accepts no new blobs: start that server again, or volume.replicate", strings.Join(gone, ", "))
 	case len(v.Members) < v.Copies():
-		return fmt.Sprintf("it has %d of %d copies, so it accepts no new blobs: volume.replicate creates the missing copies now", len(v.Members), v.Copies())
+		return diagnosisf(wire.TroubleCopyMissing, nil,
+			"it has %d of %d copies, so it accepts no new blobs: volume.replicate creates the missing copies now", len(v.Members), v.Copies())
 	}
-	return "a copy is catching up: the volume accepts new blobs afterwards"
+	return diagnosisf(wire.TroubleCatchingUp, nil, "a copy is catching up: the volume accepts new blobs afterwards")
 }
 
-func (h *Controller) whyBlocked(v *state.Volume) string {
-	var parts []string
-	withLostEnd := h.helpWithLostEnd(v) // not under the lock that Blocks holds
-	h.term.Tree.Blocks(v.ID, func(at *topology.Location, reason string) {
-		for cause := range strings.SplitSeq(reason, ", ") {
+func (h *Controller) whyBlocked(v *state.Volume) (all wire.Diagnosis) {
+	withLostEnd := h.helpWithLostEnd(v) // not under the lock that BlockedCopies holds
+	h.term.Tree.BlockedCopies(v.ID, func(at *topology.Location, causes wire.ReadOnlyCauses, reason string) {
+		for cause := wire.ReadOnlyCauses(1); cause != 0; cause <<= 1 {
+			if !causes.Has(cause) {
+				continue
+			}
+			d := diagnosisf(wire.TroubleReadOnly, []string{at.URL}, "the copy on %s is read-only, %s", at.URL, cmp.Or(cause.String(), reason))
 			help := remedies[cause]
 			switch {
-			case cause == wire.ReasonLostEnd:
-				help = withLostEnd
-			case cause == "damaged" && v.Copies() > 1:
+			case cause == wire.ReadOnlyLostEnd:
+				d.Kind, help = wire.TroubleLostEnd, withLostEnd
+			case cause == wire.ReadOnlyDamaged && v.Copies() > 1:
 				help = "volume.check -scrub repairs it from another copy"
-			case cause == "damaged":
+			case cause == wire.ReadOnlyDamaged:
 				help = "volume.export saves its intact blobs"
 			}
-			part := fmt.Sprintf("the copy on %s is read-only, %s", at.URL, cause)
-			if help != "" {
-				part += ": " + help
+			if d.Causes = cause; help != "" {
+				d.Reason += ": " + help
 			}
-			parts = append(parts, part)
+			all = all.And(d)
 		}
 	})
-	return strings.Join(parts, "; ")
+	return all
 }
 
 // helpWithLostEnd says what to do when a member of a volume has lost the end of its log.
@@ -247,82 +258,4 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state
 			"when the server is stopped"
 	}
 	return "its volume has all its copies elsewhere: " + removeOrphan
-}
-
-// Complaint is a reason that some volumes share.
-type Complaint struct {
-	Reason  string          `json:"reason"`
-	Volumes int             `json:"volumes"`
-	First   []blob.VolumeID `json:"first"` // the first few of these volumes
-	Pulses  int             `json:"-"`     // heartbeat intervals for which the oldest case has lasted
-}
-
-const (
-	maxComplaints = 50 // complaints reported at a time
-	maxNamed      = 10 // volumes named in one complaint
-	// patientPulses is the number of heartbeat intervals for which a volume may be degraded before that is reported.
-	// Most volumes recover by then. A volume without any files is reported at once.
-	patientPulses = 2
-)
-
-// complaints are the reasons why volumes have been degraded for longer than patientPulses.
-type complaints struct {
-	now atomic.Pointer[[]Complaint]
-	// Owned by noteTroubles.
-	since  map[blob.VolumeID]int // heartbeat intervals for which each volume has been degraded
-	logged map[string]bool
-}
-
-// noteTroubles computes the complaints, and logs the new complaints.
-func (h *Controller) noteTroubles() {
-	c := &h.complaints
-	since := map[blob.VolumeID]int{}
-	byReason := map[string]*Complaint{}
-	for _, id := range h.degraded() {
-		since[id] = c.since[id] + 1
-		v, ok := h.term.Machine.Volume(id)
-		if !ok || (since[id] <= patientPulses || h.term.Warming()) && !h.hasNoFiles(v) {
-			continue
-		}
-		reason := h.ReasonOf(v)
-		if reason == "" {
-			continue // the volume has recovered
-		}
-		about := byReason[reason]
-		if about == nil {
-			if len(byReason) == maxComplaints {
-				continue
-			}
-			about = &Complaint{Reason: reason}
-			byReason[reason] = about
-		}
-		about.Pulses = max(about.Pulses, since[id])
-		if about.Volumes++; len(about.First) < maxNamed {
-			about.First = append(about.First, v.ID)
-		}
-	}
-	all := []Complaint{}
-	logged := map[string]bool{}
-	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		about := byReason[reason]
-		all, logged[reason] = append(all, *about), true
-		if !c.logged[reason] {
-			h.term.Log.Warn("volumes are degraded", "volumes", about.Volumes, "first", about.First, "reason", reason)
-		}
-	}
-	c.since, c.logged = since, logged
-	c.now.Store(&all)
-}
-
-// Current returns why volumes have been degraded for longer than a moment.
-func (h *Controller) Current() []Complaint { return *cmp.Or(h.complaints.now.Load(), new([]Complaint)) }
-
-// AnyDegraded reports whether a volume is degraded now, also if that has not lasted long enough for a complaint.
-func (h *Controller) AnyDegraded() bool {
-	for _, id := range h.degraded() {
-		if v, ok := h.term.Machine.Volume(id); ok && h.ReasonOf(v) != "" {
-			return true
-		}
-	}
-	return false
 }

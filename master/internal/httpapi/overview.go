@@ -38,7 +38,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	var names []state.ServerID            // of o.Servers
 	h.Term.Tree.Walk(func(s topology.ServerStatus) {
 		server := wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
-			Machine: s.Machine, Disks: s.Disks, Draining: h.Term.Tree.Draining(s.Name)}
+			Machine: s.Machine, Disks: h.Health.Growth.Forecast(s.Name, s.Disks, h.Term.Now()), Draining: h.Term.Tree.Draining(s.Name)}
 		for i := range s.Volumes {
 			v := &s.Volumes[i]
 			share := float64(v.DeletedByteCount) / float64(max(v.SizeBytes, 1))
@@ -82,7 +82,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	h.Registry.Fronts.DropListed(o.Servers)
 	o.Servers = append(o.Servers, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
 	for _, c := range h.Health.Current() {
-		trouble := wire.Trouble{Reason: c.Reason, Volumes: c.Volumes, Outlook: h.Repair.Outlook(c.First[0]),
+		trouble := wire.Trouble{Diagnosis: c.Diagnosis, Volumes: c.Volumes, Outlook: h.Repair.Outlook(c.First[0]),
 			Since: h.Term.Now().Add(-time.Duration(c.Pulses) * h.Term.Cfg.Pulse).Unix()}
 		for _, id := range c.First {
 			trouble.First = append(trouble.First, uint32(id))

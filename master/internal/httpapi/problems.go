@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,7 +13,6 @@ import (
 	"weed/client"
 	"weed/internal/cluster/problems"
 	"weed/internal/wire"
-	"weed/master/internal/leadership"
 )
 
 // isExposed reports whether the store has S3 keys, and its other ports are open to other machines.
@@ -27,7 +25,7 @@ func (h statusRoutes) isExposed() bool {
 		slices.ContainsFunc(h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse), func(s wire.ServerOverview) bool { return s.Role == wire.RoleGateway })
 }
 
-// checkSafe returns the first problem that forbids stopping a machine.
+// checkSafe returns the gravest problem that forbids stopping a machine.
 func checkSafe(ctx context.Context, c *client.Client, leader string) error {
 	var o wire.Overview
 	masters, err := c.MasterStatus(ctx, leader)
@@ -39,12 +37,7 @@ func checkSafe(ctx context.Context, c *client.Client, leader string) error {
 	} else if err != nil {
 		return fmt.Errorf("the leader does not report the cluster's state: %w", err)
 	}
-	for _, p := range problems.Of(&masters, &o, time.Now()) {
-		if p.Unsafe {
-			return errors.New(strings.TrimSpace(p.What + " " + p.Then))
-		}
-	}
-	return nil
+	return problems.WhyUnsafe(problems.Of(&masters, &o, time.Now()))
 }
 
 // ProblemMetrics counts the problems that the console shows. Only the leader has values above 0.
@@ -68,9 +61,10 @@ func (m ProblemMetrics) Collect(out chan<- prometheus.Metric) {
 	exposed := 0.0
 	if t := m.API.leadership.Leading(); t != nil {
 		members, o := m.API.leadership.Members(), statusRoutes{m.API, t}.overview()
-		masters := client.ClusterStatus{Leader: t.Term.Cfg.Address, Advice: leadership.Advise(members, true)}
+		masters := client.ClusterStatus{Leader: t.Term.Cfg.Address}
 		for _, member := range members {
-			masters.Members = append(masters.Members, client.Member{Address: member.Address, Voter: member.Voter, MissingSeconds: member.MissingSeconds})
+			masters.Members = append(masters.Members, client.Member{Address: member.Address, Voter: member.Voter, MissingSeconds: member.MissingSeconds,
+				Trouble: member.Trouble, Machine: member.Machine, Foreign: member.Foreign})
 		}
 		if all = problems.Of(&masters, o, time.Now()); o.Exposed {
 			exposed = 1

@@ -23,6 +23,7 @@ type MemberReport struct {
 	// Reason says what is wrong with the member.
 	MissingSeconds int64  `json:",omitempty"`
 	Reason         string `json:",omitempty"`
+	Foreign        bool   `json:",omitempty"` // its directory belongs to another cluster
 	// Trouble says why the cluster can't count on a member that responds, and TroubleSeconds for how long.
 	Trouble        string `json:",omitempty"`
 	TroubleSeconds int64  `json:",omitempty"`
@@ -35,7 +36,8 @@ func (ls *Watcher) Members() []MemberReport { return ReportMembers(ls.node.Store
 func ReportMembers(store *raftstore.Store) []MemberReport {
 	reports := []MemberReport{}
 	for _, member := range store.Members() {
-		r := MemberReport{Address: member.ID, Machine: member.Machine, Voter: member.Voter, Leader: member.Leader, Reason: member.Reason}
+		r := MemberReport{Address: member.ID, Machine: member.Machine, Voter: member.Voter, Leader: member.Leader, Reason: member.Reason,
+			Foreign: member.Reason == raftstore.ReasonStranger}
 		if !member.MissingSince.IsZero() {
 			r.MissingSeconds = max(1, int64(time.Since(member.MissingSince).Seconds()))
 		}
@@ -64,7 +66,7 @@ func Advise(members []MemberReport, led bool) (advice []string) {
 			continue
 		}
 		what := m.Address + " " + m.Reason + " for " + (time.Duration(m.MissingSeconds) * time.Second).String() + ": "
-		if m.Reason == raftstore.ReasonStranger {
+		if m.Foreign {
 			what += "stop it, empty its -mdir, and start it with the -peers of the others"
 		} else {
 			what += "start it again" + orElse

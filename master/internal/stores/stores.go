@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -241,7 +242,10 @@ func (c *Controller) list() []wire.StoreStatus {
 			s.ID, s.Location = u.ID, max(s.Location, u.Location) // max: the same text in every call
 		}
 		s.Copies, s.UsedBy = max(s.Copies, u.Copies), append(s.UsedBy, u.Server)
-		s.Degraded = max(s.Degraded, u.Degraded)
+		// The servers of a store hear of a failure at different moments, so the worst report counts.
+		if cmp.Or(len(u.Unsound)-len(s.Unsound), cmp.Compare(u.Degraded, s.Degraded)) > 0 {
+			s.Degraded, s.Unsound = u.Degraded, u.Unsound
+		}
 		byID[u.ID] = s
 	}
 	all := make([]wire.StoreStatus, 0, len(byID))

@@ -1,10 +1,13 @@
 package stores
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"weed/internal/cluster/problems"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -43,10 +46,11 @@ func countRedundant(v *state.Volume) int {
 func (c *Controller) review() {
 	var used, unused, shared, single []wire.StoreStatus
 	all := c.list()
-	isShared, siteTrouble := map[string]bool{}, ""
+	isShared, lostIn, siteTrouble := map[string]bool{}, map[string]uint64{}, ""
 	for _, u := range c.uses {
 		siteTrouble = max(siteTrouble, u.SiteTrouble)
 		isShared[u.ID] = isShared[u.ID] || u.Shared
+		lostIn[u.ID] = max(lostIn[u.ID], u.LostFiles)
 	}
 	for _, s := range all {
 		if len(s.UsedBy) == 0 {
@@ -62,37 +66,36 @@ func (c *Controller) review() {
 		}
 	}
 	now := []wire.StoreWarning{}
-	warn := func(kind, what string, stores []wire.StoreStatus, advice string) {
-		now = append(now, wire.StoreWarning{Kind: kind, What: what + ": " + describe(stores) + ".", Advice: advice})
+	warn := func(w wire.StoreWarning) {
+		p := problems.OfStoreWarning(w) // the logs and older tools need the sentences
+		w.What, w.Advice = p.What, p.Advice()
+		now = append(now, w)
 	}
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
 	if len(unused) > 0 && len(used) > 0 && c.term.Now().Sub(c.term.Started) >= silence {
-		warn(wire.StoreMissing, "No server uses a metadata store that has held entries", unused,
-			"Its files and objects can't be read. Start its server, or restore the store from a backup. If it is gone permanently, run store.forget "+
-				unused[0].ID+" in weed shell.")
+		warn(warningOf(wire.StoreMissing, unused))
 	}
 	if len(used) > 1 {
-		warn(wire.StoreDifferent, "Filers or gateways use different metadata stores", used,
-			"Each server sees only the files and objects of its own store. If clients are to see the same everywhere, give all servers one store.")
+		warn(warningOf(wire.StoreDifferent, used))
 	}
 	if len(shared) > 0 {
-		warn(wire.StoreShared, "Servers of another cluster use the same metadata store", shared,
-			"Neither cluster can read the other's files, and chunks of deleted files are left over. Correct -master of those servers, or "+
-				"give each cluster its own PostgreSQL database, -redis.keyPrefix or -cassandra.keyspace.")
+		warn(warningOf(wire.StoreShared, shared))
 	}
 	for _, s := range used {
 		if s.Degraded != "" {
-			now = append(now, wire.StoreWarning{Kind: wire.StoreDegraded, What: "The metadata lacks a healthy copy: " + s.Degraded + ".",
-				Advice: "Stop no other machine. If a disk is full or hangs, repair that. Start a missing machine again, or an empty one in its place. A damaged copy is fetched again when all others are up."})
+			warn(wire.StoreWarning{Kind: wire.StoreDegraded, Store: s.ID, Subject: s.Degraded, Server: cmp.Or(s.Unsound...)})
+		}
+		if lost := lostIn[s.ID]; lost == 1 {
+			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: "1 file or object"})
+		} else if lost > 1 {
+			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: amount.Number(lost) + " files and objects"})
 		}
 	}
 	if siteTrouble != "" {
-		now = append(now, wire.StoreWarning{Kind: wire.StoreSiteTrouble, What: "A link with another site has a problem.",
-			Advice: siteTrouble + " site.status shows all links."})
+		warn(wire.StoreWarning{Kind: wire.StoreSiteTrouble, Subject: siteTrouble})
 	}
 	if len(single) > 0 {
-		warn(wire.StoreOneCopy, "Blobs have several copies, but the metadata of files and objects has only one", single,
-			"If that disk is lost, all files and objects are lost. Keep the metadata on several machines, or back it up with fs.meta.save.")
+		warn(warningOf(wire.StoreOneCopy, single))
 	}
 	for _, w := range now {
 		if !slices.Contains(c.warnings, w) {
@@ -114,12 +117,12 @@ func (c *Controller) Warnings() []wire.StoreWarning {
 	return c.warnings
 }
 
-func describe(stores []wire.StoreStatus) string {
+func warningOf(kind string, stores []wire.StoreStatus) wire.StoreWarning {
 	texts := make([]string, len(stores))
 	for i, s := range stores {
 		texts[i] = s.ID + " (" + s.Location + ")"
 	}
-	return some(texts)
+	return wire.StoreWarning{Kind: kind, Store: stores[0].ID, Subject: some(texts)}
 }
 
 func some(texts []string) string {

@@ -1,0 +1,199 @@
+package problems
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+var update = flag.Bool("update", false, "rewrite testdata/kinds.txt and docs/problems.md")
+
+// A store is what the masters report. A healthy store has three machines with a master and a volume server each.
+type store struct {
+	client.ClusterStatus
+	wire.Overview
+	noted []Problem // by the tool itself
+}
+
+var testTime = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func healthyStore() *store {
+	s := &store{ClusterStatus: client.ClusterStatus{Leader: "b:9333"}, Overview: wire.Overview{DefaultReplication: "001"}}
+	for _, host := range []string{"a", "b", "c"} {
+		s.Members = append(s.Members, client.Member{Address: host + ":9333", Voter: true})
+		s.Servers = append(s.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: host + ":8080", FreeSlots: 1, Disks: []wire.Disk{{Dir: "/mnt/" + host}}})
+	}
+	return s
+}
+
+func (s *store) findings() []Finding {
+	return ByCause(append(Of(&s.ClusterStatus, &s.Overview, testTime), s.noted...), append(MasterServers(&s.ClusterStatus, testTime), Servers(&s.Overview)...))
+}
+
+func withDisk(d wire.Disk) func(*store) {
+	d.Dir, d.Reason = "/mnt/a", "input/output error"
+	return func(s *store) { s.Servers[0].Disks[0] = d }
+}
+
+func withTrouble(kind wire.TroubleKind, causes wire.ReadOnlyCauses, volumes int) func(*store) {
+	d := wire.Diagnosis{Kind: kind, Causes: causes, Servers: []string{"a:8080"}, Reason: "some words"}
+	return func(s *store) { s.Troubles = append(s.Troubles, wire.Trouble{Diagnosis: d, Volumes: volumes}) }
+}
+
+func withWarning(kind, subject string) func(*store) {
+	return func(s *store) {
+		s.StoreWarnings = []wire.StoreWarning{{Kind: kind, Subject: subject, What: "New words.", Advice: "New advice."}}
+	}
+}
+
+func withNote(kind Kind) func(*store) {
+	return func(s *store) { s.noted = []Problem{New(kind, Fields{"reason": "no response"})} }
+}
+
+// faults has a fault for each kind, after which that kind is the first finding.
+var faults = map[Kind]func(*store){
+	NoLeader:          func(s *store) { s.Leader = "" },
+	NoLeaderOnDisks:   func(s *store) { s.Leader, s.Members[0].Machine = "", "nas" },
+	VolumesUnreadable: withTrouble(wire.TroubleAway, 0, 41),
+	VolumesUnsynced:   withTrouble(wire.TroubleUnsynced, 0, 2),
+	VolumesLackWrites: withTrouble(wire.TroubleLacksWrites, 0, 1),
+	VolumesOlder:      withTrouble(wire.TroubleOlder, 0, 1),
+	VolumesLostEnd:    withTrouble(wire.TroubleLostEnd, wire.ReadOnlyLostEnd, 1),
+	FilesLost:         withWarning(wire.StoreLostFiles, "2 files and objects"),
+	MetadataMissing:   withWarning(wire.StoreMissing, "7f (/data/filer)"),
+	DiskDamaged:       withDisk(wire.Disk{Damaged: 1}),
+	MetadataShared:    withWarning(wire.StoreShared, "7f (redis)"),
+	ServersAwaited:    func(s *store) { s.Awaits = "start d:8080" },
+	NoVolumeServer:    func(s *store) { s.Servers = nil },
+	ServerUnready: func(s *store) {
+		s.Servers[0] = wire.ServerOverview{Role: wire.RoleFiler, Address: "a:8888", Unready: "no database"}
+	},
+	TooFewDisks:         func(s *store) { s.Servers[0].Disks[0].State, s.Servers[1].Disks[0].State = "full", "full" },
+	Exposed:             func(s *store) { s.Exposed = true },
+	MachineDown:         func(s *store) { s.Servers[0].DownSince, s.Members[0].MissingSeconds = 1, 1 },
+	ServersDown:         func(s *store) { s.Servers[0].DownSince, s.Servers[1].DownSince, s.Servers[1].Address = 1, 1, "a:8081" },
+	OnlyStateDiskBroken: func(s *store) { s.Members = s.Members[:1]; withDisk(wire.Disk{State: "failed", HoldsState: true})(s) },
+	StateDiskBroken:     withDisk(wire.Disk{State: "failed", HoldsState: true, Volumes: 1}),
+	OnlyCopyDiskBroken:  withDisk(wire.Disk{State: "read-only", Volumes: 1}),
+	DiskBroken:          withDisk(wire.Disk{State: "failed"}),
+	DiskRemoved:         withDisk(wire.Disk{State: "missing", Use: wire.DiskRemoved}),
+	ServerDown:          func(s *store) { s.Servers[0].DownSince, s.Servers[0].Volumes = 1, 3 },
+	MasterForeign:       func(s *store) { s.Members[0].MissingSeconds, s.Members[0].Foreign = 1, true },
+	MasterDown:          func(s *store) { s.Members[0].MissingSeconds = 1 },
+	RepairStuck:         func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkRepair, Stuck: "add a disk"}} },
+	CopiesMissing: func(s *store) {
+		withTrouble(wire.TroubleCopyMissing, 0, 5)(s)
+		withTrouble(wire.TroubleShardMissing, 0, 6)(s)
+	},
+	CopiesDamaged: withTrouble(wire.TroubleReadOnly, wire.ReadOnlyDamaged, 1),
+	SharedDevice: func(s *store) {
+		s.Servers[0].Machine, s.Servers[0].Disks = "nas", []wire.Disk{{Dir: "/d1", SharedDevice: "sda"}, {Dir: "/d2", SharedDevice: "sda"}}
+	},
+	DiskFull:          withDisk(wire.Disk{ShortBytes: 1 << 20}),
+	CopiesOnBadDisk:   withTrouble(wire.TroubleReadOnly, wire.ReadOnlyNoSpace, 2),
+	CopiesReadOnly:    withTrouble(wire.TroubleReadOnly, wire.ReadOnlyMarked, 1),
+	CopiesBehind:      withTrouble(wire.TroubleCatchingUp, 0, 1),
+	VolumesDegraded:   withTrouble("of_a_later_release", 0, 1),
+	EmptyServerDown:   func(s *store) { s.Servers[0].DownSince, s.Servers[0].Empty = 1, true },
+	MetadataDegraded:  withWarning(wire.StoreDegraded, "a:9333 is catching up"),
+	MasterUnfit:       func(s *store) { s.Members[0].Trouble = "has a full disk, at /m: free some space there" },
+	Settling:          func(s *store) { s.Settling = true },
+	MetadataDifferent: withWarning(wire.StoreDifferent, "7f (/f1), 8a (/f2)"),
+	MetadataOneCopy:   withWarning(wire.StoreOneCopy, "7f (/data/filer)"),
+	MetadataOther:     withWarning("of_a_later_release", ""),
+	OneCopy:           func(s *store) { s.OneCopy = wire.Usage{Volumes: 7, Blobs: 1, Bytes: 900} },
+	SurviveStuck:      func(s *store) { s.Survive.Waits = "add a disk" },
+	ReplicationStuck:  func(s *store) { s.Changing, s.ChangeStuck = 2, "add a disk" },
+	WorkStuck:         func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkDrain, Stuck: "add a disk"}} },
+	DiskDrainStuck:    withDisk(wire.Disk{Stuck: "no other disk has space"}),
+	DiskUnmounted:     withDisk(wire.Disk{Warning: "it was a mount of its own"}),
+	DiskOldState:      withDisk(wire.Disk{OldState: true}),
+	BackupFailed:      func(s *store) { s.Backup.Failure = "site.key: {reason} no such file" },
+	BackupLate:        func(s *store) { s.Backup.Time = testTime.AddDate(0, 0, -3).Unix() },
+	MirrorTrouble:     withWarning(wire.StoreSiteTrouble, "photos: the mirror is full."),
+	NoFreeSlot:        func(s *store) { s.Servers[0].FreeSlots, s.Servers[1].FreeSlots, s.Servers[2].FreeSlots = 0, 0, 0 },
+	DiskFills:         withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
+	ScrubLate:         withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
+	MetadataOutgrown: func(s *store) {
+		s.Outgrown = &wire.Outgrown{Bytes: 4 << 30, Copies: 3, MemoryBytes: 8 << 30, Flag: "-disks.metadata"}
+	},
+	DiskUnused:          withDisk(wire.Disk{Unused: "it is too small"}),
+	SurviveFlag:         func(s *store) { s.Survive = wire.Survive{Losses: 2, Flag: 1} },
+	ReplicationChanging: func(s *store) { s.Changing = 2 },
+	Orphans:             func(s *store) { s.Orphans = 2 },
+	MarginsUnknown:      withNote(MarginsUnknown),
+	MirrorsUnknown:      withNote(MirrorsUnknown),
+}
+
+// wantFile compares a text with a file, line by line.
+func wantFile(t *testing.T, path, got string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if err != nil || string(want) != got {
+		changed := slices.DeleteFunc(slices.Collect(strings.Lines(got)), func(line string) bool { return strings.Contains(string(want), line) })
+		t.Errorf("%s is stale (%v): run go test -update if this is intended:\n%s", path, err, strings.Join(changed, ""))
+	}
+}
+
+// TestEveryKind pins the weight, the sentences and the command of each kind. A test of package cmd parses the commands of that file.
+func TestEveryKind(t *testing.T) {
+	if found := healthyStore().findings(); len(found) > 0 {
+		t.Fatalf("a healthy store has %+v", found)
+	}
+	var text strings.Builder
+	for i, r := range table {
+		s := healthyStore()
+		if fault := faults[r.kind]; fault != nil {
+			fault(s)
+		}
+		found := s.findings()
+		if len(found) == 0 || found[0].Kind != r.kind || r.kind.rank() != i {
+			t.Fatalf("%s needs one row, and a fault that causes it: got %+v", r.kind, found)
+		}
+		if i > 0 && r.weight == Error && table[i-1].weight == Warning {
+			t.Errorf("the error %s comes after a warning", r.kind)
+		}
+		p := found[0]
+		fmt.Fprintf(&text, "%s: %s%s\n", p.Kind, p.Weight, map[bool]string{true: ", unsafe"}[p.Unsafe])
+		for _, line := range [][2]string{{"what", p.What}, {"then", p.Then}, {"details", p.Details}, {"command", p.Command}} {
+			if line[1] != "" {
+				fmt.Fprintf(&text, "\t%s: %s\n", line[0], line[1])
+			}
+		}
+	}
+	wantFile(t, "testdata/kinds.txt", text.String())
+}
+
+func TestManualListsTheTable(t *testing.T) {
+	const path, head = "../../../docs/problems.md", "| kind | weight | message | advice | command |\n|---|---|---|---|---|\n"
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _, _ := strings.Cut(string(page), head)
+	text += head
+	for _, r := range table {
+		f := Fields{}
+		for _, match := range placeholder.FindAllStringSubmatch(fmt.Sprint(r.what, r.then, r.details, r.command), -1) {
+			f[strings.ToLower(match[1])] = strings.ToUpper(match[1])
+		}
+		p := New(r.kind, f)
+		if p.Command != "" {
+			p.Command = "`" + p.Command + "`"
+		}
+		text += fmt.Sprintf("| `%s` | %s%s | %s | %s | %s |\n", p.Kind, p.Weight, map[bool]string{true: ", unsafe"}[p.Unsafe], p.What, p.Advice(), p.Command)
+	}
+	wantFile(t, path, text)
+}

@@ -1,0 +1,76 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"weed/internal/text/amount"
+	"weed/internal/wire"
+)
+
+func ofVolumes(o *wire.Overview) []Problem {
+	all := ofTroubles(o.Troubles)
+	if o.Awaits != "" {
+		all = append(all, New(ServersAwaited, Fields{"reason": o.Awaits}))
+	}
+	if o.Settling && len(o.Troubles) == 0 {
+		all = append(all, New(Settling, nil))
+	}
+	if o.Orphans > 0 {
+		all = append(all, New(Orphans, Fields{"orphans": amount.Of(o.Orphans, "orphan replica")}))
+	}
+	return all
+}
+
+// maxVolumes bounds Problem.Volumes.
+const maxVolumes = 10
+
+// ofTroubles has one problem for each kind. The leader has a trouble for each combination of servers, which tells people nothing more.
+func ofTroubles(troubles []wire.Trouble) (all []Problem) {
+	byKind := map[Kind][]wire.Trouble{}
+	for _, t := range troubles {
+		t.Diagnosis = t.OrWords()
+		kind := kindOfTrouble(t.Diagnosis)
+		byKind[kind] = append(byKind[kind], t)
+	}
+	for kind, same := range byKind {
+		sum, reasons := wire.Trouble{Since: same[0].Since}, []string{}
+		for _, t := range same {
+			sum.Volumes, sum.Since, sum.Outlook = sum.Volumes+t.Volumes, min(sum.Since, t.Since), cmp.Or(sum.Outlook, t.Outlook)
+			sum.First, sum.Servers, reasons = append(sum.First, t.First...), append(sum.Servers, t.Servers...), append(reasons, t.Reason)
+		}
+		servers := slices.Compact(slices.Sorted(slices.Values(sum.Servers)))
+		p := New(kind, Fields{"volumes": amount.Of(sum.Volumes, "volume"), "servers": some(servers, ", "), "reason": some(reasons, "; "),
+			"outlook": sum.Outlook})
+		p.Volumes, p.others = sum.First[:min(len(sum.First), maxVolumes)], servers
+		all = append(all, p.since(time.Unix(sum.Since, 0)))
+	}
+	return all
+}
+
+var troubleKinds = map[wire.TroubleKind]Kind{
+	wire.TroubleAway:         VolumesUnreadable,
+	wire.TroubleTooFewShards: VolumesUnreadable,
+	wire.TroubleUnsynced:     VolumesUnsynced,
+	wire.TroubleLacksWrites:  VolumesLackWrites,
+	wire.TroubleOlder:        VolumesOlder,
+	wire.TroubleLostEnd:      VolumesLostEnd,
+	wire.TroubleShardMissing: CopiesMissing,
+	wire.TroubleCopyMissing:  CopiesMissing,
+	wire.TroubleCatchingUp:   CopiesBehind,
+}
+
+func kindOfTrouble(d wire.Diagnosis) Kind {
+	switch {
+	case d.Kind != wire.TroubleReadOnly:
+		return cmp.Or(troubleKinds[d.Kind], VolumesDegraded) // a later release may have more kinds
+	case d.Causes.Has(wire.ReadOnlyDisk): // a write that fails there also marks the copy as damaged
+		return CopiesOnBadDisk
+	case d.Causes.Has(wire.ReadOnlyAnyDamage):
+		return CopiesDamaged
+	case d.Causes.Has(wire.ReadOnlyNoSpace):
+		return CopiesOnBadDisk
+	}
+	return CopiesReadOnly
+}
