@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"sync"
 	"testing"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/term"
 )
 
 func TestAssignOnAFreshCluster(t *testing.T) {
@@ -103,18 +103,17 @@ func TestDefaultReplication(t *testing.T) {
 func TestConcurrentAssignsGrowOnce(t *testing.T) {
 	f := start(t, nil)
 	v := f.joined("dc1", "r1", 1000)
-	v.locked(func() { v.gate = make(chan struct{}) })
 	const clients = 40
-	fids := make(chan string, clients)
-	var wg sync.WaitGroup
+	var responses []func() reply
 	for range clients {
-		wg.Go(func() { fids <- f.assign("?collection=c").FID })
+		responses = append(responses, f.waiting("GET", "/dir/assign?collection=c"))
 	}
-	close(v.gate)
-	wg.Wait()
-	close(fids)
+	f.pass(term.FirstReportsTime)
 	seen := map[string]bool{}
-	for fid := range fids {
+	for _, response := range responses {
+		var a assigned
+		response().want(t, 200, `"fid"`).into(t, &a)
+		fid := a.FID
 		if key := fid[strings.IndexByte(fid, ','):]; seen[key] {
 			t.Fatal("twice:", fid)
 		} else {
@@ -153,10 +152,9 @@ func TestCopiesThatCouldNotBeDeletedAreDeletedLater(t *testing.T) {
 	}
 	a.answers(wire.PathVolumeDelete, 0)
 	a.beat(false)
-	f.eventually("the copies to be deleted", func() bool { return a.holds() == 0 })
-	f.eventually("their slots to be free", func() bool {
-		return strings.Contains(f.get("/dir/status").body, `"Max":80,"Free":80`)
-	})
+	f.expect("the copies to be deleted", a.holds() == 0)
+	f.pulses(2, a, b)
+	f.expect("their slots to be free", strings.Contains(f.get("/dir/status").body, `"Max":80,"Free":80`))
 }
 
 // A volume whose copies are all reported while the answer to the order is lost has come about: it may hold
@@ -186,7 +184,7 @@ func TestLostAnswerBeforeTheReport(t *testing.T) {
 	f.get("/dir/lookup?volumeId=1").want(t, 404, "not found")
 	v.answers(wire.PathVolumeDelete, 0)
 	v.beat(false)
-	f.eventually("the volume to be deleted", func() bool { return v.holds() == 0 })
+	f.expect("the volume to be deleted", v.holds() == 0)
 }
 
 func TestNoKeyTwiceAfterRestart(t *testing.T) {
@@ -252,7 +250,7 @@ func TestGrowthAhead(t *testing.T) {
 		v.set(volumeInfo(id, "", func(i *wire.VolumeInfo) { i.SizeBytes = 950 }))
 	}
 	v.beat(false)
-	f.eventually("another volume", func() bool { return v.holds() == 2 })
+	f.expect("another volume", v.holds() == 2)
 }
 
 // Whatever a client asks for, the answer has a status that fits and a body that is JSON.
@@ -265,13 +263,13 @@ func FuzzRequest(f *testing.F) {
 	} {
 		f.Add(seed.method, seed.uri)
 	}
-	m := twoVolumes(f)
+	master := twoVolumes(f)
 	f.Fuzz(func(t *testing.T, method, uri string) {
 		if strings.HasPrefix(uri, "/vol/grow") || method == "POST" {
 			return // would have to reach a volume server
 		}
 		ctx := request(method, uri)
-		m.api.Route(ctx)
+		master.clock.Do(func() { master.m.api.Route(ctx) })
 		body, status := ctx.Response.Body(), ctx.Response.StatusCode()
 		if status < 200 || status >= 500 && status != 503 && status != 500 || status >= 400 && !json.Valid(body) {
 			t.Fatalf("%s %q: %d %q", method, uri, status, body)

@@ -52,9 +52,7 @@ func TestAwaitedServers(t *testing.T) {
 
 	brief := f.joined("dc1", "r1", 0) // what it has told goes with it
 	brief.leave()
-	f.eventually("a server that has gone again to be waited for", func() bool {
-		return strings.Contains(f.get("/readyz").body, "wait for 3 volume servers")
-	})
+	f.get("/readyz").want(t, 200, "wait for 3 volume servers")
 	f.m.leadership.Latest().Registry.ForgetServers() // as at every pulse
 	f.post("/server/giveup?server="+brief.url).want(t, 200, gone.url)
 
@@ -68,7 +66,8 @@ func TestAwaitedServers(t *testing.T) {
 	f.post("/server/giveup?server=127.0.0.1:1").want(t, 404, "not found")
 	f.post("/server/giveup?server="+gone.url).want(t, 200, `"awaited":[]`)
 	f.pass(reconcile.UnknownPulses*f.cfg.Pulse, a, b)
-	f.eventually("the rest to be the volume", func() bool { a.beat(true); return slices.Contains(f.membersOf(2), a.url) })
+	f.pulses(1, a, b)
+	f.expect("the rest to be the volume", slices.Contains(f.membersOf(2), a.url))
 	if r := f.record(2); r.Epoch < 1<<32 {
 		t.Errorf("the epoch may be one of the server that was given up: %+v", r)
 	}
@@ -132,8 +131,9 @@ func TestConfigureByMembers(t *testing.T) {
 func TestFirstVolumesWaitForReports(t *testing.T) {
 	f := start(t, func(c *Config) { c.Pulse = time.Minute })
 	f.joined("dc1", "r1", 7)
+	began := f.clock.Now()
 	f.assign("")
-	if waited := time.Since(f.m.leadership.Leading().Term.Lease.Began); waited < term.FirstReportsTime {
+	if waited := f.clock.Now().Sub(began); waited < term.FirstReportsTime {
 		t.Errorf("volumes were made %v after the start, before servers try again", waited)
 	}
 }

@@ -28,19 +28,19 @@ func reset(ctx *fasthttp.RequestCtx, uri string) {
 }
 
 // twoVolumes is a master with a volume of the default collection and one of "pictures".
-func twoVolumes(t testing.TB) *Master {
+func twoVolumes(t testing.TB) *fixture {
 	f := start(t, nil)
 	v := f.volumeServer("dc1", "r1", 100)
 	v.set(volumeInfo(3, "", nil))
 	v.set(volumeInfo(4, "pictures", nil))
 	v.beat(true)
-	return f.m
+	return f
 }
 
 var assignURIs = []string{"/dir/assign", "/dir/assign?collection=pictures&replication=000&count=3", "/dir/assign?dataCenter=dc1"}
 
 func TestAssignAllocatesNothing(t *testing.T) {
-	m := twoVolumes(t)
+	m := twoVolumes(t).m
 	for _, uri := range assignURIs {
 		ctx := request("GET", uri)
 		reset(ctx, uri)
@@ -55,7 +55,7 @@ func TestAssignAllocatesNothing(t *testing.T) {
 }
 
 func BenchmarkAssign(b *testing.B) {
-	m := twoVolumes(b)
+	m := twoVolumes(b).m
 	for _, uri := range assignURIs {
 		b.Run(uri, func(b *testing.B) {
 			ctx := request("GET", uri)
@@ -73,7 +73,7 @@ func BenchmarkAssign(b *testing.B) {
 
 // BenchmarkLookup is a lookup, and a redirect to the server that it names.
 func BenchmarkLookup(b *testing.B) {
-	m := twoVolumes(b)
+	m := twoVolumes(b).m
 	for _, uri := range []string{"/dir/lookup?volumeId=3", "/3,01637037d6"} {
 		b.Run(uri, func(b *testing.B) {
 			ctx := request("GET", uri)

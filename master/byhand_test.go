@@ -105,11 +105,7 @@ func TestFilesOfTwoCopiesMovedByHand(t *testing.T) {
 		for id := uint32(1); id <= 9; id++ {
 			f.awaits(id, []*volumeServer{v1, v2})
 		}
-		f.eventually("all to be writable", func() bool {
-			v1.beat(false)
-			v2.beat(false)
-			return len(f.writables()) == 9
-		})
+		f.expect("all to be writable", len(f.writables()) == 9)
 	})
 }
 
@@ -127,12 +123,11 @@ func TestCopyBesideLivingMembers(t *testing.T) {
 	info.SizeBytes = 8000 // with what the others never had, or do not have any more
 	c.set(info)
 	c.beat(true)
-	f.eventually("the order to add it", func() (ordered bool) {
-		a.locked(func() {
-			ordered = slices.ContainsFunc(a.orders, func(o wire.ChangeCopies) bool { return o.Add == c.url })
-		})
-		return ordered
+	ordered := false
+	a.locked(func() {
+		ordered = slices.ContainsFunc(a.orders, func(o wire.ChangeCopies) bool { return o.Add == c.url })
 	})
+	f.expect("the order to add it", ordered)
 	if r := f.record(1); r.Epoch != 2 || len(r.Members) != 1 {
 		t.Fatalf("%+v", r)
 	}

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -126,11 +125,12 @@ func TestServersComeAndGo(t *testing.T) {
 		t.Fatal(log)
 	}
 	f.assign("")
-	f.clock.advance(59 * time.Millisecond)
+	v.beat(false)
+	f.pass(59 * time.Millisecond)
 	f.assign("")
-	f.clock.advance(time.Millisecond)
-	f.eventually("the silent server to expire", func() bool { return f.get("/dir/assign").status == 404 })
-	f.eventually("the log to say so", func() bool { return strings.Contains(lines.String(), "silent") })
+	f.pass(time.Millisecond)
+	f.expect("the silent server to expire", f.get("/dir/assign").status == 404)
+	f.expect("the log to say so", strings.Contains(lines.String(), "silent"))
 	if reply := v.beat(false); !reply.Resend {
 		t.Fatal("an expired server must register again")
 	}
@@ -172,11 +172,10 @@ func TestAfterRestart(t *testing.T) {
 		t.Fatalf("%d volumes were made, want the 7 of before", v.made())
 	}
 	f.get("/dir/status").want(t, 200, `"Max":28,"Free":0`)
-	var wg sync.WaitGroup
-	wg.Go(func() { f.assign("?collection=new") })
-	wg.Go(func() { f.get("/vol/grow?count=2&collection=asked").want(t, 200, `{"count":2}`) })
+	assign, grow := f.waiting("GET", "/dir/assign?collection=new"), f.waiting("GET", "/vol/grow?count=2&collection=asked")
 	v.beat(true)
-	wg.Wait()
+	assign().want(t, 200, `"fid"`)
+	grow().want(t, 200, `{"count":2}`)
 	if v.made() <= 7 {
 		t.Fatal("no volumes were made for the new collection")
 	}
@@ -234,8 +233,9 @@ func TestCollectionDelete(t *testing.T) {
 	f.post("/col/delete?collection=x").want(t, 400, "collection x does not exist")
 	f.get("/dir/lookup?volumeId=1&collection=x").want(t, 404, "not found")
 	b.answers(wire.PathVolumeDelete, 0)
-	f.eventually("the copies that were left to be deleted", func() bool { return a.holds()+b.holds() == others })
-	f.eventually("the records to go", func() bool { return f.m.node.Machine.View().VolumeCount() == others })
+	f.pulses(1, a, b)
+	f.expect("the copies that were left to be deleted", a.holds()+b.holds() == others)
+	f.expect("the records to go", f.m.node.Machine.View().VolumeCount() == others)
 	f.assign("?collection=x&replication=001")
 	f.post("/col/delete?collection=x").want(t, 200, `{}`)
 	if a.holds()+b.holds() != others {
@@ -288,11 +288,11 @@ func TestConfig(t *testing.T) {
 func TestOnlyMasterIsReplaced(t *testing.T) {
 	address := freeport.Addr(t)
 	first := start(t, func(c *Config) { c.Address, c.Peers = address, []string{address} })
-	first.eventually("the first to lead", func() bool { return first.get("/readyz").status == 200 })
+	first.poll("the first to lead", func() bool { return first.get("/readyz").status == 200 })
 	v := first.joined("dc1", "r1", 28)
 	a := first.assign("")
-	second := start(t, func(c *Config) { c.Peers = []string{address} })
-	second.eventually("the second to follow, and to have the records", func() bool {
+	second := startOn(t, first.clock, func(c *Config) { c.Peers = []string{address} })
+	second.poll("the second to follow, and to have the records", func() bool {
 		return second.get("/readyz").status == 200 && strings.Contains(second.get("/dir/lookup?volumeId="+a.FID).body, v.url)
 	})
 	first.get("/cluster/status").want(t, 200, `{"Address":"`+second.cfg.Address+`","Voter":false,"Leader":false}`)
@@ -300,7 +300,7 @@ func TestOnlyMasterIsReplaced(t *testing.T) {
 	second.get("/"+a.FID).want(t, 301, "")
 
 	second.insist("/cluster/transfer?peer="+second.cfg.Address).want(t, 200, second.cfg.Address)
-	second.eventually("the first to be taken out", func() bool { return second.post("/cluster/remove?peer="+address).status == 200 })
+	second.poll("the first to be taken out", func() bool { return second.post("/cluster/remove?peer="+address).status == 200 })
 	first.stop()
 	v.f = second
 	v.beat(true)

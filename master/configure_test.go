@@ -3,7 +3,6 @@ package master
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 	"testing"
 
 	"weed/internal/blob"
@@ -19,9 +18,7 @@ func (f *fixture) configure(c wire.VolumeConfig) reply {
 }
 
 func TestConfigureIsACompareAndSwap(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, follower := masters[0], masters[1]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -79,7 +76,7 @@ func TestConfigureIsACompareAndSwap(t *testing.T) {
 	}
 	masters[1].stop()
 	masters[2].stop()
-	leader.eventually("the masters to have no leader", func() bool { return leader.get("/readyz").status == 503 })
+	leader.poll("the masters to have no leader", func() bool { return leader.get("/readyz").status == 503 })
 	leader.configure(wire.VolumeConfig{ID: 1, Epoch: 4, Primary: other, Members: []string{other}}).want(t, 503, "leader")
 }
 
@@ -156,12 +153,9 @@ func TestWritableInSync(t *testing.T) {
 	if writable() {
 		t.Fatal("a copy is not in sync")
 	}
-	answered := make(chan assigned)
-	go func() { answered <- f.assign("?replication=001") }()
-	lead := f.m.leadership.Latest()
-	f.eventually("the request to wait", func() bool { return lead.Allocate.Growths.Len() > 0 })
+	response := f.waiting("GET", "/dir/assign?replication=001")
 	inSync(b, true)
-	if got := <-answered; !strings.HasPrefix(got.FID, "1,") || a.holds() != 1 {
+	if got := response().want(t, 200, `"fid":"1,`); a.holds() != 1 {
 		t.Fatalf("%+v, %d volumes", got, a.holds())
 	}
 	f.configure(wire.VolumeConfig{ID: 1, Epoch: 2, Primary: primary.url, Members: []string{a.url, b.url}}).want(t, 200, "")

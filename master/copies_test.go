@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/reconcile"
 )
 
 // setPlacement carries out wire.PathVolumePlacement. v.mu is held.
@@ -31,24 +32,13 @@ func upgrade(servers ...*volumeServer) {
 	}
 }
 
-// until lets servers report until a condition holds.
-func (f *fixture) until(what string, done func() bool, servers ...*volumeServer) {
-	f.Helper()
-	f.eventually(what, func() bool {
-		for _, v := range servers {
-			v.beat(false)
-		}
-		return done()
-	})
-}
-
-// changed waits until volume 1 has a replication, and wants it on the holders and on none of the others.
+// changed gives a change the time to end. It wants volume 1 with a replication, on the holders and on none of the others.
 func (f *fixture) changed(replication string, holders []*volumeServer, others ...*volumeServer) {
 	f.Helper()
-	f.until("the replication "+replication, func() bool {
-		v, ok := f.m.node.Machine.Volume(1)
-		return ok && v.Placement.String() == replication && v.Change.Exists() && !v.Change.Pending()
-	}, slices.Concat(holders, others)...)
+	f.pulses(4, slices.Concat(holders, others)...)
+	if v := f.record(1); v.Placement.String() != replication || !v.Change.Exists() || v.Change.Pending() {
+		f.Fatalf("%+v, want the replication %s", v, replication)
+	}
 	if got := f.membersOf(1); !slices.Equal(got, urlsOf(holders...)) {
 		f.Fatalf("the members are %v, want %v", got, urlsOf(holders...))
 	}
@@ -84,6 +74,7 @@ func TestCopiesAreRefused(t *testing.T) {
 }
 
 func TestCopiesNeedAllMasters(t *testing.T) {
+	t.Parallel()
 	masters := trio(t)
 	leader := masters[0]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -105,7 +96,8 @@ func TestCopiesMoveToAnotherRack(t *testing.T) {
 	upgrade(a, b, c)
 	a.locked(func() { a.stuck = true })
 	f.post("/vol/copies?replication=010").want(t, 200, `"weakened":0,"copyBytes":800,"freeBytes":800`)
-	f.until("the copy", func() bool { return c.holds() == 1 }, a, b, c)
+	f.pulses(1, a, b, c)
+	f.expect("the copy", c.holds() == 1)
 	f.get("/vol/copies/status?replication=010").want(t, 200, `"left":1,"copying":[{"volumeId":1,"to":"`+c.url)
 	if fid := f.assign("?replication=001").FID; !strings.HasPrefix(fid, "1,") {
 		t.Errorf("the volume takes no blobs while it is copied: %s", fid)
@@ -144,12 +136,15 @@ func TestFewerCopiesWithServerAway(t *testing.T) {
 	c.beat(false)
 	b.answers(wire.PathVolumeDelete, 503)
 	f.post("/vol/copies?replication=000").want(t, 200, `"volumes":1`)
-	f.until("b to be left out", func() bool { return len(f.record(1).Members) == 1 }, a, b, c)
+	f.pulses(2, a, b, c)
+	f.expect("b to be left out", len(f.record(1).Members) == 1)
 	b.leave()
-	f.until("the end", func() bool { return !f.record(1).Change.Pending() }, a, c)
+	f.pulses(1, a, c)
+	f.expect("the end", !f.record(1).Change.Pending())
 	b.answers(wire.PathVolumeDelete, 0)
 	b.comeBack()
-	f.until("b to delete its copy", func() bool { return b.holds() == 0 }, a, b, c)
+	f.pulses(1, a, b, c)
+	f.expect("b to delete its copy", b.holds() == 0)
 	if a.holds() != 1 || c.holds() != 1 {
 		t.Errorf("a has %d copies, and c %d", a.holds(), c.holds())
 	}
@@ -169,7 +164,7 @@ func TestCopiesChangeSurvivesLostRecords(t *testing.T) {
 		f.cfg.MetaDir = t.TempDir()
 		f.run()
 		a.comeBack()
-		f.until("b to be awaited", func() bool { return len(f.m.leadership.Leading().Recovery.Awaited()) == 1 }, a)
+		f.expect("b to be awaited", len(f.m.leadership.Leading().Recovery.Awaited()) == 1)
 		b.comeBack()
 		f.changed("001", both)
 	}
@@ -181,7 +176,8 @@ func TestReplicateAll(t *testing.T) {
 	f.post("/vol/replicate/all").want(t, 200, `"left":0`)
 	b.leave()
 	a.drop(1, b.url)
-	f.until("the reason", func() bool { return strings.Contains(f.post("/vol/replicate/all").body, `"stuck":[{"volumeId":1`) }, a)
+	f.pulses(1, a)
+	f.post("/vol/replicate/all").want(t, 200, `"stuck":[{"volumeId":1`)
 	c := f.joined("dc1", "r1", 40)
 	f.awaits(1, []*volumeServer{a, c})
 	f.post("/vol/replicate/all").want(t, 200, `"left":0`)
@@ -200,11 +196,10 @@ func TestReplicateAllWaitsForBusyServer(t *testing.T) {
 	}
 	target := f.joined("dc1", "r1", 40)
 	all = append(all, target)
-	f.until("three volumes that lack a copy", func() bool {
-		f.pass(f.cfg.Pulse, all...)
-		return f.m.node.Machine.View().VolumeCount() == 3
-	}, all...)
-	f.until("two copies", func() bool { f.post("/vol/replicate/all"); return target.holds() == 2 }, all...)
+	f.pulses(reconcile.UnknownPulses+1, all...)
+	f.expect("three volumes that lack a copy", f.m.node.Machine.View().VolumeCount() == 3)
+	f.post("/vol/replicate/all")
+	f.expect("two copies", target.holds() == 2)
 	f.post("/vol/replicate/all").want(t, 200, `"left":3`).want(t, 200, `"stuck":[]`)
 }
 
@@ -223,7 +218,8 @@ func TestMoreCopiesSpareForeignBlobs(t *testing.T) {
 	b := f.joined("dc1", "r1", 40)
 	upgrade(b)
 	f.post("/vol/copies?replication=001").want(t, 200, `"volumes":1`)
-	f.until("the end", func() bool { return !f.record(1).Change.Pending() }, a, b, foreign)
+	f.pulses(4, a, b, foreign)
+	f.expect("the end", !f.record(1).Change.Pending())
 	f.changed("001", []*volumeServer{a, b})
 	b.leave()
 	a.drop(1, b.url)

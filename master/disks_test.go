@@ -12,6 +12,7 @@ import (
 // TestDiskCommandOutlivesTheLeader: a leader whose own directory is on the replaced disk steps down during the command.
 // It must send the client to the next leader, and must not blame the volume server.
 func TestDiskCommandOutlivesTheLeader(t *testing.T) {
+	t.Parallel()
 	masters := trio(t)
 	leader, heir := masters[0], masters[1]
 	arrived, goOn := make(chan struct{}, 1), make(chan struct{})

@@ -96,12 +96,12 @@ func TestDownUntilCopiesAreElsewhere(t *testing.T) {
 	b.http.Close()
 	f.run()
 	f.at(a, others[0])
-	f.eventually("the new leader to find it down", func() bool { return len(f.downs()) == 1 })
+	f.pass(f.cfg.Pulse / 4) // until its first check for silent servers
 	f.wantDown(b, 0, f.clock.Now(), true)
 
 	f.pass(70*time.Second, a, others[0])
 	f.awaits(1, []*volumeServer{a, others[0]})
-	f.eventually("the server to be forgotten", func() bool { return len(f.downs()) == 0 && !f.onRecord(b) })
+	f.expect("the server to be forgotten", len(f.downs()) == 0 && !f.onRecord(b))
 }
 
 // The record of a replaced server stays, because it holds the name. A later leader must not blame that server for every missing copy.
@@ -121,13 +121,10 @@ func TestReplacedServerIsNotBlamed(t *testing.T) {
 	f.run()
 	f.at(a)
 	f.pass(10*time.Second, a)
-	// The leader notices each absence at some moment while the clock advances, so the test waits for both and compares no time.
-	f.eventually("the new leader to find both servers absent", func() bool {
-		tree := f.m.leadership.Latest().Term.Tree
-		_, left := tree.AbsenceOf(b.url)
-		_, gone := tree.AbsenceOf(string(replaced))
-		return left && gone
-	})
+	tree := f.m.leadership.Latest().Term.Tree
+	_, left := tree.AbsenceOf(b.url)
+	_, gone := tree.AbsenceOf(string(replaced))
+	f.expect("the new leader to find both servers absent", left && gone)
 	if got := f.downs(); len(got) != 1 || got[0].URL != b.url {
 		t.Errorf("down: %+v, want only %s", got, b.url)
 	}
@@ -141,10 +138,10 @@ func TestDownWithTheOnlyCopy(t *testing.T) {
 	if got := f.downs(); len(got) != 0 {
 		t.Fatal(got)
 	}
-	f.eventually("the empty server to be forgotten", func() bool { return !f.onRecord(empty) })
+	f.pulses(1, a, b)
+	f.expect("the empty server to be forgotten", !f.onRecord(empty))
 	seen := f.clock.Now()
 	f.pass(4*f.cfg.Pulse, a)
-	f.eventually("the silent server to be noticed", func() bool { return len(f.downs()) == 1 })
 	f.wantDown(b, 1, seen, false)
 	b.beat(true)
 	if got := f.downs(); len(got) != 0 {

@@ -10,9 +10,7 @@ import (
 
 // A server that is being emptied when the leader is lost is emptied by the next one, unless that was taken back.
 func TestDrainOutlivesTheLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader := masters[0]
 	a, b := leader.joined("dc1", "r1", 20), leader.joined("dc1", "r1", 20)
@@ -23,12 +21,8 @@ func TestDrainOutlivesTheLeader(t *testing.T) {
 	// What was taken back stays so.
 	leader.post(order+b.url).want(t, 200, `"draining":true`)
 	leader.post(order+b.url+"&undo=true").want(t, 200, `"draining":false`)
-	leader.eventually("what was begun for the other one to be given up", func() bool {
-		for _, v := range up {
-			v.beat(false)
-		}
-		return leader.post(order+a.url).status == 200
-	})
+	leader.pulses(2, up...)
+	leader.post(order+a.url).want(t, 200, `"draining":true`)
 	leader.stop()
 
 	masters = leaderFirst(masters[1:])
@@ -37,18 +31,12 @@ func TestDrainOutlivesTheLeader(t *testing.T) {
 		v.f = next
 		v.beat(true)
 	}
-	next.eventually("all to have left the server, without another order", func() bool {
-		for _, v := range up {
-			v.beat(false)
+	next.pulses(4, up...)
+	for id := blob.VolumeID(1); id <= 4; id++ {
+		if r := next.record(id); len(r.Members) != r.Copies() || slices.Contains(r.Members, state.ServerID(a.url)) {
+			t.Fatalf("the next leader has not emptied the server: %+v", r)
 		}
-		for id := blob.VolumeID(1); id <= 4; id++ {
-			r := next.record(id)
-			if len(r.Members) != r.Copies() || slices.Contains(r.Members, state.ServerID(a.url)) {
-				return false
-			}
-		}
-		return true
-	})
+	}
 	if to := next.assign("?collection=new"); to.URL == a.url {
 		t.Error("a volume was placed on the server that is being emptied")
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +35,7 @@ func expirable(v *volumeServer, status map[uint32]int) {
 // TestExpiredVolumesGo lets the time of three volumes pass. One of them was written to after its last report, as its
 // server knows.
 func TestExpiredVolumesGo(t *testing.T) {
-	f := start(t, nil)
+	f := start(t, func(c *Config) { c.Pulse = time.Minute })
 	a, b := f.volumeServer("dc1", "r1", 9), f.volumeServer("dc1", "r1", 9)
 	refused := map[uint32]int{3: 409}
 	expirable(a, refused)
@@ -56,30 +55,14 @@ func TestExpiredVolumesGo(t *testing.T) {
 		a.volumes[5] = info
 	})
 	f.complete(2, a, b)
-	f.eventually("all volumes to take blobs", func() bool {
-		a.beat(true) // a volume takes blobs once its server has learned the record that the master made for it
-		b.beat(true)
-		body := f.get("/dir/status").body
-		return strings.Contains(body, `"writables":[3,4]`) && strings.Contains(body, `"writables":[2]`) && strings.Contains(body, `"writables":[5]`)
-	})
-	f.clock.advance(55 * time.Minute)
-	a.beat(true)
-	b.beat(true)
-	f.eventually("the volumes near their end to take none", func() bool {
-		a.beat(false)
-		b.beat(false)
-		body := f.get("/dir/status").body
-		return !strings.Contains(body, `"writables":[3,4]`) && !strings.Contains(body, `"writables":[2]`) && strings.Contains(body, `"writables":[5]`)
-	})
+	f.expect("all volumes to take blobs", slices.Equal(f.writables(), []uint32{2, 3, 4, 5}))
+	f.pass(time.Unix(written, 0).Add(55*time.Minute).Sub(f.clock.Now()), a, b)
+	f.expect("the volumes near their end to take none", slices.Equal(f.writables(), []uint32{5}))
 	if a.holds() != 4 || b.holds() != 1 {
 		t.Fatalf("%d and %d volumes are left", a.holds(), b.holds())
 	}
-	f.clock.advance(12 * time.Minute)
-	f.eventually("two volumes to be deleted on all their servers", func() bool {
-		a.beat(true) // or they would expire themselves
-		b.beat(true)
-		return a.holds() == 2 && b.holds() == 0
-	})
+	f.pass(12*time.Minute, a, b)
+	f.expect("two volumes to be deleted on all their servers", a.holds() == 2 && b.holds() == 0)
 	var left []uint32
 	for id := range a.copies() {
 		left = append(left, id)
@@ -87,13 +70,9 @@ func TestExpiredVolumesGo(t *testing.T) {
 	if slices.Sort(left); !slices.Equal(left, []uint32{3, 5}) {
 		t.Errorf("left %v", left)
 	}
-	f.eventually("the records to go", func() bool {
-		return f.get("/dir/lookup?volumeId=2").status == 404 && f.get("/dir/lookup?volumeId=4").status == 404
-	})
+	f.expect("the records to go", f.get("/dir/lookup?volumeId=2").status == 404 && f.get("/dir/lookup?volumeId=4").status == 404)
 	f.get("/dir/lookup?volumeId=3").want(t, 200, "")
 	a.locked(func() { refused[3] = 0 })
-	f.eventually("the last one to be deleted", func() bool {
-		a.beat(true)
-		return a.holds() == 1
-	})
+	f.pulses(1, a, b)
+	f.expect("the last one to be deleted", a.holds() == 1)
 }

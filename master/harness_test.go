@@ -8,7 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,45 +25,36 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/test/freeport"
 	"weed/internal/wire"
+	"weed/master/internal/async/asynctest"
 )
-
-// fakeClock is the clock by which servers expire.
-type fakeClock struct {
-	mu  sync.Mutex
-	now time.Time
-}
-
-func (c *fakeClock) Now() time.Time {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.now
-}
-
-func (c *fakeClock) advance(d time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.now = c.now.Add(d)
-}
 
 // fixture is a running master.
 type fixture struct {
 	testing.TB
 	cfg   Config
-	clock *fakeClock
+	clock *asynctest.Clock
 	log   *slog.Logger
 	m     *Master
+	http  *http.Client
 	stop  func()
 }
 
 // start runs a master; change may alter its configuration. It ends with the test, or with stop.
 func start(t testing.TB, change func(*Config)) *fixture {
 	t.Helper()
-	cfg := Config{MetaDir: t.TempDir(), Version: "test", Pulse: 200 * time.Millisecond}
+	return startOn(t, asynctest.NewClock(), change)
+}
+
+// startOn is start for a master that shares its clock with other masters.
+func startOn(t testing.TB, clock *asynctest.Clock, change func(*Config)) *fixture {
+	t.Helper()
+	cfg := Config{MetaDir: t.TempDir(), Version: "test", Pulse: 5 * time.Second}
 	if change != nil {
 		change(&cfg)
 	}
-	f := &fixture{TB: t, cfg: cfg, clock: &fakeClock{now: time.Unix(1_700_000_000, 0)},
-		log: testLog(t)}
+	f := &fixture{TB: t, cfg: cfg, clock: clock, log: testLog(t)}
+	// Each httptest server that closes also closes the connections of the default transport, which would disturb parallel tests.
+	f.http = &http.Client{Transport: &http.Transport{}, CheckRedirect: noRedirects}
 	f.run()
 	t.Cleanup(func() { f.stop() })
 	return f
@@ -78,7 +70,7 @@ func (f *fixture) run() {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.m, err = New(f.cfg, Deps{Listener: ln, Now: f.clock.Now, Logger: f.log})
+	f.m, err = newOnClock(f.cfg, Deps{Listener: ln, Logger: f.log}, f.clock)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -91,16 +83,16 @@ func (f *fixture) run() {
 		if err := <-done; err != nil {
 			f.Error("the master ended with", err)
 		}
+		f.http.CloseIdleConnections() // or a request after a restart may take a connection that is closing
 	})
 	if len(f.cfg.Peers) == 0 {
-		f.eventually("the master to lead", func() bool { return f.get("/readyz").status == 200 })
+		f.poll("the master to lead", func() bool { return m.leadership.Latest() != nil && f.get("/readyz").status == 200 })
 	}
 }
 
 // Whatever a test starts must have ended with it: Run leaves nothing behind.
 func TestMain(m *testing.M) {
 	code := m.Run()
-	http.DefaultClient.CloseIdleConnections()
 	if err := goleak.Find(goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1")); code == 0 && err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
@@ -115,17 +107,6 @@ func testLog(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), nil))
 }
 
-func (f *fixture) eventually(what string, done func() bool) {
-	f.Helper()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	for end := time.Now().Add(20 * time.Second); !done(); <-look.C {
-		if time.Now().After(end) {
-			f.Fatal("waited in vain for ", what)
-		}
-	}
-}
-
 // reply is an HTTP answer.
 type reply struct {
 	status int
@@ -133,9 +114,14 @@ type reply struct {
 	body   string
 }
 
-var noRedirects = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 func (f *fixture) do(method, path, contentType, body string) reply {
+	f.Helper()
+	return f.send(f.request(method, path, contentType, body))
+}
+
+func (f *fixture) request(method, path, contentType, body string) *http.Request {
 	f.Helper()
 	req, err := http.NewRequest(method, "http://"+f.cfg.Address+path, strings.NewReader(body))
 	if err != nil {
@@ -144,12 +130,18 @@ func (f *fixture) do(method, path, contentType, body string) reply {
 	if contentType != "" {
 		req.Header.Set("Content-Type", contentType)
 	}
-	return f.send(req)
+	return req
 }
 
-func (f *fixture) send(req *http.Request) reply {
+// send returns the response when all work that the request has triggered has ended.
+func (f *fixture) send(req *http.Request) (r reply) {
+	f.clock.Do(func() { r = f.roundTrip(req) })
+	return r
+}
+
+func (f *fixture) roundTrip(req *http.Request) reply {
 	f.Helper()
-	resp, err := noRedirects.Do(req)
+	resp, err := f.http.Do(req)
 	if err != nil {
 		f.Error(err)
 		return reply{}
@@ -223,16 +215,25 @@ type volumeServer struct {
 	verdict  wire.OrphanVerdict // on all orphan replicas
 }
 
+// incarnations are far apart, because a test counts up from one for each restart.
+var incarnations atomic.Uint64
+
 func (f *fixture) volumeServer(dc, rack string, slots int) *volumeServer {
 	f.Helper()
 	v := &volumeServer{f: f, volumes: map[uint32]wire.VolumeInfo{}, blobs: map[string]string{}, fail: map[string]int{},
 		configs: map[uint32]wire.VolumeConfig{}, adding: map[uint32][]string{}}
-	v.http = httptest.NewServer(v)
+	// The port stays reserved when a test closes the server, so no other process can respond in its place.
+	ln, err := net.Listen("tcp", freeport.Addr(f))
+	if err != nil {
+		f.Fatal(err)
+	}
+	v.http = &httptest.Server{Listener: ln, Config: &http.Server{Handler: v}}
+	v.http.Start()
 	f.Cleanup(v.http.Close)
 	v.url = strings.TrimPrefix(v.http.URL, "http://")
 	fakes.Store(v.url, v)
 	f.Cleanup(func() { fakes.Delete(v.url) })
-	v.hb = wire.Heartbeat{URL: v.url, PublicURL: v.url, DataCenter: dc, Rack: rack, Max: slots, Incarnation: rand.Uint64()}
+	v.hb = wire.Heartbeat{URL: v.url, PublicURL: v.url, DataCenter: dc, Rack: rack, Max: slots, Incarnation: incarnations.Add(1 << 32)}
 	return v
 }
 
@@ -310,6 +311,12 @@ func (v *volumeServer) copies() (held map[uint32]wire.VolumeInfo) {
 
 func (v *volumeServer) made() (n int) {
 	v.locked(func() { n = v.creates })
+	return n
+}
+
+// stored returns how many blobs the server has.
+func (v *volumeServer) stored() (n int) {
+	v.locked(func() { n = len(v.blobs) })
 	return n
 }
 

@@ -68,7 +68,7 @@ func TestTwoServersOfOneAddress(t *testing.T) {
 			t.Fatal(r.body)
 		}
 		f.beat(f.a, false).want(t, 200, "")
-		f.clock.advance(2 * f.cfg.Pulse)
+		f.pass(2 * f.cfg.Pulse)
 	}
 	if f.complaints() != 1 {
 		t.Fatalf("%d complaints:\n%s", f.complaints(), f.log)
@@ -76,7 +76,7 @@ func TestTwoServersOfOneAddress(t *testing.T) {
 	f.get("/vol/status").want(t, 200, `"Id":3`)
 
 	// The one that is refused is taken in when the other one is silent, and then has the address.
-	f.clock.advance(f.cfg.Pulse)
+	f.pass(f.cfg.Pulse)
 	f.beat(f.b, true).want(t, 200, "")
 	f.beat(f.b, false).want(t, 200, "")
 }

@@ -45,18 +45,20 @@ func (f *fixture) survival() wire.Survival {
 	return *o.Survival
 }
 
-// awaitsSurvival waits, while servers report, until they hold so many copies, and the volumes survive as the lists say.
+// spreadPulses is enough for the warm-up of a leader, and for moving a few copies to other machines.
+const spreadPulses = 8
+
+// awaitsSurvival gives the copies the time to spread. It wants so many copies on the servers, and volumes that survive as the lists say.
 func (f *fixture) awaitsSurvival(servers []*volumeServer, copies int, machines, disks []int) {
 	f.Helper()
-	f.eventually("the copies to be where they belong", func() bool {
-		held := 0
-		for _, v := range servers {
-			v.beat(false)
-			held += v.holds()
-		}
-		s := f.survival()
-		return held == copies && slices.Equal(s.Machines, machines) && slices.Equal(s.Disks, disks) && s.Unreadable == 0
-	})
+	f.pulses(spreadPulses, servers...)
+	held := 0
+	for _, v := range servers {
+		held += v.holds()
+	}
+	if s := f.survival(); held != copies || !slices.Equal(s.Machines, machines) || !slices.Equal(s.Disks, disks) || s.Unreadable != 0 {
+		f.Fatalf("%d copies and %+v, want %d copies, machines %v and disks %v", held, s, copies, machines, disks)
+	}
 }
 
 func TestOneMachineGrowsIntoThree(t *testing.T) {
@@ -78,16 +80,19 @@ func TestNotSyncedUntilCopiesAreSpread(t *testing.T) {
 	all := f.machine("a", 2, 0)
 	f.get("/vol/grow?replication=001&count=1").want(t, 200, "")
 	f.get("/vol/grow?replication=000&count=1").want(t, 200, "")
-	synced := func() bool { return f.get("/cluster/synced").status == 200 }
-	f.until("a lone machine to be synced", synced, all...)
+	f.pulses(1, all...)
+	f.get("/cluster/synced").want(t, 200, "")
 
 	b := f.volumeServer("dc1", "r1", 40)
 	b.hb.Machine, b.hb.Identity = "b", b.url
-	goOn := b.standStill()
-	b.beat(true)
-	f.get("/cluster/synced").want(t, 503, "volume 1 has all its copies on the machine of")
-	goOn()
-	if f.until("the copies to be spread", synced, append(all, b)...); !strings.Contains(f.machinesOf(1), "b") {
+	f.clock.Hold(func() {
+		defer b.standStill()()
+		b.beat(true)
+		f.get("/cluster/synced").want(t, 503, "volume 1 has all its copies on the machine of")
+	})
+	f.pulses(spreadPulses, append(all, b)...)
+	f.get("/cluster/synced").want(t, 200, "")
+	if !strings.Contains(f.machinesOf(1), "b") {
 		t.Errorf("volume 1 is on %s", f.machinesOf(1))
 	}
 }
@@ -98,11 +103,8 @@ func TestSpreadIsResumed(t *testing.T) {
 	all := f.machine("a", 2, 0)
 	f.get("/vol/grow?replication=001&count=1").want(t, 200, "")
 	all = append(all, f.machine("b", 1, 0)...)
-	f.eventually("the new member", func() bool {
-		all[0].beat(false) // the new member does not report its copy, so no member is removed
-		all[1].beat(false)
-		return f.machinesOf(1) == "aab"
-	})
+	f.pulses(2, all[:2]...) // the new member does not report its copy, so no member is removed
+	f.expect("the new member", f.machinesOf(1) == "aab")
 	f.stop()
 	f.run()
 	for _, v := range all {
@@ -129,17 +131,15 @@ func TestMachineThatIsDownCountsUntilItIsDrained(t *testing.T) {
 	a, b := f.machine("a", 2, 0), f.machine("b", 2, 0)
 	b[0].leave()
 	b[1].leave()
-	f.eventually("one record to be removed", func() bool {
-		f.pass(time.Second, a...)
-		return f.m.node.Machine.View().ServerCount() == 3
-	})
+	f.pulses(2, a...)
+	f.expect("one record to be removed", f.m.node.Machine.View().ServerCount() == 3)
 	f.get("/vol/grow?replication=001&count=1").want(t, 500, "Machines with free slots there: a.")
 	for s := range f.m.node.Machine.View().Servers() {
 		if s.Machine == "b" {
 			f.post("/server/drain?server="+string(s.ID)).want(t, 200, "")
 		}
 	}
-	f.eventually("two copies on one machine", func() bool { return f.get("/vol/grow?replication=001&count=1").status == 200 })
+	f.expect("two copies on one machine", f.get("/vol/grow?replication=001&count=1").status == 200)
 }
 
 func TestRepairsAndMovesKeepMachinesApart(t *testing.T) {
@@ -153,14 +153,13 @@ func TestRepairsAndMovesKeepMachinesApart(t *testing.T) {
 	}
 	b[0].leave()
 	a[0].drop(1, b[0].url)
-	f.eventually("the repair to be refused", func() bool {
-		f.pass(time.Second, a...)
-		return strings.Contains(f.get("/vol/status").body, "one machine may hold only 1")
-	})
+	f.pulses(2, a...)
+	f.expect("the repair to be refused", strings.Contains(f.get("/vol/status").body, "one machine may hold only 1"))
 	f.awaitsSurvival(append(a, f.machine("b", 1, 0)...), 2, []int{0, 1}, []int{0, 1})
 }
 
 func TestMachineIsRefusedUntilAllMastersKnowMachines(t *testing.T) {
+	t.Parallel()
 	if state.MachineKind != wire.MachineKinds {
 		t.Fatalf("volume servers ask for %d kinds, and masters for %d", wire.MachineKinds, state.MachineKind)
 	}
@@ -181,17 +180,13 @@ func TestLateDisksGetVolumes(t *testing.T) {
 	disks := f.machine("a", 2, 1)
 	f.assign("?replication=001")
 	disks = append(disks, f.machine("a", 2, 1)...)
-	f.eventually("puts to reach all disks", func() bool {
-		used := map[state.ServerID]bool{}
-		for _, v := range disks {
-			v.beat(false)
+	f.report(disks...)
+	used := map[state.ServerID]bool{}
+	for range 2 * len(disks) {
+		id, _ := blob.ParseFileID(f.assign("?replication=001").FID)
+		for _, member := range f.record(id.Volume).Members {
+			used[member] = true
 		}
-		for range 2 * len(disks) {
-			id, _ := blob.ParseFileID(f.assign("?replication=001").FID)
-			for _, member := range f.record(id.Volume).Members {
-				used[member] = true
-			}
-		}
-		return len(used) == len(disks)
-	})
+	}
+	f.expect("puts to reach all disks", len(used) == len(disks))
 }

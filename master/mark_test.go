@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"weed/internal/wire"
 	"weed/master/internal/httpapi"
@@ -39,7 +38,7 @@ func markable(v *volumeServer, refused *atomic.Bool) {
 }
 
 func TestMark(t *testing.T) {
-	f := start(t, func(c *Config) { c.Pulse = 5 * time.Second })
+	f := start(t, nil)
 	var refused atomic.Bool
 	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc2", "r1", 7)
 	urls := []string{a.url, b.url}
@@ -55,23 +54,10 @@ func TestMark(t *testing.T) {
 	}
 
 	// The answer waits for the heartbeat by which the volume leaves the writables.
-	answered := make(chan reply)
-	go func() { answered <- f.post("/vol/mark?volumeId=2&readonly=true") }()
-	f.eventually("both copies to be marked", func() bool {
-		for _, v := range []*volumeServer{a, b} {
-			if !v.copies()[2].ReadOnly {
-				return false
-			}
-		}
-		return true
-	})
-	select {
-	case r := <-answered:
-		t.Errorf("answered before the topology knew: %+v", r)
-	default:
-	}
+	response := f.waiting("POST", "/vol/mark?volumeId=2&readonly=true")
+	f.expect("both copies to be marked", a.copies()[2].ReadOnly && b.copies()[2].ReadOnly)
 	a.beat(true)
-	r := (<-answered).want(t, 200, `{"volumeId":2,"readonly":true,"servers":[`)
+	r := response().want(t, 200, `{"volumeId":2,"readonly":true,"servers":[`)
 	var m httpapi.Marked
 	r.into(t, &m)
 	slices.Sort(urls)

@@ -17,6 +17,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
+	"weed/master/internal/async"
 	"weed/master/internal/httpapi"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
@@ -166,7 +167,9 @@ type Master struct {
 }
 
 // New checks the configuration and returns a Master that has touched nothing yet. It fails with ErrConfig.
-func New(cfg Config, deps Deps) (*Master, error) {
+func New(cfg Config, deps Deps) (*Master, error) { return newOnClock(cfg, deps, async.RealTime{}) }
+
+func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -177,12 +180,12 @@ func New(cfg Config, deps Deps) (*Master, error) {
 	if deps.Registry == nil {
 		deps.Registry = prometheus.NewRegistry()
 	}
-	if deps.Now == nil {
-		deps.Now = time.Now
-	}
 	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
 		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter,
-		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive}, deps.Logger, deps.Now)
+		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive}, deps.Logger, clock)
+	if deps.Now != nil {
+		n.Now = deps.Now
+	}
 	abandoned := submit.NewLeftovers(n)
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,

@@ -30,7 +30,7 @@ func (f *fixture) members() map[string]leadership.MemberReport {
 // insist posts until there is a leader: on a busy machine one may lose its lease for a moment, with one master gone.
 func (f *fixture) insist(path string) (r reply) {
 	f.Helper()
-	f.eventually("a leader", func() bool {
+	f.poll("a leader", func() bool {
 		r = f.post(path)
 		return r.status != http.StatusServiceUnavailable
 	})
@@ -38,6 +38,7 @@ func (f *fixture) insist(path string) (r reply) {
 }
 
 func TestClusterTransferAndRemove(t *testing.T) {
+	t.Parallel()
 	masters := trio(t)
 	leader, heir, third := masters[0], masters[1], masters[2]
 	members := third.members()
@@ -79,9 +80,7 @@ func TestClusterTransferAndRemove(t *testing.T) {
 }
 
 func TestClusterTransferToAnyone(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	was := masters[0].cfg.Address
 	c, err := client.New(client.Config{Masters: []string{was}})
@@ -93,16 +92,15 @@ func TestClusterTransferToAnyone(t *testing.T) {
 	if err != nil || now == was {
 		t.Fatalf("%q leads, %v", now, err)
 	}
-	if _, err := c.Grow(t.Context(), 1, client.AssignOptions{}); err == nil || strings.Contains(err.Error(), ": 503 ") {
+	masters[0].clock.Do(func() { _, err = c.Grow(t.Context(), 1, client.AssignOptions{}) })
+	if err == nil || strings.Contains(err.Error(), ": 503 ") {
 		t.Fatalf("an order right after the change waits for the new leader, who has no servers: %v", err)
 	}
 }
 
 // A master that hands over decides nothing meanwhile, and goes on if nobody takes over.
 func TestHandOverThatFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, follower, away := masters[0], masters[1], masters[2]
 	v := leader.joined("dc1", "r1", 28)

@@ -13,9 +13,6 @@ import (
 	"weed/master/state"
 )
 
-// patient gives a server a second to say who it is. The master waits for half a pulse, which is too short on a busy machine.
-func patient(c *Config) { c.Pulse = 2 * time.Second }
-
 // identified is a server whose directories have an identity, and that is at the address which is its name.
 func (f *fixture) identified(id string) *volumeServer {
 	f.Helper()
@@ -77,7 +74,7 @@ func (f *fixture) wantAt(fid string, v *volumeServer) {
 }
 
 func TestServerMoves(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	first := f.identified("one")
 	first.beat(true)
 	fid := f.assign("").FID
@@ -117,7 +114,7 @@ func TestServerMoves(t *testing.T) {
 
 // A process that was told another address for itself answers at both.
 func TestServerWithAnotherNameForItsHost(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	first := f.identified("one")
 	first.beat(true)
 	fid := f.assign("").FID
@@ -128,7 +125,7 @@ func TestServerWithAnotherNameForItsHost(t *testing.T) {
 }
 
 func TestCopiedDirectory(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	original := f.identified("one")
 	original.beat(true)
 	fid := f.assign("").FID
@@ -145,35 +142,33 @@ func TestCopiedDirectory(t *testing.T) {
 }
 
 // mute is an address where somebody listens and says nothing, as a host that is off would.
-func mute(t *testing.T) string {
+func (f *fixture) mute() string {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		t.Fatal(err)
+		f.Fatal(err)
 	}
-	t.Cleanup(func() { _ = ln.Close() })
+	f.Cleanup(func() { _ = ln.Close() })
+	f.Cleanup(f.clock.Silence(ln.Addr().String()))
 	return ln.Addr().String()
 }
 
 func TestMovedFromAHostThatIsOff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	f := start(t, func(c *Config) { c.Pulse = time.Second })
 	first := f.identified("one")
-	first.locked(func() { first.hb.URL = mute(t) })
+	first.locked(func() { first.hb.URL = f.mute() })
 	first.hb.PublicURL = first.hb.URL
 	first.try().want(t, 200, "")
 	second := first.elsewhere()
 	second.try().want(t, 409, "is accepted when that address has been silent for 3s")
 	f.get("/dir/status").want(t, 200, first.hb.URL)
-	f.clock.advance(term.SilentPulses * f.cfg.Pulse)
-	f.eventually("the former address to expire", func() bool { return !strings.Contains(f.get("/dir/status").body, first.hb.URL) })
+	f.pass(term.SilentPulses * f.cfg.Pulse)
+	f.expect("the former address to expire", !strings.Contains(f.get("/dir/status").body, first.hb.URL))
 	second.try().want(t, 200, "")
 	f.get("/dir/status").want(t, 200, second.url)
 }
 
 func TestServersSwapAddresses(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	a, b := f.identified("a"), f.identified("b")
 	a.beat(true)
 	fid := f.assign("").FID
@@ -203,7 +198,7 @@ func TestServersSwapAddresses(t *testing.T) {
 
 // A new machine gets the address that is the name of a server which lives elsewhere now.
 func TestNameOfAnotherServer(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	old := f.identified("oldserver")
 	old.beat(true)
 	fid := f.assign("").FID
@@ -232,7 +227,7 @@ func TestNameOfAnotherServer(t *testing.T) {
 }
 
 func TestAddressOfALivingServer(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	a, b := f.identified("a"), f.identified("b")
 	a.beat(true)
 	b.beat(true)
@@ -246,9 +241,7 @@ func TestAddressOfALivingServer(t *testing.T) {
 
 // Until every master has said that it knows the command, no server can move.
 func TestMovesWaitForAllMasters(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, away := masters[0], masters[2]
 	first := leader.identified("one")
@@ -259,9 +252,11 @@ func TestMovesWaitForAllMasters(t *testing.T) {
 	second.try().want(t, 409, "upgrade the masters "+away.cfg.Address+",")
 	leader.get("/dir/status").want(t, 200, first.url)
 	away.run()
-	leader.eventually("the server to be taken in", func() bool { return second.try().status == 200 })
+	leaderFirst(masters)
+	second.try().want(t, 200, "")
+	leader.replicated(masters...)
 	for _, f := range masters {
-		f.eventually("all masters to know", func() bool { return f.m.node.AddressOf(state.ServerID(first.url)) == second.url })
+		f.expect("all masters to know", f.m.node.AddressOf(state.ServerID(first.url)) == second.url)
 	}
 	third := second.elsewhere()
 	second.http.Close()
@@ -270,7 +265,7 @@ func TestMovesWaitForAllMasters(t *testing.T) {
 }
 
 func TestWhatMastersKnow(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	if known := f.m.node.AskCommands(f.cfg.Address); known != state.Kinds() {
 		t.Errorf("a master of this version knows %d commands, not %d", known, state.Kinds())
 	}
@@ -282,7 +277,7 @@ func TestWhatMastersKnow(t *testing.T) {
 // Two servers were first started with one address, which no other host can reach. The one that gets another address later
 // takes nothing from the one that holds the volumes.
 func TestTwoServersThatBeganAsOne(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	a := f.identified("a")
 	a.beat(true)
 	f.assign("")
@@ -301,7 +296,7 @@ func TestTwoServersThatBeganAsOne(t *testing.T) {
 
 // A server whose address another one has got is nowhere, also for the next leader, until it reports.
 func TestServerThatIsNowhere(t *testing.T) {
-	f := start(t, patient)
+	f := start(t, nil)
 	a, b := f.identified("a"), f.identified("b")
 	a.beat(true)
 	fid := f.assign("").FID

@@ -72,9 +72,8 @@ func TestOlderFilesMovedBack(t *testing.T) {
 	f.run()
 	report(700, nil)
 	a.comeBack()
-	f.eventually("the log to say it", func() bool {
-		return strings.Contains(log.String(), "first=[1]") && strings.Contains(log.String(), "is older than one that was there before")
-	})
+	f.pulses(3, a)
+	f.expect("the log to say it", strings.Contains(log.String(), "first=[1]") && strings.Contains(log.String(), "is older than one that was there before"))
 	if metrics := f.get("/metrics").body; !strings.Contains(metrics, `weed_master_troubled_volumes{trouble="older"} 1`) {
 		t.Error(metrics)
 	}

@@ -2,57 +2,63 @@ package master
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/test/freeport"
 	"weed/internal/wire"
+	"weed/master/internal/async/asynctest"
 	"weed/master/internal/leadership"
 )
 
-// trio starts three masters and returns the leader first.
+// trio starts three masters and returns the leader first. Their election takes a second of real time, so tests that use it run in parallel.
 func trio(t *testing.T, changes ...func(*Config)) []*fixture {
 	t.Helper()
 	addresses := []string{freeport.Addr(t), freeport.Addr(t), freeport.Addr(t)}
+	clock := asynctest.NewClock()
 	var masters []*fixture
 	for _, address := range addresses {
-		masters = append(masters, start(t, func(c *Config) {
-			c.Address, c.Peers, c.Pulse = address, addresses, 300*time.Millisecond
+		masters = append(masters, startOn(t, clock, func(c *Config) {
+			c.Address, c.Peers = address, addresses
 			for _, change := range changes {
 				change(c)
 			}
 		}))
 	}
 	for _, f := range masters { // the last one may join when the others have begun
-		f.eventually("three voters", func() bool { return strings.Count(f.get("/cluster/status").body, `"Voter":true`) == 3 })
+		f.poll("three voters", func() bool { return strings.Count(f.get("/cluster/status").body, `"Voter":true`) == 3 })
 	}
 	return leaderFirst(masters)
 }
 
-// leaderFirst waits until all masters agree on a leader.
+// leaderFirst waits until all masters agree on a leader, and are ready for requests.
 func leaderFirst(masters []*fixture) []*fixture {
 	masters[0].Helper()
 	first := -1
-	masters[0].eventually("a leader", func() bool {
-		first = -1
-		for i, f := range masters {
-			if !strings.Contains(f.get("/cluster/status").body, `"Leader":"1`) {
-				return false
-			}
-			if strings.Contains(f.get("/cluster/status").body, `"IsLeader":true`) {
-				first = i
-			}
-		}
-		return first >= 0
+	masters[0].poll("a leader", func() bool {
+		first = slices.IndexFunc(masters, func(f *fixture) bool { return f.m.leadership.Leading() != nil })
+		return first >= 0 && !slices.ContainsFunc(masters, func(f *fixture) bool {
+			return !strings.Contains(f.get("/cluster/status").body, `"Leader":"`+masters[first].cfg.Address+`"`) || f.get("/readyz").status != 200
+		})
 	})
 	masters[0], masters[first] = masters[first], masters[0]
 	return masters
 }
 
+// replicated waits until Raft has brought the records of this leader to other masters.
+func (f *fixture) replicated(to ...*fixture) {
+	f.Helper()
+	revision := f.m.node.Machine.Revision()
+	for _, other := range to {
+		f.poll("a follower to have the records", func() bool { return other.m.node.Machine.Revision() >= revision })
+	}
+}
+
 func TestFollowersPassOn(t *testing.T) {
+	t.Parallel()
 	masters := trio(t)
 	leader, follower := masters[0], masters[1]
 	v := follower.volumeServer("dc1", "r1", 28)
@@ -100,11 +106,8 @@ func TestFollowersPassOn(t *testing.T) {
 // A master that says that it is ready answers the next request, so it must not go by word of a leader to whom it does not
 // pass requests on yet.
 func TestReadyWhenRequestsArePassedOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	follower := trio(t)[1]
-	follower.eventually("the follower to be ready", func() bool { return follower.get("/readyz").status == 200 })
 	to := follower.m.leadership.Allegiance.Swap(&leadership.Allegiance{End: func() {}})
 	ready, lookup := follower.get("/readyz"), follower.get("/dir/lookup?volumeId=1")
 	follower.m.leadership.Allegiance.Store(to)
@@ -114,9 +117,7 @@ func TestReadyWhenRequestsArePassedOn(t *testing.T) {
 }
 
 func TestLeaderChangeUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	v := leader.volumeServer("dc1", "r1", 28)

@@ -44,14 +44,12 @@ func TestMovedFilesThatBreakThePlacement(t *testing.T) {
 	}
 	move(inside, across)
 	var said string
-	f.eventually("a warning", func() bool {
-		for line := range strings.Lines(lines.String()) {
-			if strings.Contains(line, warning) {
-				said = line
-			}
+	for line := range strings.Lines(lines.String()) {
+		if strings.Contains(line, warning) {
+			said = line
 		}
-		return said != ""
-	})
+	}
+	f.expect("a warning", said != "")
 	for _, want := range []string{"level=WARN", "volume=5", "replication=100", "dataCenters=1", across[0].url, across[1].url} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the warning lacks %s: %s", want, said)

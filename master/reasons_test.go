@@ -94,15 +94,14 @@ func TestWhyAVolumeIsNotServed(t *testing.T) {
 	if metrics := f.get("/metrics").body; !strings.Contains(metrics, `weed_master_troubled_volumes{trouble="away"} 7`) {
 		t.Error(metrics)
 	}
-	f.eventually("/readyz to tell", func() bool {
-		r := f.get("/readyz")
-		return r.status == 200 && strings.Contains(r.body, `"volumes":7,"first":[1,2,3,4,5,6,7]`) && strings.Contains(r.body, a.url+" is down")
-	})
+	f.pulses(3)
+	f.get("/readyz").want(t, 200, `"volumes":7,"first":[1,2,3,4,5,6,7]`).want(t, 200, a.url+" is down")
 	if n := strings.Count(log.String(), "volumes are degraded"); n == 0 || n > 5 {
 		t.Errorf("%d lines in the log", n)
 	}
 	a.comeBack()
-	f.eventually("/readyz to tell nothing", func() bool { return !strings.Contains(f.get("/readyz").body, "Troubles") })
+	f.pulses(1, a)
+	f.expect("/readyz to tell nothing", !strings.Contains(f.get("/readyz").body, "Troubles"))
 	f.wantReason(1)
 	if lookup := f.get("/dir/lookup?volumeId=1"); lookup.header.Get("Weed-Reason") != "" {
 		t.Errorf("%+v", lookup.header)
@@ -130,7 +129,8 @@ func TestVolumeWithoutFilesIsReportedFirst(t *testing.T) {
 	})
 	a.beat(true)
 	const lost, readOnly = "bring that disk back", "volume.mark -writable"
-	f.eventually("both complaints", func() bool { return strings.Contains(log.String(), lost) && strings.Contains(log.String(), readOnly) })
+	f.pulses(3, a)
+	f.expect("both complaints", strings.Contains(log.String(), lost) && strings.Contains(log.String(), readOnly))
 	if text := log.String(); strings.Index(text, lost) > strings.Index(text, readOnly) {
 		t.Errorf("the volume without files was not reported first:\n%s", text)
 	}
@@ -141,7 +141,7 @@ func TestWhyACopyIsMissing(t *testing.T) {
 	a, b := f.volumeServer("dc1", "r1", 20), f.volumeServer("dc1", "r1", 20)
 	f.at(a, b)
 	f.assign("?replication=001")
-	f.eventually("the volume to be in order", func() bool { return f.listed(1).Reason == "" })
+	f.expect("the volume to be in order", f.listed(1).Reason == "")
 	b.leave()
 	f.wantReason(1, "the copy on "+b.url+" is missing", "volume.replicate")
 	if v := f.listed(1); len(v.Copies) != 1 || v.Copies[0].Server != a.url {

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/httpapi"
+	"weed/master/internal/term"
 	"weed/master/state"
 )
 
@@ -140,7 +140,7 @@ func TestMovedDirectory(t *testing.T) {
 	}
 	v1.hb.Leaving = true
 	v1.beat(false)
-	f.eventually("the volumes to be found where they are", func() bool { return slices.Equal(f.holdersOf(2), []string{v2.url}) })
+	f.expect("the volumes to be found where they are", slices.Equal(f.holdersOf(2), []string{v2.url}))
 	if r := f.record(2); r.Epoch != 2 || r.Primary != state.ServerID(v2.url) {
 		t.Fatalf("%+v", r)
 	}
@@ -151,7 +151,8 @@ func TestMovedDirectory(t *testing.T) {
 	old.SizeBytes = 800
 	v2.set(old)
 	v2.beat(false)
-	f.eventually("the volume that is whole again", func() bool { return slices.Equal(f.holdersOf(1), []string{v2.url}) })
+	f.pulses(1, v2)
+	f.expect("the volume that is whole again", slices.Equal(f.holdersOf(1), []string{v2.url}))
 	for range 10 {
 		if a := f.assign(""); a.URL != v2.url {
 			t.Fatalf("%+v", a)
@@ -168,23 +169,18 @@ func TestMovedDirectory(t *testing.T) {
 
 // One that is killed is waited for longer than it takes to be taken for dead.
 func TestMovedDirectoryOfASilentServer(t *testing.T) {
-	f := start(t, func(c *Config) { c.Pulse = 50 * time.Millisecond })
+	f := start(t, nil)
 	v1, v2 := f.joined("dc1", "r1", 7), f.volumeServer("dc1", "r1", 30)
 	f.assign("")
 	v1.clone(v2)
 	f.at(v2)
-	silent := func(d time.Duration) {
-		f.clock.advance(d)
-		v2.beat(false)
-	}
-	silent(100 * time.Millisecond)
-	silent(100 * time.Millisecond)
-	f.eventually("the server to be taken for dead", func() bool { return !strings.Contains(f.get("/dir/status").body, v1.url) })
+	f.pulses(term.SilentPulses+1, v2)
+	f.expect("the server to be taken for dead", !strings.Contains(f.get("/dir/status").body, v1.url))
 	if got := f.holdersOf(1); !slices.Equal(got, []string{v1.url}) {
 		t.Fatal(got)
 	}
-	silent(100 * time.Millisecond)
-	f.eventually("the volumes to be found where they are", func() bool { return slices.Equal(f.holdersOf(1), []string{v2.url}) })
+	f.pulses(term.SilencePulses-term.SilentPulses-1, v2)
+	f.expect("the volumes to be found where they are", slices.Equal(f.holdersOf(1), []string{v2.url}))
 }
 
 // Empty copies of volumes that are deleted go, whoever brings them; what holds blobs stays as a stray.
@@ -200,10 +196,8 @@ func TestRemainsOfDeletedVolumes(t *testing.T) {
 	v2.set(volumeInfo(1, "x", nil))
 	v2.set(volumeInfo(2, "x", func(i *wire.VolumeInfo) { i.FileCount = 1 }))
 	v2.beat(true)
-	f.eventually("the empty copy to go", func() bool {
-		_, held := v2.copies()[1]
-		return !held
-	})
+	_, held := v2.copies()[1]
+	f.expect("the empty copy to go", !held)
 	v2.beat(true)
 	f.get("/dir/lookup?volumeId=2").want(t, 404, "not found")
 	f.get("/vol/status").want(t, 200, `"State":"stray"`)
@@ -215,9 +209,7 @@ func TestRemainsOfDeletedVolumes(t *testing.T) {
 // A leader is lost while volumes are being made. The next one keeps those that all servers have made, and
 // undoes the others.
 func TestLeaderLostInMidGrowth(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -225,7 +217,7 @@ func TestLeaderLostInMidGrowth(t *testing.T) {
 	b.locked(func() { b.gate = make(chan struct{}) })
 	answered := make(chan reply)
 	go func() { answered <- leader.get("/dir/assign?replication=001") }()
-	leader.eventually("the first copies", func() bool { return a.holds() == 6 })
+	leader.poll("the first copies, while the other requests are held up", func() bool { return a.holds() == 6 })
 	leader.post("/cluster/transfer").want(t, 200, "leader")
 	(<-answered).want(t, 503, "leader")
 	leader.stop()
@@ -234,16 +226,15 @@ func TestLeaderLostInMidGrowth(t *testing.T) {
 	b.answers(wire.PathVolumeCreate, 500)
 	b.set(a.copies()[2])
 	close(b.gate)
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	if len(rest[0].holdersOf(2)) != 0 {
 		t.Fatal("a volume is found that is still being made")
 	}
 	rest[0].at(a, b)
-	rest[0].eventually("the volume that was made, alone", func() bool { return a.holds() == 1 && b.holds() == 1 })
+	rest[0].pulses(2, a, b)
+	rest[0].expect("the volume that was made, alone", a.holds() == 1 && b.holds() == 1)
+	rest[0].replicated(rest[1])
 	for _, f := range rest {
-		f.eventually("the records", func() bool {
-			return f.m.node.Machine.View().VolumeCount() == 1 && f.record(2).State == state.Writable
-		})
+		f.expect("the records", f.m.node.Machine.View().VolumeCount() == 1 && f.record(2).State == state.Writable)
 		if got := f.holdersOf(2); len(got) != 2 {
 			t.Fatal(got)
 		}
@@ -254,9 +245,7 @@ func TestLeaderLostInMidGrowth(t *testing.T) {
 }
 
 func TestDeletionGoesOnUnderTheNextLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -266,19 +255,18 @@ func TestDeletionGoesOnUnderTheNextLeader(t *testing.T) {
 	leader.post("/col/delete?collection=x").want(t, 200, `"left":6`)
 	leader.stop()
 	rest = leaderFirst(rest)
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	b.answers(wire.PathVolumeDelete, 0)
 	rest[0].at(a, b)
-	rest[0].eventually("the copies that were left to be deleted", func() bool { return b.holds() == 0 })
-	rest[1].eventually("the records to go", func() bool { return rest[1].m.node.Machine.View().VolumeCount() == 0 })
+	rest[0].expect("the copies that were left to be deleted", b.holds() == 0)
+	rest[0].pulses(2, a, b)
+	rest[0].replicated(rest[1])
+	rest[1].expect("the records to go", rest[1].m.node.Machine.View().VolumeCount() == 0)
 }
 
 // All masters say the same of all volumes, and the servers' deaths change nothing of it. A new leader assigns
 // before it has heard of any server.
 func TestMastersAgree(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader := masters[0]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc2", "r1", 40)
@@ -287,13 +275,12 @@ func TestMastersAgree(t *testing.T) {
 	leader.assign("?collection=c")
 	agree := func(masters []*fixture) {
 		t.Helper()
+		masters[0].replicated(masters[1:]...)
 		last := masters[0].m.node.Machine.LastVolumeID()
 		for id := blob.VolumeID(1); id <= last; id++ {
 			want := masters[0].get(fmt.Sprintf("/dir/lookup?volumeId=%d", id)).want(t, 200, "locations")
 			for _, f := range masters[1:] {
-				f.eventually("the masters to agree", func() bool {
-					return f.get(fmt.Sprintf("/dir/lookup?volumeId=%d", id)).body == want.body
-				})
+				f.expect("the masters to agree", f.get(fmt.Sprintf("/dir/lookup?volumeId=%d", id)).body == want.body)
 			}
 		}
 	}
@@ -324,13 +311,12 @@ func TestMastersAgree(t *testing.T) {
 
 	leader.stop()
 	rest := leaderFirst(masters[1:])
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	rest[0].assign("?replication=100") // the one that left is assumed to be back
 	rest[1].assign("?collection=c")
 	agree(rest)
 	rest[0].stop()
 	last := rest[1]
-	last.eventually("the end of the leader", func() bool { return last.get("/readyz").status == 503 })
+	last.poll("the end of the leader", func() bool { return last.get("/readyz").status == 503 })
 	if got := last.holdersOf(1); len(got) != 2 {
 		t.Fatal("a master without a leader answers what it knows:", got)
 	}

@@ -57,11 +57,8 @@ func TestRecover(t *testing.T) {
 	if !f.m.node.CatchingUp() {
 		t.Error("caught up before anybody could report")
 	}
-	f.clock.advance(recovery.CatchUpPulses * f.cfg.Pulse)
-	f.eventually("the recovery to be over", func() bool {
-		v.beat(true)
-		return !f.m.node.CatchingUp()
-	})
+	f.pulses(recovery.CatchUpPulses, v)
+	f.expect("the recovery to be over", !f.m.node.CatchingUp())
 
 	// Masters of the first release can't join, later ones can.
 	if err := f.m.node.Lineage.Admit(0); !errors.Is(err, node.ErrFirstRelease) {
@@ -82,15 +79,13 @@ func TestRecoveredMasterGivesUpAServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.run()
-	f.clock.advance(recovery.CatchUpPulses * f.cfg.Pulse)
+	f.pass(recovery.CatchUpPulses * f.cfg.Pulse)
 	left.beat(true)
 	f.get("/readyz").want(t, 200, "volume servers have reported: "+lost.url)
 	f.do("POST", "/server/giveup?server="+left.url, "", "").want(t, 409, "are not waiting")
 	f.do("POST", "/server/giveup?server="+lost.url, "", "").want(t, 200, lost.url)
-	f.eventually("the recovery to be over", func() bool {
-		left.beat(true)
-		return !f.m.node.CatchingUp()
-	})
+	f.pulses(1, left)
+	f.expect("the recovery to be over", !f.m.node.CatchingUp())
 }
 
 func TestRenew(t *testing.T) {

@@ -10,22 +10,10 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
-	"weed/master/internal/async"
 	"weed/master/internal/httpapi"
 	"weed/master/internal/repair"
 	"weed/master/state"
 )
-
-// pass lets time pass by the clock of the master, while servers report.
-func (f *fixture) pass(d time.Duration, servers ...*volumeServer) {
-	f.Helper()
-	for step := 2 * f.cfg.Pulse; d > 0; d -= step {
-		f.clock.advance(min(d, step))
-		for _, v := range servers {
-			v.beat(false)
-		}
-	}
-}
 
 // members are those on record.
 func (f *fixture) membersOf(id uint32) (urls []string) {
@@ -44,22 +32,24 @@ func urlsOf(servers ...*volumeServer) (urls []string) {
 	return urls
 }
 
-// awaits waits, while servers report, until a volume is held by some servers, all in sync.
+// awaits gives a replication job the time to begin and to end, while servers report. It wants the volume on the holders, all in sync.
 func (f *fixture) awaits(id uint32, holders []*volumeServer, others ...*volumeServer) {
 	f.Helper()
-	f.eventually("the volume to be where it should", func() bool {
-		for _, v := range append(slices.Clone(holders), others...) {
-			v.beat(false)
+	f.report(slices.Concat(holders, others)...)
+	f.pulses(2, slices.Concat(holders, others)...)
+	f.wantHolders(id, holders...)
+}
+
+// wantHolders checks that these servers are the members of a volume, and in sync in its epoch.
+func (f *fixture) wantHolders(id uint32, holders ...*volumeServer) {
+	f.Helper()
+	if got := f.membersOf(id); !slices.Equal(got, urlsOf(holders...)) {
+		f.Fatalf("volume %d has the members %v, want %v", id, got, urlsOf(holders...))
+	}
+	for _, v := range holders {
+		if info := v.copies()[id]; !info.InSync || info.CopyEpoch != f.record(blob.VolumeID(id)).Epoch {
+			f.Fatalf("the copy on %s is not in sync: %+v", v.url, info)
 		}
-		for _, v := range holders {
-			if info := v.copies()[id]; !info.InSync || info.CopyEpoch != f.record(blob.VolumeID(id)).Epoch {
-				return false
-			}
-		}
-		return slices.Equal(f.membersOf(id), urlsOf(holders...))
-	})
-	for _, v := range holders { // the master knows as well
-		v.beat(false)
 	}
 }
 
@@ -96,21 +86,17 @@ func TestRepair(t *testing.T) {
 	}
 	a.locked(func() { a.stuck, a.learned = true, 300 })
 	f.pass(20*time.Second, a, c)
-	f.eventually("a copy that is being filled", func() bool {
-		a.beat(false)
-		c.beat(false)
-		return c.holds() == 1 && strings.Contains(f.get("/vol/status").body, "has 300 of 800 bytes")
-	})
+	f.expect("a copy that is being filled", c.holds() == 1 && strings.Contains(f.get("/vol/status").body, "has 300 of 800 bytes"))
 	if info := c.copies()[1]; info.CopyEpoch > 2 || slices.Contains(f.membersOf(1), c.url) {
 		t.Fatalf("%+v", info)
 	}
 	a.locked(func() { a.stuck = false })
 	f.awaits(1, []*volumeServer{a, c})
-	f.eventually("the volume to be writable", func() bool { return slices.Equal(f.writables(), []uint32{1}) })
+	f.expect("the volume to be writable", slices.Equal(f.writables(), []uint32{1}))
 	if info := c.copies()[1]; info.SizeBytes != 800 {
 		t.Fatalf("%+v", info)
 	}
-	f.eventually("nothing to be left to do", func() bool { return !strings.Contains(f.get("/vol/status").body, `"Doing"`) })
+	f.expect("nothing to be left to do", !strings.Contains(f.get("/vol/status").body, `"Doing"`))
 
 	// The one that was away comes back: its copy is not needed, and stays.
 	b.comeBack()
@@ -129,13 +115,10 @@ func TestRepairMakesWayForTheOldCopy(t *testing.T) {
 	a.drop(1, b.url)
 	a.locked(func() { a.stuck = true })
 	f.pass(2*time.Minute, a, c)
-	f.eventually("the repair to begin", func() bool {
-		a.beat(false)
-		c.beat(false)
-		return c.holds() == 1
-	})
+	f.expect("the repair to begin", c.holds() == 1)
 	b.comeBack()
-	f.eventually("the copy that was begun to go", func() bool { b.beat(false); c.beat(false); return c.holds() == 0 })
+	f.pulses(1, a, b, c)
+	f.expect("the copy that was begun to go", c.holds() == 0)
 	forgot := false
 	a.locked(func() {
 		a.stuck = false
@@ -162,21 +145,15 @@ func TestCopyThatIsThereIsWaitedFor(t *testing.T) {
 	a.locked(func() { a.stuck = true })
 	order := "/vol/move?volumeId=1&from=" + b.url + "&to=" + c.url
 	f.post(order).want(t, 200, `"done":false`)
-	f.eventually("the answer that the copy exists", func() bool {
-		return strings.Contains(f.post(order).body, "has a copy that it has yet to report")
-	})
+	f.expect("the answer that the copy exists", strings.Contains(f.post(order).body, "has a copy that it has yet to report"))
 	if c.holds() != 1 || c.made() != 0 {
 		t.Fatalf("%d copies, %d made", c.holds(), c.made())
 	}
 	a.locked(func() { a.stuck = false })
 	c.beat(true)
 	f.post(order).want(t, 200, "")
-	f.eventually("the move to be done", func() bool {
-		for _, v := range []*volumeServer{a, b, c} {
-			v.beat(false)
-		}
-		return slices.Equal(f.membersOf(1), urlsOf(a, c)) && b.holds() == 0
-	})
+	f.pulses(2, a, b, c)
+	f.expect("the move to be done", slices.Equal(f.membersOf(1), urlsOf(a, c)) && b.holds() == 0)
 }
 
 // A configuration with a member whose copy has been given up does not come about.
@@ -194,50 +171,28 @@ func TestGivenUpCopyBecomesNoMember(t *testing.T) {
 
 // A server that makes no progress is left for another one.
 func TestStalledRepairGoesElsewhere(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
-	f := start(t, func(c *Config) { c.RepairDelay, c.Pulse = time.Minute, 5*time.Second })
+	f := start(t, func(c *Config) { c.RepairDelay = time.Minute })
 	a, b, others := paired(f, 2)
 	b.leave()
 	a.drop(1, b.url)
 	a.locked(func() { a.stuck = true })
 	f.pass(2*time.Minute, a, others[0], others[1])
-	var first *volumeServer
-	f.eventually("the repair to begin", func() bool {
-		async.Kick(f.m.leadership.Latest().Repair.Copies.Due)
-		for _, v := range others {
-			if v.holds() == 1 {
-				first = v
-			}
-		}
-		return first != nil
-	})
-	first.beat(false)
-	f.pass(repair.StallTimeout+time.Minute, a, others[0], others[1])
-	f.eventually("it to be given up", func() bool {
-		copies := &f.m.leadership.Latest().Repair.Copies
-		async.Kick(copies.Due)
-		return copies.Avoids(1, state.ServerID(first.url), f.clock.Now())
-	})
-	a.locked(func() { a.stuck = false })
-	second := others[0]
-	if first == second {
-		second = others[1]
+	first, second := others[0], others[1]
+	if second.holds() == 1 {
+		first, second = second, first
 	}
-	f.eventually("another server to get the copy", func() bool {
-		async.Kick(f.m.leadership.Latest().Repair.Copies.Due)
-		a.beat(false)
-		second.beat(false)
-		first.beat(false)
-		return slices.Equal(f.membersOf(1), urlsOf(a, second)) && first.holds() == 0
-	})
+	f.expect("the repair to begin", first.holds() == 1)
+	f.pass(repair.StallTimeout, a, first, second)
+	f.expect("it to be given up", f.m.leadership.Latest().Repair.Copies.Avoids(1, state.ServerID(first.url), f.clock.Now()))
+	a.locked(func() { a.stuck = false })
+	f.pulses(2, a, first, second)
+	f.expect("another server to get the copy", slices.Equal(f.membersOf(1), urlsOf(a, second)) && first.holds() == 0)
 }
 
 // The others leave a server out that has died long before the master takes it for silent. Nobody brings it its own copies
 // meanwhile: the repair begins when it is due.
 func TestDeadServerGetsNoCopies(t *testing.T) {
-	f := start(t, func(c *Config) { c.RepairDelay = 20 * time.Second })
+	f := start(t, func(c *Config) { c.RepairDelay, c.Pulse = 20*time.Second, time.Second })
 	a, b, others := paired(f, 1)
 	a.drop(1, b.url)
 	a.beat(false)
@@ -247,10 +202,7 @@ func TestDeadServerGetsNoCopies(t *testing.T) {
 		t.Fatalf("a copying has begun: %+v", c.Progress())
 	}
 	f.pass(21*time.Second, a, others[0])
-	f.eventually("the repair", func() bool {
-		f.pass(time.Millisecond, a, others[0])
-		return slices.Equal(f.membersOf(1), urlsOf(a, others[0]))
-	})
+	f.expect("the repair", slices.Equal(f.membersOf(1), urlsOf(a, others[0])))
 }
 
 // A server that falls silent after its copy was about to come back is not waited for longer than any other.
@@ -261,15 +213,11 @@ func TestRepairWhileACopyWasToComeBack(t *testing.T) {
 	a.drop(1, b.url)
 	a.beat(false)
 	b.beat(false)
-	f.eventually("the copy to be taken back", func() bool {
-		c := f.m.leadership.Latest().Repair.Copies.Of(1)
-		return c != nil && c.Why == repair.ForReturn && c.To == state.ServerID(b.url)
-	})
+	c := f.m.leadership.Latest().Repair.Copies.Of(1)
+	f.expect("the copy to be taken back", c != nil && c.Why == repair.ForReturn && c.To == state.ServerID(b.url))
 	f.pass(repair.StallTimeout/2, a, others[0])
-	f.eventually("it to be given up", func() bool {
-		c := f.m.leadership.Latest().Repair.Copies.Of(1)
-		return c == nil || c.Why == repair.ForRepair
-	})
+	c = f.m.leadership.Latest().Repair.Copies.Of(1)
+	f.expect("it to be given up", c == nil || c.Why == repair.ForRepair)
 	a.locked(func() { a.stuck = false })
 	f.awaits(1, []*volumeServer{a, others[0]})
 }
@@ -317,7 +265,7 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	}
 	f.pass(2*time.Minute, up...)
 	lead := f.m.leadership.Latest()
-	f.eventually("the repairs to begin", func() bool { return lead.Repair.Copies.Count() == repair.FewestUnits/repair.CopyUnits })
+	f.expect("the repairs to begin", lead.Repair.Copies.Count() == repair.FewestUnits/repair.CopyUnits)
 	f.pass(time.Minute, up...)
 	open := lead.Repair.Copies.All()
 	for _, v := range up {
@@ -339,15 +287,11 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	for _, v := range up {
 		v.locked(func() { v.stuck = false })
 	}
-	f.eventually("all to be repaired", func() bool {
-		f.pass(time.Second, up...)
-		for id := uint32(1); id <= 12; id++ {
-			if len(f.membersOf(id)) < 3 {
-				return false
-			}
-		}
-		return len(work()) == 0
-	})
+	f.pulses(4, up...)
+	for id := uint32(1); id <= 12; id++ {
+		f.expect(fmt.Sprint("three copies of volume ", id), len(f.membersOf(id)) >= 3)
+	}
+	f.expect("all to be repaired", len(work()) == 0)
 }
 
 func TestRepairWithoutRoom(t *testing.T) {
@@ -356,9 +300,7 @@ func TestRepairWithoutRoom(t *testing.T) {
 	b.leave()
 	a.drop(1, b.url)
 	f.pass(2*time.Minute, a)
-	f.eventually("the reason", func() bool {
-		return strings.Contains(f.get("/vol/status").body, `"Doing":"repair: not possible now: not enough servers for the placement"`)
-	})
+	f.get("/vol/status").want(t, 200, `"Doing":"repair: not possible now: not enough servers for the placement"`)
 	f.post("/vol/replicate?volumeId=1").want(t, 500, "Not enough data node found")
 	c := f.joined("dc1", "r1", 7)
 	f.awaits(1, []*volumeServer{a, c})
@@ -366,9 +308,7 @@ func TestRepairWithoutRoom(t *testing.T) {
 
 // A leader that is lost in the middle of a repair leaves a copy behind that its successor goes on with.
 func TestRepairGoesOnUnderTheNextLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	leader, rest := masters[0], masters[1:]
 	a, b, c := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -382,10 +322,9 @@ func TestRepairGoesOnUnderTheNextLeader(t *testing.T) {
 	a.drop(1, b.url)
 	a.locked(func() { a.stuck = true })
 	leader.post("/vol/replicate?volumeId=1").want(t, 200, `"why":"replica"`)
-	leader.eventually("the copy", func() bool { return c.holds() == 1 })
+	leader.expect("the copy", c.holds() == 1)
 	leader.stop()
 	rest = leaderFirst(rest)
-	rest[0].eventually("the new leader", func() bool { return rest[0].m.leadership.Leading() != nil })
 	a.locked(func() { a.stuck = false })
 	rest[0].at(a, c)
 	rest[0].awaits(1, []*volumeServer{a, c})
@@ -410,15 +349,11 @@ func TestMove(t *testing.T) {
 
 	a.locked(func() { a.stuck, a.learned = true, 100 })
 	f.post(order).want(t, 200, `"done":false`)
-	f.eventually("the first bytes", func() bool { return strings.Contains(f.post(order).body, `"bytes":100,"of":800`) })
+	f.expect("the first bytes", strings.Contains(f.post(order).body, `"bytes":100,"of":800`))
 	f.post("/vol/move?volumeId=1&from="+b.url+"&to="+c.url).want(t, 409, "is being copied to "+c.url)
 	a.locked(func() { a.stuck = false })
-	f.eventually("the move to be done", func() bool {
-		for _, v := range []*volumeServer{a, b, c} {
-			v.beat(false)
-		}
-		return strings.Contains(f.post(order).want(t, 200, "").body, `"done":true`)
-	})
+	f.pulses(2, a, b, c)
+	f.post(order).want(t, 200, `"done":true`)
 	if a.holds() != 0 || f.record(1).Primary != state.ServerID(c.url) || c.copies()[1].SizeBytes != 800 {
 		t.Fatalf("%d copies are left, %+v", a.holds(), f.record(1))
 	}
@@ -432,9 +367,7 @@ func TestMove(t *testing.T) {
 	d.answers(wire.PathVolumeCreate, 507)
 	order = "/vol/move?volumeId=1&from=" + b.url + "&to=" + d.url
 	f.post(order).want(t, 200, "")
-	var last reply
-	f.eventually("the failure", func() bool { last = f.post(order); return last.status == 500 })
-	last.want(t, 500, "volume 1: "+d.url+" does not create the copy: told to fail")
+	f.post(order).want(t, 500, "volume 1: "+d.url+" does not create the copy: told to fail")
 	if !slices.Equal(f.membersOf(1), urlsOf(b, c)) {
 		t.Fatal(f.membersOf(1))
 	}
@@ -463,15 +396,10 @@ func TestDrain(t *testing.T) {
 	if to := f.assign("?collection=new"); to.URL == a.url {
 		t.Fatal(to)
 	}
-	f.eventually("the server to be empty", func() bool {
-		for _, v := range up {
-			v.beat(false)
-		}
-		report = repair.DrainReport{}
-		f.post(order).want(t, 200, "").into(t, &report)
-		// A heartbeat from before a copy was deleted makes it a stray until the next one.
-		return report.Left == 0 && len(report.Moving) == 0 && report.Strays == 0
-	})
+	f.pulses(4, up...)
+	report = repair.DrainReport{}
+	f.post(order).want(t, 200, "").into(t, &report)
+	f.expect("the server to be empty", report.Left == 0 && len(report.Moving) == 0 && report.Strays == 0)
 	if a.holds() != 0 {
 		t.Fatalf("%d copies, %+v", a.holds(), report)
 	}
@@ -534,12 +462,8 @@ func TestSurplusMember(t *testing.T) {
 	}
 	order := fmt.Sprintf(`{"id":1,"epoch":%d,"primary":%q,"members":%s}`, f.record(1).Epoch+1, a.url, members)
 	f.do("POST", wire.PathConfigure, "application/json", order).want(t, 200, c.url)
-	f.eventually("one of three to be left out", func() bool {
-		for _, v := range []*volumeServer{a, b, c} {
-			v.beat(false)
-		}
-		return len(f.membersOf(1)) == 2 && f.record(1).Epoch > 2
-	})
+	f.pulses(2, a, b, c)
+	f.expect("one of three to be left out", len(f.membersOf(1)) == 2 && f.record(1).Epoch > 2)
 	if f.record(1).Primary != state.ServerID(a.url) {
 		t.Fatal("another primary:", f.record(1))
 	}

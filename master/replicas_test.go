@@ -3,13 +3,10 @@ package master
 import (
 	"bytes"
 	"encoding/json"
-	"net/http"
 	"slices"
 	"sync"
 
-	"weed/internal/blob"
 	"weed/internal/wire"
-	"weed/master/state"
 )
 
 // fakes are the fake volume servers of all tests by URL, for those that copy from each other.
@@ -45,7 +42,7 @@ func (v *volumeServer) configure(c wire.VolumeConfig) {
 	v.mu.Unlock()
 	defer v.mu.Lock()
 	b, _ := json.Marshal(c)
-	resp, err := http.Post("http://"+v.f.cfg.Address+wire.PathConfigure, "application/json", bytes.NewReader(b))
+	resp, err := v.f.http.Post("http://"+v.f.cfg.Address+wire.PathConfigure, "application/json", bytes.NewReader(b))
 	if err != nil {
 		return // as when the master goes
 	}
@@ -138,24 +135,11 @@ func (v *volumeServer) comeBack() {
 	v.beat(true)
 }
 
-// complete has servers report until they are all that hold a volume, and in sync.
+// complete is awaits for servers that have yet to send a full report.
 func (f *fixture) complete(id uint32, servers ...*volumeServer) {
 	f.Helper()
-	f.eventually("the volume to have its copies", func() bool {
-		for _, v := range servers {
-			v.beat(true)
-		}
-		r := f.record(blob.VolumeID(id))
-		for _, v := range servers {
-			if !slices.Contains(r.Members, state.ServerID(v.url)) || v.copies()[id].CopyEpoch != r.Epoch {
-				return false
-			}
-		}
-		return len(r.Members) == len(servers)
-	})
-	for _, v := range servers { // the master knows as well
-		v.beat(true)
-	}
+	f.at(servers...)
+	f.awaits(id, servers)
 }
 
 // drop makes the primary of a volume leave a server out, as when it is lost.
@@ -167,4 +151,5 @@ func (v *volumeServer) drop(id uint32, lost string) {
 		next.Members = slices.DeleteFunc(slices.Clone(next.Members), func(s string) bool { return s == lost })
 		v.configure(next)
 	})
+	v.f.clock.Settle()
 }

@@ -10,6 +10,7 @@ import (
 	"weed/internal/cluster/clusterid"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
+	"weed/master/internal/async"
 	"weed/master/internal/erasure"
 	"weed/master/internal/node"
 	"weed/master/internal/recovery"
@@ -21,7 +22,7 @@ import (
 // Restore founds a cluster of one master in an empty -mdir, with the records of a backup and a new id. That master learns of
 // the volumes from their servers.
 func Restore(ctx context.Context, mdir string, old *wire.Records, keys []wire.S3Key) (err error) {
-	n := node.New(node.Config{MetaDir: mdir}, slog.New(slog.DiscardHandler), time.Now)
+	n := node.New(node.Config{MetaDir: mdir}, slog.New(slog.DiscardHandler), async.RealTime{})
 	// The only voter may start at any other address.
 	raft, err := raftstore.Open(raftstore.Config{Dir: raftDir(mdir), ID: "localhost:9333", Listener: &noPeers{make(chan struct{})}, Logger: n.Log}, n.Machine)
 	if err != nil {

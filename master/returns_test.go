@@ -10,11 +10,12 @@ import (
 
 // A server that was only stalled sends no new full report. Its copy is taken back without waiting for a pulse, which never comes here.
 func TestStalledMemberIsTakenBackAtOnce(t *testing.T) {
-	f := start(t, func(c *Config) { c.Pulse = time.Hour })
+	f := start(t, nil)
 	a, b, _ := paired(f, 0)
 	a.drop(1, b.url)
 	a.beat(false)
-	f.awaits(1, []*volumeServer{a, b})
+	f.report(a, b)
+	f.wantHolders(1, a, b)
 }
 
 func TestNewcomerWaitsUntilItIsRecorded(t *testing.T) {
@@ -22,21 +23,17 @@ func TestNewcomerWaitsUntilItIsRecorded(t *testing.T) {
 	first := f.joined("dc1", "r1", 8)
 	goOn := first.standStill()
 	second := f.joined("dc1", "r1", 8)
-	f.clock.advance(time.Second) // the leader uses its list of servers for a moment, whatever changes
-	grown := make(chan reply, 1)
-	go func() { grown <- f.get("/vol/grow?count=1&dataNode=" + second.url) }()
-	f.eventually("the volume to be on record", func() bool { return f.m.node.Machine.LastVolumeID() == 1 })
-	var told wire.HeartbeatReply
-	for range 20 { // each takes longer than the order would
-		told = first.beat(false)
-	}
+	f.pass(time.Second) // the leader uses its list of servers for a moment, whatever changes
+	grown := f.waiting("GET", "/vol/grow?count=1&dataNode="+second.url)
+	f.expect("the volume to be on record", f.m.node.Machine.LastVolumeID() == 1)
+	told := first.beat(false)
 	if second.holds() != 0 {
 		t.Error("the newcomer got a volume before the other server had recorded it")
 	}
 	first.locked(func() { first.hb.Fellows = told.Fellows.Hash })
 	first.beat(false)
-	f.eventually("the newcomer to get its volume", func() bool { return second.holds() == 1 })
-	(<-grown).want(t, 200, "")
+	f.expect("the newcomer to get its volume", second.holds() == 1)
+	grown().want(t, 200, "")
 	goOn()
 }
 
@@ -59,15 +56,12 @@ func TestReturnedServerLeadsItsShare(t *testing.T) {
 	}
 	a.beat(false)
 	b.comeBack()
-	f.eventually("each server to lead three volumes", func() bool {
-		a.beat(false)
-		b.beat(false)
-		leads := 0
-		for v := range f.m.node.Machine.View().VolumesOn(state.ServerID(b.url)) {
-			if string(v.Primary) == b.url {
-				leads++
-			}
+	f.pulses(4, a, b)
+	leads := 0
+	for v := range f.m.node.Machine.View().VolumesOn(state.ServerID(b.url)) {
+		if string(v.Primary) == b.url {
+			leads++
 		}
-		return leads == 3 && len(f.writables()) == 6 && f.m.leadership.Latest().Repair.Copies.Count() == 0
-	})
+	}
+	f.expect("each server to lead three volumes", leads == 3 && len(f.writables()) == 6 && f.m.leadership.Latest().Repair.Copies.Count() == 0)
 }

@@ -26,9 +26,7 @@ func clientOf(t *testing.T, masters ...string) *client.Client {
 
 // TestS3Keys asks a follower, which passes it on, for all that can be done with keys.
 func TestS3Keys(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	own := secret.New()
 	masters := trio(t, func(c *Config) { c.Guard = &httpx.Guard{Trust: trust.New(own, trust.Recognised)} })
 	c := holderOf(t, own, masters[1].cfg.Address)
@@ -81,9 +79,7 @@ func holderOf(t *testing.T, s *secret.Secret, master string) *client.Client {
 
 // The leader sees only the follower that forwards a request, and a follower with an optional secret proves that secret for everybody.
 func TestOpenStoreChangesKeysOnlyWithItsSecret(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	own := secret.New()
 	for name, guard := range map[string]func() *httpx.Guard{
 		"no secret":   func() *httpx.Guard { return nil },
@@ -91,6 +87,7 @@ func TestOpenStoreChangesKeysOnlyWithItsSecret(t *testing.T) {
 		"an optional": func() *httpx.Guard { return &httpx.Guard{Trust: trust.New(own, trust.Optional)} },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			masters := trio(t, func(c *Config) { c.Guard = guard() })
 			masters[0].do("POST", wire.PathS3KeyPut, "application/json", "{").want(t, 400, "malformed")
 			key := wire.S3Key{AccessKey: "AK", Identity: "alice", Secret: []byte("sealed"), Disabled: true}
@@ -134,9 +131,7 @@ func TestExposedStoreSaysSoOnceItHasKeys(t *testing.T) {
 
 // TestS3KeysNeedAllMasters: one that never said what it knows might go on with another state.
 func TestS3KeysNeedAllMasters(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t)
 	masters[2].stop()
 	c := clientOf(t, masters[0].cfg.Address)
@@ -150,9 +145,7 @@ func TestS3KeysNeedAllMasters(t *testing.T) {
 }
 
 func TestFirstReleaseJoinsUntilTheFirstKey(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	leader := trio(t)[0]
 	if err := leader.m.node.Lineage.Admit(0); err != nil {
 		t.Error(err)

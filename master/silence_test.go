@@ -1,7 +1,6 @@
 package master
 
 import (
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -33,22 +32,13 @@ func (f *fixture) holding(id uint32) *volumeServer {
 	return v
 }
 
-// A leader that begins asks after the servers that it knows from before. By the clock of this test no server is
-// ever silent for long.
+// A leader that begins asks after the servers that it knows from before. It does not wait until they have been silent for long.
 func TestNewLeaderNoticesDeadServers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	f := start(t, func(c *Config) { c.Pulse = time.Second })
 	dead, well := f.holding(1), f.holding(2)
 	// One whose host takes connections, but which says nothing, as when its process stands still.
-	mute, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer mute.Close()
 	still := f.volumeServer("dc1", "r1", 7)
-	still.hb.URL = mute.Addr().String()
+	still.hb.URL = f.mute()
 	still.set(volumeInfo(3, "c", nil))
 	still.beat(true)
 	if got := f.writables(); !slices.Equal(got, []uint32{1, 2, 3}) {
@@ -57,20 +47,11 @@ func TestNewLeaderNoticesDeadServers(t *testing.T) {
 	f.stop()
 	dead.http.Close()
 	f.run()
-	began := time.Now()
-	f.eventually("the dead server to be noticed", func() bool { return !slices.Contains(f.writables(), 1) })
-	noticed := time.Since(began)
-	f.eventually("the server that stands still to be given up", func() bool {
-		got := f.writables()
-		if !slices.Contains(got, 2) {
-			t.Fatal("a server that is up has dropped out:", got)
-		}
-		return !slices.Contains(got, 3)
-	})
-	if f.m.leadership.Latest().Term.Warming() {
-		t.Error("a server that stands still for a moment has not had the time to report")
-	}
-	t.Logf("noticed the dead one after %v, the one that stands still after %v", noticed, time.Since(began))
+	f.expect("the dead server to be noticed at once", slices.Equal(f.writables(), []uint32{2, 3}))
+	f.pulses(1)
+	f.expect("the server that stands still to get the time to report", slices.Equal(f.writables(), []uint32{2, 3}))
+	f.warmUp()
+	f.expect("only the server that is up to be left", slices.Equal(f.writables(), []uint32{2}))
 	f.assign("?collection=c")
 
 	// Those that come back are taken in again.
@@ -83,11 +64,11 @@ func TestNewLeaderNoticesDeadServers(t *testing.T) {
 	f.stop()
 	f.run()
 	f.at(still)
-	f.eventually("this leader, too, to notice the dead server", func() bool { return slices.Equal(f.writables(), []uint32{2, 3}) })
-	f.clock.advance(2 * f.cfg.Pulse)
+	f.expect("this leader, too, to notice the dead server", slices.Equal(f.writables(), []uint32{2, 3}))
+	f.pass(2 * f.cfg.Pulse)
 	still.beat(false)
-	f.clock.advance(f.cfg.Pulse)
-	f.eventually("the server that does not report to expire", func() bool { return slices.Equal(f.writables(), []uint32{3}) })
+	f.pass(f.cfg.Pulse)
+	f.expect("the server that does not report to expire", slices.Equal(f.writables(), []uint32{3}))
 }
 
 // A server that is found dead and reports at the same time stays.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"weed/internal/wire"
 )
@@ -12,7 +13,11 @@ import (
 func (v *volumeServer) standStill() (goOn func()) {
 	still := make(chan struct{})
 	v.locked(func() { v.still = still })
-	goOn = sync.OnceFunc(func() { close(still) })
+	endSilence := v.f.clock.Silence(v.url)
+	goOn = sync.OnceFunc(func() {
+		endSilence()
+		close(still)
+	})
 	v.f.Cleanup(goOn)
 	return goOn
 }
@@ -40,11 +45,9 @@ func TestStalledPutGoesElsewhere(t *testing.T) {
 	still.locked(func() { still.blobs["/"+a.FID] = "stored too late" })
 	f.post(wire.PathAbandon+"?fid="+a.FID).want(t, 202, "")
 	goOn()
-	f.eventually("the blob to be deleted", func() (gone bool) {
-		still.locked(func() { gone = len(still.blobs) == 0 })
-		return gone
-	})
-	f.eventually("the server to count again", func() bool { return strings.Contains(f.post(stalledPath(a)).body, "false") })
+	f.pulses(1, still, well)
+	f.expect("the blob to be deleted", still.stored() == 0)
+	f.expect("the server to count again", strings.Contains(f.post(stalledPath(a)).body, "false"))
 
 	a.URL = "127.0.0.1:1" // no member of the volume
 	f.post(stalledPath(a)).want(t, 200, `"elsewhere":true`)
@@ -57,13 +60,11 @@ func TestGrowthWaitsForAMuteServer(t *testing.T) {
 	f := start(t, nil)
 	busy := f.joined("dc1", "r1", 28)
 	a := f.assign("")
-	f.eventually("the term to be warm", func() bool { return !f.m.leadership.Leading().Term.Warming() })
+	f.warmUp(busy)
 	goOn := busy.standStill()
 	f.post(stalledPath(a)).want(t, 200, `"elsewhere":false`)
-	answer := make(chan reply, 1)
-	go func() { answer <- f.get("/dir/assign?collection=new") }()
-	growths := &f.m.leadership.Leading().Allocate.Growths
-	f.eventually("the growth", func() bool { return growths.Len() > 0 || len(answer) > 0 })
+	response := f.waiting("GET", "/dir/assign?collection=new")
 	goOn()
-	(<-answer).want(t, 200, busy.url)
+	f.pass(time.Second)
+	response().want(t, 200, busy.url)
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"mime/multipart"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,6 +54,11 @@ func (v *volumeServer) clear() (n int) {
 	return n
 }
 
+// awaitChunks waits until the master has read the first two chunks of an open upload from its socket, and has stored them.
+func (v *volumeServer) awaitChunks() {
+	v.f.poll("the first chunks", func() bool { return v.stored() >= 2 })
+}
+
 func md5Of(text string) string {
 	sum := md5.Sum([]byte(text))
 	return base64.StdEncoding.EncodeToString(sum[:])
@@ -72,9 +78,7 @@ func formOf(content string, names ...string) (contentType, body string) {
 }
 
 func TestSubmitLarge(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t, smallCut)
 	v := masters[0].joined("dc1", "r1", 28)
 	content := string(testfiles.Noise(150_001))
@@ -168,9 +172,7 @@ func (h *hooked) Read(p []byte) (int, error) {
 
 // An upload that fails is answered as failed, and leaves nothing.
 func TestSubmitLargeFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t, func(c *Config) {
 		smallCut(c)
 		c.Pulse = time.Minute // the volume server is not missed when a ttl passes
@@ -179,12 +181,6 @@ func TestSubmitLargeFails(t *testing.T) {
 	content := string(testfiles.Noise(200_000))
 	twoType, two := formOf(content, "a", "b")
 	cutType, cutForm := formOf(content, "a")
-	stored := func(n int) func() bool {
-		return func() (enough bool) {
-			v.locked(func() { enough = len(v.blobs) >= n })
-			return enough
-		}
-	}
 	rows := []struct {
 		name, query, body string
 		header            map[string]string
@@ -201,20 +197,20 @@ func TestSubmitLargeFails(t *testing.T) {
 		{name: "a manifest", query: "?cm=true", body: content, status: 400, text: "cm=true"},
 		{name: "a malformed ttl", query: "?ttl=x", body: content, status: 406, text: "ttl"},
 		{name: "the disks run full", body: content, status: 507, text: "full", then: func(f *fixture) error {
-			f.eventually("the first chunks", stored(2))
+			v.awaitChunks()
 			v.answers("puts", 507)
 			return nil
 		}},
 		{name: "the client goes", body: content, then: func(f *fixture) error {
-			f.eventually("the first chunks", stored(2))
+			v.awaitChunks()
 			if held := f.m.api.Chunks.InUse(); held != 40_000 {
 				t.Errorf("%d bytes are held", held)
 			}
 			return errors.New("gone")
 		}},
 		{name: "a ttl that is over", query: "?ttl=1m", body: content, status: 400, text: "ttl", then: func(f *fixture) error {
-			f.eventually("the first chunks", stored(2))
-			f.clock.advance(time.Minute)
+			v.awaitChunks()
+			f.clock.Jump(time.Minute)
 			return nil
 		}},
 	}
@@ -230,23 +226,22 @@ func TestSubmitLargeFails(t *testing.T) {
 				req.Header.Set(name, value)
 			}
 			if row.status == 0 {
-				if resp, err := noRedirects.Do(req); err == nil {
+				if resp, err := f.http.Do(req); err == nil {
 					t.Errorf("%s: %s", row.name, resp.Status)
 				}
+				f.poll("the master to notice the closed connection", func() bool { return v.stored() == 0 && f.m.api.Chunks.InUse() == 0 })
 			} else {
 				f.send(req).want(t, row.status, row.text)
 			}
 			v.answers("puts", 0)
-			f.eventually("no chunks to be left after "+row.name, func() bool { return !stored(1)() && f.m.api.Chunks.InUse() == 0 })
+			f.expect("no chunks to be left after "+row.name, v.stored() == 0 && f.m.api.Chunks.InUse() == 0)
 		}
 	}
 }
 
 // An upload goes on under another leader.
 func TestSubmitLargeOutlivesLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	t.Parallel()
 	masters := trio(t, smallCut)
 	third := masters[2]
 	v := masters[0].joined("dc1", "r1", 28)
@@ -255,13 +250,10 @@ func TestSubmitLargeOutlivesLeader(t *testing.T) {
 		heir := masters[1-i]
 		v.clear()
 		body := &hooked{Reader: strings.NewReader(content), after: 130_000, then: func() error {
-			f.eventually("the first chunks", func() (stored bool) {
-				v.locked(func() { stored = len(v.blobs) >= 2 })
-				return stored
-			})
+			v.awaitChunks()
 			third.insist("/cluster/transfer?peer="+heir.cfg.Address).want(t, 200, heir.cfg.Address)
 			v.f = heir
-			heir.eventually("the heir to lead", func() bool { return heir.m.leadership.Leading() != nil })
+			leaderFirst(slices.Clone(masters))
 			v.beat(true)
 			return nil
 		}}

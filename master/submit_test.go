@@ -154,17 +154,12 @@ func TestSubmitGoesElsewhere(t *testing.T) {
 	if still.holds() == 0 || well.holds() == 0 {
 		t.Fatalf("%d and %d volumes", still.holds(), well.holds())
 	}
-	before := 0
-	goOn := make(chan struct{})
-	still.locked(func() { still.still, before = goOn, len(still.blobs) })
+	before, goOn := still.stored(), still.standStill()
 	for range 20 {
 		f.post("/submit").want(t, 201, well.url)
 	}
-	close(goOn)
-	stored := false
-	f.eventually("what the server stores too late to be deleted", func() bool {
-		n := 0
-		still.locked(func() { n, stored = len(still.blobs), stored || len(still.puts) > before })
-		return stored && n == before
-	})
+	goOn()
+	f.poll("the server to read the abandoned put", func() bool { return still.stored() > before })
+	f.pulses(1, still, well)
+	f.expect("what the server stores too late to be deleted", still.stored() == before)
 }

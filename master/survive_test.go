@@ -3,6 +3,7 @@ package master
 import "testing"
 
 func TestClusterSurvivesMachines(t *testing.T) {
+	t.Parallel()
 	masters := trio(t)
 	leader := masters[0]
 	a, b := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)
@@ -21,6 +22,7 @@ func TestClusterSurvivesMachines(t *testing.T) {
 }
 
 func TestSurviveNeedsAllMasters(t *testing.T) {
+	t.Parallel()
 	masters := trio(t)
 	leader := masters[0]
 	a, b, c := leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40), leader.volumeServer("dc1", "r1", 40)

@@ -30,11 +30,11 @@ func TestCopyLeftIsLoggedOnce(t *testing.T) {
 	v.beat(true)
 	v.answers(wire.PathVolumeDelete, 500)
 	f.post("/col/delete?collection=x")
-	f.eventually("both copies to be tried again and again", func() bool { return tries.Load() >= 10 })
+	f.pulses(4, v)
+	f.expect("both copies to be tried again and again", tries.Load() >= 10)
 	v.answers(wire.PathVolumeDelete, 0)
-	f.eventually("the end to be logged for both", func() bool {
-		return strings.Count(log.String(), "a copy of a deleted volume that was left is gone") == 2
-	})
+	f.pulses(1, v)
+	f.expect("the end to be logged for both", strings.Count(log.String(), "a copy of a deleted volume that was left is gone") == 2)
 	if n := strings.Count(log.String(), "a copy of a deleted volume is left"); n != 2 {
 		t.Errorf("%d lines for two copies:\n%s", n, log)
 	}

@@ -82,7 +82,7 @@ func TestVacuumWithoutRoom(t *testing.T) {
 	twice := func(i *wire.VolumeInfo) { i.ReplicaPlacement.DiffDataCenterCount = 1 }
 	a.set(sized(1, 100, 50, twice))
 	b.set(sized(1, 100, 50, twice))
-	f.copied(1, a, b)
+	f.complete(1, a, b)
 	b.set(sized(2, 20, 2, nil))
 	b.beat(true)
 	skipped := f.vacuum("")

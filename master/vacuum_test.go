@@ -8,9 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/vacuum"
 )
@@ -80,22 +78,14 @@ func garbageVolume(id uint32, deleted uint64, change func(*wire.VolumeInfo)) wir
 	})
 }
 
-// copied waits until a volume has its copies, and the job that has added them is closed. The record lists the new member a moment before
-// that, and a vacuum rightly skips a volume with an open job.
-func (f *fixture) copied(id uint32, servers ...*volumeServer) {
-	f.Helper()
-	f.complete(id, servers...)
-	f.until("the end of the replication job", func() bool { return !f.m.leadership.Latest().Repair.IsCopying(blob.VolumeID(id)) }, servers...)
-}
-
 func TestVacuumNamesVolumesWithoutAPrimary(t *testing.T) {
 	f := start(t, func(c *Config) { c.GarbageThreshold = 1 })
 	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc1", "r1", 7)
 	done := vacuumable(a, nil)
 	a.set(garbageVolume(1, 900, nil))
 	b.set(garbageVolume(2, 900, nil))
-	f.copied(1, a)
-	f.copied(2, b)
+	f.complete(1, a)
+	f.complete(2, b)
 	b.leave()
 	if skipped := f.vacuum("?garbageThreshold=0.4"); len(skipped) != 1 || !strings.Contains(skipped[2].Reason, "its primary does not respond") || done.Load() != 1 {
 		t.Errorf("%d volumes were vacuumed, and these were skipped: %+v", done.Load(), skipped)
@@ -105,7 +95,7 @@ func TestVacuumNamesVolumesWithoutAPrimary(t *testing.T) {
 }
 
 func TestVacuum(t *testing.T) {
-	f := start(t, func(c *Config) { c.Pulse, c.GarbageThreshold = 200*time.Millisecond, 1 })
+	f := start(t, func(c *Config) { c.GarbageThreshold = 1 })
 	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc2", "r1", 7)
 	doneA, doneB := vacuumable(a, nil), vacuumable(b, nil)
 	twice := func(i *wire.VolumeInfo) { i.ReplicaPlacement.DiffDataCenterCount = 1 }
@@ -114,7 +104,7 @@ func TestVacuum(t *testing.T) {
 	a.set(garbageVolume(3, 900, twice))
 	b.set(garbageVolume(3, 900, twice))
 	b.set(garbageVolume(4, 500, nil))
-	f.copied(3, a, b)
+	f.complete(3, a, b)
 	for _, malformed := range []string{"garbageThreshold=x", "garbageThreshold=1.1", "garbageThreshold=NaN", "garbageThreshold=-1",
 		"volumeId=x"} {
 		f.get("/vol/vacuum?"+malformed).want(t, 406, `"error"`)
@@ -141,14 +131,14 @@ func TestVacuum(t *testing.T) {
 // TestVacuumOfCopiesThatLag: where one copy was compacted and the other one was not, that follows; while a copy is away
 // nothing is compacted.
 func TestVacuumOfCopiesThatLag(t *testing.T) {
-	f := start(t, func(c *Config) { c.Pulse = 100 * time.Millisecond })
+	f := start(t, nil)
 	a, b := f.volumeServer("dc1", "r1", 7), f.volumeServer("dc2", "r1", 7)
 	doneA, doneB := vacuumable(a, nil), vacuumable(b, nil)
 	twice := func(i *wire.VolumeInfo) { i.ReplicaPlacement.DiffDataCenterCount = 1 }
 	for id := range uint32(2) {
 		a.set(garbageVolume(id+1, 0, twice))
 		b.set(garbageVolume(id+1, 0, twice))
-		f.copied(id+1, a, b)
+		f.complete(id+1, a, b)
 	}
 	change := func(v *volumeServer, id uint32, how func(*wire.VolumeInfo)) {
 		v.locked(func() {
@@ -165,11 +155,8 @@ func TestVacuumOfCopiesThatLag(t *testing.T) {
 		change(v, 1, func(i *wire.VolumeInfo) { i.DeletedByteCount = 900 })
 	}
 	change(b, 2, func(i *wire.VolumeInfo) { i.CompactRevision, i.CompactFloor = 1, 500 })
-	f.eventually("the copy that lags follows", func() bool {
-		a.beat(true)
-		b.beat(true)
-		return a.copies()[2].CompactFloor == 500 && a.copies()[2].CompactRevision == 1
-	})
+	f.pulses(1, a, b)
+	f.expect("the copy that lags to follow", a.copies()[2].CompactFloor == 500 && a.copies()[2].CompactRevision == 1)
 	f.get("/vol/vacuum?garbageThreshold=0.5&volumeId=1").want(t, 409, "a copy of the volume is missing")
 	if held := a.copies(); held[1].CompactRevision != 0 || doneA.Load() != 1 || doneB.Load() != 0 {
 		t.Errorf("%d, %d, %+v", doneA.Load(), doneB.Load(), held)
@@ -180,7 +167,7 @@ func TestVacuumByItself(t *testing.T) {
 	var refused atomic.Bool
 	refused.Store(true)
 	var orders atomic.Int32
-	f := start(t, func(c *Config) { c.Pulse = 100 * time.Millisecond })
+	f := start(t, nil)
 	a := f.volumeServer("dc1", "r1", 7)
 	done := vacuumable(a, &refused)
 	a.set(garbageVolume(1, 200, nil))
@@ -192,13 +179,17 @@ func TestVacuumByItself(t *testing.T) {
 			orders.Add(1)
 		}
 	})
-	f.eventually("an order", func() bool { a.beat(true); return orders.Load() > 0 })
+	a.beat(true)
+	f.pulses(1, a)
+	f.expect("an order", orders.Load() > 0)
 	refused.Store(false)
 	a.set(garbageVolume(5, 400, nil))
-	f.eventually("a vacuum", func() bool { a.beat(true); return done.Load() == 1 })
+	a.beat(true)
+	f.pulses(1, a)
+	f.expect("a vacuum", done.Load() == 1)
 	if held := a.copies(); held[5].CompactRevision != 1 || held[1].CompactRevision != 0 || held[2].CompactRevision != 0 {
 		t.Errorf("%+v", held)
 	}
-	f.clock.advance(vacuum.VacuumRetry)
-	f.eventually("another try", func() bool { a.beat(true); return a.copies()[2].CompactRevision == 1 })
+	f.pass(vacuum.VacuumRetry, a)
+	f.expect("another try", a.copies()[2].CompactRevision == 1)
 }

@@ -91,10 +91,10 @@ var floors = []floor{
 	{packages: "benchmark/...", may: []string{"benchmark/...", "client/...", "internal/..."}},
 
 	// The parts of a master, from the bottom up.
-	masterPart("async"),
-	masterPart("node"),
+	masterPart("async/...", "async"),
+	masterPart("node", "async"),
 	masterPart("keylease", "async", "node"),
-	masterPart("term/...", "async", "node", "term"),
+	masterPart("term/...", "async/...", "node", "term"),
 	controller("recovery", "keylease"),
 	controller("cleanup"),
 	controller("groups"),

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -23,16 +24,19 @@ func benchServer(i int) ServerID {
 	return ServerID(fmt.Sprintf("10.%d.%d.7:8080", i%benchServers/100, i%100))
 }
 
+// seeds gives each goroutine of a parallel benchmark its own sequence.
+var seeds atomic.Uint64
+
 // big returns a state of a million volumes of one copy on ten thousand servers, made once for all benchmarks.
 var big = sync.OnceValue(func() *Machine {
-	m := New()
+	m, r := New(), rand.New(rand.NewPCG(1, 2))
 	for i := range benchServers {
 		m.Apply(PutServer(Server{ID: benchServer(i), PublicURL: string(benchServer(i)), DataCenter: "dc", Rack: "r", Slots: 200}).Bytes())
 	}
 	for i := range benchVolumes / 1000 {
 		groups := make([]Group, 1000)
 		for j := range groups {
-			at := benchServer(rand.IntN(benchServers))
+			at := benchServer(r.IntN(benchServers))
 			groups[j] = Group{at, []ServerID{at}}
 		}
 		layout := Layout{Collection: fmt.Sprint("c", i%10), DiskVersion: 3}
@@ -84,7 +88,7 @@ func BenchmarkVolume(b *testing.B) {
 	b.ResetTimer()
 	report := cpu(b)
 	b.RunParallel(func(pb *testing.PB) {
-		r := rand.New(rand.NewPCG(1, rand.Uint64()))
+		r := rand.New(rand.NewPCG(1, seeds.Add(1)))
 		sum := 0
 		for pb.Next() {
 			v, _ := m.Volume(blob.VolumeID(1 + r.IntN(benchVolumes)))
@@ -104,7 +108,7 @@ func BenchmarkServer(b *testing.B) {
 	b.ResetTimer()
 	report := cpu(b)
 	b.RunParallel(func(pb *testing.PB) {
-		r := rand.New(rand.NewPCG(1, rand.Uint64()))
+		r := rand.New(rand.NewPCG(1, seeds.Add(1)))
 		for pb.Next() {
 			m.Server(names[r.IntN(benchServers)])
 		}

@@ -221,9 +221,6 @@ func TestRecordBytes(t *testing.T) {
 // TestDamagedRecordsAreRefused puts every value into every byte of a snapshot under a checksum that fits: what
 // is not refused must be a sound state, of which this is the encoding.
 func TestDamagedRecordsAreRefused(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	good := encoded(t, populated(t))
 	accepted := 0
 	for at := range good[:len(good)-9] {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"weed/master/internal/async"
 	"weed/topology"
 )
 
@@ -11,14 +12,14 @@ import (
 // while: those would fail in the same way.
 func (al *Controller) growOnce(w Wish) (made int, err error) {
 	key := growthKey{w.Key, w.Pref}
-	if al.idleGrowths.has(key) {
+	if al.idleGrowths.has(key, al.term.Clock.Now()) {
 		return 0, topology.ErrNoWritable
 	}
 	if made, err = al.Grow(w.Key, w.Pref, 0); err != nil {
 		return 0, err
 	}
 	if !al.awaitSync(w) && al.term.Tree.Syncing(w.Key, w.Pref) {
-		al.idleGrowths.add(key)
+		al.idleGrowths.add(key, al.term.Clock.Now())
 		al.term.Log.Error("new volumes do not get in sync: can their servers reach each other?", "layout", w.Key.String(), "volumes", made)
 		return 0, topology.ErrNoWritable
 	}
@@ -31,11 +32,11 @@ type idleGrowths struct {
 	at map[growthKey]time.Time
 }
 
-func (g *idleGrowths) has(key growthKey) bool {
+func (g *idleGrowths) has(key growthKey, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for k, at := range g.at {
-		if time.Since(at) > time.Minute {
+		if now.Sub(at) > time.Minute {
 			delete(g.at, k)
 		}
 	}
@@ -43,13 +44,13 @@ func (g *idleGrowths) has(key growthKey) bool {
 	return has
 }
 
-func (g *idleGrowths) add(key growthKey) {
+func (g *idleGrowths) add(key growthKey, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.at == nil {
 		g.at = map[growthKey]time.Time{}
 	}
-	g.at[key] = time.Now()
+	g.at[key] = now
 }
 
 // syncTimeout bounds the wait for volumes whose copies are all present, but not yet known to be in sync in a new epoch.
@@ -58,8 +59,7 @@ const syncTimeout = 5 * time.Second
 // awaitSync waits until a volume for the wish is in sync. It returns false if no volume is about to be in sync, or
 // after syncTimeout. More volumes are needed then.
 func (al *Controller) awaitSync(w Wish) bool {
-	timer := time.NewTimer(syncTimeout)
-	defer timer.Stop()
+	end := al.term.Clock.Now().Add(syncTimeout)
 	for {
 		heard := al.term.News.Wait()
 		if _, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil {
@@ -69,11 +69,7 @@ func (al *Controller) awaitSync(w Wish) bool {
 			_, err := al.term.Tree.Pick(w.Key, w.Pref) // a heartbeat may have brought the volume in sync since the first look
 			return err == nil
 		}
-		select {
-		case <-heard:
-		case <-timer.C:
-			return false
-		case <-al.term.Ctx.Done():
+		if al.term.Clock.Wait(al.term.Ctx, end, heard) != async.Signaled {
 			return false
 		}
 	}

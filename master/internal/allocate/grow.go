@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"time"
 
 	"weed/client"
 	"weed/internal/blob"
@@ -56,23 +55,21 @@ func (al *Controller) pickGrown(w Wish) (*topology.Target, error) {
 // as the placement needs. It also waits briefly for suspect servers: they may only be busy.
 func (al *Controller) growIfNeeded(w Wish) error {
 	al.recovery.AwaitFirstReports() // these reports may bring volumes
-	timer, suspectEnd := time.NewTimer(time.Until(al.term.WarmUpEnd)), time.After(suspectWait)
-	defer timer.Stop()
+	suspectEnd := al.term.Clock.Now().Add(suspectWait)
 	for {
 		heard := al.term.News.Wait()
 		if _, err := al.term.Tree.Pick(w.Key, w.Pref); err == nil || al.awaitSync(w) {
 			return nil
 		}
-		expected := al.term.Warming() || suspectEnd != nil && al.suspects.some.Load()
+		now, until := al.term.Clock.Now(), al.term.WarmUpEnd
+		if !now.Before(until) && al.suspects.some.Load() {
+			until = suspectEnd
+		}
+		expected := now.Before(until)
 		if _, err := al.growOnce(w); err == nil || !expected || !lacksServers(err) {
 			return al.Explain(err, w.Key.Placement, w.Pref)
 		}
-		select {
-		case <-heard:
-		case <-timer.C:
-		case <-suspectEnd:
-			suspectEnd = nil
-		case <-al.term.Ctx.Done():
+		if al.term.Clock.Wait(al.term.Ctx, until, heard) == async.Canceled {
 			return al.term.Ctx.Err()
 		}
 	}
@@ -134,7 +131,7 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 		}
 	}
 	errs := make([]error, len(ids))
-	async.Each(len(ids), func(i int) { errs[i] = al.makeVolume(plans[i], ids[i]) })
+	async.Each(al.term.Clock, len(ids), func(i int) { errs[i] = al.makeVolume(plans[i], ids[i]) })
 	for _, err := range errs {
 		if err == nil {
 			made++
@@ -250,7 +247,7 @@ func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) 
 	}
 	infos := make([]wire.VolumeInfo, len(plan.Servers))
 	errs := make([]error, len(plan.Servers))
-	async.Each(len(plan.Servers), func(i int) {
+	async.Each(al.term.Clock, len(plan.Servers), func(i int) {
 		server := plan.Servers[i]
 		errs[i] = al.term.CreateCopy(server.Name, order, &infos[i])
 		if errs[i] == nil && infos[i].ID != uint32(id) {

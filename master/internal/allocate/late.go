@@ -1,10 +1,12 @@
 package allocate
 
 import (
+	"context"
 	"maps"
 	"sync"
 	"time"
 
+	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
@@ -65,8 +67,8 @@ func (al *Controller) Welcome(at *topology.Location) {
 	here := topology.Preference{DataNode: at.URL}
 	for key, growth := range al.recent.all(al.term.Now()) {
 		al.term.Jobs.Start(func() {
-			<-growth.done       // it ends with the term at the latest
-			al.welcoming.Lock() // a new volume has copies on other late disks, too
+			al.term.Clock.Wait(context.Background(), async.Never, growth.done) // it ends with the term at the latest
+			al.welcoming.Lock()                                                // a new volume has copies on other late disks, too
 			defer al.welcoming.Unlock()
 			if al.lacks(at, key) {
 				// A failure is no loss: the layout has writable volumes, and its next growth prefers the emptiest disks.

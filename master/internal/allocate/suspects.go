@@ -1,7 +1,6 @@
 package allocate
 
 import (
-	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -60,7 +59,7 @@ func (m *suspectServers) set(server string, is bool) (changed bool) {
 
 // Listen probes the members of a volume, and marks the members that do not respond as suspect.
 func (al *Controller) Listen(members []*topology.Location) {
-	async.Each(len(members), func(i int) {
+	async.Each(al.term.Clock, len(members), func(i int) {
 		if al.suspects.among(members[i:i+1]) == 0 && !al.answers(members[i]) {
 			al.Avoid(members[i])
 		}
@@ -68,7 +67,7 @@ func (al *Controller) Listen(members []*topology.Location) {
 }
 
 func (al *Controller) answers(at *topology.Location) bool {
-	ctx, cancel := context.WithTimeout(al.term.Ctx, probeTimeout)
+	ctx, cancel := al.term.Clock.WithTimeout(al.term.Ctx, at.URL, probeTimeout)
 	defer cancel()
 	err := al.term.Client.GetJSON(ctx, at.URL, wire.PathIdentity, nil)
 	var status *client.StatusError
@@ -82,12 +81,9 @@ func (al *Controller) Avoid(at *topology.Location) {
 	}
 	al.term.Tree.Shun(at.Name, true)
 	listening := al.term.Jobs.Start(func() {
-		tick := time.NewTicker(probeEvery)
-		defer tick.Stop()
+		tick := async.NewTicker(al.term.Clock, probeEvery)
 		for al.term.Tree.Serves(at.Name) && !al.answers(at) {
-			select {
-			case <-tick.C:
-			case <-al.term.Ctx.Done():
+			if !tick.Next(al.term.Ctx) {
 				return
 			}
 		}

@@ -1,19 +1,29 @@
 package async
 
-import "sync"
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+)
 
 // Each calls do for 0 to n-1, with a bounded number of calls in parallel, and waits for all calls.
-func Each(n int, do func(i int)) {
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, ordersAtOnce)
-	for i := range n {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			do(i)
+func Each(clock Clock, n int, do func(i int)) {
+	if n == 0 {
+		return
+	}
+	var begun, ended atomic.Int64
+	done := make(chan struct{})
+	for range min(n, ordersAtOnce) {
+		clock.Go(func() {
+			for i := begun.Add(1); i <= int64(n); i = begun.Add(1) {
+				do(int(i - 1))
+				if ended.Add(1) == int64(n) {
+					close(done)
+				}
+			}
 		})
 	}
-	wg.Wait()
+	clock.Wait(context.Background(), Never, done)
 }
 
 // ordersAtOnce bounds the commands in flight for one growth or deletion.

@@ -16,8 +16,9 @@ type Flights[K comparable] struct {
 
 // Flight is work in progress.
 type Flight struct {
-	done chan struct{}
-	err  error // set before done is closed
+	clock Clock
+	done  chan struct{}
+	err   error // set before done is closed
 }
 
 // Start returns the work for a key, and begins that work unless it is in progress. After Jobs is closed, the work
@@ -31,7 +32,7 @@ func (f *Flights[K]) Start(key K, work func() error) *Flight {
 	if f.open == nil {
 		f.open = map[K]*Flight{}
 	}
-	fl := &Flight{done: make(chan struct{})}
+	fl := &Flight{clock: f.Jobs.Clock, done: make(chan struct{})}
 	f.open[key] = fl
 	started := f.Jobs.Start(func() {
 		fl.err = work()
@@ -50,12 +51,10 @@ func (f *Flights[K]) Start(key K, work func() error) *Flight {
 
 // Wait returns the result of the work, or the error of ctx if ctx ends first.
 func (fl *Flight) Wait(ctx context.Context) error {
-	select {
-	case <-fl.done:
-		return fl.err
-	case <-ctx.Done():
+	if fl.clock.Wait(ctx, Never, fl.done) == Canceled {
 		return ctx.Err()
 	}
+	return fl.err
 }
 
 // Len returns how many pieces of work are in progress.

@@ -2,9 +2,10 @@ package async
 
 import "sync"
 
-// Jobs are goroutines that end with their owner. The zero value is ready to use.
+// Jobs are goroutines that end with their owner. Clock must be set before use.
 type Jobs struct {
-	wg sync.WaitGroup
+	Clock Clock
+	wg    sync.WaitGroup
 
 	mu     sync.Mutex
 	closed bool
@@ -17,7 +18,11 @@ func (j *Jobs) Start(work func()) bool {
 	if j.closed {
 		return false
 	}
-	j.wg.Go(work)
+	j.wg.Add(1)
+	j.Clock.Go(func() {
+		defer j.wg.Done()
+		work()
+	})
 	return true
 }
 

@@ -91,7 +91,7 @@ func (cl *Controller) finishDeletions() {
 			ids = append(ids, id)
 		}
 	}
-	async.Each(len(ids), func(i int) { _ = cl.DeleteVolume(ids[i]) }) // the next pulse tries again
+	async.Each(cl.term.Clock, len(ids), func(i int) { _ = cl.DeleteVolume(ids[i]) }) // the next pulse tries again
 }
 
 // copyLeft is logged for each volume and server.

@@ -22,7 +22,7 @@ func (cl *Controller) expireVolumes() {
 	if cl.term.Warming() { // a copy with later writes may not have been reported yet
 		return
 	}
-	async.Each(len(over), func(i int) {
+	async.Each(cl.term.Clock, len(over), func(i int) {
 		cl.term.Troubles.Note(&notExpired, over[i].ID, cl.expireVolume(over[i]), "volume", uint32(over[i].ID))
 	})
 }

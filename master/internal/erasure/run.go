@@ -154,7 +154,7 @@ func (c *Controller) askForReports(servers []state.ServerID) bool {
 	ctx, cancel := context.WithTimeout(c.term.Ctx, reportTimeout)
 	defer cancel()
 	errs := make([]error, len(servers))
-	async.Each(len(servers), func(i int) { errs[i] = c.term.Tell(ctx, string(servers[i]), wire.PathVolumeReport, struct{}{}, nil) })
+	async.Each(c.term.Clock, len(servers), func(i int) { errs[i] = c.term.Tell(ctx, string(servers[i]), wire.PathVolumeReport, struct{}{}, nil) })
 	return errors.Join(errs...) == nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/task/outage"
@@ -71,16 +70,11 @@ func (s *swaps) take() (some []*Swap) {
 
 // carryOutSwaps proposes the waiting changes, until the term ends.
 func (g *Controller) carryOutSwaps() {
-	for {
-		select {
-		case <-g.term.Ctx.Done():
-			return
-		case <-g.swaps.due:
-		}
+	for g.term.Clock.Wait(g.term.Ctx, async.Never, g.swaps.due) == async.Signaled {
 		if some := g.swaps.take(); len(some) > 0 {
-			began := time.Now()
+			began := g.term.Clock.Now()
 			g.proposeSwaps(some)
-			g.term.Lag.Note(time.Since(began)) // the heartbeats of these servers wait for the same connections
+			g.term.Lag.Note(g.term.Clock.Now().Sub(began)) // the heartbeats of these servers wait for the same connections
 			async.Kick(g.term.SettlingDue)
 		}
 	}

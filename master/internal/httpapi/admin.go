@@ -82,7 +82,7 @@ func (h adminRoutes) serveCollectionDelete(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	var left atomic.Int64
-	async.Each(len(ids), func(i int) {
+	async.Each(h.Term.Clock, len(ids), func(i int) {
 		if h.Cleanup.DeleteVolume(ids[i]) != nil {
 			left.Add(1)
 		}
@@ -105,7 +105,7 @@ type deleted struct {
 func (h blobRoutes) serveDelete(ctx *fasthttp.RequestCtx) {
 	fids := params(ctx, "fid")
 	results := make([]deleted, len(fids))
-	async.Each(len(fids), func(i int) { results[i] = h.deleteBlob(fids[i]) })
+	async.Each(h.Term.Clock, len(fids), func(i int) { results[i] = h.deleteBlob(fids[i]) })
 	httpx.JSON(ctx, fasthttp.StatusAccepted, results)
 }
 

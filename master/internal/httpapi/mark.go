@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -72,7 +71,7 @@ func readMark(ctx *fasthttp.RequestCtx) (wire.MarkVolume, error) {
 // mark tells every server to mark its copy. It returns the servers that failed, each with the reason.
 func (h adminRoutes) mark(at []*topology.Location, order wire.MarkVolume) (failed []string) {
 	errs := make([]error, len(at))
-	async.Each(len(at), func(i int) { errs[i] = h.Term.Order(at[i].Name, wire.PathVolumeMark, order, nil) })
+	async.Each(h.Term.Clock, len(at), func(i int) { errs[i] = h.Term.Order(at[i].Name, wire.PathVolumeMark, order, nil) })
 	for i, err := range errs {
 		if err == nil {
 			continue
@@ -91,8 +90,7 @@ func (h adminRoutes) mark(at []*topology.Location, order wire.MarkVolume) (faile
 // awaitUnwritable waits for the heartbeats that make the volume and its record read-only. After that, the caller is assigned no fid of the
 // volume, and sees the mark. The heartbeats are in flight, and take one interval at most.
 func (h adminRoutes) awaitUnwritable(id blob.VolumeID) {
-	ctx, cancel := context.WithTimeout(h.Term.Ctx, h.Term.Cfg.Pulse)
-	defer cancel()
+	end := h.Term.Clock.Now().Add(h.Term.Cfg.Pulse)
 	var buf [8]*topology.Location
 	for {
 		heard := h.Term.News.Wait()
@@ -101,9 +99,7 @@ func (h adminRoutes) awaitUnwritable(id blob.VolumeID) {
 		if (!known || !about.Writable) && (!ok || recorded.State != state.Writable) {
 			return
 		}
-		select {
-		case <-heard:
-		case <-ctx.Done():
+		if h.Term.Clock.Wait(h.Term.Ctx, end, heard) != async.Signaled {
 			return
 		}
 	}

@@ -267,7 +267,7 @@ func (f *largeFile) removeChunks() {
 func (f *largeFile) remove(chunks []wire.Chunk) bool {
 	results := make([]deleted, len(chunks))
 	if t := f.api.leadership.Leading(); t != nil {
-		async.Each(len(chunks), func(i int) { results[i] = blobRoutes{f.api, t}.deleteBlob(chunks[i].FID) })
+		async.Each(t.Term.Clock, len(chunks), func(i int) { results[i] = blobRoutes{f.api, t}.deleteBlob(chunks[i].FID) })
 	} else {
 		form := url.Values{}
 		for _, c := range chunks {

@@ -15,7 +15,7 @@ import (
 
 // localKeys is a lease on a state machine without Raft.
 func localKeys(t interface{ Cleanup(func()) }) (*Lease, *state.Machine) {
-	var all async.Jobs
+	all := async.Jobs{Clock: async.RealTime{}}
 	machine := state.New()
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(func() { cancel(); all.Close() })

@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
+	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/internal/reconcile"
 	"weed/master/internal/stores"
@@ -38,11 +39,13 @@ func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Wa
 func (ls *Watcher) Run(ctx context.Context) {
 	var watch sync.WaitGroup
 	watch.Go(func() { ls.followLeader(ctx) })
-	watch.Go(func() { ls.leftovers.DeleteLeftovers(ctx) })
-	watch.Go(func() { ls.followFronts(ctx) })
-	watch.Go(func() { ls.Extents.Keep(ctx) })
+	jobs := async.Jobs{Clock: ls.node.Clock}
+	jobs.Start(func() { ls.leftovers.DeleteLeftovers(ctx) })
+	jobs.Start(func() { ls.followFronts(ctx) })
+	jobs.Start(func() { ls.Extents.Keep(ctx) })
 	ls.followLeadership(ctx)
 	watch.Wait()
+	jobs.Close()
 	ls.Extents.Save()
 }
 

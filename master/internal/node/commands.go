@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -52,7 +51,7 @@ func (k *knowledge) of(master string, ask func(master string) int) int {
 
 // AskCommands asks a master how many kinds of command it knows. 0 means no response, or a master that lacks this route.
 func (n *Node) AskCommands(master string) int {
-	ctx, cancel := context.WithTimeout(n.Calls, knowledgeTimeout)
+	ctx, cancel := n.Clock.WithTimeout(n.Calls, master, knowledgeTimeout)
 	defer cancel()
 	var known wire.KnownCommands
 	if err := n.Client.GetJSON(ctx, master, wire.PathCommands, &known); err != nil {

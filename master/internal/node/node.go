@@ -12,6 +12,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/task/outage"
+	"weed/master/internal/async"
 	"weed/master/state"
 	"weed/raftstore"
 )
@@ -45,7 +46,8 @@ type Counters struct {
 type Node struct {
 	Cfg     Config
 	Log     *slog.Logger
-	Now     func() time.Time // the clock by which servers expire
+	Clock   async.Clock
+	Now     func() time.Time // the clock by which servers expire: Clock.Now, unless the owner replaces it
 	Machine *state.Machine
 	Lineage *Lineage
 	Metrics Counters
@@ -63,8 +65,8 @@ type Node struct {
 }
 
 // New returns a node with an empty state.
-func New(cfg Config, log *slog.Logger, now func() time.Time) *Node {
-	n := &Node{Cfg: cfg, Log: log, Now: now, Machine: state.New(), Troubles: outage.NewSet(log)}
+func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
+	n := &Node{Cfg: cfg, Log: log, Clock: clock, Now: clock.Now, Machine: state.New(), Troubles: outage.NewSet(log)}
 	n.Lineage, n.Backups.path = &Lineage{node: n}, filepath.Join(cfg.MetaDir, "backup.json")
 	return n
 }

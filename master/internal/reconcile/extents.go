@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/disk/vfs"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
+	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/topology"
 )
@@ -123,15 +123,8 @@ func reachedOf(sent *wire.Extents) []topology.Reached {
 
 // Keep saves the lengths now and then, until ctx ends.
 func (e *Extents) Keep(ctx context.Context) {
-	tick := time.NewTicker(extentsPulses * e.node.Cfg.Pulse)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			e.Save()
-		}
+	for tick := async.NewTicker(e.node.Clock, extentsPulses*e.node.Cfg.Pulse); tick.Next(ctx); {
+		e.Save()
 	}
 }
 

@@ -56,7 +56,7 @@ func (l *Lengths) Share() { async.Kick(l.due) }
 
 func (l *Lengths) eachOther(do func(master string)) {
 	members := l.term.Store.Members()
-	async.Each(len(members), func(i int) {
+	async.Each(l.term.Clock, len(members), func(i int) {
 		if members[i].ID != l.term.Cfg.Address {
 			do(members[i].ID)
 		}
@@ -81,7 +81,7 @@ func (l *Lengths) share() {
 		volumes := changed
 		if at, missed := l.missed.Load(master); missed {
 			// A master that is down, or too old for this route, must not cost a walk over all volumes in each interval.
-			if t.Ctx.Err() != nil || time.Since(at.(time.Time)) < t.Cfg.Pulse || !l.send(master, cluster, nil) {
+			if t.Ctx.Err() != nil || t.Clock.Now().Sub(at.(time.Time)) < t.Cfg.Pulse || !l.send(master, cluster, nil) {
 				return
 			}
 			l.missed.Delete(master)
@@ -96,11 +96,11 @@ func (l *Lengths) share() {
 }
 
 func (l *Lengths) send(master, cluster string, volumes []topology.Reached) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.term.Ctx), sendTimeout)
+	ctx, cancel := l.term.Clock.WithTimeout(context.WithoutCancel(l.term.Ctx), master, sendTimeout)
 	defer cancel()
 	err := l.term.Client.PostJSON(ctx, master, wire.PathExtents, wireExtents(cluster, volumes), nil)
 	if err != nil {
-		l.missed.Store(master, time.Now())
+		l.missed.Store(master, l.term.Clock.Now())
 	}
 	return err == nil
 }

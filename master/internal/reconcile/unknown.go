@@ -98,7 +98,7 @@ func (rc *Controller) learnConfigurations() {
 		return
 	}
 	places := slices.Collect(maps.Keys(asked))
-	async.Each(len(places), func(i int) {
+	async.Each(rc.term.Clock, len(places), func(i int) {
 		at := places[i]
 		var status wire.ReplicationStatus
 		err := rc.term.Client.GetJSON(rc.term.Ctx, asked[at].At.URL, fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, at.Volume), &status)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
@@ -123,7 +122,7 @@ func (rc *Controller) ExpectServers(names []string) error {
 		return nil
 	}
 	errs := make([]error, len(names))
-	async.Each(len(names), func(i int) { errs[i] = rc.RecordUnheard(names[i], "") })
+	async.Each(rc.term.Clock, len(names), func(i int) { errs[i] = rc.RecordUnheard(names[i], "") })
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("record servers that others remember: %w", err)
 	}
@@ -170,11 +169,8 @@ func (rc *Controller) WhoIsMissing() remains.Missing {
 // AwaitFirstReports keeps a master without records from creating volumes at once. The first server that reports may have an empty directory
 // too, for example when the disk of `weed server` was lost. That server can't say that other servers have volumes.
 func (rc *Controller) AwaitFirstReports() {
-	if wait := time.Until(rc.term.FirstReportsEnd); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-rc.term.Ctx.Done():
-		}
+	if rc.term.Clock.Now().Before(rc.term.FirstReportsEnd) {
+		rc.term.Clock.Wait(rc.term.Ctx, rc.term.FirstReportsEnd, nil)
 	}
 }
 
@@ -185,20 +181,16 @@ func (rc *Controller) StayClear() error {
 		return nil
 	}
 	return rc.awaited.clears.Start(struct{}{}, func() error {
-		timer := time.NewTimer(time.Until(rc.term.WarmUpEnd))
-		defer timer.Stop()
 		for over := false; !over; {
 			heard := rc.term.News.Wait()
 			if !rc.awaited.some.Load() || rc.awaited.cleared.Load() {
 				return nil
 			}
-			select {
-			case <-heard:
-			case <-timer.C:
-				over = true
-			case <-rc.term.Ctx.Done():
+			cause := rc.term.Clock.Wait(rc.term.Ctx, rc.term.WarmUpEnd, heard)
+			if cause == async.Canceled {
 				return rc.term.Ctx.Err()
 			}
+			over = cause == async.TimeUp
 		}
 		key, id := rc.term.Machine.LastKey(), rc.term.Machine.LastVolumeID()
 		if err := rc.keys.Raise(key + blob.Key(Skip(SkippedKeys, uint64(state.MaxKey-key)))); err != nil {

@@ -105,7 +105,7 @@ func (rc *Controller) learnConfigs() (behind int, err error) {
 	})
 	asked := slices.Collect(maps.Values(newest))
 	told := make([]wire.ReplicationStatus, len(asked))
-	async.Each(len(asked), func(i int) {
+	async.Each(rc.term.Clock, len(asked), func(i int) {
 		path := fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, asked[i].ID)
 		if err := rc.term.Client.GetJSON(rc.term.Ctx, asked[i].Primary, path, &told[i]); err != nil {
 			told[i] = wire.ReplicationStatus{} // the next pulse asks again

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -21,9 +20,9 @@ const maxReportedID blob.VolumeID = 1 << 31
 
 // AnswerHeartbeat accepts a volume server's report, and fills in the reply.
 func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatReply) error {
-	began := time.Now()
+	began := rg.term.Clock.Now()
 	resend, err := rg.takeHeartbeat(hb)
-	rg.term.Lag.Note(time.Since(began))
+	rg.term.Lag.Note(rg.term.Clock.Now().Sub(began))
 	if hb.Full {
 		rg.reportSlots.end(hb.URL)
 	}
@@ -40,7 +39,7 @@ func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatR
 		return err
 	}
 	reply.Resend = resend
-	reply.Later = resend && !rg.reportSlots.begin(hb.URL, hb.Held, time.Now())
+	reply.Later = resend && !rg.reportSlots.begin(hb.URL, hb.Held, rg.term.Clock.Now())
 	reply.Configs, reply.LastKey = rg.to.Groups.ConfigsFor(hb.URL), uint64(max(rg.term.Machine.LastKey(), 1))
 	reply.Places = rg.places.since(hb.Places, rg.term.Machine.Places())
 	if !resend { // otherwise the server may remember peers that this master has not heard of yet

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -162,7 +161,7 @@ func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered
 	if address == state.Nowhere {
 		return who, false, false
 	}
-	ctx, cancel := context.WithTimeout(rg.term.Ctx, min(max(rg.term.Cfg.Pulse/2, 100*time.Millisecond), time.Second))
+	ctx, cancel := rg.term.Clock.WithTimeout(rg.term.Ctx, address, min(max(rg.term.Cfg.Pulse/2, 100*time.Millisecond), time.Second))
 	defer cancel()
 	err := rg.term.Client.GetJSON(ctx, address, wire.PathIdentity, &who)
 	var status *client.StatusError

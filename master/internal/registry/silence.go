@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"context"
 	"errors"
 	"math/rand/v2"
 	"syscall"
@@ -18,17 +17,10 @@ import (
 // get extra time to report. They also get extra time after heartbeats were refused.
 func (rg *Controller) expireServers() {
 	every := max(rg.term.Cfg.Pulse/4, time.Millisecond)
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	last := time.Now()
+	last := rg.term.Clock.Now()
 	var patienceUntil time.Time
-	for {
-		select {
-		case <-rg.term.Ctx.Done():
-			return
-		case <-tick.C:
-		}
-		now := time.Now()
+	for tick := async.NewTicker(rg.term.Clock, every); tick.Next(rg.term.Ctx); {
+		now := rg.term.Clock.Now()
 		if rg.term.Lag.Refused.Swap(false) || now.Sub(last) > rg.term.Cfg.Pulse+every {
 			patienceUntil = now.Add(2 * rg.term.Cfg.Pulse)
 		}
@@ -50,8 +42,7 @@ const maxAsked = 128
 // have been about to declare such a server dead. Waiting three more heartbeat intervals after each change of leader would send clients to
 // that server for too long.
 func (rg *Controller) askUnheard() {
-	pause := time.NewTicker(max(rg.term.Cfg.Pulse/4, time.Millisecond))
-	defer pause.Stop()
+	tick := async.NewTicker(rg.term.Clock, rg.term.Cfg.Pulse/4)
 	for rg.term.Tree.Unheard() > 0 {
 		var urls []string
 		for s := range rg.term.Machine.View().Servers() {
@@ -60,15 +51,13 @@ func (rg *Controller) askUnheard() {
 			}
 		}
 		rand.Shuffle(len(urls), func(i, j int) { urls[i], urls[j] = urls[j], urls[i] })
-		async.Each(min(len(urls), maxAsked), func(i int) {
+		async.Each(rg.term.Clock, min(len(urls), maxAsked), func(i int) {
 			if rg.unheard(urls[i]) && !rg.mayBeUp(urls[i]) {
 				rg.GiveUp(urls[i])
 			}
 		})
-		select {
-		case <-rg.term.Ctx.Done():
+		if !tick.Next(rg.term.Ctx) {
 			return
-		case <-pause.C:
 		}
 	}
 }
@@ -96,9 +85,10 @@ func (rg *Controller) unheard(server string) bool {
 // mayBeUp probes a server. Any response means up, and a refused connection means down. A server that does not respond is down once it has
 // had one and a half heartbeat intervals to report. Healthy servers report within one interval.
 func (rg *Controller) mayBeUp(server string) bool {
-	ctx, cancel := context.WithTimeout(rg.term.Ctx, max(rg.term.Cfg.Pulse/2, 100*time.Millisecond))
+	address := rg.term.AddressOf(state.ServerID(server))
+	ctx, cancel := rg.term.Clock.WithTimeout(rg.term.Ctx, address, max(rg.term.Cfg.Pulse/2, 100*time.Millisecond))
 	defer cancel()
-	err := rg.term.Orders.GetJSON(ctx, rg.term.AddressOf(state.ServerID(server)), "/healthz", nil)
+	err := rg.term.Orders.GetJSON(ctx, address, "/healthz", nil)
 	var answered *client.StatusError
 	switch {
 	case err == nil, errors.As(err, &answered), rg.term.Ctx.Err() != nil:

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -94,16 +93,16 @@ func (ch *Changes) advance() {
 			r.orders = append(r.orders, order{v.ID, func() error { return ch.deleteLeftOver(v, s.At.Name) }})
 		}
 	}
-	r.send()
+	r.send(t.Clock)
 	ch.stuck.Store(&r.stuck)
 }
 
 // send sends the orders, and notes those that fail.
-func (r *round) send() {
+func (r *round) send(clock async.Clock) {
 	// Orders that fail in every round must not keep the others waiting.
 	rand.Shuffle(len(r.orders), func(i, k int) { r.orders[i], r.orders[k] = r.orders[k], r.orders[i] })
 	errs := make([]error, min(len(r.orders), maxOrders))
-	async.Each(len(errs), func(i int) { errs[i] = r.orders[i].send() })
+	async.Each(clock, len(errs), func(i int) { errs[i] = r.orders[i].send() })
 	for i, err := range errs {
 		if err != nil {
 			r.stuck[r.orders[i].volume] = err
@@ -266,7 +265,7 @@ func (ch *Changes) isPartialCopy(s *topology.Stray) bool {
 	if _, known := ch.foreign.Load(key); known {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ch.term.Ctx, questionTimeout)
+	ctx, cancel := ch.term.Clock.WithTimeout(ch.term.Ctx, s.At.URL, questionTimeout)
 	defer cancel()
 	var status wire.ReplicationStatus
 	err := ch.term.Client.GetJSON(ctx, s.At.URL, fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, key.Volume), &status)

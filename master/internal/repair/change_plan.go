@@ -2,7 +2,6 @@ package repair
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -73,7 +72,7 @@ func spreadOf(p blob.Placement) node.Spread {
 func (ch *Changes) checkVersions() error {
 	var addresses []string
 	ch.term.Tree.WalkServers(func(s topology.ServerStatus) { addresses = append(addresses, s.URL) })
-	async.Each(len(addresses), func(i int) {
+	async.Each(ch.term.Clock, len(addresses), func(i int) {
 		if !ch.isTooOld(addresses[i]) {
 			addresses[i] = ""
 		}
@@ -89,7 +88,7 @@ const questionTimeout = 2 * time.Second
 
 // isTooOld reports whether a volume server answers, and does not know wire.PathVolumePlacement.
 func (ch *Changes) isTooOld(address string) bool {
-	ctx, cancel := context.WithTimeout(ch.term.Ctx, questionTimeout)
+	ctx, cancel := ch.term.Clock.WithTimeout(ch.term.Ctx, address, questionTimeout)
 	defer cancel()
 	var identity wire.ServerIdentity
 	err := ch.term.Client.GetJSON(ctx, address, wire.PathIdentity, &identity)

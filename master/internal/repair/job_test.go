@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -37,10 +36,13 @@ func TestUnreportedCopyOutlastsTheMove(t *testing.T) {
 		return rp.Follow(1, from, to, func() (bool, error) { return rp.Move(v, from, to) })
 	}
 	const waits = "has a copy that it has yet to report"
-	f.Eventually("the answer that the copy exists", func() bool {
-		p, err := follow()
-		return err == nil && strings.Contains(p.Doing, waits)
-	})
+	if _, err := follow(); err != nil {
+		t.Fatal(err)
+	}
+	f.Settle()
+	if p, err := follow(); err != nil || !strings.Contains(p.Doing, waits) {
+		t.Fatalf("%+v, %v", p, err)
+	}
 	open := rp.Copies.Of(1)
 	open.mu.Lock()
 	made, tried := open.made, open.tried
@@ -48,8 +50,10 @@ func TestUnreportedCopyOutlastsTheMove(t *testing.T) {
 	if made || tried {
 		t.Fatalf("made %v, tried %v", made, tried)
 	}
-	f.Pass(StallTimeout + time.Second)
-	f.Eventually("the move to be given up", func() bool { return !rp.IsCopying(1) })
+	f.Pass(StallTimeout + f.Cfg.Pulse)
+	if rp.IsCopying(1) {
+		t.Fatal("the move was not given up")
+	}
 	if rp.Copies.Avoids(1, to, f.Now()) {
 		t.Error("the server is avoided")
 	}

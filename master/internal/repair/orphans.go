@@ -201,7 +201,7 @@ func (o *Orphans) sweep() {
 			due, last = append(due, func() { o.settle(v, &s) }), v.ID
 		}
 	}
-	async.Each(len(due), func(i int) { due[i]() })
+	async.Each(o.rp.term.Clock, len(due), func(i int) { due[i]() })
 }
 
 // belongsTo reports whether an orphan replica has the layout of a volume, and is not on a member.

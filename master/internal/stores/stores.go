@@ -66,7 +66,7 @@ func (c *Controller) exchange() {
 	ctx, cancel := context.WithTimeout(c.term.Ctx, exchangeTimeout)
 	defer cancel()
 	own, members := c.book.Exchange(wire.StoreRecords{}), c.term.Store.Members()
-	async.Each(len(members), func(i int) {
+	async.Each(c.term.Clock, len(members), func(i int) {
 		var theirs wire.StoreRecords
 		if members[i].ID != c.term.Cfg.Address && members[i].Trouble == "" &&
 			c.term.Client.PostJSON(ctx, members[i].ID, wire.PathStoreExchange, &own, &theirs) == nil {

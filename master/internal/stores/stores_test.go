@@ -144,7 +144,7 @@ func TestWarningsOfOneStore(t *testing.T) {
 	f.want("accepted", r)
 	f.warns(wire.StoreShared)
 	f.Volumes(1, f.Join("v:1"), f.Join("v:2"))
-	f.Eventually("the volume to be counted", func() bool { return len(f.Warnings()) == 2 })
+	f.Pass(f.Cfg.Pulse)
 	f.warns(wire.StoreShared, wire.StoreOneCopy)
 	for _, r.Copies = range []int{0, 3} {
 		r.Shared = false

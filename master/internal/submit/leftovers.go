@@ -9,6 +9,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/master/internal/async"
 	"weed/master/internal/node"
 )
 
@@ -48,14 +49,7 @@ func (lo *Leftovers) take() []leftover {
 
 // DeleteLeftovers deletes the blobs of abandoned puts, until ctx ends.
 func (lo *Leftovers) DeleteLeftovers(ctx context.Context) {
-	tick := time.NewTicker(leftoversEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for tick := async.NewTicker(lo.node.Clock, leftoversEvery); tick.Next(ctx); {
 		var rest []leftover
 		silent := map[blob.VolumeID]bool{} // volumes that failed in this round, and are not asked again
 		for _, l := range lo.take() {
@@ -79,10 +73,11 @@ func (lo *Leftovers) deleteLeftover(ctx context.Context, fid blob.FileID) (gone 
 	if !ok {
 		return true, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, leftoversTimeout)
+	primary := lo.node.AddressOf(v.Primary)
+	ctx, cancel := lo.node.Clock.WithTimeout(ctx, primary, leftoversTimeout)
 	defer cancel()
 	// The chunks of a manifest belong to the file that was stored in its place.
-	request := client.Request{Method: fasthttp.MethodDelete, Host: lo.node.AddressOf(v.Primary), Path: "/" + fid.String() + "?cm=false", Idempotent: true}
+	request := client.Request{Method: fasthttp.MethodDelete, Host: primary, Path: "/" + fid.String() + "?cm=false", Idempotent: true}
 	status, answer, err := lo.node.Client.Forward(ctx, &request, nil)
 	switch {
 	case err != nil:

@@ -12,10 +12,11 @@ import (
 type Lease struct {
 	term     *Term
 	number   uint64 // of Raft's term
-	Began    time.Time
+	began    time.Time
 	yielding atomic.Bool // leadership is being transferred, so nothing may be decided
+	jobs     async.Jobs  // on real time, like the timeouts of Raft
 	renewals async.Flights[struct{}]
-	leaseEnd atomic.Int64 // nanoseconds after Began until which no other master can lead
+	leaseEnd atomic.Int64 // nanoseconds after began until which no other master can lead
 }
 
 // Lasts reports whether this master has led without a break since the term began. A master that lost leadership and regained it, however
@@ -42,7 +43,7 @@ func (l *Lease) holdsLease() bool {
 	return false
 }
 
-func (l *Lease) leaseRuns() bool { return time.Since(l.Began) < time.Duration(l.leaseEnd.Load()) }
+func (l *Lease) leaseRuns() bool { return time.Since(l.began) < time.Duration(l.leaseEnd.Load()) }
 
 // renewLease asks a quorum whether this master leads. Only one call runs at a time. More calls would queue in Raft's main loop while it
 // waits for the disk, and delay Raft's heartbeats.
@@ -51,7 +52,7 @@ func (l *Lease) renewLease() error {
 	if err != nil {
 		return err
 	}
-	l.leaseEnd.Store(int64(since.Sub(l.Began) + l.term.Store.Lease()))
+	l.leaseEnd.Store(int64(since.Sub(l.began) + l.term.Store.Lease()))
 	return nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
@@ -91,13 +90,13 @@ func (n *Newcomers) introduce(server string, recorded <-chan struct{}) {
 	for range witnessRounds {
 		witnesses := n.witnesses(server)
 		there := make([]bool, len(witnesses))
-		async.Each(len(witnesses), func(i int) {
-			within, cancel := context.WithTimeout(ctx, witnessTimeout)
+		async.Each(n.term.Clock, len(witnesses), func(i int) {
+			within, cancel := n.term.Clock.WithTimeout(ctx, n.term.AddressOf(state.ServerID(witnesses[i])), witnessTimeout)
 			defer cancel()
 			err := n.term.Tell(within, witnesses[i], wire.PathVolumeReport, struct{}{}, nil)
 			there[i] = err == nil || errors.Is(err, context.DeadlineExceeded)
 		})
-		if !slices.Contains(there, true) || !pause.For(ctx, witnessPause) {
+		if !slices.Contains(there, true) || n.term.Clock.Wait(ctx, n.term.Clock.Now().Add(witnessPause), recorded) != async.TimeUp {
 			return
 		}
 	}

@@ -1,6 +1,10 @@
 package term
 
-import "time"
+import (
+	"time"
+
+	"weed/master/internal/async"
+)
 
 // EveryPulse calls work once per heartbeat interval and after each send on ask, until the term ends.
 func (t *Term) EveryPulse(ask <-chan struct{}, work func()) {
@@ -13,45 +17,29 @@ const quickly = 5 * time.Millisecond
 // EveryPulseOr is like EveryPulse, but tells work whether the interval has triggered the call. In a large cluster requests never stop. So
 // slow work is followed by a pause of four times its duration, or one interval at most.
 func (t *Term) EveryPulseOr(ask <-chan struct{}, work func(pulse bool)) {
-	every := max(t.Cfg.Pulse, time.Millisecond)
-	tick := time.NewTicker(every)
-	defer tick.Stop()
+	tick := async.NewTicker(t.Clock, t.Cfg.Pulse)
 	for {
-		pulse := false
-		select {
-		case <-t.Ctx.Done():
+		cause := tick.NextOr(t.Ctx, ask)
+		if cause == async.Canceled {
 			return
-		case <-tick.C:
-			pulse = true
-		case <-ask:
 		}
-		began := time.Now()
-		work(pulse)
-		if took := time.Since(began); took > quickly {
-			select {
-			case <-time.After(min(4*took, every)):
-			case <-t.Ctx.Done():
-			}
+		began := t.Clock.Now()
+		work(cause == async.TimeUp)
+		ended := t.Clock.Now()
+		if took := ended.Sub(began); took > quickly {
+			t.Clock.Wait(t.Ctx, ended.Add(min(4*took, t.Cfg.Pulse)), nil)
 		}
 	}
 }
 
 // Warming reports whether volume servers may not have reported yet in this term.
-func (t *Term) Warming() bool { return time.Now().Before(t.WarmUpEnd) }
+func (t *Term) Warming() bool { return t.Clock.Now().Before(t.WarmUpEnd) }
 
 // AwaitServers waits until all servers that were known before this term have reported, or have had the time to report.
 func (t *Term) AwaitServers() {
-	timer := time.NewTimer(time.Until(t.WarmUpEnd))
-	defer timer.Stop()
 	for t.Warming() {
 		heard := t.News.Wait()
-		if t.Tree.Unheard() == 0 {
-			return
-		}
-		select {
-		case <-heard:
-		case <-timer.C:
-		case <-t.Ctx.Done():
+		if t.Tree.Unheard() == 0 || t.Clock.Wait(t.Ctx, t.WarmUpEnd, heard) == async.Canceled {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/state"
 )
@@ -106,9 +107,7 @@ func (r *Records) Follow(seen *state.View, then func()) {
 		r.term.SyncMachines()
 		then()
 		seen = view
-		select {
-		case <-changed:
-		case <-r.term.Ctx.Done():
+		if r.term.Clock.Wait(r.term.Ctx, async.Never, changed) == async.Canceled {
 			return
 		}
 	}

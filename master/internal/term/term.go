@@ -48,7 +48,7 @@ const freshWarmUp = 3 * time.Second
 // view. render is for topology.Config.
 func Begin(parent context.Context, n *node.Node, number uint64, view *state.View, render func(*topology.Target) []byte) *Term {
 	t := &Term{
-		Node: n, Started: n.Now(),
+		Node: n, Started: n.Now(), Jobs: async.Jobs{Clock: n.Clock},
 		Tree: topology.New(topology.Config{
 			SizeLimitBytes: n.Cfg.VolumeSizeLimitBytes, Pulse: n.Cfg.Pulse, Seed: rand.Uint64(),
 			Render: render, BoundOnly: true, GarbageShare: n.Cfg.GarbageThreshold, Volumes: view.VolumeCount(),
@@ -57,19 +57,19 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 	}
 	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, surplus: map[blob.VolumeID]struct{}{},
 		changing: map[blob.VolumeID]struct{}{}}
-	t.Lease = &Lease{term: t, number: number, Began: time.Now()}
-	t.Lease.renewals.Jobs = &t.Jobs
+	t.Lease = &Lease{term: t, number: number, began: time.Now(), jobs: async.Jobs{Clock: async.RealTime{}}}
+	t.Lease.renewals.Jobs = &t.Lease.jobs
 	t.Newcomers = &Newcomers{term: t, recorded: map[string]chan struct{}{}}
 	t.Newcomers.waits.Jobs = &t.Jobs
 	t.Filling.Store(true)
-	warmUp := n.Cfg.Pulse * 3 / 2
+	began, warmUp := n.Clock.Now(), n.Cfg.Pulse*3/2
 	if view.ServerCount() == 0 && n.Machine.LastVolumeID() == 0 {
 		warmUp = min(warmUp, freshWarmUp)
-		t.FirstReportsEnd = t.Lease.Began.Add(min(n.Cfg.Pulse, FirstReportsTime))
+		t.FirstReportsEnd = began.Add(min(n.Cfg.Pulse, FirstReportsTime))
 	}
-	t.WarmUpEnd = t.Lease.Began.Add(warmUp)
+	t.WarmUpEnd = began.Add(warmUp)
 	t.Ctx, t.end = context.WithCancel(parent)
-	t.Jobs.Start(t.Lease.keepLease)
+	t.Lease.jobs.Start(t.Lease.keepLease)
 	return t
 }
 
@@ -77,6 +77,7 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 func (t *Term) Close() {
 	t.end()
 	t.Jobs.Close()
+	t.Lease.jobs.Close()
 }
 
 // FirstReportsTime is a little longer than the retry interval of heartbeats in a small cluster. In a large cluster only some servers report

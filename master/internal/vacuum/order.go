@@ -108,7 +108,7 @@ func (vc *Controller) askForReports(over term.Walk) {
 	over(func(s topology.ServerStatus) { servers = append(servers, s.Name) })
 	ctx, cancel := context.WithTimeout(vc.term.Ctx, reportTimeout)
 	defer cancel()
-	async.Each(len(servers), func(i int) {
+	async.Each(vc.term.Clock, len(servers), func(i int) {
 		if err := vc.term.Tell(ctx, servers[i], wire.PathVolumeReport, struct{}{}, nil); err != nil {
 			vc.term.Log.Info("a volume server does not report", "server", vc.term.AddressOf(state.ServerID(servers[i])), "err", err)
 		}

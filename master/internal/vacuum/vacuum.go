@@ -2,7 +2,6 @@ package vacuum
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -98,7 +97,7 @@ func (vc *Controller) vacuum(threshold float64, all []garbage, passed func(garba
 		}
 	}
 	disks := slices.Collect(maps.Values(byDisk))
-	async.Each(len(disks), func(i int) {
+	async.Each(vc.term.Clock, len(disks), func(i int) {
 		slices.SortStableFunc(disks[i], func(a, b garbage) int { return cmp.Compare(a.copyBytes, b.copyBytes) })
 		for _, at := range disks[i] {
 			done, err := vc.coder.AdmitVacuum(at.id)
@@ -194,7 +193,7 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 	}
 	follow := wire.VacuumVolume{ID: uint32(at.id), Follow: &done, Class: at.class}
 	failures := make([]error, len(at.others))
-	async.Each(len(at.others), func(i int) {
+	async.Each(vc.term.Clock, len(at.others), func(i int) {
 		if _, err := vc.compact(at, at.others[i], follow); err != nil {
 			failures[i] = fmt.Errorf("on %s: %w", at.others[i], err)
 		}
@@ -241,8 +240,7 @@ func (vc *Controller) compact(at garbage, server string, order wire.VacuumVolume
 
 // awaitReports waits for the heartbeats that report a compaction, for one heartbeat interval at most.
 func (vc *Controller) awaitReports(at garbage, done topology.Extent) {
-	ctx, cancel := context.WithTimeout(vc.term.Ctx, vc.term.Cfg.Pulse)
-	defer cancel()
+	end := vc.term.Clock.Now().Add(vc.term.Cfg.Pulse)
 	told := func(server string) bool {
 		p := vc.term.Tree.Presence(at.id, server)
 		return !p.Holds || p.Extent.SameFile(done)
@@ -252,9 +250,7 @@ func (vc *Controller) awaitReports(at garbage, done topology.Extent) {
 		if told(at.server) && !slices.ContainsFunc(at.others, func(s string) bool { return !told(s) }) {
 			return
 		}
-		select {
-		case <-heard:
-		case <-ctx.Done():
+		if vc.term.Clock.Wait(vc.term.Ctx, end, heard) != async.Signaled {
 			return
 		}
 	}

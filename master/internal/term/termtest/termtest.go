@@ -5,13 +5,14 @@ import (
 	"context"
 	"log/slog"
 	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
+	"weed/master/internal/async/asynctest"
 	"weed/master/internal/node"
 	"weed/master/internal/term"
 	"weed/master/state"
@@ -22,25 +23,25 @@ import (
 // A Fixture is the term of a single master.
 type Fixture struct {
 	*term.Term
-	t      *testing.T
-	passed atomic.Int64
+	t     *testing.T
+	clock *asynctest.Clock
 }
 
 // New begins a term, which ends with the test. Its clock moves only by Pass.
 func New(t *testing.T) *Fixture {
 	t.Helper()
-	f := &Fixture{t: t}
+	f := &Fixture{t: t, clock: asynctest.NewClock()}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	f.must(err)
-	cfg := node.Config{Address: ln.Addr().String(), MetaDir: t.TempDir(), VolumeSizeLimitBytes: 1 << 30, Pulse: 10 * time.Millisecond, RepairDelay: time.Hour}
-	n := node.New(cfg, slog.New(slog.DiscardHandler), func() time.Time { return time.Unix(1_700_000_000, f.passed.Load()) })
+	cfg := node.Config{Address: ln.Addr().String(), MetaDir: t.TempDir(), VolumeSizeLimitBytes: 1 << 30, Pulse: time.Second, RepairDelay: time.Hour}
+	n := node.New(cfg, slog.New(slog.DiscardHandler), f.clock)
 	n.Client, err = client.New(client.Config{})
 	f.must(err)
 	n.Orders, n.Calls = n.Client, t.Context()
 	n.Store, err = raftstore.Open(raftstore.Config{Dir: cfg.MetaDir, ID: cfg.Address, Listener: ln, Logger: n.Log}, n.Machine)
 	f.must(err)
 	t.Cleanup(func() { _, _, _ = n.Store.Close(), n.Client.Close(), ln.Close() })
-	f.Eventually("the master to lead", func() bool { return n.Store.IsLeader() && n.Store.Ready(t.Context()) == nil })
+	f.awaitElection(n.Store)
 	f.Term = term.Begin(context.Background(), n, n.Store.Term(), n.Machine.View(), func(*topology.Target) []byte { return nil })
 	t.Cleanup(f.Close)
 	return f
@@ -53,20 +54,23 @@ func (f *Fixture) must(err error) {
 	}
 }
 
-// Pass moves the clock.
-func (f *Fixture) Pass(d time.Duration) { f.passed.Add(int64(d)) }
-
-// Eventually waits for a condition.
-func (f *Fixture) Eventually(what string, done func() bool) {
+// awaitElection waits for Raft, which runs on real time.
+func (f *Fixture) awaitElection(store *raftstore.Store) {
 	f.t.Helper()
-	look := time.NewTicker(2 * time.Millisecond)
-	defer look.Stop()
-	for end := time.Now().Add(30 * time.Second); !done(); <-look.C {
-		if time.Now().After(end) {
-			f.t.Fatal("waited in vain for ", what)
+	ctx, cancel := context.WithTimeout(f.t.Context(), asynctest.HangTimeout)
+	defer cancel()
+	for !store.IsLeader() || store.Ready(ctx) != nil {
+		if !pause.For(ctx, 2*time.Millisecond) {
+			f.t.Fatal("the master does not lead")
 		}
 	}
 }
+
+// Settle waits until the controllers have done all that is due.
+func (f *Fixture) Settle() { f.clock.Settle() }
+
+// Pass lets time pass, and waits for the rounds of the controllers in that time.
+func (f *Fixture) Pass(d time.Duration) { f.clock.Advance(d) }
 
 // Join records a volume server that has reported, and holds nothing.
 func (f *Fixture) Join(address string) state.ServerID {
