@@ -2,6 +2,7 @@
 # Fails if a program that compiles with a release would not compile with this tree. Each RELEASE.zip here holds the exported
 # names of a release. To add one, run in a checkout of that release: GOFLAGS=-trimpath apidiff -m -w RELEASE.zip weed
 # To keep the file small, delete the tools from it, and the internal packages except internal/blob and internal/wire.
+# RELEASE-json.txt has the fields of -json in the last release. To replace it, run on the source of that release: go test ./shell -run=JSONFields -record
 # Usage: deploy/api/check.sh APIDIFF
 set -euo pipefail
 # Not in the top folder: there apidiff would take the binary weed for the export data of the module weed.
