@@ -58,6 +58,7 @@ func (c *exchange) fail(err error) {
 func (c *exchange) LateError(err error) []byte {
 	e := s3err.From(reply.S3Error(err))
 	c.logFailure(e.Code.Status(), err)
+	c.noteOutcome(e.Code.Status(), err)
 	if c.span != nil {
 		c.span.Fail(c.reason(err))
 	}

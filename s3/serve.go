@@ -93,6 +93,7 @@ func (c *exchange) finish(err error) {
 	if c.span != nil {
 		c.describe(err)
 	}
+	c.noteOutcome(c.http.Response.StatusCode(), err)
 	c.server.metrics.count(c.Method, c.http.Response.StatusCode())
 	c.counts.count(c.http)
 }

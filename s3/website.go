@@ -64,6 +64,7 @@ func (s *Server) handleSite(ctx *fasthttp.RequestCtx) {
 	if c.span != nil {
 		c.describeSite(err)
 	}
+	c.noteOutcome(ctx.Response.StatusCode(), err)
 	s.metrics.count(c.Method, ctx.Response.StatusCode())
 }
 

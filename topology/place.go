@@ -82,6 +82,14 @@ func (t *Tree) Reserve(key LayoutKey, pref Preference, count int) ([]*Reservatio
 	return plans, nil
 }
 
+// LacksPlaces reports whether Reserve would fail with ErrCannotPlace. It takes no slot, which a growth at the same time would miss.
+func (t *Tree) LacksPlaces(placement blob.Placement) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := placer{tree: t, placement: placement, given: map[any]int{}}
+	return t.free > 0 && p.place() == nil
+}
+
 // Free returns the free slots at a preferred place, or an ErrUnknown….
 func (t *Tree) Free(pref Preference) (int, error) {
 	t.mu.RLock()

@@ -65,6 +65,11 @@ type Overview struct {
 	Changing    int    `json:"changing,omitempty"`    // volumes whose replication is being changed
 	ChangeStuck string `json:"changeStuck,omitempty"` // why the first of them does not advance
 
+	Unreached []Unreached `json:"unreached,omitempty"`
+	// Unplaced says why the default replication has no writable volume, and can get none.
+	Unplaced string    `json:"unplaced,omitempty"`
+	Failures []Failure `json:"failures,omitempty"` // the most frequent first
+
 	// Exposed says that the store has S3 keys, and that other machines can use its other ports without a key.
 	Exposed bool `json:"exposed,omitempty"`
 

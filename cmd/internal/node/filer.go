@@ -118,7 +118,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 			if err := n.join(ctx, list, g.keys, logger); err != nil {
 				return err
 			}
-			return n.withDisks(ctx, list, stores.disks(wire.RoleFiler, n.advertise(own.port)), func() error {
+			return n.withReports(ctx, list, stores.disks(wire.RoleFiler, n.advertise(own.port)), func() error {
 				return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
 			})
 		}, listed...))

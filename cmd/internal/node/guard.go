@@ -15,6 +15,7 @@ import (
 
 	"weed/client"
 	"weed/cmd/internal/cli"
+	"weed/internal/cluster/failures"
 	"weed/internal/http/httpx"
 	"weed/internal/ops/seaweed"
 	"weed/internal/security/audit"
@@ -76,7 +77,7 @@ func (f *nodeFlags) protection(roles []string) (*protection, error) {
 	listed, listErr := httpx.ParseGuard(f.whiteList)
 	g := cmp.Or(listed, p.guard)
 	p.guard = g
-	g.Brake = auth.NewBrake()
+	g.Brake, g.Failures = auth.NewBrake(), new(failures.Tally)
 	g.ReadTokens = f.readTokens || settings.Keys.ReadBlobs != ""
 	g.ListBinds = listed != nil && settings.WhiteList+settings.Closes != "" // SeaweedFS wants the address and the token
 	var originsErr error

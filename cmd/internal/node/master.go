@@ -141,7 +141,7 @@ func Master(version string, command *cobra.Command) *cobra.Command {
 					if err != nil {
 						return err
 					}
-					return n.withDisks(ctx, masters, disks, func() error { return server.Run(ctx) })
+					return n.withReports(ctx, masters, disks, func() error { return server.Run(ctx) })
 				})
 			})
 		}, listed))

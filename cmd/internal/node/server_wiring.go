@@ -116,7 +116,7 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 	}
 	return g.welcome.during(ctx, p.command.OutOrStdout(), func() error {
 		return p.besideMaster(ctx, s.master, logger, func() error {
-			return p.withDisks(ctx, p.peers, s.stateDisks, func() error {
+			return p.withReports(ctx, p.peers, s.stateDisks, func() error {
 				return p.withAdvice(ctx, s.ownMetadata, func() error {
 					return s.metadata.during(ctx, logger, func(ctx context.Context) error { return p.serveAll(ctx, logger, s, volumeServer) })
 				})

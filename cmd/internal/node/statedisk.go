@@ -100,11 +100,8 @@ func outside(disks []*stateDisk, dirs []string) []*stateDisk {
 	})
 }
 
-// withDisks watches directories while run runs, and reports their states to the masters.
-func (n node) withDisks(ctx context.Context, masters []string, disks []*stateDisk, run func() error) error {
-	if len(disks) == 0 {
-		return run()
-	}
+// withReports watches the disks while run runs, and tells the masters of their state and of the requests that this process fails.
+func (n node) withReports(ctx context.Context, masters []string, disks []*stateDisk, run func() error) error {
 	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
 	if err != nil {
 		return err
@@ -115,6 +112,7 @@ func (n node) withDisks(ctx context.Context, masters []string, disks []*stateDis
 		all.Go(func() { d.watch.Run(ctx) })
 		all.Go(func() { d.report(ctx, c, n.pulse) })
 	}
+	all.Go(func() { reportFailures(ctx, c, masters, n.guard.Failures) })
 	err = run()
 	cancel()
 	all.Wait()

@@ -208,7 +208,7 @@ func Volume(version string, command *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return server.Run(ctx)
+			return n.withReports(ctx, masters, nil, func() error { return server.Run(ctx) })
 		}, volumeService(n, &cfg)))
 	}
 	common.register(command.Flags())

@@ -34,6 +34,7 @@ type call struct {
 	rawQuery  string     // as it was sent
 	query     url.Values // nil if there is none
 	malformed error      // the error from parsing the path or the query
+	isPage    bool       // the path is one of pages, and names no file
 
 	granted store.Path // a path that the client may read because of a right in a bucket
 

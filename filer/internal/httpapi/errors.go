@@ -179,6 +179,7 @@ func (a *Server) fail(r *call, err error) {
 		return
 	}
 	row := ErrorTable.Find(err)
+	a.noteFailure(r, row, err)
 	if r.span != nil {
 		r.traceFailure(row.Status, err)
 	}

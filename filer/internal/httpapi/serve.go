@@ -32,6 +32,7 @@ func (a *Server) Serve(ctx context.Context, ln net.Listener) error {
 func (a *Server) Handle(ctx *fasthttp.RequestCtx) {
 	r := newCall(a.Life, ctx)
 	a.route(r)
+	a.noteSuccess(r)
 	a.metrics.count(r.method, ctx.Response.StatusCode())
 }
 
@@ -55,6 +56,7 @@ func (a *Server) route(r *call) {
 		return
 	}
 	if page, ok := pages[r.path]; ok {
+		r.isPage = true
 		if (page.open || a.cfg.Guard.Demand(r.http, page.right)) && httpx.AllowOnly(r.http, page.methods...) {
 			r.span.Checked()
 			page.serve(adminRoutes{a}, r)

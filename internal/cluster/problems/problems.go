@@ -22,7 +22,7 @@ import (
 func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Problem {
 	all := ofMasters(masters, now)
 	if o != nil {
-		all = slices.Concat(all, OfServers(masters, o, now), ofUnready(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o),
+		all = slices.Concat(all, OfServers(masters, o, now), ofUnready(o), ofUnreached(o), ofFailures(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o),
 			ofSurvive(o), ofOutgrown(o), ofWork(o), ofScrubs(o), ofStores(o), ofBackup(o.Backup, now))
 		if o.Exposed {
 			all = append(all, New(Exposed, nil))
@@ -100,6 +100,9 @@ func ofSpace(o *wire.Overview) []Problem {
 		return []Problem{New(NoVolumeServer, nil)}
 	case withSpace < min(fresh.Copies(), up):
 		return []Problem{New(TooFewDisks, Fields{"needed": amount.Of(fresh.Copies(), "volume server")})}
+	case len(o.Unreached) > 0: // their slots are not counted, and ofUnreached names the cause
+	case o.Unplaced != "":
+		return []Problem{New(ReplicationUnplaced, Fields{"replication": o.DefaultReplication, "reason": o.Unplaced})}
 	case slots == 0:
 		return []Problem{New(NoFreeSlot, nil)}
 	}

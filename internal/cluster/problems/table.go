@@ -70,6 +70,18 @@ var table = []row{
 	{kind: TooFewDisks, weight: Error, unsafe: true, needsServer: true,
 		what: "Too few disks accept new blobs.",
 		then: "Writes fail until {needed} can store them. Free some space, or add or replace a disk."},
+	{kind: ServerUnreachable, weight: Error, unsafe: true, origin: ofItsServer,
+		what:    "The leader can't reach the volume server {names}.",
+		then:    "That is the address that the server announces. Check its -ip and -ip.bind, and the firewall.",
+		details: []string{"The server gets no new volumes. The leader reports: {reason}."}},
+	{kind: ReplicationUnplaced, weight: Error, unsafe: true, needsServer: true,
+		what:    "Writes fail, because the default replication {replication} lacks volume servers.",
+		then:    "Start or add volume servers, or lower -defaultReplication of the masters.",
+		details: []string{"{reason}"}},
+	{kind: RequestsFail, weight: Error, // not unsafe, because a restart may be the remedy
+		what:    "The {role} {address} has just failed {requests} ({operation}).",
+		then:    "{Reason}",
+		details: []string{"Failed requests: {places}.", "This ends 30 seconds after the last failure."}},
 
 	// Data is in danger.
 	{kind: Exposed, weight: Error,

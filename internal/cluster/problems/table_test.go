@@ -118,9 +118,17 @@ var faults = map[Kind]func(*store){
 	BackupFailed:      func(s *store) { s.Backup.Failure = "site.key: {reason} no such file" },
 	BackupLate:        func(s *store) { s.Backup.Time = testTime.AddDate(0, 0, -3).Unix() },
 	MirrorTrouble:     withWarning(wire.StoreSiteTrouble, "photos: the mirror is full."),
-	NoFreeSlot:        func(s *store) { s.Servers[0].FreeSlots, s.Servers[1].FreeSlots, s.Servers[2].FreeSlots = 0, 0, 0 },
-	DiskFills:         withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
-	ScrubLate:         withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
+	ServerUnreachable: func(s *store) { s.Unreached = []wire.Unreached{{Server: "a:8080", Reason: "connection refused"}} },
+	ReplicationUnplaced: func(s *store) {
+		s.DefaultReplication, s.Unplaced = "110", "Replication 110 needs free slots in 2 data centers."
+	},
+	RequestsFail: func(s *store) {
+		s.Failures = []wire.Failure{{Role: wire.RoleFiler, Server: "b:8888", Operation: "read", Cause: "over", Count: 9},
+			{Role: wire.RoleGateway, Server: "a:8333", Operation: "PutObject", Cause: "the disks are full", Count: 2, Ongoing: true}}
+	},
+	NoFreeSlot: func(s *store) { s.Servers[0].FreeSlots, s.Servers[1].FreeSlots, s.Servers[2].FreeSlots = 0, 0, 0 },
+	DiskFills:  withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
+	ScrubLate:  withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
 	MetadataOutgrown: func(s *store) {
 		s.Outgrown = &wire.Outgrown{Bytes: 4 << 30, Copies: 3, MemoryBytes: 8 << 30, Flag: "-disks.metadata"}
 	},

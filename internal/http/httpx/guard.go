@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/cluster/failures"
 	"weed/internal/security/audit"
 	"weed/internal/security/auth"
 	"weed/internal/security/trust"
@@ -34,7 +35,8 @@ type Guard struct {
 	Brake *auth.Brake // nil = wrong logins are not counted
 	Audit *audit.Log  // nil = there is no audit log
 
-	AccessLog *audit.Log // nil = there is no access log
+	AccessLog *audit.Log      // nil = there is no access log
+	Failures  *failures.Tally // nil = failed requests are not counted
 }
 
 // guardedPaths need a listed address with any method.

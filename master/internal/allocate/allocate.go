@@ -17,13 +17,15 @@ type Controller struct {
 	recovery *recovery.Controller
 	cleanup  *cleanup.Controller
 
-	cookies     cookies
-	suspects    suspectServers
-	Growths     async.Flights[growthKey]
-	detours     async.Flights[growthKey] // growths that avoid suspect servers; Growths wait for those servers instead
-	idleGrowths idleGrowths
-	recent      recentGrowths
-	welcoming   sync.Mutex // held while a late disk gets a volume
+	cookies   cookies
+	suspects  suspectServers
+	reaches   reaches
+	shunning  sync.Mutex // orders the changes of the two reasons to shun a server
+	Growths   async.Flights[growthKey]
+	detours   async.Flights[growthKey] // growths that avoid suspect servers; Growths wait for those servers instead
+	failed    failedGrowths
+	recent    recentGrowths
+	welcoming sync.Mutex // held while a late disk gets a volume
 }
 
 // New returns the controller of a term.

@@ -1,56 +1,72 @@
 package allocate
 
 import (
+	"errors"
+	"maps"
 	"sync"
 	"time"
 
 	"weed/master/internal/async"
+	"weed/master/internal/node"
 	"weed/topology"
 )
 
-// growOnce creates volumes for a wish, and waits until one is writable. If the new volumes never become writable, no more are created for a
-// while: those would fail in the same way.
+// growOnce creates volumes for a wish, and waits until one is writable. If the servers fail to create the volumes, or these never become
+// writable, no more are created for a while: those would fail in the same way, and each uses up an id.
 func (al *Controller) growOnce(w Wish) (made int, err error) {
 	key := growthKey{w.Key, w.Pref}
-	if al.idleGrowths.has(key, al.term.Clock.Now()) {
-		return 0, topology.ErrNoWritable
+	last := al.failed.last(key, al.term.Clock.Now())
+	if al.term.Clock.Now().Before(last.retryAt) {
+		return 0, last.err
 	}
-	if made, err = al.Grow(w.Key, w.Pref, 0); err != nil {
+	made, err = al.Grow(w.Key, w.Pref, 0)
+	if errors.Is(err, node.ErrOrder) {
+		pause := growPause
+		if last.err == nil { // a server may just have died, and the next try then goes to the others
+			pause = 0
+		}
+		al.failed.add(key, failedGrowth{err, al.term.Clock.Now().Add(pause)})
+	}
+	if err != nil {
 		return 0, err
 	}
 	if !al.awaitSync(w) && al.term.Tree.Syncing(w.Key, w.Pref) {
-		al.idleGrowths.add(key, al.term.Clock.Now())
+		al.failed.add(key, failedGrowth{topology.ErrNoWritable, al.term.Clock.Now().Add(time.Minute)})
 		al.term.Log.Error("new volumes do not get in sync: can their servers reach each other?", "layout", w.Key.String(), "volumes", made)
 		return 0, topology.ErrNoWritable
 	}
 	return made, nil
 }
 
-// idleGrowths remembers the growths of the last minute whose volumes did not become writable.
-type idleGrowths struct {
+// growPause is the pause after servers have failed to create volumes twice.
+const growPause = 3 * time.Second
+
+// failedGrowths remembers the recent growths that have brought no writable volume.
+type failedGrowths struct {
 	mu sync.Mutex
-	at map[growthKey]time.Time
+	of map[growthKey]failedGrowth
 }
 
-func (g *idleGrowths) has(key growthKey, now time.Time) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for k, at := range g.at {
-		if now.Sub(at) > time.Minute {
-			delete(g.at, k)
-		}
-	}
-	_, has := g.at[key]
-	return has
+type failedGrowth struct {
+	err     error
+	retryAt time.Time
 }
 
-func (g *idleGrowths) add(key growthKey, now time.Time) {
+// last returns the zero value if no growth has failed lately.
+func (g *failedGrowths) last(key growthKey, now time.Time) failedGrowth {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.at == nil {
-		g.at = map[growthKey]time.Time{}
+	maps.DeleteFunc(g.of, func(_ growthKey, f failedGrowth) bool { return now.Sub(f.retryAt) > growPause })
+	return g.of[key]
+}
+
+func (g *failedGrowths) add(key growthKey, f failedGrowth) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.of == nil {
+		g.of = map[growthKey]failedGrowth{}
 	}
-	g.at[key] = now
+	g.of[key] = f
 }
 
 // syncTimeout bounds the wait for volumes whose copies are all present, but not yet known to be in sync in a new epoch.

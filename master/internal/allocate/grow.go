@@ -253,6 +253,9 @@ func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) 
 		if errs[i] == nil && infos[i].ID != uint32(id) {
 			errs[i] = fmt.Errorf("%s created volume %d instead of %d", server.URL, infos[i].ID, id)
 		}
+		if errs[i] != nil {
+			al.reaches.doubt(server.Name)
+		}
 		var refused *client.StatusError
 		if errors.As(errs[i], &refused) {
 			al.cleanup.Gone.Add(id, state.ServerID(server.Name)) // a volume with this id on that server is not ours

@@ -15,6 +15,12 @@ import (
 
 // Explain adds the cause to the error of a growth.
 func (al *Controller) Explain(err error, placement blob.Placement, pref topology.Preference) error {
+	if errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace) {
+		if unreached := al.Unreached(); len(unreached) > 0 { // their slots do not count, so the advice to add slots would mislead
+			return node.WithDetail(err, fmt.Sprintf("The leader can't reach the volume server %s (%s): start it, or check its -ip and the firewall.",
+				unreached[0].Server, unreached[0].Reason))
+		}
+	}
 	switch {
 	case errors.Is(err, topology.ErrNoFreeSlots):
 		return node.WithDetail(err, al.surveySlots(pref).whyNone())
@@ -25,6 +31,19 @@ func (al *Controller) Explain(err error, placement blob.Placement, pref topology
 		return node.WithDetail(err, firstLine(err))
 	}
 	return err
+}
+
+// WhyUnplaced says why writes with the default replication fail for lack of servers in the right places, or returns "". It creates nothing.
+func (al *Controller) WhyUnplaced() string {
+	tree, placement := al.term.Tree, al.term.DefaultPlacement()
+	if al.term.Filling.Load() || tree.Unheard() > 0 || !tree.LacksPlaces(placement) {
+		return ""
+	}
+	if slices.ContainsFunc(tree.Layouts(), func(l topology.LayoutStatus) bool { return l.Key.Placement == placement && len(l.Writables) > 0 }) {
+		return ""
+	}
+	survey := al.surveySlots(topology.Preference{})
+	return survey.whyNotPlaced(placement, al.machinesLacking(survey, placement))
 }
 
 // firstLine returns the first reason of several that were joined.

@@ -79,7 +79,7 @@ func (al *Controller) Avoid(at *topology.Location) {
 	if !al.suspects.set(at.Name, true) {
 		return
 	}
-	al.term.Tree.Shun(at.Name, true)
+	al.updateShun(at)
 	listening := al.term.Jobs.Start(func() {
 		tick := async.NewTicker(al.term.Clock, probeEvery)
 		for al.term.Tree.Serves(at.Name) && !al.answers(at) {
@@ -87,9 +87,8 @@ func (al *Controller) Avoid(at *topology.Location) {
 				return
 			}
 		}
-		al.term.Tree.Shun(at.Name, false)
 		al.suspects.set(at.Name, false)
-		al.term.News.Tell()
+		al.updateShun(at)
 	})
 	if !listening { // the term ends
 		al.suspects.set(at.Name, false)

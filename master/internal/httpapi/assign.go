@@ -55,6 +55,7 @@ func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error
 		err = errSlowDown
 	}
 	if err != nil {
+		h.noteFailure(ctx, w, err)
 		return allocate.Assignment{}, err
 	}
 	return h.Allocate.AssignTo(h.Allocate.Best(w, h.Allocate.Nearer(w, target), &allocate.Attempts{}), w.Count)

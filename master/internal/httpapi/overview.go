@@ -30,6 +30,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Outgrown = h.Registry.StateDisks.Outgrown(h.Term.Now(), h.Term.Cfg.Pulse)
+	o.Unreached, o.Unplaced, o.Failures = h.Allocate.Unreached(), h.Allocate.WhyUnplaced(), h.Registry.Failures.List(h.Term.Now())
 	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
 	var vacuumBytes uint64
 	losses := h.Term.Machine.Survive().Losses

@@ -153,6 +153,7 @@ var leaderRoutes = map[string]leaderRoute{
 	wire.PathSeatTurn:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveSeatTurn), passing: asIs},
 	wire.PathOverview:  {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
 	wire.PathFront:     {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
+	wire.PathFailures:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFailures), passing: asIs},
 	wire.PathFronts:    {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},
 
 	wire.PathStores:      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveStores), passing: asIs},

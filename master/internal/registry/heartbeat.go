@@ -83,6 +83,9 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 		rg.warnOfSharing(out.At)
 		rg.to.Allocate.Welcome(out.At)
 	}
+	if out.At != nil && !out.Left {
+		rg.to.Allocate.Heard(out.At, hb.Identity)
+	}
 	for _, warning := range out.DiskWarnings {
 		rg.term.Log.Warn("a volume server has come back without the mount of its directory", "server", out.At.URL, "reason", warning)
 	}

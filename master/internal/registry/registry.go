@@ -32,6 +32,7 @@ type Controller struct {
 	places      places
 	peers       peers
 	Fronts      Fronts
+	Failures    Failures
 	StateDisks  StateDisks
 	SeatTurn    SeatTurn
 }

@@ -110,3 +110,17 @@ func S3Error(err error) error {
 	}
 	return err
 }
+
+// Cause says why a request has failed, without the names that err may hold.
+func Cause(err error) string {
+	for _, k := range kinds {
+		if !errors.Is(err, k.kind) {
+			continue
+		}
+		if k.text == "" || k.text == ownText {
+			return k.kind.Error()
+		}
+		return k.text
+	}
+	return "the server failed on this request: its log says why"
+}

@@ -7,9 +7,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/failures"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
 	"weed/internal/http/unserved"
+	"weed/internal/wire"
 	"weed/replica"
 	"weed/volume/internal/core"
 	"weed/volume/internal/httperr"
@@ -66,6 +68,10 @@ func New(cfg Config, node *core.Node, masters Masters, healer Healer, metrics *C
 }
 
 func (s *Handler) fail(ctx *fasthttp.RequestCtx, err error) {
+	// Another server tries the other copies, and counts the failure itself if its client gets it.
+	if row := httperr.Table.Find(err); httpx.IsFault(row.Status, err, httperr.Blameless) && !httpx.Trusted(ctx) {
+		s.node.Guard.NoteFailure(ctx, failures.Request{Role: wire.RoleVolume, Operation: httpx.Operation(ctx)}, row.Cause())
+	}
 	httperr.Table.Fail(ctx, s.node.Log, err)
 }
 

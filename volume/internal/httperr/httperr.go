@@ -66,6 +66,10 @@ const unsureText = "this copy of the volume is disconnected from the other copie
 // lostText is for a blob whose shard is missing, with more other shards than the scheme bears. Clients recognize its first three words.
 const lostText = "too few shards of this erasure-coded volume can be read: erasure.status of weed shell shows where they are missing"
 
+// Blameless are the errors with a status of 5xx that a client can get from a store that serves all other clients. The client has
+// written a wrong manifest, is too quick, or insists on a volume that the masters no longer give out.
+var Blameless = []error{ErrChunk, imaging.ErrBusy, storage.ErrFull, storage.ErrNoSpace, storage.ErrReadOnly, storage.ErrClosed, ErrDiskOut}
+
 // Table maps kinds of errors to answers.
 var Table = httpx.ErrorTable{
 	{Kind: blob.ErrMalformed, Status: fasthttp.StatusBadRequest},
