@@ -235,7 +235,7 @@ type reserve struct {
 var reserves = []reserve{
 	{
 		imports: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "flag", "github.com/golang/glog"},
-		only:    []string{"cmd/...", "tools/..."},
+		only:    []string{"cmd/...", "tools/...", "internal/test/seeded"},
 		why:     "flags and the global log belong to the command line; a Config and a logger are handed down",
 	},
 	{

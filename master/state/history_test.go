@@ -10,10 +10,11 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 )
 
 func TestReplayGivesTheSameState(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		log := rapid.SliceOfN(commands(), 0, 60).Draw(t, "log")
 		a, b := New(), New()
 		for i, command := range log {
@@ -28,7 +29,7 @@ func TestReplayGivesTheSameState(t *testing.T) {
 }
 
 func TestSnapshotAndRestEqualTheWhole(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		log := rapid.SliceOfN(commands(), 0, 60).Draw(t, "log")
 		cut := rapid.IntRange(0, len(log)).Draw(t, "cut")
 		whole := New()
@@ -65,7 +66,7 @@ func TestSnapshotAndRestEqualTheWhole(t *testing.T) {
 }
 
 func TestNoKeyAndNoVolumeIDTwice(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		log := rapid.SliceOfN(commands(), 0, 100).Draw(t, "log")
 		m := New()
 		var lastKey blob.Key
@@ -101,7 +102,7 @@ func TestHistory(t *testing.T) {
 		id    blob.VolumeID
 		epoch uint64
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		log := rapid.SliceOfN(commands(), 0, 150).Draw(t, "log")
 		m := New()
 		groups := map[moment]string{}
@@ -158,7 +159,7 @@ func TestHistory(t *testing.T) {
 
 // TestRepetition gives every command twice, as one whose outcome was unknown is.
 func TestRepetition(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		log := rapid.SliceOfN(rapid.OneOf(aboutRecords(), aboutRecords(), commands()), 0, 80).Draw(t, "log")
 		m := New()
 		for _, command := range log {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 )
 
 // model is the state done naively, from the package comment.
@@ -279,7 +280,7 @@ func (m *model) differs(v *View) string {
 // TestModel compares with naive maps: every result, the state after every command, and views and what differs
 // between them long after.
 func TestModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		log := rapid.SliceOfN(rapid.OneOf(aboutRecords(), aboutRecords(), aboutRecords(), commands()), 0, 150).Draw(t, "log")
 		m, naive := New(), newModel()
 		type moment struct {
@@ -389,7 +390,7 @@ func checkIndexes(t interface {
 
 // TestTree compares a tree with a map, and frozen copies of it with copies of the map.
 func TestTree(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		type pair struct {
 			tree tree[int, int]
 			want map[int]int

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 	"weed/master/internal/async"
 	"weed/master/state"
 )
@@ -68,7 +69,7 @@ func TestKeysAreTakenOnceByMany(t *testing.T) {
 
 // Whatever the order of takes and reports, no key is handed out twice, nor one that was reported before.
 func TestKeysProperty(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	seeded.Check(t, func(rt *rapid.T) {
 		k, machine := localKeys(rt)
 		taken := map[blob.Key]bool{}
 		var floor blob.Key

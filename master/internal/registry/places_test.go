@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"weed/internal/test/seeded"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -13,7 +14,7 @@ import (
 // TestPlacesAreToldOnce: whenever a volume server asks, it knows afterwards what the records say, by what has changed only if
 // that is remembered.
 func TestPlacesAreToldOnce(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		machine := state.New()
 		names := []state.ServerID{"a:1", "b:1", "c:1", "d:1"}
 		for _, name := range names {
