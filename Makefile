@@ -114,7 +114,7 @@ releases-test: $(RELEASE_BINARIES) ## [Releases] run servers of the earlier rele
 	$(GO) test $(LONG) -count=1 -v -timeout=30m -run='Release|^TestSurviveIsRaised' ./internal/test/testcluster
 
 .PHONY: release-check
-release-check: releases-test s3-suite packages ## [Releases] what every release must pass besides .ci/run; builds the packages for all architectures
+release-check: releases-test s3-suite cross packages ## [Releases] what every release must pass besides .ci/run; builds the packages for all architectures
 
 $(CACHE)/weed-%/weed: RELEASE_COMMIT = $(shell sed -n 's/^$* //p' $(RELEASE_LIST))
 $(CACHE)/weed-%/weed:
