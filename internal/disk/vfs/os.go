@@ -68,7 +68,8 @@ func (osFS) Usage(name string) (Usage, error) {
 		return Usage{}, &fs.PathError{Op: "statfs", Path: name, Err: err}
 	}
 	block := uint64(st.Bsize)
-	return Usage{TotalBytes: st.Blocks * block, FreeBytes: st.Bavail * block}, nil
+	available := uint64(max(st.Bavail, 0)) // FreeBSD counts below zero once root uses the reserved blocks
+	return Usage{TotalBytes: st.Blocks * block, FreeBytes: available * block}, nil
 }
 
 // osFile is an *os.File, whose ReadAt and WriteAt already go on after EINTR and after a short transfer.
