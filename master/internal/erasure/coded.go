@@ -203,6 +203,7 @@ func (c *coded) build(number int) {
 			c.waits = fmt.Sprintf("no disk can take shard %d of %s: each shard needs a disk of its own with free space, within the limits for machines, "+
 				"racks and data centers. Add or replace a disk, or start the machine that is down", number, c.code.Scheme)
 		}
+		c.noPlace = c.waits
 		return
 	}
 	order := c.order(wire.StepBuild, c.code)

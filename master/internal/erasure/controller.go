@@ -75,8 +75,9 @@ type work struct {
 
 // rest is the pause of a step that has failed.
 type rest struct {
-	pause time.Duration
-	until time.Time
+	pause    time.Duration
+	until    time.Time
+	failures int // in a row
 }
 
 // New returns the controller of a term. disksMissing reports whether a machine has a disk on which no volume server can run.

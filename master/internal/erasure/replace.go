@@ -63,7 +63,7 @@ func (c *coded) replace() (ending bool) {
 		c.waits, c.queued = "other volumes wait as copies for their next encoding", true
 	case !c.all(func(m *member) bool { return c.server(m.name).copyBytes >= c.liveBytes() }):
 		// Members that still have plain copies go on to use the code, which frees space. So may the vacuums of smaller volumes.
-		c.waits = "a member has too little free space for a compacted copy: free some space there"
+		c.waits, c.noSpace = "a member has too little free space for a compacted copy: free some space there", true
 	case c.hasTurn():
 		if _, ok := c.fit(); ok {
 			c.compact(again)

@@ -102,12 +102,13 @@ func (c *Controller) end(id blob.VolumeID, s *step, err error) {
 		w.rests = map[attempt]rest{}
 	}
 	pause := min(max(2*w.rests[s.attempt()].pause, c.term.Cfg.Pulse), most)
-	w.rests[s.attempt()], w.failure = rest{pause, c.term.Now().Add(pause)}, fmt.Sprintf("%s: %v", s.doing, err)
+	failures := w.rests[s.attempt()].failures + 1
+	w.rests[s.attempt()], w.failure = rest{pause, c.term.Now().Add(pause), failures}, fmt.Sprintf("%s: %v", s.doing, err)
 	if v, ok := c.term.Machine.Volume(id); ok && v.Coding().Code.ID == 0 && s.action == send {
 		// The next draft begins with another plan. It must wait too, or it would repeat all the work up to this step at once.
 		for _, member := range v.Members {
 			plan := attempt{action: send, step: wire.StepPlan, server: member}
-			w.rests[plan] = rest{max(pause, w.rests[plan].pause), c.term.Now().Add(pause)}
+			w.rests[plan] = rest{max(pause, w.rests[plan].pause), c.term.Now().Add(pause), failures}
 		}
 	}
 }

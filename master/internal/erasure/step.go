@@ -117,6 +117,9 @@ type outlook struct {
 	stuck         bool     // one of those has to be rebuilt, and no server can take it
 	trouble       string   // what is the matter with those shards, and what helps
 	missingOn     []string // the addresses of their holders
+	// noPlace says why no server can take a shard. noSpace says that a member has no space for a compaction. Both need an operator.
+	noPlace string
+	noSpace bool
 }
 
 func names(servers []state.ServerID) []string {

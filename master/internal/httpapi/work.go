@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"cmp"
+
 	"weed/internal/wire"
 	"weed/master/internal/term"
 )
@@ -10,12 +12,12 @@ const briefScrub = 60
 
 // work returns the kinds of background work that have something left to do. vacuumBytes is the size of the volumes that are due for a vacuum.
 func (h statusRoutes) work(servers []wire.ServerOverview, vacuumBytes uint64) (all []wire.Work) {
-	add := func(kind wire.WorkKind, left uint64, meter *term.Meter) {
-		w := wire.Work{Kind: kind, LeftBytes: left, BytesPerSecond: meter.Rate(h.Term.Now())}
-		if w.BytesPerSecond > 0 {
-			w.LeftSeconds = int64(left/w.BytesPerSecond) + 1
+	add := func(kind wire.WorkKind, left uint64, meter *term.Meter, stuck string) {
+		w := wire.Work{Kind: kind, LeftBytes: left, Stuck: cmp.Or(stuck, h.Erasure.WhyStuck(kind))}
+		if rate := meter.Rate(h.Term.Now()); rate > 0 && w.Stuck == "" { // work with a part that is stuck has no end, however fast the rest is
+			w.BytesPerSecond, w.LeftSeconds = rate, int64(left/rate)+1
 		}
-		if left > 0 {
+		if left > 0 || w.Stuck != "" {
 			all = append(all, w)
 		}
 	}
@@ -26,10 +28,10 @@ func (h statusRoutes) work(servers []wire.ServerOverview, vacuumBytes uint64) (a
 		}
 	}
 	shardBytes, encodeBytes := h.Erasure.Backlog()
-	add(wire.WorkRepair, h.Repair.MissingBytes()+shardBytes, &h.Term.Meters.Repair)
-	add(wire.WorkDrain, drainBytes, &h.Term.Meters.Drain)
-	add(wire.WorkEncoding, encodeBytes, &h.Term.Meters.Encoding)
-	add(wire.WorkVacuum, vacuumBytes, &h.Term.Meters.Vacuum)
+	add(wire.WorkRepair, h.Repair.MissingBytes()+shardBytes, &h.Term.Meters.Repair, h.Repair.WhyRepairIsStuck())
+	add(wire.WorkDrain, drainBytes, &h.Term.Meters.Drain, h.Repair.WhyDrainIsStuck())
+	add(wire.WorkEncoding, encodeBytes, &h.Term.Meters.Encoding, "")
+	add(wire.WorkVacuum, vacuumBytes, &h.Term.Meters.Vacuum, "")
 	if scrub := scrubOf(servers); scrub.LeftSeconds >= briefScrub {
 		all = append(all, scrub)
 	}

@@ -69,12 +69,6 @@ func (rp *Controller) RepairAll(reasonOf func(*state.Volume) string) client.Back
 		if v, ok := rp.term.Machine.Volume(id); ok && rp.term.Tree.TroubleOf(id) == topology.Away {
 			return reasonOf(v)
 		}
-		rp.Copies.mu.Lock()
-		defer rp.Copies.mu.Unlock()
-		reason := rp.Copies.refused[id]
-		if reason == topology.ErrCannotPlace.Error() || reason == topology.ErrNoFreeSlots.Error() {
-			reason += ": start another volume server, or raise -max"
-		}
-		return reason
+		return withRemedy(rp.Copies.refusalOf(id))
 	})
 }

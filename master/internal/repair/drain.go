@@ -19,19 +19,19 @@ type drains struct {
 	changing sync.Mutex // held while a drain is started or ended
 
 	mu      sync.Mutex
-	servers map[state.ServerID]map[blob.VolumeID]string // why volumes can't be moved now
+	servers map[state.ServerID]map[blob.VolumeID]error // why volumes can't be moved now
 }
 
 func (d *drains) set(server state.ServerID, on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.servers == nil {
-		d.servers = map[state.ServerID]map[blob.VolumeID]string{}
+		d.servers = map[state.ServerID]map[blob.VolumeID]error{}
 	}
 	if !on {
 		delete(d.servers, server)
 	} else if d.servers[server] == nil {
-		d.servers[server] = map[blob.VolumeID]string{}
+		d.servers[server] = map[blob.VolumeID]error{}
 	}
 }
 
@@ -53,12 +53,12 @@ func (d *drains) note(server state.ServerID, id blob.VolumeID, err error) {
 	if err == nil {
 		delete(stuck, id)
 	} else if stuck != nil {
-		stuck[id] = err.Error()
+		stuck[id] = err
 	}
 }
 
 // stuck returns why volumes of a server can't be moved.
-func (d *drains) stuck(server state.ServerID, id blob.VolumeID) string {
+func (d *drains) stuck(server state.ServerID, id blob.VolumeID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.servers[server][id]
@@ -235,8 +235,8 @@ func (rp *Controller) DrainReport(server state.ServerID) DrainReport {
 		}
 	}
 	for v := range view.VolumesOn(server) {
-		if reason := rp.drains.stuck(server, v.ID); reason != "" && !moving[v.ID] && len(r.Stuck) < maxStuck {
-			r.Stuck = append(r.Stuck, StuckVolume{v.ID, reason})
+		if err := rp.drains.stuck(server, v.ID); err != nil && !moving[v.ID] && len(r.Stuck) < maxStuck {
+			r.Stuck = append(r.Stuck, StuckVolume{v.ID, err.Error()})
 		}
 	}
 	for _, s := range rp.term.Tree.Strays(0) {

@@ -24,7 +24,7 @@ type Jobs struct {
 	load    load                        // of the open jobs
 	failed  map[blob.VolumeID]failedJob // the last failed job of each volume, until it is reported
 	avoid   map[term.CopyKey]time.Time
-	refused map[blob.VolumeID]string // why a volume can't be repaired now
+	refused map[blob.VolumeID]error // why a volume can't be repaired now
 }
 
 type failedJob struct {
@@ -35,7 +35,7 @@ type failedJob struct {
 func newJobs() Jobs {
 	return Jobs{Due: make(chan struct{}, 1), open: map[blob.VolumeID]*Job{}, touched: map[blob.VolumeID]struct{}{},
 		load: load{of: map[state.ServerID]int{}}, failed: map[blob.VolumeID]failedJob{},
-		avoid: map[term.CopyKey]time.Time{}, refused: map[blob.VolumeID]string{}}
+		avoid: map[term.CopyKey]time.Time{}, refused: map[blob.VolumeID]error{}}
 }
 
 // Of returns the replication job of a volume, nil if there is none.

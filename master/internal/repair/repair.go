@@ -69,11 +69,10 @@ func (rp *Controller) refuseRepair(v *state.Volume, err error) {
 		delete(rp.Copies.refused, v.ID)
 		return
 	}
-	reason := err.Error()
-	if rp.Copies.refused[v.ID] != reason {
+	if logged := rp.Copies.refused[v.ID]; logged == nil || logged.Error() != err.Error() {
 		rp.term.Log.Warn("a missing copy of a volume can't be re-created", "volume", uint32(v.ID), "members", rp.term.AddressesOf(v.Members), "err", err)
 	}
-	rp.Copies.refused[v.ID] = reason
+	rp.Copies.refused[v.ID] = err
 }
 
 // repair begins to create a missing copy of a volume, on the named server or on a server that the placement chooses. The error is
@@ -136,11 +135,8 @@ func (rp *Controller) Outlook(id blob.VolumeID) string {
 	if !lacking {
 		return ""
 	}
-	rp.Copies.mu.Lock()
-	reason := rp.Copies.refused[id]
-	rp.Copies.mu.Unlock()
-	if reason != "" {
-		return "repair: not possible now: " + reason
+	if err := rp.Copies.refusalOf(id); err != nil {
+		return "repair: not possible now: " + err.Error()
 	}
 	wait := since.Sub(rp.repairsDue()).Round(time.Second)
 	switch {
