@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/filer/internal/fsck"
 	"weed/filer/internal/identity"
 	"weed/filer/objects"
 	"weed/filer/store"
@@ -17,6 +18,7 @@ import (
 	"weed/internal/meta/fence"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/task/pause"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
 
@@ -177,7 +179,10 @@ func (r *storeReporter) look(ctx context.Context) error {
 	// A store that has never joined asks without force first, to learn whether it takes the place of another store.
 	r.report.Forced = r.report.Applies && r.AcceptEmpty && (s.Joined || r.successor == s.ID)
 	if r.can.Degradable != nil {
-		r.report.Degraded = oneLine(r.can.Degradable.Degraded())
+		r.noteDegraded(r.can.Degradable.Degraded())
+	}
+	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil { // otherwise the last count stays
+		r.report.LostFiles = lost
 	}
 	if r.Sites != nil {
 		r.report.SiteTrouble = oneLine(r.Sites.Trouble())
@@ -188,6 +193,19 @@ func (r *storeReporter) look(ctx context.Context) error {
 		r.report.Copies = 1
 	}
 	return nil
+}
+
+// noteDegraded notes which copies of the store are not sound.
+func (r *storeReporter) noteDegraded(text string) {
+	var unsound []string
+	if r.can.Members != nil {
+		unsound = r.can.Members.Unsound()
+	}
+	unsound, _ = wire.UnsoundOrWords(unsound, text)        // this text is not cut
+	if len(text) > wire.MaxStoreText && len(unsound) > 1 { // people and older tools need all addresses more than the first reason
+		text = strings.Join(unsound, " is not healthy, ") + " is not healthy"
+	}
+	r.report.Degraded, r.report.Unsound = oneLine(text), unsound
 }
 
 // send reports, and follows the verdict.
@@ -257,5 +275,5 @@ func (r *storeReporter) refusal(known *wire.StoreRecord) error {
 // oneLine makes a text fit a report.
 func oneLine(text string) string {
 	text = strings.Trim(fmt.Sprintf("%q", text), `"`)
-	return strings.ToValidUTF8(text[:min(len(text), wire.MaxStoreText)], "")
+	return plaintext.Shorten(text, wire.MaxStoreText)
 }

@@ -29,6 +29,9 @@ type storeCheck struct {
 
 	bar    progressBar
 	report storeReport
+
+	knownDamage map[uint32]bool // by volume
+	rereadBytes uint64
 }
 
 func (c *storeCheck) Flags(f *Flags) {
@@ -111,6 +114,7 @@ func (c *storeCheck) checkAll(ctx context.Context, e *Env, s *survey) error {
 		return err
 	}
 	c.report.Volumes = len(volumes)
+	c.findKnownDamage(ctx, e, s)
 	if err := c.checkVolumes(ctx, e, volumes); err != nil {
 		return err
 	}
@@ -118,6 +122,7 @@ func (c *storeCheck) checkAll(ctx context.Context, e *Env, s *survey) error {
 	if slices.ContainsFunc(s.mirrors(ctx, e), func(l wire.BucketLink) bool { return l.Role == "home" }) {
 		c.checkMirrors(ctx, e)
 	}
+	c.awaitAgreement(ctx, e, s)
 	return ctx.Err()
 }
 
@@ -141,7 +146,7 @@ func (c *storeCheck) checkVolumes(ctx context.Context, e *Env, volumes []client.
 		} else if len(lacks) > 0 {
 			addFind(&r.Faults, fmt.Sprintf("Volume %d lacks %s.", v.ID, strings.Join(lacks, ", ")))
 		}
-		if c.deep && copiesOf(v) > 0 {
+		if copiesOf(v) > 0 && (c.deep || c.rereads(v)) {
 			c.bar.show("Reading all data", done, total)
 			if err := c.readVolume(ctx, e, v); err != nil {
 				return err
@@ -178,6 +183,9 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 	}
 	if read.Count > len(read.Problems) {
 		addFind(&r.Unchecked, fmt.Sprintf("Volume %d has so much damage that not all lost blobs are named.", v.ID))
+	}
+	if read.Good() {
+		c.noteHarmlessDamage(v)
 	}
 	if !read.Good() || copiesOf(v) < 2 {
 		return nil

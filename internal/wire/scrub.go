@@ -73,6 +73,8 @@ type VolumeScrub struct {
 	Mended uint64 `json:"mended,omitempty"` // records that were replaced by those of another copy, also for reads
 	// Damaged lists what is not mended, the first of many.
 	Damaged []DamagedRange `json:"damaged,omitempty"`
+	// DamagedBefore says that the volume had damage before the server started, and has not been read since.
+	DamagedBefore bool `json:"damagedBefore,omitempty"`
 }
 
 // DamagedRange is a range of bytes of a log that are not what was written.

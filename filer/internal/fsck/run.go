@@ -49,6 +49,7 @@ type Run struct {
 	candidates map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
 	found      int                        // number of candidates
 	dangling   map[store.Path]danglingFile
+	lostFiles  uint64 // see danglingFile.counted
 	suspects   []suspect
 	lostParts  []suspect // all from one bucket; kept until their keys are looked up
 	pending    int       // number of unlisted chunks in suspects
@@ -104,6 +105,7 @@ func (v *Run) run(ctx context.Context) {
 	case err != nil:
 		v.fail("%v", err)
 	}
+	v.rememberLost(ctx)
 	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
 }
 

@@ -199,6 +199,8 @@ type danglingFile struct {
 	fid      blob.FileID
 	aside    bool
 	row      bool // a row of a bucket, which is never moved aside
+	// counted says that a chunk no longer exists. Damage, and volumes that are down, are reported by their servers while they last.
+	counted bool
 }
 
 // reportMissing reports a file with missing chunks, if the file still refers to them.
@@ -228,6 +230,12 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 		d.reported.Reason = fmt.Sprintf("too few shards of volume %d can be read", fid.Volume)
 	} else if v.isUnreadable(fid) {
 		d.reported.Reason = "the chunk is damaged on every server that is up"
+	}
+	isGone := func(fid blob.FileID) bool {
+		return !v.volumes[fid.Volume].noCopy && !v.set.isLost(fid) && !v.isUnreadable(fid)
+	}
+	if d.counted = !d.aside && slices.ContainsFunc(s.fids, isGone); d.counted {
+		v.lostFiles++
 	}
 	if d.aside {
 		v.result.Aside++
@@ -261,6 +269,9 @@ func (v *Run) moveAside(ctx context.Context) error {
 			continue
 		}
 		to, err := v.moveOne(ctx, path, d.fid)
+		if err == nil && d.counted {
+			v.lostFiles--
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/text/plaintext"
 	"weed/internal/text/unpack"
 	"weed/internal/wire"
 )
@@ -128,7 +129,7 @@ func (s *Service) ask(ctx context.Context, p peer, c *call, contents func(io.Wri
 		return nil, objects.ErrStale
 	case a.Failure != "":
 		a.free()
-		return nil, errors.New("the other site says: " + short(a.Failure, maxProblemBytes))
+		return nil, errors.New("the other site says: " + plaintext.Shorten(a.Failure, maxProblemBytes))
 	}
 	return a, nil
 }

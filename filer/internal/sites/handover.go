@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/task/pause"
+	"weed/internal/text/plaintext"
 )
 
 // A planned promotion of everything first asks the home of the users what would stay behind. The question waits in the site's record
@@ -89,12 +90,12 @@ func (s *Service) noteHandover(ctx context.Context, from *site, c *call) error {
 	}
 	missing := slices.DeleteFunc(c.Inventory.Buckets, func(name string) bool { return linked[name] })
 	return s.changeHandover(ctx, from.Name, c.Site.Token, func(h *handover) {
-		h.Answered, h.Problem, h.Missing, h.Staying = true, short(c.Inventory.Problem, maxProblemBytes), listed(missing), listed(c.Inventory.Staying)
+		h.Answered, h.Problem, h.Missing, h.Staying = true, plaintext.Shorten(c.Inventory.Problem, maxProblemBytes), listed(missing), listed(c.Inventory.Staying)
 	})
 }
 
 func listed(names []string) string {
-	return short(strings.Join(names[:min(len(names), maxProblemBytes)], ", "), maxProblemBytes)
+	return plaintext.Shorten(strings.Join(names[:min(len(names), maxProblemBytes)], ", "), maxProblemBytes)
 }
 
 // awaitEverything returns nil when this site has the users and the buckets of their home. A link without users has nothing to wait for.

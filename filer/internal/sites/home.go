@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
 
@@ -100,7 +101,7 @@ func (h *home) review(ctx context.Context) error {
 	if err := h.follow(ctx, v); err != nil || v.mirror.Trouble == "" {
 		return err
 	}
-	return errors.New(short(v.mirror.Trouble, maxProblemBytes))
+	return errors.New(plaintext.Shorten(v.mirror.Trouble, maxProblemBytes))
 }
 
 // isDeposed reports whether the other site has become the home.
@@ -254,7 +255,7 @@ func (h *home) follow(ctx context.Context, v *view) error {
 			return err
 		}
 		if len(a.Failures) != 1 || a.Failures[0] != "" {
-			return fmt.Errorf("%w: %s", errSettings, short(fmt.Sprint(a.Failures), maxProblemBytes))
+			return fmt.Errorf("%w: %s", errSettings, plaintext.Shorten(fmt.Sprint(a.Failures), maxProblemBytes))
 		}
 	}
 	if h.confirmed != v.in.SharedSum() { // a later deposition relies on it

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"weed/filer/objects"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
 
@@ -231,7 +232,7 @@ func textOf(err error) string {
 	if err == nil {
 		return ""
 	}
-	return short(err.Error(), maxProblemBytes)
+	return plaintext.Shorten(err.Error(), maxProblemBytes)
 }
 
 func (m *mirror) have(ctx context.Context, keys []askedKey) (a answer, _ error) {

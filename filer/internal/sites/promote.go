@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/task/pause"
+	"weed/internal/text/plaintext"
 )
 
 // promoteTime is how long a promotion waits for the home. Its token lapses a little later, if the command has not withdrawn it.
@@ -120,7 +121,7 @@ func withdraw(ctx context.Context, waiting []*bucket) error {
 		return nil
 	}
 	return fmt.Errorf("the home has not handed over %s. It is down, cut off or far behind: site.status shows that at both sites. "+
-		"If the home is gone, use -force. If it has deleted the bucket, run site.unlink for that bucket here, and repeat the command", short(strings.Join(late, ", "), maxProblemBytes))
+		"If the home is gone, use -force. If it has deleted the bucket, run site.unlink for that bucket here, and repeat the command", plaintext.Shorten(strings.Join(late, ", "), maxProblemBytes))
 }
 
 // demote makes a bucket a mirror that follows nobody. The other site then offers its state, and all that differs is set aside as unsent.

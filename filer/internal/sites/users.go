@@ -13,6 +13,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/task/pause"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
 
@@ -288,12 +289,12 @@ func (s *Service) serveUsers(ctx context.Context, r *registry, from *site, c *ca
 	}
 	problem := ""
 	if done.Skipped > 0 {
-		problem = short(fmt.Sprintf("%d records are not mirrored, because this site has their names: %s", done.Skipped, examplesOf(&done, "skips ")), maxProblemBytes)
+		problem = plaintext.Shorten(fmt.Sprintf("%d records are not mirrored, because this site has their names: %s", done.Skipped, examplesOf(&done, "skips ")), maxProblemBytes)
 	}
 	return a, s.stepUsers(ctx, from, func(p *site) {
 		p.Users.Lane.Ended, p.Users.Yields, p.Users.Offer, p.Users.Problem = sent.Begun, false, nil, problem
 		if p.Users.Locked = ""; done.Locked > 0 {
-			p.Users.Locked = short(fmt.Sprintf("%d, among them %s", done.Locked, examplesOf(&done, "keeps disabled ")), maxProblemBytes)
+			p.Users.Locked = plaintext.Shorten(fmt.Sprintf("%d, among them %s", done.Locked, examplesOf(&done, "keeps disabled ")), maxProblemBytes)
 		}
 	})
 }

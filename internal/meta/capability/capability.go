@@ -20,6 +20,7 @@ type Store struct {
 	Checker    store.Checker
 	Replicated store.Replicated
 	Degradable store.Degradable
+	Members    interface{ Unsound() []string } // the addresses of the copies that Degradable describes
 	Reads      store.SharedReads
 	Raw        raw.Store     // backups
 	Fence      fence.Store   // migrations
@@ -39,6 +40,7 @@ func Of(s store.Store) (c Store) {
 		find(s, &c.Checker)
 		find(s, &c.Replicated)
 		find(s, &c.Degradable)
+		find(s, &c.Members)
 		find(s, &c.Reads)
 		find(s, &c.Raw)
 		find(s, &c.Fence)

@@ -35,7 +35,8 @@ type Status struct {
 	Spread        store.Spread
 	TakesContents bool
 	Damage        string
-	Degraded      string // see store.Degradable
+	Degraded      string   // see store.Degradable
+	Unsound       []string `codec:"-"` // the members that Degraded names
 }
 
 // Member is the member of a group that a Server belongs to.

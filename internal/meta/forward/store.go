@@ -225,6 +225,9 @@ func (c *Client) Copies() int { return c.last.Load().status.Copies }
 // Degraded implements store.Degradable.
 func (c *Client) Degraded() string { return c.last.Load().status.Degraded }
 
+// Unsound returns the members that Degraded names. A leader up to 0.5.0 reports none.
+func (c *Client) Unsound() []string { return c.last.Load().status.Unsound }
+
 // Spread implements store.SpreadStore.
 func (c *Client) Spread() store.Spread { return c.last.Load().status.Spread }
 

@@ -144,7 +144,7 @@ func (r *replica) othersAreWell() bool {
 func counts(m raftstore.Member) bool { return m.Voter && m.MissingSince.IsZero() && m.Trouble == "" }
 
 // degraded names the members that the group can't count on.
-func (r *replica) degraded(peers int) string {
+func (r *replica) degraded(peers int) (reasons string, unsound []string) {
 	var problems []string
 	members := r.raft.Members()
 	for _, m := range members {
@@ -157,12 +157,15 @@ func (r *replica) degraded(peers int) string {
 			problems = append(problems, m.ID+" has a damaged copy or a full disk")
 		case !m.Voter:
 			problems = append(problems, m.ID+" is catching up")
+		default:
+			continue
 		}
+		unsound = append(unsound, m.ID)
 	}
 	if len(members) < peers {
 		problems = append(problems, fmt.Sprintf("only %d of %d peers have joined", len(members), peers))
 	}
-	return strings.Join(problems, ", ")
+	return strings.Join(problems, ", "), unsound
 }
 
 func (r *replica) status(peers int) forward.Status {
@@ -170,7 +173,7 @@ func (r *replica) status(peers int) forward.Status {
 	if s.Leader, _ = r.raft.Leader(); !s.Leads {
 		return s
 	}
-	s.Degraded = r.degraded(peers)
+	s.Degraded, s.Unsound = r.degraded(peers)
 	centers, racks := map[string]bool{}, map[string]bool{}
 	for _, m := range r.voters() {
 		// A member that has not answered yet has no place.

@@ -4,10 +4,10 @@ package unready
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/text/plaintext"
 	"weed/internal/wire"
 )
 
@@ -23,8 +23,7 @@ func Why(ctx context.Context, s interface{ Ping(context.Context) error }) string
 	case errors.Is(err, store.ErrDamaged):
 		return store.DamageAdvice
 	case errors.Is(err, store.ErrDiskFailed):
-		text := err.Error()
-		return strings.ToValidUTF8(text[:min(len(text), wire.MaxStoreText)], "")
+		return plaintext.Shorten(err.Error(), wire.MaxStoreText)
 	}
 	return "the filer's store does not respond, or refuses writes"
 }

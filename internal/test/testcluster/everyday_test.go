@@ -79,6 +79,8 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 	c.must(err)
 	c.must(log.Close())
 	c.must(c.weed(m, "check -deep", 1, "LOST:", key, "the chunk is damaged", "Upload it again"))
+	c.awaitWeed(m, "status -json", 2, `"kind":"disk_damaged"`)
+	c.must(c.weed(m, "check", 1, "LOST:", key, "the chunk is damaged"))
 
 	c.unplug(m, 2)
 	m.Term()
@@ -89,6 +91,10 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 	c.must(c.weed(m, "check -json", 1, `"lostVolumes"`)) // without consent nothing was given up
 	c.must(c.weed(m, "disk giveup -yes", 0, key, "is given up"))
 	c.awaitWeed(m, "check", 1, key, "Upload it again")
+	c.awaitWeed(m, "status", 2, "the data of 1 file or object is lost")
+	c.must(s3Do(m.s3, http.MethodDelete, "/"+key, "").Want(http.StatusNoContent))
+	c.awaitWeed(m, "check", 0, "OK: nothing is missing")
+	c.awaitWeed(m, "status", 0, "All is well")
 
 	m.Kill()
 	c.must(c.weed(m, "status", 3))

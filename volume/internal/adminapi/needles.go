@@ -77,6 +77,10 @@ func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64,
 		page.Needles = append(page.Needles, wire.LiveNeedle{Key: uint64(n.Key), Cookie: uint32(n.Cookie), Offset: n.Offset, Size: n.DataSize,
 			CRC: n.Checksum, Name: n.Name, Mime: n.Mime, TTL: n.TTL.String(), Modified: n.LastModified, Gzipped: n.Gzipped,
 			Manifest: n.Manifest, Damage: n.Damage, Lost: n.Lost})
+		// The masters know of missing shards, and of a disk that has failed as a whole.
+		if n.Damage != "" && !n.Lost && v.Disabled().Err() == nil && s.cfg.Scrubber.NoteDamaged(v, n.Key) {
+			s.node.Changed()
+		}
 		last := &page.Needles[len(page.Needles)-1]
 		if pair != "" {
 			last.Pair, last.AppendedAt = blobapi.PairOf(n.Pairs, pair), int64(n.AppendAtNs)

@@ -93,6 +93,9 @@ func (r *chunksReader) open() error {
 		if r.body, err = openLocalChunk(v, c, start, length); core.IsDamage(err) && r.store.healer.Heal(v, c.id.Key) {
 			r.body, err = openLocalChunk(v, c, start, length)
 		}
+		if core.IsDamage(err) {
+			r.store.healer.NoteFailedRead(v, c.id.Key, r.store.node.Store.Member(v.ID()) != nil)
+		}
 	} else {
 		r.body, err = r.store.openRemoteChunk(c, start, length)
 	}

@@ -61,6 +61,7 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 			c, ok, err = s.lookUp(r, copied, v, &p, whole)
 		}
 		if ok && core.IsDamage(err) && s.answerFromOther(ctx, copied) {
+			s.healer.NoteFailedRead(v, p.Key, true)
 			return
 		}
 	}

@@ -59,8 +59,10 @@ func (h *Healer) Heal(v *replica.Volume, key blob.Key) bool {
 
 // NoteFailedRead records that a read of a blob has failed for damage that remains.
 func (h *Healer) NoteFailedRead(v *replica.Volume, key blob.Key, replicated bool) {
-	offset, there := v.OffsetOf(key)
-	if there && h.scrub.NoteDamaged(v.ID(), offset) && !replicated { // with other copies heal has counted it
+	if !h.scrub.NoteDamaged(v, key) {
+		return
+	}
+	if h.node.Changed(); !replicated { // with other copies heal has counted it
 		h.scrub.NoteFound()
 	}
 }

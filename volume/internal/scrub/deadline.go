@@ -43,7 +43,7 @@ func (s *Scrubber) Describe(disks []wire.Disk, volumes []storage.PlacedStatus) {
 			continue
 		}
 		d := &disks[v.Directory]
-		if len(state.damaged) > 0 {
+		if state.hasDamage() {
 			d.Damaged++
 		}
 		d.Scrub.OldestSeconds = max(d.Scrub.OldestSeconds, int64(now.Sub(state.since).Seconds()), 1)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/task/pause"
 )
 
 // The history says when each volume was last read to its end. Without it, a server that restarts every week would never reach its later volumes.
@@ -31,9 +30,13 @@ type history map[blob.VolumeID]entry
 
 // entry has the fields of a scrubState that outlast a restart.
 type entry struct {
-	second uint32
-	intact bool
+	second  uint32
+	intact  bool
+	damaged bool // both are false for a volume that has not been read yet
 }
+
+// The last byte of an entry. Release 0.5.0 knows only markIntact, and rightly takes any other mark for a volume that should be read soon.
+const markIntact, markDamaged = 1, 2
 
 func (h history) encode() []byte {
 	ids := slices.SortedFunc(maps.Keys(h), func(a, b blob.VolumeID) int { return cmp.Or(cmp.Compare(h[b].second, h[a].second), cmp.Compare(a, b)) })
@@ -41,7 +44,9 @@ func (h history) encode() []byte {
 	for _, id := range ids[:min(len(ids), maxEntries)] {
 		out = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(out, uint32(id)), h[id].second)
 		if out = append(out, 0); h[id].intact {
-			out[len(out)-1] = 1
+			out[len(out)-1] = markIntact
+		} else if h[id].damaged {
+			out[len(out)-1] = markDamaged
 		}
 	}
 	return binary.BigEndian.AppendUint32(out, crc32.ChecksumIEEE(out))
@@ -54,9 +59,9 @@ func (h history) merge(file []byte) {
 		return
 	}
 	for b := range slices.Chunk(file[1:end], entryBytes) {
-		id, e := blob.VolumeID(binary.BigEndian.Uint32(b)), entry{binary.BigEndian.Uint32(b[4:]), b[8] == 1}
+		id, e := blob.VolumeID(binary.BigEndian.Uint32(b)), entry{binary.BigEndian.Uint32(b[4:]), b[8] == markIntact, b[8] == markDamaged}
 		// Damage that a read has met clears intact, and leaves the time.
-		if known := h[id]; e.second > known.second || e.second == known.second && !e.intact {
+		if known := h[id]; e.second > known.second || e.second == known.second && !e.intact && !known.damaged {
 			h[id] = e
 		}
 	}
@@ -95,17 +100,36 @@ func (s *Scrubber) newState(id blob.VolumeID) *scrubState {
 		return &scrubState{since: time.Now()}
 	}
 	delete(s.recalled, id)
-	state := &scrubState{since: time.Unix(int64(e.second), 0), intact: e.intact}
+	state := &scrubState{since: time.Unix(int64(e.second), 0), intact: e.intact, damagedBefore: e.damaged}
 	if e.intact {
 		state.place = state.since
 	}
 	return state
 }
 
+// saveSoon follows a change of the known damage, which a restart must not hide.
+func (s *Scrubber) saveSoon() {
+	select {
+	case s.save <- struct{}{}:
+	default:
+	}
+}
+
+// awaitSave returns false if ctx ends before the next save is due.
+func (s *Scrubber) awaitSave(ctx context.Context, wait time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-s.save:
+	case <-time.After(wait):
+	}
+	return true
+}
+
 // keepHistory saves the history until ctx ends. It runs beside the passes, because a write may get stuck in a disk.
 func (s *Scrubber) keepHistory(ctx context.Context, saved history) {
 	began := time.Now()
-	for wait := firstSave; pause.For(ctx, wait); wait = min(2*wait, saveEvery) {
+	for wait := firstSave; s.awaitSave(ctx, wait); wait = min(2*wait, saveEvery) {
 		now := history{}
 		s.mu.Lock()
 		if time.Since(began) > awaitDisks {
@@ -113,7 +137,7 @@ func (s *Scrubber) keepHistory(ctx context.Context, saved history) {
 		}
 		maps.Copy(now, s.recalled)
 		for id, state := range s.volumes {
-			now[id] = entry{uint32(state.since.Unix()), state.intact}
+			now[id] = entry{uint32(state.since.Unix()), state.intact, state.hasDamage()}
 		}
 		s.mu.Unlock()
 		if maps.Equal(now, saved) {

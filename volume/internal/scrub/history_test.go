@@ -77,7 +77,7 @@ func TestRateFollowsTheDeadline(t *testing.T) {
 }
 
 func FuzzHistory(f *testing.F) {
-	f.Add(history{1: {1_800_000_000, true}, blob.VolumeID(1 << 31): {1, false}}.encode())
+	f.Add(history{1: {1_800_000_000, true, false}, blob.VolumeID(1 << 31): {1, false, true}}.encode())
 	f.Add(history{}.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, file []byte) {

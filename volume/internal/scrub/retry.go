@@ -27,6 +27,7 @@ type failedRepairs struct {
 // retryRepairs runs until ctx ends. It runs beside the passes, because a pass of another volume may take an hour.
 func (s *Scrubber) retryRepairs(ctx context.Context) {
 	for pause.For(ctx, firstRetry) {
+		s.forgetDeleted()
 		for id, failed := range s.failedRepairs() {
 			if failed.waited += firstRetry; failed.waited < failed.wait {
 				continue

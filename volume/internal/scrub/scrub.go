@@ -78,6 +78,7 @@ type Scrubber struct {
 	pace   *pause.Pacer
 	logger *slog.Logger
 	wake   chan struct{} // capacity 1
+	save   chan struct{} // capacity 1; asks to save the history now
 
 	bytes, found, repaired atomic.Uint64 // since the server was started
 
@@ -105,6 +106,10 @@ type scrubState struct {
 	repaired   uint64
 	damaged    []wire.DamagedRange
 	failed     *failedRepairs // of the last pass that has ended; nil for none
+	// unreadable has the blobs of the damaged ranges that reads have met since the last pass, by their offsets.
+	unreadable map[int64]unreadableBlob
+	// damagedBefore says that the last process knew of damage, and that no pass has ended since.
+	damagedBefore bool
 }
 
 // New returns a scrubber that is not running yet.
@@ -115,7 +120,7 @@ func New(target Target, cfg Config, logger *slog.Logger) *Scrubber {
 	return &Scrubber{
 		target: target, cfg: cfg, rate: cfg.BytesPerSecond, logger: logger,
 		pace: &pause.Pacer{BytesPerSecond: cmp.Or(cfg.BytesPerSecond, orderedScrubRate)},
-		wake: make(chan struct{}, 1), volumes: map[blob.VolumeID]*scrubState{},
+		wake: make(chan struct{}, 1), save: make(chan struct{}, 1), volumes: map[blob.VolumeID]*scrubState{},
 	}
 }
 
@@ -149,20 +154,6 @@ func (s *Scrubber) unrepaired() (n float64) {
 		n += float64(len(state.damaged))
 	}
 	return n
-}
-
-// NoteDamaged remembers where a read has failed, until the next pass. It reports whether that place is new.
-func (s *Scrubber) NoteDamaged(id blob.VolumeID, offset int64) (isNew bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	state := s.state(id)
-	covers := func(d wire.DamagedRange) bool { return d.Offset <= offset && offset < d.Offset+max(d.Length, 1) }
-	if len(state.damaged) >= maxDamagedListed || slices.ContainsFunc(state.damaged, covers) {
-		return false
-	}
-	state.intact = false
-	state.damaged = append(slices.Clip(state.damaged), wire.DamagedRange{Offset: offset, Reason: "a read has failed here"})
-	return true
 }
 
 // Run scrubs until ctx ends.
@@ -206,7 +197,7 @@ func (s *Scrubber) next() (next blob.VolumeID) {
 	var first *scrubState
 	for _, id := range ids {
 		state := s.state(id)
-		if !state.ordered && (s.rate == 0 || state.due.After(now)) {
+		if !state.ordered && (s.rate == 0 && !state.damagedBefore || state.due.After(now)) {
 			continue
 		}
 		if first == nil || state.ordered && !first.ordered || state.ordered == first.ordered && state.place.Before(first.place) {
@@ -378,7 +369,11 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 		if shardsErr != nil { // no early retry: the other shards were read, and the masters rebuild these
 			state.failure = shardsErr.Error()
 		}
+		if state.hasDamage() != (len(damaged) > 0) {
+			s.saveSoon()
+		}
 		state.damaged, state.finishedAt, state.bytes = damaged, now, s.offset
+		state.unreadable, state.damagedBefore = nil, false
 		if state.intact = len(damaged) == 0 && shardsErr == nil; shardsErr == nil {
 			state.since = now
 		}
@@ -401,7 +396,7 @@ func (s *Scrubber) NoteRepaired(id blob.VolumeID, offset int64) {
 	defer s.mu.Unlock()
 	state := s.state(id)
 	state.repaired++
-	state.damaged = slices.DeleteFunc(slices.Clone(state.damaged), func(d wire.DamagedRange) bool { return d.Offset == offset })
+	s.forgetDamage(state, offset)
 }
 
 // Order requests a scrub of a volume now, or of all volumes for id 0.
@@ -432,7 +427,7 @@ func (s *Scrubber) Status(id blob.VolumeID) wire.ScrubStatus {
 			continue
 		}
 		v := wire.VolumeScrub{ID: uint32(of), Pending: state.ordered || state.underWay, Bytes: state.bytes, Error: state.failure,
-			Mended: state.repaired, Damaged: state.damaged}
+			Mended: state.repaired, Damaged: state.damaged, DamagedBefore: state.damagedBefore}
 		if !state.finishedAt.IsZero() {
 			v.FinishedAtSecond = state.finishedAt.Unix()
 		}
