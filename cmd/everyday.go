@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/cli"
 	"weed/internal/text/spelling"
-	"weed/internal/text/termtext"
 	"weed/shell"
 )
 
@@ -62,15 +61,15 @@ func newVerb(verb spelling.Verb) *cobra.Command {
 		script := quoted(append(append(words, "--"), args...))
 		// The shell checks a whole script before it runs the first command. This comes before the search, whose failure would hide a mistake.
 		if err := shell.New(shell.Config{}).Run(cmd.Context(), "exit; "+script); errors.Is(err, shell.ErrUsage) {
-			return &cli.UsageError{Text: (&verbError{verb.Command, err}).Error()}
+			return &cli.UsageError{Text: (&verbError{verb.Command, slices.Concat(words[1:], args), err}).Error()}
 		}
 		return store.withShell(cmd, func(cfg shell.Config, name string) error {
 			if verb.Destroys || cmd.Flags().Lookup("yes") != nil {
 				fmt.Fprintln(cfg.Err, "Store:", name)
 			}
-			cfg.Err = respelling{termtext.Raw(cfg.Err)} // the shell escapes what it writes
+			cfg.Advice.CommandLine = true
 			if err := runScript(cmd.Context(), cfg, script); err != nil {
-				return &verbError{verb.Command, err}
+				return &verbError{verb.Command, slices.Concat(words[1:], args), err}
 			}
 			return nil
 		})
@@ -101,22 +100,19 @@ func (f *passedFlag) Set(value string) error {
 	return nil
 }
 
-// respelling rewrites the shell's commands in notes and questions. Results are left alone, because scripts read them.
-type respelling struct{ to io.Writer }
-
-func (r respelling) Write(p []byte) (int, error) {
-	_, err := io.WriteString(r.to, spelling.Rewrite(string(p)))
-	return len(p), err
-}
-
-// A verbError is the failure of a command of the shell, in the words of the command line.
+// A verbError is the failure of a command of the shell. Its message may hold a user's text, so it is explained, and never edited.
 type verbError struct {
 	command string
+	typed   []string // the user's flags and arguments
 	err     error
 }
 
 func (e *verbError) Error() string {
-	return spelling.Rewrite(strings.TrimPrefix(e.err.Error(), e.command+": "))
+	message := strings.TrimPrefix(e.err.Error(), e.command+": ")
+	if hint := spelling.Hint(message, e.typed); hint != "" {
+		return strings.TrimSuffix(message, ".") + ". " + hint
+	}
+	return message
 }
 
 func (e *verbError) Unwrap() error { return e.err }

@@ -15,6 +15,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/local"
 	"weed/cmd/internal/node"
 	"weed/internal/security/secret"
 	"weed/internal/text/suggest"
@@ -35,6 +36,7 @@ type shellServers struct {
 	secret                   func() (*secret.Secret, error)
 	filer, gateway           string // of the flags, or their defaults; "" for no default
 	filerNamed, gatewayNamed bool
+	local                    local.Store // zero unless the store was found on this machine
 
 	found *filer.Client
 }
@@ -53,6 +55,7 @@ func (s *shellServers) withShell(cmd *cobra.Command, masters string, login *logi
 		return err
 	}
 	err = do(shell.Config{Client: s.masters, FindFiler: s.findFiler, FindGateway: s.findGateway, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
+		Advice:  adviceStyle(cmd.Flags(), masters, &s.local),
 		Nearest: suggest.Nearest, Trust: s.known.Trust, TLS: s.known.TLS, Secret: login.Find, Key: keyOfEnvironment})
 	return errors.Join(err, s.close(), s.masters.Close())
 }

@@ -60,6 +60,7 @@ func (f *storeFlags) withShell(cmd *cobra.Command, do func(cfg shell.Config, nam
 		if err != nil {
 			return err
 		}
+		servers.local = s
 		masters, name = s.Master, s.Master+" in "+s.Dirs
 		servers.filer, servers.gateway = cmp.Or(f.filer, s.Filer), cmp.Or(f.gateway, s.Gateway)
 	}
@@ -87,7 +88,7 @@ func (f *loginFlags) useSecretAtDefault(cmd *cobra.Command) error {
 	if s, err := f.Find(); s != nil || err != nil {
 		return nil //nolint:nilerr // the commands that need the secret report it
 	}
-	if s, found := local.At(cmd.Context(), "127.0.0.1:9333"); found {
+	if s, found := local.At(cmd.Context(), defaultMaster); found {
 		return f.useSecretOf(&s)
 	}
 	return nil

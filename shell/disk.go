@@ -134,7 +134,7 @@ func (c *oneDisk) Check(args []string) (err error) {
 	if len(args) > 1 {
 		c.server, args = args[0], args[1:]
 	}
-	c.dir, err = oneArg(args, "a directory that disk.list shows is")
+	c.dir, err = oneArg(args, "the directory of a disk is")
 	return err
 }
 
@@ -159,7 +159,7 @@ func (c *oneDisk) find(ctx context.Context, e *Env) (found wire.Disk, err error)
 	switch servers = slices.Compact(servers); {
 	case c.server != "": // that server knows other spellings of the path
 	case len(servers) == 0:
-		return found, fmt.Errorf("no server has the directory %q: disk.list shows the directories", c.dir)
+		return found, fmt.Errorf("no server has the directory %q: %s shows the directories", c.dir, e.advice.Name("disk.list"))
 	case len(servers) > 1:
 		return found, fmt.Errorf("%s have the directory %q: name one of these servers before it", strings.Join(servers, ", "), c.dir)
 	default:
@@ -216,7 +216,7 @@ func (c *diskDrain) Run(ctx context.Context, e *Env) error {
 		if stuck++; why == "" {
 			stuck = 0
 		} else if stuck >= stuckPolls {
-			err = fmt.Errorf("%s is not empty: %s. The server keeps trying, until disk.drain -undo", c.dir, why)
+			err = fmt.Errorf("%s is not empty: %s. The server keeps trying, until %s -undo", c.dir, why, e.advice.Name("disk.drain"))
 		}
 		return fmt.Sprintf("%s and %s left", count(d.Volumes, "volume"), count(d.Shards, "shard")), answer.Done, err
 	})
@@ -284,7 +284,7 @@ func (c *diskForget) Run(ctx context.Context, e *Env) error {
 	}
 	plan := fmt.Sprintf("What only %s on %s has is lost", c.dir, c.server)
 	if d.Volumes > 0 && d.IsBroken() {
-		plan += fmt.Sprintf(": it serves the only copy of %s, which disk.drain may still save", count(d.Volumes, "volume"))
+		plan += fmt.Sprintf(": it serves the only copy of %s, which %s may still save", count(d.Volumes, "volume"), e.advice.Name("disk.drain"))
 	}
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err

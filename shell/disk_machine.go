@@ -62,7 +62,7 @@ func (c *diskReplace) startRebuild(ctx context.Context, e *Env) error {
 	backlog, err := e.Client.ReplicateAll(ctx)
 	switch {
 	case err != nil:
-		return fmt.Errorf("the disk is in service, but the rebuild was not started: %w. volume.replicate starts it", explain(oldMaster(err)))
+		return fmt.Errorf("the disk is in service, but the rebuild was not started: %w. %s starts it", explain(oldMaster(err)), e.advice.Name("volume.replicate"))
 	case c.wait:
 		return awaitRebuild(ctx, e)
 	case backlog.Left > 0:

@@ -45,7 +45,7 @@ func (e *Env) noteMissingBuckets(ctx context.Context, actions []string) {
 	}
 	for _, name := range buckets {
 		if _, err := s3.Versioning(ctx, name); gateway.HasCode(err, "NoSuchBucket") {
-			fmt.Fprintf(e.Err, "Note: there is no bucket %[1]s. Check the name, or create the bucket with s3.bucket.create %[1]s.\n", name)
+			fmt.Fprintf(e.Err, "Note: there is no bucket %[1]s. Check the name, or create the bucket with %[2]s %[1]s.\n", name, e.advice.Name("s3.bucket.create"))
 		}
 	}
 }

@@ -122,10 +122,10 @@ func (c *s3Rewind) Run(ctx context.Context, e *Env) error {
 	sum, err := c.followPlan(e, func(marker string) (gateway.Plan, error) {
 		return s3.Rewind(ctx, c.bucket, c.prefix, c.to.Truncate(time.Millisecond), c.dryRun, marker) // the time that is printed
 	})
-	undo := fmt.Sprintf("s3.bucket.rewind -to=%s %s%s", cmp.Or(sum.Began, began).UTC().Format(timeWithMillis), c.bucket, quotedArg(c.prefix))
+	undo := fmt.Sprintf("%s -to=%s %s%s", e.advice.Name("s3.bucket.rewind"), cmp.Or(sum.Began, began).UTC().Format(timeWithMillis), c.bucket, quotedArg(c.prefix))
 	switch {
 	case gateway.HasCode(err, "InvalidBucketState"):
-		return fmt.Errorf("%w: s3.bucket.versioning -enable keeps versions from now on", err)
+		return fmt.Errorf("%w: %s -enable keeps versions from now on", err, e.advice.Name("s3.bucket.versioning"))
 	case err != nil && (c.dryRun || gateway.HasCode(err, "NoSuchBucket") || gateway.HasCode(err, "InvalidArgument")):
 		return err
 	case err != nil:

@@ -109,7 +109,7 @@ func (c *siteRole) preview(ctx context.Context, e *Env) error {
 // plan says what needs consent, or returns "".
 func (c *siteRole) plan(links []wire.BucketLink) string {
 	if c.do == wire.SiteDemote {
-		return fmt.Sprintf("%s becomes read-only. After site.accept, all that differs from its home at %s is set aside", c.order.Bucket, c.order.Site)
+		return fmt.Sprintf("%s becomes read-only. After you have accepted that, all that differs from its home at %s is set aside", c.order.Bucket, c.order.Site)
 	}
 	var lines []string
 	for i := range links {

@@ -57,6 +57,9 @@ func (c *storeSurvive) Run(ctx context.Context, e *Env) error {
 	}
 	return c.print(e, plan, func(w io.Writer) {
 		fmt.Fprintf(w, "%s.\nThe data moves in the background. weed status shows what may fail now.\n", describeSurvive(&plan, "will"))
+		if o, err := e.Client.Overview(ctx); err == nil && o.Survive.Flag > 0 && o.Survive.Flag != plan.Losses { // after an error, status says it
+			fmt.Fprintf(w, "The server runs with -survive=%d. Change that flag to -survive=%d.\n", o.Survive.Flag, plan.Losses)
+		}
 	})
 }
 

@@ -2,17 +2,16 @@ package node
 
 import (
 	"context"
-	"errors"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
 )
 
-// minVoters is the smallest number of masters that keeps a majority when one stops.
-const minVoters = 3
-
-// mayStop returns nil if the cluster goes on serving when one machine stops. The masters judge that, as for weed health -synced.
+// mayStop returns nil if the cluster goes on serving when one machine stops: weed health -synced passes on each machine, and weed status
+// says that a machine may fail.
 func (g *gateway) mayStop(ctx context.Context) error {
 	c, err := client.New(client.Config{Masters: g.masters, Trust: g.trust})
 	if err != nil {
@@ -24,15 +23,27 @@ func (g *gateway) mayStop(ctx context.Context) error {
 		return err
 	}
 	var checks errgroup.Group
-	voters := 0
 	for _, m := range status.Members {
 		if m.Voter { // each knows only of its own machine whether it has caught up
-			voters++
 			checks.Go(func() error { return c.GetJSON(ctx, m.Address, "/cluster/synced", nil) })
 		}
 	}
-	if err := checks.Wait(); err != nil || voters >= minVoters {
+	if err := checks.Wait(); err != nil {
 		return err
 	}
-	return errors.New("the cluster has fewer than three masters")
+	o, err := c.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	stores, err := c.Stores(ctx)
+	var volumes []client.Volume
+	if err == nil && o.Survival == nil { // otherwise the leader has counted
+		if volumes, err = c.VolumeList(ctx); err == nil {
+			err = c.AttachErasure(ctx, volumes)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return problems.MayStop(problems.Of(&status, &o, time.Now()), problems.MachineMargin(&status, &o, volumes, stores.Stores))
 }

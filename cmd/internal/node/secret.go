@@ -60,6 +60,9 @@ func (f *SecretFlag) path() string {
 	return os.Getenv(SecretFileVariable)
 }
 
+// HasSecretVariable reports whether the environment has the secret, or names its file.
+func HasSecretVariable() bool { return new(SecretFlag).isGiven() }
+
 // isGiven reports whether a flag or the environment has the secret.
 func (f *SecretFlag) isGiven() bool { return f.path() != "" || os.Getenv(secretVariable) != "" }
 

@@ -144,7 +144,7 @@ var table = []row{
 		command: "weed disk rebuild"},
 	{kind: CopiesDamaged, weight: Error, unsafe: true,
 		what:    "A copy of {volumes} is damaged, and accepts no new blobs.",
-		then:    "A scrub repairs it from another copy. Without another copy, the scrub shows the damage.",
+		then:    "A scrub repairs it from another copy. Without one, volume.export in weed shell saves the rest.",
 		details: []string{"The leader reports: {reason}."},
 		command: "weed shell -c 'volume.check -scrub'"},
 	{kind: SharedDevice, weight: Error,
