@@ -23,5 +23,5 @@ func TestStoreRemembersLostFiles(t *testing.T) {
 	wantAfterVerify("", 2)
 	x.want(201, "PUT", "/a", "one again")
 	wantAfterVerify("", 1)
-	wantAfterVerify("moveDangling=true", 0)
+	wantAfterVerify("fix=true&moveDangling=true", 0)
 }

@@ -152,6 +152,7 @@ func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
 	if len(failures) > 0 {
 		return fmt.Errorf("%d of %s not given up: %w", len(failures), count(len(c.volumes), "volume was", "volumes were"), failures[0])
 	}
+	recountLostFiles(ctx, e)
 	_, err := fmt.Fprintln(e.Out, "Upload the listed files and objects again, restore them with weed restore, or delete them.")
 	return err
 }

@@ -82,3 +82,15 @@ func (c *storeCheck) awaitAgreement(ctx context.Context, e *Env, s *survey) {
 		s.problems = slices.DeleteFunc(s.problems, func(p problems.Problem) bool { return p.Kind == problems.FilesLost })
 	}
 }
+
+// recountLostFiles has the store count the files and objects of volumes that were just given up. The masters no longer report these
+// volumes, but reads of their files still fail.
+func recountLostFiles(ctx context.Context, e *Env) {
+	s, err := takeSurvey(ctx, e)
+	if err == nil && s.overview != nil {
+		_, err = verifyNames(ctx, e, &s, "", func(*wire.VerifyEvent) error { return nil })
+	}
+	if err != nil {
+		fmt.Fprintf(e.Err, "The lost files and objects were not counted: %v. To count them: %s\n", explain(err), e.advice.Command("weed check"))
+	}
+}

@@ -45,7 +45,7 @@ var floors = []floor{
 	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/meta/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	// A migration sees only the contracts of stores.
-	{packages: "internal/meta/unready", may: []string{"filer/store", "internal/wire"}},
+	{packages: "internal/meta/unready", may: []string{"filer/store", "internal/text/plaintext", "internal/wire"}},
 	{packages: "internal/meta/fence", may: []string{"filer/store"}},
 	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
 	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
@@ -63,7 +63,7 @@ var floors = []floor{
 	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "internal/text/unpack", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
 		tests: []string{"client", "internal/..."}},
 	// The judgement of health reads what clients of the masters get.
-	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/disk/roster", "internal/text/amount", "internal/wire"}},
+	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),

@@ -281,6 +281,9 @@ func (l *life) giveUpVolumes() (err error) {
 		_, one := l.home.tryShell(command + " -yes")
 		err = errors.Join(err, one)
 	}
+	if strings.Contains(strings.Join(o.findings, " "), "Then check again") {
+		_, _ = l.home.tryShell("fs.verify") // checkWhole fails while it finds a loss
+	}
 	if err == nil {
 		err = l.checkWhole()
 	}

@@ -90,8 +90,8 @@ func TestCheckNamesWhatIsLost(t *testing.T) {
 	c.awaitWeed(m, "disk giveup", 1, "Store: "+m.at.Addr, key, "-yes")
 	c.must(c.weed(m, "check -json", 1, `"lostVolumes"`)) // without consent nothing was given up
 	c.must(c.weed(m, "disk giveup -yes", 0, key, "is given up"))
-	c.awaitWeed(m, "check", 1, key, "Upload it again")
 	c.awaitWeed(m, "status", 2, "the data of 1 file or object is lost")
+	c.awaitWeed(m, "check", 1, key, "Upload it again")
 	c.must(s3Do(m.s3, http.MethodDelete, "/"+key, "").Want(http.StatusNoContent))
 	c.awaitWeed(m, "check", 0, "OK: nothing is missing")
 	c.awaitWeed(m, "status", 0, "All is well")

@@ -16,7 +16,9 @@ func TestForecast(t *testing.T) {
 	want := map[time.Duration]int64{time.Hour / 2: 0, time.Hour: full, 10 * time.Hour: full, 35 * time.Hour: 0}
 	for passed := time.Duration(0); passed < 48*time.Hour; passed += time.Minute {
 		now, disks := begun.Add(passed), []wire.Disk{{Dir: "/d", SpareBytes: 252<<30 - uint64(min(passed.Hours(), 10)*(1<<30))}}
-		g.sample(now, func(f func(topology.ServerStatus)) { f(topology.ServerStatus{Location: &topology.Location{}, Disks: disks}) })
+		g.sample(now, func(f func(topology.ServerStatus)) {
+			f(topology.ServerStatus{Location: &topology.Location{}, Disks: disks})
+		})
 		got := g.Forecast("", disks, now)[0].FullAtSecond
 		if at, checked := want[passed]; checked && got != at {
 			t.Errorf("after %v: %d, want %d", passed, got, at)
