@@ -32,10 +32,10 @@ func (f *Finding) rank() int {
 type cause struct {
 	Finding
 	servers []string // that fail with it
-	// seats are the servers of its machine, if their state may be on its disk.
-	seats      []string
-	holdsState bool
-	isFull     bool
+	// mayHoldSeat says that a master or a copy of the metadata of its machine may be on its disk.
+	mayHoldSeat bool
+	holdsState  bool
+	isFull      bool
 }
 
 func hostOf(address string) string {
@@ -109,7 +109,7 @@ func (g *grouping) takeDisk(p Problem) bool {
 		if !isSeat && (!d.HoldsState || hostOf(s.Address) != hostOf(p.Server)) {
 			continue
 		}
-		if c.seats = append(c.seats, s.Address); d.IsBroken() && s.DownSince != 0 { // a server stops with the disk that holds its state
+		if c.mayHoldSeat = true; d.IsBroken() && s.DownSince != 0 { // a server stops with the disk that holds its state
 			c.servers = append(c.servers, s.Address)
 		}
 	}
@@ -148,8 +148,8 @@ func (g *grouping) takeEffect(p Problem) bool {
 		return false
 	case g.addTo(p, func(c *cause) bool { return slices.ContainsFunc(c.servers, isNamed) }) != nil:
 		return true
-	case origin == ofItsMachine:
-		return g.addTo(p, func(c *cause) bool { return slices.ContainsFunc(c.seats, isNamed) }) != nil
+	case origin == ofItsMachine: // by the host, because a seat that moves to another disk is no member for a moment
+		return g.addTo(p, func(c *cause) bool { return c.mayHoldSeat && hostOf(c.Server) == hostOf(p.Server) }) != nil
 	}
 	// A master or a gateway that is down costs no copy.
 	return origin == ofAnyLoss && g.addTo(p, func(c *cause) bool { return c.disk != nil || c.Kind == ServerDown }) != nil

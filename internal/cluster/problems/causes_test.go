@@ -31,6 +31,11 @@ func TestFindings(t *testing.T) {
 			faults[MetadataDegraded](s)
 			faults[CopiesMissing](s)
 		}, "disk_broken[server_down master_down copies_missing metadata_degraded] master_unfit[]"},
+		"the master of a dead disk joins again from another disk": {func(s *store) {
+			s.Members[0] = client.Member{Address: "a:9334", Machine: "nas"}
+			s.StateDisks = []wire.ServerDisk{{Server: "a:8080", Machine: "nas", Role: wire.RoleMachine, Disk: wire.Disk{Dir: "/d2", State: "failed"}}}
+			faults[MetadataDegraded](s)
+		}, "disk_broken[metadata_degraded]"},
 		"a full disk with the state of two servers": {func(s *store) {
 			s.StateDisks = []wire.ServerDisk{{Server: "a:8888", Role: wire.RoleFiler, Disk: wire.Disk{Dir: "/data/filer", State: "full", HoldsState: true}},
 				{Server: "a:9333", Role: wire.RoleMaster, Disk: wire.Disk{Dir: "/data/master", State: "full", HoldsState: true}}}
