@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/hex"
@@ -222,21 +223,26 @@ func TestRecordBytes(t *testing.T) {
 // is not refused must be a sound state, of which this is the encoding.
 func TestDamagedRecordsAreRefused(t *testing.T) {
 	good := encoded(t, populated(t))
+	// Restore and WriteTo use buffers that they are given. New buffers for each case would take most of the time.
+	var again bytes.Buffer
+	in, out := bufio.NewReaderSize(nil, 1<<16), bufio.NewWriterSize(&again, 1<<16)
 	accepted := 0
 	for at := range good[:len(good)-9] {
 		for value := range 256 {
 			damaged := slices.Clone(good)
 			damaged[at] = byte(value)
 			damaged = reseal(damaged)
+			in.Reset(bytes.NewReader(damaged))
 			m := New()
-			if err := m.Restore(bytes.NewReader(damaged)); err != nil {
+			if err := m.Restore(in); err != nil {
 				if !errors.Is(err, ErrCorrupt) || m.Revision() != 0 {
 					t.Fatalf("byte %d = %d: error %v", at, value, err)
 				}
 				continue
 			}
 			accepted++
-			if !bytes.Equal(encoded(t, m), damaged) {
+			again.Reset()
+			if _, err := (&snapshot{&m.View().records}).WriteTo(out); err != nil || !bytes.Equal(again.Bytes(), damaged) {
 				t.Fatalf("byte %d = %d is accepted, but not what the state encodes to", at, value)
 			}
 		}
