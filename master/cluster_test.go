@@ -288,13 +288,12 @@ func TestConfig(t *testing.T) {
 func TestOnlyMasterIsReplaced(t *testing.T) {
 	address := freeport.Addr(t)
 	first := start(t, func(c *Config) { c.Address, c.Peers = address, []string{address} })
-	first.poll("the first to lead", func() bool { return first.get("/readyz").status == 200 })
+	leaderFirst([]*fixture{first})
 	v := first.joined("dc1", "r1", 28)
 	a := first.assign("")
 	second := startOn(t, first.clock, func(c *Config) { c.Peers = []string{address} })
-	second.poll("the second to follow, and to have the records", func() bool {
-		return second.get("/readyz").status == 200 && strings.Contains(second.get("/dir/lookup?volumeId="+a.FID).body, v.url)
-	})
+	leaderFirst([]*fixture{first, second})
+	first.replicated(second)
 	first.get("/cluster/status").want(t, 200, `{"Address":"`+second.cfg.Address+`","Voter":false,"Leader":false}`)
 	second.get("/dir/lookup?volumeId="+a.FID).want(t, 200, v.url)
 	second.get("/"+a.FID).want(t, 301, "")

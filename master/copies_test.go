@@ -35,7 +35,7 @@ func upgrade(servers ...*volumeServer) {
 // changed gives a change the time to end. It wants volume 1 with a replication, on the holders and on none of the others.
 func (f *fixture) changed(replication string, holders []*volumeServer, others ...*volumeServer) {
 	f.Helper()
-	f.pulses(4, slices.Concat(holders, others)...)
+	f.pulses(2, slices.Concat(holders, others)...)
 	if v := f.record(1); v.Placement.String() != replication || !v.Change.Exists() || v.Change.Pending() {
 		f.Fatalf("%+v, want the replication %s", v, replication)
 	}
@@ -218,7 +218,7 @@ func TestMoreCopiesSpareForeignBlobs(t *testing.T) {
 	b := f.joined("dc1", "r1", 40)
 	upgrade(b)
 	f.post("/vol/copies?replication=001").want(t, 200, `"volumes":1`)
-	f.pulses(4, a, b, foreign)
+	f.pulses(2, a, b, foreign)
 	f.expect("the end", !f.record(1).Change.Pending())
 	f.changed("001", []*volumeServer{a, b})
 	b.leave()

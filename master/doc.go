@@ -9,6 +9,7 @@
 //	controllers registry, submit, allocate, vacuum, health, reconcile, repair, groups, cleanup, recovery
 //	term        the lease, the topology, orders to volume servers
 //	node        the records, addresses, the cluster's identity
+//	async       goroutines and the clock; controllers wait only through it, so that tests can drive their rounds
 //
 // While there is no leader, or the leader has not caught up, a master answers 503 with Retry-After at once.
 //

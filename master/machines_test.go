@@ -46,7 +46,7 @@ func (f *fixture) survival() wire.Survival {
 }
 
 // spreadPulses is enough for the warm-up of a leader, and for moving a few copies to other machines.
-const spreadPulses = 8
+const spreadPulses = 4
 
 // awaitsSurvival gives the copies the time to spread. It wants so many copies on the servers, and volumes that survive as the lists say.
 func (f *fixture) awaitsSurvival(servers []*volumeServer, copies int, machines, disks []int) {

@@ -51,9 +51,19 @@ func leaderFirst(masters []*fixture) []*fixture {
 // replicated waits until Raft has brought the records of this leader to other masters.
 func (f *fixture) replicated(to ...*fixture) {
 	f.Helper()
-	revision := f.m.node.Machine.Revision()
+	records := func(of *fixture) string {
+		var encoded strings.Builder
+		snapshot, err := of.m.node.Machine.Snapshot()
+		if err == nil {
+			_, err = snapshot.WriteTo(&encoded)
+		}
+		if err != nil {
+			f.Fatal(err)
+		}
+		return encoded.String()
+	}
 	for _, other := range to {
-		f.poll("a follower to have the records", func() bool { return other.m.node.Machine.Revision() >= revision })
+		f.poll("a follower to have the records", func() bool { return records(other) == records(f) })
 	}
 }
 

@@ -32,11 +32,11 @@ func urlsOf(servers ...*volumeServer) (urls []string) {
 	return urls
 }
 
-// awaits gives a replication job the time to begin and to end, while servers report. It wants the volume on the holders, all in sync.
+// awaits gives a replication job one heartbeat interval, while servers report. It wants the volume on the holders, all in sync.
 func (f *fixture) awaits(id uint32, holders []*volumeServer, others ...*volumeServer) {
 	f.Helper()
 	f.report(slices.Concat(holders, others)...)
-	f.pulses(2, slices.Concat(holders, others)...)
+	f.pulses(1, slices.Concat(holders, others)...)
 	f.wantHolders(id, holders...)
 }
 
@@ -287,7 +287,7 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	for _, v := range up {
 		v.locked(func() { v.stuck = false })
 	}
-	f.pulses(4, up...)
+	f.pulses(2, up...)
 	for id := uint32(1); id <= 12; id++ {
 		f.expect(fmt.Sprint("three copies of volume ", id), len(f.membersOf(id)) >= 3)
 	}
@@ -396,7 +396,7 @@ func TestDrain(t *testing.T) {
 	if to := f.assign("?collection=new"); to.URL == a.url {
 		t.Fatal(to)
 	}
-	f.pulses(4, up...)
+	f.pulses(2, up...)
 	report = repair.DrainReport{}
 	f.post(order).want(t, 200, "").into(t, &report)
 	f.expect("the server to be empty", report.Left == 0 && len(report.Moving) == 0 && report.Strays == 0)

@@ -13,7 +13,8 @@ type Clock interface {
 	Go(work func())
 	// Wait blocks until ctx ends, the time until has come, or it receives from signal. until may be Never, and signal may be nil.
 	Wait(ctx context.Context, until time.Time, signal <-chan struct{}) Cause
-	// WithTimeout bounds a request to the server at an address. It is for timeouts so short that a busy machine may exceed them.
+	// WithTimeout bounds a request to the server at an address, or to several servers if the address is empty. It is for timeouts so
+	// short that a busy machine may exceed them.
 	WithTimeout(ctx context.Context, address string, d time.Duration) (context.Context, context.CancelFunc)
 }
 

@@ -57,7 +57,7 @@ func (api *Server) serveSynced(ctx *fasthttp.RequestCtx) {
 }
 
 func (api *Server) checkSynced(ownOnly, seatOnly bool) error {
-	ctx, cancel := context.WithTimeout(api.node.Calls, syncedTimeout)
+	ctx, cancel := api.node.Clock.WithTimeout(api.node.Calls, "", syncedTimeout)
 	defer cancel()
 	select {
 	case api.synced.running <- struct{}{}:

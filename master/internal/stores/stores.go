@@ -2,7 +2,6 @@ package stores
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,7 +62,7 @@ func (c *Controller) Start() {
 
 // exchange gives the other masters the records, and takes their newer records. A master that is down, troubled or of an earlier release is skipped.
 func (c *Controller) exchange() {
-	ctx, cancel := context.WithTimeout(c.term.Ctx, exchangeTimeout)
+	ctx, cancel := c.term.Clock.WithTimeout(c.term.Ctx, "", exchangeTimeout)
 	defer cancel()
 	own, members := c.book.Exchange(wire.StoreRecords{}), c.term.Store.Members()
 	async.Each(c.term.Clock, len(members), func(i int) {

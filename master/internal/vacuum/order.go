@@ -2,7 +2,6 @@ package vacuum
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -106,7 +105,7 @@ func skippedOf(at garbage, err error) SkippedVolume {
 func (vc *Controller) askForReports(over term.Walk) {
 	var servers []string
 	over(func(s topology.ServerStatus) { servers = append(servers, s.Name) })
-	ctx, cancel := context.WithTimeout(vc.term.Ctx, reportTimeout)
+	ctx, cancel := vc.term.Clock.WithTimeout(vc.term.Ctx, "", reportTimeout)
 	defer cancel()
 	async.Each(vc.term.Clock, len(servers), func(i int) {
 		if err := vc.term.Tell(ctx, servers[i], wire.PathVolumeReport, struct{}{}, nil); err != nil {
