@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"weed/internal/wire"
@@ -45,6 +44,15 @@ type StatusError struct {
 	Detail     string        // the server's `detail`: the cause, and what to do; mostly ""
 	URL        string        // host and path that answered, without a scheme
 	RetryAfter time.Duration // from the Retry-After header, 0 when absent
+	Kind       wire.Refusal  // from the Weed-Refusal header, "" when absent
+}
+
+// RefusalOf returns the kind of the *StatusError in err, also if an older server has sent none. It returns "" for all other errors.
+func RefusalOf(err error) wire.Refusal {
+	if e, ok := errors.AsType[*StatusError](err); ok {
+		return wire.RefusalOf(e.Kind, e.Message)
+	}
+	return ""
 }
 
 // Error tells the status, the message and who answered.
@@ -57,8 +65,7 @@ func (e *StatusError) Error() string {
 
 // Unwrap returns the sentinel that fits the answer, nil where none does.
 func (e *StatusError) Unwrap() error {
-	// The texts are part of the HTTP contract; the statuses alone (404, 500) would be misread.
-	if strings.HasPrefix(e.Message, "No free volumes left") || strings.HasPrefix(e.Message, "Cannot grow volume group") {
+	if RefusalOf(e) == wire.RefusedNoVolume { // its statuses, 404 and 500, would be misread
 		return ErrNoFreeVolumes
 	}
 	switch e.Status {
@@ -80,8 +87,8 @@ func (e *StatusError) Unwrap() error {
 
 // Is reports whether target is ErrShardsLost or ErrSlowDown, and the server has said so.
 func (e *StatusError) Is(target error) bool {
-	return e.Status == http.StatusServiceUnavailable && (target == ErrShardsLost && strings.HasPrefix(e.Message, "too few shards") ||
-		target == ErrSlowDown && strings.HasPrefix(e.Message, wire.SlowDownText))
+	return e.Status == http.StatusServiceUnavailable && (target == ErrShardsLost && RefusalOf(e) == wire.RefusedShardsLost ||
+		target == ErrSlowDown && RefusalOf(e) == wire.RefusedSlowDown)
 }
 
 // unavailable wraps a failure of the transport: it is ErrUnavailable and what the system said.

@@ -143,7 +143,7 @@ func (c *Client) finishBody(ctx context.Context, cn *conn, o *outgoing, dst []by
 
 // finishError reads an answer that is no success, ends the exchange and returns it as a *StatusError.
 func (c *Client) finishError(ctx context.Context, cn *conn, o *outgoing) error {
-	e := &StatusError{Status: cn.head.StatusCode(), URL: o.host + o.path}
+	e := &StatusError{Status: cn.head.StatusCode(), URL: o.host + o.path, Kind: wire.Refusal(cn.head.Peek(wire.HeaderRefusal))}
 	if v := cn.head.Peek(fasthttp.HeaderRetryAfter); len(v) > 0 {
 		e.RetryAfter = parseRetryAfter(string(v), c.clock.Now())
 	}

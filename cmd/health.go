@@ -158,7 +158,8 @@ func (t healthTarget) check(ctx context.Context, transport http.RoundTripper) er
 	if response.StatusCode == http.StatusOK {
 		return t.checkSeats(ctx, transport, body.Masters)
 	}
-	if t.url.Scheme == "" && strings.Contains(body.Error, "speaks TLS only") {
+	kind := wire.RefusalOf(wire.Refusal(response.Header.Get(wire.HeaderRefusal)), body.Error)
+	if t.url.Scheme == "" && kind == wire.RefusedOnlyTLS {
 		t.url.Scheme = "https"
 		return t.check(ctx, transport)
 	}

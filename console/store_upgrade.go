@@ -7,7 +7,7 @@ import (
 
 	"weed/client/filer"
 	"weed/internal/cluster/problems"
-	"weed/internal/meta/format"
+	"weed/internal/wire"
 )
 
 // offerUpgrades offers store.upgrade for each metadata store that has an older format, and can get the latest one.
@@ -26,7 +26,7 @@ func (v *visit) offerUpgrades() {
 			continue
 		}
 		now, err := v.storeFormat(ctx, s.UsedBy[i])
-		if err != nil || now.Format >= now.Latest || now.Obstacle == format.ErrFrozen.Error() {
+		if err != nil || now.Format >= now.Latest || wire.RefusalOf(now.ObstacleKind, now.Obstacle) == wire.RefusedFrozen {
 			continue
 		}
 		f := finding{Level: warning, What: "The metadata store (" + s.Location + ") has the format of an older release.",

@@ -26,8 +26,6 @@ const (
 	opProbe  = "probe"  // from a leader with a bad disk: can you write right now?
 )
 
-func unknownRequest(op string) error { return fmt.Errorf("unknown request %q", op) }
-
 // Servers tell each other a version. Servers of the first release tell none, which is 0.
 const (
 	// Version is the version of the second release.
@@ -208,7 +206,7 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 		defer cancel()
 		err = ms.store.health.test(within)
 	default:
-		err = unknownRequest(request.Op)
+		err = fmt.Errorf("unknown request %q", request.Op)
 	}
 	reply := ms.about()
 	if err != nil {

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weed/internal/wire"
 )
 
 // errBusy refuses a request. The leader knows its text, and sends the request again.
-var errBusy = errors.New("this member waits for its disk")
+var errBusy = errors.New(wire.RaftBusyText)
 
 // gate passes the requests of other servers to Raft's main loop. While that loop waits for the disk, each request would hold a goroutine,
 // a connection and its entries forever. The gate refuses them instead.

@@ -95,17 +95,17 @@ type network struct {
 	cut     map[string]bool   // connections end
 	lossy   map[string]bool   // what is sent there is lost, and nobody is told
 	swallow map[string]string // so is this text, and what follows it on the same connection
-	conns   map[*wire]struct{}
+	conns   map[*cable]struct{}
 }
 
-type wire struct {
+type cable struct {
 	net.Conn
 	from, to string
 	network  *network
 	lost     bool // guarded by network.mu
 }
 
-func (w *wire) Write(b []byte) (int, error) {
+func (w *cable) Write(b []byte) (int, error) {
 	w.network.mu.Lock()
 	text := w.network.swallow[w.to]
 	lost := w.network.lossy[w.to] || w.lost || text != "" && bytes.Contains(b, []byte(text))
@@ -117,7 +117,7 @@ func (w *wire) Write(b []byte) (int, error) {
 	return w.Conn.Write(b)
 }
 
-func (w *wire) Close() error {
+func (w *cable) Close() error {
 	w.network.mu.Lock()
 	delete(w.network.conns, w)
 	w.network.mu.Unlock()
@@ -136,7 +136,7 @@ func (n *network) dialer(from string) func(string, time.Duration) (net.Conn, err
 			conn.Close()
 			return nil, fmt.Errorf("%s to %s: cut", from, to)
 		}
-		w := &wire{Conn: conn, from: from, to: to, network: n}
+		w := &cable{Conn: conn, from: from, to: to, network: n}
 		n.conns[w] = struct{}{}
 		return w, nil
 	}
@@ -252,7 +252,7 @@ func newNodes(t *testing.T, count int) nodes {
 	t.Helper()
 	network := &network{
 		heartbeat: 3 * time.Second, listen: net.Listen, dial: net.DialTimeout,
-		cut: map[string]bool{}, lossy: map[string]bool{}, swallow: map[string]string{}, conns: map[*wire]struct{}{},
+		cut: map[string]bool{}, lossy: map[string]bool{}, swallow: map[string]string{}, conns: map[*cable]struct{}{},
 	}
 	var all nodes
 	var ids []string

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weed/internal/wire"
 )
 
 // retrying is the transport of a leader that repeats appends to a follower that can't be reached. Raft would wait for up to ten seconds
@@ -35,7 +37,7 @@ func isHeartbeat(ask *raft.AppendEntriesRequest) bool {
 func (t retrying) retry(id raft.ServerID, term uint64, call func() error) error {
 	for {
 		err := call()
-		if err == nil || !isNetworkError(err) && err.Error() != errBusy.Error() {
+		if err == nil || !isNetworkError(err) && !wire.IsRaftBusy(err) {
 			return err
 		}
 		select {

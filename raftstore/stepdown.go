@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weed/internal/wire"
 )
 
 // Heartbeats need no disk, so a leader whose disk hangs would lead forever. It can't hand over either, because Raft's main loop is the
@@ -146,7 +148,7 @@ func (o *office) othersHaveDisks(ctx context.Context) bool {
 		calls.Go(func() {
 			// An earlier release does not know the request. It responds, and that has to do.
 			reply, err := o.store.messenger.ask(ctx, id, opProbe)
-			if (err == nil || reply.Error == unknownRequest(opProbe).Error()) && reply.Stage != stageEmpty && !reply.Sick {
+			if (err == nil || wire.IsUnknownProbe(reply.Error)) && reply.Stage != stageEmpty && !reply.Sick {
 				able.Add(1)
 			}
 		})

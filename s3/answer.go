@@ -2,11 +2,14 @@ package s3
 
 import (
 	"encoding/xml"
+	"errors"
 	"net/http"
 
 	"github.com/valyala/fasthttp"
 
+	"weed/filer/objects"
 	"weed/internal/http/httpx"
+	"weed/internal/wire"
 	"weed/s3/internal/read"
 	"weed/s3/internal/reply"
 	"weed/s3/request"
@@ -47,6 +50,9 @@ func (c *exchange) fail(err error) {
 	}
 	if c.Op == request.HeadBucket && c.In != nil { // SDKs ask without a key where a bucket is
 		c.Reply.Set("x-amz-bucket-region", c.In.Region())
+	}
+	if errors.Is(err, objects.ErrLocked) {
+		c.Reply.Set(wire.HeaderRefusal, string(wire.RefusedLocked))
 	}
 	if status == http.StatusServiceUnavailable {
 		c.Reply.Set("Retry-After", "1")

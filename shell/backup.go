@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"strings"
 	"time"
 
 	"weed/client"
@@ -27,7 +26,7 @@ type clusterBackup struct {
 func (c *clusterBackup) Run(ctx context.Context, e *Env) error {
 	masters, err := e.Client.ClusterStatus(ctx)
 	// The search for the leader needs less than the backup, so its refusal would name the wrong action.
-	if refused, ok := errors.AsType[*client.StatusError](err); ok && strings.Contains(refused.Message, "the action Monitor") {
+	if client.RefusalOf(err) == wire.RefusedNoAction {
 		return errors.New("a backup needs a lasting key with the action Admin, or the secret of the cluster (-secretFile)")
 	} else if err != nil {
 		return err

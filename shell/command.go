@@ -12,6 +12,7 @@ import (
 	"weed/client"
 	"weed/client/filer"
 	"weed/internal/text/spelling"
+	"weed/internal/wire"
 )
 
 // Spec is what is known of a command without calling it.
@@ -185,7 +186,7 @@ func explain(err error) error {
 	var none *client.NoMasterError
 	var noFiler *filer.NoFilerError
 	switch {
-	case errors.As(err, &refused) && refused.Message == "not found": // a filer's, of a path
+	case errors.As(err, &refused) && client.RefusalOf(err) == wire.RefusedNoEntry:
 		_, path, _ := strings.Cut(refused.URL, "/")
 		return fmt.Errorf("/%s does not exist", path)
 	case errors.As(err, &refused):

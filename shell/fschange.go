@@ -14,6 +14,7 @@ import (
 	"weed/client/filer"
 	"weed/internal/blob"
 	"weed/internal/text/termtext"
+	"weed/internal/wire"
 )
 
 type fsCat struct {
@@ -54,8 +55,7 @@ func (c *fsMv) Check(args []string) (err error) {
 
 func (c *fsMv) Run(ctx context.Context, e *Env) error {
 	err := e.Filer.Rename(ctx, path.Clean(c.from), c.to)
-	var refused *client.StatusError
-	if errors.As(err, &refused) && refused.Message == "not found" { // the address of the answer is that of c.to
+	if client.RefusalOf(err) == wire.RefusedNoEntry { // the address of the answer is that of c.to
 		return fmt.Errorf("%s does not exist", c.from)
 	}
 	return err

@@ -164,7 +164,7 @@ func (c *giveUp) forgetVolume(ctx context.Context, e *Env, id uint32) error {
 	tries := 0
 	return e.poll(ctx, func() (progress string, done bool, err error) {
 		err = e.Client.ForgetVolume(ctx, id)
-		if tries++; err != nil && len(c.disks) > 0 && tries < forgetTries && strings.Contains(err.Error(), "disk.forget") {
+		if tries++; len(c.disks) > 0 && tries < forgetTries && client.RefusalOf(err) == wire.RefusedBrokenDisk {
 			return "", false, nil
 		}
 		return "", true, err

@@ -9,6 +9,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 var volumeCopiesSpec = Spec{
@@ -106,8 +107,7 @@ func (c *volumeCopies) Run(ctx context.Context, e *Env) error {
 
 // oldMaster says what to do about a master of an earlier release, which does not know the path of a request.
 func oldMaster(err error) error {
-	var refused *client.StatusError
-	if errors.As(err, &refused) && strings.Contains(refused.Message, "no path of the master") {
+	if client.RefusalOf(err) == wire.RefusedNoRoute {
 		return errors.New("the master is too old for this: upgrade all masters")
 	}
 	return err

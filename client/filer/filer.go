@@ -238,7 +238,8 @@ func cause(err error) error {
 
 // refusal reads an answer that is no success.
 func refusal(answer *http.Response, where string) error {
-	s := &client.StatusError{Status: answer.StatusCode, Message: http.StatusText(answer.StatusCode), URL: where}
+	s := &client.StatusError{Status: answer.StatusCode, Message: http.StatusText(answer.StatusCode), URL: where,
+		Kind: wire.Refusal(answer.Header.Get(wire.HeaderRefusal))}
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxErrorBytes)) // what has come may do
 	var said struct {
 		Error string `json:"error"`

@@ -50,7 +50,7 @@ var floors = []floor{
 	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
 	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
 	// The S3 client of the shell and the console knows the protocol, and nothing of the server.
-	{packages: "internal/ops/gateway", may: []string{"s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/...", "internal/text/unpack"}},
+	{packages: "internal/ops/gateway", may: []string{"internal/wire", "s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/...", "internal/text/unpack"}},
 	{packages: "internal/ops/follow", may: []string{"internal/cluster/live", "internal/security/trust", "internal/wire"}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/ops/backup/target", may: []string{"internal/security/keyfile"}},
@@ -79,7 +79,7 @@ var floors = []floor{
 
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/reserve", "internal/disk/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
-	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
+	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/wire", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/security/trust", "internal/wire"}}, // it writes below TLS
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/vfs", "internal/wire"}},

@@ -9,4 +9,6 @@ type StoreFormat struct {
 	Latest uint32 `json:"latest"` // that the filer knows
 	// Obstacle says why the format can't be raised now. It is "" if it can, or if it is the latest.
 	Obstacle string `json:"obstacle,omitempty"`
+	// ObstacleKind is RefusedFrozen, or "" for an obstacle that can pass.
+	ObstacleKind Refusal `json:"obstacleKind,omitempty"`
 }

@@ -133,3 +133,51 @@ func (w StoreWarning) OrWords() StoreWarning {
 func AdviceNamesStranger(advice []string, address string) bool {
 	return slices.ContainsFunc(advice, func(line string) bool { return strings.HasPrefix(line, address+" has belonged to another cluster") })
 }
+
+// refusalWords are the words by which refusals without a kind are recognized. The first row that fits counts.
+var refusalWords = []struct {
+	kind  Refusal
+	fits  func(message, words string) bool
+	words string
+}{
+	{RefusedNoVolume, strings.HasPrefix, "No free volumes left"},
+	{RefusedNoVolume, strings.HasPrefix, "Cannot grow volume group"},
+	{RefusedSlowDown, strings.HasPrefix, SlowDownText},
+	{RefusedShardsLost, strings.HasPrefix, "too few shards"},
+	{RefusedNoEntry, func(message, words string) bool { return message == words }, "not found"},
+	{RefusedNoRoute, strings.Contains, "no path of the master"},
+	{RefusedNoSecret, strings.HasPrefix, "this needs the secret of the cluster"},
+	{RefusedNoAction, strings.HasPrefix, "this needs the key of a user with the action"},
+	{RefusedNoAction, strings.Contains, "may not do this: it needs the action"},
+	{RefusedOnlyTLS, strings.Contains, "speaks TLS only"},
+	{RefusedBrokenDisk, strings.HasSuffix, "give it up with disk.forget"},
+	{RefusedLocked, strings.Contains, "protected by object lock"},
+	{RefusedMirrorFull, strings.Contains, "what the mirror has set aside has reached its limit"},
+	{RefusedFrozen, strings.HasPrefix, "this kind of metadata store keeps the format"},
+}
+
+// SlowDownText begins the message of RefusedSlowDown.
+const SlowDownText = "slow down"
+
+// RefusalOf returns the kind that a server has sent, or else the kind that its message shows. An older master also drops the kind
+// when it forwards the response of a newer leader.
+func RefusalOf(sent Refusal, message string) Refusal {
+	if sent != "" {
+		return sent
+	}
+	for _, row := range refusalWords {
+		if row.fits(message, row.words) {
+			return row.kind
+		}
+	}
+	return ""
+}
+
+// RaftBusyText is the error of a member of Raft that wants a request again later. Raft's own RPC carries only the text of an error.
+const RaftBusyText = "this member waits for its disk"
+
+// IsRaftBusy reports whether the error of a Raft RPC is RaftBusyText.
+func IsRaftBusy(err error) bool { return err.Error() == RaftBusyText }
+
+// IsUnknownProbe reports whether a member of Raft has refused the probe of its disk because its release has no such request.
+func IsUnknownProbe(message string) bool { return message == `unknown request "probe"` }

@@ -6,9 +6,6 @@ const (
 	PathSurviveSet = "/cluster/survive/set" // POST with losses=N, and dry=true for a plan: SurvivePlan. A refusal is 409
 )
 
-// SlowDownText begins the message of an assign that gets 503, because it has to wait until erasure coding has freed space.
-const SlowDownText = "slow down"
-
 // Survive is how many disks, or machines, a store is to survive. What it survives now is the Survival of an Overview.
 type Survive struct {
 	// Losses is the masters' record, or 0 if there is none.

@@ -61,8 +61,19 @@ func inRule(err error, number int, id string) error {
 		place += fmt.Sprintf(" (%.80q)", id)
 	}
 	e := s3err.From(err)
-	return e.Code.Because("%s: %s", place, e.Text())
+	return &ruleError{e.Code.Because("%s: %s", place, e.Text()), e}
 }
+
+// A ruleError is the error of one lifecycle rule.
+type ruleError struct {
+	error // with the rule's place
+	cause error
+}
+
+func (e *ruleError) Unwrap() error { return e.error }
+
+// WithoutPlace is for a caller that numbers the rules itself.
+func (e *ruleError) WithoutPlace() error { return e.cause }
 
 func readLifecycleRule(e *element) (r lifecycle.Rule, err error) {
 	if i := slices.IndexFunc(e.children, func(c element) bool { return c.name == "ID" }); i >= 0 {

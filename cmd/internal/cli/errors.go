@@ -57,3 +57,11 @@ func (e *flagValueError) Unwrap() error { return e.err }
 
 // BadValue says that the value of a flag makes no sense.
 func BadValue(flag string, err error) error { return &flagValueError{flag, err} }
+
+// WithoutFlag returns the cause of a BadValue of this flag. It returns any other error as it is.
+func WithoutFlag(flag string, err error) error {
+	if bad, ok := errors.AsType[*flagValueError](err); ok && bad.name == flag {
+		return bad.err
+	}
+	return err
+}

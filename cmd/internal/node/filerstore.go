@@ -118,7 +118,7 @@ func (f *storeFlags) checkPostgres() error {
 		return err
 	}
 	if f.postgres, err = pgkv.ParseConfig(f.postgresURL, password); err != nil {
-		return fmt.Errorf("-%spostgres: %w", f.prefix, err)
+		return cli.BadValue(f.prefix+"postgres", err)
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -196,8 +195,8 @@ func (p *protection) join(ctx context.Context, masters []string, own *access.Ide
 		ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond) // masters that hang must not hold up a start
 		defer cancel()
 		for _, master := range masters {
-			var refused *client.StatusError
-			if errors.As(c.GetJSON(ctx, master, wire.PathCommands, nil), &refused) && strings.Contains(refused.Message, "-secretFile") {
+			kind := client.RefusalOf(c.GetJSON(ctx, master, wire.PathCommands, nil))
+			if kind == wire.RefusedNoSecret || kind == wire.RefusedOnlyTLS { // a master with TLS always has a secret
 				return fmt.Errorf("the master at %s has a secret, and this server would be open: give it the same -secretFile", master)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/internal/security/secret"
 	"weed/internal/test/testcert"
+	"weed/internal/wire"
 )
 
 // A server does not start with protection that would not hold. `weed server` takes its own secret for it.
@@ -68,6 +69,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 
 func TestSecretIsNotForgottenOrShown(t *testing.T) {
 	closed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(wire.HeaderRefusal, string(wire.RefusedNoSecret))
 		http.Error(w, `{"error": "tools take -secretFile"}`, http.StatusUnauthorized)
 	}))
 	defer closed.Close()

@@ -16,6 +16,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	filerstore "weed/filer/store"
+	"weed/filer/store/cassandra"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/group"
 	"weed/internal/meta/kv/boltkv"
@@ -100,10 +101,7 @@ func (u *StoreURL) parse(secret *SecretFlag) error {
 			return fmt.Errorf("the value of %s is malformed: see -%s.%[1]s in weed filer -help", name, scheme)
 		}
 	}
-	if err = u.stores.check(); err != nil && scheme == "postgres" { // this command has no flag of that name
-		return errors.New(strings.TrimPrefix(err.Error(), "-postgres: "))
-	}
-	return err
+	return cli.WithoutFlag("postgres", u.stores.check()) // this command has no flag of that name
 }
 
 // databaseFlags turns USER:PASSWORD@SERVERS/PATH?NAME=VALUE into values of flags. net/url takes no list of servers, and its errors repeat the password.
@@ -164,7 +162,7 @@ func (u *StoreURL) Open(ctx context.Context, create bool, log *slog.Logger) (mig
 	switch {
 	case errors.Is(err, boltkv.ErrInUse):
 		return side, fmt.Errorf("-%s: a process has %s open, and an embedded store can be fenced only while it is closed: stop its filer, gateway or server", u.name, u.Text)
-	case err != nil && strings.Contains(err.Error(), "-cassandra.createSchema") && create:
+	case errors.Is(err, cassandra.ErrNoSchema) && create:
 		return side, fmt.Errorf("-%s: %w, or add ?createSchema=true to the URL", u.name, err)
 	case err != nil:
 		return side, fmt.Errorf("-%s: %w", u.name, err)

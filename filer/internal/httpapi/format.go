@@ -21,6 +21,9 @@ func (a adminRoutes) serveFormat(r *call) {
 		}
 	default:
 		if err = format.Check(r.ctx, a.can.Census, format.Latest); errors.Is(err, format.ErrInUse) || errors.Is(err, format.ErrFrozen) {
+			if errors.Is(err, format.ErrFrozen) {
+				state.ObstacleKind = wire.RefusedFrozen
+			}
 			state.Obstacle, err = err.Error(), nil
 		}
 	}

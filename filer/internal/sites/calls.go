@@ -90,8 +90,9 @@ type answer struct {
 	Sums     []objects.KeySum
 	Next     string
 	Entries  [][]objects.Entry
-	Failures []string // for each key or plan; "" for none
-	KnowsIDs bool     // the site takes the ids of users from their home. Release 0.4.0 does not
+	Failures []string       // for each key or plan; "" for none
+	Refusals []wire.Refusal // the kinds of the Failures of plans. Releases up to 0.5.0 send none
+	KnowsIDs bool           // the site takes the ids of users from their home. Release 0.4.0 does not
 	// KnowsLanes says that a new home returns the lanes that it had as the mirror. Release 0.4.0 does not.
 	KnowsLanes    bool
 	Accepted      time.Time // see acceptance
@@ -101,6 +102,22 @@ type answer struct {
 	Users         *wire.SiteOffer // the outcome of opCompareUsers
 
 	release func() // gives the answer's memory back to its budget; may be nil
+}
+
+// failureOf returns the failure of a plan, or nil.
+func (a *answer) failureOf(plan int) error {
+	var kind wire.Refusal
+	if plan < len(a.Refusals) {
+		kind = a.Refusals[plan]
+	}
+	switch text := a.Failures[plan]; {
+	case text == "":
+		return nil
+	case wire.RefusalOf(kind, text) == wire.RefusedMirrorFull:
+		return errFull
+	default:
+		return errors.New("the mirror says: " + text)
+	}
 }
 
 // free says that the answer is no longer used. It may be called again, and for nil.

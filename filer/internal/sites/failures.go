@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"weed/internal/wire"
@@ -26,6 +25,7 @@ type failure struct {
 	next    time.Time
 	stalls  int  // messages that got no response in time
 	lasting bool // it is reported whatever its count is
+	full    bool // the cause is errFull
 }
 
 func (h *home) noteOutcome(key string, err error) {
@@ -40,6 +40,7 @@ func (h *home) noteOutcome(key string, err error) {
 		f = &failure{}
 		h.failing[key] = f
 	}
+	f.full = errors.Is(err, errFull)
 	f.text, f.count, f.next = textOf(err), f.count+1, h.Now().Add(min(250*time.Millisecond<<min(f.count, 20), maxBackoff))
 }
 
@@ -49,7 +50,7 @@ func (h *home) failingKeys() (list []wire.FailingKey) {
 	defer h.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(h.failing)) {
 		// The link reports a full mirror once, and not for each key.
-		if f := h.failing[key]; (f.count > 3 || f.lasting) && !strings.HasSuffix(f.text, errFull.Error()) && len(list) < 10 {
+		if f := h.failing[key]; (f.count > 3 || f.lasting) && !f.full && len(list) < 10 {
 			list = append(list, wire.FailingKey{Key: short(key, shownKeyBytes), Error: f.text})
 		}
 	}

@@ -60,12 +60,12 @@ func (d *delivery) finished() int {
 }
 
 // noteFailures takes the mirror's response to a message.
-func (d *delivery) noteFailures(m *message, failures []string) {
+func (d *delivery) noteFailures(m *message, a *answer) {
 	for i, at := range m.at {
-		if i >= len(failures) {
+		if i >= len(a.Failures) {
 			d.errs[at] = errMalformed
-		} else if failures[i] != "" {
-			d.errs[at] = cmp.Or(d.errs[at], errors.New("the mirror says: "+failures[i]))
+		} else {
+			d.errs[at] = cmp.Or(d.errs[at], a.failureOf(i))
 		}
 	}
 }

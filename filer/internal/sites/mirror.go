@@ -290,7 +290,7 @@ func (m *mirror) apply(ctx context.Context, c *call, contents io.Reader) (a answ
 	} else if c.Settles {
 		err = m.settle(ctx, n)
 	} else {
-		a.Failures, err = m.applyPlans(ctx, feed, c.Plans, contents)
+		a, err = m.applyPlans(ctx, feed, c.Plans, contents)
 	}
 	if err != nil {
 		return a, err
@@ -316,13 +316,13 @@ func (m *mirror) settle(ctx context.Context, n notes) error {
 	return m.replaceSite(ctx, m.in.Site, sure)
 }
 
-func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []objects.Plan, contents io.Reader) ([]string, error) {
+func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []objects.Plan, contents io.Reader) (a answer, _ error) {
 	marks, _, err := m.Marks(ctx, "", 1)
 	if err != nil {
-		return nil, err
+		return a, err
 	}
 	if feed.Room, err = m.room(ctx); err != nil {
-		return nil, err
+		return a, err
 	}
 	errs, pieces := make([]error, len(plans)), &pieceReader{r: contents, err: io.EOF}
 	var group errgroup.Group
@@ -336,15 +336,18 @@ func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []obj
 		}
 	}
 	_ = group.Wait() // the errors are in errs
-	failures := make([]string, len(plans))
+	failures, kinds := make([]string, len(plans)), make([]wire.Refusal, len(plans))
 	for i, err := range errs {
+		if errors.Is(err, errFull) {
+			kinds[i] = wire.RefusedMirrorFull
+		}
 		if failures[i] = textOf(err); errors.Is(err, objects.ErrLocked) {
 			failures[i] += ". If that is meant, site.accept at the mirror sets the version aside"
 			m.Log.Warn("the home has asked to remove a locked version, or to weaken its lock: refused", "bucket", m.name, "key", plans[i].Key, "error", err)
 			_ = save(ctx, m.bucket, m.in.Site.Term, noteRefused, refusal{wire.FailingKey{Key: short(plans[i].Key, shownKeyBytes), Error: failures[i]}, m.Now()})
 		}
 	}
-	return failures, nil
+	return answer{Failures: failures, Refusals: kinds}, nil
 }
 
 // buffer reads the contents of a plan, if they are small. A content that is cut short stays short, and fails its step.

@@ -84,7 +84,7 @@ func TestRemovalsWaitForAVersionOfAnEarlierMessage(t *testing.T) {
 	d := &delivery{errs: make([]error, 1), message: message{at: []int{0},
 		plans: []objects.Plan{{Key: "k", Whole: true, Steps: []objects.Step{{Kind: objects.StepPut, Bytes: 1000}, {Kind: objects.StepRemove}}}}}}
 	first := d.cut(100)
-	d.noteFailures(first, []string{"the disk is full"})
+	d.noteFailures(first, &answer{Failures: []string{"the disk is full"}})
 	if rest := d.cut(100); len(first.plans[0].Steps) != 1 || first.plans[0].Whole || len(rest.plans) > 0 || d.finished() != 1 {
 		t.Errorf("got %+v, and then %+v", first, rest)
 	}

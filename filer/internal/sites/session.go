@@ -104,7 +104,7 @@ func (s *session) deliver(ctx context.Context, lane int, marks []objects.Mark) e
 	for confirmed < len(marks) {
 		part := m.cut(s.messageLimit())
 		confirm := func(a *answer) objects.Record {
-			m.noteFailures(part, a.Failures)
+			m.noteFailures(part, a)
 			done := objects.Record{ReadAt: readAt}
 			for ; confirmed < m.finished(); confirmed++ {
 				if s.noteOutcome(marks[confirmed].Key, m.errs[confirmed]); m.errs[confirmed] == nil && m.whole[confirmed] {

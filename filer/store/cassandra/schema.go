@@ -28,6 +28,9 @@ var tables = map[string]string{
 // layout is the comment of every table.
 const layout = "weed filer store, layout 1"
 
+// ErrNoSchema says that tables are missing, and that Config.CreateSchema is not set.
+var ErrNoSchema = errors.New("start one filer with -cassandra.createSchema")
+
 // prepare checks the schema, creates it if that is wanted, and makes sure that there is a root and the lock of renames.
 func (s *Store) prepare(ctx context.Context) error {
 	missing, err := s.missingTables(ctx)
@@ -36,8 +39,7 @@ func (s *Store) prepare(ctx context.Context) error {
 	}
 	if len(missing) > 0 {
 		if !s.cfg.CreateSchema {
-			return fmt.Errorf("keyspace %s has no table %s: start one filer with -cassandra.createSchema",
-				s.cfg.Keyspace, strings.Join(missing, ", "))
+			return fmt.Errorf("keyspace %s has no table %s: %w", s.cfg.Keyspace, strings.Join(missing, ", "), ErrNoSchema)
 		}
 		if err := s.createSchema(ctx); err != nil {
 			return fmt.Errorf("create the schema: %w", err)

@@ -117,6 +117,9 @@ func (g *Guard) Demand(ctx *fasthttp.RequestCtx, right auth.Right) bool {
 		text += ", a client certificate, or an address on the -whiteList"
 	}
 	Error(ctx, status, text)
+	if c.Err == nil {
+		SetRefusal(ctx, wire.RefusedNoAction)
+	}
 	switch status {
 	case fasthttp.StatusUnauthorized:
 		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, Challenge)
@@ -156,6 +159,7 @@ func (s *Server) admits(ctx *fasthttp.RequestCtx) (status int) {
 		s.cfg.Refuse(ctx, fasthttp.StatusUnauthorized, err.Error())
 	case !forUsers:
 		s.cfg.Refuse(ctx, fasthttp.StatusUnauthorized, secretText)
+		SetRefusal(ctx, wire.RefusedNoSecret)
 	case g.Demand(ctx, right):
 		return 0
 	}

@@ -14,9 +14,10 @@ import (
 type ErrorRow struct {
 	Kind              error // what errors.Is compares with
 	Status            int
-	Text              string // for the client: what to do; "" shows the error's own
-	RetryAfterSeconds int    // 0 sends no header
-	Logged            bool   // the operator hears of it, with the error's own text
+	Refusal           wire.Refusal // "" if the status says enough
+	Text              string       // for the client: what to do; "" shows the error's own
+	RetryAfterSeconds int          // 0 sends no header
+	Logged            bool         // the operator hears of it, with the error's own text
 }
 
 // Detailed is an error that tells the client more than the text of its row, which clients may compare as a whole: the
@@ -80,6 +81,7 @@ func (r *ErrorRow) text(err error) string {
 // Answer answers a request that failed with err by this row.
 func (r *ErrorRow) Answer(ctx *fasthttp.RequestCtx, err error) {
 	text := r.text(err)
+	SetRefusal(ctx, r.Refusal)
 	if r.RetryAfterSeconds > 0 {
 		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.Itoa(r.RetryAfterSeconds))
 	}
@@ -88,4 +90,11 @@ func (r *ErrorRow) Answer(ctx *fasthttp.RequestCtx, err error) {
 		return
 	}
 	Error(ctx, r.Status, text)
+}
+
+// SetRefusal adds the kind of a refusal to the response, unless the kind is "".
+func SetRefusal(ctx *fasthttp.RequestCtx, kind wire.Refusal) {
+	if kind != "" {
+		ctx.Response.Header.Set(wire.HeaderRefusal, string(kind))
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/security/trust"
+	"weed/internal/wire"
 )
 
 // tlsByte begins every connection of TLS (RFC 8446 section 5.1: a handshake record). No request begins so.
@@ -44,9 +45,13 @@ var (
 // turnAway tells a client in plain HTTP that it is wrong about TLS. Otherwise one side would wait, or see only a closed connection.
 func (c *conn) turnAway(why error) error {
 	body := `{"error":"` + why.Error() + `"}`
+	kind := ""
+	if errors.Is(why, errOnlyTLS) {
+		kind = wire.HeaderRefusal + ": " + string(wire.RefusedOnlyTLS) + "\r\n"
+	}
 	c.unread = true
-	_, err := fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\nDate: %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
-		time.Now().UTC().Format(http.TimeFormat), len(body), body)
+	_, err := fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\n%sDate: %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
+		kind, time.Now().UTC().Format(http.TimeFormat), len(body), body)
 	return errors.Join(why, err, c.Close())
 }
 

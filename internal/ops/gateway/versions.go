@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
+	"weed/internal/wire"
 	"weed/s3/xmlbody"
 )
 
@@ -100,8 +100,9 @@ func (c *Client) Restore(ctx context.Context, bucket, key, id string, described 
 	return c.doXML(ctx, r, nil)
 }
 
-// IsLocked reports whether object lock has refused a request. S3 has no code for that, so only the message tells.
+// IsLocked reports whether object lock has refused a request.
 func IsLocked(err error) bool {
-	var refused *Error
-	return errors.As(err, &refused) && refused.Status == http.StatusForbidden && strings.Contains(refused.Message, "protected by object lock")
+	refused, ok := errors.AsType[*Error](err)
+	return ok && refused.Status == http.StatusForbidden &&
+		wire.RefusalOf(wire.Refusal(refused.Header.Get(wire.HeaderRefusal)), refused.Message) == wire.RefusedLocked
 }

@@ -225,8 +225,11 @@ func (s *settings) takeLifecycle(document []byte) error {
 	var taken strings.Builder
 	for i, rule := range slices.DeleteFunc(rules, func(e element) bool { return e.XMLName.Local != "Rule" }) {
 		if err := read(&objects.Bucket{}, rule.text()); err != nil {
-			_, why, _ := strings.Cut(reason(err), ": ") // without the rule's number in the trial
-			s.differ("left out: its lifecycle rule %d (%q): %s", i+1, rule.ID, why)
+			var inRule interface{ WithoutPlace() error }
+			if errors.As(err, &inRule) { // in the trial each rule has the number 1
+				err = inRule.WithoutPlace()
+			}
+			s.differ("left out: its lifecycle rule %d (%q): %s", i+1, rule.ID, reason(err))
 		} else {
 			taken.WriteString(rule.text())
 		}

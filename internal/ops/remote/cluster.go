@@ -84,7 +84,8 @@ func (c *Cluster) Send(ctx context.Context, q Request, read func(io.Reader) erro
 		if response.StatusCode != http.StatusOK {
 			var said struct{ Error string }
 			_ = json.NewDecoder(io.LimitReader(response.Body, 64<<10)).Decode(&said) // the status may have to do
-			return &client.StatusError{Status: response.StatusCode, Message: cmp.Or(said.Error, response.Status), URL: q.Server}
+			return &client.StatusError{Status: response.StatusCode, Message: cmp.Or(said.Error, response.Status), URL: q.Server,
+				Kind: wire.Refusal(response.Header.Get(wire.HeaderRefusal))}
 		}
 		if read != nil {
 			err = read(response.Body)

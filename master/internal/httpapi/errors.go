@@ -12,6 +12,7 @@ import (
 	"weed/internal/http/unserved"
 	"weed/internal/http/upload"
 	"weed/internal/wire"
+	"weed/master/internal/cleanup"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/raftstore"
@@ -27,13 +28,14 @@ var errorTable = httpx.ErrorTable{
 	{Kind: node.ErrMalformed, Status: fasthttp.StatusNotAcceptable},
 	{Kind: node.ErrNotFound, Status: fasthttp.StatusNotFound},
 	{Kind: node.ErrNoSpace, Status: fasthttp.StatusConflict},
+	{Kind: cleanup.ErrBrokenDisk, Status: fasthttp.StatusConflict, Refusal: wire.RefusedBrokenDisk},
 	{Kind: node.ErrRefused, Status: fasthttp.StatusConflict},
 	{Kind: node.ErrBusy, Status: fasthttp.StatusConflict},
 	{Kind: node.ErrTwoServers, Status: fasthttp.StatusConflict},
 	{Kind: node.ErrCatchingUp, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: node.ErrClaimed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: node.ErrSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
-	{Kind: errSlowDown, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
+	{Kind: errSlowDown, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedSlowDown, RetryAfterSeconds: 1},
 	{Kind: node.ErrNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: state.ErrConflict, Status: fasthttp.StatusServiceUnavailable, Text: "the members of the volume have just changed: try again", RetryAfterSeconds: 1},
 	{Kind: node.ErrUnreachable, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
@@ -41,9 +43,11 @@ var errorTable = httpx.ErrorTable{
 	{Kind: topology.ErrUnknownRack, Status: fasthttp.StatusBadRequest, Text: "unknown rack: name one that /dir/status shows in the data center"},
 	{Kind: topology.ErrUnknownNode, Status: fasthttp.StatusBadRequest, Text: "unknown data node: name the url of one that /dir/status shows"},
 	{Kind: topology.ErrBadHeartbeat, Status: fasthttp.StatusBadRequest},
-	{Kind: topology.ErrNoFreeSlots, Status: fasthttp.StatusNotFound, Text: "No free volumes left!"},
-	{Kind: topology.ErrCannotPlace, Status: fasthttp.StatusInternalServerError, Text: "Cannot grow volume group! Not enough data node found!"},
-	{Kind: node.ErrOrder, Status: fasthttp.StatusInternalServerError, Text: "Cannot grow volume group! The volume servers did not execute the command: see the master's log"},
+	{Kind: topology.ErrNoFreeSlots, Status: fasthttp.StatusNotFound, Refusal: wire.RefusedNoVolume, Text: "No free volumes left!"},
+	{Kind: topology.ErrCannotPlace, Status: fasthttp.StatusInternalServerError, Refusal: wire.RefusedNoVolume,
+		Text: "Cannot grow volume group! Not enough data node found!"},
+	{Kind: node.ErrOrder, Status: fasthttp.StatusInternalServerError, Refusal: wire.RefusedNoVolume,
+		Text: "Cannot grow volume group! The volume servers did not execute the command: see the master's log"},
 	{Kind: topology.ErrNoWritable, Status: fasthttp.StatusServiceUnavailable, Text: "no volume is writable for longer than a moment: try again", RetryAfterSeconds: 1},
 	{Kind: state.ErrMalformed, Status: fasthttp.StatusBadRequest},
 	{Kind: state.ErrS3KeysChanged, Status: fasthttp.StatusPreconditionFailed},

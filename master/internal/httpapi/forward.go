@@ -70,7 +70,12 @@ var leaderSilent = outage.Kind{Began: "the leader did not respond", Over: "the l
 // askLeader sends a request to the leader, which is the request's Host, and passes the response on to the client.
 func (api *Server) askLeader(within context.Context, c *client.Client, ctx *fasthttp.RequestCtx, request *client.Request) {
 	request.Header = append(request.Header, client.Field{Name: wire.HeaderForwarded, Value: "1"})
-	api.takeGrant(ctx, request)
+	getsToken := api.nameCaller(ctx, request)
+	request.AnswerField = func(name, value []byte) {
+		if string(name) == wire.HeaderRefusal || getsToken && string(name) == fasthttp.HeaderAuthorization {
+			ctx.Response.Header.SetBytesKV(name, value)
+		}
+	}
 	status, answer, err := c.Forward(within, request, nil)
 	if errors.Is(err, client.ErrTooLarge) && ctx.IsGet() { // such as the volume list of a large cluster, which the leader can send directly
 		httpx.Redirect(ctx, fasthttp.StatusTemporaryRedirect, []byte(httpx.Scheme(ctx)+request.Host+request.Path))

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
@@ -257,6 +258,7 @@ func blobPath(ctx *fasthttp.RequestCtx) (blob.VolumeID, bool) {
 	path, err := blob.ParsePath(ctx.Path())
 	if err != nil {
 		httpx.Error(ctx, fasthttp.StatusNotFound, "there is nothing at this path: it is not a fid and no path of the master")
+		httpx.SetRefusal(ctx, wire.RefusedNoRoute)
 		return 0, false
 	}
 	return path.Volume, httpx.Allow(ctx, fasthttp.MethodGet, fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodDelete)

@@ -60,20 +60,14 @@ func (api *Server) readToken(ctx *fasthttp.RequestCtx) string {
 	return api.cfg.Guard.Peers().Sign(trust.Read, path.FileID, 1, api.cfg.TokenLife)
 }
 
-// takeGrant passes the token in the leader's response on to the client. The leader sees only this master, so the
-// client's right is checked here.
-func (api *Server) takeGrant(ctx *fasthttp.RequestCtx, request *client.Request) {
+// nameCaller adds the client's name to a request for the leader, and reports whether the client may get the token in the response.
+// The leader sees only this master, so the client's right is checked here.
+func (api *Server) nameCaller(ctx *fasthttp.RequestCtx, request *client.Request) (getsToken bool) {
 	g := api.cfg.Guard
 	if g.Peers() == nil {
-		return
+		return false
 	}
 	request.Header = append(request.Header, client.Field{Name: wire.HeaderCaller, Value: url.QueryEscape(g.Caller(ctx).Name)})
-	if _, right := wanted(ctx); !g.Has(ctx, right) {
-		return
-	}
-	request.AnswerField = func(name, value []byte) {
-		if string(name) == fasthttp.HeaderAuthorization {
-			ctx.Response.Header.SetBytesKV(name, value)
-		}
-	}
+	_, right := wanted(ctx)
+	return g.Has(ctx, right)
 }

@@ -62,7 +62,7 @@ func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte
 	request.Body, request.ContentType = body, string(ctx.Request.Header.ContentType())
 	request.AnswerField = func(name, value []byte) {
 		switch string(name) {
-		case fasthttp.HeaderETag, fasthttp.HeaderRetryAfter, fasthttp.HeaderAcceptEncoding:
+		case fasthttp.HeaderETag, fasthttp.HeaderRetryAfter, fasthttp.HeaderAcceptEncoding, wire.HeaderRefusal:
 			ctx.Response.Header.SetBytesKV(name, value)
 		}
 	}

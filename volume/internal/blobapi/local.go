@@ -67,7 +67,7 @@ func (s *Handler) explain(fid blob.FileID, err error) error {
 		s.node.Log.Error("request failed", "method", "PUT", "path", "/"+fid.String(), "error", err)
 	}
 	s.metrics.Put.countStatus(row.Status)
-	return &client.StatusError{Status: row.Status, Message: row.Text, URL: s.cfg.URL + "/" + fid.String(),
+	return &client.StatusError{Status: row.Status, Kind: row.Refusal, Message: row.Text, URL: s.cfg.URL + "/" + fid.String(),
 		RetryAfter: time.Duration(row.RetryAfterSeconds) * time.Second}
 }
 

@@ -14,6 +14,7 @@ import (
 	"weed/internal/http/imaging"
 	"weed/internal/http/unserved"
 	"weed/internal/http/upload"
+	"weed/internal/wire"
 	"weed/replication"
 	"weed/storage"
 	"weed/volume/internal/core"
@@ -63,7 +64,7 @@ var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: v
 // unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
 const unsureText = "this copy of the volume is disconnected from the other copies, or is catching up: try again or ask a master for another copy"
 
-// lostText is for a blob whose shard is missing, with more other shards than the scheme bears. Clients recognize its first three words.
+// lostText is for a blob whose shard is missing, with more other shards than the scheme bears. Older clients recognize its first three words.
 const lostText = "too few shards of this erasure-coded volume can be read: erasure.status of weed shell shows where they are missing"
 
 // Blameless are the errors with a status of 5xx that a client can get from a store that serves all other clients. The client has
@@ -107,7 +108,7 @@ var Table = httpx.ErrorTable{
 	{Kind: storage.ErrWait, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1, Text: unsureText},
 	{Kind: storage.ErrReadOnly, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: storage.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Text: "the volume is being closed: try again", RetryAfterSeconds: 1},
-	{Kind: erasure.ErrLost, Status: fasthttp.StatusServiceUnavailable, Text: lostText, RetryAfterSeconds: 5},
+	{Kind: erasure.ErrLost, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedShardsLost, Text: lostText, RetryAfterSeconds: 5},
 	{Kind: erasure.ErrNoShard, Status: fasthttp.StatusNotFound},
 	{Kind: erasure.ErrDamaged, Status: fasthttp.StatusUnprocessableEntity},
 	{Kind: disk.ErrAbandoned, Status: fasthttp.StatusGatewayTimeout},

@@ -1,0 +1,17 @@
+package httpapi
+
+import (
+	"testing"
+
+	"weed/internal/wire"
+)
+
+// Older clients know only the words of a refusal.
+func TestRefusalsKeepTheirWords(t *testing.T) {
+	for _, row := range ErrorTable {
+		row = ErrorTable.Explain(row.Kind)
+		if byWords := wire.RefusalOf("", row.Text); row.Refusal != "" && byWords != row.Refusal {
+			t.Errorf("older clients take %q for %q, not for %q", row.Text, byWords, row.Refusal)
+		}
+	}
+}

@@ -1,0 +1,23 @@
+package wire
+
+// HeaderRefusal has the Refusal of a failed request. The kind is not in the body, because some clients compare bodies as a whole.
+const HeaderRefusal = "Weed-Refusal"
+
+// A Refusal is the kind of a failed request, where a client has to know more than the status. Most failures have none.
+type Refusal string
+
+// The kinds of refusal. Their values are released, and must not change.
+const (
+	RefusedNoVolume   Refusal = "no-free-volumes" // the masters have no writable volume, and can't create one
+	RefusedSlowDown   Refusal = "slow-down"       // an assign has to wait until erasure coding has freed space
+	RefusedShardsLost Refusal = "shards-lost"     // too few shards of a blob can be read
+	RefusedNoEntry    Refusal = "no-entry"        // a filer has no file, directory or object at the path
+	RefusedNoRoute    Refusal = "no-route"        // a master does not know the path
+	RefusedNoSecret   Refusal = "needs-secret"    // the server is closed, and the route is for holders of the secret
+	RefusedNoAction   Refusal = "needs-action"    // the caller lacks an action for the cluster, such as Monitor
+	RefusedOnlyTLS    Refusal = "needs-tls"       // the port accepts no plain HTTP
+	RefusedBrokenDisk Refusal = "broken-disk"     // a volume is not given up, because a broken disk may bring it back
+	RefusedLocked     Refusal = "object-locked"   // object lock protects the version. S3 has no code for that
+	RefusedMirrorFull Refusal = "mirror-full"     // what a mirror has set aside has reached its limit
+	RefusedFrozen     Refusal = "frozen-format"   // this kind of metadata store gets no later format
+)
