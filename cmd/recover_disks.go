@@ -164,9 +164,13 @@ func copyRaft(from, to string) error {
 	if err := os.RemoveAll(staged); err != nil {
 		return err
 	}
+	if err := os.MkdirAll(staged, 0o750); err != nil {
+		return err
+	}
 	if err := os.CopyFS(staged, os.DirFS(filepath.Join(from, "raft"))); err != nil {
 		return err
 	}
+	vfs.DenyOthers(staged)
 	err := filepath.WalkDir(staged, func(name string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -71,7 +71,8 @@ func openDisk(dir string, machine StateMachine, logger hclog.Logger) (*disk, err
 }
 
 func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly bool) (*disk, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	// Raft would create the directory of the snapshots with access for all users.
+	if err := os.MkdirAll(filepath.Join(dir, snapshotsName), 0o750); err != nil {
 		return nil, fmt.Errorf("create raft directory: %w", err)
 	}
 	_, known := machine.Format()

@@ -99,7 +99,7 @@ func OpenOnDisk(cfg DiskConfig, machine DiskMachine) (*Store, error) {
 
 func openOnDisk(cfg DiskConfig, machine DiskMachine) (_ *onDisk, _ *disk, err error) {
 	cfg.KeepBytes = cmp.Or(cfg.KeepBytes, 64<<20)
-	if err := os.MkdirAll(cfg.Dir, 0o755); err != nil {
+	if err := os.MkdirAll(cfg.Dir, 0o750); err != nil {
 		return nil, nil, fmt.Errorf("create raft directory: %w", err)
 	}
 	if err := vfs.OS.SyncDir(filepath.Dir(cfg.Dir)); err != nil {
@@ -186,7 +186,7 @@ func (o *onDisk) mark() error {
 	if _, err := os.Stat(filepath.Join(o.Dir, MemberName)); err == nil {
 		return nil
 	}
-	return vfs.Replace(vfs.OS, filepath.Join(o.Dir, MemberName), 0o666, nil)
+	return vfs.Replace(vfs.OS, filepath.Join(o.Dir, MemberName), 0o660, nil)
 }
 
 // meetState ends a seed that has met another state.

@@ -109,7 +109,7 @@ func (s *seats) record(heard map[string]uint64) error {
 	if err != nil {
 		return err
 	}
-	return vfs.Replace(vfs.OS, filepath.Join(s.cfg.Dir, generationsName), 0o644, text)
+	return vfs.Replace(vfs.OS, filepath.Join(s.cfg.Dir, generationsName), 0o640, text)
 }
 
 // take records what the leader has said to this empty directory.

@@ -109,6 +109,7 @@ func (s summedSnapshots) Create(version raft.SnapshotVersion, index, term uint64
 	if err != nil {
 		return nil, err
 	}
+	vfs.DenyOthers(filepath.Join(s.dir, sink.ID()+".tmp")) // Raft has created the files, and has written no state yet
 	return summedSink{sink, s}, nil
 }
 
@@ -127,7 +128,7 @@ func (s summedSink) Close() error {
 		return nil
 	}
 	if sum, err := s.snapshots.sumOfMeta(s.ID()); err == nil {
-		_ = vfs.Replace(vfs.OS, filepath.Join(dir, metaSumName), 0o644, sum) // the snapshot is complete without it, and a full disk needs the snapshot to cut the log
+		_ = vfs.Replace(vfs.OS, filepath.Join(dir, metaSumName), 0o640, sum) // the snapshot is complete without it, and a full disk needs the snapshot to cut the log
 	}
 	return nil
 }

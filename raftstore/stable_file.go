@@ -73,7 +73,7 @@ func (f *stableFile) Set(key, value []byte) error {
 		return err
 	}
 	content := append(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(text)), text...)
-	if err := f.reserve.Spend(func() error { return vfs.Replace(vfs.OS, filepath.Join(f.dir, stableName), 0o666, content) }); err != nil {
+	if err := f.reserve.Spend(func() error { return vfs.Replace(vfs.OS, filepath.Join(f.dir, stableName), 0o660, content) }); err != nil {
 		return err
 	}
 	f.values = next

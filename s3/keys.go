@@ -61,7 +61,7 @@ func MakeKey(path string) (Key, error) {
 	if err != nil {
 		return key, err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return key, err
 	}
 	return key, vfs.PublishNew(path, 0o600, vfs.Content(append(text, '\n')))
@@ -70,7 +70,7 @@ func MakeKey(path string) (Key, error) {
 // Save writes the key to a file that only this user can read, as lines that set the variables of S3 clients. It replaces an
 // older file.
 func (k Key) Save(path string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return err
 	}
 	return vfs.Publish(path, 0o600, vfs.Content(fmt.Appendf(nil, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", k.AccessKey, k.Secret)))

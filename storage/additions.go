@@ -46,7 +46,7 @@ func (v *Volume) NewAdditions() (*Additions, error) {
 	if err := v.Unwritable(); err != nil {
 		return nil, fmt.Errorf("volume %d: %w", v.id, err)
 	}
-	file, err := v.fs.OpenFile(v.base+additionsExtension, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := v.fs.OpenFile(v.base+additionsExtension, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return nil, err
 	}

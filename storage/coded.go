@@ -121,7 +121,7 @@ func (v *Volume) Sow(seed Seed) (err error) {
 }
 
 func (f Files) writeHead(seed Seed) error {
-	dat, err := f.FS.OpenFile(f.Base()+".dat", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	dat, err := f.FS.OpenFile(f.Base()+".dat", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return err
 	}

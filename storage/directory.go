@@ -195,7 +195,7 @@ func MakeDirectory(fsys vfs.FS, name string) error {
 		made = true
 		parents = append(parents, path.Dir(at))
 	}
-	if err := fsys.MkdirAll(name, 0o755); err != nil {
+	if err := fsys.MkdirAll(name, 0o750); err != nil {
 		return err
 	}
 	for _, parent := range slices.Compact(parents) {

@@ -59,12 +59,12 @@ func (f Files) create(head []byte, m meta, cfg Config) (v *Volume, err error) {
 	m.Synced = cfg.Sync == SyncAlways
 	if err = m.write(f.FS, base+".meta"); err == nil {
 		var idx vfs.File
-		if idx, err = f.FS.OpenFile(base+".idx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err == nil {
+		if idx, err = f.FS.OpenFile(base+".idx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640); err == nil {
 			err = idx.Close()
 		}
 	}
 	if err == nil {
-		err = vfs.Replace(f.FS, base+".dat", 0o644, head)
+		err = vfs.Replace(f.FS, base+".dat", 0o640, head)
 	}
 	if err == nil {
 		v, err = f.Open(cfg)

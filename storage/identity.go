@@ -119,7 +119,7 @@ func saveIdentity(disk vfs.FS, dir string, f identityFile) error {
 	if err != nil {
 		return err
 	}
-	return vfs.Replace(disk, path.Join(dir, identityName), 0o644, append(text, '\n'))
+	return vfs.Replace(disk, path.Join(dir, identityName), 0o640, append(text, '\n'))
 }
 
 func (s *Store) writeIdentity(d *directory, own Identity) {

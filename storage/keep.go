@@ -33,7 +33,7 @@ func (s *Store) KeepFileIn(dir int, name string, content []byte) error {
 	}
 	d.keeping.Lock()
 	defer d.keeping.Unlock()
-	return vfs.Replace(disk, path.Join(d.Path, name), 0o644, content)
+	return vfs.Replace(disk, path.Join(d.Path, name), 0o640, content)
 }
 
 // KeptFiles returns what the open directories have of a file of KeepFile: one element for each that has it.
@@ -60,7 +60,7 @@ func (l *Listing) Inherit(own Identity, names ...string) error {
 	}
 	for _, name := range append(names, limitName) {
 		if contents, _ := l.s.KeptFiles(name); err == nil && len(contents) > 0 { // another disk's error is not this directory's
-			err = vfs.Replace(l.open.fs, path.Join(dir, name), 0o644, contents[0])
+			err = vfs.Replace(l.open.fs, path.Join(dir, name), 0o640, contents[0])
 		}
 	}
 	return err

@@ -17,7 +17,7 @@ func MarkDisk(fsys vfs.FS, dir string, own Identity) error {
 	var err error
 	if lockIn(fsys, dir) == lock {
 		if err = ignoreMissing(fsys.Remove(lock)); err == nil {
-			err = fsys.MkdirAll(lock, 0o755)
+			err = fsys.MkdirAll(lock, 0o750)
 		}
 	}
 	if err == nil {

@@ -95,7 +95,7 @@ func (m *meta) write(fsys vfs.FS, name string) error {
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", name, err)
 	}
-	return vfs.Replace(fsys, name, 0o644, append(text, '\n'))
+	return vfs.Replace(fsys, name, 0o640, append(text, '\n'))
 }
 
 // changeMeta replaces `.meta`, durably, if change reports that it has changed something.

@@ -77,7 +77,7 @@ func (m *Move) CopyInTurns(turn func(dir string, n int) error) (int64, error) {
 
 // copy copies a range of a file into the temporary file with this extension, durably.
 func (m *Move) copy(ext string, from vfs.File, offset, end int64, turn func(dir string, n int) error) error {
-	to, err := m.to.Partial().FS.OpenFile(m.to.Base()+ext, os.O_RDWR|os.O_CREATE, 0o644)
+	to, err := m.to.Partial().FS.OpenFile(m.to.Base()+ext, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return err
 	}

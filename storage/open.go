@@ -55,7 +55,7 @@ func (f Files) Open(cfg Config) (*Volume, error) {
 // openFile opens one of the volume's files for writing, or for reading where that is not allowed.
 func (v *Volume) openFile(ext string, flag int) (vfs.File, error) {
 	name := v.base + ext
-	f, err := v.fs.OpenFile(name, os.O_RDWR|flag, 0o644)
+	f, err := v.fs.OpenFile(name, os.O_RDWR|flag, 0o640)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}

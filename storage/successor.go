@@ -76,10 +76,10 @@ func (s *Successor) create() (err error) {
 		return err
 	}
 	copy(head, s.idx.Super.AppendBinary(nil))
-	if s.idx.Dat, err = v.fs.OpenFile(v.base+".cpd", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+	if s.idx.Dat, err = v.fs.OpenFile(v.base+".cpd", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640); err != nil {
 		return err
 	}
-	if s.idx.Idx, err = v.fs.OpenFile(v.base+".cpx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+	if s.idx.Idx, err = v.fs.OpenFile(v.base+".cpx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640); err != nil {
 		return err
 	}
 	_, err = s.idx.Dat.WriteAt(head, 0)

@@ -45,7 +45,7 @@ func (f Files) Swap() error {
 	if err := errors.Join(f.remove(".crc"), f.FS.SyncDir(f.Dir)); err != nil { // the new ones may have no `.crc`
 		return err
 	}
-	if err := vfs.Replace(f.FS, f.Base()+swapExtension, 0o644, []byte(partialSuffix+"\n")); err != nil {
+	if err := vfs.Replace(f.FS, f.Base()+swapExtension, 0o640, []byte(partialSuffix+"\n")); err != nil {
 		return err
 	}
 	return f.FinishSwap()

@@ -40,7 +40,7 @@ func keep(dir string, volumes []*volume) error {
 	}
 	to := filepath.Join(dir, keptDir)
 	entries, err := os.ReadDir(dir)
-	if err = errors.Join(err, os.RemoveAll(to), os.Mkdir(to, 0o755), vfs.OS.SyncDir(dir)); err != nil {
+	if err = errors.Join(err, os.RemoveAll(to), os.Mkdir(to, 0o750), vfs.OS.SyncDir(dir)); err != nil {
 		return err
 	}
 	lengths := map[string]int64{}
@@ -156,7 +156,7 @@ func (w *work) undo(dir string, lengths map[string]int64) error {
 		case ofVolume && filepath.Ext(name) == ".dat":
 			w.say("%s was written by weed, and has %d bytes. It goes to %s, with all newer puts and deletes.", file, fileBytes(file), undoneDir)
 			err = w.change(func() error {
-				return errors.Join(os.MkdirAll(filepath.Join(dir, undoneDir), 0o755), os.Rename(file, filepath.Join(dir, undoneDir, name)))
+				return errors.Join(os.MkdirAll(filepath.Join(dir, undoneDir), 0o750), os.Rename(file, filepath.Join(dir, undoneDir, name)))
 			})
 		case old == nil && isTheirs(name) && filepath.Ext(name) != ".idx": // shards that were brought later
 		case ofVolume || strings.HasPrefix(name, ".weed."):

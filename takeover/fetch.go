@@ -21,7 +21,7 @@ func (w *work) fetch(v *volume) error {
 		return err
 	}
 	name := v.base() + ".dat.part"
-	part, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	part, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func Probe(fsys vfs.FS, dir, marker string) func(Depth) error {
 		if err != nil {
 			return err
 		}
-		f, err := fsys.OpenFile(path.Join(dir, ProbeName), os.O_RDWR|os.O_CREATE, 0o644)
+		f, err := fsys.OpenFile(path.Join(dir, ProbeName), os.O_RDWR|os.O_CREATE, 0o640)
 		if err != nil {
 			return err
 		}

@@ -318,7 +318,7 @@ func (s *Shelf) Build(dir string, code *Code, number int, from Source, turn func
 	}
 	defer s.setBuilding(id, false)
 	name := path.Join(dir, id.fileName())
-	file, err := s.fs.OpenFile(name+unfinished, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := s.fs.OpenFile(name+unfinished, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ func (w *Writer) flushSeals() {
 	if len(w.seals) == 0 || w.CRCName == "" {
 		return
 	}
-	f, err := w.FS.OpenFile(w.CRCName, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := w.FS.OpenFile(w.CRCName, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return
 	}

@@ -57,7 +57,7 @@ func (o *Volume) Fix(reached func(offset, length int64) error) (fixed Fixed, err
 		return fixed, err
 	}
 	temp := o.files.Base() + ".idx.tmp"
-	f, err := o.files.FS.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := o.files.FS.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return fixed, err
 	}

@@ -39,7 +39,7 @@ func Receive(f storage.Files, log io.Reader, length int64, damaged bool) error {
 }
 
 func receiveAsIs(f storage.Files, log io.Reader, length int64) error {
-	dat, err := f.FS.OpenFile(f.Base()+".dat", os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
+	dat, err := f.FS.OpenFile(f.Base()+".dat", os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
 		return err
 	}

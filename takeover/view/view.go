@@ -220,7 +220,7 @@ func (f FS) RemoveShards(base string) error {
 
 // Copy makes a file, whole and durable or not at all.
 func Copy(fsys vfs.FS, name string, content io.Reader) error {
-	return vfs.ReplaceFrom(fsys, name, 0o644, content)
+	return vfs.ReplaceFrom(fsys, name, 0o640, content)
 }
 
 // shown is a file that is not on the disk: a head that is computed, and a tail in memory.

@@ -231,9 +231,9 @@ func look(dir string, sameDevice bool) (f finding) {
 
 // write stores the layout on a disk. Unless adopt is set, the path must lead to the disk already. own is the secret to keep there, or nil.
 func write(dir, id string, l *Layout, own *secret.Secret, adopt bool) error {
-	writeLayout := func() error { return vfs.Replace(vfs.OS, filepath.Join(dir, FileName), 0o644, encode(l, id)) }
+	writeLayout := func() error { return vfs.Replace(vfs.OS, filepath.Join(dir, FileName), 0o640, encode(l, id)) }
 	if adopt { // the layout comes first, because a directory with only a secret looks like the directory of another server
-		err := os.MkdirAll(dir, 0o755)
+		err := os.MkdirAll(dir, 0o750)
 		if err == nil {
 			err = vfs.OS.SyncDir(filepath.Dir(dir))
 		}

@@ -59,7 +59,7 @@ func (r *File) Refill() bool {
 	if u, err := r.disk.Usage(path.Dir(r.name)); err != nil || u.FreeBytes < uint64(r.want-r.size+marginBytes) {
 		return false
 	}
-	f, err := r.disk.OpenFile(r.name, os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := r.disk.OpenFile(r.name, os.O_WRONLY|os.O_CREATE, 0o640)
 	if err != nil {
 		return false
 	}

@@ -102,7 +102,7 @@ func (s *Source) checkEmpty(dir string, given *secret.Secret) error {
 }
 
 func writeDurably(dir, name, text string) error {
-	f, err := os.Create(filepath.Join(dir, name))
+	f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o660)
 	if err != nil {
 		return err
 	}

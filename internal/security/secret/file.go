@@ -51,7 +51,7 @@ func SharedWithGroup(path string) bool {
 // Write keeps a secret in a new file that only this user can read. It makes directories, and replaces no file:
 // fs.ErrExist.
 func Write(path string, s *Secret) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return err
 	}
 	return vfs.PublishNew(path, 0o600, vfs.Content([]byte(s.Text()+"\n")))

@@ -274,7 +274,7 @@ func (l *Log) segmentFor(index uint64) (*segment, error) {
 	}
 	s = &segment{first: index, salt: rand.Uint32()}
 	var err error
-	if s.file, err = l.disk.OpenFile(path.Join(l.dir, s.name()), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
+	if s.file, err = l.disk.OpenFile(path.Join(l.dir, s.name()), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o640); err != nil {
 		return nil, err
 	}
 	l.add(s)

@@ -176,7 +176,7 @@ func makeDir(disk vfs.FS, dir string) error {
 		}
 		above = append(above, filepath.Dir(at))
 	}
-	if err := disk.MkdirAll(dir, 0o755); err != nil {
+	if err := disk.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
 	for i, parent := range above {

@@ -68,7 +68,7 @@ func openBolt(path string, opts bbolt.Options) (*file, error) {
 		return f.raw, err
 	}
 	err := f.guard(func() (err error) {
-		f.DB, err = bbolt.Open(path, 0o644, &opts)
+		f.DB, err = bbolt.Open(path, 0o640, &opts)
 		return err
 	})
 	switch {

@@ -46,7 +46,7 @@ func openJournal(disk vfs.FS, dir string, salt uint64) (*journal, error) {
 	j := &journal{salt: salt}
 	for i := range j.files {
 		name := path.Join(dir, logName(i))
-		f, err := disk.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+		f, err := disk.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o640)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("open the log: %w", err), j.close())
 		}

@@ -175,7 +175,7 @@ func Peek(dir string, read func(kv.Reader) error) (err error) {
 
 // MoveFiles moves the files of a stopped store into another directory, which is created. The group's log is not moved.
 func MoveFiles(dir, to string) error {
-	if err := os.MkdirAll(to, 0o755); err != nil {
+	if err := os.MkdirAll(to, 0o750); err != nil {
 		return err
 	}
 	for _, name := range []string{FileName, logName(0), logName(1)} {

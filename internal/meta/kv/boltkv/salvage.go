@@ -114,7 +114,7 @@ func (s *salvage) readLogs(dir string) (*generation, error) {
 func readLogs(dir string, h header) (*generation, error) {
 	// Replay opens the logs for writing, so it gets copies.
 	disk := vfs.NewMem()
-	if err := disk.MkdirAll("/logs", 0o755); err != nil {
+	if err := disk.MkdirAll("/logs", 0o750); err != nil {
 		return nil, err
 	}
 	j, err := openJournal(disk, "/logs", h.salt)
