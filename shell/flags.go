@@ -16,6 +16,7 @@ type flag struct {
 	usage    string
 	set      func(text string) error
 	complete Source // of values, may be nil
+	isList   bool
 }
 
 // Switch declares a flag that is given or not.
@@ -35,8 +36,9 @@ func (f *Flags) String(to *string, name, value, usage string, complete Source) {
 }
 
 // List declares a flag whose value is a comma list. It stays nil if the flag is not given; an empty value gives an empty list.
+// The values of a repeated flag add up.
 func (f *Flags) List(to *[]string, name, usage string, complete Source) {
-	f.list = append(f.list, flag{name: name, value: "list", usage: usage, complete: complete, set: func(text string) error {
+	f.list = append(f.list, flag{name: name, value: "list", isList: true, usage: usage, complete: complete, set: func(text string) error {
 		*to = append([]string{}, strings.FieldsFunc(text, func(r rune) bool { return r == ',' })...)
 		return nil
 	}})
@@ -93,6 +95,7 @@ func cutFlag(word string) (name, value string, hasValue, ok bool) {
 // parse sets the flags among the words and returns the others. Flags may stand anywhere; behind "--" there are
 // none. A flag that is no switch takes the next word whatever that looks like.
 func (f *Flags) parse(words []string, nearest Nearest) (args []string, err error) {
+	given := map[*flag]string{}
 	for i := 0; i < len(words); i++ {
 		if words[i] == "--" {
 			return append(args, words[i+1:]...), nil
@@ -115,6 +118,14 @@ func (f *Flags) parse(words []string, nearest Nearest) (args []string, err error
 			i++
 			value = words[i]
 		}
+		switch before, repeated := given[def]; {
+		case !repeated || before == value:
+		case def.isList:
+			value = before + "," + value
+		default: // one of the values would be dropped in silence
+			return nil, usageErrorf("-%s is given twice with different values: give it once", def.name)
+		}
+		given[def] = value
 		if err := def.set(value); err != nil {
 			return nil, err
 		}

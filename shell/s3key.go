@@ -13,6 +13,7 @@ import (
 
 	"weed/s3/access"
 	"weed/s3/keyring"
+	"weed/s3/request"
 )
 
 var s3KeyCommands = []Spec{
@@ -104,6 +105,13 @@ func (c *s3KeyCreate) Flags(f *Flags) {
 func (c *s3KeyCreate) Check(args []string) (err error) {
 	if c.name, err = oneArg(args, "the name of who gets the key is"); err != nil {
 		return err
+	}
+	for _, bucket := range c.buckets {
+		// In an action, "/" would mean the filer's files, and "*" all buckets.
+		if request.CheckBucketName(bucket) != nil {
+			return usageErrorf("-bucket=%.80q is not the name of a bucket, which has 3 to 63 lower-case letters, digits, hyphens and dots. "+
+				"For a pattern, a prefix or a directory, use -actions", bucket)
+		}
 	}
 	flag := "-actions"
 	switch limited := c.buckets != nil || c.readOnly; {

@@ -25,6 +25,7 @@ import (
 func Normalise(root *cobra.Command, args []string) (*cobra.Command, []string, error) {
 	command := root
 	out := make([]string, 0, len(args))
+	given := givenFlags{}
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		switch {
@@ -72,6 +73,9 @@ func Normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 		ours := []string{"--" + name + "=" + value}
 		if flag != nil {
 			ours[0] = "--" + flag.Name + "=" + value
+			if err := given.add(command, flag, value); err != nil {
+				return command, nil, err
+			}
 		}
 		if foreign = cmp.Or(foreign, foreignValue(name, value)); foreign != nil {
 			var err error
