@@ -185,7 +185,8 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 		if request.Seed && request.From != ms.cfg.ID && ms.traits().Seed {
 			defer func() { _ = ms.store.onDisk.meetState(request.From) }() // after the reply, from which the other seed learns the same
 		}
-		if own := ms.about(); request.Member && own.Origin != "" && own.Origin != request.Origin {
+		// A founder of an earlier release calls the roll before it has its origin.
+		if own := ms.about(); request.Member && own.Origin != "" && request.Origin != "" && own.Origin != request.Origin {
 			ms.cfg.Claimed(request.From, request.Cluster)
 		}
 	case opForget:

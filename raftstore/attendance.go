@@ -104,6 +104,10 @@ func (a *attendance) callRoll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*a.cfg.Timeouts.Heartbeat)
 	defer cancel()
 	own := a.store.messenger.about()
+	if own.Stage != stageEmpty && own.Origin == "" {
+		// A founder has its members one sync before its origin. Until then it would take the others for another cluster, and they it.
+		return
+	}
 	voters, _ := a.store.voters()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
