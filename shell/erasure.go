@@ -260,7 +260,7 @@ type giveUpReport struct {
 
 // lostVolume returns the volume, or says why none of its blobs may be given up.
 func (c *erasureGiveUp) lostVolume(ctx context.Context, e *Env) (*client.Volume, error) {
-	volumes, err := listVolumesWithShards(ctx, e, c.id)
+	volumes, err := listDecidedVolumes(ctx, e, c.id)
 	if err != nil {
 		return nil, err
 	}

@@ -38,16 +38,22 @@ func (c *giveUp) Flags(f *Flags) {
 }
 
 func (c *giveUp) Run(ctx context.Context, e *Env) error {
-	s, err := takeSurvey(ctx, e)
-	switch {
-	case err != nil:
+	var s survey
+	err := e.awaitDecision(ctx, func() (decided bool, err error) {
+		switch s, err = takeSurvey(ctx, e); {
+		case err != nil:
+			return false, err
+		case s.overview == nil:
+			return false, errors.New("the masters have no leader: start them, or see weed help recover")
+		case s.overview.Awaits != "": // these servers may need an operator
+			return false, errUndecided
+		}
+		return s.overview.Survival == nil || !s.overview.Survival.Partial, nil
+	})
+	if err != nil {
 		return err
-	case s.overview == nil:
-		return errors.New("the masters have no leader: start them, or see weed help recover")
-	case s.overview.Awaits != "" || s.overview.Survival != nil && s.overview.Survival.Partial:
-		return errors.New("the masters still wait for the reports of volume servers, so it is not known what is lost: weed status says more")
 	}
-	if c.volumes, err = listVolumesWithShards(ctx, e); err != nil {
+	if c.volumes, err = listDecidedVolumes(ctx, e); err != nil {
 		return err
 	}
 	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !isLost(&v) }); len(c.volumes) == 0 {

@@ -109,8 +109,10 @@ func (c *storeCheck) Run(ctx context.Context, e *Env) error {
 func (c *storeCheck) checkAll(ctx context.Context, e *Env, s *survey) error {
 	c.bar = newProgressBar(e)
 	defer c.bar.end()
-	volumes, err := listVolumesWithShards(ctx, e)
-	if err != nil {
+	volumes, err := listDecidedVolumes(ctx, e)
+	if errors.Is(err, errUndecided) {
+		addFind(&c.report.Unchecked, "Some volume servers have not listed their shards, so more volumes may be lost.")
+	} else if err != nil {
 		return err
 	}
 	c.report.Volumes = len(volumes)
