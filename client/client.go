@@ -45,7 +45,7 @@ type Config struct {
 	// written with tokens that the client makes by itself. Default nil: there is no secret.
 	Trust *trust.Trust
 	// AccessKey and SecretKey are the key of a user, for a client without the secret. The masters get it with each request, and
-	// give tokens for blobs. Default: none.
+	// give tokens for blobs. Other servers get it only in a closed cluster, or with verified TLS. Default: none.
 	AccessKey, SecretKey string
 	// TLS is for servers that have a certificate, and a client without the secret. Default nil: plain HTTP.
 	TLS *tls.Config
@@ -131,6 +131,8 @@ type Client struct {
 	replica atomic.Uint32 // rotates reads over the replicas
 	tokens  tokens
 	login   string // the Authorization field with the key, "" for none
+
+	clusterClosed atomic.Pointer[closedAnswer]
 
 	root      context.Context // ends with Close; the shared lookups run under it
 	cancel    context.CancelFunc

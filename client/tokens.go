@@ -65,7 +65,9 @@ func (t *tokens) wanted(o *outgoing) *atomic.Bool {
 // authorize gives a request its Authorization field: a token for a blob, or else the client's key.
 func (c *Client) authorize(ctx context.Context, o *outgoing) error {
 	if o.fid == "" {
-		o.authorization = c.login
+		if c.login != "" && c.mayGetKey(ctx, o.host) {
+			o.authorization = c.login
+		}
 		return nil
 	}
 	if !c.tokens.wanted(o).Load() {

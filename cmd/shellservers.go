@@ -3,7 +3,6 @@ package cmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/local"
 	"weed/cmd/internal/node"
-	"weed/internal/security/secret"
 	"weed/internal/text/suggest"
 	"weed/internal/wire"
 	"weed/shell"
@@ -31,9 +29,7 @@ var errNoFront = errors.New("no S3 gateway or filer of this store can be reached
 // shellServers finds the filer and the gateway of a shell. An address from a flag is taken as it is. Without the flag the masters
 // are asked.
 type shellServers struct {
-	masters                  *client.Client
-	known                    client.Config
-	secret                   func() (*secret.Secret, error)
+	keyGuard
 	filer, gateway           string // of the flags, or their defaults; "" for no default
 	filerNamed, gatewayNamed bool
 	local                    local.Store // zero unless the store was found on this machine
@@ -72,8 +68,10 @@ func (s *shellServers) overview(ctx context.Context) *wire.Overview {
 // forwarded port.
 func choose(ctx context.Context, running []string, usual string) string {
 	// They may have different stores, and the default says which one is meant. But what listens there may belong to another cluster.
-	if len(running) > 1 && slices.ContainsFunc(running, func(address string) bool { return isHere(address, usual) }) {
+	if slices.Contains(running, usual) {
 		running = append([]string{usual}, running...)
+	} else if i := slices.IndexFunc(running, func(address string) bool { return isHere(address, usual) }); i >= 0 {
+		running = append([]string{running[i], usual}, running...)
 	}
 	for _, address := range running {
 		if conn, err := (&net.Dialer{Timeout: findPatience}).DialContext(ctx, "tcp", address); err == nil {
@@ -122,8 +120,14 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 		if address = choose(ctx, filers, s.filer); address == "" {
 			return nil, errNoFront
 		}
+		// The store's own gateway is better than a filer that anybody may have announced.
+		if s.filer == "" && s.gateway != "" && s.isInLocalRecord(ctx, s.gateway) && s.proofOf(ctx, address) == nil {
+			if s.found, err = s.openGateway(ctx); err == nil {
+				return s.found, nil
+			}
+		}
 	}
-	s.found, err = s.open(address, s.filerNamed)
+	s.found, err = s.open(ctx, address, s.filerNamed)
 	return s.found, err
 }
 
@@ -133,7 +137,7 @@ func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
 	if address == "" {
 		return nil, errNoFront
 	}
-	f, err := s.open(hostPortOf(address), s.gatewayNamed)
+	f, err := s.open(ctx, hostPortOf(address), s.gatewayNamed)
 	if err != nil {
 		return nil, err
 	}
@@ -144,30 +148,22 @@ func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
 }
 
 // open returns a client of the filer at an address. named says that a person has chosen the address.
-func (s *shellServers) open(address string, named bool) (*filer.Client, error) {
-	return filer.New(filer.Config{Address: address, Trust: s.known.Trust, TLS: s.known.TLS,
-		Login: func(ctx context.Context) (string, string, error) { return s.login(ctx, address, named) }})
-}
-
-// mayGetKey reports whether a server may be sent a key. In an open cluster anybody can claim to be a filer, and the key is sent as it is.
-func mayGetKey(address string, named bool) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return named || node.IsLoopback(host)
-}
-
-// login finds a key for the server at an address, which has asked for one.
-func (s *shellServers) login(ctx context.Context, address string, named bool) (accessKey, secret string, err error) {
-	if !mayGetKey(address, named) {
-		return "", "", errors.New("the server at " + address + " asks for a key: if you trust it, name it with -filer=" + address)
-	}
-	accessKey, secret, err = shell.Login(s.masters, s.secret)(ctx)
-	if err != nil { // the filer may know other keys than the masters
-		if own, secret, bad := keyOfEnvironment(ctx); bad == nil {
-			return own, secret, nil
+func (s *shellServers) open(ctx context.Context, address string, named bool) (*filer.Client, error) {
+	cfg := filer.Config{Address: address, Trust: s.known.Trust, TLS: s.known.TLS}
+	judge := func(ctx context.Context) standing { return s.standingOf(ctx, address, named) }
+	if !named && !cfg.Trust.Closed() {
+		if strict := s.proofOf(ctx, address); strict != nil {
+			cfg.Trust, judge = strict, func(context.Context) standing { return trusted }
 		}
-		err = fmt.Errorf("%w. %s and %s may also hold a key", err, node.KeyVariables[0][0], node.KeyVariables[0][1])
 	}
-	return accessKey, secret, err
+	cfg.Login = func(ctx context.Context) (string, string, error) { return s.keyFor(ctx, address, judge(ctx)) }
+	cfg.Vouch = func(ctx context.Context) error {
+		if judge(ctx) == stranger {
+			return notTrusted(address)
+		}
+		return nil
+	}
+	return filer.New(cfg)
 }
 
 func (s *shellServers) close() error {

@@ -83,12 +83,9 @@ func (f *traceFlags) run(cmd *cobra.Command) (err error) {
 		}
 		cfg.Named = append(cfg.Named, named[1])
 	}
-	servers := &shellServers{masters: masters, secret: f.login.Find}
-	cfg.Login = func(ctx context.Context, address string) (string, string, error) {
-		if known.AccessKey != "" && (known.TLS != nil || mayGetKey(address, len(cfg.Named) > 0)) { // the user has chosen this key
-			return known.AccessKey, known.SecretKey, nil
-		}
-		return servers.login(ctx, address, len(cfg.Named) > 0)
+	guard := &keyGuard{masters: masters, known: known, secret: f.login.Find}
+	cfg.Login = func(ctx context.Context, address string) (string, string, error) { // a server that proves the secret asks for no key
+		return guard.keyFor(ctx, address, guard.standingOf(ctx, address, len(cfg.Named) > 0))
 	}
 	ctx, stop := context.WithCancel(cmd.Context())
 	defer stop()

@@ -52,6 +52,8 @@ func (c *Client) Targets(ctx context.Context) (list Targets, err error) {
 
 // ChangeTarget sets, deletes, tests or clears a target. It needs an administrator.
 func (c *Client) ChangeTarget(ctx context.Context, order TargetOrder) (result TargetResult, err error) {
-	err = c.post(ctx, wire.PathTargets, &order, &result)
+	if err = c.vouch(ctx); err == nil {
+		err = c.post(ctx, wire.PathTargets, &order, &result)
+	}
 	return result, err
 }

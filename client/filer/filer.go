@@ -33,6 +33,9 @@ type Config struct {
 	// Login finds an access key and its secret, for a filer that asks for one: below buckets, or in a cluster with a secret. They
 	// are sent as they are. An error ends the call that needs them. nil has none.
 	Login func(ctx context.Context) (accessKey, secret string, err error)
+	// Vouch is called before an order about a site or a target is sent, because such an order may hold keys. An error ends the
+	// call. nil trusts the filer.
+	Vouch func(ctx context.Context) error
 	// Trust and TLS are as in client.Config.
 	Trust *trust.Trust
 	TLS   *tls.Config
@@ -46,6 +49,7 @@ type Client struct {
 	conns   *http.Transport
 	closed  atomic.Bool
 	login   func(ctx context.Context) (accessKey, secret string, err error)
+	vouch   func(ctx context.Context) error
 	key     atomic.Pointer[url.Userinfo] // once a filer has asked for it
 }
 
@@ -53,6 +57,7 @@ const (
 	maxErrorBytes = 64 << 10
 	maxJSONBytes  = 256 << 20 // a page of the largest entries
 	minRetryAfter = time.Second
+	maxRedirects  = 10
 )
 
 // New returns a client. It makes no connection yet. An address that is not host:port is client.ErrInvalid.
@@ -66,6 +71,9 @@ func New(cfg Config) (*Client, error) {
 	if cfg.AnswerTimeout <= 0 {
 		cfg.AnswerTimeout = 10 * time.Minute
 	}
+	if cfg.Vouch == nil {
+		cfg.Vouch = func(context.Context) error { return nil }
+	}
 	conns := &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return cfg.Trust.Dial(ctx, &net.Dialer{Timeout: 3 * time.Second}, address, trust.HTTP)
@@ -78,12 +86,23 @@ func New(cfg Config) (*Client, error) {
 		ExpectContinueTimeout: 5 * time.Second,
 		DisableCompression:    true,
 	}
-	c := &Client{address: cfg.Address, scheme: "http", conns: conns, login: cfg.Login}
+	c := &Client{address: cfg.Address, scheme: "http", conns: conns, login: cfg.Login, vouch: cfg.Vouch}
 	if cfg.TLS != nil && cfg.Trust == nil {
 		c.scheme = "https"
 	}
-	c.http.Transport = conns
+	c.http.Transport, c.http.CheckRedirect = conns, keepKeyAtFiler
 	return c, nil
+}
+
+// keepKeyAtFiler takes the key off a redirect to another server. net/http would pass it on to every port of the filer's host.
+func keepKeyAtFiler(r *http.Request, via []*http.Request) error {
+	if len(via) >= maxRedirects {
+		return fmt.Errorf("stopped after %d redirects", maxRedirects)
+	}
+	if first := via[0].URL; r.URL.Host != first.Host || r.URL.Scheme != first.Scheme {
+		r.Header.Del("Authorization")
+	}
+	return nil
 }
 
 // Address returns the filer's host:port.

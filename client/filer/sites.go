@@ -29,6 +29,9 @@ func (c *Client) Sites(ctx context.Context, order SiteOrder) (SiteResult, error)
 		if order.Do == wire.SiteStatus { // which stays out of the audit log
 			return c.send(ctx, request{method: http.MethodGet, path: wire.PathSites})
 		}
+		if err := c.vouch(ctx); err != nil {
+			return nil, err
+		}
 		return c.send(ctx, request{http.MethodPost, wire.PathSites, nil, http.Header{"Content-Type": {"application/json"}}, bytes.NewReader(text), int64(len(text))})
 	}
 	answer, err := send()
