@@ -113,7 +113,8 @@ func (s *survey) mirrors(ctx context.Context, e *Env) []wire.BucketLink {
 	if err == nil {
 		sites, err = e.Filer.Sites(ctx, wire.SiteOrder{Do: wire.SiteStatus})
 	}
-	if err != nil && !errors.Is(err, client.ErrNotFound) { // an earlier release has no mirrors
+	// An earlier release has no mirrors. Only administrators may list them, and other callers learn of their problems from the masters.
+	if err != nil && !errors.Is(err, client.ErrNotFound) && !errors.Is(err, client.ErrForbidden) {
 		s.note(problems.MirrorsUnknown, problems.Fields{"reason": explain(err).Error()})
 	}
 	if troubles := sites.Troubles(); len(troubles) > 0 && !s.has(problems.MirrorTrouble) {
