@@ -1,0 +1,127 @@
+//go:build integration
+
+package cmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"weed/cmd/internal/local"
+	"weed/internal/test/releases"
+	"weed/internal/wire"
+)
+
+// eachRelease runs a test of the present tools against the present servers, and against the servers of the last release.
+func eachRelease(t *testing.T, test func(t *testing.T, program string)) {
+	t.Run("present", func(t *testing.T) { test(t, build(t)) })
+	t.Run("released", func(t *testing.T) { test(t, releases.Program(t, releases.Last)) })
+}
+
+// startWithBucket starts a store in a new directory, and creates the bucket photos.
+func startWithBucket(t *testing.T, program string, flags ...string) (*s3Store, *process) {
+	t.Helper()
+	privatePlace(t)
+	s := newS3Store(t)
+	s.dir = filepath.Join(s.dir, "store")
+	s.flags = slices.DeleteFunc(s.flags, func(flag string) bool { return strings.HasPrefix(flag, "-dir=") })
+	p := launch(t, exec.Command(program, slices.Concat(s.flags, flags, []string{"-dir=" + s.dir})...))
+	await(t, http.StatusOK, "GET", "http://"+s.gateway+"/readyz", "")
+	await(t, http.StatusOK, "GET", "http://"+s.master+"/readyz", "")
+	awaitRun(t, "status", s.gateway)
+	wantRun(t, "bucket create photos", exitOK)
+	return s, p
+}
+
+// awaitRun repeats a command until it succeeds and prints a text.
+func awaitRun(t *testing.T, line, text string) {
+	t.Helper()
+	for again, end := time.Tick(100*time.Millisecond), time.Now().Add(patience); time.Now().Before(end); <-again {
+		if code, stdout, _ := run(t, strings.Fields(line)...); code == exitOK && strings.Contains(stdout, text) {
+			return
+		}
+	}
+	wantRun(t, line, exitOK, text)
+}
+
+// useNewKey creates a key with an action, and gives it to the test's commands.
+func (s *s3Store) useNewKey(t *testing.T, action string) {
+	t.Helper()
+	var key s3TestKey
+	if err := json.Unmarshal([]byte(s.shell(t, "s3.key.create -json -actions="+action+" for"+action)), &key); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(accessKeyVariable, key.AccessKey)
+	t.Setenv(secretKeyVariable, key.SecretKey)
+}
+
+func TestAnAnnouncedFilerGetsNoKey(t *testing.T) {
+	eachRelease(t, func(t *testing.T, program string) {
+		s, _ := startWithBucket(t, program)
+		asker := newKeyAsker(t, nil)
+		tryAll := func() {
+			for _, line := range []string{"status", "check", "site status", "shell -c fs.ls -master=" + s.master, "trace -for=1s -master=" + s.master} {
+				await(t, http.StatusOK, "POST", "http://"+s.master+wire.PathFront, fmt.Sprintf(`{"role":"filer","address":%q}`, asker.address))
+				if run(t, strings.Fields(line)...); asker.accessKey.Load() != "" {
+					t.Fatalf("weed %s has sent the key %s", line, asker.accessKey.Load())
+				}
+			}
+			awaitRun(t, "site status", "There is no other site.")
+		}
+		t.Setenv("AWS_ACCESS_KEY_ID", "aws")
+		t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+		tryAll()
+		s.useNewKey(t, "Admin")
+		tryAll()
+	})
+}
+
+func TestKeysWorkWithoutTheLocalRecord(t *testing.T) {
+	for _, closed := range []bool{true, false} {
+		eachRelease(t, func(t *testing.T, program string) {
+			s, _ := startWithBucket(t, program, fmt.Sprint("-closed=", closed))
+			t.Setenv(local.Variable, t.TempDir()) // as for another user
+			t.Setenv(masterVariable, s.master)
+			s.useNewKey(t, "Monitor")
+			awaitRun(t, "status", "All is well")
+			if s.useNewKey(t, "Admin"); closed {
+				awaitRun(t, "site status", "There is no other site.")
+				return
+			}
+			wantRun(t, "site status", exitFailure, "-filer="+s.gateway)
+			awaitRun(t, "site status -filer="+s.gateway, "There is no other site.")
+		})
+	}
+}
+
+func TestOthersHaveNoAccessToStoresAndBackups(t *testing.T) {
+	program, base := build(t), t.TempDir()
+	defer syscall.Umask(syscall.Umask(0))
+	s, p := startWithBucket(t, program)
+	await(t, http.StatusCreated, "POST", "http://"+s.master+"/submit", "content")
+	saved, restored := filepath.Join(base, "saved"), filepath.Join(base, "restored")
+	secretFile := " -secretFile=" + filepath.Join(s.dir, "cluster.secret")
+	wantRun(t, "backup -all -master="+s.master+" -to="+saved+secretFile, exitOK)
+	p.signal(t, syscall.SIGTERM)
+	p.exit(t)
+	wantRun(t, "restore -from="+saved+" -dir="+restored+secretFile, exitOK)
+	for _, root := range []string{s.dir, saved, restored} {
+		err := filepath.Walk(root, func(name string, info fs.FileInfo, err error) error {
+			if err == nil && (info.Mode()&0o007 != 0 || info.Name() == "cluster.secret" && info.Mode() != 0o600) {
+				t.Errorf("%s has the mode %v", name, info.Mode())
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
