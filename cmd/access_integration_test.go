@@ -44,12 +44,20 @@ func startWithBucket(t *testing.T, program string, flags ...string) (*s3Store, *
 // awaitRun repeats a command until it succeeds and prints a text.
 func awaitRun(t *testing.T, line, text string) {
 	t.Helper()
-	for again, end := time.Tick(100*time.Millisecond), time.Now().Add(patience); time.Now().Before(end); <-again {
-		if code, stdout, _ := run(t, strings.Fields(line)...); code == exitOK && strings.Contains(stdout, text) {
+	awaitOutput(t, line, func(out string) bool { return strings.Contains(out, text) })
+}
+
+func awaitOutput(t *testing.T, line string, good func(stdout string) bool) {
+	t.Helper()
+	for again, end := time.Tick(100*time.Millisecond), time.Now().Add(patience); ; <-again {
+		code, stdout, stderr := run(t, strings.Fields(line)...)
+		if code == exitOK && good(stdout) {
 			return
 		}
+		if time.Now().After(end) {
+			t.Fatalf("weed %s: exit code %d:\n%s%s", line, code, stdout, stderr)
+		}
 	}
-	wantRun(t, line, exitOK, text)
 }
 
 // useNewKey creates a key with an action, and gives it to the test's commands.
@@ -124,4 +132,19 @@ func TestOthersHaveNoAccessToStoresAndBackups(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+func TestStatusAdvisesChmodForAnOlderStore(t *testing.T) {
+	older := releases.Program(t, "0.5.0")
+	defer syscall.Umask(syscall.Umask(0o022))
+	s, p := startWithBucket(t, older)
+	p.signal(t, syscall.SIGTERM)
+	p.exit(t)
+	start(t, append(s.flags, "-dir="+s.dir)...)
+	advice := "chmod -R o= " + s.dir + "\n"
+	awaitRun(t, "status", advice)
+	if out, err := exec.Command("sh", "-c", advice).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	awaitOutput(t, "status", func(out string) bool { return !strings.Contains(out, "chmod") })
 }

@@ -89,3 +89,13 @@ func CheckSpace(fsys vfs.FS, dir string) (vfs.Usage, error) {
 	}
 	return u, nil
 }
+
+// OthersCanRead reports whether a directory has the modes that releases up to 0.5.0 gave it under the umask 022. A look at every file
+// would cost too much for a probe. So marker and the probe's file stand for all files, because they are as old as the store.
+func OthersCanRead(dir, marker string) bool {
+	allows := func(name string, mode fs.FileMode) bool {
+		info, err := os.Stat(path.Join(dir, name))
+		return err == nil && info.Mode()&mode != 0
+	}
+	return allows(".", 0o001) && (allows(marker, 0o004) || allows(ProbeName, 0o004))
+}

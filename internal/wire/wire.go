@@ -274,6 +274,8 @@ type Disk struct {
 	// MetadataOnly says that it is a directory of -disks.metadata. Unused says why it works and gets no copy of the metadata.
 	MetadataOnly bool   `json:"metadataOnly,omitempty"`
 	Unused       string `json:"unused,omitempty"`
+	// ReadablePath is set if the modes of its files let all Unix users read them. It is Dir as an absolute path, for a chmod.
+	ReadablePath string `json:"readablePath,omitempty"`
 	// Spins says that the kernel takes a drive below the directory for a spinning disk.
 	Spins bool `json:"spins,omitempty"`
 	// SharedDevice names a device that another disk of `weed server -disks` also used when this disk's server started.

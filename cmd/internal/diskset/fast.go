@@ -23,6 +23,9 @@ func (s *Set) Count() int { return len(s.places) }
 // Space returns the size and the free space of the disk at the path with an ordinal. They are 0 until its first probe.
 func (s *Set) Space(i int) vfs.Usage { return s.places[i].space() }
 
+// OthersCanRead is disk.OthersCanRead for the path with an ordinal, as of its latest probe.
+func (s *Set) OthersCanRead(i int) bool { return s.places[i].readable.Load() }
+
 func (p *place) space() vfs.Usage {
 	if usage := p.usage.Load(); usage != nil {
 		return *usage

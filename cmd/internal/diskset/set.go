@@ -58,7 +58,8 @@ type place struct {
 	watch     *disk.Watch // nil while the path must not be used
 	stopWatch context.CancelFunc
 	usage     atomic.Pointer[vfs.Usage]
-	brokenAt  time.Time // zero while it works
+	readable  atomic.Bool // by other users
+	brokenAt  time.Time   // zero while it works
 	// lastBroken is when the disk that is here was last seen broken; zero if it never was.
 	lastBroken time.Time
 }
@@ -275,6 +276,7 @@ func (p *place) startWatch(ctx context.Context) {
 		}
 		usage, full := disk.CheckSpace(vfs.OS, p.path)
 		p.usage.Store(&usage)
+		p.readable.Store(disk.OthersCanRead(p.path, FileName))
 		return errors.Join(probe(depth), full)
 	}})
 	// A disk may begin to hang while the server stops, so the watch lasts until Close.

@@ -25,8 +25,9 @@ type stateDisk struct {
 
 	watch *disk.Watch
 	// inUse says that the marker is expected. Before the first start a directory is empty, and not missing.
-	inUse atomic.Bool
-	usage atomic.Pointer[vfs.Usage]
+	inUse         atomic.Bool
+	usage         atomic.Pointer[vfs.Usage]
+	othersCanRead atomic.Bool
 	// checking gets the result of the check that is in flight. So only one check is stuck in a disk that hangs.
 	checking chan error
 }
@@ -63,6 +64,7 @@ func (d *stateDisk) probe(depth disk.Depth) error {
 	}
 	usage, err := disk.CheckSpace(vfs.OS, d.path)
 	d.usage.Store(&usage)
+	d.othersCanRead.Store(disk.OthersCanRead(d.path, d.marker))
 	return err
 }
 
@@ -89,8 +91,12 @@ func (d *stateDisk) check() error {
 
 func (d *stateDisk) describe() *wire.ServerDisk {
 	status, usage := d.watch.Status(), d.usage.Load()
-	return &wire.ServerDisk{Server: d.server, Role: d.role, Disk: wire.Disk{Dir: d.path, State: string(status.State), Reason: status.Reason,
+	out := &wire.ServerDisk{Server: d.server, Role: d.role, Disk: wire.Disk{Dir: d.path, State: string(status.State), Reason: status.Reason,
 		HoldsState: true, TotalBytes: usage.TotalBytes, FreeBytes: usage.FreeBytes}}
+	if d.othersCanRead.Load() {
+		out.ReadablePath = d.path
+	}
+	return out
 }
 
 // outside returns the disks that are not stored below a directory of volumes. The volume server reports the others.

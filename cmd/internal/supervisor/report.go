@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"weed/internal/disk"
@@ -54,6 +55,9 @@ func (r *reporter) report(ctx context.Context) {
 			continue
 		}
 		d.HoldsState, d.TotalBytes, d.FreeBytes, d.Unused = r.Disks.HasSeat(i), space.TotalBytes, space.FreeBytes, r.Disks.TooSmall(i)
+		if r.Disks.OthersCanRead(i) {
+			d.ReadablePath, _ = filepath.Abs(d.Dir) // without a working directory there is no advice
+		}
 		working = append(working, wire.ServerDisk{Server: r.Master.Address, Role: wire.RoleMaster, Machine: r.Disks.Machine, Disk: d})
 	}
 	for _, d := range r.Disks.Removed() {

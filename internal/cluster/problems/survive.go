@@ -48,7 +48,7 @@ func Notes(o *wire.Overview, stores []wire.StoreStatus, style spelling.Style) (n
 	if o.Survive.Losses > 0 && slices.ContainsFunc(stores, func(s wire.StoreStatus) bool { return len(s.UsedBy) > 0 && s.Copies == 0 }) {
 		notes = append(notes, "The metadata is in a database, which these numbers don't cover. It needs its own copies.")
 	}
-	return notes
+	return append(notes, modeNotes(o)...)
 }
 
 func ofOutgrown(o *wire.Overview) []Problem {

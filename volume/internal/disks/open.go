@@ -199,6 +199,7 @@ func (s *site) examine(depth disk.Depth) error {
 					s.noteOldState(found)
 				}
 			}
+			s.othersCanRead.Store(disk.OthersCanRead(s.path, storage.LockName))
 			return disk.Probe(raw, s.path, a.marker)(depth)
 		} else if !errors.Is(err, disk.ErrMissing) {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,8 @@ type site struct {
 	admitting atomic.Bool            // a late opening has begun, and has not saved the roster yet
 	closing   atomic.Int32           // evicted volumes that are not closed yet
 	stuck     atomic.Pointer[string] // why a drain does not advance
+
+	othersCanRead atomic.Bool // as of the latest probe
 
 	loading chan loaded // hands the first opening to Manager.Open
 	first   loaded      // between Manager.Open and Manager.Serve
@@ -280,6 +283,9 @@ func (s *site) describe(d *storage.DirectoryStatus) wire.Disk {
 		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
 		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
 		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount)}
+	if s.othersCanRead.Load() && !entry.Forgotten {
+		out.ReadablePath, _ = filepath.Abs(s.path) // without a working directory there is no advice
+	}
 	switch {
 	case entry.Forgotten && entry.Draining:
 		out.Use, out.State, out.Reason = wire.DiskDrained, "", ""
