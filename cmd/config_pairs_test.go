@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/settings"
 	"weed/internal/test/testfiles"
@@ -16,6 +18,8 @@ import (
 // The server takes both values, or it refuses the file and names the notation that works.
 func TestNoSettingIsDropped(t *testing.T) {
 	path, pairs := filepath.Join(t.TempDir(), "weed.toml"), 0
+	root := newRoot()
+	create := map[string]func() *cobra.Command{"master": newMaster, "volume": newVolume, "filer": newFiler, "s3": newS3, "server": newServer}
 	for _, server := range cli.ServerCommands {
 		command := cli.Subcommand(newRoot(), server)
 		flagOf := map[string]string{}
@@ -29,7 +33,9 @@ func TestNoSettingIsDropped(t *testing.T) {
 		// set returns the error of a file, or says which of the flags it has left out.
 		set := func(text string, keys ...string) error {
 			testfiles.Write(t, path, []byte(text))
-			command := cli.Subcommand(newRoot(), server)
+			command := create[server]() // only its flags must be new, and all commands take much longer to create
+			root.RemoveCommand(cli.Subcommand(root, server))
+			root.AddCommand(command)
 			s, err := settings.Apply(command, settings.Process{Environment: []string{"WEED_CONFIG_FILE=" + path}, Foreign: true})
 			for _, key := range keys {
 				isSet := func(one *settings.Setting) bool { return one.Flag.Name == flagOf[key] && one.Source != "" }

@@ -45,11 +45,16 @@ func TestEvictedClientMayFinishSending(t *testing.T) {
 	const size = 32 << 20 // more than the sockets buffer
 	budget := NewBudget(size, deadline)
 	s := start(t, Config{Handler: echoSize(budget, size)})
+	// The server waits only briefly for a quiet client, and a busy machine may need longer to allocate this.
+	rest := make([]byte, size-2*growStepBytes)
 	slow := dial(t, s.addr).send(put(size) + strings.Repeat("x", 2*growStepBytes))
 	eventually(t, "it counts as slow", func() bool { return budget.slowBodies() == 1 })
 	waiter := &claim{}
 	if err := budget.extend(waiter, size); err != nil {
 		t.Fatal(err)
 	}
-	slow.send(strings.Repeat("x", size-2*growStepBytes)).read("PUT").want(t, 429)
+	if _, err := slow.Write(rest); err != nil {
+		t.Fatal(err)
+	}
+	slow.read("PUT").want(t, 429)
 }
