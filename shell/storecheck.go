@@ -196,6 +196,12 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 	if len(compared.Different) > 0 {
 		r.damaged = true
 		addFind(&r.Faults, fmt.Sprintf("The copies of volume %d differ.", v.ID))
+		// Only a scrub finds out which copy is wrong. Its server then repairs the damage, or reports it until it is gone.
+		for _, at := range compared.Copies {
+			if err := e.Client.PostJSON(ctx, at.Server, fmt.Sprint(wire.PathVolumeScrub, "?volumeId=", v.ID), struct{}{}, nil); err != nil {
+				addFind(&r.Unchecked, fmt.Sprintf("The scrub of volume %d on %s was not started: %v.", v.ID, at.Server, err))
+			}
+		}
 	} else if !compared.Identical {
 		addFind(&r.Unchecked, fmt.Sprintf("The copies of volume %d could not be compared.", v.ID))
 	}

@@ -35,3 +35,27 @@ func TestCheckAdvisesNoDeletionWhileACopyIsMissing(t *testing.T) {
 		}
 	}
 }
+
+// The store must not forget copies that differ, and only their servers can tell which copy is wrong.
+func TestCheckStartsScrubsOfCopiesThatDiffer(t *testing.T) {
+	reach, err := client.New(client.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reach.Close()
+	cluster := &copies{crc: map[string]uint32{}}
+	var v client.Volume
+	v.ID, v.Replication, v.Copies = 3, "001", make([]client.VolumeCopy, 2)
+	for i := range v.Copies {
+		server := httptest.NewServer(cluster)
+		defer server.Close()
+		v.Copies[i].Server = server.Listener.Addr().String()
+	}
+	for crc, want := range []string{"", "POST 3, POST 3"} {
+		cluster.crc[v.Copies[1].Server] = uint32(crc)
+		err := new(storeCheck).readVolume(t.Context(), &Env{Client: reach}, &v)
+		if got := strings.Join(cluster.orders, ", "); err != nil || got != want {
+			t.Errorf("checksums 0 and %d: scrubs %q, want %q: %v", crc, got, want, err)
+		}
+	}
+}
