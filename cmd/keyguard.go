@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+
 	"weed/client"
 	"weed/cmd/internal/local"
 	"weed/cmd/internal/node"
@@ -96,7 +97,7 @@ func (g *keyGuard) keyFor(ctx context.Context, address string, its standing) (ac
 
 func notTrusted(address string) error {
 	return noKeyError{fmt.Errorf("the server at %[1]s gets no key, because it has not proved that it belongs to this store: "+
-		"if you trust it, name it with -filer=%[1]s", address)}
+		"name your own server with -filer. Use -filer=%[1]s only if you know that this server is yours", address)}
 }
 
 // A noKeyError says why a server gets no key.

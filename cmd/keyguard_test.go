@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+
 	"weed/client"
 	"weed/cmd/internal/local"
 	"weed/internal/security/secret"

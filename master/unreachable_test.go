@@ -95,6 +95,7 @@ func TestReportsOfFailuresEnd(t *testing.T) {
 	report := func(status int, fields string) {
 		f.do("POST", wire.PathFailures, "application/json", `[{"role":"filer","server":"a:1","operation":"read",`+fields+`}]`).want(f, status, "")
 	}
+	report(400, `"count":1,"server":""`)
 	report(400, `"count":1,"cause":"`+strings.Repeat("x", 2000)+`"`)
 	for name, end := range map[string]func(){"taken back": func() { report(200, `"count":0`) }, "not repeated": func() { f.pulses(4) }} {
 		report(200, `"count":2`)

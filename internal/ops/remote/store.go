@@ -176,7 +176,7 @@ func (c *Cluster) checkFronts(ctx context.Context, known []wire.StoreStatus) err
 		}
 		if conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", front); err == nil { // otherwise it has died
 			_ = conn.Close()
-			return NotYet(fmt.Errorf("%s does not tell the masters which metadata store it uses: upgrade it", front))
+			return NotYet(fmt.Errorf("%s does not tell the masters which metadata store it uses: upgrade it. If it is not your server, close the store (-closed)", front))
 		}
 	}
 	return err

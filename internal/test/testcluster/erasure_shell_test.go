@@ -19,7 +19,11 @@ import (
 // shell runs a script, and wants an exit code and parts of the output. Runs of blanks count as one blank.
 func (o *erasureOperator) shell(script string, code int, parts ...string) string {
 	o.Helper()
-	out, got := weed(o.T, "shell", "-master="+o.c.Masters[0].Addr, "-c", strings.ReplaceAll(script, "ID", fmt.Sprint(o.id)))
+	args := []string{"shell", "-master=" + o.c.Masters[0].Addr, "-c", strings.ReplaceAll(script, "ID", fmt.Sprint(o.id))}
+	for _, filer := range o.c.Filers { // in an open store, only a filer that is named gets a key
+		args = append(args, "-filer="+filer.Addr)
+	}
+	out, got := weed(o.T, args...)
 	o.Logf("%s\n%s", script, out)
 	if got != code {
 		o.Fatalf("%s: exit code %d, want %d", script, got, code)

@@ -26,10 +26,10 @@ func (h internalRoutes) serveFailures(ctx *fasthttp.RequestCtx) {
 	}
 	defer body.Release()
 	var report []wire.Failure
-	isTooLong := func(f wire.Failure) bool {
-		return len(f.Role)+len(f.Server)+len(f.Operation)+len(f.Cause) > maxFailureBytes
+	isBad := func(f wire.Failure) bool {
+		return f.Server == "" || len(f.Role)+len(f.Server)+len(f.Operation)+len(f.Cause) > maxFailureBytes
 	}
-	if json.Unmarshal(body.Bytes, &report) != nil || slices.ContainsFunc(report, isTooLong) {
+	if json.Unmarshal(body.Bytes, &report) != nil || slices.ContainsFunc(report, isBad) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "this is not a report of failed requests")
 		return
 	}
