@@ -20,7 +20,7 @@ func TestNoRepeatedFlagIsDroppedInSilence(t *testing.T) {
 		root := newRoot()
 		root.SetErr(&said)
 		if _, _, err := cli.Normalise(root, strings.Fields(line)); err != nil {
-			said.WriteString(err.Error())
+			t.Errorf("weed %s: %v", line, err)
 		}
 		if got := said.String(); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("weed %s: %q, want %q", line, got, want)

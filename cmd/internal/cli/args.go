@@ -73,9 +73,7 @@ func Normalise(root *cobra.Command, args []string) (*cobra.Command, []string, er
 		ours := []string{"--" + name + "=" + value}
 		if flag != nil {
 			ours[0] = "--" + flag.Name + "=" + value
-			if err := given.add(command, flag, value); err != nil {
-				return command, nil, err
-			}
+			given.add(command, flag, value)
 		}
 		if foreign = cmp.Or(foreign, foreignValue(name, value)); foreign != nil {
 			var err error

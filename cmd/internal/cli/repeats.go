@@ -2,34 +2,34 @@ package cli
 
 import (
 	"fmt"
+	"slices"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"slices"
 )
 
-// selectors are the flags that choose the data on which a tool works. A user who repeats one expects both values to count.
+// selectors are the flags that choose the data on which a tool works.
 var selectors = []string{"bucket", "collection", "include", "keys", "path", "skipStores", "user", "volumeId"}
 
 // givenFlags has the last value of each flag on a command line.
 type givenFlags map[*pflag.Flag]string
 
-// add refuses a second value for a selector. For other flags the last value counts, because scripts and units append flags to override
-// earlier flags. A list then gets a note, because its user may expect that the lists add up.
-func (g givenFlags) add(command *cobra.Command, flag *pflag.Flag, value string) error {
+// add notes the value of a flag. The last value counts, because scripts and units append flags to override earlier flags.
+// A repeated list or selector gets a note, because its user may expect that both values count.
+func (g givenFlags) add(command *cobra.Command, flag *pflag.Flag, value string) {
 	before, repeated := g[flag]
 	g[flag] = value
 	if !repeated || before == value || flag.Value.Type() == "list" { // the shell adds up its own lists
-		return nil
+		return
 	}
-	valueName, _ := pflag.UnquoteUsage(flag)
-	switch selects := !IsServerCommand(command.Name()) && slices.Contains(selectors, flag.Name); {
-	case selects && valueName == "list":
-		return UsageErrorf("-%s is given twice: give it once, with commas between the values", flag.Name)
-	case selects:
-		return UsageErrorf("-%s is given twice, and takes one value: run the command once for each value", flag.Name)
+	var advice string
+	switch valueName, _ := pflag.UnquoteUsage(flag); {
 	case valueName == "list" && flag.Name != "master": // a second -master is the usual way to redirect a script
-		fmt.Fprintf(command.ErrOrStderr(), "%s: only the last -%s counts: for several values, put commas between them\n",
-			command.CommandPath(), flag.Name)
+		advice = "give it once, with commas between the values"
+	case !IsServerCommand(command.Name()) && slices.Contains(selectors, flag.Name):
+		advice = "run the command once for each value"
+	default:
+		return
 	}
-	return nil
+	fmt.Fprintf(command.ErrOrStderr(), "%s: only the last -%s counts: %s\n", command.CommandPath(), flag.Name, advice)
 }
