@@ -150,7 +150,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: fence.ErrFenced, Status: http.StatusServiceUnavailable, Text: fence.Advice, RetryAfterSeconds: 2},
 	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not respond: try again", RetryAfterSeconds: 2},
 	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer is shutting down: try again", RetryAfterSeconds: 2},
-	{Kind: client.ErrNoFreeVolumes, Status: http.StatusInsufficientStorage, Text: "no volume accepts the file: volume servers are down, or their disks or slots are full (weed shell -c volume.list says more)"},
+	{Kind: client.ErrNoFreeVolumes, Status: http.StatusInsufficientStorage, Text: "no volume accepts the file: volume servers are down, or their disks or slots are full, or its replication needs more servers (weed shell -c volume.list says more)"},
 	{Kind: client.ErrNoSpace, Status: http.StatusInsufficientStorage, Text: "the disks of the volume servers are full"},
 	{Kind: client.ErrTooLarge, Status: http.StatusRequestEntityTooLarge, Text: "the volume servers refuse chunks of this size: choose a smaller maxMB"},
 	{Kind: client.ErrInvalid, Status: http.StatusBadRequest, Text: "the masters do not know such a collection, replication, ttl or dataCenter"},

@@ -61,3 +61,15 @@ func TestWeights(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadableDataComesFirstAtOnce(t *testing.T) {
+	s := healthyStore()
+	s.Survival = &wire.Survival{Unreadable: 1} // as for a moment while the members of a volume change
+	if found := s.findings(); len(found) > 0 {
+		t.Errorf("a store that has lost nothing has %+v", found)
+	}
+	faults[DiskBroken](s)
+	if found := s.findings(); len(found) != 2 || found[0].Kind != VolumesUnreadable {
+		t.Errorf("with a broken disk: %+v", found)
+	}
+}

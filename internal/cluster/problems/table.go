@@ -76,7 +76,7 @@ var table = []row{
 		details: []string{"The server gets no new volumes. The leader reports: {reason}."}},
 	{kind: ReplicationUnplaced, weight: Error, unsafe: true, needsServer: true,
 		what:    "Writes fail, because the default replication {replication} lacks volume servers.",
-		then:    "Start or add volume servers, or lower -defaultReplication of the masters.",
+		then:    "Start or add volume servers, or lower -master.defaultReplication (-defaultReplication of weed master).",
 		details: []string{"{reason}"}},
 	{kind: RequestsFail, weight: Error, // not unsafe, because a restart may be the remedy
 		what:    "The {role} {address} has just failed {requests} ({operation}).",

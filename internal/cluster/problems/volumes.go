@@ -11,6 +11,12 @@ import (
 
 func ofVolumes(o *wire.Overview) []Problem {
 	all := ofTroubles(o.Troubles)
+	// The leader lists a trouble only when it has lasted. Beside a lost disk or server that is too late: the advice would be to replace
+	// a disk that may have the last copy.
+	isListed := slices.ContainsFunc(all, func(p Problem) bool { return p.Kind.rank() <= VolumesLostEnd.rank() })
+	if s := o.Survival; s != nil && !s.Partial && s.Unreadable > 0 && !isListed && slices.ContainsFunc(Servers(o), hasLoss) {
+		all = append(all, New(VolumesUnreadable, Fields{"volumes": amount.Of(s.Unreadable, "volume")}))
+	}
 	if o.Awaits != "" {
 		all = append(all, New(ServersAwaited, Fields{"reason": o.Awaits}))
 	}
@@ -21,6 +27,10 @@ func ofVolumes(o *wire.Overview) []Problem {
 		all = append(all, New(Orphans, Fields{"orphans": amount.Of(o.Orphans, "orphan replica")}))
 	}
 	return all
+}
+
+func hasLoss(s wire.ServerOverview) bool {
+	return s.Role == wire.RoleVolume && s.DownSince != 0 || slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.IsBroken() })
 }
 
 // maxVolumes bounds Problem.Volumes.
