@@ -52,7 +52,8 @@ func (c *storeCheck) rereads(v *client.Volume) bool {
 
 // noteHarmlessDamage follows a read of a volume in which all blobs were intact.
 func (c *storeCheck) noteHarmlessDamage(v *client.Volume) {
-	if !c.knownDamage[v.ID] {
+	// A log that has lost its end does not list the lost blobs, so its damage is not harmless.
+	if !c.knownDamage[v.ID] || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.LostEnd }) {
 		return
 	}
 	script := fmt.Sprint("volume.check -scrub ", v.ID)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
@@ -61,6 +62,17 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 		}
 	}
 	return nil
+}
+
+// Unlinked reports whether the log was deleted from its directory while it is open. Its blobs can then be read only until it is closed.
+func (v *Volume) Unlinked() bool {
+	if _, err := v.fs.Stat(v.base + ".dat"); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	// The name is also gone with the whole disk, and after the volume was closed to be moved or deleted.
+	_, diskErr := v.fs.Stat(path.Join(path.Dir(v.base), LockName))
+	_, closedErr := v.content.Load().dat.Size()
+	return diskErr == nil && closedErr == nil
 }
 
 func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {

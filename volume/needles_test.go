@@ -66,3 +66,20 @@ func TestNeedles(t *testing.T) {
 		}
 	}
 }
+
+// An open file can be read after its deletion, so a check would call the volume intact until the next restart.
+func TestCheckNoticesADeletedLog(t *testing.T) {
+	dir := t.TempDir()
+	n := start(t, func(c *Config) { c.Dirs = []storage.Directory{{Path: dir, MaxVolumes: 7}} })
+	n.put("/3,01637037d6", "first")
+	if err := os.Remove(filepath.Join(dir, "3.dat")); err != nil {
+		t.Fatal(err)
+	}
+	n.get(wire.PathVolumeNeedles + "?volumeId=3&verify=true").want(422).says("was deleted")
+	eventually(t, "the server remembers the damage", func() bool {
+		var status wire.ScrubStatus
+		n.get(wire.PathVolumeScrub).want(200).json(&status)
+		return len(status.Volumes) == 1 && len(status.Volumes[0].Damaged) == 1
+	})
+	n.get("/3,01637037d6").want(200).is("first")
+}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -67,6 +69,14 @@ type volumeState struct {
 	unreachable bool           // a server with this volume does not respond; already reported
 	noCopy      bool           // it is unreachable, because the masters know of no copy; its files are listed
 	lacksShards bool           // that was reported
+}
+
+// hasLost reports whether the failed read of a blob that the volume does not list means that the blob is lost. A log that has lost its
+// end responds with 500 for the blobs that were there. If the volume should have other copies, one of them may still have the blob.
+func (s *volumeState) hasLost(err error) bool {
+	refused, ok := errors.AsType[*client.StatusError](err)
+	return ok && refused.Status == http.StatusInternalServerError && s != nil && s.volume != nil && s.volume.Replication == "000" &&
+		slices.ContainsFunc(s.volume.Copies, func(at client.VolumeCopy) bool { return !at.Stray && at.LostEnd })
 }
 
 // reportProgress emits progress until ctx ends, so that the connection is never idle.

@@ -182,6 +182,8 @@ func (v *Run) ask(ctx context.Context, fids []blob.FileID) (missing map[blob.Fil
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
+			case v.volumes[fid.Volume].hasLost(err):
+				missing[fid] = true
 			case err != nil:
 				unknown[fid] = err
 			case !found:

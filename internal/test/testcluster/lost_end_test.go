@@ -3,6 +3,7 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -151,4 +152,27 @@ func TestLostEndOfTheLastMember(t *testing.T) {
 		return nil
 	})
 	readLast(t, k.master, map[string]string{k.fid + "_1": "new"})
+}
+
+func TestCheckNamesTheFilesOfALostEnd(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	m, v := c.StartMaster(), c.StartVolume("-max=1")
+	c.WaitWritable()
+	f := c.StartFiler()
+	for _, name := range []string{"/kept", "/cut"} {
+		expect(t, http.StatusCreated, "*", http.MethodPut, f.URL(name), noise(100_000))
+	}
+	v.Term()
+	if err := os.Truncate(filepath.Join(v.Dir, "1.dat"), int64(len(read(t, filepath.Join(v.Dir, "1.dat"))))-1000); err != nil {
+		t.Fatal(err)
+	}
+	v.Restart()
+	testcluster.WaitFor(t, "the check names the file", func() error {
+		out, _ := weed(t, "check", "-deep", "-master="+m.Addr)
+		if !strings.Contains(out, "Lost: /cut") || strings.Contains(out, "/kept") || strings.Contains(out, "no blob needs") {
+			return errors.New(out)
+		}
+		return nil
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"weed/storage"
 	"weed/volume/internal/blobapi"
 	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
 )
 
 const (
@@ -49,7 +50,12 @@ func (s *handler) needles(args *fasthttp.Args) (*wire.NeedlePage, error) {
 	if page.End, err = s.node.SettledEnd(v); err != nil {
 		return nil, err
 	}
-	err = s.fillPage(page, v, from, blobapi.IsTrue(args.Peek("verify")), string(args.Peek("pair")))
+	verify := blobapi.IsTrue(args.Peek("verify"))
+	if verify && v.Unlinked() {
+		s.cfg.Scrubber.Order(v.ID()) // which reports the damage from then on
+		return nil, httperr.ErrUnlinked
+	}
+	err = s.fillPage(page, v, from, verify, string(args.Peek("pair")))
 	if err == nil && core.Generation(v.Origin()) != page.Generation { // compacted meanwhile: the end was another file's
 		err = core.ErrGeneration
 	}

@@ -61,6 +61,9 @@ var ErrBeyond = errors.New("these bytes are not all committed here")
 // ErrLostEnd keeps a backup from being replaced by less than it has.
 var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: volume.list shows what to do")
 
+// ErrUnlinked keeps a check from calling a volume intact that would be gone after a restart.
+var ErrUnlinked = errors.New("the volume's .dat file was deleted, and its blobs last only until the server stops: run weed backup now, and do not restart before")
+
 // unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
 const unsureText = "this copy of the volume is disconnected from the other copies, or is catching up: try again or ask a master for another copy"
 
@@ -123,6 +126,7 @@ var Table = httpx.ErrorTable{
 	{Kind: storage.ErrCompacted, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrAlive, Status: fasthttp.StatusConflict},
 	{Kind: ErrLostEnd, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: ErrUnlinked, Status: fasthttp.StatusUnprocessableEntity},
 	{Kind: ErrBeyond, Status: fasthttp.StatusRequestedRangeNotSatisfiable},
 	{Kind: storage.ErrVolumeExists, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrNoSlot, Status: fasthttp.StatusInsufficientStorage, Text: "no free volume slot: start the server with a higher -max"},

@@ -311,6 +311,9 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 		s.recent.add(v.SizeBytes(), time.Since(began))
 		s.mu.Unlock()
 	}
+	if err == nil && v.Unlinked() {
+		damaged = append(damaged, wire.DamagedRange{Length: end, Reason: "the file of the log was deleted"})
+	}
 	s.finish(state, damaged, err, shardsErr)
 	if err == nil && (repaired+entries > 0 || wasDamaged) && len(damaged) == 0 {
 		s.target.Healed(v, end)
