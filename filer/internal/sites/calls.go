@@ -153,7 +153,7 @@ func (s *Service) ask(ctx context.Context, p peer, c *call, contents func(io.Wri
 
 const maxProblemBytes = 500
 
-func short(text string, bytes int) string { return text[:min(len(text), bytes)] }
+func shortKey(key string) string { return key[:min(len(key), shownKeyBytes)] }
 
 // A content travels in pieces, each after its length in 4 bytes. The length 0 ends it, also early: so a content that the home can't read
 // fails alone, and not with its message.

@@ -107,7 +107,7 @@ func (o *offer) count(found []difference) {
 			n, verb = &o.Added, "adds "
 		}
 		if *n++; *n <= namedKeys/3 {
-			o.Examples = append(o.Examples, verb+short(d.Key, shownKeyBytes))
+			o.Examples = append(o.Examples, verb+shortKey(d.Key))
 		}
 	}
 }
@@ -205,7 +205,7 @@ func (v *verifier) judge(ctx context.Context, found []difference) error {
 			}
 		} else if m != nil || differs[i] {
 			if v.proof.Differing++; len(v.proof.Named) < namedKeys {
-				v.proof.Named = append(v.proof.Named, short(found[i].Key, shownKeyBytes))
+				v.proof.Named = append(v.proof.Named, shortKey(found[i].Key))
 			}
 			sure = append(sure, found[i])
 		}

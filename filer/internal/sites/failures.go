@@ -51,7 +51,7 @@ func (h *home) failingKeys() (list []wire.FailingKey) {
 	for _, key := range slices.Sorted(maps.Keys(h.failing)) {
 		// The link reports a full mirror once, and not for each key.
 		if f := h.failing[key]; (f.count > 3 || f.lasting) && !f.full && len(list) < 10 {
-			list = append(list, wire.FailingKey{Key: short(key, shownKeyBytes), Error: f.text})
+			list = append(list, wire.FailingKey{Key: shortKey(key), Error: f.text})
 		}
 	}
 	return list

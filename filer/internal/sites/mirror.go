@@ -149,7 +149,7 @@ func (m *mirror) sums(ctx context.Context, c *call) (a answer, err error) {
 	}
 	if i := slices.IndexFunc(a.Sums, func(k objects.KeySum) bool { return k.Unreadable }); i >= 0 {
 		if n, err := m.notes(ctx, m.in.Site.Term); err == nil && n.unreadable() == "" {
-			_ = m.noteUnreadable(ctx, n, short(a.Sums[i].Key, shownKeyBytes)) // another call may have been faster, and the patrol finds it, too
+			_ = m.noteUnreadable(ctx, n, shortKey(a.Sums[i].Key)) // another call may have been faster, and the patrol finds it, too
 		}
 	}
 	if a.Sum = sumOf(a.Sums); !c.List {
@@ -164,7 +164,7 @@ func (m *mirror) noteOffer(ctx context.Context, o *offer) error {
 	}
 	o.Examples = o.Examples[:min(len(o.Examples), namedKeys)]
 	for i := range o.Examples {
-		o.Examples[i] = short(o.Examples[i], shownKeyBytes)
+		o.Examples[i] = shortKey(o.Examples[i])
 	}
 	o.At = m.Now()
 	return save(ctx, m.bucket, m.in.Site.Term, noteOffer, o)
@@ -344,7 +344,7 @@ func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []obj
 		if failures[i] = textOf(err); errors.Is(err, objects.ErrLocked) {
 			failures[i] += ". If that is meant, site.accept at the mirror sets the version aside"
 			m.Log.Warn("the home has asked to remove a locked version, or to weaken its lock: refused", "bucket", m.name, "key", plans[i].Key, "error", err)
-			_ = save(ctx, m.bucket, m.in.Site.Term, noteRefused, refusal{wire.FailingKey{Key: short(plans[i].Key, shownKeyBytes), Error: failures[i]}, m.Now()})
+			_ = save(ctx, m.bucket, m.in.Site.Term, noteRefused, refusal{wire.FailingKey{Key: shortKey(plans[i].Key), Error: failures[i]}, m.Now()})
 		}
 	}
 	return answer{Failures: failures, Refusals: kinds}, nil

@@ -99,7 +99,7 @@ func (b *bucket) probe(ctx context.Context, term string, w *walk, urgent bool) e
 		switch ended := w.from == (store.Name{}); {
 		case key != "":
 			w.clean = false
-			return b.noteUnreadable(ctx, n, short(key, shownKeyBytes))
+			return b.noteUnreadable(ctx, n, shortKey(key))
 		case ended && w.clean && w.note == version:
 			return b.noteUnreadable(ctx, n, "")
 		}

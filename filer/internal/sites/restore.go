@@ -51,7 +51,7 @@ func (a *admin) restore(ctx context.Context) error {
 
 // count adds the outcome for one key. Its first examples and failures are named.
 func (r *restorer) count(key string, action objects.RewindAction, bytes int64, failure error) {
-	switch key = short(key, shownKeyBytes); {
+	switch key = shortKey(key); {
 	case failure != nil:
 		r.sum.Failed++
 	case action == objects.RewindChanged:

@@ -315,7 +315,7 @@ func (s *Service) offerUsers(ctx context.Context, from *site, c *call) error {
 		return err
 	}
 	for i := range would.Examples {
-		would.Examples[i] = short(would.Examples[i], shownKeyBytes)
+		would.Examples[i] = shortKey(would.Examples[i])
 	}
 	would.ID, would.At = c.Site.Term, s.Now()
 	if err := s.changeUsers(ctx, from, func(p *site) { p.Users.Follows, p.Users.Offer = true, &offer{SiteOffer: would, Epoch: c.Site.Epoch} }); err != nil {

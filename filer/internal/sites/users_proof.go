@@ -65,7 +65,7 @@ func (a *admin) compareUsers(ctx context.Context, p *site, proof *wire.SiteProof
 		verb, name, _ := strings.Cut(example, " ")
 		state := map[string]string{"adds": "is missing", "changes": "differs", "removes": "is left over", "skips": "has a name that the mirror has itself"}[verb]
 		if state != "" && len(proof.Named) < namedKeys {
-			proof.Named = append(proof.Named, short(name, shownKeyBytes)+" "+state)
+			proof.Named = append(proof.Named, shortKey(name)+" "+state)
 		}
 	}
 	return nil

@@ -22,6 +22,7 @@ type erasureOperator struct {
 	client *client.Client
 	id     uint32
 	blobs  map[string]string // by file id
+	filer  string            // the address that the shell gets, if any
 }
 
 // post sends a command to the master, and wants a status and a part of the response.

@@ -20,8 +20,8 @@ import (
 func (o *erasureOperator) shell(script string, code int, parts ...string) string {
 	o.Helper()
 	args := []string{"shell", "-master=" + o.c.Masters[0].Addr, "-c", strings.ReplaceAll(script, "ID", fmt.Sprint(o.id))}
-	for _, filer := range o.c.Filers { // in an open store, only a filer that is named gets a key
-		args = append(args, "-filer="+filer.Addr)
+	if o.filer != "" { // in an open store, only a filer that is named gets a key
+		args = append(args, "-filer="+o.filer)
 	}
 	out, got := weed(o.T, args...)
 	o.Logf("%s\n%s", script, out)
@@ -70,6 +70,7 @@ func TestErasureInTheShell(t *testing.T) {
 	o := newErasureOperator(t, 3)
 	gateway := testcluster.FreeAddr(t)
 	filer := o.c.StartFiler("-collection=cold", "-s3", "-s3.port="+portIn(gateway), "-s3.config="+s3Config(t))
+	o.filer = filer.Addr
 	hold := func(bucket, status string) {
 		wantAnswer(t, s3Do(gateway, http.MethodPut, "/"+bucket+"/k?legal-hold", "<LegalHold><Status>"+status+"</Status></LegalHold>"), http.StatusOK, "")
 	}

@@ -112,7 +112,9 @@ func identitiesFile(t *testing.T) string {
 func (s startedStore) shell(t *testing.T, script, want string) error {
 	cmd := exec.CommandContext(t.Context(), Binary(t), "shell", "-master="+s.master.Addr, "-c", script)
 	if cmd.Env = []string{"WEED_SECRET_FILE=" + s.secretFile}; s.secretFile == "" {
-		cmd.Env, cmd.Args = s.env, append(cmd.Args, "-filer="+s.filer) // without a secret the filer can prove nothing
+		if cmd.Env = s.env; s.filer != "" { // without a secret the filer can prove nothing
+			cmd.Args = append(cmd.Args, "-filer="+s.filer)
+		}
 	}
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
 		return errors.Join(err, fmt.Errorf("%s: %s", script, out))

@@ -22,7 +22,7 @@ func (c *Jobs) refusalOf(id blob.VolumeID) error {
 
 // withRemedy returns why a copy can't be created, and what helps. It returns "" for nil.
 func withRemedy(err error) string {
-	switch err { //nolint:errorlint // a wrapped error has its remedy already
+	switch err { // a wrapped error has its remedy already
 	case nil:
 		return ""
 	case topology.ErrCannotPlace, topology.ErrNoFreeSlots:
