@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -75,7 +74,7 @@ type volumeState struct {
 // end responds with 500 for the blobs that were there. If the volume should have other copies, one of them may still have the blob.
 func (s *volumeState) hasLost(err error) bool {
 	refused, ok := errors.AsType[*client.StatusError](err)
-	return ok && refused.Status == http.StatusInternalServerError && s != nil && s.volume != nil && s.volume.Replication == "000" &&
+	return ok && refused.Status == 500 && s != nil && s.volume != nil && s.volume.Replication == "000" &&
 		slices.ContainsFunc(s.volume.Copies, func(at client.VolumeCopy) bool { return !at.Stray && at.LostEnd })
 }
 
