@@ -158,8 +158,8 @@ test-quick: test
 
 # These tests only read source code, or run the servers as other processes, which the race detector does not see.
 NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/arch weed/deploy/demo weed/cmd/weed
-# The race detector needs C.
-RACE_TEST = CGO_ENABLED=1 $(TEST) -race
+# The race detector needs C. Its tests need so much CPU that a fourth package would only starve the others.
+RACE_TEST = CGO_ENABLED=1 $(TEST:-p=4=-p=3) -race
 
 .PHONY: race
 race: go ## [Checks] run the tests of "make test" with the race detector

@@ -67,14 +67,17 @@ func TestLargePicturesOneAfterTheOther(t *testing.T) {
 	}
 	runtime.GC()
 	before := resident()
-	for range 3 {
-		_, release, err := w.Make(plan, strings.NewReader(data))
-		if err != nil {
-			t.Fatal(err)
+	// The fake clock stands still while a picture is decoded, so a busy machine does not reach maxTime.
+	synctest.Test(t, func(t *testing.T) {
+		for range 3 {
+			_, release, err := w.Make(plan, strings.NewReader(data))
+			if err != nil {
+				t.Fatal(err)
+			}
+			release()
+			if grown := resident() - before; grown > plan.CostBytes()/2 {
+				t.Errorf("%d bytes are left of a picture of %d", grown, plan.CostBytes())
+			}
 		}
-		release()
-		if grown := resident() - before; grown > plan.CostBytes()/2 {
-			t.Errorf("%d bytes are left of a picture of %d", grown, plan.CostBytes())
-		}
-	}
+	})
 }
