@@ -159,7 +159,7 @@ test-quick: test
 # These tests only read source code, or run the servers as other processes, which the race detector does not see.
 NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/arch weed/deploy/demo weed/cmd/weed
 # The race detector needs C. Its tests need so much CPU that a fourth package would only starve the others.
-RACE_TEST = CGO_ENABLED=1 $(TEST:-p=4=-p=3) -race
+RACE_TEST = CGO_ENABLED=1 $(subst -p=4,-p=3,$(TEST)) -race
 
 .PHONY: race
 race: go ## [Checks] run the tests of "make test" with the race detector
