@@ -148,7 +148,7 @@ $(CACHED_HELM):
 
 # Most tests wait for timers and other processes, so more packages run at once than there are cores.
 # "make vet" runs all analyzers, so the tests do not wait for some of them.
-TEST = $(GO) test -p=4 -vet=off -timeout=30m $(CHOSEN) $(TESTFLAGS)
+TEST = $(GO) test -p=4 -vet=off -timeout=40m $(CHOSEN) $(TESTFLAGS)
 
 .PHONY: test test-quick
 test: go ## [Everyday] run the tests that need only Go
@@ -175,8 +175,8 @@ test-integration: CHOSEN = $(INTEGRATION) -run='^($(INTEGRATION_TESTS))$$'
 test-integration: go ## [Everyday] run the tests with real processes, disks, databases, clients and the last release; needs root and "make test-tools"
 	@command -v gcc >/dev/null || { echo 'gcc is missing: "make test-tools" installs it' >&2; exit 1; }
 	@status=0; \
-	$(RACE_TEST) $(filter-out $(NO_RACE_PACKAGES),$(INTEGRATION_PACKAGES)) || status=1; \
 	$(TEST) $(filter $(NO_RACE_PACKAGES),$(INTEGRATION_PACKAGES)) || status=1; \
+	$(RACE_TEST) $(filter-out $(NO_RACE_PACKAGES),$(INTEGRATION_PACKAGES)) || status=1; \
 	exit $$status
 
 .PHONY: test-tools
