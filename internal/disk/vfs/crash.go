@@ -56,7 +56,7 @@ func (n *node) survive(loss Loss, rng *rand.Rand, survivors map[*node]*node) *no
 	if s := survivors[n]; s != nil {
 		return s
 	}
-	s := &node{mode: n.mode, modTime: n.modTime}
+	s := &node{mode: n.mode, modTime: n.modTime, bad: maps.Clone(n.bad)}
 	survivors[n] = s
 	if n.entries == nil {
 		s.base = n.surviveBytes(loss, rng)

@@ -22,6 +22,8 @@ type Mem struct {
 	ops   atomic.Int64
 	fault atomic.Pointer[func(Op) error]
 
+	sectorFailures atomic.Int64
+
 	mu       sync.RWMutex
 	crashed  bool
 	root     *node
@@ -50,6 +52,7 @@ type node struct {
 	settled int
 	names   int
 	opens   int
+	bad     badSectors
 }
 
 func newDir(mode fs.FileMode) *node {

@@ -52,6 +52,7 @@ func (c change) apply(to *content) {
 func (m *Mem) apply(n *node, c change) {
 	m.used -= uint64(n.now.size)
 	c.apply(&n.now)
+	n.bad.follow(c)
 	m.used += uint64(n.now.size)
 	n.changes = append(n.changes, c)
 	n.modTime = time.Now()
@@ -118,6 +119,7 @@ func (f *memFile) ReadAt(b []byte, offset int64) (int, error) {
 	if err != nil {
 		return 0, pathError("read", f.name, err)
 	}
+	bad, met := f.meetSector(func(page, pageEnd int64) bool { return max(page, offset) < min(pageEnd, offset+int64(len(b))) })
 	f.disk.mu.RLock()
 	defer f.disk.mu.RUnlock()
 	if err = f.usable(os.O_WRONLY); err == nil && offset < 0 {
@@ -125,6 +127,10 @@ func (f *memFile) ReadAt(b []byte, offset int64) (int, error) {
 	}
 	if err != nil {
 		return 0, pathError("read", f.name, err)
+	}
+	if met {
+		n, _ := f.node.now.readAt(b[:max(bad-offset, 0)], offset)
+		return n, pathError("read", f.name, syscall.EIO)
 	}
 	return f.node.now.readAt(b, offset)
 }
@@ -141,6 +147,13 @@ func (f *memFile) WriteAt(b []byte, offset int64) (int, error) {
 		if errors.As(cause, &partial) {
 			fits, cause = min(max(partial.Written, 0), len(b)), partial.Err
 		}
+	}
+	end := offset + int64(fits)
+	inPart := func(page, pageEnd int64) bool {
+		return max(page, offset) < min(page+pageSize, end) && (offset > page || end < pageEnd)
+	}
+	if bad, met := f.meetSector(inPart); met {
+		fits, cause = int(max(bad-offset, 0)), syscall.EIO
 	}
 	m := f.disk
 	m.mu.Lock()
@@ -182,6 +195,9 @@ func (f *memFile) truncate(size int64) error {
 	m := f.disk
 	if err := m.begin(Op{Kind: OpTruncate, Path: clean(f.name), Offset: size}); err != nil {
 		return err
+	}
+	if _, met := f.meetSector(func(page, pageEnd int64) bool { return page < size && size < pageEnd }); met {
+		return syscall.EIO
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
