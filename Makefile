@@ -157,7 +157,7 @@ test: go ## [Everyday] run the tests that need only Go
 test-quick: test
 
 # These tests only read source code, or run the servers as other processes, which the race detector does not see.
-NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/arch weed/deploy/demo weed/cmd/weed
+NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/test/loopdisk weed/internal/arch weed/deploy/demo weed/cmd/weed
 # The race detector needs C. Its tests need so much CPU that a fourth package would only starve the others.
 RACE_TEST = CGO_ENABLED=1 $(subst -p=4,-p=3,$(TEST)) -race
 
@@ -182,6 +182,7 @@ test-integration: go ## [Everyday] run the tests with real processes, disks, dat
 .PHONY: test-tools
 test-tools: go ## [Everyday] install what "make test-integration" needs; needs Debian and micromamba
 	.ci/debian-packages
+	$(GO) -C tools/slowdisk mod download
 	@$(MAKE) --no-print-directory s3-tools browser-tools stores $(RELEASE_BINARIES)
 
 # make stress BASE=HEAD~3 COUNT=100

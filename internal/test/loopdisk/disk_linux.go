@@ -23,6 +23,9 @@ type Disk struct {
 	t           *testing.T
 	image, size string
 	root        *os.File // of the mount; ioctls go through it, so they can never reach another file system
+
+	drive  string // where tools/slowdisk serves the image, or "" for a disk that cannot have bad sectors
+	broken []placedSector
 }
 
 const (
@@ -34,10 +37,15 @@ const (
 // New mounts an empty disk of a size such as "2G" at dir, which it creates. The image is beside dir.
 func New(t *testing.T, dir, size string) *Disk {
 	t.Helper()
-	d := &Disk{t: t, Dir: dir, image: dir + ".image", size: size}
+	return create(&Disk{t: t, Dir: dir, size: size})
+}
+
+func create(d *Disk) *Disk {
+	d.t.Helper()
+	d.image = d.Dir + ".image"
 	d.must(os.MkdirAll(d.Dir, 0o755))
-	need.Root(t, "mount a disk", d.mountEmpty())
-	t.Cleanup(func() { d.unmount(syscall.MNT_DETACH) })
+	need.Root(d.t, "mount a disk", d.mountEmpty())
+	d.t.Cleanup(func() { d.eject(syscall.MNT_DETACH) })
 	return d
 }
 
@@ -59,11 +67,35 @@ func (d *Disk) mountEmpty() error {
 	if err := run("mkfs.ext4", "-q", "-m0", "-b", "4096", "-N", "4096", d.image, d.size); err != nil {
 		return err
 	}
+	return d.insert()
+}
+
+// insert mounts an image that has no bad sectors yet.
+func (d *Disk) insert() error {
+	if d.drive != "" {
+		if err := startDrive(d.image, d.drive); err != nil {
+			return err
+		}
+	}
 	return d.mount()
 }
 
+// eject undoes insert.
+func (d *Disk) eject(flags int) {
+	d.t.Helper()
+	d.unmount(flags)
+	if d.drive != "" {
+		d.must(syscall.Unmount(d.drive, syscall.MNT_DETACH))
+		d.broken = nil
+	}
+}
+
 func (d *Disk) mount() (err error) {
-	if err = run("mount", "-o", "loop", d.image, d.Dir); err == nil {
+	source := d.image
+	if d.drive != "" {
+		source = filepath.Join(d.drive, "disk")
+	}
+	if err = run("mount", "-o", "loop", source, d.Dir); err == nil {
 		d.root, err = os.Open(d.Dir)
 	}
 	return err
@@ -170,7 +202,7 @@ func (d *Disk) Unmount() (mount func()) {
 
 // Swap mounts an empty disk in the place of a disk that may be in use.
 func (d *Disk) Swap() {
-	d.unmount(syscall.MNT_DETACH)
+	d.eject(syscall.MNT_DETACH)
 	d.must(errors.Join(os.Remove(d.image), d.mountEmpty()))
 }
 
@@ -182,7 +214,7 @@ func (d *Disk) Snapshot() (rollBack func()) {
 	thaw()
 	d.must(err)
 	return func() {
-		d.unmount(0)
-		d.must(errors.Join(os.Rename(saved, d.image), d.mount()))
+		d.eject(0)
+		d.must(errors.Join(os.Rename(saved, d.image), d.insert()))
 	}
 }

@@ -1,4 +1,4 @@
-// Package loopdisk gives a test real file systems that can hang, fill, fail, lose power and go back in time.
+// Package loopdisk gives a test real file systems that can hang, fill, fail, get bad sectors, lose power and go back in time.
 //
 // It needs Linux and root. All mounts are in a mount namespace of the test, so none is left behind.
 package loopdisk
