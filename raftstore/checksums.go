@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weed/internal/disk/reserve"
+	"weed/internal/meta/badsector"
 )
 
 // The checksums of raft.db are in places that 0.3.0 ignores:
@@ -82,6 +82,11 @@ func sumOfEntry(e *raft.Log) []byte {
 	return binary.BigEndian.AppendUint32(nil, crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, e.Data))
 }
 
+// summedPart returns the fields of an entry that its checksum covers.
+func summedPart(e *raft.Log) raft.Log {
+	return raft.Log{Index: e.Index, Term: e.Term, Type: e.Type, Data: e.Data}
+}
+
 // isSound reports whether an entry has the right checksum, or has none and needs none.
 func isSound(e *raft.Log, needsSum bool) bool {
 	return len(e.Extensions) == 0 && !needsSum || bytes.Equal(e.Extensions, sumOfEntry(e))
@@ -91,9 +96,13 @@ func isSound(e *raft.Log, needsSum bool) bool {
 type summedBolt struct {
 	path     string
 	readOnly bool
-	complete atomic.Bool   // everything has its checksum
-	last     atomic.Uint64 // the index of the last entry, for rewrite
+	complete atomic.Bool // everything has its checksum
 	damage   atomic.Pointer[error]
+	// unreadable says that a page has failed. The file is then left alone until rewrite replaces it, because each try may take seconds.
+	unreadable atomic.Bool
+
+	entriesMu sync.Mutex
+	entries   map[uint64]raft.Log // the whole log by index, for rewrite
 
 	mu     sync.Mutex        // taken before replacing
 	values map[string][]byte // as they are stored, without trailers
@@ -160,18 +169,28 @@ func (b *summedBolt) damagedAt(path, what string) error {
 func (b *summedBolt) guard(do func() error) error {
 	b.replacing.RLock()
 	defer b.replacing.RUnlock()
+	if b.unreadable.Load() {
+		return b.Damage()
+	}
+	if err := badsector.CheckMetaPages(b.bolt.file); err != nil {
+		return b.giveUp(err.Error())
+	}
 	return b.catch(do)
 }
 
 // catch runs a call of bbolt, which panics or faults on a page that is damaged or can't be read.
 func (b *summedBolt) catch(do func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if reason := recover(); reason != nil {
-			err = b.damaged(fmt.Sprintf("a page can't be read (%v)", reason))
-		}
-	}()
-	return do()
+	if reason := badsector.Guard(func() { err = do() }); reason != nil {
+		return b.giveUp(fmt.Sprintf("a page can't be read (%v)", reason))
+	}
+	return err
+}
+
+// giveUp is like damaged, for a page that can't be read.
+func (b *summedBolt) giveUp(what string) error {
+	err := b.damaged(what)
+	b.unreadable.Store(true)
+	return err
 }
 
 // Get implements raft.StableStore.
@@ -275,11 +294,15 @@ func (b *summedBolt) StoreLogs(entries []*raft.Log) error {
 		own.Extensions, summed[i] = sumOfEntry(e), &own
 	}
 	return b.guard(func() error {
-		err := b.bolt.StoreLogs(summed)
-		if err == nil && len(summed) > 0 {
-			b.last.Store(max(b.last.Load(), summed[len(summed)-1].Index))
+		if err := b.bolt.StoreLogs(summed); err != nil {
+			return err
 		}
-		return err
+		b.entriesMu.Lock()
+		defer b.entriesMu.Unlock()
+		for _, e := range entries {
+			b.entries[e.Index] = summedPart(e)
+		}
+		return nil
 	})
 }
 
@@ -293,11 +316,13 @@ func (b *summedBolt) DeleteRange(from, to uint64) error {
 		}
 	}
 	return b.guard(func() error {
-		err := b.bolt.DeleteRange(from, to)
-		if last := b.last.Load(); err == nil && from <= last && last <= to {
-			b.last.CompareAndSwap(last, max(from, 1)-1) // unless an entry was stored while the start of the log was cut
+		if err := b.bolt.DeleteRange(from, to); err != nil {
+			return err
 		}
-		return err
+		b.entriesMu.Lock()
+		defer b.entriesMu.Unlock()
+		maps.DeleteFunc(b.entries, func(index uint64, _ raft.Log) bool { return from <= index && index <= to })
+		return nil
 	})
 }
 

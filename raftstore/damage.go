@@ -19,16 +19,18 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 	"weed/raftstore/internal/boltwalk"
 )
 
 // survey is what was found in raft.db before bbolt has opened it for writing.
 type survey struct {
-	values   map[string][]byte // without trailers
-	indexes  []uint64          // of the log, in order
-	unsummed []uint64          // entries without a checksum
-	bare     []string          // keys that lack their trailer
-	strange  []string          // keys that no release has written
+	values   map[string][]byte   // without trailers
+	indexes  []uint64            // of the log, in order
+	entries  map[uint64]raft.Log // by index
+	unsummed []uint64            // entries without a checksum
+	bare     []string            // keys that lack their trailer
+	strange  []string            // keys that no release has written
 	sums     sums
 	complete bool // see summedBolt
 }
@@ -41,9 +43,20 @@ var strictDecoding = func() *codec.MsgpackHandle {
 
 // surveyBolt reads all of raft.db. known is the latest format that the program knows. Errors: ErrDamaged, ErrInUse, or an error of the disk.
 func surveyBolt(path string, known uint64) (*survey, error) {
-	s := &survey{values: map[string][]byte{}}
+	s := &survey{values: map[string][]byte{}, entries: map[uint64]raft.Log{}}
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return s, nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() //nolint:errcheck // it is only read
+	if err := badsector.CheckMetaPages(file); err != nil {
+		if !badsector.TryReadLock(file) {
+			return nil, ErrInUse
+		}
+		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, logName, err)
 	}
 	// bbolt only lends its lock. For reading it looks at nothing but the meta pages, and Walk says what is wrong with those.
 	lock, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: lockWait})
@@ -52,12 +65,7 @@ func surveyBolt(path string, known uint64) (*survey, error) {
 	} else if err == nil {
 		defer lock.Close() //nolint:errcheck // it is only read
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close() //nolint:errcheck // it is only read
-	buckets, err := boltwalk.Walk(file, s.note)
+	buckets, err := boltwalk.Walk(badsector.Exact(file), s.note)
 	if err == nil && len(buckets) > 0 && !slices.Equal(buckets, []string{"conf", "logs"}) {
 		err = fmt.Errorf("%w: it has the buckets %.20q", boltwalk.ErrDamaged, buckets)
 	}
@@ -67,7 +75,7 @@ func surveyBolt(path string, known uint64) (*survey, error) {
 	if err == nil {
 		err = s.judge()
 	}
-	if errors.Is(err, boltwalk.ErrDamaged) {
+	if errors.Is(err, boltwalk.ErrDamaged) || badsector.Is(err) {
 		err = fmt.Errorf("%w: %s: %w", ErrDamaged, logName, err)
 	}
 	return s, err
@@ -80,6 +88,7 @@ func (s *survey) note(bucket string, key, value []byte) error {
 		if codec.NewDecoderBytes(value, strictDecoding).Decode(&e) != nil || !bytes.Equal(key, binary.BigEndian.AppendUint64(nil, e.Index)) || !isSound(&e, false) {
 			return fmt.Errorf("%w: entry 0x%x has a wrong checksum", boltwalk.ErrDamaged, key)
 		}
+		s.entries[e.Index] = summedPart(&e)
 		if s.indexes = append(s.indexes, e.Index); len(e.Extensions) == 0 {
 			s.unsummed = append(s.unsummed, e.Index)
 		}

@@ -174,11 +174,11 @@ func TestRunningMasterRewritesItsFiles(t *testing.T) {
 		if err := bolt.GetLog(n.raft.LastIndex(), new(raft.Log)); !errors.Is(err, ErrDamaged) {
 			t.Fatal(err)
 		}
+		await(t, "the repair", func() bool { return n.Damage() == nil })
+		ns.propose(t, "later")
 		if err := bolt.rewrite(0); !errors.Is(err, ErrDamaged) {
 			t.Fatalf("a rewrite that lacks an entry: %v", err)
 		}
-		await(t, "the repair", func() bool { return n.Damage() == nil })
-		ns.propose(t, "later")
 		must(t, bolt.rewrite(n.raft.LastIndex()-1)) // this entry is in no snapshot
 		n.stop()
 		found, err := surveyBolt(filepath.Join(n.dir, logName), 1)

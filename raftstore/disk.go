@@ -81,9 +81,13 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 	if err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
 	}
-	snapshots := summedSnapshots{dir: filepath.Join(dir, snapshotsName), damaged: func(string) {}} // checkSnapshots decides what matters
+	var findings []string // checkSnapshots decides whether they matter
+	snapshots := summedSnapshots{dir: filepath.Join(dir, snapshotsName), damaged: func(what string) { findings = append(findings, what) }}
 	if snapshots.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, logger); err == nil {
 		err = found.checkSnapshots(snapshots)
+	}
+	if err != nil && len(findings) > 0 {
+		err = fmt.Errorf("%w: %s", err, strings.Join(findings, ", and "))
 	}
 	if err == nil && !readOnly {
 		err = snapshots.removeWrong()
@@ -91,11 +95,8 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 	if err != nil {
 		return nil, fmt.Errorf("open raft snapshots in %s: %w", dir, err)
 	}
-	bolt := &summedBolt{path: path, readOnly: readOnly, values: found.values, sums: found.sums}
+	bolt := &summedBolt{path: path, readOnly: readOnly, values: found.values, sums: found.sums, entries: found.entries}
 	bolt.complete.Store(found.complete)
-	if n := len(found.indexes); n > 0 {
-		bolt.last.Store(found.indexes[n-1])
-	}
 	snapshots.damaged = func(what string) { _ = bolt.damagedAt(snapshots.dir, what) }
 	if bolt.bolt, err = openBolt(path, readOnly); err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
@@ -124,6 +125,10 @@ func openBolt(path string, readOnly bool) (reservedBolt, error) {
 				ReadOnly:       readOnly,
 				NoFreelistSync: true,
 				FreelistType:   bbolt.FreelistMapType,
+				OpenFile: func(name string, flag int, perm os.FileMode) (_ *os.File, err error) {
+					bolt.file, err = os.OpenFile(name, flag, perm)
+					return bolt.file, err
+				},
 			},
 			MsgpackUseNewTimeFormat: true,
 		})
@@ -189,6 +194,10 @@ func (d *disk) setOrigin(o origin) error { return d.setSealed(keyOrigin, string(
 type machineAdapter struct{ machine StateMachine }
 
 func (a machineAdapter) Apply(entry *raft.Log) any { return a.machine.Apply(entry.Data) }
+
+// StoreConfiguration implements raft.ConfigurationStore. Without it Raft takes no snapshot between a change of members and the next
+// command, so a damaged snapshot could not be replaced when a new member needs it.
+func (machineAdapter) StoreConfiguration(uint64, raft.Configuration) {}
 
 func (a machineAdapter) Snapshot() (raft.FSMSnapshot, error) {
 	state, err := a.machine.Snapshot()

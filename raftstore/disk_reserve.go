@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"os"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -18,6 +19,7 @@ const (
 // them a single master would not lead on a full disk, and nobody could look up the files that have to be read or deleted.
 type reservedBolt struct {
 	*raftboltdb.BoltStore
+	file    *os.File // the descriptor that bbolt uses
 	reserve *reserve.File
 }
 

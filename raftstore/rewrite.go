@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -83,7 +85,7 @@ func (b *summedBolt) rewrite(after uint64) error {
 	if err != nil {
 		return err
 	}
-	next := &summedBolt{bolt: file, path: temporary, values: b.values}
+	next := &summedBolt{bolt: file, path: temporary, values: b.values, entries: map[uint64]raft.Log{}}
 	if err = b.copyTo(next, after); err == nil {
 		_ = os.Link(b.path, kept) // it is only kept for an operator
 		err = os.Rename(temporary, b.path)
@@ -92,29 +94,32 @@ func (b *summedBolt) rewrite(after uint64) error {
 		return errors.Join(err, file.Close(), os.Remove(temporary))
 	}
 	_ = b.catch(b.bolt.Close) // nothing more is needed from it
-	b.bolt, b.sums = file, next.sums
+	b.bolt, b.sums, b.entries = file, next.sums, next.entries
 	if err := vfs.OS.SyncDir(dir); err != nil {
 		return errors.Join(err, file.Close()) // a crash could bring the old file back, so the new file must take no vote and no entry
 	}
 	b.complete.Store(true)
+	b.unreadable.Store(false)
 	b.damage.Store(nil)
 	return nil
 }
 
-// copyTo fills an empty file. The values and the end of the log come from memory, because the damage may hide them.
+// copyTo fills an empty file. Everything comes from memory, because one page that can't be read may hide all values and entries.
 func (b *summedBolt) copyTo(next *summedBolt, after uint64) error {
 	const batch = 256
 	var entries []*raft.Log
-	for index, last := after+1, b.last.Load(); index <= last; index++ {
-		e := new(raft.Log)
-		if err := b.catch(func() error { return b.readEntry(index, e) }); err != nil {
-			return fmt.Errorf("entry %d is in no snapshot: %w", index, err)
+	for _, index := range slices.Sorted(maps.Keys(b.entries)) {
+		if index <= after {
+			continue
 		}
-		if entries = append(entries, e); len(entries) == batch || index == last {
-			if err := next.StoreLogs(entries); err != nil {
-				return err
-			}
-			entries = entries[:0]
+		if due := after + 1 + uint64(len(entries)); index != due {
+			return fmt.Errorf("%w: entry %d is in neither the log nor a snapshot", ErrDamaged, due)
+		}
+		entries = append(entries, new(b.entries[index]))
+	}
+	for part := range slices.Chunk(entries, batch) {
+		if err := next.StoreLogs(part); err != nil {
+			return err
 		}
 	}
 	for _, key := range plainKeys {

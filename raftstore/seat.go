@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 	"weed/internal/task/pause"
 )
 
@@ -61,10 +62,10 @@ type seats struct {
 func (s *seats) load() error {
 	var f generationsFile
 	text, err := os.ReadFile(filepath.Join(s.cfg.Dir, generationsName))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err != nil && !errors.Is(err, os.ErrNotExist) && !badsector.Is(err) {
 		return err
 	}
-	if json.Unmarshal(text, &f) != nil {
+	if json.Unmarshal(text, &f) != nil { // a directory that has lost its generation counts as retired, which is safe
 		f = generationsFile{}
 	}
 	s.now.Store(&f)

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 )
 
 // The files of a snapshot. Raft's meta.json has the members and the checksum of the content, but no checksum of its own. That is in a file
@@ -40,10 +41,18 @@ func (s summedSnapshots) sumOfMeta(id string) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(nil, crc32.Checksum(meta, castagnoli)), err
 }
 
-func (s summedSnapshots) hasWrongSum(id string) bool {
+// checkMeta returns an error if the meta.json of a snapshot is damaged, or its checksum is.
+func (s summedSnapshots) checkMeta(id string) error {
 	stored, storedErr := os.ReadFile(filepath.Join(s.dir, id, metaSumName))
-	sum, err := s.sumOfMeta(id)
-	return storedErr == nil && err == nil && !bytes.Equal(stored, sum)
+	switch sum, err := s.sumOfMeta(id); {
+	case badsector.Is(storedErr):
+		return storedErr
+	case badsector.Is(err):
+		return err
+	case storedErr == nil && err == nil && !bytes.Equal(stored, sum):
+		return fmt.Errorf("the snapshot %s has a wrong checksum", id)
+	}
+	return nil
 }
 
 // newestIndex returns the index of the newest snapshot, or 0. It goes by the names, because List leaves out what it can't read.
@@ -61,16 +70,24 @@ func (s summedSnapshots) newestIndex() (newest uint64, err error) {
 // List leaves out the snapshots whose meta.json is damaged.
 func (s summedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.FileSnapshotStore.List()
-	if len(all) > 0 && s.hasWrongSum(all[0].ID) {
-		s.damaged("the snapshot " + all[0].ID + " has a wrong checksum")
+	if err != nil {
+		return nil, err
 	}
-	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return s.hasWrongSum(m.ID) }), err
+	// Raft's list silently lacks a snapshot whose meta.json can't be read, so the directory says which snapshots there are.
+	entries, err := os.ReadDir(s.dir)
+	for _, e := range entries {
+		if damage := s.checkMeta(e.Name()); damage != nil {
+			s.damaged(damage.Error())
+			all = slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return m.ID == e.Name() })
+		}
+	}
+	return all, err
 }
 
 // Open verifies the content.
 func (s summedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, content, err := s.FileSnapshotStore.Open(id)
-	if err != nil && !errors.As(err, new(syscall.Errno)) { // an error of the system says nothing about the content
+	if badsector.Is(err) || err != nil && !errors.As(err, new(syscall.Errno)) { // other errors of the system say nothing about the content
 		s.damaged(fmt.Sprintf("the snapshot %s can't be read (%v)", id, err))
 	}
 	return meta, content, err
@@ -96,7 +113,7 @@ func isNamedAfter(meta *raft.SnapshotMeta) bool {
 func (s summedSnapshots) removeWrong() error {
 	entries, err := os.ReadDir(s.dir)
 	for _, e := range entries {
-		if s.hasWrongSum(e.Name()) {
+		if s.checkMeta(e.Name()) != nil {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, e.Name())))
 		}
 	}

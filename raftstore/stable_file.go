@@ -15,6 +15,7 @@ import (
 
 	"weed/internal/disk/reserve"
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 )
 
 const (
@@ -41,6 +42,8 @@ func openStableFile(dir string, spare *reserve.File) (*stableFile, error) {
 	name, content := filepath.Join(dir, stableName), stableContent{Values: map[string][]byte{}}
 	switch b, err := os.ReadFile(name); {
 	case errors.Is(err, os.ErrNotExist):
+	case badsector.Is(err):
+		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	case err != nil:
 		return nil, err
 	case len(b) < 4 || binary.BigEndian.Uint32(b) != crc32.ChecksumIEEE(b[4:]):

@@ -35,7 +35,7 @@ var floors = []floor{
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature", "s3/xmlbody"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
 	{packages: "internal/meta/kv", may: []string{"filer/store"}},
-	{packages: "internal/meta/kv/...", may: []string{"internal/meta/kv", "internal/meta/format", "internal/disk", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/meta/kv/...", may: []string{"internal/meta/badsector", "internal/meta/kv", "internal/meta/format", "internal/disk", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/meta/kvstore", may: []string{"internal/meta/fence", "internal/meta/kv", "internal/meta/kv/raw", "filer/store"}},
 	{packages: "internal/meta/pgstore", may: []string{"internal/meta/kv/...", "internal/meta/kvstore", "internal/meta/format", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/bucket/sse", may: []string{"filer/store", "internal/task/pause", "internal/task/retry", "internal/security/secret"}, tests: []string{"filer/store/storetest/..."}},
@@ -79,7 +79,7 @@ var floors = []floor{
 
 	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/reserve", "internal/disk/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
-	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/wire", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
+	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/meta/badsector", "internal/wire", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/security/trust", "internal/wire"}}, // it writes below TLS
 	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/vfs", "internal/wire"}},

@@ -3,7 +3,7 @@
 // An append is one durable write, where a B-tree needs two syncs. Every entry has a checksum. The start of the log is deleted in whole files.
 // The log does not keep an entry's Extensions and AppendedAt.
 //
-// Damage in the very last append looks like an append that a crash has torn, and the log then ends before it.
+// Wrong bytes in the very last append look like an append that a crash has torn, and the log then ends before it. A bad sector there is damage.
 package seglog
 
 import (
@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 )
 
 // ErrDamaged says that the log has lost an entry that was durable.
@@ -283,11 +284,20 @@ func (l *Log) segmentFor(index uint64) (*segment, error) {
 
 // openTail cuts a segment's file, so that no remains of a failed append can follow a new record.
 func (l *Log) openTail(s *segment, size int64) error {
-	if err := errors.Join(l.closeTail(), s.file.Truncate(size), s.file.Sync(), l.disk.SyncDir(l.dir)); err != nil {
+	if err := l.closeTail(); err != nil {
 		return err
 	}
+	// The read comes first. A cut within a page reads that page too, and its error would look like a disk that takes no writes.
 	tail := vfs.NewAppender(s.file)
-	if err := tail.Resume(size); err != nil {
+	err := tail.Resume(size)
+	if badsector.In(s.file, err) {
+		err = s.damaged(s.next() - 1)
+		l.damage.CompareAndSwap(nil, new(err))
+	}
+	if err == nil {
+		err = errors.Join(s.file.Truncate(size), s.file.Sync(), l.disk.SyncDir(l.dir))
+	}
+	if err != nil {
 		return errors.Join(err, tail.Close())
 	}
 	l.tail, l.tailBytes = tail, size

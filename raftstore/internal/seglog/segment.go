@@ -2,14 +2,13 @@ package seglog
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 
 	"github.com/hashicorp/raft"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 )
 
 // A record is a header and the entry's data. All numbers are big-endian.
@@ -80,8 +79,8 @@ func (s *segment) scan() error {
 	if err != nil {
 		return err
 	}
-	b := make([]byte, size)
-	if _, err := s.file.ReadAt(b, 0); err != nil && (!errors.Is(err, io.EOF) || size > 0) {
+	b, bad, err := badsector.ReadAround(s.file, size)
+	if err != nil {
 		return err
 	}
 	for {
@@ -90,6 +89,10 @@ func (s *segment) scan() error {
 			break
 		}
 		s.ends = append(s.ends, s.size()+headerBytes+int64(len(e.Data)))
+	}
+	// A record that can't be read may have been acknowledged, so it never counts as torn. A bad sector in the zeros further on is harmless.
+	if end := s.size(); end+headerBytes <= size && bad.Overlap(end, headerBytes+int64(binary.BigEndian.Uint32(b[end+4:]))) {
+		return fmt.Errorf("%w: the disk has a bad sector there", s.damaged(s.next()))
 	}
 	for at := s.size(); at+headerBytes <= size; at++ {
 		if index := binary.BigEndian.Uint64(b[at+8:]); index <= s.next() || index-s.next() > uint64(size) {
