@@ -82,6 +82,9 @@ func Open(ctx context.Context, cfg Config) (*Member, error) {
 	r, err := openReplica(&m.cfg, seed)
 	if isDamage := errors.Is(err, store.ErrDamaged) || errors.Is(err, raftstore.ErrDamaged); isDamage && len(cfg.Peers) > 1 && IsMember(cfg.Dir) {
 		r, err = m.startOver(err)
+	} else if errors.Is(err, raftstore.ErrDamaged) {
+		err = fmt.Errorf("%w. Check the disk. If there are other members, name them in -peers, and this member fetches the metadata from them. "+
+			"Otherwise restore a backup, or save the intact data with weed filer.check", err)
 	}
 	if err != nil {
 		return nil, err

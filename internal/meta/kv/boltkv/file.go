@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 	boltErrors "go.etcd.io/bbolt/errors"
 
 	"weed/filer/store"
+	"weed/internal/meta/badsector"
 )
 
 const (
@@ -40,6 +40,9 @@ type file struct {
 	checking  chan struct{}          // holds a token while check runs
 	urgent    atomic.Int32           // calls of check that must not pause
 	scrub     scrub
+	// A bad sector may take seconds to fail, so it is not read again.
+	badMeta  atomic.Pointer[error]
+	badPages sync.Map // has the ids as keys
 
 	mu      sync.Mutex
 	idle    []*snapshot
@@ -61,16 +64,30 @@ func openFile(path string, cfg config, first header) (*file, error) {
 }
 
 func openBolt(path string, opts bbolt.Options) (*file, error) {
+	return openBoltOr(path, opts, func(f *file) (*os.File, error) { return nil, f.knownDamage() })
+}
+
+// openBoltOr calls instead if a meta page has a bad sector. bbolt gets the file that instead returns.
+func openBoltOr(path string, opts bbolt.Options, instead func(*file) (*os.File, error)) (*file, error) {
 	f := &file{path: path, checking: make(chan struct{}, 1)}
 	opts.Timeout = lockWait
 	opts.OpenFile = func(name string, flag int, perm os.FileMode) (_ *os.File, err error) {
 		f.raw, err = os.OpenFile(name, flag, perm)
-		return f.raw, err
+		switch {
+		case err != nil || f.checkMetaPages() == nil:
+			return f.raw, err
+		case !badsector.TryReadLock(f.raw):
+			return nil, boltErrors.ErrTimeout
+		}
+		return instead(f)
 	}
 	err := f.guard(func() (err error) {
 		f.DB, err = bbolt.Open(path, 0o640, &opts)
 		return err
 	})
+	if err != nil {
+		_ = f.raw.Close() // bbolt has closed it, unless it has panicked or never got it
+	}
 	switch {
 	case errors.Is(err, boltErrors.ErrTimeout):
 		return nil, fmt.Errorf("open %s: %w", path, ErrInUse)
@@ -124,13 +141,31 @@ func errorIn(p *atomic.Pointer[error]) error {
 
 // guard runs do, which reads the file's mapping or parses its values. Damage makes such code panic or fault.
 func (f *file) guard(do func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if reason := recover(); reason != nil {
-			err = f.damaged(fmt.Sprintf("a page or a row can't be read (%v)", reason))
+	if reason := badsector.Guard(func() { err = do() }); reason != nil {
+		return f.damaged(fmt.Sprintf("a page or a row can't be read (%v)", reason))
+	}
+	return err
+}
+
+func (f *file) checkMetaPages() error {
+	if f.badMeta.Load() == nil {
+		if err := badsector.CheckMetaPages(f.raw); err != nil {
+			f.badMeta.Store(new(f.damaged(err.Error())))
 		}
-	}()
-	return do()
+	}
+	return errorIn(&f.badMeta)
+}
+
+// begin starts a transaction of bbolt.
+func (f *file) begin(writable bool) (tx *bbolt.Tx, err error) {
+	if err := f.checkMetaPages(); err != nil {
+		return nil, err
+	}
+	err = f.guard(func() (err error) {
+		tx, err = f.Begin(writable)
+		return err
+	})
+	return tx, err
 }
 
 // inspect lets do read a snapshot of the file, without the changes that are only in the logs.
@@ -162,7 +197,7 @@ func (f *file) borrow() (*snapshot, error) {
 	}
 	writes := f.writes
 	f.mu.Unlock()
-	tx, err := f.Begin(false)
+	tx, err := f.begin(false)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +227,20 @@ func (f *file) giveBack(s *snapshot) {
 
 // Update runs a transaction of bbolt.
 func (f *file) Update(do func(*bbolt.Tx) error) error {
-	return f.write(func() error { return f.guard(func() error { return f.DB.Update(do) }) })
+	return f.write(func() error {
+		tx, err := f.begin(true)
+		if err != nil {
+			return err
+		}
+		// After a panic, bbolt's own Update reads the list of free pages again. If that is the bad page, it never releases its lock.
+		defer tx.Rollback() //nolint:errcheck // it fails only if the transaction has ended
+		return f.guard(func() error {
+			if err := do(tx); err != nil {
+				return err
+			}
+			return tx.Commit()
+		})
+	})
 }
 
 // Close waits for all snapshots, and closes the file.

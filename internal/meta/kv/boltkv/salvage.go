@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 	"weed/internal/meta/kv"
 )
 
@@ -37,10 +38,11 @@ type salvage struct {
 // Salvage checks the store in dir, and passes each finding to report. No process may be using the store, and Salvage does not change it. If to is not
 // empty, Salvage writes all intact rows into a new, compact store in that directory, which must be empty.
 func Salvage(ctx context.Context, dir, to string, report func(damage string)) (_ Report, err error) {
-	f, err := openBolt(filepath.Join(dir, FileName), bbolt.Options{ReadOnly: true})
+	f, err := openBoltOr(filepath.Join(dir, FileName), bbolt.Options{ReadOnly: true}, copyMetaPages)
 	if err != nil {
 		return Report{}, err
 	}
+	defer f.raw.Close() //nolint:errcheck // bbolt has closed it, unless it got a copy
 	defer func() { err = errors.Join(err, f.Close()) }()
 	s := &salvage{ctx: ctx, keep: func(kv.Write) error { return nil }}
 	s.report = func(damage string) { s.Damaged = true; report(damage) }
@@ -58,6 +60,23 @@ func Salvage(ctx context.Context, dir, to string, report func(damage string)) (_
 		return s.saveTo(to, tx, logged)
 	})
 	return s.Report, err
+}
+
+// copyMetaPages returns a temporary file with the meta pages, and with zeros for a bad sector. bbolt then uses the other page.
+func copyMetaPages(f *file) (*os.File, error) {
+	pages, _, err := badsector.ReadAround(f.raw, 2*int64(os.Getpagesize()))
+	if err != nil {
+		return nil, err
+	}
+	temporary, err := os.CreateTemp("", FileName)
+	if err != nil {
+		return nil, fmt.Errorf("%w: set TMPDIR to a directory that can be written", err)
+	}
+	_, err = temporary.Write(pages)
+	if err = errors.Join(err, os.Remove(temporary.Name())); err != nil {
+		return nil, errors.Join(err, temporary.Close())
+	}
+	return temporary, nil
 }
 
 // readLayout is layout.read for a root page of which any part may be damaged.
@@ -85,6 +104,11 @@ func (s *salvage) readFreelist(tx *bbolt.Tx) (free []bool) {
 	const freelistAt, countInList = 48, 0xffff // offset in a meta page; the count that means that the list starts with its length
 	_ = s.pages.db.guard(func() error {
 		id := native.Uint64(s.pages.readLoosely(uint64(tx.ID() % 2)).data[freelistAt:])
+		// A page that can't be read would pass for an empty list, and outdated pages would count.
+		if _, err := s.pages.bytes(id, 1); err != nil && id < s.pages.count {
+			s.report(err.Error())
+			return nil
+		}
 		list := s.pages.readLoosely(id).data
 		count, ids := uint64(native.Uint16(list[10:])), list[pageHeadBytes:]
 		if count == countInList {
@@ -112,27 +136,22 @@ func (s *salvage) readLogs(dir string) (*generation, error) {
 
 // readLogs replays the logs of a stopped store without changing them.
 func readLogs(dir string, h header) (*generation, error) {
-	// Replay opens the logs for writing, so it gets copies.
-	disk := vfs.NewMem()
-	if err := disk.MkdirAll("/logs", 0o750); err != nil {
-		return nil, err
-	}
-	j, err := openJournal(disk, "/logs", h.salt)
-	if err != nil {
-		return nil, err
-	}
-	defer j.close() //nolint:errcheck // in memory
-	for i, log := range j.files {
-		content, err := os.ReadFile(filepath.Join(dir, logName(i)))
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
+	var all [logs]*logged
+	for i := range all {
+		name := filepath.Join(dir, logName(i))
+		f, err := vfs.OS.OpenFile(name, os.O_RDONLY, 0)
+		if errors.Is(err, os.ErrNotExist) {
+			all[i] = &logged{name: name}
+			continue
+		} else if err != nil {
 			return nil, err
 		}
-		if _, err := log.WriteAt(content, 0); err != nil {
+		all[i], err = readLog(f, h.salt, h.Position)
+		if err = errors.Join(err, f.Close()); err != nil {
 			return nil, err
 		}
-		j.sizes[i] = int64(len(content))
 	}
-	return j.replay(h.Point)
+	return replayLogs(all, h.salt, h.Point)
 }
 
 func (s *salvage) saveTo(dir string, tx *bbolt.Tx, logged *generation) (err error) {

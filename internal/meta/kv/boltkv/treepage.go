@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"sort"
+
+	"weed/internal/meta/badsector"
 )
 
 // bbolt trusts its pages. With one flipped bit its cursor skips keys, panics or never returns, and Tx.Check misses a wrong count
@@ -76,16 +78,28 @@ func (f *pageFile) read(id uint64, p *treePage) (err error) {
 
 // bytes returns n pages. They are valid as long as the snapshot.
 func (f *pageFile) bytes(id, n uint64) ([]byte, error) {
+	const unreadable = "can't be read (input/output error)"
 	if id >= f.count || n > f.count-id {
 		return nil, f.damaged(id, "is referred to, but does not exist")
 	}
-	if start, end := id*f.size, (id+n)*f.size; f.mapped != nil {
+	// A page fault at a bad sector holds up the whole process, and a system call does not. So a damaged file is not read through the mapping.
+	if start, end := id*f.size, (id+n)*f.size; f.mapped != nil && f.db.knownDamage() == nil {
 		return f.mapped[start:end:end], nil
 	}
+	for page := id; page < id+n; page++ {
+		if _, bad := f.db.badPages.Load(page); bad {
+			return nil, f.damaged(page, unreadable)
+		}
+	}
 	data := make([]byte, n*f.size)
-	if _, err := f.db.raw.ReadAt(data, int64(id*f.size)); errors.Is(err, io.EOF) {
+	switch read, err := badsector.Exact(f.db.raw).ReadAt(data, int64(id*f.size)); {
+	case errors.Is(err, io.EOF):
 		return nil, f.damaged(id, "is beyond the end of the file")
-	} else if err != nil {
+	case badsector.In(f.db.raw, err):
+		page := id + uint64(read)/f.size
+		f.db.badPages.Store(page, nil)
+		return nil, f.damaged(page, unreadable)
+	case err != nil:
 		return nil, err
 	}
 	return data, nil
