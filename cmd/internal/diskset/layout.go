@@ -25,6 +25,7 @@ import (
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 	"weed/internal/security/secret"
 )
 
@@ -218,7 +219,8 @@ func look(dir string, sameDevice bool) (f finding) {
 	if f.Finding = roster.Look(vfs.OS, dir); f.Err != nil {
 		return f
 	}
-	if f.file, f.Err = readFile(dir); errors.Is(f.Err, errDamaged) {
+	// Without the server's id nothing tells which disk this is, and the error of the read says more than that it is a stranger.
+	if f.file, f.Err = readFile(dir); errors.Is(f.Err, errDamaged) || badsector.Is(f.Err) && f.Server != "" {
 		f.damaged, f.Err = true, nil
 	}
 	f.secret, _ = secret.Read(filepath.Join(dir, SecretName)) // the other disks have it too

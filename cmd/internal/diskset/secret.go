@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 	"weed/internal/security/secret"
 	"weed/internal/text/plaintext"
 )
@@ -137,6 +138,10 @@ func writeSecret(dir string, before, next *Layout, own *secret.Secret) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission): // another user has edited the file. It stays, and must not keep the layout from the disk
 		return nil
+	case badsector.Is(err): // the file is kept, because it may have a line that no other disk has, and a later read may succeed
+		if err := os.Rename(name, name+".damaged"); err != nil {
+			return err
+		}
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
+	"weed/internal/meta/badsector"
 	"weed/internal/security/secret"
 	"weed/storage"
 )
@@ -96,7 +97,7 @@ func Survey(cfg Config) (*Set, error) {
 func HasLayout(dirs []string) string {
 	has := onEach(placesAt(dirs), disk.HungAfter, false, func(p *place) bool {
 		f, err := readFile(p.path)
-		return f != nil || errors.Is(err, errDamaged) || errors.Is(err, roster.ErrNewer)
+		return f != nil || errors.Is(err, errDamaged) || badsector.Is(err) || errors.Is(err, roster.ErrNewer)
 	})
 	if i := slices.Index(has, true); i >= 0 {
 		return dirs[i]

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"weed/internal/disk"
@@ -76,7 +77,10 @@ func Look(fsys vfs.FS, dir string) Finding {
 	}
 	var identity struct{ ID string }
 	var file File
-	if f.Err = errors.Join(read(fsys, path.Join(dir, identityName), &identity), read(fsys, path.Join(dir, FileName), &file)); f.Err != nil {
+	identityErr, fileErr := read(fsys, path.Join(dir, identityName), &identity), read(fsys, path.Join(dir, FileName), &file)
+	// A bad sector in one file is damage, and the server writes that file again. If both files fail, it is the disk that has failed.
+	if err := errors.Join(identityErr, fileErr); identityErr != nil && fileErr != nil || err != nil && !errors.As(err, new(sectorError)) {
+		f.Err = err
 		return f
 	}
 	if file.Version > version {
@@ -89,6 +93,11 @@ func Look(fsys vfs.FS, dir string) Finding {
 	return f
 }
 
+// sectorError is the error of a file that was opened, and can't be read.
+type sectorError struct{ error }
+
+func (e sectorError) Unwrap() error { return e.error }
+
 // read decodes a file. A file that is missing or damaged says nothing: the other directories have the list too.
 func read[T any](fsys vfs.FS, name string, into *T) error {
 	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
@@ -99,6 +108,9 @@ func read[T any](fsys vfs.FS, name string, into *T) error {
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.NewSectionReader(f, 0, maxFileBytes))
+	if errors.Is(err, syscall.EIO) {
+		return sectorError{err}
+	}
 	var decoded T
 	if err == nil && json.Unmarshal(text, &decoded) == nil {
 		*into = decoded
