@@ -60,3 +60,18 @@ func TestDrainOutlivesARestart(t *testing.T) {
 	f.post("/server/drain?server="+a.url+"&undo=true").want(t, 200, `"draining":false`)
 	f.assign("?dataNode=" + a.url)
 }
+
+// With -disks, a new disk may get the port of a disk that was drained and removed, and so its name.
+func TestNewDiskDoesNotInheritADrain(t *testing.T) {
+	f := start(t, nil)
+	d := f.machine("a", 1, 0)[0]
+	f.post("/server/drain?server="+d.url).want(t, 200, `"draining":true`)
+	restart := func(identity string, peers uint64) {
+		d.locked(func() { d.hb.Identity, d.hb.Fellows, d.hb.Incarnation = identity, peers, d.hb.Incarnation+1 })
+		d.beat(true)
+	}
+	restart(d.hb.Identity, d.beat(false).Fellows.Hash)
+	f.get("/dir/assign").want(t, 404, "No free volumes left!")
+	restart("new", 0)
+	f.assign("?dataNode=" + d.url)
+}

@@ -70,6 +70,9 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	if err := rg.record(hb); err != nil {
 		return false, err
 	}
+	if err := rg.endInheritedDrain(hb); err != nil {
+		return false, err
+	}
 	out, err := rg.term.Tree.Heartbeat(rg.term.Now(), hb)
 	if err != nil {
 		return false, err
@@ -143,6 +146,16 @@ func (rg *Controller) record(hb *wire.Heartbeat) error {
 		return fmt.Errorf("record the volumes on %s: %w", hb.URL, err)
 	}
 	return nil
+}
+
+// endInheritedDrain lets a new disk of -disks take data. Its volume server is named after its port, which a drained disk may have had before.
+// A disk is new if it is empty and lacks the list of peers, which each server stores when a leader first accepts it.
+func (rg *Controller) endInheritedDrain(hb *wire.Heartbeat) error {
+	isNewDisk := hb.Machine != "" && hb.Full && hb.Fellows == 0 && len(hb.Volumes) == 0
+	if !isNewDisk || !rg.term.Tree.Draining(hb.URL) {
+		return nil
+	}
+	return rg.to.Repair.EndDrain(state.ServerID(hb.URL))
 }
 
 // bringsBack reports whether a server reports a copy of a volume in deletion.
