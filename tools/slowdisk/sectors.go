@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -50,13 +51,17 @@ func (b *badSectors) heal(offset, size int64) {
 }
 
 func (b *badSectors) Write(_ context.Context, _ fs.FileHandle, data []byte, _ int64) (uint32, syscall.Errno) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if strings.TrimSpace(string(data)) == "none" {
+		clear(b.byNumber)
+		return uint32(len(data)), 0
+	}
 	var number, millis int64
 	var staysBad bool
 	if _, err := fmt.Sscan(string(data), &number, &millis, &staysBad); err != nil {
 		return 0, syscall.EINVAL
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	b.byNumber[number] = badSector{time.Duration(millis) * time.Millisecond, staysBad}
 	return uint32(len(data)), 0
 }

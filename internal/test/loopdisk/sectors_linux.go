@@ -52,16 +52,24 @@ func (d *Disk) Break(s BadSector) (err error) {
 	if err := f.Sync(); err != nil { // a page that is still dirty has no sector yet, or would heal it
 		return err
 	}
-	number := int32(s.Offset / SectorBytes)
-	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), ioctlMapBlock, uintptr(unsafe.Pointer(&number))); errno != 0 {
-		return fmt.Errorf("find a sector of %s: %w", s.Path, errno)
-	}
-	if number == 0 {
-		return fmt.Errorf("%s has no data at offset %d", s.Path, s.Offset)
+	number, err := sectorAt(f, s.Offset)
+	if err != nil {
+		return err
 	}
 	d.must(os.WriteFile(filepath.Join(d.drive, "bad"), fmt.Appendln(nil, number, s.Delay.Milliseconds(), s.StaysBad), 0))
 	d.broken = append(d.broken, placedSector{s, number})
 	return dropPage(f, s.Offset/SectorBytes*SectorBytes)
+}
+
+func sectorAt(f *os.File, offset int64) (int32, error) {
+	number := int32(offset / SectorBytes)
+	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), ioctlMapBlock, uintptr(unsafe.Pointer(&number))); errno != 0 {
+		return 0, fmt.Errorf("find a sector of %s: %w", f.Name(), errno)
+	}
+	if number == 0 {
+		return 0, fmt.Errorf("%s has no data at offset %d", f.Name(), offset)
+	}
+	return number, nil
 }
 
 // dropPage begins a direct write from memory that cannot be read. Linux first drops the cached page, and then writes nothing.
@@ -95,4 +103,23 @@ func (d *Disk) BadSectors() (bad []BadSector) {
 		}
 	}
 	return bad
+}
+
+// IsInFile reports whether a sector that was given to Break is still a part of the file at its path.
+func (d *Disk) IsInFile(s BadSector) bool {
+	f, err := os.Open(s.Path)
+	if err != nil {
+		return false
+	}
+	number, err := sectorAt(f, s.Offset)
+	d.must(f.Close())
+	return err == nil && slices.Contains(d.broken, placedSector{s, number})
+}
+
+// Heal makes all sectors good, with the bytes that were last written to them.
+func (d *Disk) Heal() {
+	if len(d.broken) > 0 {
+		d.must(os.WriteFile(filepath.Join(d.drive, "bad"), []byte("none"), 0))
+		d.broken = nil
+	}
 }

@@ -47,4 +47,12 @@ func TestBadSectorFailsUntilAllOfItIsWritten(t *testing.T) {
 	if bad := d.BadSectors(); !slices.Equal(bad, []BadSector{stays}) {
 		t.Errorf("%+v are still bad, want only %+v", bad, stays)
 	}
+	if !d.IsInFile(stays) {
+		t.Error("the sector has left its file")
+	}
+	d.must(d.Break(stays)) // the write has put the page into the cache
+	d.Heal()
+	if read, err := os.ReadFile(path); !bytes.Equal(read, content) {
+		t.Error("the healed file has other bytes:", err)
+	}
 }
