@@ -293,11 +293,16 @@ chaos: ## [Faults] one kind of fault at a time under heavy load, for CHAOS_MINUT
 LIFE_MINUTES ?= 5
 # Some lives begin with this binary, and upgrade.
 LIFE_RELEASE ?= $(lastword $(RELEASE_BINARIES))
+LIFE_BOUNDS ?= -life.notice=5s -life.failover=30s
 
 .PHONY: life
 life: $(LIFE_RELEASE) ## [Faults] run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
-	$(GO) test $(LONG) -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life \
+	$(GO) test $(LONG) -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life $(LIFE_BOUNDS) \
 		-life.minutes=$(LIFE_MINUTES) -life.seed=$(or $(LIFE_SEED),0) -life.steps="$(abspath $(LIFE_STEPS))" -life.weed="$(abspath $(LIFE_WEED))" -life.release="$(LIFE_RELEASE)"
+
+.PHONY: life-plants
+life-plants: ## [Faults] plant a bug for each check of the life test, or only LIFE_PLANT, and fail unless a life finds it; needs root
+	$(GO) test $(LONG) -count=1 -v -timeout=0 -parallel=2 -run='^TestPlants$$/$(LIFE_PLANT)' ./internal/test/life $(LIFE_BOUNDS)
 
 .PHONY: chaos-race
 chaos-race: ## [Faults] a short chaos run of three machines, whose servers are built with the race detector

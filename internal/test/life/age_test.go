@@ -5,128 +5,72 @@ package life
 import (
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"net/http"
 	"os"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"weed/internal/test/testcluster"
 )
 
-// walk visits the files on all disks of the store.
-func (l *life) walk(visit func(d *disk, path string, bytes int64)) {
-	for _, m := range l.home.machines {
-		for _, d := range m.disks {
-			_ = filepath.WalkDir(d.Dir, func(path string, entry fs.DirEntry, err error) error { // the servers delete files meanwhile
-				if err != nil || entry.IsDir() {
-					return nil
-				}
-				if info, err := entry.Info(); err == nil {
-					visit(d, path, info.Size())
-				}
-				return nil
-			})
-		}
-	}
-}
+const vacuumAll = "volume.vacuum -garbageThreshold=0.000001"
 
-// writeGeneration stores 10 MB, and returns the function that deletes them.
-func (l *life) writeGeneration(name string) (remove func()) {
-	each := func(method string, want int) {
-		for i := range 40 {
-			var body []byte
-			if method == http.MethodPut {
-				body = newBody(l.random, 256<<10)
-			}
-			l.await("the store takes "+method, patience, func() error {
-				a := l.home.send(filePort, i, method, fmt.Sprintf("/%s/%d", name, i), body)
-				if succeeded(a) || a.Status == want {
-					return nil
-				}
-				return a.Err()
-			})
-		}
-	}
-	each(http.MethodPut, http.StatusCreated)
-	return func() { each(http.MethodDelete, http.StatusNotFound) }
-}
+var churnBuckets = []string{"/churn", "/churn-versions", "/churn-small"}
 
-// exercise comes last: after all that has happened, every feature still has to work.
-func (l *life) exercise([]string) {
-	l.backUp(nil)
-	release := l.clients.hold()
-	defer release()
-	remove := l.writeGeneration("exercise")
-	l.home.shell("volume.balance")
-	l.await("every disk has data", patience, func() (err error) {
-		used := map[*disk]bool{}
-		l.walk(func(d *disk, path string, _ int64) {
-			used[d] = used[d] || strings.HasSuffix(path, ".dat") || strings.HasSuffix(path, ".shard")
-		})
-		for d, isUsed := range used {
-			if !isUsed {
-				err = errors.Join(err, errors.New(d.name+" has no volume and no shard"))
-			}
-		}
-		return err
-	})
-	if len(l.home.machines) > 1 || len(l.home.machines[0].disks) > 1 {
-		l.awaitNewShard()
-	}
-	remove()
-	l.home.shell("volume.vacuum")
-	l.await("lifecycle rules have deleted their objects", patience, func() error {
-		for _, it := range l.clients.ledger.all() {
-			if !it.expires {
-				continue
-			}
-			if found, err := it.read(l.clients.storeOf(it.port), 0); err != nil || found != (content{}) {
-				return errors.Join(err, fmt.Errorf("%s has %s", it, found))
-			}
-		}
-		return nil
-	})
-	release()
-	l.settle(nil)
-}
-
-// awaitNewShard has the cluster encode a new volume, because all others may be coded already.
-func (l *life) awaitNewShard() {
-	shards := func() (all []string) {
-		l.walk(func(_ *disk, path string, _ int64) {
-			if strings.HasSuffix(path, ".shard") {
-				all = append(all, path)
-			}
-		})
-		return all
-	}
-	before := shards()
-	l.home.shell("fs.configure -prefix=/coded/ -collection=coded; erasure.set -collection=coded auto")
-	var wrote time.Time
-	l.await("a volume is encoded", 2*patience, func() error {
-		if slices.ContainsFunc(shards(), func(path string) bool { return !slices.Contains(before, path) }) {
+// insist repeats a request until it succeeds. An attempt whose response was lost may have created or deleted the target already.
+func (l *life) insist(port, turn int, method, target string, body []byte, headers ...string) (a testcluster.Answer) {
+	l.await(method+" "+target, patience, func() error {
+		a = l.home.send(port, turn, method, target, body, headers...)
+		if method == http.MethodDelete && a.Status == http.StatusNotFound || strings.Contains(string(a.Body), "BucketAlreadyOwnedByYou") {
 			return nil
 		}
-		if time.Since(wrote) > failingTime { // only a quiet volume is encoded, and the first write may come before the filer knows the rule
-			wrote = time.Now()
-			l.home.send(filePort, 0, http.MethodPut, fmt.Sprint("/coded/", wrote.Unix()), newBody(l.random, 3<<20))
-		}
-		status, err := l.home.tryShell("erasure.status")
-		return errors.Join(err, errors.New(status))
+		return errorOf(a)
 	})
+	return a
 }
 
-// footprint is what a store takes besides time.
-type footprint struct{ bytes, volumes, files, memoryBytes, logBytes int64 }
+// passGeneration writes files, objects, versions and uploads under new names, and deletes them all. The buckets stay, because their
+// deletion would sweep leaked rows away.
+func (l *life) passGeneration(number int) {
+	for i, bytes := range []int{100, 3000, 20_000, 100_000} {
+		name, body := fmt.Sprintf("/%d/%d", number, i), newBody(l.random, bytes)
+		for range 2 {
+			l.insist(filePort, i, http.MethodPut, "/churn"+name, body)
+			l.insist(objectPort, i, http.MethodPut, "/churn"+name, body)
+			l.insist(objectPort, i, http.MethodPut, "/churn-versions"+name, body)
+			l.insist(objectPort, i, http.MethodPut, "/churn-small"+name, body[:min(bytes, 2000)])
+		}
+		l.insist(objectPort, i, http.MethodPut, "/churn"+name+"-copy", nil, "x-amz-copy-source: /churn"+name)
+		l.insist(objectPort, i, http.MethodDelete, "/churn-versions"+name, nil)
+		begun := l.insist(objectPort, i, http.MethodPost, "/churn"+name+"?uploads", nil)
+		upload := "/churn" + name + "?uploadId=" + string(uploadID.FindSubmatch(begun.Body)[1])
+		part := l.insist(objectPort, i, http.MethodPut, upload+"&partNumber=1", body)
+		if i%2 == 0 {
+			l.insist(objectPort, i, http.MethodDelete, upload, nil)
+			l.insist(filePort, i, http.MethodDelete, "/churn"+name, nil)
+			continue
+		}
+		l.insist(objectPort, i, http.MethodPost, upload, fmt.Appendf(nil,
+			"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>%s</ETag></Part></CompleteMultipartUpload>", part.Header.Get("ETag")))
+	}
+	l.insist(filePort, 0, http.MethodDelete, fmt.Sprintf("/churn/%d?recursive=true", number), nil)
+	for _, bucket := range churnBuckets {
+		l.await(bucket+" is emptied", patience, func() error {
+			versions, err := l.home.versionsOf(bucket)
+			for i, it := range versions {
+				l.insist(objectPort, i, http.MethodDelete, it.path, nil)
+			}
+			return err
+		})
+	}
+}
+
+// footprint is what a store takes that can't be counted exactly.
+type footprint struct{ memoryBytes, logBytes int64 }
 
 func (l *life) footprint() (f footprint) {
-	l.walk(func(_ *disk, path string, bytes int64) {
-		if f.bytes, f.files = f.bytes+bytes, f.files+1; strings.HasSuffix(path, ".dat") {
-			f.volumes++
-		}
-	})
 	for _, m := range l.home.machines {
 		if info, err := os.Stat(m.log); err == nil {
 			f.logBytes += info.Size()
@@ -142,13 +86,16 @@ func (l *life) footprint() (f footprint) {
 	return f
 }
 
-// restartTime returns how long the first machine takes to serve again.
+// restartTime returns how long the store takes to serve again.
 func (l *life) restartTime() time.Duration {
-	m := l.home.machines[0]
-	l.stop(m)
+	for _, m := range l.home.machines {
+		l.stop(m)
+	}
 	began := time.Now()
-	l.home.start(m)
-	l.awaitSynced(m)
+	for _, m := range l.home.machines {
+		l.home.start(m)
+	}
+	l.await("weed health -synced passes", 2*patience, l.home.checkSynced)
 	return time.Since(began)
 }
 
@@ -157,28 +104,45 @@ func (l *life) churn(args []string) {
 	generations, err := strconv.Atoi(args[0])
 	l.must(err)
 	defer l.clients.hold()()
-	pass := func() {
-		for range generations {
-			l.writeGeneration("churn")()
-			l.home.shell("volume.vacuum -garbageThreshold=0.1")
+	// The generations get volumes of their own, which never fill. The last bucket has no rule, so its objects stay in the metadata.
+	for _, prefix := range []string{"/churn/", "/buckets/churn/", "/buckets/churn-versions/"} {
+		l.home.shell("fs.configure -collection=churn -prefix=" + prefix)
+	}
+	for _, bucket := range churnBuckets {
+		l.insist(objectPort, 0, http.MethodPut, bucket, nil)
+	}
+	l.insist(objectPort, 0, http.MethodPut, "/churn-versions?versioning", []byte(allFeatures["versions"].content))
+	pass := func(first int) {
+		for i := range generations {
+			l.passGeneration(first + i)
+			l.home.shell(vacuumAll)
 		}
 	}
+	l.addFlag([]string{"-erasure.after=1h"}) // or a quiet volume would be encoded, and another would be created in its place
 	youngStart := l.restartTime()
 	first := l.footprint()
-	pass()
-	young := l.footprint()
-	pass()
-	// A leak grows with the data that has passed. The slack is a part of that data, and what the first pass has varied.
-	passed := int64(generations) * 10 << 20
-	var old footprint
-	l.await("age: the store is no larger than before the last generations", patience, func() error {
-		l.home.shell("volume.vacuum -garbageThreshold=0.1")
-		old = l.footprint()
-		if old.bytes > young.bytes+passed/3 || old.volumes > young.volumes*5/4+6 || old.files > young.files*5/4+30 || old.memoryBytes > 2*young.memoryBytes {
-			return fmt.Errorf("it has grown from %+v to %+v", young, old)
-		}
-		return nil
+	pass(0) // it creates the volumes and the directories that the second pass uses
+	var before census
+	l.require("age", "the store comes to rest", 2*patience, func() error {
+		now, err := l.takeCensus()
+		err, before = errors.Join(err, now.differences(before)), now
+		return err
 	})
+	young := l.footprint()
+	pass(generations)
+	l.require("age", "the store keeps exactly what it kept before the last generations", patience, func() error {
+		now, err := l.takeCensus()
+		if err != nil {
+			return err
+		}
+		return now.differences(before)
+	})
+	maps.DeleteFunc(before, func(name string, _ int) bool { return strings.HasPrefix(name, "files") }) // they would fill the log
+	l.t.Log(before)
+	old := l.footprint()
+	if old.memoryBytes > 2*young.memoryBytes {
+		l.violate("age", "the servers have taken %d bytes of memory at first, and then %d", young.memoryBytes, old.memoryBytes)
+	}
 	if old.logBytes-young.logBytes > 4*(young.logBytes-first.logBytes)+64<<10 {
 		l.violate("age", "the same work has written %d bytes of logs at first, and then %d", young.logBytes-first.logBytes, old.logBytes-young.logBytes)
 	}

@@ -5,113 +5,13 @@ package life
 import (
 	"errors"
 	"fmt"
-	"html"
 	"net/http"
-	"regexp"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
-	"weed/internal/task/pause"
 	"weed/internal/test/testcluster"
 )
-
-const allRight = "Everything is all right."
-
-var (
-	findingPattern = regexp.MustCompile(`(?s)<div class="finding (\w+)">(.*?)</div>`)
-	// A banner's command is dropped with the tags. It offers to replace any broken disk, but a disk that works again has to return by itself.
-	tagPattern    = regexp.MustCompile(`\s*(<code>[^<]*</code>\s*|<[^>]*>\s*)+`)
-	marginPattern = regexp.MustCompile(`(Disks|Machines) that may fail</dt><dd><b>(\d+)</b>([^<]*)`)
-)
-
-// An overview is the first page of the console.
-type overview struct {
-	findings []string
-	margins  map[string]string // by "Disks" and "Machines": the number, and the reason
-}
-
-func (s *store) overview(turn int) (o overview, _ error) {
-	a := s.send(blobPort, turn, http.MethodGet, "/ui/", nil)
-	if a.Status != http.StatusOK {
-		return o, a.Err()
-	}
-	for _, found := range findingPattern.FindAllSubmatch(a.Body, -1) {
-		o.findings = append(o.findings, strings.TrimSpace(html.UnescapeString(tagPattern.ReplaceAllString(string(found[2]), " "))))
-	}
-	o.margins = map[string]string{}
-	for _, found := range marginPattern.FindAllStringSubmatch(string(a.Body), -1) {
-		o.margins[found[1]] = found[2] + " " + found[3]
-	}
-	return o, nil
-}
-
-// problems leaves out the advice that this life does not follow. A single machine stays open, because the last release has no -closed.
-func (o *overview) problems() []string {
-	return slices.DeleteFunc(slices.Clone(o.findings), func(text string) bool {
-		return text == allRight || strings.Contains(text, "will be full on") || strings.Contains(text, "store.upgrade") || strings.Contains(text, "-closed") ||
-			strings.Contains(text, "The store's number counts")
-	})
-}
-
-// margin returns an error unless so many disks or machines may fail. With -dir, a machine has one disk.
-func (o *overview) margin(unit string, losses int) error {
-	text, found := o.margins[unit]
-	if !found {
-		text = o.margins["Machines"]
-	}
-	if text == "" || int(text[0]-'0') < losses {
-		return fmt.Errorf("the console says: %s that may fail: %s %q", unit, text, o.findings)
-	}
-	return nil
-}
-
-// awaitMargin returns as soon as the console allows a loss. The story then takes a disk or a machine.
-func (l *life) awaitMargin(args []string) {
-	unit := map[bool]string{false: "Disks", true: "Machines"}[slices.Contains(args, "machines")]
-	losses := map[bool]int{false: 1, true: 2}[slices.Contains(args, "2")]
-	l.await("the console allows a loss", 2*patience, func() error {
-		l.restartEnded()
-		o, err := l.home.overview(0)
-		if err != nil {
-			return err
-		}
-		l.followAdvice(&o)
-		return o.margin(unit, losses)
-	})
-}
-
-// failingTime is how long clients may fail while the store says that all is well.
-const failingTime = 30 * time.Second
-
-// watchTruth asks the console and weed health while no large object can be stored.
-func (c *clients) watchTruth() {
-	for pause.For(c.ctx, 3*time.Second) {
-		if time.Since(time.Unix(0, c.lastWrite.Load())) < failingTime || !c.gate.TryRLock() {
-			continue
-		}
-		o, err := c.home.overview(0)
-		isGreen, isSynced := err == nil && len(o.problems()) == 0, c.home.checkSynced() == nil
-		if isGreen || isSynced {
-			// The store may have recovered just now.
-			a := c.storeOf(objectPort).send(objectPort, 0, http.MethodPut, "/objects/probe", make([]byte, 8192))
-			if !succeeded(a) && time.Since(time.Unix(0, c.lastWrite.Load())) >= failingTime && c.stillClaims(isGreen) {
-				c.violate("truth", "clients have failed for %v, last with %v. The console is green: %v. weed health -synced passes: %v",
-					failingTime, a.Err(), isGreen, isSynced)
-			}
-		}
-		c.gate.RUnlock()
-	}
-}
-
-// stillClaims repeats the claim of health after a failed write, because the next fault may have begun in between.
-func (c *clients) stillClaims(byConsole bool) bool {
-	if !byConsole {
-		return c.home.checkSynced() == nil
-	}
-	o, err := c.home.overview(0)
-	return err == nil && len(o.problems()) == 0
-}
 
 // restartEnded does what systemd does with a server that has ended.
 func (l *life) restartEnded() {
@@ -124,32 +24,46 @@ func (l *life) restartEnded() {
 	}
 }
 
-// advicePattern matches the commands that a message may name to make the store whole. None of them gives acknowledged data up.
-var advicePattern = regexp.MustCompile(`\b((volume\.|weed disk )reclaim\b|(disk\.|weed disk )replace /\S*\w)`)
-
-var inShell = strings.NewReplacer("weed disk reclaim", "volume.reclaim -yes", "volume.reclaim", "volume.reclaim -yes", "weed disk replace", "disk.replace")
-
-func (l *life) followAdvice(o *overview) {
-	for _, command := range advicePattern.FindAllString(strings.Join(o.problems(), " "), -1) {
-		out, _ := l.home.tryShell(inShell.Replace(command))
-		l.t.Logf("the console has advised %s: %s", command, out)
-	}
-}
-
-// checkWhole returns an error unless every machine says that all is well.
+// checkWhole returns an error unless the store says that all is well.
 func (l *life) checkWhole() error {
-	l.restartEnded()
-	for turn := range l.home.machines {
-		o, err := l.home.overview(turn)
-		if err != nil {
-			return err
-		}
-		if problems := o.problems(); len(problems) > 0 {
-			l.followAdvice(&o)
-			return fmt.Errorf("the console says: %q", problems)
-		}
+	now, err := l.attend()
+	if err = errors.Join(err, now.err()); err != nil {
+		return err
 	}
 	return l.home.checkSynced()
+}
+
+// serve comes while faults last that the store promises to survive. All machines that are unharmed have to serve reads and writes.
+func (l *life) serve([]string) {
+	defer l.clients.hold()()
+	began := time.Now()
+	l.readLedger(false)
+	read := time.Since(began)
+	l.require("promises", "a round of writes succeeds during the fault", *failoverTime, l.writeRound)
+	l.t.Logf("the ledger was read after %.1f s, and writes succeeded after %.1f s", read.Seconds(), time.Since(began).Seconds())
+	l.require("truth", "weed status names the disks that are out", *failoverTime, l.checkFaultsAreNamed)
+}
+
+// writeRound writes objects, files and blobs through each machine that serves. It ends at the first failure, so a store that fails
+// a share of its writes does not pass.
+func (l *life) writeRound() error {
+	c := l.clients
+	for _, turn := range l.home.turns() {
+		body := newBody(l.random, []int{100, 20_000, 50_000}[l.random.IntN(3)])
+		for _, port := range []int{objectPort, filePort} {
+			it := c.ledger.add(port, fmt.Sprintf("/objects/served-%x.", l.random.Uint64()), content{})
+			put := func() testcluster.Answer { return c.storeOf(port).send(port, turn, http.MethodPut, it.path, body) }
+			if err := errorOf(c.ledger.write(it, contentOf(body), put)); err != nil {
+				return fmt.Errorf("%s: %w", it, err)
+			}
+		}
+		path, err := l.home.submit(turn, "", body, requestTime)
+		if err != nil {
+			return fmt.Errorf("a blob: %w", err)
+		}
+		c.ledger.add(blobPort, path, contentOf(body))
+	}
+	return nil
 }
 
 // settle comes after all faults have ended. The store has to become whole, and to keep all its promises.
@@ -159,13 +73,15 @@ func (l *life) settle([]string) {
 	l.await("the store takes a write", patience, func() error {
 		return l.home.send(filePort, 0, http.MethodPut, "/probe", make([]byte, 8192)).Want(http.StatusCreated)
 	})
-	// Nobody can know of flipped bits before they are read. The next fault counts on every copy.
+	// Nobody can know of flipped bits or bad sectors before they are read. The next fault counts on every copy.
 	l.await("a scrub finds no damage", 2*patience, func() error {
 		_, err := l.home.tryShell("volume.check -scrub")
-		return errors.Join(err, l.checkWhole())
+		return errors.Join(err, l.checkSectors(), l.checkWhole())
 	})
-	for _, it := range l.clients.ledger.all() {
-		l.verify(it)
+	l.readLedger(true)
+	for _, d := range l.home.disks() {
+		d.Heal() // a bad sector in free space would add to a later fault
+		d.isNew = false
 	}
 	l.clients.ledger.forgetSomeDeleted()
 	if err := l.clients.registers.check(); err != nil {
@@ -176,24 +92,48 @@ func (l *life) settle([]string) {
 	if l.mirror != nil {
 		l.awaitEqual()
 	}
+	l.require("truth", "weed check finds no loss", patience, l.checkNothingLost)
 }
 
-// verify reads an item through the next machine. A store that says that all is well has no excuse for long.
-func (l *life) verify(it *item) {
-	for end := time.Now().Add(failingTime); l.ctx.Err() == nil; pause.For(l.ctx, time.Second) {
-		found, err := it.read(l.clients.storeOf(it.port), l.random.IntN(6))
-		if err == nil {
-			if err := l.clients.ledger.judge(it, found, true); err != nil {
-				l.violate("promises", "%v", err)
+// readLedger reads every item, while the clients are held. Each attempt goes through any machine that serves.
+func (l *life) readLedger(isFinal bool) {
+	left, turns := l.clients.ledger.all(), l.home.turns()
+	l.require("promises", "every acknowledged item can be read", *failoverTime, func() (last error) {
+		var mu sync.Mutex
+		left = failing(left, func(it *item) error {
+			mu.Lock()
+			turn := turns[l.random.IntN(len(turns))]
+			mu.Unlock()
+			err := l.clients.verify(it, turn, isFinal)
+			if err != nil {
+				mu.Lock()
+				defer mu.Unlock()
+				last = err
 			}
-			return
+			return err
+		})
+		if last != nil {
+			return fmt.Errorf("%d fail, such as %w", len(left), last)
 		}
-		if time.Now().After(end) {
-			o, _ := l.home.overview(0)
-			l.violate("promises", "an acknowledged item can't be read for %v: %v. The console says: %q", failingTime, err, o.findings)
-		}
+		return nil
+	})
+}
+
+// failing returns the items for which try fails. It tries them in parallel, because a request for a lost volume may wait.
+func failing(items []*item, try func(*item) error) []*item {
+	var tries sync.WaitGroup
+	failed, slots := make([]*item, len(items)), make(chan struct{}, 32)
+	for i, it := range items {
+		slots <- struct{}{}
+		tries.Go(func() {
+			if try(it) != nil {
+				failed[i] = it
+			}
+			<-slots
+		})
 	}
-	l.t.FailNow()
+	tries.Wait()
+	return slices.DeleteFunc(failed, func(it *item) bool { return it == nil })
 }
 
 // checkSecrets finds a line that a server has dropped. Stored keys and older backups may need it.
@@ -202,7 +142,7 @@ func (l *life) checkSecrets() {
 	want, err := secretLines(files[0])
 	l.must(err)
 	for _, file := range files[1:] {
-		l.await("every disk has all lines of the secret", failingTime, func() error {
+		l.await("every disk has all lines of the secret", patience, func() error {
 			got, err := secretLines(file)
 			if err == nil && slices.ContainsFunc(want, func(line string) bool { return !slices.Contains(got, line) }) {
 				err = fmt.Errorf("%s has %d of %d lines", file, len(got), len(want))
@@ -210,85 +150,4 @@ func (l *life) checkSecrets() {
 			return err
 		})
 	}
-}
-
-var lostVolumePattern = regexp.MustCompile(`(?m)^\s*(\d+)\s.*\b0/\d`)
-
-// acceptLosses comes after more was lost than the store survives. A read may fail then, but is never wrong, and fs.verify names each
-// object and file that fails. The operator deletes those, and gives their volumes up.
-func (l *life) acceptLosses([]string) {
-	c := l.clients
-	l.await("the store serves its metadata", 2*patience, func() error {
-		l.restartEnded()
-		return errors.Join(l.home.send(objectPort, 0, http.MethodHead, "/objects", nil).Want(http.StatusOK),
-			testcluster.Do(http.MethodGet, "http://"+l.home.addresses(blobPort)[0]+"/readyz", "").Want(http.StatusOK))
-	})
-	unreadable := c.ledger.all()
-	l.await("fs.verify names every unreadable item", 2*patience, func() error {
-		unreadable = l.stillUnreadable(unreadable)
-		named, _ := l.home.tryShell("fs.verify")
-		for _, it := range unreadable {
-			if name, _, _ := strings.Cut(it.path, "?"); it.port != blobPort && !strings.Contains(named, name) {
-				return fmt.Errorf("%s is missing in:\n%.3000s", it, named)
-			}
-		}
-		return nil
-	})
-	l.t.Logf("%d of %d items are lost", len(unreadable), len(c.ledger.all()))
-	for _, it := range unreadable {
-		c.remove(it, 0, bypassLock)
-	}
-	c.ledger.lose(unreadable)
-	l.await("the lost volumes are given up", 2*patience, l.giveUpVolumes)
-	c.release()
-	c.release = nil
-}
-
-// stillUnreadable reads items in parallel, because a read of a lost volume may wait.
-func (l *life) stillUnreadable(items []*item) (failed []*item) {
-	results := make(chan *item)
-	slots := make(chan struct{}, 32)
-	for _, it := range items {
-		go func() {
-			slots <- struct{}{}
-			found, err := it.read(l.clients.storeOf(it.port), 0)
-			<-slots
-			// The masters know nothing of a blob's volume that was lost with all its copies.
-			if wrong := l.clients.ledger.judge(it, found, false); err == nil && wrong != nil && (it.port != blobPort || found != content{}) {
-				l.violate("promises", "%v", wrong)
-			} else if err == nil && wrong == nil {
-				it = nil
-			}
-			results <- it
-		}()
-	}
-	for range items {
-		if it := <-results; it != nil {
-			failed = append(failed, it)
-		}
-	}
-	return failed
-}
-
-func (l *life) giveUpVolumes() (err error) {
-	list, err := l.home.tryShell("volume.list")
-	for _, lost := range lostVolumePattern.FindAllStringSubmatch(list, -1) {
-		_, one := l.home.tryShell("volume.forget -yes -volumeId=" + lost[1])
-		err = errors.Join(err, one)
-	}
-	o, _ := l.home.overview(0)
-	for _, command := range regexp.MustCompile(`erasure\.giveup -volumeId=\d+`).FindAllString(list+strings.Join(o.findings, " "), -1) {
-		_, one := l.home.tryShell(command + " -yes")
-		err = errors.Join(err, one)
-	}
-	if strings.Contains(strings.Join(o.findings, " "), "Then check again") {
-		_, _ = l.home.tryShell("fs.verify") // checkWhole fails while it finds a loss
-	}
-	if err == nil {
-		err = l.checkWhole()
-	}
-	if err != nil {
-		err = fmt.Errorf("%w\n%s", err, list)
-	}
-	return err
 }

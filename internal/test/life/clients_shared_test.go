@@ -59,6 +59,13 @@ func (r *registers) current() int {
 	return len(r.histories) - 1
 }
 
+// abandon lets the clients go on with a new register.
+func (r *registers) abandon() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.histories = append(r.histories, nil)
+}
+
 func (r *registers) record(number, client int, began time.Time, s swap, result outcome) {
 	op := porcupine.Operation{ClientId: client, Input: s, Output: result, Call: began.UnixNano(), Return: time.Now().UnixNano()}
 	if result == unknown {

@@ -29,7 +29,9 @@ type clients struct {
 	registers  registers
 	buckets    []string
 	bucketHome atomic.Pointer[store]
-	lastWrite  atomic.Int64 // when a large object was last stored, in Unix nanoseconds
+
+	// Each of these leads to one watcher of the truth.
+	failedReads, failedWrites, unsyncedWrites chan complaint
 
 	gate    sync.RWMutex // each request holds it for reading
 	release func()       // ends the step "rest"
@@ -41,10 +43,7 @@ func (c *clients) hold() (release func()) {
 		return func() {}
 	}
 	c.gate.Lock()
-	return sync.OnceFunc(func() {
-		c.lastWrite.Store(time.Now().UnixNano())
-		c.gate.Unlock()
-	})
+	return sync.OnceFunc(c.gate.Unlock)
 }
 
 // rest holds the clients until the step "losses". Every copy of the metadata then gets the last change.
@@ -118,12 +117,11 @@ func (l *life) startClients(names []string) {
 	if slices.Contains(names, "conditions") { // a rival
 		names = append(names, "conditions")
 	}
-	c.lastWrite.Store(time.Now().UnixNano())
+	c.watchTruth()
 	for i, name := range names {
 		one := &client{clients: c, name: name, number: i, random: rand.New(rand.NewPCG(l.random.Uint64(), 0))}
 		l.background.Go(one.run)
 	}
-	l.background.Go(c.watchTruth)
 }
 
 // A client has a bounded number of items, so that the live data stays small.
@@ -145,17 +143,31 @@ func (c *client) run() {
 		}
 		allFeatures[c.name].write(c)
 		if it := c.anyItem(); it != nil {
-			if found, err := it.read(c.storeOf(it.port), c.turn()); err == nil {
-				if err := c.ledger.judge(it, found, false); err != nil {
-					c.violate("promises", "%v", err)
-				}
+			s, turn := c.storeOf(it.port), c.turn()
+			if c.verify(it, turn, false) != nil {
+				complain(c.failedReads, s, func() error {
+					_, err := it.read(s, turn)
+					return err
+				})
 			}
 		}
 		c.gate.RUnlock()
 	}
 }
 
-func (c *client) turn() int { return c.random.IntN(6) }
+// verify returns the error of a read that fails, and ends the life if the read is wrong. Nobody may write the item meanwhile.
+func (c *clients) verify(it *item, turn int, isFinal bool) error {
+	found, err := it.read(c.storeOf(it.port), turn)
+	if err != nil {
+		return err
+	}
+	if err := c.ledger.judge(it, found, isFinal); err != nil {
+		c.violate("promises", "%v", err)
+	}
+	return nil
+}
+
+func (c *client) turn() int { return c.random.IntN(allTurns) }
 
 func (c *client) anyItem() *item {
 	if c.own = slices.DeleteFunc(c.own, c.ledger.isLost); len(c.own) == 0 {
@@ -187,13 +199,11 @@ func (c *client) adopt(port int, path string, first content) *item {
 }
 
 func (c *client) put(it *item, headers ...string) {
-	body := c.body()
+	body, turn := c.body(), c.turn()
 	a := c.ledger.write(it, contentOf(body), func() testcluster.Answer {
-		return c.storeOf(it.port).send(it.port, c.turn(), http.MethodPut, it.path, body, headers...)
+		return c.storeOf(it.port).send(it.port, turn, http.MethodPut, it.path, body, headers...)
 	})
-	if succeeded(a) && len(body) > 4096 {
-		c.lastWrite.Store(time.Now().UnixNano())
-	}
+	c.noteWrite(a, it.port, turn, len(body))
 }
 
 // trim deletes an item once the client has enough of them. The ledger goes on to check that the item stays deleted.
@@ -323,10 +333,21 @@ func (c *client) uploadInParts() {
 
 func (c *client) addBlob() {
 	body := newBody(c.random, 1+c.random.IntN(60_000))
-	form, kind := testcluster.Form("blob", string(body))
-	var stored struct{ FID string }
-	if a := c.home.send(blobPort, c.turn(), http.MethodPost, "/submit", []byte(form), kind); succeeded(a) && json.Unmarshal(a.Body, &stored) == nil {
-		c.adopt(blobPort, "/"+stored.FID, contentOf(body))
+	if path, err := c.home.submit(c.turn(), "", body, requestTime); err == nil {
+		c.adopt(blobPort, path, contentOf(body))
 	}
 	c.trim()
+}
+
+// submit stores a blob, and returns its path.
+func (s *store) submit(turn int, query string, body []byte, limit time.Duration) (string, error) {
+	form, kind := testcluster.Form("blob", string(body))
+	masters := s.addresses(blobPort)
+	a := testcluster.DoWithin(limit, http.MethodPost, "http://"+masters[turn%len(masters)]+"/submit?"+query, form, kind, adminLogin)
+	if err := errorOf(a); err != nil {
+		return "", err
+	}
+	var stored struct{ FID string }
+	err := json.Unmarshal(a.Body, &stored)
+	return "/" + stored.FID, err
 }

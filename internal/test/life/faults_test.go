@@ -37,7 +37,10 @@ func (l *life) cutPower(names []string) {
 	}
 }
 
-func (l *life) pause(m *machine) { m.signal(syscall.SIGSTOP) }
+func (l *life) pause(m *machine) {
+	m.signal(syscall.SIGSTOP)
+	m.isPaused = true
+}
 
 // cut separates a machine from the other machines. The clients still reach it.
 func (l *life) cut(m *machine) {
@@ -56,7 +59,7 @@ func (l *life) resume(m *machine) {
 			l.network.Heal(m.node, other.node)
 		}
 	}
-	m.isCut = false
+	m.isCut, m.isPaused = false, false
 }
 
 func diskFault(verb string, begin func(*loopdisk.Disk) (end func())) func(*life, []string) {

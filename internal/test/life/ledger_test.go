@@ -60,6 +60,15 @@ type item struct {
 	isLost  bool
 }
 
+// newItem returns an item outside the ledger.
+func newItem(port int, path string) *item { return &item{port: port, path: path, may: []content{{}}} }
+
+// volume returns the volume of a blob.
+func (it *item) volume() (id int) {
+	_, _ = fmt.Sscanf(it.path, "/%d,", &id) // no volume has the id 0
+	return id
+}
+
 func (it *item) String() string { return fmt.Sprintf("%s at port %d", it.path, it.port) }
 
 // requestTime is when a client gives up.
@@ -79,6 +88,19 @@ func sendSigned(key signature.Signer, address, method, target string, body []byt
 		headers = append(headers, f.Name+": "+f.Value)
 	}
 	return testcluster.DoWithin(requestTime, method, "http://"+address+target, string(body), headers...)
+}
+
+// allTurns is the number of turns. They reach each of three machines, and each of two or three copies.
+const allTurns = 6
+
+// turns returns the turns that lead to a machine that serves.
+func (s *store) turns() (all []int) {
+	for turn := range allTurns {
+		if s.machines[turn%len(s.machines)].serves() {
+			all = append(all, turn)
+		}
+	}
+	return all
 }
 
 // send asks one of the machines, which turn chooses.
@@ -155,6 +177,13 @@ func (l *ledger) drop(gone func(*item) bool) {
 }
 
 func succeeded(a testcluster.Answer) bool { return a.Status >= 200 && a.Status < 300 }
+
+func errorOf(a testcluster.Answer) error {
+	if succeeded(a) {
+		return nil
+	}
+	return a.Want(http.StatusOK)
+}
 
 // hadNoEffect reports whether a request has certainly changed nothing.
 func hadNoEffect(a testcluster.Answer) bool {

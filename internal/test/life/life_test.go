@@ -30,12 +30,23 @@ var (
 	binary  = flag.String("life.weed", "", "the `binary` to test, instead of the source")
 	release = flag.String("life.release", "", "the `binary` of the last release, with which some lives begin")
 	dryRun  = flag.Bool("life.print", false, "only print the steps")
+
+	// The defaults allow for a machine that is busy with other tests. "make life" gives tighter bounds.
+	noticeTime   = flag.Duration("life.notice", 30*time.Second, "how long a request may keep failing while weed status is green")
+	failoverTime = flag.Duration("life.failover", patience, "how long requests may fail after a fault that the store survives")
 )
 
 //go:embed testdata/scrub.life
 var scrubLife string
 
-func TestMain(m *testing.M) { testcluster.Main(m) }
+func TestMain(m *testing.M) {
+	if len(os.Args) < 2 || os.Args[1] != rowCounter {
+		testcluster.Main(m)
+	} else if err := printRows(context.Background(), os.Args[2:]); err != nil {
+		fmt.Println(err)
+		os.Exit(1)
+	}
+}
 
 // TestReplay runs the steps of -life.steps. Without that flag it runs a short life with fixed steps.
 func TestReplay(t *testing.T) {
@@ -104,6 +115,7 @@ type life struct {
 	home, mirror *store
 	clients      *clients
 	point        *point
+	advised      map[string]time.Time // since when weed status prints each command
 	background   sync.WaitGroup
 }
 
@@ -166,8 +178,14 @@ func (l *life) violate(check, format string, args ...any) {
 	l.fail()
 }
 
-// await fails the life unless condition returns nil within the limit.
+// await is require for the check "recovery".
 func (l *life) await(what string, limit time.Duration, condition func() error) {
+	l.t.Helper()
+	l.require("recovery", what, limit, condition)
+}
+
+// require fails a check unless condition returns nil, at the latest in the first attempt that begins after the limit.
+func (l *life) require(check, what string, limit time.Duration, condition func() error) {
 	l.t.Helper()
 	const reportEvery = 30 * time.Second
 	for end, report := time.Now().Add(limit), time.Now().Add(reportEvery); ; {
@@ -184,8 +202,8 @@ func (l *life) await(what string, limit time.Duration, condition func() error) {
 		if !pause.For(l.ctx, min(max(time.Since(began), 200*time.Millisecond), time.Second)) {
 			l.t.FailNow()
 		}
-		if time.Now().After(end) {
-			l.t.Fatalf("recovery: %s: not after %v: %v", what, limit, err)
+		if began.After(end) {
+			l.t.Fatalf("%s: %s: not after %v: %.4000v", check, what, limit, err)
 		}
 	}
 }
@@ -194,19 +212,21 @@ func (l *life) await(what string, limit time.Duration, condition func() error) {
 var verbs = map[string]func(l *life, args []string){
 	"add": (*life).add, "remove": (*life).remove, "install": (*life).install, "flag": (*life).addFlag, "postgres": (*life).usePostgres,
 	"start": onMachine(func(l *life, m *machine) { l.home.start(m) }), "stop": onMachine((*life).stop), "move": onMachine((*life).move),
-	"clients": (*life).startClients, "wait": (*life).wait, "rest": (*life).rest,
+	"clients": (*life).startClients, "wait": (*life).wait, "rest": (*life).rest, "shards": (*life).addShards, "large": onDisk((*life).addLargeVolume),
 
 	"kill": onMachine((*life).kill), "powercut": (*life).cutPower, "pause": onMachine((*life).pause), "cut": onMachine((*life).cut),
 	"resume": onMachine((*life).resume), "fill": diskFault("fill", (*loopdisk.Disk).Fill), "freeze": diskFault("freeze", (*loopdisk.Disk).Freeze),
 	"fail": diskFault("fail", (*loopdisk.Disk).Fail), "unmount": diskFault("unmount", (*loopdisk.Disk).Unmount), "repair": onDisk((*life).repair),
 	"flip": (*life).flip, "rot": onDisk((*life).rot), "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
+	"sector": (*life).breakSector,
 
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,
 	"backup": (*life).backUp, "restore": (*life).restore, "recover": onMachine((*life).recoverStore),
 	"mirror": (*life).startMirror, "promote": (*life).promote, "outage": (*life).loseMirror, "failover": (*life).failOver, "attack": (*life).attack,
 
-	"margin": (*life).awaitMargin, "settle": (*life).settle, "losses": (*life).acceptLosses, "exercise": (*life).exercise, "churn": (*life).churn,
+	"margin": (*life).awaitMargin, "serve": (*life).serve, "settle": (*life).settle, "losses": (*life).acceptLosses,
+	"exercise": (*life).exercise, "churn": (*life).churn,
 }
 
 func (l *life) machine(name string) *machine {

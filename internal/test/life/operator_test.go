@@ -59,19 +59,14 @@ func (l *life) swap(d *disk) {
 		d.repair()
 	}
 	d.Swap()
-	d.fault, d.repair = "", nil
+	d.fault, d.repair, d.isNew = "", nil, true
 }
 
-func (l *life) replace(d *disk) { l.home.shell("disk.replace " + d.Dir) }
+func (l *life) replace(d *disk) { l.followFor(d.Dir, "weed disk replace") }
 
-func (l *life) drain(d *disk) {
-	m := l.machine(d.name[:1])
-	l.home.shell("server.drain " + m.address(8080+slices.Index(m.disks, d)))
-}
+func (l *life) drain(d *disk) { l.home.shell("disk.drain " + d.Dir) }
 
-func (l *life) forget(args []string) {
-	l.home.shell("disk.forget -yes " + filepath.Join(l.dir, args[0]))
-}
+func (l *life) forget(args []string) { l.followFor(filepath.Join(l.dir, args[0]), "weed disk forget") }
 
 // secretLines returns the lines of a file with secrets, without its comments.
 func secretLines(path string) ([]string, error) {

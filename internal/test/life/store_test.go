@@ -27,12 +27,16 @@ const adminKey, adminSecret = "life", "life-secret"
 var shortDelays = strings.Fields(`-pulseSeconds=1 -master.repairDelay=5s -master.volumeSizeLimitMB=4 -erasure.after=10s -filer.maxMB=1
 	-filer.claimTime=30s -volume.scrubMBps=500 -s3.lifecycleDay=2s`)
 
+// volumeBytes is the size limit in shortDelays.
+const volumeBytes = 4 << 20
+
 type disk struct {
 	*loopdisk.Disk
 	name     string
 	fault    string // the verb of the fault that lasts, or ""
 	repair   func() // ends that fault
 	rollBack func()
+	isNew    bool // it was swapped since the store has last settled
 }
 
 // A machine has a network namespace of its own, so its servers use the usual ports.
@@ -42,9 +46,14 @@ type machine struct {
 	disks []*disk
 	log   string
 
-	process *exec.Cmd
-	ended   chan struct{} // nil while the operator wants the machine down
-	isCut   bool
+	process         *exec.Cmd
+	ended           chan struct{} // nil while the operator wants the machine down
+	isCut, isPaused bool
+}
+
+// serves reports whether clients may count on a machine. With -dir, a fault of the disk is a fault of the machine.
+func (m *machine) serves() bool {
+	return m.ended != nil && !m.isCut && !m.isPaused && (len(m.disks) > 1 || m.disks[0].fault == "")
 }
 
 func (m *machine) address(port int) string { return fmt.Sprint(m.node.IP, ":", port) }
@@ -96,9 +105,16 @@ func (s *store) addresses(port int) (all []string) {
 	return all
 }
 
+func (s *store) disks() (all []*disk) {
+	for _, m := range s.machines {
+		all = append(all, m.disks...)
+	}
+	return all
+}
+
 // addDisk also adds the disk's machine, whose name is the first letter of the disk's name.
 func (s *store) addDisk(name string) {
-	d := &disk{Disk: loopdisk.New(s.t, filepath.Join(s.dir, name), "600M"), name: name}
+	d := &disk{Disk: loopdisk.NewWithSectors(s.t, filepath.Join(s.dir, name), "600M"), name: name}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.IndexFunc(s.machines, func(m *machine) bool { return m.name == name[:1] })
@@ -168,14 +184,16 @@ func (l *life) awaitEnd(m *machine) {
 }
 
 // tool runs a command of weed on the operator's machine.
-func (s *store) tool(args ...string) (string, error) {
+func (s *store) tool(args ...string) (string, error) { return s.run(s.toolBinary, args...) }
+
+func (s *store) run(program string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, patience)
 	defer cancel()
-	command := s.operator.Command(ctx, s.toolBinary, args...)
+	command := s.operator.Command(ctx, program, args...)
 	command.Dir, command.Env, command.WaitDelay = s.dir, []string{"WEED_SECRET_FILE=" + s.secretFile, "TMPDIR=" + s.dir}, time.Second
 	out, err := command.CombinedOutput()
 	if err != nil {
-		err = fmt.Errorf("weed %s: %w: %s", strings.Join(args, " "), err, out)
+		err = fmt.Errorf("%s %s: %w: %s", filepath.Base(program), strings.Join(args, " "), err, out)
 	}
 	return string(out), err
 }

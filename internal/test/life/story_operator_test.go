@@ -94,6 +94,10 @@ func (s *story) removeDisk() bool {
 	s.say("remove", disk)
 	s.say("start a")
 	s.say("forget", disk)
+	if s.chance(2) { // the new disk gets the port that has become free
+		s.settle()
+		s.addDisk()
+	}
 	return true
 }
 
@@ -102,8 +106,10 @@ func (s *story) replaceMachine() bool {
 		return false
 	}
 	m := pick(s, s.machines)
+	s.say("large", pick(s, s.disks[m]))
 	s.say("margin machines")
 	s.say("kill", m)
+	s.say("serve")
 	s.each("swap", s.disks[m])
 	s.wait(0, 10)
 	s.say("start", m)
@@ -166,9 +172,11 @@ func (s *story) switchErasure() bool {
 	return true
 }
 
+func (s *story) maySurviveTwo() bool { return s.isLone() && len(s.disks["a"]) >= 5 }
+
 // changeLosses sets the number of disks that may fail. The machine may be killed while the seats and the volumes change.
 func (s *story) changeLosses() bool {
-	if !s.isLone() || len(s.disks["a"]) < 5 {
+	if !s.maySurviveTwo() {
 		return false
 	}
 	s.losses, s.wasCoding = map[bool]int{true: 1, false: 2}[s.losses == 2], true

@@ -29,6 +29,9 @@ type story struct {
 	hasDisksFlag, hasPostgres, hasMirror    bool
 	isOld, isCoding, wasCoding, isRedundant bool
 	losses                                  int // that the store is set to survive, or 0
+
+	sectors    int // that have gone bad
+	hasLostTwo bool
 }
 
 // settleTime is about what a recovery and its checks take.
@@ -41,7 +44,7 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 	s.faults = s.some([]string{"kill", "powercut", "pause", "cut", "fill", "freeze", "fail", "late", "flip volumes", "flip metadata", "rollback"})
 	s.begin(layout, fromRelease && s.chance(3))
 	for s.length < length-3*settleTime {
-		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate}
+		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate, s.breakSector}
 		if s.hasMirror {
 			episodes = append(episodes, s.useMirror, s.useMirror)
 		}
@@ -56,6 +59,15 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 		}
 	}
 	if s.isOld && s.upgrade() {
+		s.settle()
+	}
+	// The episodes that a layout is for must not depend on luck, however short the life is.
+	for layout == "survive" && s.maySurviveTwo() && !s.hasLostTwo {
+		s.failTwoDisks()
+		s.settle()
+	}
+	for s.sectors < 2 {
+		s.breakSector()
 		s.settle()
 	}
 	s.say("exercise")
@@ -89,6 +101,7 @@ func (s *story) wait(least, most int) {
 
 func (s *story) settle() {
 	s.say("settle")
+	s.awaitFullMargin()
 	s.length += settleTime
 }
 
@@ -145,6 +158,9 @@ func (s *story) begin(layout string, fromRelease bool) {
 		s.losses, s.wasCoding = 2, true
 		s.say("flag -survive=2")
 	}
+	if s.chance(2) { // no rebuild then hides that the store fails while a disk is out
+		s.say("flag -master.repairDelay=1h")
+	}
 	s.each("start", s.machines)
 	s.say(append([]string{"clients"}, s.some(features)...)...)
 	if s.hasMirror = layout == "two-sites"; s.hasMirror {
@@ -183,6 +199,12 @@ func (s *story) restartWithFaults() bool {
 	if verb, what, _ := strings.Cut(harm, " "); harm != "" {
 		s.say(strings.TrimSpace(verb + " " + harmed + " " + what))
 	}
+	if len(down) < len(s.machines) {
+		s.say("serve")
+	}
+	if harm == "" {
+		harmed = ""
+	}
 	s.startWithLateDisk(down, harmed)
 	return true
 }
@@ -193,8 +215,9 @@ func (s *story) marginIf(needed bool) {
 	}
 }
 
-func (s *story) startWithLateDisk(down []string, except string) {
-	others := slices.DeleteFunc(slices.Clone(s.disks[pick(s, down)]), func(name string) bool { return name == except })
+// startWithLateDisk may hold back a disk other than the harmed one, which is "" for none.
+func (s *story) startWithLateDisk(down []string, harmed string) {
+	others := slices.DeleteFunc(slices.Clone(s.disks[pick(s, down)]), func(name string) bool { return name == harmed })
 	if !s.hasDisksFlag || !s.has("late") {
 		s.each("start", down)
 		return
@@ -203,7 +226,33 @@ func (s *story) startWithLateDisk(down []string, except string) {
 	s.say("unmount", late)
 	s.each("start", down)
 	s.wait(12, 25)
+	if harmed == "" {
+		s.serveDespite(late)
+	}
 	s.say("repair", late)
+}
+
+// serveDespite requires service if the store promises to survive the loss of these disks and machines.
+func (s *story) serveDespite(hit ...string) {
+	survives := !slices.ContainsFunc(hit, func(name string) bool { return name[0] != hit[0][0] })
+	if s.isLone() {
+		survives = s.isRedundant && !slices.Contains(hit, "a") && len(hit) <= max(s.losses, 1)
+	}
+	if survives {
+		s.say("serve")
+	}
+}
+
+// awaitFullMargin waits until the store promises all that serveDespite expects.
+func (s *story) awaitFullMargin() {
+	switch {
+	case !s.isLone():
+		s.say("margin machines")
+	case s.losses == 2:
+		s.say("margin 2")
+	case s.isRedundant:
+		s.say("margin")
+	}
 }
 
 // passingFault begins a fault that loses nothing, and returns the step that ends it, or "".
@@ -241,16 +290,22 @@ func (s *story) faultsWhileRunning() bool {
 		if begin(); len(ends) == 0 {
 			return false
 		}
+		s.serveDespite(hit...)
 		s.wait(3, 12)
 		begin()
 		s.wait(5, 25)
+		s.serveDespite(hit...)
 		finish()
 		return true
 	}
-	for range 1 + s.random.IntN(2) { // the second disk fails as soon as the console allows it
+	for range 1 + s.random.IntN(2) { // the second disk fails as soon as weed status allows it
 		dead := pick(s, s.allDisks())
-		s.say("margin")
+		s.awaitFullMargin()
+		if s.chance(2) {
+			s.say("large", dead)
+		}
 		s.say("fail", dead)
+		s.say("serve")
 		hit = []string{dead}
 		begin()
 		s.wait(2, 15)
@@ -267,20 +322,31 @@ func (s *story) faultsWhileRunning() bool {
 	return true
 }
 
-// failTwoDisks takes two disks as soon as the console allows it. The second one dies, or has bad sectors that the rebuild meets.
+// failTwoDisks takes two disks as soon as weed status allows it. The second one dies, or has damage that the rebuild meets.
 func (s *story) failTwoDisks() bool {
 	if s.losses < 2 {
 		return s.changeLosses()
 	}
 	two := s.someDisks(2)
+	s.say("shards")
+	s.say("large", two[0])
 	s.say("margin 2")
-	if s.chance(3) {
+	switch s.random.IntN(5) {
+	case 0:
 		s.say("stop a")
 		s.say("flip", two[1], "volumes")
 		s.say("start a")
 		two = two[:1]
+		s.each("fail", two)
+	case 1:
+		two = two[:1]
+		s.each("fail", two)
+		s.sector(pick(s, []string{".dat", ".shard"}), pick(s, places))
+	default:
+		s.each("fail", two)
+		s.hasLostTwo = true
 	}
-	s.each("fail", two)
+	s.say("serve")
 	s.wait(5, 20)
 	for _, dead := range two {
 		s.replace(dead)
@@ -305,4 +371,59 @@ func (s *story) replace(disk string) {
 	s.say("kill", disk[:1])
 	s.say("swap", disk)
 	s.say("start", disk[:1])
+}
+
+var places = []string{"start", "middle", "end"}
+
+func (s *story) sector(words ...string) {
+	s.sectors++
+	s.say("sector", strings.TrimSpace(strings.Join(words, " ")))
+}
+
+// breakSector gives one file a bad sector, which a running server meets, or a server that starts.
+func (s *story) breakSector() bool {
+	if s.losses < 2 && s.chance(4) {
+		return s.breakOnlyCopy()
+	}
+	endings, manners := []string{".idx", ".crc"}, []string{"", "", "slow"} // the log has all that these files have
+	if s.isRedundant {
+		endings, manners = append(endings, ".dat", ".dat", ".shard", "raft.db"), append(manners, "stays")
+		if !s.hasPostgres {
+			endings = append(endings, "filer.db")
+		}
+	}
+	ending := pick(s, endings)
+	if ending == ".shard" {
+		s.say("shards")
+		s.wasCoding = true
+	}
+	var down []string
+	if s.chance(2) {
+		down = s.machines
+		if s.isLone() && !s.has("powercut") {
+			s.say("stop a")
+		} else { // if machines stopped one by one, the last one could have the only current copy
+			s.say(append([]string{"powercut"}, down...)...)
+		}
+	}
+	s.sector(ending, pick(s, places), pick(s, manners))
+	s.each("start", down)
+	s.say("serve")
+	return true
+}
+
+// breakOnlyCopy goes beyond the promise: a log gets a bad sector while it may have no other copy.
+func (s *story) breakOnlyCopy() bool {
+	s.say("rest")
+	dead := pick(s, s.allDisks())
+	if s.isRedundant {
+		s.say("fail", dead)
+	}
+	s.sector(".dat middle")
+	if s.isRedundant {
+		s.replace(dead)
+	}
+	s.say("losses")
+	s.length += 2 * settleTime
+	return true
 }
