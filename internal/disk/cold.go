@@ -109,7 +109,8 @@ func (d *dataFile) loadInTurn(offset, length int64) {
 
 // Prefetch implements vfs.Prefetcher. It counts as a read, because it blocks when the disk's queue is full.
 func (d *dataFile) Prefetch(offset, length int64) {
-	if file, ok := d.File.(vfs.Prefetcher); ok && d.watch.Enter(Read) == nil {
+	length = d.bad.spared(offset, length)
+	if file, ok := d.File.(vfs.Prefetcher); ok && length > 0 && d.watch.Enter(Read) == nil {
 		file.Prefetch(offset, length)
 		d.watch.lanes[Read].leave(oneLess) // the disk has completed nothing yet
 	}

@@ -122,10 +122,14 @@ func (f *FS) OpenFile(name string, flag int, perm fs.FileMode) (file vfs.File, e
 	if strings.HasPrefix(path.Base(name), ".") || path.Ext(name) == ".tmp" {
 		return smallFile{file, f}, nil
 	}
-	if d, ok := file.(vfs.Descriptor); ok {
-		return &systemFile{dataFile{file, f.watch}, d}, nil
+	data := dataFile{file, f.watch, f.watch.sectors.of(name, flag&os.O_TRUNC != 0)}
+	if data.bad.wary.Load() {
+		vfs.StopReadAhead(file)
 	}
-	return &dataFile{file, f.watch}, nil
+	if d, ok := file.(vfs.Descriptor); ok {
+		return &systemFile{data, d}, nil
+	}
+	return &data, nil
 }
 
 // ReadDir implements vfs.FS.
@@ -148,11 +152,16 @@ func (f *FS) Stat(name string) (fs.FileInfo, error) {
 
 // Rename implements vfs.FS.
 func (f *FS) Rename(oldName, newName string) error {
-	return f.changeName(oldName, func() error { return f.inner.Rename(oldName, newName) })
+	err := f.changeName(oldName, func() error { return f.inner.Rename(oldName, newName) })
+	if err == nil {
+		f.watch.sectors.rename(oldName, newName)
+	}
+	return err
 }
 
 // Remove implements vfs.FS.
 func (f *FS) Remove(name string) error {
+	defer f.watch.sectors.rename(name, "")
 	return f.changeName(name, func() error { return f.inner.Remove(name) })
 }
 
@@ -245,28 +254,7 @@ func (s smallFile) Sync() error { return s.fs.change(Sync, s.Name(), s.File.Sync
 type dataFile struct {
 	vfs.File
 	watch *Watch
-}
-
-func (d *dataFile) ReadAt(p []byte, offset int64) (int, error) {
-	if err := d.watch.Enter(Read); err != nil {
-		return 0, err
-	}
-	n, err := d.File.ReadAt(p, offset)
-	d.watch.End(Read, err)
-	return n, err
-}
-
-func (d *dataFile) WriteAt(p []byte, offset int64) (int, error) {
-	if err := d.watch.Enter(Write); err != nil {
-		return 0, err
-	}
-	n, err := d.File.WriteAt(p, offset)
-	d.watch.End(Write, err)
-	return n, err
-}
-
-func (d *dataFile) Truncate(size int64) error {
-	return d.watch.Do(Write, func() error { return d.File.Truncate(size) })
+	bad   *badPages
 }
 
 // Sync is never refused: a log takes a failed sync for lost data. Only a write that was admitted leads to a sync, so syncs are bounded too.

@@ -39,10 +39,12 @@ const (
 
 // Watch judges one disk. All methods may be called concurrently.
 type Watch struct {
-	lanes [kinds]lane
-	cfg   Config
-	cold  *coldReads
-	now   atomic.Pointer[published]
+	lanes   [kinds]lane
+	cfg     Config
+	cold    *coldReads
+	sectors sectors
+	hangs   atomic.Uint64
+	now     atomic.Pointer[published]
 	// synced says that a sync has succeeded since the last probe began. trusted says that a Deep probe has succeeded, and that
 	// nothing has gone wrong since.
 	synced, trusted atomic.Bool
@@ -74,6 +76,7 @@ type stall struct {
 func NewWatch(cfg Config) *Watch {
 	cfg.HungAfter = cmp.Or(cfg.HungAfter, HungAfter)
 	w := &Watch{cfg: cfg, cold: newColdReads()}
+	w.sectors.files, w.sectors.failing = map[string]*badPages{}, map[*badPages]bool{}
 	for k := range w.lanes {
 		w.lanes[k].vacancy = make(chan struct{}, maxCalls)
 	}
@@ -89,6 +92,9 @@ func (w *Watch) Changed() <-chan struct{} { return w.now.Load().changed }
 
 // ReadsHang reports whether even reads do not return. A frozen file system still serves them.
 func (w *Watch) ReadsHang() bool { return w.lanes[Read].hung.Load() }
+
+// Hangs returns a number that grows whenever calls begin to be refused with ErrHung.
+func (w *Watch) Hangs() uint64 { return w.hangs.Load() }
 
 // Report sets the state from an error that concerns the whole directory, as if a probe had returned it.
 func (w *Watch) Report(err error) { w.noteError(ProbeState(err), err) }
@@ -144,9 +150,13 @@ func (w *Watch) nextDepth() Depth {
 }
 
 func (w *Watch) probe() {
-	depth := w.nextDepth()
+	depth, failing := w.nextDepth(), w.sectors.beginProbe()
+	if len(failing) > 0 {
+		depth = Deep
+	}
 	w.Begin(Sync)
 	err := w.cfg.Probe(depth)
+	w.sectors.endProbe(failing, ProbeState(err) != Failed && ProbeState(err) != Missing)
 	if depth == Deep {
 		w.lanes[Sync].leave(oneReturned)
 	} else { // it has not touched the device, so its return must not hide a sync that hangs
@@ -215,7 +225,9 @@ func (w *Watch) tick() {
 		was := w.lanes[k].hung.Load()
 		hung := s.idle >= hungTicks || s.ticks >= busyHungTicks || was && s.ticks > 0
 		w.lanes[k].hung.Store(hung)
-		turned = turned || hung != was
+		if turned = turned || hung != was; hung && !was {
+			w.hangs.Add(1)
+		}
 	}
 	if w.faultTicks++; w.faultTicks >= hungTicks && (w.probedOK || w.cfg.Probe == nil) {
 		w.fault = Status{}

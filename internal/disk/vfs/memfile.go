@@ -122,15 +122,15 @@ func (f *memFile) ReadAt(b []byte, offset int64) (int, error) {
 	bad, met := f.meetSector(func(page, pageEnd int64) bool { return max(page, offset) < min(pageEnd, offset+int64(len(b))) })
 	f.disk.mu.RLock()
 	defer f.disk.mu.RUnlock()
+	if met {
+		n, _ := f.node.now.readAt(b[:max(bad-offset, 0)], offset)
+		return n, pathError("read", f.name, syscall.EIO)
+	}
 	if err = f.usable(os.O_WRONLY); err == nil && offset < 0 {
 		err = syscall.EINVAL
 	}
 	if err != nil {
 		return 0, pathError("read", f.name, err)
-	}
-	if met {
-		n, _ := f.node.now.readAt(b[:max(bad-offset, 0)], offset)
-		return n, pathError("read", f.name, syscall.EIO)
 	}
 	return f.node.now.readAt(b, offset)
 }

@@ -23,14 +23,15 @@ func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: syscall.EINVAL}
 	}
 	// To open a pipe would wait for who writes to it.
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+	info, err := os.Stat(name)
+	if err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: ErrNotRegular}
 	}
 	f, err := os.OpenFile(name, flag, perm)
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{File: f}, nil
+	return &osFile{File: f, opened: info}, nil
 }
 
 func (osFS) ReadDir(name string) ([]fs.DirEntry, error)   { return os.ReadDir(name) }
@@ -73,7 +74,10 @@ func (osFS) Usage(name string) (Usage, error) {
 }
 
 // osFile is an *os.File, whose ReadAt and WriteAt already go on after EINTR and after a short transfer.
-type osFile struct{ *os.File }
+type osFile struct {
+	*os.File
+	opened fs.FileInfo // what had the name before the file was opened; nil for nothing
+}
 
 // allocateFromBytes is the length from which on a write gains by allocate.
 const allocateFromBytes = 1 << 20

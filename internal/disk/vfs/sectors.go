@@ -56,7 +56,7 @@ func (f *memFile) meetSector(reads func(page, pageEnd int64) bool) (page int64, 
 	var sector BadSector
 	f.disk.mu.RLock()
 	for at, s := range f.node.bad {
-		if (!met || at < page) && reads(at, min(at+pageSize, f.node.now.size)) {
+		if !f.closed.Load() && (!met || at < page) && reads(at, min(at+pageSize, f.node.now.size)) {
 			page, sector, met = at, s, true
 		}
 	}

@@ -30,3 +30,5 @@ func allocate(fd int, offset, length int64) {
 		_ = unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, offset, length)
 	}
 }
+
+func stopReadAhead(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_RANDOM) }

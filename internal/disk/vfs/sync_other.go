@@ -18,3 +18,5 @@ func uncache(int, int64, int64) error { return nil }
 
 // allocate does nothing: it is for ext4.
 func allocate(int, int64, int64) {}
+
+func stopReadAhead(int) error { return nil }
