@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 	"sync"
 
 	"weed/internal/blob"
@@ -98,8 +99,37 @@ func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error 
 // A Source fills p with a shard's content from an offset on. p has at most ChunkBytes.
 type Source func(p []byte, offset int64) error
 
+// maxLostBlocks tells bad sectors from a holder that is down.
+const maxLostBlocks = 256
+
+// blocks reads a Source of which some ranges fail.
+type blocks struct {
+	from    Source
+	mayLose int
+	lost    []int64
+}
+
+// read halves a range that fails. Several shards may each be damaged in another block of it, and then only shorter ranges can be computed.
+func (b *blocks) read(p []byte, offset int64) error {
+	switch err := b.from(p, offset); {
+	case !errors.Is(err, ErrLost):
+		return err
+	case len(p) > contentBytes:
+		half := max(len(p)/contentBytes/2, 1) * contentBytes
+		if err := b.read(p[:half], offset); err != nil {
+			return err
+		}
+		return b.read(p[half:], offset+int64(half))
+	case len(b.lost) >= b.mayLose:
+		return err
+	}
+	clear(p)
+	b.lost = append(b.lost, offset/contentBytes)
+	return nil
+}
+
 // writeShard writes a shard's file, durably. A data shard must have the checksum of its piece: the error is ErrDamaged otherwise.
-func writeShard(f vfs.File, h *Header, from Source, turn func(n int) error) error {
+func writeShard(f vfs.File, h *Header, from *blocks, turn func(n int) error) error {
 	if _, err := f.WriteAt(h.Bytes(), 0); err != nil {
 		return err
 	}
@@ -111,14 +141,18 @@ func writeShard(f vfs.File, h *Header, from Source, turn func(n int) error) erro
 	id, length, sum := h.Shard(h.Number), h.ShardBytes(h.Number), uint32(0)
 	for offset := int64(0); offset < length; offset += ChunkBytes {
 		chunk := in[:min(ChunkBytes, length-offset)]
-		if err := from(chunk, offset); err != nil {
+		if err := from.read(chunk, offset); err != nil {
 			return err
 		}
 		sum = crc32.Update(sum, castagnoli, chunk)
 		b := out[:0]
 		for block := offset / contentBytes; len(chunk) > 0; block++ {
 			content := chunk[:min(len(chunk), contentBytes)]
-			b, chunk = binary.BigEndian.AppendUint32(append(b, content...), id.blockSum(block, content)), chunk[len(content):]
+			blockSum := id.blockSum(block, content)
+			if slices.Contains(from.lost, block) {
+				blockSum = ^blockSum
+			}
+			b, chunk = binary.BigEndian.AppendUint32(append(b, content...), blockSum), chunk[len(content):]
 		}
 		_, err := f.WriteAt(b, FileBytes(offset))
 		if err == nil {
@@ -128,7 +162,11 @@ func writeShard(f vfs.File, h *Header, from Source, turn func(n int) error) erro
 			return err
 		}
 	}
-	if h.Number < h.Data && sum != h.Pieces[h.Number].Sum {
+	if len(from.lost) > 0 { // every release takes a shard without a header for damaged, and serves its intact blocks
+		if _, err := f.WriteAt(make([]byte, HeaderBytes), 0); err != nil {
+			return err
+		}
+	} else if h.Number < h.Data && sum != h.Pieces[h.Number].Sum {
 		return fmt.Errorf("the source of %s is %w: it does not have the checksum of the log", id, ErrDamaged)
 	}
 	if err := behind.Finish(FileBytes(length)); err != nil {

@@ -247,6 +247,10 @@ func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
 		return fmt.Errorf("%s: %w", id, ErrNoShard)
 	}
 	if cold && offset == 0 {
+		vfs.Uncache(sh.file, 0, HeaderBytes)
+		if _, err := ReadHeader(sh.file); errors.Is(err, ErrDamaged) || vfs.IsUnreadable(err) {
+			s.mark(sh, err)
+		}
 		if s.checkName(id); sh.damaged.Load() && s.find(id) == sh {
 			return fmt.Errorf("%s is %w", id, ErrDamaged)
 		}
@@ -286,6 +290,9 @@ func (s *Shelf) checkName(id ShardID) {
 	if err == nil && info.Size() != sh.bytes {
 		err = fmt.Errorf("the file has %d bytes, not %d", info.Size(), sh.bytes)
 	}
+	if err == nil && len(vfs.BadPagesOf(sh.file)) > 0 { // the disk may have hung for that read, and was opened again
+		err = errors.New("it has a bad sector")
+	}
 	if err != nil {
 		s.mark(sh, err)
 	}
@@ -312,6 +319,17 @@ func (s *Shelf) mark(sh *shard, why error) {
 // Build writes a shard into a directory. The file gets its name when it is whole and durable, and then replaces an older one.
 // turn is vfs.WriteBehind.Turn.
 func (s *Shelf) Build(dir string, code *Code, number int, from Source, turn func(n int) error) error {
+	return s.build(dir, code, number, &blocks{from: from}, turn)
+}
+
+// BuildPartial is Build that goes on without a few blocks for which the source has ErrLost. Such a shard counts as damaged, also after
+// a restart. Its other blocks protect their blobs.
+func (s *Shelf) BuildPartial(dir string, code *Code, number int, from Source, turn func(n int) error) error {
+	most := min(maxLostBlocks, int(code.ShardBytes(number)/contentBytes/2))
+	return s.build(dir, code, number, &blocks{from: from, mayLose: most}, turn)
+}
+
+func (s *Shelf) build(dir string, code *Code, number int, from *blocks, turn func(n int) error) error {
 	id := code.Shard(number)
 	if !s.setBuilding(id, true) {
 		return fmt.Errorf("%s is being built already", id)
